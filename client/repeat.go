@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"path"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -22,7 +23,13 @@ type writes struct {
 	client   uint64
 	numbers  atomic.Uint64
 	revision atomic.Int64 // of the last response
+	// refused is when a server has last said that it does not remember IDs, or nil.
+	refused atomic.Pointer[time.Time]
 }
+
+// askAgainAfter is how long writes name no revision after a server has said that it does not
+// remember IDs. Each write that names one would cost a second round trip.
+const askAgainAfter = time.Second
 
 func newWrites() *writes { return &writes{client: rand.Uint64()} }
 
@@ -32,7 +39,17 @@ func (w *writes) name(m proto.Message) {
 	if w == nil {
 		return
 	}
-	id := requestid.ID{Client: w.client, Number: w.numbers.Add(1), Since: w.revision.Load()}
+	since := w.revision.Load()
+	if t := w.refused.Load(); t != nil && time.Since(*t) < askAgainAfter {
+		since = 0
+	}
+	w.nameSince(m, since)
+}
+
+// nameSince is name with the revision that the client knows. Every server takes a write with
+// revision 0, but a repeat of it can only fetch the answer.
+func (w *writes) nameSince(m proto.Message, since int64) {
+	id := requestid.ID{Client: w.client, Number: w.numbers.Add(1), Since: since}
 	m.ProtoReflect().SetUnknown(id.Append(nil))
 }
 
@@ -64,7 +81,11 @@ func (w *writes) again(method string, req any, err error, first bool) string {
 		// The client was silent for long, or comes from another cluster. The write had no effect,
 		// and can get another ID.
 		w.revision.Store(0)
-		w.name(m)
+		w.nameSince(m, 0)
+		return method
+	case first && status.Convert(err).Message() == requestid.NoRepeats:
+		w.refused.Store(new(time.Now()))
+		w.nameSince(m, 0)
 		return method
 	}
 	return "" // the server has refused the write

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -60,6 +61,7 @@ func TestWritesAreSentAgain(t *testing.T) {
 			rpctypes.ErrNoSpace, []string{first, again, first}},
 		{"forgotten, but new", put, []error{wire.ErrForgotten, nil}, nil, []string{first, first}},
 		{"forgotten", put, []error{lost, wire.ErrForgotten}, lost, []string{first, again}},
+		{"no table", put, []error{lost, wire.ErrNoRepeats}, lost, []string{first, again}},
 		{"requires a leader", hurry, []error{noLeader}, rpctypes.ErrNoLeader, []string{first}},
 		{"requires a leader later", hurry, []error{lost, noLeader}, lost,
 			[]string{first, again}},
@@ -103,4 +105,26 @@ func TestTheContextEndsARepeat(t *testing.T) {
 	})
 	_, err := c.Put(ctx, "a", "1")
 	require.True(t, errors.Is(err, context.Canceled), "%v", err)
+}
+
+// While the members do not remember IDs, only one write pays for a second round trip.
+func TestWritesWhileAMemberIsNew(t *testing.T) {
+	var since []int64
+	answer := func(_ context.Context, _ string, req, reply any, _ *grpc.ClientConn,
+		_ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
+		id, _ := requestid.Parse(req.(*pb.PutRequest).ProtoReflect().GetUnknown())
+		if since = append(since, id.Since); id.Since != 0 {
+			return wire.ErrNoRepeats
+		}
+		reply.(*pb.PutResponse).Header = &pb.ResponseHeader{Revision: 7}
+		return nil
+	}
+	_, c := start(t, func(cfg *client.Config) {
+		cfg.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(answer)}
+	})
+	for range 3 {
+		_, err := c.Put(timeout(t), "a", "1")
+		require.NoError(t, err)
+	}
+	require.Equal(t, []int64{0, 7, 0, 0}, since)
 }

@@ -176,14 +176,14 @@ func (c *client) send(m *member, op *operation) {
 		body = op.id.Append(slices.Clone(body))
 	}
 	id, attempt := op.id, len(op.requests)
-	if attempt > 0 {
-		kind, body = wire.KindV2, machine.RepeatBody(kind, body)
-	}
-	op.requests = append(op.requests, m.submit(auth.Member, kind, body, func(r machine.Result) {
+	done := func(r machine.Result) {
 		switch {
 		case c.busy != op || op.id != id || len(op.requests) != attempt+1: // the answer is too late
 		case r.Err == nil:
 			c.answer(op, resultOut(op.in, &r))
+		case attempt == 0 && (r.Err == wire.ErrNoRepeats || r.Err == wire.ErrForgotten):
+			op.id.Since = 0
+			fallthrough
 		case r.Err == wire.ErrNoEffect:
 			c.n++
 			op.id.Number, op.requests = uint64(c.n), nil
@@ -197,7 +197,14 @@ func (c *client) send(m *member, op *operation) {
 		default:
 			op.refused, c.busy = true, nil
 		}
-	}))
+	}
+	kind, body, err := m.machine.View().Carry(kind, body, attempt > 0)
+	if err != nil {
+		op.requests = append(op.requests, 0) // no command has this ID
+		done(machine.Result{Err: err})
+		return
+	}
+	op.requests = append(op.requests, m.submit(auth.Member, kind, body, done))
 }
 
 // again repeats a write that got no answer, in most cases. It returns false if the client gives up.

@@ -18,11 +18,8 @@ func (c *service) propose(ctx context.Context, kind wire.Kind, body []byte) (mac
 	if err != nil {
 		return machine.Result{}, err
 	}
-	if ctx.Value(repeated{}) != nil {
-		if !c.View().Repeats {
-			return machine.Result{}, wire.ErrNoRepeats
-		}
-		kind, body = wire.KindV2, machine.RepeatBody(kind, body)
+	if kind, body, err = c.View().Carry(kind, body, ctx.Value(repeated{}) != nil); err != nil {
+		return machine.Result{}, err
 	}
 	res, err := c.ProposeAs(ctx, id, kind, body)
 	c.cfg.Metrics.RefusedBy(err)

@@ -10,8 +10,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// RepeatRecord is the path of the v2 requests that carry a write which a client has sent before.
-// Their value is the command. They are v2 requests because no etcd gets those.
+// RepeatRecord is the path of the v2 requests that carry a write which a client may send
+// several times. Their value is the command. They are v2 requests because no etcd executes those.
 const RepeatRecord = "/3/repeat"
 
 // startKey is the key of the range in the log that starts the table of request IDs. An etcd ignores
@@ -24,14 +24,39 @@ func StartRequests(v *cluster.View) []byte {
 	return wire.AppendString(wire.AppendString(nil, 1, startKey), 2, memberList(v))
 }
 
+// Carry returns the command that brings a request of a client into the log. again tells that the
+// client has sent it before.
+//
+// A first attempt can be late: it may follow its own repeat, and the end of the table. So it
+// travels like a repeat, which has no effect without the table. A write without a revision in its
+// ID needs no such care, because its repeats never take effect.
+func (v *View) Carry(kind wire.Kind, body []byte, again bool) (wire.Kind, []byte, error) {
+	if id, ok := requestID(kind, body); !again && (!ok || id.Since == 0) {
+		return kind, body, nil
+	}
+	if !v.Repeats {
+		return 0, nil, wire.ErrNoRepeats
+	}
+	return wire.KindV2, RepeatBody(kind, body), nil
+}
+
+// requestID returns the ID in a write.
+func requestID(kind wire.Kind, body []byte) (requestid.ID, bool) {
+	if kind != wire.KindPut && kind != wire.KindDeleteRange && kind != wire.KindTxn {
+		return requestid.ID{}, false
+	}
+	return requestid.Parse(body)
+}
+
 // RepeatOverhead is more than the number of bytes that RepeatBody adds to a write.
 const RepeatOverhead = 64
 
-// RepeatBody returns the body of a KindV2 command that carries a write again.
+// RepeatBody returns the body of a KindV2 command that carries a write.
 func RepeatBody(kind wire.Kind, body []byte) []byte {
-	c := wire.AppendCommand(nil, &wire.Command{Kind: kind, Body: body})
+	size := len(body) + RepeatOverhead
+	c := wire.AppendCommand(make([]byte, 0, size), &wire.Command{Kind: kind, Body: body})
 	q := wire.V2Request{Method: wire.V2Put, Path: RepeatRecord, Val: wire.BytesString(c)}
-	return q.Append(nil)
+	return q.Append(make([]byte, 0, size))
 }
 
 // memberList returns the IDs of all members as text.
@@ -53,8 +78,7 @@ func (m *Machine) startRequests(body []byte) {
 	}
 }
 
-// Repeated returns the write that a client has sent again, if the v2 request of a command carries
-// one.
+// Repeated returns the write that the v2 request of a command carries, if there is one.
 func Repeated(c *wire.Command, q *wire.V2Request) (write wire.Command, ok bool) {
 	if q.Path != RepeatRecord {
 		return write, false
@@ -64,7 +88,7 @@ func Repeated(c *wire.Command, q *wire.V2Request) (write wire.Command, ok bool) 
 	return write, err == nil
 }
 
-// repeat executes a write that a client has sent before.
+// repeat executes a write that a client may have sent before.
 func (m *Machine) repeat(c *wire.Command, q *wire.V2Request, r *Result, eff *Effects) error {
 	if !m.requests.On() {
 		r.Err = wire.ErrNoRepeats
@@ -84,11 +108,10 @@ func (m *Machine) repeat(c *wire.Command, q *wire.V2Request, r *Result, eff *Eff
 // namedWrite returns the write in a command. ok is false if it has no request ID, or if the table
 // is not in use.
 func (m *Machine) namedWrite(c *wire.Command) (w once.Write, ok bool) {
-	if !m.requests.On() ||
-		c.Kind != wire.KindPut && c.Kind != wire.KindDeleteRange && c.Kind != wire.KindTxn {
+	if !m.requests.On() {
 		return w, false
 	}
-	if w.ID, ok = requestid.Parse(c.Body); ok {
+	if w.ID, ok = requestID(c.Kind, c.Body); ok {
 		w.Sum = crc32.Update(uint32(c.Kind), castagnoli, c.Body)
 	}
 	return w, ok

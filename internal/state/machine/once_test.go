@@ -29,6 +29,7 @@ func newRepeater(t *testing.T, keep int) *repeater {
 	r.open()
 	r.apply(wire.KindRange, StartRequests(r.m.View().Cluster))
 	require.True(t, r.m.View().Repeats)
+	r.apply(wire.KindPut, mustMarshal(t, putOf("first", 0))) // the table covers later revisions
 	return r
 }
 
@@ -65,6 +66,15 @@ func (r *repeater) write(id requestid.ID, again bool, m proto.Message) Result {
 		return r.apply(wire.KindV2, RepeatBody(kind, body))
 	}
 	return r.apply(kind, body)
+}
+
+func (r *repeater) addMember() {
+	entries, err := cluster.BootstrapEntries(
+		[]cluster.Member{{ID: 5, PeerURLs: []string{"http://a:1"}}})
+	require.NoError(r.t, err)
+	r.index++
+	entries[0].Index = &r.index
+	require.NoError(r.t, r.entry(entries[0]).Err)
 }
 
 func putOf(key string, lease int64) *pb.PutRequest {
@@ -120,21 +130,21 @@ func mustMarshal(t *testing.T, m proto.Message) []byte {
 // The client does not rely on the refusal of a repeat, so the write may still take effect, once.
 func TestRefusedWriteMayTakeEffectLater(t *testing.T) {
 	r := newRepeater(t, 0)
-	id := requestid.ID{Client: 1, Number: 1, Since: 1}
+	id := requestid.ID{Client: 1, Number: 1, Since: 2}
 	require.Equal(t, wire.ErrLeaseNotFound, r.write(id, true, putOf("k", 7)).Err)
 	require.NoError(t, r.apply(wire.KindLeaseGrant,
 		mustMarshal(t, &pb.LeaseGrantRequest{ID: 7, TTL: 10})).Err)
 	for _, again := range []bool{false, true, true} {
 		require.NoError(t, r.write(id, again, putOf("k", 7)).Err)
 	}
-	require.EqualValues(t, 2, r.m.View().KV.Rev())
+	require.EqualValues(t, 3, r.m.View().KV.Rev())
 }
 
 // Nobody gets the answer to a write of somebody else, or loses a write, because both have the same
 // ID: a hostile client has chosen it, or two clients are copies of one virtual machine.
 func TestTwoWritesWithOneID(t *testing.T) {
 	r := newRepeater(t, 0)
-	id := requestid.ID{Client: 1, Number: 1, Since: 1}
+	id := requestid.ID{Client: 1, Number: 1, Since: 2}
 	del := &pb.DeleteRangeRequest{Key: []byte("k")}
 	txn := &pb.TxnRequest{Success: []*pb.RequestOp{putOp("a"), deleteOp("k")}}
 	require.NoError(t, r.write(id, false, putOf("k", 0)).Err)
@@ -143,7 +153,7 @@ func TestTwoWritesWithOneID(t *testing.T) {
 			require.Equal(t, wire.ErrForgotten, r.write(id, again, m).Err, "%v", m)
 		}
 	}
-	require.EqualValues(t, 2, r.m.View().KV.Rev())
+	require.EqualValues(t, 3, r.m.View().KV.Rev())
 }
 
 // A client that comes from another cluster, or from the time before a backup was restored, knows a
@@ -218,7 +228,7 @@ func TestAnswerThatIsNotKept(t *testing.T) {
 		&pb.TxnRequest{Success: []*pb.RequestOp{putOp("k"), read}},
 		&pb.DeleteRangeRequest{Key: []byte("k"), PrevKv: true},
 	} {
-		id := requestid.ID{Client: 1, Number: uint64(n + 1), Since: 1}
+		id := requestid.ID{Client: 1, Number: uint64(n + 1), Since: 2}
 		require.NoError(t, r.write(id, false, m).Err)
 		want := error(wire.ErrAnswerLost)
 		if n == 0 {
@@ -232,14 +242,9 @@ func TestAnswerThatIsNotKept(t *testing.T) {
 func TestMembersEndRepeats(t *testing.T) {
 	r := newRepeater(t, 0)
 	old := StartRequests(r.m.View().Cluster)
-	id := requestid.ID{Client: 1, Number: 1, Since: 1}
+	id := requestid.ID{Client: 1, Number: 1, Since: 2}
 	require.NoError(t, r.write(id, false, putOf("k", 0)).Err)
-	entries, err := cluster.BootstrapEntries(
-		[]cluster.Member{{ID: 5, PeerURLs: []string{"http://a:1"}}})
-	require.NoError(t, err)
-	r.index++
-	entries[0].Index = &r.index
-	require.NoError(t, r.entry(entries[0]).Err)
+	r.addMember()
 	require.False(t, r.m.View().Repeats)
 	require.Equal(t, wire.ErrNoRepeats, r.write(id, true, putOf("k", 0)).Err)
 	r.apply(wire.KindRange, old)
@@ -257,5 +262,30 @@ func TestRepeatOverhead(t *testing.T) {
 		body := make([]byte, n)
 		require.LessOrEqual(t, size(wire.KindV2, RepeatBody(wire.KindDeleteRange, body)),
 			size(wire.KindDeleteRange, body)+RepeatOverhead, n)
+	}
+}
+
+// A first attempt is held up. Its repeat is answered, and then a new member ends the table.
+func TestLateFirstAttempt(t *testing.T) {
+	for name, restart := range map[string]bool{"no table": false, "a new table": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newRepeater(t, 0)
+			id := requestid.ID{Client: 1, Number: 1, Since: r.m.View().KV.Rev()}
+			del := &pb.DeleteRangeRequest{Key: []byte("k")}
+			request := id.Append(mustMarshal(t, del))
+			kind, late, err := r.m.View().Carry(wire.KindDeleteRange, request, false)
+			require.NoError(t, err)
+			require.NoError(t, r.write(id, true, del).Err)
+
+			r.addMember()
+			_, _, err = r.m.View().Carry(wire.KindDeleteRange, request, false)
+			require.Equal(t, wire.ErrNoRepeats, err, "it was held up before it reached a member")
+			if restart {
+				r.apply(wire.KindRange, StartRequests(r.m.View().Cluster))
+			}
+			require.NoError(t, r.write(requestid.ID{Client: 2, Number: 1}, false, putOf("k", 0)).Err)
+			require.Error(t, r.apply(kind, late).Err)
+			require.Equal(t, 1, r.m.View().KV.Count(wire.ParseRange(del.Key, nil)))
+		})
 	}
 }

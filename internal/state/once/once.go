@@ -29,7 +29,7 @@ type Write struct {
 	// belong to another write with the same ID: a client has chosen the ID of another one, or both
 	// are copies of one virtual machine.
 	Sum   uint32
-	Again bool // the client has sent the write before
+	Again bool // the client may have sent the write before
 }
 
 // Outcome is what became of a write that has taken effect.
@@ -118,9 +118,9 @@ func (t *Table) Start(b engine.Batch, rev int64) {
 	if t.on {
 		return
 	}
-	// Earlier writes are not in the table, so they count as forgotten. A client whose last known
-	// revision is the present one has not sent any of them.
-	*t = Table{keep: t.keep, on: true, floor: rev - 1, byID: map[id]int{}}
+	// Earlier writes are not in the table, so they count as forgotten. One that has changed no key
+	// may have the present revision.
+	*t = Table{keep: t.keep, on: true, floor: rev, byID: map[id]int{}}
 	b.Set(engine.Requests, startKey, binary.BigEndian.AppendUint64(nil, uint64(t.floor)))
 }
 

@@ -148,7 +148,7 @@ func describeEntry(e *raftpb.Entry) (*LogRecord, []wire.Range, error) {
 		if q, err := wire.ParseV2Request(c.Body); err == nil {
 			out.Detail = q.Method
 			if write, ok := machine.Repeated(&c, &q); ok {
-				c, out.Detail = write, "sent again"
+				c, out.Detail = write, "with a request ID"
 			}
 		}
 	}

@@ -116,7 +116,7 @@ func TestInspectLog(t *testing.T) {
 	old := LogRecord{Type: "command", Index: 7, Term: 2, Command: "v2", Key: []byte("/1/old"),
 		Detail: "PUT"}
 	again := put
-	again.Index, again.Detail = 8, "sent again"
+	again.Index, again.Detail = 8, "with a request ID"
 	require.Equal(t, []LogRecord{put, txn, del, grant, old, again}, read(dir, Filter{From: 3}))
 	require.Equal(t, []LogRecord{put, txn}, read(dir, Filter{From: 3, Limit: 2}))
 	require.Equal(t, []LogRecord{put, del, again}, read(dir, Filter{Prefix: "a/"}))
