@@ -19,7 +19,6 @@ const compactStep = 250
 
 // applier is the goroutine that owns the machine.
 func (h *Host) applier() {
-	defer h.wg.Done()
 	var box []applyWork
 	var eff machine.Effects
 	var answers []replica.Answer
@@ -36,14 +35,14 @@ func (h *Host) applier() {
 		}
 		if !broken && compact.due() {
 			select {
-			case <-h.stop:
+			case <-h.life.stop:
 				return
 			case <-h.applies.wake:
 			default:
 			}
 		} else {
 			select {
-			case <-h.stop:
+			case <-h.life.stop:
 				return
 			case <-h.applies.wake:
 			case r := <-compact.hashed:

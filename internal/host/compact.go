@@ -72,7 +72,7 @@ func (h *Host) AwaitCompaction(ctx context.Context, rev int64) error {
 		case <-moved:
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-h.stop:
+		case <-h.life.stop:
 			return wire.ErrStopped
 		}
 	}

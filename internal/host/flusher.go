@@ -2,19 +2,38 @@ package host
 
 import (
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/replica"
 )
+
+// flushRequests is what waits for the flusher.
+type flushRequests struct {
+	flush   signal // the replica asks for one at a time
+	measure signal
+}
+
+func newFlushRequests() flushRequests { return flushRequests{newSignal(), newSignal()} }
+
+// request passes on what the replica asks for.
+func (f flushRequests) request(out *replica.Output) {
+	if out.Measure {
+		f.measure.raise()
+	}
+	if out.Flush {
+		f.flush.raise()
+	}
+}
 
 // flusher makes the database durable, and measures the space, when the replica asks for it. With
 // each measurement it frees the space of databases that were replaced.
 func (h *Host) flusher() {
-	defer h.wg.Done()
 	for {
 		select {
-		case <-h.stop:
+		case <-h.life.stop:
 			return
-		case <-h.flushes:
+		case <-h.flushes.flush:
 			h.flush()
-		case <-h.measures:
+		case <-h.flushes.measure:
 			h.removeRetired()
 			h.measure()
 			h.checkDisk()
@@ -36,7 +55,7 @@ func (h *Host) flush() {
 
 func (h *Host) measure() {
 	s := h.machine().Engine().Size()
-	h.size.Store(s.Total)
+	h.space.size.Store(s.Total)
 	h.shared.Measured(s.InUse)
 }
 
@@ -46,7 +65,7 @@ func (h *Host) checkDisk() {
 	if err != nil {
 		return // not every file system can tell
 	}
-	h.diskFree.Store(u.AvailBytes)
+	h.space.diskFree.Store(u.AvailBytes)
 	if h.shared.MeasuredDisk(u.AvailBytes) {
 		h.cfg.Logger.Error("the disk is nearly full: writes are refused",
 			"available-bytes", u.AvailBytes, "dir", h.cfg.DataDir)
@@ -54,4 +73,4 @@ func (h *Host) checkDisk() {
 }
 
 // DiskFree is how many bytes the disk with the data has left, 0 if that is not known.
-func (h *Host) DiskFree() uint64 { return h.diskFree.Load() }
+func (h *Host) DiskFree() uint64 { return h.space.diskFree.Load() }

@@ -27,7 +27,7 @@ func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer) 
 	if v.Corrupt(h.cfg.MemberID) {
 		return wire.ErrCorrupt
 	}
-	image, err := snapshot.Plan(ctx, pacedView{records, h.stop}, snapshot.Options{All: true})
+	image, err := snapshot.Plan(ctx, pacedView{records, h.life.stop}, snapshot.Options{All: true})
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (h *Host) healStep(ctx context.Context, heal *replica.Heal, fetch Fetch) (e
 	case replica.HealFetch:
 		heal.Database, err = h.fetchFrom(ctx, fetch, heal.Source.URL)
 	case replica.HealAwait:
-		err = h.effective.await(ctx, h.stop, mc.Applied())
+		err = h.effective.await(ctx, h.life.stop, mc.Applied())
 	case replica.HealFollow:
 		var entries []*raftpb.Entry
 		if e := h.onReplica(func(r *replica.Replica) { entries, err = heal.Entries(r) }); e != nil {

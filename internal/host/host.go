@@ -165,48 +165,23 @@ type Host struct {
 	state     atomic.Pointer[machine.Machine] // replaced when a snapshot is installed
 	hub       *watch.Hub
 	paths     *watch.Paths
-	log       *wal.Log // the WAL writer owns it
 	transport Transport
 	tickets   sync.Pool // of *ticket
+	life      *lifecycle
 
-	queues
-	lifecycle
-	space
+	// The ways to the four goroutines. Their mailboxes are bounded by what is under way: one item
+	// for each job that the replica has handed out, and one for each caller that waits.
+	loopBox loopInputs
+	log     logWriter
+	applies *mailbox[applyWork]
+	flushes flushRequests
+
+	space       space
 	effective   milestone // entries up to this index have taken effect, logins included
 	compactions compactions
 	received    received // databases of snapshots that are not installed yet
 	retired     retired  // databases that were replaced
 }
-
-// queues carry work between the goroutines. The mailboxes are bounded by what is under way: one
-// item for each job that the replica has handed out, and one for each caller that waits.
-type queues struct {
-	loopBox  *mailbox[any]                // to the loop
-	logBox   *mailbox[*replica.AppendJob] // to the WAL writer
-	applies  *mailbox[applyWork]          // to the applier
-	inbox    chan *raftpb.Message         // from peers, which wait while it is full
-	proposed chan struct{}                // holds a token while commands may wait to be proposed
-	flushes  chan struct{}                // holds a token while the replica waits for a flush
-	measures chan struct{}                // holds a token while a measurement of space is due
-}
-
-// lifecycle is how a member begins and ends.
-type lifecycle struct {
-	ready    chan struct{} // closed when clients may come
-	departed chan struct{} // closed when this member is no member any more
-	leaving  sync.Once
-	failure  atomic.Pointer[failure] // why this member cannot write any more
-	logEnded atomic.Bool             // the WAL writer has ended before it has written everything
-
-	ctx     context.Context // ends with Stop
-	cancel  context.CancelFunc
-	stop    <-chan struct{} // of ctx
-	stopped sync.Once
-	wg      sync.WaitGroup // of all goroutines but the WAL writer
-	writing sync.WaitGroup // of the WAL writer, which ends last
-}
-
-type failure struct{ err error }
 
 // ErrStopping is what Start and waiting calls return while the host stops.
 var ErrStopping = errors.New("host: stopping")
@@ -216,21 +191,13 @@ func Start(cfg Config) (*Host, error) {
 	h := &Host{
 		cfg:       cfg,
 		start:     time.Now(),
-		log:       cfg.Log,
 		transport: nowhere{},
-		queues: queues{
-			loopBox:  newMailbox[any](),
-			logBox:   newMailbox[*replica.AppendJob](),
-			applies:  newMailbox[applyWork](),
-			inbox:    make(chan *raftpb.Message, inboxSize),
-			proposed: make(chan struct{}, 1),
-			measures: make(chan struct{}, 1),
-			flushes:  make(chan struct{}, 1),
-		},
-		lifecycle: lifecycle{ready: make(chan struct{}), departed: make(chan struct{})},
+		life:      newLifecycle(),
+		loopBox:   newLoopInputs(),
+		log:       newLogWriter(cfg.Log),
+		applies:   newMailbox[applyWork](),
+		flushes:   newFlushRequests(),
 	}
-	h.ctx, h.cancel = context.WithCancel(context.Background())
-	h.stop = h.ctx.Done()
 	h.state.Store(cfg.Machine)
 	h.tickets.New = newTicket
 	if err := h.replay(cfg.Recovered); err != nil {
@@ -257,13 +224,11 @@ func Start(cfg Config) (*Host, error) {
 			h.transport.SetPeers(cfg.Peers)
 		}
 	}
-	h.wakeLoop() // the first round elects an only voter
-	h.wg.Add(3)
-	h.writing.Add(1)
-	go h.loop()
-	go h.applier()
-	go h.flusher()
-	go h.walWriter()
+	h.loopBox.proposed.raise() // the first round elects an only voter
+	h.life.spawn(h.loop)
+	h.life.spawn(h.applier)
+	h.life.spawn(h.flusher)
+	h.log.start(h.walWriter)
 	return h, nil
 }
 
@@ -357,7 +322,7 @@ func (h *Host) AwaitApplied(ctx context.Context, index uint64) error {
 	if h.View().Applied < index {
 		return errNoEntry
 	}
-	return h.effective.await(ctx, h.stop, index)
+	return h.effective.await(ctx, h.life.stop, index)
 }
 
 // Hub returns the hub that serves watches of the keyspace.
@@ -387,7 +352,7 @@ func (h *Host) LeaderSince() time.Time {
 }
 
 // Departed is closed when this member has been removed from the cluster.
-func (h *Host) Departed() <-chan struct{} { return h.departed }
+func (h *Host) Departed() <-chan struct{} { return h.life.departed }
 
 // IsLeader reports whether this member leads.
 func (h *Host) IsLeader() bool { return h.shared.Status().LeadTerm != 0 }
@@ -397,7 +362,7 @@ func (h *Host) Committed() uint64 { return max(h.shared.Committed(), h.machine()
 
 // Size is how many bytes the database took at the last measurement. It never waits for the disk.
 func (h *Host) Size() engine.Sizes {
-	return engine.Sizes{Total: h.size.Load(), InUse: h.shared.InUse()}
+	return engine.Sizes{Total: h.space.size.Load(), InUse: h.shared.InUse()}
 }
 
 func (h *Host) electionTimeout() time.Duration {
@@ -408,28 +373,22 @@ func (h *Host) electionTimeout() time.Duration {
 func (h *Host) RequestTimeout() time.Duration { return 5*time.Second + 2*h.electionTimeout() }
 
 // Ready is closed once the member has published itself and serves.
-func (h *Host) Ready() <-chan struct{} { return h.ready }
+func (h *Host) Ready() <-chan struct{} { return h.life.ready }
 
 // Failed returns why the member cannot write any more, nil if it can.
-func (h *Host) Failed() error {
-	if f := h.failure.Load(); f != nil {
-		return f.err
-	}
-	return nil
-}
+func (h *Host) Failed() error { return h.life.failed() }
 
 // Stop ends all goroutines, makes the state durable and closes what Start took over.
 func (h *Host) Stop() error {
 	var err error
-	h.stopped.Do(func() {
+	h.life.stopped.Do(func() {
 		h.HandOver()
-		h.cancel() // the loop answers all callers
+		h.life.cancel() // the loop answers all callers
 		h.transport.Stop()
-		h.wg.Wait()
-		h.logBox.close()
-		h.writing.Wait()
+		h.life.wait()
+		h.log.drain()
 		err = errors.Join(h.finish(), h.received.close(), h.retired.close(),
-			h.machine().Engine().Close(), h.log.Close())
+			h.machine().Engine().Close(), h.log.wal.Close())
 	})
 	return err
 }
@@ -437,7 +396,7 @@ func (h *Host) Stop() error {
 // finish makes the database durable and marks that in the log, so that the next start has nothing
 // to replay. Stop calls it when all goroutines have ended.
 func (h *Host) finish() error {
-	if h.Failed() != nil || h.logEnded.Load() {
+	if h.Failed() != nil || h.log.abandoned.Load() {
 		return nil
 	}
 	v := h.View()
@@ -492,7 +451,7 @@ func (h *Host) MoveLeader(ctx context.Context, to cluster.ID) error {
 func (h *Host) onApplier(ctx context.Context, fn func()) error {
 	t := newTask(fn)
 	h.applies.put(applyWork{call: t.run})
-	return t.wait(ctx, h.stop)
+	return t.wait(ctx, h.life.stop)
 }
 
 // Snapshot returns the engine's content and the state it belongs to, both as of one batch boundary.

@@ -103,7 +103,7 @@ func (h *Host) discardSnapshot(index uint64) {
 	if mc == nil {
 		return
 	}
-	h.wg.Go(func() { h.remove(mc) })
+	h.life.spawn(func() { h.remove(mc) })
 }
 
 // remove closes and deletes a database that is not in use.
@@ -212,7 +212,7 @@ func (h *Host) removeRetired() {
 	if !h.retired.begin() {
 		return
 	}
-	h.wg.Go(func() {
+	h.life.spawn(func() {
 		defer h.retired.end()
 		for mc := h.retired.take(h.now()); mc != nil; mc = h.retired.take(h.now()) {
 			h.remove(mc)

@@ -124,7 +124,7 @@ func (h *Host) pause(ctx context.Context, d time.Duration) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-h.stop:
+	case <-h.life.stop:
 		return wire.ErrStopped
 	}
 }

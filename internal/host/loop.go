@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -28,6 +29,29 @@ type (
 	onLoop      struct{ f func(*replica.Replica) }
 )
 
+// loopInputs is what waits for the loop. The mailbox holds the inputs above.
+type loopInputs struct {
+	*mailbox[any]
+	messages chan *raftpb.Message // from peers
+	proposed signal               // commands may wait to be proposed
+}
+
+func newLoopInputs() loopInputs {
+	return loopInputs{newMailbox[any](), make(chan *raftpb.Message, inboxSize), newSignal()}
+}
+
+// deliver queues a message of a peer. It waits while the queue is full.
+func (in *loopInputs) deliver(ctx context.Context, stop <-chan struct{}, m *raftpb.Message) error {
+	select {
+	case in.messages <- m:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-stop:
+		return wire.ErrStopped
+	}
+}
+
 // looper is what the loop keeps between its rounds.
 type looper struct {
 	*Host
@@ -40,19 +64,18 @@ type looper struct {
 
 // loop owns the replica: it brings it what has happened and carries out what it decides.
 func (h *Host) loop() {
-	defer h.wg.Done()
 	r := h.replica
 	l := &looper{Host: h, r: r}
 	timer := time.NewTimer(h.cfg.Tick)
 	defer timer.Stop()
 	for {
 		select {
-		case <-h.stop:
+		case <-h.life.stop:
 			l.close()
 			return
 		case <-h.loopBox.wake:
-		case <-h.proposed:
-		case m := <-h.inbox:
+		case <-h.loopBox.proposed:
+		case m := <-h.loopBox.messages:
 			l.receive(m)
 		case <-timer.C:
 		}
@@ -83,7 +106,7 @@ func (l *looper) receive(m *raftpb.Message) {
 	for range inboxSize {
 		l.r.Receive(m)
 		select {
-		case m = <-l.inbox:
+		case m = <-l.loopBox.messages:
 		default:
 			return
 		}
@@ -173,7 +196,7 @@ func (l *looper) carryOut(out *replica.Output) {
 		l.sendSnapshot(m)
 	}
 	for _, j := range out.Append {
-		l.logBox.put(j)
+		l.log.jobs.put(j)
 	}
 	for _, j := range out.Apply {
 		l.applies.put(applyWork{job: j})
@@ -183,15 +206,7 @@ func (l *looper) carryOut(out *replica.Output) {
 		l.discardSnapshot(index)
 	}
 	for _, q := range out.Ask {
-		l.wg.Go(func() { l.ask(q) })
+		l.life.spawn(func() { l.ask(q) })
 	}
-	if out.Measure {
-		select {
-		case l.measures <- struct{}{}:
-		default:
-		}
-	}
-	if out.Flush {
-		l.flushes <- struct{}{} // the replica asks for one at a time
-	}
+	l.flushes.request(out)
 }

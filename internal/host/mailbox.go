@@ -2,6 +2,19 @@ package host
 
 import "sync"
 
+// signal wakes one goroutine. It holds one token, however often it is raised.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+// raise never waits.
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
 // mailbox hands items from many goroutines to one. Put never waits, so two goroutines may send to
 // each other without the danger of both waiting; what bounds a mailbox is said where it is
 // declared.
@@ -9,10 +22,10 @@ type mailbox[T any] struct {
 	mu     sync.Mutex
 	items  []T
 	closed bool
-	wake   chan struct{} // holds one token while there may be items
+	wake   signal // there may be items
 }
 
-func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{wake: make(chan struct{}, 1)} }
+func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{wake: newSignal()} }
 
 // put reports whether the item was taken: a closed mailbox takes none.
 func (m *mailbox[T]) put(x T) bool {
@@ -23,10 +36,7 @@ func (m *mailbox[T]) put(x T) bool {
 	}
 	m.items = append(m.items, x)
 	m.mu.Unlock()
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	m.wake.raise()
 	return true
 }
 
@@ -35,10 +45,7 @@ func (m *mailbox[T]) close() {
 	m.mu.Lock()
 	m.closed = true
 	m.mu.Unlock()
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	m.wake.raise()
 }
 
 // take returns all items, and whether no more will come. buf is what an earlier call returned: the

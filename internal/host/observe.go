@@ -72,7 +72,7 @@ func (h *Host) observe(e replica.Event) {
 	case *replica.Published:
 		log.Info("published local member to cluster through raft",
 			"local-member-id", h.cfg.MemberID.String(), "cluster-id", h.cfg.ClusterID.String())
-		close(h.ready)
+		close(h.life.ready)
 	case *replica.Left:
 		h.leave()
 	}
@@ -80,9 +80,8 @@ func (h *Host) observe(e replica.Event) {
 
 // leave ends the member's part in the cluster: the log says so, or another member does.
 func (h *Host) leave() {
-	h.leaving.Do(func() {
+	h.life.depart(func() {
 		h.cfg.Logger.Warn("the member has been permanently removed from the cluster",
 			"local-member-id", h.cfg.MemberID.String())
-		close(h.departed)
 	})
 }

@@ -12,21 +12,13 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // The methods that the transport calls; peer.Raft names them.
 
 // Process takes a message from a peer. It waits while many wait already.
 func (h *Host) Process(ctx context.Context, m *raftpb.Message) error {
-	select {
-	case h.inbox <- m:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-h.stop:
-		return wire.ErrStopped
-	}
+	return h.loopBox.deliver(ctx, h.life.stop, m)
 }
 
 // Removed reports whether a member was removed from the cluster.
@@ -63,7 +55,8 @@ func (h *Host) sendSnapshot(m *raftpb.Message) {
 	h.applies.put(applyWork{call: func() {
 		v := h.machine().View()
 		records := h.machine().Engine().View()
-		h.wg.Go(func() { h.sendState(m, v, records) }) // much v2 data takes a while to encode
+		// Much v2 data takes a while to encode.
+		h.life.spawn(func() { h.sendState(m, v, records) })
 	}})
 }
 
@@ -73,7 +66,7 @@ func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View
 		defer records.Release()
 		ctx, cancel := context.WithTimeout(context.Background(), sendWithin)
 		defer cancel()
-		image, err := snapshot.Plan(ctx, pacedView{records, h.stop}, snapshot.Options{All: true})
+		image, err := snapshot.Plan(ctx, pacedView{records, h.life.stop}, snapshot.Options{All: true})
 		if err != nil {
 			return err
 		}

@@ -285,14 +285,14 @@ func TestFailedMemberTakesNoEntries(t *testing.T) {
 		putKey(t, hs[0], "k")
 		hs[1].fail(false, errors.New("input/output error"))
 		time.Sleep(time.Second)
-		before := hs[1].log.Size().Written
+		before := hs[1].log.wal.Size().Written
 		for range 50 {
 			_, err := hs[0].ProposeMessage(t.Context(), wire.KindPut,
 				&pb.PutRequest{Key: []byte("k"), Value: make([]byte, 1<<19)})
 			require.NoError(t, err)
 		}
 		time.Sleep(2 * time.Second)
-		require.Less(t, hs[1].log.Size().Written-before, int64(1<<20))
+		require.Less(t, hs[1].log.wal.Size().Written-before, int64(1<<20))
 	})
 }
 

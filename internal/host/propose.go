@@ -33,7 +33,7 @@ func (h *Host) ProposeAs(
 	if err := h.shared.Submit(&t.Ticket, c.ID, command, 0); err != nil {
 		return machine.Result{}, err
 	}
-	h.wakeLoop()
+	h.loopBox.proposed.raise()
 	return h.await(t)
 }
 
@@ -46,14 +46,6 @@ func (h *Host) ProposeMessage(
 		return machine.Result{}, err
 	}
 	return h.Propose(ctx, kind, body)
-}
-
-// wakeLoop tells the loop that there may be something to propose.
-func (h *Host) wakeLoop() {
-	select {
-	case h.proposed <- struct{}{}:
-	default:
-	}
 }
 
 // await waits for the effect of a command.

@@ -23,7 +23,7 @@ func (h *Host) ask(q replica.Question) {
 	if q.Kind == replica.AskHash {
 		within = hashWithin
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, within)
+	ctx, cancel := context.WithTimeout(h.life.ctx, within)
 	defer cancel()
 	a := replica.Reply{Question: q, Err: errNotAsked}
 	switch {

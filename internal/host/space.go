@@ -25,10 +25,10 @@ func (h *Host) Fits(cost int) bool {
 
 // TellFull proposes the alarm NOSPACE if the replica wants it. Call it when a write did not fit.
 func (h *Host) TellFull(ctx context.Context) {
-	if !h.telling.CompareAndSwap(false, true) {
+	if !h.space.telling.CompareAndSwap(false, true) {
 		return
 	}
-	defer h.telling.Store(false)
+	defer h.space.telling.Store(false)
 	alarm := h.shared.NoSpaceAlarm(h.View())
 	if alarm == nil {
 		return

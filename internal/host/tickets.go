@@ -68,7 +68,7 @@ func (h *Host) onReplicaUntil(ctx context.Context, f func(*replica.Replica)) err
 	if !h.loopBox.put(onLoop{func(x *replica.Replica) { r = x; t.run() }}) {
 		return ErrStopping
 	}
-	return t.wait(ctx, h.stop)
+	return t.wait(ctx, h.life.stop)
 }
 
 // request brings a request to the replica and waits for its answer.

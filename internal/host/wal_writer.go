@@ -3,6 +3,8 @@ package host
 import (
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"google.golang.org/grpc/codes"
@@ -13,23 +15,47 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
+// logWriter is the log, its goroutine, and the jobs that wait for it.
+type logWriter struct {
+	wal       *wal.Log
+	jobs      *mailbox[*replica.AppendJob]
+	running   sync.WaitGroup
+	abandoned atomic.Bool // the goroutine has ended before it has written everything
+}
+
+func newLogWriter(l *wal.Log) logWriter {
+	return logWriter{wal: l, jobs: newMailbox[*replica.AppendJob]()}
+}
+
+func (w *logWriter) start(run func()) { w.running.Go(run) }
+
+// drain refuses new jobs and waits until the goroutine has ended.
+func (w *logWriter) drain() {
+	w.jobs.close()
+	w.running.Wait()
+}
+
+// abandon refuses new jobs. Those that wait are never written.
+func (w *logWriter) abandon() {
+	w.jobs.close()
+	w.abandoned.Store(true)
+}
+
 // walWriter is the only goroutine that writes the log. After a stop it finishes what the loop has
 // given it: Stop closes the box once the loop has ended.
 func (h *Host) walWriter() {
-	defer h.writing.Done()
 	var jobs []*replica.AppendJob
 	var w replica.Write
 	for closed := false; !closed; {
-		<-h.logBox.wake
-		jobs, closed = h.logBox.take(jobs)
+		<-h.log.jobs.wake
+		jobs, closed = h.log.jobs.take(jobs)
 		for left := jobs; len(left) > 0; {
 			left = w.Next(left)
 			if err := h.write(&w); err != nil {
 				if !errors.Is(err, ErrStopping) {
 					h.fail(true, logError(err))
 				}
-				h.logBox.close()
-				h.logEnded.Store(true)
+				h.log.abandon()
 				return
 			}
 			for _, j := range w.Jobs {
@@ -56,13 +82,13 @@ func (h *Host) write(w *replica.Write) error {
 func (h *Host) step(s *replica.Step) error {
 	switch s.Kind {
 	case replica.StepAppend:
-		return h.log.Append(s.HardState, s.Entries, s.Sync)
+		return h.log.wal.Append(s.HardState, s.Entries, s.Sync)
 	case replica.StepMark:
-		return h.log.Mark(wal.Mark(s.Mark))
+		return h.log.wal.Mark(wal.Mark(s.Mark))
 	case replica.StepInstall:
 		return h.install(s.Mark.Index)
 	default:
-		return h.log.Release(s.Mark.Index)
+		return h.log.wal.Release(s.Mark.Index)
 	}
 }
 
@@ -76,6 +102,6 @@ func logError(err error) error {
 // fail stops writing for good: nobody knows what is on the disk. Reads of what was acknowledged go
 // on, and another member has to lead. log tells whether the log has failed, or the database.
 func (h *Host) fail(log bool, err error) {
-	h.failure.CompareAndSwap(nil, &failure{err})
+	h.life.fail(err)
 	h.loopBox.put(failed{log, err})
 }
