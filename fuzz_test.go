@@ -45,6 +45,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -271,7 +272,8 @@ func newGuests(tb testing.TB, dir string) *guests {
 func (m *fuzzed) others(but wire.Range) string {
 	var b strings.Builder
 	v := m.s.host.View()
-	v.KV.Each(wire.Range{}, func(kv wire.KV) bool {
+	v.KV.Each(wire.Range{}, func(e mvcc.Entry) bool {
+		kv, _ := v.KV.Load(e)
 		if !but.Contains(kv.Key()) {
 			fmt.Fprintf(&b, "%+v\n", kv.Fields())
 		}

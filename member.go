@@ -20,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -181,7 +182,8 @@ func (s *Server) checkRestored(ctx context.Context, d *memberData) error {
 
 // machine returns the options of the replicated state.
 func (c *Config) machine() machine.Config {
-	return machine.Config{MinLeaseTTLSeconds: c.minLeaseTTL(), MaxLearners: c.MaxLearners}
+	return machine.Config{MinLeaseTTLSeconds: c.minLeaseTTL(), MaxLearners: c.MaxLearners,
+		Keyspace: mvcc.Options{Memory: c.keyspaceMemory()}}
 }
 
 // bootstrapOptions returns what the first start needs to find the cluster of this member.

@@ -160,6 +160,9 @@ func (c *Config) checkFirstMembers() error {
 	if c.InitialClusterState != clusterNew && c.InitialClusterState != clusterExisting {
 		return fmt.Errorf("unexpected clusterState %q: new or existing is expected", c.InitialClusterState)
 	}
+	if err := c.checkMemoryLimit(); err != nil {
+		return err
+	}
 	if c.RPCServer != rpcLean && c.RPCServer != rpcStandard {
 		return fmt.Errorf("unexpected --rpc-server %q: %s or %s is expected", c.RPCServer, rpcLean,
 			rpcStandard)

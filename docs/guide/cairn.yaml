@@ -132,6 +132,10 @@
 # number no limit.
 #quota-backend-bytes: 2147483648
 
+# Memory that the member plans with, such as 8GiB. Values that do not fit are read from the disk. 0
+# means the limit of the container (cgroup), or else half of the machine's memory.
+#memory-limit: 0
+
 # Which old revisions of keys to delete automatically. periodic: all that are older than a time.
 # revision: all except the newest ones.
 #auto-compaction-mode: periodic

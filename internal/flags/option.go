@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/serverurl"
 )
@@ -102,6 +104,7 @@ const (
 	kindList         kind = "list, separated by commas"
 	kindBoolean      kind = "true or false"
 	kindNumber       kind = "number"
+	kindSize         kind = "size"
 	kindMilliseconds kind = "milliseconds"
 	kindDuration     kind = "duration" // in the configuration file: also a number of nanoseconds
 	kindURLs         kind = "URLs, separated by commas"
@@ -130,6 +133,18 @@ func bound[T any](k kind, p *T, format func(T) string, parse func(string) (T, er
 }
 
 func same(s string) string { return s }
+
+// size is a number of bytes, which may have a unit.
+func size(p *int64) value {
+	format := func(n int64) string { return strconv.FormatInt(n, 10) }
+	return bound(kindSize, p, format, func(s string) (int64, error) {
+		n, err := humanize.ParseBytes(s)
+		if err != nil || int64(n) < 0 {
+			return 0, errors.New("a size such as 512MiB or 8GB is expected")
+		}
+		return int64(n), nil
+	})
+}
 
 func text(p *string) value {
 	return bound(kindText, p, same, func(s string) (string, error) { return s, nil })

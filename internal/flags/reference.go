@@ -124,7 +124,7 @@ func sampleFile() string {
 // sample returns the default as the configuration file has it.
 func (o *option) sample() string {
 	switch o.kind {
-	case kindBoolean, kindNumber, kindMilliseconds:
+	case kindBoolean, kindNumber, kindSize, kindMilliseconds:
 		return o.def
 	case kindDuration:
 		d, err := time.ParseDuration(o.def)

@@ -123,6 +123,9 @@ func (t *table) space(c *cairn.Config) {
 	t.add("quota-backend-bytes", number(&c.QuotaBackendBytes),
 		"Maximum size of the database in bytes. When it is reached, writes fail. "+
 			"0 means 2 GiB, a negative number no limit.")
+	t.add("memory-limit", size(&c.MemoryLimit),
+		"Memory that the member plans with, such as 8GiB. Values that do not fit are read from the disk. "+
+			"0 means the limit of the container (cgroup), or else half of the machine's memory.")
 	t.add("auto-compaction-mode", text(&c.AutoCompactionMode),
 		"Which old revisions of keys to delete automatically. periodic: all that are older than a "+
 			"time. revision: all except the newest ones.")

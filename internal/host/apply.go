@@ -24,30 +24,34 @@ func (h *Host) applier() {
 	var answers []replica.Answer
 	compact := compactor{host: h, hashed: make(chan compactHashed, 1)}
 	defer compact.stop()
+	index := indexKeeper{host: h}
 	// After a failure nothing is applied, but functions still run: an operator needs a backup then.
 	broken := false
+	atOnce := make(chan struct{})
+	close(atOnce)
 	for {
 		if !broken {
-			if err := compact.run(); err != nil {
+			err := compact.run()
+			if err == nil {
+				err = index.run()
+			}
+			if err != nil {
 				h.fail(false, engineError(err))
 				broken = true
 			}
 		}
-		if !broken && compact.due() {
-			select {
-			case <-h.life.stop:
-				return
-			case <-h.applies.wake:
-			default:
-			}
-		} else {
-			select {
-			case <-h.life.stop:
-				return
-			case <-h.applies.wake:
-			case r := <-compact.hashed:
-				compact.hashDone(r)
-			}
+		wait := h.applies.wake
+		if !broken && (compact.due() || index.due()) {
+			wait = atOnce
+		}
+		select {
+		case <-h.life.stop:
+			return
+		case <-wait:
+		case r := <-compact.hashed:
+			compact.hashDone(r)
+		case <-index.pause:
+			index.pause = nil
 		}
 		box, _ = h.applies.take(box)
 		for _, w := range box {

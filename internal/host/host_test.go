@@ -120,7 +120,8 @@ func (r *rig) put(key, value string) error {
 func (r *rig) get(key string) string {
 	r.t.Helper()
 	require.NoError(r.t, r.h.Read(context.Background()))
-	kv := r.h.KV().Get(key)
+	v := r.h.KV()
+	kv, _ := v.Load(v.Get(key))
 	if kv == "" {
 		return ""
 	}

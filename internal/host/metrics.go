@@ -176,6 +176,12 @@ func (m *Metrics) observe(h *Host) {
 	gauge("etcd_debugging_mvcc_keys_total", "The number of keys.", func() float64 {
 		return float64(h.KV().Keys())
 	})
+	gauge("cairn_keyspace_budget_bytes", "The memory for the index and the values together.",
+		func() float64 { return float64(h.KV().Memory().Budget) })
+	gauge("cairn_keyspace_index_bytes", "The memory of the index, which cannot be evicted.",
+		func() float64 { return float64(h.KV().Memory().Index) })
+	gauge("cairn_keyspace_values_bytes", "The memory of the values that are not evicted.",
+		func() float64 { return float64(h.KV().Memory().Values) })
 	gauge("etcd_debugging_mvcc_current_revision", "The store's current revision.", func() float64 {
 		return float64(h.KV().Rev())
 	})

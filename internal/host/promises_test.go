@@ -149,7 +149,7 @@ func TestOneEffectBesideAnEtcd(t *testing.T) {
 		<-done          // the outcome may be open
 		time.Sleep(time.Second)
 		if kv := hs[2].KV().Get("k"); kv != "" {
-			require.EqualValues(t, 1, kv.Fields().Version, "versions after one put")
+			require.EqualValues(t, 1, kv.Meta().Version, "versions after one put")
 		}
 	})
 }

@@ -11,24 +11,28 @@ import (
 // flushing is when the database is made durable. The log is needed only from there on.
 type flushing struct {
 	// a commit index that the log was not given yet, nil if there is none
-	commit    *raftpb.HardState
-	unflushed int64  // bytes of the entries that were applied since the last flush
-	flushed   uint64 // the database is durable up to this index
-	marked    uint64 // the last index that was marked in the log
-	lastFlush time.Duration
-	underWay  bool
+	commit     *raftpb.HardState
+	unflushed  int64  // bytes of the entries that were applied since the last flush
+	flushed    uint64 // the database is durable up to this index
+	marked     uint64 // the last index that was marked in the log
+	lastFlush  time.Duration
+	underWay   bool
+	indexSaved bool // since the last flush
 }
 
 // askForFlush asks for a flush if one is due.
 func (r *Replica) askForFlush(now time.Duration) {
-	if r.underWay || r.failed != nil || r.view.Applied == r.flushed {
+	if r.underWay || r.failed != nil || r.view.Applied == r.flushed && !r.indexSaved {
 		return
 	}
-	if r.unflushed >= r.cfg.FlushBytes || now-r.lastFlush >= r.cfg.FlushEvery {
-		r.underWay, r.unflushed = true, 0
+	if r.indexSaved || r.unflushed >= r.cfg.FlushBytes || now-r.lastFlush >= r.cfg.FlushEvery {
+		r.underWay, r.unflushed, r.indexSaved = true, 0, false
 		r.pending.Flush = true
 	}
 }
+
+// IndexSaved tells that the machine has saved its index. A flush makes it durable.
+func (r *Replica) IndexSaved() { r.indexSaved = true }
 
 // Flushed tells that the database is durable. v was the view before the flush began; it is nil if
 // the flush has failed. The log is told, and may let go what came before.

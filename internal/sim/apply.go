@@ -135,6 +135,9 @@ func (m *member) compact() error {
 		return nil
 	}
 	m.later(m.w.between(5*time.Millisecond, 100*time.Millisecond), m.compact)
+	if err := m.keepIndex(); err != nil {
+		return err
+	}
 	from, to, due := m.machine.Compaction()
 	if !due {
 		return nil
@@ -152,6 +155,17 @@ func (m *member) compact() error {
 		m.hashed = nil
 		m.hashes.Add(*hash)
 		m.onLoop(func() { m.replica.Compacted(*hash) })
+	}
+	return err
+}
+
+// keepIndex runs one step of the work on the index, if one is due.
+func (m *member) keepIndex() (err error) {
+	if m.machine.Warming() {
+		return m.machine.WarmStep(5)
+	}
+	if m.machine.SaveDue() {
+		_, err = m.machine.SaveStep(5)
 	}
 	return err
 }

@@ -246,7 +246,7 @@ func readOut(in input, v *machine.View) (out output) {
 	out.rev = v.KV.Rev()
 	for i := range keyCount {
 		if in.kind == opAll || i == in.key {
-			if kv := v.KV.Get(keyName(i)); kv != "" {
+			if kv := recordOf(v, keyName(i)); kv != "" {
 				f := kv.Fields()
 				out.state[i] = register{f.Value, f.ModRevision}
 			}
@@ -302,7 +302,7 @@ func (c *client) readSerializable(m *member) {
 	m.shown = rev
 	for i := range keyCount {
 		var got register
-		if kv := v.KV.Get(keyName(i)); kv != "" {
+		if kv := recordOf(v, keyName(i)); kv != "" {
 			f := kv.Fields()
 			got = register{f.Value, f.ModRevision}
 		}

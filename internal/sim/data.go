@@ -52,6 +52,9 @@ func (m *member) openData() (*wal.Recovered, error) {
 		return nil, err
 	}
 	config := machineConfig
+	// In each life another amount of memory: for all values, for none, or for some.
+	config.Keyspace.Memory = [...]int64{1 << 20, 1, 4 << 10}[(m.n+int(m.life))%3]
+	config.Keyspace.SaveAfter = 30
 	config.Sabotage = m.s.sabotage.Machine
 	m.databases = dir.DatabasesOn(m.openEngine, config)
 	mc, err := m.databases.Open(rec.Start.Index)

@@ -39,8 +39,9 @@ func (s *effectHashes) add(eff *machine.Effects) {
 	}
 	for i := range eff.Changes {
 		c := &eff.Changes[i]
-		s.changes = hashStrings(hashInts(s.changes, c.Rev.Main, c.Rev.Sub), string(c.KV),
-			string(c.Prev))
+		s.changes = hashStrings(hashInts(s.changes, c.Rev.Main, c.Rev.Sub), string(c.KV))
+		// The observers check the previous value itself.
+		s.changes = hashInts(s.changes, int64(len(c.Prev.Fields().Value)+c.PrevEvicted))
 	}
 	for _, e := range eff.Events {
 		s.events = hashEvent(s.events, e)
@@ -172,4 +173,11 @@ func compactAll(m *machine.Machine) {
 		_, _, err := m.CompactStep(100)
 		must(err)
 	}
+}
+
+// recordOf returns the newest record of a key, or "".
+func recordOf(v *machine.View, key string) wire.KV {
+	kv, err := v.KV.Load(v.KV.Get(key))
+	must(err)
+	return kv
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -235,7 +236,9 @@ func checkMirror(m *member, v *machine.View) {
 		})
 	}
 	for _, r := range []wire.Range{{Lo: "v2/", Hi: "v20"}, {Lo: "/m/", Hi: "/m0"}} {
-		v.KV.Each(r, func(kv wire.KV) bool {
+		v.KV.Each(r, func(e mvcc.Entry) bool {
+			kv, err := v.KV.Load(e)
+			must(err)
 			value, ok := want[kv.Key()]
 			if f := kv.Fields(); !ok || value != f.Value {
 				fail("v2 mirror", "%v: in the mirror at %q, %q is %q, want %q", m, v.Mirror,

@@ -112,7 +112,7 @@ func (s *Stream) lagging() bool { return s.lagFrom != 0 }
 // push queues an event. If the queue is full, the stream lags from the event's revision on. The
 // caller holds the hub's mutex.
 func (s *Stream) push(to *sub, ev *Event) {
-	n := len(ev.change.KV) + len(ev.change.Prev)
+	n := len(ev.change.KV) + len(ev.change.Prev) + ev.change.PrevEvicted
 	if len(s.queue) >= s.hub.entries || s.bytes+n > queueBytes {
 		s.lag(ev.change.Rev.Main)
 		return
@@ -286,6 +286,11 @@ func (s *Stream) deliverTo(sb *sub, evs []*Event) error {
 		}
 	}
 	s.mu.Unlock()
+	if slices.ContainsFunc(s.audience, func(w *watcher) bool { return w.prior }) {
+		if err := s.readEvicted(evs); err != nil {
+			return err
+		}
+	}
 	for _, w := range s.audience {
 		var parts []payload
 		if w.from <= evs[0].change.Rev.Main && !w.noPut && !w.noDelete && !w.fragment {
@@ -302,6 +307,20 @@ func (s *Stream) deliverTo(sb *sub, evs []*Event) error {
 		}
 		if err := s.send(w, parts); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// readEvicted replaces the events whose previous values are only on the disk by complete ones.
+func (s *Stream) readEvicted(evs []*Event) error {
+	for i, e := range evs {
+		if c := &e.change; c.PrevEvicted > 0 {
+			prev, err := s.hub.source.KV().Previous(c)
+			if err != nil {
+				return err
+			}
+			evs[i] = &Event{change: wire.Change{Rev: c.Rev, KV: c.KV, Prev: prev}}
 		}
 	}
 	return nil

@@ -120,8 +120,12 @@ func ParseKV(b []byte) (KV, error) {
 // Check returns an error unless the record has a key and is encoded as by AppendKV. Other code
 // relies on both: it computes the positions of fields from their sizes, and it uses the address of
 // a record, which an empty string may not have.
-func (kv KV) Check() error {
-	if f, ok := parseKV(string(kv)); !ok || f.Key == "" || SizeKV(&f) != len(kv) {
+func (kv KV) Check() error { return kv.Parse(new(Fields)) }
+
+// Parse is Check, and also decodes the record into f.
+func (kv KV) Parse(f *Fields) error {
+	var ok bool
+	if *f, ok = parseKV(string(kv)); !ok || f.Key == "" || SizeKV(f) != len(kv) {
 		return errMalformedKV
 	}
 	return nil

@@ -123,7 +123,9 @@ func (r Range) Single() (string, bool) {
 type Change struct {
 	Rev  Rev
 	KV   KV // the new record, or a tombstone
-	Prev KV // the previous record, "" if the key did not exist
+	Prev KV // the previous record, "" if the key did not exist or if PrevEvicted is set
+	// PrevEvicted is the size of the previous value, if that is only on the disk.
+	PrevEvicted int
 }
 
 // Deleted reports whether the change is a deletion.

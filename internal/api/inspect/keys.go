@@ -4,7 +4,7 @@ import (
 	"context"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 )
 
 const (
@@ -40,7 +40,7 @@ func (s *Server) Keys(ctx context.Context, q *inspectpb.KeysRequest) (*inspectpb
 		return page, nil
 	}
 	names := 0
-	k.each(first.Key(), func(kv wire.KV) bool {
+	k.each(first.Key(), func(kv mvcc.Entry) bool {
 		page.Rows = append(page.Rows, rowOf(kv))
 		names += len(kv.Key())
 		return len(page.Rows) < n && (q.Back || names < maxNames)
@@ -53,9 +53,9 @@ func (s *Server) Keys(ctx context.Context, q *inspectpb.KeysRequest) (*inspectpb
 	return page, nil
 }
 
-func rowOf(kv wire.KV) *inspectpb.Row {
-	f := kv.Fields()
-	return &inspectpb.Row{Key: []byte(f.Key), Size: int64(len(f.Value)),
+func rowOf(kv mvcc.Entry) *inspectpb.Row {
+	f := kv.Meta()
+	return &inspectpb.Row{Key: []byte(kv.Key()), Size: int64(f.ValueSize),
 		CreateRevision: f.CreateRevision, ModRevision: f.ModRevision, Version: f.Version,
 		Lease: f.LeaseID}
 }

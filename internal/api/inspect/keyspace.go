@@ -84,7 +84,7 @@ func (k *keyspace) in(r wire.Range) weight {
 }
 
 // at returns the record of key number n, or "" if there are fewer keys.
-func (k *keyspace) at(n int) wire.KV {
+func (k *keyspace) at(n int) mvcc.Entry {
 	i := sort.Search(len(k.parts), func(i int) bool { return k.parts[i].before.keys > n }) - 1
 	if i < 0 {
 		return ""
@@ -93,7 +93,7 @@ func (k *keyspace) at(n int) wire.KV {
 }
 
 // atByte returns the record with byte number n, or "" if there are fewer bytes.
-func (k *keyspace) atByte(n int64) wire.KV {
+func (k *keyspace) atByte(n int64) mvcc.Entry {
 	i := sort.Search(len(k.parts), func(i int) bool { return k.parts[i].before.bytes > n }) - 1
 	if i < 0 {
 		return ""
@@ -102,11 +102,11 @@ func (k *keyspace) atByte(n int64) wire.KV {
 }
 
 // each calls fn for the records from key on in ascending order, until fn returns false.
-func (k *keyspace) each(from string, fn func(wire.KV) bool) {
+func (k *keyspace) each(from string, fn func(mvcc.Entry) bool) {
 	more := true
 	for _, p := range k.parts {
 		if r := p.Intersect(wire.Range{Lo: from}); more && !r.Empty() {
-			k.kv.Each(r, func(kv wire.KV) bool {
+			k.kv.Each(r, func(kv mvcc.Entry) bool {
 				more = fn(kv)
 				return more
 			})

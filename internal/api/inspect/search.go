@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 )
 
 const (
@@ -146,7 +146,7 @@ func (x *search) run(ctx context.Context) error {
 	left := atMost(x.q.Limit, usualHits, mostHits)
 	batch := &inspectpb.SearchBatch{Count: int64(x.keys)}
 	var err error
-	x.each("", func(kv wire.KV) bool {
+	x.each("", func(kv mvcc.Entry) bool {
 		now := time.Now()
 		if left == 0 || now.Sub(began) > searchWithin {
 			batch.Next = []byte(kv.Key())
@@ -165,11 +165,12 @@ func (x *search) run(ctx context.Context) error {
 			}
 		}
 		batch.Searched++
-		if h := x.look(kv); h != nil {
+		var h *inspectpb.Hit
+		if h, err = x.look(kv); h != nil {
 			batch.Hits = append(batch.Hits, h)
 			left--
 		}
-		return true
+		return err == nil
 	})
 	if err != nil {
 		return err
@@ -179,18 +180,23 @@ func (x *search) run(ctx context.Context) error {
 }
 
 // look returns the hit in a record, nil if there is none.
-func (x *search) look(kv wire.KV) *inspectpb.Hit {
-	f := kv.Fields()
-	if x.find(f.Key) >= 0 {
-		return &inspectpb.Hit{Row: rowOf(kv), Excerpt: excerpt(f.Value, 0)}
+func (x *search) look(e mvcc.Entry) (*inspectpb.Hit, error) {
+	inKey := x.find(e.Key()) >= 0
+	if !inKey && !x.q.Values {
+		return nil, nil
 	}
-	if !x.q.Values {
-		return nil
+	kv, err := x.kv.Load(e)
+	if err != nil {
+		return nil, err
 	}
-	if i := x.find(f.Value); i >= 0 {
-		return &inspectpb.Hit{Row: rowOf(kv), Excerpt: excerpt(f.Value, i), InValue: true}
+	value := kv.Fields().Value
+	if inKey {
+		return &inspectpb.Hit{Row: rowOf(e), Excerpt: excerpt(value, 0)}, nil
 	}
-	return nil
+	if i := x.find(value); i >= 0 {
+		return &inspectpb.Hit{Row: rowOf(e), Excerpt: excerpt(value, i), InValue: true}, nil
+	}
+	return nil, nil
 }
 
 // excerpt returns the part of a value around a position as valid UTF-8.

@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/api/apitest"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -76,7 +77,7 @@ func TestKeyspace(t *testing.T) {
 		require.Empty(t, k.atByte(sum.bytes))
 		require.Equal(t, sum, k.before("l"))
 		var got []string
-		k.each("", func(kv wire.KV) bool {
+		k.each("", func(kv mvcc.Entry) bool {
 			got = append(got, kv.Key())
 			return true
 		})

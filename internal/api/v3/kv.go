@@ -2,6 +2,8 @@ package v3
 
 import (
 	"context"
+	"math"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -57,29 +59,22 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	if err != nil {
 		return nil, err
 	}
-	var reserved *reservation
-	for {
-		v := s.View()
-		if err := mayRead(v, id, &q); err != nil {
-			return nil, reserved.fail(err)
+	var res mvcc.Result
+	v, reserved, err := s.readView(ctx, func(v *machine.View, kv mvcc.View) (int64, error) {
+		err := mayRead(v, id, &q)
+		if err != nil {
+			return 0, err
 		}
 		began := time.Now()
-		res, err := s.pinnedViews.read(v.KV, &q)
-		s.cfg.Metrics.readRanges.observe(time.Since(began), err)
-		if err != nil {
-			return nil, reserved.fail(err)
+		if res, err = s.pinnedViews.read(kv, &q); err != mvcc.ErrAllowance {
+			s.cfg.Metrics.readRanges.observe(time.Since(began), err)
 		}
-		if n := resultSize(&res); reserved == nil && n > smallResponse {
-			if reserved = s.responses.tryReserve(ctx, n); reserved == nil {
-				// The result would take memory while the call waits, so it is read again.
-				if reserved, err = s.responses.reserve(ctx, n); err != nil {
-					return nil, err
-				}
-				continue
-			}
-		}
-		return withReservation(rangeFrame(s.header(v, v.KV.Rev()), &res), reserved), nil
+		return resultSize(&res), err
+	}, func() { res = mvcc.Result{} })
+	if err != nil {
+		return nil, err
 	}
+	return withReservation(rangeFrame(s.header(v, v.KV.Rev()), &res), reserved), nil
 }
 
 func (s *kvServer) put(ctx context.Context, body []byte) (*wire.Frame, error) {
@@ -115,9 +110,6 @@ func (s *kvServer) put(ctx context.Context, body []byte) (*wire.Frame, error) {
 	res, err := s.propose(ctx, wire.KindPut, body)
 	if err != nil {
 		return nil, err
-	}
-	if !p.PrevKV {
-		res.Prev = ""
 	}
 	b := wire.NewBuilder(64 + len(res.Prev))
 	appendHeader(b, s.resultHeader(&res))
@@ -240,29 +232,23 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 	if err != nil {
 		return nil, err
 	}
-	var reserved *reservation
-	for {
-		v := s.View()
+	var res *machine.TxnResult
+	v, reserved, err := s.readView(ctx, func(v *machine.View, kv mvcc.View) (_ int64, err error) {
 		if v.Auth.Enabled {
 			if err := v.Auth.Allow(id, machine.TxnNeeds(nil, t, v.Leases)...); err != nil {
-				return nil, reserved.fail(err)
+				return 0, err
 			}
 		}
-		res, err := machine.ReadTxn(v.KV, t)
-		if err != nil {
-			return nil, reserved.fail(err)
+		if res, err = machine.ReadTxn(kv, t); err != nil {
+			return 0, err
 		}
-		if n := txnSize(res); reserved == nil && n > smallResponse {
-			if reserved = s.responses.tryReserve(ctx, n); reserved == nil {
-				if reserved, err = s.responses.reserve(ctx, n); err != nil {
-					return nil, err
-				}
-				continue
-			}
-		}
-		h := s.header(v, v.KV.Rev())
-		return withReservation(txnFrame(&h, res), reserved), nil
+		return txnSize(res), nil
+	}, func() { res = nil })
+	if err != nil {
+		return nil, err
 	}
+	h := s.header(v, v.KV.Rev())
+	return withReservation(txnFrame(&h, res), reserved), nil
 }
 
 func (s *kvServer) compact(ctx context.Context, body []byte) (*wire.Frame, error) {
@@ -378,23 +364,13 @@ func (s *kvServer) pager(
 		return nil, err
 	}
 	old := q.Revision > 0 && q.Revision < kv.Rev()
-	if pinned, ok := s.pinnedViews.find(q.Revision); old && ok {
-		kv, old = pinned, false
+	if old {
+		if pinned, ok := s.pinnedViews.find(kv, q.Revision); ok {
+			kv, old = pinned, false
+		}
 	}
-	sorted := q.Target != wire.SortByKey || q.Order == wire.SortDescend
-	if old || sorted {
-		// Each page of an old revision would look up every key, and each page in another order
-		// than that of the keys would sort all of them. So the range is read once. The result
-		// refers to records that are in memory in any case.
-		all, err := kv.Range(q)
-		return func(n int) (mvcc.Result, bool, error) {
-			res := all
-			if n < len(all.KVs) {
-				res.KVs, all.KVs = all.KVs[:n:n], all.KVs[n:]
-				return res, false, nil
-			}
-			return res, true, nil
-		}, err
+	if old || q.Target != wire.SortByKey || q.Order == wire.SortDescend {
+		return pagesOfAll(kv, q)
 	}
 	page, left, count := *q, q.Limit, int64(-1)
 	return func(n int) (mvcc.Result, bool, error) {
@@ -417,4 +393,32 @@ func (s *kvServer) pager(
 		page.Key = append([]byte(res.KVs[len(res.KVs)-1].Key()), 0)
 		return res, false, nil
 	}, nil
+}
+
+// pagesOfAll is pager for an old revision, where each page would look up every key, and for another
+// order than that of the keys, where each page would sort all of them. It reads the range once. If
+// many values are only on the disk, it reads these page by page.
+func pagesOfAll(kv mvcc.View, q *wire.RangeRequest) (func(int) (mvcc.Result, bool, error), error) {
+	all, err := kv.Within(&mvcc.Allowance{Bytes: smallResponse}).Range(q)
+	later := err == mvcc.ErrAllowance || err == mvcc.ErrTooLarge
+	if later {
+		keys := *q
+		keys.KeysOnly = true
+		all, err = kv.Within(&mvcc.Allowance{Bytes: math.MaxInt64}).Range(&keys)
+	}
+	rev := q.Revision
+	if rev <= 0 {
+		rev = kv.Rev()
+	}
+	return func(n int) (res mvcc.Result, last bool, err error) {
+		res, n = all, min(n, len(all.KVs))
+		res.KVs, all.KVs = all.KVs[:n:n], all.KVs[n:]
+		if later && !q.KeysOnly {
+			res.KVs, res.Strip = slices.Clone(res.KVs), mvcc.StripNothing
+			for i := 0; i < n && err == nil; i++ {
+				res.KVs[i], err = kv.GetAt(res.KVs[i].Key(), rev)
+			}
+		}
+		return res, len(all.KVs) == 0, err
+	}, err
 }

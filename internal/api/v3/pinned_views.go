@@ -1,7 +1,9 @@
 package v3
 
 import (
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -11,18 +13,27 @@ import (
 // reads the next pages at the same revision, as Kubernetes does, then finds the whole state of
 // that revision. Without a pinned view, each key of an old revision has to be looked up in its
 // history.
+//
+// A view holds all records in memory that were overwritten or evicted since. So it is dropped when
+// these are many, and when no client has used it for a while.
 type pinnedViews struct {
+	newest func() mvcc.View
+
 	mu    sync.Mutex
-	views []mvcc.View // ordered by last use, the latest last
+	views []pinned    // ordered by last use, the latest last
+	timer *time.Timer // runs while there are views
+}
+
+type pinned struct {
+	mvcc.View
+	idle int // checks since the last use
 }
 
 const (
 	maxPinnedViews = 8
-	// in revisions: a view keeps all records in memory that were overwritten since
-	maxPinnedAge = 200_000
+	checkPinsEvery = time.Second
+	maxIdleChecks  = 60
 )
-
-func newPinnedViews() *pinnedViews { return &pinnedViews{} }
 
 // read reads q from v, or from a pinned view if q asks for its revision.
 func (p *pinnedViews) read(v mvcc.View, q *wire.RangeRequest) (mvcc.Result, error) {
@@ -30,7 +41,7 @@ func (p *pinnedViews) read(v mvcc.View, q *wire.RangeRequest) (mvcc.Result, erro
 		if err := v.CheckRev(q.Revision); err != nil {
 			return mvcc.Result{Rev: v.Rev()}, err
 		}
-		if old, ok := p.find(q.Revision); ok {
+		if old, ok := p.find(v, q.Revision); ok {
 			res, err := old.Range(q)
 			res.Rev = v.Rev()
 			return res, err
@@ -43,14 +54,14 @@ func (p *pinnedViews) read(v mvcc.View, q *wire.RangeRequest) (mvcc.Result, erro
 	return res, err
 }
 
-func (p *pinnedViews) find(rev int64) (mvcc.View, bool) {
+// find returns the view of a revision, with the allowance of the newer view v.
+func (p *pinnedViews) find(v mvcc.View, rev int64) (mvcc.View, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i, v := range p.views {
-		if v.Rev() == rev {
-			copy(p.views[i:], p.views[i+1:])
-			p.views[len(p.views)-1] = v
-			return v, true
+	for i, old := range p.views {
+		if old.Rev() == rev && !old.Outdated(v) {
+			p.views = append(slices.Delete(p.views, i, i+1), pinned{View: old.View})
+			return old.Within(v.Allowance()), true
 		}
 	}
 	return mvcc.View{}, false
@@ -59,20 +70,36 @@ func (p *pinnedViews) find(rev int64) (mvcc.View, bool) {
 func (p *pinnedViews) keep(v mvcc.View) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := 0
-	for _, o := range p.views {
-		if o.Rev() == v.Rev() {
-			return
-		}
-		if v.Rev()-o.Rev() <= maxPinnedAge {
-			p.views[n] = o
-			n++
-		}
+	p.views = slices.DeleteFunc(p.views, func(old pinned) bool { return old.Rev() == v.Rev() })
+	if len(p.views) == maxPinnedViews {
+		p.views = slices.Delete(p.views, 0, 1)
 	}
-	if n == maxPinnedViews {
-		copy(p.views, p.views[1:])
-		n--
+	p.views = append(p.views, pinned{View: v})
+	if p.timer == nil {
+		p.timer = time.AfterFunc(checkPinsEvery, p.check)
 	}
-	clear(p.views[n:])
-	p.views = append(p.views[:n], v)
+}
+
+// check drops the views that are not worth their memory.
+func (p *pinnedViews) check() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range p.views {
+		p.views[i].idle++
+	}
+	p.views = slices.DeleteFunc(p.views, func(old pinned) bool {
+		return old.idle > maxIdleChecks || old.Outdated(p.newest())
+	})
+	if p.timer = nil; len(p.views) > 0 {
+		p.timer = time.AfterFunc(checkPinsEvery, p.check)
+	}
+}
+
+// close drops all views, which also ends the timer.
+func (p *pinnedViews) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.views = nil; p.timer != nil && p.timer.Stop() {
+		p.timer = nil
+	}
 }

@@ -302,3 +302,42 @@ func withReservation(f *wire.Frame, r *reservation) *wire.Frame {
 	}
 	return f
 }
+
+// maxStaleReads is how often a read begins again because a compaction has overtaken it.
+const maxStaleReads = 3
+
+// readView calls read with the newest view, and reserves the memory for its response. read must
+// take keys from kv, and return the size of the response. If the call has to wait for memory, drop
+// frees the result, and read is called again afterwards.
+func (s *service) readView(ctx context.Context,
+	read func(v *machine.View, kv mvcc.View) (int64, error), drop func(),
+) (v *machine.View, reserved *reservation, err error) {
+	disk := &mvcc.Allowance{Bytes: smallResponse}
+	for stale := 0; ; {
+		v, disk.Needed = s.View(), 0
+		n, err := read(v, v.KV.Within(disk))
+		switch {
+		case err == mvcc.ErrAllowance:
+			// The values are in memory twice: as they are read, and in the response.
+			disk.Bytes = 2 * disk.Needed
+			n = disk.Bytes
+			_ = reserved.fail(err)
+		case err == wire.ErrCompacted && stale < maxStaleReads &&
+			s.View().KV.CompactRev() > v.KV.CompactRev():
+			stale++ // the compaction may have removed an evicted value of v
+			continue
+		case err != nil:
+			return nil, nil, reserved.fail(err)
+		case reserved != nil || n <= smallResponse:
+			return v, reserved, nil
+		default:
+			if reserved = s.responses.tryReserve(ctx, n); reserved != nil {
+				return v, reserved, nil
+			}
+		}
+		drop()
+		if reserved, err = s.responses.reserve(ctx, n); err != nil {
+			return nil, nil, err
+		}
+	}
+}

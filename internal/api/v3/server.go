@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -171,7 +172,7 @@ func New(b Backend, cfg Config) *Server {
 	c := &service{
 		Backend:     b,
 		cfg:         cfg,
-		pinnedViews: newPinnedViews(),
+		pinnedViews: &pinnedViews{newest: func() mvcc.View { return b.View().KV }},
 		responses:   newResponseBudget(cfg.AnswerBytes),
 		access: &access.GRPC{
 			State:        b,
@@ -262,6 +263,7 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.Stop()
 	<-done
 	s.leads.stop()
+	s.interceptor.pinnedViews.close()
 }
 
 // service has what all services share.

@@ -97,14 +97,16 @@ func (t *Table) Put(b engine.Batch, l Lease) {
 	b.Set(engine.Lease, k, v)
 }
 
-// Delete removes a lease and detaches its keys.
-func (t *Table) Delete(b engine.Batch, id int64) {
-	for _, k := range t.View().Keys(id) {
+// Delete removes a lease. It detaches its keys, and returns them in ascending order.
+func (t *Table) Delete(b engine.Batch, id int64) []string {
+	keys := View{keys: t.keys}.Keys(id) // after a real view, each change would copy nodes
+	for _, k := range keys {
 		t.Detach(id, k)
 	}
-	t.changed = true // after the call of View, which resets it
+	t.changed = true
 	t.leases.Delete(Lease{ID: id})
 	b.Delete(engine.Lease, key(id))
+	return keys
 }
 
 // Attach attaches a key to a lease.

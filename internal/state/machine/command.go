@@ -9,13 +9,14 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/lease"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // command executes one command. If the command is refused, the reason is in r.Err. The returned
 // error means that the engine has failed.
-func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) error {
+func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) {
 	if needsAdmin(c.Kind) {
 		if r.Err = m.auth.View().Admin(identity(c)); r.Err != nil {
 			return nil
@@ -44,8 +45,9 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) error {
 			r.Err = checkPutQuota(m.kv.Peek(), m.limits.View(), &p)
 		}
 		if r.Err == nil {
-			r.Prev = m.put(&p)
+			r.Prev, err = m.put(&p)
 		}
+		return err
 	case wire.KindDeleteRange:
 		d, ok := wire.ParseDelete(c.Body)
 		if !ok {
@@ -58,8 +60,9 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) error {
 			}
 		}
 		if r.Err = m.mayDelete(&d); r.Err == nil {
-			r.Deleted, r.PrevKVs = m.deleteRange(&d)
+			r.Deleted, r.PrevKVs, err = m.deleteRange(&d)
 		}
+		return err
 	case wire.KindTxn:
 		t, ok := wire.ParseTxn(c.Body)
 		if !ok {
@@ -79,7 +82,6 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) error {
 			}
 			m.batch = m.eng.NewBatch()
 		}
-		var err error
 		if r.Txn, r.Err, err = m.txn(t); err != nil {
 			return err
 		}
@@ -177,22 +179,21 @@ func (m *Machine) checkPut(p *wire.PutRequest) error {
 }
 
 // put writes the record and attaches the key to its lease. checkPut must have accepted the put.
-func (m *Machine) put(p *wire.PutRequest) (prev wire.KV) {
+// It returns the previous record if the put asks for it. An error means that the engine has failed.
+func (m *Machine) put(p *wire.PutRequest) (wire.KV, error) {
 	value, id := p.Value, p.Lease
-	if p.IgnoreValue || p.IgnoreLease {
-		f := m.kv.Get(p.Key).Fields()
-		if p.IgnoreValue {
-			value = wire.StringBytes(f.Value)
+	if p.IgnoreValue {
+		kv, err := m.kv.Peek().Load(m.kv.Get(p.Key))
+		if err != nil {
+			return "", err
 		}
-		if p.IgnoreLease {
-			id = f.LeaseID
-		}
+		value = wire.StringBytes(kv.Fields().Value)
 	}
-	prev = m.kv.Put(m.batch, p.Key, value, id)
-	var old int64
-	if prev != "" {
-		old = prev.LeaseID()
+	if p.IgnoreLease {
+		id = m.kv.Get(p.Key).LeaseID()
 	}
+	prev := m.kv.Put(m.batch, p.Key, value, id)
+	old := prev.LeaseID()
 	if old != id {
 		if old != 0 {
 			m.leases.Detach(old, prev.Key())
@@ -201,19 +202,26 @@ func (m *Machine) put(p *wire.PutRequest) (prev wire.KV) {
 			m.leases.Attach(id, string(p.Key))
 		}
 	}
-	return prev
+	if !p.PrevKV {
+		return "", nil
+	}
+	return m.kv.Peek().Load(prev)
 }
 
-func (m *Machine) deleteRange(d *wire.DeleteRequest) (deleted int64, prevs []wire.KV) {
-	deleted = m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End), func(prev wire.KV) {
-		if d.PrevKV {
-			prevs = append(prevs, prev)
+func (m *Machine) deleteRange(d *wire.DeleteRequest) (deleted int64, prevs []wire.KV, err error) {
+	if d.PrevKV {
+		res, err := m.kv.Peek().Range(&wire.RangeRequest{Key: d.Key, End: d.End})
+		if err != nil {
+			return 0, nil, err
 		}
+		prevs = res.KVs
+	}
+	deleted = m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End), func(prev mvcc.Entry) {
 		if id := prev.LeaseID(); id != 0 {
 			m.leases.Detach(id, prev.Key())
 		}
 	})
-	return deleted, prevs
+	return deleted, prevs, nil
 }
 
 func (m *Machine) leaseGrant(q *pb.LeaseGrantRequest, eff *Effects) (lease.Lease, error) {
@@ -238,10 +246,9 @@ func (m *Machine) leaseRevoke(id int64, eff *Effects) error {
 	if !ok {
 		return wire.ErrLeaseNotFound
 	}
-	for _, k := range m.leases.View().Keys(id) {
+	for _, k := range m.leases.Delete(m.batch, id) {
 		m.kv.Delete(m.batch, wire.One(k), nil)
 	}
-	m.leases.Delete(m.batch, id)
 	eff.Leases = append(eff.Leases, LeaseEvent{l, LeaseRevoked})
 	return nil
 }

@@ -156,7 +156,8 @@ func visible(m *Machine) string {
 	v := m.View()
 	fmt.Fprintln(&b, v.KV.Rev(), v.KV.CompactRev(), v.Alarms, v.StorageVersion, v.Downgrade,
 		v.Mirror, v.Applied, v.Term, v.Tree.Index, v.Auth.Revision, v.Auth.Enabled)
-	v.KV.Each(wire.Range{}, func(kv wire.KV) bool {
+	v.KV.Each(wire.Range{}, func(e mvcc.Entry) bool {
+		kv, _ := v.KV.Load(e)
 		fmt.Fprintln(&b, show(kv), v.Leases.Keys(kv.LeaseID()))
 		return true
 	})

@@ -52,7 +52,10 @@ func (v *View) CheckTxnQuota(t *wire.TxnRequest) error {
 	if !v.Limits.Quotas() {
 		return nil
 	}
-	p := chooseBranches(v.KV, t)
+	p, err := chooseBranches(v.KV, t)
+	if err != nil {
+		return nil // the quota is checked again when the txn is applied
+	}
 	return checkTxnQuota(v.KV, v.Limits, t, &p)
 }
 
@@ -144,7 +147,7 @@ func (g *growth) put(p *wire.PutRequest) {
 	key := wire.BytesString(p.Key)
 	keys, bytes := int64(1), int64(len(p.Key)+len(p.Value))
 	if old := g.kv.Get(key); old != "" && !g.deletes(key) {
-		keys, bytes = 0, int64(len(p.Value)-len(old.Fields().Value))
+		keys, bytes = 0, int64(len(p.Value)-old.Meta().ValueSize)
 	}
 	g.set.Covering(key, func(r *limits.Rule) {
 		if !r.Quota() {
@@ -172,7 +175,7 @@ func (g *growth) deletes(key string) bool {
 // skipped.
 func (g *growth) delete(r wire.Range) {
 	key, single := r.Single()
-	var old wire.KV
+	var old mvcc.Entry
 	if single {
 		if old = g.kv.Get(key); old == "" {
 			return
@@ -184,7 +187,7 @@ func (g *growth) delete(r wire.Range) {
 		case !ok:
 		case single:
 			g.of[i].keys--
-			g.of[i].bytes -= int64(len(key) + len(old.Fields().Value))
+			g.of[i].bytes -= int64(len(key) + old.Meta().ValueSize)
 		default:
 			both := r.Intersect(rule.Range())
 			g.of[i].keys -= int64(g.kv.Count(both))

@@ -41,11 +41,12 @@ var (
 // three more for each change.
 const minMoves = 16
 
-// Config must be the same on all members of a cluster.
+// Config must be the same on all members of a cluster, except for Keyspace.
 type Config struct {
 	MinLeaseTTLSeconds int64
 	MaxLearners        int
 	KeepRequests       int // number of writes whose request IDs are remembered; 0 for once.Keep
+	Keyspace           mvcc.Options
 	Sabotage           Sabotage
 }
 
@@ -70,6 +71,7 @@ type Machine struct {
 	mirror    string // prefix of the mirrored v2 keys, "" for no mirror
 	at        uint64 // index of the entry that is being applied
 	batch     engine.Batch
+	warmed    int // records that WarmStep has read since the last view
 	view      atomic.Pointer[View]
 }
 
@@ -98,7 +100,9 @@ type View struct {
 }
 
 // Open reads the state from an engine.
-func Open(cfg Config, eng engine.Engine) (*Machine, error) { return open(cfg, eng, mvcc.Open) }
+func Open(cfg Config, eng engine.Engine) (*Machine, error) {
+	return open(cfg, eng, cfg.Keyspace.Open)
+}
 
 // OpenToFound is Open for a caller that only calls Found. The values of keys stay on the disk, and
 // views do not show them.
@@ -177,6 +181,7 @@ func (m *Machine) Applied() uint64 { return m.applied }
 func (m *Machine) Engine() engine.Engine { return m.eng }
 
 func (m *Machine) publish() {
+	m.warmed = 0
 	m.view.Store(&View{KV: m.kv.View(), Leases: m.leases.View(), Alarms: m.alarms.list(),
 		Cluster: m.config.View(),
 		Tree:    m.tree.View(), Auth: m.auth.View(), Limits: m.limits.View(),
@@ -214,10 +219,10 @@ func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 		eff.Changes = append(eff.Changes, changes...)
 	}
 	eff.Events = append(eff.Events, m.tree.TakeEvents()...)
-	m.kv.FreeSlabs(minMoves + 3*len(changes))
 	if err := m.commitBatch(); err != nil {
 		return err
 	}
+	m.kv.FreeMemory(minMoves + 3*len(changes))
 	m.publish()
 	return nil
 }
@@ -362,3 +367,28 @@ func (m *Machine) CompactionResumed() bool { return m.kv.Resumed() }
 
 // Compacted returns the revision of the last finished compaction, or -1.
 func (m *Machine) Compacted() int64 { return m.kv.Finished() }
+
+// Warming reports whether WarmStep has something to do.
+func (m *Machine) Warming() bool { return m.kv.Warming() }
+
+// WarmStep reads about n of the values into memory that Open has left on the disk. It is called
+// like CompactStep.
+func (m *Machine) WarmStep(n int) error {
+	err := m.kv.Warm(n)
+	// After each view, the index has to copy the nodes that it changes.
+	if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
+		m.publish()
+	}
+	return err
+}
+
+// SaveDue reports whether SaveStep has something to do.
+func (m *Machine) SaveDue() bool { return m.kv.SaveDue() }
+
+// SaveStep saves about n more keys of the index, which makes the next Open fast. done reports that
+// these were the last ones. It is called like CompactStep.
+func (m *Machine) SaveStep(n int) (done bool, err error) {
+	b := m.eng.NewBatch()
+	done = m.kv.Save(b, n)
+	return done, m.eng.Commit(b)
+}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -186,7 +187,8 @@ func TestTranscripts(t *testing.T) {
 			case "state":
 				var b strings.Builder
 				v := s.m.View()
-				v.KV.Each(wire.Range{}, func(kv wire.KV) bool {
+				v.KV.Each(wire.Range{}, func(e mvcc.Entry) bool {
+					kv, _ := v.KV.Load(e)
 					fmt.Fprintln(&b, show(kv))
 					return true
 				})

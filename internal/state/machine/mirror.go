@@ -40,11 +40,7 @@ func (m *Machine) setMirror(prefix string) error {
 	if prefix != "" {
 		taken := m.mirror != "" && (strings.HasPrefix(prefix+"/", m.mirror+"/") ||
 			strings.HasPrefix(m.mirror+"/", prefix+"/"))
-		m.kv.Peek().Each(mirrorRange(prefix), func(wire.KV) bool {
-			taken = true
-			return false
-		})
-		if taken {
+		if taken || m.kv.Peek().Count(mirrorRange(prefix)) > 0 {
 			return status.Errorf(codes.FailedPrecondition,
 				"cairn: the v2 keys cannot be mirrored below %q: there are keys already",
 				prefix+"/")

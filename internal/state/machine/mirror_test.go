@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -44,7 +45,8 @@ func TestMirror(t *testing.T) {
 		return do(kind, b).Results[0].Err
 	}
 	all := func() (out []string) {
-		m.View().KV.Each(wire.Range{Lo: "\x00"}, func(kv wire.KV) bool {
+		m.View().KV.Each(wire.Range{Lo: "\x00"}, func(e mvcc.Entry) bool {
+			kv, _ := m.View().KV.Load(e)
 			f := kv.Fields()
 			out = append(out, fmt.Sprintf("%s=%s@%d", kv.Key(), f.Value, f.ModRevision))
 			return true

@@ -186,7 +186,7 @@ const (
 func details(c *wire.Command, r *Result) uint64 {
 	switch c.Kind {
 	case wire.KindPut:
-		if p, _ := wire.ParsePut(c.Body); p.PrevKV && r.Prev != "" {
+		if r.Prev != "" {
 			return answerLost
 		}
 	case wire.KindDeleteRange:

@@ -26,53 +26,58 @@ func (p *path) branch(t *wire.TxnRequest) []wire.Op {
 	return t.Failure
 }
 
-func chooseBranches(v mvcc.View, t *wire.TxnRequest) path {
-	p := path{succeeded: true}
-	for i := range t.Compare {
-		if !holds(v, &t.Compare[i]) {
-			p.succeeded = false
-			break
+// chooseBranches evaluates the compares. An error means that a value could not be read.
+func chooseBranches(v mvcc.View, t *wire.TxnRequest) (p path, err error) {
+	p.succeeded = true
+	for i := 0; i < len(t.Compare) && p.succeeded; i++ {
+		if p.succeeded, err = holds(v, &t.Compare[i]); err != nil {
+			return p, err
 		}
 	}
 	for _, op := range p.branch(t) {
 		if op.Txn != nil {
-			p.nested = append(p.nested, chooseBranches(v, op.Txn))
+			nested, err := chooseBranches(v, op.Txn)
+			if err != nil {
+				return p, err
+			}
+			p.nested = append(p.nested, nested)
 		}
 	}
-	return p
+	return p, nil
 }
 
 // holds evaluates one compare. It must be true for every key of the range. An empty range is
 // treated as a missing key.
-func holds(v mvcc.View, c *wire.Compare) bool {
+func holds(v mvcc.View, c *wire.Compare) (all bool, err error) {
 	r := wire.ParseRange(c.Key, c.End)
 	if key, ok := r.Single(); ok {
-		return holdsFor(v.Get(key), c)
+		return holdsFor(v, v.Get(key), c)
 	}
-	found, all := false, true
+	found := false
 	if !r.Empty() {
-		v.Each(r, func(kv wire.KV) bool {
+		v.Each(r, func(e mvcc.Entry) bool {
 			found = true
-			all = holdsFor(kv, c)
+			all, err = holdsFor(v, e, c)
 			return all
 		})
 	}
 	if !found {
-		return holdsFor("", c)
+		return holdsFor(v, "", c)
 	}
-	return all
+	return all, err
 }
 
-func holdsFor(kv wire.KV, c *wire.Compare) bool {
-	f := kv.Fields()
+func holdsFor(v mvcc.View, e mvcc.Entry, c *wire.Compare) (bool, error) {
+	f := e.Meta()
 	var have int64
 	result := 0
 	switch c.Target {
 	case wire.CompareValue:
+		kv, err := v.Load(e)
 		if kv == "" {
-			return false // a missing value equals nothing and differs from nothing
+			return false, err // a missing value equals nothing and differs from nothing
 		}
-		result = cmp.Compare(f.Value, wire.BytesString(c.Value))
+		result = cmp.Compare(kv.Fields().Value, wire.BytesString(c.Value))
 	case wire.CompareVersion:
 		have = f.Version
 	case wire.CompareCreate:
@@ -88,22 +93,25 @@ func holdsFor(kv wire.KV, c *wire.Compare) bool {
 	}
 	switch c.Result {
 	case wire.Equal:
-		return result == 0
+		return result == 0, nil
 	case wire.NotEqual:
-		return result != 0
+		return result != 0, nil
 	case wire.Greater:
-		return result > 0
+		return result > 0, nil
 	case wire.Less:
-		return result < 0
+		return result < 0, nil
 	}
-	return true
+	return true, nil
 }
 
 // txn executes a txn that may write. refused is the reason why it has no effect. err means that the
 // engine has failed, and that a part of the txn may have been executed.
 func (m *Machine) txn(t *wire.TxnRequest) (res *TxnResult, refused, err error) {
 	before := m.kv.Peek()
-	p := chooseBranches(before, t)
+	p, err := chooseBranches(before, t)
+	if err != nil {
+		return nil, nil, err
+	}
 	if err := checkPath(before, t, &p, m); err != nil {
 		return nil, err, nil
 	}
@@ -119,7 +127,10 @@ func (m *Machine) txn(t *wire.TxnRequest) (res *TxnResult, refused, err error) {
 
 // ReadTxn executes a txn that only reads, on a view.
 func ReadTxn(v mvcc.View, t *wire.TxnRequest) (*TxnResult, error) {
-	p := chooseBranches(v, t)
+	p, err := chooseBranches(v, t)
+	if err != nil {
+		return nil, err
+	}
 	if err := checkPath(v, t, &p, nil); err != nil {
 		return nil, err
 	}
@@ -175,31 +186,26 @@ func (m *Machine) execute(t *wire.TxnRequest, p *path) (*TxnResult, error) {
 	nested := p.nested
 	for _, op := range ops {
 		var r OpResult
+		var err error
 		switch {
 		case op.Range != nil:
-			out, err := m.kv.Peek().Range(op.Range)
-			if err != nil {
-				// The path was checked, so only reading an old record can have failed.
-				return nil, err
-			}
-			r.Range, r.Rev = &out, out.Rev
+			r.Range = new(mvcc.Result)
+			*r.Range, err = m.kv.Peek().Range(op.Range)
 		case op.Put != nil:
-			prev := m.put(op.Put)
 			r.Put = true
-			if op.Put.PrevKV {
-				r.Prev = prev
-			}
-			r.Rev = m.kv.Peek().Rev()
+			r.Prev, err = m.put(op.Put)
 		case op.Delete != nil:
 			r.Delete = true
-			r.Deleted, r.PrevKVs = m.deleteRange(op.Delete)
-			r.Rev = m.kv.Peek().Rev()
+			r.Deleted, r.PrevKVs, err = m.deleteRange(op.Delete)
 		case op.Txn != nil:
-			var err error
-			if r.Txn, err = m.execute(op.Txn, &nested[0]); err != nil {
-				return nil, err
-			}
+			r.Txn, err = m.execute(op.Txn, &nested[0])
 			nested = nested[1:]
+		}
+		if err != nil {
+			return nil, err // the path was checked, so the engine has failed
+		}
+		if r.Range != nil || r.Put || r.Delete {
+			r.Rev = m.kv.Peek().Rev()
 		}
 		res.Ops = append(res.Ops, r)
 	}

@@ -12,140 +12,228 @@ import (
 // points into its slab: as long as a view or a watcher uses the record, Go keeps the slab. When
 // most records of a slab are dead, evacuate moves the others to a new slab.
 //
-// A header of 16 bytes precedes each record: the number of its slab, its length, its sub-revision
-// (which the record itself does not contain), and whether it was released. Only the arena reads the
-// last field.
+// A record whose value was evicted is a stub: it has all other fields. Stubs, tombstones and
+// records with short values have slabs of their own, which are never evicted.
 type arena struct {
-	slabs  []slab
-	free   []uint32 // numbers of unused slabs
-	cur    uint32   // the slab that new records go to
-	sparse []uint32 // slabs whose records evacuate moves
-	at     int      // position in the first slab of sparse
+	slabSize int
+	slabs    []slab    // number 0 is never used
+	free     []uint32  // numbers of unused slabs
+	cur      [2]uint32 // for each class, the slab that new records go to
+	bytes    [2]int64  // for each class, the size of its slabs
+	freed    int64     // size of all slabs that were ever freed
+	sparse   []uint32  // slabs whose records evacuate moves
+	at       int       // position in the first slab of sparse
+	hand     uint32    // the slab that was evicted last
 }
+
+// class tells whether the values in a slab can be evicted.
+type class uint8
+
+const (
+	fixed class = iota
+	evictable
+)
 
 type slab struct {
 	buf    []byte
 	used   int
 	live   int // bytes of records that the index refers to
-	queued bool
+	class  class
+	queued bool // the slab is in arena.sparse
+}
+
+// header precedes each record in its slab. Only slab changes, and only the arena reads it.
+type header struct {
+	slab    uint32 // 0 after the record was released
+	size    uint32 // of the record
+	sub     uint32 // sub-revision, which the record itself does not contain
+	evicted uint32 // for a stub the size of the value, else 0
 }
 
 const (
-	slabSize   = 128 << 10
-	slabHeader = 16
-	// Records of at least ownSlab bytes get a slab of their own.
-	ownSlab = slabSize / 8
-	// released marks a record that the index no longer refers to, in the last field of its header.
-	released = 1
+	headerSize  = int(unsafe.Sizeof(header{}))
+	minSlabSize = 256
+	maxSlabSize = 128 << 10
+	// spareSlabs is how many sparse slabs wait before their records are moved. Meanwhile most of
+	// these records are overwritten, if the keyspace is small.
+	spareSlabs = 256
 )
+
+// newArena returns an arena for about the given number of bytes.
+func newArena(memory int64) arena {
+	size := min(max(memory/(8*spareSlabs), minSlabSize), maxSlabSize)
+	return arena{slabSize: int(size) &^ 7, slabs: make([]slab, 1)}
+}
+
+// classOf returns the class of a record with a value of n bytes. To evict a value of 32 bytes saves
+// too little.
+func (a *arena) classOf(n int) class {
+	if n > 32*a.slabSize/maxSlabSize {
+		return evictable
+	}
+	return fixed
+}
 
 // make encodes a record with the sub-revision sub.
 func (a *arena) make(f *wire.Fields, sub int64) wire.KV {
-	n := wire.SizeKV(f)
-	b := wire.AppendKV(a.alloc(n, sub), f)
-	return wire.KV(wire.BytesString(b))
+	h := header{size: uint32(wire.SizeKV(f)), sub: uint32(sub)}
+	return wire.KV(wire.BytesString(wire.AppendKV(a.alloc(a.classOf(len(f.Value)), h), f)))
 }
 
-// copy copies a record into the arena.
-func (a *arena) copy(kv wire.KV, sub int64) wire.KV {
-	b := append(a.alloc(len(kv), sub), kv...)
-	return wire.KV(wire.BytesString(b))
+// stub is make without the value, unless that is short.
+func (a *arena) stub(f wire.Fields, sub int64) wire.KV {
+	evicted := a.dropValue(&f)
+	h := header{size: uint32(wire.SizeKV(&f)), sub: uint32(sub), evicted: evicted}
+	return wire.KV(wire.BytesString(wire.AppendKV(a.alloc(fixed, h), &f)))
 }
 
-func footprint(n int) int { return slabHeader + (n+7)&^7 }
+// dropValue removes a value that can be evicted, and returns its size.
+func (a *arena) dropValue(f *wire.Fields) (evicted uint32) {
+	if a.classOf(len(f.Value)) == evictable {
+		evicted, f.Value = uint32(len(f.Value)), ""
+	}
+	return evicted
+}
 
-// alloc returns an empty slice with space for n bytes. n must not be 0: the address of a slice
-// without capacity is undefined, and so its header could not be found.
-func (a *arena) alloc(n int, sub int64) []byte {
+// copy copies an encoded record into the arena.
+func (a *arena) copy(kv wire.KV, c class, h header) wire.KV {
+	h.size = uint32(len(kv))
+	return wire.KV(wire.BytesString(append(a.alloc(c, h), kv...)))
+}
+
+// moved returns a copy of a record of the arena.
+func (a *arena) moved(kv wire.KV) wire.KV {
+	h := headerOf(kv)
+	return a.copy(kv, a.slabs[h.slab].class, *h)
+}
+
+func footprint(n int) int { return headerSize + (n+3)&^3 }
+
+// alloc returns an empty slice with space for h.size bytes. That must not be 0: the address of a
+// slice without capacity is undefined, and so its header could not be found.
+func (a *arena) alloc(c class, h header) []byte {
+	n := int(h.size)
 	need := footprint(n)
-	id := a.cur
-	switch {
-	case need >= ownSlab:
-		id = a.open(need)
-	case len(a.slabs) == 0 || a.slabs[id].used+need > len(a.slabs[id].buf):
-		old := a.cur
-		id = a.open(slabSize)
-		a.cur = id
-		if int(old) < len(a.slabs) && old != id {
+	h.slab = a.cur[c]
+	switch old := h.slab; {
+	case need >= max(a.slabSize/8, minSlabSize): // a large record gets a slab of its own
+		h.slab = a.open(c, need)
+	case a.slabs[old].used+need > len(a.slabs[old].buf):
+		h.slab = a.open(c, a.slabSize)
+		if a.cur[c] = h.slab; old != 0 {
 			a.look(old)
 		}
 	}
-	s := &a.slabs[id]
-	at := s.used
+	s := &a.slabs[h.slab]
+	*(*header)(unsafe.Pointer(&s.buf[s.used])) = h
+	at := s.used + headerSize
 	s.used += need
 	s.live += need
-	binary.NativeEndian.PutUint32(s.buf[at:], id)
-	binary.NativeEndian.PutUint32(s.buf[at+4:], uint32(n))
-	binary.NativeEndian.PutUint32(s.buf[at+8:], uint32(sub))
-	at += slabHeader
 	return s.buf[at : at : at+n]
 }
 
-func (a *arena) open(size int) uint32 {
+func (a *arena) open(c class, size int) uint32 {
+	s := slab{buf: make([]byte, size), class: c}
+	a.bytes[c] += int64(size)
 	if k := len(a.free); k > 0 {
 		id := a.free[k-1]
-		a.free = a.free[:k-1]
-		a.slabs[id] = slab{buf: make([]byte, size)}
+		a.free, a.slabs[id] = a.free[:k-1], s
 		return id
 	}
-	a.slabs = append(a.slabs, slab{buf: make([]byte, size)})
+	a.slabs = append(a.slabs, s)
 	return uint32(len(a.slabs) - 1)
 }
 
 // release marks a record as dead. The index must no longer refer to it.
 func (a *arena) release(kv wire.KV) {
-	h := header(kv)
-	h[3] = released
-	id := h[0]
+	h := headerOf(kv)
+	id := h.slab
+	h.slab = 0
 	a.slabs[id].live -= footprint(len(kv))
-	if id != a.cur {
-		a.look(id)
-	}
+	a.look(id)
 }
 
-// header returns the header of a record of the arena.
-func header(kv wire.KV) *[4]uint32 {
-	return (*[4]uint32)(unsafe.Add(unsafe.Pointer(unsafe.StringData(string(kv))), -slabHeader))
+// headerOf returns the header of a record of the arena.
+func headerOf(kv wire.KV) *header {
+	return (*header)(unsafe.Add(unsafe.Pointer(unsafe.StringData(string(kv))), -headerSize))
+}
+
+// withHeader copies a record from elsewhere, so that it may stand among records of the arena.
+func withHeader(kv wire.KV) wire.KV {
+	b := append(make([]byte, headerSize, footprint(len(kv))), kv...)
+	return wire.KV(wire.BytesString(b[headerSize:]))
 }
 
 // subOf returns the sub-revision of a record of the arena.
-func subOf(kv wire.KV) int64 { return int64(header(kv)[2]) }
+func subOf(kv wire.KV) int64 { return int64(headerOf(kv).sub) }
 
-// look frees a slab without live records, and queues a slab with mostly dead ones. It must not be
-// called for the slab that new records go to.
+// evictedOf returns the size of the value if a record of the arena is a stub, else 0.
+func evictedOf(kv wire.KV) int { return int(headerOf(kv).evicted) }
+
+// look frees a slab without live records, and queues a slab with mostly dead ones.
 func (a *arena) look(id uint32) {
 	s := &a.slabs[id]
 	switch {
-	case s.live == 0 && !s.queued:
-		*s = slab{}
-		a.free = append(a.free, id)
+	case id == a.cur[s.class]:
+	case s.live == 0:
+		a.bytes[s.class] -= int64(len(s.buf))
+		a.freed += int64(len(s.buf))
+		if *s = (slab{queued: s.queued}); !s.queued {
+			a.free = append(a.free, id)
+		}
 	case !s.queued && s.live*2 < s.used:
 		s.queued = true
 		a.sparse = append(a.sparse, id)
 	}
 }
 
+// visit calls fn for the record at a position of a slab, if it is live. It returns the position of
+// the next record.
+func visit(buf []byte, at int, fn func(wire.KV)) (next int) {
+	size := int(binary.NativeEndian.Uint32(buf[at+4:]))
+	if kv := wire.KV(wire.BytesString(buf[at+headerSize:][:size])); headerOf(kv).slab != 0 {
+		fn(kv)
+	}
+	return at + footprint(size)
+}
+
 // evacuate examines up to n records in slabs with mostly dead records. It calls move for each live
-// one.
+// one, which must release it.
 func (a *arena) evacuate(n int, move func(wire.KV)) {
-	for ; n > 0 && len(a.sparse) > 0; n-- {
+	for ; n > 0 && len(a.sparse) > spareSlabs*a.slabSize/maxSlabSize; n-- {
 		id := a.sparse[0]
-		buf, used := a.slabs[id].buf, a.slabs[id].used
-		if a.at == used || a.slabs[id].live == 0 {
-			a.sparse = a.sparse[1:]
-			a.at = 0
-			a.slabs[id].queued = false
-			a.look(id)
+		if a.slabs[id].live > 0 {
+			a.at = visit(a.slabs[id].buf, a.at, move)
 			continue
 		}
-		dead := binary.NativeEndian.Uint32(buf[a.at+12:]) == released
-		size := int(binary.NativeEndian.Uint32(buf[a.at+4:]))
-		kv := wire.KV(wire.BytesString(buf[a.at+slabHeader : a.at+slabHeader+size]))
-		a.at += footprint(size)
-		if !dead {
-			move(kv)
+		a.sparse, a.at = a.sparse[1:], 0
+		a.slabs[id].queued = false
+		a.look(id)
+	}
+}
+
+// evict frees one of the older slabs with values; there must be one. It calls move for each live
+// record, which must release it.
+//
+// The hand goes round all slabs. A new slab takes the number that was freed last, so it lies behind
+// the hand and stays for a whole round.
+func (a *arena) evict(move func(wire.KV)) {
+	for {
+		if a.hand = (a.hand + 1) % uint32(len(a.slabs)); a.slabs[a.hand].class == evictable {
+			break
 		}
 	}
+	s := a.slabs[a.hand]
+	// While it is the current slab, look neither queues nor frees it.
+	cur := a.cur[evictable]
+	a.cur[evictable] = a.hand
+	for at := 0; at < s.used; {
+		at = visit(s.buf, at, move)
+	}
+	if a.cur[evictable] = cur; cur == a.hand {
+		a.cur[evictable] = 0
+	}
+	a.look(a.hand)
 }
 
 // sameRecord reports whether two records are the same string in memory.

@@ -186,4 +186,5 @@ func (s *Store) trim(b engine.Batch, key string, rev int64) (removed int) {
 func (s *Store) drop(b engine.Batch, v version) {
 	s.scratch = wire.AppendRevKey(s.scratch[:0], v.rev(), v.tombstone)
 	b.Delete(engine.Key, s.scratch)
+	s.stored--
 }

@@ -1,8 +1,10 @@
 package mvcc
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
+	"sort"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -12,9 +14,12 @@ import (
 // it reads all records since the first revision.
 const fewKeys = 256
 
+// historyBytes is the size of records from which History reads no further revision.
+const historyBytes = 1 << 20
+
 // History returns the changes of the keys in r from revision from to revision to, both included, in
-// order. It returns only whole transactions, and stops after maxRevs revisions. next is the
-// revision to continue from, or to+1 at the end.
+// order. It returns only whole transactions, and stops after maxRevs revisions or historyBytes
+// bytes. next is the revision to continue from, or to+1 at the end.
 //
 // A compaction may remove records during the call. So the caller must check afterwards that from is
 // still above the compaction revision, and ignore the result if it is not.
@@ -28,109 +33,132 @@ func (v View) History(
 	if from > to || r.Empty() {
 		return nil, to + 1, nil
 	}
-	if vers, ok := v.versionsOf(r, from, to); ok {
-		changes, next, err = v.fromIndex(vers, to, maxRevs)
+	h := historyPage{view: v, prev: prev, revs: maxRevs, next: to + 1}
+	if vers, ok := v.versionsOf(r, from, to, maxRevs); ok {
+		err = h.fromIndex(vers)
 	} else {
-		changes, next, err = v.fromRecords(r, from, to, maxRevs)
+		err = h.fromRecords(r, from, to)
 	}
 	if err != nil {
 		return nil, 0, err
 	}
-	if prev {
-		for i := range changes {
-			// A created key has no previous record. A compacted previous record is left out.
-			if f := changes[i].KV.Fields(); f.CreateRevision == changes[i].Rev.Main {
-				continue
-			}
-			if kv, err := v.GetAt(changes[i].KV.Key(), changes[i].Rev.Main-1); err == nil &&
-				changes[i].Rev.Main > 1 {
-				changes[i].Prev = kv
-			}
-		}
+	return h.changes, h.next, nil
+}
+
+// Previous returns the record that a key had before a change. It is "" if the change has created
+// the key, or if that record is compacted.
+func (v View) Previous(c *wire.Change) (wire.KV, error) {
+	if c.Rev.Main <= 1 || c.KV.Fields().CreateRevision == c.Rev.Main {
+		return "", nil
 	}
-	return changes, next, nil
+	kv, err := v.GetAt(c.KV.Key(), c.Rev.Main-1)
+	if err == wire.ErrCompacted {
+		return "", nil
+	}
+	return kv, err
+}
+
+// historyPage collects the result of History.
+type historyPage struct {
+	view    View
+	prev    bool
+	revs    int   // how many more revisions may be read
+	bytes   int   // size of the records so far
+	last    int64 // revision of the last record
+	next    int64
+	changes []wire.Change
+}
+
+// fits reports whether the page takes a record of a revision. If not, the page ends before it.
+func (h *historyPage) fits(rev int64) bool {
+	if rev != h.last {
+		if h.revs == 0 || h.bytes >= historyBytes {
+			h.next = rev
+			return false
+		}
+		h.revs, h.last = h.revs-1, rev
+	}
+	return true
+}
+
+func (h *historyPage) add(c wire.Change) (err error) {
+	if h.prev {
+		c.Prev, err = h.view.Previous(&c)
+	}
+	h.bytes += len(c.KV) + len(c.Prev)
+	h.changes = append(h.changes, c)
+	return err
 }
 
 type keyVersion struct {
 	version
-	key string
-	kv  wire.KV // the record, or "" if it must be read from the engine
+	of *item
 }
 
-// versionsOf returns the versions of all keys in a range with few keys.
-func (v View) versionsOf(r wire.Range, from, to int64) (out []keyVersion, ok bool) {
+// versionsOf returns the versions of all keys in a range with few keys. It may leave out those
+// behind the first maxRevs+1 revisions.
+func (v View) versionsOf(r wire.Range, from, to int64, maxRevs int) (out []keyVersion, ok bool) {
 	if v.root.count(r) > fewKeys {
 		return nil, false
 	}
 	seen := 0
 	v.root.ascend(r, false, func(it *item) bool {
 		seen++
-		n := it.newest()
-		if n.main >= from && n.main <= to {
-			out = append(out, keyVersion{n, it.kv.Key(), it.kv})
-		}
 		if it.hist != nil {
-			for i := len(it.hist.older) - 1; i >= 0 && it.hist.older[i].main >= from; i-- {
-				if o := it.hist.older[i]; o.main <= to {
-					out = append(out, keyVersion{version: o, key: it.kv.Key()})
+			older := it.hist.older
+			i := sort.Search(len(older), func(i int) bool { return older[i].main >= from })
+			for revs := 0; i < len(older) && older[i].main <= to; i++ {
+				out = append(out, keyVersion{older[i], it})
+				if i == 0 || older[i-1].main != older[i].main {
+					if revs++; revs > maxRevs {
+						to = older[i].main
+					}
 				}
 			}
 		}
-		return seen <= 4*fewKeys
+		if n := it.newest(); n.main >= from && n.main <= to {
+			out = append(out, keyVersion{n, it})
+		}
+		return seen <= 4*fewKeys && len(out) <= manyVersions
 	})
-	if seen > 4*fewKeys {
+	if seen > 4*fewKeys || len(out) > manyVersions {
 		return nil, false
 	}
 	slices.SortFunc(out, func(a, b keyVersion) int { return a.rev().Compare(b.rev()) })
 	return out, true
 }
 
-func (v View) fromIndex(
-	vers []keyVersion, to int64, maxRevs int,
-) (changes []wire.Change, next int64, err error) {
-	revs, last := 0, int64(0)
-	for _, kv := range vers {
-		if kv.main != last {
-			if revs == maxRevs {
-				return changes, kv.main, nil
-			}
-			revs, last = revs+1, kv.main
+// manyVersions is the number of changes from which it is cheaper to read all records than to sort
+// the changes again for each page.
+const manyVersions = 8192
+
+func (h *historyPage) fromIndex(vers []keyVersion) error {
+	for _, x := range vers {
+		if !h.fits(x.main) {
+			break
 		}
-		c := wire.Change{Rev: kv.rev(), KV: kv.kv}
-		switch {
-		case kv.kv != "":
-		case kv.tombstone:
-			c.KV = wire.Tombstone(kv.key)
-		default:
-			if c.KV, err = v.read(kv.version); err != nil {
-				return nil, 0, err
-			}
+		kv, err := h.view.record(x.of, x.version)
+		if err == wire.ErrCompacted && x.main == h.view.compactRev {
+			continue // a later change of the key in the same transaction has replaced it
 		}
-		changes = append(changes, c)
+		if err == nil {
+			err = h.add(wire.Change{Rev: x.rev(), KV: kv})
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return changes, to + 1, nil
+	return nil
 }
 
-func (v View) fromRecords(
-	r wire.Range, from, to int64, maxRevs int,
-) (changes []wire.Change, next int64, err error) {
+func (h *historyPage) fromRecords(r wire.Range, from, to int64) error {
 	lo := binary.BigEndian.AppendUint64(nil, uint64(from))
 	hi := binary.BigEndian.AppendUint64(nil, uint64(to+1))
-	next = to + 1
-	revs, last := 0, int64(0)
 	var bad error
-	err = v.eng.Scan(engine.Key, lo, hi, func(k, val []byte) bool {
+	err := h.view.eng.Scan(engine.Key, lo, hi, func(k, val []byte) bool {
 		rev, tomb, err := wire.ParseRevKey(k)
-		if err != nil {
-			bad = err
+		if bad = err; err != nil || !h.fits(rev.Main) {
 			return false
-		}
-		if rev.Main != last {
-			if revs == maxRevs {
-				next = rev.Main
-				return false
-			}
-			revs, last = revs+1, rev.Main
 		}
 		if len(val) == 0 || !r.Contains(wire.KV(wire.BytesString(val)).Key()) {
 			return true
@@ -139,11 +167,8 @@ func (v View) fromRecords(
 		if tomb {
 			kv = wire.Tombstone(kv.Key())
 		}
-		changes = append(changes, wire.Change{Rev: rev, KV: kv})
-		return true
+		bad = h.add(wire.Change{Rev: rev, KV: kv})
+		return bad == nil
 	})
-	if err == nil {
-		err = bad
-	}
-	return changes, next, err
+	return cmp.Or(err, bad)
 }

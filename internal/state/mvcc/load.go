@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -11,23 +12,11 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// loadOptions limits the memory that loading needs. Sizes are bytes of records.
-type loadOptions struct {
-	chunk int // records that are sorted at once
-	// unmerged is the size of new runs from which they are merged before the end. Until then they
-	// keep records that later runs have replaced.
-	unmerged int
-	noValues bool // the index gets the records without their values
-}
-
-var defaultLoad = loadOptions{chunk: 8 << 20, unmerged: 384 << 20}
-
 // loader rebuilds the index from the records in the engine. They come in the order of revisions.
 // The loader sorts each chunk of them by key, merges the sorted runs, and builds the index from its
 // leaves upwards. It never has to search the index.
 type loader struct {
 	store *Store
-	opts  loadOptions
 
 	chunk []loaded
 	bytes []byte  // the records of chunk
@@ -37,19 +26,33 @@ type loader struct {
 	runs     []run
 	merged   int // bytes of the records that the last merge has left
 	unmerged int // bytes of the records in runs since then
+
+	index  builder
+	ages   ages
+	leased []Entry
 }
 
 // loaded is a record of the chunk.
 type loaded struct {
 	version
-	from int // position in loader.bytes
-	to   int
+	from    int // position in loader.bytes
+	to      int
+	class   class
+	evicted uint32 // as in header
 }
 
-// load reads all records. It calls attach, unless that is nil, for every live key with a lease.
-func (l *loader) load(attach func(lease int64, key string)) error {
+// loadIndex makes the index from a saved one, which may be the zero value, and the records behind
+// it. If it succeeds, it calls attach, unless that is nil, for every live key with a lease.
+func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)) error {
+	s.index, s.records = newTree(), newArena(s.opts.Memory)
+	s.rev, s.stored, s.unsaved = max(saved.rev, 1), 0, 0
+	l := loader{store: s, index: builder{tree: &s.index}}
+	var from []byte
+	if saved.rev > 0 {
+		from = binary.BigEndian.AppendUint64(nil, uint64(saved.rev)+1)
+	}
 	var bad error
-	err := l.store.eng.Scan(engine.Key, nil, nil, func(k, v []byte) bool {
+	err := s.eng.Scan(engine.Key, from, nil, func(k, v []byte) bool {
 		bad = l.add(k, v)
 		return bad == nil
 	})
@@ -57,20 +60,72 @@ func (l *loader) load(attach func(lease int64, key string)) error {
 		return err
 	}
 	l.endChunk()
-	b := builder{tree: &l.store.index}
-	mergeRuns(&l.store.records, l.runs, func(it item) {
-		if !it.live() {
-			b.add(it, weight{})
-			return
+	if err := l.build(saved); err != nil {
+		return err
+	}
+	for _, e := range l.leased {
+		if attach != nil {
+			attach(e.LeaseID(), strings.Clone(e.Key())) // the key must not hold its slab
 		}
-		f := it.kv.Fields()
-		b.add(it, weigh(len(f.Key), len(f.Value)))
-		if f.LeaseID != 0 && attach != nil {
-			attach(f.LeaseID, f.Key)
-		}
-	})
-	b.finish()
+	}
+	s.made = s.stored
+	s.FreeMemory(0)
+	s.warming = l.ages.newest(s.memory().room())
 	return nil
+}
+
+// build merges the saved index and the runs.
+func (l *loader) build(saved savedIndex) error {
+	s := l.store
+	l.ages.shift = uint(bits.Len64(uint64(s.rev) / uint64(len(l.ages.bytes))))
+	later := newMerger(&s.records, l.runs)
+	emit := func(it item) {
+		f := it.kv.Fields()
+		l.emit(it, &f)
+	}
+	if saved.rev > 0 {
+		err := saved.each(s.eng, &s.records, func(it item, f *wire.Fields) bool {
+			for later.more() && later.key() < f.Key {
+				emit(later.next())
+			}
+			switch {
+			case later.more() && later.key() == f.Key:
+				emit(later.join(it, saved.rev, later.next()))
+			case f.ModRevision > saved.rev || it.hist != nil && it.hist.rev.Main > saved.rev:
+				return false // its record is missing
+			default:
+				l.emit(it, f)
+			}
+			return true
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for later.more() {
+		emit(later.next())
+	}
+	l.index.finish()
+	return nil
+}
+
+// emit adds the item of the next key to the index. f has the fields of its record.
+func (l *loader) emit(it item, f *wire.Fields) {
+	if l.store.stored++; it.hist != nil {
+		l.store.stored += int64(len(it.hist.older))
+	}
+	if !it.live() {
+		l.index.add(it, weight{})
+		return
+	}
+	evicted := evictedOf(it.kv)
+	l.index.add(it, weigh(len(f.Key), len(f.Value)+evicted))
+	if evicted > 0 {
+		l.ages.add(max(f.ModRevision, 0), len(it.kv)+evicted)
+	}
+	if f.LeaseID != 0 {
+		l.leased = append(l.leased, Entry(it.kv))
+	}
 }
 
 // add checks a record of the engine, and copies it into the chunk.
@@ -85,31 +140,35 @@ func (l *loader) add(k, v []byte) error {
 		return nil
 	}
 	kv := wire.KV(wire.BytesString(v))
-	if err := kv.Check(); err != nil {
+	var f wire.Fields
+	if err := kv.Parse(&f); err != nil {
 		return fmt.Errorf("mvcc: record %v: %w", rev, err)
 	}
-	if !tomb && (kv.IsTombstone() || kv.ModRevision() != rev.Main) {
-		return fmt.Errorf("mvcc: record %v belongs to revision %d", rev, kv.ModRevision())
+	if !tomb && (kv.IsTombstone() || f.ModRevision != rev.Main) {
+		return fmt.Errorf("mvcc: record %v belongs to revision %d", rev, f.ModRevision)
 	}
 	if tomb && !kv.IsTombstone() {
-		kv = wire.Tombstone(kv.Key())
+		kv, f = wire.Tombstone(f.Key), wire.Fields{Key: f.Key}
 	}
-	if len(l.bytes)+len(kv) > l.opts.chunk {
+	if len(l.bytes)+len(kv) > l.store.opts.chunk {
 		l.endChunk()
 	}
 	from := len(l.bytes)
 	if from+len(kv) > cap(l.bytes) { // append would grow in many small steps
-		l.bytes = slices.Grow(l.bytes, min(3*from, l.opts.chunk-from))
+		l.bytes = slices.Grow(l.bytes, min(3*from, l.store.opts.chunk-from))
 	}
-	if l.opts.noValues {
-		f := kv.Fields()
-		f.Value = ""
+	s := l.store
+	one := loaded{version: version{rev.Main, int32(rev.Sub), tomb}, from: from}
+	// The size of the index is not known yet, so it gets half of the budget.
+	if s.opts.noValues || s.records.bytes[evictable] >= s.opts.Memory/2 {
+		one.evicted = s.records.dropValue(&f)
 		l.bytes = wire.AppendKV(l.bytes, &f)
 	} else {
 		l.bytes = append(l.bytes, kv...)
 	}
-	l.chunk = append(l.chunk, loaded{version{rev.Main, int32(rev.Sub), tomb}, from, len(l.bytes)})
-	l.store.made++
+	one.to, one.class = len(l.bytes), s.records.classOf(len(f.Value))
+	l.chunk = append(l.chunk, one)
+	s.unsaved += int64(effort(len(v)))
 	return nil
 }
 
@@ -138,7 +197,7 @@ func (l *loader) endChunk() {
 	}
 	l.chunk, l.bytes = l.chunk[:0], l.bytes[:0]
 	l.runs = append(l.runs, run{items, items[0].kv.Key(), len(l.runs)})
-	if l.unmerged > max(l.opts.unmerged, l.merged/2) {
+	if l.unmerged > max(l.store.opts.unmerged, l.merged/2) {
 		l.merge()
 	}
 }
@@ -147,8 +206,10 @@ func (l *loader) endChunk() {
 // the arena.
 func (l *loader) item(records []place) item {
 	last := len(records) - 1
-	rev := l.chunk[records[last].n].rev()
-	kv := l.store.records.copy(l.record(records[last].n), rev.Sub)
+	newest := &l.chunk[records[last].n]
+	rev := newest.rev()
+	kv := l.store.records.copy(l.record(records[last].n), newest.class,
+		header{sub: uint32(rev.Sub), evicted: newest.evicted})
 	l.unmerged += len(kv)
 	if last == 0 {
 		return new(item).successor(kv, rev)
@@ -168,10 +229,11 @@ func (l *loader) merge() {
 	}
 	items := make([]item, 0, n)
 	l.merged, l.unmerged = 0, 0
-	mergeRuns(&l.store.records, l.runs, func(it item) {
+	for m := newMerger(&l.store.records, l.runs); m.more(); {
+		it := m.next()
 		items = append(items, it)
 		l.merged += len(it.kv)
-	})
+	}
 	l.runs = []run{{items: items, key: items[0].kv.Key()}}
 }
 

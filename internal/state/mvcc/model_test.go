@@ -74,14 +74,16 @@ type pair struct {
 	rng   *rand.Rand
 	eng   engine.Engine
 	store *Store
+	opts  Options
 	model model
 }
 
 func newPair(t *testing.T, seed uint64) *pair {
 	eng := mem.New()
-	s, err := Open(eng, nil)
+	opts := Options{Memory: []int64{0, 1, 6000}[seed%3], SaveAfter: 20}
+	s, err := opts.Open(eng, nil)
 	require.NoError(t, err)
-	return &pair{t: t, rng: rand.New(rand.NewPCG(seed, 1)), eng: eng, store: s,
+	return &pair{t: t, opts: opts, rng: rand.New(rand.NewPCG(seed, 1)), eng: eng, store: s,
 		model: model{rev: 1, compact: -1, keys: map[string][]wire.Change{}}}
 }
 
@@ -132,6 +134,12 @@ func (p *pair) write() {
 		if c.KV.Fields().CreateRevision == c.Rev.Main {
 			want = ""
 		}
+		if c.PrevEvicted > 0 {
+			require.Len(p.t, want.Fields().Value, c.PrevEvicted)
+			var err error
+			c.Prev, err = p.store.Peek().Previous(&c)
+			require.NoError(p.t, err)
+		}
 		require.Equal(p.t, want, c.Prev)
 	}
 	require.NoError(p.t, p.eng.Commit(b))
@@ -161,10 +169,22 @@ func (p *pair) step() {
 	require.NoError(p.t, p.eng.Commit(b))
 }
 
+// keep takes a step of warming, and one of saving the index.
+func (p *pair) keep() {
+	if p.store.Warming() {
+		require.NoError(p.t, p.store.Warm(1+p.rng.IntN(20)))
+	}
+	if p.store.SaveDue() {
+		b := p.eng.NewBatch()
+		p.store.Save(b, 1+p.rng.IntN(20))
+		require.NoError(p.t, p.eng.Commit(b))
+	}
+}
+
 func (p *pair) reopen() {
 	leases := map[string]int64{}
-	small := loadOptions{chunk: 1 << p.rng.IntN(16), unmerged: 1 << p.rng.IntN(16)}
-	s, err := open(p.eng, func(l int64, k string) { leases[k] = l }, small)
+	p.opts.chunk, p.opts.unmerged = 1<<p.rng.IntN(16), 1<<p.rng.IntN(16)
+	s, err := p.opts.Open(p.eng, func(l int64, k string) { leases[k] = l })
 	require.NoError(p.t, err)
 	p.store = s
 	for _, kv := range p.model.live(wire.Range{}, p.model.rev) {
@@ -339,7 +359,7 @@ func (p *pair) checkArena() {
 // limit.
 func TestArenaStaysDense(t *testing.T) {
 	eng := mem.New()
-	s, err := Open(eng, nil)
+	s, err := Options{Memory: 16 << 20}.Open(eng, nil)
 	require.NoError(t, err)
 	rng := rand.New(rand.NewPCG(1, 1))
 	const keys, size = 4000, 300
@@ -350,14 +370,14 @@ func TestArenaStaysDense(t *testing.T) {
 			s.End()
 		}
 		s.TakeChanges()
-		s.FreeSlabs(3 * 1000)
+		s.FreeMemory(3 * 1000)
 		s.View()
 	}
 	total := 0
 	for _, x := range s.records.slabs {
 		total += len(x.buf)
 	}
-	require.Less(t, total, keys*footprint(size+48)*2+4*slabSize)
+	require.Less(t, total, keys*footprint(size+48)*2+4*maxSlabSize)
 	require.Greater(t, total, keys*size)
 }
 
@@ -378,13 +398,13 @@ func TestAgainstModel(t *testing.T) {
 				case 1, 2, 3:
 					p.step()
 				case 4:
-					if i%10 == 0 {
-						p.reopen()
-					}
+					p.reopen()
 				default:
 					p.write()
 				}
-				p.store.FreeSlabs(p.rng.IntN(40))
+				p.keep()
+				p.store.FreeMemory(p.rng.IntN(40))
+				require.GreaterOrEqual(t, p.store.memory().room(), int64(0))
 				v := p.store.View()
 				p.check(v, p.model.rev, p.model.compact)
 				p.checkHistory(v)
@@ -404,7 +424,16 @@ func TestAgainstModel(t *testing.T) {
 			// A view that was taken long ago still shows its own state.
 			for _, k := range old {
 				var got []wire.KV
-				k.v.Each(wire.Range{}, func(kv wire.KV) bool { got = append(got, kv); return true })
+				k.v.Each(wire.Range{}, func(e Entry) bool {
+					kv, err := k.v.Load(e)
+					if err != nil { // only an evicted value that is compacted since
+						require.Equal(t, wire.ErrCompacted, err)
+						require.Less(t, k.rev, p.model.compact)
+						kv = p.model.at(e.Key(), k.rev)
+					}
+					got = append(got, kv)
+					return true
+				})
 				m := model{keys: map[string][]wire.Change{}}
 				for key, cs := range p.model.keys {
 					for _, c := range cs {
@@ -427,8 +456,14 @@ func TestCompactionLeavesWhatIsNeeded(t *testing.T) {
 		p := newPair(t, 1000+seed)
 		for range 200 {
 			p.write()
-			if p.rng.IntN(20) == 0 {
+			p.keep()
+			switch p.rng.IntN(20) {
+			case 0:
 				p.compact()
+			case 1:
+				p.reopen()
+			case 2, 3, 4:
+				p.step()
 			}
 		}
 		for {
@@ -524,7 +559,7 @@ func TestEngineFailureIsPassedOn(t *testing.T) {
 func TestTreeCountsAndOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	tr := newTree()
-	var records arena
+	records := newArena(1 << 30)
 	alive := map[string]bool{}
 	dead := map[string]bool{}
 	sizes := map[string]int64{}
@@ -533,7 +568,8 @@ func TestTreeCountsAndOrder(t *testing.T) {
 		switch {
 		case alive[k]:
 			tr.updateLive(wire.One(k), func(it *item) bool {
-				*it = it.successor(records.copy(wire.Tombstone(k), 0), wire.Rev{Main: int64(i + 2)})
+				*it = it.successor(records.make(&wire.Fields{Key: k}, 0),
+					wire.Rev{Main: int64(i + 2)})
 				return true
 			})
 			delete(alive, k)
@@ -624,7 +660,7 @@ func TestWeightOfWhatIsLoadedInChunks(t *testing.T) {
 	for range 2 {
 		require.Equal(t, bytes, s.View().Bytes(wire.Range{}))
 		require.EqualValues(t, keys, s.View().Count(wire.Range{}))
-		s, err = open(eng, nil, loadOptions{chunk: 64 << 10, unmerged: 256 << 10})
+		s, err = Options{chunk: 64 << 10, unmerged: 256 << 10}.Open(eng, nil)
 		require.NoError(t, err)
 	}
 }
@@ -669,8 +705,8 @@ func TestLoadedIndexIsTheWrittenOne(t *testing.T) {
 		return lines
 	}
 	require.Greater(t, len(dump(written)), builtFill*builtFill)
-	for _, opts := range []loadOptions{defaultLoad, {chunk: 500, unmerged: 1e9}, {chunk: 9000}} {
-		loaded, err := open(eng, nil, opts)
+	for _, opts := range []Options{{}, {chunk: 500, unmerged: 1e9}, {chunk: 9000, unmerged: 1}} {
+		loaded, err := opts.Open(eng, nil)
 		require.NoError(t, err)
 		require.Equal(t, dump(written), dump(loaded), "%+v", opts)
 	}

@@ -2,26 +2,26 @@ package mvcc
 
 import "github.com/cairn-kv/cairn/internal/wire"
 
-// At returns the record of key number n of r, counted from 0, or "" if r has fewer live keys. It is
+// At returns the entry of key number n of r, counted from 0, or "" if r has fewer live keys. It is
 // the inverse of Count, and takes O(log n) as well.
-func (v View) At(r wire.Range, n int) wire.KV {
+func (v View) At(r wire.Range, n int) Entry {
 	if r.Empty() || n < 0 {
 		return ""
 	}
 	return inside(r, v.root.seek(int64(v.root.rank(r.Lo)+n), liveOf))
 }
 
-// AtByte returns the record that contains byte number n of the live keys in r and their values,
+// AtByte returns the entry that contains byte number n of the live keys in r and their values,
 // counted from 0, or "" if r has fewer bytes. It is the inverse of Bytes. Evenly spaced bytes find
 // every prefix that has a noticeable part of the whole.
-func (v View) AtByte(r wire.Range, n int64) wire.KV {
+func (v View) AtByte(r wire.Range, n int64) Entry {
 	if r.Empty() || n < 0 {
 		return ""
 	}
 	return inside(r, v.root.seek(v.root.bytesBefore(r.Lo)+n, bytesOf))
 }
 
-func inside(r wire.Range, kv wire.KV) wire.KV {
+func inside(r wire.Range, kv Entry) Entry {
 	if kv == "" || !r.Contains(kv.Key()) {
 		return ""
 	}
@@ -31,9 +31,9 @@ func inside(r wire.Range, kv wire.KV) wire.KV {
 func liveOf(w weight) int64  { return int64(w.live) }
 func bytesOf(w weight) int64 { return w.bytes }
 
-// seek returns the first live record for which the sum of all weights up to it is above at, or ""
+// seek returns the first live entry for which the sum of all weights up to it is above at, or ""
 // if there is none.
-func (n *node) seek(at int64, of func(weight) int64) wire.KV {
+func (n *node) seek(at int64, of func(weight) int64) Entry {
 	if at >= of(n.weight) {
 		return ""
 	}
@@ -50,17 +50,17 @@ func (n *node) seek(at int64, of func(weight) int64) wire.KV {
 	for i := range n.items {
 		w := of(n.items[i].weight())
 		if at < w {
-			return n.items[i].kv
+			return Entry(n.items[i].kv)
 		}
 		at -= w
 	}
 	return ""
 }
 
-// EachBack calls fn for the live records of r in descending order, until fn returns false.
-func (v View) EachBack(r wire.Range, fn func(wire.KV) bool) {
+// EachBack calls fn for the live entries of r in descending order, until fn returns false.
+func (v View) EachBack(r wire.Range, fn func(Entry) bool) {
 	if !r.Empty() {
-		v.root.descend(r, func(it *item) bool { return !it.live() || fn(it.kv) })
+		v.root.descend(r, func(it *item) bool { return !it.live() || fn(Entry(it.kv)) })
 	}
 }
 
@@ -93,19 +93,13 @@ func (v View) Versions(key string, before int64, n int) (out []Version, more boo
 		if len(out) == n {
 			return out, true, nil
 		}
-		one := Version{Rev: ver.rev(), KV: it.kv}
-		switch {
-		case ver == newest:
-		case ver.tombstone:
-			one.KV = wire.Tombstone(key)
-		default:
-			if one.KV, err = v.read(ver); err == wire.ErrCompacted {
-				return out, false, nil
-			} else if err != nil {
-				return nil, false, err
-			}
+		kv, err := v.record(&it, ver)
+		if err == wire.ErrCompacted {
+			break
+		} else if err != nil {
+			return nil, false, err
 		}
-		out = append(out, one)
+		out = append(out, Version{ver.rev(), kv})
 	}
 	return out, false, nil
 }

@@ -21,10 +21,10 @@ func TestPositions(t *testing.T) {
 			want := p.model.live(r, p.model.rev)
 			at := int64(0)
 			for i, kv := range want {
-				require.Equal(t, kv, v.At(r, i))
+				require.Equal(t, Entry(kv), v.At(r, i))
 				f := kv.Fields()
 				for range len(f.Key) + len(f.Value) {
-					require.Equal(t, kv, v.AtByte(r, at))
+					require.Equal(t, Entry(kv), v.AtByte(r, at))
 					at++
 				}
 			}
@@ -34,8 +34,8 @@ func TestPositions(t *testing.T) {
 			require.Empty(t, v.At(r, -1))
 			require.Empty(t, v.AtByte(r, -1))
 			var back []wire.KV
-			v.EachBack(r, func(kv wire.KV) bool {
-				back = append([]wire.KV{kv}, back...)
+			v.EachBack(r, func(e Entry) bool {
+				back = append([]wire.KV{wire.KV(e)}, back...)
 				return true
 			})
 			require.Equal(t, len(want), len(back))

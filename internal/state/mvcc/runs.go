@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"math"
 	"slices"
 	"strings"
 )
@@ -17,36 +18,56 @@ func (r *run) before(o *run) bool {
 	return c < 0 || c == 0 && r.age < o.age
 }
 
-// mergeRuns calls emit once for each key of the runs, in ascending order. It releases the records
+// merger returns one item for each key of some runs, in ascending order. It releases the records
 // that a later run replaces.
-func mergeRuns(records *arena, runs []run, emit func(item)) {
+type merger struct {
+	records *arena
+	heap    []run
+}
+
+func newMerger(records *arena, runs []run) *merger {
 	for i := len(runs)/2 - 1; i >= 0; i-- {
 		siftDown(runs, i)
 	}
-	next := func() item {
-		r := &runs[0]
-		it := r.items[0]
-		if r.items = r.items[1:]; len(r.items) > 0 {
-			r.key = r.items[0].kv.Key()
-		} else {
-			*r, runs = runs[len(runs)-1], runs[:len(runs)-1]
-		}
-		siftDown(runs, 0)
-		return it
+	return &merger{records, runs}
+}
+
+func (m *merger) more() bool  { return len(m.heap) > 0 }
+func (m *merger) key() string { return m.heap[0].key }
+
+func (m *merger) next() item {
+	key := m.key()
+	it := m.pop()
+	for m.more() && m.key() == key {
+		it = m.join(it, math.MaxInt64, m.pop())
 	}
-	for len(runs) > 0 {
-		key := runs[0].key
-		it := next()
-		for len(runs) > 0 && runs[0].key == key {
-			old, later := it, next()
-			it = old.successor(later.kv, later.rev())
-			if later.hist != nil {
-				it.hist.older = append(it.hist.older, later.hist.older...)
-			}
-			records.release(old.kv)
-		}
-		emit(it)
+	return it
+}
+
+func (m *merger) pop() item {
+	r := &m.heap[0]
+	it := r.items[0]
+	if r.items = r.items[1:]; len(r.items) > 0 {
+		r.key = r.items[0].kv.Key()
+	} else {
+		*r, m.heap = m.heap[len(m.heap)-1], m.heap[:len(m.heap)-1]
 	}
+	siftDown(m.heap, 0)
+	return it
+}
+
+// join returns an item with the versions of old up to revision rev, and all versions of later.
+func (m *merger) join(old item, rev int64, later item) item {
+	it := old.successor(later.kv, later.rev())
+	h := it.hist
+	for n := len(h.older); n > 0 && h.older[n-1].main > rev; n-- {
+		h.older = h.older[:n-1]
+	}
+	if later.hist != nil {
+		h.older = append(h.older, later.hist.older...)
+	}
+	m.records.release(old.kv)
+	return it
 }
 
 // siftDown moves run i to its place in a binary heap.

@@ -1,13 +1,15 @@
 // Package mvcc is the keyspace with its history. An index in memory has the newest record of every
-// key. Older records are in the engine, under their revisions. Views show both at one moment and
-// never change.
+// key. All records are in the engine, under their revisions. Views show both at one moment and
+// never change. If the memory is not enough, the index evicts the values that were written first.
 //
 // The package does not know clients, clocks, the log, or when leases end. It only puts, deletes and
 // compacts.
 package mvcc
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -22,6 +24,8 @@ var (
 // Store is the keyspace for its writer. Only one goroutine may use it; all others use views.
 type Store struct {
 	eng        engine.Engine
+	opts       Options
+	id         *byte // tells the views of this store from those of others
 	index      tree
 	records    arena
 	rev        int64 // revision of the last transaction that changed something
@@ -29,32 +33,54 @@ type Store struct {
 	finished   int64 // the last compaction whose records are removed
 	physical   []compaction
 	made       int64 // records written since the last compaction; after a start, all records
+	stored     int64 // records that the index knows
+
+	saved   savedIndex
+	saving  *saving // nil unless a save is under way
+	unsaved int64   // effort to read the records behind the saved index
+	warming warming
 
 	sub     int64 // number of changes in the open transaction
 	changes []wire.Change
 	scratch []byte
 }
 
+// Options change the speed and the memory of a store, but none of its results. Members of a cluster
+// may have different ones.
+type Options struct {
+	// Memory is the budget for the index and the values, in bytes. 0 stands for 1 GiB.
+	Memory int64
+	// SaveAfter is the least number of new records for which the index is saved. 0 stands for
+	// 50,000, which a start reads in a tenth of a second.
+	SaveAfter int64
+
+	chunk int // bytes of records that a start sorts at once; 0 stands for 8 MiB
+	// unmerged is the size of sorted records from which a start merges them before the end. Until
+	// then it keeps records that later ones have replaced. 0 stands for 384 MiB.
+	unmerged int
+	noValues bool // the start evicts all values
+}
+
 // Open rebuilds the index from the engine. It calls attach for every live key with a lease, in the
 // order of keys.
-func Open(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
-	return open(eng, attach, defaultLoad)
-}
-
-// OpenKeys is Open for a caller that reads and writes no value. It checks all records, and needs
-// memory only for their keys.
-func OpenKeys(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
-	opts := defaultLoad
-	opts.noValues = true
-	return open(eng, attach, opts)
-}
-
-func open(eng engine.Engine, attach func(int64, string), opts loadOptions) (*Store, error) {
-	s := &Store{eng: eng, index: newTree(), rev: 1, compactRev: -1, finished: -1}
-	if err := s.load(attach, opts); err != nil {
+func (o Options) Open(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
+	o.Memory, o.SaveAfter = cmp.Or(o.Memory, 1<<30), cmp.Or(o.SaveAfter, 50_000)
+	o.chunk, o.unmerged = cmp.Or(o.chunk, 8<<20), cmp.Or(o.unmerged, 384<<20)
+	s := &Store{eng: eng, opts: o, id: new(byte), compactRev: -1, finished: -1}
+	if err := s.load(attach); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+// Open is Options.Open with the default options.
+func Open(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
+	return Options{}.Open(eng, attach)
+}
+
+// OpenKeys is Open for a caller that needs few values. It keeps only the keys in memory.
+func OpenKeys(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
+	return Options{noValues: true}.Open(eng, attach)
 }
 
 // Rev returns the revision of the last transaction that changed something, and 1 for a new store.
@@ -66,80 +92,85 @@ func (s *Store) CompactRev() int64 { return s.compactRev }
 // Wrote reports whether the open transaction has changed something.
 func (s *Store) Wrote() bool { return s.sub > 0 }
 
-// Put writes a record in the open transaction. It returns the previous record, or "" if the key did
-// not exist.
-func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev wire.KV) {
-	rev := wire.Rev{Main: s.rev + 1, Sub: s.sub}
-	s.sub++
-	var kv, before wire.KV
+// Put writes a record in the open transaction. It returns the previous entry.
+func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev Entry) {
+	c := wire.Change{Rev: s.nextRev()}
 	s.index.update(wire.BytesString(key), func(old item) (item, weight) {
 		f := wire.Fields{Key: wire.BytesString(key), Value: wire.BytesString(value),
-			CreateRevision: rev.Main, ModRevision: rev.Main, Version: 1, LeaseID: lease}
+			CreateRevision: c.Rev.Main, ModRevision: c.Rev.Main, Version: 1, LeaseID: lease}
 		delta := weigh(len(key), len(value))
-		if old.kv != "" && old.live() {
-			o := old.kv.Fields()
+		if prev = live(old, old.kv != ""); prev != "" {
+			o := prev.Meta()
 			f.CreateRevision, f.Version = o.CreateRevision, o.Version+1
-			prev, delta = old.kv, weight{bytes: int64(len(value) - len(o.Value))}
+			delta = weight{bytes: int64(len(value) - o.ValueSize)}
 		}
-		if f.CreateRevision != rev.Main {
-			before = s.before(&old, rev.Main)
+		if f.CreateRevision != c.Rev.Main {
+			s.setPrev(&c, &old)
 		}
-		kv = s.records.make(&f, rev.Sub)
+		c.KV = s.records.make(&f, c.Rev.Sub)
 		if old.kv != "" {
 			s.records.release(old.kv)
 		}
-		return old.successor(kv, rev), delta
+		return old.successor(c.KV, c.Rev), delta
 	})
-	s.scratch = wire.AppendRevKey(s.scratch[:0], rev, false)
-	b.Set(engine.Key, s.scratch, kv.Bytes())
-	s.changes = append(s.changes, wire.Change{Rev: rev, KV: kv, Prev: before})
-	s.made++
+	s.write(b, &c, false)
 	return prev
 }
 
-// before returns the record that a key had before the transaction with revision rev. Watchers get
-// it as the previous record, also if the transaction changes the key twice.
-func (s *Store) before(it *item, rev int64) wire.KV {
-	if it.kv == "" || it.rev().Main < rev {
-		if it.kv == "" || !it.live() {
-			return ""
+func (s *Store) nextRev() wire.Rev {
+	s.sub++
+	return wire.Rev{Main: s.rev + 1, Sub: s.sub - 1}
+}
+
+// write gives a change to the engine and to the watchers.
+func (s *Store) write(b engine.Batch, c *wire.Change, deleted bool) {
+	s.scratch = wire.AppendRevKey(s.scratch[:0], c.Rev, deleted)
+	b.Set(engine.Key, s.scratch, c.KV.Bytes())
+	s.changes = append(s.changes, *c)
+	s.made++
+	s.stored++
+	s.unsaved += int64(effort(len(c.KV)))
+}
+
+// setPrev gives a change the record that a live key had before the transaction. Watchers get it as
+// the previous record, also if the transaction changes the key twice.
+func (s *Store) setPrev(c *wire.Change, it *item) {
+	if it.kv.ModRevision() < c.Rev.Main {
+		if c.PrevEvicted = evictedOf(it.kv); c.PrevEvicted == 0 {
+			c.Prev = it.kv
 		}
-		return it.kv
+		return
 	}
 	// The key was already changed in this transaction. Its first change has the record.
-	key, first := it.kv.Key(), wire.KV("")
-	for i := len(s.changes) - 1; i >= 0 && s.changes[i].Rev.Main == rev; i-- {
-		if s.changes[i].KV.Key() == key {
-			first = s.changes[i].Prev
+	key := it.kv.Key()
+	for i := len(s.changes) - 1; i >= 0 && s.changes[i].Rev.Main == c.Rev.Main; i-- {
+		if first := &s.changes[i]; first.KV.Key() == key {
+			c.Prev, c.PrevEvicted = first.Prev, first.PrevEvicted
 		}
 	}
-	return first
 }
 
 // Delete deletes the live keys of r in the open transaction, in ascending order. It calls fn,
-// unless it is nil, with each deleted record.
-func (s *Store) Delete(b engine.Batch, r wire.Range, fn func(prev wire.KV)) (deleted int64) {
-	if n := s.index.root.count(r); n > 1 {
-		s.changes = append(make([]wire.Change, 0, len(s.changes)+n), s.changes...)
+// unless it is nil, with each deleted entry.
+func (s *Store) Delete(b engine.Batch, r wire.Range, fn func(prev Entry)) (deleted int64) {
+	n := s.index.root.count(r)
+	if n == 0 {
+		return 0
 	}
+	s.changes = slices.Grow(s.changes, n)
 	s.index.updateLive(r, func(it *item) bool {
-		rev := wire.Rev{Main: s.rev + 1, Sub: s.sub}
-		s.sub++
-		prev, before := it.kv, s.before(it, rev.Main)
-		kv := s.records.make(&wire.Fields{Key: prev.Key()}, rev.Sub)
+		c, prev := wire.Change{Rev: s.nextRev()}, it.kv
+		s.setPrev(&c, it)
+		c.KV = s.records.make(&wire.Fields{Key: prev.Key()}, c.Rev.Sub)
 		s.records.release(prev)
-		*it = it.successor(kv, rev)
-		s.scratch = wire.AppendRevKey(s.scratch[:0], rev, true)
-		b.Set(engine.Key, s.scratch, kv.Bytes())
-		s.changes = append(s.changes, wire.Change{Rev: rev, KV: kv, Prev: before})
+		*it = it.successor(c.KV, c.Rev)
+		s.write(b, &c, true)
 		if fn != nil {
-			fn(prev)
+			fn(Entry(prev))
 		}
-		deleted++
 		return true
 	})
-	s.made += deleted
-	return deleted
+	return int64(n)
 }
 
 // End closes the open transaction. The revision grows by one if the transaction has changed
@@ -151,21 +182,6 @@ func (s *Store) End() {
 	}
 }
 
-// FreeSlabs examines up to n records in sparsely used memory and moves the live ones together, so
-// that the memory can be freed. Readers notice nothing.
-func (s *Store) FreeSlabs(n int) {
-	s.records.evacuate(n, func(kv wire.KV) {
-		s.index.update(kv.Key(), func(it item) (item, weight) {
-			if !sameRecord(it.kv, kv) {
-				panic("mvcc: a record that the index does not refer to was not released")
-			}
-			it.kv = s.records.copy(kv, subOf(kv))
-			return it, weight{}
-		})
-		s.records.release(kv)
-	})
-}
-
 // TakeChanges returns the changes since its last call, in the order of revisions.
 func (s *Store) TakeChanges() []wire.Change {
 	c := s.changes
@@ -173,15 +189,15 @@ func (s *Store) TakeChanges() []wire.Change {
 	return c
 }
 
-// Get returns the newest record of a key, with the changes of the open transaction, or "" if the
+// Get returns the entry of a key, with the changes of the open transaction, or "" if the
 // key does not exist.
-func (s *Store) Get(key []byte) wire.KV { return live(s.index.root.get(wire.BytesString(key))) }
+func (s *Store) Get(key []byte) Entry { return live(s.index.root.get(wire.BytesString(key))) }
 
-func live(it item, ok bool) wire.KV {
+func live(it item, ok bool) Entry {
 	if !ok || !it.live() {
 		return ""
 	}
-	return it.kv
+	return Entry(it.kv)
 }
 
 // Peek returns a view with the changes of the open transaction. It is valid until the next write.
@@ -198,10 +214,11 @@ func (s *Store) View() View {
 	if s.sub > 0 {
 		panic("mvcc: a view was asked for inside a transaction")
 	}
-	return View{root: s.index.freeze(), rev: s.rev, compactRev: s.compactRev, eng: s.eng}
+	return View{root: s.index.freeze(), rev: s.rev, compactRev: s.compactRev, eng: s.eng,
+		store: s.id, memory: s.memory()}
 }
 
-func (s *Store) load(attach func(int64, string), opts loadOptions) error {
+func (s *Store) load(attach func(int64, string)) error {
 	for _, m := range []struct {
 		name []byte
 		to   *int64
@@ -220,9 +237,11 @@ func (s *Store) load(attach func(int64, string), opts loadOptions) error {
 		*m.to = r.Main
 	}
 	s.compactRev = max(s.compactRev, s.finished)
-	l := loader{store: s, opts: opts}
-	if err := l.load(attach); err != nil {
-		return err
+	s.saved = findSaved(s.eng)
+	if s.saved.rev < max(s.compactRev, 1) || s.loadIndex(s.saved, attach) != nil {
+		if err := s.loadIndex(savedIndex{}, attach); err != nil {
+			return err
+		}
 	}
 	s.rev = max(s.rev, s.compactRev)
 	if s.finished < s.compactRev {

@@ -88,7 +88,7 @@ func (it *item) weight() weight {
 		return weight{}
 	}
 	f := it.kv.Fields()
-	return weigh(len(f.Key), len(f.Value))
+	return weigh(len(f.Key), len(f.Value)+evictedOf(it.kv))
 }
 
 type node struct {
@@ -342,9 +342,6 @@ func (n *node) size() int {
 // updateLive calls fn for every live item in r, in ascending order. fn may change the item, and
 // returns whether the key is now deleted.
 func (t *tree) updateLive(r wire.Range, fn func(*item) (dead bool)) {
-	if r.Empty() || t.root.count(r) == 0 {
-		return
-	}
 	t.root = t.own(t.root)
 	t.updateBelow(t.root, r, fn)
 }
@@ -404,6 +401,12 @@ func (n *node) rank(key string) int {
 
 // count returns the number of live keys in r.
 func (n *node) count(r wire.Range) int {
+	if key, ok := r.Single(); ok {
+		if live(n.get(key)) == "" {
+			return 0
+		}
+		return 1
+	}
 	if r.Empty() {
 		return 0
 	}

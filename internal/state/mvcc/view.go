@@ -10,13 +10,16 @@ import (
 )
 
 // View is the keyspace at one moment. It never changes, and any number of goroutines may use it.
-// Older records are read from the engine. If a compaction has removed them since, the read returns
-// ErrCompacted.
+// Older records and evicted values are read from the engine. If a compaction has removed them
+// since, the read returns ErrCompacted.
 type View struct {
 	root       *node
 	rev        int64
 	compactRev int64
 	eng        engine.Engine
+	store      *byte // Store.id
+	memory     Memory
+	allowance  *Allowance // nil for no limit
 }
 
 // Rev returns the revision of the view.
@@ -28,8 +31,8 @@ func (v View) CompactRev() int64 { return v.compactRev }
 // Keys returns the number of live keys.
 func (v View) Keys() int { return v.root.live }
 
-// Get returns the newest record of a key, or "" if the key does not exist.
-func (v View) Get(key string) wire.KV { return live(v.root.get(key)) }
+// Get returns the entry of a key, or "" if the key does not exist.
+func (v View) Get(key string) Entry { return live(v.root.get(key)) }
 
 // Count returns the number of live keys in r.
 func (v View) Count(r wire.Range) int { return v.root.count(r) }
@@ -38,9 +41,9 @@ func (v View) Count(r wire.Range) int { return v.root.count(r) }
 // however large the range is.
 func (v View) Bytes(r wire.Range) int64 { return v.root.bytesIn(r) }
 
-// Each calls fn for the live records of r in ascending order, until fn returns false.
-func (v View) Each(r wire.Range, fn func(wire.KV) bool) {
-	v.root.ascend(r, true, func(it *item) bool { return !it.live() || fn(it.kv) })
+// Each calls fn for the entries of r in ascending order, until fn returns false.
+func (v View) Each(r wire.Range, fn func(Entry) bool) {
+	v.root.ascend(r, true, func(it *item) bool { return !it.live() || fn(Entry(it.kv)) })
 }
 
 // Strip says which fields are left out of the records in a response.
@@ -55,7 +58,7 @@ const (
 
 // Result is the result of a range request, without its header.
 type Result struct {
-	KVs   []wire.KV
+	KVs   []wire.KV // they may lack the fields that Strip names
 	Strip Strip
 	More  bool
 	Count int64
@@ -105,14 +108,24 @@ func (v View) Range(q *wire.RangeRequest) (Result, error) {
 	if q.Filtered() {
 		res.KVs = filter(res.KVs, q)
 	}
+	byValue := q.Target == wire.SortByValue
+	if byValue {
+		if err := v.loadAll(res.KVs); err != nil {
+			return Result{Rev: v.rev}, err
+		}
+	}
 	order(res.KVs, q)
 	if limit > 0 && len(res.KVs) > limit {
 		res.KVs, res.More = res.KVs[:limit], true
 	}
-	if q.KeysOnly {
+	switch {
+	case q.KeysOnly && byValue:
+		res.Strip = StripValue
+	case q.KeysOnly:
 		res.Strip = StripValueAndLease
-		if q.Target == wire.SortByValue {
-			res.Strip = StripValue
+	case !byValue:
+		if err := v.loadAll(res.KVs); err != nil {
+			return Result{Rev: v.rev}, err
 		}
 	}
 	return res, nil
@@ -125,7 +138,7 @@ func (v View) fetch(r wire.Range, n int, reverse bool, res *Result) {
 	}
 	if key, ok := r.Single(); ok {
 		if kv := v.Get(key); kv != "" {
-			res.KVs, res.Count = []wire.KV{kv}, 1
+			res.KVs, res.Count = []wire.KV{wire.KV(kv)}, 1
 		}
 		return
 	}
@@ -193,6 +206,7 @@ func (v View) fetchOld(r wire.Range, q *wire.RangeRequest, n int, reverse bool, 
 			if kv, err = v.read(h.ver); err != nil {
 				return err
 			}
+			kv = withHeader(kv)
 		}
 		res.KVs = append(res.KVs, kv)
 	}
@@ -222,19 +236,6 @@ func (it *item) at(rev int64) (version, bool) {
 	return older[i-1], true
 }
 
-// read reads an older record from the engine.
-func (v View) read(ver version) (wire.KV, error) {
-	var buf [wire.RevKeyLen]byte
-	b, ok, err := v.eng.Get(engine.Key, wire.AppendRevKey(buf[:0], ver.rev(), false))
-	if err != nil {
-		return "", err
-	}
-	if !ok {
-		return "", wire.ErrCompacted
-	}
-	return wire.KV(wire.BytesString(b)), nil
-}
-
 // GetAt returns the record that a key had at revision rev, or "" if the key did not exist.
 func (v View) GetAt(key string, rev int64) (wire.KV, error) {
 	if err := v.CheckRev(rev); err != nil {
@@ -248,10 +249,7 @@ func (v View) GetAt(key string, rev int64) (wire.KV, error) {
 	if !ok || ver.tombstone {
 		return "", nil
 	}
-	if ver == it.newest() {
-		return it.kv, nil
-	}
-	return v.read(ver)
+	return v.record(&it, ver)
 }
 
 func filter(kvs []wire.KV, q *wire.RangeRequest) []wire.KV {

@@ -18,7 +18,7 @@ var (
 	// ErrBatch is returned by Commit for a batch of another engine, or one
 	// that was committed before.
 	ErrBatch = errors.New("engine: batch is not one of this engine's open batches")
-	// ErrSpace is returned for a space outside Spaces.
+	// ErrSpace is returned for a space that is not valid.
 	ErrSpace = errors.New("engine: no such space")
 	// ErrEmptyKey is returned for a key of no bytes: the database files that
 	// this content is exchanged through cannot hold one.
@@ -100,6 +100,6 @@ type View interface {
 type Sizes struct {
 	// Total is the storage taken, with garbage not yet collected.
 	Total int64
-	// InUse is an estimate of the part of Total that live content takes.
+	// InUse is an estimate of the part of Total that live content takes, without Index.
 	InUse int64
 }

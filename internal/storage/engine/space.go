@@ -4,7 +4,7 @@ package engine
 // first byte of each key on disk, so the numbers never change meaning.
 type Space uint8
 
-// The spaces. All but Tree and Requests are buckets of an etcd database file.
+// The spaces. Those before Tree are buckets of an etcd database file.
 const (
 	Key            Space = 1
 	Meta           Space = 2
@@ -18,9 +18,12 @@ const (
 	AuthRoles      Space = 10
 	Tree           Space = 11
 	Requests       Space = 12
+	// Index has a copy of this member's index. It is no part of the state: snapshots, backups and
+	// hashes leave it out.
+	Index Space = 13
 )
 
-// Spaces lists every space in ascending order.
+// Spaces lists the spaces of the state in ascending order.
 var Spaces = []Space{
 	Key, Meta, Lease, Alarm, Cluster, Members, MembersRemoved, Auth, AuthUsers, AuthRoles, Tree,
 	Requests,
@@ -39,10 +42,11 @@ var buckets = [...]string{
 	AuthRoles:      "authRoles",
 	Tree:           "tree",
 	Requests:       "requests",
+	Index:          "index",
 }
 
-// Valid reports whether s is one of Spaces.
-func (s Space) Valid() bool { return s >= Key && s <= Requests }
+// Valid reports whether s is Index or one of Spaces.
+func (s Space) Valid() bool { return s >= Key && s <= Index }
 
 // InEtcd reports whether an etcd database has the space, too.
 func (s Space) InEtcd() bool { return s.Valid() && s < Tree }

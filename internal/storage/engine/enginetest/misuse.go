@@ -16,7 +16,7 @@ func testMistakes(t *testing.T, h Harness) {
 		want   error
 	}{
 		{"space 0", set(0, "k", ""), engine.ErrSpace},
-		{"space behind the last", set(engine.Requests+1, "k", ""), engine.ErrSpace},
+		{"space behind the last", set(engine.Index+1, "k", ""), engine.ErrSpace},
 		{"delete in space 0", del(0, "k"), engine.ErrSpace},
 		{"range in space 0", delRange(0, nil, nil), engine.ErrSpace},
 		{"set of an empty key", set(engine.Key, "", "v"), engine.ErrEmptyKey},

@@ -195,5 +195,5 @@ func (e *Engine) cuts() (cuts [][]byte, err error) {
 		}
 		sum += tables[i].Size
 	}
-	return append(cuts, []byte{byte(engine.Requests) + 1}), nil
+	return append(cuts, []byte{byte(engine.Index) + 1}), nil
 }

@@ -71,10 +71,12 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 // keysApart ends a table where the space Key ends. Every batch changes a key of the space Meta. If
 // such keys were in the same tables as the records, the tables would overlap, and pebble would
 // merge all of them again and again. With separate tables, the records stay in the order in which
-// they were written, and a table is merged only after deletions.
+// they were written, and a table is merged only after deletions. The same holds for Index.
 func keysApart(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
-	if bound := []byte{byte(engine.Key) + 1}; bytes.Compare(start, bound) < 0 {
-		return policy, bound, nil
+	for _, s := range []engine.Space{engine.Key + 1, engine.Index} {
+		if bound := []byte{byte(s)}; bytes.Compare(start, bound) < 0 {
+			return policy, bound, nil
+		}
 	}
 	return policy, nil, nil
 }

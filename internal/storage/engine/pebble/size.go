@@ -42,6 +42,10 @@ func (e *Engine) Size() engine.Sizes {
 		for i := range m.Levels {
 			s.inUse += m.Levels[i].TablesSize
 		}
+		if n, err := e.db.EstimateDiskUsage([]byte{byte(engine.Index)},
+			[]byte{byte(engine.Index) + 1}); err == nil {
+			s.inUse = max(0, s.inUse-int64(n))
+		}
 		e.leave()
 	}
 	pending := s.pending.Load()

@@ -1,0 +1,143 @@
+package mvcc
+
+import (
+	"errors"
+	"slices"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Entry is what the index knows of a live key: everything but the value, which may be only on the
+// disk. View.Load returns the whole record. The Entry of a key that does not exist is "". Only this
+// package may make other ones.
+type Entry string
+
+// Meta has the numbers of a record.
+type Meta struct {
+	CreateRevision int64
+	ModRevision    int64
+	Version        int64
+	LeaseID        int64
+	ValueSize      int
+}
+
+// Key returns the key.
+func (e Entry) Key() string { return wire.KV(e).Key() }
+
+// ModRevision returns the revision of the last change.
+func (e Entry) ModRevision() int64 { return wire.KV(e).ModRevision() }
+
+// LeaseID returns the lease of the key, or 0.
+func (e Entry) LeaseID() int64 { return wire.KV(e).LeaseID() }
+
+// Meta returns all numbers. They are 0 for a key that does not exist.
+func (e Entry) Meta() Meta {
+	if e == "" {
+		return Meta{}
+	}
+	f := wire.KV(e).Fields()
+	return Meta{f.CreateRevision, f.ModRevision, f.Version, f.LeaseID,
+		len(f.Value) + evictedOf(wire.KV(e))}
+}
+
+// Load returns the record of an entry, or "" for "".
+func (v View) Load(e Entry) (wire.KV, error) {
+	if kv := wire.KV(e); kv == "" || evictedOf(kv) == 0 {
+		return kv, nil
+	}
+	return v.read(versionOf(wire.KV(e)))
+}
+
+// versionOf returns the version of a live record of the arena.
+func versionOf(kv wire.KV) version { return version{main: kv.ModRevision(), sub: int32(subOf(kv))} }
+
+// record returns a version of a key: from memory if it is there, else from the engine.
+func (v View) record(it *item, ver version) (wire.KV, error) {
+	switch {
+	case ver == it.newest() && evictedOf(it.kv) == 0:
+		return it.kv, nil
+	case ver.tombstone:
+		return wire.Tombstone(it.kv.Key()), nil
+	}
+	return v.read(ver)
+}
+
+// read reads a record from the engine.
+func (v View) read(ver version) (wire.KV, error) {
+	var buf [wire.RevKeyLen]byte
+	b, ok, err := v.eng.Get(engine.Key, wire.AppendRevKey(buf[:0], ver.rev(), false))
+	if err != nil {
+		return "", err
+	}
+	if !ok {
+		return "", wire.ErrCompacted
+	}
+	return wire.KV(wire.BytesString(b)), nil
+}
+
+// Allowance limits the bytes of evicted values that ranges bring into memory.
+type Allowance struct {
+	Bytes  int64 // the limit
+	Needed int64 // what the ranges so far have needed, with the one that has failed
+}
+
+// ErrAllowance means that a range needs more than its Allowance.
+var ErrAllowance = errors.New("mvcc: the range needs more memory than its allowance")
+
+// ErrTooLarge means that no Allowance is enough for a range.
+var ErrTooLarge = status.Error(codes.ResourceExhausted, "cairn: the values of this range do not "+
+	"fit into the memory of this member: read them in pages (--limit), or raise --memory-limit")
+
+// maxMessage is the size of the largest message of gRPC.
+const maxMessage = 1<<31 - 1
+
+// Within returns the view for one goroutine, whose ranges keep within a. A command of the log must
+// not use it: each member has other values in its memory.
+func (v View) Within(a *Allowance) View {
+	v.allowance = a
+	return v
+}
+
+// Allowance returns what Within was given.
+func (v View) Allowance() *Allowance { return v.allowance }
+
+// loadAll replaces the stubs among records of the arena by whole records.
+func (v View) loadAll(kvs []wire.KV) error {
+	var size int64
+	for _, kv := range kvs {
+		size += int64(evictedOf(kv))
+	}
+	if size == 0 {
+		return nil
+	}
+	if a := v.allowance; a != nil {
+		if a.Needed += size; a.Needed > min(v.memory.Budget, maxMessage) {
+			return ErrTooLarge
+		} else if a.Needed > a.Bytes {
+			return ErrAllowance
+		}
+	}
+	type stub struct {
+		version
+		at int
+	}
+	var stubs []stub
+	for i, kv := range kvs {
+		if evictedOf(kv) > 0 {
+			stubs = append(stubs, stub{versionOf(kv), i})
+		}
+	}
+	// In this order, the engine reads each of its blocks once.
+	slices.SortFunc(stubs, func(a, b stub) int { return a.rev().Compare(b.rev()) })
+	for _, s := range stubs {
+		var err error
+		if kvs[s.at], err = v.read(s.version); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,119 @@
+package mvcc
+
+import (
+	"encoding/binary"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Memory tells how many bytes of memory the keyspace takes.
+type Memory struct {
+	Budget int64 // for Index and Values together
+	Index  int64 // cannot be evicted; an estimate
+	Values int64 // records whose values can be evicted
+	freed  int64 // since the store was opened
+}
+
+// indexPerRecord estimates the bytes of nodes and histories for each record in the engine.
+const indexPerRecord = 40
+
+func (s *Store) memory() Memory {
+	a := &s.records
+	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + s.stored*indexPerRecord,
+		Values: a.bytes[evictable], freed: a.freed}
+}
+
+// room returns how many more bytes of values fit. The index must not take all: without the newest
+// values, each put would have to be read again for its watchers.
+func (m Memory) room() int64 { return max(m.Budget-m.Index, m.Budget/8) - m.Values }
+
+// Memory returns the memory of the keyspace at the moment of the view.
+func (v View) Memory() Memory { return v.memory }
+
+// Outdated reports whether it is too expensive to keep v, because it holds much memory that the
+// newer view has freed. It is also true if another database has replaced that of v.
+func (v View) Outdated(newer View) bool {
+	return v.store != newer.store ||
+		newer.memory.freed-v.memory.freed > min(v.memory.Budget/4, 512<<20)
+}
+
+// FreeMemory evicts values until the keyspace is within its budget. It also examines up to n
+// records in sparsely used memory, and moves the live ones together. Readers notice nothing. All
+// changes must be committed to the engine.
+func (s *Store) FreeMemory(n int) {
+	a := &s.records
+	a.evacuate(n, func(kv wire.KV) { s.replace(kv, a.moved(kv)) })
+	for s.memory().room() < 0 {
+		a.evict(func(kv wire.KV) { s.replace(kv, a.stub(kv.Fields(), subOf(kv))) })
+	}
+}
+
+// replace lets the index refer to another form of the same record.
+func (s *Store) replace(old, kv wire.KV) {
+	s.index.update(kv.Key(), func(it item) (item, weight) {
+		if !sameRecord(it.kv, old) {
+			panic("mvcc: a record that the index does not refer to was not released")
+		}
+		it.kv = kv
+		return it, weight{}
+	})
+	s.records.release(old)
+}
+
+// warming brings the newest values back into memory after a start.
+type warming struct {
+	next []byte // key of the next record in the engine; nil when all is done
+	end  []byte
+}
+
+// ages adds up the sizes of evicted records by their revisions.
+type ages struct {
+	shift uint // a bucket has 1<<shift revisions
+	bytes [1024]int64
+}
+
+func (a *ages) add(rev int64, size int) { a.bytes[rev>>a.shift] += int64(footprint(size)) }
+
+// newest returns the warming for the newest records that fit into room.
+func (a *ages) newest(room int64) (w warming) {
+	for i := len(a.bytes) - 1; i >= 0 && room > 0; i-- {
+		if a.bytes[i] == 0 {
+			continue
+		}
+		room -= a.bytes[i]
+		w.next = binary.BigEndian.AppendUint64(nil, uint64(i)<<a.shift)
+		if w.end == nil {
+			w.end = binary.BigEndian.AppendUint64(nil, uint64(i+1)<<a.shift)
+		}
+	}
+	return w
+}
+
+// Warming reports whether Warm has something to do.
+func (s *Store) Warming() bool { return s.warming.next != nil }
+
+// Warm reads about n records from the engine, and keeps those in memory that are stubs there.
+func (s *Store) Warm(n int) error {
+	w := s.warming
+	s.warming.next = nil
+	return s.eng.Scan(engine.Key, w.next, w.end, func(k, v []byte) bool {
+		if n <= 0 {
+			s.warming.next = append([]byte(nil), k...)
+			return false
+		}
+		n -= effort(len(v))
+		kv := wire.KV(wire.BytesString(v))
+		rev, deleted, err := wire.ParseRevKey(k)
+		if err != nil || deleted || kv.Check() != nil {
+			return true
+		}
+		if it, ok := s.index.root.get(kv.Key()); ok && evictedOf(it.kv) > 0 && it.rev() == rev {
+			s.replace(it.kv, s.records.copy(kv, evictable, header{sub: uint32(rev.Sub)}))
+		}
+		return s.memory().room() > 0
+	})
+}
+
+// effort returns for how many small records a record of n bytes counts when it is read.
+func effort(n int) int { return 1 + n>>10 }

@@ -1,0 +1,196 @@
+package mvcc
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"math"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// The saved index is a copy of the index in the engine, without values. With it, a start reads only
+// the records that were written later. It is never needed: without it, a start reads all records.
+// docs/format/db.md has the bytes.
+//
+// The index changes while it is saved. A saved index of revision r has every version up to r, and
+// may have later ones, which a start ignores. It may also have versions that a compaction has
+// removed since. No read asks for these, and the next compaction removes them from the index. But a
+// compaction beyond r removes tombstones that the saved index does not know, so it is useless then.
+
+// savedIndex describes a saved index.
+type savedIndex struct {
+	generation uint64 // 0 if there is no saved index
+	rev        int64
+	chunks     uint32
+}
+
+// sealChunk is the number of the last pair of a generation, which says that it is complete.
+const sealChunk = math.MaxUint32
+
+// savedFormat is the first byte of the seal. A start ignores a saved index of another format.
+const savedFormat = 1
+
+func (x *savedIndex) key(chunk uint32) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, x.generation), chunk)
+}
+
+// saving is a save that is under way.
+type saving struct {
+	savedIndex
+	next string // the first key of the next chunk
+	buf  []byte
+}
+
+// SaveDue reports whether Save has something to do: a start would have to read many records.
+func (s *Store) SaveDue() bool {
+	return s.saving != nil || s.unsaved >= max(s.opts.SaveAfter, s.stored/64) ||
+		s.saved.generation != 0 && s.saved.rev < s.compactRev
+}
+
+// Save writes about n more keys of the index to b. done reports that these were the last ones. It
+// must not be called while a batch with changes of keys is open.
+func (s *Store) Save(b engine.Batch, n int) (done bool) {
+	if s.saving == nil {
+		s.saving = &saving{savedIndex: savedIndex{generation: s.saved.generation + 1, rev: s.rev}}
+		s.unsaved = 0
+		b.DeleteRange(engine.Index, s.saving.key(0), nil) // what an interrupted save has left
+	}
+	w := s.saving
+	w.buf = w.buf[:0]
+	done = s.index.root.ascend(wire.Range{Lo: w.next}, false, func(it *item) bool {
+		if len(w.buf) >= n*savedPerKey {
+			w.next = strings.Clone(it.kv.Key())
+			return false
+		}
+		w.buf = s.appendItem(w.buf, it)
+		return true
+	})
+	b.Set(engine.Index, w.key(w.chunks), w.buf)
+	w.chunks++
+	if done {
+		seal := binary.BigEndian.AppendUint64([]byte{savedFormat}, uint64(w.rev))
+		b.Set(engine.Index, w.key(sealChunk), binary.BigEndian.AppendUint32(seal, w.chunks))
+		b.DeleteRange(engine.Index, nil, w.key(0))
+		s.saved, s.saving = w.savedIndex, nil
+	}
+	return done
+}
+
+// savedPerKey is the size of a short key in a chunk.
+const savedPerKey = 32
+
+func (s *Store) appendItem(b []byte, it *item) []byte {
+	f := it.kv.Fields()
+	evicted := cmp.Or(uint32(evictedOf(it.kv)), s.records.dropValue(&f))
+	b = wire.AppendKV(binary.AppendUvarint(b, uint64(wire.SizeKV(&f))), &f)
+	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(evicted)), uint64(subOf(it.kv)))
+	if it.hist == nil {
+		return append(b, 0)
+	}
+	b = binary.AppendUvarint(b, uint64(len(it.hist.older)+1))
+	last := int64(0)
+	for _, v := range it.hist.older {
+		sub := uint64(v.sub) << 1
+		if v.tombstone {
+			sub |= 1
+		}
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(v.main-last)), sub)
+		last = v.main
+	}
+	return binary.AppendUvarint(b, uint64(it.hist.rev.Main-last))
+}
+
+// findSaved returns the complete saved index of an engine. That is always the first generation. If
+// it is of no use, the result has the revision 0.
+func findSaved(eng engine.Engine) (x savedIndex) {
+	// An error only means that the start takes longer.
+	_ = eng.Scan(engine.Index, nil, nil, func(k, _ []byte) bool {
+		if len(k) == 12 {
+			x.generation = binary.BigEndian.Uint64(k)
+		}
+		return false
+	})
+	if x.generation == 0 {
+		return x
+	}
+	seal, _, _ := eng.Get(engine.Index, x.key(sealChunk))
+	if len(seal) == 13 && seal[0] == savedFormat {
+		x.rev, x.chunks = int64(binary.BigEndian.Uint64(seal[1:])), binary.BigEndian.Uint32(seal[9:])
+	}
+	return x
+}
+
+var errSavedIndex = errors.New("mvcc: the saved index is damaged")
+
+// each calls fn for the items of a saved index in ascending order, with their records in a.
+func (x *savedIndex) each(eng engine.Engine, a *arena, fn func(item, *wire.Fields) bool) error {
+	r := chunkReader{records: a}
+	chunks := uint32(0)
+	err := eng.Scan(engine.Index, x.key(0), x.key(sealChunk), func(_, chunk []byte) bool {
+		chunks++
+		for r.rest = chunk; len(r.rest) > 0 && !r.bad; {
+			if it := r.item(); !r.bad {
+				r.bad = !fn(it, &r.fields)
+			}
+		}
+		return !r.bad
+	})
+	if err == nil && (r.bad || chunks != x.chunks) {
+		err = errSavedIndex
+	}
+	return err
+}
+
+// chunkReader is the inverse of appendItem.
+type chunkReader struct {
+	records *arena
+	rest    []byte
+	fields  wire.Fields // of the last item
+	bad     bool
+}
+
+// number reads a number that may be up to most.
+func (r *chunkReader) number(most int64) int64 {
+	v, n := binary.Uvarint(r.rest)
+	if n <= 0 || v > uint64(most) {
+		r.bad = true
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return int64(v)
+}
+
+func (r *chunkReader) item() (it item) {
+	size := int(r.number(math.MaxInt32))
+	if size == 0 || size > len(r.rest) {
+		r.bad = true
+		return it
+	}
+	kv := wire.KV(wire.BytesString(r.rest[:size]))
+	r.rest = r.rest[size:]
+	h := header{evicted: uint32(r.number(math.MaxInt32)), sub: uint32(r.number(math.MaxInt32))}
+	it.kv = r.records.copy(kv, fixed, h)
+	before := r.fields.Key
+	if it.kv.Parse(&r.fields) != nil || r.fields.Key <= before {
+		r.bad = true
+		return it
+	}
+	rev := r.fields.ModRevision
+	if versions := r.number(int64(len(r.rest))); versions > 0 {
+		it.hist, rev = &history{older: make([]version, versions-1)}, 0
+		for i := range it.hist.older {
+			rev += r.number(math.MaxInt64 - rev)
+			sub := r.number(math.MaxUint32)
+			it.hist.older[i] = version{rev, int32(sub >> 1), sub&1 == 1}
+		}
+		rev += r.number(math.MaxInt64 - rev)
+		it.hist.rev = wire.Rev{Main: rev, Sub: int64(h.sub)}
+	}
+	if rev <= 0 || rev != r.fields.ModRevision && it.live() {
+		r.bad = true
+	}
+	return it
+}

@@ -1,0 +1,40 @@
+package cairn
+
+import (
+	"fmt"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+const (
+	minMemoryLimit = 256 << 20
+	// unknownMemory stands for the memory of a machine that does not tell it.
+	unknownMemory = 4 << 30
+)
+
+func (c *Config) checkMemoryLimit() error {
+	if c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit {
+		return fmt.Errorf("--memory-limit is %d bytes, and a member needs at least 256MiB: "+
+			"write the size with a unit, such as 4GiB", c.MemoryLimit)
+	}
+	return nil
+}
+
+// memoryLimit returns how much memory the member may use.
+func (c *Config) memoryLimit() int64 {
+	if c.MemoryLimit != 0 {
+		return c.MemoryLimit
+	}
+	machine, err := memlimit.FromSystem()
+	if err != nil {
+		machine = unknownMemory
+	}
+	if group, err := memlimit.FromCgroup(); err == nil && group < machine {
+		return int64(group)
+	}
+	return int64(machine / 2) // other programs share the machine
+}
+
+// keyspaceMemory returns the part of the limit for keys and values. The rest is for garbage, the
+// log, the engine, requests and answers.
+func (c *Config) keyspaceMemory() int64 { return max(c.memoryLimit()/2-128<<20, 32<<20) }
