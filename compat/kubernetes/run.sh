@@ -23,6 +23,7 @@ tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
 # Our testserver takes the place of theirs.
+go mod download k8s.io/apiserver
 source=$(go list -m -f '{{.Dir}}' k8s.io/apiserver)
 apiserver=$cache/$(basename "$source")
 [ -d "$apiserver" ] || { cp -r "$source" "$tmp/apiserver" && chmod -R u+w "$tmp/apiserver" && mv "$tmp/apiserver" "$apiserver"; }
