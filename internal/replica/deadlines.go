@@ -40,11 +40,13 @@ type deadline struct {
 
 const (
 	// MaxRevokes bounds the revokes that one Tick asks for, MaxCheckpoints the checkpoints.
-	MaxRevokes     = 500
+	MaxRevokes     = 200
 	MaxCheckpoints = 1000
 	revokeRetry    = 7 * time.Second
 	minCheckpoint  = time.Second
 	maxCheckpoint  = 5 * time.Minute
+	// checkpointRate is how many checkpoints all leases together get in a second, on average.
+	checkpointRate = 2000
 	graceTime      = 500 * time.Millisecond
 )
 
@@ -69,7 +71,7 @@ func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool)) 
 func (d *Deadlines) Lead(now time.Duration) {
 	for _, e := range d.queue {
 		e.ends = max(e.ends, now+graceTime)
-		e.checkpoint = now + checkpointInterval(e.lease.TTL)
+		e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
 		e.retry = 0
 		e.wake = min(e.ends, e.checkpoint)
 	}
@@ -96,7 +98,7 @@ func (d *Deadlines) Set(now time.Duration, l lease.Lease) {
 		left = l.RemainingSeconds
 	}
 	e := &deadline{lease: l, ends: now + seconds(left)}
-	e.checkpoint = now + checkpointInterval(l.TTL)
+	e.checkpoint = now + d.checkpointInterval(l.TTL)
 	e.wake = min(e.ends, e.checkpoint)
 	d.leases[l.ID] = e
 	heap.Push(&d.queue, e)
@@ -198,8 +200,7 @@ func (d *Deadlines) Len() int { return len(d.leases) }
 // Tick returns the leases to revoke and the checkpoints to take, at most MaxRevokes and
 // MaxCheckpoints of them.
 func (d *Deadlines) Tick(now time.Duration) (revoke []int64, checkpoints []Checkpoint) {
-	for len(d.queue) > 0 && d.queue[0].wake <= now && len(revoke) < MaxRevokes &&
-		len(checkpoints) < MaxCheckpoints {
+	for d.Due(now) && len(revoke) < MaxRevokes && len(checkpoints) < MaxCheckpoints {
 		e := d.queue[0]
 		switch {
 		case e.ends <= now:
@@ -219,7 +220,7 @@ func (d *Deadlines) Tick(now time.Duration) (revoke []int64, checkpoints []Check
 			// Noted at once: a renewal that comes before the entry is applied has to take it back
 			// as well.
 			e.lease.RemainingSeconds = left
-			e.checkpoint = now + checkpointInterval(e.lease.TTL)
+			e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
 			e.wake = min(e.ends, e.checkpoint)
 		default:
 			e.wake = min(e.ends, e.checkpoint)
@@ -229,8 +230,14 @@ func (d *Deadlines) Tick(now time.Duration) (revoke []int64, checkpoints []Check
 	return revoke, checkpoints
 }
 
-func checkpointInterval(ttlSeconds int64) time.Duration {
-	return min(max(seconds(ttlSeconds)/32, minCheckpoint), maxCheckpoint)
+// Due reports whether Tick has more to do.
+func (d *Deadlines) Due(now time.Duration) bool {
+	return len(d.queue) > 0 && d.queue[0].wake <= now
+}
+
+func (d *Deadlines) checkpointInterval(ttlSeconds int64) time.Duration {
+	return max(min(seconds(ttlSeconds)/32, maxCheckpoint), minCheckpoint,
+		time.Duration(len(d.leases))*time.Second/checkpointRate)
 }
 
 // seconds converts a TTL. The largest TTL is some 285 years and fits, with room for the age of a

@@ -36,6 +36,7 @@ type leaseRequest struct {
 
 // leaseRequests are the requests that are not answered yet.
 type leaseRequests struct {
+	scan    bool            // the next Work scans the deadlines
 	fresh   []*leaseRequest // not looked at yet
 	waiting []*leaseRequest // for a leader, for what it has to apply, or for the end of a lease
 	again   bool            // something has happened that they may have waited for
@@ -269,8 +270,13 @@ func fullTime(v lease.View) func(func(lease.Lease) bool) {
 	}
 }
 
-// scanLeases proposes what the deadlines ask for, and the end of v2 keys, if this member leads.
-func (r *Replica) scanLeases(now time.Duration, wall int64) {
+// leaseScan is what the replica waits for if more leases are due than one scan takes. The next scan
+// follows as soon as this one is applied, so writes of clients get their turn in between.
+type leaseScan struct{}
+
+// scanLeases proposes what the deadlines ask for, if this member leads.
+func (r *Replica) scanLeases(now time.Duration) {
+	r.leases.scan = false
 	if !r.acts() || r.failed != nil {
 		return
 	}
@@ -283,9 +289,14 @@ func (r *Replica) scanLeases(now time.Duration, wall int64) {
 		if r.cfg.Sabotage.RevokeTwice {
 			revoke, r.leases.revoked = append(revoke, r.leases.revoked...), revoke
 		}
+		var next *Ticket
+		if d.Due(now) {
+			next = &Ticket{Since: now, Deadline: now + r.electionTimeout(), own: leaseScan{}}
+		}
 		for _, id := range revoke {
 			r.event(&LeaseExpired{ID: id})
-			r.proposeOwn(nil, r.leadTerm, wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: id})
+			r.proposeOwn(next, r.leadTerm, wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: id})
+			next = nil
 		}
 		if len(checkpoints) > 0 {
 			q := &pb.LeaseCheckpointRequest{}
@@ -293,10 +304,15 @@ func (r *Replica) scanLeases(now time.Duration, wall int64) {
 				q.Checkpoints = append(q.Checkpoints,
 					&pb.LeaseCheckpoint{ID: c.ID, Remaining_TTL: c.RemainingSeconds})
 			}
-			r.proposeOwn(nil, r.leadTerm, wire.KindLeaseCheckpoint, q)
+			r.proposeOwn(next, r.leadTerm, wire.KindLeaseCheckpoint, q)
 		}
 	})
-	if r.view.Tree.Due(wall) && !besideEtcd && !r.cfg.Sabotage.NoTreeSync {
+}
+
+// expireV2 proposes the end of v2 keys, if this member leads.
+func (r *Replica) expireV2(wall int64) {
+	if r.acts() && r.failed == nil && r.view.Tree.Due(wall) && !r.besideEtcd() &&
+		!r.cfg.Sabotage.NoTreeSync {
 		q := wire.V2Request{Method: wire.V2Sync, Time: wall}
 		r.proposeBody(nil, r.leadTerm, wire.KindV2, q.Append(nil))
 	}

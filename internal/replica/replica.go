@@ -209,7 +209,8 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 		return
 	}
 	r.lastScan = now
-	r.scanLeases(now, wall)
+	r.scanLeases(now)
+	r.expireV2(wall)
 	r.repeatAfterEtcds(now)
 	r.answers = r.shared.Expire(now, wire.ErrTimeout, r.answers[:0])
 	for i := range r.answers {
@@ -353,6 +354,9 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 	if r.newTerm {
 		r.tasks(now) // at once: a new cluster has no version before
 	}
+	if r.leases.scan {
+		r.scanLeases(now)
+	}
 	for again := true; again && r.err == nil; again = r.queued || r.leases.again ||
 		len(r.leases.fresh) > 0 {
 		r.serveLeaseRequests(now)
@@ -474,6 +478,8 @@ func (r *Replica) noteOwn(a Answer) {
 		}
 		own.checked = true
 		r.leases.fresh = append(r.leases.fresh, own)
+	case leaseScan:
+		r.leases.scan = a.Err == nil
 	case noEtcd:
 		if a.Err == nil {
 			r.shared.NoEtcd(own.term)
