@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -42,6 +43,9 @@ func run() error {
 	graph := flag.Bool("graph", false, "draw the graph of the history again, and measure nothing")
 	profiles := flag.String("profiles", "", "folder for a CPU profile of each server at each work; the figures are worse for it")
 	against := flag.String("against", "", "measure against this cairn, such as an earlier build, in the place of etcd")
+	keys := flag.Int("keys", 0, "keys of the large store; 1,000,000 if not given")
+	size := flag.Int("value-size", 0, "bytes of each value of the large store; 256 if not given")
+	alone := flag.Bool("alone", false, "measure only cairn, except in clusters")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		return fmt.Errorf("bench: %q is not a flag", flag.Arg(0))
@@ -54,11 +58,10 @@ func run() error {
 	if *quick {
 		plan = measure.Quick()
 	}
-	if *rounds > 0 {
-		plan.Rounds = *rounds
-	}
+	plan.Rounds = cmp.Or(*rounds, plan.Rounds)
+	plan.Keys, plan.ValueSize = cmp.Or(*keys, plan.Keys), max(*size, plan.ValueSize)
 	begin := time.Now()
-	r := &measure.Run{Plan: plan, Profiles: *profiles, Want: want.MatchString,
+	r := &measure.Run{Plan: plan, Alone: *alone, Profiles: *profiles, Want: want.MatchString,
 		Log: func(format string, args ...any) {
 			fmt.Fprintf(os.Stderr, "%4.0f s  %s\n", time.Since(begin).Seconds(),
 				fmt.Sprintf(format, args...))
@@ -76,7 +79,7 @@ func run() error {
 		return draw(*history)
 	}
 	if *quick || *profiles != "" || *against != "" || os.Getenv("CAIRN_PROGRAM") != "" ||
-		os.Getenv("ETCD_PROGRAM") != "" {
+		os.Getenv("ETCD_PROGRAM") != "" || *alone || *size != 0 {
 		*history = "" // results with these settings are not comparable with earlier ones
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)

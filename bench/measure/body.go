@@ -42,8 +42,8 @@ func fill(b []byte, r *rand.Rand) {
 	}
 }
 
-func randomValue(r *rand.Rand) []byte {
-	b := make([]byte, valueSize)
+func randomValue(size int, r *rand.Rand) []byte {
+	b := make([]byte, size)
 	fill(b, r)
 	return b
 }
@@ -67,11 +67,11 @@ func (p *putBody) set(n int, r *rand.Rand) []byte {
 }
 
 // txnOf makes a txn of puts.
-func txnOf(keys [][]byte, r *rand.Rand) *pb.TxnRequest {
+func txnOf(keys [][]byte, size int, r *rand.Rand) *pb.TxnRequest {
 	t := &pb.TxnRequest{}
 	for _, k := range keys {
 		t.Success = append(t.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{
-			RequestPut: &pb.PutRequest{Key: k, Value: randomValue(r)}}})
+			RequestPut: &pb.PutRequest{Key: k, Value: randomValue(size, r)}}})
 	}
 	return t
 }

@@ -21,8 +21,8 @@ func clusterScene(p *Plan) *scene {
 		return s.load(ctx, pagePrefix, p.Page)
 	}, rows: []row{
 		{work: "3 members: put to the leader, " + many, measure: putMany, targets: targets{
-			{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.8},
-			times(report.CPUPerOp, 0.5)}},
+			{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 3},
+			times(report.CPUPerOp, 0.25)}},
 		{work: "3 members: put to the leader, 1 client", measure: putOne, targets: targets{times(report.Mean, 0.8)}},
 		{work: "3 members: linearizable get from all, " + many, measure: spread(linearizable), targets: targets{
 			{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.8}}},

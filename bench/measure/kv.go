@@ -40,7 +40,7 @@ func txns(ctx context.Context, s *subject) (report.Sample, error) {
 				for n := range s.plan.Batch {
 					keys = append(keys, key("txn", first+n))
 				}
-				bodies = append(bodies, body(txnOf(keys, r)))
+				bodies = append(bodies, body(txnOf(keys, valueSize, r)))
 			}
 			turn := 0
 			return func(ctx context.Context) error {
@@ -51,14 +51,16 @@ func txns(ctx context.Context, s *subject) (report.Sample, error) {
 		})
 }
 
-func (s *subject) gets(ctx context.Context, serializable bool) (report.Sample, error) {
+func (s *subject) gets(
+	ctx context.Context, prefix string, keys int, serializable bool,
+) (report.Sample, error) {
 	return s.closedLoop(ctx, s.plan.Clients, s.plan.Conns,
 		func(_ context.Context, i int, c *grpc.ClientConn) (call, error) {
-			b, r := body(&pb.RangeRequest{Key: key(pagePrefix, 0), Serializable: serializable}),
+			b, r := body(&pb.RangeRequest{Key: key(prefix, 0), Serializable: serializable}),
 				newRand(i)
 			return func(ctx context.Context) error {
 				var n int
-				appendKey(b[:2], pagePrefix, r.IntN(s.plan.Page))
+				appendKey(b[:2], prefix, r.IntN(keys))
 				err := c.Invoke(ctx, methodRange, b, &n, raw)
 				if err == nil && n < valueSize {
 					err = fmt.Errorf("measure: %s answered %d bytes to a get", s.Program.Kind, n)
@@ -69,11 +71,11 @@ func (s *subject) gets(ctx context.Context, serializable bool) (report.Sample, e
 }
 
 func linearizable(ctx context.Context, s *subject) (report.Sample, error) {
-	return s.gets(ctx, false)
+	return s.gets(ctx, pagePrefix, s.plan.Page, false)
 }
 
 func serializable(ctx context.Context, s *subject) (report.Sample, error) {
-	return s.gets(ctx, true)
+	return s.gets(ctx, pagePrefix, s.plan.Page, true)
 }
 
 // ranges decodes the responses, as a client does that uses the data.
@@ -90,4 +92,9 @@ func ranges(ctx context.Context, s *subject) (report.Sample, error) {
 			return err
 		}, nil
 	})
+}
+
+// largeGets reads any key of the large store, whose values may not fit into the memory.
+func largeGets(ctx context.Context, s *subject) (report.Sample, error) {
+	return s.gets(ctx, loadPrefix, s.plan.Keys, false)
 }

@@ -16,6 +16,11 @@ const (
 // load puts n keys in transactions, in mixed order. Usually a store does not get its keys in order,
 // which would lead to another index.
 func (s *subject) load(ctx context.Context, prefix string, n int) error {
+	return s.loadSized(ctx, prefix, n, valueSize)
+}
+
+// loadSized is load with values of any size.
+func (s *subject) loadSized(ctx context.Context, prefix string, n, size int) error {
 	cs, err := s.dial(ctx, 4)
 	if err != nil {
 		return err
@@ -34,7 +39,7 @@ func (s *subject) load(ctx context.Context, prefix string, n int) error {
 			for i := from; i < min(n, from+s.plan.Batch); i++ {
 				keys = append(keys, key(prefix, i*step%n))
 			}
-			if _, err := kv.Txn(ctx, txnOf(keys, r)); err != nil {
+			if _, err := kv.Txn(ctx, txnOf(keys, size, r)); err != nil {
 				return err
 			}
 		}

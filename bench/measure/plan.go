@@ -14,6 +14,9 @@ type Plan struct {
 	Space          int // number of keys that puts choose from
 	Page           int // number of keys in the middle-sized range
 	Keys           int // number of keys of the large store
+	ValueSize      int // bytes of each value of the large store
+	Crowd          int // number of leases, and of watchers, on a busy server
+	Nodes          int // of Kubernetes; also the number of objects of each resource
 	Batch          int // number of puts in a transaction
 	Touched        int // number of puts between two restarts
 
@@ -34,7 +37,7 @@ func Full() Plan {
 		Warm:   1500 * time.Millisecond, Run: 5 * time.Second, Settle: 3 * time.Second,
 		Slow:    2 * time.Second,
 		Clients: 1000, Conns: 100, Space: 100_000, Page: 10_000, Keys: 1_000_000, Batch: 100,
-		Touched:  10_000,
+		Touched: 10_000, ValueSize: valueSize, Crowd: 1_000_000, Nodes: 5000,
 		Watchers: 1000, WatchConns: 10, Events: 2000, OwnKeys: 10_000, OwnEvents: 100_000,
 		Writers: 50,
 		V2Conns: []int{1, 64, 256}, Polls: 1000, Polled: 1000,
@@ -46,7 +49,7 @@ func Quick() Plan {
 	p := Full()
 	p.Rounds = 1
 	p.Warm, p.Run, p.Settle, p.Slow = 500*time.Millisecond, 2*time.Second, time.Second, time.Second
-	p.Keys = 200_000
+	p.Keys, p.Crowd = 200_000, 200_000
 	p.Events, p.OwnEvents, p.Polled = 1000, 50_000, 200
 	return p
 }
@@ -58,6 +61,7 @@ func Tiny() Plan {
 		Warm:   20 * time.Millisecond, Run: 100 * time.Millisecond, Settle: 50 * time.Millisecond,
 		Slow:    20 * time.Millisecond,
 		Clients: 20, Conns: 4, Space: 100, Page: 500, Keys: 2000, Batch: 100, Touched: 200,
+		ValueSize: valueSize, Crowd: 400, Nodes: 20,
 		Watchers: 20, WatchConns: 4, Events: 50, OwnKeys: 40, OwnEvents: 400, Writers: 5,
 		V2Conns: []int{1, 4}, Polls: 20, Polled: 20,
 	}

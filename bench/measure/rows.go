@@ -29,44 +29,48 @@ func scenes(p *Plan) []*scene {
 		return s.load(ctx, pagePrefix, p.Page)
 	}
 	watchers := fmt.Sprintf("%d watchers of a key on %d connections, %d events", p.Watchers, p.WatchConns, p.Events)
-	return []*scene{
+	return append([]*scene{
 		alone("put, "+many, putMany,
-			report.Target{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.6},
-			times(report.CPUPerOp, 0.5), times(report.P99, 0.6)),
-		alone("put, 1 client", putOne, times(report.Mean, 0.85)),
+			report.Target{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 2.5},
+			times(report.CPUPerOp, 0.25), times(report.P99, 0.4)),
+		alone("put, 1 client", putOne, times(report.Mean, 0.7)),
 		alone(fmt.Sprintf("txn of %d puts, %d clients, %d connections", p.Batch, max(1, p.Clients/10), max(1, p.Conns/10)),
-			txns, times(report.CPUPerOp, 0.4)),
+			txns, times(report.CPUPerOp, 0.25)),
 		{prepare: loadPage, rows: []row{
 			{work: "linearizable get, " + many, measure: linearizable,
-				targets: targets{times(report.CPUPerOp, 0.5)}},
+				targets: targets{times(report.CPUPerOp, 0.15)}},
 			{work: "serializable get, " + many, measure: serializable,
-				targets: targets{times(report.CPUPerOp, 0.5)}},
+				targets: targets{times(report.CPUPerOp, 0.15)}},
 			{work: fmt.Sprintf("range of %d keys, decoded, 4 clients", p.Page), measure: ranges, targets: targets{
 				times(report.CPUPerOp, 0.2), {Metric: report.Throughput, Bound: report.TimesAtLeast,
 					Value: 2.2}}},
 		}},
 		alone(watchers+", 1 writer", sameKey(func(*Plan) int {
 			return 1
-		}), times(report.CPU, 0.4), times(report.Time, 0.5)),
+		}), times(report.CPU, 0.2), times(report.Time, 0.5)),
 		alone(fmt.Sprintf("%s, %d writers", watchers, p.Writers), sameKey(func(p *Plan) int {
 			return p.Writers
 		}), times(report.CPU, 0.4), times(report.Time, 0.5)),
 		alone(fmt.Sprintf("%d watchers of a key each, %d events, %d writers", p.OwnKeys, p.OwnEvents, 4*p.Writers), ownKeys,
-			times(report.CPU, 0.5), times(report.Time, 0.5)),
-		alone("lease keep-alive, "+many, keepAlives, times(report.CPUPerOp, 0.6)),
-		alone("lease keep-alive, a stream each time, "+many, keepAlivesOnce, times(report.CPUPerOp, 0.6)),
+			times(report.CPU, 0.3), times(report.Time, 0.5)),
+		alone("lease keep-alive, "+many, keepAlives, times(report.CPUPerOp, 0.3),
+			report.Target{Metric: report.Throughput, Bound: report.AtLeast, Value: 100_000}),
+		alone("lease keep-alive, a stream each time, "+many, keepAlivesOnce, times(report.CPUPerOp, 0.3)),
 		secureScene(p),
 		clusterScene(p),
 		v2Scene(p),
+		kubernetesScene(p),
 		large(p),
-	}
+	}, busyScenes(p)...)
 }
 
 // large has the rows for the large store: reads, restarts, and work after every key was
 // overwritten.
 func large(p *Plan) *scene {
 	n := p.Keys
-	load := func(ctx context.Context, s *subject) error { return s.load(ctx, loadPrefix, n) }
+	load := func(ctx context.Context, s *subject) error {
+		return s.loadSized(ctx, loadPrefix, n, p.ValueSize)
+	}
 	inTime := targets{{Metric: report.Mean, Bound: report.AtMost, Value: 1e-3}}
 	down, byKey := pb.RangeRequest_DESCEND, pb.RangeRequest_KEY
 	rows := []row{{work: fmt.Sprintf("memory with %d keys, after load", n), measure: memory, once: true,
@@ -79,12 +83,13 @@ func large(p *Plan) *scene {
 		row{work: fmt.Sprintf("first start on the data of an etcd, %d keys", n), measure: takeOver,
 			targets: targets{times(report.Time, 0.6)}},
 		row{work: fmt.Sprintf("kill -9 to serving with %d keys", n), measure: restart,
-			targets: targets{times(report.Time, 0.4)}},
+			targets: targets{times(report.Time, 0.15)}},
 		row{work: fmt.Sprintf("memory with %d keys, after restart", n), measure: afterRestart,
 			targets: targets{times(report.Memory, 0.8)}},
 		row{work: fmt.Sprintf("all %d keys, stream", n), measure: all(allAsStream),
 			targets: targets{times(report.Time, 0.4),
 				{Metric: report.Growth, Bound: report.AtMost, Value: 64e6}}},
+		row{work: fmt.Sprintf("get any of %d keys", n), measure: largeGets},
 		row{work: fmt.Sprintf("all %d keys, pages of 10000", n), measure: all(allInPages),
 			targets: targets{times(report.Time, 0.4)}},
 		row{work: fmt.Sprintf("all %d keys, one range", n), measure: all(allAtOnce),
@@ -108,16 +113,16 @@ func large(p *Plan) *scene {
 	return &scene{prepare: load, rows: rows, then: &scene{prepare: load, copies: true, rows: []row{
 		{work: fmt.Sprintf("compaction of %d old revisions", n), measure: disturbed(compaction),
 			targets: targets{
-				times(report.Time, 0.5), never(report.MaxRead, 0.030),
-				never(report.MaxWrite, 0.030)}},
+				times(report.Time, 0.5), never(report.MaxRead, 0.010),
+				never(report.MaxWrite, 0.010)}},
 		{work: fmt.Sprintf("defragment, %d keys", n), measure: disturbed(defragment),
 			targets: targets{
 				times(report.Time, 0.8), never(report.MaxRead, 0.050),
 				never(report.MaxWrite, 0.050)}},
 		{work: fmt.Sprintf("snapshot save, %d keys", n), measure: disturbed(snapshot), targets: targets{
-			times(report.Time, 0.6), never(report.MaxRead, 0.050), never(report.MaxWrite, 0.050)}},
+			times(report.Time, 0.4), never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}},
 		{work: fmt.Sprintf("delete %d keys in one request", n), measure: disturbed(deleteAll),
 			targets: targets{
-				never(report.MaxRead, 0.050), times(report.MaxWrite, 0.15)}},
+				never(report.MaxRead, 0.030), never(report.MaxWrite, 0.050)}},
 	}}}
 }

@@ -19,6 +19,7 @@ type Run struct {
 	EtcdV2      process.Program // an older etcd for the v2 API, which newer versions do not have
 	Dir         string          // for the data of both
 	Plan        Plan
+	Alone       bool // rows with single servers measure only cairn
 	// folder for a profile of each work on each server, or ""; profiles cost processor time
 	Profiles string
 	Want     func(work string) bool
@@ -58,7 +59,8 @@ func (r *Run) Works() (works []string) {
 	return works
 }
 
-type pair [2]*subject
+// pair has etcd and cairn, or only cairn.
+type pair []*subject
 
 func (r *Run) play(ctx context.Context, sc *scene) (err error) {
 	var p pair
@@ -71,6 +73,10 @@ func (r *Run) play(ctx context.Context, sc *scene) (err error) {
 	if sc.secure {
 		begin = newSecureSubject
 	}
+	if r.Alone {
+		programs = programs[1:]
+	}
+	p = make(pair, len(programs))
 	for i, program := range programs {
 		if p[i], err = begin(ctx, program, r.folder(program.Kind), &r.Plan, args...); err != nil {
 			return err
@@ -87,7 +93,8 @@ func (r *Run) play(ctx context.Context, sc *scene) (err error) {
 
 // args returns the flags for both servers. The quota is so high that no row reaches it.
 func (r *Run) args() []string {
-	args := []string{"--quota-backend-bytes", "8589934592"}
+	quota := max(8<<30, 5*r.Plan.Keys*r.Plan.ValueSize)
+	args := []string{"--quota-backend-bytes", fmt.Sprint(quota)}
 	if r.Profiles != "" {
 		args = append(args, "--enable-pprof")
 	}
@@ -145,7 +152,7 @@ func (p pair) keep() error {
 
 func (r *Run) round(ctx context.Context, sc *scene, p pair, round int) (err error) {
 	if sc.copies {
-		var c pair
+		c := make(pair, len(p))
 		defer func() { err = errors.Join(err, c.end()) }()
 		for i, s := range p {
 			if c[i], err = r.copy(ctx, s); err != nil {

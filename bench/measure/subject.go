@@ -88,7 +88,9 @@ func (s *subject) dial(ctx context.Context, n int) (conns, error) {
 	})
 }
 
-type conns []*grpc.ClientConn
+type conn = *grpc.ClientConn
+
+type conns []conn
 
 func (cs conns) close() (err error) {
 	for _, c := range cs {

@@ -107,9 +107,9 @@ func deleteAll(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.Sam
 	return err
 }
 
-// goneAfter waits until a range is empty. The delete of this range has timed out.
+// goneAfter waits until a range is empty. It returns cause if that takes too long.
 func goneAfter(ctx context.Context, c *grpc.ClientConn, from, to []byte, cause error) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	for {
 		r, err := pb.NewKVClient(c).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to,
@@ -120,6 +120,6 @@ func goneAfter(ctx context.Context, c *grpc.ClientConn, from, to []byte, cause e
 		if ctx.Err() != nil {
 			return errors.Join(cause, err)
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(50 * time.Millisecond)
 	}
 }

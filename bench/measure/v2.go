@@ -19,9 +19,13 @@ func v2Scene(p *Plan) *scene {
 	}}
 	for _, n := range p.V2Conns {
 		on := fmt.Sprintf(", %d connections", n)
+		faster := 1.3
+		if n == 1 {
+			faster = 1.1 // both servers wait for the disk
+		}
 		sc.rows = append(sc.rows,
 			row{work: "v2: put" + on, measure: v2Puts(n), targets: targets{
-				{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.3},
+				{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: faster},
 				times(report.CPUPerOp, 0.7)}},
 			row{work: "v2: quorum get" + on, measure: v2Gets(n, "?quorum=true"), targets: targets{
 				{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.4},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,12 +33,12 @@ func listen(ctx context.Context, cs conns, keys [][][]byte, want int) ([]*listen
 			return err
 		}
 		ls[i] = &listener{stream: st, counts: make([]int, len(keys[i])), want: want}
-		for _, k := range keys[i] {
-			create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: k}}
-			if err := st.SendMsg(body(&pb.WatchRequest{RequestUnion: create})); err != nil {
-				return err
+		var sending sync.WaitGroup // a server stops reading while its responses are not read
+		sending.Go(func() {
+			for _, k := range keys[i] { // RecvMsg has the error
+				_ = st.SendMsg(body(createWatcher(&pb.WatchCreateRequest{Key: k})))
 			}
-		}
+		})
 		for n := 0; n < len(keys[i]); n++ {
 			var b []byte
 			if err := st.RecvMsg(&b); err != nil {
@@ -47,8 +48,13 @@ func listen(ctx context.Context, cs conns, keys [][][]byte, want int) ([]*listen
 				return fmt.Errorf("measure: %+v in place of a watcher: %w", m, err)
 			}
 		}
+		sending.Wait()
 		return nil
 	})
+}
+
+func createWatcher(q *pb.WatchCreateRequest) *pb.WatchRequest {
+	return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: q}}
 }
 
 // run returns when every watcher has got its events.

@@ -15,6 +15,7 @@ const (
 	Mean       Metric = "latency, mean"
 	P50        Metric = "latency, p50"
 	P99        Metric = "latency, p99"
+	Slowed     Metric = "latency, p99, times that before"
 	MaxRead    Metric = "longest read meanwhile"
 	MaxWrite   Metric = "longest write meanwhile"
 	Failed     Metric = "failed meanwhile"
@@ -27,19 +28,33 @@ const (
 	Size       Metric = "size"
 )
 
-var metrics = []Metric{Throughput, Time, Mean, P50, P99, MaxRead, MaxWrite, Failed, CPUPerOp, Extra,
-	Kept, CPU, Memory, Growth, Size}
+var metrics = []Metric{Throughput, Time, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
+	CPUPerOp, Extra, Kept, CPU, Memory, Growth, Size}
+
+func (m Metric) unit() string {
+	switch m {
+	case Throughput:
+		return "1/s"
+	case Failed:
+		return "calls"
+	case Kept, Slowed:
+		return "ratio"
+	case Memory, Growth, Size:
+		return "bytes"
+	}
+	return "s"
+}
 
 // text returns a value with its unit.
 func (m Metric) text(v float64) string {
-	switch m {
-	case Throughput:
+	switch m.unit() {
+	case "1/s":
 		return thousands(v) + "/s"
-	case Failed:
+	case "calls":
 		return thousands(v)
-	case Kept:
+	case "ratio":
 		return digits(v)
-	case Memory, Growth, Size:
+	case "bytes":
 		return fmt.Sprintf("%.1f MB", v/1e6)
 	}
 	return seconds(v)

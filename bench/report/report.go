@@ -27,18 +27,23 @@ type Report struct {
 	Rows    []*Row  `json:"rows"`
 }
 
-// WriteJSON writes the whole report, with each sample.
+// WriteJSON writes the whole report, with each sample. perf-dash can read it.
 func (r *Report) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	return e.Encode(r)
+	return e.Encode(struct {
+		*Report
+		Version   string     `json:"version"`
+		DataItems []dataItem `json:"dataItems"`
+	}{r, "v1", r.dataItems()})
 }
 
 // Missed returns the works that have missed a target.
 func (r *Report) Missed() (works []string) {
 	for _, row := range r.Rows {
 		if slices.ContainsFunc(row.Targets, func(t Target) bool {
-			return !t.reached(valuesOf(row.Etcd, t.Metric), valuesOf(row.Cairn, t.Metric))
+			return (len(row.Etcd) > 0 || !t.compares()) &&
+				!t.reached(valuesOf(row.Etcd, t.Metric), valuesOf(row.Cairn, t.Metric))
 		}) {
 			works = append(works, row.Work)
 		}

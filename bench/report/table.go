@@ -69,7 +69,7 @@ func (r *Report) lines() (lines [][]string) {
 				""}
 			name = ""
 			for _, t := range row.Targets {
-				if t.Metric != m {
+				if t.Metric != m || len(etcd) == 0 && t.compares() {
 					continue
 				}
 				l[5], l[6] = t.String(), "no"

@@ -49,3 +49,6 @@ func (t Target) reached(etcd, cairn Values) bool {
 	}
 	return cairn.Median() <= t.Value
 }
+
+// compares reports whether the target needs the results of the other server.
+func (t Target) compares() bool { return t.Bound == TimesAtMost || t.Bound == TimesAtLeast }

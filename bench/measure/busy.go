@@ -1,0 +1,184 @@
+package measure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/bench/report"
+)
+
+// busyScenes has the rows with very many leases or watchers. Each one has servers of its own, and
+// runs once.
+func busyScenes(p *Plan) (all []*scene) {
+	atMost := func(m report.Metric, x float64) report.Target {
+		return report.Target{Metric: m, Bound: report.AtMost, Value: x}
+	}
+	for _, r := range []row{
+		{work: fmt.Sprintf("busy: %d of %d leases end in one second", p.Crowd/10, p.Crowd),
+			measure: leasesEnd, targets: targets{atMost(report.Time, 3), atMost(report.Slowed, 2)}},
+		{work: fmt.Sprintf("busy: %d watchers", p.Crowd), measure: manyWatchers,
+			targets: targets{atMost(report.Growth, 600e6)}},
+		{work: fmt.Sprintf("busy: puts while %d watchers are %d revisions behind", p.Conns, p.Crowd/2),
+			measure: watchersBehind,
+			targets: targets{{Metric: report.Kept, Bound: report.AtLeast, Value: 0.95}}},
+		{work: fmt.Sprintf("busy: %d streams of %d events of 1 MB", 2*p.WatchConns, p.Events/4),
+			measure: largeEvents, targets: targets{atMost(report.Growth, 1e9)}},
+	} {
+		r.once = true
+		all = append(all, &scene{rows: []row{r}})
+	}
+	return all
+}
+
+// times calls f for 0 to n-1, from all clients at once.
+func (s *subject) times(cs conns, n int, f func(c conn, n int) error) error {
+	var next atomic.Int64
+	return each(s.plan.Clients, func(i int) (err error) {
+		for k := int(next.Add(1)); k <= n && err == nil; k = int(next.Add(1)) {
+			err = f(cs[i%len(cs)], k-1)
+		}
+		return err
+	})
+}
+
+// leasesEnd measures the time from the end of the second in which many leases end, until their keys
+// are gone.
+func leasesEnd(ctx context.Context, s *subject) (report.Sample, error) {
+	cs, err := s.dial(ctx, s.plan.WatchConns)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	ending, began := s.plan.Crowd/10, time.Now()
+	if err := s.times(cs, s.plan.Crowd-ending, func(c conn, _ int) error {
+		_, err := pb.NewLeaseClient(c).LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 36_000})
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	// The other leases and their keys need 2/9 of that time. No server takes a TTL below 2 s.
+	end := time.Now().Add(time.Since(began)/2 + 2*s.plan.Settle + 3*time.Second)
+	if err := s.times(cs, ending, func(c conn, n int) error {
+		l, err := pb.NewLeaseClient(c).LeaseGrant(ctx,
+			&pb.LeaseGrantRequest{TTL: int64(time.Until(end).Seconds())})
+		if err == nil {
+			_, err = pb.NewKVClient(c).Put(ctx, &pb.PutRequest{Key: key("leased", n), Lease: l.ID})
+		}
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	time.Sleep(time.Until(end) - time.Second - s.plan.Settle)
+	p, err := s.probe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	time.Sleep(time.Until(end) - time.Second)
+	calm := p.write.Load().quantile(0.99)
+	p.begin()
+	from, to := under("leased")
+	err = goneAfter(ctx, cs[0], from, to, errors.New("measure: keys outlive their leases"))
+	p99 := p.write.Load().quantile(0.99)
+	sample := report.Sample{report.Time: max(0, time.Since(end).Seconds()), report.P99: p99,
+		report.Slowed: p99 / max(calm, 1e-6)}
+	return sample, errors.Join(err, p.end(sample))
+}
+
+// manyWatchers measures the memory of watchers with a key each.
+func manyWatchers(ctx context.Context, s *subject) (report.Sample, error) {
+	cs, err := s.dial(ctx, s.plan.Conns)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	keys := make([][][]byte, len(cs))
+	for n := range s.plan.Crowd {
+		keys[n%len(cs)] = append(keys[n%len(cs)], key("own", n))
+	}
+	return s.timed(func() error {
+		_, err := listen(ctx, cs, keys, 0)
+		return err
+	})
+}
+
+// watchersBehind compares puts with and without watchers that read the whole history. Each watcher
+// has a prefix of its own, with an equal part of the changes.
+func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
+	ctx, cancel := context.WithTimeout(ctx, watchLimit)
+	defer cancel()
+	cs, err := s.dial(ctx, s.plan.Conns)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	prefix := func(n int) string { return fmt.Sprint("old", n%len(cs)) }
+	if err := s.times(cs, s.plan.Crowd/2, func(c conn, n int) error {
+		return c.Invoke(ctx, methodPut, newPutBody(prefix(n)).set(n, newRand(n)), new(int), raw)
+	}); err != nil {
+		return nil, err
+	}
+	plain, err := putMany(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	var took time.Duration
+	heard := make(chan error, 1)
+	go func() {
+		time.Sleep(s.plan.Warm) // they begin together with the measurement of the puts
+		began := time.Now()
+		err := each(len(cs), func(i int) error {
+			from, to := under(prefix(i))
+			return hear(ctx, cs[i], &pb.WatchCreateRequest{Key: from, RangeEnd: to, StartRevision: 1},
+				s.plan.Crowd/2/len(cs))
+		})
+		took = time.Since(began)
+		heard <- err
+	}()
+	with, err := putMany(ctx, s)
+	if err = errors.Join(err, <-heard); err != nil {
+		return nil, err
+	}
+	return report.Sample{report.Throughput: with[report.Throughput], report.Time: took.Seconds(),
+		report.Kept: with[report.Throughput] / plain[report.Throughput]}, nil
+}
+
+// hear opens a stream with one watcher, and waits for its events.
+func hear(ctx context.Context, c conn, q *pb.WatchCreateRequest, events int) error {
+	st, err := c.NewStream(ctx, bidirectional, methodWatch, raw)
+	if err == nil {
+		err = st.SendMsg(body(createWatcher(q)))
+	}
+	if err != nil {
+		return err
+	}
+	return (&listener{stream: st, counts: []int{0}, want: events}).run()
+}
+
+// largeEvents measures the memory for watchers that cannot read as fast as a client writes.
+func largeEvents(ctx context.Context, s *subject) (report.Sample, error) {
+	ctx, cancel := context.WithTimeout(ctx, watchLimit)
+	defer cancel()
+	cs, err := s.dial(ctx, 2*s.plan.WatchConns+1)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	events, k := s.plan.Events/4, key("large", 0)
+	return s.timed(func() error {
+		return each(len(cs), func(i int) (err error) {
+			if i > 0 {
+				return hear(ctx, cs[i], &pb.WatchCreateRequest{Key: k, StartRevision: 1}, events)
+			}
+			put := body(&pb.PutRequest{Key: k, Value: randomValue(1e6, newRand(0))})
+			for n := 0; n < events && err == nil; n++ {
+				err = cs[0].Invoke(ctx, methodPut, put, new(int), raw)
+			}
+			return err
+		})
+	})
+}
