@@ -155,7 +155,7 @@ func (x *live) client(n int, rng *rand.Rand) {
 		}
 		v := r.h.KV()
 		got := liveRead{key: key, rev: v.Rev()}
-		if kv := v.Get(key); kv != "" {
+		if kv, _ := v.Load(v.Get(key)); kv != "" {
 			got.value = kv.Fields().Value
 		}
 		x.answered(known, got.rev)
