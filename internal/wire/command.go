@@ -221,6 +221,9 @@ func (r *fieldReader) next() bool {
 	if len(r.b) == 0 || r.bad {
 		return false
 	}
+	if r.nextShort() {
+		return true
+	}
 	num, typ, n := protowire.ConsumeTag(r.b)
 	// Requests are written to the log unchanged, and every member must be able to read them. So
 	// refuse everything that protobuf refuses: ConsumeTag accepts field numbers that are too large.
@@ -243,6 +246,24 @@ func (r *fieldReader) next() bool {
 		return false
 	}
 	r.b = r.b[n:]
+	return true
+}
+
+// nextShort is next for the usual field: bytes with a number below 16 and a size below 16 KiB.
+func (r *fieldReader) nextShort() bool {
+	b := r.b
+	if len(b) < 3 || b[0]&0x87 != byte(protowire.BytesType) || b[0]>>3 == 0 {
+		return false
+	}
+	size, at := int(b[1]), 2
+	if size >= 0x80 {
+		size, at = size&0x7f|int(b[2])<<7, 3
+	}
+	if size >= 1<<14 || at+size > len(b) {
+		return false
+	}
+	r.num, r.typ = protowire.Number(b[0]>>3), protowire.BytesType
+	r.data, r.b = b[at:at+size], b[at+size:]
 	return true
 }
 

@@ -86,7 +86,7 @@ func siftDown(heap []run, i int) {
 
 // builtFill is the number of elements in the nodes of a loaded index. The rest of a node is free
 // for new keys.
-const builtFill = maxLeaf - 4
+const builtFill = maxLeaf - 2
 
 // builder makes an index of items that come in ascending order.
 type builder struct {
@@ -99,6 +99,7 @@ func (b *builder) add(it item, w weight) {
 		b.level = append(b.level, &node{epoch: b.tree.epoch, items: make([]item, 0, builtFill)})
 	}
 	leaf := b.level[len(b.level)-1]
+	leaf.tags[len(leaf.items)] = tagOf(it.kv.Key())
 	leaf.items = append(leaf.items, it)
 	leaf.add(w)
 }

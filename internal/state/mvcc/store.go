@@ -40,9 +40,10 @@ type Store struct {
 	unsaved int64   // effort to read the records behind the saved index
 	warming warming
 
-	sub     int64 // number of changes in the open transaction
-	changes []wire.Change
-	scratch []byte
+	sub         int64 // number of changes in the open transaction
+	changes     []wire.Change
+	lastChanges int // how many changes the last batch had; the next one has about as many
+	scratch     []byte
 }
 
 // Options change the speed and the memory of a store, but none of its results. Members of a cluster
@@ -126,6 +127,9 @@ func (s *Store) nextRev() wire.Rev {
 func (s *Store) write(b engine.Batch, c *wire.Change, deleted bool) {
 	s.scratch = wire.AppendRevKey(s.scratch[:0], c.Rev, deleted)
 	b.Set(engine.Key, s.scratch, c.KV.Bytes())
+	if s.changes == nil {
+		s.changes = make([]wire.Change, 0, s.lastChanges)
+	}
 	s.changes = append(s.changes, *c)
 	s.made++
 	s.stored++
@@ -185,7 +189,7 @@ func (s *Store) End() {
 // TakeChanges returns the changes since its last call, in the order of revisions.
 func (s *Store) TakeChanges() []wire.Change {
 	c := s.changes
-	s.changes = nil
+	s.changes, s.lastChanges = nil, min(len(c), 1<<14)
 	return c
 }
 

@@ -1,6 +1,8 @@
 package mvcc
 
 import (
+	"bytes"
+	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -13,9 +15,9 @@ import (
 // however large the range is.
 
 const (
-	maxLeaf  = 32 // items in a leaf
+	maxLeaf  = 23 // items in a leaf
 	maxInner = 32 // children of an inner node
-	minFill  = 8  // a node with fewer elements is merged with a neighbour
+	minFill  = 6  // a node with fewer elements is merged with a neighbour
 )
 
 // item is one key in the index. kv is its newest record, which is in the arena. A deleted key stays
@@ -95,7 +97,10 @@ type node struct {
 	epoch  uint64 // the tree may change the node in place if its own epoch is the same
 	weight        // sum of everything below the node
 	items  []item // only in a leaf
-	keys   []string
+	// tags has a hash of the key of each item. The keys are all over the memory, so each key that a
+	// search does not read saves a cache miss.
+	tags [maxLeaf + 1]byte
+	keys []string
 	// keys and children are only in inner nodes. keys[i] is above all keys of children[i], and not
 	// above any key of children[i+1]. Copies of a node share keys, so a change makes a new slice.
 	children []*node
@@ -132,6 +137,21 @@ func (n *node) find(key string) (int, bool) {
 	return lo, lo < len(n.items) && n.items[lo].kv.Key() == key
 }
 
+func tagOf(key string) byte { return byte(crc32.Checksum(wire.StringBytes(key), castagnoli)) }
+
+// lookup returns the position of the item with a key and its tag, or -1.
+func (n *node) lookup(key string, tag byte) int {
+	for i := 0; ; i++ {
+		skip := bytes.IndexByte(n.tags[i:len(n.items)], tag)
+		if skip < 0 {
+			return -1
+		}
+		if i += skip; n.items[i].kv.Key() == key {
+			return i
+		}
+	}
+}
+
 // tree is the index for its writer. Only one goroutine may use it.
 type tree struct {
 	root  *node
@@ -150,12 +170,12 @@ func (t *tree) own(n *node) *node {
 	if n.epoch == t.epoch {
 		return n
 	}
-	c := &node{epoch: t.epoch, weight: n.weight}
+	c := &node{epoch: t.epoch, weight: n.weight, tags: n.tags}
 	if n.leaf() {
-		c.items = append(make([]item, 0, leafCap(len(n.items))), n.items...)
+		c.items = append(make([]item, 0, len(n.items)+1), n.items...)
 	} else {
 		c.keys = n.keys
-		c.children = append(make([]*node, 0, cap(n.children)), n.children...)
+		c.children = append(make([]*node, 0, len(n.children)+1), n.children...)
 	}
 	return c
 }
@@ -169,7 +189,7 @@ func (n *node) get(key string) (item, bool) {
 	for !n.leaf() {
 		n = n.children[n.child(key)]
 	}
-	if i, ok := n.find(key); ok {
+	if i := n.lookup(key, tagOf(key)); i >= 0 {
 		return n.items[i], true
 	}
 	return item{}, false
@@ -198,12 +218,15 @@ func (t *tree) updateKey(
 	n *node, key string, fn func(item) (item, weight),
 ) (delta weight, right *node, sep string) {
 	if n.leaf() {
-		i, ok := n.find(key)
-		if ok {
+		tag := tagOf(key)
+		if i := n.lookup(key, tag); i >= 0 {
 			n.items[i], delta = fn(n.items[i])
 			n.add(delta)
 			return delta, nil, ""
 		}
+		i, _ := n.find(key)
+		copy(n.tags[i+1:], n.tags[i:])
+		n.tags[i] = tag
 		var it item
 		it, delta = fn(item{})
 		n.add(delta)
@@ -244,6 +267,7 @@ func (t *tree) splitLeaf(n *node, at int) (*node, string) {
 	}
 	r := &node{epoch: t.epoch, items: append(make([]item, 0, leafCap(len(n.items)-cut)),
 		n.items[cut:]...)}
+	copy(r.tags[:], n.tags[cut:])
 	for i := range r.items {
 		r.add(r.items[i].weight())
 	}
@@ -285,7 +309,8 @@ func (t *tree) remove(key string) {
 
 func (t *tree) removeBelow(n *node, key string) {
 	if n.leaf() {
-		if i, ok := n.find(key); ok {
+		if i := n.lookup(key, tagOf(key)); i >= 0 {
+			copy(n.tags[i:], n.tags[i+1:])
 			n.items = slices.Delete(n.items, i, i+1)
 		}
 		return
@@ -322,6 +347,7 @@ func (t *tree) rebalance(n *node, i int) {
 	left = t.own(left)
 	left.add(right.weight)
 	if left.leaf() {
+		copy(left.tags[len(left.items):], right.tags[:])
 		left.items = append(left.items, right.items...)
 	} else {
 		left.keys = slices.Concat(left.keys, n.keys[l:l+1], right.keys)

@@ -129,6 +129,9 @@ func (e *Engine) leave() {
 	}
 }
 
+// keepBuffer lets the next batch use the memory of a large one, so that it need not grow again.
+var keepBuffer = pebble.WithMaxRetainedSizeBytes(8 << 20)
+
 // NewBatch implements engine.Engine.
 func (e *Engine) NewBatch() engine.Batch {
 	b := &batch{owner: e}
@@ -137,7 +140,7 @@ func (e *Engine) NewBatch() engine.Batch {
 		return b
 	}
 	defer e.leave()
-	b.b = e.db.NewBatch()
+	b.b = e.db.NewBatch(keepBuffer)
 	return b
 }
 
