@@ -20,21 +20,32 @@ func (h *Host) Propose(ctx context.Context, kind wire.Kind, body []byte) (machin
 func (h *Host) ProposeAs(
 	ctx context.Context, id auth.Identity, kind wire.Kind, body []byte,
 ) (machine.Result, error) {
-	if err := ctx.Err(); err != nil {
+	p, err := h.Submit(ctx, id, kind, body)
+	if err != nil {
 		return machine.Result{}, err
+	}
+	return p.Wait()
+}
+
+// Submit is ProposeAs without the wait. An error means that the command has no effect.
+func (h *Host) Submit(
+	ctx context.Context, id auth.Identity, kind wire.Kind, body []byte,
+) (machine.Pending, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
 	c := wire.Command{ID: h.shared.NextID(), Kind: kind, Body: body, User: id.User,
 		AuthRevision: id.Revision}
 	command, err := h.shared.Admit(&c, h.machine(), h.transport, h.Failed())
 	if err != nil {
-		return machine.Result{}, err
+		return nil, err
 	}
 	t := h.ticket()
 	if err := h.shared.Submit(&t.Ticket, c.ID, command, 0); err != nil {
-		return machine.Result{}, err
+		return nil, err
 	}
 	h.loopBox.proposed.raise()
-	return h.await(t)
+	return t, nil
 }
 
 // ProposeMessage is Propose for a message.
@@ -48,8 +59,16 @@ func (h *Host) ProposeMessage(
 	return h.Propose(ctx, kind, body)
 }
 
-// await waits for the effect of a command.
-func (h *Host) await(t *ticket) (machine.Result, error) {
+// Notify implements machine.Pending.
+func (t *ticket) Notify(ready func()) {
+	if t.ready = ready; t.met.Swap(true) {
+		ready()
+	}
+}
+
+// Wait implements machine.Pending.
+func (t *ticket) Wait() (machine.Result, error) {
+	h := t.host
 	// The wait is not ended by ctx: the ticket is answered within the request timeout in any case,
 	// and a channel alone is cheaper to wait for. A client that has gone does not notice.
 	<-t.done

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -14,6 +15,10 @@ type ticket struct {
 	done   chan struct{} // gets a token when answer is set
 	answer replica.Answer
 	result machine.Result // what answer.Result points to
+	host   *Host
+	// The answer and Notify both set met. The second of them calls ready.
+	met   atomic.Bool
+	ready func()
 }
 
 func newTicket() any {
@@ -25,7 +30,7 @@ func newTicket() any {
 // ticket returns a ticket for a wait that begins now.
 func (h *Host) ticket() *ticket {
 	t := h.tickets.Get().(*ticket)
-	t.Since = h.now()
+	t.host, t.Since = h, h.now()
 	t.Deadline = t.Since + h.RequestTimeout()
 	return t
 }
@@ -36,6 +41,8 @@ func (h *Host) release(t *ticket) {
 	t.answer = replica.Answer{}
 	t.result = machine.Result{}
 	t.Ticket = replica.Ticket{Owner: t}
+	t.ready = nil
+	t.met.Store(false)
 	h.tickets.Put(t)
 }
 
@@ -48,7 +55,14 @@ func answer(all []replica.Answer) {
 			a.Result = &t.result
 		}
 		t.answer = a
-		t.done <- struct{}{}
+		var ready func()
+		if t.met.Swap(true) {
+			ready = t.ready
+		}
+		t.done <- struct{}{} // from here on, the ticket may be in use again
+		if ready != nil {
+			ready()
+		}
 	}
 	clear(all)
 }

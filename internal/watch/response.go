@@ -130,12 +130,13 @@ func (s *Stream) response(rev, id int64, f flags, p payload) *wire.Frame {
 		s.arena = make([]byte, 0, arenaSize)
 	}
 	start := len(s.arena)
-	b := s.appendHead(s.arena[start:start:start+n], rev, id, f)
-	fr := &struct {
-		wire.Frame
-		bufs [2][]byte
-	}{}
-	fr.Bufs = fr.bufs[:0]
+	if h := s.header(rev); h != s.lastHeader || s.encodedHeader == nil {
+		s.lastHeader, s.encodedHeader = h, wire.AppendHeader(s.encodedHeader[:0], respHeader, h)
+	}
+	b := appendWatcher(append(s.arena[start:start:start+n], s.encodedHeader...), id, f)
+	fr := &s.last
+	clear(fr.Bufs)
+	*fr = wire.Frame{Bufs: fr.Bufs[:0]}
 	if p.size > copyPayload {
 		fr.Add(b)
 		for _, x := range p.bufs {
@@ -148,16 +149,20 @@ func (s *Stream) response(rev, id int64, f flags, p payload) *wire.Frame {
 		fr.Add(b)
 	}
 	s.arena = s.arena[:start+len(b)]
-	return &fr.Frame
+	return fr
 }
 
 func (s *Stream) head(rev, id int64, f flags) []byte {
-	return s.appendHead(make([]byte, 0, headRoom), rev, id, f)
+	b := wire.AppendHeader(make([]byte, 0, headRoom), respHeader, s.header(rev))
+	return appendWatcher(b, id, f)
 }
 
-func (s *Stream) appendHead(b []byte, rev, id int64, f flags) []byte {
-	b = wire.AppendHeader(b, respHeader, wire.Header{ClusterID: s.cfg.ClusterID,
-		MemberID: s.cfg.MemberID, Revision: rev, Term: s.cfg.Term()})
+func (s *Stream) header(rev int64) wire.Header {
+	return wire.Header{ClusterID: s.cfg.ClusterID, MemberID: s.cfg.MemberID, Revision: rev,
+		Term: s.cfg.Term()}
+}
+
+func appendWatcher(b []byte, id int64, f flags) []byte {
 	b = wire.AppendUint(b, respWatchID, uint64(id))
 	for _, x := range []struct {
 		flag  flags

@@ -17,8 +17,9 @@ type Config struct {
 	ProgressInterval time.Duration
 	MaxWatchers      int // largest number of watchers in the stream; 0 means a million
 	FragmentBytes    int // size from which on responses are divided, for watchers that ask for it
-	Send             func(*wire.Frame) error
-	Label            any // Info has it; the package does not read it
+	// Send may keep the bytes of the frame, but not the frame itself.
+	Send  func(*wire.Frame) error
+	Label any // Info has it; the package does not read it
 }
 
 const (
@@ -68,7 +69,11 @@ type Stream struct {
 	touched   []*sub
 	pending   map[*sub][]*Event
 	responses int
-	arena     []byte // buffer for the next responses
+	arena     []byte     // buffer for the next responses
+	last      wire.Frame // of the last response
+	// Responses that follow each other mostly have the same header.
+	lastHeader    wire.Header
+	encodedHeader []byte
 }
 
 type entry struct {
@@ -213,6 +218,7 @@ func (s *Stream) Round() (more bool, err error) {
 	if more, err = s.catchUp(rev); err != nil {
 		return false, err
 	}
+	clear(s.last.Bufs) // an idle stream must not hold events
 	s.mu.Lock()
 	s.delivering, s.delivered = false, rev
 	s.mu.Unlock()

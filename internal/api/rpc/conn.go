@@ -21,18 +21,19 @@ type conn struct {
 
 	// mu guards the fields below, and the streams. The reader holds it unless it waits for the
 	// socket. Nobody holds it during a read or a write.
-	mu       sync.Mutex
-	request  requestHeaders
-	streams  map[uint32]*stream // that are open
-	lastID   uint32             // of the newest stream
-	maxID    uint32             // newer streams are refused, because the server stops
-	called   bool               // a worker is on its way
-	waiting  streamList         // calls whose handlers have not started
-	busy     int                // running handlers, also those of streams that were reset
-	received int                // bytes of DATA since the last WINDOW_UPDATE of the connection
-	heard    time.Time          // end of the last read
-	greeted  bool               // the first settings of the client have come
-	widened  bool               // settings have changed the windows since the last read
+	mu        sync.Mutex
+	request   requestHeaders
+	streams   map[uint32]*stream // that are open
+	lastID    uint32             // of the newest stream
+	maxID     uint32             // newer streams are refused, because the server stops
+	called    bool               // a worker is on its way
+	waiting   streamList         // calls whose handlers have not started
+	resumable streamList         // calls whose Later is ready, also those of streams that were reset
+	busy      int                // running handlers, also those of streams that were reset
+	received  int                // bytes of DATA since the last WINDOW_UPDATE of the connection
+	heard     time.Time          // end of the last read
+	greeted   bool               // the first settings of the client have come
+	widened   bool               // settings have changed the windows since the last read
 	output
 	lifetime
 }
@@ -270,6 +271,7 @@ func (c *conn) settings(f *http2.SettingsFrame) error {
 			c.maxFields = int(min(s.Val, math.MaxInt32))
 		case http2.SettingHeaderTableSize:
 			c.encoder.SetMaxDynamicTableSize(s.Val)
+			clear(c.indexed[:])
 		}
 	}
 	if !c.greeted {
@@ -292,7 +294,9 @@ func (c *conn) resetStream(s *stream, code http2.ErrCode) {
 func (c *conn) closeStream(s *stream) {
 	s.closed = true
 	delete(c.streams, s.id)
-	s.leaveList()
+	if s.list != &c.resumable {
+		s.leaveList()
+	}
 	s.queue.Free()
 	s.queue, s.in = nil, nil
 	if s.timer != nil {

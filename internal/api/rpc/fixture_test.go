@@ -55,6 +55,13 @@ func (c *textCodec) Marshal(v any) (out mem.BufferSlice, _ error) {
 	return out, nil
 }
 
+func (*textCodec) Lend(v any) []byte {
+	if text := v.(string); len(text)%2 == 1 {
+		return []byte(text)
+	}
+	return nil
+}
+
 func (*textCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	*v.(*string) = string(data.Materialize())
 	return nil
@@ -72,6 +79,7 @@ type fixture struct {
 	kind     string
 	listener *bufconn.Listener
 	codec    textCodec
+	calls    atomic.Int64  // unary ones so far
 	running  atomic.Int64  // handlers
 	release  chan struct{} // closing it ends the methods Wait and Stuck
 }
@@ -100,6 +108,7 @@ func with(t *testing.T, kind string, test func(*fixture)) {
 			pause(time.Minute)
 			if kind == lean { // grpc-go frees nothing when a connection ends
 				require.Zero(t, f.codec.held.Load(), "buffers that were not freed")
+				require.Zero(t, f.running.Load(), "calls that have not ended")
 			}
 		})
 		test(f)
@@ -121,6 +130,26 @@ func pause(d time.Duration) {
 	synctest.Wait()
 }
 
+// later implements Later.
+type later struct {
+	f    *fixture
+	text string
+	do   func() error
+	err  error
+}
+
+func (l *later) Notify(ready func()) {
+	go func() {
+		l.err = l.do()
+		ready()
+	}()
+}
+
+func (l *later) Response() (any, error) {
+	l.f.running.Add(-1)
+	return l.text, l.err
+}
+
 func (f *fixture) service() *grpc.ServiceDesc {
 	// Each unary method answers with its request.
 	unary := func(name string, do func(context.Context, string) error) grpc.MethodDesc {
@@ -131,8 +160,12 @@ func (f *fixture) service() *grpc.ServiceDesc {
 				return nil, err
 			}
 			f.running.Add(1)
-			defer f.running.Add(-1)
-			return text, do(ctx, text)
+			l := &later{f: f, text: text, do: func() error { return do(ctx, text) }}
+			if f.kind == lean && f.calls.Add(1)%2 == 1 { // so that all tests cover both ways
+				return l, nil
+			}
+			l.err = l.do()
+			return l.Response()
 		}}
 	}
 	stream := func(name string, do func(grpc.ServerStream) error) grpc.StreamDesc {

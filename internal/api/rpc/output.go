@@ -21,8 +21,9 @@ type output struct {
 	pooled    *[]byte       // the pool's pointer for buf; nil while there is no output
 	frames    *http2.Framer // appends control frames to buf, and never fails
 	encoder   *hpack.Encoder
-	fields    bytes.Buffer // the output of encoder
-	maxFields int          // bytes of headers or trailers that the client accepts
+	fields    bytes.Buffer           // the output of encoder
+	indexed   [len(usualFields)]byte // their encodings, 0 if not known
+	maxFields int                    // bytes of headers or trailers that the client accepts
 
 	window       int64      // bytes that the client accepts on the connection
 	streamWindow int64      // the same for a new stream
@@ -70,26 +71,31 @@ func (s *stream) beginData(n int) {
 }
 
 // send takes over a message, and frees it when it is in the output or the stream is closed.
-func (s *stream) send(data mem.BufferSlice) error {
+func (s *stream) send(m encoded) error {
+	data := m.parts
 	if err := s.over(); err != nil {
 		data.Free()
 		return err
 	}
 	c := s.conn
 	s.writeHeader()
-	size := data.Len()
+	size := len(m.lent) + data.Len()
 	n := messageHead + size
 	// While other streams wait for their turn, half of each write is theirs.
 	if s.queued > 0 || len(c.buf) >= writeBatch/2 ||
 		int64(n) > min(maxFrameBytes, c.window, s.window()) {
 		head := binary.BigEndian.AppendUint32(make([]byte, 1, messageHead), uint32(size))
 		s.queue = append(append(s.queue, mem.SliceBuffer(head)), data...)
+		if m.lent != nil {
+			s.queue = append(s.queue, mem.SliceBuffer(m.lent))
+		}
 		s.queued += n
 		c.schedule(s)
 		return nil
 	}
 	s.beginData(n)
 	c.buf = binary.BigEndian.AppendUint32(append(c.buf, 0), uint32(size))
+	c.buf = append(c.buf, m.lent...)
 	for _, part := range data {
 		c.buf = append(c.buf, part.ReadOnlyData()...)
 	}

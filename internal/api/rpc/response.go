@@ -3,6 +3,7 @@ package rpc
 import (
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -67,8 +68,24 @@ func (o *output) encodeError(result *status.Status) {
 	}
 }
 
+// usualFields are in every good answer. Once HPACK's table has one of them, it is a single byte.
+var usualFields = [...]hpack.HeaderField{{Name: ":status", Value: "200"},
+	{Name: "content-type", Value: contentType}, {Name: "grpc-status", Value: "0"}}
+
 func (o *output) encodeField(name, value string) {
-	_ = o.encoder.WriteField(hpack.HeaderField{Name: name, Value: value}) // it writes to memory
+	f := hpack.HeaderField{Name: name, Value: value}
+	i := slices.Index(usualFields[:], f)
+	if i >= 0 && o.indexed[i] != 0 {
+		o.fields.WriteByte(o.indexed[i])
+		return
+	}
+	before := o.fields.Len()
+	_ = o.encoder.WriteField(f) // it writes to memory
+	if o.fields.Len() > before+1 {
+		clear(o.indexed[:]) // the table may have changed
+	} else if i >= 0 {
+		o.indexed[i] = o.fields.Bytes()[before]
+	}
 }
 
 func (o *output) encodeMetadata(md metadata.MD) {

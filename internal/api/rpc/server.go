@@ -3,7 +3,7 @@
 //
 // A connection has one goroutine, which reads (conn.go). It handles all frames of one read, and
 // then calls a worker. The worker runs the new calls and writes their answers together. Only a call
-// that waits keeps a goroutine for itself (workers.go).
+// that waits keeps a goroutine for itself (workers.go), unless its handler returns a Later.
 //
 // The connections come from package listener, which has done the TLS handshake. It also limits
 // floods of frames, slow requests and their memory, for this server and for grpc-go's alike.

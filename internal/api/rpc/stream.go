@@ -24,6 +24,7 @@ type stream struct {
 	method *method
 	call   callContext
 	ctx    context.Context // call, for the handler
+	later  Later           // what the handler has returned, or nil
 
 	compressed bool // the requests may be
 
@@ -31,7 +32,7 @@ type stream struct {
 	changed sync.Cond   // wakes RecvMsg and SendMsg
 	timer   *time.Timer // ends their wait at the deadline; nil until one of them waits
 	closed  bool
-	links   // in conn.waiting, and later in output.turns
+	links   // in conn.waiting, then in conn.resumable, and then in output.turns
 
 	in         []byte // has come, and RecvMsg has not taken it
 	inWindow   int    // bytes that the client may still send
@@ -59,32 +60,68 @@ func newStream(c *conn, id uint32) *stream {
 
 var statusOK = status.New(codes.OK, "")
 
+// Later is a response that a unary handler may return before it is known. The call needs no
+// goroutine until then.
+type Later interface {
+	// Notify calls ready once, when Response should be called.
+	Notify(ready func())
+	// Response returns the outcome of the call. It is called once, also if the client has gone.
+	Response() (any, error)
+}
+
 // run runs the handler, and sends its result. It releases conn.mu meanwhile.
 func (s *stream) run() {
 	c, m := s.conn, s.method
 	c.mu.Unlock()
 	cfg := &c.server.cfg
 	s.ctx = grpc.NewContextWithServerTransportStream(&s.call, (*transportStream)(s))
-	var answer mem.BufferSlice
-	var err error
 	switch {
 	case m.unary != nil:
-		var response any
-		if response, err = m.unary(m.service, s.ctx, s.RecvMsg, cfg.Unary); err == nil {
-			answer, err = s.encode(response)
+		response, err := m.unary(m.service, s.ctx, s.RecvMsg, cfg.Unary)
+		if s.later, _ = response.(Later); s.later == nil {
+			s.respond(response, err)
+			return
 		}
+		c.server.workers.running.Add(1) // until resume
+		s.later.Notify(s.ready)
+		c.mu.Lock()
 	case cfg.Stream != nil:
-		err = cfg.Stream(m.service, s, &m.info, m.stream)
+		s.respond(nil, cfg.Stream(m.service, s, &m.info, m.stream))
 	default:
-		err = m.stream(m.service, s)
+		s.respond(nil, m.stream(m.service, s))
+	}
+}
+
+// ready lets a worker resume the call.
+func (s *stream) ready() {
+	c := s.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.resumable.push(s)
+	c.callWorker()
+}
+
+// resume is the rest of run for a Later.
+func (s *stream) resume() {
+	s.conn.mu.Unlock()
+	s.respond(s.later.Response())
+	s.conn.server.workers.running.Done()
+}
+
+// respond ends a call whose handler has returned. It takes conn.mu, and keeps it.
+func (s *stream) respond(response any, err error) {
+	var answer encoded
+	unary := s.method.unary != nil
+	if unary && err == nil {
+		answer, err = s.encode(response)
 	}
 	result := statusOf(err)
-
-	c.mu.Lock()
-	if m.unary != nil && err == nil {
+	s.conn.mu.Lock()
+	if unary && err == nil {
 		_ = s.send(answer) // after an error the client has gone
 	}
 	s.finish(result)
+	s.conn.busy--
 }
 
 func statusOf(err error) *status.Status {
@@ -253,17 +290,34 @@ func (s *stream) decode(b []byte, m any) error {
 	return codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, m)
 }
 
-func (s *stream) encode(m any) (mem.BufferSlice, error) {
-	data, err := s.conn.server.cfg.Codec.Marshal(m)
-	if err != nil {
-		return nil, status.Errorf(codes.Internal, "grpc: error while marshaling: %v", err)
+// Lender is a codec whose messages may be encoded already, which saves allocations.
+type Lender interface {
+	// Lend returns the bytes of a short message, which nobody changes, or nil if Marshal is needed.
+	Lend(message any) []byte
+}
+
+// encoded is a response in bytes. One of its fields is set.
+type encoded struct {
+	lent  []byte
+	parts mem.BufferSlice
+}
+
+func (s *stream) encode(v any) (m encoded, err error) {
+	codec := s.conn.server.cfg.Codec
+	if l, ok := codec.(Lender); ok {
+		if m.lent = l.Lend(v); m.lent != nil {
+			return m, nil
+		}
 	}
-	if n := data.Len(); n > maxSendMessage {
-		data.Free()
-		return nil, status.Errorf(codes.ResourceExhausted,
+	if m.parts, err = codec.Marshal(v); err != nil {
+		return m, status.Errorf(codes.Internal, "grpc: error while marshaling: %v", err)
+	}
+	if n := m.parts.Len(); n > maxSendMessage {
+		m.parts.Free()
+		return m, status.Errorf(codes.ResourceExhausted,
 			"trying to send message larger than max (%d vs. %d)", n, maxSendMessage)
 	}
-	return data, nil
+	return m, nil
 }
 
 // SendMsg implements grpc.ServerStream.

@@ -7,16 +7,17 @@ import "sync"
 func (c *conn) callWorker() {
 	if !c.canStart() && !c.canWrite() {
 		c.leaveIfDrained()
-	} else if !c.called && !c.ended {
+	} else if !c.called && (!c.ended || c.resumable.first != nil) {
 		c.called = true
 		c.server.workers.start(c)
 	}
 }
 
-// canStart reports whether a call may start. A handler counts until it returns, also if the client
-// has reset its stream. So rapid resets cannot pile up work.
+// canStart reports whether a call may start or resume. A call counts until it has ended, also if
+// the client has reset its stream. So rapid resets cannot pile up work.
 func (c *conn) canStart() bool {
-	return c.waiting.first != nil && c.busy < int(c.server.cfg.MaxStreams)
+	return c.resumable.first != nil ||
+		c.waiting.first != nil && c.busy < int(c.server.cfg.MaxStreams)
 }
 
 // work runs the calls that wait, one after the other, and then writes their answers together.
@@ -37,12 +38,17 @@ func (c *conn) work() {
 			c.mu.Unlock()
 			return
 		}
+		if s := c.resumable.first; s != nil {
+			s.leaveList()
+			c.callWorker()
+			s.resume()
+			continue
+		}
 		s := c.waiting.first
 		s.leaveList()
 		c.busy++
 		c.callWorker()
 		s.run()
-		c.busy--
 	}
 }
 

@@ -114,7 +114,7 @@ func (s *service) login(
 		if err != nil {
 			return nil, err
 		}
-		res, err := s.ProposeAs(ctx, auth.Identity{}, wire.KindAuthenticate, body)
+		res, err := s.await(s.Submit(ctx, auth.Identity{}, wire.KindAuthenticate, body))
 		switch {
 		case err != nil:
 			return nil, err

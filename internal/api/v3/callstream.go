@@ -49,9 +49,9 @@ func newCallStreams(i *interceptor, kv *kvServer) *callStreams {
 	}
 	return &callStreams{interceptor: i, methods: [...]streamMethod{
 		callstream.Range:       method(pb.KV_Range_FullMethodName, kv.rangeKeys),
-		callstream.Put:         method(pb.KV_Put_FullMethodName, kv.put),
-		callstream.DeleteRange: method(pb.KV_DeleteRange_FullMethodName, kv.deleteRange),
-		callstream.Txn:         method(pb.KV_Txn_FullMethodName, kv.txn),
+		callstream.Put:         method(pb.KV_Put_FullMethodName, waiting(kv.put)),
+		callstream.DeleteRange: method(pb.KV_DeleteRange_FullMethodName, waiting(kv.deleteRange)),
+		callstream.Txn:         method(pb.KV_Txn_FullMethodName, waiting(kv.txn)),
 	}}
 }
 

@@ -90,6 +90,16 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	return nil, fmt.Errorf("v3: cannot encode %T", v)
 }
 
+// Lend implements rpc.Lender.
+func (c codec) Lend(v any) []byte {
+	f, ok := v.(*wire.Frame)
+	if !ok || len(f.Bufs) != 1 || f.Holder != nil || len(f.Chunks) > 0 && f.Chunks[0] != nil {
+		return nil
+	}
+	c.metrics.bytesOut.Add(float64(f.Size))
+	return f.Bufs[0]
+}
+
 // Adopt implements rpc.Adopter.
 func (c codec) Adopt(b []byte, v any) error {
 	m, ok := v.(*raw)

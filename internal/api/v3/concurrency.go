@@ -111,12 +111,12 @@ func (r *concurrency) get(ctx context.Context, q *pb.RangeRequest) (*pb.RangeRes
 
 func (r *concurrency) txn(ctx context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) {
 	a := new(pb.TxnResponse)
-	return a, call(ctx, r.kv.txn, q, a)
+	return a, call(ctx, waiting(r.kv.txn), q, a)
 }
 
 func (r *concurrency) remove(ctx context.Context, key []byte) (*pb.ResponseHeader, error) {
 	a := new(pb.DeleteRangeResponse)
-	err := call(ctx, r.kv.deleteRange, &pb.DeleteRangeRequest{Key: key}, a)
+	err := call(ctx, waiting(r.kv.deleteRange), &pb.DeleteRangeRequest{Key: key}, a)
 	return a.Header, err
 }
 

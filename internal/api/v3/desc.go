@@ -27,8 +27,13 @@ func (h rawHandler) unary(ctx context.Context, req any) (any, error) {
 	return f, nil
 }
 
+// handler is a rawHandler or a writeHandler.
+type handler interface {
+	unary(ctx context.Context, req any) (any, error)
+}
+
 // unary describes a method for one server. pick is called once, at the first call.
-func unary(method string, pick func(srv any) rawHandler) grpc.MethodDesc {
+func unary[H handler](method string, pick func(srv any) H) grpc.MethodDesc {
 	var once sync.Once
 	var handler grpc.UnaryHandler
 	info := &grpc.UnaryServerInfo{FullMethod: method}
@@ -40,9 +45,6 @@ func unary(method string, pick func(srv any) rawHandler) grpc.MethodDesc {
 			req := new(raw)
 			if err := dec(req); err != nil {
 				return nil, err
-			}
-			if icpt == nil {
-				return handler(ctx, req)
 			}
 			return icpt(ctx, req, info, handler)
 		},
@@ -72,11 +74,11 @@ func kvDesc() *grpc.ServiceDesc {
 		unary(pb.KV_Range_FullMethodName, func(s any) rawHandler {
 			return s.(*kvServer).rangeKeys
 		}),
-		unary(pb.KV_Put_FullMethodName, func(s any) rawHandler { return s.(*kvServer).put }),
-		unary(pb.KV_DeleteRange_FullMethodName, func(s any) rawHandler {
+		unary(pb.KV_Put_FullMethodName, func(s any) writeHandler { return s.(*kvServer).put }),
+		unary(pb.KV_DeleteRange_FullMethodName, func(s any) writeHandler {
 			return s.(*kvServer).deleteRange
 		}),
-		unary(pb.KV_Txn_FullMethodName, func(s any) rawHandler { return s.(*kvServer).txn }),
+		unary(pb.KV_Txn_FullMethodName, func(s any) writeHandler { return s.(*kvServer).txn }),
 		unary(pb.KV_Compact_FullMethodName, func(s any) rawHandler {
 			return s.(*kvServer).compact
 		}),

@@ -32,6 +32,15 @@ type interceptor struct {
 	anonymous streamCounts // streams of callers without a user
 }
 
+// unaryLater is unary for a server that takes an rpc.Later.
+func (g *interceptor) unaryLater(ctx context.Context, req any, info *grpc.UnaryServerInfo,
+	handler grpc.UnaryHandler) (any, error) {
+	if r, ok := req.(*raw); ok && len(r.b) <= smallRequest && g.cfg.Audit == nil {
+		return g.begin(ctx, req, info, handler) // unary would do nothing else
+	}
+	return g.unary(ctx, req, info, handler)
+}
+
 func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo,
 	handler grpc.UnaryHandler) (any, error) {
 	if r, ok := req.(*raw); ok && len(r.b) > smallRequest {
@@ -61,12 +70,21 @@ func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServer
 
 func (g *interceptor) call(ctx context.Context, req any, info *grpc.UnaryServerInfo,
 	handler grpc.UnaryHandler) (any, error) {
+	resp, err := g.begin(ctx, req, info, handler)
+	if w, ok := resp.(*pendingWrite); ok {
+		return w.Response()
+	}
+	return resp, err
+}
+
+// begin checks a call and runs its handler. It may return a *pendingWrite.
+func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServerInfo,
+	handler grpc.UnaryHandler) (any, error) {
 	g.busy.Add(1)
-	defer g.busy.Add(-1)
 	m := g.cfg.Metrics.method(info.FullMethod)
 	m.started.Inc()
 	m.received.Inc()
-	began := time.Now()
+	call := unaryCall{g, m, info, ctx, req, time.Now()}
 	if g.cfg.Audit == nil && g.View().Auth.Enabled {
 		ctx = access.NewCall(ctx)
 	}
@@ -82,13 +100,34 @@ func (g *interceptor) call(ctx context.Context, req any, info *grpc.UnaryServerI
 			resp, err = handler(ctx, req)
 		}
 	}
+	if w, ok := resp.(*pendingWrite); ok {
+		w.call = call
+		return w, nil
+	}
+	return call.end(resp, err)
+}
+
+// unaryCall is a call that has begun.
+type unaryCall struct {
+	g     *interceptor
+	m     *methodMetrics
+	info  *grpc.UnaryServerInfo
+	ctx   context.Context
+	req   any
+	began time.Time
+}
+
+// end counts the call, and returns its outcome.
+func (c *unaryCall) end(resp any, err error) (any, error) {
+	g, m := c.g, c.m
+	defer g.busy.Add(-1)
 	if err != nil {
 		resp = nil
 	} else {
 		m.sent.Inc()
 	}
 	m.handled(status.Code(err)).Inc()
-	took := time.Since(began)
+	took := time.Since(c.began)
 	if m.took[0] != nil {
 		m.took.observe(took, err)
 	}
@@ -96,7 +135,7 @@ func (g *interceptor) call(ctx context.Context, req any, info *grpc.UnaryServerI
 		m.handling.Observe(took.Seconds())
 	}
 	if took > cmp.Or(g.cfg.SlowRequest, slowRequest) {
-		g.warnOfSlowCall(ctx, req, info.FullMethod, began, took)
+		g.warnOfSlowCall(c.ctx, c.req, c.info.FullMethod, c.began, took)
 	}
 	return resp, err
 }

@@ -77,7 +77,7 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	return withReservation(rangeFrame(s.header(v, v.KV.Rev()), &res), reserved), nil
 }
 
-func (s *kvServer) put(ctx context.Context, body []byte) (*wire.Frame, error) {
+func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 	p, ok := wire.ParsePut(body)
 	if !ok {
 		return nil, wire.Malformed()
@@ -107,16 +107,7 @@ func (s *kvServer) put(ctx context.Context, body []byte) (*wire.Frame, error) {
 		return nil, err
 	}
 	s.cfg.Metrics.countPut(&p)
-	res, err := s.propose(ctx, wire.KindPut, body)
-	if err != nil {
-		return nil, err
-	}
-	b := wire.NewBuilder(64 + len(res.Prev))
-	appendHeader(b, s.resultHeader(&res))
-	if res.Prev != "" {
-		b.Record(2, res.Prev, 0)
-	}
-	return b.Frame(), nil
+	return s.write(ctx, wire.KindPut, body)
 }
 
 // mayPut returns an error if the caller may not do a put. It allocates nothing for a put without
@@ -136,7 +127,7 @@ func (c *service) resultHeader(res *machine.Result) wire.Header {
 	}
 }
 
-func (s *kvServer) deleteRange(ctx context.Context, body []byte) (*wire.Frame, error) {
+func (s *kvServer) deleteRange(ctx context.Context, body []byte) (any, error) {
 	d, ok := wire.ParseDelete(body)
 	if !ok {
 		return nil, wire.Malformed()
@@ -156,19 +147,10 @@ func (s *kvServer) deleteRange(ctx context.Context, body []byte) (*wire.Frame, e
 		return nil, err
 	}
 	s.cfg.Metrics.deletes.Inc()
-	res, err := s.propose(ctx, wire.KindDeleteRange, body)
-	if err != nil {
-		return nil, err
-	}
-	h := s.resultHeader(&res)
-	reserved, err := s.reserve(ctx, recordsSize(res.PrevKVs))
-	if err != nil {
-		return nil, err
-	}
-	return withReservation(deleteFrame(&h, res.Deleted, res.PrevKVs), reserved), nil
+	return s.write(ctx, wire.KindDeleteRange, body)
 }
 
-func (s *kvServer) txn(ctx context.Context, body []byte) (*wire.Frame, error) {
+func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 	t, ok := wire.ParseTxnOf(body, s.cfg.MaxTxnOps)
 	if !ok {
 		return nil, wire.Malformed()
@@ -186,8 +168,8 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (*wire.Frame, error) {
 		return nil, err
 	}
 	s.cfg.Metrics.countOps(t)
-	began := time.Now()
 	if t.ReadOnly() {
+		began := time.Now()
 		f, err := s.readTxn(ctx, t)
 		s.cfg.Metrics.readTxns.observe(time.Since(began), err)
 		return f, err
@@ -202,17 +184,7 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (*wire.Frame, error) {
 	if err := s.checkSpace(ctx, txnCost(t)); err != nil {
 		return nil, err
 	}
-	res, err := s.propose(ctx, wire.KindTxn, body)
-	s.cfg.Metrics.writeTxns.observe(time.Since(began), err)
-	if err != nil {
-		return nil, err
-	}
-	h := s.resultHeader(&res)
-	reserved, err := s.reserve(ctx, txnSize(res.Txn))
-	if err != nil {
-		return nil, err
-	}
-	return withReservation(txnFrame(&h, res.Txn), reserved), nil
+	return s.write(ctx, wire.KindTxn, body)
 }
 
 // readTxn answers a transaction without writes from a view. It does not use the log.

@@ -222,3 +222,18 @@ func (named) Identify(_ context.Context, name string, revision uint64) (auth.Ide
 func permission(key, end string) *authpb.Permission {
 	return &authpb.Permission{PermType: authpb.READWRITE, Key: []byte(key), RangeEnd: []byte(end)}
 }
+
+func (b *member) Submit(ctx context.Context, id auth.Identity, kind wire.Kind, body []byte) (
+	machine.Pending, error) {
+	res, err := b.ProposeAs(ctx, id, kind, body)
+	return applied{res, err}, nil
+}
+
+// applied is a command that needs no wait.
+type applied struct {
+	res machine.Result
+	err error
+}
+
+func (a applied) Notify(ready func())           { ready() }
+func (a applied) Wait() (machine.Result, error) { return a.res, a.err }

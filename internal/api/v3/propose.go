@@ -10,20 +10,33 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// propose puts a caller's command into the log. The caller's permission is checked when the
-// command is applied.
-func (c *service) propose(ctx context.Context, kind wire.Kind, body []byte) (machine.Result,
-	error) {
+// submit puts a caller's command into the log. The caller's permission is checked when the command
+// is applied.
+func (c *service) submit(ctx context.Context, kind wire.Kind, body []byte) (machine.Pending, error) {
 	id, err := c.access.Identify(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if kind, body, err = c.View().Carry(kind, body, ctx.Value(repeated{}) != nil); err != nil {
+		return nil, err
+	}
+	return c.Submit(ctx, id, kind, body)
+}
+
+// await waits for the result of what submit has returned.
+func (c *service) await(p machine.Pending, err error) (machine.Result, error) {
 	if err != nil {
 		return machine.Result{}, err
 	}
-	if kind, body, err = c.View().Carry(kind, body, ctx.Value(repeated{}) != nil); err != nil {
-		return machine.Result{}, err
-	}
-	res, err := c.ProposeAs(ctx, id, kind, body)
+	res, err := p.Wait()
 	c.cfg.Metrics.RefusedBy(err)
 	return res, err
+}
+
+// propose is submit and await.
+func (c *service) propose(ctx context.Context, kind wire.Kind, body []byte) (machine.Result,
+	error) {
+	return c.await(c.submit(ctx, kind, body))
 }
 
 func (c *service) proposeMessage(ctx context.Context, kind wire.Kind, m proto.Message) (

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/internal/requestid"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // repeatDesc describes the service with the writes of the service KV, and the same messages.
@@ -16,9 +15,9 @@ import (
 //
 // Interceptors see the names of the methods of KV, so that all checks are the same.
 func repeatDesc() *grpc.ServiceDesc {
-	again := func(h func(*kvServer) rawHandler) func(any) rawHandler {
-		return func(s any) rawHandler {
-			return func(ctx context.Context, body []byte) (*wire.Frame, error) {
+	again := func(h func(*kvServer) writeHandler) func(any) writeHandler {
+		return func(s any) writeHandler {
+			return func(ctx context.Context, body []byte) (any, error) {
 				return h(s.(*kvServer))(context.WithValue(ctx, repeated{}, true), body)
 			}
 		}
@@ -27,11 +26,11 @@ func repeatDesc() *grpc.ServiceDesc {
 		ServiceName: requestid.Service,
 		HandlerType: (*any)(nil),
 		Methods: []grpc.MethodDesc{
-			unary(pb.KV_Put_FullMethodName, again(func(k *kvServer) rawHandler { return k.put })),
-			unary(pb.KV_DeleteRange_FullMethodName, again(func(k *kvServer) rawHandler {
+			unary(pb.KV_Put_FullMethodName, again(func(k *kvServer) writeHandler { return k.put })),
+			unary(pb.KV_DeleteRange_FullMethodName, again(func(k *kvServer) writeHandler {
 				return k.deleteRange
 			})),
-			unary(pb.KV_Txn_FullMethodName, again(func(k *kvServer) rawHandler { return k.txn })),
+			unary(pb.KV_Txn_FullMethodName, again(func(k *kvServer) writeHandler { return k.txn })),
 		},
 	}
 }

@@ -36,8 +36,8 @@ type Backend interface {
 	View() *machine.View
 	// Read waits until the view holds everything acknowledged before the call.
 	Read(ctx context.Context) error
-	// ProposeAs puts a command into the log and waits for its result.
-	ProposeAs(ctx context.Context, id auth.Identity, kind wire.Kind, body []byte) (machine.Result,
+	// Submit puts a command into the log. An error means that it has no effect.
+	Submit(ctx context.Context, id auth.Identity, kind wire.Kind, body []byte) (machine.Pending,
 		error)
 	// SetLimit and RemoveLimit change the limits of users and prefixes.
 	SetLimit(ctx context.Context, who auth.Identity, r *limits.Rule) error

@@ -24,7 +24,7 @@ func newTransport(cfg *Config, g *interceptor) transport {
 		lean := rpc.Config{
 			Codec:            codec{cfg.Metrics},
 			Credentials:      cfg.Credentials,
-			Unary:            g.unary,
+			Unary:            g.unaryLater,
 			Stream:           g.stream,
 			MaxMessageBytes:  cfg.MaxRequestBytes + OverheadBytes,
 			MaxHeaderBytes:   maxHeaderBytes,

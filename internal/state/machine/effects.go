@@ -141,3 +141,13 @@ func (h KVHashes) At(rev int64) (x KVHash, ok bool) {
 	}
 	return KVHash{}, false
 }
+
+// Pending is the Result of a command that is on its way through the log.
+type Pending interface {
+	// Notify calls ready once, as soon as Wait would not wait. ready must be quick. Notify may be
+	// called once, before Wait.
+	Notify(ready func())
+	// Wait returns the result. The error is the command's own refusal, or tells that its outcome
+	// is not known. It must be called exactly once.
+	Wait() (Result, error)
+}

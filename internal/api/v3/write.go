@@ -1,0 +1,87 @@
+package v3
+
+import (
+	"context"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// writeHandler is a rawHandler that does not wait for the log. It returns a *pendingWrite, or a
+// *wire.Frame if the log is not needed.
+type writeHandler func(ctx context.Context, body []byte) (any, error)
+
+func (h writeHandler) unary(ctx context.Context, req any) (any, error) {
+	return h(ctx, req.(*raw).b)
+}
+
+// waiting returns a handler that waits for the log.
+func waiting(h writeHandler) rawHandler {
+	return func(ctx context.Context, body []byte) (*wire.Frame, error) {
+		resp, err := h(ctx, body)
+		if w, ok := resp.(*pendingWrite); ok {
+			return w.response()
+		}
+		f, _ := resp.(*wire.Frame)
+		return f, err
+	}
+}
+
+// pendingWrite is a put, delete or txn on its way through the log. It implements rpc.Later, so that
+// it needs no goroutine meanwhile.
+type pendingWrite struct {
+	machine.Pending
+	*service
+	ctx   context.Context
+	kind  wire.Kind
+	began time.Time // only of a txn
+	call  unaryCall // set by the interceptor
+}
+
+// write is the end of each writeHandler.
+func (s *service) write(ctx context.Context, kind wire.Kind, body []byte) (any, error) {
+	p, err := s.submit(ctx, kind, body)
+	if err != nil {
+		return nil, err
+	}
+	w := &pendingWrite{Pending: p, service: s, ctx: ctx, kind: kind}
+	if kind == wire.KindTxn {
+		w.began = time.Now()
+	}
+	return w, nil
+}
+
+// Response waits for the result, and ends the call.
+func (w *pendingWrite) Response() (any, error) { return w.call.end(w.response()) }
+
+func (w *pendingWrite) response() (*wire.Frame, error) {
+	res, err := w.await(w.Pending, nil)
+	if w.kind == wire.KindTxn {
+		w.cfg.Metrics.writeTxns.observe(time.Since(w.began), err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	h := w.resultHeader(&res)
+	switch w.kind {
+	case wire.KindDeleteRange:
+		reserved, err := w.reserve(w.ctx, recordsSize(res.PrevKVs))
+		if err != nil {
+			return nil, err
+		}
+		return withReservation(deleteFrame(&h, res.Deleted, res.PrevKVs), reserved), nil
+	case wire.KindTxn:
+		reserved, err := w.reserve(w.ctx, txnSize(res.Txn))
+		if err != nil {
+			return nil, err
+		}
+		return withReservation(txnFrame(&h, res.Txn), reserved), nil
+	}
+	b := wire.NewBuilder(64 + len(res.Prev))
+	appendHeader(b, h)
+	if res.Prev != "" {
+		b.Record(2, res.Prev, 0)
+	}
+	return b.Frame(), nil
+}
