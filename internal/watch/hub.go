@@ -35,6 +35,7 @@ type Hub struct {
 	source  Source
 	entries int // queueEntries, or less in tests
 	big     int
+	history history
 
 	mu      sync.Mutex
 	rev     int64
@@ -190,6 +191,7 @@ func (h *Hub) Stats() (st Stats) {
 // Jump reports that a snapshot has replaced the state. The changes in between were not published.
 // Streams read them from history, as far as the new state has it.
 func (h *Hub) Jump(rev int64) {
+	h.history.forget()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if rev <= h.rev {

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -64,13 +65,14 @@ type Stream struct {
 	delivered  int64
 
 	// Only Run uses the fields from here on.
-	taken     []entry
-	audience  []*watcher
-	touched   []*sub
-	pending   map[*sub][]*Event
-	responses int
-	arena     []byte     // buffer for the next responses
-	last      wire.Frame // of the last response
+	catchingUp bool // the hub's history counts this stream
+	taken      []entry
+	audience   []*watcher
+	touched    []*sub
+	pending    map[*sub][]*Event
+	responses  int
+	arena      []byte     // buffer for the next responses
+	last       wire.Frame // of the last response
 	// Responses that follow each other mostly have the same header.
 	lastHeader    wire.Header
 	encodedHeader []byte
@@ -154,6 +156,7 @@ func (s *Stream) signal() {
 // Run sends responses until ctx ends or until sending fails.
 func (s *Stream) Run(ctx context.Context) error {
 	defer s.close()
+	defer s.setCatchingUp(false)
 	ticker := time.NewTicker(s.cfg.ProgressInterval)
 	defer ticker.Stop()
 	var last time.Time
@@ -182,6 +185,8 @@ func (s *Stream) Run(ctx context.Context) error {
 			}
 		} else if err := ctx.Err(); err != nil {
 			return err
+		} else {
+			runtime.Gosched() // for writers, and for the streams that need the same page of history
 		}
 		last = time.Now()
 		s.responses = 0
@@ -218,6 +223,7 @@ func (s *Stream) Round() (more bool, err error) {
 	if more, err = s.catchUp(rev); err != nil {
 		return false, err
 	}
+	s.setCatchingUp(more)
 	clear(s.last.Bufs) // an idle stream must not hold events
 	s.mu.Lock()
 	s.delivering, s.delivered = false, rev
@@ -226,6 +232,16 @@ func (s *Stream) Round() (more bool, err error) {
 		return more, s.cfg.Send(s.response(rev, progressID, 0, payload{}))
 	}
 	return more, nil
+}
+
+func (s *Stream) setCatchingUp(now bool) {
+	switch {
+	case now && !s.catchingUp:
+		s.hub.history.count(1)
+	case !now && s.catchingUp:
+		s.hub.history.count(-1)
+	}
+	s.catchingUp = now
 }
 
 // take takes over the queue. All changes up to revision rev were either queued or are in history
@@ -370,7 +386,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	if gone {
 		return true, nil
 	}
-	changes, next, err := s.hub.source.KV().History(r, w.from, rev, catchUpRevs, w.prior)
+	changes, next, err := s.hub.history.read(s.hub.source.KV(), r, w.from, rev, w.prior)
 	if compact := s.hub.source.KV().CompactRev(); w.from < compact {
 		s.mu.Lock()
 		w.dead = true

@@ -45,6 +45,23 @@ func (v View) History(
 	return h.changes, h.next, nil
 }
 
+// ScansHistory reports whether History has to read the changes of all keys to find those in r.
+func (v View) ScansHistory(r wire.Range) bool { return v.root.count(r) > fewKeys }
+
+// Select is History for a caller that has all changes from its first revision on, up to revision to
+// or further.
+func (v View) Select(
+	all []wire.Change, r wire.Range, to int64, prev bool,
+) (changes []wire.Change, next int64, err error) {
+	h := historyPage{view: v, prev: prev, revs: len(all), next: min(to, v.rev) + 1}
+	for i := 0; i < len(all) && all[i].Rev.Main < h.next && err == nil; i++ {
+		if r.Contains(all[i].KV.Key()) && h.fits(all[i].Rev.Main) {
+			err = h.add(all[i])
+		}
+	}
+	return h.changes, h.next, err
+}
+
 // Previous returns the record that a key had before a change. It is "" if the change has created
 // the key, or if that record is compacted.
 func (v View) Previous(c *wire.Change) (wire.KV, error) {
@@ -98,7 +115,7 @@ type keyVersion struct {
 // versionsOf returns the versions of all keys in a range with few keys. It may leave out those
 // behind the first maxRevs+1 revisions.
 func (v View) versionsOf(r wire.Range, from, to int64, maxRevs int) (out []keyVersion, ok bool) {
-	if v.root.count(r) > fewKeys {
+	if v.ScansHistory(r) {
 		return nil, false
 	}
 	seen := 0
