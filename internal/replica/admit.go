@@ -33,6 +33,9 @@ func (s *Shared) Admit(
 	limit := s.maxRequest
 	if c.Kind == wire.KindV2 {
 		if id, found := peers.Etcd(); found {
+			if machine.IsRepeat(c) {
+				return nil, wire.ErrNoRepeats
+			}
 			return nil, fmt.Errorf("cairn: member %s is an etcd, which does not take writes of "+
 				"the v2 API from a cairn: replace it first", id)
 		}

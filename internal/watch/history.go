@@ -25,6 +25,7 @@ type history struct {
 	mu      sync.Mutex
 	streams int    // that are behind
 	pages   []page // the newest last
+	origin  any    // the database of the pages
 }
 
 // page has all changes from revision from on, and before next.
@@ -42,13 +43,6 @@ func (h *history) count(more int) {
 	if h.streams += more; h.streams < sharedFrom {
 		h.pages = nil
 	}
-}
-
-// forget drops the pages, because another database is in use.
-func (h *history) forget() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.pages = nil
 }
 
 // read is like View.History.
@@ -74,6 +68,9 @@ func (h *history) page(v mvcc.View, from int64) (p page, err error) {
 	defer h.mu.Unlock()
 	if h.streams < sharedFrom {
 		return p, nil
+	}
+	if h.origin != v.Origin() {
+		h.origin, h.pages = v.Origin(), nil
 	}
 	for _, p := range h.pages {
 		if p.from <= from && from < p.next {

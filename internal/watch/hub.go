@@ -191,7 +191,6 @@ func (h *Hub) Stats() (st Stats) {
 // Jump reports that a snapshot has replaced the state. The changes in between were not published.
 // Streams read them from history, as far as the new state has it.
 func (h *Hub) Jump(rev int64) {
-	h.history.forget()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if rev <= h.rev {

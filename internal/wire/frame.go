@@ -93,9 +93,10 @@ func HeaderSize(h Header) int {
 
 // Builder encodes a frame. It copies small records into one buffer and refers to large ones.
 type Builder struct {
-	f     Frame
-	buf   []byte
-	chunk *[]byte // the pooled chunk that buf belongs to, or nil
+	f          Frame
+	buf        []byte
+	chunk      *[]byte // the pooled chunk that buf belongs to, or nil
+	referenced int     // bytes of large records since one has got a chunk
 }
 
 const (
@@ -104,6 +105,8 @@ const (
 	chunk       = 64 << 10
 	// Buffers of at least fromPool bytes come from the pool.
 	fromPool = 8 << 10
+	// Only a chunk tells the Holder that it is sent. So there is one after this many bytes.
+	reportEvery = 512 << 10
 )
 
 // NewBuilder starts a frame of about size bytes.
@@ -146,14 +149,21 @@ const maxTagAndLength = 16
 // Record appends a record as field num. left estimates how many bytes will follow, including this
 // record.
 func (b *Builder) Record(num protowire.Number, kv KV, left int) {
-	b.Grow(maxTagAndLength+min(len(kv), ByReference), left+maxTagAndLength)
+	if len(kv) < ByReference {
+		b.Grow(maxTagAndLength+len(kv), left+maxTagAndLength)
+	} else if b.referenced += len(kv); b.referenced >= reportEvery {
+		b.referenced = 0
+		b.flush(chunk)
+	} else {
+		b.Grow(maxTagAndLength, 0)
+	}
 	b.buf = protowire.AppendTag(b.buf, num, protowire.BytesType)
 	b.buf = protowire.AppendVarint(b.buf, uint64(len(kv)))
 	if len(kv) < ByReference {
 		b.buf = append(b.buf, kv...)
 		return
 	}
-	b.flush(left)
+	b.flush(0)
 	b.f.Add(kv.Bytes())
 }
 

@@ -13,6 +13,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
@@ -186,7 +187,9 @@ func (x *search) look(e mvcc.Entry) (*inspectpb.Hit, error) {
 		return nil, nil
 	}
 	kv, err := x.kv.Load(e)
-	if err != nil {
+	if err == wire.ErrCompacted {
+		return nil, nil // the key has changed since the search began
+	} else if err != nil {
 		return nil, err
 	}
 	value := kv.Fields().Value

@@ -26,12 +26,13 @@ func (chunkPool) Put(b *[]byte) { wire.FreeChunk(b) }
 type reservedPool struct {
 	holder wire.Holder
 	left   *atomic.Int64 // number of chunks that were not freed yet
+	before int           // bytes of records that are sent by reference between the last chunk and this one
 }
 
 func (reservedPool) Get(int) *[]byte { panic("v3: chunks are taken by frame builders") }
 
 func (p reservedPool) Put(b *[]byte) {
-	n := len(*b)
+	n := p.before + len(*b)
 	wire.FreeChunk(b)
 	p.holder.Sent(n, p.left.Add(-1) == 0)
 }
@@ -41,7 +42,7 @@ func pool(f *wire.Frame) mem.BufferPool {
 	if f.Holder == nil {
 		return chunkPool{}
 	}
-	p := reservedPool{f.Holder, new(atomic.Int64)}
+	p := reservedPool{holder: f.Holder, left: new(atomic.Int64)}
 	for _, c := range f.Chunks {
 		if c != nil {
 			p.left.Add(1)
@@ -68,12 +69,18 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	case *wire.Frame:
 		c.metrics.bytesOut.Add(float64(m.Size))
 		out, chunks := make(mem.BufferSlice, len(m.Bufs)), pool(m)
+		referenced := 0
 		for i, b := range m.Bufs {
 			if i < len(m.Chunks) && m.Chunks[i] != nil {
+				if p, ok := chunks.(reservedPool); ok {
+					p.before, referenced = referenced, 0
+					chunks = p
+				}
 				out[i] = mem.NewBuffer(m.Chunks[i], chunks)
 				continue
 			}
 			out[i] = mem.SliceBuffer(b)
+			referenced += len(b)
 		}
 		return out, nil
 	case answers:

@@ -17,7 +17,7 @@ import (
 
 const (
 	// defaultResponseBytes bounds the memory of large responses that are on their way to clients.
-	// Records of 16 KiB and more do not count: they are sent from the memory of the database.
+	// Records of 16 KiB and more count only if they come from the disk. Others are not copied.
 	defaultResponseBytes = 256 << 20
 	// Responses of up to smallResponse bytes are sent without a reservation.
 	smallResponse = 1 << 20
@@ -62,6 +62,7 @@ func newResponseBudget(size int64) *responseBudget {
 type reservation struct {
 	budget *responseBudget
 	left   int64
+	beyond int64     // bytes of the response beyond left, which are sent before anything is free
 	sent   int64     // bytes sent since the last check for slow clients
 	since  time.Time // time of that check, or of the reservation
 	whole  bool      // released as a whole
@@ -196,7 +197,8 @@ func (r *reservation) Sent(n int, last bool) {
 	b := r.budget
 	b.mu.Lock()
 	r.sent += int64(n)
-	free := min(int64(n), r.left)
+	free := min(max(int64(n)-r.beyond, 0), r.left)
+	r.beyond = max(r.beyond-int64(n), 0)
 	if last {
 		free = r.left
 	}
@@ -299,6 +301,9 @@ func (s *service) reserve(ctx context.Context, n int64) (*reservation, error) {
 func withReservation(f *wire.Frame, r *reservation) *wire.Frame {
 	if r != nil {
 		f.Holder = r
+		r.budget.mu.Lock()
+		defer r.budget.mu.Unlock()
+		r.beyond = max(int64(f.Size)-r.left, 0)
 	}
 	return f
 }

@@ -4,6 +4,9 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -63,25 +66,35 @@ func (w *pendingWrite) response() (*wire.Frame, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := w.resultHeader(&res)
+	if res.Omitted {
+		return nil, errOmitted
+	}
+	size := res.Loaded + recordsSize(res.PrevKVs)
+	if res.Txn != nil {
+		size += txnSize(res.Txn)
+	}
+	reserved, err := w.reserve(w.ctx, size)
+	if err != nil {
+		return nil, err
+	}
+	return withReservation(w.frame(&res), reserved), nil
+}
+
+var errOmitted = status.Error(codes.ResourceExhausted, "cairn: this write has taken effect, but "+
+	"the values of its answer do not fit into the memory of this member: read them in pages")
+
+func (w *pendingWrite) frame(res *machine.Result) *wire.Frame {
+	h := w.resultHeader(res)
 	switch w.kind {
 	case wire.KindDeleteRange:
-		reserved, err := w.reserve(w.ctx, recordsSize(res.PrevKVs))
-		if err != nil {
-			return nil, err
-		}
-		return withReservation(deleteFrame(&h, res.Deleted, res.PrevKVs), reserved), nil
+		return deleteFrame(&h, res.Deleted, res.PrevKVs)
 	case wire.KindTxn:
-		reserved, err := w.reserve(w.ctx, txnSize(res.Txn))
-		if err != nil {
-			return nil, err
-		}
-		return withReservation(txnFrame(&h, res.Txn), reserved), nil
+		return txnFrame(&h, res.Txn)
 	}
 	b := wire.NewBuilder(64 + len(res.Prev))
 	appendHeader(b, h)
 	if res.Prev != "" {
 		b.Record(2, res.Prev, 0)
 	}
-	return b.Frame(), nil
+	return b.Frame()
 }

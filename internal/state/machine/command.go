@@ -180,7 +180,16 @@ func (m *Machine) checkPut(p *wire.PutRequest) error {
 
 // put writes the record and attaches the key to its lease. checkPut must have accepted the put.
 // It returns the previous record if the put asks for it. An error means that the engine has failed.
-func (m *Machine) put(p *wire.PutRequest) (wire.KV, error) {
+func (m *Machine) put(p *wire.PutRequest) (prevKV wire.KV, err error) {
+	if p.PrevKV {
+		res, err := m.read(&wire.RangeRequest{Key: p.Key})
+		if err != nil {
+			return "", err
+		}
+		if len(res.KVs) > 0 {
+			prevKV = res.KVs[0]
+		}
+	}
 	value, id := p.Value, p.Lease
 	if p.IgnoreValue {
 		kv, err := m.kv.Peek().Load(m.kv.Get(p.Key))
@@ -202,15 +211,12 @@ func (m *Machine) put(p *wire.PutRequest) (wire.KV, error) {
 			m.leases.Attach(id, string(p.Key))
 		}
 	}
-	if !p.PrevKV {
-		return "", nil
-	}
-	return m.kv.Peek().Load(prev)
+	return prevKV, nil
 }
 
 func (m *Machine) deleteRange(d *wire.DeleteRequest) (deleted int64, prevs []wire.KV, err error) {
 	if d.PrevKV {
-		res, err := m.kv.Peek().Range(&wire.RangeRequest{Key: d.Key, End: d.End})
+		res, err := m.read(&wire.RangeRequest{Key: d.Key, End: d.End})
 		if err != nil {
 			return 0, nil, err
 		}

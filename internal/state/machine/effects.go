@@ -52,6 +52,10 @@ type Result struct {
 
 	Token        string // authenticate: the new token, if the members keep tokens
 	AuthRevision uint64 // commands for users and roles: the auth revision after the command
+
+	// These two differ between members.
+	Loaded  int64 // bytes of the records above that were read from the engine
+	Omitted bool  // some records are missing, because they did not fit into the memory
 }
 
 // TxnResult is the result of a txn.

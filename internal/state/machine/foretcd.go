@@ -93,6 +93,10 @@ func (v *View) CheckForEtcd(e *raftpb.Entry, minor string) error {
 	var q membershippb.ClusterVersionSetRequest
 	switch c.Kind {
 	case wire.KindV2:
+		if IsRepeat(&c) {
+			return fmt.Errorf("entry %d is an unfinished write of cairn's Go client: "+
+				"stop the clients before the members", e.GetIndex())
+		}
 		if !c.Raw {
 			return fmt.Errorf("entry %d is a change of the v2 API", e.GetIndex())
 		}

@@ -63,6 +63,7 @@ type Machine struct {
 	limits *limits.Table
 
 	requests *once.Table
+	answers  answers
 
 	applied   uint64
 	term      uint64
@@ -196,6 +197,7 @@ func (m *Machine) publish() {
 // after an error.
 func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 	fresh := m.applied == 0
+	m.answers.beginBatch(m.View().KV.Memory().Budget)
 	for _, e := range entries {
 		if e.GetIndex() <= m.applied {
 			continue
@@ -269,6 +271,7 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 			return err
 		}
 		m.kv.End()
+		m.answers.endCommand(&r)
 		if r.Rev == 0 { // else the write has taken effect before, and has its revision
 			r.Rev = m.kv.Rev()
 		}

@@ -78,6 +78,12 @@ func (m *Machine) startRequests(body []byte) {
 	}
 }
 
+// IsRepeat reports whether RepeatBody has made the body of a KindV2 command.
+func IsRepeat(c *wire.Command) bool {
+	q, err := wire.ParseV2Request(c.Body)
+	return err == nil && q.Path == RepeatRecord
+}
+
 // Repeated returns the write that the v2 request of a command carries, if there is one.
 func Repeated(c *wire.Command, q *wire.V2Request) (write wire.Command, ok bool) {
 	if q.Path != RepeatRecord {
@@ -141,7 +147,9 @@ func (m *Machine) once(c *wire.Command, w *once.Write, r *Result, eff *Effects) 
 	m.kv.End()
 	o := once.Outcome{Revision: m.kv.Rev(), Details: unchanged}
 	if o.Revision > before {
-		o.Details = details(c, r)
+		if o.Details = details(c, r); m.answers.omitted {
+			o.Details = answerLost // as on the members whose answer has the records
+		}
 	}
 	m.requests.Remember(m.batch, w, o)
 	return nil

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -79,7 +80,7 @@ func (v View) read(ver version) (wire.KV, error) {
 	return wire.KV(wire.BytesString(b)), nil
 }
 
-// Allowance limits the bytes of evicted values that ranges bring into memory.
+// Allowance limits the bytes that ranges read from the engine.
 type Allowance struct {
 	Bytes  int64 // the limit
 	Needed int64 // what the ranges so far have needed, with the one that has failed
@@ -95,8 +96,8 @@ var ErrTooLarge = status.Error(codes.ResourceExhausted, "cairn: the values of th
 // maxMessage is the size of the largest message of gRPC.
 const maxMessage = 1<<31 - 1
 
-// Within returns the view for one goroutine, whose ranges keep within a. A command of the log must
-// not use it: each member has other values in its memory.
+// Within returns the view for one goroutine, whose ranges keep within a. The state must not depend
+// on whether they fail: each member has other values in its memory.
 func (v View) Within(a *Allowance) View {
 	v.allowance = a
 	return v
@@ -104,6 +105,24 @@ func (v View) Within(a *Allowance) View {
 
 // Allowance returns what Within was given.
 func (v View) Allowance() *Allowance { return v.allowance }
+
+// charge takes bytes from the allowance.
+func (v View) charge(bytes int64) error {
+	a := v.allowance
+	if a == nil {
+		return nil
+	}
+	switch a.Needed += bytes; {
+	case a.Needed > min(cmp.Or(v.memory.Budget, maxMessage), maxMessage): // Peek has no budget
+		return ErrTooLarge
+	case a.Needed > a.Bytes:
+		return ErrAllowance
+	}
+	return nil
+}
+
+// Exceeds reports whether a range has failed for its Allowance.
+func Exceeds(err error) bool { return err == ErrAllowance || err == ErrTooLarge }
 
 // loadAll replaces the stubs among records of the arena by whole records.
 func (v View) loadAll(kvs []wire.KV) error {
@@ -114,12 +133,8 @@ func (v View) loadAll(kvs []wire.KV) error {
 	if size == 0 {
 		return nil
 	}
-	if a := v.allowance; a != nil {
-		if a.Needed += size; a.Needed > min(v.memory.Budget, maxMessage) {
-			return ErrTooLarge
-		} else if a.Needed > a.Bytes {
-			return ErrAllowance
-		}
+	if err := v.charge(size); err != nil {
+		return err
 	}
 	type stub struct {
 		version

@@ -31,6 +31,9 @@ func (m Memory) room() int64 { return max(m.Budget-m.Index, m.Budget/8) - m.Valu
 // Memory returns the memory of the keyspace at the moment of the view.
 func (v View) Memory() Memory { return v.memory }
 
+// Origin is equal for the views of one database.
+func (v View) Origin() any { return v.store }
+
 // Outdated reports whether it is too expensive to keep v, because it holds much memory that the
 // newer view has freed. It is also true if another database has replaced that of v.
 func (v View) Outdated(newer View) bool {

@@ -206,6 +206,11 @@ func (v View) fetchOld(r wire.Range, q *wire.RangeRequest, n int, reverse bool, 
 			if kv, err = v.read(h.ver); err != nil {
 				return err
 			}
+			if q.KeysOnly && q.Target != wire.SortByValue {
+				kv = wire.KV(wire.BytesString(kv.AppendStripped(nil)))
+			} else if err := v.charge(int64(len(kv))); err != nil {
+				return err
+			}
 			kv = withHeader(kv)
 		}
 		res.KVs = append(res.KVs, kv)

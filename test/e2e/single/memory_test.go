@@ -37,6 +37,13 @@ func TestMoreValuesThanMemory(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, value(89), string(two.Responses[1].GetResponseRange().Kvs[69].Value))
 
+	_, err = c.Txn(ctx).Then(clientv3.OpPut("other", "1"),
+		clientv3.OpGet("k/", clientv3.WithPrefix())).Commit()
+	require.ErrorContains(t, err, "this write has taken effect")
+	page, err = c.Get(ctx, "other")
+	require.NoError(t, err)
+	require.Len(t, page.Kvs, 1)
+
 	events := c.Watch(ctx, key(1), clientv3.WithPrevKV(), clientv3.WithCreatedNotify())
 	<-events
 	txn, err := c.Txn(ctx).If(clientv3.Compare(clientv3.Value(key(0)), "=", value(0))).Then(

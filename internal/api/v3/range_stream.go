@@ -1,0 +1,234 @@
+package v3
+
+import (
+	"math"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// rangeStream sends a range in chunks, which are read one after the other at one revision
+// (v3-grpc.md section 8).
+func (s *kvServer) rangeStream(st grpc.ServerStream) error {
+	req := new(raw)
+	if err := st.RecvMsg(req); err != nil {
+		return err
+	}
+	q, ok := wire.ParseRangeRequest(req.b)
+	if !ok {
+		return wire.Malformed()
+	}
+	if err := checkRange(&q); err != nil {
+		return err
+	}
+	if q.Filtered() {
+		return wire.ErrStreamFilter
+	}
+	if err := s.access.Authorize(st.Context(), func(v *machine.View, id auth.Identity) error {
+		return mayRead(v, id, &q)
+	}); err != nil {
+		return err
+	}
+	if err := s.allow(st.Context(), access.Reads, func(c *access.Cost) {
+		c.Read(wire.ParseRange(q.Key, q.End))
+	}); err != nil {
+		return err
+	}
+	if !q.Serializable {
+		if err := s.Read(st.Context()); err != nil {
+			return err
+		}
+	}
+	id, err := s.access.Identify(st.Context())
+	if err != nil {
+		return err
+	}
+	v := s.View()
+	if err := mayRead(v, id, &q); err != nil {
+		return err
+	}
+	h := s.header(v, v.KV.Rev())
+	if q.CountOnly {
+		res, err := v.KV.Range(&q)
+		if err != nil {
+			return err
+		}
+		return st.SendMsg(wrapRange(rangeFrame(h, &res)))
+	}
+	return s.chunks(st, v.KV, &q, h)
+}
+
+const firstChunk = 10
+
+// chunks reads all chunks from one view, so that writes in the meantime do not matter.
+func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeRequest,
+	h wire.Header) error {
+	pages, err := s.pager(kv, q)
+	if err != nil {
+		return err
+	}
+	held := holdPages(kv, pages, s.pinnedViews.newest)
+	defer held.release()
+	for limit := firstChunk; ; {
+		res, last, err := held.next(limit)
+		if err != nil {
+			return err
+		}
+		if last {
+			return st.SendMsg(wrapRange(rangeFrame(h, &res)))
+		}
+		res.Count, res.More = 0, false
+		f := rangeFrame(wire.Header{}, &res)
+		if err := st.SendMsg(wrapRange(f)); err != nil {
+			return err
+		}
+		switch half := s.cfg.MaxRequestBytes / 2; {
+		case f.Size < half:
+			limit = min(2*limit, 1<<24)
+		case f.Size > 2*half:
+			limit = max(1, limit/2)
+		}
+	}
+}
+
+// pager returns a function that reads the next n records of the range. The last page has the
+// fields count and more.
+func (s *kvServer) pager(
+	kv mvcc.View,
+	q *wire.RangeRequest,
+) (pageFunc, error) {
+	if err := kv.CheckRev(q.Revision); err != nil {
+		return nil, err
+	}
+	old := q.Revision > 0 && q.Revision < kv.Rev()
+	if old {
+		if pinned, ok := s.pinnedViews.find(kv, q.Revision); ok {
+			kv, old = pinned, false
+		}
+	}
+	if old || q.Target != wire.SortByKey || q.Order == wire.SortDescend {
+		return pagesOfAll(kv, q)
+	}
+	page, left, count := *q, q.Limit, int64(-1)
+	return func(n int) (mvcc.Result, bool, error) {
+		page.Limit = int64(n)
+		if q.Limit > 0 {
+			page.Limit = min(page.Limit, left)
+		}
+		res, err := pageOf(kv, &page)
+		if err != nil {
+			return res, false, err
+		}
+		if count < 0 {
+			count = res.Count
+		}
+		left -= int64(len(res.KVs))
+		if !res.More || (q.Limit > 0 && left == 0) {
+			res.Count = count
+			return res, true, nil
+		}
+		page.Key = append([]byte(res.KVs[len(res.KVs)-1].Key()), 0)
+		return res, false, nil
+	}, nil
+}
+
+// pageBytes bounds what one page of a stream reads from the disk.
+const pageBytes = 4 << 20
+
+// pageOf reads a page. It lowers the limit until the page is small enough.
+func pageOf(kv mvcc.View, q *wire.RangeRequest) (mvcc.Result, error) {
+	for ; q.Limit > 1; q.Limit /= 2 {
+		if res, err := kv.Within(&mvcc.Allowance{Bytes: pageBytes}).Range(q); !mvcc.Exceeds(err) {
+			return res, err
+		}
+	}
+	return kv.Range(q)
+}
+
+// pagesOfAll is pager for an old revision, where each page would look up every key, and for another
+// order than that of the keys, where each page would sort all of them. It reads the range once. If
+// many values are only on the disk, it reads these page by page.
+func pagesOfAll(kv mvcc.View, q *wire.RangeRequest) (pageFunc, error) {
+	all, err := kv.Within(&mvcc.Allowance{Bytes: smallResponse}).Range(q)
+	later := mvcc.Exceeds(err)
+	if later {
+		keys := *q
+		keys.KeysOnly = true
+		all, err = kv.Within(&mvcc.Allowance{Bytes: math.MaxInt64}).Range(&keys)
+	}
+	rev := q.Revision
+	if rev <= 0 {
+		rev = kv.Rev()
+	}
+	return func(n int) (res mvcc.Result, last bool, err error) {
+		res, n = all, min(n, len(all.KVs))
+		res.KVs = all.KVs[:n:n]
+		if later && !q.KeysOnly {
+			res.KVs, res.Strip = nil, mvcc.StripNothing
+			for size := 0; len(res.KVs) < n && size < pageBytes && err == nil; {
+				var record wire.KV
+				record, err = kv.GetAt(all.KVs[len(res.KVs)].Key(), rev)
+				res.KVs, size = append(res.KVs, record), size+len(record)
+			}
+		}
+		all.KVs = all.KVs[len(res.KVs):]
+		return res, len(all.KVs) == 0, err
+	}, err
+}
+
+// pageFunc reads up to n more records of a stream.
+type pageFunc func(n int) (res mvcc.Result, last bool, err error)
+
+// heldPages has the only reference to the view of a stream. It drops the view if the client has
+// stopped reading, and the view holds much memory that is otherwise free.
+type heldPages struct {
+	mu    sync.Mutex
+	view  mvcc.View
+	pages pageFunc // nil after the view is dropped
+	timer *time.Timer
+}
+
+var errStalled = status.Error(codes.Aborted, "cairn: the client did not read this stream for "+
+	graceToRead.String()+", and the member needs its memory: begin again")
+
+func holdPages(v mvcc.View, pages pageFunc, newest func() mvcc.View) *heldPages {
+	h := &heldPages{view: v, pages: pages}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.timer = time.AfterFunc(graceToRead, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.pages == nil || h.view.Outdated(newest()) {
+			h.view, h.pages = mvcc.View{}, nil
+		} else {
+			h.timer.Reset(checkPinsEvery)
+		}
+	})
+	return h
+}
+
+func (h *heldPages) next(n int) (mvcc.Result, bool, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.pages == nil {
+		return mvcc.Result{}, false, errStalled
+	}
+	h.timer.Reset(graceToRead)
+	return h.pages(n)
+}
+
+func (h *heldPages) release() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.view, h.pages = mvcc.View{}, nil
+	h.timer.Stop()
+}

@@ -1,0 +1,59 @@
+package v3
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Streams and lists in pages need little memory, whatever their clients ask for or leave unread.
+func TestPagesOfEvictedValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		eng := mem.New()
+		store, err := mvcc.Options{Memory: 8 << 20}.Open(eng, nil)
+		require.NoError(t, err)
+		var view atomic.Pointer[mvcc.View]
+		newest := func() mvcc.View { return *view.Load() }
+		fill := func() {
+			b := eng.NewBatch()
+			for n := range 40 {
+				store.Put(b, fmt.Append(nil, n), make([]byte, 1<<19), 0)
+			}
+			store.End()
+			require.NoError(t, eng.Commit(b))
+			store.FreeMemory(0)
+			view.Store(new(store.View()))
+		}
+		fill()
+		q := wire.RangeRequest{Key: []byte{0}, End: []byte{0}, Limit: 1000}
+		pages, err := pagesOfAll(newest(), &q)
+		require.NoError(t, err)
+		held := holdPages(newest(), pages, newest)
+		defer held.release()
+		res, err := pageOf(newest(), new(q))
+		require.NoError(t, err)
+		require.True(t, res.More)
+		pins := &pinnedViews{newest: newest}
+		pins.keep(newest())
+
+		time.Sleep(2 * graceToRead)
+		res, _, err = held.next(1000)
+		require.NoError(t, err, "its view costs nothing yet")
+		require.Len(t, res.KVs, pageBytes>>19)
+
+		fill()
+		time.Sleep(2 * graceToRead)
+		_, _, err = held.next(1000)
+		require.Equal(t, errStalled, err)
+		synctest.Wait()
+		require.Empty(t, pins.views)
+	})
+}
