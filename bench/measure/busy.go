@@ -133,8 +133,8 @@ func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 		began := time.Now()
 		err := each(len(cs), func(i int) error {
 			from, to := under(prefix(i))
-			return hear(ctx, cs[i], &pb.WatchCreateRequest{Key: from, RangeEnd: to, StartRevision: 1},
-				s.plan.Crowd/2/len(cs))
+			q := &pb.WatchCreateRequest{Key: from, RangeEnd: to, StartRevision: 1}
+			return hear(ctx, cs[i], q, s.plan.Crowd/2/len(cs))
 		})
 		took = time.Since(began)
 		heard <- err

@@ -28,7 +28,7 @@ type conn struct {
 	maxID     uint32             // newer streams are refused, because the server stops
 	called    bool               // a worker is on its way
 	waiting   streamList         // calls whose handlers have not started
-	resumable streamList         // calls whose Later is ready, also those of streams that were reset
+	resumable streamList         // calls whose Later is ready, also after a reset
 	busy      int                // running handlers, also those of streams that were reset
 	received  int                // bytes of DATA since the last WINDOW_UPDATE of the connection
 	heard     time.Time          // end of the last read

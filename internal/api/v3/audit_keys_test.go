@@ -38,8 +38,10 @@ func TestTheAuditLogDoesNotParseAgain(t *testing.T) {
 	}
 	send(pb.KV_Range_FullMethodName, kv.rangeKeys, &pb.RangeRequest{Key: key})
 	send(pb.KV_Put_FullMethodName, waiting(kv.put), &pb.PutRequest{Key: key})
-	send(pb.KV_DeleteRange_FullMethodName, waiting(kv.deleteRange), &pb.DeleteRangeRequest{Key: key})
-	send(pb.KV_Txn_FullMethodName, waiting(kv.txn), &pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}})
+	send(pb.KV_DeleteRange_FullMethodName, waiting(kv.deleteRange),
+		&pb.DeleteRangeRequest{Key: key})
+	send(pb.KV_Txn_FullMethodName, waiting(kv.txn),
+		&pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}})
 	// A handler that works for another method adds nothing to the record.
 	send(pb.KV_Compact_FullMethodName, waiting(kv.put), &pb.PutRequest{Key: key})
 	require.NoError(t, log.Close())

@@ -26,7 +26,7 @@ func (chunkPool) Put(b *[]byte) { wire.FreeChunk(b) }
 type reservedPool struct {
 	holder wire.Holder
 	left   *atomic.Int64 // number of chunks that were not freed yet
-	before int           // bytes of records that are sent by reference between the last chunk and this one
+	before int           // bytes of the frame between the last chunk and this one
 }
 
 func (reservedPool) Get(int) *[]byte { panic("v3: chunks are taken by frame builders") }

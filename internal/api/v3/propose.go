@@ -12,7 +12,9 @@ import (
 
 // submit puts a caller's command into the log. The caller's permission is checked when the command
 // is applied.
-func (c *service) submit(ctx context.Context, kind wire.Kind, body []byte) (machine.Pending, error) {
+func (c *service) submit(
+	ctx context.Context, kind wire.Kind, body []byte,
+) (machine.Pending, error) {
 	id, err := c.access.Identify(ctx)
 	if err != nil {
 		return nil, err

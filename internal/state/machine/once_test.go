@@ -283,7 +283,8 @@ func TestLateFirstAttempt(t *testing.T) {
 			if restart {
 				r.apply(wire.KindRange, StartRequests(r.m.View().Cluster))
 			}
-			require.NoError(t, r.write(requestid.ID{Client: 2, Number: 1}, false, putOf("k", 0)).Err)
+			other := requestid.ID{Client: 2, Number: 1}
+			require.NoError(t, r.write(other, false, putOf("k", 0)).Err)
 			require.Error(t, r.apply(kind, late).Err)
 			require.Equal(t, 1, r.m.View().KV.Count(wire.ParseRange(del.Key, nil)))
 		})

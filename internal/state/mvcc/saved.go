@@ -118,7 +118,8 @@ func findSaved(eng engine.Engine) (x savedIndex) {
 	}
 	seal, _, _ := eng.Get(engine.Index, x.key(sealChunk))
 	if len(seal) == 13 && seal[0] == savedFormat {
-		x.rev, x.chunks = int64(binary.BigEndian.Uint64(seal[1:])), binary.BigEndian.Uint32(seal[9:])
+		x.rev = int64(binary.BigEndian.Uint64(seal[1:]))
+		x.chunks = binary.BigEndian.Uint32(seal[9:])
 	}
 	return x
 }
