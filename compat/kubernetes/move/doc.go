@@ -2,6 +2,8 @@
 // member by member, while clients create, change, delete, list and watch objects. Each write that
 // was acknowledged must be there, and each watcher must get each event once and in order.
 //
+// TestCost measures what the same work of an API server costs both stores.
+//
 //	go test . -v
 //
 // The API servers are those of k8s.io/apiextensions-apiserver. They serve custom resources with the

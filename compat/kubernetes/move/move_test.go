@@ -51,20 +51,11 @@ func TestMove(t *testing.T) {
 	t.Setenv("KUBE_INTEGRATION_ETCD_URL", store.endpoints())
 	cached := startAPIServer(t)
 	direct := startAPIServer(t, "--watch-cache=false")
-	crd := fixtures.NewRandomNameV1CustomResourceDefinition(apiextensions.ClusterScoped)
-	definitions, err := clientset.NewForConfig(cached)
-	check(t, err)
-	crd, err = fixtures.CreateNewV1CustomResourceDefinition(crd, definitions,
-		dynamic.NewForConfigOrDie(cached))
-	check(t, err)
-	resource := schema.GroupVersionResource{Group: crd.Spec.Group,
-		Version: crd.Spec.Versions[0].Name, Resource: crd.Spec.Names.Plural}
+	c, resource := defineKind(t, cached)
 	objects := func(c *rest.Config) dynamic.ResourceInterface {
 		return dynamic.NewForConfigOrDie(c).Resource(resource)
 	}
 
-	c := &clients{kind: crd.Spec.Names.Kind, api: resource.GroupVersion().String(),
-		acknowledged: map[string]event{}, deleting: map[string]bool{}}
 	var none *unstructured.UnstructuredList
 	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
 		// The other API server has to notice the new kind first.
@@ -148,6 +139,21 @@ func TestMove(t *testing.T) {
 		}
 	}
 	t.Logf("%d objects, %d events, %d watchers", len(c.acknowledged), len(all), len(watchers))
+}
+
+// defineKind defines a new kind of objects, and returns clients for it.
+func defineKind(t *testing.T, config *rest.Config) (*clients, schema.GroupVersionResource) {
+	crd := fixtures.NewRandomNameV1CustomResourceDefinition(apiextensions.ClusterScoped)
+	definitions, err := clientset.NewForConfig(config)
+	check(t, err)
+	crd, err = fixtures.CreateNewV1CustomResourceDefinition(crd, definitions,
+		dynamic.NewForConfigOrDie(config))
+	check(t, err)
+	resource := schema.GroupVersionResource{Group: crd.Spec.Group,
+		Version: crd.Spec.Versions[0].Name, Resource: crd.Spec.Names.Plural}
+	c := &clients{kind: crd.Spec.Names.Kind, api: resource.GroupVersion().String(),
+		acknowledged: map[string]event{}, deleting: map[string]bool{}}
+	return c, resource
 }
 
 // logToFile moves the log of the API servers out of the way, and shows its end if the test fails.
