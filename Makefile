@@ -35,10 +35,11 @@ test:
 	$(GO) test ./...
 # Every package is raced, but for these:
 #   internal/state/   starts no goroutine; the packages above it race its readers
-#   internal/sim      runs all members on one goroutine; internal/host races real ones
+#   internal/sim      runs all members on one goroutine; only its live runs are raced
 NOT_RACED = -e /internal/state/ -e '/internal/sim$$'
 race:
 	$(GO) test -race -timeout 20m $$($(GO) list . ./client/... ./internal/... | grep -v $(NOT_RACED))
+	$(GO) test -race ./internal/sim -run TestLiveCluster -sim.live 20
 # Three members on this machine, until Ctrl-C.
 cluster: build
 	bin/cairn dev
@@ -49,6 +50,7 @@ fuzz-long:
 sim:
 	$(GO) test ./internal/sim -run TestSeeds -v -sim.seeds $(SEEDS) -sim.seed $${SEED:-0} -timeout 60m
 soak:
+	$(GO) test ./internal/sim -run TestLiveCluster -v -sim.live 1000 -sim.seed $$(date +%s)0000 -timeout 30m
 	$(GO) test ./internal/sim -run TestSeeds -v -sim.for $(SOAKTIME) -sim.seed $$(date +%s)0000 -timeout 0
 network:
 	test/e2e/network/run.sh

@@ -77,10 +77,17 @@ func (h *Host) apply(
 		return answers, true
 	}
 	h.observeApply(job.Entries, time.Since(began))
+	if h.cfg.Probe != nil {
+		h.cfg.Probe.Applied(job.Entries, eff)
+	}
 	h.countLeases(eff.Leases)
 	v := h.machine().View()
-	h.hub.Publish(v.KV.Rev(), eff.Changes)
-	h.paths.Publish(eff.Events)
+	if !h.cfg.Sabotage.DropWatchEvents {
+		h.hub.Publish(v.KV.Rev(), eff.Changes)
+	}
+	if !h.cfg.Sabotage.DropTreeEvents {
+		h.paths.Publish(eff.Events)
+	}
 	h.cfg.Metrics.Events.Add(float64(len(eff.Changes)))
 	h.tellSessions(eff.Sessions)
 	h.effective.reach(v.Applied)

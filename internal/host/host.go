@@ -99,6 +99,10 @@ type Config struct {
 	Peers   []cluster.Member
 	Others  Others // nil if there can be none
 	Stores  Stores // nil if no snapshots can be received
+
+	// Probe and Sabotage are for tests. Probe may be nil.
+	Probe    Probe
+	Sabotage Sabotage
 }
 
 // Transport carries messages to other members. peer.Transport is one.
@@ -216,6 +220,9 @@ func Start(cfg Config) (*Host, error) {
 	h.compactions.init(h.machine().Compacted())
 	h.measure()
 	h.cfg.Metrics.observe(h)
+	if cfg.Probe != nil {
+		cfg.Probe.Started(h, h.shared)
+	}
 	if cfg.Connect != nil {
 		h.transport = cfg.Connect(h)
 		if members := v.Cluster.Members(); len(members) > 0 {

@@ -139,12 +139,19 @@ func (h *Host) install(index uint64) error {
 // the old one, which stays open for retireAfter.
 func (h *Host) replace(mc *machine.Machine) {
 	old := h.state.Swap(mc)
+	if h.cfg.Probe != nil {
+		h.cfg.Probe.Replaced(mc)
+	}
 	h.retired.add(old, h.now())
 	v := mc.View()
 	h.loopBox.put(replaced{v})
 	h.compactions.reset(mc.Compacted())
-	h.hub.Jump(v.KV.Rev())
-	h.paths.Reset(v.Tree.Index)
+	if !h.cfg.Sabotage.NoJump {
+		h.hub.Jump(v.KV.Rev())
+	}
+	if !h.cfg.Sabotage.NoReset {
+		h.paths.Reset(v.Tree.Index)
+	}
 	h.effective.reach(v.Applied)
 }
 

@@ -191,3 +191,51 @@ func nextLeader(hs []*Host) *Host {
 		time.Sleep(5 * time.Millisecond)
 	}
 }
+
+// lanOthers asks the members of a lan.
+type lanOthers struct{ lan *lan }
+
+func (o lanOthers) host(url string) (*Host, error) {
+	o.lan.mu.Lock()
+	defer o.lan.mu.Unlock()
+	for _, r := range o.lan.rigs {
+		if m, ok := r.h.View().Cluster.Member(r.h.MemberID()); ok && slices.Contains(m.PeerURLs,
+			url) {
+			return r.h, nil
+		}
+	}
+	return nil, wire.ErrNotLeader
+}
+
+func (o lanOthers) Renew(ctx context.Context, url string, lease int64) (int64, error) {
+	h, err := o.host(url)
+	if err != nil || !h.IsLeader() {
+		return 0, wire.ErrNotLeader
+	}
+	return h.Renew(ctx, lease)
+}
+
+func (o lanOthers) TimeToLive(
+	context.Context, string, int64, bool,
+) (*pb.LeaseTimeToLiveResponse, error) {
+	return nil, wire.ErrNotLeader
+}
+
+func (o lanOthers) Promote(context.Context, string, cluster.ID) ([]cluster.Member, error) {
+	return nil, wire.ErrNotLeader
+}
+
+func (o lanOthers) Version(context.Context, string) (server, cluster string, err error) {
+	return "3.7.0", "3.7.0", nil
+}
+
+func (o lanOthers) HashKV(
+	ctx context.Context, url string, _ cluster.ID, rev int64,
+) (*pb.HashKVResponse, error) {
+	h, err := o.host(url)
+	if err != nil {
+		return nil, err
+	}
+	x, err := h.HashKV(ctx, rev)
+	return &pb.HashKVResponse{Hash: x.Hash, HashRevision: x.Rev, CompactRevision: x.CompactRev}, err
+}

@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 
-	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -12,7 +11,7 @@ import (
 
 // SetLimit sets a limit. It refuses if a member may be an etcd.
 func (h *Host) SetLimit(ctx context.Context, who auth.Identity, r *limits.Rule) error {
-	if err := replica.MaySetLimit(h.transport); err != nil {
+	if err := h.shared.MaySetLimit(h.transport); err != nil {
 		return err
 	}
 	return h.changeLimits(ctx, who, wire.V2Put, string(r.Append(nil)))

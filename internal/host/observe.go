@@ -7,6 +7,9 @@ import (
 // observe writes a decision of the replica to the log and the metrics. The loop calls it, and no
 // other code does this for decisions.
 func (h *Host) observe(e replica.Event) {
+	if h.cfg.Probe != nil {
+		h.cfg.Probe.Decided(e)
+	}
 	log, m := h.cfg.Logger, h.cfg.Metrics
 	switch e := e.(type) {
 	case *replica.LeaderChanged:

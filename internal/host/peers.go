@@ -66,7 +66,8 @@ func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View
 		defer records.Release()
 		ctx, cancel := context.WithTimeout(context.Background(), sendWithin)
 		defer cancel()
-		image, err := snapshot.Plan(ctx, pacedView{records, h.life.stop}, snapshot.Options{All: true})
+		image, err := snapshot.Plan(ctx, pacedView{records, h.life.stop},
+			snapshot.Options{All: true})
 		if err != nil {
 			return err
 		}

@@ -82,7 +82,7 @@ func (h *Host) write(w *replica.Write) error {
 func (h *Host) step(s *replica.Step) error {
 	switch s.Kind {
 	case replica.StepAppend:
-		return h.log.wal.Append(s.HardState, s.Entries, s.Sync)
+		return h.log.wal.Append(s.HardState, s.Entries, s.Sync && !h.cfg.Sabotage.NoSync)
 	case replica.StepMark:
 		return h.log.wal.Mark(wal.Mark(s.Mark))
 	case replica.StepInstall:

@@ -30,9 +30,9 @@ type Abilities interface {
 func (s *Shared) Admit(
 	c *wire.Command, m *machine.Machine, peers Abilities, failed error,
 ) ([]byte, error) {
-	limit := s.maxRequest
+	limit, bad := s.maxRequest, &s.sabotage
 	if c.Kind == wire.KindV2 {
-		if id, found := peers.Etcd(); found {
+		if id, found := peers.Etcd(); found && !bad.AdmitV2 {
 			if machine.IsRepeat(c) {
 				return nil, wire.ErrNoRepeats
 			}
@@ -41,16 +41,17 @@ func (s *Shared) Admit(
 		}
 		limit += machine.RepeatOverhead
 	}
-	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil {
+	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil && !bad.AdmitDiverging {
 		return nil, err
 	}
 	n := wire.CommandSize(c)
 	switch {
-	case n > limit:
+	case n > limit && !bad.AdmitLarge:
 		return nil, wire.ErrRequestTooLarge
-	case failed != nil:
+	case failed != nil && !bad.AdmitFailed:
 		return nil, failed
-	case s.Committed() > m.View().Applied+MaxApplyGap: // an older view would widen the gap
+		// An older view would widen the gap.
+	case s.Committed() > m.View().Applied+s.applyGap && !bad.AdmitBehind:
 		return nil, wire.ErrTooManyRequests
 	}
 	return wire.AppendCommand(make([]byte, 0, n), c), nil
@@ -60,8 +61,8 @@ func (s *Shared) Admit(
 // store what the others refuse, and hold other data from then on.
 
 // MaySetLimit refuses a new limit if a member may be an etcd.
-func MaySetLimit(peers Abilities) error {
-	if id, silent, found := peers.WithoutLimits(); found {
+func (s *Shared) MaySetLimit(peers Abilities) error {
+	if id, silent, found := peers.WithoutLimits(); found && !(silent && s.sabotage.TrustSilent) {
 		if silent {
 			return status.Errorf(codes.FailedPrecondition,
 				"cairn: member %s has not connected yet, and may be one that does not know limits",

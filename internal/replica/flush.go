@@ -27,6 +27,10 @@ func (r *Replica) askForFlush(now time.Duration) {
 	}
 	if r.indexSaved || r.unflushed >= r.cfg.FlushBytes || now-r.lastFlush >= r.cfg.FlushEvery {
 		r.underWay, r.unflushed, r.indexSaved = true, 0, false
+		if r.cfg.Sabotage.ForgetHistory {
+			r.Flushed(now, r.view)
+			return
+		}
 		r.pending.Flush = true
 	}
 }

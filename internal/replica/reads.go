@@ -70,7 +70,9 @@ func (r *Replica) readsDone(now time.Duration, rounds []node.ReadsDone) {
 // releaseReads answers the reads whose index is applied.
 func (r *Replica) releaseReads() {
 	applied := r.view.Applied
-	r.endReads(nil, func(t *Ticket) bool { return t.readIndex <= applied })
+	r.endReads(nil, func(t *Ticket) bool {
+		return t.readIndex <= applied || r.cfg.Sabotage.StaleReads
+	})
 }
 
 func (r *Replica) endReads(err error, which func(*Ticket) bool) {

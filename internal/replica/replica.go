@@ -51,6 +51,8 @@ type Config struct {
 
 	// MaxRequestBytes is the size of the largest command that Admit accepts.
 	MaxRequestBytes int
+	// ApplyGap replaces MaxApplyGap, unless it is 0.
+	ApplyGap uint64
 	// QuotaBytes bounds the bytes in use of the database; 0 or below stands for no quota.
 	QuotaBytes int64
 	// RequestTimeout bounds the wait for a command, a read or a renewal.
@@ -121,6 +123,8 @@ type Replica struct {
 
 	published time.Duration // when the member last proposed its name and URLs
 	open      bool          // the cluster knows them, and clients may come
+
+	heldConf []*raftpb.ConfChange // of sabotageConf
 }
 
 // PeerState is what is known of the connection with another member.
@@ -329,7 +333,7 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	}
 	r.corruptOrNot()
 	r.deliver(r.shared.takeOwn())
-	r.check(r.node.Applied(j, e.Conf))
+	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
 	r.check(r.node.Trim())
 	if !r.open || len(e.Conf) > 0 {
 		r.publish(now)
@@ -369,7 +373,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 		r.releaseReads()
 	}
 	r.askForFlush(now)
-	r.pending.Measure = r.measured.due(now, r.view.Applied)
+	r.pending.Measure = r.measured.due(now, r.view.Applied) && !r.cfg.Sabotage.MeasureOnce
 	r.otherWritesCommitted(now)
 	r.publishStatus()
 	out.reset()
@@ -417,6 +421,12 @@ func (r *Replica) append(now time.Duration, j *AppendJob) {
 	if j.Snapshot != nil {
 		// The log takes a lower mark behind this one for the end of an interrupted installation.
 		r.marked = max(r.marked, j.Snapshot.GetMetadata().GetIndex())
+	}
+	if r.acksEarly(j) {
+		r.check(r.node.Appended(j))
+		j = &AppendJob{Entries: j.Entries, HardState: j.HardState, MustSync: j.MustSync,
+			Mark: j.Mark}
+		r.queued = true // raft has more to send
 	}
 	r.pending.Append = append(r.pending.Append, j)
 	r.writeBegan(now, j)

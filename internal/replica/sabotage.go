@@ -1,5 +1,7 @@
 package replica
 
+import "go.etcd.io/raft/v3/raftpb"
+
 // Sabotage breaks rules of this package on purpose, so that tests can show that the simulator
 // notices. Each switch is read where a decision is made, in the code that ships.
 type Sabotage struct {
@@ -40,4 +42,71 @@ type Sabotage struct {
 	CompareUnsteady bool
 	// HealRemovesInUse lets a heal that is given up remove the database that it has put into use.
 	HealRemovesInUse bool
+	// AckBeforeSync tells raft that an append job is durable when the job is handed out.
+	AckBeforeSync bool
+	// FollowerAckBeforeSync does the same, on members that do not lead.
+	FollowerAckBeforeSync bool
+	// ForgetHistory releases the log without a flush of the database.
+	ForgetHistory bool
+	// StaleReads answers reads before their index is applied.
+	StaleReads bool
+	// ConfTwice gives raft each membership change again after the next one.
+	ConfTwice bool
+	// ConfMissed does not tell raft that a member was removed.
+	ConfMissed bool
+	// ConfDelayed gives raft membership changes only in pairs.
+	ConfDelayed bool
+	// RollBack installs a snapshot that is older than the state.
+	RollBack bool
+
+	// AdmitLarge takes commands of any size.
+	AdmitLarge bool
+	// AdmitBehind takes commands however many entries wait to be applied.
+	AdmitBehind bool
+	// AdmitFailed takes commands on a member that cannot write.
+	AdmitFailed bool
+	// AdmitV2 takes writes of the v2 API while an etcd is a member.
+	AdmitV2 bool
+	// AdmitDiverging takes writes to keys with a quota while an etcd is a member.
+	AdmitDiverging bool
+	// TrustSilent sets limits while a member has not connected yet.
+	TrustSilent bool
+	// IgnoreQuota lets the database grow beyond its quota.
+	IgnoreQuota bool
+	// IgnoreFullDisk takes writes while the disk is nearly full.
+	IgnoreFullDisk bool
+	// MeasureOnce never measures the space again.
+	MeasureOnce bool
+	// EagerAlarm raises the alarm NOSPACE for one large write that does not fit.
+	EagerAlarm bool
+}
+
+// acksEarly reports whether a sabotage tells raft of a job before the job is durable.
+func (r *Replica) acksEarly(j *AppendJob) bool {
+	bad := &r.cfg.Sabotage
+	return (bad.AckBeforeSync || bad.FollowerAckBeforeSync && r.leadTerm == 0) && j.Snapshot == nil
+}
+
+// sabotageConf returns the membership changes that raft gets: without a sabotage, conf itself.
+func (r *Replica) sabotageConf(conf []*raftpb.ConfChange) (out []*raftpb.ConfChange) {
+	switch bad := &r.cfg.Sabotage; {
+	case bad.ConfMissed:
+		for _, cc := range conf {
+			if cc.GetType() != raftpb.ConfChangeRemoveNode {
+				out = append(out, cc)
+			}
+		}
+	case bad.ConfTwice:
+		for i, cc := range conf {
+			out = append(append(out, cc), r.heldConf...)
+			r.heldConf = conf[i : i+1]
+		}
+	case bad.ConfDelayed:
+		if r.heldConf = append(r.heldConf, conf...); len(r.heldConf) >= 2 {
+			out, r.heldConf = r.heldConf, nil
+		}
+	default:
+		return conf
+	}
+	return out
 }

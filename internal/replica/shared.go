@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ type Shared struct {
 	*Proposals
 	space
 	id        cluster.ID
+	applyGap  uint64
 	status    atomic.Pointer[Status]
 	committed atomic.Uint64
 	// local is set while every acknowledged write is applied here (see node.KnowsAll).
@@ -30,6 +32,7 @@ func newShared(cfg *Config) *Shared {
 	s.status.Store(&Status{})
 	s.lastID.Store(cfg.FirstID)
 	s.id, s.quota, s.maxRequest = cfg.ID, cfg.QuotaBytes, cfg.MaxRequestBytes
+	s.applyGap, s.sabotage = cmp.Or(cfg.ApplyGap, MaxApplyGap), cfg.Sabotage
 	return s
 }
 

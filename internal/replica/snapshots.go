@@ -30,7 +30,8 @@ func (r *Replica) OfferSnapshot(t *Ticket, m *raftpb.Message) {
 	a := Answer{Ticket: t, Err: r.closed}
 	switch {
 	case a.Err != nil:
-	case m != nil && m.GetSnapshot().GetMetadata().GetIndex() <= r.view.Applied:
+	case m != nil && m.GetSnapshot().GetMetadata().GetIndex() <= r.view.Applied &&
+		!r.cfg.Sabotage.RollBack:
 		r.Receive(m) // raft tells the sender how far this member is
 	case r.receiving || len(r.ready) == maxReady:
 		a.Err = ErrSnapshotBusy
@@ -47,7 +48,12 @@ func (r *Replica) SnapshotReceived(m *raftpb.Message) {
 	if m == nil {
 		return
 	}
-	r.ready = append(r.ready, m.GetSnapshot().GetMetadata().GetIndex())
+	index := m.GetSnapshot().GetMetadata().GetIndex()
+	if r.cfg.Sabotage.RollBack && index < r.view.Applied {
+		r.append(0, &AppendJob{Snapshot: m.GetSnapshot()})
+		return
+	}
+	r.ready = append(r.ready, index)
 	r.Receive(m)
 	r.discardSnapshots()
 }

@@ -26,6 +26,7 @@ type space struct {
 	maxRequest int
 	inUse      atomic.Int64
 	diskFull   atomic.Bool
+	sabotage   Sabotage
 }
 
 // Measured tells how many bytes of the database are in use.
@@ -37,7 +38,7 @@ func (s *space) InUse() int64 { return s.inUse.Load() }
 // MeasuredDisk tells how many bytes of the disk are free. It reports whether the member begins to
 // refuse writes for that reason.
 func (s *space) MeasuredDisk(free uint64) (becameFull bool) {
-	full := free < diskReserve
+	full := free < diskReserve && !s.sabotage.IgnoreFullDisk
 	return !s.diskFull.Swap(full) && full
 }
 
@@ -47,7 +48,8 @@ func (s *space) DiskFull() bool { return s.diskFull.Load() }
 // Fits reports whether the database may grow by cost bytes. It compares the quota with the bytes in
 // use, not with the size of the files: the engine deletes obsolete files a little later.
 func (s *space) Fits(cost int64) bool {
-	return !s.diskFull.Load() && (s.quota <= 0 || s.inUse.Load()+cost < s.quota)
+	return !s.diskFull.Load() &&
+		(s.quota <= 0 || s.inUse.Load()+cost < s.quota || s.sabotage.IgnoreQuota)
 }
 
 // NoSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
@@ -56,7 +58,7 @@ func (s *space) Fits(cost int64) bool {
 // be full, or the quota must have no space for a request of the largest size. Where requests may be
 // large beside the quota, a quarter of the quota is space enough.
 func (s *Shared) NoSpaceAlarm(v *machine.View) *pb.AlarmRequest {
-	if s.Fits(min(int64(s.maxRequest), s.quota/4)) ||
+	if s.Fits(min(int64(s.maxRequest), s.quota/4)) && !s.sabotage.EagerAlarm ||
 		slices.Contains(v.Alarms, machine.Alarm{Member: s.id, Type: pb.AlarmType_NOSPACE}) {
 		return nil
 	}

@@ -1,6 +1,10 @@
 package replica
 
-import "go.etcd.io/raft/v3/raftpb"
+import (
+	"cmp"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
 
 // Write is one write of the log, with the changes of the disk that belong to it. Next fills it.
 type Write struct {
@@ -12,6 +16,8 @@ type Write struct {
 
 	entries  []*raftpb.Entry // of all jobs
 	sabotage WriteSabotage
+	first    *raftpb.HardState // of TermNotSaved
+	last     uint64            // the last index, of KeepConflicts
 }
 
 // WriteSabotage breaks rules of writes on purpose, for tests.
@@ -20,10 +26,35 @@ type WriteSabotage struct {
 	NoMark bool
 	// NoSync leaves it to the operating system when the log becomes durable.
 	NoSync bool
+	// VoteNotSaved writes no votes.
+	VoteNotSaved bool
+	// TermNotSaved writes only the first term of a life.
+	TermNotSaved bool
+	// KeepConflicts does not write entries that replace earlier ones.
+	KeepConflicts bool
 }
 
 // NewWrite returns a Write with defects.
 func NewWrite(s WriteSabotage) Write { return Write{sabotage: s} }
+
+// damage leaves out of a step what the sabotage does not write.
+func (w *Write) damage(add *Step) {
+	if hs := add.HardState; hs != nil && w.sabotage.VoteNotSaved {
+		add.HardState = &raftpb.HardState{Term: hs.Term, Vote: new(uint64(0)), Commit: hs.Commit}
+	}
+	if hs := add.HardState; hs != nil && w.sabotage.TermNotSaved {
+		w.first = cmp.Or(w.first, hs)
+		add.HardState = &raftpb.HardState{Term: w.first.Term, Vote: w.first.Vote, Commit: hs.Commit}
+	}
+	if w.sabotage.KeepConflicts {
+		for _, e := range add.Entries {
+			if e.GetIndex() <= w.last {
+				add.Entries = add.Entries[1:]
+			}
+			w.last = max(w.last, e.GetIndex())
+		}
+	}
+}
 
 // Step is one change of the disk.
 type Step struct {
@@ -63,6 +94,7 @@ func (w *Write) Next(jobs []*AppendJob) (left []*AppendJob) {
 		add.Sync = add.Sync || j.MustSync
 	}
 	add.Entries = w.entries
+	w.damage(&add)
 	w.Steps = w.Steps[:0]
 	if w.Jobs[0].Snapshot != nil {
 		w.install(add)

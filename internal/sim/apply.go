@@ -33,13 +33,18 @@ func (m *member) onMachine(d time.Duration, f func() error) {
 	m.later(m.applyAt-m.w.now, f)
 }
 
-// applyLater queues an apply job. Some jobs take long, until all faults end.
+// applyLater queues an apply job.
 func (m *member) applyLater(j *replica.ApplyJob) {
+	m.onMachine(m.applyTime(), func() error { return m.applyJob(j) })
+}
+
+// applyTime draws how long an apply job takes. Some jobs take long, until all faults end.
+func (m *member) applyTime() time.Duration {
 	d := m.w.span(2 * time.Millisecond)
 	if m.w.chance(m.s.plan.slowApply) && !m.s.settling {
 		d = m.w.span(m.w.span(2 * time.Second))
 	}
-	m.onMachine(d, func() error { return m.applyJob(j) })
+	return d
 }
 
 // applyJob applies committed entries to the machine and reports the effects to the replica, the
@@ -69,17 +74,20 @@ func (m *member) applyJob(j *replica.ApplyJob) error {
 		left = left[n:]
 	}
 	e.View = m.machine.View()
-	changed := len(e.Conf) > 0
-	e.Conf = m.tamperConf(e.Conf)
 	m.onLoop(func() {
-		if changed {
-			m.conf, m.confSince = e.View.Cluster.ConfState(), m.w.now
-		}
-		m.notified = max(m.notified, e.View.Applied)
+		m.notify(e.View, len(e.Conf) > 0)
 		m.replica.Applied(m.local(), j, e)
 	})
 	answer(answers)
 	return nil
+}
+
+// notify notes that the replica learns of a state, and perhaps of other members.
+func (m *member) notify(v *machine.View, membersChanged bool) {
+	if membersChanged {
+		m.conf, m.confSince = v.Cluster.ConfState(), m.w.now
+	}
+	m.notified = max(m.notified, v.Applied)
 }
 
 // failReads makes reads of the databases fail with err, or work again.
@@ -112,7 +120,6 @@ func (m *member) apply(entries []*raftpb.Entry) (*machine.Effects, error) {
 		fail("applied index", "%v: the applied index went back from %d to %d", m,
 			before.Applied, m.machine.Applied())
 	}
-	m.stale = before
 	m.sum.add(&eff)
 	m.truth().applied(m, entries)
 	return &eff, nil
@@ -121,12 +128,8 @@ func (m *member) apply(entries []*raftpb.Entry) (*machine.Effects, error) {
 // publish sends the changes of applied entries to the watchers.
 func (m *member) publish(eff *machine.Effects) {
 	m.leaseEffects(eff.Leases)
-	if !m.s.sabotage.DropWatchEvents || !m.w.chance(5) {
-		m.hub.Publish(m.machine.View().KV.Rev(), eff.Changes)
-	}
-	if !m.s.sabotage.DropTreeEvents || !m.w.chance(5) {
-		m.paths.Publish(eff.Events)
-	}
+	m.hub.Publish(m.machine.View().KV.Rev(), eff.Changes)
+	m.paths.Publish(eff.Events)
 }
 
 // compact runs one step of a compaction, if one is due, and schedules the next call.
@@ -213,6 +216,15 @@ func (m *member) renewed(l lease.Lease) {
 func (m *member) replace(mc *machine.Machine) error {
 	old := m.machine
 	m.later(m.w.span(2*time.Second), func() error { m.remove(old); return nil })
+	m.replaced(mc)
+	m.onLoop(func() { m.replica.Replaced(m.local(), mc.View()) })
+	m.hub.Jump(mc.View().KV.Rev())
+	m.paths.Reset(mc.View().Tree.Index)
+	return nil
+}
+
+// replaced checks a database that takes the place of the present one.
+func (m *member) replaced(mc *machine.Machine) {
 	before := m.machine.Applied()
 	m.machine = mc
 	m.flushed = max(m.flushed, mc.Applied())
@@ -222,16 +234,8 @@ func (m *member) replace(mc *machine.Machine) error {
 		fail("applied index", "%v: a snapshot moved the state back from index %d to %d", m, before,
 			mc.Applied())
 	}
-	m.stale, m.hashed, m.hashes = mc.View(), nil, nil
+	m.hashed, m.hashes = nil, nil
 	m.resetLeases()
-	m.onLoop(func() { m.replica.Replaced(m.local(), mc.View()) })
-	if !m.s.sabotage.NoJump {
-		m.hub.Jump(mc.View().KV.Rev())
-	}
-	if !m.s.sabotage.NoReset {
-		m.paths.Reset(mc.View().Tree.Index)
-	}
-	return nil
 }
 
 var (

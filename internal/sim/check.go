@@ -142,11 +142,11 @@ func (s *system) converged() (bool, string) {
 		return false, "there is no leader"
 	}
 	if len(t.machine.View().Alarms) > 0 || s.spoilt() != nil {
-		return false, "a member has to be healed"
+		return false, "there is an alarm, or a member has to be healed"
 	}
 	for _, m := range s.present() {
 		switch {
-		case !m.up || m.failed:
+		case !m.up || m.failed || m.stopping:
 			return false, m.String() + " is down"
 		case m.machine.Applied() != end || m.notified != end:
 			return false, fmt.Sprintf("%v has applied %d of %d", m, m.machine.Applied(), end)

@@ -72,11 +72,8 @@ func (m *member) openEngine(fs vfs.FS, dir string) (engine.Engine, error) {
 		return nil, err
 	}
 	m.engines = append(m.engines, e)
-	if m.s.sabotage.SkipFlush {
-		return forgetfulEngine{e}, nil
-	}
-	if m.s.sabotage.IndexBeforeEntry {
-		return earlyIndexEngine{e}, nil
+	if m.s.sabotage.LyingDisk {
+		return lyingEngine{e}, nil
 	}
 	return e, nil
 }

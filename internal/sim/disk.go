@@ -12,6 +12,7 @@ import (
 // writing is the state of a member's log writer.
 type writing struct {
 	jobs       []*replica.AppendJob
+	entries    uint64 // the last entry that the log got
 	current    replica.Write
 	inProgress []*replica.AppendJob // the jobs that the log is writing now; nil if it is idle
 	// aheadSince is the time since which the cluster has committed these jobs without this member.
@@ -42,9 +43,7 @@ func (m *member) work() error {
 // writing.
 func (m *member) steps(left []replica.Step) error {
 	if len(left) == 0 {
-		if !m.reportsEarly() {
-			m.report(m.inProgress)
-		}
+		m.report(m.inProgress)
 		m.inProgress = nil
 		return m.work()
 	}
@@ -56,9 +55,6 @@ func (m *member) steps(left []replica.Step) error {
 		if err := m.step(s); err != nil {
 			m.fail(true, err)
 			return nil
-		}
-		if m.reportsEarly() {
-			m.report(m.inProgress)
 		}
 	}
 	m.afterDisk(func() error {
@@ -95,12 +91,14 @@ func (m *member) step(s replica.Step) error {
 	}
 }
 
-// append writes to the log, with the defects of a sabotage.
+// append writes to the log.
 func (m *member) append(hs *raftpb.HardState, entries []*raftpb.Entry, sync bool) error {
 	if len(entries) > 0 && entries[0].GetIndex() <= m.entries {
 		m.s.rep.Conflicts++
 	}
-	hs, entries = m.tamperWrite(hs, entries)
+	if n := len(entries); n > 0 {
+		m.entries = entries[n-1].GetIndex()
+	}
 	return m.log.Append(hs, entries, sync)
 }
 
@@ -137,13 +135,11 @@ func (m *member) flush() error {
 		return nil
 	}
 	v := m.machine.View()
-	if !m.s.sabotage.ForgetHistory {
-		if err := m.machine.Engine().Flush(); err != nil {
-			m.w.note("%v cannot flush its database: %v", m, err)
-			v = nil
-		} else {
-			m.flushed = v.Applied
-		}
+	if err := m.machine.Engine().Flush(); err != nil {
+		m.w.note("%v cannot flush its database: %v", m, err)
+		v = nil
+	} else {
+		m.flushed = v.Applied
 	}
 	m.onLoop(func() { m.replica.Flushed(m.local(), v) })
 	return nil

@@ -40,9 +40,10 @@ func (m *member) alone() bool {
 }
 
 // pump calls the replica's Work and carries out the result, as the loop of package host does.
-func (m *member) pump() error {
+func (m simulated) pump() error {
 	now := m.local()
 	m.observePeers(now)
+	m.replica.Peers(m.peers)
 	if now >= m.replica.NextTick() {
 		m.replica.Tick(now, m.wall())
 	}
@@ -53,14 +54,9 @@ func (m *member) pump() error {
 	for _, e := range out.Events {
 		m.observe(e)
 	}
-	for _, msg := range out.Send {
-		m.s.net.message(m, msg)
-		if msg.GetType() == m.crashAfter && !m.s.settling {
-			panic(crashed{m})
-		}
-	}
+	m.send(out.Send)
 	for _, msg := range out.Snapshots {
-		m.sendImage(msg)
+		m.sendImage(replica.SnapshotMessage(msg, m.machine.View()), m.image())
 	}
 	for _, j := range out.Apply {
 		m.applyLater(j)
@@ -80,9 +76,22 @@ func (m *member) pump() error {
 	if out.Flush {
 		m.later(m.w.span(5*time.Millisecond), m.flush)
 	}
+	if out.Measure {
+		m.measure()
+	}
 	m.countProposals()
 	m.arm()
 	return nil
+}
+
+// send gives messages to the network. The member may lose power after one of them.
+func (m *member) send(all []*raftpb.Message) {
+	for _, msg := range all {
+		m.s.net.message(m, msg)
+		if msg.GetType() == m.crashAfter && !m.s.settling {
+			panic(crashed{m})
+		}
+	}
 }
 
 // countProposals adds the replica's new counts of proposals to the report.
@@ -93,7 +102,7 @@ func (m *member) countProposals() {
 	m.counted = s
 }
 
-// observePeers tells the replica which other members are connected.
+// observePeers notes which other members are connected.
 func (m *member) observePeers(now time.Duration) {
 	m.peers = m.peers[:0]
 	for _, x := range m.machine.View().Cluster.Members() {
@@ -111,12 +120,11 @@ func (m *member) observePeers(now time.Duration) {
 		p.ActiveSince = m.active[x.ID]
 		m.peers = append(m.peers, p)
 	}
-	m.replica.Peers(m.peers)
 }
 
 // etcd reports whether the member handles forwarded proposals as etcd does: it ignores the term
 // that a proposal belongs to, and forwards the proposal to the present leader.
-func (m *member) etcd() bool { return m.s.plan.etcd && m.n == 0 }
+func (m *member) etcd() bool { return m.s.plan.etcd && m.n == m.s.plan.etcdMember }
 
 // observe records an event of the replica for the checks.
 func (m *member) observe(e replica.Event) {
@@ -169,8 +177,7 @@ func (m *member) receive(msg *raftpb.Message) error {
 		m.s.net.send(m, from, true, func() { from.enter(from.life, from.onRemoved) })
 		return nil
 	}
-	m.replica.Receive(msg)
-	return m.pump()
+	return m.deliver(msg)
 }
 
 // onRemoved runs when another member reports that this one was removed from the cluster.

@@ -269,10 +269,7 @@ func (s *system) transfer() {
 		to := s.randomMember(nil)
 		s.rep.Transfers++
 		s.w.note("%v has to transfer leadership to %v", l, to)
-		l.enter(l.life, func() error {
-			l.replica.MoveLeader(l.ticket(ignore), to.id.ID)
-			return l.pump()
-		})
+		l.enter(l.life, func() error { return l.moveLeader(to.id.ID) })
 	}
 }
 
@@ -306,16 +303,20 @@ func (s *system) failReads() {
 	}
 }
 
-// fail stops a member's writing after an error. The member restarts after a while, as if an
-// operator did it. log tells whether the log has failed, or else the database.
+// fail stops a member's writing after an error. log tells whether the log has failed, or else the
+// database.
 func (m *member) fail(log bool, err error) {
-	if m.failed {
-		return
+	if !m.failed {
+		m.onLoop(func() { m.replica.Failed(log, err) })
+		m.restartAfter(err)
 	}
+}
+
+// restartAfter notes a failure. The member restarts after a while, as if an operator did it.
+func (m *member) restartAfter(err error) {
 	m.failed, m.failedSince = true, m.w.now
 	m.s.rep.Failures++
 	m.w.note("%v stops writing: %v", m, err)
-	m.onLoop(func() { m.replica.Failed(log, err) })
 	m.later(m.w.between(100*time.Millisecond, 5*time.Second), func() error {
 		if m.w.chance(50) {
 			m.crash() // a crash may lose data that was not synced

@@ -112,10 +112,7 @@ func (s *system) heal(m *member) {
 	switch {
 	case !m.up || m.healing || m.failed || m.stopping:
 	case m.leadTerm != 0:
-		m.enter(m.life, func() error {
-			m.replica.MoveLeader(m.ticket(ignore), 0)
-			return m.pump()
-		})
+		m.enter(m.life, func() error { return m.moveLeader(0) })
 	default:
 		m.enter(m.life, m.heal)
 	}
@@ -133,7 +130,7 @@ func (s *system) endAlarm(a machine.Alarm) {
 }
 
 // heal carries out the steps of a replica.Heal. The operator may give up after any of them.
-func (m *member) heal() error {
+func (m simulated) heal() error {
 	m.healing = true
 	m.w.note("%v heals", m)
 	h := replica.NewHeal(replica.HealConfig{ID: m.id.ID, Leader: m.lead, Chunk: healChunk,
@@ -193,11 +190,16 @@ func (m *member) healStep(h *replica.Heal, done func(error)) {
 		m.remove(mc)
 		done(nil)
 	case replica.HealDone:
-		m.healing = false
-		m.w.note("%v has healed: %v", m, h.Err)
-		if h.Err == nil {
-			m.s.rep.Healed++
-		}
+		m.healed(h.Err)
+	}
+}
+
+// healed notes the end of a heal.
+func (m *member) healed(err error) {
+	m.healing = false
+	m.w.note("%v has healed: %v", m, err)
+	if err == nil {
+		m.s.rep.Healed++
 	}
 }
 

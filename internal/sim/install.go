@@ -31,9 +31,8 @@ func (m *member) image() *image {
 	return &image{m.machine.View().Applied, b.Bytes()}
 }
 
-// sendImage sends the member's present state for a snapshot message of raft.
-func (m *member) sendImage(msg *raftpb.Message) {
-	msg, img := replica.SnapshotMessage(msg, m.machine.View()), m.image()
+// sendImage sends a snapshot: the message and its database.
+func (m *member) sendImage(msg *raftpb.Message, img *image) {
 	data, err := proto.Marshal(msg)
 	must(err)
 	to := m.s.member(msg.GetTo())
@@ -55,8 +54,7 @@ func (m *member) sendImage(msg *raftpb.Message) {
 				return nil
 			}
 			reported = true
-			m.replica.SnapshotSent(to.id.ID, ok)
-			return m.pump()
+			return m.imageSent(to, ok)
 		}
 	}
 	// No rule keeps a wrong database from being sent before it is found out.
@@ -87,15 +85,10 @@ func (m *member) sendImage(msg *raftpb.Message) {
 
 // receiveImage handles a snapshot from another member. If the replica wants it, the member makes a
 // second database beside the one in use. Raft gets the message when that database is durable.
-func (m *member) receiveImage(img *image, data []byte, done func(ok bool)) error {
+func (m simulated) receiveImage(img *image, data []byte, done func(ok bool)) error {
 	msg := &raftpb.Message{}
 	if err := proto.Unmarshal(data, msg); err != nil {
 		return err
-	}
-	if m.s.sabotage.RollBack && img.index < m.machine.Applied() {
-		mc, err := m.databases.Receive(context.Background(), img.index, bytes.NewReader(img.file))
-		must(err)
-		return m.replace(mc)
 	}
 	t := m.ticket(func(a replica.Answer) {
 		if !a.Found {

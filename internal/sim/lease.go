@@ -156,7 +156,7 @@ func (l *leaseClient) renew(m *member) {
 // renew renews a lease through this member, as package host does. If another member leads, it
 // forwards the request to the leader. It calls done with the TTL, or with 0 if the lease does not
 // exist. An answer may get lost; then it does not call done.
-func (m *member) renew(id int64, done func(ttl time.Duration)) {
+func (m simulated) renew(id int64, done func(ttl time.Duration)) {
 	if seconds, ok := m.shared.RenewLocally(m.local(), m.machine.View().Leases, id); ok {
 		m.renewedLocally(id)
 		done(time.Duration(seconds) * time.Second)
@@ -170,13 +170,13 @@ func (m *member) renew(id int64, done func(ttl time.Duration)) {
 		switch {
 		case a.Ask != 0:
 			l := m.s.member(uint64(a.Ask))
-			m.s.net.send(m, l, true, func() {
+			m.s.net.send(m.member, l, true, func() {
 				l.enter(l.life, func() error {
 					if l.leadTerm == 0 {
 						return nil // this member does not lead any more, and the client asks again
 					}
 					l.renew(id, func(ttl time.Duration) {
-						m.s.net.send(l, m, true, func() {
+						m.s.net.send(l, m.member, true, func() {
 							m.enter(life, func() error { done(ttl); return nil })
 						})
 					})

@@ -31,7 +31,9 @@ func (s *system) changeLimits(m *member) {
 	if s.w.chance(5) {
 		q.Val = "{"
 	}
-	m.submit(auth.Member, wire.KindV2, q.Append(nil), nil)
+	if q.Method == wire.V2Delete || m.maySetLimit() {
+		m.submit(auth.Member, wire.KindV2, q.Append(nil), nil)
+	}
 }
 
 // fillQuotas puts and deletes keys that have quotas. Some of them belong to a lease that expires.

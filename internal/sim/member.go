@@ -35,8 +35,7 @@ func (s *system) machineConfig() machine.Config {
 	return c
 }
 
-// member is one simulated member. It runs the real replica, machine, log and watch hub; events take
-// the place of the host's goroutines.
+// member is one member with its disk, and what the checks know about it. A process runs it.
 type member struct {
 	s  *system
 	w  *world
@@ -60,8 +59,10 @@ type member struct {
 	copied     *vfs.Memory     // copy of the disk before its log was damaged; nil if it was not
 	// wallOffset is the error of the wall clock.
 	wallOffset time.Duration
+	space
 
 	// This state belongs to the present life.
+	process
 	data
 	clock   clock
 	paused  time.Duration  // the member does nothing before this time
@@ -70,6 +71,7 @@ type member struct {
 	armed         time.Duration
 	alarm         int                          // counts these events; only the last one is valid
 	stopping      bool                         // it answers nobody any more and ends soon
+	closed        bool                         // its host stops and has closed the transport
 	tickets       map[*replica.Ticket]struct{} // without an answer
 	loopBusyUntil time.Duration                // when the last function queued by onLoop runs
 
@@ -85,12 +87,10 @@ type member struct {
 	shared                *replica.Shared
 	out                   replica.Output
 	counted               replica.Stats // the proposals that the report already contains
-	stale                 *machine.View // the state before the last batch
 
 	writing
 	applying
 	leading
-	tampered
 	crashAfter raftpb.MessageType // the member loses power after it sends a message of this type
 	shown      int64              // the newest revision that a serializable read has returned
 	// shownTree is the newest index of the v2 API that a serializable read has returned.
@@ -114,6 +114,7 @@ func (m *member) newLife() {
 	m.life++
 	m.s.lives++
 	m.data = data{fs: vfs.NewFaults(m.disk, m.s.lives), received: map[uint64]*machine.Machine{}}
+	m.process = m.s.newProcess(m)
 }
 
 // boot starts the member from its disk.
@@ -157,6 +158,10 @@ func (m *member) boot() error {
 	m.applying = applying{}
 	m.truth().restored(m)
 	m.tried = nil
+	return m.start(rec)
+}
+
+func (m simulated) start(rec *wal.Recovered) (err error) {
 	if m.w.chance(50) {
 		for _, e := range rec.Entries {
 			if e.GetIndex() <= rec.HardState.GetCommit() {
@@ -166,39 +171,44 @@ func (m *member) boot() error {
 			}
 		}
 	}
+	v := m.machine.View()
+	m.hub = watch.NewHub(m, v.KV.Rev())
+	m.paths = watch.NewPaths(m, v.Tree.Index)
+	m.started(rec)
+	if m.replica, err = replica.New(m.config(rec)); err != nil {
+		fail("boot", "%v: starting the replica: %w", m, err)
+	}
+	m.shared = m.replica.Shared()
+	m.measure()
+	m.later(m.w.between(10*time.Millisecond, 300*time.Millisecond), m.compact)
+	return m.pump()
+}
+
+// started begins the checks of a life, after the replay of the log.
+func (m *member) started(rec *wal.Recovered) {
 	m.counted = replica.Stats{}
 	m.writing = writing{current: replica.NewWrite(m.s.sabotage.Write)}
 	m.leading = leading{heard: map[uint64]time.Duration{}, active: map[cluster.ID]time.Duration{}}
-	m.tampered = tampered{entries: rec.Start.Index + uint64(len(rec.Entries))}
+	m.entries = rec.Start.Index + uint64(len(rec.Entries))
 	m.shown = 0
 	m.shownTree = 0
 	m.crashAfter = noMessage
 	m.backlog = nil
-	m.stopping = false
+	m.stopping, m.closed = false, false
 	m.tickets = map[*replica.Ticket]struct{}{}
 	m.paused = 0
 	m.armed = 0
 	m.loopBusyUntil = 0
 	m.notified = m.machine.Applied()
-	v := m.machine.View()
-	m.conf = v.Cluster.ConfState()
-	m.hub = watch.NewHub(m, v.KV.Rev())
-	m.paths = watch.NewPaths(m, v.Tree.Index)
-	m.stale = v
+	m.conf = m.machine.View().Cluster.ConfState()
 	m.clock = clock{rate: 1 + (2*m.w.rng.Float64()-1)*m.s.plan.skew, since: m.w.now}
 	m.renewing = map[int64]int{}
 	m.resetLeases()
-	if m.replica, err = replica.New(m.config(rec)); err != nil {
-		fail("boot", "%v: starting the replica: %w", m, err)
-	}
-	m.shared = m.replica.Shared()
 	m.up = true
 	m.w.note("%v starts, life %d: applied %d, entries %d to %d, commit %d, term %d", m, m.life,
 		m.machine.Applied(), rec.Start.Index,
 		int(rec.Start.Index)+len(rec.Entries), rec.HardState.GetCommit(), rec.HardState.GetTerm())
-	m.later(m.w.between(10*time.Millisecond, 300*time.Millisecond), m.compact)
 	m.later(m.w.span(tick), m.inspect)
-	return m.pump()
 }
 
 // disturbStart lets one of the first disk operations of a life fail or lose power.
@@ -230,9 +240,10 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 		View:  v, FirstID: m.s.lives << 32, Name: m.id.Name, Version: serverVersion,
 		RequestTimeout: requestTimeout, MaxAppends: appends, FlushEvery: p.flushEvery,
 		CompareEvery: 5 * time.Second, CheckEvery: 20 * time.Second, CheckAtStart: 1 << 20,
-		StrictChecks:   p.strict,
-		DowngradeEvery: 5 * time.Second,
-		Sabotage:       m.s.sabotage.Replica,
+		StrictChecks:    p.strict,
+		DowngradeEvery:  5 * time.Second,
+		MaxRequestBytes: maxRequest, ApplyGap: p.applyGap, QuotaBytes: p.quota,
+		Sabotage: m.s.sabotage.Replica,
 	}
 }
 
@@ -260,7 +271,7 @@ func (m *member) crashWith(loss vfs.Loss) {
 func (m *member) kill() {
 	m.w.note("%v is killed: %v", m, m.progress())
 	m.flushPart()
-	must(m.log.Close())
+	m.dropFiles()
 	m.s.rep.Kills++
 	m.die()
 }
@@ -293,6 +304,7 @@ func (m *member) end() {
 	m.life++
 	m.backlog = nil
 	m.leadTerm = 0
+	m.ended()
 }
 
 func (m *member) reboot() {

@@ -48,17 +48,17 @@ func (s *system) changeMembers() {
 // changeMember requests a membership change from the replica, as package host does. If only the
 // leader can make the change, it forwards the request. An answer may get lost; then it does not
 // call done.
-func (m *member) changeMember(c replica.MemberChange, done func(error)) {
+func (m simulated) changeMember(c replica.MemberChange, done func(error)) {
 	m.w.note("%v gets a membership change: %v %v", m, c.Type, m.s.name(c.Member.ID))
 	life := m.life
 	t := m.ticket(func(a replica.Answer) {
 		if a.Ask != 0 {
 			l := m.s.member(uint64(a.Ask))
-			m.s.net.send(m, l, true, func() {
+			m.s.net.send(m.member, l, true, func() {
 				l.enter(l.life, func() error {
 					if l.leadTerm != 0 {
 						l.changeMember(c, func(err error) {
-							m.s.net.send(l, m, true, func() {
+							m.s.net.send(l, m.member, true, func() {
 								m.enter(life, func() error { done(err); return nil })
 							})
 						})

@@ -95,8 +95,7 @@ func (n *network) lost(from, to *member) {
 		return
 	}
 	from.later(n.s.w.between(time.Millisecond, 20*time.Millisecond), func() error {
-		from.replica.Unreachable(to.id.ID)
-		return from.pump()
+		return from.unreachable(to)
 	})
 }
 
@@ -142,12 +141,6 @@ func (s *system) reportDown(stopped *member) {
 			})
 		}
 	}
-}
-
-// down reports another member as down to the replica. The report may be false.
-func (m *member) down(stopped *member) error {
-	m.replica.PeerDown(m.local(), stopped.id.ID)
-	return m.pump()
 }
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

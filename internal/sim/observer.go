@@ -108,7 +108,7 @@ func (x *observer) connect() {
 	life := x.life
 	x.stream = x.m.hub.NewStream(watch.Config{Term: func() uint64 {
 		return 0
-	}, ProgressInterval: time.Hour, FragmentBytes: 1 << 20,
+	}, ProgressInterval: time.Hour, FragmentBytes: 1 << 20, Sabotage: x.s.sabotage.Watch,
 		Send: func(f *wire.Frame) error {
 			if x.life != life {
 				return nil // this stream was given up
@@ -126,9 +126,6 @@ func (x *observer) connect() {
 		}})
 	c := x.watch
 	c.StartRevision = x.next
-	if x.s.sabotage.ResumeLate && x.next > 1 {
-		c.StartRevision++
-	}
 	x.stream.Create(c)
 }
 

@@ -3,6 +3,8 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/replica"
 )
 
 // plan holds everything that a seed decides before the run starts: the size of the cluster, the
@@ -24,14 +26,17 @@ type plan struct {
 	slowApply      float64 // percentage of apply jobs that take long
 	skew           float64 // largest error of the clocks' speed; 0.01 is one percent
 	membership     bool
-	etcd           bool // one member handles proposals of others as etcd does
-	strict         bool // the cluster refuses membership changes that endanger the quorum
-	locks          bool // a client creates a key and deletes it soon
-	spoil          bool // records in databases go wrong, and an operator heals the members
-	users          bool // users, roles and permissions change
-	mirror         bool // the keys of the v2 API are mirrored in the keyspace
-	limits         bool // quotas are set, changed and removed
-	repeats        bool // clients send writes again that got no answer
+	etcd           bool   // one member handles proposals of others as etcd does
+	etcdMember     int    // the number of that member
+	strict         bool   // the cluster refuses membership changes that endanger the quorum
+	locks          bool   // a client creates a key and deletes it soon
+	spoil          bool   // records in databases go wrong, and an operator heals the members
+	users          bool   // users, roles and permissions change
+	mirror         bool   // the keys of the v2 API are mirrored in the keyspace
+	limits         bool   // quotas are set, changed and removed
+	repeats        bool   // clients send writes again that got no answer
+	quota          int64  // of each database, in bytes; 0 for none
+	applyGap       uint64 // a member refuses commands while more entries wait
 	faults         []fault
 	faultInterval  time.Duration // average time between two faults
 	link           quality       // quality of every link without a fault
@@ -120,6 +125,10 @@ func newPlan(seed uint64, members int) plan {
 	if p.voters > 2 && w.chance(25) {
 		p.spoilRecords()
 	}
+	p.applyGap = pick(w, []uint64{20, replica.MaxApplyGap, replica.MaxApplyGap})
+	if !p.spoil && w.chance(15) {
+		p.limitSpace(4<<10 + w.rng.Int64N(20<<10))
+	}
 	return p
 }
 
@@ -143,9 +152,17 @@ func (p *plan) spoilRecords() {
 	p.faults = append(p.faults, fault{"wrong record", 0, false, (*system).spoilRecord})
 }
 
+// limitSpace gives the databases a quota, and lets disks become full. The model of the v2 API knows
+// no alarms, so the run does not use that API.
+func (p *plan) limitSpace(quota int64) {
+	p.quota = quota
+	p.treeClients, p.waiters = 0, 0
+	p.faults = append(p.faults, fault{"full disk", 0, true, (*system).fillDisk})
+}
+
 // faultlessPlan returns a plan without faults and without clients, for scenario tests.
 func faultlessPlan(voters int) plan {
 	return plan{voters: voters, preVote: true, think: 100 * time.Millisecond, keepEntries: 5000,
-		segmentSize: 64 << 10, flushEvery: time.Second,
+		segmentSize: 64 << 10, flushEvery: time.Second, applyGap: replica.MaxApplyGap,
 		link: quality{minDelay: 100 * time.Microsecond, maxDelay: time.Millisecond}}
 }

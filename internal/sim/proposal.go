@@ -47,11 +47,18 @@ func (m *member) propose(kind wire.Kind, msg proto.Message, done func(machine.Re
 }
 
 // submit queues a command with any identity. See propose.
-func (m *member) submit(
+func (m simulated) submit(
 	id auth.Identity, kind wire.Kind, body []byte, done func(machine.Result),
 ) uint64 {
 	c := wire.Command{ID: m.shared.NextID(), Kind: kind, Body: body, User: id.User,
 		AuthRevision: id.Revision}
+	command, err := m.admit(&c)
+	if err != nil {
+		if done != nil {
+			m.later(0, func() error { done(machine.Result{Err: errRefused}); return nil })
+		}
+		return c.ID
+	}
 	var t *replica.Ticket
 	if done != nil {
 		t = m.ticket(func(a replica.Answer) {
@@ -60,7 +67,7 @@ func (m *member) submit(
 			}
 		})
 	}
-	if err := m.shared.Submit(t, c.ID, wire.AppendCommand(nil, &c), 0); err != nil {
+	if err := m.shared.Submit(t, c.ID, command, 0); err != nil {
 		delete(m.tickets, t)
 		if !m.failed && !m.stopping {
 			must(err)
@@ -71,25 +78,17 @@ func (m *member) submit(
 
 // read makes a linearizable read. It calls done with a state that contains every write acknowledged
 // before the call.
-func (m *member) read(done func(*machine.View)) {
+func (m simulated) read(done func(*machine.View)) {
 	if m.shared.CanReadLocally() && m.w.chance(50) {
-		m.later(0, func() error { done(m.view()); return nil })
+		m.later(0, func() error { done(m.machine.View()); return nil })
 		return
 	}
 	t := m.ticket(func(a replica.Answer) {
 		if a.Err == nil {
-			done(m.view())
+			done(m.machine.View())
 		}
 	})
 	m.onLoop(func() { m.replica.Read(t) })
-}
-
-// view returns the state for reads.
-func (m *member) view() *machine.View {
-	if m.s.sabotage.StaleReads {
-		return m.stale
-	}
-	return m.machine.View()
 }
 
 var errNoAnswer = errors.New("the proposal got no answer")

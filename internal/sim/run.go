@@ -76,6 +76,9 @@ type Counts struct {
 	TreeEvents   int // events that waiters of the v2 API got
 	Limits       int // changes of quotas
 	Exceeded     int // commands that a quota refused
+	Refused      int // commands that a member did not admit
+	NoSpace      int // writes that did not fit
+	SpaceAlarms  int // alarms NOSPACE
 }
 
 // add adds the counts of another run.
@@ -89,7 +92,8 @@ func (c *Counts) add(o *Counts) {
 // Failed is the error of a run in which a check has failed. Lines are the last lines of the trace.
 type Failed struct {
 	Seed    uint64
-	Members int // the value in Options
+	Members int  // the value in Options
+	Live    bool // whole hosts have run
 	Checker string
 	Err     error
 	Lines   []string
@@ -105,6 +109,10 @@ func (f *Failed) Error() string {
 // happens.
 func (f *Failed) Command() string {
 	c := fmt.Sprintf("go test ./internal/sim -run 'TestSeeds' -sim.seed %d -sim.seeds 1 -v", f.Seed)
+	if f.Live {
+		c = fmt.Sprintf("go test ./internal/sim -run LiveCluster -sim.seed %d -sim.live 1 -count 50",
+			f.Seed)
+	}
 	if f.Members > 0 {
 		c += fmt.Sprintf(" -sim.members %d", f.Members)
 	}
@@ -142,12 +150,31 @@ const (
 )
 
 // Run runs one seed to its end, with all checks. It returns a *Failed if a check fails.
-func Run(o Options) (rep Report, err error) {
+func Run(o Options) (Report, error) {
+	s := newSystem(o, o.plan())
+	return s.checked(o, func() {
+		s.play(o.Duration)
+		s.checkEnd()
+	})
+}
+
+func (o Options) plan() plan {
 	p := newPlan(o.Seed, o.Members)
 	if o.tune != nil {
 		o.tune(&p)
 	}
-	s := newSystem(o, p)
+	return p
+}
+
+// play starts the cluster, causes faults for the time d, and lets the cluster recover.
+func (s *system) play(d time.Duration) {
+	s.start()
+	s.run(d)
+	s.settle()
+}
+
+// checked runs f. It returns a *Failed if a check fails in f.
+func (s *system) checked(o Options, f func()) (rep Report, err error) {
 	defer func() {
 		checker := ""
 		switch p := recover().(type) {
@@ -158,22 +185,25 @@ func Run(o Options) (rep Report, err error) {
 			checker, err = "panic", fmt.Errorf("%v\n%s", p, debug.Stack())
 		}
 		if err != nil {
-			err = &Failed{o.Seed, o.Members, checker, err, s.w.log}
+			err = &Failed{Seed: o.Seed, Members: o.Members, Checker: checker, Err: err,
+				Lines: s.w.log}
 		}
 		rep = s.rep
 		rep.Simulated = s.w.now
-		rep.Trace, rep.Voters = s.w.trace, p.voters
+		rep.Trace, rep.Voters = s.w.trace, s.plan.voters
 	}()
-	s.start()
-	s.run(o.Duration)
-	s.settle()
-	s.checkEnd()
+	f()
 	return rep, nil
 }
 
 // checkEnd makes the checks that need the whole run.
 func (s *system) checkEnd() {
 	s.checkReplay()
+	s.checkHistory()
+}
+
+// checkHistory checks that the history of the clients is linearizable.
+func (s *system) checkHistory() {
 	for _, c := range s.clients {
 		s.rep.Operations += len(c.ops)
 	}

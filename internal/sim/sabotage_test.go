@@ -11,89 +11,140 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/watch"
 )
 
-// sabotages lists the defects that the checks have to find. Each defect has to be found within the
-// given number of seeds. tune changes the plan so that the defect has an effect more often.
+// sabotageSeeds is within how many seeds the checks have to find a defect.
+const sabotageSeeds = 200
+
+// sabotages lists the defects that the checks have to find. tune changes the plan so that the
+// defect has an effect more often. The search begins at the seed first, which found the defect when
+// it was written down. An outdated one only costs time; go test -v prints the present ones.
 var sabotages = []struct {
 	name     string
-	sabotage Sabotage
 	tune     func(*plan)
-	seeds    uint64
+	first    uint64
+	sabotage Sabotage
 }{
-	{"jobs are reported before they are durable", Sabotage{AckBeforeSync: true, Blind: true}, nil,
-		200},
-	{"followers report jobs before they are durable", Sabotage{FollowerAckBeforeSync: true,
-		Blind: true}, answering, 200},
-	{"syncs do nothing",
-		Sabotage{Write: replica.WriteSabotage{NoSync: true}, Blind: true}, nil, 200},
-	{"the log is released too early", Sabotage{ForgetHistory: true}, nil, 200},
-	{"the applied index is stored before its entry", Sabotage{IndexBeforeEntry: true}, nil, 200},
-	{"votes are not saved", Sabotage{VoteNotSaved: true, Blind: true}, voting, 200},
-	{"terms are not saved", Sabotage{TermNotSaved: true, Blind: true}, three, 200},
-	{"entries that replace others are not written", Sabotage{KeepConflicts: true, Blind: true},
-		diverging, 200},
-	{"reads show an old state", Sabotage{StaleReads: true}, nil, 200},
-	{"leaders answer reads without a quorum", Sabotage{Replica: replica.Sabotage{LocalReads: true}},
-		three, 200},
-	{"the only voter forgets that learners answer too",
-		Sabotage{Replica: replica.Sabotage{SoleReads: true}}, learning, 200},
-	{"IDs of reads are used again", Sabotage{Replica: replica.Sabotage{ReuseReadIDs: true}}, hectic,
-		200},
-	{"writes that clients repeat take effect again",
-		Sabotage{Machine: machine.Sabotage{RepeatWrites: true}}, repeating, 200},
-	{"commands are proposed twice", Sabotage{Replica: replica.Sabotage{ProposeTwice: true}}, nil,
-		200},
-	{"membership changes are applied twice", Sabotage{ConfTwice: true}, changing, 200},
-	{"membership changes are not applied on one member", Sabotage{ConfMissed: true}, changing, 200},
-	{"two membership changes at once", Sabotage{ConfDelayed: true}, changing, 200},
-	{"a snapshot is installed without a mark", Sabotage{Write: replica.WriteSabotage{NoMark: true}}, lagging, 200},
-	{"it is not durable which database is in use",
-		Sabotage{Datadir: datadir.Sabotage{ForgetUse: true}}, lagging, 200},
-	{"flushes of databases do nothing", Sabotage{SkipFlush: true}, installing, 200},
-	{"a new log gets its members in a second step",
-		Sabotage{Datadir: datadir.Sabotage{MembersLater: true}}, starting, 200},
-	{"a start deletes databases before it has opened one",
-		Sabotage{Datadir: datadir.Sabotage{DeleteFirst: true}}, damaging, 200},
-	{"a snapshot that comes again takes the state back", Sabotage{RollBack: true}, lagging, 200},
-	{"watchers are not told of a snapshot", Sabotage{NoJump: true}, lagging, 200},
-	{"events are not published", Sabotage{DropWatchEvents: true}, nil, 200},
-	{"watches are resumed too late", Sabotage{ResumeLate: true}, nil, 200},
-	{"events of the tree are not published", Sabotage{DropTreeEvents: true}, nil, 200},
-	{"those who wait for paths are not told of a snapshot", Sabotage{NoReset: true}, lagging, 200},
-	{"what is over in the tree does not end", Sabotage{Replica: replica.Sabotage{NoTreeSync: true}},
-		nil, 200},
-	{"leases are revoked twice", Sabotage{Replica: replica.Sabotage{RevokeTwice: true}}, nil, 200},
-	{"a leader of the past ends leases", Sabotage{Replica: replica.Sabotage{ForwardRevokes: true}},
-		moving, 200},
-	{"leases are renewed without the log", Sabotage{Replica: replica.Sabotage{LocalRenewals: true}},
-		three, 200},
-	{"deadlines begin anew with each leader",
-		Sabotage{Replica: replica.Sabotage{ResetDeadlines: true}}, three, 200},
-	{"a renewal is believed though the lease had ended",
-		Sabotage{Replica: replica.Sabotage{TrustRenewals: true}}, moving, 200},
-	{"snapshots without use are kept", Sabotage{Replica: replica.Sabotage{KeepSnapshots: true}},
-		lagging, 200},
-	{"membership changes are proposed again after their effect",
-		Sabotage{Replica: replica.Sabotage{RepeatChanges: true}}, changing, 200},
-	{"commands are proposed again that an etcd passes on",
-		Sabotage{Replica: replica.Sabotage{RepeatBesideEtcd: true}}, mixed, 200},
-	{"members that have failed take entries",
-		Sabotage{Replica: replica.Sabotage{FailedTakesEntries: true}}, failing, 200},
-	{"those who wait get no answer when a member stops",
-		Sabotage{Replica: replica.Sabotage{SilentStop: true}}, restarting, 200},
-	{"members compare hashes where no key lives",
-		Sabotage{Replica: replica.Sabotage{CompareUnsteady: true}}, locking, 200},
-	{"a txn that cannot read the database counts as refused",
-		Sabotage{Machine: machine.Sabotage{RefuseUnread: true}}, unreadable, 200},
-	{"a start goes back to the database before a heal",
-		Sabotage{Datadir: datadir.Sabotage{UndoHeal: true}}, healing, 200},
-	{"a heal that is given up closes the database in use",
-		Sabotage{Replica: replica.Sabotage{HealRemovesInUse: true}}, healing, 200},
-	{"a hole in the log is taken for a torn write",
-		Sabotage{WAL: wal.Sabotage{CutAtHole: true}}, losingSectors, 200},
-	{"leaders go on without a disk", Sabotage{Replica: replica.Sabotage{StalledLeaders: true}},
-		three, 200},
+	{"jobs are reported before they are durable", nil, 0,
+		Sabotage{Replica: replica.Sabotage{AckBeforeSync: true}, Blind: true}},
+	{"followers report jobs before they are durable", answering, 0,
+		Sabotage{Replica: replica.Sabotage{FollowerAckBeforeSync: true}, Blind: true}},
+	{"syncs do nothing", nil, 0,
+		Sabotage{Write: replica.WriteSabotage{NoSync: true}, Blind: true}},
+	{"the log is released too early", nil, 0,
+		Sabotage{Replica: replica.Sabotage{ForgetHistory: true}}},
+	{"the applied index is stored before its entry", nil, 1,
+		Sabotage{Machine: machine.Sabotage{IndexBeforeEntry: true}}},
+	{"votes are not saved", voting, 47,
+		Sabotage{Write: replica.WriteSabotage{VoteNotSaved: true}, Blind: true}},
+	{"terms are not saved", three, 1,
+		Sabotage{Write: replica.WriteSabotage{TermNotSaved: true}, Blind: true}},
+	{"entries that replace others are not written", diverging, 11,
+		Sabotage{Write: replica.WriteSabotage{KeepConflicts: true}, Blind: true}},
+	{"reads show an old state", nil, 0,
+		Sabotage{Replica: replica.Sabotage{StaleReads: true}}},
+	{"leaders answer reads without a quorum", three, 3,
+		Sabotage{Replica: replica.Sabotage{LocalReads: true}}},
+	{"the only voter forgets that learners answer too", learning, 0,
+		Sabotage{Replica: replica.Sabotage{SoleReads: true}}},
+	{"IDs of reads are used again", hectic, 8,
+		Sabotage{Replica: replica.Sabotage{ReuseReadIDs: true}}},
+	{"writes that clients repeat take effect again", repeating, 9,
+		Sabotage{Machine: machine.Sabotage{RepeatWrites: true}}},
+	{"commands are proposed twice", nil, 0,
+		Sabotage{Replica: replica.Sabotage{ProposeTwice: true}}},
+	{"membership changes are applied twice", changing, 9,
+		Sabotage{Replica: replica.Sabotage{ConfTwice: true}}},
+	{"membership changes do not reach raft", changing, 3,
+		Sabotage{Replica: replica.Sabotage{ConfMissed: true}}},
+	{"two membership changes at once", changing, 4,
+		Sabotage{Replica: replica.Sabotage{ConfDelayed: true}}},
+	{"a snapshot is installed without a mark", lagging, 0,
+		Sabotage{Write: replica.WriteSabotage{NoMark: true}}},
+	{"it is not durable which database is in use", lagging, 17,
+		Sabotage{Datadir: datadir.Sabotage{ForgetUse: true}}},
+	{"the disk lies about flushes", installing, 0,
+		Sabotage{LyingDisk: true}},
+	{"a new log gets its members in a second step", starting, 6,
+		Sabotage{Datadir: datadir.Sabotage{MembersLater: true}}},
+	{"a start deletes databases before it has opened one", damaging, 16,
+		Sabotage{Datadir: datadir.Sabotage{DeleteFirst: true}}},
+	{"a snapshot that comes again takes the state back", lagging, 11,
+		Sabotage{Replica: replica.Sabotage{RollBack: true}}},
+	{"watches are resumed too late", nil, 0,
+		Sabotage{Watch: watch.Sabotage{ResumeLate: true}}},
+	{"what is over in the tree does not end", nil, 0,
+		Sabotage{Replica: replica.Sabotage{NoTreeSync: true}}},
+	{"leases are revoked twice", nil, 7,
+		Sabotage{Replica: replica.Sabotage{RevokeTwice: true}}},
+	{"a leader of the past ends leases", moving, 34,
+		Sabotage{Replica: replica.Sabotage{ForwardRevokes: true}}},
+	{"leases are renewed without the log", three, 0,
+		Sabotage{Replica: replica.Sabotage{LocalRenewals: true}}},
+	{"deadlines begin anew with each leader", three, 0,
+		Sabotage{Replica: replica.Sabotage{ResetDeadlines: true}}},
+	{"a renewal is believed though the lease had ended", moving, 2,
+		Sabotage{Replica: replica.Sabotage{TrustRenewals: true}}},
+	{"snapshots without use are kept", lagging, 2,
+		Sabotage{Replica: replica.Sabotage{KeepSnapshots: true}}},
+	{"membership changes are proposed again after their effect", changing, 3,
+		Sabotage{Replica: replica.Sabotage{RepeatChanges: true}}},
+	{"commands are proposed again that an etcd passes on", mixed, 1,
+		Sabotage{Replica: replica.Sabotage{RepeatBesideEtcd: true}}},
+	{"members that have failed take entries", failing, 0,
+		Sabotage{Replica: replica.Sabotage{FailedTakesEntries: true}}},
+	{"those who wait get no answer when a member stops", restarting, 0,
+		Sabotage{Replica: replica.Sabotage{SilentStop: true}}},
+	{"members compare hashes where no key lives", locking, 6,
+		Sabotage{Replica: replica.Sabotage{CompareUnsteady: true}}},
+	{"a txn that cannot read the database counts as refused", unreadable, 0,
+		Sabotage{Machine: machine.Sabotage{RefuseUnread: true}}},
+	{"a start goes back to the database before a heal", healing, 0,
+		Sabotage{Datadir: datadir.Sabotage{UndoHeal: true}}},
+	{"a heal that is given up closes the database in use", healing, 0,
+		Sabotage{Replica: replica.Sabotage{HealRemovesInUse: true}}},
+	{"a hole in the log is taken for a torn write", losingSectors, 4,
+		Sabotage{WAL: wal.Sabotage{CutAtHole: true}}},
+	{"leaders go on without a disk", three, 16,
+		Sabotage{Replica: replica.Sabotage{StalledLeaders: true}}},
+	{"commands of any size are admitted", filling, 0,
+		Sabotage{Replica: replica.Sabotage{AdmitLarge: true}}},
+	{"members admit commands however far behind they are", behind, 0,
+		Sabotage{Replica: replica.Sabotage{AdmitBehind: true}}},
+	{"members that have failed admit commands", failing, 0,
+		Sabotage{Replica: replica.Sabotage{AdmitFailed: true}}},
+	{"writes of the v2 API are admitted beside an etcd", etcdJoins, 0,
+		Sabotage{Replica: replica.Sabotage{AdmitV2: true}}},
+	{"writes with a quota are admitted beside an etcd", etcdJoins, 0,
+		Sabotage{Replica: replica.Sabotage{AdmitDiverging: true}}},
+	{"limits are set before a new member has connected", etcdJoins, 4,
+		Sabotage{Replica: replica.Sabotage{TrustSilent: true}}},
+	{"databases outgrow their quota", filling, 0,
+		Sabotage{Replica: replica.Sabotage{IgnoreQuota: true}}},
+	{"a full disk takes writes", filling, 0,
+		Sabotage{Replica: replica.Sabotage{IgnoreFullDisk: true}}},
+	{"space is measured only at the start", filling, 0,
+		Sabotage{Replica: replica.Sabotage{MeasureOnce: true}}},
+	{"one large write raises the alarm", filling, 3,
+		Sabotage{Replica: replica.Sabotage{EagerAlarm: true}}},
+}
+
+// filling fills databases and disks.
+func filling(p *plan) {
+	onlyKeys(p)
+	p.faults = nil
+	p.limitSpace(12 << 10)
+}
+
+// behind lets many committed entries wait to be applied.
+func behind(p *plan) { p.voters, p.slowApply, p.applyGap = 3, 15, 5 }
+
+// etcdJoins adds members to a cluster with quotas. The second one is an etcd.
+func etcdJoins(p *plan) {
+	*p = faultlessPlan(3)
+	p.membership, p.limits = true, true
+	p.etcd, p.etcdMember = true, 4
 }
 
 // three uses three voters.
@@ -266,18 +317,19 @@ func lagging(p *plan) {
 		faultNamed("power loss"), faultNamed("crash at work")}
 }
 
-// TestSabotageIsNoticed adds one defect at a time. The checks have to find each defect within the
-// given number of seeds.
+// TestSabotageIsNoticed adds one defect at a time. The checks have to find each defect.
 func TestSabotageIsNoticed(t *testing.T) {
 	for _, x := range sabotages {
 		t.Run(x.name, func(t *testing.T) {
-			for seed := range x.seeds {
-				_, err := play(t, Options{Seed: *flagSeed + seed,
+			for seed := range uint64(sabotageSeeds) {
+				_, err := play(t, Options{Seed: *flagSeed + (x.first+seed)%sabotageSeeds,
 					Sabotage: x.sabotage,
 					tune:     x.tune})
 				var f *Failed
 				if errors.As(err, &f) {
 					t.Logf("seed %d, %s: %.250v", f.Seed, f.Checker, f.Err)
+					_, err = play(t, Options{Seed: f.Seed, tune: x.tune})
+					require.NoError(t, err, "the seed fails without the defect, too")
 					return
 				}
 			}
@@ -288,7 +340,7 @@ func TestSabotageIsNoticed(t *testing.T) {
 
 // TestHarshPlansPassWithoutSabotage shows that the defect fails a run, and not its plan.
 func TestHarshPlansPassWithoutSabotage(t *testing.T) {
-	for _, tune := range []func(*plan){healing, losingSectors} {
+	for _, tune := range []func(*plan){healing, losingSectors, filling, behind, etcdJoins} {
 		for seed := range uint64(10) {
 			_, err := play(t, Options{Seed: *flagSeed + seed, tune: tune})
 			require.NoError(t, err)

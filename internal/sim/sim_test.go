@@ -31,14 +31,17 @@ func TestMain(m *testing.M) {
 // virtual is the virtual time with faults in each run.
 const virtual = 15 * time.Second
 
-// play runs one seed. Raft draws its election timeouts from crypto/rand, so play seeds that, too.
-func play(t *testing.T, o Options) (Report, error) {
+// play runs one seed.
+func play(t *testing.T, o Options) (Report, error) { return Run(seeded(t, o)) }
+
+// seeded prepares a run. Raft draws its election timeouts from crypto/rand, so it seeds that, too.
+func seeded(t *testing.T, o Options) Options {
 	cryptotest.SetGlobalRandom(t, o.Seed)
 	o.Duration = virtual
 	if *flagTrace {
 		o.Trace = os.Stdout
 	}
-	return Run(o)
+	return o
 }
 
 // TestSeeds runs many seeds. A failure prints its seed and the command that repeats the run.

@@ -15,15 +15,17 @@ func (s *system) restart() {
 		return
 	}
 	s.w.note("%v shuts down cleanly and restarts", m)
-	m.enter(m.life, func() error {
-		wait := time.Duration(0)
-		if m.leadTerm != 0 {
-			m.replica.MoveLeader(m.ticket(ignore), 0)
-			wait = s.w.between(0, 200*time.Millisecond)
-		}
-		m.later(wait, m.stop)
-		return m.pump()
-	})
+	m.enter(m.life, m.shutDown)
+}
+
+func (m simulated) shutDown() error {
+	wait := time.Duration(0)
+	if m.leadTerm != 0 {
+		m.replica.MoveLeader(m.ticket(ignore), 0)
+		wait = m.w.between(0, 200*time.Millisecond)
+	}
+	m.later(wait, m.stop)
+	return m.pump()
 }
 
 // stop ends the member in good order. First it answers everybody who waits.
@@ -57,11 +59,16 @@ func (m *member) finish() error {
 	if err := m.log.Close(); err != nil {
 		m.w.note("%v cannot close its log: %v", m, err)
 	}
+	m.restartSoon()
+	return nil
+}
+
+// restartSoon completes a stop in good order.
+func (m *member) restartSoon() {
 	m.end()
 	m.s.rep.Restarts++
 	m.s.reportDown(m)
 	m.w.after(m.w.between(0, 300*time.Millisecond), m.reboot)
-	return nil
 }
 
 func (m *member) markAll() error {

@@ -27,6 +27,10 @@ type system struct {
 
 	lives uint64 // number of starts of all members together
 	rep   Report
+
+	// Live runs replace these two.
+	newProcess func(*member) process
+	step       func() // runs the next event
 }
 
 func newSystem(o Options, p plan) *system {
@@ -34,6 +38,8 @@ func newSystem(o Options, p plan) *system {
 	s.w.out = o.Trace
 	s.net = &network{s: s, quality: p.link}
 	s.truth = newTruth(s)
+	s.newProcess = func(m *member) process { return simulated{m} }
+	s.step = s.nextEvent
 	return s
 }
 
@@ -91,6 +97,10 @@ func (s *system) start() {
 		s.background(200*time.Millisecond, 3*time.Second, s.changeLimits)
 		s.background(20*time.Millisecond, 600*time.Millisecond, s.fillQuotas)
 	}
+	if s.plan.quota > 0 {
+		s.background(50*time.Millisecond, 500*time.Millisecond, s.putLarge)
+		s.w.after(0, s.freeSpace)
+	}
 	if s.plan.spoil {
 		s.w.after(0, s.operate)
 	}
@@ -121,7 +131,7 @@ func (s *system) until(d time.Duration, holds func() bool) bool {
 	return holds()
 }
 
-func (s *system) step() {
+func (s *system) nextEvent() {
 	s.guard(func() {
 		if !s.w.step() {
 			fail("world", "there are no more events")

@@ -118,7 +118,7 @@ func (c *treeClient) change(m *member) {
 	q := c.draw(m.wall())
 	floor, answered := c.begin()
 	m.submit(auth.Member, wire.KindV2, q.Append(nil), func(r machine.Result) {
-		if !answered() {
+		if !answered() || r.Err == errRefused {
 			return
 		}
 		c.s.rep.TreeChanges++
@@ -254,9 +254,12 @@ func checkMirror(m *member, v *machine.View) {
 	}
 }
 
+// firstWall is the time of day at which a run begins.
+const firstWall = v2tree.Permanent + int64(time.Hour)
+
 // wall returns the member's wall clock in nanoseconds of unix time.
 func (m *member) wall() int64 {
-	return v2tree.Permanent + int64(time.Hour+m.wallOffset) + int64(float64(m.w.now)*m.clock.rate)
+	return firstWall + int64(m.wallOffset) + int64(float64(m.w.now)*m.clock.rate)
 }
 
 // Tree returns the keyspace of the v2 API. watch.Paths reads old events from it.

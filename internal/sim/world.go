@@ -11,6 +11,8 @@
 // The files:
 //   - world, clock: virtual time and the clocks of the members
 //   - system, run: one run from start to end
+//   - process: how clients and faults reach a member; live runs put a whole host behind it
+//   - admission: what a member refuses before the log, with its load and its checks
 //   - member, drive, disk, apply, install, proposal: the work that a host does for its replica
 //   - network, faults: the network and everything that fails
 //   - client, observer, lease, membership, treeclient, limits, users, traffic: the load

@@ -80,6 +80,8 @@ func (s *Stream) Create(c Create) {
 	w.start, w.from = c.StartRevision, c.StartRevision
 	if w.from == 0 {
 		w.from = rev + 1
+	} else if s.cfg.Sabotage.ResumeLate {
+		w.from++
 	}
 	w.since, w.shown = time.Now().Unix(), w.from-1
 	if w.from <= rev {

@@ -19,8 +19,15 @@ type Config struct {
 	MaxWatchers      int // largest number of watchers in the stream; 0 means a million
 	FragmentBytes    int // size from which on responses are divided, for watchers that ask for it
 	// Send may keep the bytes of the frame, but not the frame itself.
-	Send  func(*wire.Frame) error
-	Label any // Info has it; the package does not read it
+	Send     func(*wire.Frame) error
+	Label    any // Info has it; the package does not read it
+	Sabotage Sabotage
+}
+
+// Sabotage breaks rules on purpose, so that tests can show that the simulator notices.
+type Sabotage struct {
+	// ResumeLate begins a watch one revision after the one that it asks for.
+	ResumeLate bool
 }
 
 const (

@@ -237,6 +237,13 @@ func (m *Machine) commitBatch() error {
 	}
 	b := m.batch
 	m.batch = nil
+	if m.cfg.Sabotage.IndexBeforeEntry {
+		first := m.eng.NewBatch()
+		SetApplied(first, m.applied, m.term)
+		if err := m.eng.Commit(first); err != nil {
+			return err
+		}
+	}
 	SetApplied(b, m.applied, m.term)
 	return m.eng.Commit(b)
 }
