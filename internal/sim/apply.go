@@ -168,7 +168,10 @@ func (m *member) keepIndex() (err error) {
 		return m.machine.WarmStep(5)
 	}
 	if m.machine.SaveDue() {
-		_, err = m.machine.SaveStep(5)
+		var done bool
+		if done, err = m.machine.SaveStep(5); done {
+			m.onLoop(m.replica.IndexSaved)
+		}
 	}
 	return err
 }
