@@ -83,7 +83,8 @@ func awaitRepeats(t *testing.T, endpoint string) {
 	require.Eventually(t, func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		now, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("ready")})
+		// A repeat needs a revision from after the start of the table.
+		now, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("ready")})
 		if err != nil {
 			return false
 		}
