@@ -19,10 +19,11 @@ build:
 # The packages of a release, in dist/. PLATFORMS=linux/amd64 builds for one system only.
 dist:
 	$(GO) run ./deploy/dist $(if $(PLATFORMS),-platforms $(PLATFORMS))
-# Before each commit: format, vet, staticcheck, and every test that starts no server. Two minutes.
+# Before each commit: format, vet, staticcheck, and every test that starts no server process. Two minutes.
+# Many tests wait for timers, so four packages run at once.
 check: lint
-	$(GO) test $$($(GO) list ./... | grep -v $(START_SERVERS))
-START_SERVERS = -e /test/e2e/ -e /internal/cli/dev -e /docs
+	$(GO) test -p 4 $$($(GO) list ./... | grep -v $(START_SERVERS))
+START_SERVERS = -e /test/e2e/ -e /internal/cli/dev -e /docs -e /examples
 # Everything that has to pass before a change lands, as root on Debian. More than an hour.
 ci:
 	.ci/run

@@ -166,6 +166,7 @@ func TestSyncTakesStartedVoters(t *testing.T) {
 }
 
 func TestSyncKeepsEndpointsThatWork(t *testing.T) {
+	t.Parallel()
 	s, c := start(t)
 	other := fake.Start(t)
 	other.Other = true

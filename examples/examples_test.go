@@ -3,6 +3,7 @@ package examples
 
 import (
 	"bufio"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,12 +21,17 @@ import (
 var programs string // the folder with the built programs
 
 func TestMain(m *testing.M) {
+	// All tests run at once: they wait for leases most of their time.
+	if err := flag.Set("test.parallel", "10"); err != nil {
+		panic(err)
+	}
 	dir, err := os.MkdirTemp("", "cairn-examples-")
 	if err != nil {
 		panic(err)
 	}
 	programs = dir
-	if out, err := exec.Command("go", "build", "-o", dir, "./...").CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", dir, "./...") // links faster
+	if out, err := build.CombinedOutput(); err != nil {
 		panic(string(out))
 	}
 	code := m.Run()

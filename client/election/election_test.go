@@ -16,6 +16,7 @@ import (
 
 // One process leads at a time. When it crashes or steps down, another one takes over.
 func TestLeadership(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	leaders := make(chan string)
 	watching, stop := context.WithCancel(soon(t))
@@ -77,6 +78,7 @@ func TestLeadership(t *testing.T) {
 // If the lease is lost, the context of the leader ends, and it takes part again, whatever lead
 // returns.
 func TestALeaderThatLosesItsLease(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	admin := s.Client()
 	times := 0
@@ -103,6 +105,7 @@ func TestALeaderThatLosesItsLease(t *testing.T) {
 }
 
 func TestAnElectionEndsWithItsClient(t *testing.T) {
+	t.Parallel()
 	c := cairntest.New(t).Client()
 	e := election.Election{Client: c, Name: "e", ID: "a"}
 	ended := make(chan error)
@@ -132,6 +135,7 @@ func TestAnElectionEndsWithItsClient(t *testing.T) {
 
 // Candidates that come at the same time may exceed a limit. They try again.
 func TestCandidatesWithARateLimit(t *testing.T) {
+	t.Parallel()
 	c := cairntest.New(t).Client()
 	require.NoError(t, c.LimitSet(soon(t), client.Limit{WritesPerSecond: 1, WriteBurst: 1,
 		LimitTarget: client.LimitTarget{Kind: client.LimitPrefix, Name: []byte("e/")}}))

@@ -34,6 +34,7 @@ func soon(t *testing.T) context.Context {
 }
 
 func TestDoIsExclusive(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	counter, inside := 0, false
 	var tokens []int64
@@ -68,6 +69,7 @@ func TestDoIsExclusive(t *testing.T) {
 
 // A holder whose time is over while it works cannot write any more.
 func TestALostLock(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	slow, next := s.Client(), s.Client()
 	held, err := lock.Lock{Client: slow, Name: "job"}.Acquire(soon(t))
@@ -98,6 +100,7 @@ func TestALostLock(t *testing.T) {
 
 // If the server cannot be reached, the context ends while the lease still lives.
 func TestTheContextEndsBeforeTheLease(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	var w wire.Wire
 	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint()},
@@ -118,6 +121,7 @@ func TestTheContextEndsBeforeTheLease(t *testing.T) {
 }
 
 func TestALockAndAMutexExcludeEachOther(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	session, err := concurrency.NewSession(s.Client())
 	require.NoError(t, err)
@@ -135,6 +139,7 @@ func TestALockAndAMutexExcludeEachOther(t *testing.T) {
 
 // Without a connection, a caller waits 5 s for all that there is to tidy up.
 func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	held, err := lock.Lock{Client: s.Client(), Name: "job"}.Acquire(soon(t))
 	require.NoError(t, err)
@@ -165,6 +170,7 @@ func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
 // Holders read a counter, pause until their lease has ended, and then write the counter. Another
 // holder counts in each pause. Without Guarded the late writes undo its work.
 func TestPausedHolders(t *testing.T) {
+	t.Parallel()
 	const pauses = 10
 	lostUpdates := func(kvOf func(*client.Client, *lock.Held) client.KV) int {
 		s := cairntest.New(t)

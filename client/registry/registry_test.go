@@ -12,6 +12,7 @@ import (
 )
 
 func TestRegistry(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	admin := s.Client()
 	shop := registry.Service{Client: s.Client(), Name: "shop"}
@@ -57,6 +58,7 @@ func TestRegistry(t *testing.T) {
 }
 
 func TestCloseWithoutAServer(t *testing.T) {
+	t.Parallel()
 	s := cairntest.New(t)
 	r, err := registry.Service{Client: s.Client(), Name: "shop"}.Register(soon(t),
 		registry.Instance{Addr: "a:1"})

@@ -19,6 +19,7 @@ import (
 // The formats of every command: s(imple), f(ields), j(son), t(able), p(rotobuf);
 // "plain" commands take any word.
 func TestFormatMatrix(t *testing.T) {
+	t.Parallel()
 	snap := filepath.Join(t.TempDir(), "snap")
 	letters := map[string]string{"s": "simple", "f": "fields", "j": "json", "t": "table",
 		"p": "protobuf"}

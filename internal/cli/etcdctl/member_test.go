@@ -66,6 +66,7 @@ func TestMemberList(t *testing.T) {
 }
 
 func TestMemberChanges(t *testing.T) {
+	t.Parallel()
 	env := `
 ETCD_NAME="m4"
 ETCD_INITIAL_CLUSTER="m1=http://localhost:2380,m4=http://10.0.0.4:2380"

@@ -14,6 +14,7 @@ import (
 )
 
 func TestSnapshotKeep(t *testing.T) {
+	t.Parallel()
 	s := fake.Start(t)
 	s.Blob = make([]byte, 2*512+32)
 	dir := t.TempDir()

@@ -33,7 +33,8 @@ func openScanner(fs vfs.FS, path string, crc uint32) (*scanner, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("wal: %s: %w", path, err), f.Close())
 	}
-	in := bufio.NewReaderSize(io.NewSectionReader(f, 0, info.Size()), scanBuffer)
+	in := bufio.NewReaderSize(io.NewSectionReader(f, 0, info.Size()),
+		int(min(info.Size(), scanBuffer)))
 	return &scanner{file: f, path: path, size: info.Size(), crc: crc, in: in}, nil
 }
 

@@ -206,7 +206,11 @@ func eachChunk(fs vfs.FS, path string, off int64, visit func([]byte) bool) error
 		return err
 	}
 	defer f.Close()
-	chunk := make([]byte, scanBuffer)
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	chunk := make([]byte, max(1, min(info.Size()-off, scanBuffer)))
 	for {
 		n, err := f.ReadAt(chunk, off)
 		if err != nil && !errors.Is(err, io.EOF) {

@@ -336,7 +336,7 @@ func TestHoleInTheLastSyncedWrite(t *testing.T) {
 	for _, first := range []*raftpb.HardState{nil, hard(1, 1, 1)} { // what ends the last write
 		for size := range sectorSize {
 			fs := newFS(t)
-			l := mustCreate(t, fs, Options{})
+			l := mustCreate(t, fs, Options{SegmentSize: 16 << 10})
 			require.NoError(t, l.Append(hard(1, 1, 0), run(1, 1, 1), true))
 			at := l.off
 			value := strings.Repeat("x", 2*sectorSize+size)
@@ -345,7 +345,7 @@ func TestHoleInTheLastSyncedWrite(t *testing.T) {
 			require.NoError(t, l.Close())
 			zero(t, fs, (at+sectorSize)/sectorSize*sectorSize, sectorSize)
 			var damage *CorruptError
-			_, _, err := Open(fs, "/m/wal", Options{})
+			_, _, err := Open(fs, "/m/wal", Options{SegmentSize: 16 << 10})
 			require.ErrorAs(t, err, &damage, "%d bytes", size)
 		}
 	}
@@ -386,7 +386,7 @@ func TestTornWriteOfAValueThatLooksLikeALog(t *testing.T) {
 func TestTornWriteBehindCommitIndexes(t *testing.T) {
 	for size := range 520 {
 		fs := newFS(t)
-		l := mustCreate(t, fs, Options{})
+		l := mustCreate(t, fs, Options{SegmentSize: 16 << 10})
 		for i := range uint64(5) {
 			require.NoError(t,
 				l.Append(nil, []*raftpb.Entry{entry(1, i+1, strings.Repeat("x", 1+size))}, true))
@@ -398,7 +398,7 @@ func TestTornWriteBehindCommitIndexes(t *testing.T) {
 		require.NoError(t, l.Append(hard(1, 1, 5), run(1, 6, 7), true))
 		require.NoError(t, l.Close())
 		zero(t, fs, synced, sectorSize-synced%sectorSize)
-		l, rec := mustOpen(t, fs, Options{})
+		l, rec := mustOpen(t, fs, Options{SegmentSize: 16 << 10})
 		require.Len(t, rec.Entries, 5)
 		require.NoError(t, l.Close())
 	}
