@@ -54,8 +54,11 @@ func (m simulated) submit(
 		AuthRevision: id.Revision}
 	command, err := m.admit(&c)
 	if err != nil {
+		if err != wire.ErrNoRepeats { // the only reason that clients act on
+			err = errRefused
+		}
 		if done != nil {
-			m.later(0, func() error { done(machine.Result{Err: errRefused}); return nil })
+			m.later(0, func() error { done(machine.Result{Err: err}); return nil })
 		}
 		return c.ID
 	}
