@@ -104,7 +104,7 @@ var sabotages = []struct {
 		Sabotage{Datadir: datadir.Sabotage{UndoHeal: true}}},
 	{"a heal that is given up closes the database in use", healing, 0,
 		Sabotage{Replica: replica.Sabotage{HealRemovesInUse: true}}},
-	{"a hole in the log is taken for a torn write", losingSectors, 5,
+	{"a hole in the log is taken for a torn write", losingSectors, 6,
 		Sabotage{WAL: wal.Sabotage{CutAtHole: true}}},
 	{"leaders go on without a disk", three, 33,
 		Sabotage{Replica: replica.Sabotage{StalledLeaders: true}}},
