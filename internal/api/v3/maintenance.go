@@ -171,6 +171,7 @@ func (s *maintenanceServer) Snapshot(
 	image, err := snapshot.Plan(st.Context(), records, snapshot.Options{
 		All:  s.View().Tree.Used(),
 		Skip: []engine.Space{engine.Requests}, // clients of a restored cluster begin anew
+		Cuts: map[engine.Space][][]byte{engine.Key: revisionCuts(state.KV.Rev())},
 	})
 	if err != nil {
 		return status.Errorf(codes.Internal, "cairn: cannot lay out the database file: %v", err)

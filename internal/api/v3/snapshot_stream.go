@@ -64,3 +64,13 @@ func (w *snapshotWriter) open() {
 	b = protowire.AppendTag(b, snapshotBlob, protowire.BytesType)
 	w.message.SetBuf(protowire.AppendVarint(b, size))
 }
+
+// revisionCuts cuts the records up to a revision into parts with equally many revisions.
+func revisionCuts(rev int64) (cuts [][]byte) {
+	const parts, smallest = 16, 256
+	step := max(rev/parts, smallest)
+	for i := int64(1); i < rev/step; i++ {
+		cuts = append(cuts, wire.AppendRevKey(nil, wire.Rev{Main: i * step}, false))
+	}
+	return cuts
+}

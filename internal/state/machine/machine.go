@@ -80,6 +80,10 @@ type Machine struct {
 type Downgrade struct {
 	TargetVersion string `json:"target-version"`
 	Enabled       bool   `json:"enabled"`
+	// RiseTo is the version up to which the operator has asked the leader to raise the version of
+	// the cluster. An entry that sets the version, and does not lower it, ends the request. An etcd
+	// ignores the field.
+	RiseTo string `json:"rise-to,omitempty"`
 }
 
 // View is the whole state after an entry. It never changes.
@@ -102,22 +106,12 @@ type View struct {
 
 // Open reads the state from an engine.
 func Open(cfg Config, eng engine.Engine) (*Machine, error) {
-	return open(cfg, eng, cfg.Keyspace.Open)
-}
-
-// OpenToFound is Open for a caller that only calls Found. The values of keys stay on the disk, and
-// views do not show them.
-func OpenToFound(eng engine.Engine) (*Machine, error) { return open(Config{}, eng, mvcc.OpenKeys) }
-
-func open(cfg Config, eng engine.Engine,
-	openKV func(engine.Engine, func(lease int64, key string)) (*mvcc.Store, error),
-) (*Machine, error) {
 	m := &Machine{cfg: cfg, eng: eng}
 	var err error
 	if m.leases, err = lease.Open(eng); err != nil {
 		return nil, err
 	}
-	if m.kv, err = openKV(eng, m.leases.Attach); err != nil {
+	if m.kv, err = cfg.Keyspace.Open(eng, m.leases.Attach); err != nil {
 		return nil, err
 	}
 	if m.alarms, err = openAlarms(eng); err != nil {

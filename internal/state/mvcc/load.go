@@ -128,25 +128,37 @@ func (l *loader) emit(it item, f *wire.Fields) {
 	}
 }
 
+// CheckRecord checks a pair of the space Key, as Open does, and sets f to its fields. An empty
+// value has none: such a record only raises the revision. See Raise.
+func CheckRecord(k, v []byte, f *wire.Fields) (rev wire.Rev, tomb bool, err error) {
+	if rev, tomb, err = wire.ParseRevKey(k); err != nil {
+		return rev, tomb, fmt.Errorf("mvcc: record %x: %w", k, err)
+	}
+	if len(v) == 0 {
+		return rev, tomb, nil
+	}
+	kv := wire.KV(wire.BytesString(v))
+	if err := kv.Parse(f); err != nil {
+		return rev, tomb, fmt.Errorf("mvcc: record %v: %w", rev, err)
+	}
+	if !tomb && (kv.IsTombstone() || f.ModRevision != rev.Main) {
+		err = fmt.Errorf("mvcc: record %v belongs to revision %d", rev, f.ModRevision)
+	}
+	return rev, tomb, err
+}
+
 // add checks a record of the engine, and copies it into the chunk.
 func (l *loader) add(k, v []byte) error {
-	rev, tomb, err := wire.ParseRevKey(k)
+	var f wire.Fields
+	rev, tomb, err := CheckRecord(k, v, &f)
 	if err != nil {
-		return fmt.Errorf("mvcc: record %x: %w", k, err)
+		return err
 	}
 	l.store.rev = max(l.store.rev, rev.Main)
 	if len(v) == 0 {
-		// "etcdutl snapshot restore --bump-revision" writes such a record to raise the revision.
 		return nil
 	}
 	kv := wire.KV(wire.BytesString(v))
-	var f wire.Fields
-	if err := kv.Parse(&f); err != nil {
-		return fmt.Errorf("mvcc: record %v: %w", rev, err)
-	}
-	if !tomb && (kv.IsTombstone() || f.ModRevision != rev.Main) {
-		return fmt.Errorf("mvcc: record %v belongs to revision %d", rev, f.ModRevision)
-	}
 	if tomb && !kv.IsTombstone() {
 		kv, f = wire.Tombstone(f.Key), wire.Fields{Key: f.Key}
 	}
@@ -160,7 +172,7 @@ func (l *loader) add(k, v []byte) error {
 	s := l.store
 	one := loaded{version: version{rev.Main, int32(rev.Sub), tomb}, from: from}
 	// The size of the index is not known yet, so it gets half of the budget.
-	if s.opts.noValues || s.records.bytes[evictable] >= s.opts.Memory/2 {
+	if s.records.bytes[evictable] >= s.opts.Memory/2 {
 		one.evicted = s.records.dropValue(&f)
 		l.bytes = wire.AppendKV(l.bytes, &f)
 	} else {

@@ -59,7 +59,6 @@ type Options struct {
 	// unmerged is the size of sorted records from which a start merges them before the end. Until
 	// then it keeps records that later ones have replaced. 0 stands for 384 MiB.
 	unmerged int
-	noValues bool // the start evicts all values
 }
 
 // Open rebuilds the index from the engine. It calls attach for every live key with a lease, in the
@@ -77,11 +76,6 @@ func (o Options) Open(eng engine.Engine, attach func(lease int64, key string)) (
 // Open is Options.Open with the default options.
 func Open(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
 	return Options{}.Open(eng, attach)
-}
-
-// OpenKeys is Open for a caller that needs few values. It keeps only the keys in memory.
-func OpenKeys(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
-	return Options{noValues: true}.Open(eng, attach)
 }
 
 // Rev returns the revision of the last transaction that changed something, and 1 for a new store.

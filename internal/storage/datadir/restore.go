@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -132,6 +133,7 @@ type restore struct {
 	lock      io.Closer
 	missing   []string // directories that were not there, the inner ones first
 	committed bool
+	records   census
 	conf      *raftpb.ConfState
 	result    *Restored
 }
@@ -230,9 +232,11 @@ func (r *restore) load(ctx context.Context, eng engine.Engine) error {
 	}()
 	old := map[cluster.ID]bool{}
 	report := progressOf(r.file, r.Progress)
-	err := r.file.Load(ctx, eng, func(s engine.Space, key []byte) bool {
+	err := r.file.Load(ctx, eng, func(s engine.Space, key, value []byte) bool {
 		report()
 		switch s {
+		case engine.Key:
+			return r.records.add(key, value)
 		case engine.Members:
 			if id, err := strconv.ParseUint(string(key), 16, 64); err == nil {
 				old[cluster.ID(id)] = true
@@ -275,15 +279,15 @@ func (r *restore) found(eng engine.Engine) error {
 	if err := machine.LowerVersion(eng); err != nil {
 		return err
 	}
-	m, err := machine.OpenToFound(eng)
-	if err != nil {
+	m, err := machine.Open(machine.Config{}, r.records.newestOf(eng))
+	if err = cmp.Or(r.records.err, err); err != nil {
 		return fmt.Errorf("%s: %w: %w", r.File, snapshot.ErrDamaged, err)
 	}
 	if err := m.Found(r.Members, r.Raise); err != nil {
 		return err
 	}
 	v := m.View()
-	r.result.Keys = v.KV.Keys()
+	r.result.Keys = r.records.liveKeys()
 	r.result.Revision = v.KV.Rev()
 	r.result.Leases = v.Leases.Len()
 	r.result.Alarms = v.Alarms
@@ -304,7 +308,7 @@ func (r *restore) writeLog() error {
 	}
 	log, err := wal.CreateFrom(r.fs, dir,
 		wal.Metadata{NodeID: uint64(r.Me), ClusterID: uint64(r.Cluster)},
-		wal.Beginning{Mark: first, State: &raftpb.HardState{
+		wal.Beginning{Short: true, Mark: first, State: &raftpb.HardState{
 			Term:   &first.Term,
 			Vote:   new(uint64(0)),
 			Commit: &first.Index,

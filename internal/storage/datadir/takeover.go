@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -332,7 +333,7 @@ func (t *takeover) write(ctx context.Context) error {
 		return err
 	}
 	report := progressOf(t.state.db, t.Progress)
-	err = t.state.db.Load(ctx, eng, func(engine.Space, []byte) bool {
+	err = t.state.db.Load(ctx, eng, func(engine.Space, []byte, []byte) bool {
 		report()
 		return true
 	})
@@ -369,8 +370,10 @@ func (t *takeover) members(eng engine.Engine) error {
 	if err != nil {
 		return err
 	}
-	if conf == nil {
-		conf = table.View().ConfState()
+	if recorded := table.View().ConfState(); t.sameMembersSinceStart(recorded) {
+		conf = t.state.log.Start.ConfState
+	} else if conf == nil {
+		conf = recorded
 	}
 	dropped, err := table.Follow(b, conf)
 	if err != nil {
@@ -382,6 +385,20 @@ func (t *takeover) members(eng engine.Engine) error {
 	}
 	t.conf = conf
 	return eng.Commit(b)
+}
+
+// sameMembersSinceStart reports whether the beginning of the log names the present members. Then
+// the list in the database may be wrong: "etcdutl snapshot restore" leaves that of the old cluster
+// there, and etcd writes a new one only when members change. recorded are the members that have a
+// record. They show whether changes in the log were refused.
+func (t *takeover) sameMembersSinceStart(recorded *raftpb.ConfState) bool {
+	start := t.state.log.Start
+	if len(start.ConfState.GetVoters()) == 0 {
+		return false
+	}
+	return start.ConfState.Equivalent(recorded) == nil || !slices.ContainsFunc(
+		t.state.entries(start.Index, t.state.applied),
+		func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal })
 }
 
 // adopt copies members, cluster version and v2 keys from the etcd's v2 store, as it is after the
@@ -427,8 +444,9 @@ func (t *takeover) writeLog() error {
 			return err
 		}
 	}
-	log, err := wal.CreateFrom(t.fs, dir, s.log.Metadata,
-		continued(s.log, s.applied, s.term, t.conf), t.Log)
+	first := continued(s.log, s.applied, s.term, t.conf)
+	first.Short = true
+	log, err := wal.CreateFrom(t.fs, dir, s.log.Metadata, first, t.Log)
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func TestLoadAndWriteAgainKeepsEveryPair(t *testing.T) {
 	require.Equal(t, want, byUs(t, path))
 
 	few := mem.New()
-	require.NoError(t, f.Load(context.Background(), few, func(s engine.Space, _ []byte) bool {
+	require.NoError(t, f.Load(context.Background(), few, func(s engine.Space, _, _ []byte) bool {
 		return s == engine.Meta
 	}))
 	_, ok, err := few.Get(engine.Meta, []byte("consistent_index"))

@@ -13,12 +13,12 @@ const loadBatch = 4 << 20
 // the pairs for which keep returns true. It skips buckets that are not a space of the engine. It
 // commits in steps, so after an error some pairs are already copied.
 func (f *File) Load(
-	ctx context.Context, e engine.Engine, keep func(s engine.Space, key []byte) bool,
+	ctx context.Context, e engine.Engine, keep func(s engine.Space, key, value []byte) bool,
 ) error {
 	for _, s := range engine.Spaces {
 		pairs := func(add func(key, value []byte) error) error {
 			return f.Each(s.Bucket(), func(key, value []byte) error {
-				if err := ctx.Err(); err != nil || keep != nil && !keep(s, key) {
+				if err := ctx.Err(); err != nil || keep != nil && !keep(s, key, value) {
 					return err
 				}
 				return add(key, value)

@@ -3,6 +3,9 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
@@ -72,7 +75,7 @@ func Plan(ctx context.Context, v engine.View, o Options) (*Image, error) {
 	im := &Image{pages: firstPage}
 	for _, s := range o.spaces() {
 		b := &bucket{name: s.Bucket(), pairs: newSource(v, s, o)}
-		if err := b.planLeaves(ctx, im); err != nil {
+		if err := b.planParts(ctx, im, o.Cuts[s]); err != nil {
 			return nil, fmt.Errorf("snapshot: bucket %s: %w", b.name, err)
 		}
 		b.planBranches(im)
@@ -94,6 +97,41 @@ func (im *Image) place(p packer) page {
 	out := page{id: im.pages, pages: p.pages(), count: p.count}
 	im.pages += out.pages
 	return out
+}
+
+// planners is the number of parts that are read at the same time.
+const planners = 2
+
+// planParts plans the leaves of each part as if it began the file, and then joins the parts.
+func (b *bucket) planParts(ctx context.Context, im *Image, cuts [][]byte) error {
+	if len(cuts) == 0 {
+		return b.planLeaves(ctx, im)
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(planners)
+	parts := make([]bucket, len(cuts)+1)
+	for i, pairs := range b.pairs.cut(cuts) {
+		parts[i].pairs = &pairs
+		g.Go(func() error { return parts[i].planLeaves(ctx, &Image{}) })
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	leaves, keys := 0, 0
+	for _, part := range parts {
+		leaves, keys = leaves+len(part.leaves), keys+len(part.keys)
+	}
+	b.leaves, b.keys = slices.Grow(b.leaves, leaves), slices.Grow(b.keys, keys)
+	for _, part := range parts {
+		for _, leaf := range part.leaves {
+			leaf.id = im.pages
+			leaf.keyAt += len(b.keys)
+			im.pages += leaf.pages
+			b.leaves = append(b.leaves, leaf)
+		}
+		b.keys = append(b.keys, part.keys...)
+	}
+	return nil
 }
 
 func (b *bucket) planLeaves(ctx context.Context, im *Image) error {

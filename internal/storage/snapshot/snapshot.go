@@ -31,6 +31,9 @@ type Options struct {
 	// Skip leaves whole spaces out, but for the pairs in Replace. Their
 	// buckets are there and empty.
 	Skip []engine.Space
+	// Cuts are ascending keys that cut a space into parts. Plan reads two parts at a time. Each
+	// part begins on a new page.
+	Cuts map[engine.Space][][]byte
 }
 
 // spaces lists what a file holds, in the order of the bucket names.
@@ -55,6 +58,7 @@ type source struct {
 	space   engine.Space
 	skip    bool
 	replace []pair
+	lo, hi  []byte // as for Scan
 }
 
 func newSource(v engine.View, s engine.Space, o Options) *source {
@@ -64,6 +68,20 @@ func newSource(v engine.View, s engine.Space, o Options) *source {
 	}
 	slices.SortFunc(src.replace, func(a, b pair) int { return slices.Compare(a.key, b.key) })
 	return src
+}
+
+// cut returns the parts of the source between ascending keys.
+func (s source) cut(keys [][]byte) (parts []source) {
+	for _, key := range keys {
+		n, _ := slices.BinarySearchFunc(s.replace, key, func(p pair, key []byte) int {
+			return slices.Compare(p.key, key)
+		})
+		part := s
+		part.hi, part.replace = key, s.replace[:n]
+		parts = append(parts, part)
+		s.lo, s.replace = key, s.replace[n:]
+	}
+	return append(parts, s)
 }
 
 // each calls fn for every pair in ascending order, until fn fails.
@@ -77,7 +95,7 @@ func (s *source) each(fn func(key, value []byte) error) error {
 		return fn(p.key, p.value)
 	}
 	if !s.skip {
-		scanErr := s.view.Scan(s.space, nil, nil, func(key, value []byte) bool {
+		scanErr := s.view.Scan(s.space, s.lo, s.hi, func(key, value []byte) bool {
 			for len(left) > 0 {
 				order := slices.Compare(left[0].key, key)
 				if order > 0 {

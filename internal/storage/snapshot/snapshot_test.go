@@ -366,3 +366,20 @@ func (l *limited) Write(p []byte) (int, error) {
 	l.left -= len(p)
 	return len(p), nil
 }
+
+// Parts may be empty, and a cut may be at a key that is replaced.
+func TestPlanInParts(t *testing.T) {
+	e, want := mem.New(), etcdBuckets()
+	for i := range 900 {
+		set(t, e, want, engine.Key, fmt.Appendf(nil, "%03d", i), make([]byte, i*7))
+	}
+	want["key"]["300"], want["key"]["6000"] = "replaced", "added"
+	delete(want["key"], "299")
+	path := write(t, plan(t, e.View(), snapshot.Options{
+		Replace: map[engine.Space]map[string][]byte{engine.Key: {
+			"299": nil, "300": []byte("replaced"), "6000": []byte("added")}},
+		Cuts: map[engine.Space][][]byte{engine.Key: bytes.Fields([]byte("0 005 300 5001 5002 z"))},
+	}), false)
+	require.Equal(t, want, byBolt(t, path))
+	require.Equal(t, want, byUs(t, path))
+}

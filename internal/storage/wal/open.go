@@ -35,6 +35,9 @@ type Beginning struct {
 	Mark    Mark
 	Entries []*raftpb.Entry   // they follow Mark.Index
 	State   *raftpb.HardState // nil for none
+	// Short makes a small first segment, for a caller that cannot wait for a whole one. The log
+	// then prepares the second segment from its first write on.
+	Short bool
 }
 
 // Create makes an empty log in dir, of which the parent must exist. After a
@@ -93,6 +96,9 @@ func create(
 		enc.state(first.State)
 	}
 	size := max(o.SegmentSize, int64(len(enc.buf)))
+	if first.Short && len(enc.buf) < shortSegment {
+		size = min(size, shortSegment)
+	}
 	f, err := makeSegment(fs, fs.PathJoin(tmp, segmentName(0, 0)), size, nil)
 	if err != nil {
 		return err

@@ -101,9 +101,9 @@ func prepare(fs vfs.FS, path string, size int64, quit <-chan struct{}) (*prepare
 	return &prepared{file: f, path: path, size: size}, nil
 }
 
-// want requests the next segment when half of the present one is used.
+// want requests the next segment when half of the present one is used, or if that is short.
 func (p *preparer) want(l *Log) {
-	if p.requests != nil && !p.asked && l.off >= l.opts.SegmentSize/2 {
+	if p.requests != nil && !p.asked && (l.off >= l.opts.SegmentSize/2 || l.short()) {
 		p.asked = true
 		p.requests <- l.tempPath()
 	}

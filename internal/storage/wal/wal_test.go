@@ -433,3 +433,22 @@ func TestReplacedEntriesBehindTheMark(t *testing.T) {
 	require.Equal(t, "5:8-9 ", show(t, rec.Entries))
 	require.NoError(t, l.Close())
 }
+
+// A short first segment does not grow to the usual size: each sync would have to store its size.
+func TestShortFirstSegment(t *testing.T) {
+	dir, o := t.TempDir()+"/wal", Options{SegmentSize: 2 * shortSegment, Background: true}
+	l, err := CreateFrom(vfs.OS(), dir, testMeta, Beginning{Short: true}, o)
+	require.NoError(t, err)
+	require.EqualValues(t, shortSegment, l.segments[0].size)
+	for i, segments := range []int{1, 1, 1, 1, 2} {
+		e := &raftpb.Entry{Index: new(uint64(i + 1)), Term: new(uint64(1)),
+			Data: make([]byte, shortSegment/4)}
+		require.NoError(t, l.Append(nil, []*raftpb.Entry{e}, true))
+		require.Len(t, l.segments, segments)
+		require.Equal(t, segments == 1, l.prep.asked)
+	}
+	require.NoError(t, l.Close())
+	rec, err := Load(vfs.OS(), dir)
+	require.NoError(t, err)
+	require.Len(t, rec.Entries, 5)
+}

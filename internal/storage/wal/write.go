@@ -8,12 +8,21 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
+// shortSegment is the size of the first segment with Beginning.Short, in bytes.
+const shortSegment = 4_000_000
+
+// short reports whether the log still writes to such a segment.
+func (l *Log) short() bool {
+	last := &l.segments[len(l.segments)-1]
+	return last.seq == 0 && last.size == shortSegment
+}
+
 // begin prepares the buffer for a batch. In a segment that is full it puts the
 // head of the next one in front, which is then written together with the batch:
 // a cut costs one rename and one sync of the directory, nothing more.
 func (l *Log) begin() error {
 	l.enc.reset()
-	if l.off < l.opts.SegmentSize {
+	if l.off < l.opts.SegmentSize && (!l.short() || l.off < shortSegment) {
 		return nil
 	}
 	if l.dirty {

@@ -1,11 +1,12 @@
 package pebble
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
-	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"golang.org/x/sync/errgroup"
 
@@ -88,8 +89,7 @@ func (im *importer) openTable() error {
 		return e.wrap("import", err)
 	}
 	im.paths = append(im.paths, path)
-	im.table = sstable.NewWriter(objstorageprovider.NewFileWritable(f),
-		e.opts.MakeWriterOptions(0, e.db.TableFormat()))
+	im.table = sstable.NewWriter(&tableFile{file: f}, e.opts.MakeWriterOptions(0, e.db.TableFormat()))
 	return nil
 }
 
@@ -108,4 +108,64 @@ func (im *importer) closeTable() {
 		}
 		return nil
 	})
+}
+
+// tableWrite is the size of a write to a table, in bytes. The kernel needs much less time for
+// large, aligned writes than for one write of each block.
+const tableWrite = 512 << 10
+
+var tableBuffers = sync.Pool{New: func() any { return new([tableWrite]byte) }}
+
+// tableFile is the file of an imported table, as an objstorage.Writable. It fills one buffer while
+// the kernel takes the one before.
+type tableFile struct {
+	file    vfs.File
+	buf     *[tableWrite]byte // nil if used is 0
+	used    int
+	writing errgroup.Group // at most one write; it keeps the first error
+}
+
+func (t *tableFile) Write(p []byte) error {
+	for len(p) > 0 {
+		if t.buf == nil {
+			t.buf = tableBuffers.Get().(*[tableWrite]byte)
+		}
+		n := copy(t.buf[t.used:], p)
+		p = p[n:]
+		if t.used += n; t.used == tableWrite {
+			if err := t.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// flush begins to write the buffer.
+func (t *tableFile) flush() error {
+	if err := t.writing.Wait(); err != nil || t.used == 0 {
+		return err
+	}
+	buf, used := t.buf, t.used
+	t.buf, t.used = nil, 0
+	t.writing.Go(func() error {
+		defer tableBuffers.Put(buf)
+		_, err := t.file.Write(buf[:used])
+		return err
+	})
+	return nil
+}
+
+// Finish makes the table durable.
+func (t *tableFile) Finish() error {
+	err := cmp.Or(t.flush(), t.writing.Wait())
+	if err == nil {
+		err = t.file.Sync()
+	}
+	return errors.Join(err, t.file.Close())
+}
+
+func (t *tableFile) Abort() {
+	_ = t.writing.Wait()
+	_ = t.file.Close()
 }

@@ -1,0 +1,81 @@
+package datadir
+
+import (
+	"bytes"
+	"hash/maphash"
+
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// census checks and counts the records of keys while a restore copies them. So the restore reads
+// them once, and builds no index. It needs 8 bytes of memory for each record.
+type census struct {
+	err    error // of the first damaged record
+	rev    int64
+	newest []byte // the engine's key of a record with the revision rev
+	// changes has the hash of the key of each record, in the order of revisions. The lowest bit is
+	// set for a deletion. The highest byte chooses the list, so that each fits into a CPU cache.
+	changes [256][]uint64
+}
+
+var censusSeed = maphash.MakeSeed()
+
+// add takes the next record. It returns false from the first damaged one on.
+func (c *census) add(key, value []byte) bool {
+	if c.err != nil {
+		return false
+	}
+	var f wire.Fields
+	rev, tomb, err := mvcc.CheckRecord(key, value, &f)
+	if err != nil {
+		c.err = err
+		return false
+	}
+	if rev.Main >= c.rev {
+		c.rev, c.newest = rev.Main, append(c.newest[:0], key...)
+	}
+	if f.Key != "" {
+		h := maphash.String(censusSeed, f.Key) &^ 1
+		if tomb {
+			h |= 1
+		}
+		c.changes[h>>56] = append(c.changes[h>>56], h)
+	}
+	return true
+}
+
+// liveKeys returns the number of keys that exist at the end. It is for a message: two keys with the
+// same 63 bits of hash count as one.
+func (c *census) liveKeys() (n int) {
+	live := map[uint64]struct{}{}
+	for _, list := range c.changes {
+		clear(live)
+		for _, h := range list {
+			if h&1 == 0 {
+				live[h] = struct{}{}
+			} else {
+				delete(live, h&^1)
+			}
+		}
+		n += len(live)
+	}
+	return n
+}
+
+// newestOf returns an engine that hides all records but the newest. A machine on it knows the
+// revision and everything except the keys. That is enough for machine.Found.
+func (c *census) newestOf(eng engine.Engine) engine.Engine { return recordsFrom{eng, c.newest} }
+
+type recordsFrom struct {
+	engine.Engine
+	first []byte
+}
+
+func (e recordsFrom) Scan(s engine.Space, lo, hi []byte, fn func(k, v []byte) bool) error {
+	if s == engine.Key && bytes.Compare(lo, e.first) < 0 {
+		lo = e.first
+	}
+	return e.Engine.Scan(s, lo, hi, fn)
+}
