@@ -18,7 +18,7 @@ import (
 // minClusterVersion is the lowest version of a member in a cluster with this one. An etcd 3.4
 // crashes when it reads the log entries in which members publish their names, and again at every
 // start.
-const minClusterVersion = "3.5.0"
+const minClusterVersion = wire.OldestMember
 
 // connect makes the transport between the host and other members. host.Start calls it.
 func (s *Server) connect(h *host.Host) host.Transport {

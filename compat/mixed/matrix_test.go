@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -184,7 +185,6 @@ func switchMachines(t *testing.T, etcd process.Program, version string) (there, 
 // replaceMembers replaces the etcds of a cluster by cairns with the command `member replace`, one
 // after the other, as docs/guide/cluster.md describes, and then the cairns by etcds.
 func replaceMembers(t *testing.T, etcd process.Program, version string) (there, back string) {
-	// The log still has the entry that sets the version 3.7, at which an etcd 3.6 would stop.
 	x := begin(t, nil, allEntries, etcd, etcd, etcd)
 	x.lead(0) // so that the first member to go leads
 	l := startLoad(t, "load", addresses(x.members))
@@ -214,34 +214,54 @@ func replaceMembers(t *testing.T, etcd process.Program, version string) (there, 
 		t.Errorf("%d writes failed: %v", n, l.unknown)
 	}
 	x.agree()
-	if version == "3.5" {
-		return there, "not possible: use `cairn export`"
-	}
 	l = startLoad(t, "again", addresses(x.members))
-	if version == "3.6" {
-		x.downgrade(version)
-	}
+	time.Sleep(versionsEvery) // a leader that raises the version by itself has done it now
 	for i := range 3 {
 		x.replaceFirst(etcd, fmt.Sprintf("etcd%d", i+1), l)
-		if version == "3.6" && i == 0 { // the etcd holds the version from now on
-			_, err := pb.NewMaintenanceClient(x.conns[0]).Downgrade(x.ctx(),
-				&pb.DowngradeRequest{Action: pb.DowngradeRequest_CANCEL})
-			check(t, err)
-		}
 	}
 	back = l.finish(x)
 	x.agree()
 	return there, back
 }
 
-// downgrade lowers the version of the cluster.
-func (x *mix) downgrade(version string) {
-	x.t.Helper()
-	x.awaitVersion("3.7") // the version rises a few seconds after the last etcd has left
-	_, err := pb.NewMaintenanceClient(x.conns[0]).Downgrade(x.ctx(),
-		&pb.DowngradeRequest{Action: pb.DowngradeRequest_ENABLE, Version: version})
-	check(x.t, err)
-	x.awaitVersion(version)
+// versionsEvery is longer than the time between two looks of a leader at the members' versions.
+const versionsEvery = 6 * time.Second
+
+// TestUpgradeFinish: the version rises when the operator says so. A downgrade opens the way back
+// again, although the log then has an entry at which an etcd 3.6 would stop.
+func TestUpgradeFinish(t *testing.T) {
+	etcd, err := process.BuildOldEtcd(t.TempDir())
+	check(t, err)
+	x := begin(t, nil, allEntries, etcd, etcd, etcd)
+	l := startLoad(t, "load", addresses(x.members))
+	says := func(command, want string) {
+		t.Helper()
+		args := append(strings.Fields(command), "--endpoints",
+			strings.Join(addresses(x.members), ","))
+		out, err := exec.CommandContext(within(t), cairnProgram.Path, args...).CombinedOutput()
+		if !strings.Contains(string(out), want) {
+			t.Fatalf("cairn %s does not say %q: %v\n%s", command, want, err, out)
+		}
+	}
+	x.awaitVersion("3.6")
+	x.takeOver(0)
+	says("doctor", "; etcd 3.6.")
+	says("ctl upgrade finish", "runs etcd 3.6.")
+	x.takeOver(1)
+	x.takeOver(2)
+	time.Sleep(versionsEvery)
+	says("doctor", "the cluster stays at 3.6")
+	says("migrate cluster", "cairn ctl upgrade finish")
+	says("ctl upgrade finish", "The cluster has version 3.7 now")
+	says("ctl upgrade finish", "already")
+	says("ctl downgrade enable 3.6", "success")
+	x.awaitVersion("3.6")
+	says("ctl upgrade finish", "downgrade")
+	x.replaceFirst(etcd, "etcd1", l)
+	says("ctl downgrade cancel", "success") // the etcd holds the version from now on
+	x.replaceFirst(etcd, "etcd2", l)
+	l.finish(x)
+	x.agree()
 }
 
 func (x *mix) awaitVersion(version string) {

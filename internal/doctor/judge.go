@@ -58,6 +58,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.network()
 	j.clocks()
 	j.versions()
+	j.upgrade()
 	j.alarms()
 	for _, v := range visits {
 		if v.Report != nil {
@@ -346,7 +347,7 @@ func (j *judge) versions() {
 		j.add(Finding{
 			Code: "several-versions",
 			What: "members run different versions: " + list,
-			Advice: "finish the upgrade; the new features are off until then. " +
+			Advice: "upgrade the others; the new features are off until then. " +
 				"`cairn migrate cluster` leads from etcd to cairn",
 			Values: values{"versions": list},
 		})

@@ -69,6 +69,11 @@ func TestFindings(t *testing.T) {
 		{"versions", func(v []Visit) {
 			v[0].Report.Version = "3.8.0"
 		}, "members run different versions: 3.7.3: member b (2), member c (3); 3.8.0: member a (1)", false},
+		{"upgrade", func(v []Visit) {
+			for i := range v {
+				v[i].Report.ClusterVersion = "3.6.0"
+			}
+		}, "all members support version 3.7, and the cluster stays at 3.6", false},
 		{"behind", func(v []Visit) {
 			v[0].Report.Applied, v[0].Report.Commit = 90_000, 90_000
 		}, "is 89900 entries behind the leader", false},
@@ -110,4 +115,19 @@ func TestFindings(t *testing.T) {
 		v.Report.Members = v.Report.Members[:2]
 	}
 	require.Contains(t, Judge(two, now)[0].What, "two voting members")
+}
+
+// An etcd tells neither its time nor its connections. That is no problem, and it holds the version.
+func TestEtcdAmongTheMembers(t *testing.T) {
+	v := healthy()
+	for i := range v {
+		v[i].Report.Server, v[i].Report.ClusterVersion = Cairn, "3.6.0"
+	}
+	v[2].Report.Server, v[2].Report.Version, v[2].Report.Peers = Etcd, "3.6.16", nil
+	v[2].ClockLag = time.Hour
+	found := Judge(v, now)
+	require.Len(t, found, 1)
+	require.Contains(t, found[0].What, "etcd 3.6.16: member c (3)")
+	require.Contains(t, found[0].Advice, "cairn migrate cluster")
+	require.Empty(t, Judge(v[:2], now), "the version of a member that was not asked is unknown")
 }

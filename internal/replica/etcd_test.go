@@ -60,3 +60,43 @@ func TestEtcdGetsNoHigherVersion(t *testing.T) {
 		require.False(t, open)
 	}
 }
+
+func TestVersionRisesOnRequestOnly(t *testing.T) {
+	for _, c := range []struct{ now, riseTo, lowest, want string }{
+		{"", "", "3.7.0", "3.7.0"},
+		{"", "", "", "3.0.0"},
+		{"3.0.0", "", "3.7.0", "3.7.0"},
+		{"3.4.0", "", "3.7.0", "3.5.0"},
+		{"3.5.0", "", "3.7.0", ""},
+		{"3.6.0", "", "3.7.0", ""},
+		{"3.5.0", "3.7.0", "3.7.0", "3.7.0"},
+		{"3.5.0", "3.6.0", "3.7.0", "3.6.0"},
+		{"3.6.0", "3.7.0", "3.6.0", "3.6.0"},
+		{"3.6.0", "3.7.0", "3.5.0", "3.6.0"},
+		{"3.6.0", "3.7.0", "", ""},
+	} {
+		got := nextVersion(c.now, machine.Downgrade{RiseTo: c.riseTo}, c.lowest, c.lowest != "")
+		require.Equal(t, c.want, got, "%+v", c)
+	}
+}
+
+// A request that stayed would raise the version as soon as the last etcd leaves.
+func TestRequestToRiseEnds(t *testing.T) {
+	m, err := machine.Open(machine.Config{}, mem.New())
+	require.NoError(t, err)
+	apply := func(c []byte, err error) string {
+		require.NoError(t, err)
+		require.NoError(t, m.Apply([]*raftpb.Entry{{Index: new(m.Applied() + 1), Data: c}},
+			&machine.Effects{}))
+		return m.View().Downgrade.RiseTo
+	}
+	set := func(version string) string {
+		return apply(wire.MessageCommand(1, wire.KindClusterVersionSet,
+			&membershippb.ClusterVersionSetRequest{Ver: version}))
+	}
+	set("3.7.0")
+	apply(wire.MessageCommand(1, wire.KindDowngradeInfoSet,
+		&membershippb.DowngradeInfoSetRequest{Ver: "3.7.0"}))
+	require.Equal(t, "3.7.0", set("3.6.0"), "the late entry of a canceled downgrade")
+	require.Empty(t, set("3.6.0"))
+}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/membershippb"
@@ -74,11 +75,15 @@ func (r *Replica) rangeOfVersions(others []Reply) (lowest, highest string, known
 	return lowest, highest, true
 }
 
-// setVersion sets the cluster's version: the lowest of all members' once all are known, and never
-// lower than it was, but for a downgrade. A downgrade begins only while all members are of later
-// versions than its target.
-func (r *Replica) setVersion(lowest string, known bool) {
-	now, down := r.view.Cluster.Version(), r.view.Downgrade
+// nextVersion returns the version that the leader has to set, or "". lowest is the lowest version
+// of all members, if it is known. A new cluster gets this version. Later it rises only when the
+// operator asks for it: see docs/decisions/0015. A downgrade begins only while all members are of
+// later versions than its target.
+func nextVersion(now string, down machine.Downgrade, lowest string, known bool) string {
+	upTo := func(limit string) string {
+		limit = slices.MinFunc([]string{limit, lowest}, wire.CompareVersions)
+		return slices.MaxFunc([]string{limit, now}, wire.CompareVersions)
+	}
 	next := ""
 	switch {
 	case now == "" && known:
@@ -91,10 +96,20 @@ func (r *Replica) setVersion(lowest string, known bool) {
 			wire.CompareVersions(down.TargetVersion, lowest) < 0 {
 			next = down.TargetVersion
 		}
-	case wire.CompareVersions(lowest, now) > 0:
+	case down.RiseTo != "":
+		next = upTo(down.RiseTo) // also if it stays the same: the entry ends the request
+	case now == firstVersion:
 		next = lowest
+	case upTo(wire.OldestMember) != now: // after etcd 3.4, which cannot come back as a member
+		next = upTo(wire.OldestMember)
 	}
-	if next != "" {
+	return next
+}
+
+// setVersion proposes the next version of the cluster, if there is one.
+func (r *Replica) setVersion(lowest string, known bool) {
+	now := r.view.Cluster.Version()
+	if next := nextVersion(now, r.view.Downgrade, lowest, known); next != "" {
 		r.event(&VersionProposed{From: now, To: next})
 		r.proposeOwn(nil, r.leadTerm, wire.KindClusterVersionSet,
 			&membershippb.ClusterVersionSetRequest{Ver: next})

@@ -52,3 +52,10 @@ func flag(b bool) int {
 	}
 	return 0
 }
+
+// OldestMember is the oldest etcd that can be in one cluster with cairn.
+const OldestMember = "3.5.0"
+
+// FinishUpgrade is an action of a DowngradeRequest that only cairn knows. It raises the version of
+// the cluster to that of the members.
+const FinishUpgrade = 1000

@@ -126,33 +126,6 @@ func (c *cluster) replace(i int, p process.Program) {
 	c.same()
 }
 
-// downgrade lets members of an older version join.
-func (c *cluster) downgrade(version string) {
-	c.t.Helper()
-	c.ask(c.members[0], func(ctx context.Context, conn *grpc.ClientConn) error {
-		_, err := pb.NewMaintenanceClient(conn).Downgrade(ctx, &pb.DowngradeRequest{
-			Action: pb.DowngradeRequest_ENABLE, Version: version})
-		return err
-	})
-	c.ask(c.members[0], func(ctx context.Context, conn *grpc.ClientConn) error {
-		s, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
-		if err == nil && s.StorageVersion != version+".0" {
-			err = fmt.Errorf("the storage version is %s", s.StorageVersion)
-		}
-		return err
-	})
-}
-
-// downgraded ends the downgrade: an old member now holds the version of the cluster.
-func (c *cluster) downgraded() {
-	c.t.Helper()
-	c.ask(c.members[0], func(ctx context.Context, conn *grpc.ClientConn) error {
-		_, err := pb.NewMaintenanceClient(conn).Downgrade(ctx, &pb.DowngradeRequest{
-			Action: pb.DowngradeRequest_CANCEL})
-		return err
-	})
-}
-
 // same waits until all members have the data of a revision, and compares these data.
 func (c *cluster) same() {
 	c.t.Helper()

@@ -111,15 +111,9 @@ func TestMove(t *testing.T) {
 		})
 	}
 	step("cairn", rest)
-	if *version != "3.7" {
-		step("downgrade to "+*version, func() { store.downgrade(*version) })
-	}
 	for i := range store.members {
 		step(fmt.Sprintf("an etcd replaces member %d", i+1), func() {
 			store.replace(store.next(etcd), etcd)
-			if i == 0 && *version != "3.7" {
-				store.downgraded()
-			}
 		})
 	}
 	step("etcd "+*version, rest)

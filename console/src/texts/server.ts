@@ -44,6 +44,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   "several-clusters": (v) => [`这些地址属于 ${v.count} 个不同的集群`, "请检查 --endpoints。"],
   "several-leaders": (v) => [`各成员报告的 Leader 不同：${v.leaders}`, "可能正在选主；如果持续存在，说明网络已分区。"],
   "several-versions": (v) => [`各成员的版本不同：${v.versions}`, "请完成升级；在此之前，新功能不可用。"],
+  "upgrade-open": (v) => [
+    `所有成员都支持 ${v.supported}，集群版本保持为 ${v.version}，该版本的成员仍可加入`,
+    "确定不再回退后，请运行 cairn ctl upgrade finish。",
+  ],
   "slow-disk": (v) => [
     `磁盘很慢：最近一分钟的 ${v.count} 次同步中，1 % 超过 ${v.milliseconds} 毫秒，最长 ${v.longest} 毫秒`,
     "把日志放到单独的磁盘（--wal-dir），或换用更快的磁盘。",

@@ -43,6 +43,7 @@ func (p *Report) Make() *doctor.Report {
 	r.Member = m.MemberID().String()
 	r.Cluster = m.ClusterID().String()
 	r.ClusterVersion = v.Cluster.Version()
+	r.Downgrade = v.Downgrade.TargetVersion
 	r.Now = time.Now()
 	r.IsLeader = m.IsLeader()
 	r.Term = v.Term

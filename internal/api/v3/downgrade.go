@@ -12,7 +12,7 @@ import (
 
 // Downgrade checks, starts or cancels a downgrade of the cluster by one minor version. After it,
 // members of that version can replace the present ones (v3-grpc.md section 16.9). The leader
-// changes the version.
+// changes the version. One more action finishes an upgrade.
 func (s *maintenanceServer) Downgrade(
 	ctx context.Context,
 	q *pb.DowngradeRequest,
@@ -27,8 +27,16 @@ func (s *maintenanceServer) Downgrade(
 				Ver: target})
 		}
 	case pb.DowngradeRequest_CANCEL:
+		err = s.Read(ctx)
+		if down := s.View().Downgrade; err == nil && down.Enabled {
+			major, minor, _, _ := wire.ParseVersion(down.TargetVersion)
+			err = s.riseTo(ctx, fmt.Sprintf("%d.%d.0", major, minor+1))
+		}
+	case wire.FinishUpgrade:
 		if err = s.Read(ctx); err == nil && s.View().Downgrade.Enabled {
-			err = s.setDowngrade(ctx, &membershippb.DowngradeInfoSetRequest{})
+			err = wire.ErrDowngradeInProcess
+		} else if err == nil {
+			err = s.riseTo(ctx, wire.MinorVersion(s.cfg.Version))
 		}
 	default:
 		err = wire.ErrUnknownMethod
@@ -68,6 +76,12 @@ func (s *maintenanceServer) downgradeTarget(ctx context.Context, v string) (stri
 		return "", wire.ErrDowngradeInProcess
 	}
 	return target, nil
+}
+
+// riseTo ends a downgrade, and asks the leader to raise the version of the cluster once, as far as
+// all members support it.
+func (s *maintenanceServer) riseTo(ctx context.Context, version string) error {
+	return s.setDowngrade(ctx, &membershippb.DowngradeInfoSetRequest{Ver: version})
 }
 
 func (s *maintenanceServer) setDowngrade(

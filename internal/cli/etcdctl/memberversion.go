@@ -16,7 +16,7 @@ import (
 
 const (
 	// oldestBeside is the oldest etcd version that can be in a cluster with cairn.
-	oldestBeside = "3.5.0"
+	oldestBeside = wire.OldestMember
 	// answerWithin limits the wait for the status of one member.
 	answerWithin = 2 * time.Second
 )

@@ -73,6 +73,7 @@ func (m *migration) run() error {
 	switch {
 	case len(old) == 0:
 		m.say("All members run cairn.")
+		m.sayUpgrade(visits)
 		return nil
 	case m.checkOnly:
 		m.say("The move is possible. Run the command without --check.")
@@ -98,7 +99,18 @@ func (m *migration) run() error {
 	}
 	m.say("All members run cairn. The files of the etcds are still in `member` of each data " +
 		"directory.\nThe way back: docs/guide/from-etcd.md")
+	m.sayUpgrade(visits)
 	return nil
+}
+
+const finishLater = "When you do not want to go back any more, run: " + doctor.FinishUpgrade
+
+// sayUpgrade tells the operator if the cluster keeps an older version.
+func (m *migration) sayUpgrade(visits []doctor.Visit) {
+	if now, _, open := doctor.OpenUpgrade(visits); open {
+		m.say("The cluster stays at version %s, so that such etcds can join again.\n%s", now,
+			finishLater)
+	}
 }
 
 func (m *migration) say(format string, args ...any) {
@@ -385,5 +397,6 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 		m.say("Stop the etcd of %s. It has left the cluster.\n", old[i].Report.Name)
 	}
 	m.say("All members run cairn. Give your clients the new endpoints.")
+	m.say("The cluster keeps the version of the etcds. %s", finishLater)
 	return nil
 }

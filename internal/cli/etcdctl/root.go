@@ -55,7 +55,7 @@ func (a *app) rootCommand() *cobra.Command {
 			a.compactionCommand(), a.watchCommand(), a.leaseCommand()}},
 		{groupMaintenance, []*cobra.Command{a.alarmCommand(), a.defragCommand(),
 			a.endpointCommand(), a.moveLeaderCommand(), a.memberCommand(), a.snapshotCommand(),
-			a.downgradeCommand(), a.doctorCommand()}},
+			a.downgradeCommand(), a.upgradeCommand(), a.doctorCommand()}},
 		{groupConcurrency, []*cobra.Command{a.lockCommand(), a.electCommand()}},
 		{groupAuth, []*cobra.Command{a.authCommand(), a.userCommand(), a.roleCommand(),
 			a.limitCommand()}},

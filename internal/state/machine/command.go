@@ -141,12 +141,20 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 	case wire.KindClusterVersionSet:
 		var q membershippb.ClusterVersionSetRequest
 		if r.Err = unmarshal(c, &q); r.Err == nil {
+			before := m.config.View().Version()
 			m.setVersion(q.GetVer())
+			if m.downgrade.RiseTo != "" && wire.CompareVersions(q.GetVer(), before) >= 0 {
+				r.Err = m.setDowngrade(Downgrade{})
+			}
 		}
 	case wire.KindDowngradeInfoSet:
 		var q membershippb.DowngradeInfoSetRequest
 		if r.Err = unmarshal(c, &q); r.Err == nil {
-			r.Err = m.setDowngrade(Downgrade{q.GetVer(), q.GetEnabled()})
+			d := Downgrade{RiseTo: q.GetVer()} // an etcd names no version when a downgrade ends
+			if q.GetEnabled() {
+				d = Downgrade{TargetVersion: q.GetVer(), Enabled: true}
+			}
+			r.Err = m.setDowngrade(d)
 		}
 	case wire.KindRange:
 		m.startRequests(c.Body)
