@@ -278,3 +278,27 @@ func TestEtcdGoesOnWithUsers(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// etcd's tool leaves the voters of the old cluster in the database, and an etcd does not correct
+// them. The log has the right ones.
+func TestTakeOverOfARestoredEtcd(t *testing.T) {
+	s, old := start(t, etcdProgram, t.TempDir())
+	fill(t, old)
+	awaitVersion(t, old)
+	dir := t.TempDir()
+	file := filepath.Join(dir, "backup.db")
+	ctl(t, s, "snapshot", "save", file)
+	if err := snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
+		SnapshotPath: file, Name: "default", OutputDataDir: filepath.Join(dir, "data"),
+		PeerURLs: []string{peer}, InitialCluster: "default=" + peer,
+		InitialClusterToken: "gives other IDs",
+	}); err != nil {
+		t.Fatal(err)
+	}
+	etcd, _ := start(t, etcdProgram, dir)
+	if err := etcd.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	_, cairn := start(t, cairnProgram, dir)
+	compareKeys(t, cairn, old)
+}

@@ -84,10 +84,10 @@ func TestVersionRisesOnRequestOnly(t *testing.T) {
 func TestRequestToRiseEnds(t *testing.T) {
 	m, err := machine.Open(machine.Config{}, mem.New())
 	require.NoError(t, err)
-	apply := func(c []byte, err error) string {
+	apply := func(c *wire.Command, err error) string {
 		require.NoError(t, err)
-		require.NoError(t, m.Apply([]*raftpb.Entry{{Index: new(m.Applied() + 1), Data: c}},
-			&machine.Effects{}))
+		require.NoError(t, m.Apply([]*raftpb.Entry{{Index: new(m.Applied() + 1),
+			Data: wire.AppendCommand(nil, c)}}, &machine.Effects{}))
 		return m.View().Downgrade.RiseTo
 	}
 	set := func(version string) string {

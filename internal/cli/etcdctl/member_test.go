@@ -1,9 +1,13 @@
 package etcdctl
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
 )
@@ -118,4 +122,30 @@ ETCD_INITIAL_CLUSTER_STATE="existing"
 			want: result{
 				err: "Error: etcdserver: can only promote a learner member which is in sync with leader\n", code: 1}},
 	})
+}
+
+// For 5 s after the restart of a member, a cluster refuses new ones. The command waits for that,
+// and keeps the old member until the new one votes.
+func TestMemberReplaceWaitsAfterARestart(t *testing.T) {
+	s := fake.Start(t)
+	s.SetMembers(&pb.Member{ID: 0x1f, Name: "old", ClientURLs: []string{"http://" + s.Addr}})
+	var refusing atomic.Bool
+	refusing.Store(true)
+	s.Hook = func(_ context.Context, _ string, req any) error {
+		if _, add := req.(*pb.MemberAddRequest); add && refusing.Load() {
+			return rpctypes.ErrGRPCUnhealthy
+		}
+		return nil
+	}
+	p, out, _ := program(t, s, "", "member", "replace", "1f", "new", "--peer-urls", "http://n:1",
+		"--wait", "1ms")
+	code := make(chan int, 1)
+	go func() { code <- p.Run() }()
+	out.await(t, "came back less than 5 s ago. Waiting")
+	refusing.Store(false)
+	require.Equal(t, 1, <-code, "nobody starts the new member")
+	list, err := s.MemberList(t.Context(), nil)
+	require.NoError(t, err)
+	require.Len(t, list.Members, 2)
+	require.Equal(t, "old", list.Members[0].Name)
 }

@@ -1,9 +1,11 @@
 package etcdctl
 
 import (
+	"context"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,4 +62,23 @@ func TestSnapshotKeep(t *testing.T) {
 	b.cfg.Endpoints = b.cfg.Endpoints[:1]
 	require.ErrorContains(t, b.take(t.Context(), at.Add(time.Hour)), "127.0.0.1:1: ")
 	require.Equal(t, want, names(), "a backup that fails takes no other one away")
+}
+
+// With --every, the command goes on after a backup that fails, until it is stopped.
+func TestSnapshotKeepEvery(t *testing.T) {
+	s := fake.Start(t)
+	s.Blob = make([]byte, 2*512+32)
+	p, out, errs := program(t, s, "", "snapshot", "keep", t.TempDir(), "--every", "1h")
+	var pauses []time.Duration
+	p.sleep = func(_ context.Context, d time.Duration) error {
+		if pauses = append(pauses, d); len(pauses) == 3 {
+			return context.Canceled
+		}
+		return nil
+	}
+	p.Offline = func([]string, io.Reader, io.Writer, io.Writer) int { return len(pauses) % 2 }
+	require.Zero(t, p.Run())
+	require.Equal(t, []time.Duration{time.Hour, time.Hour, time.Hour}, pauses)
+	require.Equal(t, 2, strings.Count(out.String(), "Backup saved at"))
+	require.Equal(t, 1, strings.Count(errs.String(), "Error: the backup is damaged"))
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/fuzz"
 )
 
@@ -198,6 +199,10 @@ func TestRestoreRefuses(t *testing.T) {
 		"damaged page": {page, func(_ *vfs.Memory, _ *Dir, r *Restoration) {
 			r.SkipSum = true
 		}, "/backup.db: database file is damaged: page 4"},
+		"damaged old record": {altered(t, engine.Key, map[string][]byte{
+			string(wire.AppendRevKey(nil, wire.Rev{Main: 2}, false)): []byte("junk")}),
+			func(_ *vfs.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
+			"/backup.db: database file is damaged: mvcc: record"},
 		"newer": {altered(t, engine.Meta, map[string][]byte{"storageVersion": []byte("3.9.0")}),
 			func(_ *vfs.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
 			"/backup.db: it was written by etcd 3.9.0, and this cairn reads files up to 3.8.0"},
@@ -374,4 +379,17 @@ func FuzzRestore(f *testing.F) {
 		require.Equal(t, done.Keys, v.KV.Keys())
 		require.Equal(t, done.Revision, v.KV.Rev())
 	})
+}
+
+func TestCensusCountsLiveKeys(t *testing.T) {
+	var c census
+	for i, change := range []string{"-gone", "+a", "+a", "+b", "-b", "+c", "-c", "+c"} {
+		rev, tomb, kv := int64(i+2), change[0] == '-', wire.Tombstone(change[1:])
+		if !tomb {
+			kv = wire.MakeKV(wire.Fields{Key: change[1:], CreateRevision: 2, ModRevision: rev,
+				Version: 1})
+		}
+		require.True(t, c.add(wire.AppendRevKey(nil, wire.Rev{Main: rev}, tomb), kv.Bytes()))
+	}
+	require.Equal(t, 2, c.liveKeys())
 }

@@ -361,6 +361,8 @@ func TestWarningsForOperators(t *testing.T) {
 		require.Eventually(t, func() bool {
 			return strings.Contains(m.Out.String(), "rejected connection on "+kind+" endpoint")
 		}, patience, 20*time.Millisecond)
+		require.Contains(t, m.Out.String(), `connection on `+kind+` endpoint","remote-addr":"`+
+			c.LocalAddr().String()+`","error":"tls: first record does not look like a TLS handshake"`)
 		_ = c.Close()
 	}
 }

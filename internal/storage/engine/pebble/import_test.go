@@ -1,0 +1,47 @@
+package pebble
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// flakyFile fails at one write.
+type flakyFile struct {
+	vfs.File
+	good int // writes before it
+}
+
+func (f *flakyFile) Write(p []byte) (int, error) {
+	if f.good--; f.good == -1 {
+		return 0, io.ErrShortWrite
+	}
+	return f.File.Write(p)
+}
+
+// The writes of a table happen in the background. Their order stays, and no error is lost.
+func TestTableFile(t *testing.T) {
+	want := bytes.Repeat([]byte("12345"), tableWrite/2) // three writes
+	for good := range 4 {
+		fs := vfs.NewMemory()
+		f, err := fs.Create("/table", vfs.Unspecified)
+		require.NoError(t, err)
+		table := &tableFile{file: &flakyFile{f, good}}
+		for block := range slices.Chunk(want, 33_333) {
+			_ = table.Write(block)
+		}
+		if err = table.Finish(); good < 3 {
+			require.ErrorIs(t, err, io.ErrShortWrite)
+			continue
+		}
+		require.NoError(t, err)
+		got, err := vfs.ReadFile(fs, "/table", 3*tableWrite)
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(want, got))
+	}
+}
