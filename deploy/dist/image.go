@@ -56,9 +56,9 @@ func (r *release) image(t target, program string) error {
 		"created": created, "architecture": t.arch, "os": t.os,
 		"config": map[string]any{
 			"User": fmt.Sprintf("%d:%[1]d", imageUser),
-			"Env": []string{"PATH=/usr/local/bin", "ETCD_DATA_DIR=/var/lib/cairn",
-				"ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379",
-				"ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379"},
+			"Env": []string{"PATH=/usr/local/bin", "CAIRN_DEFAULT_ETCD_DATA_DIR=/var/lib/cairn",
+				"CAIRN_DEFAULT_ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379",
+				"CAIRN_DEFAULT_ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379"},
 			"Cmd":          []string{"/usr/local/bin/cairn"},
 			"WorkingDir":   "/var/lib/cairn",
 			"ExposedPorts": map[string]any{"2379/tcp": struct{}{}, "2380/tcp": struct{}{}},

@@ -91,7 +91,7 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 		p = newParser()
 		err = p.readFile(*file)
 	} else {
-		err = cmp.Or(p.refused, p.readVariables(env))
+		err = cmp.Or(p.refused, p.readVariables(env), p.readDefaults(environ))
 	}
 	if err == nil {
 		err = p.checkTogether()
@@ -220,6 +220,27 @@ func (p *parser) readVariables(env map[string]string) error {
 	slices.Sort(unknown)
 	for _, k := range unknown {
 		p.note(slog.LevelWarn, "unrecognized environment variable", "environment-variable", k)
+	}
+	return nil
+}
+
+// defaultPrefix begins a variable that only changes the default of an option, such as
+// CAIRN_DEFAULT_ETCD_DATA_DIR. The container image needs that: ETCD_DATA_DIR would forbid the flag.
+const defaultPrefix = "CAIRN_DEFAULT_"
+
+// readDefaults sets the options that neither a flag nor an ETCD_ variable has set.
+func (p *parser) readDefaults(environ []string) error {
+	for _, o := range p.options {
+		name := defaultPrefix + o.variable()
+		for _, e := range environ {
+			k, v, _ := strings.Cut(e, "=")
+			if k != name || v == "" || p.given[o.canonical()] {
+				continue
+			}
+			if err := p.set(o, v); err != nil {
+				return fmt.Errorf("invalid value %q for %s: %w", v, k, err)
+			}
+		}
 	}
 	return nil
 }

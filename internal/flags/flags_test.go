@@ -490,3 +490,13 @@ func TestFileOfEtcd(t *testing.T) {
 		require.NotContains(t, n.msg, "unrecognized", n.args)
 	}
 }
+
+func TestDefaultsOfTheImage(t *testing.T) {
+	o, err := check([]string{"--data-dir=/flag"}, []string{"CAIRN_DEFAULT_ETCD_DATA_DIR=/image",
+		"CAIRN_DEFAULT_ETCD_NAME=image", "ETCD_NAME=variable",
+		"CAIRN_DEFAULT_ETCD_HEARTBEAT_INTERVAL=50"})
+	require.NoError(t, err)
+	require.Equal(t, "/flag", o.Config.DataDir)
+	require.Equal(t, "variable", o.Config.Name)
+	require.Equal(t, 50*time.Millisecond, o.Config.HeartbeatInterval)
+}

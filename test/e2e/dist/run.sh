@@ -60,9 +60,10 @@ contained() {
 }
 free_port && client[image]=http://127.0.0.1:$port
 free_port && peer[image]=http://127.0.0.1:$port
-more=("ETCD_LISTEN_CLIENT_URLS=${client[image]}" "ETCD_LISTEN_PEER_URLS=${peer[image]}"
+more=("ETCD_LISTEN_PEER_URLS=${peer[image]}"
 	"ETCD_INITIAL_ADVERTISE_PEER_URLS=${peer[image]}" "ETCD_INITIAL_CLUSTER=default=${peer[image]}")
-contained /usr/local/bin/etcd >"$dir/image.log" 2>&1 &
+# A flag, as kubeadm gives it, replaces a default of the image.
+contained /usr/local/bin/etcd --listen-client-urls "${client[image]}" >"$dir/image.log" 2>&1 &
 process[image]=$!
 serves image
 more=("ETCDCTL_ENDPOINTS=${client[image]}")

@@ -1,0 +1,151 @@
+#!/usr/bin/env bash
+# Runs the commands that the guides print for Docker (with Podman), systemd (in a container with Debian) and kubeadm. It needs root.
+# Everything happens in namespaces of its own, without a way to the network.
+#
+#   make dist PLATFORMS=linux/amd64
+#   micromamba create -y -p TOOLS -c conda-forge podman runc kubernetes-{server,node,client,helm}
+#   mmdebstrap --variant=apt --include=systemd-sysv,dbus,etcd-server,etcd-client bookworm debian.tar
+#   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [package] [unit] [kubernetes]
+set -euo pipefail
+[ $$ = 1 ] || exec unshare --net --mount --pid --kill-child --mount-proc "$0" "$@"
+module=$(realpath "$(dirname "$0")/../../..")
+packages=$(realpath "$1") tools=$(realpath "$2") debian=$(realpath "$3")
+shift 3
+for d in /run /var/lib /var/tmp; do mount -t tmpfs guides $d; done
+mkdir /run/{bin,upper,work}
+mount -t overlay guides -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work /etc
+mkdir -p /etc/containers /etc/kubernetes/patches
+cp "$tools/etc/containers/policy.json" /etc/containers
+cat >/etc/containers/containers.conf <<EOF
+[containers]
+default_ulimits = []
+[engine]
+runtime = "runc"
+cgroup_manager = "cgroupfs"
+helper_binaries_dir = ["$tools/lib/podman"]
+EOF
+ln -s "$tools/bin/podman" /run/bin/docker
+export PATH=/run/bin:$tools/bin:$PATH PODMAN_IGNORE_CGROUPSV1_WARNING=1
+export CONTAINERS_CONF=/etc/containers/containers.conf
+unset {http,https}_proxy {HTTP,HTTPS}_PROXY
+ip link set lo up
+trap 'podman rm -af -t 0 >/dev/null' EXIT
+trap 'echo "FAIL: line $LINENO" >&2; podman logs -l --tail 20' ERR
+set -E
+cd "$packages"
+version=$(podman load -q -i cairn-*-image-amd64.tar | sed 's/.*://')
+
+# printed GUIDE TEXT: prints the first block of commands with the text.
+printed() {
+	awk -v text="$2" '/^```/ { if (inside && index(block, text)) { printf "%s", block; found = 1; exit }
+		inside = !inside; block = ""; next } { block = block $0 "\n" } END { exit !found }' "$module/docs/guide/$1.md" |
+		sed "s/VERSION/$version/; s/REGISTRY/registry.test/"
+}
+
+soon() {
+	for _ in {1..120}; do "$@" >/dev/null 2>&1 && return; sleep 0.5; done
+	"$@"
+}
+
+image() {
+	printed install 'docker load' | bash -ex
+	curl -fsS -m 10 127.0.0.1:2379/health
+	podman rm -f cairn
+	printed install 'docker load' | grep 'docker run' | bash -ex
+	[ "$(podman exec cairn etcdctl get greeting --print-value-only)" = hello ]
+}
+
+# boot starts a Debian with systemd and etcd. on_debian runs its input there.
+boot() {
+	podman image exists debian || podman import -q "$debian" debian
+	podman run -d --name debian --network none --cap-add SYS_ADMIN -w /src -v "$module/deploy:/src/deploy:ro" debian /sbin/init
+	podman cp cairn_*_amd64.deb debian:/src
+	soon podman exec debian etcdctl put old data
+	on_debian <<<"echo 'APT::Get::Assume-Yes true;' >/etc/apt/apt.conf.d/yes"
+}
+on_debian() { podman exec debian bash -exc "$(cat)"; }
+
+package() {
+	boot
+	printed install 'systemctl stop etcd' | on_debian
+	printed install 'systemctl enable' | on_debian
+	on_debian <<-'EOF'
+		test "$(etcdctl get old --print-value-only)" = data
+		before=$(systemctl show -P MainPID cairn)
+		dpkg -i cairn_*.deb
+		systemctl is-active cairn
+		test "$(systemctl show -P MainPID cairn)" != "$before"
+		apt purge etcd-server
+		systemctl restart cairn
+		test "$(etcdctl get old --print-value-only)" = data
+		apt purge cairn
+		test "$(systemctl is-active cairn)" = inactive -a -d /var/lib/cairn/cairn
+	EOF
+}
+
+unit() {
+	boot
+	on_debian <<-'EOF'
+		dpkg -x cairn_*.deb files; ln -s files/usr/bin bin
+		systemctl stop etcd; cp bin/cairn /usr/bin/etcd; systemctl start etcd # cairn in the unit of etcd
+		test "$(etcdctl get old --print-value-only)" = data
+		systemctl stop etcd
+	EOF
+	printed member useradd | on_debian
+	printed restore cairn-backup.timer | on_debian
+	on_debian <<-'EOF'
+		cairn utl snapshot status /var/lib/cairn-backup/backup-*.db
+		systemctl status cairn | grep Status:
+		cairn put new data
+		systemctl kill -s KILL --kill-whom=main cairn
+	EOF
+	soon podman exec debian sh -c 'cairn get new | grep data'
+}
+
+# pod NAME prints the pod of a manifest of kubeadm as JSON.
+pod() { kubectl patch --local -p '{}' -o json -f "/etc/kubernetes/manifests/$1.yaml"; }
+
+# There is no kubelet. Podman runs the pod of etcd with its image, user, volumes and command.
+kubernetes() {
+	ip link add node type veth
+	ip address add 10.0.0.1/24 dev node
+	ip link set node up
+	ip link set veth0 up
+	ip route add default via 10.0.0.2
+	printed install ClusterConfiguration >/run/kubeadm.yaml
+	sed -i "/ClusterConfiguration/a kubernetesVersion: $(kubeadm version -o short)" /run/kubeadm.yaml
+	printed install runAsUser >/etc/kubernetes/patches/etcd+strategic.yaml
+	for phase in 'certs all' 'kubeconfig super-admin' 'control-plane apiserver' 'etcd local'; do
+		# shellcheck disable=SC2086
+		kubeadm init phase $phase --config /run/kubeadm.yaml
+	done
+	podman tag "cairn:$version" "registry.test/etcd:$version"
+	mapfile -t args < <(pod etcd | jq -r '.spec.containers[0] | "--user=\(.securityContext.runAsUser)",
+		(.volumeMounts[].mountPath | "--volume=\(.):\(.)"), .image, .command[]')
+	podman run -d --name etcd --network host "${args[@]}"
+	for probe in $(pod etcd | jq -r '.spec.containers[0] | (.livenessProbe, .readinessProbe, .startupProbe).httpGet.path'); do
+		soon curl -fsS "127.0.0.1:2381$probe"
+	done
+	mapfile -t args < <(pod kube-apiserver | jq -r '.spec.containers[0].command[]')
+	"${args[@]}" 2>/run/apiserver.log &
+	export KUBECONFIG=/etc/kubernetes/super-admin.conf KUBECACHEDIR=/run/kube
+	soon kubectl get --raw /readyz
+	soon kubectl create serviceaccount default
+	kubectl run first --image none
+	podman restart etcd
+	soon kubectl run second --image none
+	kubectl get pod first second
+	if command -v helm >/dev/null; then # the API server checks the objects; no pod starts
+		printed install 'helm install my' | bash -ex
+		printed install 'helm upgrade my' | grep ^helm | bash -ex
+		[ "$(kubectl get statefulset my-cairn -o jsonpath='{.spec.replicas}')" = 4 ]
+	fi
+	kill $!
+}
+
+[ $# != 0 ] || set -- image package unit kubernetes
+for part; do
+	$part
+	podman rm -af -t 0
+	echo "PASS $part"
+done
