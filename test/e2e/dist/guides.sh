@@ -135,11 +135,12 @@ kubernetes() {
 	podman restart etcd
 	soon kubectl run second --image none
 	kubectl get pod first second
-	if command -v helm >/dev/null; then # the API server checks the objects; no pod starts
-		printed install 'helm install my' | bash -ex
-		printed install 'helm upgrade my' | grep ^helm | bash -ex
-		[ "$(kubectl get statefulset my-cairn -o jsonpath='{.spec.replicas}')" = 4 ]
-	fi
+	# The API server checks the objects. No pod starts, so Helm must not wait for the job of a hook.
+	for command in 'helm install my' 'helm upgrade my'; do
+		printed install "$command" | sed -n '/^helm/s/$/ --no-hooks/p' | bash -ex
+	done
+	helm get hooks my | kubectl create --dry-run=server -f -
+	[ "$(kubectl get statefulset my-cairn -o jsonpath='{.spec.replicas}')" = 4 ]
 	kill $!
 }
 
