@@ -3,9 +3,6 @@ package doctor
 import (
 	"fmt"
 	"slices"
-	"strings"
-
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // FinishUpgrade is the command that raises the version of a cluster.
@@ -16,27 +13,31 @@ const FinishUpgrade = "cairn ctl upgrade finish"
 // member has not answered, or runs etcd.
 func OpenUpgrade(visits []Visit) (now, supported string, open bool) {
 	answered := map[string]bool{}
-	var agreed, own []string
+	var agreed, own []int
 	for _, v := range visits {
 		if v.Report == nil || v.Report.Server == Etcd {
 			return "", "", false
 		}
 		answered[v.Report.Member] = true
-		agreed = append(agreed, v.Report.ClusterVersion)
-		own = append(own, wire.MinorVersion(v.Report.Version))
+		agreed = append(agreed, minor(v.Report.ClusterVersion))
+		own = append(own, minor(v.Report.Version))
 	}
 	if len(visits) == 0 || slices.ContainsFunc(visits[0].Report.Members,
 		func(m Member) bool { return !answered[m.ID] }) {
 		return "", "", false
 	}
-	now = slices.MinFunc(agreed, wire.CompareVersions)
-	supported = slices.MinFunc(own, wire.CompareVersions)
-	if now == "3.4.0" { // the leader is about to raise it
-		now = wire.OldestMember
+	has, can := slices.Min(agreed), slices.Min(own)
+	if has == 4 { // the leader is about to raise it: an etcd 3.4 cannot join
+		has++
 	}
-	open = wire.CompareVersions(now, wire.OldestMember) >= 0 &&
-		wire.CompareVersions(now, supported) < 0 && visits[0].Report.Downgrade == ""
-	return strings.TrimSuffix(now, ".0"), strings.TrimSuffix(supported, ".0"), open
+	open = has > 0 && has < can && visits[0].Report.Downgrade == ""
+	return fmt.Sprintf("3.%d", has), fmt.Sprintf("3.%d", can), open
+}
+
+// minor returns 6 for the version 3.6.1, and 0 for a cluster that has no version yet.
+func minor(version string) (n int) {
+	_, _ = fmt.Sscanf(version, "3.%d", &n)
+	return n
 }
 
 func (j *judge) upgrade() {

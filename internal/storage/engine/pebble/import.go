@@ -89,7 +89,8 @@ func (im *importer) openTable() error {
 		return e.wrap("import", err)
 	}
 	im.paths = append(im.paths, path)
-	im.table = sstable.NewWriter(&tableFile{file: f}, e.opts.MakeWriterOptions(0, e.db.TableFormat()))
+	im.table = sstable.NewWriter(&tableFile{file: f},
+		e.opts.MakeWriterOptions(0, e.db.TableFormat()))
 	return nil
 }
 
