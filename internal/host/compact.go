@@ -107,16 +107,8 @@ func (c *compactor) run() error {
 		c.steps, c.result = false, nil // the machine was replaced
 	}
 	if !c.hashing && !c.steps {
-		from, to, ok := h.machine().Compaction()
-		switch {
-		case !ok:
-		case h.machine().CompactionResumed(): // without a hash: some records are gone
-			c.steps = true
-			c.began = time.Now()
-			c.removed = 0
-			c.of = h.machine()
-		default:
-			c.startHash(from, to)
+		if _, _, pending := h.machine().Compaction(); pending {
+			c.begin()
 		}
 		return nil
 	}
@@ -148,21 +140,15 @@ func (c *compactor) run() error {
 	return nil
 }
 
-func (c *compactor) startHash(from, to int64) {
-	h := c.host
-	c.hashing = true
-	c.began = time.Now()
-	c.removed = 0
-	c.of = h.machine()
-	records, view := h.machine().Engine().View(), h.machine().View()
-	c.wg.Add(1)
-	go func() {
-		defer c.wg.Done()
-		defer records.Release()
-		hash, err := view.KV.HashKV(records, to, from)
-		c.hashed <- compactHashed{machine.KVHash{Hash: hash, Rev: to, CompactRev: from,
-			Unsteady: !view.KV.AnyAt(to)}, err}
-	}()
+func (c *compactor) begin() {
+	c.of, c.began, c.removed = c.host.machine(), time.Now(), 0
+	hash := c.of.CompactionHash()
+	if c.hashing, c.steps = hash != nil, hash == nil; c.hashing {
+		c.wg.Go(func() {
+			sum, err := hash()
+			c.hashed <- compactHashed{sum, err}
+		})
+	}
 }
 
 func (c *compactor) hashDone(r compactHashed) {

@@ -8,9 +8,8 @@ import (
 )
 
 const (
-	// warmStep and saveStep are numbers of records for which a step needs half a millisecond.
-	warmStep = 250
-	saveStep = 2000
+	// indexStep is the number of records for which a step needs half a millisecond.
+	indexStep = 250
 	// After the index is saved, the next save waits savePause times as long as the steps took, and
 	// at least minSavePause. So saving needs 3 % of a processor at most.
 	savePause    = 30
@@ -23,13 +22,12 @@ const (
 type indexKeeper struct {
 	host   *Host
 	pause  <-chan time.Time // nil unless the next save has to wait
-	saving time.Duration    // time of the steps of the present save
+	saving time.Duration    // time of the steps since the last save
 }
 
 // due reports whether a step waits to be taken.
 func (k *indexKeeper) due() bool {
-	m := k.host.machine()
-	return m.Warming() || k.pause == nil && m.SaveDue() && !k.host.shared.DiskFull()
+	return k.host.machine().IndexDue(k.pause == nil && !k.host.shared.DiskFull())
 }
 
 // run takes one step, if one is due.
@@ -38,12 +36,8 @@ func (k *indexKeeper) run() error {
 		return nil
 	}
 	defer runtime.Gosched()
-	m := k.host.machine()
-	if m.Warming() {
-		return m.WarmStep(warmStep)
-	}
 	began := time.Now()
-	done, err := m.SaveStep(saveStep)
+	done, err := k.host.machine().IndexStep(indexStep)
 	if k.saving += time.Since(began); done && err == nil {
 		k.host.cfg.Logger.Debug("saved the index", "took", k.saving.String())
 		k.pause, k.saving = time.After(max(minSavePause, savePause*k.saving)), 0

@@ -141,16 +141,12 @@ func (m *member) compact() error {
 	if err := m.keepIndex(); err != nil {
 		return err
 	}
-	from, to, due := m.machine.Compaction()
-	if !due {
+	if _, _, due := m.machine.Compaction(); !due {
 		return nil
 	}
-	if m.hashed == nil && !m.machine.CompactionResumed() {
-		records := m.machine.Engine().View()
-		defer records.Release()
-		kv := m.machine.View().KV
-		sum, err := kv.HashKV(records, to, from)
-		m.hashed = &machine.KVHash{Hash: sum, Rev: to, CompactRev: from, Unsteady: !kv.AnyAt(to)}
+	if hash := m.machine.CompactionHash(); hash != nil {
+		sum, err := hash()
+		m.hashed = &sum
 		return err
 	}
 	_, done, err := m.machine.CompactStep(1 + m.w.rng.IntN(20))
@@ -163,15 +159,13 @@ func (m *member) compact() error {
 }
 
 // keepIndex runs one step of the work on the index, if one is due.
-func (m *member) keepIndex() (err error) {
-	if m.machine.Warming() {
-		return m.machine.WarmStep(5)
+func (m *member) keepIndex() error {
+	if !m.machine.IndexDue(true) {
+		return nil
 	}
-	if m.machine.SaveDue() {
-		var done bool
-		if done, err = m.machine.SaveStep(5); done {
-			m.onLoop(m.replica.IndexSaved)
-		}
+	saved, err := m.machine.IndexStep(1)
+	if saved {
+		m.onLoop(m.replica.IndexSaved)
 	}
 	return err
 }

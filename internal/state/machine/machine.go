@@ -72,7 +72,8 @@ type Machine struct {
 	mirror    string // prefix of the mirrored v2 keys, "" for no mirror
 	at        uint64 // index of the entry that is being applied
 	batch     engine.Batch
-	warmed    int // records that WarmStep has read since the last view
+	hashed    bool // CompactionHash has handed out the hash of the pending compaction
+	warmed    int  // records that IndexStep has read since the last view
 	view      atomic.Pointer[View]
 }
 
@@ -341,58 +342,4 @@ type confState struct {
 	Voters    []uint64 `json:"voters,omitempty"`
 	Learners  []uint64 `json:"learners,omitempty"`
 	AutoLeave bool     `json:"auto_leave"`
-}
-
-// CompactStep removes up to n obsolete records of the pending compaction. done reports that the
-// compaction is finished. It is called between calls of Apply, by the same goroutine.
-func (m *Machine) CompactStep(n int) (removed int, done bool, err error) {
-	b := m.eng.NewBatch()
-	removed, done, err = m.kv.Step(b, n)
-	if err != nil {
-		return removed, done, err
-	}
-	if err := m.eng.Commit(b); err != nil {
-		return removed, done, err
-	}
-	if done {
-		// The data is the same, but a new view frees memory that the old one still refers to.
-		m.publish()
-	}
-	return removed, done, nil
-}
-
-// Compaction returns the revision of the pending compaction as to, and that of the previous one as
-// from.
-func (m *Machine) Compaction() (from, to int64, ok bool) { return m.kv.Pending() }
-
-// CompactionResumed reports whether the pending compaction was pending when the machine was opened.
-// Some of its records may be gone then, so a hash of the records has no meaning.
-func (m *Machine) CompactionResumed() bool { return m.kv.Resumed() }
-
-// Compacted returns the revision of the last finished compaction, or -1.
-func (m *Machine) Compacted() int64 { return m.kv.Finished() }
-
-// Warming reports whether WarmStep has something to do.
-func (m *Machine) Warming() bool { return m.kv.Warming() }
-
-// WarmStep reads about n of the values into memory that Open has left on the disk. It is called
-// like CompactStep.
-func (m *Machine) WarmStep(n int) error {
-	err := m.kv.Warm(n)
-	// After each view, the index has to copy the nodes that it changes.
-	if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
-		m.publish()
-	}
-	return err
-}
-
-// SaveDue reports whether SaveStep has something to do.
-func (m *Machine) SaveDue() bool { return m.kv.SaveDue() }
-
-// SaveStep saves about n more keys of the index, which makes the next Open fast. done reports that
-// these were the last ones. It is called like CompactStep.
-func (m *Machine) SaveStep(n int) (done bool, err error) {
-	b := m.eng.NewBatch()
-	done = m.kv.Save(b, n)
-	return done, m.eng.Commit(b)
 }

@@ -1,0 +1,68 @@
+package machine
+
+// This file has the work between calls of Apply. Each member does it at its own pace.
+
+// CompactStep removes up to n obsolete records of the pending compaction. done reports that the
+// compaction is finished. It is called between calls of Apply, by the same goroutine.
+func (m *Machine) CompactStep(n int) (removed int, done bool, err error) {
+	b := m.eng.NewBatch()
+	removed, done, err = m.kv.Step(b, n)
+	if err != nil {
+		return removed, done, err
+	}
+	if err := m.eng.Commit(b); err != nil {
+		return removed, done, err
+	}
+	if done {
+		m.hashed = false
+		// The data is the same, but a new view frees memory that the old one still refers to.
+		m.publish()
+	}
+	return removed, done, nil
+}
+
+// Compaction returns the revision of the pending compaction as to, and that of the previous one as
+// from.
+func (m *Machine) Compaction() (from, to int64, ok bool) { return m.kv.Pending() }
+
+// CompactionHash is called before CompactStep. Once for each compaction it returns a function,
+// which must be called, on any goroutine. It hashes the records as they are now. A compaction that
+// was pending at Open has no hash, because some of its records may be gone.
+func (m *Machine) CompactionHash() func() (KVHash, error) {
+	from, to, pending := m.kv.Pending()
+	if !pending || m.hashed || m.kv.Resumed() {
+		return nil
+	}
+	m.hashed = true
+	records, kv := m.eng.View(), m.View().KV
+	return func() (KVHash, error) {
+		defer records.Release()
+		sum, err := kv.HashKV(records, to, from)
+		return KVHash{Hash: sum, Rev: to, CompactRev: from, Unsteady: !kv.AnyAt(to)}, err
+	}
+}
+
+// Compacted returns the revision of the last finished compaction, or -1.
+func (m *Machine) Compacted() int64 { return m.kv.Finished() }
+
+// IndexDue reports whether IndexStep has something to do.
+func (m *Machine) IndexDue(maySave bool) bool { return m.kv.Warming() || maySave && m.kv.SaveDue() }
+
+// savesPerRead is how many keys are saved in the time in which one value is read into memory.
+const savesPerRead = 8
+
+// IndexStep first reads the values into memory that Open has left on the disk, about n at once.
+// Later calls save the index, which makes the next Open fast. saved reports that this is complete.
+func (m *Machine) IndexStep(n int) (saved bool, err error) {
+	if !m.kv.Warming() {
+		b := m.eng.NewBatch()
+		saved = m.kv.Save(b, savesPerRead*n)
+		return saved, m.eng.Commit(b)
+	}
+	err = m.kv.Warm(n)
+	// After each view, the index has to copy the nodes that it changes.
+	if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
+		m.publish()
+	}
+	return false, err
+}
