@@ -19,9 +19,10 @@ import (
 
 // web has the handlers of all pages over HTTP/1.
 type web struct {
-	clients, metrics http.Handler
-	keys             http.Handler     // /v2/keys; nil if the v2 API is off
-	gateway          *gateway.Gateway // nil if the gateway is off
+	clients http.Handler
+	metrics http.Handler
+	keys    http.Handler     // /v2/keys; nil if the v2 API is off
+	gateway *gateway.Gateway // nil if the gateway is off
 }
 
 func (s *Server) web() (*web, error) {

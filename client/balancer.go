@@ -33,7 +33,10 @@ func (balancing) Build(cc balancer.ClientConn, _ balancer.BuildOptions) balancer
 }
 
 // place is what a connection depends on.
-type place struct{ addr, serverName string }
+type place struct {
+	addr       string
+	serverName string
+}
 
 // conns has one connection for each endpoint. gRPC calls its methods one at a time.
 type conns struct {

@@ -10,8 +10,10 @@ import (
 
 // histogram counts latencies from many goroutines. The error of a value is at most 1/64.
 type histogram struct {
-	count, sum, most atomic.Int64
-	cells            [64 * 64]atomic.Int64
+	count atomic.Int64
+	sum   atomic.Int64
+	most  atomic.Int64
+	cells [64 * 64]atomic.Int64
 }
 
 // cellOf returns the cell of a value: below 64 the value itself, and above that its highest bit and

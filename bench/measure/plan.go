@@ -6,26 +6,32 @@ import "time"
 type Plan struct {
 	Rounds int
 
-	Warm, Run time.Duration // duration of the work: first without measuring, then with it
-	Settle    time.Duration // time for a server to finish background work
-	Slow      time.Duration // duration of a row that reads one page at a time
+	Warm   time.Duration // duration of the work before it is measured
+	Run    time.Duration // duration of the measurement
+	Settle time.Duration // time for a server to finish background work
+	Slow   time.Duration // duration of a row that reads one page at a time
 
-	Clients, Conns int // clients and connections of rows with many clients
-	Space          int // number of keys that puts choose from
-	Page           int // number of keys in the middle-sized range
-	Keys           int // number of keys of the large store
-	ValueSize      int // bytes of each value of the large store
-	Crowd          int // number of leases, and of watchers, on a busy server
-	Nodes          int // of Kubernetes; also the number of objects of each resource
-	Batch          int // number of puts in a transaction
-	Touched        int // number of puts between two restarts
+	Clients   int // of rows with many clients
+	Conns     int // their connections
+	Space     int // number of keys that puts choose from
+	Page      int // number of keys in the middle-sized range
+	Keys      int // number of keys of the large store
+	ValueSize int // bytes of each value of the large store
+	Crowd     int // number of leases, and of watchers, on a busy server
+	Nodes     int // of Kubernetes; also the number of objects of each resource
+	Batch     int // number of puts in a transaction
+	Touched   int // number of puts between two restarts
 
-	Watchers, WatchConns, Events int // watchers of one key, connections, and changes
-	OwnKeys, OwnEvents           int // watchers with a key each, and the changes of all their keys
-	Writers                      int // clients that write in rows with watchers
+	Watchers   int // of one key
+	WatchConns int // their connections
+	Events     int // changes of that key
+	OwnKeys    int // watchers with a key each
+	OwnEvents  int // changes of all their keys
+	Writers    int // clients that write in rows with watchers
 
-	V2Conns       []int // numbers of connections of v2 clients
-	Polls, Polled int   // v2 clients that watch a directory, and the number of its changes
+	V2Conns []int // numbers of connections of v2 clients
+	Polls   int   // v2 clients that watch a directory
+	Polled  int   // changes of that directory
 
 	Etcdutl string // etcd's tool for backups
 }

@@ -18,8 +18,9 @@ const (
 
 // prober sends small reads and writes, one of each at a time, and records the slowest ones.
 type prober struct {
-	failed      atomic.Int64
-	read, write atomic.Pointer[histogram]
+	failed atomic.Int64
+	read   atomic.Pointer[histogram]
+	write  atomic.Pointer[histogram]
 
 	conns conns
 	stop  chan struct{}

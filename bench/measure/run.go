@@ -15,11 +15,12 @@ import (
 
 // Run measures both programs.
 type Run struct {
-	Etcd, Cairn process.Program
-	EtcdV2      process.Program // an older etcd for the v2 API, which newer versions do not have
-	Dir         string          // for the data of both
-	Plan        Plan
-	Alone       bool // rows with single servers measure only cairn
+	Etcd   process.Program
+	Cairn  process.Program
+	EtcdV2 process.Program // an older etcd for the v2 API, which newer versions do not have
+	Dir    string          // for the data of both
+	Plan   Plan
+	Alone  bool // rows with single servers measure only cairn
 	// folder for a profile of each work on each server, or ""; profiles cost processor time
 	Profiles string
 	Want     func(work string) bool

@@ -51,7 +51,8 @@ func secureScene(p *Plan) *scene {
 // way is another way to use a server, such as over TLS. begin switches to it, and end switches
 // back.
 type way struct {
-	begin, end func(ctx context.Context, s *subject) error
+	begin func(ctx context.Context, s *subject) error
+	end   func(ctx context.Context, s *subject) error
 }
 
 // beside measures the work three times: plainly, in the other way, and plainly again, because later

@@ -80,9 +80,10 @@ func (l *listener) run() error {
 }
 
 type watchMessage struct {
-	id                uint64
-	created, canceled bool
-	events            int
+	id       uint64
+	created  bool
+	canceled bool
+	events   int
 }
 
 // parseWatch reads the needed fields of a WatchResponse, and skips the events.

@@ -11,7 +11,10 @@ import (
 )
 
 // span is a key that an operation writes, or a range of keys.
-type span struct{ key, end string }
+type span struct {
+	key string
+	end string
+}
 
 // written returns what an operation may write.
 func written(op client.Op) (spans []span) {

@@ -38,7 +38,8 @@ type Queue struct {
 
 // Task is a task that this process works on.
 type Task struct {
-	ID, Value string
+	ID    string
+	Value string
 
 	q     Queue
 	key   string

@@ -253,7 +253,10 @@ func (srv) Discover(domain, serviceName string) (urls []string, err error) {
 	if serviceName != "" {
 		suffix = "-" + serviceName
 	}
-	for _, kind := range []struct{ service, scheme string }{
+	for _, kind := range []struct {
+		service string
+		scheme  string
+	}{
 		{"etcd-client-ssl", "https"}, {"etcd-client", "http"},
 	} {
 		_, records, lookupErr := net.LookupSRV(kind.service+suffix, "tcp", domain)

@@ -37,7 +37,11 @@ func (s *Server) CPU() (time.Duration, error) {
 
 // Memory is the resident memory of the process in bytes: the present value, and the highest since
 // ResetPeak.
-type Memory struct{ Now, Peak, Anonymous int64 }
+type Memory struct {
+	Now       int64
+	Peak      int64
+	Anonymous int64
+}
 
 // Memory reads the resident memory.
 func (s *Server) Memory() (m Memory, err error) {

@@ -11,13 +11,14 @@ import (
 
 // counters compares the counters of /v2/stats/store.
 type counters struct {
-	r            *run
-	etcd         map[string]int64 // values at the last call of begin
-	cairn        map[string]int64
-	refused      int64 // rejected requests that etcd may count as successes
-	blocked      int64 // failed requests that etcd may count twice, once as a set
-	inner        int64 // updates of members, which etcd counts
-	read, missed int64 // reads of clients; etcd also counts its own reads of permissions
+	r       *run
+	etcd    map[string]int64 // values at the last call of begin
+	cairn   map[string]int64
+	refused int64 // rejected requests that etcd may count as successes
+	blocked int64 // failed requests that etcd may count twice, once as a set
+	inner   int64 // updates of members, which etcd counts
+	read    int64 // reads of clients; etcd also counts its own reads of permissions
+	missed  int64 // the same for reads that have failed
 }
 
 func newCounters(r *run) *counters { return &counters{r: r} }

@@ -8,9 +8,10 @@ import (
 
 // request is a request for both servers.
 type request struct {
-	method, target string   // exactly as they are sent
-	head           []string // header lines
-	body           string
+	method string
+	target string   // exactly as it is sent
+	head   []string // header lines
+	body   string
 
 	// These fields are for the comparison.
 	path      string // of the node, cleaned; "" if it is no request for keys
@@ -62,7 +63,10 @@ func escape(p string) string {
 }
 
 // param is a parameter of a query or a form.
-type param struct{ name, value string }
+type param struct {
+	name  string
+	value string
+}
 
 func encode(ps []param) string {
 	var out []string

@@ -138,7 +138,10 @@ func (s *side) ask(q *request) (*answer, error) {
 }
 
 // pair has the two servers.
-type pair struct{ etcd, cairn *side }
+type pair struct {
+	etcd  *side
+	cairn *side
+}
 
 // do sends a request to both servers at the same time.
 func (p *pair) do(q *request) (etcd, cairn *answer, err error) {

@@ -25,12 +25,13 @@ func newWatches(r *run) *watches { return &watches{r: r} }
 
 // watchPair is one watch at both servers.
 type watchPair struct {
-	q           *request
-	began       int // number of the request before it
-	index       uint64
-	etcd, cairn *watcher
-	compared    int
-	over        bool // the rest of the events is not compared
+	q        *request
+	began    int // number of the request before it
+	index    uint64
+	etcd     *watcher
+	cairn    *watcher
+	compared int
+	over     bool // the rest of the events is not compared
 }
 
 func (w *watchPair) String() string { return fmt.Sprintf("%s (begun after request %d)", w.q, w.began) }

@@ -15,10 +15,11 @@ type generator struct {
 	rnd *rand.Rand
 	set settings
 
-	rev, compacted int64   // revisions of the store, from the responses
-	leases         []int64 // leases that may exist
-	alarms         int     // number of alarms that may be active
-	next           []*op   // requests that must follow the last one
+	rev       int64   // revision of the store, from the responses
+	compacted int64   // revision of its last compaction
+	leases    []int64 // leases that may exist
+	alarms    int     // number of alarms that may be active
+	next      []*op   // requests that must follow the last one
 }
 
 // settings has the common features of the two servers.

@@ -11,11 +11,12 @@ import (
 
 // run compares two servers with one sequence of requests.
 type run struct {
-	seed        uint64
-	etcd, cairn *side
-	gen         *generator
-	known       []known
-	watches     *watches // nil without watches
+	seed    uint64
+	etcd    *side
+	cairn   *side
+	gen     *generator
+	known   []known
+	watches *watches // nil without watches
 	// removes fields that the other server's version does not have
 	forget     func(req, resp proto.Message)
 	crashEvery int // number of requests between two crashes; 0 for no crashes

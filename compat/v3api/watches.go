@@ -18,28 +18,32 @@ const watchLimit = 15 * time.Second
 
 // streamPair has one stream on each server. Both get the same requests.
 type streamPair struct {
-	etcd, cairn *watchStream
-	proxied     bool           // see side
-	watchers    []*watcherPair // active, or ended by a compaction, when its ID is still in use
+	etcd     *watchStream
+	cairn    *watchStream
+	proxied  bool           // see side
+	watchers []*watcherPair // active, or ended by a compaction, when its ID is still in use
 }
 
 // watcherPair has one watcher on each server, and the events that both must send.
 type watcherPair struct {
-	req       *pb.WatchCreateRequest
-	id, start int64
-	floor     int64 // the compacted revision, if the watcher begins there
+	req   *pb.WatchCreateRequest
+	id    int64
+	start int64
+	floor int64 // the compacted revision, if the watcher begins there
 	// it began in the past, and may still lag even if no event is missing
-	late        bool
-	compacted   bool // it began before the compacted revision, so it must end at once
-	etcd, cairn *watcher
-	seen        int // number of compared events
-	next        int // position in the history
+	late      bool
+	compacted bool // it began before the compacted revision, so it must end at once
+	etcd      *watcher
+	cairn     *watcher
+	seen      int // number of compared events
+	next      int // position in the history
 }
 
 // watches has the streams of a run. The history comes from a watcher of all keys on etcd. One on
 // cairn must get the same events.
 type watches struct {
-	etcd, cairn *side
+	etcd        *side
+	cairn       *side
 	history     []*mvccpb.Event
 	all         *streamPair
 	streams     []*streamPair

@@ -30,7 +30,10 @@ type release struct {
 }
 
 // target is a system to build for.
-type target struct{ os, arch string }
+type target struct {
+	os   string
+	arch string
+}
 
 func (t target) String() string { return t.os + "-" + t.arch }
 

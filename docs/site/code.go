@@ -47,7 +47,10 @@ func highlight(w io.Writer, language, code string) error {
 // colors returns the style sheet of the code, for light and dark screens.
 func colors() ([]byte, error) {
 	var b bytes.Buffer
-	for _, screen := range []struct{ scheme, style string }{
+	for _, screen := range []struct {
+		scheme string
+		style  string
+	}{
 		{"light", "github"}, {"dark", "github-dark"},
 	} {
 		fmt.Fprintf(&b, "@media (prefers-color-scheme: %s) {\n", screen.scheme)

@@ -93,6 +93,7 @@ type Visit struct {
 	Err      error   // reason for that
 	// ClockLag is how far the member's clock is behind the clock of this computer. The error is at
 	// most half of Took, the duration of the request.
-	ClockLag, Took time.Duration
-	CertEnds       time.Time // expiration of the endpoint's certificate; zero without TLS
+	ClockLag time.Duration
+	Took     time.Duration
+	CertEnds time.Time // expiration of the endpoint's certificate; zero without TLS
 }

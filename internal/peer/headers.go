@@ -36,7 +36,10 @@ var (
 )
 
 // release is the part of a version that decides whether two members can work together.
-type release struct{ major, minor uint64 }
+type release struct {
+	major uint64
+	minor uint64
+}
 
 // parseRelease parses a version. Members that send no version have version 2.0.
 func parseRelease(s string) (release, error) {

@@ -27,7 +27,10 @@ const (
 )
 
 // transports sends HTTP requests to peers, over TCP or over Unix sockets, with or without TLS.
-type transports struct{ tcp, unix *http.Transport }
+type transports struct {
+	tcp  *http.Transport
+	unix *http.Transport
+}
 
 // transportsConfig configures a transports.
 type transportsConfig struct {

@@ -51,7 +51,10 @@ const (
 )
 
 // Checkpoint is what a leader says is left of a lease.
-type Checkpoint struct{ ID, RemainingSeconds int64 }
+type Checkpoint struct {
+	ID               int64
+	RemainingSeconds int64
+}
 
 // NewDeadlines returns an empty table.
 func NewDeadlines() *Deadlines { return &Deadlines{leases: map[int64]*deadline{}} }

@@ -52,12 +52,18 @@ type (
 		Err  error
 	}
 	// VersionProposed tells that the leader sets the cluster's version.
-	VersionProposed struct{ From, To string }
+	VersionProposed struct {
+		From string
+		To   string
+	}
 	// DowngradeEnded tells that all members have the version that a downgrade goes to.
 	DowngradeEnded struct{ Version string }
 	// StorageChanged tells that this member's database has another schema. Downgrade is the version
 	// that a downgrade goes to, "" if there is none.
-	StorageChanged struct{ Version, Downgrade string }
+	StorageChanged struct {
+		Version   string
+		Downgrade string
+	}
 	// MirrorSet tells that the keys of the v2 API are mirrored below a prefix, or why they are not.
 	MirrorSet struct {
 		Prefix string

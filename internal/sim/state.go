@@ -13,7 +13,14 @@ import (
 
 // effectHashes are hashes of all effects of the applied entries. There is one hash for each kind of
 // effect, so that the hashes do not depend on how entries were grouped into batches.
-type effectHashes struct{ results, changes, events, leases, conf, sessions uint64 }
+type effectHashes struct {
+	results  uint64
+	changes  uint64
+	events   uint64
+	leases   uint64
+	conf     uint64
+	sessions uint64
+}
 
 func hashStrings(h uint64, parts ...string) uint64 {
 	for _, p := range parts {

@@ -10,7 +10,11 @@ import (
 )
 
 // Files has the names of PEM files. An empty name means no file.
-type Files struct{ Cert, Key, CA string }
+type Files struct {
+	Cert string
+	Key  string
+	CA   string
+}
 
 // Config returns the configuration for a client. The certificate is read again at every handshake,
 // so that it can be renewed while a command runs. The CA file is read once.

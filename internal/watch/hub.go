@@ -168,7 +168,12 @@ func (h *Hub) unsubscribe(s *sub) {
 }
 
 // Stats has the hub's numbers for metrics.
-type Stats struct{ Streams, Watchers, Slow, Pending int }
+type Stats struct {
+	Streams  int
+	Watchers int
+	Slow     int
+	Pending  int
+}
 
 // Stats returns the present numbers.
 func (h *Hub) Stats() (st Stats) {

@@ -14,7 +14,10 @@ var (
 
 // Rev identifies one change of a key. Main is the revision of the transaction. Sub is the
 // sub-revision: the position of the change within the transaction, from 0.
-type Rev struct{ Main, Sub int64 }
+type Rev struct {
+	Main int64
+	Sub  int64
+}
 
 // Compare orders revisions.
 func (r Rev) Compare(o Rev) int {
@@ -62,7 +65,10 @@ func ParseRevKey(b []byte) (r Rev, tombstone bool, err error) {
 
 // Range is an interval of keys, from Lo up to but without Hi. An empty Hi means that there is no
 // upper bound.
-type Range struct{ Lo, Hi string }
+type Range struct {
+	Lo string
+	Hi string
+}
 
 // One returns the range that contains only key.
 func One(key string) Range { return Range{key, key + "\x00"} }

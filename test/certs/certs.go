@@ -34,8 +34,9 @@ type CA struct {
 
 // Pair is a certificate with its key.
 type Pair struct {
-	Cert, Key string // files
-	X509      *x509.Certificate
+	Cert string // a file
+	Key  string // a file
+	X509 *x509.Certificate
 }
 
 // TLS returns the pair for a TLS configuration.

@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"go/ast"
+	"go/parser"
 	"go/scanner"
 	"go/token"
 	"path/filepath"
@@ -73,4 +75,25 @@ func TestWideLines(t *testing.T) {
 	require.Empty(t, wideLines("package p\n\nvar a = \""+name+name+"\"\n"), "a long string")
 	require.Empty(t, wideLines("package p\n\nvar a = `\n"+name+name+"\n`\n"), "a raw string")
 	require.Len(t, wideLines("package p\n\n// "+name+name+"\n"), 1, "a comment")
+}
+
+// Tests may be shorter: their tables have no comments.
+func TestOneFieldPerLine(t *testing.T) {
+	sources(t, func(path, text string) {
+		if filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return
+		}
+		fset := token.NewFileSet()
+		file, err := parser.ParseFile(fset, path, text, parser.SkipObjectResolution)
+		require.NoError(t, err)
+		for n := range ast.Preorder(file) {
+			if s, ok := n.(*ast.StructType); ok {
+				for _, f := range s.Fields.List {
+					if len(f.Names) > 1 {
+						t.Errorf("%s: several fields in one line", fset.Position(f.Pos()))
+					}
+				}
+			}
+		}
+	})
 }

@@ -27,8 +27,9 @@ const ownersEach = 32_768
 // Owners remembers who has granted or renewed leases at this member. It forgets those that nobody
 // has renewed for longest.
 type Owners struct {
-	mu          sync.Mutex
-	fresh, aged map[int64]*Caller
+	mu    sync.Mutex
+	fresh map[int64]*Caller
+	aged  map[int64]*Caller
 }
 
 // Note remembers who renews a lease. It keeps no copy of c.

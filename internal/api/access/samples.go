@@ -39,7 +39,10 @@ type kind struct {
 	sum   uint64        // the number of operations that they stand for
 }
 
-type second struct{ reads, writes []Sample }
+type second struct {
+	reads  []Sample
+	writes []Sample
+}
 
 // Sample is one operation that was kept.
 type Sample struct {

@@ -13,9 +13,10 @@ import (
 
 // metrics are the metrics of the pages themselves (v3-gateway-http.md section 7.1).
 type metrics struct {
-	healthy, unhealthy prometheus.Counter
-	check              *prometheus.GaugeVec
-	checks             *prometheus.CounterVec
+	healthy   prometheus.Counter
+	unhealthy prometheus.Counter
+	check     *prometheus.GaugeVec
+	checks    *prometheus.CounterVec
 }
 
 func newMetrics(reg *prometheus.Registry) *metrics {

@@ -28,7 +28,10 @@ import (
 
 // field is one field of a message. Its number is its position. Its type is a scalar, or a message
 // if it begins with a dot.
-type field struct{ name, typ string }
+type field struct {
+	name string
+	typ  string
+}
 
 type message struct {
 	name   string
@@ -66,9 +69,11 @@ var packages = []struct {
 
 // route is a path and the method that it calls.
 type route struct {
-	path, method string
-	in, out      string
-	stream       bool
+	path   string
+	method string
+	in     string
+	out    string
+	stream bool
 }
 
 var routes = []route{

@@ -43,8 +43,9 @@ type Config struct {
 	AddressKey string
 	// CallKey is the metadata key for the name of a unary call over HTTP. Began is called before
 	// the call, and Ended when its response has been sent.
-	CallKey      string
-	Began, Ended func(call string)
+	CallKey string
+	Began   func(call string)
+	Ended   func(call string)
 }
 
 // Memory is a budget of memory. Take waits for n bytes until the context ends.

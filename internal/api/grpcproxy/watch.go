@@ -309,11 +309,14 @@ func fragments(r *pb.WatchResponse, limit int) (out []*pb.WatchResponse) {
 
 // watchKey is what two watches must have in common to share a watch of the cluster.
 type watchKey struct {
-	identity         string
-	key, end         string // in the cluster
-	prevKV           bool
-	noPut, noDelete  bool
-	progress, pieces bool
+	identity string
+	key      string // in the cluster
+	end      string // in the cluster
+	prevKV   bool
+	noPut    bool
+	noDelete bool
+	progress bool
+	pieces   bool
 }
 
 func keyOf(identity string, q *pb.WatchCreateRequest, n namespace) watchKey {

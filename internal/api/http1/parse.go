@@ -7,10 +7,13 @@ import (
 
 // head is the first line and the headers of a request. It refers to the buffer that was read.
 type head struct {
-	method, target, host       []byte
-	contentType, authorization []byte
-	length                     int // length of the body
-	size                       int // length of the head
+	method        []byte
+	target        []byte
+	host          []byte
+	contentType   []byte
+	authorization []byte
+	length        int // length of the body
+	size          int // length of the head
 }
 
 var methods = []string{"GET", "PUT", "POST", "DELETE"}

@@ -51,8 +51,9 @@ type past struct {
 	happenings []happening
 
 	// Only the goroutine of Run uses these fields.
-	reads, writes uint64 // in this minute
-	seen          *state
+	reads  uint64 // in this minute
+	writes uint64 // in this minute
+	seen   *state
 }
 
 // state is what the next look is compared with.
@@ -123,8 +124,10 @@ func (p *past) compare(s *state, now time.Time) {
 	}
 	p.compareMembers(old, s, name, now)
 	for _, x := range []struct {
-		code, text string
-		now, other []string
+		code  string
+		text  string
+		now   []string
+		other []string
 	}{{"alarm", "alarm ", s.alarms, old.alarms}, {"alarm-ended", "ended: alarm ", old.alarms,
 		s.alarms}} {
 		for _, a := range x.now {

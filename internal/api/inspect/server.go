@@ -47,7 +47,8 @@ type Config struct {
 	// Samples are the reads and writes of the last minute; nil if none are kept.
 	Samples *access.Samples
 	// Name and Color of the cluster are for people.
-	Name, Color string
+	Name  string
+	Color string
 	// CanEdit says whether the console may offer changes.
 	CanEdit bool
 }

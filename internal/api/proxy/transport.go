@@ -47,7 +47,8 @@ func newTransport(cfg Config) *http.Transport {
 // timed is a connection with a timeout for each read and write.
 type timed struct {
 	net.Conn
-	write, read time.Duration
+	write time.Duration
+	read  time.Duration
 }
 
 func (t *timed) Write(b []byte) (int, error) {
@@ -70,8 +71,10 @@ func (t *timed) Read(b []byte) (int, error) {
 
 // metrics has the metrics of etcd's proxy.
 type metrics struct {
-	requests, handled, dropped *prometheus.CounterVec
-	took                       *prometheus.HistogramVec
+	requests *prometheus.CounterVec
+	handled  *prometheus.CounterVec
+	dropped  *prometheus.CounterVec
+	took     *prometheus.HistogramVec
 }
 
 func newMetrics(r *prometheus.Registry) *metrics {

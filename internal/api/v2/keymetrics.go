@@ -13,8 +13,11 @@ import (
 
 // readCounts counts the reads that this member has served.
 type readCounts struct {
-	plain, recursive struct{ ok, failed atomic.Uint64 }
-	watches          atomic.Uint64 // number of watch requests
+	plain, recursive struct {
+		ok     atomic.Uint64
+		failed atomic.Uint64
+	}
+	watches atomic.Uint64 // number of watch requests
 }
 
 func (c *readCounts) read(recursive, ok bool) {

@@ -20,15 +20,23 @@ type keyRequest struct {
 	path   string // path of the node
 	asSent string // path after /v2/keys as the client has sent it; permissions refer to it
 
-	value                                        string
-	prevValue                                    string
-	prevIndex, waitIndex                         uint64
-	recursive, sorted, wait, dir, quorum, stream bool
-	noValue, refresh                             bool
-	prevExist                                    *bool
-	ttl                                          *uint64 // in seconds; nil for none
+	value     string
+	prevValue string
+	prevIndex uint64
+	waitIndex uint64
+	recursive bool
+	sorted    bool
+	wait      bool
+	dir       bool
+	quorum    bool
+	stream    bool
+	noValue   bool
+	refresh   bool
+	prevExist *bool
+	ttl       *uint64 // in seconds; nil for none
 	// time of the request, and the expiration that ttl leads to, in nanoseconds of unix time
-	at, expires int64
+	at      int64
+	expires int64
 }
 
 const (
@@ -51,7 +59,10 @@ func (r *refusal) Error() string { return fmt.Sprintf("v2: code %d (%s)", r.code
 // counts.
 type params []param
 
-type param struct{ name, value string }
+type param struct {
+	name  string
+	value string
+}
 
 func (p params) get(name string) (string, bool) {
 	for i := range p {

@@ -14,15 +14,17 @@ import (
 
 // Appends has the statistics of the append messages between members.
 type Appends struct {
-	Sent, Received Traffic
-	Followers      map[cluster.ID]Follower
+	Sent      Traffic
+	Received  Traffic
+	Followers map[cluster.ID]Follower
 }
 
 // Traffic is a number of messages, with their rate and bandwidth per second, or 0 if these are
 // unknown.
 type Traffic struct {
-	Count           uint64
-	Rate, Bandwidth float64
+	Count     uint64
+	Rate      float64
+	Bandwidth float64
 }
 
 // Follower has the statistics of the messages to one member.

@@ -18,7 +18,10 @@ type deletes struct {
 	spans  []span
 }
 
-type span struct{ lo, hi string } // lo <= key < hi
+type span struct {
+	lo string
+	hi string
+} // lo <= key < hi
 
 // deletesOf collects the deletes of ops without those of nested transactions. A range is the
 // literal interval that the client sent: as in etcd, the open end "\x00" makes it empty.

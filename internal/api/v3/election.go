@@ -49,8 +49,10 @@ func electionDesc() *grpc.ServiceDesc {
 // leaderKey is the key of an election's leader. It has the name of the election, and the revision
 // since when the leader leads.
 type leaderKey struct {
-	name, key  []byte
-	rev, lease int64
+	name  []byte
+	key   []byte
+	rev   int64
+	lease int64
 }
 
 func (k *leaderKey) parse(b []byte) bool {

@@ -18,20 +18,32 @@ import (
 // Metrics has the counters of calls under the names that dashboards for etcd use
 // (v3-gateway-http.md section 7.6). All combinations of labels exist from the start.
 type Metrics struct {
-	started, handledVec, received, sent *prometheus.CounterVec
-	clients                             *prometheus.CounterVec
-	watchSent                           prometheus.Counter
-	bytesIn, bytesOut                   prometheus.Counter
-	ranges, puts, deletes, txns         prometheus.Counter
-	putBytes                            prometheus.Gauge
-	durations                           *prometheus.HistogramVec
-	hash, hashRev, snapshot, defrag     prometheus.Observer
-	handling                            *prometheus.HistogramVec // nil without --metrics=extensive
+	started    *prometheus.CounterVec
+	handledVec *prometheus.CounterVec
+	received   *prometheus.CounterVec
+	sent       *prometheus.CounterVec
+	clients    *prometheus.CounterVec
+	watchSent  prometheus.Counter
+	bytesIn    prometheus.Counter
+	bytesOut   prometheus.Counter
+	ranges     prometheus.Counter
+	puts       prometheus.Counter
+	deletes    prometheus.Counter
+	txns       prometheus.Counter
+	putBytes   prometheus.Gauge
+	durations  *prometheus.HistogramVec
+	hash       prometheus.Observer
+	hashRev    prometheus.Observer
+	snapshot   prometheus.Observer
+	defrag     prometheus.Observer
+	handling   *prometheus.HistogramVec // nil without --metrics=extensive
 
 	// requests rejected by limits; not changed after NewMetrics
 	refused map[refusal]prometheus.Counter
 
-	readRanges, readTxns, writeTxns outcomes
+	readRanges outcomes
+	readTxns   outcomes
+	writeTxns  outcomes
 
 	methods map[string]*methodMetrics // not changed after describe
 	unknown *methodMetrics
@@ -52,12 +64,14 @@ type clientKey struct {
 }
 
 type methodMetrics struct {
-	endpoint                access.Endpoint
-	unary                   bool
-	started, received, sent prometheus.Counter
-	codes                   [codes.Unauthenticated + 1]prometheus.Counter
-	took                    outcomes            // nil for methods that are not timed
-	handling                prometheus.Observer // nil without --metrics=extensive
+	endpoint access.Endpoint
+	unary    bool
+	started  prometheus.Counter
+	received prometheus.Counter
+	sent     prometheus.Counter
+	codes    [codes.Unauthenticated + 1]prometheus.Counter
+	took     outcomes            // nil for methods that are not timed
+	handling prometheus.Observer // nil without --metrics=extensive
 }
 
 // outcomes has the durations of failed calls, and those of successful calls.

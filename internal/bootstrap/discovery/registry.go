@@ -94,8 +94,9 @@ type joining struct {
 
 // entry is a registered member.
 type entry struct {
-	id, urls string
-	rev      int64
+	id   string
+	urls string
+	rev  int64
 }
 
 func (j *joining) try(ctx context.Context) (string, error) {

@@ -43,7 +43,8 @@ func (s *SRV) Members(ctx context.Context, name string, own []url.URL) (string, 
 	found := false
 	number := 0
 	for _, service := range []struct {
-		name, scheme string
+		name   string
+		scheme string
 	}{{"etcd-server-ssl", "https"}, {"etcd-server", "http"}} {
 		n := service.name
 		if s.Suffix != "" {

@@ -103,7 +103,10 @@ type load struct {
 }
 
 // write is one put with all its attempts.
-type write struct{ end, took time.Duration }
+type write struct {
+	end  time.Duration
+	took time.Duration
+}
 
 func startLoad(ctx context.Context, endpoints []string) (*load, error) {
 	c, err := client.New(client.Config{Endpoints: endpoints})

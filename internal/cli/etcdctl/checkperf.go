@@ -10,7 +10,11 @@ import (
 )
 
 // perfLoad is one load of check perf.
-type perfLoad struct{ rate, clients, seconds int }
+type perfLoad struct {
+	rate    int
+	clients int
+	seconds int
+}
 
 var perfLoads = map[string]perfLoad{
 	"s": {150, 50, 60}, "m": {1000, 200, 60}, "l": {8000, 500, 60}, "xl": {15000, 1000, 60},

@@ -17,7 +17,10 @@ import (
 )
 
 // scaleLoad is one load of check datascale.
-type scaleLoad struct{ pairs, clients int }
+type scaleLoad struct {
+	pairs   int
+	clients int
+}
 
 var scaleLoads = map[string]scaleLoad{
 	"s": {10000, 50}, "m": {100000, 200}, "l": {1000000, 500}, "xl": {3000000, 1000},

@@ -16,7 +16,10 @@ func (a *app) limitCommand() *cobra.Command {
 
 // limitTarget has the flags that name the user or the prefix of a limit. The global flag --user is
 // different: it names the user who sends the request.
-type limitTarget struct{ user, prefix string }
+type limitTarget struct {
+	user   string
+	prefix string
+}
 
 func (f *limitTarget) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.user, "for-user", "", "the user that the limit is for")

@@ -101,7 +101,10 @@ func (a *app) roleList() *cobra.Command {
 }
 
 // keyRange has the flags for key ranges of grant-permission and revoke-permission.
-type keyRange struct{ prefix, fromKey bool }
+type keyRange struct {
+	prefix  bool
+	fromKey bool
+}
 
 func (r *keyRange) addTo(f *pflag.FlagSet, verb string) {
 	f.BoolVar(&r.prefix, "prefix", false, verb+" a prefix permission")

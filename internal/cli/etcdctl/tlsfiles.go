@@ -7,7 +7,11 @@ import (
 )
 
 // tlsFiles has the names of PEM files. An empty name means no file.
-type tlsFiles struct{ cert, key, ca string }
+type tlsFiles struct {
+	cert string
+	key  string
+	ca   string
+}
 
 // config returns the TLS configuration. It returns nil if no file is set and TLS is not required.
 func (f tlsFiles) config(insecureTransport, skipVerify bool) (*tls.Config, error) {

@@ -26,7 +26,10 @@ func (o *watchOptions) addTo(f *pflag.FlagSet) {
 }
 
 // watchKeys has the environment variables that can name the key and the range end of a watch.
-type watchKeys struct{ key, end string }
+type watchKeys struct {
+	key string
+	end string
+}
 
 func (a *app) watchKeys() (watchKeys, error) {
 	k := watchKeys{a.env("ETCDCTL_WATCH_KEY"), a.env("ETCDCTL_WATCH_RANGE_END")}

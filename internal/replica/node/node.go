@@ -44,7 +44,10 @@ type Config struct {
 }
 
 // Position is the index and term of a log entry.
-type Position struct{ Index, Term uint64 }
+type Position struct {
+	Index uint64
+	Term  uint64
+}
 
 // ReadTicket identifies a linearizable read. The caller chooses it.
 type ReadTicket uint64

@@ -13,7 +13,10 @@ import (
 )
 
 // Login reports that a user was given a token. All members see it at the same entry of the log.
-type Login struct{ User, Token string }
+type Login struct {
+	User  string
+	Token string
+}
 
 // Logout reports that the tokens of a user have become invalid. An empty User means all users.
 type Logout struct{ User string }

@@ -62,7 +62,10 @@ type Table struct {
 	buf  []byte // for encoding
 }
 
-type id struct{ client, number uint64 }
+type id struct {
+	client uint64
+	number uint64
+}
 
 type record struct {
 	id

@@ -3,7 +3,10 @@ package v2tree
 import "github.com/tidwall/btree"
 
 // Counts is the number of operations that succeeded and failed.
-type Counts struct{ Success, Fail uint64 }
+type Counts struct {
+	Success uint64
+	Fail    uint64
+}
 
 // Stats counts the operations since the tree was opened.
 type Stats struct {

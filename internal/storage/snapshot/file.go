@@ -25,7 +25,10 @@ var (
 )
 
 // SumError says that the checksum of a file is not that of its pages.
-type SumError struct{ Want, Got [SumSize]byte }
+type SumError struct {
+	Want [SumSize]byte
+	Got  [SumSize]byte
+}
 
 // Error implements error.
 func (e *SumError) Error() string {

@@ -49,7 +49,10 @@ func (o Options) spaces() []engine.Space {
 }
 
 // pair is one entry of Options.Replace; a nil value leaves the key out.
-type pair struct{ key, value []byte }
+type pair struct {
+	key   []byte
+	value []byte
+}
 
 // source hands out the pairs of one bucket in order: those of the view, with
 // the replacements merged in.
@@ -58,7 +61,8 @@ type source struct {
 	space   engine.Space
 	skip    bool
 	replace []pair
-	lo, hi  []byte // as for Scan
+	lo      []byte // as for Scan
+	hi      []byte // as for Scan
 }
 
 func newSource(v engine.View, s engine.Space, o Options) *source {

@@ -29,7 +29,10 @@ var (
 )
 
 // Metadata identifies the member that a log belongs to. Every segment contains it.
-type Metadata struct{ NodeID, ClusterID uint64 }
+type Metadata struct {
+	NodeID    uint64
+	ClusterID uint64
+}
 
 // Mark records that the state at an index is stored elsewhere, so that the member can start from
 // there. ConfState is nil in the mark at the beginning of a log.

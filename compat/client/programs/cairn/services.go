@@ -26,7 +26,8 @@ type ServiceRegister struct {
 	cli           *clientv3.Client
 	leaseID       clientv3.LeaseID
 	keepAliveChan <-chan *clientv3.LeaseKeepAliveResponse
-	key, val      string
+	key           string
+	val           string
 }
 
 // NewServiceRegister registers an address.

@@ -24,11 +24,13 @@ type Config struct {
 	Level string // lowest class of calls in the log: all, writes or admin
 	// MaxSize is the maximum size of the file in MiB, MaxBackups the number of old files that are
 	// kept, and MaxAge the number of days for which they are kept; 0 stands for no limit.
-	MaxSize, MaxBackups, MaxAge int
-	Compress                    bool // compress old files with gzip
-	NoAuthors                   bool // keep no writes in memory for Authors
-	Logger                      *slog.Logger
-	Registry                    prometheus.Registerer
+	MaxSize    int
+	MaxBackups int
+	MaxAge     int
+	Compress   bool // compress old files with gzip
+	NoAuthors  bool // keep no writes in memory for Authors
+	Logger     *slog.Logger
+	Registry   prometheus.Registerer
 }
 
 const (
@@ -60,9 +62,10 @@ type Log struct {
 	torn     bool
 	messaged time.Time
 
-	records, losses prometheus.Counter
-	repeats         repeats
-	recent          recent
+	records prometheus.Counter
+	losses  prometheus.Counter
+	repeats repeats
+	recent  recent
 }
 
 // Open opens the file and starts the log. If the file cannot be written, the caller learns it at

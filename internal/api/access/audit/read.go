@@ -23,11 +23,12 @@ const (
 
 // Query selects lines of the log. Empty fields select all lines.
 type Query struct {
-	Keys     *wire.Range // lines that name a key in the range
-	User     string      // also the name of a login that has failed
-	Class    string
-	From, To time.Time
-	Limit    int
+	Keys  *wire.Range // lines that name a key in the range
+	User  string      // also the name of a login that has failed
+	Class string
+	From  time.Time
+	To    time.Time
+	Limit int
 }
 
 // Read returns the newest lines that a query selects, the newest first. It reads the present file

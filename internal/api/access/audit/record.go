@@ -52,27 +52,31 @@ type Record struct {
 	Class  Class
 	// User is the verified name of the caller, "" if there is none. Login is the name of a caller
 	// with a wrong password.
-	User, Login string
-	From        string // address of the caller
-	Client      string // name of the client that the address belongs to, see package address
-	Nobody      bool   // authentication is on, and the caller is not a user
-	Gateway     bool   // the call came through the JSON gateway
-	Refused     bool   // the error rejects the caller, not the content of the request
-	Code        string // name of the gRPC code, or HTTP status
-	Error       string
-	Revision    int64
-	Reason      string // that the caller gives for a change
-	Recursive   bool   // v2: the request includes all keys below the key
-	Watch       *int64 // ID of the watch that is created or cancelled
-	Succeeded   *bool  // result of the comparisons of a transaction
+	User      string
+	Login     string
+	From      string // address of the caller
+	Client    string // name of the client that the address belongs to, see package address
+	Nobody    bool   // authentication is on, and the caller is not a user
+	Gateway   bool   // the call came through the JSON gateway
+	Refused   bool   // the error rejects the caller, not the content of the request
+	Code      string // name of the gRPC code, or HTTP status
+	Error     string
+	Revision  int64
+	Reason    string // that the caller gives for a change
+	Recursive bool   // v2: the request includes all keys below the key
+	Watch     *int64 // ID of the watch that is created or cancelled
+	Succeeded *bool  // result of the comparisons of a transaction
 
 	// The user, role or permission that the call reads or changes.
-	OfUser, OfRole, Permission string
-	Leases                     []int64
-	Members                    []uint64
-	keys                       []key
-	reads, writes              int // number of keys that are read and written
-	left                       int // number of keys that the record omits
+	OfUser     string
+	OfRole     string
+	Permission string
+	Leases     []int64
+	Members    []uint64
+	keys       []key
+	reads      int // number of keys that are read
+	writes     int // number of keys that are written
+	left       int // number of keys that the record omits
 }
 
 // readOps has the operations that do not change keys.

@@ -28,9 +28,10 @@ type repeats struct {
 }
 
 type repeated struct {
-	told, count int
-	method      string
-	logins      []string
+	told   int
+	count  int
+	method string
+	logins []string
 }
 
 // repeatedLine is the line for calls that have no records of their own.

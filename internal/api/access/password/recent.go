@@ -8,9 +8,10 @@ import (
 // recent has the marks that were verified recently, in two generations. When the young generation
 // is full, it replaces the old one, whose marks are forgotten.
 type recent struct {
-	mu         sync.Mutex
-	most       int
-	young, old map[[32]byte]time.Time // time until which each mark is valid
+	mu    sync.Mutex
+	most  int
+	young map[[32]byte]time.Time // time until which each mark is valid
+	old   map[[32]byte]time.Time // the same for older marks
 }
 
 func newRecent(most int) *recent {
@@ -67,8 +68,9 @@ type mistakes struct {
 
 // penalties has the clients that are rejected for a while after wrong passwords.
 type penalties struct {
-	mu         sync.Mutex
-	young, old map[mistakes]failures
+	mu    sync.Mutex
+	young map[mistakes]failures
+	old   map[mistakes]failures
 }
 
 type failures struct {

@@ -39,8 +39,9 @@ type simple struct {
 }
 
 type held struct {
-	token, user string
-	until       time.Time
+	token string
+	user  string
+	until time.Time
 }
 
 func newSimple(cfg Config) *simple {

@@ -156,7 +156,12 @@ func testRanges(t *testing.T, h Harness) {
 			commit(t, e, set(engine.Lease, k, ""))
 		}
 	}
-	cases := []struct{ lo, hi, scan, left string }{
+	cases := []struct {
+		lo   string
+		hi   string
+		scan string
+		left string
+	}{
 		{"a", "b", "a=", "b= ba= c= d="},
 		{"b", "c", "b= ba=", "a= c= d="},
 		{"b", "b", "", "a= b= ba= c= d="},

@@ -34,7 +34,10 @@ type defragmenter struct {
 }
 
 // bounds are the smallest and the largest key of a table.
-type bounds struct{ lo, hi []byte }
+type bounds struct {
+	lo []byte
+	hi []byte
+}
 
 // Defragment frees the disk space of deleted and overwritten data. Reads and commits continue
 // meanwhile. If it is called during a run, another run follows. If the context ends, Defragment
