@@ -13,11 +13,14 @@ import (
 
 // readCounts counts the reads that this member has served.
 type readCounts struct {
-	plain, recursive struct {
-		ok     atomic.Uint64
-		failed atomic.Uint64
-	}
-	watches atomic.Uint64 // number of watch requests
+	plain     readOutcomes
+	recursive readOutcomes
+	watches   atomic.Uint64 // number of watch requests
+}
+
+type readOutcomes struct {
+	ok     atomic.Uint64
+	failed atomic.Uint64
 }
 
 func (c *readCounts) read(recursive, ok bool) {

@@ -72,7 +72,10 @@ func TestRestoreOfThreeMembers(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "299", string(r.Kvs[0].Value))
 	require.EqualValues(t, 3, r.Kvs[0].Version)
-	require.Equal(t, last.Header.Revision+1000, r.Header.Revision)
+	// The lease may have ended already, which is one more revision.
+	r, err = c.Get(within(t, patience), "leased")
+	require.NoError(t, err)
+	require.Equal(t, last.Header.Revision+1000+1-r.Count, r.Header.Revision)
 
 	// A client that knew the old cluster learns that it has to read everything again.
 	w := <-c.Watch(clientv3.WithRequireLeader(within(t, patience)), "key1",
