@@ -92,7 +92,7 @@ func decodeEvents(m *pb.WatchResponse, b []byte) bool {
 			i += n
 			continue
 		}
-		v, n := consumeBytes(b[i:])
+		v, n := protowire.ConsumeBytes(b[i:])
 		if n < 0 {
 			return false
 		}
@@ -119,7 +119,7 @@ func decodeEvents(m *pb.WatchResponse, b []byte) bool {
 	for b = b[first:]; len(b) > 0; {
 		n := 0 // length of the events whose text is one allocation
 		for n < len(b) && n < textBlock {
-			_, size := consumeBytes(b[n+1:])
+			_, size := protowire.ConsumeBytes(b[n+1:])
 			if n > 0 && n+1+size > textBlock {
 				break
 			}
@@ -149,7 +149,7 @@ type eventAndKV struct {
 // false if an event is malformed or has unknown fields.
 func (d *eventDecoder) events(b []byte) bool {
 	for len(b) > 0 {
-		v, n := consumeBytes(b[1:])
+		v, n := protowire.ConsumeBytes(b[1:])
 		b = b[1+n:]
 		if len(d.block) == 0 {
 			d.block = make([]eventAndKV, min(cap(d.list)-len(d.list), eventBlock))
@@ -175,7 +175,7 @@ func (e *eventAndKV) decode(b []byte) bool {
 			e.event.Type, b = mvccpb.Event_EventType(v), b[n:]
 			continue
 		}
-		v, n := consumeBytes(b)
+		v, n := protowire.ConsumeBytes(b)
 		if n < 0 {
 			return false
 		}
@@ -201,7 +201,7 @@ func decodeKeyValue(kv *mvccpb.KeyValue, b []byte) bool {
 	for len(b) > 0 {
 		tag := b[0]
 		if tag&7 == bytesTag {
-			v, n := consumeBytes(b[1:])
+			v, n := protowire.ConsumeBytes(b[1:])
 			if n < 0 {
 				return false
 			}
@@ -237,18 +237,4 @@ func decodeKeyValue(kv *mvccpb.KeyValue, b []byte) bool {
 		}
 	}
 	return true
-}
-
-// consumeBytes is protowire.ConsumeBytes, but faster for less than 16 KiB.
-func consumeBytes(b []byte) (v []byte, n int) {
-	if len(b) >= 2 {
-		size, at := int(b[0]), 1
-		if size >= 0x80 {
-			size, at = size&0x7f|int(b[1])<<7, 2
-		}
-		if n = at + size; size < 1<<14 && n <= len(b) {
-			return b[at:n], n
-		}
-	}
-	return protowire.ConsumeBytes(b)
 }
