@@ -19,7 +19,7 @@ build:
 # The packages of a release, in dist/. PLATFORMS=linux/amd64 builds for one system only.
 dist:
 	$(GO) run ./deploy/dist $(if $(PLATFORMS),-platforms $(PLATFORMS))
-# Before each commit: format, vet, staticcheck, and every test that starts no server process. Two minutes.
+# Before each commit: format, vet, staticcheck, and every test that starts no server process.
 # Many tests wait for timers, so four packages run at once.
 check: lint
 	$(GO) test -p 4 $$($(GO) list ./... | grep -v $(START_SERVERS))

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// indexStep is the number of records for which a step needs half a millisecond.
+	// indexStep is the number of records in one step. Writes wait while a step runs.
 	indexStep = 250
 	// After the index is saved, the next save waits savePause times as long as the steps took, and
 	// at least minSavePause. So saving needs 3 % of a processor at most.
