@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"io"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -64,9 +63,7 @@ func (h *Host) sendSnapshot(m *raftpb.Message) {
 func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View) {
 	h.transport.SendSnapshot(replica.SnapshotMessage(m, v), func(w io.Writer) error {
 		defer records.Release()
-		ctx, cancel := context.WithTimeout(context.Background(), sendWithin)
-		defer cancel()
-		image, err := snapshot.Plan(ctx, pacedView{records, h.life.stop},
+		image, err := snapshot.Plan(context.Background(), pacedView{records, h.life.stop},
 			snapshot.Options{All: true})
 		if err != nil {
 			return err
@@ -75,5 +72,3 @@ func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View
 		return err
 	}, 0)
 }
-
-const sendWithin = 10 * time.Minute

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -15,15 +16,18 @@ import (
 )
 
 const (
-	// storeTimeout limits the time from the last byte of a snapshot to the response. The receiver
-	// makes the snapshot durable before it answers.
+	// The receiver of a snapshot makes a database of it before it answers. After the last byte it
+	// has storeTimeout for that, and a second for each storeRate bytes.
 	storeTimeout = 5 * time.Minute
+	storeRate    = 4 << 20
+	typeBytes    = "application/octet-stream"
 	// snapshotBuffer is the size of the buffer that a snapshot is written through.
 	snapshotBuffer = 256 << 10
 )
 
 var (
 	errTooManySnapshots = errors.New("peer: too many snapshots are being sent")
+	errNotStored        = errors.New("peer: the receiver has not stored the snapshot in time")
 	errNoPeer           = errors.New("peer: no such peer")
 )
 
@@ -104,15 +108,15 @@ func (p *peer) postSnapshot(m *raftpb.Message, image func(w io.Writer) error) (i
 		_ = image(failing{err})
 		return 0, err
 	}
-	ctx, cancel := context.WithCancel(p.ctx)
-	defer cancel()
+	head = append(binary.BigEndian.AppendUint64(nil, uint64(len(head))), head...)
+	ctx, cancel := context.WithCancelCause(p.ctx)
+	defer cancel(nil)
+	var overdue *time.Timer
 	pr, pw := io.Pipe()
-	written := &counter{w: pw}
+	written := &counter{w: pw, n: int64(len(head))}
 	failed := make(chan error, 1)
 	go func() {
 		w := bufio.NewWriterSize(written, snapshotBuffer)
-		// w returns the first error again from Flush
-		_, _ = w.Write(append(binary.BigEndian.AppendUint64(nil, uint64(len(head))), head...))
 		err := image(w)
 		if err == nil {
 			err = w.Flush()
@@ -120,15 +124,24 @@ func (p *peer) postSnapshot(m *raftpb.Message, image func(w io.Writer) error) (i
 		// After an error, the body must not end regularly: the peer would take the file for
 		// complete.
 		_ = pw.CloseWithError(err)
+		overdue = time.AfterFunc(storeTimeout+time.Duration(written.n/storeRate)*time.Second,
+			func() { cancel(errNotStored) })
 		failed <- err
 	}()
-	err = p.post(ctx, p.t.snapshots, pathSnapshot, "application/octet-stream", pr)
+	// The first byte of a large file takes minutes, and a receiver ends a silent request. So the
+	// request begins only when that byte is there.
+	file := bufio.NewReader(pr)
+	if _, err = file.Peek(1); err == nil || errors.Is(err, io.EOF) {
+		err = p.post(ctx, p.t.snapshots, pathSnapshot, typeBytes,
+			io.MultiReader(bytes.NewReader(head), file))
+	}
 	_ = pr.CloseWithError(errors.New("peer: the snapshot is not wanted any more"))
 	if bad := <-failed; err == nil {
 		err = bad
-	} else if bad != nil && !errors.Is(bad, io.ErrClosedPipe) {
+	} else if bad != nil && !errors.Is(bad, io.ErrClosedPipe) && !errors.Is(err, bad) {
 		err = errors.Join(err, bad)
 	}
+	overdue.Stop()
 	return written.n, err
 }
 

@@ -137,13 +137,11 @@ func New(cfg Config) *Transport {
 		from: cfg.LocalAddr, write: cfg.WriteTimeout}
 	streams := common
 	pipeline := common
-	snapshots := common
 	streams.read, streams.readBuffer = cfg.ReadTimeout, readBuffer
 	pipeline.reuse = true
-	snapshots.answer = storeTimeout
 	t.streams = newTransports(streams)
 	t.pipeline = newTransports(pipeline)
-	t.snapshots = newTransports(snapshots)
+	t.snapshots = newTransports(common)
 	t.peers.Store(&map[cluster.ID]*peer{})
 	return t
 }
