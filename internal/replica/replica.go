@@ -334,7 +334,7 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	r.corruptOrNot()
 	r.deliver(r.shared.takeOwn())
 	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
-	r.check(r.node.Trim())
+	r.check(r.node.Trim(func() int64 { return r.view.KV.Bytes(wire.Range{}) }))
 	if !r.open || len(e.Conf) > 0 {
 		r.publish(now)
 	}

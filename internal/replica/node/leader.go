@@ -130,15 +130,6 @@ func (n *Node) Progress(id cluster.ID) (match, last uint64, ok bool) {
 // Unreachable reports to raft that messages to a member were lost.
 func (n *Node) Unreachable(id cluster.ID) { n.raw.ReportUnreachable(uint64(id)) }
 
-// SnapshotSent reports to raft whether a snapshot has arrived at a member.
-func (n *Node) SnapshotSent(id cluster.ID, ok bool) {
-	status := raft.SnapshotFinish
-	if !ok {
-		status = raft.SnapshotFailure
-	}
-	n.raw.ReportSnapshot(uint64(id), status)
-}
-
 // earlyElection is an election that does not wait for the election timeout, because the leader's
 // process has ended or the leader has stepped down.
 type earlyElection struct {

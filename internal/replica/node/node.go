@@ -79,7 +79,8 @@ type Node struct {
 	applying  int             // number of apply jobs that were handed out and not reported yet
 	snapshot  *raftpb.Message // a received snapshot that waits until all apply jobs are reported
 	trimmed   uint64
-	keptBytes int // size of the entries in memory, in bytes
+	keptBytes int       // size of the entries in memory, in bytes
+	catchUps  []catchUp // at most one for each member
 
 	quorumContact  quorumContact
 	earlyElection  earlyElection
@@ -396,8 +397,9 @@ func (n *Node) respond(msgs []*raftpb.Message) error {
 	return nil
 }
 
-// Trim removes applied entries from memory that no peer is likely to need soon.
-func (n *Node) Trim() error {
+// Trim removes applied entries from memory that no peer is likely to need soon. stateBytes
+// returns the size of the live keys and values.
+func (n *Node) Trim(stateBytes func() int64) error {
 	keep := n.cfg.KeepEntries
 	if len(n.conf.GetVoters())+len(n.conf.GetLearners()) == 1 {
 		keep = 1
@@ -408,6 +410,9 @@ func (n *Node) Trim() error {
 	}
 	if n.keptBytes > maxKeptBytes {
 		to = max(to, n.trimmed+(n.applied-n.trimmed)/2)
+	}
+	if to > n.trimmed && len(n.catchUps) > 0 {
+		to = n.spareCatchUps(to, stateBytes())
 	}
 	return n.trimTo(to)
 }

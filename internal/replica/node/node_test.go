@@ -29,6 +29,9 @@ type member struct {
 	held    bool // the disk does not answer
 	waiting []*AppendJob
 	out     []*raftpb.Message
+
+	snapshots  []*raftpb.Message // that the node wants to send
+	stateBytes int64
 }
 
 func voters(ids ...uint64) *raftpb.ConfState { return &raftpb.ConfState{Voters: ids} }
@@ -47,6 +50,7 @@ func (m *member) work() {
 		var out Output
 		m.node.Drain(&out)
 		m.out = append(m.out, out.Send...)
+		m.snapshots = append(m.snapshots, out.Snapshots...)
 		m.reads = append(m.reads, out.Reads...)
 		for _, n := range out.Notices {
 			m.leaders = append(m.leaders, n.Leader)
@@ -76,12 +80,15 @@ func (m *member) work() {
 				}
 			}
 			require.NoError(m.t, m.node.Applied(out.Apply, conf))
-			require.NoError(m.t, m.node.Trim())
+			require.NoError(m.t, m.node.Trim(func() int64 { return m.stateBytes }))
 		}
 	}
 }
 
 func (m *member) persist(j *AppendJob) {
+	if j.Snapshot != nil {
+		m.entries, m.last = nil, j.Snapshot.GetMetadata().GetIndex()
+	}
 	if j.HardState != nil {
 		m.hard = j.HardState
 	}

@@ -132,6 +132,7 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 			switch m.GetType() {
 			case raftpb.MsgSnap:
 				out.Snapshots = append(out.Snapshots, m)
+				n.beginCatchUp(cluster.ID(m.GetTo()), m.GetSnapshot().GetMetadata().GetIndex())
 			case raftpb.MsgVote:
 				requests = append(requests, m)
 			case raftpb.MsgHeartbeat:
