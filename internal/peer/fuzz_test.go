@@ -106,7 +106,7 @@ func FuzzRequest(f *testing.F) {
 	for _, path := range []string{pathRaft, pathStream + "msgapp/2", pathStream + "message/zz",
 		pathStream, pathSnapshot, pathProbing, pathMembers,
 		pathPromote + "7", pathHashKV, pathVersion, pathLeases, pathLeaseInternal, pathDowngrade,
-		"/", "/raft/x"} {
+		pathTransfer, pathPiece, "/", "/raft/x"} {
 		f.Add(path, true, true, "3.7.3", "http://127.0.0.1:1,unix://x:1", []byte("{}"))
 		f.Add(path, true, false, "", ",,%zz",
 			append(append(append([]byte(nil), head[:7]...), byte(len(snap))), snap...))
@@ -135,7 +135,7 @@ func FuzzRequest(f *testing.F) {
 		require.NotZero(t, w.Code)
 		if w.Code == http.StatusForbidden { // only for a message that must have this answer
 			var got raftpb.Message
-			require.True(t, path == pathRaft || path == pathSnapshot)
+			require.True(t, path == pathRaft || path == pathSnapshot || path == pathTransfer)
 			if path == pathRaft {
 				require.NoError(t, proto.Unmarshal(body, &got))
 				require.NotEqual(t, uint64(1), got.GetTo())

@@ -112,38 +112,48 @@ func (s *pipeline) post(m *raftpb.Message) (int, error) {
 func (p *peer) post(
 	ctx context.Context, way *transports, path, contentType string, body io.Reader,
 ) error {
+	_, err := p.exchange(ctx, way, path, contentType, body)
+	return err
+}
+
+// exchange is post that also returns the status of the response, or 0 if none has arrived.
+func (p *peer) exchange(
+	ctx context.Context, way *transports, path, contentType string, body io.Reader,
+) (status int, err error) {
 	u, contactCount := p.addrs.pick(), p.status.contactCount()
 	if u == nil {
-		return errors.New("peer: no address is known")
+		return 0, errors.New("peer: no address is known")
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, at(u, path), body)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	req.Header = p.t.me.head.Clone()
 	req.Header.Set("Content-Type", contentType)
 	resp, err := way.RoundTrip(req)
 	if err != nil {
 		p.connectFailed(u, errors.Is(err, syscall.ECONNREFUSED), contactCount)
-		return err
+		return 0, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxHeaderBytes))
+	status = resp.StatusCode
 	switch {
 	case err != nil:
-	case resp.StatusCode == http.StatusNoContent:
-		return nil
-	case resp.StatusCode == http.StatusForbidden && bytes.Contains(text, []byte(textMismatch)):
+		status = 0
+	case status == http.StatusNoContent || status == http.StatusAccepted && path == pathPiece:
+		return status, nil
+	case status == http.StatusForbidden && bytes.Contains(text, []byte(textMismatch)):
 		// Another member listens at this address now. etcd stops sending in this case as well.
 		err = errOtherMember
-	case resp.StatusCode == http.StatusForbidden:
+	case status == http.StatusForbidden:
 		p.reportRemoved()
 		err = errRemoved
-	case resp.StatusCode == http.StatusPreconditionFailed:
+	case status == http.StatusPreconditionFailed:
 		err = precondition(text)
 	default:
 		err = fmt.Errorf("peer: unexpected status %s: %.200q", resp.Status, bytes.TrimSpace(text))
 	}
 	p.connectFailed(u, false, contactCount)
-	return err
+	return status, err
 }

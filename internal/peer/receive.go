@@ -106,11 +106,34 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	if !t.checkReceiver(w, m) {
 		return
 	}
+	if p := t.peer(cluster.ID(m.GetFrom())); p != nil {
+		p.peerMetrics.received(n)
+	}
+	switch last, err := t.endArrival(r.Context(), m); {
+	case err != nil:
+		answerSnapshot(w, err)
+	case r.URL.Path == pathTransfer:
+		answerSnapshot(w, t.beginArrival(last, m, f.r))
+	default:
+		answerSnapshot(w, t.storeSnapshot(r.Context(), m, f.r))
+	}
+}
+
+func answerSnapshot(w http.ResponseWriter, err error) {
+	if err != nil {
+		http.Error(w, fmt.Sprintf("failed to process raft message (%v)", err),
+			http.StatusInternalServerError)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// storeSnapshot hands a snapshot to the member, and logs and counts it.
+func (t *Transport) storeSnapshot(ctx context.Context, m *raftpb.Message, file io.Reader) error {
 	from := "unknown"
 	var counted *transfers
 	if p := t.peer(cluster.ID(m.GetFrom())); p != nil {
 		from = p.id.String()
-		p.peerMetrics.received(n)
 	}
 	if t.cfg.Metrics != nil {
 		counted = &t.cfg.Metrics.receive
@@ -120,8 +143,8 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	log.Info("receiving database snapshot", "incoming-snapshot-message-size-bytes", proto.Size(m))
 	began := time.Now()
 	done := counted.begun(from)
-	image := &countingReader{r: f.r}
-	err = t.cfg.Raft.ProcessSnapshot(r.Context(), m, image)
+	image := &countingReader{r: file}
+	err := t.cfg.Raft.ProcessSnapshot(ctx, m, image)
 	took := time.Since(began)
 	done(took.Seconds(), err)
 	if p := t.peer(cluster.ID(m.GetFrom())); p != nil {
@@ -129,13 +152,11 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		log.Warn("failed to save an incoming database snapshot", "error", err.Error())
-		http.Error(w, fmt.Sprintf("failed to process raft message (%v)", err),
-			http.StatusInternalServerError)
-		return
+		return err
 	}
 	log.Info("received and saved database snapshot", "incoming-snapshot-size-bytes", image.n,
 		"download-took", took.String())
-	w.WriteHeader(http.StatusNoContent)
+	return nil
 }
 
 // timedBody is a request body that fails if no byte arrives for the length of the timeout.

@@ -17,6 +17,8 @@ const (
 	pathRaft          = "/raft"
 	pathStream        = "/raft/stream/"
 	pathSnapshot      = "/raft/snapshot"
+	pathTransfer      = "/raft/transfer"
+	pathPiece         = "/raft/piece"
 	pathProbing       = "/raft/probing"
 	pathMembers       = "/members"
 	pathPromote       = "/members/promote/"
@@ -79,7 +81,9 @@ func (t *Transport) serve(w http.ResponseWriter, r *http.Request) {
 		t.serveMessage(w, r)
 	case strings.HasPrefix(path, pathStream):
 		t.serveStream(w, r)
-	case path == pathSnapshot:
+	case path == pathPiece:
+		t.servePiece(w, r)
+	case path == pathSnapshot || path == pathTransfer:
 		t.serveSnapshot(w, r)
 	case path == pathProbing:
 		_ = json.NewEncoder(w).Encode(health{OK: true, Now: time.Now()})

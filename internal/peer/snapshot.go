@@ -2,7 +2,6 @@ package peer
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -132,8 +131,7 @@ func (p *peer) postSnapshot(m *raftpb.Message, image func(w io.Writer) error) (i
 	// request begins only when that byte is there.
 	file := bufio.NewReader(pr)
 	if _, err = file.Peek(1); err == nil || errors.Is(err, io.EOF) {
-		err = p.post(ctx, p.t.snapshots, pathSnapshot, typeBytes,
-			io.MultiReader(bytes.NewReader(head), file))
+		err = p.deliver(ctx, head, file)
 	}
 	_ = pr.CloseWithError(errors.New("peer: the snapshot is not wanted any more"))
 	if bad := <-failed; err == nil {

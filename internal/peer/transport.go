@@ -104,9 +104,13 @@ type Transport struct {
 	streams   *transports
 	pipeline  *transports
 	snapshots *transports
+	pieces    *transports
 	sending   chan struct{} // holds a value for each snapshot that is being sent
 	serving   limits
 	problems  logging.Repeated // that other members cause
+
+	// arrival is the transfer that is being received, or the last one; nil before the first.
+	arrival atomic.Pointer[arrival]
 
 	sent     traffic // sent append messages
 	received traffic // received append messages
@@ -142,6 +146,9 @@ func New(cfg Config) *Transport {
 	t.streams = newTransports(streams)
 	t.pipeline = newTransports(pipeline)
 	t.snapshots = newTransports(common)
+	pieces := pipeline
+	pieces.answer = 6 * cfg.ReadTimeout // a slow link may still hold a whole piece
+	t.pieces = newTransports(pieces)
 	t.peers.Store(&map[cluster.ID]*peer{})
 	return t
 }
@@ -363,6 +370,7 @@ func (t *Transport) Stop() {
 	t.streams.close()
 	t.pipeline.close()
 	t.snapshots.close()
+	t.pieces.close()
 }
 
 // enter counts the start of a request. It returns false if the Transport has stopped.

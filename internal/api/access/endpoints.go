@@ -289,6 +289,8 @@ var peerPages = map[string]peerPage{
 	"/raft":              {Member, audit.None},
 	"/raft/stream/":      {Member, audit.None},
 	"/raft/snapshot":     {Member, audit.Admin},
+	"/raft/transfer":     {Member, audit.Admin},
+	"/raft/piece":        {Member, audit.None},
 	"/raft/probing":      {Anyone, audit.None},
 	"/members":           {Anyone, audit.None},
 	"/members/promote/":  {Member, audit.Admin},

@@ -1,0 +1,132 @@
+package peer
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// A transfer carries a snapshot from one cairn to another in pieces. Each piece is a request that
+// the sender may repeat. So a broken connection costs one piece at most.
+
+const (
+	// pieceBytes is the size of a piece. A sender holds two: it fills one while it sends the other.
+	pieceBytes = 4 << 20
+	// repeatAfter is the pause before a piece is sent again.
+	repeatAfter = 100 * time.Millisecond
+)
+
+// resumeWithin returns how long each side of a transfer waits for the other: 2 minutes by default.
+func (t *Transport) resumeWithin() time.Duration { return 24 * t.cfg.ReadTimeout }
+
+type transferID [16]byte
+
+// pieceHead stands before the bytes of a piece. A piece without bytes ends the file.
+type pieceHead struct {
+	ID     transferID
+	Offset uint64
+	Size   uint32
+	Sum    uint32 // of the file, from its first byte to the end of this piece
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// errStored ends a transfer well: the receiver needs nothing more.
+var errStored = errors.New("peer: the snapshot is stored")
+
+// deliver sends a framed MsgSnap and its file: as a transfer if the peer knows transfers, and
+// otherwise in one request.
+func (p *peer) deliver(ctx context.Context, message []byte, file io.Reader) error {
+	if p.v2.Load() {
+		var id transferID
+		_, _ = rand.Read(id[:]) // never fails
+		status, err := p.exchange(ctx, p.t.pieces, pathTransfer, typeBytes,
+			io.MultiReader(bytes.NewReader(message), bytes.NewReader(id[:])))
+		if err == nil {
+			if err = p.sendPieces(ctx, id, file); errors.Is(err, errStored) {
+				return nil
+			}
+		}
+		if status != http.StatusNotFound {
+			return err
+		}
+	}
+	return p.post(ctx, p.t.snapshots, pathSnapshot, typeBytes,
+		io.MultiReader(bytes.NewReader(message), file))
+}
+
+// sendPieces sends a file, and then repeats its end until the receiver has a result.
+func (p *peer) sendPieces(ctx context.Context, id transferID, file io.Reader) error {
+	var sending errgroup.Group
+	var buffers [2]bytes.Buffer
+	next := pieceHead{ID: id}
+	for i := 0; ; i++ {
+		b := &buffers[i%2]
+		b.Reset()
+		n, err := b.ReadFrom(io.LimitReader(file, pieceBytes))
+		next.Offset += uint64(next.Size)
+		next.Size, next.Sum = uint32(n), crc32.Update(next.Sum, castagnoli, b.Bytes())
+		if err := errors.Join(sending.Wait(), err); err != nil {
+			return err
+		}
+		head := next
+		sending.Go(func() error { return p.sendPiece(ctx, head, b.Bytes()) })
+	}
+}
+
+// sendPiece sends a piece until the receiver takes or refuses it, or resumeWithin has passed.
+func (p *peer) sendPiece(ctx context.Context, head pieceHead, data []byte) error {
+	prefix, err := binary.Append(nil, binary.BigEndian, head)
+	if err != nil {
+		return err
+	}
+	for began, first := time.Now(), true; ; first = false {
+		body := &lentReader{r: io.MultiReader(bytes.NewReader(prefix), bytes.NewReader(data))}
+		status, err := p.exchange(ctx, p.t.pieces, pathPiece, typeBytes, body)
+		body.takeBack()
+		broken := status == 0 || status == http.StatusRequestTimeout ||
+			status >= http.StatusBadGateway
+		switch {
+		case status == http.StatusNoContent:
+			return errStored
+		case !broken || ctx.Err() != nil || time.Since(began) > p.t.resumeWithin():
+			return err
+		case first:
+			p.log.Warn("a snapshot was interrupted; trying to resume", "offset", head.Offset,
+				"error", err.Error())
+		}
+		select {
+		case <-time.After(repeatAfter):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// lentReader is the body of a request whose memory is used again. net/http may still read a body
+// after the request has ended.
+type lentReader struct {
+	mu sync.Mutex
+	r  io.Reader
+}
+
+func (l *lentReader) Read(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.r.Read(b)
+}
+
+func (l *lentReader) takeBack() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.r = http.NoBody
+}

@@ -1,0 +1,152 @@
+package peer
+
+import (
+	"bytes"
+	"crypto/rand"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// A fault serves piece number n, counted from 1 and with repetitions. next is the receiver.
+type fault func(n int64, next http.Handler, w http.ResponseWriter, r *http.Request)
+
+// transferPair returns two members. A nil fault makes a receiver that knows no transfers.
+func transferPair(t *testing.T, f fault) (a, b *testMember) {
+	t.Parallel()
+	a, b = newTestMember(t, 1, nil), newTestMember(t, 2, nil)
+	var pieces atomic.Int64
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == pathTransfer && f == nil:
+			http.NotFound(w, r)
+		case r.URL.Path == pathPiece:
+			f(pieces.Add(1), b.handler(), w, r)
+		default:
+			b.handler().ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(func() { b.stop(); front.Close() })
+	b.url = front.URL
+	connect(t, a, b)
+	return a, b
+}
+
+func threePieces() []byte {
+	file := make([]byte, 2*pieceBytes+1000)
+	_, _ = rand.Read(file)
+	return file
+}
+
+func (m *testMember) sendFile(file []byte) error {
+	m.t.SendSnapshot(snapshotTo(2), func(w io.Writer) error {
+		_, err := w.Write(file)
+		return err
+	}, 0)
+	m.eventually(func() bool { return len(m.sent) == 1 })
+	return m.sent[0]
+}
+
+func TestTransferResumes(t *testing.T) {
+	var carried atomic.Int64
+	a, b := transferPair(t, func(n int64, next http.Handler, w http.ResponseWriter,
+		r *http.Request) {
+		body := &countingReader{r: r.Body}
+		defer func() { carried.Add(body.n) }()
+		r = r.Clone(r.Context())
+		r.Body = io.NopCloser(body)
+		switch n {
+		case 2: // the connection breaks within the second piece
+			body.r = io.MultiReader(io.LimitReader(body.r, 12345), iotest.ErrReader(errTest))
+		case 4, 6: // the answers to the third piece and to the end are lost
+		default:
+			next.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(httptest.NewRecorder(), r)
+		panic(http.ErrAbortHandler)
+	})
+	file := threePieces()
+	require.NoError(t, a.sendFile(file))
+	require.Len(t, b.received(), 1)
+	require.True(t, bytes.Equal(file, b.snapshots[0]))
+	require.InDelta(t, len(file)+12345+1000, carried.Load(), 500, "all but the heads of pieces")
+}
+
+func TestTransferNoticesAChangedByte(t *testing.T) {
+	a, b := transferPair(t, func(n int64, next http.Handler, w http.ResponseWriter,
+		r *http.Request) {
+		if n == 2 {
+			body, _ := io.ReadAll(r.Body)
+			body[100]++
+			r = r.Clone(r.Context())
+			r.Body = io.NopCloser(bytes.NewReader(body))
+		}
+		next.ServeHTTP(w, r)
+	})
+	require.ErrorContains(t, a.sendFile(threePieces()), errChecksum.Error())
+	require.Empty(t, b.received())
+}
+
+func TestTransferNoticesAMissingPiece(t *testing.T) {
+	a, b := transferPair(t, func(n int64, next http.Handler, w http.ResponseWriter,
+		r *http.Request) {
+		if n == 3 {
+			w.WriteHeader(http.StatusAccepted)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+	require.ErrorContains(t, a.sendFile(threePieces()), errChecksum.Error())
+	require.Empty(t, b.received())
+}
+
+func TestSnapshotForAMemberWithoutTransfers(t *testing.T) {
+	a, b := transferPair(t, nil)
+	require.NoError(t, a.sendFile([]byte("file")))
+	require.Len(t, b.received(), 1)
+	require.Equal(t, "file", string(b.snapshots[0]))
+}
+
+func TestNoRequestWhileTheSenderPlans(t *testing.T) {
+	a, b := transferPair(t, func(int64, http.Handler, http.ResponseWriter, *http.Request) {})
+	a.t.SendSnapshot(snapshotTo(2), func(io.Writer) error { return errTest }, 0)
+	a.eventually(func() bool { return len(a.sent) == 1 })
+	require.Nil(t, b.t.arrival.Load())
+}
+
+func TestBothSidesOfATransferGiveUp(t *testing.T) {
+	t.Parallel()
+	m := newTestMember(t, 2, nil)
+	m.t.Stop()
+	m.start(func(c *Config) { c.ReadTimeout = time.Millisecond })
+	require.NoError(t, m.t.beginArrival(nil, snapshotTo(2), rand.Reader))
+	a := m.t.arrival.Load()
+	m.eventually(a.ended)
+	require.ErrorIs(t, a.err, errAbandoned)
+
+	m.t.addRemote(1, []string{"http://127.0.0.1:1"})
+	require.Error(t, m.t.peer(1).sendPiece(t.Context(), pieceHead{}, nil))
+}
+
+func TestNewLeaderReplacesATransfer(t *testing.T) {
+	a, b := transferPair(t, func(_ int64, next http.Handler, w http.ResponseWriter,
+		r *http.Request) {
+		next.ServeHTTP(w, r)
+	})
+	require.NoError(t, b.t.beginArrival(nil, snapshotTo(2), rand.Reader))
+	old := b.t.arrival.Load()
+	_, err := b.t.endArrival(t.Context(), &raftpb.Message{})
+	require.ErrorIs(t, err, errOutdated)
+	require.NoError(t, a.sendFile([]byte("file")))
+	require.ErrorIs(t, old.err, errReplaced)
+	require.ErrorContains(t, a.t.peer(2).sendPiece(t.Context(), pieceHead{ID: old.id}, nil),
+		"unknown transfer")
+}
