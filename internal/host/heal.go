@@ -27,7 +27,7 @@ func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer) 
 	if v.Corrupt(h.cfg.MemberID) {
 		return wire.ErrCorrupt
 	}
-	image, err := snapshot.Plan(ctx, pacedView{records, h.life.stop}, snapshot.Options{All: true})
+	image, err := snapshot.Plan(ctx, h.paced(records), snapshot.Options{All: true})
 	if err != nil {
 		return err
 	}

@@ -172,6 +172,7 @@ type Host struct {
 	transport Transport
 	tickets   sync.Pool // of *ticket
 	life      *lifecycle
+	reads     atomic.Uint64 // counts the reads that have waited for the leader
 
 	// The ways to the four goroutines. Their mailboxes are bounded by what is under way: one item
 	// for each job that the replica has handed out, and one for each caller that waits.

@@ -7,27 +7,41 @@ import (
 )
 
 const (
-	// A snapshot is laid out and sent in pieces with pauses, so that it leaves room for what
-	// clients ask for.
-	pieceBytes = 64 << 10
-	pieceRest  = 3 // pauses take so many times as long as the pieces before them, up to maxRest
+	// A snapshot is laid out and sent in pieces. While clients are active, a pause follows each
+	// piece. It is as long as the piece took, up to maxRest.
+	pieceBytes = 1 << 20
 	maxRest    = 5 * time.Millisecond
+	// Clients count as active for so long after a request.
+	activeFor = 20 * time.Millisecond
 )
 
 // pacedView pauses now and then while a whole database is read, so that clients' requests are not
 // delayed.
 type pacedView struct {
 	engine.View
-	quit <-chan struct{}
+	quit     <-chan struct{}
+	requests func() uint64 // changes with each write and each linearizable read
+}
+
+func (h *Host) paced(v engine.View) pacedView {
+	return pacedView{v, h.life.stop, func() uint64 { return h.View().Applied + h.reads.Load() }}
 }
 
 // Scan implements engine.View.
 func (u pacedView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
 	began, read := time.Now(), 0
+	seen, activeUntil := u.requests(), began
 	var stopped error
 	err := u.View.Scan(s, lo, hi, func(key, value []byte) bool {
 		if read += len(key) + len(value); read >= pieceBytes {
-			if !u.rest(time.Since(began)) {
+			now, pause := time.Now(), time.Duration(0)
+			if n := u.requests(); n != seen {
+				seen, activeUntil = n, now.Add(activeFor)
+			}
+			if now.Before(activeUntil) {
+				pause = min(now.Sub(began), maxRest)
+			}
+			if !u.rest(pause) {
 				stopped = ErrStopping
 				return false
 			}
@@ -41,9 +55,9 @@ func (u pacedView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte
 	return err
 }
 
-// rest pauses after work that has taken a while, and reports whether to go on.
-func (u pacedView) rest(took time.Duration) bool {
-	t := time.NewTimer(min(pieceRest*took, maxRest))
+// rest pauses, and reports whether to go on.
+func (u pacedView) rest(pause time.Duration) bool {
+	t := time.NewTimer(pause)
 	defer t.Stop()
 	select {
 	case <-u.quit:

@@ -63,7 +63,7 @@ func (h *Host) sendSnapshot(m *raftpb.Message) {
 func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View) {
 	h.transport.SendSnapshot(replica.SnapshotMessage(m, v), func(w io.Writer) error {
 		defer records.Release()
-		image, err := snapshot.Plan(context.Background(), pacedView{records, h.life.stop},
+		image, err := snapshot.Plan(context.Background(), h.paced(records),
 			snapshot.Options{All: true})
 		if err != nil {
 			return err

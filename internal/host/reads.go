@@ -14,6 +14,7 @@ func (h *Host) Read(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	h.reads.Add(1)
 	t := h.ticket()
 	if !h.loopBox.put(readRequest{t}) {
 		return wire.ErrStopped

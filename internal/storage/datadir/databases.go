@@ -249,7 +249,7 @@ func (d *Databases) load(ctx context.Context, file, name string) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(f.Load(ctx, yielding.Wrap(eng), nil), eng.Close())
+	err = errors.Join(f.Load(ctx, eng, nil), eng.Close())
 	if err != nil {
 		return errors.Join(err, d.fs.RemoveAll(tmp))
 	}

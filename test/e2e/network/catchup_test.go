@@ -169,7 +169,7 @@ func takeIn(image string) error {
 	if err != nil {
 		return err
 	}
-	if err := f.Load(context.Background(), yielding.Wrap(eng), nil); err != nil {
+	if err := f.Load(context.Background(), eng, nil); err != nil {
 		return err
 	}
 	_, err = machine.Open(machine.Config{}, yielding.Wrap(eng))
