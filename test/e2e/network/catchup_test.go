@@ -92,6 +92,10 @@ func TestCatchUpBySnapshot(t *testing.T) {
 			}, patience, 5*time.Millisecond)
 			lasted = append(lasted, time.Since(began))
 		}), .99))
+		// Until the follower has caught up, the leader keeps entries for it. It would then need no
+		// snapshot in the next round.
+		behind.Await()
+		s.Agree()
 		behind.Kill()
 	}
 	behind.Start()
