@@ -3,6 +3,7 @@ package single
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -225,7 +226,10 @@ func ask(t *testing.T, conn *grpc.ClientConn, method string, r rule, token strin
 	st, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
 		method)
 	require.NoError(t, err)
-	require.NoError(t, st.SendMsg(&body))
+	// io.EOF means that the member has rejected the call already. RecvMsg has the reason.
+	if err := st.SendMsg(&body); err != nil {
+		require.ErrorIs(t, err, io.EOF)
+	}
 	if method != pb.Watch_Watch_FullMethodName && method != pb.Lease_LeaseKeepAlive_FullMethodName {
 		require.NoError(t, st.CloseSend())
 	}
