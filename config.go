@@ -368,7 +368,7 @@ func DefaultConfig() Config {
 		MaxTxnOps:             128,
 		MaxRequestBytes:       1.5 * 1024 * 1024,
 		MaxConcurrentStreams:  100_000,
-		RPCServer:             rpcStandard,
+		RPCServer:             rpcLean,
 		KeepaliveMinTime:      5 * time.Second,
 		KeepaliveInterval:     2 * time.Hour,
 		KeepaliveTimeout:      20 * time.Second,

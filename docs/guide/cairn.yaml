@@ -157,9 +157,9 @@
 # Maximum number of concurrent gRPC streams on a connection.
 #max-concurrent-streams: 100000
 
-# The gRPC server. standard: that of grpc-go. lean: cairn's own, which is new and needs less CPU
-# time. A member with distributed tracing always uses standard.
-#rpc-server: standard
+# The gRPC server. lean: cairn's own. standard: that of grpc-go, which needs more CPU time. A member
+# with distributed tracing always uses standard.
+#rpc-server: lean
 
 # Minimum time between pings from a gRPC client. Clients that ping more often are disconnected.
 #grpc-keepalive-min-time: 5000000000 # 5s

@@ -143,7 +143,7 @@ func (t *table) limits(c *cairn.Config) {
 	t.add("max-concurrent-streams", count(&c.MaxConcurrentStreams, 32),
 		"Maximum number of concurrent gRPC streams on a connection.")
 	t.add("rpc-server", text(&c.RPCServer),
-		"The gRPC server. standard: that of grpc-go. lean: cairn's own, which is new and needs less CPU time. "+
+		"The gRPC server. lean: cairn's own. standard: that of grpc-go, which needs more CPU time. "+
 			"A member with distributed tracing always uses standard.")
 	t.add("grpc-keepalive-min-time", duration(&c.KeepaliveMinTime),
 		"Minimum time between pings from a gRPC client. Clients that ping more often are disconnected.")
