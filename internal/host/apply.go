@@ -5,6 +5,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // applyWork is a job of the replica, or a function to run between two batches.
@@ -88,7 +89,7 @@ func (h *Host) apply(
 	if !h.cfg.Sabotage.DropTreeEvents {
 		h.paths.Publish(eff.Events)
 	}
-	h.cfg.Metrics.Events.Add(float64(len(eff.Changes)))
+	h.cfg.Metrics.Events.Add(float64(wire.CountChanges(eff.Changes)))
 	h.tellSessions(eff.Sessions)
 	h.effective.reach(v.Applied)
 	answers = h.shared.Claim(eff.Results, answers)

@@ -17,8 +17,8 @@ const (
 )
 
 // indexKeeper does the work on the index that no request waits for, in small steps between the
-// batches of the applier: it reads values into memory after a start, and it saves the index for
-// the next start.
+// batches of the applier: it frees the values of large deletions, reads values into memory after a
+// start, and saves the index for the next start.
 type indexKeeper struct {
 	host   *Host
 	pause  <-chan time.Time // nil unless the next save has to wait

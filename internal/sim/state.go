@@ -45,10 +45,7 @@ func (s *effectHashes) add(eff *machine.Effects) {
 		s.result(&eff.Results[i])
 	}
 	for i := range eff.Changes {
-		c := &eff.Changes[i]
-		s.changes = hashStrings(hashInts(s.changes, c.Rev.Main, c.Rev.Sub), string(c.KV))
-		// The observers check the previous value itself.
-		s.changes = hashInts(s.changes, int64(len(c.Prev.Fields().Value)+c.PrevEvicted))
+		s.change(&eff.Changes[i])
 	}
 	for _, e := range eff.Events {
 		s.events = hashEvent(s.events, e)
@@ -63,6 +60,18 @@ func (s *effectHashes) add(eff *machine.Effects) {
 	for _, cc := range eff.Conf {
 		s.conf = hashStrings(s.conf, string(marshalConf(cc)))
 	}
+}
+
+func (s *effectHashes) change(c *wire.Change) {
+	if c.Many != nil {
+		for one := range c.Many.Changes {
+			s.change(&one)
+		}
+		return
+	}
+	s.changes = hashStrings(hashInts(s.changes, c.Rev.Main, c.Rev.Sub), string(c.KV))
+	// The observers check the previous value itself.
+	s.changes = hashInts(s.changes, int64(len(c.Prev.Fields().Value)+c.PrevEvicted))
 }
 
 func hashEvent(h uint64, e *v2tree.Event) uint64 {

@@ -112,10 +112,9 @@ func (h *Hub) Publish(rev int64, changes []wire.Change) {
 // revision passes the changes of one revision to the streams. A stream gets either all changes of a
 // revision or none.
 func (h *Hub) revision(changes []wire.Change) {
-	big := len(changes) > h.big
+	big := len(changes) > h.big || wire.CountChanges(changes) > len(changes)
 	for i := range changes {
 		c := &changes[i]
-		key := c.KV.Key()
 		var ev *Event
 		push := func(s *sub) {
 			if s.stream.lagging() {
@@ -130,10 +129,36 @@ func (h *Hub) revision(changes []wire.Change) {
 			}
 			s.stream.push(s, ev)
 		}
+		if c.Many != nil {
+			h.eachWithin(c.Many, push)
+			continue
+		}
+		key := c.KV.Key()
 		for _, s := range h.keys[key] {
 			push(s)
 		}
 		h.ranges.each(key, push)
+	}
+}
+
+// eachWithin calls fn at least for every range that has a key of a deletion.
+func (h *Hub) eachWithin(d *wire.Deletion, fn func(*sub)) {
+	overlapping := func(subs []*sub) {
+		for _, s := range subs {
+			if s.r.Overlaps(d.Range) {
+				fn(s)
+			}
+		}
+	}
+	overlapping(h.ranges.subs)
+	if d.Keys < len(h.keys) {
+		for c := range d.Changes {
+			overlapping(h.keys[c.KV.Key()])
+		}
+		return
+	}
+	for _, subs := range h.keys {
+		overlapping(subs)
 	}
 }
 

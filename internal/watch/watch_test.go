@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -40,7 +41,7 @@ func (k *keyspace) KV() mvcc.View {
 
 func newKeyspace(t *testing.T) *keyspace {
 	eng := mem.New()
-	store, err := mvcc.Open(eng, nil)
+	store, err := mvcc.Options{LargeDeletion: 3}.Open(eng, nil)
 	require.NoError(t, err)
 	k := &keyspace{t: t, eng: eng, store: store, view: store.View()}
 	k.hub = NewHub(k, 1)
@@ -56,7 +57,13 @@ func (k *keyspace) tx(f func(b engine.Batch)) {
 	changes := k.store.TakeChanges()
 	k.mu.Lock()
 	k.view = k.store.View()
-	k.all = append(k.all, changes...)
+	for _, c := range changes {
+		if c.Many != nil {
+			k.all = slices.AppendSeq(k.all, c.Many.Changes)
+		} else {
+			k.all = append(k.all, c)
+		}
+	}
 	k.mu.Unlock()
 	k.hub.Publish(k.store.Rev(), changes)
 }
@@ -501,5 +508,28 @@ func TestRangeIndex(t *testing.T) {
 			got[s] = true
 		})
 		require.Equal(t, want, got)
+	}
+}
+
+// A large deletion reaches watchers of single keys, whether there are more of them than keys or
+// fewer.
+func TestLargeDeletion(t *testing.T) {
+	for _, others := range []int{0, 10} {
+		k := newKeyspace(t)
+		for _, key := range []string{"a", "b", "c", "d"} {
+			k.put(key, "old")
+		}
+		c := k.connect(Config{})
+		for i := range others {
+			c.stream.Create(Create{Range: wire.One(fmt.Sprint("z", i))})
+			c.next()
+		}
+		c.stream.Create(Create{Range: wire.One("c"), PrevKV: true})
+		c.next()
+		k.delete(wire.Range{Lo: "a", Hi: "e"})
+		events := c.next().Events
+		require.Len(t, events, 1)
+		require.Equal(t, "DELETE c old",
+			fmt.Sprintf("%v %s %s", events[0].Type, events[0].Kv.Key, events[0].PrevKv.Value))
 	}
 }

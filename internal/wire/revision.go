@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 )
 
 var (
@@ -132,6 +133,27 @@ type Change struct {
 	Prev KV // the previous record, "" if the key did not exist or if PrevEvicted is set
 	// PrevEvicted is the size of the previous value, if that is only on the disk.
 	PrevEvicted int
+	// If Many is set, the change stands for many, and has no records. Rev is that of the first one.
+	// Watchers read such a revision from history, which has each change.
+	Many *Deletion
+}
+
+// Deletion is the deletion of so many keys that a list of them would keep other writes waiting.
+type Deletion struct {
+	Range   Range
+	Keys    int
+	Changes iter.Seq[Change] // one for each key
+}
+
+// CountChanges returns how many changes of single keys a list stands for.
+func CountChanges(changes []Change) int {
+	n := len(changes)
+	for i := range changes {
+		if many := changes[i].Many; many != nil {
+			n += many.Keys - 1
+		}
+	}
+	return n
 }
 
 // Deleted reports whether the change is a deletion.

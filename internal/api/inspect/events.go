@@ -104,6 +104,10 @@ func (f *feed) Published(rev int64, changes []wire.Change) {
 		f.reset(first - 1)
 	}
 	for i := range changes {
+		if changes[i].Many != nil {
+			f.reset(rev)
+			return
+		}
 		c := changeOf(&changes[i], now)
 		c.key = strings.Clone(c.key) // the record may be large
 		f.changes = append(f.changes, c)

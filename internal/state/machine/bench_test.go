@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"iter"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,8 +22,9 @@ func (nowhere) Commit(engine.Batch) error { return nil }
 
 type nowhereBatch struct{ engine.Batch }
 
-func (nowhereBatch) Set(engine.Space, []byte, []byte)         {}
-func (nowhereBatch) DeleteRange(engine.Space, []byte, []byte) {}
+func (nowhereBatch) Set(engine.Space, []byte, []byte)               {}
+func (nowhereBatch) SetAll(engine.Space, iter.Seq2[[]byte, []byte]) {}
+func (nowhereBatch) DeleteRange(engine.Space, []byte, []byte)       {}
 
 // BenchmarkPut applies puts with and without request IDs, 64 at a time.
 func BenchmarkPut(b *testing.B) {

@@ -231,9 +231,7 @@ func (m *Machine) deleteRange(d *wire.DeleteRequest) (deleted int64, prevs []wir
 		prevs = res.KVs
 	}
 	deleted = m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End), func(prev mvcc.Entry) {
-		if id := prev.LeaseID(); id != 0 {
-			m.leases.Detach(id, prev.Key())
-		}
+		m.leases.Detach(prev.LeaseID(), prev.Key())
 	})
 	return deleted, prevs, nil
 }

@@ -46,23 +46,31 @@ func (m *Machine) CompactionHash() func() (KVHash, error) {
 func (m *Machine) Compacted() int64 { return m.kv.Finished() }
 
 // IndexDue reports whether IndexStep has something to do.
-func (m *Machine) IndexDue(maySave bool) bool { return m.kv.Warming() || maySave && m.kv.SaveDue() }
+func (m *Machine) IndexDue(maySave bool) bool {
+	return m.kv.Sweeping() || m.kv.Warming() || maySave && m.kv.SaveDue()
+}
 
 // savesPerRead is how many keys are saved in the time in which one value is read into memory.
 const savesPerRead = 8
 
-// IndexStep first reads the values into memory that Open has left on the disk, about n at once.
-// Later calls save the index, which makes the next Open fast. saved reports that this is complete.
+// IndexStep works on about n keys. First it frees the values of large deletions. Then it reads the
+// values into memory that Open has left on the disk. Later calls save the index, which makes the
+// next Open fast. saved reports that this is complete.
 func (m *Machine) IndexStep(n int) (saved bool, err error) {
-	if !m.kv.Warming() {
+	switch {
+	case m.kv.Sweeping():
+		m.kv.Sweep(n)
+		m.publish() // the old view holds the values
+	case m.kv.Warming():
+		err = m.kv.Warm(n)
+		// After each view, the index has to copy the nodes that it changes.
+		if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
+			m.publish()
+		}
+	default:
 		b := m.eng.NewBatch()
 		saved = m.kv.Save(b, savesPerRead*n)
-		return saved, m.eng.Commit(b)
+		err = m.eng.Commit(b)
 	}
-	err = m.kv.Warm(n)
-	// After each view, the index has to copy the nodes that it changes.
-	if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
-		m.publish()
-	}
-	return false, err
+	return saved, err
 }

@@ -153,6 +153,8 @@ func (a *arena) release(kv wire.KV) {
 	a.look(id)
 }
 
+func released(kv wire.KV) bool { return headerOf(kv).slab == 0 }
+
 // headerOf returns the header of a record of the arena.
 func headerOf(kv wire.KV) *header {
 	return (*header)(unsafe.Add(unsafe.Pointer(unsafe.StringData(string(kv))), -headerSize))
@@ -191,7 +193,7 @@ func (a *arena) look(id uint32) {
 // the next record.
 func visit(buf []byte, at int, fn func(wire.KV)) (next int) {
 	size := int(binary.NativeEndian.Uint32(buf[at+4:]))
-	if kv := wire.KV(wire.BytesString(buf[at+headerSize:][:size])); headerOf(kv).slab != 0 {
+	if kv := wire.KV(wire.BytesString(buf[at+headerSize:][:size])); !released(kv) {
 		fn(kv)
 	}
 	return at + footprint(size)

@@ -74,6 +74,10 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 	if len(s.physical) == 0 {
 		return 0, true, nil
 	}
+	if s.Sweeping() {
+		s.Sweep(n)
+		return 0, false, nil
+	}
 	c := &s.physical[0]
 	if !c.begun {
 		c.begun = true

@@ -44,7 +44,7 @@ type loaded struct {
 // loadIndex makes the index from a saved one, which may be the zero value, and the records behind
 // it. If it succeeds, it calls attach, unless that is nil, for every live key with a lease.
 func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)) error {
-	s.index, s.records = newTree(), newArena(s.opts.Memory)
+	s.index, s.records = newTree(&s.records), newArena(s.opts.Memory)
 	s.rev, s.stored, s.unsaved = max(saved.rev, 1), 0, 0
 	l := loader{store: s, index: builder{tree: &s.index}}
 	var from []byte
@@ -119,7 +119,7 @@ func (l *loader) emit(it item, f *wire.Fields) {
 		return
 	}
 	evicted := evictedOf(it.kv)
-	l.index.add(it, weigh(len(f.Key), len(f.Value)+evicted))
+	l.index.add(it, weigh(len(f.Key), len(f.Value)+evicted, f.LeaseID))
 	if evicted > 0 {
 		l.ages.add(max(f.ModRevision, 0), len(it.kv)+evicted)
 	}

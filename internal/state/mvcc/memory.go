@@ -55,13 +55,17 @@ func (s *Store) FreeMemory(n int) {
 // replace lets the index refer to another form of the same record.
 func (s *Store) replace(old, kv wire.KV) {
 	s.index.update(kv.Key(), func(it item) (item, weight) {
-		if !sameRecord(it.kv, old) {
+		switch {
+		case sameRecord(it.kv, old):
+			it.kv = kv
+			s.records.release(old)
+		case released(old): // it was below a mark, which update has removed
+			s.records.release(kv)
+		default:
 			panic("mvcc: a record that the index does not refer to was not released")
 		}
-		it.kv = kv
 		return it, weight{}
 	})
-	s.records.release(old)
 }
 
 // warming brings the newest values back into memory after a start.

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sort"
@@ -80,7 +81,8 @@ type pair struct {
 
 func newPair(t *testing.T, seed uint64) *pair {
 	eng := mem.New()
-	opts := Options{Memory: []int64{0, 1, 6000}[seed%3], SaveAfter: 20}
+	opts := Options{Memory: []int64{0, 1, 6000}[seed%3], SaveAfter: 20,
+		LargeDeletion: []int{0, 2}[seed%2]}
 	s, err := opts.Open(eng, nil)
 	require.NoError(t, err)
 	return &pair{t: t, opts: opts, rng: rand.New(rand.NewPCG(seed, 1)), eng: eng, store: s,
@@ -130,6 +132,9 @@ func (p *pair) write() {
 		p.model.rev++
 	}
 	for _, c := range p.store.TakeChanges() {
+		if c.Many != nil {
+			break // checkHistory checks what watchers get
+		}
 		want := p.model.at(c.KV.Key(), before)
 		if c.KV.Fields().CreateRevision == c.Rev.Main {
 			want = ""
@@ -336,6 +341,7 @@ func (p *pair) checkHistory(v View) {
 
 // checkArena compares the arena's live records with the index.
 func (p *pair) checkArena() {
+	p.store.Sweep(math.MaxInt)
 	want := map[uint32]int{}
 	a := &p.store.records
 	p.store.index.root.ascend(wire.Range{}, false, func(it *item) bool {
@@ -558,8 +564,8 @@ func TestEngineFailureIsPassedOn(t *testing.T) {
 // TestTreeCountsAndOrder compares the index with a sorted slice, with many keys and removals.
 func TestTreeCountsAndOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
-	tr := newTree()
 	records := newArena(1 << 30)
+	tr := newTree(&records)
 	alive := map[string]bool{}
 	dead := map[string]bool{}
 	sizes := map[string]int64{}
@@ -583,7 +589,7 @@ func TestTreeCountsAndOrder(t *testing.T) {
 				f := wire.Fields{Key: k, Value: value, CreateRevision: 1, ModRevision: int64(i + 2),
 					Version: 1}
 				return old.successor(records.make(&f, 0), wire.Rev{Main: int64(i + 2)}),
-					weigh(len(k), len(value))
+					weigh(len(k), len(value), 0)
 			})
 			alive[k] = true
 			sizes[k] = int64(len(k) + len(value))

@@ -39,6 +39,7 @@ type Store struct {
 	saving  *saving // nil unless a save is under way
 	unsaved int64   // effort to read the records behind the saved index
 	warming warming
+	unswept []wire.Range // of large deletions; the index has no marks outside of them
 
 	sub         int64 // number of changes in the open transaction
 	changes     []wire.Change
@@ -54,6 +55,9 @@ type Options struct {
 	// SaveAfter is the least number of new records for which the index is saved. 0 stands for
 	// 50,000, which a start reads in a tenth of a second.
 	SaveAfter int64
+	// LargeDeletion is the number of keys from which a deletion does not visit them. 0 stands for
+	// 4096, which take about 4 ms.
+	LargeDeletion int
 
 	chunk int // bytes of records that a start sorts at once; 0 stands for 8 MiB
 	// unmerged is the size of sorted records from which a start merges them before the end. Until
@@ -65,6 +69,7 @@ type Options struct {
 // order of keys.
 func (o Options) Open(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
 	o.Memory, o.SaveAfter = cmp.Or(o.Memory, 1<<30), cmp.Or(o.SaveAfter, 50_000)
+	o.LargeDeletion = max(cmp.Or(o.LargeDeletion, 4096), 2)
 	o.chunk, o.unmerged = cmp.Or(o.chunk, 8<<20), cmp.Or(o.unmerged, 384<<20)
 	s := &Store{eng: eng, opts: o, id: new(byte), compactRev: -1, finished: -1}
 	if err := s.load(attach); err != nil {
@@ -93,11 +98,11 @@ func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev Entry)
 	s.index.update(wire.BytesString(key), func(old item) (item, weight) {
 		f := wire.Fields{Key: wire.BytesString(key), Value: wire.BytesString(value),
 			CreateRevision: c.Rev.Main, ModRevision: c.Rev.Main, Version: 1, LeaseID: lease}
-		delta := weigh(len(key), len(value))
+		delta := weigh(len(key), len(value), lease)
 		if prev = live(old, old.kv != ""); prev != "" {
 			o := prev.Meta()
 			f.CreateRevision, f.Version = o.CreateRevision, o.Version+1
-			delta = weight{bytes: int64(len(value) - o.ValueSize)}
+			delta.sub(weigh(len(key), o.ValueSize, o.LeaseID))
 		}
 		if f.CreateRevision != c.Rev.Main {
 			s.setPrev(&c, &old)
@@ -125,46 +130,60 @@ func (s *Store) write(b engine.Batch, c *wire.Change, deleted bool) {
 		s.changes = make([]wire.Change, 0, s.lastChanges)
 	}
 	s.changes = append(s.changes, *c)
-	s.made++
-	s.stored++
-	s.unsaved += int64(effort(len(c.KV)))
+	s.countRecords(1, effort(len(c.KV)))
+}
+
+// countRecords counts new records, and the effort to read them.
+func (s *Store) countRecords(n, effort int) {
+	s.made += int64(n)
+	s.stored += int64(n)
+	s.unsaved += int64(effort)
+}
+
+// asPrev returns a record of the arena as the fields Prev and PrevEvicted of a change.
+func asPrev(kv wire.KV) (prev wire.KV, evicted int) {
+	if evicted = evictedOf(kv); evicted > 0 {
+		return "", evicted
+	}
+	return kv, 0
 }
 
 // setPrev gives a change the record that a live key had before the transaction. Watchers get it as
 // the previous record, also if the transaction changes the key twice.
 func (s *Store) setPrev(c *wire.Change, it *item) {
 	if it.kv.ModRevision() < c.Rev.Main {
-		if c.PrevEvicted = evictedOf(it.kv); c.PrevEvicted == 0 {
-			c.Prev = it.kv
-		}
+		c.Prev, c.PrevEvicted = asPrev(it.kv)
 		return
 	}
 	// The key was already changed in this transaction. Its first change has the record.
 	key := it.kv.Key()
 	for i := len(s.changes) - 1; i >= 0 && s.changes[i].Rev.Main == c.Rev.Main; i-- {
-		if first := &s.changes[i]; first.KV.Key() == key {
+		if first := &s.changes[i]; first.Many == nil && first.KV.Key() == key {
 			c.Prev, c.PrevEvicted = first.Prev, first.PrevEvicted
 		}
 	}
 }
 
-// Delete deletes the live keys of r in the open transaction, in ascending order. It calls fn,
-// unless it is nil, with each deleted entry.
-func (s *Store) Delete(b engine.Batch, r wire.Range, fn func(prev Entry)) (deleted int64) {
+// Delete deletes the live keys of r in the open transaction, in ascending order. It calls leased,
+// unless it is nil, with each deleted entry that has a lease.
+func (s *Store) Delete(b engine.Batch, r wire.Range, leased func(Entry)) (deleted int64) {
 	n := s.index.root.count(r)
 	if n == 0 {
 		return 0
+	}
+	if n >= s.opts.LargeDeletion && len(s.unswept) < maxUnswept {
+		s.deleteLarge(b, r, n, leased)
+		return int64(n)
 	}
 	s.changes = slices.Grow(s.changes, n)
 	s.index.updateLive(r, func(it *item) bool {
 		c, prev := wire.Change{Rev: s.nextRev()}, it.kv
 		s.setPrev(&c, it)
-		c.KV = s.records.make(&wire.Fields{Key: prev.Key()}, c.Rev.Sub)
-		s.records.release(prev)
-		*it = it.successor(c.KV, c.Rev)
+		*it = s.index.deleted(*it, c.Rev)
+		c.KV = it.kv
 		s.write(b, &c, true)
-		if fn != nil {
-			fn(Entry(prev))
+		if leased != nil && prev.LeaseID() != 0 {
+			leased(Entry(prev))
 		}
 		return true
 	})

@@ -75,22 +75,32 @@ func (it *item) successor(kv wire.KV, rev wire.Rev) item {
 
 // weight is the number of live keys, and the size of these keys and their values.
 type weight struct {
-	live  int
-	bytes int64
+	live   int
+	bytes  int64
+	leased int // live keys that have a lease
 }
 
 // weigh returns the weight of one live key with a value.
-func weigh(key, value int) weight { return weight{1, int64(key + value)} }
+func weigh(key, value int, lease int64) weight {
+	w := weight{live: 1, bytes: int64(key + value)}
+	if lease != 0 {
+		w.leased = 1
+	}
+	return w
+}
 
-func (w *weight) add(o weight) { w.live, w.bytes = w.live+o.live, w.bytes+o.bytes }
-func (w *weight) sub(o weight) { w.live, w.bytes = w.live-o.live, w.bytes-o.bytes }
+func (w *weight) add(o weight) {
+	*w = weight{w.live + o.live, w.bytes + o.bytes, w.leased + o.leased}
+}
+
+func (w *weight) sub(o weight) { w.add(weight{-o.live, -o.bytes, -o.leased}) }
 
 func (it *item) weight() weight {
 	if !it.live() {
 		return weight{}
 	}
 	f := it.kv.Fields()
-	return weigh(len(f.Key), len(f.Value)+evictedOf(it.kv))
+	return weigh(len(f.Key), len(f.Value)+evictedOf(it.kv), f.LeaseID)
 }
 
 type node struct {
@@ -104,6 +114,7 @@ type node struct {
 	// keys and children are only in inner nodes. keys[i] is above all keys of children[i], and not
 	// above any key of children[i+1]. Copies of a node share keys, so a change makes a new slice.
 	children []*node
+	mark     *mark // if it is set, all other fields are zero
 }
 
 func (n *node) leaf() bool { return n.children == nil }
@@ -154,11 +165,13 @@ func (n *node) lookup(key string, tag byte) int {
 
 // tree is the index for its writer. Only one goroutine may use it.
 type tree struct {
-	root  *node
-	epoch uint64
+	root     *node
+	epoch    uint64
+	records  *arena
+	borrowed bool // the nodes and their records belong to another tree
 }
 
-func newTree() tree { return tree{root: &node{epoch: 1}, epoch: 1} }
+func newTree(records *arena) tree { return tree{root: &node{epoch: 1}, epoch: 1, records: records} }
 
 // freeze returns the present root. Later changes copy its nodes first.
 func (t *tree) freeze() *node {
@@ -166,11 +179,19 @@ func (t *tree) freeze() *node {
 	return t.root
 }
 
+// own returns n in a form that the tree may change.
 func (t *tree) own(n *node) *node {
-	if n.epoch == t.epoch {
+	switch {
+	case n.epoch == t.epoch:
 		return n
+	case n.mark != nil:
+		return t.unmark(n.mark)
 	}
-	c := &node{epoch: t.epoch, weight: n.weight, tags: n.tags}
+	return n.copy(t.epoch)
+}
+
+func (n *node) copy(epoch uint64) *node {
+	c := &node{epoch: epoch, weight: n.weight, tags: n.tags}
 	if n.leaf() {
 		c.items = append(make([]item, 0, len(n.items)+1), n.items...)
 	} else {
@@ -186,8 +207,8 @@ func leafCap(n int) int { return min(n+4, maxLeaf+1) }
 
 // get returns the item of a key.
 func (n *node) get(key string) (item, bool) {
-	for !n.leaf() {
-		n = n.children[n.child(key)]
+	for n = n.withDeleted(); !n.leaf(); {
+		n = n.children[n.child(key)].withDeleted()
 	}
 	if i := n.lookup(key, tagOf(key)); i >= 0 {
 		return n.items[i], true
@@ -295,7 +316,7 @@ func (t *tree) splitInner(n *node, at int) (*node, string) {
 	return r, sep
 }
 
-// remove removes a deleted key from the index.
+// remove removes a deleted key from the index, which must have no marks.
 func (t *tree) remove(key string) {
 	if it, ok := t.root.get(key); !ok || it.live() {
 		return
@@ -474,6 +495,9 @@ func (n *node) bytesIn(r wire.Range) int64 {
 // ascend calls fn for the items of r in ascending order until fn returns false. With liveOnly it
 // skips subtrees without live keys; fn may still get deleted keys.
 func (n *node) ascend(r wire.Range, liveOnly bool, fn func(*item) bool) bool {
+	if !liveOnly {
+		n = n.withDeleted()
+	}
 	if n.leaf() {
 		i, _ := n.find(r.Lo)
 		for ; i < len(n.items); i++ {

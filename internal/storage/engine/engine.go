@@ -7,7 +7,10 @@
 // committed batches, never less than the last Flush and never half a batch.
 package engine
 
-import "errors"
+import (
+	"errors"
+	"iter"
+)
 
 // Errors that every engine returns for the same misuse.
 var (
@@ -73,6 +76,10 @@ type Importer interface {
 // reported by Commit, which then applies nothing.
 type Batch interface {
 	Set(s Space, key, value []byte)
+	// SetAll is Set for very many pairs in ascending order, whose keys the batch does not change
+	// otherwise. The engine may read them after Commit has returned, on another goroutine, and more
+	// than once. Then Len and Bytes do not count them, and a later call reports a mistake.
+	SetAll(s Space, pairs iter.Seq2[[]byte, []byte])
 	Delete(s Space, key []byte)
 	// DeleteRange deletes lo <= key < hi; a nil hi is the end of the space, a
 	// nil lo its start. An empty range deletes nothing.

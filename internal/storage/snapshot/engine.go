@@ -3,6 +3,7 @@ package snapshot
 import (
 	"bytes"
 	"errors"
+	"iter"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
@@ -79,8 +80,9 @@ func (r reader) Close() error { return nil }
 // noBatch takes changes that Commit then refuses.
 type noBatch struct{}
 
-func (noBatch) Set(engine.Space, []byte, []byte)         {}
-func (noBatch) Delete(engine.Space, []byte)              {}
-func (noBatch) DeleteRange(engine.Space, []byte, []byte) {}
-func (noBatch) Len() int                                 { return 0 }
-func (noBatch) Bytes() int                               { return 0 }
+func (noBatch) Set(engine.Space, []byte, []byte)               {}
+func (noBatch) Delete(engine.Space, []byte)                    {}
+func (noBatch) SetAll(engine.Space, iter.Seq2[[]byte, []byte]) {}
+func (noBatch) DeleteRange(engine.Space, []byte, []byte)       {}
+func (noBatch) Len() int                                       { return 0 }
+func (noBatch) Bytes() int                                     { return 0 }

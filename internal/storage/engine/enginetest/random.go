@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -98,6 +99,10 @@ func (w *workload) bounds() (lo, hi []byte) {
 
 // fill adds a few random changes to b and to m.
 func (w *workload) fill(b engine.Batch, m model) {
+	if w.rng.IntN(8) == 0 {
+		w.setAll(b, m)
+		return
+	}
 	for range w.rng.IntN(12) {
 		s := w.space()
 		switch n := w.rng.IntN(20); {
@@ -115,6 +120,23 @@ func (w *workload) fill(b engine.Batch, m model) {
 			m.delRange(s, lo, hi)
 		}
 	}
+}
+
+// setAll adds pairs that take a while to read, so that the next calls come before their end.
+func (w *workload) setAll(b engine.Batch, m model) {
+	s, pairs := w.space(), map[string][]byte{}
+	for range w.rng.IntN(20) {
+		k, v := string(w.key()), w.value()
+		pairs[k], m[string(byte(s))+k] = v, string(v)
+	}
+	b.SetAll(s, func(yield func(key, value []byte) bool) {
+		for _, k := range slices.Sorted(maps.Keys(pairs)) {
+			if !yield([]byte(k), pairs[k]) {
+				return
+			}
+		}
+		time.Sleep(time.Millisecond)
+	})
 }
 
 func testMetamorphic(t *testing.T, h Harness) {

@@ -1,6 +1,10 @@
 package mem
 
-import "github.com/cairn-kv/cairn/internal/storage/engine"
+import (
+	"iter"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+)
 
 type kind uint8
 
@@ -74,3 +78,10 @@ func (b *batch) Len() int { return len(b.changes) }
 
 // Bytes implements engine.Batch.
 func (b *batch) Bytes() int { return b.bytes }
+
+// SetAll implements engine.Batch.
+func (b *batch) SetAll(s engine.Space, pairs iter.Seq2[[]byte, []byte]) {
+	for key, value := range pairs {
+		b.Set(s, key, value)
+	}
+}

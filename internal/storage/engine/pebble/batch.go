@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"bytes"
+	"iter"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -11,11 +12,18 @@ import (
 // batch writes its changes straight into pebble's form. It is owned by the
 // goroutine that fills it, until Commit.
 type batch struct {
-	owner *Engine
-	b     *pebble.Batch
-	len   int
-	bytes int
-	err   error
+	owner  *Engine
+	b      *pebble.Batch
+	len    int
+	bytes  int
+	err    error
+	series []series // are not in b yet
+}
+
+// series is a call of SetAll.
+type series struct {
+	space engine.Space
+	pairs iter.Seq2[[]byte, []byte]
 }
 
 func (b *batch) ok(s engine.Space, size int) bool {
@@ -56,6 +64,28 @@ func (b *batch) Set(s engine.Space, key, value []byte) {
 	copy(op.Key[1:], key)
 	copy(op.Value, value)
 	b.finish(op.Finish())
+}
+
+// SetAll implements engine.Batch.
+func (b *batch) SetAll(s engine.Space, pairs iter.Seq2[[]byte, []byte]) {
+	b.series = append(b.series, series{s, pairs})
+}
+
+// eachStart calls fn with the lowest key of each change and of each series.
+func (b *batch) eachStart(fn func(s engine.Space, key []byte)) {
+	for _, x := range b.series {
+		for key := range x.pairs {
+			fn(x.space, key)
+			break
+		}
+	}
+	for r := b.b.Reader(); ; {
+		_, key, _, ok, _ := r.Next() // pebble itself has encoded the changes
+		if !ok {
+			return
+		}
+		fn(engine.Space(key[0]), key[1:])
+	}
 }
 
 // Delete implements engine.Batch.

@@ -6,6 +6,7 @@
 package pebble
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -22,8 +23,8 @@ import (
 var ErrLocked = errors.New("directory is in use by another process")
 
 // Engine is an engine.Engine in one directory. Any goroutine may use it. The
-// goroutines behind it (at most one writing a table, two merging tables and one
-// asking for that) end with Close.
+// goroutines behind it (at most one writing a table, two merging tables, one
+// asking for that, and one for the backlog) end with Close.
 type Engine struct {
 	db    *pebble.DB
 	cache *pebble.Cache
@@ -44,6 +45,7 @@ type Engine struct {
 	flushMu      sync.Mutex    // one Flush at a time
 	flushed      uint64        // batches known durable; guarded by flushMu
 	size         sizer
+	backlog      backlog
 	defragmenter defragmenter
 }
 
@@ -64,7 +66,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 		return nil, fmt.Errorf("engine: %s: %w (%v)", dir, ErrLocked, err)
 	}
 	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{})}
-	e.idle.L = &e.mu
+	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
 	e.fail = newFailure(func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -155,11 +157,33 @@ func (e *Engine) Commit(eb engine.Batch) error {
 	if err := e.enter(); err != nil {
 		return err
 	}
-	defer e.leave()
-	if b.b == nil {
-		return b.err
+	if err := cmp.Or(b.err, e.fail.err()); err != nil {
+		e.leave()
+		return err
 	}
+	taken, start, err := e.backlog.add(b)
+	if start {
+		go func() {
+			defer e.leave()
+			e.backlog.applyAll(e.apply)
+		}()
+		return nil
+	}
+	defer e.leave()
+	if taken || err != nil {
+		return err
+	}
+	return e.apply(b)
+}
+
+// apply gives a batch to pebble.
+func (e *Engine) apply(b *batch) error {
 	defer b.b.Close()
+	for _, x := range b.series {
+		for key, value := range x.pairs {
+			b.Set(x.space, key, value)
+		}
+	}
 	if b.err != nil {
 		return b.err
 	}
@@ -183,6 +207,9 @@ func (e *Engine) Get(s engine.Space, key []byte) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	defer e.leave()
+	if err := e.backlog.awaitUpTo(s, key); err != nil {
+		return nil, false, err
+	}
 	return e.get(e.db, s, key)
 }
 
@@ -192,6 +219,9 @@ func (e *Engine) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) 
 		return err
 	}
 	defer e.leave()
+	if err := e.backlog.awaitUpTo(s, hi); err != nil {
+		return err
+	}
 	return e.scan(e.db, s, lo, hi, true, fn)
 }
 
@@ -202,6 +232,9 @@ func (e *Engine) Flush() error {
 		return err
 	}
 	defer e.leave()
+	if err := e.backlog.await(); err != nil {
+		return err
+	}
 	e.flushMu.Lock()
 	defer e.flushMu.Unlock()
 	target := e.committed.Load()

@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"sync/atomic"
 
@@ -15,6 +16,7 @@ import (
 type view struct {
 	owner    *Engine
 	snap     *pebble.Snapshot
+	err      error // why there is no snap
 	released atomic.Bool
 	refs     atomic.Int64 // one of the holder, one of each call inside
 }
@@ -27,6 +29,10 @@ func (e *Engine) View() engine.View {
 		return v
 	}
 	defer e.leave()
+	if v.err = e.backlog.await(); v.err != nil {
+		v.released.Store(true)
+		return v
+	}
 	v.snap = e.db.NewSnapshot()
 	v.refs.Store(1)
 	e.mu.Lock()
@@ -43,7 +49,7 @@ func (v *view) enter() error {
 		n := v.refs.Load()
 		if n == 0 || v.released.Load() {
 			v.owner.leave()
-			return engine.ErrReleased
+			return cmp.Or(v.err, engine.ErrReleased)
 		}
 		if v.refs.CompareAndSwap(n, n+1) {
 			return nil

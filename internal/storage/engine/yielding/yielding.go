@@ -6,6 +6,7 @@ package yielding
 
 import (
 	"context"
+	"iter"
 	"runtime"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -91,4 +92,8 @@ func (b *batch) Set(s engine.Space, key, value []byte) {
 func (b *batch) Delete(s engine.Space, key []byte) {
 	b.step()
 	b.Batch.Delete(s, key)
+}
+
+func (b *batch) SetAll(s engine.Space, pairs iter.Seq2[[]byte, []byte]) {
+	b.Batch.SetAll(s, func(yield func(k, v []byte) bool) { pairs(yielding(yield)) })
 }

@@ -1,0 +1,176 @@
+package mvcc
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// A large deletion takes effect at once, but does not visit its keys. It replaces each subtree
+// within its range by a mark, which looks like an empty leaf. Sweep later turns the marks into
+// tombstones. A reader of history, or a writer, that comes to a mark first does that itself. The
+// engine gets the tombstones from the index as it was before the deletion.
+
+// mark says that all keys of a subtree are deleted.
+type mark struct {
+	was   *node    // the subtree before the deletion
+	first wire.Rev // of the tombstone of its first live key; the others follow in order
+}
+
+// maxUnswept bounds Store.unswept. Further deletions visit their keys.
+const maxUnswept = 64
+
+// deleteLarge is Delete for a range with many live keys.
+func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int, leased func(Entry)) {
+	before, first := s.index.freeze(), wire.Rev{Main: s.rev + 1, Sub: s.sub}
+	if leased != nil {
+		before.eachLeased(r, leased)
+	}
+	next := first
+	s.index.root = s.index.markRange(before, wire.Range{}, r, &next)
+	s.sub = next.Sub
+	s.unswept = append(s.unswept, r)
+
+	changes := before.deletions(r, first)
+	b.SetAll(engine.Key, func(yield func(key, value []byte) bool) {
+		var key []byte
+		for c := range changes {
+			if key = wire.AppendRevKey(key[:0], c.Rev, true); !yield(key, c.KV.Bytes()) {
+				return
+			}
+		}
+	})
+	s.changes = append(s.changes, wire.Change{Rev: first,
+		Many: &wire.Deletion{Range: r, Keys: keys, Changes: changes}})
+	s.countRecords(keys, keys)
+}
+
+// deletions returns the changes that delete the live keys of r. n must be frozen.
+func (n *node) deletions(r wire.Range, first wire.Rev) iter.Seq[wire.Change] {
+	return func(yield func(wire.Change) bool) {
+		next := first
+		View{root: n}.Each(r, func(e Entry) bool {
+			c := wire.Change{Rev: next, KV: wire.Tombstone(e.Key())}
+			next.Sub++
+			c.Prev, c.PrevEvicted = asPrev(wire.KV(e))
+			return yield(c)
+		})
+	}
+}
+
+// eachLeased calls fn for the live keys of r that have a lease.
+func (n *node) eachLeased(r wire.Range, fn func(Entry)) {
+	if n.leased == 0 {
+		return
+	}
+	for _, it := range n.items {
+		if it.kv.LeaseID() != 0 && r.Contains(it.kv.Key()) {
+			fn(Entry(it.kv))
+		}
+	}
+	for i, c := range n.children {
+		if n.boundsOf(i, wire.Range{}).Overlaps(r) {
+			c.eachLeased(r, fn)
+		}
+	}
+}
+
+// boundsOf returns the range that child i covers, if n covers bounds.
+func (n *node) boundsOf(i int, bounds wire.Range) wire.Range {
+	if i > 0 {
+		bounds.Lo = n.keys[i-1]
+	}
+	if i < len(n.keys) {
+		bounds.Hi = n.keys[i]
+	}
+	return bounds
+}
+
+// markRange returns the frozen node n, which covers bounds, without the live keys of r. It takes
+// the revisions of their tombstones from next.
+func (t *tree) markRange(n *node, bounds, r wire.Range, next *wire.Rev) *node {
+	switch {
+	case n.live == 0 || !bounds.Overlaps(r):
+		return n
+	case bounds.Intersect(r) == bounds:
+		marked := &node{mark: &mark{n, *next}}
+		next.Sub += int64(n.live)
+		return marked
+	}
+	return t.markBelow(n, bounds, r, next)
+}
+
+// markBelow is markRange for each element of n.
+func (t *tree) markBelow(n *node, bounds, r wire.Range, next *wire.Rev) *node {
+	n = n.copy(t.epoch)
+	n.weight = weight{}
+	for i := range n.items {
+		if it := &n.items[i]; r.Contains(it.kv.Key()) && it.live() {
+			*it = t.deleted(*it, *next)
+			next.Sub++
+		} else {
+			n.add(it.weight())
+		}
+	}
+	for i, c := range n.children {
+		n.children[i] = t.markRange(c, n.boundsOf(i, bounds), r, next)
+		n.add(n.children[i].weight)
+	}
+	return n
+}
+
+// deleted returns a live item after the deletion of its key.
+func (t *tree) deleted(it item, rev wire.Rev) item {
+	if !t.borrowed {
+		t.records.release(it.kv)
+	} else if h := it.hist; h != nil { // only the writer may append in place
+		it.hist = &history{h.rev, slices.Clip(h.older)}
+	}
+	return it.successor(t.records.make(&wire.Fields{Key: it.kv.Key()}, rev.Sub), rev)
+}
+
+// unmark returns the node that a mark stands for: with tombstones, or with marks as its children.
+func (t *tree) unmark(m *mark) *node {
+	next := m.first
+	return t.markBelow(m.was, wire.Range{}, wire.Range{}, &next)
+}
+
+// withDeleted returns n for a reader that needs deleted keys, too.
+func (n *node) withDeleted() *node {
+	if n.mark == nil {
+		return n
+	}
+	return n.mark.read()
+}
+
+// read is unmark for a reader. It changes nothing that others use.
+func (m *mark) read() *node {
+	records := newArena(0)
+	return (&tree{records: &records, borrowed: true}).unmark(m)
+}
+
+// Sweeping reports whether Sweep has something to do.
+func (s *Store) Sweeping() bool { return len(s.unswept) > 0 }
+
+// Sweep makes tombstones of about n keys of large deletions, which frees their values.
+func (s *Store) Sweep(n int) {
+	for ; n > 0 && s.Sweeping(); n -= maxLeaf {
+		r := &s.unswept[0]
+		if r.Lo = s.index.ownLeaf(r.Lo).Hi; r.Lo == "" || r.Empty() {
+			s.unswept = slices.Delete(s.unswept, 0, 1)
+		}
+	}
+}
+
+// ownLeaf removes the marks on the way to the leaf of a key. It returns the range of that leaf.
+func (t *tree) ownLeaf(key string) (bounds wire.Range) {
+	t.root = t.own(t.root)
+	for n := t.root; !n.leaf(); {
+		i := n.child(key)
+		n.children[i] = t.own(n.children[i])
+		n, bounds = n.children[i], n.boundsOf(i, bounds)
+	}
+	return bounds
+}

@@ -1,0 +1,58 @@
+package pebble_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// withBacklog returns an engine with the keys a, b and z. SetAll gives b, and then waits for its
+// last key.
+func withBacklog(t *testing.T, last <-chan []byte) *pebble.Engine {
+	e, err := pebble.Open(vfs.OS(), t.TempDir(), pebble.Options{})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, e.Close()) })
+	require.NoError(t, setOne(e, "a"))
+	b := e.NewBatch()
+	b.SetAll(engine.Key, func(yield func(key, value []byte) bool) {
+		_ = yield([]byte("b"), nil) && yield(<-last, nil)
+	})
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, setOne(e, "z"))
+	return e
+}
+
+func setOne(e *pebble.Engine, key string) error {
+	b := e.NewBatch()
+	b.Set(engine.Key, []byte(key), nil)
+	return e.Commit(b)
+}
+
+func TestCommitsAndOlderKeysDoNotWaitForSetAll(t *testing.T) {
+	last := make(chan []byte)
+	e := withBacklog(t, last)
+	_, ok, _ := e.Get(engine.Key, []byte("a"))
+	time.AfterFunc(20*time.Millisecond, func() { last <- []byte("c") })
+	require.True(t, ok)
+	for _, key := range []string{"b", "c", "z"} {
+		_, ok, _ = e.Get(engine.Key, []byte(key))
+		require.True(t, ok, key)
+	}
+}
+
+func TestLostBatchFailsLaterCalls(t *testing.T) {
+	last := make(chan []byte)
+	e := withBacklog(t, last)
+	last <- nil
+	require.ErrorIs(t, e.Flush(), engine.ErrEmptyKey)
+	require.ErrorIs(t, setOne(e, "y"), engine.ErrEmptyKey)
+	_, _, err := e.Get(engine.Key, []byte("z"))
+	require.ErrorIs(t, err, engine.ErrEmptyKey)
+	_, _, err = e.View().Get(engine.Key, []byte("z"))
+	require.ErrorIs(t, err, engine.ErrEmptyKey)
+}
