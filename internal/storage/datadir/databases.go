@@ -1,6 +1,8 @@
 package datadir
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -192,9 +194,9 @@ func (d *Databases) open(name string) (*machine.Machine, error) {
 	return m, nil
 }
 
-// Receive makes a database of a snapshot, which r contains as a database file, and opens it. The
-// new database is durable. It is not in use until Use is called. The snapshot must be at the index:
-// the log will continue it from there.
+// Receive makes a database of a snapshot, which r contains as a stream or a database file, and
+// opens it. The new database is durable. It is not in use until Use is called. The snapshot must be
+// at the index: the log will continue it from there.
 func (d *Databases) Receive(
 	ctx context.Context, index uint64, r io.Reader,
 ) (*machine.Machine, error) {
@@ -202,15 +204,7 @@ func (d *Databases) Receive(
 	for d.exists(name) { // perhaps in use, or replaced and still open
 		name += againSuffix
 	}
-	file := d.path(receivedFile)
-	err := d.save(file, r)
-	if err == nil {
-		err = d.load(ctx, file, name)
-	}
-	if removed := d.fs.Remove(file); err == nil {
-		err = removed
-	}
-	if err != nil {
+	if err := d.receive(ctx, name, bufio.NewReader(r)); err != nil {
 		return nil, err
 	}
 	m, err := d.open(name)
@@ -224,6 +218,20 @@ func (d *Databases) Receive(
 	return m, nil
 }
 
+func (d *Databases) receive(ctx context.Context, name string, r *bufio.Reader) error {
+	if stream, err := snapshot.IsStream(r); err != nil {
+		return err
+	} else if stream {
+		return d.create(name, func(e engine.Engine) error { return snapshot.LoadStream(ctx, r, e) })
+	}
+	file := d.path(receivedFile)
+	err := d.save(file, r)
+	if err == nil {
+		err = d.load(ctx, file, name)
+	}
+	return cmp.Or(err, d.fs.Remove(file))
+}
+
 // save writes a snapshot into a file. The file need not survive a crash.
 func (d *Databases) save(name string, r io.Reader) error {
 	f, err := d.fs.Create(name, vfs.Unspecified)
@@ -234,13 +242,18 @@ func (d *Databases) save(name string, r io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// load makes a database of a database file. After a crash it is there as a whole or not at all.
+// load makes a database of a database file.
 func (d *Databases) load(ctx context.Context, file, name string) error {
 	f, err := snapshot.OpenFile(d.fs, file)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+	return d.create(name, func(e engine.Engine) error { return f.Load(ctx, e, nil) })
+}
+
+// create makes a database. After a crash it is there as a whole or not at all.
+func (d *Databases) create(name string, fill func(engine.Engine) error) error {
 	tmp := d.path(name + tmpSuffix)
 	if err := d.fs.RemoveAll(tmp); err != nil {
 		return err
@@ -249,7 +262,7 @@ func (d *Databases) load(ctx context.Context, file, name string) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(f.Load(ctx, eng, nil), eng.Close())
+	err = errors.Join(fill(eng), eng.Close())
 	if err != nil {
 		return errors.Join(err, d.fs.RemoveAll(tmp))
 	}

@@ -1,0 +1,63 @@
+package snapshot
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+)
+
+func streamOf(t testing.TB, e engine.Engine) []byte {
+	var out bytes.Buffer
+	require.NoError(t, WriteStream(&out, e.View()))
+	return out.Bytes()
+}
+
+// sampleStream has values of the given sizes in two spaces.
+func sampleStream(t testing.TB, sizes ...int) []byte {
+	e := mem.New()
+	b := e.NewBatch()
+	for i, size := range sizes {
+		for _, s := range []engine.Space{engine.Key, engine.Requests} {
+			b.Set(s, fmt.Append(nil, i), bytes.Repeat([]byte{byte(i)}, size))
+		}
+	}
+	require.NoError(t, e.Commit(b))
+	return streamOf(t, e)
+}
+
+func TestStreamKeepsAllPairs(t *testing.T) {
+	sizes := []int{0, 10, blockSize, 3 * blockSize, 1, blockSize}
+	e := mem.New()
+	require.NoError(t, LoadStream(t.Context(), bytes.NewReader(sampleStream(t, sizes...)), e))
+	e = e.Crash()
+	for i, size := range sizes {
+		value, ok, err := e.Get(engine.Requests, fmt.Append(nil, i))
+		require.NoError(t, err)
+		require.True(t, ok && bytes.Equal(value, bytes.Repeat([]byte{byte(i)}, size)), i)
+	}
+}
+
+func TestDamagedStreamIsRefused(t *testing.T) {
+	good := sampleStream(t, 0, 10)
+	load := func(b []byte) error { return LoadStream(t.Context(), bytes.NewReader(b), mem.New()) }
+	for i := range good {
+		require.Error(t, load(good[:i]), "cut at %d", i)
+		bad := bytes.Clone(good)
+		bad[i] ^= 1
+		require.Error(t, load(bad), "byte %d", i)
+	}
+	require.Error(t, load(append(good, 0)))
+}
+
+func FuzzStream(f *testing.F) {
+	f.Add(sampleStream(f, 0, 10))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		_ = LoadStream(t.Context(), bytes.NewReader(b), mem.New())
+		_ = eachPair(b, func(_, _ []byte) error { return nil }) // the checksum hides it otherwise
+	})
+}
