@@ -89,6 +89,8 @@ func large(p *Plan) *scene {
 		row{work: fmt.Sprintf("all %d keys, stream", n), measure: all(allAsStream),
 			targets: targets{times(report.Time, 0.4),
 				{Metric: report.Growth, Bound: report.AtMost, Value: 64e6}}},
+		row{work: fmt.Sprintf("backup of %d keys with one revision each", n),
+			measure: disturbed(snapshot), targets: targets{times(report.Time, 0.5)}},
 		row{work: fmt.Sprintf("get any of %d keys", n), measure: largeGets},
 		row{work: fmt.Sprintf("all %d keys, pages of 10000", n), measure: all(allInPages),
 			targets: targets{times(report.Time, 0.4)}},
