@@ -26,12 +26,15 @@ func (h *Host) applier() {
 	compact := compactor{host: h, hashed: make(chan compactHashed, 1)}
 	defer compact.stop()
 	index := indexKeeper{host: h}
+	pace := newPacer(h.requests)
+	var paused <-chan time.Time // nil unless the steps of compact and index pause
 	// After a failure nothing is applied, but functions still run: an operator needs a backup then.
 	broken := false
 	atOnce := make(chan struct{})
 	close(atOnce)
 	for {
-		if !broken {
+		if !broken && paused == nil {
+			began, busy := time.Now(), compact.due() || index.due()
 			err := compact.run()
 			if err == nil {
 				err = index.run()
@@ -39,10 +42,12 @@ func (h *Host) applier() {
 			if err != nil {
 				h.fail(false, engineError(err))
 				broken = true
+			} else if busy {
+				paused = after(pace.pause(began))
 			}
 		}
 		wait := h.applies.wake
-		if !broken && (compact.due() || index.due()) {
+		if !broken && paused == nil && (compact.due() || index.due()) {
 			wait = atOnce
 		}
 		select {
@@ -52,7 +57,9 @@ func (h *Host) applier() {
 		case r := <-compact.hashed:
 			compact.hashDone(r)
 		case <-index.pause:
-			index.pause = nil
+			index.pauseOver()
+		case <-paused:
+			paused = nil
 		}
 		box, _ = h.applies.take(box)
 		for _, w := range box {
@@ -64,6 +71,14 @@ func (h *Host) applier() {
 			}
 		}
 	}
+}
+
+// after is time.After, but returns nil for no time.
+func after(d time.Duration) <-chan time.Time {
+	if d <= 0 {
+		return nil
+	}
+	return time.After(d)
 }
 
 // apply gives committed entries to the machine, and shows what they have changed. answers is space

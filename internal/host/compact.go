@@ -142,7 +142,7 @@ func (c *compactor) run() error {
 
 func (c *compactor) begin() {
 	c.of, c.began, c.removed = c.host.machine(), time.Now(), 0
-	hash := c.of.CompactionHash()
+	hash := c.of.CompactionHash(c.host.paced)
 	if c.hashing, c.steps = hash != nil, hash == nil; c.hashing {
 		c.wg.Go(func() {
 			sum, err := hash()
@@ -153,7 +153,7 @@ func (c *compactor) begin() {
 
 func (c *compactor) hashDone(r compactHashed) {
 	c.hashing, c.steps = false, true
-	if c.of != c.host.machine() {
+	if c.of != c.host.machine() || errors.Is(r.err, ErrStopping) {
 		return
 	}
 	if r.err != nil {

@@ -11,7 +11,8 @@ const (
 	// indexStep is the number of records in one step. Writes wait while a step runs.
 	indexStep = 250
 	// After the index is saved, the next save waits savePause times as long as the steps took, and
-	// at least minSavePause. So saving needs 3 % of a processor at most.
+	// at least minSavePause. So saving needs 3 % of a processor at most. The pause ends early if
+	// nobody has written for minSavePause.
 	savePause    = 30
 	minSavePause = time.Second
 )
@@ -23,6 +24,8 @@ type indexKeeper struct {
 	host   *Host
 	pause  <-chan time.Time // nil unless the next save has to wait
 	saving time.Duration    // time of the steps since the last save
+	left   time.Duration    // of the pause
+	rev    int64            // when pause was set
 }
 
 // due reports whether a step waits to be taken.
@@ -40,8 +43,21 @@ func (k *indexKeeper) run() error {
 	done, err := k.host.machine().IndexStep(indexStep)
 	if k.saving += time.Since(began); done && err == nil {
 		k.host.cfg.Logger.Debug("saved the index", "took", k.saving.String())
-		k.pause, k.saving = time.After(max(minSavePause, savePause*k.saving)), 0
+		k.left, k.saving = savePause*k.saving, 0
+		k.wait()
 		k.host.loopBox.put(onLoop{(*replica.Replica).IndexSaved})
 	}
 	return err
+}
+
+func (k *indexKeeper) wait() {
+	k.pause, k.rev = time.After(minSavePause), k.host.View().KV.Rev()
+	k.left -= minSavePause
+}
+
+// pauseOver is called when pause has fired.
+func (k *indexKeeper) pauseOver() {
+	if k.pause = nil; k.left > 0 && k.rev != k.host.View().KV.Rev() {
+		k.wait()
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
 // applying is the state of a member's apply queue and of what was applied.
@@ -144,7 +145,7 @@ func (m *member) compact() error {
 	if _, _, due := m.machine.Compaction(); !due {
 		return nil
 	}
-	if hash := m.machine.CompactionHash(); hash != nil {
+	if hash := m.machine.CompactionHash(func(v engine.View) engine.View { return v }); hash != nil {
 		sum, err := hash()
 		m.hashed = &sum
 		return err

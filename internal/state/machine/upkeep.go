@@ -1,5 +1,7 @@
 package machine
 
+import "github.com/cairn-kv/cairn/internal/storage/engine"
+
 // This file has the work between calls of Apply. Each member does it at its own pace.
 
 // CompactStep removes up to n obsolete records of the pending compaction. done reports that the
@@ -27,8 +29,9 @@ func (m *Machine) Compaction() (from, to int64, ok bool) { return m.kv.Pending()
 
 // CompactionHash is called before CompactStep. Once for each compaction it returns a function,
 // which must be called, on any goroutine. It hashes the records as they are now. A compaction that
-// was pending at Open has no hash, because some of its records may be gone.
-func (m *Machine) CompactionHash() func() (KVHash, error) {
+// was pending at Open has no hash, because some of its records may be gone. The records are
+// read through paced.
+func (m *Machine) CompactionHash(paced func(engine.View) engine.View) func() (KVHash, error) {
 	from, to, pending := m.kv.Pending()
 	if !pending || m.hashed || m.kv.Resumed() {
 		return nil
@@ -37,7 +40,7 @@ func (m *Machine) CompactionHash() func() (KVHash, error) {
 	records, kv := m.eng.View(), m.View().KV
 	return func() (KVHash, error) {
 		defer records.Release()
-		sum, err := kv.HashKV(records, to, from)
+		sum, err := kv.HashKV(paced(records), to, from)
 		return KVHash{Hash: sum, Rev: to, CompactRev: from, Unsteady: !kv.AnyAt(to)}, err
 	}
 }

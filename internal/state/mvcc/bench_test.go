@@ -61,6 +61,22 @@ func BenchmarkInsert(b *testing.B) {
 	}
 }
 
+// BenchmarkOpenSaved measures a start with a saved index of a million keys.
+func BenchmarkOpenSaved(b *testing.B) {
+	s, _ := filled(b, 1_000_000)
+	batch := s.eng.NewBatch()
+	for !s.Save(batch, 2000) {
+	}
+	if err := s.eng.Commit(batch); err != nil {
+		b.Fatal(err)
+	}
+	for b.Loop() {
+		if _, err := Open(s.eng, nil); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 // BenchmarkBytes measures the size of a prefix, which quotas need.
 func BenchmarkBytes(b *testing.B) {
 	s, _ := filled(b, 200_000)
