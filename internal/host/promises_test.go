@@ -458,3 +458,15 @@ func TestRenewalRightAfterARevoke(t *testing.T) {
 		}
 	})
 }
+
+func TestAlarmOfAnotherMemberLeavesNoSpace(t *testing.T) {
+	inCluster(t, "a b c", func(t *testing.T, _ *lan, hs []*Host) {
+		alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
+			MemberID: uint64(hs[0].MemberID())}
+		propose(t, hs[1], wire.KindAlarm, alarm)
+		require.ErrorIs(t, hs[1].CheckSpace(t.Context(), 1), wire.ErrNoSpace)
+		alarm.Action = pb.AlarmRequest_DEACTIVATE
+		propose(t, hs[0], wire.KindAlarm, alarm)
+		require.NoError(t, hs[1].CheckSpace(t.Context(), 1), "even if this member lags")
+	})
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -14,25 +16,28 @@ type space struct {
 	telling  atomic.Bool   // an alarm NOSPACE is being raised
 }
 
-// Fits reports whether the database may grow by cost bytes without exceeding the quota.
-func (h *Host) Fits(cost int) bool {
-	if h.shared.Fits(int64(cost)) {
-		return true
+// CheckSpace returns an error if the database may not grow by cost bytes. It does what
+// replica.Room says.
+func (h *Host) CheckSpace(ctx context.Context, cost int) error {
+	switch room := h.shared.CheckSpace(int64(cost), h.View(), h.measure); {
+	case room.Full:
+		h.tellFull(ctx, room.Alarm)
+		return wire.ErrNoSpace
+	case room.Alarmed:
+		if err := h.Read(ctx); err != nil || !h.View().NoSpace() {
+			return err
+		}
+		return wire.ErrNoSpace
 	}
-	h.measure() // space may have become free since the last look
-	return h.shared.Fits(int64(cost))
+	return nil
 }
 
-// TellFull proposes the alarm NOSPACE if the replica wants it. Call it when a write did not fit.
-func (h *Host) TellFull(ctx context.Context) {
-	if !h.space.telling.CompareAndSwap(false, true) {
+// tellFull proposes an alarm NOSPACE, unless it is nil or another one is on its way.
+func (h *Host) tellFull(ctx context.Context, alarm *pb.AlarmRequest) {
+	if alarm == nil || !h.space.telling.CompareAndSwap(false, true) {
 		return
 	}
 	defer h.space.telling.Store(false)
-	alarm := h.shared.NoSpaceAlarm(h.View())
-	if alarm == nil {
-		return
-	}
 	h.cfg.Logger.Warn("database space exceeded, raising alarm", "size", h.shared.InUse(), "quota",
 		h.cfg.QuotaBytes, "disk-full", h.shared.DiskFull())
 	_, err := h.ProposeMessage(ctx, wire.KindAlarm, alarm)

@@ -45,20 +45,45 @@ func (s *space) MeasuredDisk(free uint64) (becameFull bool) {
 // DiskFull reports whether the disk is nearly full.
 func (s *space) DiskFull() bool { return s.diskFull.Load() }
 
-// Fits reports whether the database may grow by cost bytes. It compares the quota with the bytes in
+// Room is the answer of CheckSpace. The zero value lets the write pass.
+type Room struct {
+	// Full means that the write does not fit. Refuse it, and propose Alarm unless it is nil.
+	Full  bool
+	Alarm *pb.AlarmRequest
+	// Alarmed means that a member has the alarm NOSPACE. The view may be old: make a linearizable
+	// read, and refuse the write if the alarm is still there.
+	Alarmed bool
+}
+
+// CheckSpace decides about a write that lets the database grow by cost bytes. measure has to call
+// Measured.
+func (s *Shared) CheckSpace(cost int64, v *machine.View, measure func()) Room {
+	if cost == 0 {
+		return Room{}
+	}
+	if !s.fits(cost) {
+		measure() // space may have become free since the last look
+		if !s.fits(cost) {
+			return Room{Full: true, Alarm: s.noSpaceAlarm(v)}
+		}
+	}
+	return Room{Alarmed: v.NoSpace()}
+}
+
+// fits reports whether the database may grow by cost bytes. It compares the quota with the bytes in
 // use, not with the size of the files: the engine deletes obsolete files a little later.
-func (s *space) Fits(cost int64) bool {
+func (s *space) fits(cost int64) bool {
 	return !s.diskFull.Load() &&
 		(s.quota <= 0 || s.inUse.Load()+cost < s.quota || s.sabotage.IgnoreQuota)
 }
 
-// NoSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
+// noSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
 //
 // The alarm stops all writes of the cluster, so one large write is no reason for it. The disk must
 // be full, or the quota must have no space for a request of the largest size. Where requests may be
 // large beside the quota, a quarter of the quota is space enough.
-func (s *Shared) NoSpaceAlarm(v *machine.View) *pb.AlarmRequest {
-	if s.Fits(min(int64(s.maxRequest), s.quota/4)) && !s.sabotage.EagerAlarm ||
+func (s *Shared) noSpaceAlarm(v *machine.View) *pb.AlarmRequest {
+	if s.fits(min(int64(s.maxRequest), s.quota/4)) && !s.sabotage.EagerAlarm ||
 		slices.Contains(v.Alarms, machine.Alarm{Member: s.id, Type: pb.AlarmType_NOSPACE}) {
 		return nil
 	}

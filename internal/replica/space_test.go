@@ -11,24 +11,24 @@ import (
 func TestQuotaAndItsAlarm(t *testing.T) {
 	s, v := newShared(&Config{ID: 7, QuotaBytes: 1000, MaxRequestBytes: 900}), &machine.View{}
 	s.Measured(700)
-	require.True(t, s.Fits(299))
-	require.False(t, s.Fits(300))
-	require.Nil(t, s.NoSpaceAlarm(v), "more than a quarter is free")
+	require.True(t, s.fits(299))
+	require.False(t, s.fits(300))
+	require.Nil(t, s.noSpaceAlarm(v), "more than a quarter is free")
 	s.Measured(750)
-	alarm := s.NoSpaceAlarm(v)
+	alarm := s.noSpaceAlarm(v)
 	require.EqualValues(t, 7, alarm.GetMemberID())
 	v.Alarms = []machine.Alarm{{Member: 7, Type: alarm.Alarm}}
-	require.Nil(t, s.NoSpaceAlarm(v), "it is raised already")
+	require.Nil(t, s.noSpaceAlarm(v), "it is raised already")
 }
 
 func TestTheDiskKeepsAReserve(t *testing.T) {
 	s := newShared(&Config{})
 	require.True(t, s.MeasuredDisk(diskReserve-1))
 	require.False(t, s.MeasuredDisk(0), "it was full before")
-	require.False(t, s.Fits(1))
-	require.NotNil(t, s.NoSpaceAlarm(&machine.View{}))
+	require.False(t, s.fits(1))
+	require.NotNil(t, s.noSpaceAlarm(&machine.View{}))
 	require.False(t, s.MeasuredDisk(diskReserve))
-	require.True(t, s.Fits(1<<40))
+	require.True(t, s.fits(1<<40))
 }
 
 func TestEntriesMakeAMeasurementDue(t *testing.T) {
@@ -37,4 +37,15 @@ func TestEntriesMakeAMeasurementDue(t *testing.T) {
 	require.True(t, m.due(measureBusy, 1))
 	require.False(t, m.due(measureBusy+measureIdle-1, 1))
 	require.True(t, m.due(measureBusy+measureIdle, 1))
+}
+
+func TestCheckSpace(t *testing.T) {
+	s, v := newShared(&Config{ID: 7, QuotaBytes: 1000}), &machine.View{}
+	s.Measured(1000)
+	require.Zero(t, s.CheckSpace(0, v, nil))
+	room := s.CheckSpace(1, v, func() {})
+	require.True(t, room.Full)
+	require.Zero(t, s.CheckSpace(1, v, func() { s.Measured(0) }), "space has become free")
+	v.Alarms = []machine.Alarm{{Member: 8, Type: room.Alarm.Alarm}}
+	require.Equal(t, Room{Alarmed: true}, s.CheckSpace(1, v, nil), "the alarm of any member counts")
 }

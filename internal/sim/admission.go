@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -38,16 +39,17 @@ func (m *member) measure() {
 	if m.diskFull {
 		free = 100 << 20
 	}
+	m.measureDatabase()
+	m.shared.MeasuredDisk(free)
+}
+
+func (m *member) measureDatabase() {
 	m.inUse = m.machine.Engine().Size().InUse
 	m.shared.Measured(m.inUse)
-	m.shared.MeasuredDisk(free)
 }
 
 // admit asks the replica whether it takes a command, and checks the answer.
 func (m *member) admit(c *wire.Command) ([]byte, error) {
-	if len(putKeys(c)) > 0 && !m.fits(int64(len(c.Body))) {
-		return nil, wire.ErrNoSpace
-	}
 	var failed error
 	if m.failed {
 		failed = errFailed
@@ -112,21 +114,25 @@ func putKeys(c *wire.Command) (keys [][]byte) {
 	return keys
 }
 
-// fits asks the replica whether a write fits, and proposes the alarm that the replica wants. It
-// checks both answers, unless the disk has changed a moment ago.
-func (m *member) fits(cost int64) bool {
+// checkSpace asks the replica whether a command fits, and proposes the alarm that the replica
+// wants. It checks both answers, unless the disk has changed a moment ago.
+func (m *member) checkSpace(c *wire.Command) replica.Room {
+	var cost int64
+	if len(putKeys(c)) > 0 {
+		cost = int64(len(c.Body))
+	}
 	quota, v := m.s.plan.quota, m.machine.View()
 	known := m.diskSince == 0 || m.w.now-max(m.diskSince, m.resumed) > noticeDisk
 	room := func(n int64) bool { return !m.diskFull && (quota == 0 || m.inUse+n < quota) }
-	fits := m.shared.Fits(cost)
-	if known && fits != room(cost) {
+	got := m.shared.CheckSpace(cost, v, m.measureDatabase)
+	fits, alarm := !got.Full, got.Alarm
+	if known && fits != (cost == 0 || room(cost)) {
 		fail("space", "%v: %d bytes fit: %v; quota %d, %+v", m, cost, fits, quota, m.space)
 	}
 	if fits {
-		return true
+		return got
 	}
 	m.s.rep.NoSpace++
-	alarm := m.shared.NoSpaceAlarm(v)
 	raised := slices.Contains(v.Alarms, machine.Alarm{Member: m.id.ID, Type: pb.AlarmType_NOSPACE})
 	if due := !raised && !room(maxRequest) && !room(quota/4); known && due != (alarm != nil) {
 		fail("space", "%v proposes the alarm %v; quota %d, %+v", m, alarm, quota, m.space)
@@ -135,7 +141,7 @@ func (m *member) fits(cost int64) bool {
 		m.s.rep.SpaceAlarms++
 		m.propose(wire.KindAlarm, alarm, nil)
 	}
-	return false
+	return got
 }
 
 // maySetLimit asks the replica whether a limit may be set, and checks the answer.

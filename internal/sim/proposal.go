@@ -52,15 +52,39 @@ func (m simulated) submit(
 ) uint64 {
 	c := wire.Command{ID: m.shared.NextID(), Kind: kind, Body: body, User: id.User,
 		AuthRevision: id.Revision}
-	command, err := m.admit(&c)
+	switch room := m.checkSpace(&c); {
+	case room.Full:
+		m.refuse(wire.ErrNoSpace, done)
+	case room.Alarmed:
+		m.read(func(v *machine.View) {
+			if v.NoSpace() {
+				m.refuse(wire.ErrNoSpace, done)
+			} else {
+				m.later(0, func() error { m.enqueue(&c, done); return m.pump() })
+			}
+		})
+	default:
+		m.enqueue(&c, done)
+	}
+	return c.ID
+}
+
+// refuse tells a client that its command has not reached the log.
+func (m *member) refuse(err error, done func(machine.Result)) {
+	if err != wire.ErrNoRepeats { // the only reason that clients act on
+		err = errRefused
+	}
+	if done != nil {
+		m.later(0, func() error { done(machine.Result{Err: err}); return nil })
+	}
+}
+
+// enqueue hands a command to the replica, if the replica admits it.
+func (m simulated) enqueue(c *wire.Command, done func(machine.Result)) {
+	command, err := m.admit(c)
 	if err != nil {
-		if err != wire.ErrNoRepeats { // the only reason that clients act on
-			err = errRefused
-		}
-		if done != nil {
-			m.later(0, func() error { done(machine.Result{Err: err}); return nil })
-		}
-		return c.ID
+		m.refuse(err, done)
+		return
 	}
 	var t *replica.Ticket
 	if done != nil {
@@ -76,7 +100,6 @@ func (m simulated) submit(
 			must(err)
 		}
 	}
-	return c.ID
 }
 
 // read makes a linearizable read. It calls done with a state that contains every write acknowledged

@@ -34,10 +34,10 @@ func (b writer) Propose(_ context.Context, k wire.Kind, body []byte) (machine.Re
 	return eff.Results[0], eff.Results[0].Err
 }
 
-func (b writer) Paths() *watch.Paths      { return nil }
-func (b writer) Term() uint64             { return 1 }
-func (b writer) Fits(int) bool            { return true }
-func (b writer) TellFull(context.Context) {}
+func (b writer) Paths() *watch.Paths { return nil }
+func (b writer) Term() uint64        { return 1 }
+
+func (b writer) CheckSpace(context.Context, int) error { return nil }
 
 // rights serves the routes that check permissions.
 type rights struct {

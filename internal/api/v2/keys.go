@@ -27,10 +27,8 @@ type Log interface {
 	Paths() *watch.Paths
 	// Term returns the present term of raft.
 	Term() uint64
-	// Fits reports whether the database may grow by cost bytes, and TellFull raises the alarm
-	// NOSPACE if it is full.
-	Fits(cost int) bool
-	TellFull(ctx context.Context)
+	// CheckSpace returns an error if the database may not grow by cost bytes.
+	CheckSpace(ctx context.Context, cost int) error
 }
 
 // Keys serves /v2/keys.
@@ -255,16 +253,10 @@ const nodeCost = 256
 // checkSpace rejects a change that does not fit into the database. Deletes, and changes of a time
 // to live, always pass.
 func (k *Keys) checkSpace(ctx context.Context, c *wire.V2Request) error {
-	switch {
-	case c.Method == wire.V2Delete || c.Refresh:
+	if c.Method == wire.V2Delete || c.Refresh {
 		return nil
-	case !k.log.Fits(nodeCost + len(c.Path) + len(c.Val)):
-		k.log.TellFull(ctx)
-		return wire.ErrNoSpace
-	case k.View().NoSpace():
-		return wire.ErrNoSpace
 	}
-	return nil
+	return k.log.CheckSpace(ctx, nodeCost+len(c.Path)+len(c.Val))
 }
 
 // failure converts an error of the log to an error of /v2/keys. Only its text is kept.

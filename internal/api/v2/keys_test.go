@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
 // The rules of v2-http.md sections 1 to 6 that need only one client. The index of a new member is
@@ -416,11 +415,6 @@ func TestFullDatabase(t *testing.T) {
 			`"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: mvcc: database space exceeded"`,
 		)
 	}
-	require.Equal(t, 2, s.b.told)
 	require.Equal(t, 200, s.send("PUT", "/v2/keys/a", form, "refresh=true&ttl=9&prevExist=true").Code)
 	require.Equal(t, 200, s.send("DELETE", "/v2/keys/a", "", "").Code)
-	s.b.room = 1 << 30
-	s.b.Alarm(pb.AlarmType_NOSPACE)
-	s.b.view = s.b.Machine.View()
-	require.Equal(t, 500, s.send("PUT", "/v2/keys/b", form, "value=1").Code, "the alarm of any member counts")
 }

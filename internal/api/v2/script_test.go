@@ -37,7 +37,6 @@ type keeper struct {
 	fail  error // error of the next proposals
 	reads int
 	room  int // free space of the database, in bytes
-	told  int // number of calls of TellFull
 
 	added   []string
 	changed error // error of the next changes of members
@@ -82,11 +81,16 @@ func (k *keeper) Propose(_ context.Context, kind wire.Kind, body []byte) (machin
 	return eff.Results[0], eff.Results[0].Err
 }
 
-func (k *keeper) Paths() *watch.Paths      { return k.paths }
-func (k *keeper) Term() uint64             { return 7 }
-func (k *keeper) Fits(cost int) bool       { return cost < k.room }
-func (k *keeper) TellFull(context.Context) { k.told++ }
-func (k *keeper) LeaderSince() time.Time   { return time.Now().Add(-time.Minute) }
+func (k *keeper) CheckSpace(_ context.Context, cost int) error {
+	if cost > k.room {
+		return wire.ErrNoSpace
+	}
+	return nil
+}
+
+func (k *keeper) Paths() *watch.Paths    { return k.paths }
+func (k *keeper) Term() uint64           { return 7 }
+func (k *keeper) LeaderSince() time.Time { return time.Now().Add(-time.Minute) }
 
 func (k *keeper) AddMember(_ context.Context, urls []string, _ cluster.Kind) (cluster.Member,
 	error) {

@@ -100,7 +100,7 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
-	if err := s.checkSpace(ctx, putCost+len(p.Key)+len(p.Value)); err != nil {
+	if err := s.CheckSpace(ctx, putCost+len(p.Key)+len(p.Value)); err != nil {
 		return nil, err
 	}
 	s.cfg.Metrics.countPut(&p)
@@ -178,7 +178,7 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
-	if err := s.checkSpace(ctx, txnCost(t)); err != nil {
+	if err := s.CheckSpace(ctx, txnCost(t)); err != nil {
 		return nil, err
 	}
 	return s.write(ctx, wire.KindTxn, body)

@@ -29,7 +29,7 @@ func (s *leaseServer) LeaseGrant(
 	if err := s.allow(ctx, access.Writes, (*access.Cost).WriteLease); err != nil {
 		return nil, err
 	}
-	if err := s.checkSpace(ctx, leaseCost); err != nil {
+	if err := s.CheckSpace(ctx, leaseCost); err != nil {
 		return nil, err
 	}
 	picked := q.ID == 0

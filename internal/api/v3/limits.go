@@ -158,24 +158,3 @@ func (c *service) charge(ctx context.Context, count func(*access.Cost)) error {
 	c.cfg.Metrics.RefusedBy(err)
 	return err
 }
-
-// checkSpace rejects a write of cost bytes if it does not fit into the database, or if the alarm of
-// a member says that its database is full.
-func (c *service) checkSpace(ctx context.Context, cost int) error {
-	if cost == 0 {
-		return nil
-	}
-	if !c.Fits(cost) {
-		c.TellFull(ctx)
-		return wire.ErrNoSpace
-	}
-	if len(c.View().Alarms) == 0 {
-		return nil
-	}
-	return c.checkQuota(ctx, func(v *machine.View) error {
-		if v.NoSpace() {
-			return wire.ErrNoSpace
-		}
-		return nil
-	})
-}

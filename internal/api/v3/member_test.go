@@ -115,16 +115,17 @@ func (b *member) View() *machine.View {
 	return v
 }
 
-func (b *member) Read(ctx context.Context) error { return ctx.Err() }
-func (b *member) Fits(int) bool                  { return true }
-func (b *member) MemberID() cluster.ID           { return 0xa1 }
-func (b *member) ClusterID() cluster.ID          { return 0xc1 }
-func (b *member) IsLeader() bool                 { return true }
-func (b *member) Committed() uint64              { return b.index }
-func (b *member) Size() engine.Sizes             { return engine.Sizes{} }
-func (b *member) RequestTimeout() time.Duration  { return time.Second }
-func (b *member) Hub() *watch.Hub                { return b.hub }
-func (b *member) NewLeaseID() int64              { return b.leases.Add(1) }
+func (b *member) Read(ctx context.Context) error        { return ctx.Err() }
+func (b *member) CheckSpace(context.Context, int) error { return nil }
+
+func (b *member) MemberID() cluster.ID          { return 0xa1 }
+func (b *member) ClusterID() cluster.ID         { return 0xc1 }
+func (b *member) IsLeader() bool                { return true }
+func (b *member) Committed() uint64             { return b.index }
+func (b *member) Size() engine.Sizes            { return engine.Sizes{} }
+func (b *member) RequestTimeout() time.Duration { return time.Second }
+func (b *member) Hub() *watch.Hub               { return b.hub }
+func (b *member) NewLeaseID() int64             { return b.leases.Add(1) }
 
 func (b *member) Leader() cluster.ID {
 	if b.leaderless.Add(-1) >= 0 {

@@ -42,10 +42,8 @@ type Backend interface {
 	// SetLimit and RemoveLimit change the limits of users and prefixes.
 	SetLimit(ctx context.Context, who auth.Identity, r *limits.Rule) error
 	RemoveLimit(ctx context.Context, who auth.Identity, t *limits.Target) error
-	// Fits reports whether the database may grow by cost bytes.
-	Fits(cost int) bool
-	// TellFull raises the alarm NOSPACE if the database is full.
-	TellFull(ctx context.Context)
+	// CheckSpace returns an error if the database may not grow by cost bytes.
+	CheckSpace(ctx context.Context, cost int) error
 
 	MemberID() cluster.ID
 	ClusterID() cluster.ID
