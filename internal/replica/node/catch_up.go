@@ -61,7 +61,7 @@ func (n *Node) spareCatchUps(to uint64, stateBytes int64) uint64 {
 		has := max(match, c.index)
 		silence := n.now - n.quorumContact.lastHeard[uint64(c.id)]
 		gone := !ok || c.sent && silence > catchUpSilence*n.electionTimeout()
-		caughtUp := match >= max(to, c.index) && n.keptBytes <= maxKeptBytes
+		caughtUp := match >= max(to, c.index) && (n.keptBytes <= maxKeptBytes || n.isRecent(match))
 		if gone || caughtUp || has < n.trimmed {
 			return true
 		}
@@ -72,4 +72,14 @@ func (n *Node) spareCatchUps(to uint64, stateBytes int64) uint64 {
 		return n.trimmed // not worth it: raft copies the list of all entries that stay
 	}
 	return spared
+}
+
+// isRecent reports whether few bytes were applied after an index. Trim keeps these entries also
+// when it halves the log, which leaves about half of maxKeptBytes.
+func (n *Node) isRecent(index uint64) bool {
+	if index >= n.applied {
+		return true
+	}
+	after, err := n.log.Entries(index+1, n.applied+1, maxKeptBytes/4)
+	return err == nil && uint64(len(after)) == n.applied-index
 }

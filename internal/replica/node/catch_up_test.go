@@ -86,3 +86,16 @@ func TestEntriesForACatchUpHaveABound(t *testing.T) {
 		require.LessOrEqual(t, c.write(), 10)
 	}
 }
+
+func TestCatchUpEndsWhenOnlyBytesLimitTheLog(t *testing.T) {
+	c := newLagging(t)
+	c.lead.node.cfg.KeepEntries = 5000
+	c.lead.node.SnapshotSent(cluster.ID(c.behind), true)
+	require.NoError(t, c.m[c.behind].node.Receive(c.lead.snapshots[0]))
+	c.run(3 * tick)
+	c.write()
+	require.Len(t, c.lead.node.catchUps, 1)
+	c.lead.node.keptBytes += maxKeptBytes + 1<<20
+	c.write()
+	require.Empty(t, c.lead.node.catchUps)
+}
