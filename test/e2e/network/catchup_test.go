@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -93,8 +92,10 @@ func TestCatchUpBySnapshot(t *testing.T) {
 			lasted = append(lasted, time.Since(began))
 		}), .99))
 		// Until the follower has caught up, the leader keeps entries for it. It would then need no
-		// snapshot in the next round.
+		// snapshot in the next round. The leader looks at that only when it trims its log.
 		behind.Await()
+		s.Agree()
+		s.rate(lead, func() { time.Sleep(2200 * time.Millisecond) }) // 1100 entries
 		s.Agree()
 		behind.Kill()
 	}
@@ -135,7 +136,7 @@ func (s *scene) save(from *process.Member, path string) {
 func (s *scene) takeInBeside(image string) {
 	self, err := os.Executable()
 	require.NoError(s.t, err)
-	args := append(slices.Clone(unhurried), self, "-takein", image)
+	args := append(unhurried(), self, "-takein", image)
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
 	require.NoError(s.t, err, "%s", out)
 }
@@ -212,16 +213,26 @@ func away(t testing.TB, m *process.Member) {
 	out, err := exec.Command("cp", "-a", m.Dir, dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	m.Dir = filepath.Join(dir, filepath.Base(m.Dir))
-	m.Under = unhurried
+	m.Under = unhurried()
 }
 
 // unhurried starts a command with a low priority and in a separate session. Some kernels divide the
 // processors among sessions first, and would otherwise count its work as that of the other members.
-var unhurried = []string{"setsid", "nice", "-n", "19"}
+// On a busy machine such a command may starve. So priorities change only with -long.
+func unhurried() []string {
+	if !*long {
+		return nil
+	}
+	return []string{"setsid", "nice", "-n", "19"}
+}
 
 // hurry gives the processes of this session, including the members, priority over all others until
-// the test ends. It has no effect if the kernel does not group processes by session.
+// the test ends. It has no effect if the kernel does not group processes by session, or without
+// -long.
 func hurry(t testing.TB) {
+	if !*long {
+		return
+	}
 	set := func(nice string) { _ = os.WriteFile("/proc/self/autogroup", []byte(nice), 0) }
 	set("-10")
 	t.Cleanup(func() { set("0") })
