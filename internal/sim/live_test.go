@@ -163,6 +163,9 @@ func TestLiveSabotageIsNoticed(t *testing.T) {
 					require.NoError(t, err, "the seed fails without the defect, too")
 					return
 				}
+				if err != nil {
+					t.Logf("another checker has failed: %.400v", err)
+				}
 			}
 			t.Fatal("no seed has found the defect")
 		})

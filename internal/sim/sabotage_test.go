@@ -26,11 +26,11 @@ var sabotages = []struct {
 	first    uint64
 	sabotage Sabotage
 }{
-	{"jobs are reported before they are durable", nil, 0,
+	{"jobs are reported before they are durable", nil, 1,
 		Sabotage{Replica: replica.Sabotage{AckBeforeSync: true}, Blind: true}},
-	{"followers report jobs before they are durable", answering, 1,
+	{"followers report jobs before they are durable", answering, 15,
 		Sabotage{Replica: replica.Sabotage{FollowerAckBeforeSync: true}, Blind: true}},
-	{"syncs do nothing", nil, 0,
+	{"syncs do nothing", nil, 1,
 		Sabotage{Write: replica.WriteSabotage{NoSync: true}, Blind: true}},
 	{"the log is released too early", nil, 0,
 		Sabotage{Replica: replica.Sabotage{ForgetHistory: true}}},
@@ -44,13 +44,13 @@ var sabotages = []struct {
 		Sabotage{Write: replica.WriteSabotage{KeepConflicts: true}, Blind: true}},
 	{"reads show an old state", nil, 0,
 		Sabotage{Replica: replica.Sabotage{StaleReads: true}}},
-	{"leaders answer reads without a quorum", three, 3,
+	{"leaders answer reads without a quorum", three, 4,
 		Sabotage{Replica: replica.Sabotage{LocalReads: true}}},
-	{"the only voter forgets that learners answer too", learning, 7,
+	{"the only voter forgets that learners answer too", learning, 9,
 		Sabotage{Replica: replica.Sabotage{SoleReads: true}}},
 	{"IDs of reads are used again", hectic, 8,
 		Sabotage{Replica: replica.Sabotage{ReuseReadIDs: true}}},
-	{"writes that clients repeat take effect again", repeating, 9,
+	{"writes that clients repeat take effect again", repeating, 21,
 		Sabotage{Machine: machine.Sabotage{RepeatWrites: true}}},
 	{"commands are proposed twice", nil, 0,
 		Sabotage{Replica: replica.Sabotage{ProposeTwice: true}}},
@@ -62,15 +62,15 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{ConfDelayed: true}}},
 	{"a snapshot is installed without a mark", lagging, 0,
 		Sabotage{Write: replica.WriteSabotage{NoMark: true}}},
-	{"it is not durable which database is in use", lagging, 18,
+	{"it is not durable which database is in use", lagging, 32,
 		Sabotage{Datadir: datadir.Sabotage{ForgetUse: true}}},
 	{"the disk lies about flushes", installing, 0,
 		Sabotage{LyingDisk: true}},
 	{"a new log gets its members in a second step", starting, 6,
 		Sabotage{Datadir: datadir.Sabotage{MembersLater: true}}},
-	{"a start deletes databases before it has opened one", damaging, 30,
+	{"a start deletes databases before it has opened one", damaging, 51,
 		Sabotage{Datadir: datadir.Sabotage{DeleteFirst: true}}},
-	{"a snapshot that comes again takes the state back", lagging, 11,
+	{"a snapshot that comes again takes the state back", lagging, 12,
 		Sabotage{Replica: replica.Sabotage{RollBack: true}}},
 	{"watches are resumed too late", nil, 0,
 		Sabotage{Watch: watch.Sabotage{ResumeLate: true}}},
@@ -80,7 +80,7 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{RevokeTwice: true}}},
 	{"a leader of the past ends leases", moving, 101,
 		Sabotage{Replica: replica.Sabotage{ForwardRevokes: true}}},
-	{"leases are renewed without the log", three, 0,
+	{"leases are renewed without the log", three, 14,
 		Sabotage{Replica: replica.Sabotage{LocalRenewals: true}}},
 	{"deadlines begin anew with each leader", three, 0,
 		Sabotage{Replica: replica.Sabotage{ResetDeadlines: true}}},
@@ -106,7 +106,7 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{HealRemovesInUse: true}}},
 	{"a hole in the log is taken for a torn write", losingSectors, 6,
 		Sabotage{WAL: wal.Sabotage{CutAtHole: true}}},
-	{"leaders go on without a disk", three, 33,
+	{"leaders go on without a disk", three, 40,
 		Sabotage{Replica: replica.Sabotage{StalledLeaders: true}}},
 	{"commands of any size are admitted", filling, 0,
 		Sabotage{Replica: replica.Sabotage{AdmitLarge: true}}},
@@ -328,6 +328,9 @@ func TestSabotageIsNoticed(t *testing.T) {
 				var f *Failed
 				if errors.As(err, &f) {
 					t.Logf("seed %d, %s: %.250v", f.Seed, f.Checker, f.Err)
+					if f.Checker == "panic" { // no check has noticed anything
+						continue
+					}
 					_, err = play(t, Options{Seed: f.Seed, tune: x.tune})
 					require.NoError(t, err, "the seed fails without the defect, too")
 					return
