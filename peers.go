@@ -54,20 +54,14 @@ func (p peerService) Version() (server, cluster string) {
 }
 
 func (p peerService) Promote(ctx context.Context, id cluster.ID) ([]cluster.Member, error) {
-	if !p.host.IsLeader() {
-		return nil, wire.ErrNotLeader
-	}
-	if err := p.host.PromoteMember(ctx, id); err != nil {
+	if err := p.host.PromoteForPeer(ctx, id); err != nil {
 		return nil, err
 	}
 	return p.Members(), nil
 }
 
 func (p peerService) Renew(ctx context.Context, id int64) (ttlSeconds int64, err error) {
-	if !p.host.IsLeader() {
-		return 0, wire.ErrNotLeader
-	}
-	return p.host.Renew(ctx, id)
+	return p.host.RenewForPeer(ctx, id)
 }
 
 // TimeToLive does not check permissions, because the member that the client is connected to has

@@ -112,7 +112,7 @@ type Transport interface {
 	Send([]*raftpb.Message)
 	// SendSnapshot sends a message and the database behind it in the background and reports through
 	// SnapshotSent.
-	SendSnapshot(m *raftpb.Message, image func(io.Writer) error, size int64)
+	SendSnapshot(m *raftpb.Message, image func(context.Context, io.Writer) error, size int64)
 	SetPeers([]cluster.Member)
 	// IsCairn reports whether a member runs cairn, and whether that is known yet: the member has to
 	// connect first.
@@ -142,11 +142,13 @@ type Others interface {
 // nowhere is the transport of a member without others.
 type nowhere struct{}
 
-func (nowhere) Send([]*raftpb.Message)                                     {}
-func (nowhere) SendSnapshot(*raftpb.Message, func(io.Writer) error, int64) {}
-func (nowhere) SetPeers([]cluster.Member)                                  {}
-func (nowhere) Etcd() (id cluster.ID, found bool)                          { return 0, false }
-func (nowhere) IsCairn(cluster.ID) (is, known bool)                        { return true, true }
+func (nowhere) Send([]*raftpb.Message) {}
+
+func (nowhere) SendSnapshot(*raftpb.Message, func(context.Context, io.Writer) error, int64) {}
+
+func (nowhere) SetPeers([]cluster.Member)           {}
+func (nowhere) Etcd() (id cluster.ID, found bool)   { return 0, false }
+func (nowhere) IsCairn(cluster.ID) (is, known bool) { return true, true }
 func (nowhere) WithoutLimits() (id cluster.ID, silent, found bool) {
 	return 0, false, false
 }

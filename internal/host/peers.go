@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"io"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // The methods that the transport calls; peer.Raft names them.
@@ -48,6 +50,22 @@ func (h *Host) Down(id cluster.ID) {
 // Expelled tells that a peer says this member was removed.
 func (h *Host) Expelled(error) { h.leave() }
 
+// RenewForPeer is Renew for a request that a peer has passed on. It needs the leader.
+func (h *Host) RenewForPeer(ctx context.Context, id int64) (ttlSeconds int64, err error) {
+	if !h.IsLeader() {
+		return 0, wire.ErrNotLeader
+	}
+	return h.Renew(ctx, id)
+}
+
+// PromoteForPeer is PromoteMember for a request that a peer has passed on. It needs the leader.
+func (h *Host) PromoteForPeer(ctx context.Context, id cluster.ID) error {
+	if !h.IsLeader() {
+		return wire.ErrNotLeader
+	}
+	return h.PromoteMember(ctx, id)
+}
+
 // sendSnapshot sends the state with a message that needs it: the present state, which is never
 // older than the one that the message names.
 func (h *Host) sendSnapshot(m *raftpb.Message) {
@@ -61,10 +79,23 @@ func (h *Host) sendSnapshot(m *raftpb.Message) {
 
 // sendState sends a state. It releases its records.
 func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View) {
-	h.transport.SendSnapshot(replica.SnapshotMessage(m, v), func(w io.Writer) error {
+	to := cluster.ID(m.GetTo())
+	cairn, _ := h.transport.IsCairn(to)
+	m, err := replica.SnapshotMessage(m, v, cairn)
+	if err != nil {
+		records.Release()
+		h.cfg.Logger.Error("cannot make a snapshot for a member", "remote-peer-id", to.String(),
+			"error", err.Error())
+		select {
+		case <-time.After(h.RequestTimeout()): // raft tries again at once, and a try is expensive
+			h.SnapshotSent(to, err)
+		case <-h.life.stop:
+		}
+		return
+	}
+	h.transport.SendSnapshot(m, func(ctx context.Context, w io.Writer) error {
 		defer records.Release()
-		image, err := snapshot.Plan(context.Background(), h.paced(records),
-			snapshot.Options{All: true})
+		image, err := snapshot.Plan(ctx, h.paced(records), snapshot.Options{All: true})
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,13 +34,15 @@ type peer struct {
 	app      atomic.Pointer[streamWriter]
 	message  atomic.Pointer[streamWriter]
 	pipeline pipeline
-	image    atomic.Bool // a snapshot is being sent
 	expelled atomic.Bool // Raft.Expelled was called
 	cut      atomic.Bool
 	v2       atomic.Bool  // the peer supports commands of the v2 API; etcd does not
 	limits   atomic.Bool  // the peer enforces quotas
 	heard    atomic.Bool  // the peer has sent the headers that set v2 and limits
 	used     atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
+
+	departureMu sync.Mutex
+	departure   *departure // nil if no snapshot is being sent
 }
 
 // newPeer returns a peer. The caller holds the Transport's lock.

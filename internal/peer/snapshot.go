@@ -35,16 +35,66 @@ type failing struct{ err error }
 
 func (f failing) Write([]byte) (int, error) { return 0, f.err }
 
+// Image writes a database file. It must return when its context ends or its writer fails.
+type Image = func(context.Context, io.Writer) error
+
+// dismiss lets an image that is not sent release its resources.
+func dismiss(image Image, err error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = image(ctx, failing{err})
+}
+
+// departure is a snapshot that is being sent. It holds a place in Transport.sending.
+type departure struct {
+	term   uint64
+	cancel context.CancelCauseFunc
+}
+
+// beginDeparture reports whether d may begin. It cancels a departure of an earlier term, and takes
+// its place: raft does not wait for that one any more.
+func (p *peer) beginDeparture(d *departure) bool {
+	p.departureMu.Lock()
+	defer p.departureMu.Unlock()
+	switch old := p.departure; {
+	case old == nil:
+		select {
+		case p.t.sending <- struct{}{}:
+		default:
+			return false
+		}
+	case old.term < d.term:
+		old.cancel(errReplaced)
+	default:
+		return false
+	}
+	p.departure = d
+	return true
+}
+
+// endDeparture frees the place of d. It returns false if d has no place.
+func (p *peer) endDeparture(d *departure) bool {
+	d.cancel(nil)
+	p.departureMu.Lock()
+	defer p.departureMu.Unlock()
+	if p.departure != d {
+		return false
+	}
+	p.departure = nil
+	<-p.t.sending
+	return true
+}
+
 // SendSnapshot sends a MsgSnap, followed by the database file that image writes. It does this in
-// the background and then calls Raft.SnapshotSent. It fails at once if the peer is unknown, if
-// another snapshot is being sent to it, or if maxSnapshots transfers are running. image is called
-// exactly once in every case, so that it can release its resources. It must return when its writer
-// fails. size is for the log; 0 means unknown.
-func (t *Transport) SendSnapshot(m *raftpb.Message, image func(w io.Writer) error, size int64) {
+// the background and then calls Raft.SnapshotSent, unless a snapshot of a later term has replaced
+// this one. It fails at once if the peer is unknown, if it is getting a snapshot of the same or a
+// later term, or if maxSnapshots transfers are running. image is called exactly once in every case,
+// so that it can release its resources. size is for the log; 0 means unknown.
+func (t *Transport) SendSnapshot(m *raftpb.Message, image Image, size int64) {
 	to := cluster.ID(m.GetTo())
 	p := t.peer(to)
 	refuse := func(err error) {
-		if f := func() { _ = image(failing{err}) }; !t.spawn(f) {
+		if f := func() { dismiss(image, err) }; !t.spawn(f) {
 			f()
 		}
 		t.cfg.Raft.SnapshotSent(to, err)
@@ -53,32 +103,24 @@ func (t *Transport) SendSnapshot(m *raftpb.Message, image func(w io.Writer) erro
 		refuse(errNoPeer)
 		return
 	}
-	if !p.image.CompareAndSwap(false, true) {
+	ctx, cancel := context.WithCancelCause(p.ctx)
+	d := &departure{m.GetTerm(), cancel}
+	if !p.beginDeparture(d) {
+		cancel(nil)
 		refuse(errTooManySnapshots)
 		return
-	}
-	select {
-	case t.sending <- struct{}{}:
-	default:
-		p.image.Store(false)
-		refuse(errTooManySnapshots)
-		return
-	}
-	end := func() {
-		<-t.sending
-		p.image.Store(false)
 	}
 	if !t.spawn(func() {
-		err := p.sendSnapshot(m, image, size)
-		end()
-		t.cfg.Raft.SnapshotSent(to, err)
+		if err := p.sendSnapshot(ctx, m, image, size); p.endDeparture(d) {
+			t.cfg.Raft.SnapshotSent(to, err)
+		}
 	}) {
-		end()
+		p.endDeparture(d)
 		refuse(errStopped)
 	}
 }
 
-func (p *peer) sendSnapshot(m *raftpb.Message, image func(w io.Writer) error, size int64) error {
+func (p *peer) sendSnapshot(ctx context.Context, m *raftpb.Message, image Image, size int64) error {
 	began := time.Now()
 	var counted *transfers
 	if p.peerMetrics.all != nil {
@@ -87,7 +129,7 @@ func (p *peer) sendSnapshot(m *raftpb.Message, image func(w io.Writer) error, si
 	done := counted.begun(p.id.String())
 	log := p.log.With("snapshot-index", m.GetSnapshot().GetMetadata().GetIndex(), "bytes", size)
 	log.Info("sending database snapshot")
-	n, err := p.postSnapshot(m, image)
+	n, err := p.postSnapshot(ctx, m, image)
 	done(time.Since(began).Seconds(), err)
 	p.peerMetrics.sent(int(n))
 	if err == nil {
@@ -96,19 +138,21 @@ func (p *peer) sendSnapshot(m *raftpb.Message, image func(w io.Writer) error, si
 		return nil
 	}
 	log.Warn("failed to send database snapshot", "error", err.Error())
-	p.failed("post", "sendMsgSnap", err)
+	if !errors.Is(context.Cause(ctx), errReplaced) {
+		p.failed("post", "sendMsgSnap", err)
+	}
 	p.peerMetrics.notSent(1)
 	return err
 }
 
-func (p *peer) postSnapshot(m *raftpb.Message, image func(w io.Writer) error) (int64, error) {
+func (p *peer) postSnapshot(ctx context.Context, m *raftpb.Message, image Image) (int64, error) {
 	head, err := proto.Marshal(m)
 	if err != nil {
-		_ = image(failing{err})
+		dismiss(image, err)
 		return 0, err
 	}
 	head = append(binary.BigEndian.AppendUint64(nil, uint64(len(head))), head...)
-	ctx, cancel := context.WithCancelCause(p.ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var overdue *time.Timer
 	pr, pw := io.Pipe()
@@ -116,7 +160,7 @@ func (p *peer) postSnapshot(m *raftpb.Message, image func(w io.Writer) error) (i
 	failed := make(chan error, 1)
 	go func() {
 		w := bufio.NewWriterSize(written, snapshotBuffer)
-		err := image(w)
+		err := image(ctx, w)
 		if err == nil {
 			err = w.Flush()
 		}

@@ -15,6 +15,7 @@ import (
 
 var (
 	errAbandoned = errors.New("peer: the sender of the snapshot has not come back")
+	errAborted   = errors.New("peer: the sender of the snapshot has given up")
 	errReplaced  = errors.New("peer: another snapshot has replaced this one")
 	errOutdated  = errors.New("peer: a snapshot of a later term is being received")
 	errChecksum  = errors.New("peer: the pieces of the snapshot do not match their checksum")
@@ -26,7 +27,8 @@ type arrival struct {
 	id     transferID
 	term   uint64
 	cancel context.CancelCauseFunc
-	expiry *time.Timer // cancels when the sender is silent
+	expiry *time.Timer   // cancels when the sender is silent
+	within time.Duration // how long it may be silent
 	done   chan struct{}
 	err    error // the result; valid after done
 
@@ -57,14 +59,14 @@ func (t *Transport) endArrival(ctx context.Context, m *raftpb.Message) (*arrival
 
 // beginArrival begins a transfer in the place of the last one. body holds its ID.
 func (t *Transport) beginArrival(last *arrival, m *raftpb.Message, body io.Reader) error {
-	a := &arrival{term: m.GetTerm(), done: make(chan struct{})}
+	a := &arrival{term: m.GetTerm(), within: t.resumeWithin(), done: make(chan struct{})}
 	if _, err := io.ReadFull(body, a.id[:]); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(t.ctx)
 	file, w := io.Pipe()
 	a.cancel, a.file = cancel, w
-	a.expiry = time.AfterFunc(t.resumeWithin(), func() { cancel(errAbandoned) })
+	a.expiry = time.AfterFunc(a.within, func() { cancel(errAbandoned) })
 	context.AfterFunc(ctx, func() { _ = w.CloseWithError(context.Cause(ctx)) })
 	end := func(err error) error {
 		a.err = err
@@ -99,7 +101,12 @@ func (t *Transport) servePiece(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "unknown transfer", http.StatusNotFound)
 		return
 	}
-	a.expiry.Reset(t.resumeWithin())
+	if head.Offset == abortOffset {
+		a.cancel(errAborted)
+		w.WriteHeader(http.StatusAccepted)
+		return
+	}
+	a.expiry.Reset(a.within)
 	err := a.add(head, r.Body)
 	skipPiece(r.Body)
 	if head.Size == 0 {
@@ -151,6 +158,7 @@ func (a *arrival) add(head pieceHead, body io.Reader) error {
 // Write appends to the file. The caller holds mu.
 func (a *arrival) Write(b []byte) (int, error) {
 	n, err := a.file.Write(b)
+	a.expiry.Reset(a.within) // one piece may take longer on a slow link
 	a.size += uint64(n)
 	a.sum = crc32.Update(a.sum, castagnoli, b[:n])
 	return n, err

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"math"
 	"net/http"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,6 +25,8 @@ const (
 	pieceBytes = 4 << 20
 	// repeatAfter is the pause before a piece is sent again.
 	repeatAfter = 100 * time.Millisecond
+	// abortOffset is the offset of a piece that says that the sender gives up.
+	abortOffset = math.MaxUint64
 )
 
 // resumeWithin returns how long each side of a transfer waits for the other: 2 minutes by default.
@@ -38,6 +42,11 @@ type pieceHead struct {
 	Sum    uint32 // of the file, from its first byte to the end of this piece
 }
 
+func (h pieceHead) encode() []byte {
+	b, _ := binary.Append(nil, binary.BigEndian, h) // all fields have a fixed size
+	return b
+}
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // errStored ends a transfer well: the receiver needs nothing more.
@@ -49,14 +58,14 @@ func (p *peer) deliver(ctx context.Context, message []byte, file io.Reader) erro
 	if p.v2.Load() {
 		var id transferID
 		_, _ = rand.Read(id[:]) // never fails
-		status, err := p.exchange(ctx, p.t.pieces, pathTransfer, typeBytes,
-			io.MultiReader(bytes.NewReader(message), bytes.NewReader(id[:])))
+		status, err := p.insist(ctx, pathTransfer, message, id[:])
 		if err == nil {
 			if err = p.sendPieces(ctx, id, file); errors.Is(err, errStored) {
 				return nil
 			}
 		}
 		if status != http.StatusNotFound {
+			p.abort(id)
 			return err
 		}
 	}
@@ -83,31 +92,43 @@ func (p *peer) sendPieces(ctx context.Context, id transferID, file io.Reader) er
 	}
 }
 
-// sendPiece sends a piece until the receiver takes or refuses it, or resumeWithin has passed.
+// abort tries once to end a transfer at the receiver. A receiver that waits for more pieces cannot
+// be healed.
+func (p *peer) abort(id transferID) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), p.t.cfg.ReadTimeout/5)
+	defer cancel()
+	head := pieceHead{ID: id, Offset: abortOffset}
+	_ = p.post(ctx, p.t.pieces, pathPiece, typeBytes, bytes.NewReader(head.encode()))
+}
+
 func (p *peer) sendPiece(ctx context.Context, head pieceHead, data []byte) error {
-	prefix, err := binary.Append(nil, binary.BigEndian, head)
-	if err != nil {
-		return err
+	status, err := p.insist(ctx, pathPiece, head.encode(), data)
+	if status == http.StatusNoContent {
+		return errStored
 	}
+	return err
+}
+
+// insist sends a request until the receiver takes or refuses it, or resumeWithin has passed.
+func (p *peer) insist(ctx context.Context, path string, prefix, data []byte) (status int, _ error) {
 	for began, first := time.Now(), true; ; first = false {
 		body := &lentReader{r: io.MultiReader(bytes.NewReader(prefix), bytes.NewReader(data))}
-		status, err := p.exchange(ctx, p.t.pieces, pathPiece, typeBytes, body)
+		status, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
 		body.takeBack()
 		broken := status == 0 || status == http.StatusRequestTimeout ||
 			status >= http.StatusBadGateway
 		switch {
-		case status == http.StatusNoContent:
-			return errStored
+		case path == pathTransfer && errors.Is(err, syscall.ECONNREFUSED):
+			return status, err // the member is down, and raft notices when it is back
 		case !broken || ctx.Err() != nil || time.Since(began) > p.t.resumeWithin():
-			return err
+			return status, err
 		case first:
-			p.log.Warn("a snapshot was interrupted; trying to resume", "offset", head.Offset,
-				"error", err.Error())
+			p.log.Warn("a snapshot was interrupted; trying to resume", "error", err.Error())
 		}
 		select {
 		case <-time.After(repeatAfter):
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return 0, context.Cause(ctx)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"io"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -18,15 +20,19 @@ import (
 // A fault serves piece number n, counted from 1 and with repetitions. next is the receiver.
 type fault func(n int64, next http.Handler, w http.ResponseWriter, r *http.Request)
 
-// transferPair returns two members. A nil fault makes a receiver that knows no transfers.
+// transferPair returns two members. A nil fault makes a receiver that knows no transfers. With
+// any other, the answer to the first opening request is lost.
 func transferPair(t *testing.T, f fault) (a, b *testMember) {
 	t.Parallel()
 	a, b = newTestMember(t, 1, nil), newTestMember(t, 2, nil)
-	var pieces atomic.Int64
+	var openings, pieces atomic.Int64
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == pathTransfer && f == nil:
 			http.NotFound(w, r)
+		case r.URL.Path == pathTransfer && openings.Add(1) == 1:
+			b.handler().ServeHTTP(httptest.NewRecorder(), r)
+			panic(http.ErrAbortHandler)
 		case r.URL.Path == pathPiece:
 			f(pieces.Add(1), b.handler(), w, r)
 		default:
@@ -39,6 +45,10 @@ func transferPair(t *testing.T, f fault) (a, b *testMember) {
 	return a, b
 }
 
+func noFault(_ int64, next http.Handler, w http.ResponseWriter, r *http.Request) {
+	next.ServeHTTP(w, r)
+}
+
 func threePieces() []byte {
 	file := make([]byte, 2*pieceBytes+1000)
 	_, _ = rand.Read(file)
@@ -46,7 +56,7 @@ func threePieces() []byte {
 }
 
 func (m *testMember) sendFile(file []byte) error {
-	m.t.SendSnapshot(snapshotTo(2), func(w io.Writer) error {
+	m.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer) error {
 		_, err := w.Write(file)
 		return err
 	}, 0)
@@ -117,7 +127,7 @@ func TestSnapshotForAMemberWithoutTransfers(t *testing.T) {
 
 func TestNoRequestWhileTheSenderPlans(t *testing.T) {
 	a, b := transferPair(t, func(int64, http.Handler, http.ResponseWriter, *http.Request) {})
-	a.t.SendSnapshot(snapshotTo(2), func(io.Writer) error { return errTest }, 0)
+	a.t.SendSnapshot(snapshotTo(2), func(context.Context, io.Writer) error { return errTest }, 0)
 	a.eventually(func() bool { return len(a.sent) == 1 })
 	require.Nil(t, b.t.arrival.Load())
 }
@@ -137,10 +147,7 @@ func TestBothSidesOfATransferGiveUp(t *testing.T) {
 }
 
 func TestNewLeaderReplacesATransfer(t *testing.T) {
-	a, b := transferPair(t, func(_ int64, next http.Handler, w http.ResponseWriter,
-		r *http.Request) {
-		next.ServeHTTP(w, r)
-	})
+	a, b := transferPair(t, noFault)
 	require.NoError(t, b.t.beginArrival(nil, snapshotTo(2), rand.Reader))
 	old := b.t.arrival.Load()
 	_, err := b.t.endArrival(t.Context(), &raftpb.Message{})
@@ -149,4 +156,47 @@ func TestNewLeaderReplacesATransfer(t *testing.T) {
 	require.ErrorIs(t, old.err, errReplaced)
 	require.ErrorContains(t, a.t.peer(2).sendPiece(t.Context(), pieceHead{ID: old.id}, nil),
 		"unknown transfer")
+}
+
+func TestSenderAbortsATransfer(t *testing.T) {
+	a, b := transferPair(t, noFault)
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer) error {
+		_, _ = w.Write(make([]byte, 2*snapshotBuffer))
+		return errTest
+	}, 0)
+	a.eventually(func() bool { return len(a.sent) == 1 })
+	got := b.t.arrival.Load()
+	b.eventually(got.ended)
+	require.ErrorIs(t, got.err, errAborted)
+}
+
+func TestLaterTermCancelsThePlanOfASnapshot(t *testing.T) {
+	a, _ := transferPair(t, noFault)
+	old := snapshotTo(2)
+	*old.Term--
+	var cause error
+	a.t.SendSnapshot(old, func(ctx context.Context, _ io.Writer) error {
+		<-ctx.Done()
+		cause = context.Cause(ctx)
+		return cause
+	}, 0)
+	require.NoError(t, a.sendFile([]byte("file")))
+	a.t.Stop()
+	require.ErrorIs(t, cause, errReplaced)
+	require.Len(t, a.sent, 1, "raft would take a report of the old one for that of the new one")
+	require.Empty(t, a.t.sending)
+}
+
+func TestBytesKeepATransferAlive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, w := io.Pipe()
+		defer w.Close()
+		go func() { _, _ = io.Copy(io.Discard, r) }()
+		a := &arrival{file: w, within: time.Minute, expiry: time.AfterFunc(time.Minute, t.Fail)}
+		defer a.expiry.Stop()
+		for range 3 {
+			time.Sleep(a.within / 2)
+			_, _ = a.Write([]byte{1})
+		}
+	})
 }

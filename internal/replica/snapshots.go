@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -72,13 +73,27 @@ func (r *Replica) discardSnapshots() {
 // maxStore is the largest v2 store that is sent, in bytes. A message may have 64 MiB.
 const maxStore = 60 << 20
 
+var (
+	errStoreTooLarge = errors.New("the v2 keys exceed the 60 MiB of a snapshot for an etcd: " +
+		"remove that member, and go back to etcd with `cairn export`")
+	errStoreTooDeep = errors.New("an etcd cannot read a v2 key of about 5000 levels: delete it")
+)
+
 // SnapshotMessage returns what to send for a message of Output.Snapshots, together with the
-// database whose state is v. That state is never older than the one that raft has named.
-func SnapshotMessage(m *raftpb.Message, v *machine.View) *raftpb.Message {
-	store := v.Store(v.Cluster.Version()).Append(nil)
-	if len(store) > maxStore {
-		// A cairn finds the v2 keys in the database. An etcd 3.5 gets none.
+// database whose state is v. That state is never older than the one that raft has named. toCairn
+// says that the receiver is known to be a cairn, which finds the v2 keys in the database.
+func SnapshotMessage(m *raftpb.Message, v *machine.View, toCairn bool) (*raftpb.Message, error) {
+	var store []byte
+	if toCairn {
 		store = v.Cluster.Store(v.Applied).Append(nil)
+	} else {
+		store = v.Store(v.Cluster.Version()).Append(nil)
+	}
+	if len(store) > maxStore {
+		return nil, errStoreTooLarge
+	}
+	if !json.Valid(store) { // Go writes JSON of any depth, but reads only 10000 levels
+		return nil, errStoreTooDeep
 	}
 	return &raftpb.Message{Type: m.Type, To: m.To, From: m.From, Term: m.Term,
 		Snapshot: &raftpb.Snapshot{
@@ -87,5 +102,5 @@ func SnapshotMessage(m *raftpb.Message, v *machine.View) *raftpb.Message {
 				Index:     new(max(v.Applied, m.GetSnapshot().GetMetadata().GetIndex())),
 				Term:      &v.Term,
 				ConfState: v.Cluster.ConfState(),
-			}}}
+			}}}, nil
 }

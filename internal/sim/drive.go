@@ -56,7 +56,9 @@ func (m simulated) pump() error {
 	}
 	m.send(out.Send)
 	for _, msg := range out.Snapshots {
-		m.sendImage(replica.SnapshotMessage(msg, m.machine.View()), m.image())
+		msg, err := replica.SnapshotMessage(msg, m.machine.View(), !m.s.member(msg.GetTo()).etcd())
+		must(err)
+		m.sendImage(msg, m.image())
 	}
 	for _, j := range out.Apply {
 		m.applyLater(j)

@@ -15,7 +15,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // hostedLink connects a host with the simulator's network. It implements host.Transport and
@@ -45,9 +44,11 @@ func (p *hostedLink) Send(all []*raftpb.Message) {
 	})
 }
 
-func (p *hostedLink) SendSnapshot(msg *raftpb.Message, write func(io.Writer) error, _ int64) {
+func (p *hostedLink) SendSnapshot(
+	msg *raftpb.Message, write func(context.Context, io.Writer) error, _ int64,
+) {
 	var b bytes.Buffer
-	if err := write(&b); err != nil {
+	if err := write(p.ctx, &b); err != nil {
 		p.host.SnapshotSent(cluster.ID(msg.GetTo()), err)
 		return
 	}
@@ -118,11 +119,8 @@ func ask[T any](
 
 func (p *hostedLink) Renew(ctx context.Context, url string, lease int64) (int64, error) {
 	return ask(ctx, p.hosted, url, func(to *member, reply func(int64, error)) {
-		if to.leadTerm == 0 {
-			reply(0, wire.ErrNotLeader)
-			return
-		}
-		to.renew(lease, func(ttl time.Duration) { reply(int64(ttl/time.Second), nil) })
+		other := to.process.(*hosted)
+		other.renewBy(other.host.RenewForPeer, lease, reply)
 	})
 }
 
@@ -136,11 +134,11 @@ func (p *hostedLink) Promote(
 	ctx context.Context, url string, id cluster.ID,
 ) ([]cluster.Member, error) {
 	return ask(ctx, p.hosted, url, func(to *member, reply func([]cluster.Member, error)) {
-		if to.leadTerm == 0 {
-			reply(nil, wire.ErrNotLeader)
-			return
-		}
-		to.changeMember(promote(p.l.member(uint64(id))), func(err error) { reply(nil, err) })
+		other := to.process.(*hosted)
+		_ = other.spawn(func() {
+			err := other.host.PromoteForPeer(other.ctx, id)
+			other.post(func() { reply(nil, err) })
+		})
 	})
 }
 

@@ -3,8 +3,10 @@ package sim
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"syscall"
 	"testing/synctest"
 	"time"
 
@@ -107,6 +109,10 @@ func (p *hosted) shutDown() error {
 		err := p.host.Stop()
 		p.post(func() {
 			p.m.w.note("%v has stopped: %v", p.m, err)
+			injected := errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENOSPC)
+			if err != nil && !injected && p.host.Failed() == nil {
+				fail("stop", "%v stops with an error that no fault explains: %v", p.m, err)
+			}
 			p.m.restartSoon()
 		})
 	})
@@ -127,7 +133,12 @@ func (p *hosted) submit(
 	synctest.Wait()
 	id := p.m.shared.NextID() + 1 // nothing else runs, so the command gets the next ID
 	_ = p.spawn(func() {
-		if r, _ := p.host.ProposeAs(p.ctx, who, kind, body); r.ID != 0 && done != nil {
+		pending, err := p.host.Submit(p.ctx, who, kind, body)
+		if err != nil {
+			p.onDriver(func() { p.m.refuse(err, done) })
+			return
+		}
+		if r, _ := pending.Wait(); r.ID != 0 && done != nil {
 			p.post(func() {
 				if r.ID != id {
 					fail("member", "%v answers command %x with the result of %x", p.m, id, r.ID)
@@ -149,15 +160,24 @@ func (p *hosted) read(done func(*machine.View)) {
 }
 
 func (p *hosted) renew(lease int64, done func(time.Duration)) {
+	p.renewBy(p.host.Renew, lease, func(seconds int64, err error) {
+		if err == nil {
+			done(time.Duration(seconds) * time.Second)
+		}
+	})
+}
+
+// renewBy calls a method of the host that renews a lease, and tells the checks.
+func (p *hosted) renewBy(
+	renew func(context.Context, int64) (int64, error), lease int64, done func(int64, error),
+) {
 	p.m.renewing[lease]++
 	_ = p.spawn(func() {
-		seconds, err := p.host.Renew(p.ctx, lease)
+		seconds, err := renew(p.ctx, lease)
 		p.post(func() {
 			p.m.renewing[lease]--
 			p.m.renewedLocally(lease)
-			if err == nil {
-				done(time.Duration(seconds) * time.Second)
-			}
+			done(seconds, err)
 		})
 	})
 }
@@ -193,11 +213,7 @@ func (p *hosted) heal() error {
 	p.m.healing = true
 	fetch := func(ctx context.Context, url string) (uint64, io.ReadCloser, error) {
 		img, err := ask(ctx, p, url, func(to *member, reply func(*image, error)) {
-			if to.isSpoilt() || to.machine.Applied() == 0 {
-				reply(nil, errNoImage)
-			} else {
-				reply(to.image(), nil)
-			}
+			to.process.(*hosted).serveImage(reply)
 		})
 		if err != nil {
 			return 0, nil, err
@@ -207,6 +223,23 @@ func (p *hosted) heal() error {
 	return p.spawn(func() {
 		err := p.host.Heal(p.ctx, fetch)
 		p.post(func() { p.m.healed(err) })
+	})
+}
+
+// serveImage asks the host for its database, for a member that heals.
+func (p *hosted) serveImage(reply func(*image, error)) {
+	wasSpoilt := p.m.isSpoilt()
+	_ = p.spawn(func() {
+		var index uint64
+		var b bytes.Buffer
+		err := p.host.WriteImage(p.ctx, func(i uint64) { index = i }, &b)
+		p.post(func() {
+			// No rule keeps a wrong database from being sent before it is found out.
+			if err == nil && (wasSpoilt || p.m.isSpoilt()) {
+				err = errNoImage
+			}
+			reply(&image{index, b.Bytes()}, err)
+		})
 	})
 }
 
