@@ -205,7 +205,7 @@ func TestSnapshots(t *testing.T) {
 				Data: []byte("{}"), Metadata: &raftpb.SnapshotMetadata{Index: new(uint64(12)),
 					Term: new(uint64(7)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2}}}}}
 	}
-	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer) error {
+	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer, _ bool) error {
 		_, err := w.Write(image)
 		return err
 	}, int64(len(image)))
@@ -225,7 +225,7 @@ func TestSnapshots(t *testing.T) {
 	requireAll(t, []*raftpb.Message{msg(1, 2)}, e.received())
 
 	// etcd does not keep an incomplete snapshot.
-	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer) error {
+	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer, _ bool) error {
 		_, _ = w.Write(image)
 		return errors.New("broken")
 	}, int64(len(image)))

@@ -15,7 +15,6 @@ package host
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -112,7 +111,7 @@ type Transport interface {
 	Send([]*raftpb.Message)
 	// SendSnapshot sends a message and the database behind it in the background and reports through
 	// SnapshotSent.
-	SendSnapshot(m *raftpb.Message, image func(context.Context, io.Writer) error, size int64)
+	SendSnapshot(m *raftpb.Message, image Image, size int64)
 	SetPeers([]cluster.Member)
 	// IsCairn reports whether a member runs cairn, and whether that is known yet: the member has to
 	// connect first.
@@ -144,7 +143,7 @@ type nowhere struct{}
 
 func (nowhere) Send([]*raftpb.Message) {}
 
-func (nowhere) SendSnapshot(*raftpb.Message, func(context.Context, io.Writer) error, int64) {}
+func (nowhere) SendSnapshot(*raftpb.Message, Image, int64) {}
 
 func (nowhere) SetPeers([]cluster.Member)           {}
 func (nowhere) Etcd() (id cluster.ID, found bool)   { return 0, false }

@@ -93,13 +93,11 @@ func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View
 		}
 		return
 	}
-	h.transport.SendSnapshot(m, func(ctx context.Context, w io.Writer) error {
+	h.transport.SendSnapshot(m, func(ctx context.Context, w io.Writer, stream bool) error {
 		defer records.Release()
-		image, err := snapshot.Plan(ctx, h.paced(records), snapshot.Options{All: true})
-		if err != nil {
-			return err
-		}
-		_, err = image.WriteTo(w)
-		return err
+		return snapshot.WriteState(ctx, w, h.paced(records), stream)
 	}, 0)
 }
+
+// Image writes a database, as snapshot.WriteState does.
+type Image = func(ctx context.Context, w io.Writer, stream bool) error

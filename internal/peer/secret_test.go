@@ -31,7 +31,7 @@ func TestMembersWithASecret(t *testing.T) {
 	msgs := appMessages(1, 2, 3, 10, 1000)
 	a.t.Send(msgs)
 	b.await(len(msgs))
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer) error {
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
 		_, err := w.Write(make([]byte, 1<<20))
 		return err
 	}, 1<<20)

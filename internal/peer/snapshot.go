@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -35,14 +36,15 @@ type failing struct{ err error }
 
 func (f failing) Write([]byte) (int, error) { return 0, f.err }
 
-// Image writes a database file. It must return when its context ends or its writer fails.
-type Image = func(context.Context, io.Writer) error
+// Image writes a database: as a stream of pairs if the receiver can read that, else as a file of
+// etcd. It must return when its context ends or its writer fails.
+type Image = func(ctx context.Context, w io.Writer, stream bool) error
 
 // dismiss lets an image that is not sent release its resources.
 func dismiss(image Image, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = image(ctx, failing{err})
+	_ = image(ctx, failing{err}, true)
 }
 
 // departure is a snapshot that is being sent. It holds a place in Transport.sending.
@@ -152,6 +154,11 @@ func (p *peer) postSnapshot(ctx context.Context, m *raftpb.Message, image Image)
 		return 0, err
 	}
 	head = append(binary.BigEndian.AppendUint64(nil, uint64(len(head))), head...)
+	transfer, err := p.beginTransfer(ctx, head)
+	if err != nil {
+		dismiss(image, err)
+		return 0, err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var overdue *time.Timer
@@ -160,7 +167,7 @@ func (p *peer) postSnapshot(ctx context.Context, m *raftpb.Message, image Image)
 	failed := make(chan error, 1)
 	go func() {
 		w := bufio.NewWriterSize(written, snapshotBuffer)
-		err := image(ctx, w)
+		err := image(ctx, w, transfer != nil)
 		if err == nil {
 			err = w.Flush()
 		}
@@ -171,11 +178,10 @@ func (p *peer) postSnapshot(ctx context.Context, m *raftpb.Message, image Image)
 			func() { cancel(errNotStored) })
 		failed <- err
 	}()
-	// The first byte of a large file takes minutes, and a receiver ends a silent request. So the
-	// request begins only when that byte is there.
-	file := bufio.NewReader(pr)
-	if _, err = file.Peek(1); err == nil || errors.Is(err, io.EOF) {
-		err = p.deliver(ctx, head, file)
+	if transfer != nil {
+		err = p.transfer(ctx, *transfer, pr)
+	} else {
+		err = p.postWhole(ctx, head, bufio.NewReader(pr))
 	}
 	_ = pr.CloseWithError(errors.New("peer: the snapshot is not wanted any more"))
 	if bad := <-failed; err == nil {
@@ -185,6 +191,16 @@ func (p *peer) postSnapshot(ctx context.Context, m *raftpb.Message, image Image)
 	}
 	overdue.Stop()
 	return written.n, err
+}
+
+// postWhole sends a framed MsgSnap and its file in one request. The first byte of a large file
+// takes minutes, and a receiver ends a silent request. So it begins only when that byte is there.
+func (p *peer) postWhole(ctx context.Context, message []byte, file *bufio.Reader) error {
+	if _, err := file.Peek(1); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	return p.post(ctx, p.t.snapshots, pathSnapshot, typeBytes,
+		io.MultiReader(bytes.NewReader(message), file))
 }
 
 // counter counts the bytes that are written.

@@ -52,25 +52,31 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // errStored ends a transfer well: the receiver needs nothing more.
 var errStored = errors.New("peer: the snapshot is stored")
 
-// deliver sends a framed MsgSnap and its file: as a transfer if the peer knows transfers, and
-// otherwise in one request.
-func (p *peer) deliver(ctx context.Context, message []byte, file io.Reader) error {
-	if p.v2.Load() {
-		var id transferID
-		_, _ = rand.Read(id[:]) // never fails
-		status, err := p.insist(ctx, pathTransfer, message, id[:])
-		if err == nil {
-			if err = p.sendPieces(ctx, id, file); errors.Is(err, errStored) {
-				return nil
-			}
-		}
-		if status != http.StatusNotFound {
-			p.abort(id)
-			return err
-		}
+// beginTransfer sends a framed MsgSnap. The ID is nil if the peer does not know transfers.
+func (p *peer) beginTransfer(ctx context.Context, message []byte) (*transferID, error) {
+	if !p.v2.Load() {
+		return nil, nil
 	}
-	return p.post(ctx, p.t.snapshots, pathSnapshot, typeBytes,
-		io.MultiReader(bytes.NewReader(message), file))
+	var id transferID
+	_, _ = rand.Read(id[:]) // never fails
+	switch status, err := p.insist(ctx, pathTransfer, message, id[:]); {
+	case status == http.StatusNotFound:
+		return nil, nil
+	case err != nil:
+		p.abort(id)
+		return nil, err
+	}
+	return &id, nil
+}
+
+// transfer sends the database of a transfer that has begun.
+func (p *peer) transfer(ctx context.Context, id transferID, database io.Reader) error {
+	err := p.sendPieces(ctx, id, database)
+	if errors.Is(err, errStored) {
+		return nil
+	}
+	p.abort(id)
+	return err
 }
 
 // sendPieces sends a file, and then repeats its end until the receiver has a result.

@@ -56,7 +56,7 @@ func threePieces() []byte {
 }
 
 func (m *testMember) sendFile(file []byte) error {
-	m.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer) error {
+	m.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
 		_, err := w.Write(file)
 		return err
 	}, 0)
@@ -127,7 +127,8 @@ func TestSnapshotForAMemberWithoutTransfers(t *testing.T) {
 
 func TestNoRequestWhileTheSenderPlans(t *testing.T) {
 	a, b := transferPair(t, func(int64, http.Handler, http.ResponseWriter, *http.Request) {})
-	a.t.SendSnapshot(snapshotTo(2), func(context.Context, io.Writer) error { return errTest }, 0)
+	a.t.SendSnapshot(snapshotTo(2),
+		func(context.Context, io.Writer, bool) error { return errTest }, 0)
 	a.eventually(func() bool { return len(a.sent) == 1 })
 	require.Nil(t, b.t.arrival.Load())
 }
@@ -160,7 +161,7 @@ func TestNewLeaderReplacesATransfer(t *testing.T) {
 
 func TestSenderAbortsATransfer(t *testing.T) {
 	a, b := transferPair(t, noFault)
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer) error {
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
 		_, _ = w.Write(make([]byte, 2*snapshotBuffer))
 		return errTest
 	}, 0)
@@ -175,7 +176,7 @@ func TestLaterTermCancelsThePlanOfASnapshot(t *testing.T) {
 	old := snapshotTo(2)
 	*old.Term--
 	var cause error
-	a.t.SendSnapshot(old, func(ctx context.Context, _ io.Writer) error {
+	a.t.SendSnapshot(old, func(ctx context.Context, _ io.Writer, _ bool) error {
 		<-ctx.Done()
 		cause = context.Cause(ctx)
 		return cause
@@ -199,4 +200,14 @@ func TestBytesKeepATransferAlive(t *testing.T) {
 			_, _ = a.Write([]byte{1})
 		}
 	})
+}
+
+func TestFileForAMemberWithoutTransfers(t *testing.T) {
+	a, _ := transferPair(t, nil)
+	got := make(chan bool, 1)
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, _ io.Writer, stream bool) error {
+		got <- stream
+		return nil
+	}, 0)
+	require.False(t, <-got)
 }

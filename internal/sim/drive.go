@@ -56,9 +56,10 @@ func (m simulated) pump() error {
 	}
 	m.send(out.Send)
 	for _, msg := range out.Snapshots {
-		msg, err := replica.SnapshotMessage(msg, m.machine.View(), !m.s.member(msg.GetTo()).etcd())
+		cairn := !m.s.member(msg.GetTo()).etcd()
+		msg, err := replica.SnapshotMessage(msg, m.machine.View(), cairn)
 		must(err)
-		m.sendImage(msg, m.image())
+		m.sendImage(msg, m.image(cairn && !m.etcd()))
 	}
 	for _, j := range out.Apply {
 		m.applyLater(j)

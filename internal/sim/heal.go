@@ -210,7 +210,7 @@ func (m *member) fetchImage(h *replica.Heal, done func(error)) {
 		done(errNoImage)
 		return
 	}
-	img := from.image()
+	img := from.image(false)
 	t := m.ticket(func(a replica.Answer) {
 		if a.Err != nil {
 			done(a.Err)

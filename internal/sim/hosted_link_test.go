@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -45,10 +45,10 @@ func (p *hostedLink) Send(all []*raftpb.Message) {
 }
 
 func (p *hostedLink) SendSnapshot(
-	msg *raftpb.Message, write func(context.Context, io.Writer) error, _ int64,
+	msg *raftpb.Message, write host.Image, _ int64,
 ) {
 	var b bytes.Buffer
-	if err := write(p.ctx, &b); err != nil {
+	if err := write(p.ctx, &b, true); err != nil {
 		p.host.SnapshotSent(cluster.ID(msg.GetTo()), err)
 		return
 	}

@@ -20,14 +20,11 @@ type image struct {
 }
 
 // image returns the member's present database.
-func (m *member) image() *image {
+func (m *member) image(stream bool) *image {
 	records := m.machine.Engine().View()
 	defer records.Release()
-	plan, err := snapshot.Plan(context.Background(), records, snapshot.Options{All: true})
-	must(err)
 	var b bytes.Buffer
-	_, err = plan.WriteTo(&b)
-	must(err)
+	must(snapshot.WriteState(context.Background(), &b, records, stream))
 	return &image{m.machine.View().Applied, b.Bytes()}
 }
 

@@ -33,8 +33,19 @@ func nextSum(sum uint32, s engine.Space, pairs []byte) uint32 {
 	return crc32.Update(crc32.Update(sum, castagnoli, []byte{byte(s)}), castagnoli, pairs)
 }
 
-// WriteStream writes all spaces of the state. It reads the view once.
-func WriteStream(w io.Writer, v engine.View) error {
+// WriteState writes all spaces of the state for another member: as a stream, or as a database file.
+func WriteState(ctx context.Context, w io.Writer, v engine.View, stream bool) error {
+	if stream {
+		return writeStream(w, v)
+	}
+	image, err := Plan(ctx, v, Options{All: true})
+	if err == nil {
+		_, err = image.WriteTo(w)
+	}
+	return err
+}
+
+func writeStream(w io.Writer, v engine.View) error {
 	_, err := io.WriteString(w, streamMagic)
 	block, sum := make([]byte, blockHead), uint32(0)
 	endBlock := func(s engine.Space) {

@@ -13,7 +13,7 @@ import (
 
 func streamOf(t testing.TB, e engine.Engine) []byte {
 	var out bytes.Buffer
-	require.NoError(t, WriteStream(&out, e.View()))
+	require.NoError(t, writeStream(&out, e.View()))
 	return out.Bytes()
 }
 
