@@ -3,6 +3,8 @@
 package eventcodec
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 
 	"google.golang.org/grpc/mem"
@@ -32,24 +34,26 @@ func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 
 // Unmarshal implements encoding.CodecV2.
 func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
-	buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
-	defer buf.Free()
-	if m, ok := v.(*pb.WatchResponse); ok && decodeEvents(m, buf.ReadOnlyData()) {
+	if m, ok := v.(*pb.WatchResponse); ok && decodeEvents(m, data) {
 		return nil
 	}
 	m, ok := v.(proto.Message)
 	if !ok {
 		return fmt.Errorf("eventcodec: cannot decode %T", v)
 	}
+	buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer buf.Free()
 	return proto.Unmarshal(buf.ReadOnlyData(), m)
 }
 
 const (
 	// The structs of so many events are one allocation. A program that keeps one event keeps all
-	// of them.
-	eventBlock = 64
+	// of them. They fill 12 KiB, which is one of the sizes that Go allocates.
+	eventBlock = 66
 	// The keys and values of events that follow each other are one allocation of about this size.
 	textBlock = 16 << 10
+	// The list of events begins with room for at most so many.
+	maxGuess = 16 << 10
 )
 
 // Tags of the fields. All numbers are less than 16, so that a tag has one byte.
@@ -75,69 +79,64 @@ const (
 
 // decodeEvents decodes a response with events. It returns false, and leaves m as it is, if the
 // response is malformed or has anything else that matters.
-func decodeEvents(m *pb.WatchResponse, b []byte) bool {
-	events := 0
-	var header *pb.ResponseHeader
-	var id int64
-	first := 0 // where the events begin
-	for i := 0; i < len(b); {
-		tag := b[i]
-		i++
-		if tag == tagWatchID {
-			v, n := protowire.ConsumeVarint(b[i:])
-			if n < 0 || events > 0 {
-				return false
-			}
-			id = int64(v)
-			i += n
-			continue
-		}
-		v, n := protowire.ConsumeBytes(b[i:])
-		if n < 0 {
+func decodeEvents(m *pb.WatchResponse, data mem.BufferSlice) bool {
+	var r mem.Reader
+	r.Reset(data)
+	defer r.Close()
+	var d decoder
+	for r.Remaining() > 0 {
+		n := d.fields(copyBlock(&r), r.Remaining())
+		if _, err := r.Discard(n); err != nil || n == 0 {
 			return false
 		}
-		switch {
-		case tag == tagEvent:
-			if events == 0 {
-				first = i - 1
-			}
-			events++
-		case tag == tagHeader && header == nil && events == 0:
-			header = &pb.ResponseHeader{}
-			if proto.Unmarshal(v, header) != nil {
-				return false
-			}
-		default:
-			return false
-		}
-		i += n
 	}
-	if events == 0 {
+	if len(d.events) == 0 {
 		return false
 	}
-	d := eventDecoder{list: make([]*mvccpb.Event, 0, events)}
-	for b = b[first:]; len(b) > 0; {
-		n := 0 // length of the events whose text is one allocation
-		for n < len(b) && n < textBlock {
-			_, size := protowire.ConsumeBytes(b[n+1:])
-			if n > 0 && n+1+size > textBlock {
-				break
-			}
-			n += 1 + size
-		}
-		if !d.events(append([]byte(nil), b[:n]...)) {
-			return false
-		}
-		b = b[n:]
-	}
-	m.Header, m.WatchId, m.Events = header, id, d.list
+	m.Header, m.WatchId, m.Events = d.header, d.id, d.events
 	return true
 }
 
-// eventDecoder allocates the events of one response.
-type eventDecoder struct {
-	list  []*mvccpb.Event
-	block []eventAndKV
+// copyBlock returns a copy of the next bytes of r, and does not advance r. If the message is well
+// formed, the copy has at least one whole field.
+func copyBlock(r *mem.Reader) []byte {
+	var room [4][]byte
+	peek := func(n uint64) []byte {
+		parts, _ := r.Peek(int(min(n, uint64(r.Remaining()))), room[:0]) // r has so many bytes
+		return bytes.Join(parts, nil)                                    // unlike make, it does not clear the memory first
+	}
+	if r.Remaining() <= textBlock {
+		return peek(textBlock)
+	}
+	tag, length, start := field(peek(1+binary.MaxVarintLen64), 0)
+	if tag != tagEvent {
+		return peek(textBlock)
+	}
+	// The event at which a block ends is copied twice. That does not happen to events of one size.
+	size := uint64(start) + length
+	return peek(max(1, textBlock/size) * size)
+}
+
+// field reads the tag at b[i] and the number behind it, which is a value or a length. It returns
+// the tag 0 if b ends too early, or if the number is negative. The compiler inlines it.
+func field(b []byte, i int) (tag byte, v uint64, next int) {
+	tag = b[i]
+	for shift := uint(0); shift < 63 && i+1 < len(b); shift += 7 {
+		i++
+		v |= uint64(b[i]&0x7f) << shift
+		if b[i] < 0x80 {
+			return tag, v, i + 1
+		}
+	}
+	return 0, 0, i
+}
+
+// decoder collects the fields of one response.
+type decoder struct {
+	header *pb.ResponseHeader
+	id     int64
+	events []*mvccpb.Event
+	unused []eventAndKV
 }
 
 type eventAndKV struct {
@@ -145,43 +144,61 @@ type eventAndKV struct {
 	kv    mvccpb.KeyValue
 }
 
-// events decodes events that follow each other. Their keys and values are parts of b. It returns
-// false if an event is malformed or has unknown fields.
-func (d *eventDecoder) events(b []byte) bool {
-	for len(b) > 0 {
-		v, n := protowire.ConsumeBytes(b[1:])
-		b = b[1+n:]
-		if len(d.block) == 0 {
-			d.block = make([]eventAndKV, min(cap(d.list)-len(d.list), eventBlock))
+// fields decodes the whole fields in b, and returns their length. It returns 0 if one is malformed
+// or unknown. Keys and values are parts of b. left counts the bytes from b[0] to the message's end.
+func (d *decoder) fields(b []byte, left int) (done int) {
+	for done < len(b) {
+		tag, v, i := field(b, done)
+		if tag == tagWatchID {
+			d.id, done = int64(v), i
+			continue
 		}
-		if !d.block[0].decode(v) {
-			return false
+		if tag == 0 || v > uint64(len(b)-i) {
+			break // the next block begins with this field
 		}
-		d.list = append(d.list, &d.block[0].event)
-		d.block = d.block[1:]
+		end := i + int(v)
+		switch {
+		case tag == tagEvent:
+			if len(d.unused) == 0 {
+				d.allocate((left - done) / (end - done))
+			}
+			e := &d.unused[0]
+			if !e.decode(b[i:end]) {
+				return 0
+			}
+			d.unused = d.unused[1:]
+			d.events = append(d.events, &e.event)
+		case tag == tagHeader && d.header == nil:
+			d.header = &pb.ResponseHeader{}
+			if proto.Unmarshal(b[i:end], d.header) != nil {
+				return 0
+			}
+		default:
+			return 0
+		}
+		done = end
 	}
-	return true
+	return done
+}
+
+// allocate makes room for more events. guess is how many will come, at least 1.
+func (d *decoder) allocate(guess int) {
+	if d.events == nil {
+		d.events = make([]*mvccpb.Event, 0, min(guess, maxGuess))
+	}
+	d.unused = make([]eventAndKV, min(guess, eventBlock))
 }
 
 func (e *eventAndKV) decode(b []byte) bool {
-	for len(b) > 0 {
-		tag := b[0]
-		b = b[1:]
-		if tag == tagEventType {
-			v, n := protowire.ConsumeVarint(b)
-			if n < 0 {
-				return false
-			}
-			e.event.Type, b = mvccpb.Event_EventType(v), b[n:]
-			continue
-		}
-		v, n := protowire.ConsumeBytes(b)
-		if n < 0 {
-			return false
-		}
-		b = b[n:]
+	for at := 0; at < len(b); {
+		tag, v, i := field(b, at)
 		kv := &e.kv
 		switch {
+		case tag == tagEventType:
+			e.event.Type, at = mvccpb.Event_EventType(v), i
+			continue
+		case v > uint64(len(b)-i):
+			return false
 		case tag == tagKV && e.event.Kv == nil:
 			e.event.Kv = kv
 		case tag == tagPrevKV && e.event.PrevKv == nil:
@@ -190,7 +207,8 @@ func (e *eventAndKV) decode(b []byte) bool {
 		default:
 			return false
 		}
-		if !decodeKeyValue(kv, v) {
+		at = i + int(v)
+		if !decodeKeyValue(kv, b[i:at]) {
 			return false
 		}
 	}
@@ -198,32 +216,21 @@ func (e *eventAndKV) decode(b []byte) bool {
 }
 
 func decodeKeyValue(kv *mvccpb.KeyValue, b []byte) bool {
-	for len(b) > 0 {
-		tag := b[0]
-		if tag&7 == bytesTag {
-			v, n := protowire.ConsumeBytes(b[1:])
-			if n < 0 {
-				return false
-			}
-			b = b[1+n:]
-			// A program that appends to a key must not change what is behind it.
-			v = v[:len(v):len(v)]
-			switch tag {
-			case tagKey:
-				kv.Key = v
-			case tagValue:
-				kv.Value = v
-			default:
-				return false
-			}
-			continue
-		}
-		v, n := protowire.ConsumeVarint(b[1:])
-		if n < 0 {
-			return false
-		}
-		b = b[1+n:]
+	for at := 0; at < len(b); {
+		tag, v, i := field(b, at)
+		at = i
 		switch tag {
+		case tagKey, tagValue:
+			if v > uint64(len(b)-i) {
+				return false
+			}
+			at += int(v)
+			// A program that appends to a key must not change what is behind it.
+			if text := b[i:at:at]; tag == tagKey {
+				kv.Key = text
+			} else {
+				kv.Value = text
+			}
 		case tagCreateRevision:
 			kv.CreateRevision = int64(v)
 		case tagModRevision:

@@ -3,6 +3,7 @@ package eventcodec
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,13 +38,16 @@ func TestDecodeEvents(t *testing.T) {
 		want := manyEvents(n)
 		b, err := proto.Marshal(want)
 		require.NoError(t, err)
-		got := &pb.WatchResponse{}
-		require.True(t, decodeEvents(got, b))
-		require.True(t, proto.Equal(want, got))
-		for _, e := range got.Events { // keys do not share space
-			_ = append(e.Kv.Key, "more"...)
+		for _, size := range []int{7 * n, 16 << 10, len(b)} {
+			got, buffer := &pb.WatchResponse{}, bytes.Clone(b)
+			require.False(t, decodeEvents(got, frames(b[:len(b)-1], size)))
+			require.True(t, decodeEvents(got, frames(buffer, size)))
+			clear(buffer)                  // gRPC uses it again
+			for _, e := range got.Events { // keys do not share space
+				_ = append(e.Kv.Key, "more than the numbers behind it"...)
+			}
+			require.True(t, proto.Equal(want, got))
 		}
-		require.True(t, proto.Equal(want, got))
 	}
 }
 
@@ -59,6 +63,7 @@ func TestCodec(t *testing.T) {
 		{},
 		{Created: true, WatchId: 1},
 		with(func(r *pb.WatchResponse) { r.Fragment = true }),
+		with(func(r *pb.WatchResponse) { r.Events[1].Kv.Lease = -1 }),
 		with(func(r *pb.WatchResponse) { r.Canceled, r.CancelReason = true, "why" }),
 		with(func(r *pb.WatchResponse) { r.ProtoReflect().SetUnknown(unknown) }),
 		with(func(r *pb.WatchResponse) { r.Events[1].ProtoReflect().SetUnknown(unknown) }),
@@ -82,7 +87,7 @@ func FuzzDecodeEvents(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		before := bytes.Clone(b)
 		got, want := &pb.WatchResponse{}, &pb.WatchResponse{}
-		if !decodeEvents(got, b) {
+		if !decodeEvents(got, frames(b, 3)) {
 			require.True(t, proto.Equal(got, want), "a failed attempt leaves nothing")
 			return
 		}
@@ -92,26 +97,39 @@ func FuzzDecodeEvents(f *testing.F) {
 	})
 }
 
-func BenchmarkDecodeEvents(b *testing.B) {
-	r := manyEvents(1000)
-	for _, e := range r.Events {
-		e.Kv.Value = make([]byte, 100)
+// frames cuts a message into parts of one size, as HTTP/2 does.
+func frames(b []byte, size int) (s mem.BufferSlice) {
+	for part := range slices.Chunk(b, size) {
+		s = append(s, mem.SliceBuffer(part))
 	}
-	data, err := proto.Marshal(r)
-	require.NoError(b, err)
-	for name, decode := range map[string]func(mem.BufferSlice) error{
-		"own": func(s mem.BufferSlice) error { return Codec{}.Unmarshal(s, &pb.WatchResponse{}) },
-		"protobuf": func(mem.BufferSlice) error {
-			return proto.Unmarshal(data, &pb.WatchResponse{})
-		},
-	} {
-		b.Run(name, func(b *testing.B) {
-			b.ReportAllocs()
-			for b.Loop() {
-				if err := decode(mem.BufferSlice{mem.SliceBuffer(data)}); err != nil {
-					b.Fatal(err)
+	return s
+}
+
+// BenchmarkDecodeEvents decodes the events of bench/client. To include the garbage collector, run
+// it with a fixed count (-benchtime 1000x), and take the CPU time of the process.
+func BenchmarkDecodeEvents(b *testing.B) {
+	for _, n := range []int{1, 1000, 10000} {
+		r := manyEvents(0)
+		for i := range n {
+			r.Events = append(r.Events, &mvccpb.Event{Kv: &mvccpb.KeyValue{
+				Key: fmt.Appendf(nil, "event/%07d", i), Value: make([]byte, 100),
+				CreateRevision: 5000, ModRevision: 5000, Version: 1}})
+		}
+		whole, err := proto.Marshal(r)
+		require.NoError(b, err)
+		data := frames(whole, 16<<10)
+		for name, decode := range map[string]func() error{
+			"own":      func() error { return Codec{}.Unmarshal(data, &pb.WatchResponse{}) },
+			"protobuf": func() error { return proto.Unmarshal(whole, &pb.WatchResponse{}) },
+		} {
+			b.Run(fmt.Sprint(name, "/", n), func(b *testing.B) {
+				b.ReportAllocs()
+				for b.Loop() {
+					if err := decode(); err != nil {
+						b.Fatal(err)
+					}
 				}
-			}
-		})
+			})
+		}
 	}
 }
