@@ -91,6 +91,9 @@ func tornTail(rest []byte, off int64, crc uint32) bool {
 // writtenLength is the length of b without the zeros at its end.
 func writtenLength(b []byte) int {
 	n := len(b)
+	for n >= sectorSize && allZero(b[n-sectorSize:n]) {
+		n -= sectorSize
+	}
 	for n > 0 && b[n-1] == 0 {
 		n--
 	}
@@ -182,8 +185,12 @@ func allZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 
 // readRest reads a file from off to its end.
 func readRest(fs vfs.FS, path string, off int64) ([]byte, error) {
-	var rest []byte
-	err := eachChunk(fs, path, off, func(chunk []byte) bool {
+	info, err := fs.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	rest := make([]byte, 0, max(0, info.Size()-off))
+	err = eachChunk(fs, path, off, func(chunk []byte) bool {
 		rest = append(rest, chunk...)
 		return true
 	})
