@@ -240,6 +240,7 @@ func (p *parser) readDefaults(environ []string) error {
 			if err := p.set(o, v); err != nil {
 				return fmt.Errorf("invalid value %q for %s: %w", v, k, err)
 			}
+			delete(p.given, o.canonical()) // a default does not count for checkTogether
 		}
 	}
 	return nil

@@ -500,3 +500,14 @@ func TestDefaultsOfTheImage(t *testing.T) {
 	require.Equal(t, "variable", o.Config.Name)
 	require.Equal(t, 50*time.Millisecond, o.Config.HeartbeatInterval)
 }
+
+func TestImageDoesNotAdvertiseAnotherAddress(t *testing.T) {
+	image := []string{"CAIRN_DEFAULT_ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379",
+		"CAIRN_DEFAULT_ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379"}
+	_, err := check(nil, image)
+	require.NoError(t, err)
+	_, err = check([]string{"--advertise-client-urls=http://10.0.0.1:2379"}, image)
+	require.NoError(t, err)
+	_, err = check([]string{"--listen-client-urls=http://0.0.0.0:3379"}, image)
+	require.ErrorContains(t, err, "--advertise-client-urls is required")
+}
