@@ -70,7 +70,8 @@ func (s *maintenanceServer) downgradeTarget(ctx context.Context, v string) (stri
 	view := s.View()
 	major, minor, _, _ := wire.ParseVersion(view.Cluster.Version())
 	switch {
-	case target != fmt.Sprintf("%d.%d.0", major, minor-1):
+	case target != fmt.Sprintf("%d.%d.0", major, minor-1),
+		wire.CompareVersions(target, wire.OldestMember) < 0: // such members cannot join
 		return "", wire.ErrInvalidDowngradeTargetVersion
 	case view.Downgrade.Enabled:
 		return "", wire.ErrDowngradeInProcess
