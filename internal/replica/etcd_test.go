@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/membershippb"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -99,4 +100,25 @@ func TestRequestToRiseEnds(t *testing.T) {
 		&membershippb.DowngradeInfoSetRequest{Ver: "3.7.0"}))
 	require.Equal(t, "3.7.0", set("3.6.0"), "the late entry of a canceled downgrade")
 	require.Empty(t, set("3.6.0"))
+}
+
+// The leader cannot answer the request while the etcd is down, and an etcd that leads never does.
+func TestRequestToRiseEndsWithARemoval(t *testing.T) {
+	m, err := machine.Open(machine.Config{}, mem.New())
+	require.NoError(t, err)
+	entries, err := cluster.BootstrapEntries([]cluster.Member{{ID: 1}, {ID: 2}})
+	require.NoError(t, err)
+	cancel, err := wire.MessageCommand(1, wire.KindDowngradeInfoSet,
+		&membershippb.DowngradeInfoSetRequest{Ver: "3.7.0"})
+	require.NoError(t, err)
+	require.NoError(t, m.Apply(append(entries, &raftpb.Entry{Index: new(uint64(3)),
+		Data: wire.AppendCommand(nil, cancel)}), &machine.Effects{}))
+	require.Equal(t, machine.Downgrade{RiseTo: "3.7.0"}, m.View().Downgrade)
+
+	removal, err := proto.Marshal(&raftpb.ConfChange{Type: raftpb.ConfChangeRemoveNode.Enum(),
+		NodeId: new(uint64(2))})
+	require.NoError(t, err)
+	require.NoError(t, m.Apply([]*raftpb.Entry{{Index: new(uint64(4)),
+		Type: raftpb.EntryConfChange.Enum(), Data: removal}}, &machine.Effects{}))
+	require.Zero(t, m.View().Downgrade)
 }

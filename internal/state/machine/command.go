@@ -143,8 +143,8 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 		if r.Err = unmarshal(c, &q); r.Err == nil {
 			before := m.config.View().Version()
 			m.setVersion(q.GetVer())
-			if m.downgrade.RiseTo != "" && wire.CompareVersions(q.GetVer(), before) >= 0 {
-				r.Err = m.setDowngrade(Downgrade{})
+			if wire.CompareVersions(q.GetVer(), before) >= 0 {
+				r.Err = m.endRise()
 			}
 		}
 	case wire.KindDowngradeInfoSet:
@@ -161,6 +161,14 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 	case wire.KindDowngradeVersionTest: // no effect, as in etcd
 	}
 	return nil
+}
+
+// endRise ends the request to raise the version of the cluster, if there is one.
+func (m *Machine) endRise() error {
+	if m.downgrade.RiseTo == "" {
+		return nil
+	}
+	return m.setDowngrade(Downgrade{})
 }
 
 func unmarshal(c *wire.Command, m proto.Message) error {

@@ -291,6 +291,10 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 				indexes := 1
 				if cc.GetType() == raftpb.ConfChangeRemoveNode {
 					indexes = 2 // etcd also stores that the member was removed
+					// It may be the etcd that has kept the version down: see docs/decisions/0015.
+					if err := m.endRise(); err != nil {
+						return err
+					}
 				}
 				m.countMemberChange(indexes, cluster.CountsInV2(cc))
 				if cc.GetType() == raftpb.ConfChangeAddNode ||
@@ -328,12 +332,16 @@ func (e *UnknownEntryError) Error() string {
 }
 
 func (m *Machine) saveConfState() error {
-	cs := m.config.View().ConfState()
+	return SetConfState(m.batch, m.config.View().ConfState())
+}
+
+// SetConfState stores the members that raft knows, where an etcd looks for them.
+func SetConfState(batch engine.Batch, cs *raftpb.ConfState) error {
 	b, err := json.Marshal(confState{cs.Voters, cs.Learners, false})
 	if err != nil {
 		return err
 	}
-	m.batch.Set(engine.Meta, metaConfState, b)
+	batch.Set(engine.Meta, metaConfState, b)
 	return nil
 }
 

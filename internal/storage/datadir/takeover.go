@@ -384,6 +384,9 @@ func (t *takeover) members(eng engine.Engine) error {
 			"(%s), which is not a member of the cluster: it is left out", m.ID, m.Name))
 	}
 	t.conf = conf
+	if err := machine.SetConfState(b, conf); err != nil {
+		return err
+	}
 	return eng.Commit(b)
 }
 

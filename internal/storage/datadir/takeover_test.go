@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -130,6 +132,26 @@ func TestTakeOverOfABackup(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, taken.Later)
 	require.Positive(t, running(t, d).KV.Keys())
+}
+
+// "etcdutl snapshot restore" leaves the voters of the old cluster in the database.
+func TestTakeOverCorrectsTheVoters(t *testing.T) {
+	eng := mem.New()
+	m, err := machine.Open(machine.Config{}, eng)
+	require.NoError(t, err)
+	entries, err := cluster.BootstrapEntries([]cluster.Member{{ID: 1}})
+	require.NoError(t, err)
+	require.NoError(t, m.Apply(entries, &machine.Effects{}))
+	b := eng.NewBatch()
+	require.NoError(t, machine.SetConfState(b, &raftpb.ConfState{Voters: []uint64{7, 8, 9}}))
+	require.NoError(t, eng.Commit(b))
+
+	log := &wal.Recovered{Start: wal.Mark{Index: 1, ConfState: m.View().Cluster.ConfState()}}
+	run := takeover{schema: "3.6.0", state: etcdState{log: log, applied: 1}}
+	require.NoError(t, run.members(eng))
+	conf, err := machine.ConfState(eng)
+	require.NoError(t, err)
+	require.Equal(t, []uint64{1}, conf.GetVoters())
 }
 
 // contents returns the files below a directory.
