@@ -164,7 +164,7 @@ func (s *side) keepAlive(ctx context.Context, req any) answer {
 	if err == nil {
 		err = st.SendMsg(req)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, io.EOF) { // after io.EOF, RecvMsg has the reason
 		return failed(err)
 	}
 	var r pb.LeaseKeepAliveResponse

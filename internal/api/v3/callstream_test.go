@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,7 +59,9 @@ func TestCallStreamHasBounds(t *testing.T) {
 	} {
 		st, err := s.openCalls(t)
 		require.NoError(t, err)
-		require.NoError(t, st.SendMsg(message))
+		if err := st.SendMsg(message); err != nil {
+			require.ErrorIs(t, err, io.EOF) // RecvMsg has the reason
+		}
 		require.Equal(t, want, status.Code(st.RecvMsg(new([]byte))))
 	}
 	for range maxCallStreams {

@@ -26,17 +26,23 @@ func TestRestoreOfThreeMembers(t *testing.T) {
 		_, err := c.Put(within(t, patience), fmt.Sprint("key", i%100), fmt.Sprint(i))
 		require.NoError(t, err)
 	}
-	lease, err := c.Grant(within(t, patience), 2)
+	run(t, "ctl", "--endpoints", old.URL(), "user", "add", "root:secret")
+	run(t, "ctl", "--endpoints", old.URL(), "auth", "enable")
+	asRoot := func(cfg *clientv3.Config) { cfg.Username, cfg.Password = "root", "secret" }
+	c = old.Connect(asRoot)
+	// The lease lives until the backup is made. Later it ends while the new cluster is still too
+	// young to add a member.
+	lease, err := c.Grant(within(t, patience), 5)
+	require.NoError(t, err)
+	renewing, stop := context.WithCancel(t.Context())
+	defer stop()
+	_, err = c.KeepAlive(renewing, lease.ID)
 	require.NoError(t, err)
 	last, err := c.Put(within(t, patience), "leased", "", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
-	for _, args := range [][]string{
-		{"user", "add", "root:secret"},
-		{"auth", "enable"},
-		{"--user", "root:secret", "snapshot", "save", filepath.Join(old.Dir, "backup.db")},
-	} {
-		run(t, append([]string{"ctl", "--endpoints", old.URL()}, args...)...)
-	}
+	run(t, "ctl", "--endpoints", old.URL(), "--user", "root:secret",
+		"snapshot", "save", filepath.Join(old.Dir, "backup.db"))
+	stop()
 	old.Kill()
 
 	g := &process.Group{T: t}
@@ -65,9 +71,7 @@ func TestRestoreOfThreeMembers(t *testing.T) {
 	}
 	_, err = g.Connect().Get(within(t, patience), "key1")
 	require.ErrorContains(t, err, "user name is empty")
-	c = g.Members[0].Connect(func(cfg *clientv3.Config) {
-		cfg.Username, cfg.Password = "root", "secret"
-	})
+	c = g.Members[0].Connect(asRoot)
 	r, err := c.Get(within(t, patience), "key99")
 	require.NoError(t, err)
 	require.Equal(t, "299", string(r.Kvs[0].Value))

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,17 +95,17 @@ func TestAdvisories(t *testing.T) {
 		"CVE-2023-32082": func(t *testing.T) { foil(t, w, keyAttempts(), "the keys of somebody's lease") },
 		// Connections without a TLS handshake were never closed.
 		"GHSA-6vch-q96h-7gc3, CVE-2026-73500": func(t *testing.T) {
+			var conns []net.Conn // all doors at once, so that their time limits overlap
 			for _, d := range doors() {
-				var conns []net.Conn
 				for range 200 {
 					c, err := net.Dial("tcp", d.addr(w))
 					require.NoError(t, err)
 					conns = append(conns, c)
 				}
-				for _, c := range conns {
-					require.Error(t, closedWithin(c, handshakeLimit), d.name)
-					_ = c.Close()
-				}
+			}
+			for _, c := range conns {
+				require.Error(t, closedWithin(c, handshakeLimit), c.RemoteAddr())
+				_ = c.Close()
 			}
 			w.healthy(t, w.Members[1])
 		},
@@ -354,15 +355,20 @@ func TestWarningsForOperators(t *testing.T) {
 		"--endpoints", m.URL(), "--cacert", ca.File).CombinedOutput()
 	require.Contains(t, string(out), "its certificate ends on", "%v", err)
 	for kind, addr := range map[string]string{"client": m.Client, "peer": m.Peer} {
-		c, err := net.Dial("tcp", addr)
-		require.NoError(t, err)
-		_, err = io.WriteString(c, "GET / HTTP/1.1\r\n\r\n")
-		require.NoError(t, err)
-		require.Eventually(t, func() bool {
-			return strings.Contains(m.Out.String(), "rejected connection on "+kind+" endpoint")
-		}, patience, 20*time.Millisecond)
-		require.Contains(t, m.Out.String(), `connection on `+kind+` endpoint","remote-addr":"`+
-			c.LocalAddr().String()+`","error":"tls: first record does not look like a TLS handshake"`)
-		_ = c.Close()
+		// The member logs one rejection a second, so another client's can hide some of ours.
+		var lines []string
+		logged := func(line string) bool { return strings.Contains(m.Out.String(), line) }
+		for ctx := process.Within(t, patience); !slices.ContainsFunc(lines, logged); {
+			require.NoError(t, ctx.Err(), "%s: %s", kind, m.Out)
+			c, err := net.Dial("tcp", addr)
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = c.Close() })
+			_, err = io.WriteString(c, "GET / HTTP/1.1\r\n\r\n")
+			require.NoError(t, err)
+			lines = append(lines, fmt.Sprintf(
+				`rejected connection on %s endpoint","remote-addr":"%s","error":"%s"`,
+				kind, c.LocalAddr(), "tls: first record does not look like a TLS handshake"))
+			time.Sleep(100 * time.Millisecond)
+		}
 	}
 }

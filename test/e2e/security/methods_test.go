@@ -3,6 +3,7 @@ package security
 import (
 	"errors"
 	"fmt"
+	"io"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -67,7 +68,8 @@ func methodAttempts() (out []attempt) {
 				if err != nil {
 					return refused(err)
 				}
-				if err := st.SendMsg(&body); err != nil {
+				// After io.EOF, RecvMsg has the reason.
+				if err := st.SendMsg(&body); err != nil && !errors.Is(err, io.EOF) {
 					return refused(err)
 				}
 				if name != pb.Watch_Watch_FullMethodName &&
