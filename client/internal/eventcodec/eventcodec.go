@@ -103,7 +103,8 @@ func copyBlock(r *mem.Reader) []byte {
 	var room [4][]byte
 	peek := func(n uint64) []byte {
 		parts, _ := r.Peek(int(min(n, uint64(r.Remaining()))), room[:0]) // r has so many bytes
-		return bytes.Join(parts, nil)                                    // unlike make, it does not clear the memory first
+		// Unlike make, Join does not clear the memory first.
+		return bytes.Join(parts, nil)
 	}
 	if r.Remaining() <= textBlock {
 		return peek(textBlock)
