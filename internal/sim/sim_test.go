@@ -47,14 +47,19 @@ func seeded(t *testing.T, o Options) Options {
 // TestSeeds runs many seeds. A failure prints its seed and the command that repeats the run.
 func TestSeeds(t *testing.T) {
 	var total Counts
-	n := 0
+	n, failed := 0, 0
 	shapes := map[int]int{}
 	for begun := time.Now(); ; n++ {
 		if *flagFor > 0 && time.Since(begun) > *flagFor || *flagFor == 0 && n == *flagSeeds {
 			break
 		}
 		rep, err := play(t, Options{Seed: *flagSeed + uint64(n), Members: *flagMembers})
-		require.NoError(t, err)
+		if err != nil { // a long run goes on, and may find other faults
+			t.Error(err)
+			failed++
+			require.Less(t, failed, 10, "too many seeds fail")
+			continue
+		}
 		total.add(&rep.Counts)
 		shapes[rep.Voters]++
 	}

@@ -85,6 +85,7 @@ type Node struct {
 	quorumContact  quorumContact
 	earlyElection  earlyElection
 	removedLeader  removedLeader
+	unsyncedCommit unsyncedCommit
 	confChangeGate confChangeGate
 	// confCommit is the commit index at the time when raft got the present configuration.
 	confCommit uint64
@@ -352,6 +353,9 @@ func (n *Node) Appended(job *AppendJob) error {
 		if err := n.log.SetHardState(job.HardState); err != nil {
 			return err
 		}
+	}
+	if n.unsyncedCommit.job == job {
+		n.unsyncedCommit.job = nil
 	}
 	return n.respond(job.responses)
 }

@@ -82,6 +82,7 @@ func (n *Node) Drain(out *Output) {
 	if n.raw.HasReady() {
 		n.take(n.raw.Ready(), out)
 	}
+	n.hide(out)
 	out.Send = append(out.Send, n.sends...)
 	clear(n.sends)
 	n.sends = n.sends[:0]
@@ -150,6 +151,9 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 	if out.Append != nil && out.Apply != nil &&
 		slices.ContainsFunc(out.Apply.Entries, changesConf) {
 		out.Append.MustSync = true
+		if n.role == raft.StateLeader && len(n.conf.GetVoters()) == 2 {
+			n.unsyncedCommit.job = out.Append
+		}
 	}
 	// Raft lets a candidate request votes before its own vote is durable. After a crash the
 	// candidate would have forgotten the term. The others could then elect it in the same term

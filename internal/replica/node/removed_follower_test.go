@@ -1,0 +1,44 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+func TestLeaderOfTwoSyncsARemovalBeforeAnybodyLearnsOfIt(t *testing.T) {
+	leader, follower := &member{t: t}, &member{t: t}
+	leader.start(1, voters(1, 2))
+	follower.start(2, voters(1, 2))
+	deliver := func() {
+		for from, to, n := leader, follower, 0; n < 20; from, to, n = to, from, n+1 {
+			from.work()
+			for _, m := range from.out {
+				_ = to.node.Receive(m)
+			}
+			from.out = nil
+		}
+	}
+	require.NoError(t, leader.node.raw.Campaign())
+	deliver()
+	before := leader.last
+	require.NoError(t, leader.node.ChangeMembers(&raftpb.ConfChange{
+		Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: new(uint64(2))}))
+	leader.work()
+	require.NoError(t, leader.node.Propose(cmds("behind")))
+	leader.work()
+
+	leader.held = true
+	deliver()
+	leader.node.Tick(2 * tick)
+	deliver()
+	require.Equal(t, before, leader.last)
+	require.Equal(t, before, follower.last)
+
+	leader.held = false
+	deliver()
+	require.True(t, leader.node.Status().Sole)
+	require.Equal(t, []string{"behind"}, leader.applied)
+	require.Greater(t, follower.last, before)
+}
