@@ -125,12 +125,13 @@ func TestSnapshotForAMemberWithoutTransfers(t *testing.T) {
 	require.Equal(t, "file", string(b.snapshots[0]))
 }
 
-func TestNoRequestWhileTheSenderPlans(t *testing.T) {
-	a, b := transferPair(t, func(int64, http.Handler, http.ResponseWriter, *http.Request) {})
+func TestFailedImageEndsTheTransfer(t *testing.T) {
+	a, b := transferPair(t, noFault)
 	a.t.SendSnapshot(snapshotTo(2),
 		func(context.Context, io.Writer, bool) error { return errTest }, 0)
 	a.eventually(func() bool { return len(a.sent) == 1 })
-	require.Nil(t, b.t.arrival.Load())
+	b.eventually(b.t.arrival.Load().ended)
+	require.Empty(t, b.received())
 }
 
 func TestBothSidesOfATransferGiveUp(t *testing.T) {
@@ -176,11 +177,14 @@ func TestLaterTermCancelsThePlanOfASnapshot(t *testing.T) {
 	old := snapshotTo(2)
 	*old.Term--
 	var cause error
+	begun := make(chan struct{})
 	a.t.SendSnapshot(old, func(ctx context.Context, _ io.Writer, _ bool) error {
+		close(begun)
 		<-ctx.Done()
 		cause = context.Cause(ctx)
 		return cause
 	}, 0)
+	<-begun
 	require.NoError(t, a.sendFile([]byte("file")))
 	a.t.Stop()
 	require.ErrorIs(t, cause, errReplaced)
