@@ -39,9 +39,12 @@ func (k *indexKeeper) run() error {
 		return nil
 	}
 	defer runtime.Gosched()
-	began := time.Now()
+	began, saves := time.Now(), !k.host.machine().IndexDue(false)
 	done, err := k.host.machine().IndexStep(indexStep)
-	if k.saving += time.Since(began); done && err == nil {
+	if saves {
+		k.saving += time.Since(began)
+	}
+	if done && err == nil {
 		k.host.cfg.Logger.Debug("saved the index", "took", k.saving.String())
 		k.left, k.saving = savePause*k.saving, 0
 		k.wait()

@@ -24,6 +24,7 @@ type arena struct {
 	sparse   []uint32  // slabs whose records evacuate moves
 	at       int       // position in the first slab of sparse
 	hand     uint32    // the slab that was evicted last
+	evicting bool      // evict works on hand, so look must not queue or free it
 }
 
 // class tells whether the values in a slab can be evicted.
@@ -176,7 +177,7 @@ func evictedOf(kv wire.KV) int { return int(headerOf(kv).evicted) }
 func (a *arena) look(id uint32) {
 	s := &a.slabs[id]
 	switch {
-	case id == a.cur[s.class]:
+	case id == a.cur[s.class], a.evicting && id == a.hand:
 	case s.live == 0:
 		a.bytes[s.class] -= int64(len(s.buf))
 		a.freed += int64(len(s.buf))
@@ -226,13 +227,11 @@ func (a *arena) evict(move func(wire.KV)) {
 		}
 	}
 	s := a.slabs[a.hand]
-	// While it is the current slab, look neither queues nor frees it.
-	cur := a.cur[evictable]
-	a.cur[evictable] = a.hand
+	a.evicting = true
 	for at := 0; at < s.used; {
 		at = visit(s.buf, at, move)
 	}
-	if a.cur[evictable] = cur; cur == a.hand {
+	if a.evicting = false; a.cur[evictable] == a.hand {
 		a.cur[evictable] = 0
 	}
 	a.look(a.hand)

@@ -74,10 +74,6 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 	if len(s.physical) == 0 {
 		return 0, true, nil
 	}
-	if s.Sweeping() {
-		s.Sweep(n)
-		return 0, false, nil
-	}
 	c := &s.physical[0]
 	if !c.begun {
 		c.begun = true
@@ -160,6 +156,9 @@ func (it *item) superfluous(rev int64) (n int, keepNewest bool) {
 
 // trim removes the records of a key that a compaction at rev makes obsolete.
 func (s *Store) trim(b engine.Batch, key string, rev int64) (removed int) {
+	if s.Sweeping() {
+		s.index.ownLeaf(key) // below a mark, get returns a tombstone that is not in the arena
+	}
 	it, ok := s.index.root.get(key)
 	if !ok {
 		return 0

@@ -29,6 +29,7 @@ func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int, leased func(
 		before.eachLeased(r, leased)
 	}
 	next := first
+	s.index.marked += keys
 	s.index.root = s.index.markRange(before, wire.Range{}, r, &next)
 	s.sub = next.Sub
 	s.unswept = append(s.unswept, r)
@@ -110,6 +111,7 @@ func (t *tree) markBelow(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 		if it := &n.items[i]; r.Contains(it.kv.Key()) && it.live() {
 			*it = t.deleted(*it, *next)
 			next.Sub++
+			t.marked--
 		} else {
 			n.add(it.weight())
 		}
@@ -137,18 +139,21 @@ func (t *tree) unmark(m *mark) *node {
 	return t.markBelow(m.was, wire.Range{}, wire.Range{}, &next)
 }
 
-// withDeleted returns n for a reader that needs deleted keys, too.
-func (n *node) withDeleted() *node {
-	if n.mark == nil {
-		return n
-	}
-	return n.mark.read()
+// reader returns a tree with which a reader makes tombstones. It changes nothing that others use.
+func reader() *tree {
+	records := newArena(0)
+	return &tree{records: &records, borrowed: true}
 }
 
-// read is unmark for a reader. It changes nothing that others use.
-func (m *mark) read() *node {
-	records := newArena(0)
-	return (&tree{records: &records, borrowed: true}).unmark(m)
+// get is node.get below a mark.
+func (m *mark) get(key string) (item, bool) {
+	it, ok := m.was.get(key)
+	if ok && it.live() {
+		rev := m.first
+		rev.Sub += int64(m.was.rank(key))
+		it = reader().deleted(it, rev)
+	}
+	return it, ok
 }
 
 // Sweeping reports whether Sweep has something to do.

@@ -66,6 +66,8 @@ func playDeletions(t *testing.T, seed uint64, large int) (seen []any) {
 			res, err := v.Range(&wire.RangeRequest{Key: []byte(k), End: []byte{0}, Limit: 30,
 				Revision: v.Rev() - rng.Int64N(3)})
 			seen = append(seen, v.Count(r), v.Bytes(r), v.At(r, 7).Meta(), res, err)
+			versions, _, err := v.Versions(k, math.MaxInt64, 1)
+			seen = append(seen, versions, err)
 			changes, _, err := v.History(wire.Range{Lo: k[:3], Hi: k}, v.Rev(), v.Rev(), 9, true)
 			seen = append(seen, changes, err)
 		}
@@ -106,4 +108,21 @@ func TestLargeDeletionLeavesItsKeysToSweep(t *testing.T) {
 	s.Sweep(6000)
 	require.False(t, s.Sweeping())
 	require.LessOrEqual(t, s.memory().Values, int64(2*maxSlabSize))
+}
+
+// To evict one record below a mark releases the others of its leaf, also those in the newest slab.
+func TestEvictionBelowAMark(t *testing.T) {
+	p := &pair{t: t, eng: mem.New()}
+	s, err := Options{LargeDeletion: 2}.Open(p.eng, nil)
+	require.NoError(t, err)
+	p.store = s
+	p.transact(func(b engine.Batch) {
+		for i := range 20 {
+			s.Put(b, fmt.Append(nil, i), make([]byte, 10_000), 0)
+		}
+	})
+	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{}, nil) })
+	s.opts.Memory = 1
+	s.FreeMemory(0)
+	p.checkArena()
 }

@@ -20,7 +20,8 @@ const indexPerRecord = 40
 
 func (s *Store) memory() Memory {
 	a := &s.records
-	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + s.stored*indexPerRecord,
+	records := s.stored - int64(s.index.marked)
+	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + records*indexPerRecord,
 		Values: a.bytes[evictable], freed: a.freed}
 }
 

@@ -342,6 +342,10 @@ func (p *pair) checkHistory(v View) {
 // checkArena compares the arena's live records with the index.
 func (p *pair) checkArena() {
 	p.store.Sweep(math.MaxInt)
+	require.Zero(p.t, p.store.index.marked)
+	for _, id := range p.store.records.cur {
+		require.True(p.t, id == 0 || p.store.records.slabs[id].buf != nil, "slab %d is freed", id)
+	}
 	want := map[uint32]int{}
 	a := &p.store.records
 	p.store.index.root.ascend(wire.Range{}, false, func(it *item) bool {

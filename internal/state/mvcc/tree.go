@@ -168,6 +168,7 @@ type tree struct {
 	root     *node
 	epoch    uint64
 	records  *arena
+	marked   int  // deleted keys that have no tombstone yet
 	borrowed bool // the nodes and their records belong to another tree
 }
 
@@ -207,8 +208,11 @@ func leafCap(n int) int { return min(n+4, maxLeaf+1) }
 
 // get returns the item of a key.
 func (n *node) get(key string) (item, bool) {
-	for n = n.withDeleted(); !n.leaf(); {
-		n = n.children[n.child(key)].withDeleted()
+	for !n.leaf() {
+		n = n.children[n.child(key)]
+	}
+	if n.mark != nil {
+		return n.mark.get(key)
 	}
 	if i := n.lookup(key, tagOf(key)); i >= 0 {
 		return n.items[i], true
@@ -316,7 +320,7 @@ func (t *tree) splitInner(n *node, at int) (*node, string) {
 	return r, sep
 }
 
-// remove removes a deleted key from the index, which must have no marks.
+// remove removes a deleted key from the index.
 func (t *tree) remove(key string) {
 	if it, ok := t.root.get(key); !ok || it.live() {
 		return
@@ -357,6 +361,7 @@ func (t *tree) rebalance(n *node, i int) {
 	if l < 0 {
 		return
 	}
+	n.children[l], n.children[l+1] = t.own(n.children[l]), t.own(n.children[l+1])
 	left, right := n.children[l], n.children[l+1]
 	limit := maxInner
 	if left.leaf() {
@@ -365,7 +370,6 @@ func (t *tree) rebalance(n *node, i int) {
 	if left.size()+right.size() > limit*3/4 && c.size() > 0 {
 		return
 	}
-	left = t.own(left)
 	left.add(right.weight)
 	if left.leaf() {
 		copy(left.tags[len(left.items):], right.tags[:])
@@ -374,7 +378,6 @@ func (t *tree) rebalance(n *node, i int) {
 		left.keys = slices.Concat(left.keys, n.keys[l:l+1], right.keys)
 		left.children = append(left.children, right.children...)
 	}
-	n.children[l] = left
 	n.children = slices.Delete(n.children, l+1, l+2)
 	n.keys = slices.Concat(n.keys[:l], n.keys[l+1:])
 }
@@ -495,8 +498,8 @@ func (n *node) bytesIn(r wire.Range) int64 {
 // ascend calls fn for the items of r in ascending order until fn returns false. With liveOnly it
 // skips subtrees without live keys; fn may still get deleted keys.
 func (n *node) ascend(r wire.Range, liveOnly bool, fn func(*item) bool) bool {
-	if !liveOnly {
-		n = n.withDeleted()
+	if n.mark != nil && !liveOnly {
+		n = reader().unmark(n.mark)
 	}
 	if n.leaf() {
 		i, _ := n.find(r.Lo)
