@@ -40,7 +40,7 @@ type deadline struct {
 
 const (
 	// MaxRevokes bounds the revokes that one Tick asks for, MaxCheckpoints the checkpoints.
-	MaxRevokes     = 50
+	MaxRevokes     = 100
 	MaxCheckpoints = 1000
 	revokeRetry    = 7 * time.Second
 	minCheckpoint  = time.Second
