@@ -29,6 +29,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/tracing"
 )
 
@@ -41,6 +42,7 @@ type Server struct {
 	log         *slog.Logger
 	ownLog      io.Closer // the log that Start has opened, if any
 	host        *host.Host
+	fs          *vfs.Gradual // of the log and the databases
 	databases   *datadir.Databases
 	etcd        io.Closer // locks the etcd's files in the data directory; nil if there are none
 	peers       *peer.Transport
@@ -82,9 +84,11 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	cfg.warnUnusedTLS(cfg.Logger)
-	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog,
+	fs := vfs.NewGradual()
+	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog, fs: fs,
 		registry: prometheus.NewRegistry(), started: time.Now()})
 	if err != nil {
+		fs.Close()
 		_ = ownLog.Close()
 		return nil, err
 	}
@@ -220,6 +224,7 @@ func (s *Server) stop() error {
 	s.serving.stop(s.rpc, s.host.RequestTimeout())
 	err := errors.Join(s.host.Stop(), s.peerServing.stop())
 	s.background.Wait()
+	s.fs.Close()
 	err = errors.Join(err, s.unlockEtcd())
 	s.others.Close()
 	s.bodies.Close()

@@ -22,7 +22,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
@@ -77,6 +76,7 @@ func (s *Server) open(ctx context.Context) error {
 // and creates the log.
 func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberData, error) {
 	cfg, dir := &s.cfg, s.cfg.dataDir()
+	dir.FS = s.fs
 	var err error
 	if s.etcd, err = s.takeOver(ctx); err != nil {
 		return nil, err
@@ -235,7 +235,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		MaxRequestBytes: cfg.MaxRequestBytes,
 		QuotaBytes:      cfg.QuotaBackendBytes,
 		DataDir:         cfg.DataDir,
-		FS:              vfs.OS(),
+		FS:              s.fs,
 		CheckEvery:      cfg.CorruptCheckTime,
 		CheckAtStart:    cfg.InitialCorruptCheckMaxBytes,
 		Retention:       retention,

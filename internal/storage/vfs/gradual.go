@@ -1,0 +1,105 @@
+package vfs
+
+import (
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+const (
+	freeStep = 1 << 20 // bytes that are freed at once
+	// maxRemoved bounds the files that wait, and are open. Then Remove waits.
+	maxRemoved = 16
+)
+
+// Gradual is OS, but it frees the space of a removed file in small steps, in the background. A file
+// system can take 100 ms to free a large file, and a sync of the log would wait for that.
+type Gradual struct {
+	osFS
+	running sync.WaitGroup // one goroutine, while removed has files
+
+	mu      sync.Mutex
+	removed []*os.File // they have no names any more
+	room    sync.Cond  // removed has become shorter
+	closed  bool
+}
+
+// NewGradual returns a file system that the caller must close.
+func NewGradual() *Gradual {
+	g := &Gradual{osFS: osFS{vfs.Default}}
+	g.room.L = &g.mu
+	return g
+}
+
+// Remove implements FS. The name is gone when it returns.
+func (g *Gradual) Remove(name string) error {
+	f := openLarge(name)
+	err := g.osFS.Remove(name)
+	if f != nil && (err != nil || !lastUser(f) || !g.add(f)) {
+		_ = f.Close()
+	}
+	return err
+}
+
+func (g *Gradual) add(f *os.File) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for len(g.removed) == maxRemoved {
+		g.room.Wait()
+	}
+	if g.closed {
+		return false
+	}
+	if g.removed = append(g.removed, f); len(g.removed) == 1 {
+		g.running.Go(func() {
+			for ; f != nil; f = g.next() {
+				g.free(f)
+			}
+		})
+	}
+	return true
+}
+
+// next drops the first file, and returns the one behind it, or nil.
+func (g *Gradual) next() *os.File {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.room.Broadcast()
+	if g.removed = g.removed[1:]; len(g.removed) == 0 {
+		return nil
+	}
+	return g.removed[0]
+}
+
+// free pauses after each step for as long as the step took.
+func (g *Gradual) free(f *os.File) {
+	defer f.Close() // this frees what is left
+	info, err := f.Stat()
+	if err == nil { // a crash must not bring the name back with a part of the content
+		err = SyncDir(g, filepath.Dir(f.Name()))
+	}
+	for freed := int64(freeStep); err == nil && freed < info.Size(); freed += freeStep {
+		began := time.Now()
+		if err = f.Truncate(info.Size() - freed); g.isClosed() {
+			return
+		}
+		time.Sleep(time.Since(began))
+	}
+}
+
+func (g *Gradual) isClosed() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.closed
+}
+
+// Close frees all space at once. Afterwards the file system works like OS.
+func (g *Gradual) Close() {
+	g.mu.Lock()
+	g.closed = true
+	g.mu.Unlock()
+	g.running.Wait()
+}
