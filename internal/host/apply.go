@@ -23,44 +23,36 @@ func (h *Host) applier() {
 	var box []applyWork
 	var eff machine.Effects
 	var answers []replica.Answer
-	compact := compactor{host: h, hashed: make(chan compactHashed, 1)}
-	defer compact.stop()
-	index := indexKeeper{host: h}
-	pace := newPacer(h.requests)
-	var paused <-chan time.Time // nil unless the steps of compact and index pause
+	up := newUpkeep(h)
+	defer up.compact.stop()
+	var applying time.Duration // of the last batches
 	// After a failure nothing is applied, but functions still run: an operator needs a backup then.
 	broken := false
 	atOnce := make(chan struct{})
 	close(atOnce)
 	for {
-		if !broken && paused == nil {
-			began, busy := time.Now(), compact.due() || index.due()
-			err := compact.run()
-			if err == nil {
-				err = index.run()
-			}
-			if err != nil {
+		if !broken {
+			if err := up.run(applying); err != nil {
 				h.fail(false, engineError(err))
 				broken = true
-			} else if busy {
-				paused = after(pace.pause(began))
 			}
 		}
 		wait := h.applies.wake
-		if !broken && paused == nil && (compact.due() || index.due()) {
+		if !broken && up.due() {
 			wait = atOnce
 		}
 		select {
 		case <-h.life.stop:
 			return
 		case <-wait:
-		case r := <-compact.hashed:
-			compact.hashDone(r)
-		case <-index.pause:
-			index.pauseOver()
-		case <-paused:
-			paused = nil
+		case r := <-up.compact.hashed:
+			up.compact.hashDone(r)
+		case <-up.index.pause:
+			up.index.pauseOver()
+		case <-up.pause:
+			up.pause = nil
 		}
+		began := time.Now()
 		box, _ = h.applies.take(box)
 		for _, w := range box {
 			switch {
@@ -70,15 +62,8 @@ func (h *Host) applier() {
 				answers, broken = h.apply(w.job, &eff, answers[:0])
 			}
 		}
+		applying = time.Since(began)
 	}
-}
-
-// after is time.After, but returns nil for no time.
-func after(d time.Duration) <-chan time.Time {
-	if d <= 0 {
-		return nil
-	}
-	return time.After(d)
 }
 
 // apply gives committed entries to the machine, and shows what they have changed. answers is space

@@ -29,9 +29,9 @@ type indexKeeper struct {
 }
 
 // due reports whether a step waits to be taken.
-func (k *indexKeeper) due() bool {
-	return k.host.machine().IndexDue(k.pause == nil && !k.host.shared.DiskFull())
-}
+func (k *indexKeeper) due() bool { return k.host.machine().IndexDue(k.maySave()) }
+
+func (k *indexKeeper) maySave() bool { return k.pause == nil && !k.host.shared.DiskFull() }
 
 // run takes one step, if one is due.
 func (k *indexKeeper) run() error {
@@ -39,8 +39,8 @@ func (k *indexKeeper) run() error {
 		return nil
 	}
 	defer runtime.Gosched()
-	began, saves := time.Now(), !k.host.machine().IndexDue(false)
-	done, err := k.host.machine().IndexStep(indexStep)
+	began, saves := time.Now(), k.maySave() && k.host.machine().Saving()
+	done, err := k.host.machine().IndexStep(indexStep, saves)
 	if saves {
 		k.saving += time.Since(began)
 	}

@@ -164,7 +164,7 @@ func (m *member) keepIndex() error {
 	if !m.machine.IndexDue(true) {
 		return nil
 	}
-	saved, err := m.machine.IndexStep(1)
+	saved, err := m.machine.IndexStep(1, true)
 	if saved {
 		m.onLoop(m.replica.IndexSaved)
 	}

@@ -53,27 +53,30 @@ func (m *Machine) IndexDue(maySave bool) bool {
 	return m.kv.Sweeping() || m.kv.Warming() || maySave && m.kv.SaveDue()
 }
 
+// Saving reports whether the next IndexStep saves, if it may.
+func (m *Machine) Saving() bool { return !m.kv.Sweeping() && m.kv.SaveDue() }
+
 // savesPerRead is how many keys are saved in the time in which one value is read into memory.
 const savesPerRead = 8
 
-// IndexStep works on about n keys. First it frees the values of large deletions. Then it reads the
-// values into memory that Open has left on the disk. Later calls save the index, which makes the
-// next Open fast. saved reports that this is complete.
-func (m *Machine) IndexStep(n int) (saved bool, err error) {
+// IndexStep works on about n keys. First it frees the values of large deletions. Then it saves the
+// index, which makes the next Open fast; saved reports that this is complete. Last, it reads the
+// values into memory that Open has left on the disk.
+func (m *Machine) IndexStep(n int, maySave bool) (saved bool, err error) {
 	switch {
 	case m.kv.Sweeping():
 		m.kv.Sweep(n)
 		m.publish() // the old view holds the values
+	case maySave && m.Saving():
+		b := m.eng.NewBatch()
+		saved = m.kv.Save(b, savesPerRead*n)
+		err = m.eng.Commit(b)
 	case m.kv.Warming():
 		err = m.kv.Warm(n)
 		// After each view, the index has to copy the nodes that it changes.
 		if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
 			m.publish()
 		}
-	default:
-		b := m.eng.NewBatch()
-		saved = m.kv.Save(b, savesPerRead*n)
-		err = m.eng.Commit(b)
 	}
 	return saved, err
 }

@@ -1,0 +1,45 @@
+package host
+
+import "time"
+
+// upkeep is the work that the applier does in steps between its batches.
+type upkeep struct {
+	compact compactor
+	index   indexKeeper
+	pace    pacer
+	pause   <-chan time.Time // nil unless the steps pause
+}
+
+func newUpkeep(h *Host) *upkeep {
+	return &upkeep{compact: compactor{host: h, hashed: make(chan compactHashed, 1)},
+		index: indexKeeper{host: h}, pace: newPacer(h.requests)}
+}
+
+// due reports whether a step waits to be taken.
+func (u *upkeep) due() bool { return u.pause == nil && (u.compact.due() || u.index.due()) }
+
+// run takes one step of each kind. After long batches it takes more, for a quarter of their time:
+// with one step, a compaction would be slower than the writes.
+func (u *upkeep) run(applying time.Duration) error {
+	if applying >= maxPause {
+		u.pause = nil // it is over, and the applier has not looked
+	}
+	if u.pause != nil {
+		return nil
+	}
+	began, busy := time.Now(), u.due()
+	for more := true; more; more = u.due() && time.Since(began) < min(applying/4, maxPause) {
+		if err := u.compact.run(); err != nil {
+			return err
+		}
+		if err := u.index.run(); err != nil {
+			return err
+		}
+	}
+	if busy {
+		if pause := u.pace.pause(began); pause > 0 {
+			u.pause = time.After(pause)
+		}
+	}
+	return nil
+}
