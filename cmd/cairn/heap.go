@@ -6,13 +6,14 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // tuneRuntime changes settings of the whole process: the number of processors and the garbage
 // collector. The variables GOMAXPROCS and GOGC take precedence. Programs that embed a member decide
 // for themselves.
-func tuneRuntime() (stop func()) {
+func tuneRuntime(serving *atomic.Bool) (stop func()) {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// One more than the machine has: when compactions and garbage collection keep all of them
 		// busy, a request still finds one, and the kernel runs it soon. See docs/decisions/0005.
@@ -21,7 +22,7 @@ func tuneRuntime() (stop func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
-	t := &heapTuner{quit: make(chan struct{})}
+	t := &heapTuner{serving: serving, quit: make(chan struct{})}
 	debug.SetGCPercent(maxGCPercent)
 	t.wg.Go(t.run)
 	return t.stop
@@ -32,8 +33,9 @@ func tuneRuntime() (stop func()) {
 // Collecting a large heap often is cheap: most of it is records, which hold no pointers. When the
 // process is idle after a burst of work, heapTuner returns free memory to the operating system.
 type heapTuner struct {
-	quit chan struct{}
-	wg   sync.WaitGroup
+	serving *atomic.Bool
+	quit    chan struct{}
+	wg      sync.WaitGroup
 }
 
 const (
@@ -41,7 +43,9 @@ const (
 	headroomPart = 5         // a large heap may grow by one part in five
 	maxGCPercent = 400
 	minGCPercent = 100 / headroomPart
-	tuneInterval = 500 * time.Millisecond
+	// While the index is loaded, the heap grows, and has little garbage.
+	startGCPercent = 60
+	tuneInterval   = 500 * time.Millisecond
 
 	idleTicks        = 2        // intervals with few allocations until the process counts as idle
 	idleBytes        = 2 << 20  // few allocations: at most this many bytes in one interval
@@ -66,7 +70,11 @@ func (t *heapTuner) run() {
 		case <-ticker.C:
 		}
 		heap := readHeap()
-		if want := gcPercent(heap.live); want < current*9/10 || want > current*11/10 {
+		want := gcPercent(heap.live)
+		if !t.serving.Load() {
+			want = max(want, startGCPercent)
+		}
+		if want < current*9/10 || want > current*11/10 {
 			debug.SetGCPercent(want)
 			current = want
 		}

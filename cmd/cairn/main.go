@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -155,7 +156,8 @@ func serve(opts *flags.Options) int {
 		// gRPC writes lines in a format of its own. The server logs those that matter.
 		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 	}
-	defer tuneRuntime()()
+	var serving atomic.Bool
+	defer tuneRuntime(&serving)()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	tellSystemd(cfg.Logger, "", "starting: a member serves when a majority of the cluster has started")
@@ -167,6 +169,7 @@ func serve(opts *flags.Options) int {
 		fmt.Fprintf(os.Stderr, "cairn: failed to start: %v\n", err)
 		return 1
 	}
+	serving.Store(true)
 	greet(s)
 	tellSystemd(cfg.Logger, daemon.SdNotifyReady, "serving clients on "+s.URL())
 	code := 0
