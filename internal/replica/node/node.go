@@ -131,6 +131,7 @@ func New(cfg Config) (*Node, error) {
 		trimmed: cfg.Start.Index, readID: cfg.FirstRead,
 		keptBytes:     entriesBytes(cfg.Entries),
 		quorumContact: quorumContact{lastHeard: map[uint64]time.Duration{}}}
+	n.unsyncedCommit.commitsChange(&AppendJob{Entries: cfg.Entries, HardState: cfg.HardState})
 	n.appended, _ = log.LastIndex()
 	if cfg.Applied > n.appended {
 		return nil, errors.New("node: the database is ahead of the log: log entries were lost")

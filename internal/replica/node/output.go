@@ -3,7 +3,6 @@ package node
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -148,8 +147,7 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 	// A member that is removed stops as soon as it knows that its removal is committed. If the
 	// others forget that in a crash, they may need its vote for ever. So the commit index of a
 	// membership change becomes durable at once, and not with the next entries.
-	if out.Append != nil && out.Apply != nil &&
-		slices.ContainsFunc(out.Apply.Entries, changesConf) {
+	if out.Append != nil && n.unsyncedCommit.commitsChange(out.Append) {
 		out.Append.MustSync = true
 		if n.role == raft.StateLeader && len(n.conf.GetVoters()) == 2 {
 			n.unsyncedCommit.job = out.Append

@@ -10,8 +10,31 @@ import (
 // a leader of two voters needs it. If that leader removes the other voter and forgets the commit in
 // a crash, it needs the vote of a member that has stopped.
 type unsyncedCommit struct {
-	job   *AppendJob // writes the commit index; nil if nothing is hidden
-	apply *ApplyJob  // all entries that wait for it
+	changes []uint64   // indexes of the membership changes that are not committed, ascending
+	job     *AppendJob // writes the commit index; nil if nothing is hidden
+	apply   *ApplyJob  // all entries that wait for it
+}
+
+// note is told of all entries that come into the log.
+func (u *unsyncedCommit) note(entries []*raftpb.Entry) {
+	if len(entries) > 0 { // they replace those from their index on
+		kept, _ := slices.BinarySearch(u.changes, entries[0].GetIndex())
+		u.changes = u.changes[:kept]
+	}
+	for _, e := range entries {
+		if changesConf(e) {
+			u.changes = append(u.changes, e.GetIndex())
+		}
+	}
+}
+
+// commitsChange is called for each job. It reports whether its commit index is the first to reach
+// a membership change. The machine may get the change much later.
+func (u *unsyncedCommit) commitsChange(j *AppendJob) bool {
+	u.note(j.Entries)
+	n, _ := slices.BinarySearch(u.changes, j.HardState.GetCommit()+1)
+	u.changes = u.changes[n:]
+	return n > 0
 }
 
 // hide takes everything out of out that tells of the commit, and puts it back when that is durable.

@@ -8,6 +8,13 @@ import (
 )
 
 func TestLeaderOfTwoSyncsARemovalBeforeAnybodyLearnsOfIt(t *testing.T) {
+	t.Run("alone", func(t *testing.T) { removeFollowerOfTwo(t, 0) })
+	t.Run("behind more than one job takes", func(t *testing.T) {
+		removeFollowerOfTwo(t, maxApplyBytes)
+	})
+}
+
+func removeFollowerOfTwo(t *testing.T, bytesBefore int) {
 	leader, follower := &member{t: t}, &member{t: t}
 	leader.start(1, voters(1, 2))
 	follower.start(2, voters(1, 2))
@@ -22,7 +29,8 @@ func TestLeaderOfTwoSyncsARemovalBeforeAnybodyLearnsOfIt(t *testing.T) {
 	}
 	require.NoError(t, leader.node.raw.Campaign())
 	deliver()
-	before := leader.last
+	require.NoError(t, leader.node.Propose([][]byte{make([]byte, bytesBefore)}))
+	removal := leader.last + 2
 	require.NoError(t, leader.node.ChangeMembers(&raftpb.ConfChange{
 		Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: new(uint64(2))}))
 	leader.work()
@@ -33,12 +41,12 @@ func TestLeaderOfTwoSyncsARemovalBeforeAnybodyLearnsOfIt(t *testing.T) {
 	deliver()
 	leader.node.Tick(2 * tick)
 	deliver()
-	require.Equal(t, before, leader.last)
-	require.Equal(t, before, follower.last)
+	require.Less(t, leader.last, removal)
+	require.Less(t, follower.last, removal)
 
 	leader.held = false
 	deliver()
 	require.True(t, leader.node.Status().Sole)
-	require.Equal(t, []string{"behind"}, leader.applied)
-	require.Greater(t, follower.last, before)
+	require.Equal(t, removal+1, leader.last)
+	require.GreaterOrEqual(t, follower.last, removal)
 }
