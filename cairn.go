@@ -42,7 +42,8 @@ type Server struct {
 	log         *slog.Logger
 	ownLog      io.Closer // the log that Start has opened, if any
 	host        *host.Host
-	fs          *vfs.Gradual // of the log and the databases
+	fs          *vfs.Gradual // of the databases
+	logFS       *vfs.Gradual // the log must not wait for their files
 	databases   *datadir.Databases
 	etcd        io.Closer // locks the etcd's files in the data directory; nil if there are none
 	peers       *peer.Transport
@@ -84,11 +85,12 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	cfg.warnUnusedTLS(cfg.Logger)
-	fs := vfs.NewGradual()
-	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog, fs: fs,
+	fs, logFS := vfs.NewGradual(), vfs.NewGradual()
+	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog, fs: fs, logFS: logFS,
 		registry: prometheus.NewRegistry(), started: time.Now()})
 	if err != nil {
 		fs.Close()
+		logFS.Close()
 		_ = ownLog.Close()
 		return nil, err
 	}
@@ -225,6 +227,7 @@ func (s *Server) stop() error {
 	err := errors.Join(s.host.Stop(), s.peerServing.stop())
 	s.background.Wait()
 	s.fs.Close()
+	s.logFS.Close()
 	err = errors.Join(err, s.unlockEtcd())
 	s.others.Close()
 	s.bodies.Close()

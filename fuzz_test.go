@@ -83,7 +83,7 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 	cfg.HeartbeatInterval = 10 * time.Millisecond
 	cfg.ElectionTimeout = 100 * time.Millisecond
 	s := &Server{cfg: cfg, log: quietLog, registry: prometheus.NewRegistry(), started: time.Now(),
-		fs:     vfs.NewGradual(),
+		fs: vfs.NewGradual(), logFS: vfs.NewGradual(),
 		quit:   make(chan struct{}),
 		bodies: listener.NewBudget(bodyBytes(cfg.MaxRequestBytes))}
 	m.s = s

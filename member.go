@@ -76,7 +76,6 @@ func (s *Server) open(ctx context.Context) error {
 // and creates the log.
 func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberData, error) {
 	cfg, dir := &s.cfg, s.cfg.dataDir()
-	dir.FS = s.fs
 	var err error
 	if s.etcd, err = s.takeOver(ctx); err != nil {
 		return nil, err
@@ -110,6 +109,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	} else if cfg.Discovery.URL != "" || cfg.Discovery.SRV != "" {
 		s.log.Warn("ignoring discovery options: the member already belongs to a cluster")
 	}
+	dir.FS = s.logFS
 	log, recovered, err := dir.OpenLog(options)
 	if err != nil {
 		return nil, err
@@ -118,6 +118,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	if r := recovered.Repaired; r != nil {
 		s.log.Warn("repaired a torn write at the end of the log", "repair", fmt.Sprint(*r))
 	}
+	dir.FS = s.fs
 	s.databases = dir.Databases(cfg.machine(), s.files.Database)
 	if data.machine, err = s.databases.Open(recovered.Start.Index); err != nil {
 		data.close()

@@ -53,6 +53,9 @@ func (h *Host) Defragment(ctx context.Context) error {
 	if t, ok := h.machine().Engine().(interface{ Defragment(context.Context) error }); ok {
 		err = t.Defragment(ctx)
 	}
+	if fs, ok := h.cfg.FS.(interface{ Drain() }); ok && err == nil {
+		fs.Drain()
+	}
 	h.measure()
 	h.checkDisk()
 	return err

@@ -3,6 +3,7 @@ package vfs
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 const (
 	freeStep = 1 << 20 // bytes that are freed at once
 	// maxRemoved bounds the files that wait, and are open. Then Remove waits.
-	maxRemoved = 16
+	maxRemoved = 8
 )
 
 // Gradual is OS, but it frees the space of a removed file in small steps, in the background. A file
@@ -94,6 +95,17 @@ func (g *Gradual) isClosed() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.closed
+}
+
+// Drain waits until the space of the files that were removed before the call is free.
+func (g *Gradual) Drain() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if n := len(g.removed); n > 0 {
+		for last := g.removed[n-1]; slices.Contains(g.removed, last); {
+			g.room.Wait()
+		}
+	}
 }
 
 // Close frees all space at once. Afterwards the file system works like OS.

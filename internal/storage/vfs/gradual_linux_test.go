@@ -28,7 +28,7 @@ func TestGradualLeavesFilesThatOthersUse(t *testing.T) {
 
 	require.NoError(t, g.Remove(linked))
 	require.NoError(t, g.Remove(read))
-	g.running.Wait()
+	g.Drain()
 	info, err := os.Stat(linked + ".backup")
 	require.NoError(t, err)
 	require.EqualValues(t, largeSize, info.Size())
