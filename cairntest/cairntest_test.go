@@ -2,6 +2,7 @@ package cairntest_test
 
 import (
 	"context"
+	"net"
 	"testing"
 	"time"
 
@@ -122,4 +123,13 @@ func BenchmarkStart(b *testing.B) {
 		stop()
 		b.StartTimer()
 	}
+}
+
+func TestStartWaitsForTheOldListener(t *testing.T) {
+	s := cairntest.New(t)
+	s.Stop()
+	old, err := net.Listen("tcp", s.Endpoint())
+	require.NoError(t, err)
+	time.AfterFunc(100*time.Millisecond, func() { _ = old.Close() })
+	s.Start()
 }

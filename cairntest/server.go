@@ -12,11 +12,13 @@ package cairntest
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/url"
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -116,9 +118,14 @@ func dataDir(t testing.TB) string {
 func (s *Server) start() error {
 	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
 	defer cancel()
-	var err error
-	s.member, err = cairn.Start(ctx, s.cfg)
-	return err
+	// If a parallel test starts a process, that has a copy of the old listener for a moment.
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		var err error
+		s.member, err = cairn.Start(ctx, s.cfg)
+		if !errors.Is(err, syscall.EADDRINUSE) || ctx.Err() != nil {
+			return err
+		}
+	}
 }
 
 // Stop ends the server. Its clients wait, or use other members. Start continues with the same data
