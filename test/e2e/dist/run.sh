@@ -63,7 +63,7 @@ free_port && peer[image]=http://127.0.0.1:$port
 more=("ETCD_LISTEN_PEER_URLS=${peer[image]}"
 	"ETCD_INITIAL_ADVERTISE_PEER_URLS=${peer[image]}" "ETCD_INITIAL_CLUSTER=default=${peer[image]}")
 # A flag, as kubeadm gives it, replaces a default of the image.
-contained /usr/local/bin/etcd --listen-client-urls "${client[image]}" >"$dir/image.log" 2>&1 &
+contained /usr/local/bin/etcd --listen-client-urls "${client[image]}" --advertise-client-urls "${client[image]}" >"$dir/image.log" 2>&1 &
 process[image]=$!
 serves image
 more=("ETCDCTL_ENDPOINTS=${client[image]}")
