@@ -118,7 +118,7 @@ func dataDir(t testing.TB) string {
 func (s *Server) start() error {
 	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
 	defer cancel()
-	// If a parallel test starts a process, that has a copy of the old listener for a moment.
+	// A process that a parallel test starts can hold the old listener open for a moment.
 	for ; ; time.Sleep(10 * time.Millisecond) {
 		var err error
 		s.member, err = cairn.Start(ctx, s.cfg)

@@ -22,7 +22,7 @@ func (u *upkeep) due() bool { return u.pause == nil && (u.compact.due() || u.ind
 // with one step, a compaction would be slower than the writes.
 func (u *upkeep) run(applying time.Duration) error {
 	if applying >= maxPause {
-		u.pause = nil // it is over, and the applier has not looked
+		u.pause = nil // the pause has ended during the batches
 	}
 	if u.pause != nil {
 		return nil

@@ -37,7 +37,7 @@ func (u *unsyncedCommit) commitsChange(j *AppendJob) bool {
 	return n > 0
 }
 
-// hide takes everything out of out that tells of the commit, and puts it back when that is durable.
+// hide holds back the entries and messages that show the commit, until the commit is durable.
 func (n *Node) hide(out *Output) {
 	u := &n.unsyncedCommit
 	if u.apply != nil {
