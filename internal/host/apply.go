@@ -95,10 +95,11 @@ func (h *Host) apply(
 	answers = h.shared.Claim(eff.Results, answers)
 	// The replica is told before the callers: a caller may ask at once for the lease that it was
 	// granted.
-	h.loopBox.put(applied{job, replica.Report{View: v, Conf: eff.Conf, Leases: eff.Leases,
+	h.loopBox.add(applied{job, replica.Report{View: v, Conf: eff.Conf, Leases: eff.Leases,
 		NewTerm: eff.NewTerm}})
 	eff.Leases = nil // the replica keeps them
 	answer(answers)
+	h.rounds.roundSoon()
 	return answers, false
 }
 

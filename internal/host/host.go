@@ -165,7 +165,7 @@ const (
 type Host struct {
 	cfg       Config
 	start     time.Time
-	replica   *replica.Replica // the loop owns it
+	rounds    *looper // has the replica
 	shared    *replica.Shared
 	state     atomic.Pointer[machine.Machine] // replaced when a snapshot is installed
 	hub       *watch.Hub
@@ -214,7 +214,7 @@ func Start(cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.replica, h.shared = r, r.Shared()
+	h.rounds, h.shared = newLooper(h, r), r.Shared()
 	v := h.View()
 	h.hub = watch.NewHub(h, v.KV.Rev())
 	h.paths = watch.NewPaths(h, v.Tree.Index)
@@ -233,8 +233,7 @@ func Start(cfg Config) (*Host, error) {
 			h.transport.SetPeers(cfg.Peers)
 		}
 	}
-	h.loopBox.proposed.raise() // the first round elects an only voter
-	h.life.spawn(h.loop)
+	h.life.spawn(h.rounds.loop)
 	h.life.spawn(h.applier)
 	h.life.spawn(h.flusher)
 	h.log.start(h.walWriter)
@@ -412,9 +411,9 @@ func (h *Host) finish() error {
 	if err := h.machine().Engine().Flush(); err != nil {
 		return err
 	}
-	h.replica.Flushed(h.now(), v)
+	h.rounds.r.Flushed(h.now(), v)
 	var out replica.Output
-	if err := h.replica.Work(h.now(), &out); err != nil {
+	if err := h.rounds.r.Work(h.now(), &out); err != nil {
 		return err
 	}
 	var w replica.Write

@@ -33,11 +33,10 @@ type (
 type loopInputs struct {
 	*mailbox[any]
 	messages chan *raftpb.Message // from peers
-	proposed signal               // commands may wait to be proposed
 }
 
 func newLoopInputs() loopInputs {
-	return loopInputs{newMailbox[any](), make(chan *raftpb.Message, inboxSize), newSignal()}
+	return loopInputs{newMailbox[any](), make(chan *raftpb.Message, inboxSize)}
 }
 
 // deliver queues a message of a peer. It waits while the queue is full.
@@ -52,35 +51,60 @@ func (in *loopInputs) deliver(ctx context.Context, stop <-chan struct{}, m *raft
 	}
 }
 
-// looper is what the loop keeps between its rounds.
+// looper runs the rounds of the replica: it brings it what has happened, and carries out what it
+// decides.
+//
+// To wake a goroutine costs more than a round. So the WAL writer and the applier run the round for
+// their own reports, unless a round is under way. The loop runs all other rounds.
 type looper struct {
 	*Host
+	// turn holds a token during a round, and after the stop. It guards the fields below.
+	turn     chan struct{}
 	r        *replica.Replica
 	out      replica.Output
 	box      []any
 	peers    []replica.PeerState
-	lastWall time.Time // of the last look at the wall clock
+	lastWall time.Time     // of the last look at the wall clock
+	timer    *time.Timer   // wakes the loop
+	timerAt  time.Duration // when timer fires; 0 after it has fired
 }
 
-// loop owns the replica: it brings it what has happened and carries out what it decides.
-func (h *Host) loop() {
-	r := h.replica
-	l := &looper{Host: h, r: r}
-	timer := time.NewTimer(h.cfg.Tick)
-	defer timer.Stop()
+func newLooper(h *Host, r *replica.Replica) *looper {
+	return &looper{Host: h, r: r, turn: make(chan struct{}, 1), timer: time.NewTimer(0)}
+}
+
+// loop runs a round for each message and each tick. The first round elects an only voter.
+func (l *looper) loop() {
+	defer l.timer.Stop()
 	for {
 		select {
-		case <-h.life.stop:
+		case <-l.life.stop:
+			l.turn <- struct{}{}
 			l.close()
 			return
-		case <-h.loopBox.wake:
-		case <-h.loopBox.proposed:
-		case m := <-h.loopBox.messages:
+		case <-l.loopBox.wake:
+			l.turn <- struct{}{}
+		case m := <-l.loopBox.messages:
+			l.turn <- struct{}{}
 			l.receive(m)
-		case <-timer.C:
+		case <-l.timer.C:
+			l.turn <- struct{}{}
+			l.timerAt = 0
 		}
 		l.round()
-		timer.Reset(max(r.NextTick()-h.now(), 0))
+		<-l.turn
+	}
+}
+
+// roundSoon runs a round on the calling goroutine. If a round is under way, it leaves the next one
+// to the loop.
+func (l *looper) roundSoon() {
+	select {
+	case l.turn <- struct{}{}:
+		l.round()
+		<-l.turn
+	default:
+		l.loopBox.wake.raise()
 	}
 }
 
@@ -144,6 +168,10 @@ func (l *looper) round() {
 		h.fail(true, fmt.Errorf("cairn: raft refused its own work: %w", err))
 	}
 	l.carryOut(&l.out)
+	if at := l.r.NextTick(); at != l.timerAt || at <= now {
+		l.timerAt = at
+		l.timer.Reset(at - l.now())
+	}
 }
 
 // observePeers tells the replica how this member is connected with the others.

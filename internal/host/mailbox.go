@@ -27,17 +27,20 @@ type mailbox[T any] struct {
 
 func newMailbox[T any]() *mailbox[T] { return &mailbox[T]{wake: newSignal()} }
 
-// put reports whether the item was taken: a closed mailbox takes none.
+// put adds an item, and wakes the goroutine that takes it.
 func (m *mailbox[T]) put(x T) bool {
+	defer m.wake.raise()
+	return m.add(x)
+}
+
+// add reports whether the item was taken: a closed mailbox takes none.
+func (m *mailbox[T]) add(x T) bool {
 	m.mu.Lock()
-	if m.closed {
-		m.mu.Unlock()
-		return false
+	defer m.mu.Unlock()
+	if !m.closed {
+		m.items = append(m.items, x)
 	}
-	m.items = append(m.items, x)
-	m.mu.Unlock()
-	m.wake.raise()
-	return true
+	return !m.closed
 }
 
 // close makes the mailbox refuse items. Those that are in it can still be taken.

@@ -44,7 +44,7 @@ func (h *Host) Submit(
 	if err := h.shared.Submit(&t.Ticket, c.ID, command, 0); err != nil {
 		return nil, err
 	}
-	h.loopBox.proposed.raise()
+	h.log.proposed.raise()
 	return t, nil
 }
 

@@ -19,12 +19,13 @@ import (
 type logWriter struct {
 	wal       *wal.Log
 	jobs      *mailbox[*replica.AppendJob]
+	proposed  signal // commands wait; the replica proposes them only between two writes
 	running   sync.WaitGroup
 	abandoned atomic.Bool // the goroutine has ended before it has written everything
 }
 
 func newLogWriter(l *wal.Log) logWriter {
-	return logWriter{wal: l, jobs: newMailbox[*replica.AppendJob]()}
+	return logWriter{wal: l, jobs: newMailbox[*replica.AppendJob](), proposed: newSignal()}
 }
 
 func (w *logWriter) start(run func()) { w.running.Go(run) }
@@ -47,7 +48,11 @@ func (h *Host) walWriter() {
 	var jobs []*replica.AppendJob
 	var w replica.Write
 	for closed := false; !closed; {
-		<-h.log.jobs.wake
+		select {
+		case <-h.log.jobs.wake:
+		case <-h.log.proposed:
+			h.rounds.roundSoon()
+		}
 		jobs, closed = h.log.jobs.take(jobs)
 		for left := jobs; len(left) > 0; {
 			left = w.Next(left)
@@ -59,8 +64,9 @@ func (h *Host) walWriter() {
 				return
 			}
 			for _, j := range w.Jobs {
-				h.loopBox.put(appended{j})
+				h.loopBox.add(appended{j})
 			}
+			h.rounds.roundSoon()
 		}
 	}
 }
