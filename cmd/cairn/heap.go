@@ -63,6 +63,7 @@ func (t *heapTuner) run() {
 	defer ticker.Stop()
 	current := maxGCPercent
 	var idle idleDetector
+	var pages hugePages
 	for {
 		select {
 		case <-t.quit:
@@ -80,6 +81,9 @@ func (t *heapTuner) run() {
 		}
 		if idle.tick(heap.allocated, heap.resident-heap.live) {
 			debug.FreeOSMemory()
+		}
+		if idle.ticks == 0 {
+			pages.collapse()
 		}
 	}
 }

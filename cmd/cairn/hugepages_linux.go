@@ -1,0 +1,80 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	hugePage = 2 << 20
+	// One call of collapse ends after collapseFor, or after it has looked at collapseBytes.
+	collapseFor   = 50 * time.Millisecond
+	collapseBytes = 1 << 30
+)
+
+// hugePages moves the heap into huge pages, which saves the processor many translations of
+// addresses. See docs/decisions/0022.
+//
+// It does not ask the kernel for huge pages at page faults: then a request would wait while the
+// kernel searches for one. It takes only memory that is in use, so the process hardly grows.
+type hugePages struct {
+	next uintptr // the address at which collapse goes on
+}
+
+// collapse turns some parts of the heap into huge pages. A part stays as it is if the kernel is
+// older than 6.1, or has no huge page.
+func (p *hugePages) collapse() {
+	if !hugePagesAllowed() {
+		return
+	}
+	from, to := heapAddresses()
+	from, to = (from+hugePage-1)&^(hugePage-1), to&^(hugePage-1)
+	began := time.Now()
+	for n := uintptr(0); from+n < to && n < collapseBytes; n += hugePage {
+		if p.next < from || p.next >= to {
+			p.next = from
+		}
+		at := p.next
+		if p.next += hugePage; !inUse(at) {
+			continue
+		}
+		_, _, err := unix.Syscall(unix.SYS_MADVISE, at, hugePage, unix.MADV_COLLAPSE)
+		if err == unix.ENOMEM || time.Since(began) > collapseFor {
+			return
+		}
+	}
+}
+
+// hugePagesAllowed follows the setting of the machine, which MADV_COLLAPSE itself ignores.
+func hugePagesAllowed() bool {
+	setting, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
+	return err == nil && !bytes.Contains(setting, []byte("[never]")) && os.Getpagesize() == 4096
+}
+
+// inHeap is an object in the heap.
+var inHeap = bytes.Clone(make([]byte, 64))
+
+// heapAddresses returns the mapping that has the heap, or two zeros.
+func heapAddresses() (from, to uintptr) {
+	maps, _ := os.ReadFile("/proc/self/maps")
+	at := uintptr(unsafe.Pointer(&inHeap[0]))
+	for line := range strings.Lines(string(maps)) {
+		if _, err := fmt.Sscanf(line, "%x-%x", &from, &to); err == nil && from <= at && at < to {
+			return from, to
+		}
+	}
+	return 0, 0
+}
+
+// inUse reports whether nearly all small pages of the huge page at an address are in memory.
+func inUse(at uintptr) bool {
+	var pages [hugePage / 4096]byte
+	_, _, err := unix.Syscall(unix.SYS_MINCORE, at, hugePage, uintptr(unsafe.Pointer(&pages)))
+	return err == 0 && bytes.Count(pages[:], []byte{1}) >= len(pages)*15/16
+}
