@@ -95,8 +95,9 @@ func HeaderSize(h Header) int {
 type Builder struct {
 	f          Frame
 	buf        []byte
-	chunk      *[]byte // the pooled chunk that buf belongs to, or nil
-	referenced int     // bytes of large records since one has got a chunk
+	chunk      *[]byte   // the pooled chunk that buf belongs to, or nil
+	referenced int       // bytes of large records since one has got a chunk
+	first      [1][]byte // memory for f.Bufs: most frames have one part
 }
 
 const (
@@ -112,6 +113,7 @@ const (
 // NewBuilder starts a frame of about size bytes.
 func NewBuilder(size int) *Builder {
 	b := &Builder{}
+	b.f.Bufs = b.first[:0]
 	b.open(size)
 	return b
 }

@@ -72,7 +72,10 @@ type Range struct {
 }
 
 // One returns the range that contains only key.
-func One(key string) Range { return Range{key, key + "\x00"} }
+func One(key string) Range {
+	hi := key + "\x00"
+	return Range{hi[:len(key)], hi}
+}
 
 // Prefix returns the range of the keys that begin with a prefix.
 func Prefix(prefix string) Range {
@@ -89,7 +92,7 @@ func Prefix(prefix string) Range {
 func ParseRange(key, end []byte) Range {
 	switch {
 	case len(end) == 0:
-		return One(string(key))
+		return One(BytesString(key)) // One copies it
 	case len(end) == 1 && end[0] == 0:
 		return Range{Lo: string(key)}
 	default:

@@ -28,7 +28,7 @@ type conn struct {
 	maxID     uint32             // newer streams are refused, because the server stops
 	called    bool               // a worker is on its way
 	waiting   streamList         // calls whose handlers have not started
-	resumable streamList         // calls whose Later is ready, also after a reset
+	resumable readyQueue         // calls whose Later or next request is ready, also after a reset
 	busy      int                // running handlers, also those of streams that were reset
 	received  int                // bytes of DATA since the last WINDOW_UPDATE of the connection
 	heard     time.Time          // end of the last read
@@ -294,9 +294,7 @@ func (c *conn) resetStream(s *stream, code http2.ErrCode) {
 func (c *conn) closeStream(s *stream) {
 	s.closed = true
 	delete(c.streams, s.id)
-	if s.list != &c.resumable {
-		s.leaveList()
-	}
+	s.leaveList()
 	s.queue.Free()
 	s.queue, s.in = nil, nil
 	if s.timer != nil {

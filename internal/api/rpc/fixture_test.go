@@ -80,6 +80,7 @@ type fixture struct {
 	listener *bufconn.Listener
 	codec    textCodec
 	calls    atomic.Int64  // unary ones so far
+	chats    atomic.Int64  // streams of the method Chat so far
 	running  atomic.Int64  // handlers
 	release  chan struct{} // closing it ends the methods Wait and Stuck
 }
@@ -188,7 +189,7 @@ func (f *fixture) service() *grpc.ServiceDesc {
 			return st.Err()
 		}),
 	}, Streams: []grpc.StreamDesc{
-		stream("Chat", chat),
+		stream("Chat", f.chat),
 		stream("Deaf", func(st grpc.ServerStream) error { return f.wait(st.Context()) }),
 		stream("Endless", func(st grpc.ServerStream) (err error) {
 			for text := pattern(10_000); err == nil; {
@@ -217,12 +218,24 @@ func echoMetadata(ctx context.Context, _ string) error {
 	return grpc.SetTrailer(ctx, metadata.MD{"x-bin": md["x-bin"]})
 }
 
-func chat(st grpc.ServerStream) (err error) {
-	for err == nil {
+// chat answers each request with its text.
+func (f *fixture) chat(st grpc.ServerStream) (err error) {
+	echo := func() error {
 		var text string
-		if err = st.RecvMsg(&text); err == nil {
-			err = st.SendMsg(text)
+		if err := st.RecvMsg(&text); err != nil {
+			return err
 		}
+		return st.SendMsg(text)
+	}
+	if f.chats.Add(1)%2 == 1 { // so that tests with several streams cover both ways
+		select {
+		case err = <-EachRequest(st, echo):
+		case <-st.Context().Done():
+			err = st.Context().Err()
+		}
+	}
+	for err == nil {
+		err = echo()
 	}
 	if err == io.EOF {
 		return nil

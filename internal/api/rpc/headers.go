@@ -26,10 +26,11 @@ type requestHeaders struct {
 	maxBytes uint32
 	peer     context.Context // has the address and the identity of the client
 	block
+	valid [12]hpack.HeaderField // see validField
 
 	// A client sends the same metadata with most calls. Such calls share one context.
 	known  []hpack.HeaderField
-	values context.Context // peer with the metadata of known; nil before the first call
+	values *sharedValues // with the metadata of known; nil before the first call
 }
 
 // block has the headers of one call.
@@ -43,6 +44,7 @@ type block struct {
 	pseudo    uint8         // a bit for each pseudo-header that has come
 	regular   bool          // another header has come
 	frames    int           // so far
+	count     int           // fields so far
 	bytes     uint32        // so far, as HPACK counts them
 	partial   bool          // more frames follow
 	endStream bool          // the call has no message
@@ -79,7 +81,36 @@ func (r *requestHeaders) refuse(code http2.ErrCode) {
 	r.decoder.SetEmitEnabled(false)
 }
 
-var pseudoHeaders = []string{":method", ":scheme", ":path", ":authority"}
+// pseudoBit returns a bit for each pseudo-header of a request, and 0 for other names.
+func pseudoBit(name string) uint8 {
+	switch name {
+	case ":method":
+		return 1
+	case ":scheme":
+		return 2
+	case ":path":
+		return 4
+	case ":authority":
+		return 8
+	}
+	return 0
+}
+
+// validField reports whether the characters of a field are allowed. It remembers the first fields
+// of the last call: most come from the table of HPACK, so that a comparison of addresses is enough.
+func (r *requestHeaders) validField(f hpack.HeaderField) bool {
+	last := &r.valid[min(r.count, len(r.valid)-1)]
+	if r.count++; *last == f && f.Name != "" {
+		return true
+	}
+	if !httpguts.ValidHeaderFieldValue(f.Value) || !f.IsPseudo() && !validName(f.Name) {
+		return false
+	}
+	if f.Size() <= maxRemembered {
+		*last = f
+	}
+	return true
+}
 
 // field takes one field from the decoder. RFC 9113, section 8.2, says which fields are malformed.
 func (r *requestHeaders) field(f hpack.HeaderField) {
@@ -87,12 +118,10 @@ func (r *requestHeaders) field(f hpack.HeaderField) {
 		r.refuse(http2.ErrCodeFrameSize)
 		return
 	}
-	n := len(r.fields)
-	valid := n < len(r.known) && r.known[n] == f || httpguts.ValidHeaderFieldValue(f.Value) &&
-		(f.IsPseudo() || validName(f.Name))
+	valid := r.validField(f)
 	if f.IsPseudo() {
-		bit := uint8(1) << (1 + slices.Index(pseudoHeaders, f.Name))
-		valid = valid && bit > 1 && r.pseudo&bit == 0 && !r.regular
+		bit := pseudoBit(f.Name)
+		valid = valid && bit != 0 && r.pseudo&bit == 0 && !r.regular
 		r.pseudo |= bit
 	} else {
 		r.regular = true
@@ -140,7 +169,7 @@ func (r *requestHeaders) open(s *stream, now time.Time) *status.Status {
 		}
 		clear(r.known)
 		r.known = append(r.known[:0], r.fields...)
-		r.values = metadata.NewIncomingContext(r.peer, md)
+		r.values = &sharedValues{metadata.NewIncomingContext(r.peer, md), md}
 	}
 	s.call.values = r.values
 	timeout, ok := parseTimeout(r.timeout)

@@ -29,6 +29,8 @@ const (
 	maxSettings = 32
 	// maxHeaderFrames is the number of frames with the headers of one call.
 	maxHeaderFrames = 16
+	// maxRemembered is the size of the largest field whose check is remembered.
+	maxRemembered = 512
 	// maxExcerpt is the number of bytes of a header that an error repeats.
 	maxExcerpt = 128
 	// otherFields is the space in trailers that the text of an error leaves free, in bytes.

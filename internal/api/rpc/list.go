@@ -40,3 +40,31 @@ func (s *stream) leaveList() {
 	}
 	s.links = links{}
 }
+
+// readyQueue is a queue of streams that no stream leaves early. A stream in it may also be in a
+// streamList.
+type readyQueue struct {
+	first *stream
+	last  *stream
+}
+
+func (q *readyQueue) push(s *stream) {
+	if q.first == nil {
+		q.first = s
+	} else {
+		q.last.nextReady = s
+	}
+	q.last = s
+}
+
+// pop returns nil if the queue is empty.
+func (q *readyQueue) pop() *stream {
+	s := q.first
+	if s != nil {
+		q.first, s.nextReady = s.nextReady, nil
+	}
+	if q.first == nil {
+		q.last = nil
+	}
+	return s
+}

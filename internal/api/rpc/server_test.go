@@ -48,20 +48,35 @@ func TestMoreBytesThanTheWindowOfTheConnection(t *testing.T) {
 
 func TestStream(t *testing.T) {
 	withBoth(t, func(f *fixture) {
-		st := f.client().stream(f, "Chat")
-		go func() {
+		for range 2 { // with EachRequest, and without
+			st := f.client().stream(f, "Chat")
+			go func() {
+				for _, n := range sizes {
+					_ = st.SendMsg(pattern(n)) // RecvMsg has the error
+				}
+				_ = st.CloseSend()
+			}()
+			var text string
 			for _, n := range sizes {
-				_ = st.SendMsg(pattern(n)) // RecvMsg has the error
+				synctest.Wait() // the windows fill up
+				require.NoError(f, st.RecvMsg(&text))
+				require.True(f, text == pattern(n), "message of %d bytes", n)
 			}
-			_ = st.CloseSend()
-		}()
-		var text string
-		for _, n := range sizes {
-			synctest.Wait() // the windows fill up
-			require.NoError(f, st.RecvMsg(&text))
-			require.True(f, text == pattern(n), "message of %d bytes", n)
+			require.Equal(f, io.EOF, st.RecvMsg(&text))
 		}
-		require.Equal(f, io.EOF, st.RecvMsg(&text))
+	})
+}
+
+// No handler waits in RecvMsg after such a message, but the window must open again.
+func TestRequestThatFillsTheWindow(t *testing.T) {
+	with(t, lean, func(f *fixture) {
+		st := f.client().stream(f, "Chat")
+		for _, text := range []string{pattern(firstWindow - messageHead), "a"} {
+			var answer string
+			require.NoError(f, st.SendMsg(text))
+			require.NoError(f, st.RecvMsg(&answer))
+			require.True(f, answer == text)
+		}
 	})
 }
 

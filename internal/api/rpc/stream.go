@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
@@ -23,16 +22,17 @@ type stream struct {
 	id     uint32
 	method *method
 	call   callContext
-	ctx    context.Context // call, for the handler
-	later  Later           // what the handler has returned, or nil
+	later  Later // what the handler has returned, or nil
 
 	compressed bool // the requests may be
 
 	// conn.mu guards the fields below.
-	changed sync.Cond   // wakes RecvMsg and SendMsg
-	timer   *time.Timer // ends their wait at the deadline; nil until one of them waits
-	closed  bool
-	links   // in conn.waiting, then in conn.resumable, and then in output.turns
+	changed   sync.Cond   // wakes RecvMsg and SendMsg
+	timer     *time.Timer // ends their wait at the deadline; nil until one of them waits
+	closed    bool
+	links               // in conn.waiting, and later in output.turns
+	nextReady *stream   // in conn.resumable
+	receiver  *receiver // nil unless the handler has called EachRequest
 
 	in         []byte // has come, and RecvMsg has not taken it
 	inWindow   int    // bytes that the client may still send
@@ -54,7 +54,7 @@ type stream struct {
 
 func newStream(c *conn, id uint32) *stream {
 	s := &stream{conn: c, id: id, inWindow: firstWindow, ahead: firstWindow, httpStatus: "200"}
-	s.changed.L = &c.mu
+	s.changed.L, s.call.stream = &c.mu, s
 	return s
 }
 
@@ -74,10 +74,9 @@ func (s *stream) run() {
 	c, m := s.conn, s.method
 	c.mu.Unlock()
 	cfg := &c.server.cfg
-	s.ctx = grpc.NewContextWithServerTransportStream(&s.call, (*transportStream)(s))
 	switch {
 	case m.unary != nil:
-		response, err := m.unary(m.service, s.ctx, s.RecvMsg, cfg.Unary)
+		response, err := m.unary(m.service, &s.call, s.RecvMsg, cfg.Unary)
 		if s.later, _ = response.(Later); s.later == nil {
 			s.respond(response, err)
 			return
@@ -101,8 +100,12 @@ func (s *stream) ready() {
 	c.callWorker()
 }
 
-// resume is the rest of run for a Later.
+// resume is the rest of run for a Later, or the next step of a receiver.
 func (s *stream) resume() {
+	if s.receiver != nil {
+		s.handleRequest()
+		return
+	}
 	s.conn.mu.Unlock()
 	s.respond(s.later.Response())
 	s.conn.server.workers.running.Done()
@@ -135,7 +138,7 @@ func statusOf(err error) *status.Status {
 }
 
 // Context implements grpc.ServerStream.
-func (s *stream) Context() context.Context { return s.ctx }
+func (s *stream) Context() context.Context { return &s.call }
 
 // over returns an error if the call has ended.
 func (s *stream) over() error {
@@ -177,23 +180,30 @@ func (s *stream) deliver(b []byte, last bool) {
 		s.in = slices.Grow(s.in, min(have, s.wanted-have))
 	}
 	s.in = append(s.in, b...)
-	if last || len(s.in) >= s.wanted {
+	if s.receiver != nil && s.receiver.idle {
+		s.awaitRequest()
+	} else if last || len(s.in) >= s.wanted {
 		s.changed.Broadcast()
 	}
 }
 
-// await waits until n bytes have come. It opens the window for them and for the next message.
+// openWindow lets the client send until n bytes have come, and the next message.
+func (s *stream) openWindow(n int) {
+	if allowed := len(s.in) + s.inWindow; allowed < max(n, s.ahead/2) && !s.clientDone {
+		more := min(n+s.ahead, maxWindow) - allowed
+		s.inWindow += more
+		_ = s.conn.frames.WriteWindowUpdate(s.id, uint32(more))
+		s.conn.callWorker()
+	}
+}
+
+// await waits until n bytes have come.
 func (s *stream) await(n int) error {
 	for s.wanted = n; ; s.wait() {
 		if err := s.over(); err != nil {
 			return err
 		}
-		if allowed := len(s.in) + s.inWindow; allowed < max(n, s.ahead/2) && !s.clientDone {
-			more := min(n+s.ahead, maxWindow) - allowed
-			s.inWindow += more
-			_ = s.conn.frames.WriteWindowUpdate(s.id, uint32(more))
-			s.conn.callWorker()
-		}
+		s.openWindow(n)
 		switch {
 		case len(s.in) >= n:
 			return nil

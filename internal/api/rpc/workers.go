@@ -38,8 +38,7 @@ func (c *conn) work() {
 			c.mu.Unlock()
 			return
 		}
-		if s := c.resumable.first; s != nil {
-			s.leaveList()
+		if s := c.resumable.pop(); s != nil {
 			c.callWorker()
 			s.resume()
 			continue

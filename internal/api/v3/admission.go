@@ -7,11 +7,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -73,7 +73,7 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 		return wire.ErrCorrupt
 	}
 	version := "unknown"
-	if vs := metadata.ValueFromIncomingContext(ctx, "client-api-version"); len(vs) > 0 {
+	if vs := rpc.Metadata(ctx, "client-api-version"); len(vs) > 0 {
 		version = vs[0]
 		if !utf8.ValidString(version) {
 			return wire.ErrInvalidClientAPIVersion
@@ -137,7 +137,7 @@ func servedWhenCorrupt(method string) bool {
 }
 
 func needsLeader(ctx context.Context) bool {
-	vs := metadata.ValueFromIncomingContext(ctx, "hasleader")
+	vs := rpc.Metadata(ctx, "hasleader")
 	return len(vs) > 0 && vs[0] == "true"
 }
 

@@ -89,7 +89,7 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 		ctx = access.NewCall(ctx)
 	}
 	var resp any
-	err := g.admit(ctx, info.FullMethod, m)
+	err := g.admit(call.ctx, info.FullMethod, m)
 	if err == nil {
 		err = g.checkCaller(ctx, m, req)
 	}
@@ -244,6 +244,9 @@ type countedStream struct {
 }
 
 func (s *countedStream) Context() context.Context { return s.ctx }
+
+// Unwrap implements rpc.Wrapper.
+func (s *countedStream) Unwrap() grpc.ServerStream { return s.ServerStream }
 
 func (s *countedStream) SendMsg(m any) error {
 	if err := s.ctx.Err(); err != nil {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -75,64 +76,58 @@ func (s *leaseServer) LeaseRevoke(
 	return &pb.LeaseRevokeResponse{Header: s.message(res.Rev)}, nil
 }
 
-// keepAlive returns when the context of the call ends, also while it waits for the next request.
-// The other goroutine ends with the stream.
+// keepAlive answers the requests in order. It returns when the context of the call ends, also while
+// it waits for the next request.
 func (s *leaseServer) keepAlive(st grpc.ServerStream) error {
-	ended := make(chan error, 1)
-	go func() { ended <- s.renewals(st) }()
+	ctx := st.Context()
+	req, from := new(raw), s.access.CallerOf(ctx)
 	select {
-	case err := <-ended:
+	case err := <-rpc.EachRequest(st, func() error { return s.renewNext(st, req, &from) }):
+		if err == io.EOF {
+			return nil
+		}
 		return err
-	case <-st.Context().Done():
-		return status.FromContextError(st.Context().Err()).Err()
+	case <-ctx.Done():
+		return status.FromContextError(ctx.Err()).Err()
 	}
 }
 
-// renewals answers the requests in order. The header of each response has the state before the
-// renewal.
-func (s *leaseServer) renewals(st grpc.ServerStream) error {
+// renewNext answers one request. The header of the response has the state before the renewal.
+func (s *leaseServer) renewNext(st grpc.ServerStream, req *raw, from *access.Caller) error {
+	if err := st.RecvMsg(req); err != nil {
+		return err
+	}
+	id, ok := wire.ParseLeaseID(req.b)
+	if !ok {
+		return wire.Malformed()
+	}
 	ctx := st.Context()
-	req, from := new(raw), s.access.CallerOf(ctx)
-	for {
-		if err := st.RecvMsg(req); err == io.EOF {
-			return nil
-		} else if err != nil {
+	who, err := s.access.Identify(ctx)
+	if err != nil {
+		return err
+	}
+	v := s.View()
+	if v.Auth.Enabled {
+		if err := v.Auth.Known(who); err != nil {
 			return err
 		}
-		id, ok := wire.ParseLeaseID(req.b)
-		if !ok {
-			return wire.Malformed()
-		}
-		who, err := s.access.Identify(ctx)
-		if err != nil {
-			return err
-		}
-		v := s.View()
-		if v.Auth.Enabled {
-			if err := v.Auth.Known(who); err != nil {
-				return err
-			}
-			if err := v.Auth.Allow(who, machine.LeaseNeeds(nil, v.Leases, id,
-				true)...); err != nil {
-				return err
-			}
-		}
-		h := s.header(v, v.KV.Rev())
-		ttl, err := s.Renew(ctx, id) // it waits no longer than a request may
-		if err != nil {
-			return err
-		}
-		if ttl > 0 && s.cfg.Owners != nil {
-			s.cfg.Owners.Note(id, &from)
-		}
-		b := wire.NewBuilder(64)
-		appendHeader(b, h)
-		b.Uint(2, uint64(id))
-		b.Uint(3, uint64(ttl))
-		if err := st.SendMsg(b.Frame()); err != nil {
+		if err := v.Auth.Allow(who, machine.LeaseNeeds(nil, v.Leases, id, true)...); err != nil {
 			return err
 		}
 	}
+	h := s.header(v, v.KV.Rev())
+	ttl, err := s.Renew(ctx, id) // it waits no longer than a request may
+	if err != nil {
+		return err
+	}
+	if ttl > 0 && s.cfg.Owners != nil {
+		s.cfg.Owners.Note(id, from)
+	}
+	b := wire.NewBuilder(64)
+	appendHeader(b, h)
+	b.Uint(2, uint64(id))
+	b.Uint(3, uint64(ttl))
+	return st.SendMsg(b.Frame())
 }
 
 func (s *leaseServer) LeaseTimeToLive(
