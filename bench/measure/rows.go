@@ -113,6 +113,7 @@ func large(p *Plan) *scene {
 			targets: inTime})
 	}
 	return &scene{prepare: load, rows: rows, then: &scene{prepare: load, copies: true, rows: []row{
+		{work: "no work, for comparison with compaction", measure: disturbed(nothing)},
 		{work: fmt.Sprintf("compaction of %d old revisions", n), measure: disturbed(compaction),
 			targets: targets{
 				times(report.Time, 0.5), never(report.MaxRead, 0.010),

@@ -123,3 +123,9 @@ func goneAfter(ctx context.Context, c *grpc.ClientConn, from, to []byte, cause e
 		time.Sleep(50 * time.Millisecond)
 	}
 }
+
+// nothing lasts about as long as a compaction. It shows the waits that the machine itself causes.
+func nothing(_ context.Context, s *subject, _ *grpc.ClientConn, _ report.Sample) error {
+	time.Sleep(3 * s.plan.Settle)
+	return nil
+}
