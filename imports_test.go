@@ -31,7 +31,7 @@ var floors = []struct {
 	{
 		name: "helpers",
 		folders: "api console internal/buildinfo internal/callstream internal/clientsrv " +
-			"internal/doctor internal/logging internal/ports internal/requestid " +
+			"internal/doctor internal/logging internal/pace internal/ports internal/requestid " +
 			"internal/serverurl internal/terminal internal/tlsfiles internal/tracing " +
 			"internal/v2client internal/wire",
 		imports: "internal/logging internal/requestid internal/serverurl internal/terminal",
@@ -52,7 +52,7 @@ var floors = []struct {
 	{
 		name:    "storage",
 		folders: "internal/storage internal/storage/engine",
-		imports: "storage",
+		imports: "storage internal/pace",
 		why:     "storage keeps bytes and does not know what they mean",
 	},
 	{
@@ -86,7 +86,7 @@ var floors = []struct {
 		name:    "drivers",
 		folders: "internal/host internal/sim",
 		imports: "storage state replica internal/requestid internal/storage/datadir " +
-			"internal/watch internal/wire",
+			"internal/pace internal/watch internal/wire",
 		why: "the host and the simulator run the same replica",
 	},
 	{

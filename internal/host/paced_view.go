@@ -3,6 +3,7 @@ package host
 import (
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/pace"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -14,19 +15,22 @@ const pieceBytes = 1 << 20
 type pacedView struct {
 	engine.View
 	quit     <-chan struct{}
-	requests func() uint64 // as in pacer
+	requests func() uint64
 }
+
+// requests changes with each write, and with each read that needs a read index.
+func (h *Host) requests() uint64 { return h.View().Applied + h.reads.Load() }
 
 func (h *Host) paced(v engine.View) engine.View { return pacedView{v, h.life.stop, h.requests} }
 
 // Scan implements engine.View.
 func (u pacedView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
 	began, read := time.Now(), 0
-	pace := newPacer(u.requests)
+	pacer := pace.New(u.requests)
 	var stopped error
 	err := u.View.Scan(s, lo, hi, func(key, value []byte) bool {
 		if read += len(key) + len(value); read >= pieceBytes {
-			if !u.rest(pace.pause(began)) {
+			if !u.rest(pacer.Pause(began)) {
 				stopped = ErrStopping
 				return false
 			}

@@ -1,18 +1,22 @@
 package host
 
-import "time"
+import (
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/pace"
+)
 
 // upkeep is the work that the applier does in steps between its batches.
 type upkeep struct {
 	compact compactor
 	index   indexKeeper
-	pace    pacer
+	pacer   pace.Pacer
 	pause   <-chan time.Time // nil unless the steps pause
 }
 
 func newUpkeep(h *Host) *upkeep {
 	return &upkeep{compact: compactor{host: h, hashed: make(chan compactHashed, 1)},
-		index: indexKeeper{host: h}, pace: newPacer(h.requests)}
+		index: indexKeeper{host: h}, pacer: pace.New(h.requests)}
 }
 
 // due reports whether a step waits to be taken.
@@ -21,14 +25,15 @@ func (u *upkeep) due() bool { return u.pause == nil && (u.compact.due() || u.ind
 // run takes one step of each kind. After long batches it takes more, for a quarter of their time:
 // with one step, a compaction would be slower than the writes.
 func (u *upkeep) run(applying time.Duration) error {
-	if applying >= maxPause {
+	if applying >= pace.MaxPause {
 		u.pause = nil // the pause has ended during the batches
 	}
 	if u.pause != nil {
 		return nil
 	}
 	began, busy := time.Now(), u.due()
-	for more := true; more; more = u.due() && time.Since(began) < min(applying/4, maxPause) {
+	until := began.Add(min(applying/4, pace.MaxPause))
+	for more := true; more; more = u.due() && time.Now().Before(until) {
 		if err := u.compact.run(); err != nil {
 			return err
 		}
@@ -37,7 +42,7 @@ func (u *upkeep) run(applying time.Duration) error {
 		}
 	}
 	if busy {
-		if pause := u.pace.pause(began); pause > 0 {
+		if pause := u.pacer.Pause(began); pause > 0 {
 			u.pause = time.After(pause)
 		}
 	}
