@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"golang.org/x/sync/errgroup"
@@ -111,49 +110,23 @@ func (im *importer) closeTable() {
 	})
 }
 
-// tableWrite is the size of a write to a table, in bytes. The kernel needs much less time for
-// large, aligned writes than for one write of each block.
-const tableWrite = 512 << 10
-
-var tableBuffers = sync.Pool{New: func() any { return new([tableWrite]byte) }}
-
 // tableFile is the file of an imported table, as an objstorage.Writable. It fills one buffer while
 // the kernel takes the one before.
 type tableFile struct {
 	file    vfs.File
-	buf     *[tableWrite]byte // nil if used is 0
-	used    int
+	next    piece
 	writing errgroup.Group // at most one write; it keeps the first error
 }
 
-func (t *tableFile) Write(p []byte) error {
-	for len(p) > 0 {
-		if t.buf == nil {
-			t.buf = tableBuffers.Get().(*[tableWrite]byte)
-		}
-		n := copy(t.buf[t.used:], p)
-		p = p[n:]
-		if t.used += n; t.used == tableWrite {
-			if err := t.flush(); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
+func (t *tableFile) Write(p []byte) error { return t.next.add(p, t.flush) }
 
-// flush begins to write the buffer.
+// flush begins to write the next piece.
 func (t *tableFile) flush() error {
-	if err := t.writing.Wait(); err != nil || t.used == 0 {
+	if err := t.writing.Wait(); err != nil || t.next.used == 0 {
 		return err
 	}
-	buf, used := t.buf, t.used
-	t.buf, t.used = nil, 0
-	t.writing.Go(func() error {
-		defer tableBuffers.Put(buf)
-		_, err := t.file.Write(buf[:used])
-		return err
-	})
+	c := t.next.take()
+	t.writing.Go(func() error { return c.writeTo(t.file) })
 	return nil
 }
 

@@ -41,12 +41,13 @@ type Engine struct {
 	inflight int
 	views    map[*view]struct{} // not yet released
 
-	committed    atomic.Uint64 // batches committed
-	flushMu      sync.Mutex    // one Flush at a time
-	flushed      uint64        // batches known durable; guarded by flushMu
-	size         sizer
-	backlog      backlog
-	defragmenter defragmenter
+	committed      atomic.Uint64 // batches committed
+	committedBytes atomic.Uint64 // their size
+	flushMu        sync.Mutex    // one Flush at a time
+	flushed        uint64        // batches known durable; guarded by flushMu
+	size           sizer
+	backlog        backlog
+	defragmenter   defragmenter
 }
 
 var _ engine.Engine = (*Engine)(nil)
@@ -74,7 +75,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	})
 	// Pebble takes the memory of its tables out of the cache's size.
 	e.cache = pebble.NewCache(o.CacheSize + 2*o.MemTableSize)
-	opts := pebbleOptions(gate{fs, e.fail}, o, e.cache)
+	opts := pebbleOptions(&pacedFS{gate{fs, e.fail}, e.committedBytes.Load}, o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail
 	opts.EventListener = e.listener()
@@ -197,6 +198,7 @@ func (e *Engine) apply(b *batch) error {
 		return e.wrap("commit", err)
 	}
 	e.committed.Add(1)
+	e.committedBytes.Add(uint64(b.bytes))
 	e.size.pending.Add(int64(b.bytes))
 	return nil
 }

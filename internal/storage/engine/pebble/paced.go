@@ -1,0 +1,87 @@
+package pebble
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/pace"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// A flush or a merge pauses only while it writes more than lightCommits times as many bytes as the
+// commits do. So it cannot fall behind them.
+const lightCommits = 16
+
+// pacedFS writes the tables of flushes and merges in large pieces, and pauses between them.
+// Otherwise a merge would keep a processor and the disk busy for seconds.
+type pacedFS struct {
+	vfs.FS
+	committed func() uint64 // bytes so far
+}
+
+// Unwrap implements vfs.FS.
+func (p *pacedFS) Unwrap() vfs.FS { return p.FS }
+
+// Create implements vfs.FS.
+func (p *pacedFS) Create(name string, c vfs.WriteCategory) (vfs.File, error) {
+	f, err := p.FS.Create(name, c)
+	if err != nil || !strings.HasSuffix(name, ".sst") {
+		return f, err
+	}
+	return &pacedFile{File: f, committed: p.committed, before: p.committed(),
+		pacer: pace.New(p.committed), began: time.Now()}, nil
+}
+
+// pacedFile is a new table. Pebble only appends to it.
+type pacedFile struct {
+	vfs.File
+	next      piece
+	err       error // of the first write that has failed
+	written   uint64
+	committed func() uint64
+	before    uint64 // its result when the file was made
+	pacer     pace.Pacer
+	began     time.Time // the work on the present piece
+}
+
+// Write implements vfs.File.
+func (f *pacedFile) Write(p []byte) (int, error) {
+	if f.err != nil || f.next.add(p, f.flushAndPause) != nil {
+		return 0, f.err
+	}
+	return len(p), nil
+}
+
+func (f *pacedFile) flushAndPause() error {
+	err := f.flush()
+	pause := f.pacer.Pause(f.began)
+	if (f.committed()-f.before)*lightCommits < f.written {
+		time.Sleep(pause)
+	}
+	f.began = time.Now()
+	return err
+}
+
+func (f *pacedFile) flush() error {
+	if f.next.used > 0 {
+		f.written += uint64(f.next.used)
+		f.err = f.next.take().writeTo(f.File)
+	}
+	return f.err
+}
+
+// Sync implements vfs.File.
+func (f *pacedFile) Sync() error { return errors.Join(f.flush(), f.File.Sync()) }
+
+// SyncData implements vfs.File.
+func (f *pacedFile) SyncData() error { return errors.Join(f.flush(), f.File.SyncData()) }
+
+// SyncTo implements vfs.File. Bytes in the buffer are not synced.
+func (f *pacedFile) SyncTo(length int64) (full bool, err error) {
+	full, err = f.File.SyncTo(length)
+	return full && f.next.used == 0, err
+}
+
+// Close implements vfs.File.
+func (f *pacedFile) Close() error { return errors.Join(f.flush(), f.File.Close()) }
