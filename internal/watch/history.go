@@ -1,15 +1,21 @@
 package watch
 
 import (
+	"runtime"
 	"slices"
 	"sort"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
+	// A page gets no further revision from pageBytes on, or after pageSteps steps of catchUpRevs.
+	pageBytes = 4 << 20
+	pageSteps = 16
 	// sharedPages and sharedBytes bound the pages that are kept, but the newest one always stays.
 	sharedPages = 256
 	sharedBytes = 32 << 20
@@ -26,6 +32,7 @@ type history struct {
 	streams int    // that are behind
 	pages   []page // the newest last
 	origin  any    // the database of the pages
+	writes  writeRate
 }
 
 // page has all changes from revision from on, and before next.
@@ -33,7 +40,14 @@ type page struct {
 	from    int64
 	next    int64
 	changes []wire.Change
+	byKey   []keyAt // of all changes, sorted
 	bytes   int
+}
+
+// keyAt is the key of a change, and its position in the page.
+type keyAt struct {
+	key string
+	at  int
 }
 
 // count adds to the number of streams that are behind.
@@ -45,21 +59,43 @@ func (h *history) count(more int) {
 	}
 }
 
-// read is like View.History.
+// read is like View.History. shared reports that the changes come from a shared page.
 func (h *history) read(v mvcc.View, r wire.Range, from, to int64, prev bool) (
-	[]wire.Change, int64, error) {
+	changes []wire.Change, next int64, shared bool, err error) {
 	var p page
 	if from <= to && v.ScansHistory(r) {
-		var err error
 		if p, err = h.page(v, from); err != nil {
-			return nil, 0, err
+			return nil, 0, false, err
 		}
 	}
-	if p.next <= from {
-		return v.History(r, from, to, catchUpRevs, prev)
+	if shared = p.next > from; shared {
+		changes, next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev)
+	} else {
+		changes, next, err = v.History(r, from, to, catchUpRevs, prev)
 	}
+	return changes, next, shared, err
+}
+
+// candidates returns changes from revision from on, in order. All changes in r are among them.
+func (p *page) candidates(r wire.Range, from int64) []wire.Change {
 	first := sort.Search(len(p.changes), func(i int) bool { return p.changes[i].Rev.Main >= from })
-	return v.Select(p.changes[first:], r, min(to, p.next-1), prev)
+	keys := p.byKey[sort.Search(len(p.byKey), func(i int) bool { return p.byKey[i].key >= r.Lo }):]
+	keys = keys[:sort.Search(len(keys), func(i int) bool { return !r.Contains(keys[i].key) })]
+	if len(keys) > len(p.changes)/8 { // to sort so many takes longer than to look at all
+		return p.changes[first:]
+	}
+	places := make([]int, 0, len(keys))
+	for _, k := range keys {
+		if k.at >= first {
+			places = append(places, k.at)
+		}
+	}
+	slices.Sort(places)
+	some := make([]wire.Change, len(places))
+	for i, at := range places {
+		some[i] = p.changes[at]
+	}
+	return some
 }
 
 // page returns a page with revision from, or an empty one if too few streams are behind.
@@ -77,13 +113,8 @@ func (h *history) page(v mvcc.View, from int64) (p page, err error) {
 			return p, nil
 		}
 	}
-	p.from = from
-	p.changes, p.next, err = v.History(wire.Range{}, from, v.Rev(), catchUpRevs, false)
-	if err != nil {
+	if p, err = readPage(v, from); err != nil {
 		return p, err
-	}
-	for i := range p.changes {
-		p.bytes += perChange + len(p.changes[i].KV)
 	}
 	for i, sum := len(h.pages)-1, p.bytes; i >= 0; i-- {
 		if sum += h.pages[i].bytes; sum > sharedBytes || len(h.pages)-i == sharedPages {
@@ -93,4 +124,59 @@ func (h *history) page(v mvcc.View, from int64) (p page, err error) {
 	}
 	h.pages = append(h.pages, p)
 	return p, nil
+}
+
+func readPage(v mvcc.View, from int64) (page, error) {
+	p := page{from: from, next: from}
+	for step := 0; step < pageSteps && p.bytes < pageBytes && p.next <= v.Rev(); step++ {
+		changes, next, err := v.History(wire.Range{}, p.next, v.Rev(), catchUpRevs, false)
+		if err != nil {
+			return page{}, err
+		}
+		p.changes, p.next = append(p.changes, changes...), next
+		for i := range changes {
+			p.bytes += perChange + len(changes[i].KV)
+		}
+	}
+	p.byKey = make([]keyAt, len(p.changes))
+	for i := range p.changes {
+		p.byKey[i] = keyAt{p.changes[i].KV.Key(), i}
+	}
+	slices.SortFunc(p.byKey, func(a, b keyAt) int { return strings.Compare(a.key, b.key) })
+	return p, nil
+}
+
+// Streams that share pages slow down while writers keep the member busy. The rates are revisions
+// in a second, for each processor.
+const (
+	farBehind  = 50_000 // revisions; a watcher that is closer does not slow down
+	busyWrites = 2000   // the rate of writes from which the member is busy
+	leastReads = 10_000 // the rate at which a stream may always read
+	// A stream may always read so much faster than clients write. So it catches up in the end.
+	leastLead  = 1.25
+	rateWindow = 100 * time.Millisecond
+)
+
+// writeRate measures how fast the revision grows.
+type writeRate struct {
+	at        time.Time
+	rev       int64 // at that time
+	perSecond float64
+}
+
+// timeFor returns how long a stream should take to read a number of revisions. rev is the newest
+// revision at the time now.
+func (h *history) timeFor(revisions float64, rev int64, now time.Time) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	w := &h.writes
+	if passed := now.Sub(w.at); passed >= rateWindow {
+		*w = writeRate{now, rev, float64(rev-w.rev) / passed.Seconds()}
+	}
+	processors := float64(runtime.GOMAXPROCS(0))
+	if w.perSecond < busyWrites*processors {
+		return 0
+	}
+	rate := max(leastLead*w.perSecond, leastReads*processors)
+	return time.Duration(revisions / rate * float64(time.Second))
 }

@@ -3,11 +3,15 @@ package watch
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -18,8 +22,9 @@ func TestSharedHistory(t *testing.T) {
 	store, err := mvcc.Open(eng, nil)
 	require.NoError(t, err)
 	b := eng.NewBatch()
-	for n := range 9000 {
-		key := fmt.Sprint(n%3, "/", rng.IntN(600))
+	const revs = 3 * pageSteps * catchUpRevs
+	for n := range 2 * revs {
+		key := fmt.Sprint(n%3, "/", rng.IntN(10), "/", rng.IntN(600))
 		if n%10 == 0 {
 			store.Delete(b, wire.One(key), nil)
 		} else {
@@ -34,12 +39,16 @@ func TestSharedHistory(t *testing.T) {
 
 	var alone, shared history
 	shared.count(sharedFrom)
-	for n := range 30 {
+	for n := range 12 {
 		r, from, to := wire.Prefix(fmt.Sprint(n%3)), 1+rng.Int64N(2000), v.Rev()-rng.Int64N(2000)
+		if n%4 > 1 { // so few changes are found by their keys
+			r = wire.Prefix(fmt.Sprint(n%3, "/", n%10))
+		}
+		require.True(t, v.ScansHistory(r))
 		all := func(h *history) (out []wire.Change) {
 			for next := from; next <= to; {
 				var some []wire.Change
-				some, next, err = h.read(v, r, next, to, n%2 == 0)
+				some, next, _, err = h.read(v, r, next, to, n%2 == 0)
 				require.NoError(t, err)
 				require.LessOrEqual(t, next, to+1)
 				out = append(out, some...)
@@ -49,7 +58,68 @@ func TestSharedHistory(t *testing.T) {
 		require.Equal(t, all(&alone), all(&shared))
 	}
 	require.Empty(t, alone.pages)
-	require.InDelta(t, 8, len(shared.pages), 4, "alone, they read about 90 pages")
+	require.InDelta(t, 6, len(shared.pages), 3, "without sharing, they read 36 such pages")
 	shared.count(-1)
 	require.Empty(t, shared.pages)
+}
+
+// In these tests, work takes no time. So the clock moves only while a stream rests.
+func TestWatchersFarBehindYieldToWriters(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const old = farBehind + 3*pageSteps*catchUpRevs
+	for _, c := range []struct {
+		name   string
+		writes int // in a second
+		slow   bool
+	}{
+		{"quiet", busyWrites / 2, false},
+		{"busy", 2 * busyWrites, true},
+		{"faster than the least rate of reads", 2 * leastReads, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := newKeyspace(t)
+				write := func(prefix string, n int) {
+					k.tx(func(b engine.Batch) {
+						for i := range n {
+							k.store.Put(b, fmt.Append(nil, prefix, i), nil, 0)
+							k.store.End()
+						}
+					})
+				}
+				writeOn := func() {
+					write("new", c.writes/10)
+					time.Sleep(time.Second / 10)
+				}
+				write("old", old)
+				k.hub.history.count(sharedFrom)
+				k.hub.history.timeFor(0, k.hub.Rev(), time.Now())
+				writeOn()
+
+				client := k.connect(Config{})
+				client.stream.Create(Create{Range: wire.Prefix("old1"), StartRevision: 1})
+				client.stream.Create(Create{Range: wire.One("live")})
+				began, behind := time.Now(), func() bool {
+					synctest.Wait()
+					client.stream.mu.Lock()
+					defer client.stream.mu.Unlock()
+					return len(client.stream.behind) > 0
+				}
+				time.Sleep(rateWindow / 2)
+				require.Equal(t, c.slow, behind())
+
+				// The other watcher of the stream does not wait.
+				for len(client.got) > 0 {
+					<-client.got
+				}
+				k.put("live", "")
+				time.Sleep(rateWindow / 2)
+				require.EqualValues(t, 1, client.next().WatchId)
+				for behind() {
+					require.Less(t, time.Since(began), 20*time.Second, "it does not catch up")
+					writeOn()
+				}
+			})
+		})
+	}
 }

@@ -73,6 +73,10 @@ type Stream struct {
 
 	// Only Run uses the fields from here on.
 	catchingUp bool // the hub's history counts this stream
+	// sharedRevs is how far the last round has brought the watchers that are far behind, on
+	// average, with shared pages.
+	sharedRevs float64
+	rest       <-chan time.Time // nil unless those watchers wait for writers
 	taken      []entry
 	audience   []*watcher
 	touched    []*sub
@@ -102,6 +106,7 @@ type watcher struct {
 	from     int64 // first revision that the watcher still needs
 	behind   bool  // the watcher reads from history, beginning with from
 	dead     bool  // ended by a compaction; its ID stays in use until the client cancels it
+	slowed   bool  // it is far behind, and waits for Stream.rest
 	sent     bool  // events were sent since the last periodic progress
 	since    int64 // Unix time at which it was created
 	shown    int64 // while behind: the revision up to which it was sent everything
@@ -169,7 +174,7 @@ func (s *Stream) Run(ctx context.Context) error {
 	var last time.Time
 	more := false
 	for {
-		if !more {
+		if !more || s.rest != nil && s.allSlowed() {
 			select {
 			case <-ctx.Done():
 				return ctx.Err()
@@ -179,6 +184,8 @@ func (s *Stream) Run(ctx context.Context) error {
 				}
 				continue
 			case <-s.wake:
+			case <-s.rest:
+				s.rest = nil
 			}
 			// A stream with many responses in each round waits a moment, so that the next round
 			// handles more events at once.
@@ -201,7 +208,26 @@ func (s *Stream) Run(ctx context.Context) error {
 		if more, err = s.Round(); err != nil {
 			return err
 		}
+		s.slowDown(last)
 	}
+}
+
+// slowDown lets the watchers that are far behind rest, if the round that began at a time was too
+// fast for the writers.
+func (s *Stream) slowDown(began time.Time) {
+	if s.sharedRevs == 0 || s.rest != nil {
+		return
+	}
+	now := time.Now()
+	if wait := s.hub.history.timeFor(s.sharedRevs, s.hub.Rev(), now) - now.Sub(began); wait > 0 {
+		s.rest = time.After(wait)
+	}
+}
+
+func (s *Stream) allSlowed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc(s.behind, func(w *watcher) bool { return !w.slowed })
 }
 
 // Round sends everything that waits. more reports that some watchers are still behind. Run calls
@@ -359,14 +385,26 @@ func (s *Stream) readEvicted(evs []*Event) error {
 // to rev is up to date, because the queue has all later changes.
 func (s *Stream) catchUp(rev int64) (more bool, err error) {
 	s.mu.Lock()
-	run := s.behind[:min(len(s.behind), catchUpPerRun)]
-	run = append([]*watcher(nil), run...)
-	s.behind = append(s.behind[:0], s.behind[len(run):]...)
+	behind := s.behind
+	var run []*watcher
+	s.behind = behind[:0]
+	for _, w := range behind {
+		if len(run) < catchUpPerRun && (s.rest == nil || !w.slowed) {
+			run = append(run, w)
+		} else {
+			s.behind = append(s.behind, w)
+		}
+	}
 	s.mu.Unlock()
+	s.sharedRevs = 0
 	for _, w := range run {
+		from := w.from
 		done, err := s.catchUpOne(w, rev)
 		if err != nil {
 			return false, err
+		}
+		if w.slowed {
+			s.sharedRevs += float64(w.from-from) / float64(len(behind))
 		}
 		s.mu.Lock()
 		w.shown = w.from - 1
@@ -393,7 +431,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	if gone {
 		return true, nil
 	}
-	changes, next, err := s.hub.history.read(s.hub.source.KV(), r, w.from, rev, w.prior)
+	changes, next, shared, err := s.hub.history.read(s.hub.source.KV(), r, w.from, rev, w.prior)
 	if compact := s.hub.source.KV().CompactRev(); w.from < compact {
 		s.mu.Lock()
 		w.dead = true
@@ -405,6 +443,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 		return false, err
 	}
 	w.from = max(next, w.from)
+	w.slowed = shared && rev-w.from > farBehind
 	if len(changes) > 0 {
 		arena := make([]Event, len(changes))
 		evs := make([]*Event, len(changes))
