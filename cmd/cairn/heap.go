@@ -44,7 +44,7 @@ const (
 	maxGCPercent = 400
 	minGCPercent = 100 / headroomPart
 	// While the index is loaded, the heap grows, and has little garbage.
-	startGCPercent = 60
+	startGCPercent = 100
 	tuneInterval   = 500 * time.Millisecond
 
 	idleTicks        = 2        // intervals with few allocations until the process counts as idle

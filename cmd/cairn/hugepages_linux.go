@@ -9,12 +9,14 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/cairn-kv/cairn/internal/pace"
 )
 
 const (
 	hugePage = 2 << 20
 	// One call of collapse ends after collapseFor, or after it has looked at collapseBytes.
-	collapseFor   = 50 * time.Millisecond
+	collapseFor   = 100 * time.Millisecond
 	collapseBytes = 1 << 30
 )
 
@@ -35,7 +37,7 @@ func (p *hugePages) collapse() {
 	}
 	from, to := heapAddresses()
 	from, to = (from+hugePage-1)&^(hugePage-1), to&^(hugePage-1)
-	began := time.Now()
+	began, pacer := time.Now(), pace.New(func() uint64 { return uint64(p.next) })
 	for n := uintptr(0); from+n < to && n < collapseBytes; n += hugePage {
 		if p.next < from || p.next >= to {
 			p.next = from
@@ -44,10 +46,12 @@ func (p *hugePages) collapse() {
 		if p.next += hugePage; !inUse(at) {
 			continue
 		}
+		step := time.Now()
 		_, _, err := unix.Syscall(unix.SYS_MADVISE, at, hugePage, unix.MADV_COLLAPSE)
 		if err == unix.ENOMEM || time.Since(began) > collapseFor {
 			return
 		}
+		time.Sleep(pacer.Pause(step)) // while the kernel copies a part, nobody can use it
 	}
 }
 
