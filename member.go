@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
@@ -185,7 +187,20 @@ func (s *Server) checkRestored(ctx context.Context, d *memberData) error {
 // machine returns the options of the replicated state.
 func (c *Config) machine() machine.Config {
 	return machine.Config{MinLeaseTTLSeconds: c.minLeaseTTL(), MaxLearners: c.MaxLearners,
-		Keyspace: mvcc.Options{Memory: c.keyspaceMemory()}}
+		Keyspace: mvcc.Options{Memory: c.keyspaceMemory(), Parallel: onAllProcessors}}
+}
+
+// onAllProcessors calls f for 0 to n-1, and waits for all calls.
+func onAllProcessors(n int, f func(int)) {
+	var calls errgroup.Group
+	calls.SetLimit(runtime.GOMAXPROCS(0))
+	for i := range n {
+		calls.Go(func() error {
+			f(i)
+			return nil
+		})
+	}
+	_ = calls.Wait() // no call fails
 }
 
 // bootstrapOptions returns what the first start needs to find the cluster of this member.

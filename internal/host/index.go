@@ -11,8 +11,8 @@ const (
 	// indexStep is the number of records in one step. Writes wait while a step runs.
 	indexStep = 250
 	// After the index is saved, the next save waits savePause times as long as the steps took, and
-	// at least minSavePause. So saving needs 3 % of a processor at most. The pause ends early if
-	// nobody has written for minSavePause.
+	// at least minSavePause. So saving needs 3 % of a processor. The pause ends early if nobody has
+	// written for minSavePause, or if so much was written that a start would be slow.
 	savePause    = 30
 	minSavePause = time.Second
 )
@@ -60,7 +60,8 @@ func (k *indexKeeper) wait() {
 
 // pauseOver is called when pause has fired.
 func (k *indexKeeper) pauseOver() {
-	if k.pause = nil; k.left > 0 && k.rev != k.host.View().KV.Rev() {
+	k.pause = nil
+	if k.left > 0 && k.rev != k.host.View().KV.Rev() && !k.host.machine().SaveOverdue() {
 		k.wait()
 	}
 }

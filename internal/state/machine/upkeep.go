@@ -56,6 +56,9 @@ func (m *Machine) IndexDue(maySave bool) bool {
 // Saving reports whether the next IndexStep saves, if it may.
 func (m *Machine) Saving() bool { return !m.kv.Sweeping() && m.kv.SaveDue() }
 
+// SaveOverdue reports whether the next save should not wait any longer.
+func (m *Machine) SaveOverdue() bool { return m.kv.SaveOverdue() }
+
 // savesPerRead is how many keys are saved in the time in which one value is read into memory.
 const savesPerRead = 8
 

@@ -237,6 +237,34 @@ func (a *arena) evict(move func(wire.KV)) {
 	a.look(a.hand)
 }
 
+// adopt takes over the slabs of another arena. Their records are of no use until the caller has
+// called other.renumber with the result.
+func (a *arena) adopt(other *arena) (shift uint32) {
+	shift = uint32(len(a.slabs) - 1)
+	a.slabs = append(a.slabs, other.slabs[1:]...)
+	for _, id := range other.free {
+		a.free = append(a.free, id+shift)
+	}
+	for _, id := range other.sparse {
+		a.sparse = append(a.sparse, id+shift)
+	}
+	for c, id := range other.cur {
+		if a.bytes[c] += other.bytes[c]; id != 0 {
+			a.look(id + shift) // no more records go there
+		}
+	}
+	return shift
+}
+
+// renumber adds to the number of the slab in each header.
+func (a *arena) renumber(shift uint32) {
+	for _, s := range a.slabs {
+		for at := 0; at < s.used && shift > 0; {
+			at = visit(s.buf, at, func(kv wire.KV) { headerOf(kv).slab += shift })
+		}
+	}
+}
+
 // sameRecord reports whether two records are the same string in memory.
 func sameRecord(a, b wire.KV) bool {
 	return len(a) == len(b) && unsafe.StringData(string(a)) == unsafe.StringData(string(b))

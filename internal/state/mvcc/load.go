@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"math/bits"
 	"slices"
 	"strings"
 
@@ -26,10 +25,6 @@ type loader struct {
 	runs     []run
 	merged   int // bytes of the records that the last merge has left
 	unmerged int // bytes of the records in runs since then
-
-	index  builder
-	ages   ages
-	leased []Entry
 }
 
 // loaded is a record of the chunk.
@@ -45,8 +40,8 @@ type loaded struct {
 // it. If it succeeds, it calls attach, unless that is nil, for every live key with a lease.
 func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)) error {
 	s.index, s.records = newTree(&s.records), newArena(s.opts.Memory)
-	s.rev, s.stored, s.unsaved = max(saved.rev, 1), 0, 0
-	l := loader{store: s, index: builder{tree: &s.index}}
+	s.rev, s.unsaved = max(saved.rev, 1), 0
+	l := loader{store: s}
 	var from []byte
 	if saved.rev > 0 {
 		from = binary.BigEndian.AppendUint64(nil, uint64(saved.rev)+1)
@@ -60,72 +55,19 @@ func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)
 		return err
 	}
 	l.endChunk()
-	if err := l.build(saved); err != nil {
+	all, err := s.build(saved, l.runs)
+	if err != nil {
 		return err
 	}
-	for _, e := range l.leased {
+	for _, e := range all.leased {
 		if attach != nil {
 			attach(e.LeaseID(), strings.Clone(e.Key())) // the key must not hold its slab
 		}
 	}
-	s.made = s.stored
+	s.stored, s.made = all.stored, all.stored
 	s.FreeMemory(0)
-	s.warming = l.ages.newest(s.memory().room())
+	s.warming = all.ages.newest(s.memory().room())
 	return nil
-}
-
-// build merges the saved index and the runs.
-func (l *loader) build(saved savedIndex) error {
-	s := l.store
-	l.ages.shift = uint(bits.Len64(uint64(s.rev) / uint64(len(l.ages.bytes))))
-	later := newMerger(&s.records, l.runs)
-	emit := func(it item) {
-		f := it.kv.Fields()
-		l.emit(it, &f)
-	}
-	if saved.rev > 0 {
-		err := saved.each(s.eng, &s.records, func(it item, f *wire.Fields) bool {
-			for later.more() && later.key() < f.Key {
-				emit(later.next())
-			}
-			switch {
-			case later.more() && later.key() == f.Key:
-				emit(later.join(it, saved.rev, later.next()))
-			case f.ModRevision > saved.rev || it.hist != nil && it.hist.rev.Main > saved.rev:
-				return false // its record is missing
-			default:
-				l.emit(it, f)
-			}
-			return true
-		})
-		if err != nil {
-			return err
-		}
-	}
-	for later.more() {
-		emit(later.next())
-	}
-	l.index.finish()
-	return nil
-}
-
-// emit adds the item of the next key to the index. f has the fields of its record.
-func (l *loader) emit(it item, f *wire.Fields) {
-	if l.store.stored++; it.hist != nil {
-		l.store.stored += int64(len(it.hist.older))
-	}
-	if !it.live() {
-		l.index.add(it, weight{})
-		return
-	}
-	evicted := evictedOf(it.kv)
-	l.index.add(it, weigh(len(f.Key), len(f.Value)+evicted, f.LeaseID))
-	if evicted > 0 {
-		l.ages.add(max(f.ModRevision, 0), len(it.kv)+evicted)
-	}
-	if f.LeaseID != 0 {
-		l.leased = append(l.leased, Entry(it.kv))
-	}
 }
 
 // CheckRecord checks a pair of the space Key, as Open does, and sets f to its fields. An empty
@@ -241,7 +183,7 @@ func (l *loader) merge() {
 	}
 	items := make([]item, 0, n)
 	l.merged, l.unmerged = 0, 0
-	for m := newMerger(&l.store.records, l.runs); m.more(); {
+	for m := newMerger(l.store.records.release, l.runs); m.more(); {
 		it := m.next()
 		items = append(items, it)
 		l.merged += len(it.kv)
@@ -269,9 +211,7 @@ func (l *loader) sort() {
 	}
 	l.order = l.order[:0]
 	for n := range l.chunk {
-		var head [8]byte
-		copy(head[:], l.record(n).Key()[len(prefix):])
-		l.order = append(l.order, place{binary.BigEndian.Uint64(head[:]), n})
+		l.order = append(l.order, place{headOf(l.record(n).Key()[len(prefix):]), n})
 	}
 	l.sortByHead()
 	for rest := l.order; len(rest) > 0; {

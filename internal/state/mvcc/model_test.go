@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"sync"
 	"testing"
 	"unsafe"
 
@@ -82,6 +83,7 @@ type pair struct {
 func newPair(t *testing.T, seed uint64) *pair {
 	eng := mem.New()
 	opts := Options{Memory: []int64{0, 1, 6000}[seed%3], SaveAfter: 20,
+		partChunks: uint32(seed % 4), Parallel: atOnce,
 		LargeDeletion: []int{0, 2}[seed%2]}
 	s, err := opts.Open(eng, nil)
 	require.NoError(t, err)
@@ -720,4 +722,13 @@ func TestLoadedIndexIsTheWrittenOne(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, dump(written), dump(loaded), "%+v", opts)
 	}
+}
+
+// atOnce lets the race detector see whether the parts of an index share anything.
+func atOnce(n int, f func(int)) {
+	var calls sync.WaitGroup
+	for i := range n {
+		calls.Go(func() { f(i) })
+	}
+	calls.Wait()
 }

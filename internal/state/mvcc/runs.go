@@ -2,8 +2,10 @@ package mvcc
 
 import (
 	"math"
-	"slices"
+	"sort"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // run has the items of records with consecutive revisions, sorted by key.
@@ -18,18 +20,34 @@ func (r *run) before(o *run) bool {
 	return c < 0 || c == 0 && r.age < o.age
 }
 
+// within returns the parts of runs that have the keys of r.
+func within(runs []run, r wire.Range) (parts []run) {
+	for _, x := range runs {
+		from := func(key string) int {
+			return sort.Search(len(x.items), func(i int) bool { return x.items[i].kv.Key() >= key })
+		}
+		if r.Hi != "" {
+			x.items = x.items[:from(r.Hi)]
+		}
+		if items := x.items[from(r.Lo):]; len(items) > 0 {
+			parts = append(parts, run{items, items[0].kv.Key(), x.age})
+		}
+	}
+	return parts
+}
+
 // merger returns one item for each key of some runs, in ascending order. It releases the records
 // that a later run replaces.
 type merger struct {
-	records *arena
+	release func(wire.KV)
 	heap    []run
 }
 
-func newMerger(records *arena, runs []run) *merger {
+func newMerger(release func(wire.KV), runs []run) *merger {
 	for i := len(runs)/2 - 1; i >= 0; i-- {
 		siftDown(runs, i)
 	}
-	return &merger{records, runs}
+	return &merger{release, runs}
 }
 
 func (m *merger) more() bool  { return len(m.heap) > 0 }
@@ -39,7 +57,9 @@ func (m *merger) next() item {
 	key := m.key()
 	it := m.pop()
 	for m.more() && m.key() == key {
-		it = m.join(it, math.MaxInt64, m.pop())
+		old := it.kv
+		it = join(it, math.MaxInt64, m.pop())
+		m.release(old)
 	}
 	return it
 }
@@ -57,7 +77,7 @@ func (m *merger) pop() item {
 }
 
 // join returns an item with the versions of old up to revision rev, and all versions of later.
-func (m *merger) join(old item, rev int64, later item) item {
+func join(old item, rev int64, later item) item {
 	it := old.successor(later.kv, later.rev())
 	h := it.hist
 	for n := len(h.older); n > 0 && h.older[n-1].main > rev; n-- {
@@ -66,7 +86,6 @@ func (m *merger) join(old item, rev int64, later item) item {
 	if later.hist != nil {
 		h.older = append(h.older, later.hist.older...)
 	}
-	m.records.release(old.kv)
 	return it
 }
 
@@ -82,53 +101,4 @@ func siftDown(heap []run, i int) {
 		heap[i], heap[c] = heap[c], heap[i]
 		i = c
 	}
-}
-
-// builtFill is the number of elements in the nodes of a loaded index. The rest of a node is free
-// for new keys.
-const builtFill = maxLeaf - 2
-
-// builder makes an index of items that come in ascending order.
-type builder struct {
-	tree  *tree
-	level []*node // the leaves
-}
-
-func (b *builder) add(it item, w weight) {
-	if n := len(b.level); n == 0 || len(b.level[n-1].items) == builtFill {
-		b.level = append(b.level, &node{epoch: b.tree.epoch, items: make([]item, 0, builtFill)})
-	}
-	leaf := b.level[len(b.level)-1]
-	leaf.tags[len(leaf.items)] = tagOf(it.kv.Key())
-	leaf.items = append(leaf.items, it)
-	leaf.add(w)
-}
-
-// finish makes the inner nodes, and gives the tree its root.
-func (b *builder) finish() {
-	for len(b.level) > 1 {
-		var above []*node
-		for children := range slices.Chunk(b.level, builtFill) {
-			n := &node{epoch: b.tree.epoch, keys: make([]string, 0, len(children)-1),
-				children: append(make([]*node, 0, maxInner+1), children...)}
-			for i, c := range children {
-				n.add(c.weight)
-				if i > 0 {
-					n.keys = append(n.keys, strings.Clone(c.firstKey()))
-				}
-			}
-			above = append(above, n)
-		}
-		b.level = above
-	}
-	if len(b.level) == 1 {
-		b.tree.root = b.level[0]
-	}
-}
-
-func (n *node) firstKey() string {
-	for !n.leaf() {
-		n = n.children[0]
-	}
-	return n.items[0].kv.Key()
 }

@@ -50,6 +50,10 @@ func (s *Store) SaveDue() bool {
 		s.saved.generation != 0 && s.saved.rev < s.compactRev
 }
 
+// SaveOverdue reports whether a start would need more time for the new records than for the saved
+// index.
+func (s *Store) SaveOverdue() bool { return s.unsaved >= max(20*s.opts.SaveAfter, s.stored/16) }
+
 // Save writes about n more keys of the index to b. done reports that these were the last ones. It
 // must not be called while a batch with changes of keys is open.
 func (s *Store) Save(b engine.Batch, n int) (done bool) {
@@ -126,11 +130,49 @@ func findSaved(eng engine.Engine) (x savedIndex) {
 
 var errSavedIndex = errors.New("mvcc: the saved index is damaged")
 
-// each calls fn for the items of a saved index in ascending order, with their records in a.
-func (x *savedIndex) each(eng engine.Engine, a *arena, fn func(item, *wire.Fields) bool) error {
+// section is some chunks of a saved index that follow each other.
+type section struct {
+	from uint32 // the first chunk
+	to   uint32 // behind the last one
+	keys wire.Range
+}
+
+// maxSections bounds the number of sections.
+const maxSections = 256
+
+// sections divides a saved index into sections of n chunks or more. Together they cover all keys.
+func (x *savedIndex) sections(eng engine.Engine, n uint32) ([]section, error) {
+	n = max(n, x.chunks/maxSections+1)
+	all := []section{{to: x.chunks}}
+	for at := uint64(n); at+1 < uint64(x.chunks); at += uint64(n) { // the last chunk may be empty
+		chunk, _, err := eng.Get(engine.Index, x.key(uint32(at)))
+		if err != nil {
+			return nil, err
+		}
+		records := newArena(0)
+		r, last := chunkReader{records: &records, rest: chunk}, &all[len(all)-1]
+		if r.item(); r.bad || r.fields.Key <= last.keys.Lo {
+			return nil, errSavedIndex
+		}
+		last.to, last.keys.Hi = uint32(at), r.fields.Key
+		all = append(all, section{uint32(at), x.chunks, wire.Range{Lo: r.fields.Key}})
+	}
+	return all, nil
+}
+
+// each calls fn for the items of a section in ascending order, with their records in a.
+func (x *savedIndex) each(
+	eng engine.Engine, s section, a *arena, fn func(item, *wire.Fields) bool,
+) error {
+	if x.rev == 0 {
+		return nil
+	}
 	r := chunkReader{records: a}
-	chunks := uint32(0)
-	err := eng.Scan(engine.Index, x.key(0), x.key(sealChunk), func(_, chunk []byte) bool {
+	chunks, end := s.from, x.key(s.to)
+	if s.keys.Hi == "" {
+		end = x.key(sealChunk) // so that a chunk too many is noticed
+	}
+	err := eng.Scan(engine.Index, x.key(s.from), end, func(_, chunk []byte) bool {
 		chunks++
 		for r.rest = chunk; len(r.rest) > 0 && !r.bad; {
 			if it := r.item(); !r.bad {
@@ -139,7 +181,7 @@ func (x *savedIndex) each(eng engine.Engine, a *arena, fn func(item, *wire.Field
 		}
 		return !r.bad
 	})
-	if err == nil && (r.bad || chunks != x.chunks) {
+	if err == nil && (r.bad || chunks != s.to || s.keys.Hi != "" && r.fields.Key >= s.keys.Hi) {
 		err = errSavedIndex
 	}
 	return err

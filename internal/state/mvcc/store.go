@@ -58,8 +58,12 @@ type Options struct {
 	// LargeDeletion is the number of keys from which a deletion does not visit them. 0 stands for
 	// 4096, which take about 4 ms.
 	LargeDeletion int
+	// Parallel calls f for 0 to n-1, in any order or at the same time, and waits for all calls. A
+	// start uses it to build the index. nil stands for one call after the other.
+	Parallel func(n int, f func(int))
 
-	chunk int // bytes of records that a start sorts at once; 0 stands for 8 MiB
+	partChunks uint32 // least number of chunks of the saved index for one call of f; 0 stands for 32
+	chunk      int    // bytes of records that a start sorts at once; 0 stands for 8 MiB
 	// unmerged is the size of sorted records from which a start merges them before the end. Until
 	// then it keeps records that later ones have replaced. 0 stands for 384 MiB.
 	unmerged int
@@ -71,11 +75,20 @@ func (o Options) Open(eng engine.Engine, attach func(lease int64, key string)) (
 	o.Memory, o.SaveAfter = cmp.Or(o.Memory, 1<<30), cmp.Or(o.SaveAfter, 50_000)
 	o.LargeDeletion = max(cmp.Or(o.LargeDeletion, 4096), 2)
 	o.chunk, o.unmerged = cmp.Or(o.chunk, 8<<20), cmp.Or(o.unmerged, 384<<20)
+	if o.partChunks = cmp.Or(o.partChunks, 32); o.Parallel == nil {
+		o.Parallel = inOrder
+	}
 	s := &Store{eng: eng, opts: o, id: new(byte), compactRev: -1, finished: -1}
 	if err := s.load(attach); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+func inOrder(n int, f func(int)) {
+	for i := range n {
+		f(i)
+	}
 }
 
 // Open is Options.Open with the default options.

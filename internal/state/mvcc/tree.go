@@ -110,28 +110,14 @@ type node struct {
 	// tags has a hash of the key of each item. The keys are all over the memory, so each key that a
 	// search does not read saves a cache miss.
 	tags [maxLeaf + 1]byte
-	keys []string
-	// keys and children are only in inner nodes. keys[i] is above all keys of children[i], and not
-	// above any key of children[i+1]. Copies of a node share keys, so a change makes a new slice.
+	// separators and children are only in inner nodes. keys[i] is above all keys of children[i], and
+	// not above any key of children[i+1].
+	*separators
 	children []*node
 	mark     *mark // if it is set, all other fields are zero
 }
 
 func (n *node) leaf() bool { return n.children == nil }
-
-// child returns the position of the child that contains key.
-func (n *node) child(key string) int {
-	lo, hi := 0, len(n.keys)
-	for lo < hi {
-		m := int(uint(lo+hi) >> 1)
-		if n.keys[m] <= key {
-			lo = m + 1
-		} else {
-			hi = m
-		}
-	}
-	return lo
-}
 
 // find returns the position of the first item whose key is not below key, and whether it has
 // exactly this key.
@@ -196,7 +182,7 @@ func (n *node) copy(epoch uint64) *node {
 	if n.leaf() {
 		c.items = append(make([]item, 0, len(n.items)+1), n.items...)
 	} else {
-		c.keys = n.keys
+		c.separators = n.separators
 		c.children = append(make([]*node, 0, len(n.children)+1), n.children...)
 	}
 	return c
@@ -234,7 +220,7 @@ func (t *tree) update(key string, fn func(old item) (next item, delta weight)) {
 		left := t.root
 		sum := left.weight
 		sum.add(right.weight)
-		t.root = &node{epoch: t.epoch, weight: sum, keys: []string{sep},
+		t.root = &node{epoch: t.epoch, weight: sum, separators: newSeparators([]string{sep}),
 			children: append(make([]*node, 0, maxInner+1), left, right)}
 	}
 }
@@ -273,7 +259,7 @@ func (t *tree) updateKey(
 	if r == nil {
 		return delta, nil, ""
 	}
-	n.keys = slices.Concat(n.keys[:i], []string{s}, n.keys[i:])
+	n.separators = newSeparators(n.keys[:i], []string{s}, n.keys[i:])
 	n.children = slices.Insert(n.children, i+1, r)
 	if len(n.children) <= maxInner {
 		return delta, nil, ""
@@ -308,15 +294,15 @@ func (t *tree) splitInner(n *node, at int) (*node, string) {
 		cut = at
 	}
 	r := &node{epoch: t.epoch,
-		keys:     slices.Clone(n.keys[cut:]),
-		children: append(make([]*node, 0, maxInner+1), n.children[cut:]...)}
+		separators: newSeparators(n.keys[cut:]),
+		children:   append(make([]*node, 0, maxInner+1), n.children[cut:]...)}
 	sep := n.keys[cut-1]
 	for _, c := range r.children {
 		r.add(c.weight)
 	}
 	n.sub(r.weight)
 	clear(n.children[cut:])
-	n.children, n.keys = n.children[:cut], slices.Clone(n.keys[:cut-1])
+	n.children, n.separators = n.children[:cut], newSeparators(n.keys[:cut-1])
 	return r, sep
 }
 
@@ -375,11 +361,11 @@ func (t *tree) rebalance(n *node, i int) {
 		copy(left.tags[len(left.items):], right.tags[:])
 		left.items = append(left.items, right.items...)
 	} else {
-		left.keys = slices.Concat(left.keys, n.keys[l:l+1], right.keys)
+		left.separators = newSeparators(left.keys, n.keys[l:l+1], right.keys)
 		left.children = append(left.children, right.children...)
 	}
 	n.children = slices.Delete(n.children, l+1, l+2)
-	n.keys = slices.Concat(n.keys[:l], n.keys[l+1:])
+	n.separators = newSeparators(n.keys[:l], n.keys[l+1:])
 }
 
 func (n *node) size() int {
