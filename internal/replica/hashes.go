@@ -42,6 +42,7 @@ type verdict struct {
 	corrupt  []cluster.ID
 	unclear  bool
 	complete bool // every member has answered
+	shared   bool // most of all members hold the same data as this one
 }
 
 // judge compares a hash of this member with the others' at the same revision, over the same
@@ -67,7 +68,7 @@ func (r *Replica) judge(own machine.KVHash, others []Reply) verdict {
 		}
 		votes[i].ids = append(votes[i].ids, a.To)
 	}
-	if len(votes) == 1 {
+	if v.shared = 2*len(votes[0].ids) > 1+len(others); len(votes) == 1 {
 		return v
 	}
 	v.unclear = !slices.ContainsFunc(votes, func(x vote) bool { return 2*len(x.ids) > n })
@@ -136,7 +137,8 @@ func (r *Replica) compareCompactions(now time.Duration) {
 }
 
 // compareAtStart compares what this member holds with what the others do, once after its start. The
-// others compare with a leader, so a leader need not. Every member calls it once a second.
+// others compare with a leader, so a leader need not. A member that is down compares at its own
+// start. Every member calls it once a second.
 func (r *Replica) compareAtStart(now time.Duration) {
 	if r.startDone || r.comparingStart || !r.open || r.lastStart != 0 &&
 		now-r.lastStart < compareAgain {
@@ -156,7 +158,7 @@ func (r *Replica) compareAtStart(now time.Duration) {
 		r.comparingStart = false
 		if err == nil {
 			r.accuse(v, own)
-			r.startDone = r.startDone || v.complete
+			r.startDone = r.startDone || v.complete || v.shared
 		}
 	})
 }

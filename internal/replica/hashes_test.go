@@ -1,10 +1,12 @@
 package replica
 
 import (
+	"io"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 )
@@ -19,4 +21,24 @@ func TestHashOfAReplacedDatabaseIsForgotten(t *testing.T) {
 	r.Compacted(machine.KVHash{Hash: 7, Rev: 5})
 	r.Replaced(0, m.View())
 	require.Zero(t, r.newest)
+}
+
+// A comparison after a start is repeated until it is complete or shared. Each try reads all data of
+// all members, so it must not wait for a member that is down.
+func TestVerdict(t *testing.T) {
+	same, down := Reply{Hash: machine.KVHash{Hash: 7}}, Reply{Err: io.EOF}
+	other := Reply{Question: Question{To: 3}, Hash: machine.KVHash{Hash: 8}}
+	for _, c := range []struct {
+		others []Reply
+		want   verdict
+	}{
+		{[]Reply{same, same}, verdict{complete: true, shared: true}},
+		{[]Reply{same, down}, verdict{shared: true}},
+		{[]Reply{down, down}, verdict{}},
+		{[]Reply{same, down, down}, verdict{}},
+		{[]Reply{other, down}, verdict{unclear: true}},
+		{[]Reply{same, other}, verdict{complete: true, shared: true, corrupt: []cluster.ID{3}}},
+	} {
+		require.Equal(t, c.want, new(Replica).judge(same.Hash, c.others))
+	}
 }

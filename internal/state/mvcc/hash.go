@@ -18,7 +18,7 @@ func (v View) HashKV(records engine.View, rev, compactRev int64) (uint32, error)
 		rev = v.rev
 	}
 	h := crc32.Update(0, castagnoli, []byte(engine.Key.Bucket()))
-	keep := v.AnyAt(rev)
+	keep := compactRev > 0 && v.AnyAt(rev) // AnyAt may read the whole index
 	if rev < 0 {
 		return h, nil // there were no records before the first revision
 	}
