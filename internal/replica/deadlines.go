@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"container/heap"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/lease"
@@ -20,8 +19,7 @@ import (
 // renewal of a lease that was checkpointed has to take the checkpoint back before it is answered,
 // or a crash could end the lease early.
 type Deadlines struct {
-	leases map[int64]*deadline
-	queue  deadlineQueue
+	leases deadlineTable
 
 	// BesideEtcd is set while an etcd is among the members. An etcd that leads gives a renewed
 	// lease only the time of its last checkpoint, and never takes that back. So no checkpoint may
@@ -34,8 +32,7 @@ type deadline struct {
 	ends       time.Duration
 	checkpoint time.Duration // when the next one is due
 	retry      time.Duration // of a revoke under way, 0 if none
-	wake       time.Duration // place in the queue
-	pos        int
+	pos        int32         // in deadlineTable.queue
 }
 
 const (
@@ -57,12 +54,11 @@ type Checkpoint struct {
 }
 
 // NewDeadlines returns an empty table.
-func NewDeadlines() *Deadlines { return &Deadlines{leases: map[int64]*deadline{}} }
+func NewDeadlines() *Deadlines { return &Deadlines{} }
 
 // Reset starts over with the leases of a machine that was just opened.
 func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool)) {
-	d.leases = map[int64]*deadline{}
-	d.queue = nil
+	d.leases = deadlineTable{}
 	each(func(l lease.Lease) bool {
 		d.Set(now, l)
 		return true
@@ -72,27 +68,26 @@ func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool)) 
 // Lead begins to act: this member has become the leader. A lease that ended while nobody led, or is
 // about to, is given graceTime, in which its holder may find the new leader.
 func (d *Deadlines) Lead(now time.Duration) {
-	for _, e := range d.queue {
+	d.leases.requeue(func(e *deadline) time.Duration {
 		e.ends = max(e.ends, now+graceTime)
 		e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
 		e.retry = 0
-		e.wake = min(e.ends, e.checkpoint)
-	}
-	heap.Init(&d.queue)
+		return e.next()
+	})
 }
 
 // RenewAll gives every lease its full TTL. A leader that is an etcd renews leases in its memory,
 // and the log does not tell. When it stops leading, each lease may have just been renewed.
 func (d *Deadlines) RenewAll(now time.Duration) {
-	for _, e := range d.queue {
-		e.renew(now)
+	for _, q := range d.leases.queue {
+		d.leases.at(q.slot).renew(now)
 	}
 }
 
 // Set takes note of a lease that was granted or checkpointed. A checkpoint does not move the
 // deadline of a lease that is watched already.
 func (d *Deadlines) Set(now time.Duration, l lease.Lease) {
-	if e, ok := d.leases[l.ID]; ok {
+	if e, ok := d.leases.get(l.ID); ok {
 		e.lease = l
 		return
 	}
@@ -100,17 +95,16 @@ func (d *Deadlines) Set(now time.Duration, l lease.Lease) {
 	if l.RemainingSeconds > 0 {
 		left = l.RemainingSeconds
 	}
-	e := &deadline{lease: l, ends: now + seconds(left)}
+	e := deadline{lease: l, ends: now + seconds(left)}
 	e.checkpoint = now + d.checkpointInterval(l.TTL)
-	e.wake = min(e.ends, e.checkpoint)
-	d.leases[l.ID] = e
-	heap.Push(&d.queue, e)
+	d.leases.add(e, e.next())
 }
 
 // Renewed takes note of a renewal that the log holds.
 func (d *Deadlines) Renewed(now time.Duration, l lease.Lease) {
 	d.Set(now, l)
-	d.leases[l.ID].renew(now)
+	e, _ := d.leases.get(l.ID)
+	e.renew(now)
 }
 
 // Follow takes note of what entries have done to leases. ended reports whether a lease has ended.
@@ -135,17 +129,15 @@ func (e *deadline) renew(now time.Duration) {
 	e.checkpoint = now + max(seconds(e.lease.TTL)/5*2, minCheckpoint)
 }
 
+// next is the time at which Tick may have something to do.
+func (e *deadline) next() time.Duration { return min(e.ends, e.checkpoint) }
+
 // over reports whether the lease's time is over, or its end was asked for: a renewal that was under
 // way by then may be in the log before that, but no later one is of use.
 func (e *deadline) over(now time.Duration) bool { return now >= e.ends || now < e.retry }
 
 // Forget drops a lease that was revoked.
-func (d *Deadlines) Forget(id int64) {
-	if e, ok := d.leases[id]; ok {
-		heap.Remove(&d.queue, e.pos)
-		delete(d.leases, id)
-	}
-}
+func (d *Deadlines) Forget(id int64) { d.leases.remove(id) }
 
 // Renewal is the outcome of Renew.
 type Renewal struct {
@@ -157,7 +149,7 @@ type Renewal struct {
 
 // Renew gives a lease its full TTL again, on a member that is alone.
 func (d *Deadlines) Renew(now time.Duration, id int64) Renewal {
-	e, ok := d.leases[id]
+	e, ok := d.leases.get(id)
 	if !ok {
 		return Renewal{}
 	}
@@ -173,7 +165,7 @@ func (d *Deadlines) Renew(now time.Duration, id int64) Renewal {
 // come between the renewal and its answer. A member that leads no more by the time of the renewal
 // asks for nothing.
 func (d *Deadlines) Alive(now time.Duration, id int64) (r Renewal) {
-	if e, ok := d.leases[id]; ok {
+	if e, ok := d.leases.get(id); ok {
 		r = Renewal{TTLSeconds: e.lease.TTL, Known: true, Expired: e.over(now)}
 		if !r.Expired {
 			e.renew(now)
@@ -184,13 +176,13 @@ func (d *Deadlines) Alive(now time.Duration, id int64) (r Renewal) {
 
 // Ending reports whether a lease is gone or over, or its end was asked for.
 func (d *Deadlines) Ending(now time.Duration, id int64) bool {
-	e, ok := d.leases[id]
+	e, ok := d.leases.get(id)
 	return !ok || e.over(now)
 }
 
 // Remaining is how long the lease has left, negative once it is over.
 func (d *Deadlines) Remaining(now time.Duration, id int64) (time.Duration, bool) {
-	e, ok := d.leases[id]
+	e, ok := d.leases.get(id)
 	if !ok {
 		return 0, false
 	}
@@ -198,20 +190,21 @@ func (d *Deadlines) Remaining(now time.Duration, id int64) (time.Duration, bool)
 }
 
 // Len is the number of leases watched.
-func (d *Deadlines) Len() int { return len(d.leases) }
+func (d *Deadlines) Len() int { return len(d.leases.queue) }
 
 // Tick returns the leases to revoke and the checkpoints to take, at most MaxRevokes and
 // MaxCheckpoints of them.
 func (d *Deadlines) Tick(now time.Duration) (revoke []int64, checkpoints []Checkpoint) {
 	for d.Due(now) && len(revoke) < MaxRevokes && len(checkpoints) < MaxCheckpoints {
-		e := d.queue[0]
+		e := d.leases.at(d.leases.queue[0].slot)
+		wake := e.next()
 		switch {
 		case e.ends <= now:
 			if e.retry <= now {
 				revoke = append(revoke, e.lease.ID)
 				e.retry = now + revokeRetry
 			}
-			e.wake = e.retry
+			wake = e.retry
 		case e.checkpoint <= now:
 			left := int64((e.ends - now + time.Second - 1) / time.Second)
 			if d.BesideEtcd {
@@ -224,52 +217,23 @@ func (d *Deadlines) Tick(now time.Duration) (revoke []int64, checkpoints []Check
 			// as well.
 			e.lease.RemainingSeconds = left
 			e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
-			e.wake = min(e.ends, e.checkpoint)
-		default:
-			e.wake = min(e.ends, e.checkpoint)
+			wake = e.next()
 		}
-		heap.Fix(&d.queue, e.pos)
+		d.leases.delayFirst(wake)
 	}
 	return revoke, checkpoints
 }
 
 // Due reports whether Tick has more to do.
 func (d *Deadlines) Due(now time.Duration) bool {
-	return len(d.queue) > 0 && d.queue[0].wake <= now
+	return d.Len() > 0 && d.leases.queue[0].wake <= now
 }
 
 func (d *Deadlines) checkpointInterval(ttlSeconds int64) time.Duration {
 	return max(min(seconds(ttlSeconds)/32, maxCheckpoint), minCheckpoint,
-		time.Duration(len(d.leases))*time.Second/checkpointRate)
+		time.Duration(d.Len())*time.Second/checkpointRate)
 }
 
 // seconds converts a TTL. The largest TTL is some 285 years and fits, with room for the age of a
 // process.
 func seconds(s int64) time.Duration { return time.Duration(min(s, lease.MaxTTL)) * time.Second }
-
-// deadlineQueue orders by wake time, then by ID so that equal input gives equal output.
-type deadlineQueue []*deadline
-
-func (q deadlineQueue) Len() int { return len(q) }
-func (q deadlineQueue) Less(i, j int) bool {
-	if q[i].wake != q[j].wake {
-		return q[i].wake < q[j].wake
-	}
-	return q[i].lease.ID < q[j].lease.ID
-}
-func (q deadlineQueue) Swap(i, j int) {
-	q[i], q[j] = q[j], q[i]
-	q[i].pos, q[j].pos = i, j
-}
-func (q *deadlineQueue) Push(x any) {
-	e := x.(*deadline)
-	e.pos = len(*q)
-	*q = append(*q, e)
-}
-func (q *deadlineQueue) Pop() any {
-	old := *q
-	e := old[len(old)-1]
-	old[len(old)-1] = nil
-	*q = old[:len(old)-1]
-	return e
-}
