@@ -106,8 +106,8 @@ func manyWatchers(ctx context.Context, s *subject) (report.Sample, error) {
 	})
 }
 
-// watchersBehind compares puts with and without watchers that read the whole history. Each watcher
-// has a prefix of its own, with an equal part of the changes.
+// watchersBehind compares puts beside watchers that read the whole history with puts before and
+// after that. Each watcher has a prefix of its own, with an equal part of the changes.
 func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 	ctx, cancel := context.WithTimeout(ctx, watchLimit)
 	defer cancel()
@@ -122,7 +122,7 @@ func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 	}); err != nil {
 		return nil, err
 	}
-	plain, err := putMany(ctx, s)
+	before, err := putMany(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -143,8 +143,10 @@ func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 	if err = errors.Join(err, <-heard); err != nil {
 		return nil, err
 	}
+	after, err := putMany(ctx, s)
+	plain := (before[report.Throughput] + after[report.Throughput]) / 2
 	return report.Sample{report.Throughput: with[report.Throughput], report.Time: took.Seconds(),
-		report.Kept: with[report.Throughput] / plain[report.Throughput]}, nil
+		report.Kept: with[report.Throughput] / plain}, err
 }
 
 // hear opens a stream with one watcher, and waits for its events.

@@ -42,6 +42,7 @@ type page struct {
 	changes []wire.Change
 	byKey   []keyAt // of all changes, sorted
 	bytes   int
+	due     time.Time // its readers rest until then; zero if they need not
 }
 
 // keyAt is the key of a change, and its position in the page.
@@ -59,21 +60,21 @@ func (h *history) count(more int) {
 	}
 }
 
-// read is like View.History. shared reports that the changes come from a shared page.
+// read is like View.History. The watcher should not read more before due.
 func (h *history) read(v mvcc.View, r wire.Range, from, to int64, prev bool) (
-	changes []wire.Change, next int64, shared bool, err error) {
+	changes []wire.Change, next int64, due time.Time, err error) {
 	var p page
 	if from <= to && v.ScansHistory(r) {
 		if p, err = h.page(v, from); err != nil {
-			return nil, 0, false, err
+			return nil, 0, p.due, err
 		}
 	}
-	if shared = p.next > from; shared {
+	if p.next > from {
 		changes, next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev)
 	} else {
 		changes, next, err = v.History(r, from, to, catchUpRevs, prev)
 	}
-	return changes, next, shared, err
+	return changes, next, p.due, err
 }
 
 // candidates returns changes from revision from on, in order. All changes in r are among them.
@@ -116,6 +117,9 @@ func (h *history) page(v mvcc.View, from int64) (p page, err error) {
 	if p, err = readPage(v, from); err != nil {
 		return p, err
 	}
+	if v.Rev()-p.next > farBehind {
+		p.due = h.writes.due(p.next-p.from, v.Rev(), time.Now())
+	}
 	for i, sum := len(h.pages)-1, p.bytes; i >= 0; i-- {
 		if sum += h.pages[i].bytes; sum > sharedBytes || len(h.pages)-i == sharedPages {
 			h.pages = slices.Delete(h.pages, 0, i+1)
@@ -128,16 +132,18 @@ func (h *history) page(v mvcc.View, from int64) (p page, err error) {
 
 func readPage(v mvcc.View, from int64) (page, error) {
 	p := page{from: from, next: from}
-	for step := 0; step < pageSteps && p.bytes < pageBytes && p.next <= v.Rev(); step++ {
+	var steps [][]wire.Change
+	for len(steps) < pageSteps && p.bytes < pageBytes && p.next <= v.Rev() {
 		changes, next, err := v.History(wire.Range{}, p.next, v.Rev(), catchUpRevs, false)
 		if err != nil {
 			return page{}, err
 		}
-		p.changes, p.next = append(p.changes, changes...), next
+		steps, p.next = append(steps, changes), next
 		for i := range changes {
 			p.bytes += perChange + len(changes[i].KV)
 		}
 	}
+	p.changes = slices.Concat(steps...)
 	p.byKey = make([]keyAt, len(p.changes))
 	for i := range p.changes {
 		p.byKey[i] = keyAt{p.changes[i].KV.Key(), i}
@@ -146,12 +152,13 @@ func readPage(v mvcc.View, from int64) (page, error) {
 	return p, nil
 }
 
-// Streams that share pages slow down while writers keep the member busy. The rates are revisions
-// in a second, for each processor.
+// Streams that share pages slow down while writers keep the member busy. All readers of a page go
+// on at the same time, so they stay together. The rates are revisions in a second, for each
+// processor.
 const (
 	farBehind  = 50_000 // revisions; a watcher that is closer does not slow down
 	busyWrites = 2000   // the rate of writes from which the member is busy
-	leastReads = 10_000 // the rate at which a stream may always read
+	leastReads = 5000   // the rate at which a stream may always read
 	// A stream may always read so much faster than clients write. So it catches up in the end.
 	leastLead  = 1.25
 	rateWindow = 100 * time.Millisecond
@@ -164,19 +171,16 @@ type writeRate struct {
 	perSecond float64
 }
 
-// timeFor returns how long a stream should take to read a number of revisions. rev is the newest
-// revision at the time now.
-func (h *history) timeFor(revisions float64, rev int64, now time.Time) time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	w := &h.writes
+// due returns when streams should be through a number of revisions, or zero if they may be as fast
+// as they can. rev is the newest revision at the time now.
+func (w *writeRate) due(revisions, rev int64, now time.Time) time.Time {
 	if passed := now.Sub(w.at); passed >= rateWindow {
 		*w = writeRate{now, rev, float64(rev-w.rev) / passed.Seconds()}
 	}
 	processors := float64(runtime.GOMAXPROCS(0))
 	if w.perSecond < busyWrites*processors {
-		return 0
+		return time.Time{}
 	}
 	rate := max(leastLead*w.perSecond, leastReads*processors)
-	return time.Duration(revisions / rate * float64(time.Second))
+	return now.Add(time.Duration(float64(revisions) / rate * float64(time.Second)))
 }

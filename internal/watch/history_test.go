@@ -73,8 +73,8 @@ func TestWatchersFarBehindYieldToWriters(t *testing.T) {
 		slow   bool
 	}{
 		{"quiet", busyWrites / 2, false},
-		{"busy", 2 * busyWrites, true},
-		{"faster than the least rate of reads", 2 * leastReads, true},
+		{"busy", busyWrites + 200, true},
+		{"faster than the least rate of reads", 4 * leastReads, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestWatchersFarBehindYieldToWriters(t *testing.T) {
 				}
 				write("old", old)
 				k.hub.history.count(sharedFrom)
-				k.hub.history.timeFor(0, k.hub.Rev(), time.Now())
+				k.hub.history.writes.due(0, k.hub.Rev(), time.Now())
 				writeOn()
 
 				client := k.connect(Config{})

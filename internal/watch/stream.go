@@ -72,11 +72,9 @@ type Stream struct {
 	delivered  int64
 
 	// Only Run uses the fields from here on.
-	catchingUp bool // the hub's history counts this stream
-	// sharedRevs is how far the last round has brought the watchers that are far behind, on
-	// average, with shared pages.
-	sharedRevs float64
-	rest       <-chan time.Time // nil unless those watchers wait for writers
+	catchingUp bool      // the hub's history counts this stream
+	restUntil  time.Time // the time for which slowed watchers wait
+	resting    bool      // that time is not here yet
 	taken      []entry
 	audience   []*watcher
 	touched    []*sub
@@ -106,7 +104,7 @@ type watcher struct {
 	from     int64 // first revision that the watcher still needs
 	behind   bool  // the watcher reads from history, beginning with from
 	dead     bool  // ended by a compaction; its ID stays in use until the client cancels it
-	slowed   bool  // it is far behind, and waits for Stream.rest
+	slowed   bool  // it is far behind, and waits for Stream.restUntil
 	sent     bool  // events were sent since the last periodic progress
 	since    int64 // Unix time at which it was created
 	shown    int64 // while behind: the revision up to which it was sent everything
@@ -174,7 +172,11 @@ func (s *Stream) Run(ctx context.Context) error {
 	var last time.Time
 	more := false
 	for {
-		if !more || s.rest != nil && s.allSlowed() {
+		var rested <-chan time.Time
+		if more && last.Before(s.restUntil) && s.allSlowed() {
+			rested = time.After(time.Until(s.restUntil))
+		}
+		if !more || rested != nil {
 			select {
 			case <-ctx.Done():
 				return ctx.Err()
@@ -184,8 +186,7 @@ func (s *Stream) Run(ctx context.Context) error {
 				}
 				continue
 			case <-s.wake:
-			case <-s.rest:
-				s.rest = nil
+			case <-rested:
 			}
 			// A stream with many responses in each round waits a moment, so that the next round
 			// handles more events at once.
@@ -203,24 +204,11 @@ func (s *Stream) Run(ctx context.Context) error {
 			runtime.Gosched() // for writers, and for the streams that need the same page of history
 		}
 		last = time.Now()
-		s.responses = 0
+		s.responses, s.resting = 0, last.Before(s.restUntil)
 		var err error
 		if more, err = s.Round(); err != nil {
 			return err
 		}
-		s.slowDown(last)
-	}
-}
-
-// slowDown lets the watchers that are far behind rest, if the round that began at a time was too
-// fast for the writers.
-func (s *Stream) slowDown(began time.Time) {
-	if s.sharedRevs == 0 || s.rest != nil {
-		return
-	}
-	now := time.Now()
-	if wait := s.hub.history.timeFor(s.sharedRevs, s.hub.Rev(), now) - now.Sub(began); wait > 0 {
-		s.rest = time.After(wait)
 	}
 }
 
@@ -389,22 +377,17 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 	var run []*watcher
 	s.behind = behind[:0]
 	for _, w := range behind {
-		if len(run) < catchUpPerRun && (s.rest == nil || !w.slowed) {
+		if len(run) < catchUpPerRun && !(s.resting && w.slowed) {
 			run = append(run, w)
 		} else {
 			s.behind = append(s.behind, w)
 		}
 	}
 	s.mu.Unlock()
-	s.sharedRevs = 0
 	for _, w := range run {
-		from := w.from
 		done, err := s.catchUpOne(w, rev)
 		if err != nil {
 			return false, err
-		}
-		if w.slowed {
-			s.sharedRevs += float64(w.from-from) / float64(len(behind))
 		}
 		s.mu.Lock()
 		w.shown = w.from - 1
@@ -431,7 +414,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	if gone {
 		return true, nil
 	}
-	changes, next, shared, err := s.hub.history.read(s.hub.source.KV(), r, w.from, rev, w.prior)
+	changes, next, due, err := s.hub.history.read(s.hub.source.KV(), r, w.from, rev, w.prior)
 	if compact := s.hub.source.KV().CompactRev(); w.from < compact {
 		s.mu.Lock()
 		w.dead = true
@@ -443,7 +426,9 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 		return false, err
 	}
 	w.from = max(next, w.from)
-	w.slowed = shared && rev-w.from > farBehind
+	if w.slowed = !due.IsZero(); due.After(s.restUntil) {
+		s.restUntil = due
+	}
 	if len(changes) > 0 {
 		arena := make([]Event, len(changes))
 		evs := make([]*Event, len(changes))
