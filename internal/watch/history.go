@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	// A page gets no further revision from pageBytes on, or after pageSteps steps of catchUpRevs.
+	// A page ends at pageBytes, or after pageSteps steps of catchUpRevs. It also ends when ownBytes
+	// are in the range of its first reader, which cannot take much more in one step.
 	pageBytes = 4 << 20
 	pageSteps = 16
+	ownBytes  = 512 << 10
 	// sharedPages and sharedBytes bound the pages that are kept, but the newest one always stays.
 	sharedPages = 256
 	sharedBytes = 32 << 20
@@ -42,7 +44,8 @@ type page struct {
 	changes []wire.Change
 	byKey   []keyAt // of all changes, sorted
 	bytes   int
-	due     time.Time // its readers rest until then; zero if they need not
+	began   time.Time // when the first reader came
+	rate    float64   // revisions that its readers may take in a second; 0 means any number
 }
 
 // keyAt is the key of a change, and its position in the page.
@@ -65,8 +68,8 @@ func (h *history) read(v mvcc.View, r wire.Range, from, to int64, prev bool) (
 	changes []wire.Change, next int64, due time.Time, err error) {
 	var p page
 	if from <= to && v.ScansHistory(r) {
-		if p, err = h.page(v, from); err != nil {
-			return nil, 0, p.due, err
+		if p, err = h.page(v, r, from); err != nil {
+			return nil, 0, due, err
 		}
 	}
 	if p.next > from {
@@ -74,7 +77,10 @@ func (h *history) read(v mvcc.View, r wire.Range, from, to int64, prev bool) (
 	} else {
 		changes, next, err = v.History(r, from, to, catchUpRevs, prev)
 	}
-	return changes, next, p.due, err
+	if p.rate > 0 {
+		due = p.began.Add(time.Duration(float64(next-p.from) / p.rate * float64(time.Second)))
+	}
+	return changes, next, due, err
 }
 
 // candidates returns changes from revision from on, in order. All changes in r are among them.
@@ -100,7 +106,7 @@ func (p *page) candidates(r wire.Range, from int64) []wire.Change {
 }
 
 // page returns a page with revision from, or an empty one if too few streams are behind.
-func (h *history) page(v mvcc.View, from int64) (p page, err error) {
+func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.streams < sharedFrom {
@@ -114,11 +120,12 @@ func (h *history) page(v mvcc.View, from int64) (p page, err error) {
 			return p, nil
 		}
 	}
-	if p, err = readPage(v, from); err != nil {
-		return p, err
+	if p.from = from; v.Rev()-from > farBehind {
+		p.began = time.Now()
+		p.rate = h.writes.forReaders(v.Rev(), p.began)
 	}
-	if v.Rev()-p.next > farBehind {
-		p.due = h.writes.due(p.next-p.from, v.Rev(), time.Now())
+	if err = p.fill(v, r); err != nil {
+		return page{}, err
 	}
 	for i, sum := len(h.pages)-1, p.bytes; i >= 0; i-- {
 		if sum += h.pages[i].bytes; sum > sharedBytes || len(h.pages)-i == sharedPages {
@@ -130,17 +137,23 @@ func (h *history) page(v mvcc.View, from int64) (p page, err error) {
 	return p, nil
 }
 
-func readPage(v mvcc.View, from int64) (page, error) {
-	p := page{from: from, next: from}
+// fill reads the changes of a page whose first reader watches r.
+func (p *page) fill(v mvcc.View, r wire.Range) error {
 	var steps [][]wire.Change
-	for len(steps) < pageSteps && p.bytes < pageBytes && p.next <= v.Rev() {
+	p.next = p.from
+	for own := 0; own < ownBytes && p.bytes < pageBytes && len(steps) < pageSteps; {
 		changes, next, err := v.History(wire.Range{}, p.next, v.Rev(), catchUpRevs, false)
 		if err != nil {
-			return page{}, err
+			return err
 		}
-		steps, p.next = append(steps, changes), next
 		for i := range changes {
-			p.bytes += perChange + len(changes[i].KV)
+			kv := changes[i].KV
+			if p.bytes += perChange + len(kv); r.Contains(kv.Key()) {
+				own += len(kv)
+			}
+		}
+		if steps, p.next = append(steps, changes), next; next > v.Rev() {
+			break
 		}
 	}
 	p.changes = slices.Concat(steps...)
@@ -149,7 +162,7 @@ func readPage(v mvcc.View, from int64) (page, error) {
 		p.byKey[i] = keyAt{p.changes[i].KV.Key(), i}
 	}
 	slices.SortFunc(p.byKey, func(a, b keyAt) int { return strings.Compare(a.key, b.key) })
-	return p, nil
+	return nil
 }
 
 // Streams that share pages slow down while writers keep the member busy. All readers of a page go
@@ -159,7 +172,7 @@ const (
 	farBehind  = 50_000 // revisions; a watcher that is closer does not slow down
 	busyWrites = 2000   // the rate of writes from which the member is busy
 	leastReads = 5000   // the rate at which a stream may always read
-	// A stream may always read so much faster than clients write. So it catches up in the end.
+	// A stream may always read so much faster than clients write.
 	leastLead  = 1.25
 	rateWindow = 100 * time.Millisecond
 )
@@ -171,16 +184,38 @@ type writeRate struct {
 	perSecond float64
 }
 
-// due returns when streams should be through a number of revisions, or zero if they may be as fast
-// as they can. rev is the newest revision at the time now.
-func (w *writeRate) due(revisions, rev int64, now time.Time) time.Time {
+// forReaders returns the rate at which streams may read, or 0 for any rate. rev is the newest
+// revision at the time now.
+func (w *writeRate) forReaders(rev int64, now time.Time) float64 {
 	if passed := now.Sub(w.at); passed >= rateWindow {
 		*w = writeRate{now, rev, float64(rev-w.rev) / passed.Seconds()}
 	}
 	processors := float64(runtime.GOMAXPROCS(0))
 	if w.perSecond < busyWrites*processors {
-		return time.Time{}
+		return 0
 	}
-	rate := max(leastLead*w.perSecond, leastReads*processors)
-	return now.Add(time.Duration(float64(revisions) / rate * float64(time.Second)))
+	return max(leastLead*w.perSecond, leastReads*processors)
+}
+
+// rest is the pause of a watcher that is far behind.
+type rest struct {
+	until time.Time
+	from  int64 // the next revision of the watcher at its first pause
+	rev   int64 // the newest revision at that time
+}
+
+// begin starts a pause, but only if the watcher has read an eighth more than clients have written
+// since its first one. So it catches up, also if its client or the timers are slow.
+func (r *rest) begin(until time.Time, from, rev int64) {
+	if written := rev - r.rev; from-r.from >= written+written/8 {
+		r.until = until
+	}
+}
+
+// left returns how long the pause goes on.
+func (r *rest) left() time.Duration {
+	if r == nil {
+		return 0
+	}
+	return max(time.Until(r.until), 0)
 }

@@ -93,7 +93,7 @@ func TestWatchersFarBehindYieldToWriters(t *testing.T) {
 				}
 				write("old", old)
 				k.hub.history.count(sharedFrom)
-				k.hub.history.writes.due(0, k.hub.Rev(), time.Now())
+				k.hub.history.writes.forReaders(k.hub.Rev(), time.Now())
 				writeOn()
 
 				client := k.connect(Config{})
@@ -121,5 +121,40 @@ func TestWatchersFarBehindYieldToWriters(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A watcher rests only for the revisions that it has got, also if it takes a part of a page.
+func TestRestIsForWhatWasRead(t *testing.T) {
+	k := newKeyspace(t)
+	k.tx(func(b engine.Batch) {
+		for i := range 4000 {
+			k.store.Put(b, fmt.Append(nil, "key", i), make([]byte, 1000), 0)
+			k.store.End()
+		}
+	})
+	h, v := &k.hub.history, k.KV()
+	h.count(sharedFrom)
+	_, err := h.page(v, wire.Prefix("other"), 2)
+	require.NoError(t, err)
+	p := &h.pages[0]
+	p.began, p.rate = time.Now(), 1000
+	changes, next, due, err := h.read(v, wire.Prefix("key"), 2, v.Rev(), false)
+	require.NoError(t, err)
+	require.Less(t, next, p.next)
+	require.WithinDuration(t, p.began.Add(time.Duration(len(changes))*time.Millisecond), due, 10)
+
+	// A page is not much larger than what its first reader takes.
+	h.pages = nil
+	own, err := h.page(v, wire.Prefix("key"), 2)
+	require.NoError(t, err)
+	require.LessOrEqual(t, own.next, next)
+}
+
+func TestOnlyWatchersThatGainRest(t *testing.T) {
+	for read, rests := range map[int64]bool{700: false, 850: false, 900: true} {
+		r := rest{from: 10, rev: 100_000}
+		r.begin(time.Now().Add(time.Hour), r.from+read, r.rev+800)
+		require.Equal(t, rests, r.left() > 0, read)
 	}
 }

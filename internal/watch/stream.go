@@ -72,9 +72,7 @@ type Stream struct {
 	delivered  int64
 
 	// Only Run uses the fields from here on.
-	catchingUp bool      // the hub's history counts this stream
-	restUntil  time.Time // the time for which slowed watchers wait
-	resting    bool      // that time is not here yet
+	catchingUp bool // the hub's history counts this stream
 	taken      []entry
 	audience   []*watcher
 	touched    []*sub
@@ -104,10 +102,10 @@ type watcher struct {
 	from     int64 // first revision that the watcher still needs
 	behind   bool  // the watcher reads from history, beginning with from
 	dead     bool  // ended by a compaction; its ID stays in use until the client cancels it
-	slowed   bool  // it is far behind, and waits for Stream.restUntil
 	sent     bool  // events were sent since the last periodic progress
 	since    int64 // Unix time at which it was created
 	shown    int64 // while behind: the revision up to which it was sent everything
+	rest     *rest // while behind: nil until it has to wait for writers
 }
 
 // NewStream adds a stream to the hub. The caller must call Run, which removes it at its end.
@@ -173,8 +171,8 @@ func (s *Stream) Run(ctx context.Context) error {
 	more := false
 	for {
 		var rested <-chan time.Time
-		if more && last.Before(s.restUntil) && s.allSlowed() {
-			rested = time.After(time.Until(s.restUntil))
+		if wait := s.shortestRest(); wait > 0 {
+			rested = time.After(wait)
 		}
 		if !more || rested != nil {
 			select {
@@ -204,7 +202,7 @@ func (s *Stream) Run(ctx context.Context) error {
 			runtime.Gosched() // for writers, and for the streams that need the same page of history
 		}
 		last = time.Now()
-		s.responses, s.resting = 0, last.Before(s.restUntil)
+		s.responses = 0
 		var err error
 		if more, err = s.Round(); err != nil {
 			return err
@@ -212,10 +210,19 @@ func (s *Stream) Run(ctx context.Context) error {
 	}
 }
 
-func (s *Stream) allSlowed() bool {
+// shortestRest returns how long all watchers that are behind go on resting.
+func (s *Stream) shortestRest() (shortest time.Duration) {
+	if !s.catchingUp {
+		return 0
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !slices.ContainsFunc(s.behind, func(w *watcher) bool { return !w.slowed })
+	for i, w := range s.behind {
+		if left := w.rest.left(); i == 0 || left < shortest {
+			shortest = left
+		}
+	}
+	return shortest
 }
 
 // Round sends everything that waits. more reports that some watchers are still behind. Run calls
@@ -377,7 +384,7 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 	var run []*watcher
 	s.behind = behind[:0]
 	for _, w := range behind {
-		if len(run) < catchUpPerRun && !(s.resting && w.slowed) {
+		if len(run) < catchUpPerRun && w.rest.left() == 0 {
 			run = append(run, w)
 		} else {
 			s.behind = append(s.behind, w)
@@ -392,7 +399,7 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 		s.mu.Lock()
 		w.shown = w.from - 1
 		if done {
-			w.behind = false
+			w.behind, w.rest = false, nil
 		} else {
 			s.behind = append(s.behind, w)
 		}
@@ -426,8 +433,11 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 		return false, err
 	}
 	w.from = max(next, w.from)
-	if w.slowed = !due.IsZero(); due.After(s.restUntil) {
-		s.restUntil = due
+	if !due.IsZero() {
+		if w.rest == nil {
+			w.rest = &rest{from: w.from, rev: rev}
+		}
+		w.rest.begin(due, w.from, rev)
 	}
 	if len(changes) > 0 {
 		arena := make([]Event, len(changes))
