@@ -42,7 +42,7 @@ type verdict struct {
 	corrupt  []cluster.ID
 	unclear  bool
 	complete bool // every member has answered
-	shared   bool // most of all members hold the same data as this one
+	shared   bool // a majority of all members has the data of this one, and so has the leader
 }
 
 // judge compares a hash of this member with the others' at the same revision, over the same
@@ -68,7 +68,8 @@ func (r *Replica) judge(own machine.KVHash, others []Reply) verdict {
 		}
 		votes[i].ids = append(votes[i].ids, a.To)
 	}
-	if v.shared = 2*len(votes[0].ids) > 1+len(others); len(votes) == 1 {
+	same := votes[0].ids
+	if v.shared = 2*len(same) > 1+len(others) && slices.Contains(same, r.leader); len(votes) == 1 {
 		return v
 	}
 	v.unclear = !slices.ContainsFunc(votes, func(x vote) bool { return 2*len(x.ids) > n })

@@ -28,17 +28,21 @@ func TestHashOfAReplacedDatabaseIsForgotten(t *testing.T) {
 func TestVerdict(t *testing.T) {
 	same, down := Reply{Hash: machine.KVHash{Hash: 7}}, Reply{Err: io.EOF}
 	other := Reply{Question: Question{To: 3}, Hash: machine.KVHash{Hash: 8}}
+	leader := Reply{Question: Question{To: 2}, Hash: same.Hash}
+	r := new(Replica)
+	r.leader = leader.To
 	for _, c := range []struct {
 		others []Reply
 		want   verdict
 	}{
-		{[]Reply{same, same}, verdict{complete: true, shared: true}},
-		{[]Reply{same, down}, verdict{shared: true}},
+		{[]Reply{leader, same}, verdict{complete: true, shared: true}},
+		{[]Reply{leader, down}, verdict{shared: true}},
+		{[]Reply{same, down}, verdict{}},
 		{[]Reply{down, down}, verdict{}},
-		{[]Reply{same, down, down}, verdict{}},
+		{[]Reply{leader, down, down}, verdict{}},
 		{[]Reply{other, down}, verdict{unclear: true}},
-		{[]Reply{same, other}, verdict{complete: true, shared: true, corrupt: []cluster.ID{3}}},
+		{[]Reply{leader, other}, verdict{complete: true, shared: true, corrupt: []cluster.ID{3}}},
 	} {
-		require.Equal(t, c.want, new(Replica).judge(same.Hash, c.others))
+		require.Equal(t, c.want, r.judge(same.Hash, c.others))
 	}
 }
