@@ -90,7 +90,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		"How long a write to the log takes, without its sync.", 0.001, 14)
 	m.WALBytes = gauge("etcd_disk_wal_write_bytes_total",
 		"The bytes written to the log since the start.")
-	m.Fsync = histogram("etcd_disk_wal_fsync_duration_seconds", "How long a sync of the log takes.",
+	m.Fsync = histogram("etcd_disk_wal_fsync_duration_seconds",
+		"How long a sync of the log takes, with the write before it.",
 		0.001, 14)
 	m.BackendCommit = histogram("etcd_disk_backend_commit_duration_seconds",
 		"How long it takes to make the database durable.", 0.001, 14)

@@ -50,8 +50,9 @@ type Options struct {
 	// Background lets a goroutine prepare the next segment. Without it the
 	// Append that needs one does.
 	Background bool
-	// OnSync, if set, is told how long each sync took. Append and Mark call it before they return,
-	// when the log is not locked any more.
+	// OnSync, if set, is told how long each sync took, together with the write before it: a direct
+	// write waits for the disk, too. Append and Mark call it before they return, when the log is
+	// not locked any more.
 	OnSync func(time.Duration)
 	// OnWrite, if set, is told of each write. The log is locked, so it must return quickly.
 	OnWrite func(bytes int, took time.Duration)
@@ -82,19 +83,20 @@ type Log struct {
 	meta Metadata
 	lock io.Closer
 
-	mu       sync.Mutex
-	err      error // the first failure, or ErrClosed
-	segments []segment
-	file     vfs.File // the last segment
-	off      int64    // where its next record goes
-	dirty    bool     // it holds records not synced
-	stateEnd bool     // its last record is a hard state
-	enc      encoder
-	state    *raftpb.HardState // last appended; repeated at a segment's head
-	last     uint64            // index of the last entry or mark
-	marks    []Mark
-	written  int64
-	syncs    []time.Duration // of the present call, for OnSync; at most maxSyncs
+	mu        sync.Mutex
+	err       error // the first failure, or ErrClosed
+	segments  []segment
+	file      vfs.File // the last segment
+	off       int64    // where its next record goes
+	dirty     bool     // it holds records not synced
+	stateEnd  bool     // its last record is a hard state
+	enc       encoder
+	state     *raftpb.HardState // last appended; repeated at a segment's head
+	last      uint64            // index of the last entry or mark
+	marks     []Mark
+	written   int64
+	syncs     []time.Duration // of the present call, for OnSync; at most maxSyncs
+	lastWrite time.Duration   // how long the last write took; 0 after a sync
 
 	prep preparer
 }

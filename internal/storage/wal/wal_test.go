@@ -367,6 +367,19 @@ func TestSyncsAreOnePerAppend(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
+// A direct write waits for the disk. An alert on slow syncs has to see that.
+func TestSlowWriteCountsAsSlowSync(t *testing.T) {
+	const slow = 20 * time.Millisecond
+	faults := vfs.NewFaults(newFS(t), 1)
+	var took time.Duration
+	l := mustCreate(t, faults, Options{SegmentSize: 1 << 20,
+		OnSync: func(d time.Duration) { took = d }})
+	faults.Add(vfs.Rule{Op: vfs.OpWrite, Delay: slow})
+	require.NoError(t, l.Append(hard(1, 1, 0), run(1, 1, 1), true))
+	require.GreaterOrEqual(t, took, slow)
+	require.NoError(t, l.Close())
+}
+
 func TestSegmentNames(t *testing.T) {
 	require.Equal(t, "0000000000000000-0000000000000000.wal", segmentName(0, 0))
 	require.Equal(t, "000000000000000a-00000000000000ff.wal", segmentName(10, 255))

@@ -113,13 +113,15 @@ func (l *Log) syncLocked(sync bool) error {
 
 // write writes the buffer and tells how long it took.
 func (l *Log) write(f vfs.File, at int64) error {
-	if l.opts.OnWrite == nil {
+	if l.opts.OnWrite == nil && l.opts.OnSync == nil {
 		_, err := f.WriteAt(l.enc.buf, at)
 		return err
 	}
 	begun := time.Now()
 	n, err := f.WriteAt(l.enc.buf, at)
-	l.opts.OnWrite(n, time.Since(begun))
+	if l.lastWrite = time.Since(begun); l.opts.OnWrite != nil {
+		l.opts.OnWrite(n, l.lastWrite)
+	}
 	return err
 }
 
@@ -130,7 +132,7 @@ func (l *Log) sync(sync func() error) error {
 	}
 	begun := time.Now()
 	err := sync()
-	l.syncs = append(l.syncs, time.Since(begun))
+	l.syncs, l.lastWrite = append(l.syncs, l.lastWrite+time.Since(begun)), 0
 	return err
 }
 
