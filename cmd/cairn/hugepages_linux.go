@@ -18,6 +18,8 @@ const (
 	// One call of collapse ends after collapseFor, or after it has looked at collapseBytes.
 	collapseFor   = 100 * time.Millisecond
 	collapseBytes = 1 << 30
+	// The Go runtime splits a huge page when it frees a part of it. So each gets another try.
+	collapseAgain = time.Minute
 )
 
 // hugePages moves the heap into huge pages, which saves the processor many translations of
@@ -26,7 +28,9 @@ const (
 // It does not ask the kernel for huge pages at page faults: then a request would wait while the
 // kernel searches for one. It takes only memory that is in use, so the process hardly grows.
 type hugePages struct {
-	next uintptr // the address at which collapse goes on
+	next  uintptr          // the address at which collapse goes on
+	done  map[uintptr]bool // parts that need no call; at most one entry for each part of the heap
+	since time.Time        // when done was empty
 }
 
 // collapse turns some parts of the heap into huge pages. A part stays as it is if the kernel is
@@ -37,17 +41,22 @@ func (p *hugePages) collapse() {
 	}
 	from, to := heapAddresses()
 	from, to = (from+hugePage-1)&^(hugePage-1), to&^(hugePage-1)
-	began, pacer := time.Now(), pace.New(func() uint64 { return uint64(p.next) })
+	began := time.Now()
+	if began.Sub(p.since) > collapseAgain {
+		p.done, p.since = map[uintptr]bool{}, began
+	}
+	pacer := pace.New(func() uint64 { return uint64(p.next) }) // it changes: clients are active
 	for n := uintptr(0); from+n < to && n < collapseBytes; n += hugePage {
 		if p.next < from || p.next >= to {
 			p.next = from
 		}
 		at := p.next
-		if p.next += hugePage; !inUse(at) {
+		if p.next += hugePage; p.done[at] || !inUse(at) {
 			continue
 		}
 		step := time.Now()
 		_, _, err := unix.Syscall(unix.SYS_MADVISE, at, hugePage, unix.MADV_COLLAPSE)
+		p.done[at] = err == 0 || err == unix.EINVAL // an old kernel will not learn the call
 		if err == unix.ENOMEM || time.Since(began) > collapseFor {
 			return
 		}
