@@ -4,7 +4,7 @@
 // It must never look into a key or a request: the machine knows what a command means.
 //
 // Goroutines, all started by Start and ended by Stop:
-//   - loop owns the replica. It brings it what has happened and carries out what it decides.
+//   - loop runs the rounds of the replica. walWriter and applier run some, too: see looper.
 //   - walWriter owns the log. One write and one sync serve all jobs that wait.
 //   - applier owns the machine. It applies entries, shows watchers the changes, answers callers,
 //     and compacts in between.

@@ -51,8 +51,8 @@ func (in *loopInputs) deliver(ctx context.Context, stop <-chan struct{}, m *raft
 	}
 }
 
-// looper runs the rounds of the replica: it brings it what has happened, and carries out what it
-// decides.
+// looper runs the rounds of the replica. A round tells the replica what has happened, and carries
+// out its decisions.
 //
 // To wake a goroutine costs more than a round. So the WAL writer and the applier run the round for
 // their own reports, unless a round is under way. The loop runs all other rounds.

@@ -4,7 +4,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 )
 
-// observe writes a decision of the replica to the log and the metrics. The loop calls it, and no
+// observe writes a decision of the replica to the log and the metrics. A round calls it, and no
 // other code does this for decisions.
 func (h *Host) observe(e replica.Event) {
 	if h.cfg.Probe != nil {

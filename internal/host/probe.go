@@ -11,7 +11,7 @@ import (
 type Probe interface {
 	// Started is called after the replay of the log, before any goroutine runs.
 	Started(*Host, *replica.Shared)
-	// Decided is called on the loop.
+	// Decided is called in a round. Rounds run one at a time, but on several goroutines.
 	Decided(replica.Event)
 	// Applied is called on the applier, before watchers, the replica and callers are told.
 	Applied([]*raftpb.Entry, *machine.Effects)

@@ -70,7 +70,7 @@ func answer(all []replica.Answer) {
 // end wakes the caller with an error.
 func (t *ticket) end(err error) { answer([]replica.Answer{{Ticket: &t.Ticket, Err: err}}) }
 
-// onReplica runs f on the loop, which owns the replica, and waits for it. If it returns an error, f
+// onReplica runs f in a round of the replica, and waits for it. If it returns an error, f
 // has not run and never will.
 func (h *Host) onReplica(f func(*replica.Replica)) error {
 	return h.onReplicaUntil(context.Background(), f)

@@ -7,7 +7,7 @@ type Wrapper interface{ Unwrap() grpc.ServerStream }
 
 // EachRequest calls handle again and again, until it fails. Each call of handle takes one request
 // with st.RecvMsg. The channel gets the error. The caller must also watch the context of st: after
-// its end, handle may not be called again.
+// its end, handle might never be called again, or might still be running.
 //
 // On a stream of this server, a worker calls handle when a request comes. So the requests of one
 // read need no goroutine each. Other streams get a goroutine, which ends with the stream.

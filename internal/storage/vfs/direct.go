@@ -20,7 +20,7 @@ const (
 // Direct returns a file system for a log. It is fs, but WriteAt goes around the page cache where it
 // can, which saves the kernel much work. The data is still durable only after a sync.
 //
-// A file must have only zeros behind each write, up to the end of the block.
+// WriteAt may overwrite the rest of its last block with zeros.
 func Direct(fs *Gradual) FS { return directFS{fs} }
 
 type directFS struct{ *Gradual }

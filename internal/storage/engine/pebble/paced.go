@@ -10,7 +10,7 @@ import (
 )
 
 // A flush or a merge pauses only while it writes more than lightCommits times as many bytes as the
-// commits do. So it cannot fall behind them.
+// commits do. So it runs at full speed under a heavy load.
 const lightCommits = 16
 
 // pacedFS writes the tables of flushes and merges in large pieces, and pauses between them.
@@ -42,7 +42,7 @@ type pacedFile struct {
 	committed func() uint64
 	before    uint64 // its result when the file was made
 	pacer     pace.Pacer
-	began     time.Time // the work on the present piece
+	began     time.Time // when the work on the next piece began
 }
 
 // Write implements vfs.File.
