@@ -3,7 +3,6 @@ package snapshot
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -23,11 +22,10 @@ type Image struct {
 type bucket struct {
 	name   string
 	pairs  *source
-	leaves []page
+	leaves level
 	// branches are the levels above the leaves, the lowest first; the last one
 	// is a single page. There is none above a single leaf.
-	branches [][]page
-	keys     []byte // the first keys of the leaves
+	branches []level
 }
 
 // page is a run of pages with one header.
@@ -35,30 +33,40 @@ type page struct {
 	id    uint64 // of the first
 	pages uint64
 	count int // elements
-	// The first key below, in bucket.keys.
-	keyAt   int
-	keySize int
 }
 
-// packer fills pages, one after the other.
+// packer counts the content of a page.
 type packer struct {
 	size  int // bytes of the open page
 	count int // elements in it
 }
 
-// add adds an element to the open page. If the page is full, add returns it as done and begins a
-// new one. A page gets at least least elements, even if they need more space.
-func (p *packer) add(size, least int) (done packer, full bool) {
-	if p.count >= least && p.size+elementSize+size > pageSize {
-		done, full = *p, true
-		*p = packer{}
+// levelPacker fills the pages of a level, one after the other.
+type levelPacker struct {
+	level *level
+	least int // a page gets so many elements, even if they need more space
+	open  packer
+	key   []byte // the first one of the open page
+}
+
+// add adds an element to the open page, or to a new one if that is full.
+func (p *levelPacker) add(key []byte, size int) {
+	if p.open.count >= p.least && p.open.size+elementSize+size > pageSize {
+		p.end()
 	}
-	if p.count == 0 {
-		p.size = pageHeaderSize
+	if p.open.count == 0 {
+		p.open.size, p.key = pageHeaderSize, append(p.key[:0], key...)
 	}
-	p.size += elementSize + size
-	p.count++
-	return done, full
+	p.open.size += elementSize + size
+	p.open.count++
+}
+
+// end closes the open page.
+func (p *levelPacker) end() {
+	if p.open.count > 0 {
+		p.level.add(p.open, p.key)
+		p.open = packer{}
+	}
 }
 
 // pages returns the number of pages that the open one needs.
@@ -75,9 +83,10 @@ func Plan(ctx context.Context, v engine.View, o Options) (*Image, error) {
 	im := &Image{pages: firstPage}
 	for _, s := range o.spaces() {
 		b := &bucket{name: s.Bucket(), pairs: newSource(v, s, o)}
-		if err := b.planParts(ctx, im, o.Cuts[s]); err != nil {
+		if err := b.planParts(ctx, o.Cuts[s]); err != nil {
 			return nil, fmt.Errorf("snapshot: bucket %s: %w", b.name, err)
 		}
+		im.place(&b.leaves)
 		b.planBranches(im)
 		im.buckets = append(im.buckets, b)
 	}
@@ -88,60 +97,43 @@ func Plan(ctx context.Context, v engine.View, o Options) (*Image, error) {
 		root.count++
 	}
 	root.size += pageHeaderSize
-	im.root = im.place(root)
+	im.root = page{id: im.pages, pages: root.pages(), count: root.count}
+	im.pages += im.root.pages
 	return im, nil
 }
 
-// place returns the page with the next number in the file.
-func (im *Image) place(p packer) page {
-	out := page{id: im.pages, pages: p.pages(), count: p.count}
-	im.pages += out.pages
-	return out
+// place gives the next pages of the file to a level.
+func (im *Image) place(l *level) {
+	l.first = im.pages
+	im.pages += l.pages
 }
 
 // planners is the number of parts that are read at the same time.
 const planners = 2
 
-// planParts plans the leaves of each part as if it began the file, and then joins the parts.
-func (b *bucket) planParts(ctx context.Context, im *Image, cuts [][]byte) error {
+// planParts plans the leaves of each part, and then joins the parts.
+func (b *bucket) planParts(ctx context.Context, cuts [][]byte) error {
 	if len(cuts) == 0 {
-		return b.planLeaves(ctx, im)
+		return b.planLeaves(ctx)
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(planners)
 	parts := make([]bucket, len(cuts)+1)
 	for i, pairs := range b.pairs.cut(cuts) {
 		parts[i].pairs = &pairs
-		g.Go(func() error { return parts[i].planLeaves(ctx, &Image{}) })
+		g.Go(func() error { return parts[i].planLeaves(ctx) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	leaves, keys := 0, 0
-	for _, part := range parts {
-		leaves, keys = leaves+len(part.leaves), keys+len(part.keys)
-	}
-	b.leaves, b.keys = slices.Grow(b.leaves, leaves), slices.Grow(b.keys, keys)
-	for _, part := range parts {
-		for _, leaf := range part.leaves {
-			leaf.id = im.pages
-			leaf.keyAt += len(b.keys)
-			im.pages += leaf.pages
-			b.leaves = append(b.leaves, leaf)
-		}
-		b.keys = append(b.keys, part.keys...)
+	for i := range parts {
+		b.leaves.join(&parts[i].leaves)
 	}
 	return nil
 }
 
-func (b *bucket) planLeaves(ctx context.Context, im *Image) error {
-	var open packer
-	var keyAt, keySize, seen int
-	closeLeaf := func(p packer) {
-		leaf := im.place(p)
-		leaf.keyAt, leaf.keySize = keyAt, keySize
-		b.leaves = append(b.leaves, leaf)
-	}
+func (b *bucket) planLeaves(ctx context.Context) error {
+	leaves, seen := levelPacker{level: &b.leaves, least: 1}, 0
 	err := b.pairs.each(func(key, value []byte) error {
 		if seen++; seen%checkEvery == 0 {
 			if err := ctx.Err(); err != nil {
@@ -155,44 +147,25 @@ func (b *bucket) planLeaves(ctx context.Context, im *Image) error {
 		if len(key) == 0 {
 			return engine.ErrEmptyKey
 		}
-		if done, full := open.add(size, 1); full {
-			closeLeaf(done)
-		}
-		if open.count == 1 {
-			keyAt, keySize = len(b.keys), len(key)
-			b.keys = append(b.keys, key...)
-		}
+		leaves.add(key, size)
 		return nil
 	})
-	if err == nil && open.count > 0 {
-		closeLeaf(open)
-	}
+	leaves.end()
 	return err
 }
 
 // planBranches builds the levels. A branch has two children at least, however
 // long their keys are, so that each level is at most half of the one below.
 func (b *bucket) planBranches(im *Image) {
-	for below := b.leaves; len(below) > 1; {
-		var level []page
-		var open packer
-		first := below[0]
-		closeBranch := func(p packer) {
-			branch := im.place(p)
-			branch.keyAt, branch.keySize = first.keyAt, first.keySize
-			level = append(level, branch)
+	for below := b.leaves; below.runs > 1; {
+		var above level
+		branches := levelPacker{level: &above, least: 2}
+		for child := below.read(); child.next(); {
+			branches.add(child.key, len(child.key))
 		}
-		for _, child := range below {
-			if done, full := open.add(child.keySize, 2); full {
-				closeBranch(done)
-			}
-			if open.count == 1 {
-				first = child
-			}
-		}
-		closeBranch(open)
-		b.branches = append(b.branches, level)
-		below = level
+		branches.end()
+		im.place(&above)
+		b.branches, below = append(b.branches, above), above
 	}
 }
 
@@ -201,9 +174,9 @@ func (b *bucket) planBranches(im *Image) {
 func (b *bucket) top() uint64 {
 	switch {
 	case len(b.branches) > 0:
-		return b.branches[len(b.branches)-1][0].id
-	case len(b.leaves) > 0:
-		return b.leaves[0].id
+		return b.branches[len(b.branches)-1].first
+	case b.leaves.runs > 0:
+		return b.leaves.first
 	}
 	return 0
 }

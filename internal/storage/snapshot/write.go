@@ -81,11 +81,11 @@ func (im *Image) write(o *pageWriter) error {
 			return fmt.Errorf("snapshot: bucket %s: %w", b.name, err)
 		}
 		below := b.leaves
-		for _, level := range b.branches {
-			if err := b.writeBranches(o, level, below); err != nil {
+		for _, above := range b.branches {
+			if err := writeBranches(o, above.read(), below.read()); err != nil {
 				return err
 			}
-			below = level
+			below = above
 		}
 	}
 	return im.writeRoot(o)
@@ -93,17 +93,17 @@ func (im *Image) write(o *pageWriter) error {
 
 func (b *bucket) writeLeaves(o *pageWriter) error {
 	var buf []byte
-	next := 0
+	leaf := b.leaves.read()
 	element := 0
 	data := 0 // of the open leaf
 	err := b.pairs.each(func(key, value []byte) error {
 		if buf == nil {
-			if next == len(b.leaves) {
+			if !leaf.next() {
 				return errMoved
 			}
-			buf = o.begin(b.leaves[next], flagLeaf)
+			buf = o.begin(leaf.page, flagLeaf)
 			element = pageHeaderSize
-			data = pageHeaderSize + b.leaves[next].count*elementSize
+			data = pageHeaderSize + leaf.count*elementSize
 		}
 		if data+len(key)+len(value) > len(buf) {
 			return errMoved
@@ -112,29 +112,27 @@ func (b *bucket) writeLeaves(o *pageWriter) error {
 		data += copy(buf[data:], key)
 		data += copy(buf[data:], value)
 		element += elementSize
-		if element == pageHeaderSize+b.leaves[next].count*elementSize {
+		if element == pageHeaderSize+leaf.count*elementSize {
 			buf = nil
-			next++
 			return o.end(data)
 		}
 		return nil
 	})
-	if err == nil && (buf != nil || next != len(b.leaves)) {
+	if err == nil && (buf != nil || leaf.next()) {
 		err = errMoved
 	}
 	return err
 }
 
-func (b *bucket) writeBranches(o *pageWriter, level, below []page) error {
-	for _, p := range level {
-		buf := o.begin(p, flagBranch)
-		data := pageHeaderSize + p.count*elementSize
-		for i, child := range below[:p.count] {
+func writeBranches(o *pageWriter, branch, child *levelReader) error {
+	for branch.next() {
+		buf := o.begin(branch.page, flagBranch)
+		data := pageHeaderSize + branch.count*elementSize
+		for i := 0; i < branch.count && child.next(); i++ {
 			at := pageHeaderSize + i*elementSize
-			putBranchElement(buf[at:], data-at, child.keySize, child.id)
-			data += copy(buf[data:], b.keys[child.keyAt:child.keyAt+child.keySize])
+			putBranchElement(buf[at:], data-at, len(child.key), child.id)
+			data += copy(buf[data:], child.key)
 		}
-		below = below[p.count:]
 		if err := o.end(data); err != nil {
 			return err
 		}
