@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -8,16 +9,21 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 // tuneRuntime changes settings of the whole process: the number of processors and the garbage
-// collector. The variables GOMAXPROCS and GOGC take precedence. Programs that embed a member decide
-// for themselves.
+// collector. The variables GOMAXPROCS, GOMEMLIMIT and GOGC take precedence. Programs that embed a
+// member decide for themselves.
 func tuneRuntime(serving *atomic.Bool) (stop func()) {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// One more than the machine has: when compactions and garbage collection keep all of them
 		// busy, a request still finds one, and the kernel runs it soon. See docs/decisions/0005.
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
+	}
+	if group, err := memlimit.FromCgroup(); err == nil && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(runtimeLimit(group))
 	}
 	if os.Getenv("GOGC") != "" {
 		return func() {}
@@ -26,6 +32,15 @@ func tuneRuntime(serving *atomic.Bool) (stop func()) {
 	debug.SetGCPercent(maxGCPercent)
 	t.wg.Go(t.run)
 	return t.stop
+}
+
+// runtimeLimit returns the memory that Go may use in a container. Near this limit it collects
+// garbage more often, which is better than being killed. The rest is for the engine, the program
+// and the kernel.
+func runtimeLimit(container uint64) int64 {
+	const engine = 64 << 20
+	size := int64(min(container, math.MaxInt64))
+	return max(size-size/10-engine, size/2)
 }
 
 // heapTuner adapts the garbage collector to the size of the heap. A small heap may grow several

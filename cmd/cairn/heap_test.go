@@ -42,3 +42,12 @@ func TestMemoryIsReturnedWhenIdle(t *testing.T) {
 		}
 	}
 }
+
+func TestRuntimeLimit(t *testing.T) {
+	const mib = 1 << 20
+	for container, want := range map[uint64]int64{100: 50, 250: 161, 5120: 4544} {
+		if got := runtimeLimit(container*mib) / mib; got != want {
+			t.Errorf("a container of %d MiB: %d MiB, want %d MiB", container, got, want)
+		}
+	}
+}
