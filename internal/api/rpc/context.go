@@ -50,8 +50,8 @@ func (c *callContext) Err() error {
 	return c.complete().Err()
 }
 
-// streamKey is the key that grpc.ServerTransportStreamFromContext asks for. With it, a call needs no
-// second context.
+// streamKey is the key that grpc.ServerTransportStreamFromContext asks for. With it, a call needs
+// no second context.
 var streamKey = func() any {
 	p := &keyProbe{Context: context.Background()}
 	grpc.ServerTransportStreamFromContext(p)

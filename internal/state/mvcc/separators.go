@@ -43,7 +43,8 @@ func headOf(key string) uint64 {
 
 // child returns the position of the child that contains key.
 func (s *separators) child(key string) int {
-	if start, prefix := key[:min(len(key), int(s.skip))], s.prefix[:s.skip]; start != string(prefix) {
+	start, prefix := key[:min(len(key), int(s.skip))], s.prefix[:s.skip]
+	if start != string(prefix) {
 		if start < string(prefix) {
 			return 0
 		}

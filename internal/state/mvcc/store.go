@@ -62,7 +62,7 @@ type Options struct {
 	// start uses it to build the index. nil stands for one call after the other.
 	Parallel func(n int, f func(int))
 
-	partChunks uint32 // least number of chunks of the saved index for one call of f; 0 stands for 32
+	partChunks uint32 // least number of saved chunks for one call of f; 0 stands for 32
 	chunk      int    // bytes of records that a start sorts at once; 0 stands for 8 MiB
 	// unmerged is the size of sorted records from which a start merges them before the end. Until
 	// then it keeps records that later ones have replaced. 0 stands for 384 MiB.

@@ -110,8 +110,8 @@ type node struct {
 	// tags has a hash of the key of each item. The keys are all over the memory, so each key that a
 	// search does not read saves a cache miss.
 	tags [maxLeaf + 1]byte
-	// separators and children are only in inner nodes. keys[i] is above all keys of children[i], and
-	// not above any key of children[i+1].
+	// separators and children are only in inner nodes. keys[i] is above all keys of children[i],
+	// and not above any key of children[i+1].
 	*separators
 	children []*node
 	mark     *mark // if it is set, all other fields are zero

@@ -12,7 +12,8 @@ import (
 func TestLevelNeedsFewBytesForALeaf(t *testing.T) {
 	const leaves = 100_000
 	key := func(i int) []byte { // three records in a leaf, from transactions of 100 puts
-		return wire.AppendRevKey(nil, wire.Rev{Main: int64(3 * i / 100), Sub: int64(3 * i % 100)}, false)
+		rev := wire.Rev{Main: int64(3 * i / 100), Sub: int64(3 * i % 100)}
+		return wire.AppendRevKey(nil, rev, false)
 	}
 	run := func(i int) packer { return packer{size: 3500 + i%2*pageSize, count: 1 + i%3} }
 	all, parts := level{first: 7}, [3]level{}

@@ -16,7 +16,8 @@ func TestDirectWritesEqualPlainOnes(t *testing.T) {
 	defer gradual.Close()
 	fs, source := Direct(gradual), rand.NewChaCha8([32]byte{})
 	random := rand.New(source)
-	sizes := []int{1, 300, directBlock - 1, directBlock, 3*directBlock + 7, maxDirect, maxDirect + 9}
+	sizes := []int{1, 300, directBlock - 1, directBlock, 3*directBlock + 7, maxDirect,
+		maxDirect + 9}
 	for _, zeros := range []int{0, 10_000, 8 * maxDirect, 8*maxDirect + 100} {
 		name := filepath.Join(t.TempDir(), "log")
 		f, err := fs.Create(name, Unspecified)
