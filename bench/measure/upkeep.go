@@ -124,7 +124,7 @@ func goneAfter(ctx context.Context, c *grpc.ClientConn, from, to []byte, cause e
 	}
 }
 
-// nothing lasts about as long as a compaction. It shows the waits that the machine itself causes.
+// nothing only sleeps, about as long as a compaction takes. Its row shows the usual waits.
 func nothing(_ context.Context, s *subject, _ *grpc.ClientConn, _ report.Sample) error {
 	time.Sleep(3 * s.plan.Settle)
 	return nil

@@ -45,7 +45,8 @@ func (p *hugePages) collapse() {
 	if began.Sub(p.since) > collapseAgain {
 		p.done, p.since = map[uintptr]bool{}, began
 	}
-	pacer := pace.New(func() uint64 { return uint64(p.next) }) // it changes: clients are active
+	// Only a busy member gets here. So the pacer gets a number that changes, and always pauses.
+	pacer := pace.New(func() uint64 { return uint64(p.next) })
 	for n := uintptr(0); from+n < to && n < collapseBytes; n += hugePage {
 		if p.next < from || p.next >= to {
 			p.next = from
@@ -56,7 +57,7 @@ func (p *hugePages) collapse() {
 		}
 		step := time.Now()
 		_, _, err := unix.Syscall(unix.SYS_MADVISE, at, hugePage, unix.MADV_COLLAPSE)
-		p.done[at] = err == 0 || err == unix.EINVAL // an old kernel will not learn the call
+		p.done[at] = err == 0 || err == unix.EINVAL // EINVAL: the kernel is too old
 		if err == unix.ENOMEM || time.Since(began) > collapseFor {
 			return
 		}

@@ -256,7 +256,7 @@ func (a *arena) adopt(other *arena) (shift uint32) {
 	return shift
 }
 
-// renumber adds to the number of the slab in each header.
+// renumber adds shift to the slab number in each header.
 func (a *arena) renumber(shift uint32) {
 	for _, s := range a.slabs {
 		for at := 0; at < s.used && shift > 0; {

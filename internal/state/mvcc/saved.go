@@ -133,7 +133,7 @@ var errSavedIndex = errors.New("mvcc: the saved index is damaged")
 // section is some chunks of a saved index that follow each other.
 type section struct {
 	from uint32 // the first chunk
-	to   uint32 // behind the last one
+	to   uint32 // the chunk after the last one
 	keys wire.Range
 }
 

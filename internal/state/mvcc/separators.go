@@ -14,7 +14,7 @@ type separators struct {
 	keys   []string
 	prefix [maxPrefix]byte // all keys begin with prefix[:skip]
 	skip   uint8
-	heads  [maxInner]uint64 // for each key, the eight bytes behind the prefix
+	heads  [maxInner]uint64 // for each key, the eight bytes after the prefix
 }
 
 // maxPrefix is long enough for the keys of Kubernetes, and fills a size class of Go's heap.

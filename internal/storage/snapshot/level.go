@@ -6,8 +6,8 @@ import "encoding/binary"
 // level of its branches. A file of 40 GB has 10,000,000 leaves, so each takes only a few bytes.
 type level struct {
 	first uint64 // ID of the first page
-	pages uint64 // that all runs need
-	runs  int    // see page
+	pages uint64 // sum of the pages of all runs
+	runs  int    // number of leaves or branches; each is a run of one or more pages
 	// chunks has four varints and some bytes for each run: its elements, its pages, the length of
 	// the start that its first key shares with the one before, and the rest of that key.
 	chunks [][]byte

@@ -40,7 +40,7 @@ type pacedFile struct {
 	err       error // of the first write that has failed
 	written   uint64
 	committed func() uint64
-	before    uint64 // its result when the file was made
+	before    uint64 // the result of committed when the file was made
 	pacer     pace.Pacer
 	began     time.Time // when the work on the next piece began
 }
