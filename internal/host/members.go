@@ -16,7 +16,7 @@ func (h *Host) AddMember(
 	ctx context.Context, peerURLs []string, as cluster.Kind,
 ) (cluster.Member, error) {
 	m := cluster.Member{
-		ID:          cluster.MemberID(peerURLs, "", time.Now().Unix()),
+		ID:          cluster.MemberID(peerURLs, "", time.Now().UnixNano()),
 		PeerURLs:    peerURLs,
 		IsLearner:   as != cluster.Voter,
 		AutoPromote: as == cluster.Candidate,

@@ -470,3 +470,15 @@ func TestAlarmOfAnotherMemberLeavesNoSpace(t *testing.T) {
 		require.NoError(t, hs[1].CheckSpace(t.Context(), 1), "even if this member lags")
 	})
 }
+
+// The ID of a removed member is never used again, so the new member needs another one.
+func TestURLOfARemovedMemberIsFreeAtOnce(t *testing.T) {
+	inCluster(t, "a", func(t *testing.T, _ *lan, hs []*Host) {
+		for range 3 {
+			m, err := hs[0].AddMember(t.Context(), []string{"http://b:2380"}, cluster.Learner)
+			require.NoError(t, err)
+			require.NoError(t, hs[0].RemoveMember(t.Context(), m.ID))
+			time.Sleep(time.Millisecond)
+		}
+	})
+}

@@ -49,13 +49,14 @@ const (
 	Candidate      // a learner that the leader promotes once it has caught up
 )
 
-// MemberID computes a member's ID from its peer URLs and the cluster token. For a member that is
-// added later, the Unix time in seconds is included; for the first members it is 0.
-func MemberID(peerURLs []string, token string, unixSeconds int64) ID {
+// MemberID computes a member's ID from its peer URLs and the cluster token. added is 0 for the
+// first members, and the Unix time in nanoseconds for later ones. With seconds, a member could get
+// the ID of one that was just removed.
+func MemberID(peerURLs []string, token string, added int64) ID {
 	urls := slices.Sorted(slices.Values(peerURLs))
 	b := []byte(strings.Join(urls, "") + token)
-	if unixSeconds != 0 {
-		b = strconv.AppendInt(b, unixSeconds, 10)
+	if added != 0 {
+		b = strconv.AppendInt(b, added, 10)
 	}
 	sum := sha1.Sum(b)
 	return ID(binary.BigEndian.Uint64(sum[:]))
