@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"golang.org/x/sync/errgroup"
 
@@ -160,7 +161,10 @@ func (b *bucket) planBranches(im *Image) {
 	for below := b.leaves; below.runs > 1; {
 		var above level
 		branches := levelPacker{level: &above, least: 2}
-		for child := below.read(); child.next(); {
+		for child, left := below.read(), below.runs; child.next(); left-- {
+			if left == 1 { // bbolt panics if a branch has only one child
+				branches.least = math.MaxInt
+			}
 			branches.add(child.key, len(child.key))
 		}
 		branches.end()

@@ -383,3 +383,21 @@ func TestPlanInParts(t *testing.T) {
 	require.Equal(t, want, byBolt(t, path))
 	require.Equal(t, want, byUs(t, path))
 }
+
+// bbolt panics when it deletes from a leaf that is the only child of its branch.
+func TestBoltDeletesFromTheLastLeaf(t *testing.T) {
+	e := mem.New()
+	for n := range 20 { // a pair fills a leaf, and four keys fill a branch
+		key := fmt.Appendf(nil, "%01000d", n)
+		set(t, e, content{}, engine.Key, key, make([]byte, 2000))
+		v := e.View()
+		db, err := bbolt.Open(write(t, plan(t, v, snapshot.Options{}), false), 0o600, nil)
+		require.NoError(t, err)
+		require.NoError(t, db.Update(func(tx *bbolt.Tx) error {
+			b := tx.Bucket([]byte("key"))
+			return errors.Join(b.Delete(key), b.Put(key, nil)) // the leaf is small now
+		}), "%d leaves", n+1)
+		require.NoError(t, db.Close())
+		v.Release()
+	}
+}
