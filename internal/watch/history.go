@@ -175,6 +175,8 @@ const (
 	// A stream may always read so much faster than clients write.
 	leastLead  = 1.25
 	rateWindow = 100 * time.Millisecond
+	// After so long, a watcher reads at full speed. Otherwise a compaction could overtake it.
+	maxYield = 30 * time.Second
 )
 
 // writeRate measures how fast the revision grows.
@@ -200,14 +202,16 @@ func (w *writeRate) forReaders(rev int64, now time.Time) float64 {
 // rest is the pause of a watcher that is far behind.
 type rest struct {
 	until time.Time
-	from  int64 // the next revision of the watcher at its first pause
-	rev   int64 // the newest revision at that time
+	first time.Time // when the first pause of the watcher began
+	from  int64     // its next revision at that time
+	rev   int64     // the newest revision at that time
 }
 
 // begin starts a pause, but only if the watcher has read an eighth more than clients have written
 // since its first one. So it catches up, also if its client or the timers are slow.
 func (r *rest) begin(until time.Time, from, rev int64) {
-	if written := rev - r.rev; from-r.from >= written+written/8 {
+	written := rev - r.rev
+	if from-r.from >= written+written/8 && until.Sub(r.first) <= maxYield {
 		r.until = until
 	}
 }

@@ -153,8 +153,14 @@ func TestRestIsForWhatWasRead(t *testing.T) {
 
 func TestOnlyWatchersThatGainRest(t *testing.T) {
 	for read, rests := range map[int64]bool{700: false, 850: false, 900: true} {
-		r := rest{from: 10, rev: 100_000}
-		r.begin(time.Now().Add(time.Hour), r.from+read, r.rev+800)
+		r := rest{first: time.Now(), from: 10, rev: 100_000}
+		r.begin(r.first.Add(maxYield), r.from+read, r.rev+800)
 		require.Equal(t, rests, r.left() > 0, read)
 	}
+}
+
+func TestWatcherYieldsOnlyForAWhile(t *testing.T) {
+	r := rest{first: time.Now()}
+	r.begin(r.first.Add(maxYield+time.Second), 1000, 0)
+	require.Zero(t, r.left())
 }

@@ -435,7 +435,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	w.from = max(next, w.from)
 	if !due.IsZero() {
 		if w.rest == nil {
-			w.rest = &rest{from: w.from, rev: rev}
+			w.rest = &rest{first: time.Now(), from: w.from, rev: rev}
 		}
 		w.rest.begin(due, w.from, rev)
 	}
