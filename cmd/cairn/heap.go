@@ -35,12 +35,12 @@ func tuneRuntime(serving *atomic.Bool) (stop func()) {
 }
 
 // runtimeLimit returns the memory that Go may use in a container. Near this limit it collects
-// garbage more often, which is better than being killed. The rest is for the engine, the program
-// and the kernel.
+// garbage more often, which is better than being killed. The rest is for the program, the kernel,
+// and in a build with cgo the engine.
 func runtimeLimit(container uint64) int64 {
-	const engine = 64 << 20
+	const outside = 64 << 20
 	size := int64(min(container, math.MaxInt64))
-	return max(size-size/10-engine, size/2)
+	return max(size-size/10-outside, size/2)
 }
 
 // heapTuner adapts the garbage collector to the size of the heap. A small heap may grow several

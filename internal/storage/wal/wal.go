@@ -96,7 +96,7 @@ type Log struct {
 	marks     []Mark
 	written   int64
 	syncs     []time.Duration // of the present call, for OnSync; at most maxSyncs
-	lastWrite time.Duration   // how long the last write took; 0 after a sync
+	slowWrite time.Duration   // time of the slowest write since the last sync
 
 	prep preparer
 }

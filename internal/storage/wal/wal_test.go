@@ -377,6 +377,12 @@ func TestSlowWriteCountsAsSlowSync(t *testing.T) {
 	faults.Add(vfs.Rule{Op: vfs.OpWrite, Delay: slow})
 	require.NoError(t, l.Append(hard(1, 1, 0), run(1, 1, 1), true))
 	require.GreaterOrEqual(t, took, slow)
+
+	// A slow write without a sync counts at the next sync.
+	require.NoError(t, l.Append(hard(1, 1, 1), nil, false))
+	faults.Clear()
+	require.NoError(t, l.Append(hard(1, 1, 1), run(2, 2, 1), true))
+	require.GreaterOrEqual(t, took, slow)
 	require.NoError(t, l.Close())
 }
 

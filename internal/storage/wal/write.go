@@ -119,8 +119,9 @@ func (l *Log) write(f vfs.File, at int64) error {
 	}
 	begun := time.Now()
 	n, err := f.WriteAt(l.enc.buf, at)
-	if l.lastWrite = time.Since(begun); l.opts.OnWrite != nil {
-		l.opts.OnWrite(n, l.lastWrite)
+	took := time.Since(begun)
+	if l.slowWrite = max(l.slowWrite, took); l.opts.OnWrite != nil {
+		l.opts.OnWrite(n, took)
 	}
 	return err
 }
@@ -132,7 +133,7 @@ func (l *Log) sync(sync func() error) error {
 	}
 	begun := time.Now()
 	err := sync()
-	l.syncs, l.lastWrite = append(l.syncs, l.lastWrite+time.Since(begun)), 0
+	l.syncs, l.slowWrite = append(l.syncs, l.slowWrite+time.Since(begun)), 0
 	return err
 }
 
