@@ -9,12 +9,13 @@ import (
 
 // arena stores the newest record of each key, many records in one slab of memory. So the garbage
 // collector sees a few thousand objects instead of one for each key. A record is a string that
-// points into its slab: as long as a view or a watcher uses the record, Go keeps the slab. When
-// most records of a slab are dead, evacuate moves the others to a new slab.
+// points into its slab: as long as a watcher uses the record, or a view has the directory, Go keeps
+// the slab. When most records of a slab are dead, evacuate moves the others to a new slab.
 //
 // A record whose value was evicted is a stub: it has all other fields. Stubs, tombstones and
 // records with short values have slabs of their own, which are never evicted.
 type arena struct {
+	dir      directoryWriter
 	slabSize int
 	slabs    []slab    // number 0 is never used
 	free     []uint32  // numbers of unused slabs
@@ -43,16 +44,16 @@ type slab struct {
 	queued bool // the slab is in arena.sparse
 }
 
-// header precedes each record in its slab. Only slab changes, and only the arena reads it.
+// header precedes each record in its slab. Only size changes, and only the arena reads it.
 type header struct {
-	slab    uint32 // 0 after the record was released
-	size    uint32 // of the record
+	size    int32  // of the record; negative after the record was released
 	sub     uint32 // sub-revision, which the record itself does not contain
 	evicted uint32 // for a stub the size of the value, else 0
 }
 
 const (
 	headerSize  = int(unsafe.Sizeof(header{}))
+	align       = int(unsafe.Alignof(header{}))
 	minSlabSize = 256
 	maxSlabSize = 128 << 10
 	// spareSlabs is how many sparse slabs wait before their records are moved. Meanwhile most of
@@ -76,16 +77,18 @@ func (a *arena) classOf(n int) class {
 }
 
 // make encodes a record with the sub-revision sub.
-func (a *arena) make(f *wire.Fields, sub int64) wire.KV {
-	h := header{size: uint32(wire.SizeKV(f)), sub: uint32(sub)}
-	return wire.KV(wire.BytesString(wire.AppendKV(a.alloc(a.classOf(len(f.Value)), h), f)))
+func (a *arena) make(f *wire.Fields, sub int64) record {
+	r, space := a.alloc(a.classOf(len(f.Value)), wire.SizeKV(f), header{sub: uint32(sub)})
+	wire.AppendKV(space[:0], f)
+	return r
 }
 
 // stub is make without the value, unless that is short.
-func (a *arena) stub(f wire.Fields, sub int64) wire.KV {
-	evicted := a.dropValue(&f)
-	h := header{size: uint32(wire.SizeKV(&f)), sub: uint32(sub), evicted: evicted}
-	return wire.KV(wire.BytesString(wire.AppendKV(a.alloc(fixed, h), &f)))
+func (a *arena) stub(f wire.Fields, sub int64) record {
+	h := header{sub: uint32(sub), evicted: a.dropValue(&f)}
+	r, space := a.alloc(fixed, wire.SizeKV(&f), h)
+	wire.AppendKV(space[:0], &f)
+	return r
 }
 
 // dropValue removes a value that can be evicted, and returns its size.
@@ -97,64 +100,74 @@ func (a *arena) dropValue(f *wire.Fields) (evicted uint32) {
 }
 
 // copy copies an encoded record into the arena.
-func (a *arena) copy(kv wire.KV, c class, h header) wire.KV {
-	h.size = uint32(len(kv))
-	return wire.KV(wire.BytesString(append(a.alloc(c, h), kv...)))
+func (a *arena) copy(kv wire.KV, c class, h header) record {
+	r, space := a.alloc(c, len(kv), h)
+	copy(space, kv)
+	return r
 }
 
 // moved returns a copy of a record of the arena.
-func (a *arena) moved(kv wire.KV) wire.KV {
-	h := headerOf(kv)
-	return a.copy(kv, a.slabs[h.slab].class, *h)
+func (a *arena) moved(r record) record {
+	return a.copy(r.kv, a.slabs[r.ref.slab].class, *headerOf(r.kv))
 }
 
-func footprint(n int) int { return headerSize + (n+3)&^3 }
+func footprint(n int) int { return headerSize + (n+align-1)&^(align-1) }
 
-// alloc returns an empty slice with space for h.size bytes. That must not be 0: the address of a
-// slice without capacity is undefined, and so its header could not be found.
-func (a *arena) alloc(c class, h header) []byte {
-	n := int(h.size)
-	need := footprint(n)
-	h.slab = a.cur[c]
-	switch old := h.slab; {
-	case need >= max(a.slabSize/8, minSlabSize): // a large record gets a slab of its own
-		h.slab = a.open(c, need)
+// alloc returns a record of n bytes, which the caller must write to space. n must not be 0: the
+// address of an empty string is undefined, and so its header could not be found.
+func (a *arena) alloc(c class, n int, h header) (r record, space []byte) {
+	id, need := a.cur[c], footprint(n)
+	switch old := id; {
+	case a.large(n):
+		id = a.open(c, headerSize+n)
 	case a.slabs[old].used+need > len(a.slabs[old].buf):
-		h.slab = a.open(c, a.slabSize)
-		if a.cur[c] = h.slab; old != 0 {
+		id = a.open(c, a.slabSize)
+		if a.cur[c] = id; old != 0 {
 			a.look(old)
 		}
 	}
-	s := &a.slabs[h.slab]
+	s := &a.slabs[id]
+	h.size = int32(n)
 	*(*header)(unsafe.Pointer(&s.buf[s.used])) = h
-	at := s.used + headerSize
+	r = a.recordAt(id, s.used, n)
 	s.used += need
 	s.live += need
-	return s.buf[at : at : at+n]
+	return r, r.kv.Bytes()
+}
+
+// large reports whether a record of n bytes gets a slab of its own.
+func (a *arena) large(n int) bool { return footprint(n) >= max(a.slabSize/8, minSlabSize) }
+
+// recordAt returns the record of n bytes whose header is at a position of a slab.
+func (a *arena) recordAt(slab uint32, at, n int) record {
+	r := ref{slab: slab}
+	if !a.large(n) {
+		r.at, r.size = uint16(at/align), uint16(n)
+	}
+	return a.dir.record(r)
 }
 
 func (a *arena) open(c class, size int) uint32 {
-	s := slab{buf: make([]byte, size), class: c}
-	a.bytes[c] += int64(size)
+	id := uint32(len(a.slabs))
 	if k := len(a.free); k > 0 {
-		id := a.free[k-1]
-		a.free, a.slabs[id] = a.free[:k-1], s
-		return id
+		id, a.free = a.free[k-1], a.free[:k-1]
+	} else {
+		a.slabs = append(a.slabs, slab{})
 	}
-	a.slabs = append(a.slabs, s)
-	return uint32(len(a.slabs) - 1)
+	a.slabs[id] = slab{buf: make([]byte, size), class: c}
+	a.bytes[c] += int64(size)
+	a.dir.set(id, a.slabs[id].buf)
+	return id
 }
 
 // release marks a record as dead. The index must no longer refer to it.
-func (a *arena) release(kv wire.KV) {
-	h := headerOf(kv)
-	id := h.slab
-	h.slab = 0
-	a.slabs[id].live -= footprint(len(kv))
-	a.look(id)
+func (a *arena) release(r record) {
+	headerOf(r.kv).size *= -1
+	a.slabs[r.ref.slab].live -= footprint(len(r.kv))
+	a.look(r.ref.slab)
 }
 
-func released(kv wire.KV) bool { return headerOf(kv).slab == 0 }
+func released(kv wire.KV) bool { return headerOf(kv).size < 0 }
 
 // headerOf returns the header of a record of the arena.
 func headerOf(kv wire.KV) *header {
@@ -162,9 +175,11 @@ func headerOf(kv wire.KV) *header {
 }
 
 // withHeader copies a record from elsewhere, so that it may stand among records of the arena.
-func withHeader(kv wire.KV) wire.KV {
+func withHeader(kv wire.KV, sub int64) wire.KV {
 	b := append(make([]byte, headerSize, footprint(len(kv))), kv...)
-	return wire.KV(wire.BytesString(b[headerSize:]))
+	kv = wire.KV(wire.BytesString(b[headerSize:]))
+	headerOf(kv).sub = uint32(sub)
+	return kv
 }
 
 // subOf returns the sub-revision of a record of the arena.
@@ -181,6 +196,7 @@ func (a *arena) look(id uint32) {
 	case s.live == 0:
 		a.bytes[s.class] -= int64(len(s.buf))
 		a.freed += int64(len(s.buf))
+		a.dir.set(id, nil)
 		if *s = (slab{queued: s.queued}); !s.queued {
 			a.free = append(a.free, id)
 		}
@@ -192,21 +208,21 @@ func (a *arena) look(id uint32) {
 
 // visit calls fn for the record at a position of a slab, if it is live. It returns the position of
 // the next record.
-func visit(buf []byte, at int, fn func(wire.KV)) (next int) {
-	size := int(binary.NativeEndian.Uint32(buf[at+4:]))
-	if kv := wire.KV(wire.BytesString(buf[at+headerSize:][:size])); !released(kv) {
-		fn(kv)
+func (a *arena) visit(slab uint32, at int, fn func(record)) (next int) {
+	size := int(int32(binary.NativeEndian.Uint32(a.slabs[slab].buf[at:])))
+	if size > 0 {
+		fn(a.recordAt(slab, at, size))
 	}
-	return at + footprint(size)
+	return at + footprint(max(size, -size))
 }
 
 // evacuate examines up to n records in slabs with mostly dead records. It calls move for each live
 // one, which must release it.
-func (a *arena) evacuate(n int, move func(wire.KV)) {
+func (a *arena) evacuate(n int, move func(record)) {
 	for ; n > 0 && len(a.sparse) > spareSlabs*a.slabSize/maxSlabSize; n-- {
 		id := a.sparse[0]
 		if a.slabs[id].live > 0 {
-			a.at = visit(a.slabs[id].buf, a.at, move)
+			a.at = a.visit(id, a.at, move)
 			continue
 		}
 		a.sparse, a.at = a.sparse[1:], 0
@@ -220,16 +236,15 @@ func (a *arena) evacuate(n int, move func(wire.KV)) {
 //
 // The hand goes round all slabs. A new slab takes the number that was freed last, so it lies behind
 // the hand and stays for a whole round.
-func (a *arena) evict(move func(wire.KV)) {
+func (a *arena) evict(move func(record)) {
 	for {
 		if a.hand = (a.hand + 1) % uint32(len(a.slabs)); a.slabs[a.hand].class == evictable {
 			break
 		}
 	}
-	s := a.slabs[a.hand]
 	a.evicting = true
-	for at := 0; at < s.used; {
-		at = visit(s.buf, at, move)
+	for at := 0; at < a.slabs[a.hand].used; {
+		at = a.visit(a.hand, at, move)
 	}
 	if a.evicting = false; a.cur[evictable] == a.hand {
 		a.cur[evictable] = 0
@@ -237,11 +252,14 @@ func (a *arena) evict(move func(wire.KV)) {
 	a.look(a.hand)
 }
 
-// adopt takes over the slabs of another arena. Their records are of no use until the caller has
-// called other.renumber with the result.
+// adopt takes over the slabs of another arena. The caller must add shift to the slab number in each
+// ref of that arena.
 func (a *arena) adopt(other *arena) (shift uint32) {
 	shift = uint32(len(a.slabs) - 1)
-	a.slabs = append(a.slabs, other.slabs[1:]...)
+	for _, s := range other.slabs[1:] {
+		a.dir.set(uint32(len(a.slabs)), s.buf)
+		a.slabs = append(a.slabs, s)
+	}
 	for _, id := range other.free {
 		a.free = append(a.free, id+shift)
 	}
@@ -254,15 +272,6 @@ func (a *arena) adopt(other *arena) (shift uint32) {
 		}
 	}
 	return shift
-}
-
-// renumber adds shift to the slab number in each header.
-func (a *arena) renumber(shift uint32) {
-	for _, s := range a.slabs {
-		for at := 0; at < s.used && shift > 0; {
-			at = visit(s.buf, at, func(kv wire.KV) { headerOf(kv).slab += shift })
-		}
-	}
 }
 
 // sameRecord reports whether two records are the same string in memory.

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"testing"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -86,4 +87,27 @@ func BenchmarkBytes(b *testing.B) {
 		v.Bytes(r)
 		v.Count(r)
 	}
+}
+
+// BenchmarkCollect measures one run of the garbage collector over a large index, whose keys were
+// written in random order.
+func BenchmarkCollect(b *testing.B) {
+	const n = 5_000_000
+	s, _ := filled(b, 1)
+	var key []byte
+	for i := range uint64(n) {
+		key = fmt.Appendf(key[:0], "q%016x", i*0x9e3779b97f4a7c15)
+		s.Put(nowhere{}, key, nil, 0)
+		s.End()
+		if s.TakeChanges(); i%1000 == 0 {
+			s.View()
+		}
+	}
+	for b.Loop() {
+		runtime.GC()
+	}
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	b.ReportMetric(float64(m.HeapAlloc)/n, "B/key")
+	runtime.KeepAlive(s)
 }

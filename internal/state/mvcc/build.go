@@ -17,9 +17,10 @@ const builtFill = maxLeaf - 2
 type part struct {
 	section
 	epoch    uint64
-	records  arena     // of the keys from the saved index
-	replaced []wire.KV // records of the runs that the store has to release
-	level    []*node   // the highest nodes so far
+	records  arena    // of the keys from the saved index
+	shift    uint32   // what the store has added to the numbers of its slabs
+	replaced []record // records of the runs that the store has to release
+	level    []*node  // the highest nodes so far
 	stored   int64
 	ages     ages
 	leased   []Entry
@@ -39,26 +40,29 @@ func (s *Store) build(saved savedIndex, runs []run) (*part, error) {
 		p := &parts[i]
 		*p = empty
 		p.section, p.records = sections[i], newArena(s.opts.Memory)
-		if p.err = p.fill(s, saved, within(runs, p.keys)); len(parts) > 1 {
-			p.rise()
-		}
+		p.err = p.fill(s, saved, within(runs, p.keys))
 	})
-	all := empty
-	shifts := make([]uint32, len(parts))
 	for i := range parts {
 		p := &parts[i]
 		if p.err != nil {
 			return nil, p.err
 		}
-		shifts[i] = s.records.adopt(&p.records)
-		all.add(p)
+		p.shift = s.records.adopt(&p.records)
 	}
-	s.opts.Parallel(len(parts), func(i int) { parts[i].records.renumber(shifts[i]) })
-	for _, kv := range all.replaced {
-		s.records.release(kv)
+	s.opts.Parallel(len(parts), func(i int) {
+		if parts[i].renumber(); len(parts) > 1 {
+			parts[i].rise(s.index.dir())
+		}
+	})
+	all := empty
+	for i := range parts {
+		all.add(&parts[i])
+	}
+	for _, r := range all.replaced {
+		s.records.release(r)
 	}
 	for len(all.level) > 1 {
-		all.rise()
+		all.rise(s.index.dir())
 	}
 	if len(all.level) == 1 {
 		s.index.root = all.level[0]
@@ -79,7 +83,7 @@ func (p *part) add(next *part) {
 
 // fill makes the leaves. It merges the section of the saved index and the runs.
 func (p *part) fill(s *Store, saved savedIndex, runs []run) error {
-	later := newMerger(func(kv wire.KV) { p.replaced = append(p.replaced, kv) }, runs)
+	later := newMerger(func(r record) { p.replaced = append(p.replaced, r) }, runs)
 	emit := func(it item) {
 		f := it.kv.Fields()
 		p.emit(it, &f)
@@ -91,10 +95,11 @@ func (p *part) fill(s *Store, saved savedIndex, runs []run) error {
 		switch {
 		case later.more() && later.key() == f.Key:
 			emit(join(it, saved.rev, later.next()))
-			p.records.release(it.kv)
+			p.records.release(it.record)
 		case f.ModRevision > saved.rev || it.hist != nil && it.hist.rev.Main > saved.rev:
 			return false // its record is missing
 		default:
+			it.ref.slab |= ofPart
 			p.emit(it, f)
 		}
 		return true
@@ -105,14 +110,27 @@ func (p *part) fill(s *Store, saved savedIndex, runs []run) error {
 	return err
 }
 
+// ofPart is a bit in the slab number of a ref: the record is in the arena of the part.
+const ofPart = 1 << 31
+
+// renumber changes the refs in the leaves after the store has adopted the arena of the part.
+func (p *part) renumber() {
+	for _, leaf := range p.level {
+		for i := range leaf.used {
+			if r := &leaf.refs[i]; r.slab&ofPart != 0 {
+				r.slab += p.shift - ofPart
+			}
+		}
+	}
+}
+
 // emit adds the item of the next key. f has the fields of its record.
 func (p *part) emit(it item, f *wire.Fields) {
-	if n := len(p.level); n == 0 || len(p.level[n-1].items) == builtFill {
-		p.level = append(p.level, &node{epoch: p.epoch, items: make([]item, 0, builtFill)})
+	if n := len(p.level); n == 0 || p.level[n-1].used == builtFill {
+		p.level = append(p.level, newLeaf(p.epoch))
 	}
 	leaf := p.level[len(p.level)-1]
-	leaf.tags[len(leaf.items)] = tagOf(f.Key)
-	leaf.items = append(leaf.items, it)
+	leaf.push(tagOf(f.Key), it.ref, it.hist)
 	if p.stored++; it.hist != nil {
 		p.stored += int64(len(it.hist.older))
 	}
@@ -130,27 +148,22 @@ func (p *part) emit(it item, f *wire.Fields) {
 }
 
 // rise makes the next level of inner nodes.
-func (p *part) rise() {
+func (p *part) rise(d directory) {
 	var above []*node
 	var keys []string
 	for children := range slices.Chunk(p.level, builtFill) {
-		n := &node{epoch: p.epoch, children: append(make([]*node, 0, maxInner+1), children...)}
 		keys = keys[:0]
-		for i, c := range children {
-			n.add(c.weight)
-			if i > 0 {
-				keys = append(keys, strings.Clone(c.firstKey()))
-			}
+		for _, c := range children[1:] {
+			keys = append(keys, strings.Clone(c.firstKey(d)))
 		}
-		n.separators = newSeparators(keys)
-		above = append(above, n)
+		above = append(above, newInner(p.epoch, newSeparators(keys), children...).sum())
 	}
 	p.level = above
 }
 
-func (n *node) firstKey() string {
+func (n *node) firstKey(d directory) string {
 	for !n.leaf() {
 		n = n.children[0]
 	}
-	return n.items[0].kv.Key()
+	return n.key(d, 0)
 }

@@ -119,7 +119,7 @@ func (s *Store) changedKeys(c *compaction, n int) (keys []string, more bool, err
 // oldKeys returns up to n keys of the index that have obsolete records.
 func (s *Store) oldKeys(c *compaction, n int) (keys []string, more bool) {
 	passed := 0
-	s.index.root.ascend(wire.Range{Lo: c.key}, false, func(it *item) bool {
+	s.index.peek().ascend(wire.Range{Lo: c.key}, false, func(it item) bool {
 		if len(keys) == n || passed == n*itemsPerRecord {
 			c.key, more = strings.Clone(it.kv.Key()), true
 			return false
@@ -136,7 +136,7 @@ func (s *Store) oldKeys(c *compaction, n int) (keys []string, more bool) {
 // superfluous returns how many of the key's older records a compaction at rev removes, counted from
 // the oldest, and whether the newest record stays. The compaction keeps the newest record at or
 // below rev and all later ones. It also removes that record if it is a tombstone from before rev.
-func (it *item) superfluous(rev int64) (n int, keepNewest bool) {
+func (it item) superfluous(rev int64) (n int, keepNewest bool) {
 	if it.hist == nil {
 		return 0, true
 	}
@@ -159,7 +159,7 @@ func (s *Store) trim(b engine.Batch, key string, rev int64) (removed int) {
 	if s.Sweeping() {
 		s.index.ownLeaf(key) // below a mark, get returns a tombstone that is not in the arena
 	}
-	it, ok := s.index.root.get(key)
+	it, ok := s.index.peek().get(key)
 	if !ok {
 		return 0
 	}
@@ -175,10 +175,10 @@ func (s *Store) trim(b engine.Batch, key string, rev int64) (removed int) {
 	if !keepNewest {
 		s.drop(b, newest)
 		s.index.remove(key)
-		s.records.release(it.kv)
+		s.records.release(it.record)
 		return removed + 1
 	}
-	next := item{kv: it.kv}
+	next := item{record: it.record}
 	if n < len(older) || newest.tombstone {
 		next.hist = &history{rev: it.hist.rev, older: older[n:]}
 	}

@@ -30,7 +30,7 @@ func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int, leased func(
 	}
 	next := first
 	s.index.marked += keys
-	s.index.root = s.index.markRange(before, wire.Range{}, r, &next)
+	s.index.root = s.index.markRange(before.node, wire.Range{}, r, &next)
 	s.sub = next.Sub
 	s.unswept = append(s.unswept, r)
 
@@ -49,7 +49,7 @@ func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int, leased func(
 }
 
 // deletions returns the changes that delete the live keys of r. n must be frozen.
-func (n *node) deletions(r wire.Range, first wire.Rev) iter.Seq[wire.Change] {
+func (n subtree) deletions(r wire.Range, first wire.Rev) iter.Seq[wire.Change] {
 	return func(yield func(wire.Change) bool) {
 		next := first
 		View{root: n}.Each(r, func(e Entry) bool {
@@ -62,18 +62,18 @@ func (n *node) deletions(r wire.Range, first wire.Rev) iter.Seq[wire.Change] {
 }
 
 // eachLeased calls fn for the live keys of r that have a lease.
-func (n *node) eachLeased(r wire.Range, fn func(Entry)) {
+func (n subtree) eachLeased(r wire.Range, fn func(Entry)) {
 	if n.leased == 0 {
 		return
 	}
-	for _, it := range n.items {
-		if it.kv.LeaseID() != 0 && r.Contains(it.kv.Key()) {
+	for i := range n.used {
+		if it := n.at(i); it.kv.LeaseID() != 0 && r.Contains(it.kv.Key()) {
 			fn(Entry(it.kv))
 		}
 	}
-	for i, c := range n.children {
+	for i := range n.children {
 		if n.boundsOf(i, wire.Range{}).Overlaps(r) {
-			c.eachLeased(r, fn)
+			n.below(i).eachLeased(r, fn)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func (t *tree) markRange(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 	case n.live == 0 || !bounds.Overlaps(r):
 		return n
 	case bounds.Intersect(r) == bounds:
-		marked := &node{mark: &mark{n, *next}}
+		marked := &node{items: &noItems, mark: &mark{n, *next}}
 		next.Sub += int64(n.live)
 		return marked
 	}
@@ -107,9 +107,9 @@ func (t *tree) markRange(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 func (t *tree) markBelow(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 	n = n.copy(t.epoch)
 	n.weight = weight{}
-	for i := range n.items {
-		if it := &n.items[i]; r.Contains(it.kv.Key()) && it.live() {
-			*it = t.deleted(*it, *next)
+	for i := range n.used {
+		if it := n.item(t.dir(), i); r.Contains(it.kv.Key()) && it.live() {
+			n.set(i, t.deleted(it, *next))
 			next.Sub++
 			t.marked--
 		} else {
@@ -125,11 +125,7 @@ func (t *tree) markBelow(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 
 // deleted returns a live item after the deletion of its key.
 func (t *tree) deleted(it item, rev wire.Rev) item {
-	if !t.borrowed {
-		t.records.release(it.kv)
-	} else if h := it.hist; h != nil { // only the writer may append in place
-		it.hist = &history{h.rev, slices.Clip(h.older)}
-	}
+	t.records.release(it.record)
 	return it.successor(t.records.make(&wire.Fields{Key: it.kv.Key()}, rev.Sub), rev)
 }
 
@@ -139,21 +135,43 @@ func (t *tree) unmark(m *mark) *node {
 	return t.markBelow(m.was, wire.Range{}, wire.Range{}, &next)
 }
 
-// reader returns a tree with which a reader makes tombstones. It changes nothing that others use.
-func reader() *tree {
-	records := newArena(0)
-	return &tree{records: &records, borrowed: true}
+// asDeleted is tree.deleted for a reader. It changes nothing that others use, and its tombstone is
+// in no arena.
+func (it item) asDeleted(rev wire.Rev) item {
+	if h := it.hist; h != nil { // only the writer may append in place
+		it.hist = &history{h.rev, slices.Clip(h.older)}
+	}
+	return it.successor(record{kv: withHeader(wire.Tombstone(it.kv.Key()), rev.Sub)}, rev)
 }
 
-// get is node.get below a mark.
-func (m *mark) get(key string) (item, bool) {
-	it, ok := m.was.get(key)
+// beforeMark returns the subtree that a mark has replaced, and the revision of the first tombstone
+// from a key on.
+func (n subtree) beforeMark(key string) (subtree, wire.Rev) {
+	was, rev := subtree{n.mark.was, n.dir}, n.mark.first
+	rev.Sub += int64(was.rank(key))
+	return was, rev
+}
+
+// getMarked is get for a mark.
+func (n subtree) getMarked(key string) (item, bool) {
+	was, rev := n.beforeMark(key)
+	it, ok := was.get(key)
 	if ok && it.live() {
-		rev := m.first
-		rev.Sub += int64(m.was.rank(key))
-		it = reader().deleted(it, rev)
+		it = it.asDeleted(rev)
 	}
 	return it, ok
+}
+
+// ascendMark is ascend for a mark, with its deleted keys.
+func (n subtree) ascendMark(r wire.Range, fn func(item) bool) bool {
+	was, next := n.beforeMark(r.Lo)
+	return was.ascend(r, false, func(it item) bool {
+		if it.live() {
+			it = it.asDeleted(next)
+			next.Sub++
+		}
+		return fn(it)
+	})
 }
 
 // Sweeping reports whether Sweep has something to do.

@@ -57,7 +57,7 @@ func (v View) Load(e Entry) (wire.KV, error) {
 func versionOf(kv wire.KV) version { return version{main: kv.ModRevision(), sub: int32(subOf(kv))} }
 
 // record returns a version of a key: from memory if it is there, else from the engine.
-func (v View) record(it *item, ver version) (wire.KV, error) {
+func (v View) record(it item, ver version) (wire.KV, error) {
 	switch {
 	case ver == it.newest() && evictedOf(it.kv) == 0:
 		return it.kv, nil

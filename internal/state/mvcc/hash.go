@@ -60,7 +60,7 @@ func (v View) keeps(key string, r wire.Rev, rev int64) bool {
 // different hashes then.
 func (v View) AnyAt(rev int64) bool {
 	found := false
-	v.root.ascend(wire.Range{}, false, func(it *item) bool {
+	v.root.ascend(wire.Range{}, false, func(it item) bool {
 		ver, ok := it.at(rev)
 		found = ok && !ver.tombstone
 		return !found

@@ -109,7 +109,7 @@ func (h *historyPage) add(c wire.Change) (err error) {
 
 type keyVersion struct {
 	version
-	of *item
+	of item
 }
 
 // versionsOf returns the versions of all keys in a range with few keys. It may leave out those
@@ -119,7 +119,7 @@ func (v View) versionsOf(r wire.Range, from, to int64, maxRevs int) (out []keyVe
 		return nil, false
 	}
 	seen := 0
-	v.root.ascend(r, false, func(it *item) bool {
+	v.root.ascend(r, false, func(it item) bool {
 		seen++
 		if it.hist != nil {
 			older := it.hist.older

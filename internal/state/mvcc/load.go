@@ -162,17 +162,17 @@ func (l *loader) item(records []place) item {
 	last := len(records) - 1
 	newest := &l.chunk[records[last].n]
 	rev := newest.rev()
-	kv := l.store.records.copy(l.record(records[last].n), newest.class,
+	r := l.store.records.copy(l.record(records[last].n), newest.class,
 		header{sub: uint32(rev.Sub), evicted: newest.evicted})
-	l.unmerged += len(kv)
+	l.unmerged += len(r.kv)
 	if last == 0 {
-		return new(item).successor(kv, rev)
+		return item{}.successor(r, rev)
 	}
 	h := &history{rev: rev, older: make([]version, last)}
 	for i := range h.older {
 		h.older[i] = l.chunk[records[i].n].version
 	}
-	return item{kv, h}
+	return item{r, h}
 }
 
 // merge makes one run of all runs, which frees the records that are replaced.

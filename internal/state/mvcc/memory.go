@@ -15,13 +15,16 @@ type Memory struct {
 	freed  int64 // since the store was opened
 }
 
-// indexPerRecord estimates the bytes of nodes and histories for each record in the engine.
-const indexPerRecord = 40
+// Estimates of the bytes in nodes and histories.
+const (
+	indexPerKey    = 24 // for each live key
+	indexPerRecord = 40 // for each other record in the engine
+)
 
 func (s *Store) memory() Memory {
-	a := &s.records
-	records := s.stored - int64(s.index.marked)
-	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + records*indexPerRecord,
+	a, keys := &s.records, int64(s.index.root.live)
+	nodes := keys*indexPerKey + (s.stored-int64(s.index.marked)-keys)*indexPerRecord
+	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + nodes,
 		Values: a.bytes[evictable], freed: a.freed}
 }
 
@@ -47,21 +50,21 @@ func (v View) Outdated(newer View) bool {
 // changes must be committed to the engine.
 func (s *Store) FreeMemory(n int) {
 	a := &s.records
-	a.evacuate(n, func(kv wire.KV) { s.replace(kv, a.moved(kv)) })
+	a.evacuate(n, func(r record) { s.replace(r, a.moved(r)) })
 	for s.memory().room() < 0 {
-		a.evict(func(kv wire.KV) { s.replace(kv, a.stub(kv.Fields(), subOf(kv))) })
+		a.evict(func(r record) { s.replace(r, a.stub(r.kv.Fields(), subOf(r.kv))) })
 	}
 }
 
 // replace lets the index refer to another form of the same record.
-func (s *Store) replace(old, kv wire.KV) {
-	s.index.update(kv.Key(), func(it item) (item, weight) {
+func (s *Store) replace(old, next record) {
+	s.index.update(next.kv.Key(), func(it item) (item, weight) {
 		switch {
-		case sameRecord(it.kv, old):
-			it.kv = kv
+		case sameRecord(it.kv, old.kv):
+			it.record = next
 			s.records.release(old)
-		case released(old): // it was below a mark, which update has removed
-			s.records.release(kv)
+		case released(old.kv): // it was below a mark, which update has removed
+			s.records.release(next)
 		default:
 			panic("mvcc: a record that the index does not refer to was not released")
 		}
@@ -116,8 +119,8 @@ func (s *Store) Warm(n int) error {
 		if err != nil || deleted || kv.Check() != nil {
 			return true
 		}
-		if it, ok := s.index.root.get(kv.Key()); ok && evictedOf(it.kv) > 0 && it.rev() == rev {
-			s.replace(it.kv, s.records.copy(kv, evictable, header{sub: uint32(rev.Sub)}))
+		if it, ok := s.index.peek().get(kv.Key()); ok && evictedOf(it.kv) > 0 && it.rev() == rev {
+			s.replace(it.record, s.records.copy(kv, evictable, header{sub: uint32(rev.Sub)}))
 		}
 		return s.memory().room() > 0
 	})

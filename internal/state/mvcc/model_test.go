@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"unsafe"
 
 	"github.com/stretchr/testify/require"
 
@@ -350,20 +349,17 @@ func (p *pair) checkArena() {
 	}
 	want := map[uint32]int{}
 	a := &p.store.records
-	p.store.index.root.ascend(wire.Range{}, false, func(it *item) bool {
-		for id := range a.slabs {
-			if b := a.slabs[id].buf; len(b) > 0 &&
-				uintptr(unsafe.Pointer(unsafe.StringData(string(it.kv)))) >= uintptr(
-					unsafe.Pointer(&b[0])) &&
-				uintptr(unsafe.Pointer(unsafe.StringData(string(it.kv)))) < uintptr(
-					unsafe.Pointer(&b[0]))+uintptr(len(b)) {
-				want[uint32(id)] += footprint(len(it.kv))
-			}
-		}
+	p.store.index.peek().ascend(wire.Range{}, false, func(it item) bool {
+		require.False(p.t, released(it.kv))
+		want[it.ref.slab] += footprint(len(it.kv))
 		return true
 	})
 	for id := range a.slabs {
 		require.Equal(p.t, want[uint32(id)], a.slabs[id].live, "slab %d", id)
+		if id > 0 {
+			listed := a.dir.directory[id/slabsPerPage].slabs[id%slabsPerPage]
+			require.Len(p.t, listed, len(a.slabs[id].buf), "slab %d in the directory", id)
+		}
 	}
 }
 
@@ -579,10 +575,8 @@ func TestTreeCountsAndOrder(t *testing.T) {
 		k := fmt.Sprintf("%05d", rng.IntN(8000))
 		switch {
 		case alive[k]:
-			tr.updateLive(wire.One(k), func(it *item) bool {
-				*it = it.successor(records.make(&wire.Fields{Key: k}, 0),
-					wire.Rev{Main: int64(i + 2)})
-				return true
+			tr.deleteLive(wire.One(k), func(it item) item {
+				return tr.deleted(it, wire.Rev{Main: int64(i + 2)})
 			})
 			delete(alive, k)
 			dead[k] = true
@@ -617,21 +611,21 @@ func TestTreeCountsAndOrder(t *testing.T) {
 		lo, _ := slices.BinarySearch(keys, r.Lo)
 		hi, _ := slices.BinarySearch(keys, r.Hi)
 		want := keys[lo:max(lo, hi)]
-		require.Equal(t, len(want), tr.root.count(r))
+		require.Equal(t, len(want), tr.peek().count(r))
 		bytes := int64(0)
 		for _, k := range want {
 			bytes += sizes[k]
 		}
-		require.Equal(t, bytes, tr.root.bytesIn(r))
+		require.Equal(t, bytes, tr.peek().bytesIn(r))
 		var up, down []string
 		if !r.Empty() {
-			tr.root.ascend(r, true, func(it *item) bool {
+			tr.peek().ascend(r, true, func(it item) bool {
 				if it.live() {
 					up = append(up, it.kv.Key())
 				}
 				return true
 			})
-			tr.root.descend(r, func(it *item) bool {
+			tr.peek().descend(r, func(it item) bool {
 				if it.live() {
 					down = append(down, it.kv.Key())
 				}
@@ -702,8 +696,8 @@ func TestLoadedIndexIsTheWrittenOne(t *testing.T) {
 	written.End()
 	require.NoError(t, eng.Commit(b))
 	dump := func(s *Store) (lines []string) {
-		root := s.index.root
-		root.ascend(wire.Range{}, false, func(it *item) bool {
+		root := s.index.peek()
+		root.ascend(wire.Range{}, false, func(it item) bool {
 			var older []version
 			if it.hist != nil {
 				older = it.hist.older

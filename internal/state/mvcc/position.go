@@ -33,7 +33,7 @@ func bytesOf(w weight) int64 { return w.bytes }
 
 // seek returns the first live entry for which the sum of all weights up to it is above at, or ""
 // if there is none.
-func (n *node) seek(at int64, of func(weight) int64) Entry {
+func (n subtree) seek(at int64, of func(weight) int64) Entry {
 	if at >= of(n.weight) {
 		return ""
 	}
@@ -41,16 +41,16 @@ func (n *node) seek(at int64, of func(weight) int64) Entry {
 		for _, c := range n.children {
 			w := of(c.weight)
 			if at < w {
-				n = c
+				n.node = c
 				break
 			}
 			at -= w
 		}
 	}
-	for i := range n.items {
-		w := of(n.items[i].weight())
+	for i := range n.used {
+		w := of(n.at(i).weight())
 		if at < w {
-			return Entry(n.items[i].kv)
+			return Entry(n.at(i).kv)
 		}
 		at -= w
 	}
@@ -60,7 +60,7 @@ func (n *node) seek(at int64, of func(weight) int64) Entry {
 // EachBack calls fn for the live entries of r in descending order, until fn returns false.
 func (v View) EachBack(r wire.Range, fn func(Entry) bool) {
 	if !r.Empty() {
-		v.root.descend(r, func(it *item) bool { return !it.live() || fn(Entry(it.kv)) })
+		v.root.descend(r, func(it item) bool { return !it.live() || fn(Entry(it.kv)) })
 	}
 }
 
@@ -93,7 +93,7 @@ func (v View) Versions(key string, before int64, n int) (out []Version, more boo
 		if len(out) == n {
 			return out, true, nil
 		}
-		kv, err := v.record(&it, ver)
+		kv, err := v.record(it, ver)
 		if err == wire.ErrCompacted {
 			break
 		} else if err != nil {

@@ -39,11 +39,11 @@ func within(runs []run, r wire.Range) (parts []run) {
 // merger returns one item for each key of some runs, in ascending order. It releases the records
 // that a later run replaces.
 type merger struct {
-	release func(wire.KV)
+	release func(record)
 	heap    []run
 }
 
-func newMerger(release func(wire.KV), runs []run) *merger {
+func newMerger(release func(record), runs []run) *merger {
 	for i := len(runs)/2 - 1; i >= 0; i-- {
 		siftDown(runs, i)
 	}
@@ -57,7 +57,7 @@ func (m *merger) next() item {
 	key := m.key()
 	it := m.pop()
 	for m.more() && m.key() == key {
-		old := it.kv
+		old := it.record
 		it = join(it, math.MaxInt64, m.pop())
 		m.release(old)
 	}
@@ -78,7 +78,7 @@ func (m *merger) pop() item {
 
 // join returns an item with the versions of old up to revision rev, and all versions of later.
 func join(old item, rev int64, later item) item {
-	it := old.successor(later.kv, later.rev())
+	it := old.successor(later.record, later.rev())
 	h := it.hist
 	for n := len(h.older); n > 0 && h.older[n-1].main > rev; n-- {
 		h.older = h.older[:n-1]

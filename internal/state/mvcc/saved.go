@@ -64,7 +64,7 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 	}
 	w := s.saving
 	w.buf = w.buf[:0]
-	done = s.index.root.ascend(wire.Range{Lo: w.next}, false, func(it *item) bool {
+	done = s.index.peek().ascend(wire.Range{Lo: w.next}, false, func(it item) bool {
 		if len(w.buf) >= n*savedPerKey {
 			w.next = strings.Clone(it.kv.Key())
 			return false
@@ -86,7 +86,7 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 // savedPerKey is the size of a short key in a chunk.
 const savedPerKey = 32
 
-func (s *Store) appendItem(b []byte, it *item) []byte {
+func (s *Store) appendItem(b []byte, it item) []byte {
 	f := it.kv.Fields()
 	evicted := cmp.Or(uint32(evictedOf(it.kv)), s.records.dropValue(&f))
 	b = wire.AppendKV(binary.AppendUvarint(b, uint64(wire.SizeKV(&f))), &f)
@@ -215,7 +215,7 @@ func (r *chunkReader) item() (it item) {
 	kv := wire.KV(wire.BytesString(r.rest[:size]))
 	r.rest = r.rest[size:]
 	h := header{evicted: uint32(r.number(math.MaxInt32)), sub: uint32(r.number(math.MaxInt32))}
-	it.kv = r.records.copy(kv, fixed, h)
+	it.record = r.records.copy(kv, fixed, h)
 	before := r.fields.Key
 	if it.kv.Parse(&r.fields) != nil || r.fields.Key <= before {
 		r.bad = true

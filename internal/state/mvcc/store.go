@@ -118,13 +118,13 @@ func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev Entry)
 			delta.sub(weigh(len(key), o.ValueSize, o.LeaseID))
 		}
 		if f.CreateRevision != c.Rev.Main {
-			s.setPrev(&c, &old)
+			s.setPrev(&c, old)
 		}
-		c.KV = s.records.make(&f, c.Rev.Sub)
-		if old.kv != "" {
-			s.records.release(old.kv)
+		r := s.records.make(&f, c.Rev.Sub)
+		if c.KV = r.kv; old.kv != "" {
+			s.records.release(old.record)
 		}
-		return old.successor(c.KV, c.Rev), delta
+		return old.successor(r, c.Rev), delta
 	})
 	s.write(b, &c, false)
 	return prev
@@ -163,7 +163,7 @@ func asPrev(kv wire.KV) (prev wire.KV, evicted int) {
 
 // setPrev gives a change the record that a live key had before the transaction. Watchers get it as
 // the previous record, also if the transaction changes the key twice.
-func (s *Store) setPrev(c *wire.Change, it *item) {
+func (s *Store) setPrev(c *wire.Change, it item) {
 	if it.kv.ModRevision() < c.Rev.Main {
 		c.Prev, c.PrevEvicted = asPrev(it.kv)
 		return
@@ -180,7 +180,7 @@ func (s *Store) setPrev(c *wire.Change, it *item) {
 // Delete deletes the live keys of r in the open transaction, in ascending order. It calls leased,
 // unless it is nil, with each deleted entry that has a lease.
 func (s *Store) Delete(b engine.Batch, r wire.Range, leased func(Entry)) (deleted int64) {
-	n := s.index.root.count(r)
+	n := s.index.peek().count(r)
 	if n == 0 {
 		return 0
 	}
@@ -189,16 +189,16 @@ func (s *Store) Delete(b engine.Batch, r wire.Range, leased func(Entry)) (delete
 		return int64(n)
 	}
 	s.changes = slices.Grow(s.changes, n)
-	s.index.updateLive(r, func(it *item) bool {
+	s.index.deleteLive(r, func(it item) item {
 		c, prev := wire.Change{Rev: s.nextRev()}, it.kv
 		s.setPrev(&c, it)
-		*it = s.index.deleted(*it, c.Rev)
+		it = s.index.deleted(it, c.Rev)
 		c.KV = it.kv
 		s.write(b, &c, true)
 		if leased != nil && prev.LeaseID() != 0 {
 			leased(Entry(prev))
 		}
-		return true
+		return it
 	})
 	return int64(n)
 }
@@ -221,7 +221,7 @@ func (s *Store) TakeChanges() []wire.Change {
 
 // Get returns the entry of a key, with the changes of the open transaction, or "" if the
 // key does not exist.
-func (s *Store) Get(key []byte) Entry { return live(s.index.root.get(wire.BytesString(key))) }
+func (s *Store) Get(key []byte) Entry { return live(s.index.peek().get(wire.BytesString(key))) }
 
 func live(it item, ok bool) Entry {
 	if !ok || !it.live() {
@@ -236,7 +236,7 @@ func (s *Store) Peek() View {
 	if s.sub > 0 {
 		rev++
 	}
-	return View{root: s.index.root, rev: rev, compactRev: s.compactRev, eng: s.eng}
+	return View{root: s.index.peek(), rev: rev, compactRev: s.compactRev, eng: s.eng}
 }
 
 // View returns a view of the present state. It must not be called within a transaction.

@@ -1,8 +1,6 @@
 package mvcc
 
 import (
-	"bytes"
-	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -20,10 +18,10 @@ const (
 	minFill  = 6  // a node with fewer elements is merged with a neighbour
 )
 
-// item is one key in the index. kv is its newest record, which is in the arena. A deleted key stays
-// in the index until its tombstone is compacted.
+// item is one key in the index, with its newest record. A deleted key stays in the index until its
+// tombstone is compacted.
 type item struct {
-	kv   wire.KV
+	record
 	hist *history // nil for a live key with only one record
 }
 
@@ -43,34 +41,34 @@ type version struct {
 
 func (v version) rev() wire.Rev { return wire.Rev{Main: v.main, Sub: int64(v.sub)} }
 
-func (it *item) live() bool { return !it.kv.IsTombstone() }
+func (it item) live() bool { return !it.kv.IsTombstone() }
 
-func (it *item) rev() wire.Rev {
+func (it item) rev() wire.Rev {
 	if it.hist != nil {
 		return it.hist.rev
 	}
 	return wire.Rev{Main: it.kv.ModRevision(), Sub: subOf(it.kv)}
 }
 
-func (it *item) newest() version {
+func (it item) newest() version {
 	r := it.rev()
 	return version{r.Main, int32(r.Sub), !it.live()}
 }
 
-// successor returns the item after a change of its key to kv at revision rev.
-func (it *item) successor(kv wire.KV, rev wire.Rev) item {
+// successor returns the item after a change of its key to r at revision rev.
+func (it item) successor(r record, rev wire.Rev) item {
 	if it.kv == "" {
-		if !kv.IsTombstone() {
-			return item{kv: kv} // the record and its header contain the revision
+		if !r.kv.IsTombstone() {
+			return item{record: r} // the record and its header contain the revision
 		}
-		return item{kv, &history{rev: rev}}
+		return item{r, &history{rev: rev}}
 	}
 	h := &history{rev: rev}
 	if it.hist != nil {
 		h.older = it.hist.older
 	}
 	h.older = append(h.older, it.newest())
-	return item{kv, h}
+	return item{r, h}
 }
 
 // weight is the number of live keys, and the size of these keys and their values.
@@ -95,7 +93,7 @@ func (w *weight) add(o weight) {
 
 func (w *weight) sub(o weight) { w.add(weight{-o.live, -o.bytes, -o.leased}) }
 
-func (it *item) weight() weight {
+func (it item) weight() weight {
 	if !it.live() {
 		return weight{}
 	}
@@ -106,64 +104,66 @@ func (it *item) weight() weight {
 type node struct {
 	epoch  uint64 // the tree may change the node in place if its own epoch is the same
 	weight        // sum of everything below the node
-	items  []item // only in a leaf
-	// tags has a hash of the key of each item. The keys are all over the memory, so each key that a
-	// search does not read saves a cache miss.
-	tags [maxLeaf + 1]byte
+	*items        // noItems, unless the node is a leaf
 	// separators and children are only in inner nodes. keys[i] is above all keys of children[i],
 	// and not above any key of children[i+1].
 	*separators
 	children []*node
-	mark     *mark // if it is set, all other fields are zero
+	mark     *mark // if it is set, the node looks like an empty leaf
+}
+
+// newLeaf returns an empty leaf. Its parts are one object, which saves a cache miss.
+func newLeaf(epoch uint64) *node {
+	both := &struct {
+		node  node
+		items items
+	}{}
+	both.node.epoch, both.node.items = epoch, &both.items
+	return &both.node
+}
+
+// newInner returns an inner node without a weight. Its parts are one object, too.
+func newInner(epoch uint64, s *separators, children ...*node) *node {
+	both := &struct {
+		node     node
+		children [maxInner + 1]*node
+	}{}
+	n := &both.node
+	n.epoch, n.items, n.separators = epoch, &noItems, s
+	n.children = append(both.children[:0], children...)
+	return n
 }
 
 func (n *node) leaf() bool { return n.children == nil }
 
-// find returns the position of the first item whose key is not below key, and whether it has
-// exactly this key.
-func (n *node) find(key string) (int, bool) {
-	lo, hi := 0, len(n.items)
-	for lo < hi {
-		m := int(uint(lo+hi) >> 1)
-		if n.items[m].kv.Key() < key {
-			lo = m + 1
-		} else {
-			hi = m
-		}
+// sum sets the weight of a new inner node.
+func (n *node) sum() *node {
+	for _, c := range n.children {
+		n.add(c.weight)
 	}
-	return lo, lo < len(n.items) && n.items[lo].kv.Key() == key
-}
-
-func tagOf(key string) byte { return byte(crc32.Checksum(wire.StringBytes(key), castagnoli)) }
-
-// lookup returns the position of the item with a key and its tag, or -1.
-func (n *node) lookup(key string, tag byte) int {
-	for i := 0; ; i++ {
-		skip := bytes.IndexByte(n.tags[i:len(n.items)], tag)
-		if skip < 0 {
-			return -1
-		}
-		if i += skip; n.items[i].kv.Key() == key {
-			return i
-		}
-	}
+	return n
 }
 
 // tree is the index for its writer. Only one goroutine may use it.
 type tree struct {
-	root     *node
-	epoch    uint64
-	records  *arena
-	marked   int  // deleted keys that have no tombstone yet
-	borrowed bool // the nodes and their records belong to another tree
+	root    *node
+	epoch   uint64
+	records *arena
+	marked  int // deleted keys that have no tombstone yet
 }
 
-func newTree(records *arena) tree { return tree{root: &node{epoch: 1}, epoch: 1, records: records} }
+func newTree(records *arena) tree { return tree{root: newLeaf(1), epoch: 1, records: records} }
 
-// freeze returns the present root. Later changes copy its nodes first.
-func (t *tree) freeze() *node {
+// dir returns the directory of the records. It is valid until the next write.
+func (t *tree) dir() directory { return t.records.dir.directory }
+
+// peek returns the present index. It is valid until the next write.
+func (t *tree) peek() subtree { return subtree{t.root, t.dir()} }
+
+// freeze returns the present index. Later changes copy its nodes first.
+func (t *tree) freeze() subtree {
 	t.epoch++
-	return t.root
+	return subtree{t.root, t.records.dir.freeze()}
 }
 
 // own returns n in a form that the tree may change.
@@ -177,33 +177,15 @@ func (t *tree) own(n *node) *node {
 	return n.copy(t.epoch)
 }
 
-func (n *node) copy(epoch uint64) *node {
-	c := &node{epoch: epoch, weight: n.weight, tags: n.tags}
+func (n *node) copy(epoch uint64) (c *node) {
 	if n.leaf() {
-		c.items = append(make([]item, 0, len(n.items)+1), n.items...)
+		c = newLeaf(epoch)
+		c.copyFrom(n.items)
 	} else {
-		c.separators = n.separators
-		c.children = append(make([]*node, 0, len(n.children)+1), n.children...)
+		c = newInner(epoch, n.separators, n.children...)
 	}
+	c.weight = n.weight
 	return c
-}
-
-// leafCap returns the capacity for a leaf with n items: a little more than n, and never more than a
-// leaf may hold.
-func leafCap(n int) int { return min(n+4, maxLeaf+1) }
-
-// get returns the item of a key.
-func (n *node) get(key string) (item, bool) {
-	for !n.leaf() {
-		n = n.children[n.child(key)]
-	}
-	if n.mark != nil {
-		return n.mark.get(key)
-	}
-	if i := n.lookup(key, tagOf(key)); i >= 0 {
-		return n.items[i], true
-	}
-	return item{}, false
 }
 
 // set replaces the item of a key. The weight of the key must not change.
@@ -217,11 +199,7 @@ func (t *tree) update(key string, fn func(old item) (next item, delta weight)) {
 	t.root = t.own(t.root)
 	_, right, sep := t.updateKey(t.root, key, fn)
 	if right != nil {
-		left := t.root
-		sum := left.weight
-		sum.add(right.weight)
-		t.root = &node{epoch: t.epoch, weight: sum, separators: newSeparators([]string{sep}),
-			children: append(make([]*node, 0, maxInner+1), left, right)}
+		t.root = newInner(t.epoch, newSeparators([]string{sep}), t.root, right).sum()
 	}
 }
 
@@ -229,23 +207,18 @@ func (t *tree) updateKey(
 	n *node, key string, fn func(item) (item, weight),
 ) (delta weight, right *node, sep string) {
 	if n.leaf() {
-		tag := tagOf(key)
-		if i := n.lookup(key, tag); i >= 0 {
-			n.items[i], delta = fn(n.items[i])
+		var it item
+		d, tag := t.dir(), tagOf(key)
+		if i := n.lookup(d, key, tag); i >= 0 {
+			it, delta = fn(n.item(d, i))
+			n.set(i, it)
 			n.add(delta)
 			return delta, nil, ""
 		}
-		i, _ := n.find(key)
-		copy(n.tags[i+1:], n.tags[i:])
-		n.tags[i] = tag
-		var it item
+		i := n.find(d, key)
 		it, delta = fn(item{})
-		n.add(delta)
-		if len(n.items) == cap(n.items) {
-			n.items = append(make([]item, 0, leafCap(len(n.items)+1)), n.items...)
-		}
-		n.items = slices.Insert(n.items, i, it)
-		if len(n.items) <= maxLeaf {
+		n.insert(i, tag, it)
+		if n.add(delta); n.size() <= maxLeaf {
 			return delta, nil, ""
 		}
 		right, sep = t.splitLeaf(n, i)
@@ -272,20 +245,17 @@ func (t *tree) updateKey(
 // it alone moves to the new leaf. So the leaves stay full when keys are inserted in ascending
 // order, which is how most data is loaded.
 func (t *tree) splitLeaf(n *node, at int) (*node, string) {
-	cut := len(n.items) / 2
-	if at == len(n.items)-1 {
+	cut := n.size() / 2
+	if at == n.size()-1 {
 		cut = at
 	}
-	r := &node{epoch: t.epoch, items: append(make([]item, 0, leafCap(len(n.items)-cut)),
-		n.items[cut:]...)}
-	copy(r.tags[:], n.tags[cut:])
-	for i := range r.items {
-		r.add(r.items[i].weight())
+	r := newLeaf(t.epoch)
+	r.take(n.items, cut)
+	for i := range r.size() {
+		r.add(r.item(t.dir(), i).weight())
 	}
 	n.sub(r.weight)
-	clear(n.items[cut:])
-	n.items = n.items[:cut]
-	return r, strings.Clone(r.items[0].kv.Key())
+	return r, strings.Clone(r.key(t.dir(), 0))
 }
 
 func (t *tree) splitInner(n *node, at int) (*node, string) {
@@ -293,13 +263,8 @@ func (t *tree) splitInner(n *node, at int) (*node, string) {
 	if at == len(n.children)-1 {
 		cut = at
 	}
-	r := &node{epoch: t.epoch,
-		separators: newSeparators(n.keys[cut:]),
-		children:   append(make([]*node, 0, maxInner+1), n.children[cut:]...)}
+	r := newInner(t.epoch, newSeparators(n.keys[cut:]), n.children[cut:]...).sum()
 	sep := n.keys[cut-1]
-	for _, c := range r.children {
-		r.add(c.weight)
-	}
 	n.sub(r.weight)
 	clear(n.children[cut:])
 	n.children, n.separators = n.children[:cut], newSeparators(n.keys[:cut-1])
@@ -308,7 +273,7 @@ func (t *tree) splitInner(n *node, at int) (*node, string) {
 
 // remove removes a deleted key from the index.
 func (t *tree) remove(key string) {
-	if it, ok := t.root.get(key); !ok || it.live() {
+	if it, ok := t.peek().get(key); !ok || it.live() {
 		return
 	}
 	t.root = t.own(t.root)
@@ -320,9 +285,8 @@ func (t *tree) remove(key string) {
 
 func (t *tree) removeBelow(n *node, key string) {
 	if n.leaf() {
-		if i := n.lookup(key, tagOf(key)); i >= 0 {
-			copy(n.tags[i:], n.tags[i+1:])
-			n.items = slices.Delete(n.items, i, i+1)
+		if i := n.lookup(t.dir(), key, tagOf(key)); i >= 0 {
+			n.remove(i)
 		}
 		return
 	}
@@ -358,8 +322,7 @@ func (t *tree) rebalance(n *node, i int) {
 	}
 	left.add(right.weight)
 	if left.leaf() {
-		copy(left.tags[len(left.items):], right.tags[:])
-		left.items = append(left.items, right.items...)
+		left.take(right.items, 0)
 	} else {
 		left.separators = newSeparators(left.keys, n.keys[l:l+1], right.keys)
 		left.children = append(left.children, right.children...)
@@ -370,24 +333,27 @@ func (t *tree) rebalance(n *node, i int) {
 
 func (n *node) size() int {
 	if n.leaf() {
-		return len(n.items)
+		return n.used
 	}
 	return len(n.children)
 }
 
-// updateLive calls fn for every live item in r, in ascending order. fn may change the item, and
-// returns whether the key is now deleted.
-func (t *tree) updateLive(r wire.Range, fn func(*item) (dead bool)) {
+// deleteLive replaces every live item in r by the deleted one that fn returns, in ascending order.
+func (t *tree) deleteLive(r wire.Range, fn func(item) item) {
 	t.root = t.own(t.root)
-	t.updateBelow(t.root, r, fn)
+	t.deleteBelow(t.root, r, fn)
 }
 
-func (t *tree) updateBelow(n *node, r wire.Range, fn func(*item) bool) (died weight) {
+func (t *tree) deleteBelow(n *node, r wire.Range, fn func(item) item) (died weight) {
 	if n.leaf() {
-		i, _ := n.find(r.Lo)
-		for ; i < len(n.items) && (r.Hi == "" || n.items[i].kv.Key() < r.Hi); i++ {
-			if w := n.items[i].weight(); w.live > 0 && fn(&n.items[i]) {
-				died.add(w)
+		for i := n.find(t.dir(), r.Lo); i < n.used; i++ {
+			it := n.item(t.dir(), i)
+			if r.Hi != "" && it.kv.Key() >= r.Hi {
+				break
+			}
+			if it.live() {
+				died.add(it.weight())
+				n.set(i, fn(it))
 			}
 		}
 		n.sub(died)
@@ -402,149 +368,8 @@ func (t *tree) updateBelow(n *node, r wire.Range, fn func(*item) bool) (died wei
 		}
 		c := t.own(n.children[i])
 		n.children[i] = c
-		died.add(t.updateBelow(c, r, fn))
+		died.add(t.deleteBelow(c, r, fn))
 	}
 	n.sub(died)
 	return died
-}
-
-// rank returns the number of live keys below key.
-func (n *node) rank(key string) int {
-	sum := 0
-	for !n.leaf() {
-		i := n.child(key)
-		// Add up the side with fewer children.
-		if i <= len(n.children)/2 {
-			for _, c := range n.children[:i] {
-				sum += c.live
-			}
-		} else {
-			sum += n.live
-			for _, c := range n.children[i:] {
-				sum -= c.live
-			}
-		}
-		n = n.children[i]
-	}
-	i, _ := n.find(key)
-	for j := range n.items[:i] {
-		if n.items[j].live() {
-			sum++
-		}
-	}
-	return sum
-}
-
-// count returns the number of live keys in r.
-func (n *node) count(r wire.Range) int {
-	if key, ok := r.Single(); ok {
-		if live(n.get(key)) == "" {
-			return 0
-		}
-		return 1
-	}
-	if r.Empty() {
-		return 0
-	}
-	hi := n.live
-	if r.Hi != "" {
-		hi = n.rank(r.Hi)
-	}
-	return hi - n.rank(r.Lo)
-}
-
-// bytesBefore returns the size of the live keys below key and their values.
-func (n *node) bytesBefore(key string) (sum int64) {
-	for !n.leaf() {
-		i := n.child(key)
-		for _, c := range n.children[:i] {
-			sum += c.bytes
-		}
-		n = n.children[i]
-	}
-	i, _ := n.find(key)
-	for j := range n.items[:i] {
-		sum += n.items[j].weight().bytes
-	}
-	return sum
-}
-
-// bytesIn returns the size of the live keys in r and their values.
-func (n *node) bytesIn(r wire.Range) int64 {
-	if r.Empty() {
-		return 0
-	}
-	hi := n.bytes
-	if r.Hi != "" {
-		hi = n.bytesBefore(r.Hi)
-	}
-	return hi - n.bytesBefore(r.Lo)
-}
-
-// ascend calls fn for the items of r in ascending order until fn returns false. With liveOnly it
-// skips subtrees without live keys; fn may still get deleted keys.
-func (n *node) ascend(r wire.Range, liveOnly bool, fn func(*item) bool) bool {
-	if n.mark != nil && !liveOnly {
-		n = reader().unmark(n.mark)
-	}
-	if n.leaf() {
-		i, _ := n.find(r.Lo)
-		for ; i < len(n.items); i++ {
-			if r.Hi != "" && n.items[i].kv.Key() >= r.Hi {
-				return false
-			}
-			if !fn(&n.items[i]) {
-				return false
-			}
-		}
-		return true
-	}
-	for i := n.child(r.Lo); i < len(n.children); i++ {
-		if i > 0 && r.Hi != "" && n.keys[i-1] >= r.Hi {
-			return false
-		}
-		if liveOnly && n.children[i].live == 0 {
-			continue
-		}
-		if !n.children[i].ascend(r, liveOnly, fn) {
-			return false
-		}
-	}
-	return true
-}
-
-// descend is ascend in descending order, with liveOnly.
-func (n *node) descend(r wire.Range, fn func(*item) bool) bool {
-	if n.leaf() {
-		i := len(n.items)
-		if r.Hi != "" {
-			i, _ = n.find(r.Hi)
-		}
-		for i--; i >= 0; i-- {
-			if n.items[i].kv.Key() < r.Lo {
-				return false
-			}
-			if !fn(&n.items[i]) {
-				return false
-			}
-		}
-		return true
-	}
-	i := len(n.children) - 1
-	if r.Hi != "" {
-		i = n.child(r.Hi)
-	}
-	for ; i >= 0; i-- {
-		if i < len(n.keys) && n.keys[i] <= r.Lo {
-			// keys[i] is a lower bound of the next child, so no key of this child is in r.
-			return false
-		}
-		if n.children[i].live == 0 {
-			continue
-		}
-		if !n.children[i].descend(r, fn) {
-			return false
-		}
-	}
-	return true
 }

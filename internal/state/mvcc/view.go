@@ -13,7 +13,7 @@ import (
 // Older records and evicted values are read from the engine. If a compaction has removed them
 // since, the read returns ErrCompacted.
 type View struct {
-	root       *node
+	root       subtree
 	rev        int64
 	compactRev int64
 	eng        engine.Engine
@@ -43,7 +43,7 @@ func (v View) Bytes(r wire.Range) int64 { return v.root.bytesIn(r) }
 
 // Each calls fn for the entries of r in ascending order, until fn returns false.
 func (v View) Each(r wire.Range, fn func(Entry) bool) {
-	v.root.ascend(r, true, func(it *item) bool { return !it.live() || fn(Entry(it.kv)) })
+	v.root.ascend(r, true, func(it item) bool { return !it.live() || fn(Entry(it.kv)) })
 }
 
 // Strip says which fields are left out of the records in a response.
@@ -150,7 +150,7 @@ func (v View) fetch(r wire.Range, n int, reverse bool, res *Result) {
 		return
 	}
 	kvs := make([]wire.KV, 0, n)
-	take := func(it *item) bool {
+	take := func(it item) bool {
 		if it.live() {
 			kvs = append(kvs, it.kv)
 		}
@@ -171,7 +171,7 @@ func (v View) fetchOld(r wire.Range, q *wire.RangeRequest, n int, reverse bool, 
 		return nil
 	}
 	var hits []hit
-	v.root.ascend(r, false, func(it *item) bool {
+	v.root.ascend(r, false, func(it item) bool {
 		ver, ok := it.at(q.Revision)
 		if !ok || ver.tombstone {
 			return true
@@ -211,7 +211,7 @@ func (v View) fetchOld(r wire.Range, q *wire.RangeRequest, n int, reverse bool, 
 			} else if err := v.charge(int64(len(kv))); err != nil {
 				return err
 			}
-			kv = withHeader(kv)
+			kv = withHeader(kv, h.ver.rev().Sub)
 		}
 		res.KVs = append(res.KVs, kv)
 	}
@@ -226,7 +226,7 @@ type hit struct {
 }
 
 // at returns the version that the key had at a revision.
-func (it *item) at(rev int64) (version, bool) {
+func (it item) at(rev int64) (version, bool) {
 	if n := it.newest(); n.main <= rev {
 		return n, true
 	}
@@ -254,7 +254,7 @@ func (v View) GetAt(key string, rev int64) (wire.KV, error) {
 	if !ok || ver.tombstone {
 		return "", nil
 	}
-	return v.record(&it, ver)
+	return v.record(it, ver)
 }
 
 func filter(kvs []wire.KV, q *wire.RangeRequest) []wire.KV {
