@@ -11,12 +11,17 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
+// NewMemberID returns the ID of a member that is added now.
+func NewMemberID(peerURLs []string) cluster.ID {
+	return cluster.MemberID(peerURLs, "", time.Now().UnixNano())
+}
+
 // AddMember adds a member (v3-grpc.md section 17).
 func (h *Host) AddMember(
 	ctx context.Context, peerURLs []string, as cluster.Kind,
 ) (cluster.Member, error) {
 	m := cluster.Member{
-		ID:          cluster.MemberID(peerURLs, "", time.Now().UnixNano()),
+		ID:          NewMemberID(peerURLs),
 		PeerURLs:    peerURLs,
 		IsLearner:   as != cluster.Voter,
 		AutoPromote: as == cluster.Candidate,

@@ -192,7 +192,7 @@ func (p *hosted) changeMember(c replica.MemberChange, done func(error)) {
 		change = func() error { return p.host.RemoveMember(p.ctx, x.ID) }
 	case c.Type != raftpb.ConfChangeUpdateNode:
 		// The host chooses the ID of a new member.
-		p.l.member(uint64(x.ID)).id.ID = cluster.MemberID(x.PeerURLs, "", time.Now().Unix())
+		p.l.member(uint64(x.ID)).id.ID = host.NewMemberID(x.PeerURLs)
 		as := cluster.Voter
 		if x.IsLearner {
 			as = cluster.Learner
