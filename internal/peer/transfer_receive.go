@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -32,10 +33,11 @@ type arrival struct {
 	done   chan struct{}
 	err    error // the result; valid after done
 
-	mu   sync.Mutex // one request writes at a time
-	file *io.PipeWriter
-	size uint64
-	sum  uint32
+	mu     sync.Mutex // one request writes at a time
+	file   *io.PipeWriter
+	size   uint64
+	sum    uint32
+	buffer []byte // each write to file wakes its reader, so the writes are large
 }
 
 // endArrival makes room for the snapshot of m. Otherwise a new leader would have to wait until the
@@ -65,7 +67,7 @@ func (t *Transport) beginArrival(last *arrival, m *raftpb.Message, body io.Reade
 	}
 	ctx, cancel := context.WithCancelCause(t.ctx)
 	file, w := io.Pipe()
-	a.cancel, a.file = cancel, w
+	a.cancel, a.file, a.buffer = cancel, w, make([]byte, snapshotBuffer)
 	a.expiry = time.AfterFunc(a.within, func() { cancel(errAbandoned) })
 	context.AfterFunc(ctx, func() { _ = w.CloseWithError(context.Cause(ctx)) })
 	end := func(err error) error {
@@ -141,8 +143,9 @@ func (a *arrival) add(head pieceHead, body io.Reader) error {
 		if _, err := io.CopyN(io.Discard, body, int64(a.size-head.Offset)); err != nil {
 			return err
 		}
-		if _, err := io.CopyN(a, body, int64(end-a.size)); err != nil {
-			return err
+		_, err := io.CopyBuffer(a, io.LimitReader(body, int64(end-a.size)), a.buffer)
+		if err != nil || a.size < end {
+			return cmp.Or(err, io.ErrUnexpectedEOF)
 		}
 	}
 	if a.size != end || a.sum != head.Sum {

@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+	"net"
 	"net/http"
 	"sync"
 	"syscall"
@@ -118,7 +119,7 @@ func (p *peer) sendPiece(ctx context.Context, head pieceHead, data []byte) error
 // insist sends a request until the receiver takes or refuses it, or resumeWithin has passed.
 func (p *peer) insist(ctx context.Context, path string, prefix, data []byte) (status int, _ error) {
 	for began, first := time.Now(), true; ; first = false {
-		body := &lentReader{r: io.MultiReader(bytes.NewReader(prefix), bytes.NewReader(data))}
+		body := &lentReader{parts: net.Buffers{prefix, data}}
 		status, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
 		body.takeBack()
 		broken := status == 0 || status == http.StatusRequestTimeout ||
@@ -142,18 +143,43 @@ func (p *peer) insist(ctx context.Context, path string, prefix, data []byte) (st
 // lentReader is the body of a request whose memory is used again. net/http may still read a body
 // after the request has ended.
 type lentReader struct {
-	mu sync.Mutex
-	r  io.Reader
+	mu    sync.Mutex
+	parts net.Buffers // what is not read yet
 }
 
 func (l *lentReader) Read(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.r.Read(b)
+	return l.parts.Read(b)
+}
+
+// WriteTo saves net/http a copy, and many small writes.
+func (l *lentReader) WriteTo(w io.Writer) (sum int64, _ error) {
+	for {
+		n, more, err := l.writeSome(w)
+		if sum += int64(n); err != nil || !more {
+			return sum, err
+		}
+	}
+}
+
+// writeSome writes only a part of a piece, because each write has a time limit.
+func (l *lentReader) writeSome(w io.Writer) (n int, more bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.parts) == 0 {
+		return 0, false, nil
+	}
+	first := l.parts[0]
+	n, err = w.Write(first[:min(len(first), snapshotBuffer)])
+	if l.parts[0] = first[n:]; n == len(first) {
+		l.parts = l.parts[1:]
+	}
+	return n, true, err
 }
 
 func (l *lentReader) takeBack() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.r = http.NoBody
+	l.parts = nil
 }

@@ -18,8 +18,8 @@ const (
 	AuthRoles      Space = 10
 	Tree           Space = 11
 	Requests       Space = 12
-	// Index has a copy of this member's index. It is no part of the state: snapshots, backups and
-	// hashes leave it out.
+	// Index has a copy of this member's index. It is no part of the state: database files, backups
+	// and hashes leave it out.
 	Index Space = 13
 )
 

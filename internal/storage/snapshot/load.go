@@ -36,7 +36,8 @@ func (f *File) Load(
 
 // copyPairs adds sorted pairs to a space.
 func copyPairs(e engine.Engine, s engine.Space, pairs func(func(k, v []byte) error) error) error {
-	if fast, ok := e.(engine.Importer); ok && s == engine.Key { // the other spaces are small
+	large := s == engine.Key || s == engine.Index
+	if fast, ok := e.(engine.Importer); ok && large {
 		return fast.Import(s, pairs)
 	}
 	b := e.NewBatch()

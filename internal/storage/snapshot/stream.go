@@ -16,14 +16,18 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
-// A stream has the same pairs as a database file, in blocks. Only cairn reads it. The sender needs
-// no plan, and the receiver needs no file. docs/format/peer.md has the bytes.
+// A stream has the pairs of a database in blocks. Only cairn reads it. The sender needs no plan,
+// and the receiver needs no file. docs/format/peer.md has the bytes.
 
 const (
 	streamMagic = "cairn pairs 1\n"
 	blockHead   = 8         // the size of the pairs, and the checksum
 	blockSize   = 256 << 10 // a block of this size gets no further pair
 )
+
+// streamSpaces are the state and the saved index. With that, the receiver need not read all records
+// again.
+var streamSpaces = append(slices.Clone(engine.Spaces), engine.Index)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -57,7 +61,7 @@ func writeStream(w io.Writer, v engine.View) error {
 		}
 		block = block[:blockHead]
 	}
-	for _, s := range engine.Spaces {
+	for _, s := range streamSpaces {
 		unread := v.Scan(s, nil, nil, func(key, value []byte) bool {
 			if len(block) >= blockSize {
 				endBlock(s)
@@ -93,7 +97,7 @@ func LoadStream(ctx context.Context, r io.Reader, e engine.Engine) error {
 	if err := in.read(len(streamMagic)); err != nil || string(in.buf) != streamMagic {
 		return cmp.Or(err, errStream)
 	}
-	for _, s := range engine.Spaces {
+	for _, s := range streamSpaces {
 		pairs := func(add func(key, value []byte) error) error { return in.each(ctx, s, add) }
 		if err := copyPairs(e, s, pairs); err != nil {
 			return err

@@ -22,7 +22,7 @@ func sampleStream(t testing.TB, sizes ...int) []byte {
 	e := mem.New()
 	b := e.NewBatch()
 	for i, size := range sizes {
-		for _, s := range []engine.Space{engine.Key, engine.Requests} {
+		for _, s := range []engine.Space{engine.Key, engine.Index} {
 			b.Set(s, fmt.Append(nil, i), bytes.Repeat([]byte{byte(i)}, size))
 		}
 	}
@@ -36,7 +36,7 @@ func TestStreamKeepsAllPairs(t *testing.T) {
 	require.NoError(t, LoadStream(t.Context(), bytes.NewReader(sampleStream(t, sizes...)), e))
 	e = e.Crash()
 	for i, size := range sizes {
-		value, ok, err := e.Get(engine.Requests, fmt.Append(nil, i))
+		value, ok, err := e.Get(engine.Index, fmt.Append(nil, i))
 		require.NoError(t, err)
 		require.True(t, ok && bytes.Equal(value, bytes.Repeat([]byte{byte(i)}, size)), i)
 	}
