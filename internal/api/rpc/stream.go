@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -176,8 +175,14 @@ func (s *stream) deliver(b []byte, last bool) {
 	if s.result != nil {
 		return
 	}
-	if have := len(s.in); have+len(b) > cap(s.in) && s.wanted > have {
-		s.in = slices.Grow(s.in, min(have, s.wanted-have))
+	if have := len(s.in) + len(b); have > cap(s.in) {
+		first := s.in
+		if len(first) == 0 {
+			first = b
+		}
+		if size := roomFor(first, have); size > have {
+			s.in = append(make([]byte, 0, size), s.in...)
+		}
 	}
 	s.in = append(s.in, b...)
 	if s.receiver != nil && s.receiver.idle {
@@ -185,6 +190,20 @@ func (s *stream) deliver(b []byte, last bool) {
 	} else if last || len(s.in) >= s.wanted {
 		s.changed.Broadcast()
 	}
+}
+
+// roomFor returns the size of a buffer for a message that begins with first. That is the size of
+// the message, halved until it is at most twice the bytes that have come. So the last buffer fits
+// exactly, and all before it are smaller than that together.
+func roomFor(first []byte, have int) int {
+	if len(first) < messageHead {
+		return 0
+	}
+	size := messageHead + int64(binary.BigEndian.Uint32(first[1:]))
+	for size > 2*int64(have) {
+		size = (size + 1) / 2
+	}
+	return int(size)
 }
 
 // openWindow lets the client send until n bytes have come, and the next message.
