@@ -16,6 +16,7 @@ import (
 // leaves upwards. It never has to search the index.
 type loader struct {
 	store *Store
+	room  int64 // bytes of values that may stay in memory
 
 	chunk []loaded
 	bytes []byte  // the records of chunk
@@ -41,9 +42,11 @@ type loaded struct {
 func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)) error {
 	s.index, s.records = newTree(&s.records), newArena(s.opts.Memory)
 	s.rev, s.unsaved = max(saved.rev, 1), 0
-	l := loader{store: s}
+	// The size of the index is not known yet, so it gets half of the budget.
+	l := loader{store: s, room: s.opts.Memory / 2}
 	var from []byte
 	if saved.rev > 0 {
+		l.room = 0 // a saved index may need all of it; Warm reads the values later
 		from = binary.BigEndian.AppendUint64(nil, uint64(saved.rev)+1)
 	}
 	var bad error
@@ -113,8 +116,7 @@ func (l *loader) add(k, v []byte) error {
 	}
 	s := l.store
 	one := loaded{version: version{rev.Main, int32(rev.Sub), tomb}, from: from}
-	// The size of the index is not known yet, so it gets half of the budget.
-	if s.records.bytes[evictable] >= s.opts.Memory/2 {
+	if s.records.bytes[evictable] >= l.room {
 		one.evicted = s.records.dropValue(&f)
 		l.bytes = wire.AppendKV(l.bytes, &f)
 	} else {
