@@ -17,10 +17,21 @@ count=$(echo "$targets" | wc -l)
 each=${EACH:-$((${1:?how many minutes?} * 60 / count))s}
 echo "$count targets, $each each"
 printf '%-22s %-17s %11s %5s %7s %6s  %s\n' package target executions new corpus 'cpu s' result
+# A long run follows the coverage of all code. A short one follows only that of cairn: to compile all libraries again
+# would take longer than the run.
+coverage=(-fuzz .)
+[ -z "${EACH:-}" ] || coverage=("-gcflags=$(go list -m)/...=-d=libfuzzer")
+run() { # package, target
+	local program=$logs/$2.$BASHPID.test cache
+	cd "$1" && go test -c -vet=off "${coverage[@]}" -o "$program" . || { echo "build failed" && return 1; }
+	cache=$(go env GOCACHE)/fuzz/$(go list .)
+	nice -n 19 "$program" -test.run '^$' -test.fuzz "^$2\$" -test.fuzztime "$each" -test.fuzzminimizetime 200x \
+		-test.parallel 1 -test.fuzzcachedir "$cache" && rm "$program"
+}
 TIMEFORMAT='%U %S'
 fuzz() { # package, target
 	local dir=$1 target=$2 log=$logs/$2 result=ok last
-	if ! { time nice -n 19 go test "$dir" -run '^$' -fuzz "^$target\$" -fuzztime "$each" -fuzzminimizetime 200x -parallel 1 >"$log" 2>&1 </dev/null; } 2>"$log.time"; then
+	if ! { time { (run "$dir" "$target") >"$log" 2>&1 </dev/null; }; } 2>"$log.time"; then
 		# At the end of the time, Go may report a failure (golang/go#75804).
 		if grep -q 'Failing input\|panic:\|build failed' "$log" || ! grep -q '^    context deadline exceeded' "$log"; then
 			result=FAILED
