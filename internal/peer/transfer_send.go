@@ -163,7 +163,7 @@ func (l *lentReader) WriteTo(w io.Writer) (sum int64, _ error) {
 	}
 }
 
-// writeSome writes only a part of a piece, because each write has a time limit.
+// writeSome writes only a part of a piece, so that takeBack need not wait for all of it.
 func (l *lentReader) writeSome(w io.Writer) (n int, more bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -145,16 +146,20 @@ func (c *timedConn) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-func (c *timedConn) Write(b []byte) (int, error) {
-	if c.write > 0 {
-		if now := time.Now(); now.Sub(c.writing) > c.write/5 {
+// Write goes on as long as the other side takes some bytes within each timeout.
+func (c *timedConn) Write(b []byte) (written int, _ error) {
+	for {
+		if now := time.Now(); c.write > 0 && now.Sub(c.writing) > c.write/5 {
 			c.writing = now
 			if err := c.SetWriteDeadline(now.Add(c.write)); err != nil {
-				return 0, err
+				return written, err
 			}
 		}
+		n, err := c.Conn.Write(b[written:])
+		if written += n; n == 0 || c.write == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return written, err
+		}
 	}
-	return c.Conn.Write(b)
 }
 
 // refused reports whether an error means that nothing listens at the address, or that the process

@@ -4,7 +4,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -30,4 +33,20 @@ func TestLocalAddr(t *testing.T) {
 	require.NoError(t, err)
 	resp.Body.Close()
 	require.Equal(t, addr.IP.String(), <-from)
+}
+
+func TestLargeWriteOutlastsTheTimeoutWhileBytesFlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer near.Close()
+		go func() {
+			for range 10 {
+				time.Sleep(time.Second / 2)
+				_, _ = far.Read(make([]byte, 1))
+			}
+		}()
+		n, err := (&timedConn{Conn: near, write: time.Second}).Write(make([]byte, 11))
+		require.Equal(t, 10, n)
+		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+	})
 }

@@ -19,11 +19,15 @@ type Memory struct {
 const (
 	indexPerKey    = 24 // for each live key
 	indexPerRecord = 40 // for each other record in the engine
+	// The first history in a leaf needs a list. That adds up to so many bytes for each key.
+	indexPerList = 12
+	keysPerLeaf  = 16
 )
 
 func (s *Store) memory() Memory {
 	a, keys := &s.records, int64(s.index.root.live)
-	nodes := keys*indexPerKey + (s.stored-int64(s.index.marked)-keys)*indexPerRecord
+	others := s.stored - int64(s.index.marked) - keys
+	nodes := keys*indexPerKey + others*indexPerRecord + min(others*keysPerLeaf, keys)*indexPerList
 	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + nodes,
 		Values: a.bytes[evictable], freed: a.freed}
 }

@@ -178,7 +178,7 @@ func (s *Store) setPrev(c *wire.Change, it item) {
 }
 
 // Delete deletes the live keys of r in the open transaction, in ascending order. It calls leased,
-// unless it is nil, with each deleted entry that has a lease.
+// unless it is nil, with each deleted entry that has a lease. leased must not use the store.
 func (s *Store) Delete(b engine.Batch, r wire.Range, leased func(Entry)) (deleted int64) {
 	n := s.index.peek().count(r)
 	if n == 0 {

@@ -69,6 +69,9 @@ func writeStream(w io.Writer, v engine.View) error {
 			block = protowire.AppendBytes(protowire.AppendBytes(block, key), value)
 			return err == nil
 		})
+		if s == engine.Index {
+			unread = nil // the receiver ignores a saved index that is not complete
+		}
 		if err = cmp.Or(err, unread); err != nil {
 			return err
 		}

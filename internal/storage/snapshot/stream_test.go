@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"testing"
 
@@ -60,4 +61,24 @@ func FuzzStream(f *testing.F) {
 		_ = LoadStream(t.Context(), bytes.NewReader(b), mem.New())
 		_ = eachPair(b, func(_, _ []byte) error { return nil }) // the checksum hides it otherwise
 	})
+}
+
+// unreadable is a view in which one space is damaged.
+type unreadable struct {
+	engine.View
+	space engine.Space
+}
+
+func (v unreadable) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
+	if s == v.space {
+		return errors.New("bad block")
+	}
+	return v.View.Scan(s, lo, hi, fn)
+}
+
+func TestOnlyTheSavedIndexMayBeUnreadable(t *testing.T) {
+	var out bytes.Buffer
+	require.NoError(t, writeStream(&out, unreadable{mem.New().View(), engine.Index}))
+	require.NoError(t, LoadStream(t.Context(), &out, mem.New()))
+	require.Error(t, writeStream(&out, unreadable{mem.New().View(), engine.Key}))
 }
