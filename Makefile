@@ -29,7 +29,7 @@ ci:
 	.ci/run
 # tools/go.mod has the version of staticcheck.
 lint:
-	test -z "$$(gofmt -l . | tee /dev/stderr)"
+	test -z "$$(gofmt -l . | tee -a /dev/stderr)"
 	$(GO) vet ./...
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 test:
