@@ -24,7 +24,7 @@ dist:
 check: lint
 	$(GO) test -p 4 $$($(GO) list ./... | grep -v $(START_SERVERS))
 START_SERVERS = -e /test/e2e/ -e /internal/cli/dev -e /docs -e /examples
-# Everything that has to pass before a change lands, as root on Debian. About an hour.
+# Everything that has to pass before a change lands, as root on Debian. More than an hour.
 ci:
 	.ci/run
 # tools/go.mod has the version of staticcheck.

@@ -153,7 +153,7 @@ func (l *lentReader) Read(b []byte) (int, error) {
 	return l.parts.Read(b)
 }
 
-// WriteTo saves net/http a copy, and many small writes.
+// WriteTo lets net/http send the body in large writes, without a copy.
 func (l *lentReader) WriteTo(w io.Writer) (sum int64, _ error) {
 	for {
 		n, more, err := l.writeSome(w)

@@ -175,7 +175,7 @@ const (
 	// A stream may always read so much faster than clients write.
 	leastLead  = 1.25
 	rateWindow = 100 * time.Millisecond
-	// After so long, a watcher reads at full speed. Otherwise a compaction could overtake it.
+	// After maxYield, a watcher reads at full speed. Otherwise a compaction could overtake it.
 	maxYield = 30 * time.Second
 )
 

@@ -192,9 +192,9 @@ func (s *stream) deliver(b []byte, last bool) {
 	}
 }
 
-// roomFor returns the size of a buffer for a message that begins with first. That is the size of
-// the message, halved until it is at most twice the bytes that have come. So the last buffer fits
-// exactly, and all before it are smaller than that together.
+// roomFor returns the size of the next buffer for a message that begins with first. It halves the
+// size of the message until that is at most twice the bytes that have come. So each buffer is twice
+// as large as the one before, and the last one fits exactly.
 func roomFor(first []byte, have int) int {
 	if len(first) < messageHead {
 		return 0

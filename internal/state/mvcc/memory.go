@@ -19,9 +19,8 @@ type Memory struct {
 const (
 	indexPerKey    = 24 // for each live key
 	indexPerRecord = 40 // for each other record in the engine
-	// The first history in a leaf needs a list. That adds up to so many bytes for each key.
-	indexPerList = 12
-	keysPerLeaf  = 16
+	indexPerList   = 12 // for each key of a leaf that has a list of histories
+	keysPerLeaf    = 16 // on average
 )
 
 func (s *Store) memory() Memory {

@@ -25,8 +25,8 @@ const (
 	blockSize   = 256 << 10 // a block of this size gets no further pair
 )
 
-// streamSpaces are the state and the saved index. With that, the receiver need not read all records
-// again.
+// streamSpaces are the spaces of the state, and the saved index. The receiver builds its index from
+// the saved one, so it need not read all records again.
 var streamSpaces = append(slices.Clone(engine.Spaces), engine.Index)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
