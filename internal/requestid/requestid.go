@@ -47,8 +47,8 @@ func (q *ID) Append(b []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(b, field, protowire.BytesType), m)
 }
 
-// Parse returns the ID of an encoded request. ok is false if the request has none, or one that is
-// not valid.
+// Parse returns the ID of an encoded request. If it has several, the last one counts. ok is false
+// if the request has none, or if that one is not valid.
 func Parse(request []byte) (q ID, ok bool) {
 	for b := request; len(b) > 0; {
 		num, typ, n := protowire.ConsumeTag(b)
@@ -68,9 +68,7 @@ func Parse(request []byte) (q ID, ok bool) {
 			return ID{}, false
 		}
 		b = b[n:]
-		if q, ok = parse(m); !ok {
-			return ID{}, false
-		}
+		q, ok = parse(m)
 	}
 	return q, ok
 }

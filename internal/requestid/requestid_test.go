@@ -26,6 +26,8 @@ func TestParse(t *testing.T) {
 	}
 	_, ok = Parse((&ID{Client: 1}).Append(plain))
 	require.False(t, ok, "number 0")
+	_, ok = Parse((&ID{Client: 1}).Append(id.Append(plain)))
+	require.False(t, ok, "the last ID counts")
 	_, ok = Parse(append(plain, 0xff))
 	require.False(t, ok)
 }
@@ -33,6 +35,7 @@ func TestParse(t *testing.T) {
 // Parse accepts what protobuf accepts, and no encoding of an ID is lost.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte{}, uint64(1), uint64(2), int64(4))
+	f.Add((&ID{}).Append(nil), uint64(1), uint64(2), int64(4))
 	f.Fuzz(func(t *testing.T, request []byte, client, number uint64, since int64) {
 		if proto.Unmarshal(request, &pb.PutRequest{}) != nil {
 			return
