@@ -298,6 +298,7 @@ func TestSplitWords(t *testing.T) {
 		"  a\tb  ":               {"a", "b"},
 		`"a b" 'c "d' e"f`:       {"a b", `c "d`, `e"f`},
 		`"\x00\t\"" ''`:          {"\x00\t\"", ""},
+		"\"\xf3é\ufffd\"":        {"\xf3é\ufffd"},
 		`put k --lease="1" -- x`: {"put", "k", `--lease="1"`, "--", "x"},
 	} {
 		got, err := splitWords(line)
@@ -312,7 +313,8 @@ func TestSplitWords(t *testing.T) {
 
 func FuzzParseTxnLines(f *testing.F) {
 	for _, seed := range []string{`mod("k") > "0"`, `put k "v"`, `get --prefix ''`,
-		"del a b --range", "lease(`x`) = \"1\"", `put "\`} {
+		"del a b --range", "lease(`x`) = \"1\"", `put "\`,
+		"c(\"\xf3\xf3\xf3\xf3\xf3\xf3\xf3\") > \"0\""} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, line string) {

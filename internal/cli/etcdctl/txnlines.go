@@ -70,19 +70,6 @@ func parseCompare(line string) (client.Cmp, error) {
 	return client.Compare(target(key), op, want), nil
 }
 
-// cutQuoted removes a "quoted" or `raw` string from the start of s.
-func cutQuoted(s string) (value, rest string, ok bool) {
-	if s == "" || (s[0] != '"' && s[0] != '`') {
-		return "", s, false
-	}
-	quoted, err := strconv.QuotedPrefix(s)
-	if err != nil {
-		return "", s, false
-	}
-	value, err = strconv.Unquote(quoted)
-	return value, s[len(quoted):], err == nil
-}
-
 // parseRequest parses one request of a transaction: a get, put or del with the flags of the
 // command.
 func (a *app) parseRequest(ctx context.Context, line string) (client.Op, error) {

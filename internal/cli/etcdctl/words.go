@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // splitWords splits a line into words. A word may be in double quotes with Go's escapes, in single
@@ -14,14 +15,10 @@ func splitWords(line string) ([]string, error) {
 		var word string
 		switch rest[0] {
 		case '"':
-			quoted, err := strconv.QuotedPrefix(rest)
-			if err != nil {
+			var ok bool
+			if word, rest, ok = cutQuoted(rest); !ok {
 				return nil, fmt.Errorf("broken quoting in %q", rest)
 			}
-			if word, err = strconv.Unquote(quoted); err != nil {
-				return nil, fmt.Errorf("broken quoting in %q", rest)
-			}
-			rest = rest[len(quoted):]
 		case '\'':
 			end := strings.IndexByte(rest[1:], '\'')
 			if end < 0 {
@@ -41,6 +38,38 @@ func splitWords(line string) ([]string, error) {
 		words = append(words, word)
 	}
 	return words, nil
+}
+
+// cutQuoted removes a "quoted" or `raw` string from the start of s. If there is none, rest is s.
+func cutQuoted(s string) (value, rest string, ok bool) {
+	quoted, err := strconv.QuotedPrefix(s)
+	if err != nil || s[0] == '\'' {
+		return "", s, false
+	}
+	rest = s[len(quoted):]
+	if s[0] == '"' {
+		quoted = escapeBinary(quoted)
+	}
+	if value, err = strconv.Unquote(quoted); err != nil {
+		return "", s, false
+	}
+	return value, rest, true
+}
+
+// escapeBinary escapes the bytes that are not UTF-8. Unquote would replace them, and so change a key
+// or a value.
+func escapeBinary(s string) string {
+	var b strings.Builder
+	for s != "" {
+		r, n := utf8.DecodeRuneInString(s)
+		if r == utf8.RuneError && n == 1 {
+			fmt.Fprintf(&b, `\x%02x`, s[0])
+		} else {
+			b.WriteString(s[:n])
+		}
+		s = s[n:]
+	}
+	return b.String()
 }
 
 // byPrefix returns the name that begins with word, or "" if there is none or more than one.
