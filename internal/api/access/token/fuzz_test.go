@@ -41,6 +41,9 @@ func FuzzIdentify(f *testing.F) {
 	}
 	f.Add(plain(parts[0]), plain(parts[1]), parts[2], true)
 	f.Add(plain(parts[0]), plain(parts[1]), parts[2], false)
+	f.Add(plain(parts[0]), plain(parts[1]), "\r"+parts[2], false)
+	// The last letter of a signature has two bits that are not used.
+	f.Add(plain(parts[0]), plain(parts[1]), parts[2][:42]+string(parts[2][42]+1), false)
 	for _, claims := range []string{`{}`, `{"username":"ann","revision":9}`, `{"username":"","revision":1,"exp":9e99}`,
 		`{"username":"a","revision":-1,"exp":9999999999}`,
 		`{"username":"a","revision":18446744073709551615,"exp":9999999999}`, `{"username":"a","revision":1,"exp":"9999999999","nbf":1e30}`, `{"username":"a","Username":"b","revision":1,"exp":1}`} {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -55,7 +56,7 @@ func newJWT(opts map[string]string, log *slog.Logger) (*signed, error) {
 		return fail("%w", err)
 	}
 	s.parser = jwt.NewParser(jwt.WithValidMethods([]string{s.method.Alg()}),
-		jwt.WithExpirationRequired())
+		jwt.WithExpirationRequired(), jwt.WithStrictDecoding())
 	return s, nil
 }
 
@@ -157,6 +158,9 @@ type claims struct {
 
 // Identify implements Provider. The identity has the revision that the token contains.
 func (s *signed) Identify(_ context.Context, token string, _ uint64) (auth.Identity, error) {
+	if strings.ContainsAny(token, "\r\n") { // the decoder of base64 would skip them
+		return auth.Identity{}, wire.ErrInvalidAuthToken
+	}
 	var c claims
 	t, err := s.parser.ParseWithClaims(token, &c, func(*jwt.Token) (any, error) {
 		return s.public, nil
