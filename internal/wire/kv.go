@@ -105,8 +105,8 @@ func (kv KV) afterKey() string {
 }
 
 // Fields decodes the record without copying it. The record must come from MakeKV or ParseKV.
-func (kv KV) Fields() Fields {
-	f, _ := parseKV(string(kv))
+func (kv KV) Fields() (f Fields) {
+	_ = kv.Parse(&f) // the record is checked
 	return f
 }
 
@@ -124,50 +124,39 @@ func (kv KV) Check() error { return kv.Parse(new(Fields)) }
 
 // Parse is Check, and also decodes the record into f.
 func (kv KV) Parse(f *Fields) error {
-	var ok bool
-	if *f, ok = parseKV(string(kv)); !ok || f.Key == "" || SizeKV(f) != len(kv) {
+	var s string
+	f.Key, s = consumeText(string(kv), tagKey)
+	f.CreateRevision, s = consumeInt(s, tagCreate)
+	f.ModRevision, s = consumeInt(s, tagMod)
+	f.Version, s = consumeInt(s, tagVersion)
+	if f.Value, f.LeaseID = "", 0; s != "" { // the index has many records that end here
+		f.Value, s = consumeText(s, tagValue)
+		f.LeaseID, s = consumeInt(s, tagLease)
+	}
+	if s != "" || f.Key == "" {
 		return errMalformedKV
 	}
 	return nil
 }
 
-func parseKV(s string) (f Fields, ok bool) {
-	last := byte(0)
-	for len(s) > 0 {
-		tag := s[0]
-		if tag <= last {
-			return f, false
-		}
-		last = tag
-		v, w := consumeVarint(s[1:])
-		if w == 0 {
-			return f, false
-		}
-		s = s[1+w:]
-		switch tag {
-		case tagKey, tagValue:
-			if v > uint64(len(s)) {
-				return f, false
-			}
-			if tag == tagKey {
-				f.Key = s[:v]
-			} else {
-				f.Value = s[:v]
-			}
-			s = s[v:]
-		case tagCreate:
-			f.CreateRevision = int64(v)
-		case tagMod:
-			f.ModRevision = int64(v)
-		case tagVersion:
-			f.Version = int64(v)
-		case tagLease:
-			f.LeaseID = int64(v)
-		default:
-			return f, false
-		}
+// consumeInt is the inverse of appendInt. If s does not begin with such a field, it returns 0 and s.
+func consumeInt(s string, tag byte) (v int64, rest string) {
+	if len(s) == 0 || s[0] != tag {
+		return 0, s
 	}
-	return f, true
+	// A last byte of 0 means that the number is 0, or longer than it has to be.
+	if n, w := consumeVarint(s[1:]); w > 0 && s[w] != 0 {
+		return int64(n), s[1+w:]
+	}
+	return 0, s
+}
+
+// consumeText is consumeInt for a key or a value.
+func consumeText(s string, tag byte) (text, rest string) {
+	if n, rest := consumeInt(s, tag); uint64(n) <= uint64(len(rest)) {
+		return rest[:n], rest[n:]
+	}
+	return "", s
 }
 
 // Bytes returns the record as a slice that must not be written.
