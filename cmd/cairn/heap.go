@@ -97,7 +97,7 @@ func (t *heapTuner) run() {
 		if idle.tick(heap.allocated, heap.resident-heap.live) {
 			debug.FreeOSMemory()
 		}
-		if idle.ticks == 0 {
+		if idle.ticks == 0 && t.serving.Load() {
 			pages.collapse()
 		}
 	}

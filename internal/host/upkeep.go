@@ -6,6 +6,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/pace"
 )
 
+// maxUpkeep bounds the time between two batches of the applier.
+const maxUpkeep = 20 * time.Millisecond
+
 // upkeep is the work that the applier does in steps between its batches.
 type upkeep struct {
 	compact compactor
@@ -32,7 +35,7 @@ func (u *upkeep) run(applying time.Duration) error {
 		return nil
 	}
 	began, busy := time.Now(), u.due()
-	until := began.Add(min(applying/4, pace.MaxPause))
+	until := began.Add(min(applying/4, maxUpkeep))
 	for more := true; more; more = u.due() && time.Now().Before(until) {
 		if err := u.compact.run(); err != nil {
 			return err

@@ -33,7 +33,8 @@ func filled(b *testing.B, n int) (*Store, [][]byte) {
 // nowhere is a batch that stores nothing.
 type nowhere struct{ engine.Batch }
 
-func (nowhere) Set(engine.Space, []byte, []byte) {}
+func (nowhere) Set(engine.Space, []byte, []byte)         {}
+func (nowhere) DeleteRange(engine.Space, []byte, []byte) {}
 
 func BenchmarkPut(b *testing.B) {
 	const n = 200_000
@@ -89,20 +90,39 @@ func BenchmarkBytes(b *testing.B) {
 	}
 }
 
-// BenchmarkCollect measures one run of the garbage collector over a large index, whose keys were
-// written in random order.
-func BenchmarkCollect(b *testing.B) {
-	const n = 5_000_000
-	s, _ := filled(b, 1)
+// scattered returns a store with n stubs, whose keys were written in random order.
+func scattered(b *testing.B, n int) *Store {
+	s, err := Options{Memory: 1 << 28}.Open(mem.New(), nil)
+	if err != nil {
+		b.Fatal(err)
+	}
 	var key []byte
+	value := make([]byte, 100)
 	for i := range uint64(n) {
 		key = fmt.Appendf(key[:0], "q%016x", i*0x9e3779b97f4a7c15)
-		s.Put(nowhere{}, key, nil, 0)
+		s.Put(nowhere{}, key, value, 0)
 		s.End()
 		if s.TakeChanges(); i%1000 == 0 {
+			s.FreeMemory(0)
 			s.View()
 		}
 	}
+	return s
+}
+
+// BenchmarkSave measures how long it takes to save the index of a large store.
+func BenchmarkSave(b *testing.B) {
+	s := scattered(b, 5_000_000)
+	for b.Loop() {
+		for !s.Save(nowhere{}, 2000) {
+		}
+	}
+}
+
+// BenchmarkCollect measures one run of the garbage collector over a large index.
+func BenchmarkCollect(b *testing.B) {
+	const n = 5_000_000
+	s := scattered(b, n)
 	for b.Loop() {
 		runtime.GC()
 	}

@@ -2,7 +2,8 @@ package mvcc
 
 import (
 	"bytes"
-	"hash/crc32"
+	"encoding/binary"
+	"math/bits"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -25,7 +26,21 @@ type histories [leafSlots]*history
 // noItems belongs to inner nodes and marks. It never changes.
 var noItems items
 
-func tagOf(key string) byte { return byte(crc32.Checksum(wire.StringBytes(key), castagnoli)) }
+// tagOf is a hash of a key. Equal tags of different keys only cost time.
+func tagOf(key string) byte {
+	mix := func(n uint64) uint64 {
+		hi, lo := bits.Mul64(n, 0x9e3779b97f4a7c15)
+		return hi ^ lo
+	}
+	b, h := wire.StringBytes(key), uint64(0)
+	for ; len(b) >= 8; b = b[8:] {
+		h = mix(h ^ binary.LittleEndian.Uint64(b))
+	}
+	for _, c := range b {
+		h = bits.RotateLeft64(h, 8) ^ uint64(c)
+	}
+	return byte(mix(h) >> 32)
+}
 
 func (l *items) item(d directory, i int) item { return item{d.record(l.refs[i]), l.hist(i)} }
 
@@ -36,6 +51,18 @@ func (l *items) hist(i int) *history {
 		return nil
 	}
 	return l.hists[i]
+}
+
+// touch brings the records into the cache of the processor. This loop waits for many of them at the
+// same time, which a loop with more work for each record cannot do. The result means nothing.
+//
+//go:noinline
+func (l *items) touch(d directory) (sum byte) {
+	for _, r := range l.refs[:l.used] {
+		kv := d.record(r).kv
+		sum += kv[0] + kv[len(kv)-1]
+	}
+	return sum
 }
 
 // find returns the position of the first item whose key is not below key.

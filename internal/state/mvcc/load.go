@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -11,12 +12,16 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// loader rebuilds the index from the records in the engine. They come in the order of revisions.
-// The loader sorts each chunk of them by key, merges the sorted runs, and builds the index from its
-// leaves upwards. It never has to search the index.
+// loader reads the records of some revisions from the engine, and sorts each chunk of them by key.
+// The index is built from these runs, so a start never has to search it. Loaders share nothing that
+// they change, so they can work at the same time.
 type loader struct {
-	store *Store
-	room  int64 // bytes of values that may stay in memory
+	opts    Options
+	room    int64 // bytes of values that may stay in memory
+	records arena
+	rev     int64 // of the last record
+	effort  int64 // to read the records
+	err     error
 
 	chunk []loaded
 	bytes []byte  // the records of chunk
@@ -42,23 +47,11 @@ type loaded struct {
 func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)) error {
 	s.index, s.records = newTree(&s.records), newArena(s.opts.Memory)
 	s.rev, s.unsaved = max(saved.rev, 1), 0
-	// The size of the index is not known yet, so it gets half of the budget.
-	l := loader{store: s, room: s.opts.Memory / 2}
-	var from []byte
-	if saved.rev > 0 {
-		l.room = 0 // a saved index may need all of it; Warm reads the values later
-		from = binary.BigEndian.AppendUint64(nil, uint64(saved.rev)+1)
-	}
-	var bad error
-	err := s.eng.Scan(engine.Key, from, nil, func(k, v []byte) bool {
-		bad = l.add(k, v)
-		return bad == nil
-	})
-	if err = cmp.Or(err, bad); err != nil {
+	runs, err := s.readBehind(saved.rev)
+	if err != nil {
 		return err
 	}
-	l.endChunk()
-	all, err := s.build(saved, l.runs)
+	all, err := s.build(saved, runs)
 	if err != nil {
 		return err
 	}
@@ -71,6 +64,77 @@ func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)
 	s.FreeMemory(0)
 	s.warming = all.ages.newest(s.memory().room())
 	return nil
+}
+
+// readBehind makes runs of the records behind the revision of a saved index, or of all if that is 0.
+func (s *Store) readBehind(rev int64) (runs []run, err error) {
+	// The size of the index is not known yet, so it gets half of the budget.
+	bounds, room := [][]byte{nil, nil}, s.opts.Memory/2
+	if rev > 0 {
+		room = 0 // a saved index may need all of it; Warm reads the values later
+		if bounds, err = s.divide(uint64(rev) + 1); err != nil {
+			return nil, err
+		}
+	}
+	loaders := make([]*loader, len(bounds)-1)
+	s.opts.Parallel(len(loaders), func(i int) {
+		l := &loader{opts: s.opts, room: room, records: newArena(s.opts.Memory)}
+		l.read(s.eng, bounds[i], bounds[i+1])
+		loaders[i] = l
+	})
+	for _, l := range loaders {
+		if l.err != nil {
+			return nil, l.err
+		}
+		s.rev, s.unsaved = max(s.rev, l.rev), s.unsaved+l.effort
+		shift := s.records.adopt(&l.records)
+		for _, r := range l.runs {
+			for i := range r.items {
+				r.items[i].ref.slab += shift
+			}
+			r.age = len(runs)
+			runs = append(runs, r)
+		}
+	}
+	return runs, nil
+}
+
+// maxLoaders bounds the number of loaders.
+const maxLoaders = 16
+
+// divide returns the keys of the engine at which the work of each loader begins, and nil as the end
+// of the last one. It finds the last revision only roughly, so up to half of them get no records.
+func (s *Store) divide(from uint64) (bounds [][]byte, err error) {
+	key := func(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, from+n) }
+	width := s.opts.partRevisions
+	for ; width <= math.MaxInt64/2; width *= 2 {
+		more := false
+		err := s.eng.Scan(engine.Key, key(width), nil, func(_, _ []byte) bool {
+			more = true
+			return false
+		})
+		if err != nil {
+			return nil, err
+		}
+		if !more {
+			break
+		}
+	}
+	for n := uint64(0); n < width; n += max(width/maxLoaders, s.opts.partRevisions) {
+		bounds = append(bounds, key(n))
+	}
+	return append(bounds, nil), nil
+}
+
+// read makes the runs of a range of the engine.
+func (l *loader) read(eng engine.Engine, from, to []byte) {
+	err := eng.Scan(engine.Key, from, to, func(k, v []byte) bool {
+		l.err = l.add(k, v)
+		return l.err == nil
+	})
+	l.err = cmp.Or(err, l.err)
+	l.endChunk()
+	l.chunk, l.bytes, l.order, l.spare = nil, nil, nil, nil
 }
 
 // CheckRecord checks a pair of the space Key, as Open does, and sets f to its fields. An empty
@@ -99,7 +163,7 @@ func (l *loader) add(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	l.store.rev = max(l.store.rev, rev.Main)
+	l.rev = max(l.rev, rev.Main)
 	if len(v) == 0 {
 		return nil
 	}
@@ -107,24 +171,23 @@ func (l *loader) add(k, v []byte) error {
 	if tomb && !kv.IsTombstone() {
 		kv, f = wire.Tombstone(f.Key), wire.Fields{Key: f.Key}
 	}
-	if len(l.bytes)+len(kv) > l.store.opts.chunk {
+	if len(l.bytes)+len(kv) > l.opts.chunk {
 		l.endChunk()
 	}
 	from := len(l.bytes)
 	if from+len(kv) > cap(l.bytes) { // append would grow in many small steps
-		l.bytes = slices.Grow(l.bytes, min(3*from, l.store.opts.chunk-from))
+		l.bytes = slices.Grow(l.bytes, min(3*from, l.opts.chunk-from))
 	}
-	s := l.store
 	one := loaded{version: version{rev.Main, int32(rev.Sub), tomb}, from: from}
-	if s.records.bytes[evictable] >= l.room {
-		one.evicted = s.records.dropValue(&f)
+	if l.records.bytes[evictable] >= l.room {
+		one.evicted = l.records.dropValue(&f)
 		l.bytes = wire.AppendKV(l.bytes, &f)
 	} else {
 		l.bytes = append(l.bytes, kv...)
 	}
-	one.to, one.class = len(l.bytes), s.records.classOf(len(f.Value))
+	one.to, one.class = len(l.bytes), l.records.classOf(len(f.Value))
 	l.chunk = append(l.chunk, one)
-	s.unsaved += int64(effort(len(v)))
+	l.effort += int64(effort(len(v)))
 	return nil
 }
 
@@ -153,7 +216,7 @@ func (l *loader) endChunk() {
 	}
 	l.chunk, l.bytes = l.chunk[:0], l.bytes[:0]
 	l.runs = append(l.runs, run{items, items[0].kv.Key(), len(l.runs)})
-	if l.unmerged > max(l.store.opts.unmerged, l.merged/2) {
+	if l.unmerged > max(l.opts.unmerged, l.merged/2) {
 		l.merge()
 	}
 }
@@ -164,7 +227,7 @@ func (l *loader) item(records []place) item {
 	last := len(records) - 1
 	newest := &l.chunk[records[last].n]
 	rev := newest.rev()
-	r := l.store.records.copy(l.record(records[last].n), newest.class,
+	r := l.records.copy(l.record(records[last].n), newest.class,
 		header{sub: uint32(rev.Sub), evicted: newest.evicted})
 	l.unmerged += len(r.kv)
 	if last == 0 {
@@ -185,7 +248,7 @@ func (l *loader) merge() {
 	}
 	items := make([]item, 0, n)
 	l.merged, l.unmerged = 0, 0
-	for m := newMerger(l.store.records.release, l.runs); m.more(); {
+	for m := newMerger(l.records.release, l.runs); m.more(); {
 		it := m.next()
 		items = append(items, it)
 		l.merged += len(it.kv)

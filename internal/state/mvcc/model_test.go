@@ -82,7 +82,7 @@ type pair struct {
 func newPair(t *testing.T, seed uint64) *pair {
 	eng := mem.New()
 	opts := Options{Memory: []int64{0, 1, 6000}[seed%3], SaveAfter: 20,
-		partChunks: uint32(seed % 4), Parallel: atOnce,
+		partChunks: uint32(seed % 4), partRevisions: uint64(seed % 5), Parallel: atOnce,
 		LargeDeletion: []int{0, 2}[seed%2]}
 	s, err := opts.Open(eng, nil)
 	require.NoError(t, err)

@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"math"
@@ -87,9 +86,14 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 const savedPerKey = 32
 
 func (s *Store) appendItem(b []byte, it item) []byte {
-	f := it.kv.Fields()
-	evicted := cmp.Or(uint32(evictedOf(it.kv)), s.records.dropValue(&f))
-	b = wire.AppendKV(binary.AppendUvarint(b, uint64(wire.SizeKV(&f))), &f)
+	evicted := uint32(evictedOf(it.kv))
+	if evicted > 0 {
+		b = append(binary.AppendUvarint(b, uint64(len(it.kv))), it.kv...)
+	} else {
+		f := it.kv.Fields()
+		evicted = s.records.dropValue(&f)
+		b = wire.AppendKV(binary.AppendUvarint(b, uint64(wire.SizeKV(&f))), &f)
+	}
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(evicted)), uint64(subOf(it.kv)))
 	if it.hist == nil {
 		return append(b, 0)
@@ -150,7 +154,7 @@ func (x *savedIndex) sections(eng engine.Engine, n uint32) ([]section, error) {
 			return nil, err
 		}
 		records := newArena(0)
-		r, last := chunkReader{records: &records, rest: chunk}, &all[len(all)-1]
+		r, last := chunkReader{records: &records, chunk: chunk}, &all[len(all)-1]
 		if r.item(); r.bad || r.fields.Key <= last.keys.Lo {
 			return nil, errSavedIndex
 		}
@@ -174,7 +178,7 @@ func (x *savedIndex) each(
 	}
 	err := eng.Scan(engine.Index, x.key(s.from), end, func(_, chunk []byte) bool {
 		chunks++
-		for r.rest = chunk; len(r.rest) > 0 && !r.bad; {
+		for r.chunk, r.at = chunk, 0; r.left() > 0 && !r.bad; {
 			if it := r.item(); !r.bad {
 				r.bad = !fn(it, &r.fields)
 			}
@@ -190,30 +194,36 @@ func (x *savedIndex) each(
 // chunkReader is the inverse of appendItem.
 type chunkReader struct {
 	records *arena
-	rest    []byte
+	chunk   []byte
+	at      int         // position in chunk
 	fields  wire.Fields // of the last item
 	bad     bool
 }
 
+func (r *chunkReader) left() int { return len(r.chunk) - r.at }
+
 // number reads a number that may be up to most.
 func (r *chunkReader) number(most int64) int64 {
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 || v > uint64(most) {
-		r.bad = true
-		return 0
+	v := uint64(0)
+	for shift := 0; r.at < len(r.chunk) && shift < 63; shift += 7 {
+		c := r.chunk[r.at]
+		r.at++
+		if v |= uint64(c&0x7f) << shift; c < 0x80 && v <= uint64(most) {
+			return int64(v)
+		}
 	}
-	r.rest = r.rest[n:]
-	return int64(v)
+	r.bad = true
+	return 0
 }
 
 func (r *chunkReader) item() (it item) {
 	size := int(r.number(math.MaxInt32))
-	if size == 0 || size > len(r.rest) {
+	if size == 0 || size > r.left() {
 		r.bad = true
 		return it
 	}
-	kv := wire.KV(wire.BytesString(r.rest[:size]))
-	r.rest = r.rest[size:]
+	kv := wire.KV(wire.BytesString(r.chunk[r.at : r.at+size]))
+	r.at += size
 	h := header{evicted: uint32(r.number(math.MaxInt32)), sub: uint32(r.number(math.MaxInt32))}
 	it.record = r.records.copy(kv, fixed, h)
 	before := r.fields.Key
@@ -222,7 +232,7 @@ func (r *chunkReader) item() (it item) {
 		return it
 	}
 	rev := r.fields.ModRevision
-	if versions := r.number(int64(len(r.rest))); versions > 0 {
+	if versions := r.number(int64(r.left())); versions > 0 {
 		it.hist, rev = &history{older: make([]version, versions-1)}, 0
 		for i := range it.hist.older {
 			rev += r.number(math.MaxInt64 - rev)

@@ -63,7 +63,9 @@ type Options struct {
 	Parallel func(n int, f func(int))
 
 	partChunks uint32 // least number of saved chunks for one call of f; 0 stands for 32
-	chunk      int    // bytes of records that a start sorts at once; 0 stands for 8 MiB
+	// partRevisions is the least number of revisions for one call of f. 0 stands for 1024.
+	partRevisions uint64
+	chunk         int // bytes of records that a start sorts at once; 0 stands for 8 MiB
 	// unmerged is the size of sorted records from which a start merges them before the end. Until
 	// then it keeps records that later ones have replaced. 0 stands for 384 MiB.
 	unmerged int
@@ -75,7 +77,8 @@ func (o Options) Open(eng engine.Engine, attach func(lease int64, key string)) (
 	o.Memory, o.SaveAfter = cmp.Or(o.Memory, 1<<30), cmp.Or(o.SaveAfter, 50_000)
 	o.LargeDeletion = max(cmp.Or(o.LargeDeletion, 4096), 2)
 	o.chunk, o.unmerged = cmp.Or(o.chunk, 8<<20), cmp.Or(o.unmerged, 384<<20)
-	if o.partChunks = cmp.Or(o.partChunks, 32); o.Parallel == nil {
+	o.partChunks, o.partRevisions = cmp.Or(o.partChunks, 32), cmp.Or(o.partRevisions, 1024)
+	if o.Parallel == nil {
 		o.Parallel = inOrder
 	}
 	s := &Store{eng: eng, opts: o, id: new(byte), compactRev: -1, finished: -1}

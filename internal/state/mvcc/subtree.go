@@ -106,6 +106,9 @@ func (n subtree) ascend(r wire.Range, liveOnly bool, fn func(item) bool) bool {
 		return n.ascendMark(r, fn)
 	}
 	if n.leaf() {
+		if r.Lo == "" {
+			n.touch(n.dir)
+		}
 		for i := n.find(n.dir, r.Lo); i < n.used; i++ {
 			if it := n.at(i); r.Hi != "" && it.kv.Key() >= r.Hi || !fn(it) {
 				return false
@@ -117,12 +120,10 @@ func (n subtree) ascend(r wire.Range, liveOnly bool, fn func(item) bool) bool {
 		if i > 0 && r.Hi != "" && n.keys[i-1] >= r.Hi {
 			return false
 		}
-		if liveOnly && n.children[i].live == 0 {
-			continue
-		}
-		if !n.below(i).ascend(r, liveOnly, fn) {
+		if (!liveOnly || n.children[i].live > 0) && !n.below(i).ascend(r, liveOnly, fn) {
 			return false
 		}
+		r.Lo = "" // all later keys are above it, so their leaves need no search
 	}
 	return true
 }
