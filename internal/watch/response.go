@@ -117,23 +117,14 @@ const (
 	// Up to copyPayload bytes of events are copied behind the fields of each response, because one
 	// buffer costs less than two.
 	copyPayload = 512
-	arenaSize   = 32 << 10 // size of the buffer in which responses are encoded
 )
 
 // response encodes the response to one watcher. Only Round calls it.
 func (s *Stream) response(rev, id int64, f flags, p payload) *wire.Frame {
-	n := headRoom
-	if p.size <= copyPayload {
-		n += p.size
-	}
-	if cap(s.arena)-len(s.arena) < n {
-		s.arena = make([]byte, 0, arenaSize)
-	}
-	start := len(s.arena)
 	if h := s.header(rev); h != s.lastHeader || s.encodedHeader == nil {
 		s.lastHeader, s.encodedHeader = h, wire.AppendHeader(s.encodedHeader[:0], respHeader, h)
 	}
-	b := appendWatcher(append(s.arena[start:start:start+n], s.encodedHeader...), id, f)
+	b := appendWatcher(append(s.scratch[:0], s.encodedHeader...), id, f)
 	fr := &s.last
 	clear(fr.Bufs)
 	*fr = wire.Frame{Bufs: fr.Bufs[:0]}
@@ -148,7 +139,7 @@ func (s *Stream) response(rev, id int64, f flags, p payload) *wire.Frame {
 		}
 		fr.Add(b)
 	}
-	s.arena = s.arena[:start+len(b)]
+	s.scratch = b
 	return fr
 }
 

@@ -18,8 +18,11 @@ type Config struct {
 	ProgressInterval time.Duration
 	MaxWatchers      int // largest number of watchers in the stream; 0 means a million
 	FragmentBytes    int // size from which on responses are divided, for watchers that ask for it
-	// Send may keep the bytes of the frame, but not the frame itself.
-	Send     func(*wire.Frame) error
+	// Send must not keep the frame or its first buffer. It may keep the other buffers.
+	Send func(*wire.Frame) error
+	// Flush is called before the stream waits or reads history. Until then, Send may hold responses
+	// back. It may be nil.
+	Flush    func() error
 	Label    any // Info has it; the package does not read it
 	Sabotage Sabotage
 }
@@ -78,7 +81,7 @@ type Stream struct {
 	touched    []*sub
 	pending    map[*sub][]*Event
 	responses  int
-	arena      []byte     // buffer for the next responses
+	scratch    []byte     // first buffer of the last response
 	last       wire.Frame // of the last response
 	// Responses that follow each other mostly have the same header.
 	lastHeader    wire.Header
@@ -113,6 +116,9 @@ func (h *Hub) NewStream(cfg Config) *Stream {
 	s := &Stream{hub: h, cfg: cfg, wake: make(chan struct{}, 1), watchers: map[int64]*watcher{},
 		subs:    map[wire.Range]*sub{},
 		pending: map[*sub][]*Event{}}
+	if cfg.Flush == nil {
+		s.cfg.Flush = func() error { return nil }
+	}
 	s.space = sync.NewCond(&s.mu)
 	h.mu.Lock()
 	h.streams[s] = struct{}{}
@@ -245,6 +251,9 @@ func (s *Stream) Round() (more bool, err error) {
 	if err := s.deliver(); err != nil {
 		return false, err
 	}
+	if err := s.cfg.Flush(); err != nil {
+		return false, err
+	}
 	if lag > 0 {
 		s.setBack(lag, rev)
 	}
@@ -257,9 +266,11 @@ func (s *Stream) Round() (more bool, err error) {
 	s.delivering, s.delivered = false, rev
 	s.mu.Unlock()
 	if progress && s.allSynced(rev) {
-		return more, s.cfg.Send(s.response(rev, progressID, 0, payload{}))
+		if err := s.cfg.Send(s.response(rev, progressID, 0, payload{})); err != nil {
+			return false, err
+		}
 	}
-	return more, nil
+	return more, s.cfg.Flush()
 }
 
 func (s *Stream) setCatchingUp(now bool) {
@@ -393,6 +404,9 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 	s.mu.Unlock()
 	for _, w := range run {
 		done, err := s.catchUpOne(w, rev)
+		if err == nil {
+			err = s.cfg.Flush()
+		}
 		if err != nil {
 			return false, err
 		}
@@ -499,7 +513,7 @@ func (s *Stream) tick() error {
 			return err
 		}
 	}
-	return nil
+	return s.cfg.Flush()
 }
 
 func (s *Stream) settledRev() int64 {

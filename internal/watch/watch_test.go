@@ -99,6 +99,7 @@ func (k *keyspace) connect(cfg Config) *client {
 	if cfg.FragmentBytes == 0 {
 		cfg.FragmentBytes = 1 << 20
 	}
+	var held []*pb.WatchResponse
 	cfg.Send = func(f *wire.Frame) error {
 		select {
 		case <-c.gate:
@@ -116,7 +117,13 @@ func (k *keyspace) connect(cfg Config) *client {
 		if err := proto.Unmarshal(b, r); err != nil {
 			return err
 		}
-		c.got <- r
+		held = append(held, r)
+		return nil
+	}
+	cfg.Flush = func() error {
+		for ; len(held) > 0; held = held[1:] {
+			c.got <- held[0]
+		}
 		return nil
 	}
 	c.stream = k.hub.NewStream(cfg)

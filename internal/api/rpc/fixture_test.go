@@ -190,6 +190,7 @@ func (f *fixture) service() *grpc.ServiceDesc {
 		}),
 	}, Streams: []grpc.StreamDesc{
 		stream("Chat", f.chat),
+		stream("Bundles", sendBundles),
 		stream("Deaf", func(st grpc.ServerStream) error { return f.wait(st.Context()) }),
 		stream("Endless", func(st grpc.ServerStream) (err error) {
 			for text := pattern(10_000); err == nil; {

@@ -39,6 +39,8 @@ const (
 	writeBatch = 128 << 10
 	// maxQueued is the size of the waiting messages of a stream from which SendMsg waits.
 	maxQueued = 64 << 10
+	// fullBundle is the size from which a Bundle is full.
+	fullBundle = 48 << 10
 	// maxOutput ends the connection of a client that asks for acknowledgements and reads none.
 	maxOutput = 4 << 20
 

@@ -81,26 +81,35 @@ func (s *stream) send(m encoded) error {
 	s.writeHeader()
 	size := len(m.lent) + data.Len()
 	n := messageHead + size
-	// While other streams wait for their turn, half of each write is theirs.
-	if s.queued > 0 || len(c.buf) >= writeBatch/2 ||
-		int64(n) > min(maxFrameBytes, c.window, s.window()) {
-		head := binary.BigEndian.AppendUint32(make([]byte, 1, messageHead), uint32(size))
-		s.queue = append(append(s.queue, mem.SliceBuffer(head)), data...)
-		if m.lent != nil {
-			s.queue = append(s.queue, mem.SliceBuffer(m.lent))
+	if n > maxFrameBytes || s.mustQueue(n) {
+		s.enqueue(mem.SliceBuffer(appendMessageHead(make([]byte, 0, messageHead), size)))
+		if s.enqueue(data...); m.lent != nil {
+			s.enqueue(mem.SliceBuffer(m.lent))
 		}
-		s.queued += n
-		c.schedule(s)
 		return nil
 	}
 	s.beginData(n)
-	c.buf = binary.BigEndian.AppendUint32(append(c.buf, 0), uint32(size))
+	c.buf = appendMessageHead(c.buf, size)
 	c.buf = append(c.buf, m.lent...)
 	for _, part := range data {
 		c.buf = append(c.buf, part.ReadOnlyData()...)
 	}
 	data.Free()
 	return nil
+}
+
+// mustQueue reports whether n bytes cannot go straight into the output. While other streams wait
+// for their turn, half of each write is theirs.
+func (s *stream) mustQueue(n int) bool {
+	c := s.conn
+	return s.queued > 0 || len(c.buf) >= writeBatch/2 || int64(n) > min(c.window, s.window())
+}
+
+// enqueue lets bytes wait for the turn of their stream.
+func (s *stream) enqueue(parts ...mem.Buffer) {
+	s.queue = append(s.queue, parts...)
+	s.queued += mem.BufferSlice(parts).Len()
+	s.conn.schedule(s)
 }
 
 // finish ends a call. The status follows the messages that still wait.

@@ -5,6 +5,15 @@ import "google.golang.org/grpc"
 // Wrapper is a stream that an interceptor has put around another one.
 type Wrapper interface{ Unwrap() grpc.ServerStream }
 
+// unwrap returns the stream of this server within st, or nil.
+func unwrap(st grpc.ServerStream) *stream {
+	for w, ok := st.(Wrapper); ok; w, ok = st.(Wrapper) {
+		st = w.Unwrap()
+	}
+	s, _ := st.(*stream)
+	return s
+}
+
 // EachRequest calls handle again and again, until it fails. Each call of handle takes one request
 // with st.RecvMsg. The channel gets the error. The caller must also watch the context of st: after
 // its end, handle might never be called again, or might still be running.
@@ -13,11 +22,8 @@ type Wrapper interface{ Unwrap() grpc.ServerStream }
 // read need no goroutine each. Other streams get a goroutine, which ends with the stream.
 func EachRequest(st grpc.ServerStream, handle func() error) <-chan error {
 	r := &receiver{handle: handle, ended: make(chan error, 1)}
-	for w, ok := st.(Wrapper); ok; w, ok = st.(Wrapper) {
-		st = w.Unwrap()
-	}
-	s, ok := st.(*stream)
-	if !ok {
+	s := unwrap(st)
+	if s == nil {
 		go r.loop()
 		return r.ended
 	}

@@ -350,17 +350,24 @@ func (s *stream) encode(v any) (m encoded, err error) {
 }
 
 // SendMsg implements grpc.ServerStream.
-func (s *stream) SendMsg(m any) error {
-	data, err := s.encode(m)
-	if err != nil {
-		return s.fail(err)
+func (s *stream) SendMsg(m any) (err error) {
+	var data encoded
+	bundle, bundled := m.(*Bundle)
+	if !bundled {
+		if data, err = s.encode(m); err != nil {
+			return s.fail(err)
+		}
 	}
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
 	for s.queued >= maxQueued && s.over() == nil {
 		s.wait()
 	}
-	err = s.send(data)
+	if bundled {
+		err = s.sendBundle(bundle)
+	} else {
+		err = s.send(data)
+	}
 	s.conn.callWorker()
 	return err
 }

@@ -105,3 +105,13 @@ func leaseDesc() *grpc.ServiceDesc {
 	}
 	return &d
 }
+
+func watchDesc() *grpc.ServiceDesc {
+	d := pb.Watch_ServiceDesc
+	d.HandlerType = (*any)(nil)
+	d.Streams = []grpc.StreamDesc{
+		{StreamName: "Watch", ServerStreams: true, ClientStreams: true,
+			Handler: func(s any, st grpc.ServerStream) error { return s.(*watchServer).watch(st) }},
+	}
+	return &d
+}

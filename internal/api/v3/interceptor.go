@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -252,9 +253,13 @@ func (s *countedStream) SendMsg(m any) error {
 	if err := s.ctx.Err(); err != nil {
 		return status.FromContextError(err).Err()
 	}
+	messages := 1
+	if b, ok := m.(*rpc.Bundle); ok {
+		messages = b.Count()
+	}
 	err := s.ServerStream.SendMsg(m)
 	if err == nil {
-		s.m.sent.Inc()
+		s.m.sent.Add(float64(messages))
 	}
 	return err
 }

@@ -189,7 +189,7 @@ func New(b Backend, cfg Config) *Server {
 	steps := concurrency{service: c, kv: &kvServer{&step}, lease: &leaseServer{service: &step}}
 	s.RegisterService(lockDesc(), &lockServer{steps})
 	s.RegisterService(electionDesc(), &electionServer{steps})
-	pb.RegisterWatchServer(s, &watchServer{service: c})
+	s.RegisterService(watchDesc(), &watchServer{c})
 	s.RegisterService(repeatDesc(), &kvServer{c})
 	if !cfg.Traced { // a trace needs a call of gRPC
 		s.RegisterService(callStreamDesc(), newCallStreams(s.interceptor, &kvServer{c}))

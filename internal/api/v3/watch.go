@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"math/rand/v2"
@@ -8,23 +9,23 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-type watchServer struct {
-	pb.UnimplementedWatchServer
-	*service
-}
+type watchServer struct{ *service }
 
-// Watch serves one stream: this goroutine sends, and another one reads requests. It returns when
+// watch serves one stream: this goroutine sends, and another one reads requests. It returns when
 // the context of the call ends. A client that has sent its last request still gets events.
-func (s *watchServer) Watch(st pb.Watch_WatchServer) error {
+func (s *watchServer) watch(st grpc.ServerStream) error {
 	ctx, cancel := context.WithCancel(st.Context())
 	defer cancel()
+	out := &watchSender{st: st, metrics: s.cfg.Metrics, bundles: rpc.TakesBundles(st)}
 	interval := s.cfg.ProgressInterval
 	w := s.Hub().NewStream(watch.Config{
 		ClusterID: uint64(s.ClusterID()), MemberID: uint64(s.MemberID()),
@@ -33,10 +34,7 @@ func (s *watchServer) Watch(st pb.Watch_WatchServer) error {
 		ProgressInterval: interval + rand.N(interval/10+1),
 		FragmentBytes:    s.cfg.MaxRequestBytes + OverheadBytes,
 		Label:            s.access.CallerOf(ctx),
-		Send: func(f *wire.Frame) error {
-			s.cfg.Metrics.watchSent.Inc()
-			return st.SendMsg(f)
-		},
+		Send:             out.send, Flush: out.flush,
 	})
 	failed := make(chan error, 1)
 	go func() {
@@ -57,10 +55,46 @@ func (s *watchServer) Watch(st pb.Watch_WatchServer) error {
 	return err
 }
 
-func (s *watchServer) receive(st pb.Watch_WatchServer, w *watch.Stream) error {
+// watchSender sends the responses of one stream. Short ones wait in a bundle until flush.
+type watchSender struct {
+	st      grpc.ServerStream
+	metrics *Metrics
+	bundles bool // st takes bundles
+	bundle  rpc.Bundle
+}
+
+// maxBundled is the size of the largest response that is copied into a bundle.
+const maxBundled = 4 << 10
+
+func (w *watchSender) send(f *wire.Frame) error {
+	if w.bundles && f.Size <= maxBundled {
+		if full := w.bundle.Add(f.Bufs); full {
+			return w.flush()
+		}
+		return nil
+	}
+	if err := w.flush(); err != nil {
+		return err
+	}
+	w.metrics.watchSent.Inc()
+	f.Bufs[0] = bytes.Clone(f.Bufs[0]) // gRPC keeps it
+	return w.st.SendMsg(f)
+}
+
+func (w *watchSender) flush() error {
+	if w.bundle.Count() == 0 {
+		return nil
+	}
+	w.metrics.watchSent.Add(float64(w.bundle.Count()))
+	w.metrics.bytesOut.Add(float64(w.bundle.Size()))
+	return w.st.SendMsg(&w.bundle)
+}
+
+func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream) error {
 	refused, accepted := 0, false
 	for {
-		q, err := st.Recv()
+		q := new(pb.WatchRequest)
+		err := st.RecvMsg(q)
 		if err == io.EOF {
 			return nil
 		}
