@@ -63,6 +63,7 @@ const (
 	tuneInterval   = 500 * time.Millisecond
 
 	idleTicks        = 2        // intervals with few allocations until the process counts as idle
+	longWorkTicks    = 20       // intervals of work after which huge pages are worth their cost
 	idleBytes        = 2 << 20  // few allocations: at most this many bytes in one interval
 	minReturnedBytes = 24 << 20 // less free memory is kept
 	minNewBytes      = 16 << 20 // allocated since the last return; less cannot have freed much
@@ -97,7 +98,7 @@ func (t *heapTuner) run() {
 		if idle.tick(heap.allocated, heap.resident-heap.live) {
 			debug.FreeOSMemory()
 		}
-		if idle.ticks == 0 && t.serving.Load() {
+		if idle.ticks == 0 && idle.busy >= longWorkTicks && t.serving.Load() {
 			pages.collapse()
 		}
 	}
@@ -125,7 +126,8 @@ func readHeap() heapSizes {
 
 // idleDetector finds the moments to return memory.
 type idleDetector struct {
-	ticks    int
+	ticks    int   // intervals with few allocations in a row
+	busy     int   // intervals with more allocations since the process was idle
 	last     int64 // bytes allocated at the last tick
 	returned int64 // bytes allocated when memory was returned last
 }
@@ -133,9 +135,9 @@ type idleDetector struct {
 // tick is called once in each interval. It reports whether to return memory now.
 func (d *idleDetector) tick(allocated, free int64) bool {
 	if allocated-d.last > idleBytes {
-		d.ticks = 0
-	} else {
-		d.ticks++
+		d.ticks, d.busy = 0, d.busy+1
+	} else if d.ticks++; d.ticks >= idleTicks {
+		d.busy = 0
 	}
 	d.last = allocated
 	if d.ticks < idleTicks || allocated-d.returned < minNewBytes || free < minReturnedBytes {
