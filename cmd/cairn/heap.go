@@ -89,7 +89,7 @@ func (t *heapTuner) run() {
 		heap := readHeap()
 		want := gcPercent(heap.live)
 		if !t.serving.Load() {
-			want = max(want, startGCPercent)
+			want, idle.busy = max(want, startGCPercent), 0
 		}
 		if want < current*9/10 || want > current*11/10 {
 			debug.SetGCPercent(want)
@@ -98,7 +98,7 @@ func (t *heapTuner) run() {
 		if idle.tick(heap.allocated, heap.resident-heap.live) {
 			debug.FreeOSMemory()
 		}
-		if idle.ticks == 0 && idle.busy >= longWorkTicks && t.serving.Load() {
+		if idle.longWork() {
 			pages.collapse()
 		}
 	}
@@ -146,6 +146,9 @@ func (d *idleDetector) tick(allocated, free int64) bool {
 	d.returned = allocated
 	return true
 }
+
+// longWork reports whether the process is busy, and has been for a long time.
+func (d *idleDetector) longWork() bool { return d.ticks == 0 && d.busy >= longWorkTicks }
 
 // gcPercent returns by how many percent a heap may grow before it is collected.
 func gcPercent(live int64) int {

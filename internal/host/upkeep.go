@@ -6,7 +6,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/pace"
 )
 
-// maxUpkeep bounds the time between two batches of the applier.
+// maxUpkeep is the time after a batch of the applier from which no further step begins.
 const maxUpkeep = 20 * time.Millisecond
 
 // upkeep is the work that the applier does in steps between its batches.

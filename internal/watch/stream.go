@@ -20,8 +20,8 @@ type Config struct {
 	FragmentBytes    int // size from which on responses are divided, for watchers that ask for it
 	// Send must not keep the frame or its first buffer. It may keep the other buffers.
 	Send func(*wire.Frame) error
-	// Flush is called before the stream waits or reads history. Until then, Send may hold responses
-	// back. It may be nil.
+	// Flush is called before the stream waits or catches up, but not after an error. Until then,
+	// Send may hold responses back. It may be nil.
 	Flush    func() error
 	Label    any // Info has it; the package does not read it
 	Sabotage Sabotage

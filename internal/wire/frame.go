@@ -7,7 +7,7 @@ import (
 )
 
 // Frame is one encoded response, as a list of byte slices that no longer change. The gRPC codec
-// sends it without copying.
+// sends it without copying. Only a watch stream uses its first slice again: see watch.Config.
 type Frame struct {
 	Bufs [][]byte
 	Size int // total length of Bufs

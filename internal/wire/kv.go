@@ -106,7 +106,7 @@ func (kv KV) afterKey() string {
 
 // Fields decodes the record without copying it. The record must come from MakeKV or ParseKV.
 func (kv KV) Fields() (f Fields) {
-	_ = kv.Parse(&f) // the record is checked
+	_ = kv.Parse(&f) // the record was checked before
 	return f
 }
 
@@ -139,7 +139,7 @@ func (kv KV) Parse(f *Fields) error {
 	return nil
 }
 
-// consumeInt is the inverse of appendInt. If s does not begin with such a field, it returns 0 and s.
+// consumeInt is the inverse of appendInt. If s begins with no such field, it returns 0 and s.
 func consumeInt(s string, tag byte) (v int64, rest string) {
 	if len(s) == 0 || s[0] != tag {
 		return 0, s

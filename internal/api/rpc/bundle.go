@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
@@ -14,9 +15,13 @@ import (
 //
 // The zero value is an empty bundle, which holds no memory.
 type Bundle struct {
-	buf   *[]byte // from buffers: the responses with their heads; nil if there is none
+	buf   *[]byte // from the pool: the responses with their heads; nil if there is none
 	count int
 }
+
+// bundleBuffers is not the pool of the connections. A stream whose client does not read keeps its
+// bundle, and those buffers are much larger.
+var bundleBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // TakesBundles reports whether the method SendMsg of a stream knows bundles.
 func TakesBundles(st grpc.ServerStream) bool { return unwrap(st) != nil }
@@ -24,7 +29,7 @@ func TakesBundles(st grpc.ServerStream) bool { return unwrap(st) != nil }
 // Add copies the parts of one response into the bundle. full reports that it is time to send it.
 func (b *Bundle) Add(parts [][]byte) (full bool) {
 	if b.buf == nil {
-		b.buf = buffers.Get().(*[]byte)
+		b.buf = bundleBuffers.Get().(*[]byte)
 		*b.buf = (*b.buf)[:0]
 	}
 	size := 0
@@ -60,7 +65,7 @@ func (s *stream) sendBundle(b *Bundle) error {
 	if b.buf == nil {
 		return nil
 	}
-	defer buffers.Put(b.buf)
+	defer bundleBuffers.Put(b.buf)
 	data := *b.buf
 	*b = Bundle{}
 	if err := s.over(); err != nil {

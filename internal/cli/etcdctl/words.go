@@ -56,8 +56,8 @@ func cutQuoted(s string) (value, rest string, ok bool) {
 	return value, rest, true
 }
 
-// escapeBinary escapes the bytes that are not UTF-8. Unquote would replace them, and so change a key
-// or a value.
+// escapeBinary escapes the bytes that are not UTF-8. Unquote would replace them, and so change a
+// key or a value.
 func escapeBinary(s string) string {
 	var b strings.Builder
 	for s != "" {

@@ -66,7 +66,7 @@ func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)
 	return nil
 }
 
-// readBehind makes runs of the records behind the revision of a saved index, or of all if that is 0.
+// readBehind makes runs of the records behind the revision of a saved index. 0 stands for all.
 func (s *Store) readBehind(rev int64) (runs []run, err error) {
 	// The size of the index is not known yet, so it gets half of the budget.
 	bounds, room := [][]byte{nil, nil}, s.opts.Memory/2
@@ -79,6 +79,7 @@ func (s *Store) readBehind(rev int64) (runs []run, err error) {
 	loaders := make([]*loader, len(bounds)-1)
 	s.opts.Parallel(len(loaders), func(i int) {
 		l := &loader{opts: s.opts, room: room, records: newArena(s.opts.Memory)}
+		l.opts.unmerged /= len(loaders)
 		l.read(s.eng, bounds[i], bounds[i+1])
 		loaders[i] = l
 	})

@@ -67,7 +67,8 @@ type Options struct {
 	partRevisions uint64
 	chunk         int // bytes of records that a start sorts at once; 0 stands for 8 MiB
 	// unmerged is the size of sorted records from which a start merges them before the end. Until
-	// then it keeps records that later ones have replaced. 0 stands for 384 MiB.
+	// then it keeps records that later ones have replaced. Each loader gets an equal part. 0 stands
+	// for 384 MiB.
 	unmerged int
 }
 
