@@ -416,6 +416,9 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Add([]byte("PUT /v2/keys/k?a=b HTTP/1.1\r\nHost: h:1\r\nContent-Type: t\r\nAuthorization: Basic x\r\nContent-Length: 3\r\n\r\nabcGET"))
 	f.Add([]byte("GET /v2/keys HTTP/1.1\r\nHost: [::1]\r\nConnection: Keep-Alive\r\n\r\n"))
+	for _, name := range []string{"Content-Type", "Authorization"} {
+		f.Add([]byte("PUT /v2/keys/ HTTP/1.1\r\nHost:h\r\n" + name + ":\r\n" + name + ":b\r\n\r\n"))
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var h head
 		if parse(b, "/v2/keys", &h) != plain {

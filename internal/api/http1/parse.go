@@ -169,12 +169,12 @@ func (h *head) header(line []byte) bool {
 			h.length = 10*h.length + int(c-'0')
 		}
 	case "content-type":
-		if h.contentType != nil {
+		if h.contentType != nil || len(value) == 0 {
 			return false
 		}
 		h.contentType = value
 	case "authorization":
-		if h.authorization != nil {
+		if h.authorization != nil || len(value) == 0 {
 			return false
 		}
 		h.authorization = value
