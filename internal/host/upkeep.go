@@ -6,7 +6,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/pace"
 )
 
-// maxUpkeep is the time after a batch of the applier from which no further step begins.
+// maxUpkeep limits the upkeep between two batches. After this time, it begins no further step.
 const maxUpkeep = 20 * time.Millisecond
 
 // upkeep is the work that the applier does in steps between its batches.

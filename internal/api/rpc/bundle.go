@@ -19,8 +19,8 @@ type Bundle struct {
 	count int
 }
 
-// bundleBuffers is not the pool of the connections. A stream whose client does not read keeps its
-// bundle, and those buffers are much larger.
+// bundleBuffers has the memory for bundles. A stream keeps its bundle while its client does not
+// read. So bundles do not use the buffers of the connections, which are much larger.
 var bundleBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // TakesBundles reports whether the method SendMsg of a stream knows bundles.

@@ -98,8 +98,8 @@ func (s *stream) send(m encoded) error {
 	return nil
 }
 
-// mustQueue reports whether n bytes cannot go straight into the output. They cannot in the second
-// half of a write: that is for the streams that wait for their turn.
+// mustQueue reports whether n bytes have to wait in the queue of the stream. They also wait if the
+// next write is half full, so that other streams get a part of that write.
 func (s *stream) mustQueue(n int) bool {
 	c := s.conn
 	return s.queued > 0 || len(c.buf) >= writeBatch/2 || int64(n) > min(c.window, s.window())

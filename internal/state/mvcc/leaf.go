@@ -53,8 +53,8 @@ func (l *items) hist(i int) *history {
 	return l.hists[i]
 }
 
-// touch brings the records into the cache of the processor. This loop waits for many of them at the
-// same time, which a loop with more work for each record cannot do. The result means nothing.
+// touch loads the records into the cache of the processor. The loop is so short that the processor
+// loads many records at the same time. The result only keeps the compiler from removing the loop.
 //
 //go:noinline
 func (l *items) touch(d directory) (sum byte) {

@@ -66,7 +66,8 @@ func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)
 	return nil
 }
 
-// readBehind makes runs of the records behind the revision of a saved index. 0 stands for all.
+// readBehind reads the records after revision rev, and returns them as sorted runs. rev is the
+// revision of the saved index, or 0 if there is none.
 func (s *Store) readBehind(rev int64) (runs []run, err error) {
 	// The size of the index is not known yet, so it gets half of the budget.
 	bounds, room := [][]byte{nil, nil}, s.opts.Memory/2
@@ -103,8 +104,8 @@ func (s *Store) readBehind(rev int64) (runs []run, err error) {
 // maxLoaders bounds the number of loaders.
 const maxLoaders = 16
 
-// divide returns the keys of the engine at which the work of each loader begins, and nil as the end
-// of the last one. It finds the last revision only roughly, so up to half of them get no records.
+// divide splits the revisions from a given one on into ranges. Loader i reads the engine from
+// bounds[i] to bounds[i+1]. divide only estimates the last revision, so some ranges may be empty.
 func (s *Store) divide(from uint64) (bounds [][]byte, err error) {
 	key := func(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, from+n) }
 	width := s.opts.partRevisions
