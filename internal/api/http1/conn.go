@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -37,8 +38,7 @@ type conn struct {
 
 	watched bool // a goroutine watches whether the client closes the connection
 	left    chan struct{}
-	early   [1]byte // the byte that the watching goroutine has read
-	got     int
+	early   []byte // the bytes that the watching goroutine has read
 }
 
 // counter is implemented by connections that count the requests that are being answered.
@@ -181,10 +181,7 @@ func (c *conn) answer() bool {
 	} else {
 		c.buf = c.buf[:copy(c.buf, left)]
 	}
-	if c.got > 0 {
-		c.buf = append(c.buf, c.early[0])
-		c.got = 0
-	}
+	c.buf, c.early = append(c.buf, c.early...), nil
 	return true
 }
 
@@ -198,26 +195,36 @@ func method(b []byte) string {
 	panic("http1: an unknown method") // parse has accepted the method
 }
 
-// watch notices when the client closes the connection while its response waits. If the client
-// sends its next request early, it is assumed to be there until that is answered.
+// maxEarly is how many bytes a connection buffers before it stops watching.
+const maxEarly = 4096
+
+// watch notices when the client closes the connection while its response waits. Requests that the
+// client sends early are kept. After maxEarly bytes of them, the client is assumed to be there.
 func (c *conn) watch() {
-	if c.watched || len(c.buf) > c.head.size+c.head.length {
+	if c.watched {
 		return
 	}
 	c.watched, c.renewed = true, time.Time{}
 	c.left = make(chan struct{})
 	_ = c.SetReadDeadline(time.Time{})
+	room := maxEarly - (len(c.buf) - c.head.size - c.head.length)
 	go func() {
 		defer close(c.left)
-		n, err := c.Read(c.early[:])
-		c.got = n
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-			c.cancel()
+		for len(c.early) < room {
+			c.early = slices.Grow(c.early, 1)
+			n, err := c.Read(c.early[len(c.early):cap(c.early)])
+			c.early = c.early[:len(c.early)+n]
+			if err != nil {
+				if !errors.Is(err, os.ErrDeadlineExceeded) {
+					c.cancel()
+				}
+				return
+			}
 		}
 	}()
 }
 
-// long ago: a limit that has passed.
+// longAgo is a deadline that has passed.
 var longAgo = time.Unix(1, 0)
 
 // unwatch stops watching, and reports whether the client is still there.

@@ -273,19 +273,28 @@ func TestClientLeaves(t *testing.T) {
 		ended <- r.Context().Err()
 	}))
 	q := "GET /v2/keys/k?wait=true HTTP/1.1\r\nHost: h\r\n\r\n"
+	for _, sent := range [][2]string{{q, ""}, {q + q, ""}, {q, q}} {
+		c, in := r.dial()
+		_, err := io.WriteString(c, sent[0])
+		require.NoError(t, err)
+		resp, err := http.ReadResponse(in, nil) // the head arrives before there is an event
+		require.NoError(t, err)
+		require.Equal(t, []string{"chunked"}, resp.TransferEncoding)
+		_, err = io.WriteString(c, sent[1])
+		require.NoError(t, err)
+		require.NoError(t, c.Close())
+		select {
+		case err := <-ended:
+			require.ErrorIs(t, err, context.Canceled)
+		case <-time.After(10 * time.Second):
+			t.Fatalf("the request still waits after %q", sent)
+		}
+	}
+
 	c, in := r.dial()
 	_, err := io.WriteString(c, q)
 	require.NoError(t, err)
-	resp, err := http.ReadResponse(in, nil) // the head arrives before there is an event
-	require.NoError(t, err)
-	require.Equal(t, []string{"chunked"}, resp.TransferEncoding)
-	require.NoError(t, c.Close())
-	require.ErrorIs(t, <-ended, context.Canceled)
-
-	c, in = r.dial()
-	_, err = io.WriteString(c, q)
-	require.NoError(t, err)
-	resp, err = http.ReadResponse(in, nil)
+	resp, err := http.ReadResponse(in, nil)
 	require.NoError(t, err)
 	_, err = io.WriteString(c, q[:10]) // the rest is sent later
 	require.NoError(t, err)
