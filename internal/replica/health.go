@@ -5,11 +5,11 @@ import (
 )
 
 const (
-	// stallTime is for how long the others may be lateSince with a write before this member's log
-	// counts as stalled.
+	// stallTime is for how long a write may be late before this member's log counts as stalled.
 	stallTime = time.Second
 	// A leader hands over if slowSamples writes in a row, over slowTime, were each durable here
-	// slowWrite later than elsewhere.
+	// slowWrite later than elsewhere. Quick writes within slowWrite after a slow one do not break
+	// the row: a throttled disk is quick for a moment after each pause.
 	slowWrite   = 80 * time.Millisecond
 	slowTime    = 600 * time.Millisecond
 	slowSamples = 3
@@ -40,7 +40,30 @@ type write struct {
 // slowness counts writes that were late one after the other.
 type slowness struct {
 	n     int
-	since time.Duration
+	since time.Duration // when the first one became late
+	until time.Duration // when the last slow write was durable
+}
+
+// tooSlow counts a write that has become durable, and reports whether the leader should hand over.
+func (s *slowness) tooSlow(now time.Duration, w write) bool {
+	if w.lateSince == 0 || now-w.lateSince < slowWrite {
+		if w.last != 0 && now-s.until >= slowWrite {
+			*s = slowness{}
+		}
+		return false
+	}
+	s.until = now
+	if w.last == 0 {
+		return false // the other disks may be as slow
+	}
+	if s.n == 0 {
+		s.since = w.lateSince
+	}
+	if s.n++; s.n < slowSamples || now-s.since < slowTime {
+		return false
+	}
+	*s = slowness{}
+	return true
 }
 
 // mayLead tells raft whether this member may lead.
@@ -89,20 +112,9 @@ func (r *Replica) written(now time.Duration) {
 		r.event(&LogRecovered{})
 		r.mayLead()
 	}
-	if w.last == 0 || r.leadTerm == 0 {
+	if r.leadTerm == 0 || !r.slow.tooSlow(now, w) {
 		return
 	}
-	if w.lateSince == 0 || now-w.lateSince < slowWrite {
-		r.slow = slowness{}
-		return
-	}
-	if r.slow.n == 0 {
-		r.slow.since = w.lateSince
-	}
-	if r.slow.n++; r.slow.n < slowSamples || now-r.slow.since < slowTime {
-		return
-	}
-	r.slow = slowness{}
 	if to := r.node.Successor(); to != 0 {
 		r.event(&TransferStarted{To: to, Why: "the disk is slower than those of the other members"})
 		r.node.Transfer(to)

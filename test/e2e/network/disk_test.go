@@ -145,11 +145,13 @@ func (d *disk) slow(apart, open time.Duration) (stop func()) {
 			}
 		}
 	}()
-	return func() {
+	stop = sync.OnceFunc(func() {
 		close(quit)
 		<-done
 		d.thaw()
-	}
+	})
+	d.t.Cleanup(stop)
+	return stop
 }
 
 // fill uses up the free space of the disk, and empty releases it.
