@@ -16,8 +16,8 @@ import (
 const (
 	// tasksEvery is the time between two rounds of a leader's periodic work.
 	tasksEvery = time.Second
-	// scanEvery is the time between two looks at leases, timeouts and the member's own
-	// announcement.
+	// scanEvery is the time between two looks at v2 keys that expire, timeouts and the member's own
+	// announcement. Leases are scanned at each tick.
 	scanEvery = 500 * time.Millisecond
 
 	defaultFlushBytes = 48 << 20
@@ -209,11 +209,11 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	if r.commit != nil && len(r.writes) == 0 {
 		r.append(now, &AppendJob{}) // no entries have come that the commit index could ride with
 	}
+	r.scanLeases(now)
 	if now-r.lastScan < scanEvery {
 		return
 	}
 	r.lastScan = now
-	r.scanLeases(now)
 	r.expireV2(wall)
 	r.repeatAfterEtcds(now)
 	r.answers = r.shared.Expire(now, wire.ErrTimeout, r.answers[:0])

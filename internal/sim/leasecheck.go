@@ -95,7 +95,7 @@ func (b *leaseBook) jumped(d time.Duration) {
 }
 
 // revokeSlack is how long after the end of a lease its leader may take to revoke it. The leader
-// looks for expired leases every half second.
+// looks for expired leases at each tick.
 const revokeSlack = time.Second
 
 // checkRevokes checks that an acting leader has asked to revoke all expired leases.

@@ -64,6 +64,7 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 	s.resumed(s.Others(lead)...)
 	outages = append(outages, outage{from, s.now()})
 	lead.Start()
+	restarted, restartedAt := lead, s.now()
 	time.Sleep(8*time.Second - (s.now() - began) +
 		time.Duration(s.rng.Int64N(int64(3*time.Second))))
 	lead = s.Leader()
@@ -74,11 +75,16 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 	time.Sleep(500 * time.Millisecond)
 	s.lab.plug(lead)
 	wg.Wait()
+	// A member that starts gives a lease without a checkpoint its full TTL (decision 2).
+	var renewedByStart time.Duration
+	if s.Leader() == restarted {
+		renewedByStart = restartedAt
+	}
 	t.Logf("without a leader: %v", outages)
 	var late []time.Duration
 	for _, x := range ts {
 		require.GreaterOrEqual(t, x.gone, x.asked+leaseTTL, "the lease of %s has ended early", x.key)
-		end := max(x.told, x.open) + leaseTTL
+		end := max(x.told, x.open, renewedByStart) + leaseTTL
 		limit := end + leaseLate
 		for _, o := range outages {
 			if end < o.to && limit > o.from {
