@@ -53,7 +53,9 @@ func history(s *v2store.Store) []*Event {
 		if n := len(out); n > 0 && index != out[n-1].Index+1 {
 			out = out[:0]
 		}
-		out = append(out, adoptEvent(e))
+		if index > 0 { // only a damaged store has an event without an index
+			out = append(out, adoptEvent(e))
+		}
 	}
 	if n := len(out); s.CurrentIndex > 0 && (n == 0 || out[n-1].Index != s.CurrentIndex) {
 		out = []*Event{{Action: Internal, Index: s.CurrentIndex}}

@@ -358,6 +358,8 @@ func FuzzSnap(f *testing.F) {
 	f.Add([]byte(`{"Root":{"Path":"/","Children":{"1":{"Children":{"a":null}}}},"CurrentVersion":2}`))
 	f.Add([]byte(`{"Root":{"Path":"/"},"CurrentVersion":2,"WatcherHub":{"EventHistory":{"Queue":` +
 		`{"Events":[null],"Size":1,"Front":9223372036854775807}}}}`))
+	f.Add([]byte(`{"Root":{"Path":"/"},"CurrentVersion":2,"WatcherHub":{"EventHistory":{"Queue":` +
+		`{"Events":[{"node":{}}],"Size":1}}}}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		defer fuzz.LimitAllocation(t, 256<<20)()
 		_, _ = parseSnap(b, 0x37)
