@@ -142,6 +142,17 @@ func TestTooManyStreams(t *testing.T) {
 	})
 }
 
+// The same bytes of HPACK stand for other fields when its table has changed.
+func TestRepeatedHeaders(t *testing.T) {
+	withBoth(t, func(f *fixture) {
+		r := f.raw()
+		for _, x := range "aaabbbabbccca" {
+			r.call("Echo", "x", string(x))
+			require.Contains(f, r.newest().metadata, `"x" = "`+string(x))
+		}
+	})
+}
+
 // inspect calls look for each connection.
 func (f *fixture) inspect(look func(*conn)) {
 	s := f.server.(*Server)

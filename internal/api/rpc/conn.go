@@ -166,10 +166,9 @@ func (c *conn) handle(frame http2.Frame) error {
 			return errProtocol // a gRPC client sends no trailers
 		}
 		c.lastID = h.StreamID
-		c.request.begin(f.StreamEnded())
-		return c.headers(f.HeaderBlockFragment(), f.HeadersEnded())
+		return c.headers(c.request.begin(f))
 	case *http2.ContinuationFrame:
-		return c.headers(f.HeaderBlockFragment(), f.HeadersEnded())
+		return c.headers(c.request.decode(f.HeaderBlockFragment(), f.HeadersEnded()))
 	case *http2.DataFrame:
 		c.data(f)
 	case *http2.RSTStreamFrame:
@@ -194,15 +193,14 @@ func (c *conn) handle(frame http2.Frame) error {
 	return nil
 }
 
-// headers decodes a part of the headers of the newest stream. After the last part it opens the
-// stream.
-func (c *conn) headers(part []byte, last bool) error {
+// headers opens the newest stream, if its headers are decoded without an error and complete.
+func (c *conn) headers(err error) error {
 	r := &c.request
-	if err := r.decode(part, last); err != nil || !last {
+	if err != nil || r.partial {
 		return err
 	}
 	if len(c.streams) >= int(c.server.cfg.MaxStreams) || c.lastID > c.maxID {
-		r.reset = http2.ErrCodeRefusedStream
+		return c.frames.WriteRSTStream(c.lastID, http2.ErrCodeRefusedStream)
 	}
 	if r.reset != http2.ErrCodeNo {
 		return c.frames.WriteRSTStream(c.lastID, r.reset)
