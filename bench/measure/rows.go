@@ -112,7 +112,7 @@ func large(p *Plan) *scene {
 		rows = append(rows, row{work: fmt.Sprintf("%s, of %d keys", r.what, n), measure: page(r.q),
 			targets: inTime})
 	}
-	return &scene{prepare: load, rows: rows, then: &scene{prepare: load, copies: true, rows: []row{
+	overwritten := &scene{prepare: load, copies: true, rows: []row{
 		{work: "no work, for comparison with compaction", measure: disturbed(nothing)},
 		{work: fmt.Sprintf("compaction of %d old revisions", n), measure: disturbed(compaction),
 			targets: targets{
@@ -127,5 +127,10 @@ func large(p *Plan) *scene {
 		{work: fmt.Sprintf("delete %d keys in one request", n), measure: disturbed(deleteAll),
 			targets: targets{
 				never(report.MaxRead, 0.030), never(report.MaxWrite, 0.050)}},
+	}}
+	return &scene{prepare: load, rows: rows, then: &scene{then: overwritten, rows: []row{
+		{work: fmt.Sprintf("a new member receives %d keys", n), measure: newMember,
+			targets: targets{{Metric: report.Rate, Bound: report.AtLeast, Value: 200e6},
+				{Metric: report.Slowed, Bound: report.AtMost, Value: 1.2}}},
 	}}}
 }

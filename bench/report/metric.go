@@ -12,6 +12,7 @@ type Metric string
 const (
 	Throughput Metric = "throughput"
 	Time       Metric = "time"
+	Rate       Metric = "values received"
 	Mean       Metric = "latency, mean"
 	P50        Metric = "latency, p50"
 	P99        Metric = "latency, p99"
@@ -28,13 +29,15 @@ const (
 	Size       Metric = "size"
 )
 
-var metrics = []Metric{Throughput, Time, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
+var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
 	CPUPerOp, Extra, Kept, CPU, Memory, Growth, Size}
 
 func (m Metric) unit() string {
 	switch m {
 	case Throughput:
 		return "1/s"
+	case Rate:
+		return "bytes/s"
 	case Failed:
 		return "calls"
 	case Kept, Slowed:
@@ -56,6 +59,8 @@ func (m Metric) text(v float64) string {
 		return digits(v)
 	case "bytes":
 		return fmt.Sprintf("%.1f MB", v/1e6)
+	case "bytes/s":
+		return fmt.Sprintf("%.0f MB/s", v/1e6)
 	}
 	return seconds(v)
 }

@@ -108,6 +108,14 @@ func (s *Server) Initial() string { return s.initial }
 // PeerURL returns the URL that the server advertises to other members.
 func (s *Server) PeerURL() string { return s.advertised }
 
+// Advertise replaces Advertised by the URL at which the server listens, so that other members can
+// reach it. It returns the URL: the caller must give it to a server that has started.
+func (s *Server) Advertise() string {
+	s.advertised = s.peerScheme + s.peer
+	s.initial = s.name + "=" + s.advertised
+	return s.advertised
+}
+
 // Secure sets flags for TLS between the members of a cluster that has not started yet.
 func Secure(members []*Server, flags ...string) {
 	for _, s := range members {
