@@ -115,6 +115,7 @@ func (im *importer) closeTable() {
 type tableFile struct {
 	file    vfs.File
 	next    piece
+	size    int64          // of the pieces before next
 	writing errgroup.Group // at most one write; it keeps the first error
 }
 
@@ -126,7 +127,15 @@ func (t *tableFile) flush() error {
 		return err
 	}
 	c := t.next.take()
-	t.writing.Go(func() error { return c.writeTo(t.file) })
+	t.size += int64(c.used)
+	t.writing.Go(func() error {
+		if err := c.writeTo(t.file); err != nil {
+			return err
+		}
+		// Otherwise the whole table goes to the disk at once, and syncs of a log wait behind it.
+		_, err := t.file.SyncTo(t.size)
+		return err
+	})
 	return nil
 }
 
