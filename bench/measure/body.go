@@ -66,12 +66,14 @@ func (p *putBody) set(n int, r *rand.Rand) []byte {
 	return p.b
 }
 
-// txnOf makes a txn of puts.
-func txnOf(keys [][]byte, size int, r *rand.Rand) *pb.TxnRequest {
+// txnOf makes a txn of puts. Each value has size bytes: random ones, and then zeros.
+func txnOf(keys [][]byte, size, random int, r *rand.Rand) *pb.TxnRequest {
 	t := &pb.TxnRequest{}
 	for _, k := range keys {
+		value := make([]byte, size)
+		fill(value[:random], r)
 		t.Success = append(t.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{
-			RequestPut: &pb.PutRequest{Key: k, Value: randomValue(size, r)}}})
+			RequestPut: &pb.PutRequest{Key: k, Value: value}}})
 	}
 	return t
 }

@@ -40,7 +40,7 @@ func txns(ctx context.Context, s *subject) (report.Sample, error) {
 				for n := range s.plan.Batch {
 					keys = append(keys, key("txn", first+n))
 				}
-				bodies = append(bodies, body(txnOf(keys, valueSize, r)))
+				bodies = append(bodies, body(txnOf(keys, valueSize, valueSize, r)))
 			}
 			turn := 0
 			return func(ctx context.Context) error {

@@ -26,7 +26,10 @@ func (s *subject) loadSized(ctx context.Context, prefix string, n, size int) err
 		return err
 	}
 	defer cs.close()
-	step := stride(n)
+	step, random := stride(n), size
+	if s.plan.Compressible {
+		random /= 32
+	}
 	var next atomic.Int64
 	return each(loaders, func(w int) error {
 		kv, r := pb.NewKVClient(cs[w%len(cs)]), newRand(w)
@@ -39,7 +42,7 @@ func (s *subject) loadSized(ctx context.Context, prefix string, n, size int) err
 			for i := from; i < min(n, from+s.plan.Batch); i++ {
 				keys = append(keys, key(prefix, i*step%n))
 			}
-			if _, err := kv.Txn(ctx, txnOf(keys, size, r)); err != nil {
+			if _, err := kv.Txn(ctx, txnOf(keys, size, random, r)); err != nil {
 				return err
 			}
 		}
