@@ -16,10 +16,11 @@ mkdir "$dir/disk"
 mount -o loop,compress-force=lzo "$dir/image" "$dir/disk"
 
 (cd .. && go build -o "$dir/cairn" ./cmd/cairn)
-# bench starts each member with --name NAME. So $2 gives each one its own log.
+# bench starts each member with --name NAME --data-dir DIR. A new member gets a new, empty log.
 cat >"$dir/member" <<END
 #!/bin/sh
-exec "$dir/cairn" "\$@" --wal-dir "$logs/\$2" --memory-limit 6GiB
+[ -d "\$4" ] || rm -rf "$logs/\$4"
+exec "$dir/cairn" "\$@" --wal-dir "$logs/\$4" --memory-limit 6GiB
 END
 chmod +x "$dir/member"
 

@@ -112,6 +112,6 @@ func takeOver(ctx context.Context, s *subject) (report.Sample, error) {
 			return nil, err
 		}
 		return report.Sample{report.Time: took.Seconds(), report.CPU: cpu.Seconds()},
-			next.holds(ctx, s.plan.Keys)
+			holds(ctx, next.Server, s.plan.Keys)
 	})
 }

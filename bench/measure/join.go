@@ -46,17 +46,18 @@ func newMember(ctx context.Context, s *subject) (_ report.Sample, err error) {
 		if err := learner.Spawn(); err != nil {
 			return err
 		}
-		return s.awaitLearner(ctx, pb.NewKVClient(cs[0]), learner)
+		return awaitLearner(ctx, pb.NewKVClient(cs[0]), learner)
 	})
 	if err != nil {
 		return nil, errors.Join(err, p.end(report.Sample{}))
 	}
-	m, err := learner.Memory()
-	sample[report.Memory] = float64(m.Peak)
+	sample = report.Sample{report.Time: sample[report.Time]} // the rest is the leader's
 	sample[report.Rate] = values / sample[report.Time]
 	sample[report.P99] = p.write.Load().quantile(0.99)
 	sample[report.Slowed] = sample[report.P99] / usual
-	return sample, errors.Join(err, p.end(sample))
+	m, err := learner.Memory()
+	sample[report.Memory] = float64(m.Peak)
+	return sample, errors.Join(err, p.end(sample), holds(ctx, learner, s.plan.Keys))
 }
 
 // addLearner tells a single server of a learner, and does not start it.
@@ -82,10 +83,8 @@ func (s *subject) addLearner(ctx context.Context, cluster pb.ClusterClient) (
 	}, err
 }
 
-// awaitLearner waits until a learner has all keys, and all writes from before the last pause.
-func (s *subject) awaitLearner(ctx context.Context, leader pb.KVClient, l *process.Server) error {
-	from, to := under(loadPrefix)
-	all := &pb.RangeRequest{Key: from, RangeEnd: to, CountOnly: true, Serializable: true}
+// awaitLearner waits until a learner is about 100 ms behind the leader at most.
+func awaitLearner(ctx context.Context, leader pb.KVClient, l *process.Server) error {
 	none := &pb.RangeRequest{Key: []byte("none"), Serializable: true}
 	for {
 		want, err := leader.Range(ctx, none)
@@ -98,9 +97,6 @@ func (s *subject) awaitLearner(ctx context.Context, leader pb.KVClient, l *proce
 		case <-time.After(100 * time.Millisecond):
 		}
 		if got := readOnce(ctx, l, none); got.GetHeader().GetRevision() >= want.Header.Revision {
-			if n := readOnce(ctx, l, all).GetCount(); n != int64(s.plan.Keys) {
-				return fmt.Errorf("the learner has %d keys, not %d", n, s.plan.Keys)
-			}
 			return nil
 		}
 	}
@@ -113,6 +109,8 @@ func readOnce(ctx context.Context, sv *process.Server, q *pb.RangeRequest) *pb.R
 		return nil
 	}
 	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
 	r, _ := pb.NewKVClient(c).Range(ctx, q)
 	return r
 }

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/bench/report"
+	"github.com/cairn-kv/cairn/compat/process"
 )
 
 // memory measures the resident memory after the server has finished its background work.
@@ -37,19 +38,19 @@ func restart(ctx context.Context, s *subject) (report.Sample, error) {
 		return nil, err
 	}
 	return report.Sample{report.Time: took.Seconds(), report.CPU: cpu.Seconds()},
-		s.holds(ctx, s.plan.Keys)
+		holds(ctx, s.Server, s.plan.Keys)
 }
 
-// holds checks the number of keys in the large store.
-func (s *subject) holds(ctx context.Context, keys int) error {
-	cs, err := s.dial(ctx, 1)
+// holds checks the number of keys in the large store. The server may be a learner.
+func holds(ctx context.Context, s *process.Server, keys int) error {
+	c, err := s.Dial()
 	if err != nil {
 		return err
 	}
-	defer cs.close()
+	defer c.Close()
 	from, to := under(loadPrefix)
-	r, err := pb.NewKVClient(cs[0]).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to,
-		CountOnly: true})
+	r, err := pb.NewKVClient(c).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to,
+		CountOnly: true, Serializable: true})
 	if err == nil && r.Count != int64(keys) {
 		err = fmt.Errorf("measure: %s has %d keys, not %d", s.Program.Kind, r.Count, keys)
 	}

@@ -109,7 +109,7 @@ func (s *Server) Initial() string { return s.initial }
 func (s *Server) PeerURL() string { return s.advertised }
 
 // Advertise replaces Advertised by the URL at which the server listens, so that other members can
-// reach it. It returns the URL: the caller must give it to a server that has started.
+// reach it. If the server has already started, the caller must pass the result to MemberUpdate.
 func (s *Server) Advertise() string {
 	s.advertised = s.peerScheme + s.peer
 	s.initial = s.name + "=" + s.advertised

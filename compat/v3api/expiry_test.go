@@ -25,11 +25,11 @@ func TestExpiry(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		kv, leases := pb.NewKVClient(s.conn), pb.NewLeaseClient(s.conn)
+		granted := time.Now()
 		g, err := leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: 9, TTL: 1})
 		if err != nil || g.TTL != 2 {
 			t.Fatal(p.Kind, g, err)
 		}
-		granted := time.Now()
 		for i := range 5 {
 			if _, err := kv.Put(ctx, &pb.PutRequest{Key: fmt.Appendf(nil, "k%d", 4-i),
 				Lease: 9}); err != nil {

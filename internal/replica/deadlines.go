@@ -44,6 +44,8 @@ const (
 	maxCheckpoint  = 5 * time.Minute
 	// checkpointRate is how many checkpoints all leases together get in a second, on average.
 	checkpointRate = 2000
+	// Checkpoints are taken at multiples of checkpointStep, so that many share one entry.
+	checkpointStep = 500 * time.Millisecond
 	graceTime      = 500 * time.Millisecond
 )
 
@@ -130,7 +132,9 @@ func (e *deadline) renew(now time.Duration) {
 }
 
 // next is the time at which Tick may have something to do.
-func (e *deadline) next() time.Duration { return min(e.ends, e.checkpoint) }
+func (e *deadline) next() time.Duration {
+	return min(e.ends, (e.checkpoint + checkpointStep - 1).Truncate(checkpointStep))
+}
 
 // over reports whether the lease's time is over, or its end was asked for: a renewal that was under
 // way by then may be in the log before that, but no later one is of use.

@@ -8,8 +8,8 @@ const (
 	// stallTime is for how long a write may be late before this member's log counts as stalled.
 	stallTime = time.Second
 	// A leader hands over if slowSamples writes in a row, over slowTime, were each durable here
-	// slowWrite later than elsewhere. Quick writes within slowWrite after a slow one do not break
-	// the row: a throttled disk is quick for a moment after each pause.
+	// slowWrite later than elsewhere. Quick writes do not reset the count if the next slow one
+	// follows within slowWrite: a throttled disk is quick for a moment after each pause.
 	slowWrite   = 80 * time.Millisecond
 	slowTime    = 600 * time.Millisecond
 	slowSamples = 3
@@ -42,17 +42,19 @@ type slowness struct {
 	n     int
 	since time.Duration // when the first one became late
 	until time.Duration // when the last slow write was durable
+	quick bool          // a write with entries was quick since then
 }
 
 // tooSlow counts a write that has become durable, and reports whether the leader should hand over.
 func (s *slowness) tooSlow(now time.Duration, w write) bool {
 	if w.lateSince == 0 || now-w.lateSince < slowWrite {
-		if w.last != 0 && now-s.until >= slowWrite {
-			*s = slowness{}
-		}
+		s.quick = s.quick || w.last != 0
 		return false
 	}
-	s.until = now
+	if s.quick && w.lateSince-s.until >= slowWrite {
+		*s = slowness{}
+	}
+	s.until, s.quick = now, false
 	if w.last == 0 {
 		return false // the other disks may be as slow
 	}

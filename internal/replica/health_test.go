@@ -20,6 +20,7 @@ func TestSlowness(t *testing.T) {
 		{"throttled: quick after each pause", "SqqSqSqq", true},
 		{"throttled, and a write without entries waits", "SEqSEqS", true},
 		{"single slow writes", "S.qS.qS.qS", false},
+		{"each burst begins with a slow write", "Sq...Sq...Sq", false},
 		{"no entries show that the others are quicker", "EEEE", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -82,6 +82,7 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 	r.leader = n.Leader
 	r.leadTerm = 0
 	r.newTerm = false
+	r.slow = slowness{}
 	if n.Leader != 0 && n.Leader != old {
 		r.leaderSince = now
 	}

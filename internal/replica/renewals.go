@@ -36,13 +36,14 @@ type leaseRequest struct {
 
 // leaseRequests are the requests that are not answered yet.
 type leaseRequests struct {
-	scan    bool            // the next Work scans the deadlines
-	fresh   []*leaseRequest // not looked at yet
-	waiting []*leaseRequest // for a leader, for what it has to apply, or for the end of a lease
-	again   bool            // something has happened that they may have waited for
-	next    []*leaseRequest // for the next entry that renews leases
-	renewal *renewal        // the entry under way, nil if there is none
-	revoked []int64         // by the last scan; of Sabotage.RevokeTwice
+	scan     bool            // the next Work scans the deadlines
+	scanning bool            // a leaseScan is under way
+	fresh    []*leaseRequest // not looked at yet
+	waiting  []*leaseRequest // for a leader, for what it has to apply, or for the end of a lease
+	again    bool            // something has happened that they may have waited for
+	next     []*leaseRequest // for the next entry that renews leases
+	renewal  *renewal        // the entry under way, nil if there is none
+	revoked  []int64         // by the last scan; of Sabotage.RevokeTwice
 }
 
 func (ls *leaseRequests) count() int { return len(ls.fresh) + len(ls.waiting) + len(ls.next) }
@@ -277,7 +278,7 @@ type leaseScan struct{}
 // scanLeases proposes what the deadlines ask for, if this member leads.
 func (r *Replica) scanLeases(now time.Duration) {
 	r.leases.scan = false
-	if !r.acts() || r.failed != nil {
+	if !r.acts() || r.failed != nil || r.leases.scanning {
 		return
 	}
 	besideEtcd := r.besideEtcd()
@@ -292,6 +293,7 @@ func (r *Replica) scanLeases(now time.Duration) {
 		var next *Ticket
 		if d.Due(now) {
 			next = &Ticket{Since: now, Deadline: now + r.electionTimeout(), own: leaseScan{}}
+			r.leases.scanning = true
 		}
 		for _, id := range revoke {
 			r.event(&LeaseExpired{ID: id})

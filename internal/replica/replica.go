@@ -489,7 +489,7 @@ func (r *Replica) noteOwn(a Answer) {
 		own.checked = true
 		r.leases.fresh = append(r.leases.fresh, own)
 	case leaseScan:
-		r.leases.scan = a.Err == nil
+		r.leases.scan, r.leases.scanning = a.Err == nil, false
 	case noEtcd:
 		if a.Err == nil {
 			r.shared.NoEtcd(own.term)

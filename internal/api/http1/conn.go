@@ -195,7 +195,7 @@ func method(b []byte) string {
 	panic("http1: an unknown method") // parse has accepted the method
 }
 
-// maxEarly is how many bytes a connection buffers before it stops watching.
+// maxEarly is the number of buffered bytes from which a connection stops watching.
 const maxEarly = 4096
 
 // watch notices when the client closes the connection while its response waits. Requests that the

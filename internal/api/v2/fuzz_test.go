@@ -134,7 +134,8 @@ type fuzzSide struct {
 	server *http.Server
 	http1  *http1.Server
 	wg     sync.WaitGroup
-	waits  atomic.Bool // a request may wait for an event that never comes
+	sent   atomic.Int64 // bytes of all requests
+	waits  atomic.Bool  // a request may wait for an event that never comes
 }
 
 func newFuzzSide(t *testing.T, l net.Listener, small, protected bool) *fuzzSide {
@@ -166,15 +167,15 @@ func newFuzzSide(t *testing.T, l net.Listener, small, protected bool) *fuzzSide 
 		require.NoError(t, err)
 	}
 	log := slog.New(slog.NewTextHandler(io.Discard, nil))
-	watched := func(h http.Handler) http.Handler {
+	watched := func(h http.Handler, early int64) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			defer func() {
 				if p := recover(); p != nil {
 					t.Errorf("panic: %v\n%s", p, debug.Stack())
 				}
 			}()
-			if r.URL.Query().Has("wait") {
-				// Behind many early bytes, no server notices that the client has ended.
+			// Behind so many early bytes, a server does not notice that the client has ended.
+			if r.URL.Query().Has("wait") && s.sent.Load() >= early {
 				s.waits.Store(true)
 				_ = s.client.SetDeadline(time.Now().Add(100 * time.Millisecond))
 			}
@@ -182,7 +183,7 @@ func newFuzzSide(t *testing.T, l net.Listener, small, protected bool) *fuzzSide 
 		})
 	}
 	s.server = &http.Server{
-		Handler:  watched(s.handler),
+		Handler:  watched(s.handler, 0),
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
 	one := &oneListener{Listener: l, conns: make(chan net.Conn, 1), quit: make(chan struct{})}
@@ -200,7 +201,7 @@ func newFuzzSide(t *testing.T, l net.Listener, small, protected bool) *fuzzSide 
 	s.http1 = http1.New(
 		http1.Config{
 			Prefix:  "/v2/keys",
-			Handler: watched(sites.Guard(s.keys)),
+			Handler: watched(sites.Guard(s.keys), 4096),
 			Logger:  log,
 			Pass: func(c net.Conn, read []byte) {
 				one.conns <- &headed{Conn: c, head: bytes.Clone(read)}
@@ -238,6 +239,7 @@ func (d *discarded) WriteHeader(status int)      { d.status = status }
 // talk sends the bytes, and returns the responses when the server has closed the connection.
 func (s *fuzzSide) talk(sent string) []byte {
 	require.NoError(s.t, s.client.SetDeadline(time.Now().Add(patience)))
+	s.sent.Store(int64(len(sent)))
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		_, _ = io.WriteString(s.client, sent) // the server may close the connection early

@@ -84,7 +84,10 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 	var late []time.Duration
 	for _, x := range ts {
 		require.GreaterOrEqual(t, x.gone, x.asked+leaseTTL, "the lease of %s has ended early", x.key)
-		end := max(x.told, x.open, renewedByStart) + leaseTTL
+		end := max(x.told, x.open) + leaseTTL
+		if end+leaseLate > from { // the last leader may have ended it
+			end = max(end, renewedByStart+leaseTTL)
+		}
 		limit := end + leaseLate
 		for _, o := range outages {
 			if end < o.to && limit > o.from {

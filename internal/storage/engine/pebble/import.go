@@ -117,6 +117,9 @@ type tableFile struct {
 	next    piece
 	size    int64          // of the pieces before next
 	writing errgroup.Group // at most one write; it keeps the first error
+	// fullSync is set if SyncTo waits for the disk on this file system. That is too slow for each
+	// piece.
+	fullSync bool
 }
 
 func (t *tableFile) Write(p []byte) error { return t.next.add(p, t.flush) }
@@ -129,11 +132,11 @@ func (t *tableFile) flush() error {
 	c := t.next.take()
 	t.size += int64(c.used)
 	t.writing.Go(func() error {
-		if err := c.writeTo(t.file); err != nil {
-			return err
+		err := c.writeTo(t.file)
+		if err == nil && !t.fullSync {
+			// Otherwise the whole table goes to the disk at once, and syncs of a log wait for it.
+			t.fullSync, err = t.file.SyncTo(t.size)
 		}
-		// Otherwise the whole table goes to the disk at once, and syncs of a log wait behind it.
-		_, err := t.file.SyncTo(t.size)
 		return err
 	})
 	return nil
