@@ -1,0 +1,58 @@
+package mvcc
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// TestHashVectors checks hashes that etcd has computed (v3-grpc.md section 16.6).
+func TestHashVectors(t *testing.T) {
+	eng := mem.New()
+	s, err := Open(eng, nil)
+	require.NoError(t, err)
+	tx := func(f func(b engine.Batch)) {
+		b := eng.NewBatch()
+		f(b)
+		s.End()
+		require.NoError(t, eng.Commit(b))
+	}
+	check := func(rev int64, want uint32, compacted int64) {
+		t.Helper()
+		view := eng.View()
+		defer view.Release()
+		v := s.View()
+		require.Equal(t, compacted, v.CompactRev())
+		got, err := v.HashKV(view, rev, v.CompactRev())
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+	compact := func(rev int64) {
+		tx(func(b engine.Batch) { require.NoError(t, s.Compact(b, rev)) })
+		for done := false; !done; {
+			b := eng.NewBatch()
+			_, done, err = s.Step(b, 1)
+			require.NoError(t, err)
+			require.NoError(t, eng.Commit(b))
+		}
+	}
+	check(1, 1084519789, -1)
+	tx(func(b engine.Batch) { s.Put(b, []byte("a"), []byte("b"), 0) })
+	check(2, 3628877040, -1)
+	tx(func(b engine.Batch) { s.Put(b, []byte("a"), []byte("c"), 0) })
+	check(3, 2695939337, -1)
+	tx(func(b engine.Batch) { s.Delete(b, wire.One("a"), nil) })
+	check(4, 849889012, -1)
+	tx(func(b engine.Batch) { s.Put(b, []byte("x"), nil, 0) })
+	check(5, 1320377550, -1)
+	compact(4)
+	check(5, 318548823, 4)
+	tx(func(b engine.Batch) { s.Put(b, []byte("x"), []byte("y"), 0) })
+	check(6, 1616350342, 4)
+	compact(5)
+	check(6, 244783480, 5)
+}
