@@ -142,28 +142,6 @@ func TestTooManyStreams(t *testing.T) {
 	})
 }
 
-// The same bytes of HPACK stand for other fields when its table has changed.
-func TestRepeatedHeaders(t *testing.T) {
-	// A block adds the field x to the table, or refers to the first or second entry of the table.
-	const first, second = "\xbe", "\xbf"
-	enter := func(value string) string { return "\x40\x01x\x01" + value }
-	var r requestHeaders
-	r.init(t.Context(), 1<<10)
-	for i, c := range []struct{ block, want string }{
-		{enter("a"), "a"}, {first, "a"}, {first, "a"},
-		{enter("b"), "b"}, {first, "b"}, {second, "a"},
-		{enter("c"), "c"}, {enter("c"), "c"}, {second, "c"}, {second, "c"},
-	} {
-		flags := http2.FlagHeadersEndHeaders | http2.Flags(i%2)*http2.FlagHeadersEndStream
-		sent := strings.NewReader(frame(http2.FrameHeaders, flags, 1, c.block))
-		f, err := http2.NewFramer(nil, sent).ReadFrame()
-		require.NoError(t, err)
-		require.NoError(t, r.begin(f.(*http2.HeadersFrame)))
-		require.Equal(t, c.want, r.fields[len(r.fields)-1].Value, "block %d", i)
-		require.Equal(t, i%2 == 1, r.endStream, "block %d", i)
-	}
-}
-
 // inspect calls look for each connection.
 func (f *fixture) inspect(look func(*conn)) {
 	s := f.server.(*Server)

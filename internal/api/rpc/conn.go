@@ -166,9 +166,10 @@ func (c *conn) handle(frame http2.Frame) error {
 			return errProtocol // a gRPC client sends no trailers
 		}
 		c.lastID = h.StreamID
-		return c.headers(c.request.begin(f))
+		c.request.begin(f.StreamEnded())
+		return c.headers(f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.ContinuationFrame:
-		return c.headers(c.request.decode(f.HeaderBlockFragment(), f.HeadersEnded()))
+		return c.headers(f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.DataFrame:
 		c.data(f)
 	case *http2.RSTStreamFrame:
@@ -193,14 +194,15 @@ func (c *conn) handle(frame http2.Frame) error {
 	return nil
 }
 
-// headers opens the newest stream, if its headers are decoded without an error and complete.
-func (c *conn) headers(err error) error {
+// headers decodes a part of the headers of the newest stream. After the last part it opens the
+// stream.
+func (c *conn) headers(part []byte, last bool) error {
 	r := &c.request
-	if err != nil || r.partial {
+	if err := r.decode(part, last); err != nil || !last {
 		return err
 	}
 	if len(c.streams) >= int(c.server.cfg.MaxStreams) || c.lastID > c.maxID {
-		return c.frames.WriteRSTStream(c.lastID, http2.ErrCodeRefusedStream)
+		r.reset = http2.ErrCodeRefusedStream
 	}
 	if r.reset != http2.ErrCodeNo {
 		return c.frames.WriteRSTStream(c.lastID, r.reset)

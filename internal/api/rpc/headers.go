@@ -1,7 +1,6 @@
 package rpc
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -27,8 +26,7 @@ type requestHeaders struct {
 	maxBytes uint32
 	peer     context.Context // has the address and the identity of the client
 	block
-	valid      [12]hpack.HeaderField // see validField
-	repeatable []byte                // the last block if it changes no table, else empty
+	valid [12]hpack.HeaderField // see validField
 
 	// A client sends the same metadata with most calls. Such calls share one context.
 	known  []hpack.HeaderField
@@ -59,32 +57,10 @@ func (r *requestHeaders) init(peer context.Context, maxBytes uint32) {
 	r.decoder.SetMaxStringLength(int(maxBytes))
 }
 
-// begin decodes the first frame of a block. An error ends the connection.
-//
-// Calls of one method without a timeout have the same block, which only refers to the table of
-// HPACK. Such a block leaves the table as it is, so its repetition has the same fields.
-func (r *requestHeaders) begin(f *http2.HeadersFrame) error {
-	part := f.HeaderBlockFragment()
-	if f.HeadersEnded() && len(part) > 0 && bytes.Equal(part, r.repeatable) {
-		r.endStream = f.StreamEnded()
-		return nil
-	}
-	r.repeatable = r.repeatable[:0]
-	if f.HeadersEnded() && len(part) <= maxRepeatable && onlyReferences(part) {
-		r.repeatable = append(r.repeatable, part...)
-	}
+func (r *requestHeaders) begin(endStream bool) {
 	clear(r.fields)
-	r.block = block{fields: r.fields[:0], endStream: f.StreamEnded()}
+	r.block = block{fields: r.fields[:0], endStream: endStream}
 	r.decoder.SetEmitEnabled(true)
-	return r.decode(part, f.HeadersEnded())
-}
-
-// maxRepeatable is the size of the largest block that a connection remembers, in bytes.
-const maxRepeatable = 32
-
-// onlyReferences reports whether each byte of a block is an indexed field (RFC 7541, section 6.1).
-func onlyReferences(block []byte) bool {
-	return !slices.ContainsFunc(block, func(b byte) bool { return b < 0x80 || b == 0xff })
 }
 
 // decode decodes the next frame of the block. An error ends the connection.
