@@ -123,7 +123,7 @@ func (r *Run) act(ctx context.Context, sc *scene, p pair) error {
 		for _, s := range p {
 			begin := time.Now()
 			if err := s.awake(func() error { return sc.prepare(ctx, s) }); err != nil {
-				return err
+				return fmt.Errorf("prepare: %w\n%s", err, s.LogTail())
 			}
 			r.Log("%s prepared in %.1f s", s.Program.Kind, time.Since(begin).Seconds())
 		}
