@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -144,8 +145,17 @@ func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
 	held, err := lock.Lock{Client: s.Client(), Name: "job"}.Acquire(soon(t))
 	require.NoError(t, err)
 	var w wire.Wire
+	var waits atomic.Bool // before that, a call may be under way, which the cut would fail
+	noteWatch := func(ctx context.Context, d *grpc.StreamDesc, c *grpc.ClientConn, method string,
+		open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+		if method == "/etcdserverpb.Watch/Watch" {
+			waits.Store(true)
+		}
+		return open(ctx, d, c, method, o...)
+	}
 	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint()},
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial)}})
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial),
+			grpc.WithChainStreamInterceptor(noteWatch)}})
 	require.NoError(t, err)
 	defer c.Close()
 	ctx, cancel := context.WithCancel(soon(t))
@@ -154,11 +164,7 @@ func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
 		_, err := lock.Lock{Client: c, Name: "job"}.Acquire(ctx)
 		result <- err
 	}()
-	admin := s.Client()
-	require.Eventually(t, func() bool {
-		queue, err := admin.Get(soon(t), "job/", client.WithPrefix())
-		return err == nil && len(queue.Kvs) == 2
-	}, 20*time.Second, 10*time.Millisecond)
+	require.Eventually(t, waits.Load, 20*time.Second, time.Millisecond)
 	w.Cut()
 	cancel()
 	began := time.Now()
