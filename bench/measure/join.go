@@ -35,7 +35,7 @@ func newMember(ctx context.Context, s *subject) (_ report.Sample, err error) {
 	if err != nil {
 		return nil, err
 	}
-	time.Sleep(s.plan.Run)
+	time.Sleep(s.plan.Run) // the prober measures the p99 without the learner
 	usual := p.write.Load().quantile(0.99)
 	p.begin()
 	values := float64(s.plan.Keys * s.plan.ValueSize)
@@ -51,7 +51,8 @@ func newMember(ctx context.Context, s *subject) (_ report.Sample, err error) {
 	if err != nil {
 		return nil, errors.Join(err, p.end(report.Sample{}))
 	}
-	sample = report.Sample{report.Time: sample[report.Time]} // the rest is the leader's
+	// The other figures of timed are those of the leader, so the row leaves them out.
+	sample = report.Sample{report.Time: sample[report.Time]}
 	sample[report.Rate] = values / sample[report.Time]
 	sample[report.P99] = p.write.Load().quantile(0.99)
 	sample[report.Slowed] = sample[report.P99] / usual
@@ -60,7 +61,7 @@ func newMember(ctx context.Context, s *subject) (_ report.Sample, err error) {
 	return sample, errors.Join(err, p.end(sample), holds(ctx, learner, s.plan.Keys))
 }
 
-// addLearner tells a single server of a learner, and does not start it.
+// addLearner adds a learner to the members of a single server. It does not start the learner.
 func (s *subject) addLearner(ctx context.Context, cluster pb.ClusterClient) (
 	learner *process.Server, remove func() error, err error) {
 	list, err := cluster.MemberList(ctx, &pb.MemberListRequest{})

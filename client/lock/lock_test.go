@@ -145,7 +145,8 @@ func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
 	held, err := lock.Lock{Client: s.Client(), Name: "job"}.Acquire(soon(t))
 	require.NoError(t, err)
 	var w wire.Wire
-	var waits atomic.Bool // before that, a call may be under way, which the cut would fail
+	// Acquire waits in a watch. An earlier cut could hit a call, which would fail Acquire.
+	var waits atomic.Bool
 	noteWatch := func(ctx context.Context, d *grpc.StreamDesc, c *grpc.ClientConn, method string,
 		open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
 		if method == "/etcdserverpb.Watch/Watch" {

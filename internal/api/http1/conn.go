@@ -195,7 +195,7 @@ func method(b []byte) string {
 	panic("http1: an unknown method") // parse has accepted the method
 }
 
-// maxEarly is the number of buffered bytes from which a connection stops watching.
+// maxEarly limits the bytes of later requests that watch reads while a response waits.
 const maxEarly = 4096
 
 // watch notices when the client closes the connection while its response waits. Requests that the

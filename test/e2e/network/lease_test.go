@@ -85,7 +85,7 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 	for _, x := range ts {
 		require.GreaterOrEqual(t, x.gone, x.asked+leaseTTL, "the lease of %s has ended early", x.key)
 		end := max(x.told, x.open) + leaseTTL
-		if end+leaseLate > from { // the last leader may have ended it
+		if end+leaseLate > from { // the lease may still exist when the last election begins
 			end = max(end, renewedByStart+leaseTTL)
 		}
 		limit := end + leaseLate

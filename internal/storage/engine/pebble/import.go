@@ -134,7 +134,8 @@ func (t *tableFile) flush() error {
 	t.writing.Go(func() error {
 		err := c.writeTo(t.file)
 		if err == nil && !t.fullSync {
-			// Otherwise the whole table goes to the disk at once, and syncs of a log wait for it.
+			// SyncTo starts to write the piece to the disk. Without it, the whole table goes there
+			// at once, and delays the syncs of a log on the same disk.
 			t.fullSync, err = t.file.SyncTo(t.size)
 		}
 		return err
