@@ -233,3 +233,13 @@ func TestRenewAll(t *testing.T) {
 	revoke, _ = d.Tick(19 * time.Second)
 	require.Equal(t, []int64{1}, revoke)
 }
+
+func TestCheckpointsOfLeasesGrantedAtOtherTimesShareATick(t *testing.T) {
+	d := NewDeadlines()
+	for i := range int64(5) {
+		d.Set(time.Duration(i+1)*checkpointStep/5, lease.Lease{ID: i, TTL: 20})
+	}
+	require.False(t, d.Due(minCheckpoint+checkpointStep-1))
+	_, checkpoints := d.Tick(minCheckpoint + checkpointStep)
+	require.Len(t, checkpoints, 5)
+}

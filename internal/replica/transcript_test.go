@@ -423,3 +423,21 @@ func (a *actor) answer(all []replica.Answer) {
 		a.s.say(a.name, fmt.Sprintf("  %s: %s", x.Ticket.Owner, text))
 	}
 }
+
+// While a group of revokes waits for the disk, ticks add no further groups before clients' writes.
+func TestOneGroupOfRevokesAtATime(t *testing.T) {
+	cryptotest.SetGlobalRandom(t, 1)
+	s := &stage{t: t}
+	s.command("cluster", []datadriven.CmdArg{{Key: "1"}})
+	a := s.actor("a")
+	for id := range int64(3 * replica.MaxRevokes) {
+		a.propose("", wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: id + 1, TTL: 2})
+	}
+	s.settle()
+	s.run(2*time.Second - tick)
+	a.slow = 5 * tick
+	s.run(4 * tick)
+	require.Equal(t, replica.MaxRevokes, strings.Count(s.out.String(), "LeaseExpired"))
+	s.run(2 * time.Second)
+	require.Equal(t, 3*replica.MaxRevokes, strings.Count(s.out.String(), "LeaseExpired"))
+}
