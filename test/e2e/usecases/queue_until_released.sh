@@ -75,8 +75,10 @@ go "$rest"
 pauses del /queue/condition
 step "go until the end: all were taken, once, in order"
 put /queue/condition value=go
-empty() { [ "$(left)" = 0 ]; }
-within 30000 empty || fail "$(left) items are left"
+# Each item costs the consumers several processes, so their speed depends on the machine.
+while rest=$(left); [ "$rest" != 0 ]; do
+	within $T_fail drains "$rest" || fail "the consumers have stopped, and $rest items are left"
+done
 all_noted() { [ "$(took)" = 60 ]; }
 within 2000 all_noted || fail "$(took) items were taken"
 same "$(cat "$dir"/took-* | cut -d' ' -f2 | sort -n | tr '\n' ' ')" "$(seq 60 | tr '\n' ' ')" "what was taken"
