@@ -19,6 +19,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -38,6 +39,8 @@ type Dir struct {
 	Path string
 	// WALPath is the directory of the write-ahead log; "" stands for its default place in Path.
 	WALPath string
+	// Logger gets the warnings of the databases. It may be nil.
+	Logger *slog.Logger
 	// Sabotage is for tests.
 	Sabotage Sabotage
 }

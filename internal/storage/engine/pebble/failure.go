@@ -3,6 +3,7 @@ package pebble
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"strings"
 	"sync"
@@ -151,9 +152,15 @@ func (f *failure) watch() (<-chan struct{}, error) {
 
 // listener hears of background work. Pebble calls it with its own lock held,
 // so it must not call back.
-func (e *Engine) listener() *pebble.EventListener {
+func (e *Engine) listener(log *slog.Logger) *pebble.EventListener {
+	warn := &warnings{log: log}
 	l := &pebble.EventListener{
-		BackgroundError: func(error) { time.Sleep(retryPause) },
+		BackgroundError: func(err error) {
+			warn.failed(time.Now(), err)
+			time.Sleep(retryPause)
+		},
+		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { warn.stalled(time.Now(), i.Reason) },
+		WriteStallEnd:   func() { warn.resumed(time.Now()) },
 		DataCorruption:  func(pebble.DataCorruptionInfo) {}, // the read returns it
 		FlushEnd: func(info pebble.FlushInfo) {
 			switch {

@@ -45,3 +45,31 @@ func TestTableFile(t *testing.T) {
 		require.True(t, bytes.Equal(want, got))
 	}
 }
+
+// syncingFile records the calls of SyncTo.
+type syncingFile struct {
+	vfs.File
+	full    bool // the result of SyncTo
+	lengths []int64
+}
+
+func (f *syncingFile) SyncTo(length int64) (bool, error) {
+	f.lengths = append(f.lengths, length)
+	return f.full, nil
+}
+
+// Each piece starts its way to the disk, unless the file system waits for the disk then.
+func TestTableFileSyncsItsPieces(t *testing.T) {
+	for full, want := range map[bool][]int64{
+		false: {tableWrite, 2 * tableWrite, 2*tableWrite + 1},
+		true:  {tableWrite},
+	} {
+		f, err := vfs.NewMemory().Create("/table", vfs.Unspecified)
+		require.NoError(t, err)
+		file := &syncingFile{File: f, full: full}
+		table := &tableFile{file: file}
+		require.NoError(t, table.Write(make([]byte, 2*tableWrite+1)))
+		require.NoError(t, table.Finish())
+		require.Equal(t, want, file.lengths)
+	}
+}

@@ -3,6 +3,7 @@ package pebble
 import (
 	"bytes"
 	"cmp"
+	"log/slog"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -24,6 +25,8 @@ type Options struct {
 	// ReadOnly opens a database that is there already, to look at it: nothing
 	// of it changes, and every commit fails.
 	ReadOnly bool
+	// Log gets warnings about failed merges and about commits that wait long. It may be nil.
+	Log *slog.Logger
 }
 
 const (
@@ -47,14 +50,14 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		FormatMajorVersion:          pebble.FormatNewest,
 		MemTableSize:                uint64(o.MemTableSize),
 		MemTableStopWritesThreshold: 4,
-		L0CompactionThreshold:       8,
-		L0StopWritesThreshold:       64,
+		L0CompactionThreshold:       16,  // twice the number of tables on top of each other
+		L0StopWritesThreshold:       256, // each flush adds one, also during a long merge
 		LBaseMaxBytes:               64 << 20,
 		MaxManifestFileSize:         16 << 20,
 		MaxOpenFiles:                cmp.Or(o.OpenFiles, defaultOpenFiles),
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 1 },
 	}
-	opts.TargetFileSizes[0] = 32 << 20 // one table of records for each flush
+	opts.TargetFileSizes = tableSizes(o.MemTableSize)
 	opts.Experimental.SpanPolicyFunc = keysApart
 	for i := range opts.Levels {
 		profile := sstable.NoCompression
@@ -66,6 +69,21 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		opts.Levels[i].Compression = func() *sstable.CompressionProfile { return profile }
 	}
 	return opts
+}
+
+// tableSizes returns the sizes of new tables: for flushes, for merges out of level 0, and for each
+// later merge. Only one merge runs at a time, and these sizes keep it short.
+//
+// When pebble merges the small tables of Meta out of level 0, it adds the new tables of records
+// beside them, up to 25 times the second size. If that is large, then a merge copies all records
+// that came during the merge before it. Level 0 grows, until pebble stops the commits.
+func tableSizes(memTable int64) (sizes [7]int64) {
+	for i := range sizes {
+		sizes[i] = 4 * memTable
+	}
+	sizes[0] = 2 * memTable // one table of records for each flush
+	sizes[1] = memTable / 16
+	return sizes
 }
 
 // keysApart ends a table where the space Key ends. Every batch changes a key of the space Meta. If
@@ -87,6 +105,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.MemTableSize <= 0 {
 		o.MemTableSize = defaultMemTableSize
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
 	}
 	o.MemTableSize = max(o.MemTableSize, minMemTableSize)
 	return o

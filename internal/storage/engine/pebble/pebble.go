@@ -78,7 +78,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	opts := pebbleOptions(&pacedFS{gate{fs, e.fail}, e.committedBytes.Load}, o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail
-	opts.EventListener = e.listener()
+	opts.EventListener = e.listener(o.Log)
 	e.opts = opts.Clone()
 	e.opts.EnsureDefaults()
 	release := func() error {

@@ -1,6 +1,7 @@
 package pebble
 
 import (
+	"crypto/rand"
 	"encoding/binary"
 	"testing"
 	"time"
@@ -13,10 +14,19 @@ import (
 
 // TestRecordsAreWrittenOnce: records come under ascending keys, with changes of Meta in each batch.
 // Merging must leave their tables alone.
+// That also holds if settle does not get its turn, as in a large database under a heavy load.
 func TestRecordsAreWrittenOnce(t *testing.T) {
+	t.Run("settled", func(t *testing.T) { recordsAreWrittenOnce(t, true) })
+	t.Run("left in level 0", func(t *testing.T) { recordsAreWrittenOnce(t, false) })
+}
+
+func recordsAreWrittenOnce(t *testing.T, settle bool) {
 	e, err := Open(vfs.OS(), t.TempDir(), Options{MemTableSize: 256 << 10})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, e.Close()) }()
+	if !settle {
+		e.defragmenter.stop()
+	}
 	var key [17]byte
 	value := make([]byte, 1000)
 	const n = 20_000
@@ -25,7 +35,7 @@ func TestRecordsAreWrittenOnce(t *testing.T) {
 		for range 20 {
 			i++
 			binary.BigEndian.PutUint64(key[:], i)
-			binary.LittleEndian.PutUint64(value, i*0x9E3779B97F4A7C15)
+			_, _ = rand.Read(value) // a merge must not make it smaller
 			b.Set(engine.Key, key[:], value)
 		}
 		b.Set(engine.Meta, []byte("consistent_index"), key[:8])
@@ -41,8 +51,11 @@ func TestRecordsAreWrittenOnce(t *testing.T) {
 	for i := range m.Levels {
 		merged += m.Levels[i].TableBytesCompacted
 	}
+	t.Log("bytes merged:", merged)
 	require.Less(t, merged, uint64(n*1000/5))
-	require.Positive(t, m.Compact.MoveCount)
+	if settle {
+		require.Positive(t, m.Compact.MoveCount)
+	}
 	seen := 0
 	require.NoError(t, e.Scan(engine.Key, nil, nil, func(_, _ []byte) bool { seen++; return true }))
 	require.Equal(t, n, seen)
