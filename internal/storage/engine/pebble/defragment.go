@@ -69,8 +69,7 @@ func (e *Engine) settle(tables []pebble.TableInfo) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range tables {
-		if lo := tables[i].Smallest.UserKey; len(lo) > 0 && lo[0] == byte(engine.Key) &&
-			len(t.fresh) < maxSettle {
+		if lo := tables[i].Smallest.UserKey; inKey(lo) && len(t.fresh) < maxSettle {
 			t.fresh = append(t.fresh,
 				bounds{slices.Clone(lo), slices.Clone(tables[i].Largest.UserKey)})
 		}

@@ -168,6 +168,7 @@ func (e *Engine) listener(log *slog.Logger) *pebble.EventListener {
 			case info.Err == nil || info.Err.Error() == emptyTable:
 				e.fail.clear()
 				e.size.flushed(int64(info.InputBytes))
+				e.splitter.wrote(info.Output)
 				e.settle(info.Output)
 			default:
 				e.fail.note(info.Err, false)

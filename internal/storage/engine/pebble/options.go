@@ -1,14 +1,12 @@
 package pebble
 
 import (
-	"bytes"
 	"cmp"
 	"log/slog"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
-	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -58,7 +56,6 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 1 },
 	}
 	opts.TargetFileSizes = tableSizes(o.MemTableSize)
-	opts.Experimental.SpanPolicyFunc = keysApart
 	for i := range opts.Levels {
 		profile := sstable.NoCompression
 		if i == len(opts.Levels)-1 {
@@ -84,19 +81,6 @@ func tableSizes(memTable int64) (sizes [7]int64) {
 	sizes[0] = 2 * memTable // one table of records for each flush
 	sizes[1] = memTable / 16
 	return sizes
-}
-
-// keysApart ends a table where the space Key ends. Every batch changes a key of the space Meta. If
-// such keys were in the same tables as the records, the tables would overlap, and pebble would
-// merge all of them again and again. With separate tables, the records stay in the order in which
-// they were written, and a table is merged only after deletions. The same holds for Index.
-func keysApart(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
-	for _, s := range []engine.Space{engine.Key + 1, engine.Index} {
-		if bound := []byte{byte(s)}; bytes.Compare(start, bound) < 0 {
-			return policy, bound, nil
-		}
-	}
-	return policy, nil, nil
 }
 
 func (o Options) withDefaults() Options {

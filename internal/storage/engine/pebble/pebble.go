@@ -46,6 +46,7 @@ type Engine struct {
 	flushMu        sync.Mutex    // one Flush at a time
 	flushed        uint64        // batches known durable; guarded by flushMu
 	size           sizer
+	splitter       splitter
 	backlog        backlog
 	defragmenter   defragmenter
 }
@@ -78,6 +79,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	opts := pebbleOptions(&pacedFS{gate{fs, e.fail}, e.committedBytes.Load}, o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail
+	opts.Experimental.SpanPolicyFunc = e.splitter.end
 	opts.EventListener = e.listener(o.Log)
 	e.opts = opts.Clone()
 	e.opts.EnsureDefaults()
