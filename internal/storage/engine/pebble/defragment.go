@@ -20,12 +20,13 @@ const stepBytes = 64 << 20
 const maxSettle = 64
 
 // defragmenter merges tables in the background, in one goroutine while there is work. New tables of
-// records that overlap no other table are moved to the lowest level at once. On request, all tables
-// are merged down to the lowest level, so that deleted and overwritten data uses no disk space any
-// more.
+// records that overlap no other table are moved down at once. Deletions of records are merged down
+// when the database has grown. On request, all tables are merged down to the lowest level, so that
+// deleted and overwritten data uses no disk space any more.
 type defragmenter struct {
 	mu      sync.Mutex
-	fresh   []bounds      // new tables, made by flushes
+	fresh   []bounds // tables of new records, made by flushes
+	garbage garbage
 	asked   chan struct{} // closed at the end of the requested run; nil if none is requested
 	running bool
 	stopped bool
@@ -33,11 +34,18 @@ type defragmenter struct {
 	wg      sync.WaitGroup
 }
 
-// bounds are the smallest and the largest key of a table.
+// bounds are the keys on disk with lo <= key < hi. The zero value has none.
 type bounds struct {
 	lo []byte
 	hi []byte
 }
+
+func boundsOf(t *pebble.TableInfo) bounds {
+	return bounds{slices.Clone(t.Smallest.UserKey), append(slices.Clone(t.Largest.UserKey), 0)}
+}
+
+// allKeys are the bounds of all spaces.
+var allKeys = bounds{[]byte{0}, []byte{byte(engine.Index) + 1}}
 
 // Defragment frees the disk space of deleted and overwritten data. Reads and commits continue
 // meanwhile. If it is called during a run, another run follows. If the context ends, Defragment
@@ -68,13 +76,17 @@ func (e *Engine) settle(tables []pebble.TableInfo) {
 	t := &e.defragmenter
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.garbage.deleting = false
 	for i := range tables {
-		if lo := tables[i].Smallest.UserKey; inKey(lo) && len(t.fresh) < maxSettle {
-			t.fresh = append(t.fresh,
-				bounds{slices.Clone(lo), slices.Clone(tables[i].Largest.UserKey)})
+		switch b := boundsOf(&tables[i]); {
+		case len(b.lo) == 0 || b.lo[0] != byte(engine.Key):
+		case !e.splitter.add(b):
+			t.garbage.add(b)
+		case len(t.fresh) < maxSettle:
+			t.fresh = append(t.fresh, b)
 		}
 	}
-	if len(t.fresh) > 0 {
+	if len(t.fresh) > 0 || t.garbage.deleted.hi != nil {
 		e.startDefragmenter()
 	}
 }
@@ -101,66 +113,84 @@ func (t *defragmenter) stop() {
 	}
 }
 
-// next returns the next work: new tables, or a run over all tables, after which the caller closes
-// done. ok is false if the goroutine must end.
-func (t *defragmenter) next(ctx context.Context) (fresh []bounds, done chan struct{}, ok bool) {
+// next returns the next range to merge, after which the caller closes done unless it is nil. The
+// range is empty if only new tables wait. ok is false if the goroutine must end.
+func (t *defragmenter) next(
+	ctx context.Context, inUse int64,
+) (b bounds, done chan struct{}, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if ctx.Err() != nil || len(t.fresh) == 0 && t.asked == nil {
-		if t.asked != nil {
-			close(t.asked)
-			t.asked = nil
+	if ctx.Err() == nil {
+		if done, t.asked = t.asked, nil; done != nil {
+			t.garbage.take()
+			return allKeys, done, true
 		}
-		t.running = false
-		t.cancel()
-		return nil, nil, false
+		if t.garbage.due(inUse) {
+			return t.garbage.take(), nil, true
+		}
+		if len(t.fresh) > 0 {
+			return bounds{}, nil, true
+		}
 	}
-	if len(t.fresh) > 0 {
-		fresh, t.fresh = t.fresh, nil
-		return fresh, nil, true
+	if t.asked != nil {
+		close(t.asked)
+		t.asked = nil
 	}
-	done, t.asked = t.asked, nil
-	return nil, done, true
+	t.running = false
+	t.cancel()
+	return bounds{}, nil, false
 }
 
-// runDefragmenter stops at the first error. Pebble merges the remaining tables itself, and reports
-// the error elsewhere.
 func (e *Engine) runDefragmenter(ctx context.Context) {
 	defer e.defragmenter.wg.Done()
 	for {
-		fresh, done, ok := e.defragmenter.next(ctx)
+		b, done, ok := e.defragmenter.next(ctx, e.Size().InUse)
 		if !ok {
 			return
 		}
-		for _, b := range fresh {
-			if alone, err := e.alone(b); err == nil && alone {
-				_ = e.compact(ctx, b.lo, append(b.hi, 0))
-			}
+		e.moveFresh(ctx)
+		if b.hi != nil {
+			e.merge(ctx, b)
 		}
-		if len(fresh) > 0 {
-			continue
+		if done != nil {
+			close(done)
 		}
-		cuts, err := e.cuts()
-		for i := 0; i+1 < len(cuts) && err == nil && ctx.Err() == nil; i++ {
-			err = e.compact(ctx, cuts[i], cuts[i+1])
-		}
-		close(done)
 	}
 }
 
-// alone reports whether no other table overlaps the table. Pebble can then move it without
-// rewriting it.
-func (e *Engine) alone(b bounds) (bool, error) {
+// merge merges a range down to the lowest level, in steps. It stops at the first error. Pebble
+// merges the remaining tables itself, and reports the error elsewhere.
+func (e *Engine) merge(ctx context.Context, b bounds) {
+	cuts, err := e.cuts(b)
+	for i := 0; i+1 < len(cuts) && err == nil && ctx.Err() == nil; i++ {
+		err = e.compact(ctx, cuts[i], cuts[i+1])
+		e.moveFresh(ctx)
+	}
+}
+
+// moveFresh moves the tables of new records out of level 0.
+func (e *Engine) moveFresh(ctx context.Context) {
+	t := &e.defragmenter
+	t.mu.Lock()
+	fresh := t.fresh
+	t.fresh = nil
+	t.mu.Unlock()
+	for _, b := range fresh {
+		// Pebble moves a table without a copy only if it overlaps no other one.
+		if tables, err := e.tables(b); err == nil && len(tables) == 1 {
+			_ = e.compact(ctx, b.lo, b.hi)
+		}
+	}
+}
+
+// tables returns the tables of all levels that overlap a range.
+func (e *Engine) tables(b bounds) ([]pebble.SSTableInfo, error) {
 	if err := e.enter(); err != nil {
-		return false, err
+		return nil, err
 	}
 	defer e.leave()
-	levels, err := e.db.SSTables(pebble.WithKeyRangeFilter(b.lo, append(slices.Clone(b.hi), 0)))
-	n := 0
-	for _, l := range levels {
-		n += len(l)
-	}
-	return n == 1, err
+	levels, err := e.db.SSTables(pebble.WithKeyRangeFilter(b.lo, b.hi))
+	return slices.Concat(levels...), err
 }
 
 func (e *Engine) compact(ctx context.Context, lo, hi []byte) error {
@@ -171,24 +201,16 @@ func (e *Engine) compact(ctx context.Context, lo, hi []byte) error {
 	return e.fail.guard(func() error { return e.db.Compact(ctx, lo, hi, false) })
 }
 
-// cuts divides the keys into ranges of about stepBytes.
-func (e *Engine) cuts() (cuts [][]byte, err error) {
-	if err := e.enter(); err != nil {
-		return nil, err
-	}
-	defer e.leave()
-	levels, err := e.db.SSTables()
+// cuts divides a range into ranges of about stepBytes.
+func (e *Engine) cuts(b bounds) (cuts [][]byte, err error) {
+	tables, err := e.tables(b)
 	if err != nil {
 		return nil, err
-	}
-	var tables []pebble.SSTableInfo
-	for _, l := range levels {
-		tables = append(tables, l...)
 	}
 	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int {
 		return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey)
 	})
-	cuts = append(cuts, []byte{0})
+	cuts = append(cuts, b.lo)
 	sum := uint64(0)
 	for i := range tables {
 		lo := tables[i].Smallest.UserKey
@@ -197,5 +219,5 @@ func (e *Engine) cuts() (cuts [][]byte, err error) {
 		}
 		sum += tables[i].Size
 	}
-	return append(cuts, []byte{byte(engine.Index) + 1}), nil
+	return append(cuts, b.hi), nil
 }

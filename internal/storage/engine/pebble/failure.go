@@ -3,7 +3,6 @@ package pebble
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"runtime"
 	"strings"
 	"sync"
@@ -152,15 +151,14 @@ func (f *failure) watch() (<-chan struct{}, error) {
 
 // listener hears of background work. Pebble calls it with its own lock held,
 // so it must not call back.
-func (e *Engine) listener(log *slog.Logger) *pebble.EventListener {
-	warn := &warnings{log: log}
+func (e *Engine) listener() *pebble.EventListener {
 	l := &pebble.EventListener{
 		BackgroundError: func(err error) {
-			warn.failed(time.Now(), err)
+			e.warnings.failed(err)
 			time.Sleep(retryPause)
 		},
-		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { warn.stalled(time.Now(), i.Reason) },
-		WriteStallEnd:   func() { warn.resumed(time.Now()) },
+		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { e.warnings.stalled(info.Reason) },
+		WriteStallEnd:   e.warnings.resumed,
 		DataCorruption:  func(pebble.DataCorruptionInfo) {}, // the read returns it
 		FlushEnd: func(info pebble.FlushInfo) {
 			switch {
@@ -168,7 +166,6 @@ func (e *Engine) listener(log *slog.Logger) *pebble.EventListener {
 			case info.Err == nil || info.Err.Error() == emptyTable:
 				e.fail.clear()
 				e.size.flushed(int64(info.InputBytes))
-				e.splitter.wrote(info.Output)
 				e.settle(info.Output)
 			default:
 				e.fail.note(info.Err, false)

@@ -48,8 +48,8 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		FormatMajorVersion:          pebble.FormatNewest,
 		MemTableSize:                uint64(o.MemTableSize),
 		MemTableStopWritesThreshold: 4,
-		L0CompactionThreshold:       16,  // twice the number of tables on top of each other
-		L0StopWritesThreshold:       256, // each flush adds one, also during a long merge
+		L0CompactionThreshold:       16,  // merge when 8 tables overlap: pebble counts each twice
+		L0StopWritesThreshold:       256, // overlapping tables; each flush adds one of Meta
 		LBaseMaxBytes:               64 << 20,
 		MaxManifestFileSize:         16 << 20,
 		MaxOpenFiles:                cmp.Or(o.OpenFiles, defaultOpenFiles),
@@ -72,7 +72,7 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 // later merge. Only one merge runs at a time, and these sizes keep it short.
 //
 // When pebble merges the small tables of Meta out of level 0, it adds the new tables of records
-// beside them, up to 25 times the second size. If that is large, then a merge copies all records
+// beside them, up to 25 times sizes[1]. If that is large, then a merge copies all records
 // that came during the merge before it. Level 0 grows, until pebble stops the commits.
 func tableSizes(memTable int64) (sizes [7]int64) {
 	for i := range sizes {

@@ -3,6 +3,7 @@ package pebble
 import (
 	"errors"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/pace"
@@ -18,6 +19,19 @@ const lightCommits = 16
 type pacedFS struct {
 	vfs.FS
 	committed func() uint64 // bytes so far
+
+	mu    sync.Mutex
+	pacer pace.Pacer // of all tables: a merge may write many small ones
+}
+
+func newPacedFS(fs vfs.FS, committed func() uint64) *pacedFS {
+	return &pacedFS{FS: fs, committed: committed, pacer: pace.New(committed)}
+}
+
+func (p *pacedFS) pause(began time.Time) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.pacer.Pause(began)
 }
 
 // Unwrap implements vfs.FS.
@@ -29,20 +43,18 @@ func (p *pacedFS) Create(name string, c vfs.WriteCategory) (vfs.File, error) {
 	if err != nil || !strings.HasSuffix(name, ".sst") {
 		return f, err
 	}
-	return &pacedFile{File: f, committed: p.committed, before: p.committed(),
-		pacer: pace.New(p.committed), began: time.Now()}, nil
+	return &pacedFile{File: f, fs: p, before: p.committed(), began: time.Now()}, nil
 }
 
 // pacedFile is a new table. Pebble only appends to it.
 type pacedFile struct {
 	vfs.File
-	next      piece
-	err       error // of the first write that has failed
-	written   uint64
-	committed func() uint64
-	before    uint64 // the result of committed when the file was made
-	pacer     pace.Pacer
-	began     time.Time // when the work on the next piece began
+	next    piece
+	err     error // of the first write that has failed
+	written uint64
+	fs      *pacedFS
+	before  uint64    // the result of committed when the file was made
+	began   time.Time // when the work on the next piece began
 }
 
 // Write implements vfs.File.
@@ -55,8 +67,8 @@ func (f *pacedFile) Write(p []byte) (int, error) {
 
 func (f *pacedFile) flushAndPause() error {
 	err := f.flush()
-	pause := f.pacer.Pause(f.began)
-	if (f.committed()-f.before)*lightCommits < f.written {
+	pause := f.fs.pause(f.began)
+	if (f.fs.committed()-f.before)*lightCommits < f.written {
 		time.Sleep(pause)
 	}
 	f.began = time.Now()

@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"slices"
 	"testing"
@@ -18,7 +19,7 @@ func TestPacedFileLosesNothing(t *testing.T) {
 	want := bytes.Repeat([]byte("12345"), tableWrite/2) // three writes
 	for good := range 4 {
 		fs := vfs.NewMemory()
-		f, err := (&pacedFS{fs, func() uint64 { return 0 }}).Create("/1.sst", vfs.Unspecified)
+		f, err := newPacedFS(fs, func() uint64 { return 0 }).Create("/1.sst", vfs.Unspecified)
 		require.NoError(t, err)
 		table := f.(*pacedFile)
 		table.File = &flakyFile{table.File, good}
@@ -46,7 +47,7 @@ func TestMergesPauseOnlyForLightCommits(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var committed uint64
-			fs := &pacedFS{vfs.NewMemory(), func() uint64 { return committed }}
+			fs := newPacedFS(vfs.NewMemory(), func() uint64 { return committed })
 			f, err := fs.Create("/1.sst", vfs.Unspecified)
 			require.NoError(t, err)
 			began := time.Now()
@@ -59,4 +60,21 @@ func TestMergesPauseOnlyForLightCommits(t *testing.T) {
 			require.Equal(t, want, time.Since(began), commits)
 		})
 	}
+}
+
+func TestMergeOfSmallTablesPauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const tables, work = 10, 500 * time.Microsecond // too little for a pause of its own
+		var committed uint64
+		fs, began := newPacedFS(vfs.NewMemory(), func() uint64 { return committed }), time.Now()
+		committed++
+		for range tables {
+			f, err := fs.Create("/1.sst", vfs.Unspecified)
+			require.NoError(t, err)
+			time.Sleep(work)
+			_, err = f.Write(make([]byte, tableWrite))
+			require.NoError(t, errors.Join(err, f.Close()))
+		}
+		require.Equal(t, 2*tables*work, time.Since(began))
+	})
 }

@@ -24,7 +24,7 @@ var ErrLocked = errors.New("directory is in use by another process")
 
 // Engine is an engine.Engine in one directory. Any goroutine may use it. The
 // goroutines behind it (at most one writing a table, two merging tables, one
-// asking for that, and one for the backlog) end with Close.
+// asking for that, one for the backlog, and one for a warning) end with Close.
 type Engine struct {
 	db    *pebble.DB
 	cache *pebble.Cache
@@ -49,6 +49,7 @@ type Engine struct {
 	splitter       splitter
 	backlog        backlog
 	defragmenter   defragmenter
+	warnings       warnings
 }
 
 var _ engine.Engine = (*Engine)(nil)
@@ -69,6 +70,8 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	}
 	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{})}
 	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
+	e.defragmenter.garbage.minGrowth = o.MemTableSize
+	e.warnings.log = o.Log
 	e.fail = newFailure(func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -76,11 +79,11 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	})
 	// Pebble takes the memory of its tables out of the cache's size.
 	e.cache = pebble.NewCache(o.CacheSize + 2*o.MemTableSize)
-	opts := pebbleOptions(&pacedFS{gate{fs, e.fail}, e.committedBytes.Load}, o, e.cache)
+	opts := pebbleOptions(newPacedFS(gate{fs, e.fail}, e.committedBytes.Load), o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail
 	opts.Experimental.SpanPolicyFunc = e.splitter.end
-	opts.EventListener = e.listener(o.Log)
+	opts.EventListener = e.listener()
 	e.opts = opts.Clone()
 	e.opts.EnsureDefaults()
 	release := func() error {
@@ -109,6 +112,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 		}()
 	}
 	if err != nil {
+		e.warnings.close()
 		return nil, fmt.Errorf("engine: open %s: %w", dir, err)
 	}
 	e.size.stale.Store(true)
@@ -285,6 +289,7 @@ func (e *Engine) Close() error {
 		v.close()
 	}
 	closed, err := e.closeDatabase()
+	e.warnings.close()
 	if closed {
 		e.cache.Unref()
 	} else {

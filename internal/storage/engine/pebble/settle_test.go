@@ -46,6 +46,8 @@ func recordsAreWrittenOnce(t *testing.T, settle bool) {
 	}
 	require.NoError(t, e.Flush())
 	e.defragmenter.wg.Wait()
+	require.Eventually(t, func() bool { return e.db.Metrics().Compact.NumInProgress == 0 },
+		time.Minute, time.Millisecond)
 	m := e.db.Metrics()
 	merged := uint64(0)
 	for i := range m.Levels {

@@ -2,7 +2,6 @@ package pebble
 
 import (
 	"bytes"
-	"slices"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -14,7 +13,8 @@ import (
 // other table, so pebble moves them down the levels and does not copy them.
 //
 // A flush also has deletions of old records, keys of the other spaces, and chunks of Index. A table
-// with both would overlap the tables before it, and pebble would merge all of them again and again.
+// with new records and any of these would overlap other tables, and pebble would merge all of them
+// again and again.
 type splitter struct {
 	flushed atomic.Pointer[[]byte] // a bound above all records that flushes have written
 }
@@ -32,15 +32,12 @@ func (s *splitter) end(start []byte) (policy pebble.SpanPolicy, end []byte, err 
 	return policy, nil, nil
 }
 
-// wrote is told of the tables of a flush. Pebble runs one flush at a time.
-func (s *splitter) wrote(tables []pebble.TableInfo) {
-	for i := range tables {
-		last, bound := tables[i].Largest.UserKey, s.flushed.Load()
-		if inKey(last) && (bound == nil || bytes.Compare(last, *bound) >= 0) {
-			s.flushed.Store(new(append(slices.Clone(last), 0)))
-		}
+// add is told of each table of records that a flush has written, in order. It reports whether the
+// table has new records. Otherwise it has deletions of older ones.
+func (s *splitter) add(table bounds) (isNew bool) {
+	if bound := s.flushed.Load(); bound != nil && bytes.Compare(table.hi, *bound) <= 0 {
+		return false
 	}
+	s.flushed.Store(&table.hi)
+	return true
 }
-
-// inKey reports whether a key on disk belongs to the space Key.
-func inKey(key []byte) bool { return len(key) > 0 && key[0] == byte(engine.Key) }

@@ -2,10 +2,12 @@ package pebble
 
 import (
 	"errors"
+	"io"
 	"log/slog"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -15,19 +17,41 @@ import (
 )
 
 func TestWarningsAreRare(t *testing.T) {
-	var out strings.Builder
-	w, now := &warnings{log: slog.New(slog.NewTextHandler(&out, nil))}, time.Now()
-	w.stalled(now, "short")
-	w.resumed(now.Add(longStall - 1))
-	require.Empty(t, out.String())
-	w.stalled(now, "long")
-	w.resumed(now.Add(longStall))
-	require.Contains(t, out.String(), "took=1s reason=long")
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		w := &warnings{log: slog.New(slog.NewTextHandler(&out, nil))}
+		w.stalled("short")
+		time.Sleep(longStall - 1)
+		w.resumed()
+		w.stalled("endless")
+		time.Sleep(warnEvery)
+		for range 2 * warnEvery / time.Second {
+			w.failed(errors.New("broken"))
+			time.Sleep(time.Second)
+		}
+		w.close()
+		require.NotContains(t, out.String(), "short")
+		require.Contains(t, out.String(), "reason=endless")
+		require.Equal(t, 2, strings.Count(out.String(), "broken"))
+	})
+}
 
-	for _, after := range []time.Duration{0, failureEvery - 1, failureEvery} {
-		w.failed(now.Add(after), errors.New("broken"))
-	}
-	require.Equal(t, 2, strings.Count(out.String(), "broken"))
+func TestBlockedLogDoesNotBlockPebble(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, out := io.Pipe()
+		w := &warnings{log: slog.New(slog.NewTextHandler(out, nil))}
+		for range 3 {
+			w.failed(errors.New("broken"))
+			time.Sleep(warnEvery)
+		}
+		go func() {
+			w.close()
+			_ = out.Close()
+		}()
+		lines, err := io.ReadAll(r)
+		require.NoError(t, err)
+		require.Equal(t, 1, strings.Count(string(lines), "broken"))
+	})
 }
 
 func TestFailedTableIsLogged(t *testing.T) {

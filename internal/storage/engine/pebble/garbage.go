@@ -1,0 +1,47 @@
+package pebble
+
+import "bytes"
+
+// garbageShare is the part by which the database grows before deletions are merged: one in four.
+const garbageShare = 4
+
+// garbage decides when deletions of records are merged down, which frees the space of the records.
+//
+// Pebble leaves deletions in level 0 until several of their tables overlap. That takes as many
+// compactions of the history, and meanwhile the deleted records count against the quota. But to
+// merge each deletion at once could copy a large database for a few records.
+type garbage struct {
+	deleted   bounds // covers the deletions since the last merge
+	deleting  bool   // the last flush had deletions, so more may follow
+	smallest  int64  // size of the database since the last merge, in bytes; 0 if not known
+	minGrowth int64  // bytes
+}
+
+// add notes a table with deletions.
+func (g *garbage) add(b bounds) {
+	g.deleting = true
+	if g.deleted.hi == nil || bytes.Compare(b.lo, g.deleted.lo) < 0 {
+		g.deleted.lo = b.lo
+	}
+	if bytes.Compare(b.hi, g.deleted.hi) > 0 {
+		g.deleted.hi = b.hi
+	}
+}
+
+// due is told the size of the database after flushes and merges. It reports whether to merge now.
+func (g *garbage) due(size int64) bool {
+	if g.smallest == 0 || size < g.smallest {
+		g.smallest = size
+	}
+	growth := g.smallest / garbageShare
+	if g.deleting {
+		growth = g.smallest // a merge now would copy records that are about to be deleted
+	}
+	return g.deleted.hi != nil && size-g.smallest >= max(growth, g.minGrowth)
+}
+
+// take returns the range to merge, and begins anew.
+func (g *garbage) take() (b bounds) {
+	b, g.deleted, g.smallest = g.deleted, bounds{}, 0
+	return b
+}
