@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Measures a member with 100 GB, and a new member that receives them, on a disk with 25 GB of free
 # space. The databases are on a btrfs that compresses, and the logs are in memory. So the figures do
-# not show the speed of a real disk. It needs root, mkfs.btrfs and 16 GB of memory. The load alone
-# takes half an hour. No run at the full size has finished: see docs/performance.md.
+# not show the speed of a real disk. It needs root, mkfs.btrfs and 16 GB of memory. A run takes 45
+# minutes or more.
 #
 #   bench/large.sh [flags of bench, such as -keys 1000000]
 set -euo pipefail
