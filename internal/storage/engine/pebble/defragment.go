@@ -149,8 +149,8 @@ func (e *Engine) runDefragmenter(ctx context.Context) {
 			return
 		}
 		e.moveFresh(ctx)
-		if b.hi != nil {
-			e.merge(ctx, b)
+		if b.hi != nil && !e.merge(ctx, b, done == nil) {
+			e.defragmenter.putOff(b)
 		}
 		if done != nil {
 			close(done)
@@ -158,13 +158,41 @@ func (e *Engine) runDefragmenter(ctx context.Context) {
 	}
 }
 
-// merge merges a range down to the lowest level, in steps. It stops at the first error. Pebble
-// merges the remaining tables itself, and reports the error elsewhere.
-func (e *Engine) merge(ctx context.Context, b bounds) {
+// merge merges a range down to the lowest level, in steps, and reports whether it has finished. It
+// stops at the first error, which pebble reports elsewhere. With yield, it also stops for a call of
+// Defragment, which covers the same range.
+func (e *Engine) merge(ctx context.Context, b bounds, yield bool) bool {
 	cuts, err := e.cuts(b)
-	for i := 0; i+1 < len(cuts) && err == nil && ctx.Err() == nil; i++ {
+	for i := 0; i+1 < len(cuts) && err == nil; i++ {
+		if ctx.Err() != nil || yield && e.defragmenter.isAsked() {
+			return false
+		}
 		err = e.compact(ctx, cuts[i], cuts[i+1])
 		e.moveFresh(ctx)
+	}
+	return err == nil
+}
+
+func (t *defragmenter) isAsked() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.asked != nil
+}
+
+// putOff leaves a range to the next merge of deletions.
+func (t *defragmenter) putOff(b bounds) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.garbage.add(b)
+}
+
+// findRecords tells the splitter of the tables that are there at the start.
+func (e *Engine) findRecords() {
+	tables, _ := e.tables(bounds{[]byte{byte(engine.Key)}, []byte{byte(engine.Key) + 1}})
+	for i := range tables { // without them, only the first flushes are split badly
+		if b := boundsOf(&tables[i].TableInfo); b.hi[0] == byte(engine.Key) {
+			e.splitter.add(b)
+		}
 	}
 }
 

@@ -1,6 +1,9 @@
 package pebble
 
-import "bytes"
+import (
+	"bytes"
+	"cmp"
+)
 
 // garbageShare is the part by which the database grows before deletions are merged: one in four.
 const garbageShare = 4
@@ -14,6 +17,7 @@ type garbage struct {
 	deleted   bounds // covers the deletions since the last merge
 	deleting  bool   // the last flush had deletions, so more may follow
 	smallest  int64  // size of the database since the last merge, in bytes; 0 if not known
+	began     int64  // its size when the first of these deletions came; 0 if none has
 	minGrowth int64  // bytes
 }
 
@@ -33,15 +37,18 @@ func (g *garbage) due(size int64) bool {
 	if g.smallest == 0 || size < g.smallest {
 		g.smallest = size
 	}
-	growth := g.smallest / garbageShare
-	if g.deleting {
-		growth = g.smallest // a merge now would copy records that are about to be deleted
+	if g.deleted.hi == nil {
+		return false
 	}
-	return g.deleted.hi != nil && size-g.smallest >= max(growth, g.minGrowth)
+	g.began = cmp.Or(g.began, size)
+	if g.deleting { // a merge now would copy records that are about to be deleted
+		return size-g.began >= max(g.began, g.minGrowth)
+	}
+	return size-g.smallest >= max(g.smallest/garbageShare, g.minGrowth)
 }
 
 // take returns the range to merge, and begins anew.
 func (g *garbage) take() (b bounds) {
-	b, g.deleted, g.smallest = g.deleted, bounds{}, 0
+	b, *g = g.deleted, garbage{minGrowth: g.minGrowth}
 	return b
 }

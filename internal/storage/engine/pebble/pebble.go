@@ -116,6 +116,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 		return nil, fmt.Errorf("engine: open %s: %w", dir, err)
 	}
 	e.size.stale.Store(true)
+	e.findRecords()
 	return e, nil
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 func TestNewRecordsGetTablesOfTheirOwn(t *testing.T) {
-	e, err := Open(vfs.NewMemory(), "/db", Options{})
+	fs := vfs.NewMemory()
+	e, err := Open(fs, "/db", Options{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, e.Close()) }()
 	e.defragmenter.stop() // the tables stay in level 0
@@ -26,6 +27,11 @@ func TestNewRecordsGetTablesOfTheirOwn(t *testing.T) {
 	}
 	flush("a", "b", "c")
 	flush("c", "d", "e")
+	require.NoError(t, e.Close())
+	e, err = Open(fs, "/db", Options{})
+	require.NoError(t, err)
+	e.defragmenter.stop()
+	flush("d", "f", "g")
 
 	levels, err := e.db.SSTables()
 	require.NoError(t, err)
@@ -37,5 +43,6 @@ func TestNewRecordsGetTablesOfTheirOwn(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, []string{"key a-c", "meta c-c", "index c-c",
-		"key c-c", "key d-e", "meta e-e", "index e-e"}, got)
+		"key c-c", "key d-e", "meta e-e", "index e-e",
+		"key d-d", "key f-g", "meta g-g", "index g-g"}, got)
 }
