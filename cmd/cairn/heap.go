@@ -80,11 +80,18 @@ func (t *heapTuner) run() {
 	current := maxGCPercent
 	var idle idleDetector
 	var pages hugePages
+	collected := nextCollection()
 	for {
+		ticked := false
 		select {
 		case <-t.quit:
 			return
 		case <-ticker.C:
+			ticked = true
+		case <-collected:
+			// A heap can grow a lot between two ticks. The percentage of a small heap would then
+			// let it grow several times more.
+			collected = nextCollection()
 		}
 		heap := readHeap()
 		want := gcPercent(heap.live)
@@ -95,6 +102,9 @@ func (t *heapTuner) run() {
 			debug.SetGCPercent(want)
 			current = want
 		}
+		if !ticked {
+			continue
+		}
 		if idle.tick(heap.allocated, heap.resident-heap.live) {
 			debug.FreeOSMemory()
 		}
@@ -102,6 +112,14 @@ func (t *heapTuner) run() {
 			pages.collapse()
 		}
 	}
+}
+
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	// An object with a pointer does not share its memory with other tiny objects.
+	runtime.AddCleanup(new(*byte), func(c chan struct{}) { close(c) }, done)
+	return done
 }
 
 // heapSizes are in bytes.

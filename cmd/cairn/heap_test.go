@@ -1,7 +1,9 @@
 package main
 
 import (
+	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -70,4 +72,14 @@ func TestABurstIsNoLongWork(t *testing.T) {
 	require.True(t, after(1, much), "a short pause does not end the work")
 	require.False(t, after(idleTicks, 0))
 	require.False(t, after(longWorkTicks-1, much))
+}
+
+func TestNextCollection(t *testing.T) {
+	collected := nextCollection()
+	runtime.GC()
+	select {
+	case <-collected:
+	case <-time.After(time.Minute):
+		t.Fatal("the collection was not noticed")
+	}
 }
