@@ -117,7 +117,7 @@ func (t *heapTuner) run() {
 // nextCollection returns a channel that is closed after the next garbage collection.
 func nextCollection() <-chan struct{} {
 	done := make(chan struct{})
-	// An object with a pointer does not share its memory with other tiny objects.
+	// The object is a pointer because Go packs other tiny objects together, and frees them later.
 	runtime.AddCleanup(new(*byte), func(c chan struct{}) { close(c) }, done)
 	return done
 }

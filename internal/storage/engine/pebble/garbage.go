@@ -5,7 +5,7 @@ import (
 	"cmp"
 )
 
-// garbageShare is the part by which the database grows before deletions are merged: one in four.
+// Deletions are merged when the database has grown by 1/garbageShare of its size.
 const garbageShare = 4
 
 // garbage decides when deletions of records are merged down, which frees the space of the records.
@@ -16,9 +16,9 @@ const garbageShare = 4
 type garbage struct {
 	deleted   bounds // covers the deletions since the last merge
 	deleting  bool   // the last flush had deletions, so more may follow
-	smallest  int64  // size of the database since the last merge, in bytes; 0 if not known
-	began     int64  // its size when the first of these deletions came; 0 if none has
-	minGrowth int64  // bytes
+	smallest  int64  // smallest size of the database since the last merge, in bytes; 0 if unknown
+	began     int64  // size of the database at the first of these deletions; 0 before that
+	minGrowth int64  // a growth of fewer bytes never starts a merge
 }
 
 // add notes a table with deletions.
