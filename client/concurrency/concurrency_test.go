@@ -147,6 +147,27 @@ func TestWaitingEndsWithTheSession(t *testing.T) {
 	require.Equal(t, concurrency.ErrSessionExpired, mb.Lock(timeout(t)))
 }
 
+// lateContext ends, but does not tell the contexts that are derived from it. Each context is in
+// this state for a moment.
+type lateContext struct{ context.Context }
+
+func (lateContext) Done() <-chan struct{} { return nil }
+
+func TestACanceledSessionHasNotExpired(t *testing.T) {
+	s, c := setup(t)
+	wait := watching(t, s)
+	require.NoError(t, concurrency.NewMutex(session(t, c), "l").Lock(timeout(t)))
+	ctx, cancel := context.WithCancel(timeout(t))
+	defer cancel()
+	waiter, err := concurrency.NewSession(c, concurrency.WithContext(ctx))
+	require.NoError(t, err)
+	ended := make(chan error, 1)
+	go func() { ended <- concurrency.NewMutex(waiter, "l").Lock(lateContext{ctx}) }()
+	wait(1)
+	cancel()
+	require.ErrorIs(t, <-ended, context.Canceled)
+}
+
 func TestLockSurvivesCompactionWhileWaiting(t *testing.T) {
 	s, c := setup(t)
 	ma, mb := concurrency.NewMutex(session(t, c), "/l"), concurrency.NewMutex(session(t, c), "/l")

@@ -90,13 +90,14 @@ func (p *place) enter(
 
 // await waits until the session's key is the first in the queue. kv is the key at that time.
 func (p *place) await(
-	ctx context.Context,
+	caller context.Context,
 ) (hdr *pb.ResponseHeader, kv *mvccpb.KeyValue, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(p.s.Ctx(), func() { cancel(ErrSessionExpired) })()
+	ctx, cancel := context.WithCancel(caller)
+	defer cancel()
+	defer context.AfterFunc(p.s.Ctx(), cancel)()
 	fail := func(err error) (*pb.ResponseHeader, *mvccpb.KeyValue, error) {
-		if errors.Is(context.Cause(ctx), ErrSessionExpired) {
+		// The session may have the caller's context. If that ends, the lease has not expired.
+		if p.s.Ctx().Err() != nil && caller.Err() == nil {
 			err = ErrSessionExpired
 		}
 		return nil, nil, err

@@ -109,9 +109,9 @@ func (a *app) runLocked(
 	ctx context.Context, s *concurrency.Session, m *concurrency.Mutex, command []string,
 ) error {
 	// The command ends after an interrupt, and also if the session is lost.
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(s.Ctx(), func() { cancel(errors.New("session expired")) })()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.Ctx(), cancel)()
 
 	c := exec.CommandContext(ctx, command[0], command[1:]...)
 	c.Stdout, c.Stderr = a.Stdout, a.Stderr
