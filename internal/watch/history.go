@@ -204,14 +204,14 @@ type rest struct {
 	until time.Time
 	first time.Time // when the first pause of the watcher began
 	from  int64     // its next revision at that time
-	rev   int64     // the newest revision at that time
+	to    int64     // the last revision that it needed at that time
 }
 
-// begin starts a pause, but only if the watcher has read an eighth more than clients have written
-// since its first one. So it catches up, also if its client or the timers are slow.
-func (r *rest) begin(until time.Time, from, rev int64) {
-	written := rev - r.rev
-	if from-r.from >= written+written/8 && until.Sub(r.first) <= maxYield {
+// begin starts a pause, but only if the watcher has read an eighth more than its last revision has
+// moved since its first one. So it catches up, also if its client or the timers are slow.
+func (r *rest) begin(until time.Time, from, to int64) {
+	moved := to - r.to
+	if from-r.from >= moved+moved/8 && until.Sub(r.first) <= maxYield {
 		r.until = until
 	}
 }

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -69,12 +72,14 @@ func TestWatchersFarBehindYieldToWriters(t *testing.T) {
 	const old = farBehind + 3*pageSteps*catchUpRevs
 	for _, c := range []struct {
 		name   string
-		writes int // in a second
+		writes int    // in a second
+		prefix string // of these writes
 		slow   bool
 	}{
-		{"quiet", busyWrites / 2, false},
-		{"busy", busyWrites + 200, true},
-		{"faster than the least rate of reads", 4 * leastReads, true},
+		{"quiet", busyWrites / 2, "new", false},
+		{"busy", busyWrites + 200, "new", true},
+		{"faster than the least rate of reads", 4 * leastReads, "new", true},
+		{"in the watched range", 4 * leastReads, "old1", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -88,7 +93,7 @@ func TestWatchersFarBehindYieldToWriters(t *testing.T) {
 					})
 				}
 				writeOn := func() {
-					write("new", c.writes/10)
+					write(c.prefix, c.writes/10)
 					time.Sleep(time.Second / 10)
 				}
 				write("old", old)
@@ -151,10 +156,48 @@ func TestRestIsForWhatWasRead(t *testing.T) {
 	require.LessOrEqual(t, own.next, next)
 }
 
+// A watcher that is behind reads history only up to the last change of its range.
+func TestWatcherSkipsRevisionsAfterItsLastChange(t *testing.T) {
+	k := newKeyspace(t)
+	write := func(prefix string, n int) {
+		for i := range n {
+			k.put(fmt.Sprint(prefix, i), "")
+		}
+	}
+	var got []*pb.WatchResponse
+	s := k.hub.NewStream(Config{Term: func() uint64 { return 1 }, Send: func(f *wire.Frame) error {
+		got = append(got, &pb.WatchResponse{})
+		return proto.Unmarshal(slices.Concat(f.Bufs...), got[len(got)-1])
+	}})
+	write("mine", catchUpRevs+10)
+	require.True(t, k.KV().ScansHistory(wire.Prefix("mine")))
+	s.Create(Create{Range: wire.Prefix("mine"), StartRevision: 1})
+	write("other", 10)
+	k.put("mine", "the last change")
+	write("other", 5*catchUpRevs)
+	for _, want := range []bool{true, false} {
+		more, err := s.Round()
+		require.NoError(t, err)
+		require.Equal(t, want, more)
+	}
+	require.Len(t, got, 3)
+	require.Len(t, got[2].Events, 11)
+	require.Equal(t, "the last change", string(got[2].Events[10].Kv.Value))
+	require.Equal(t, k.hub.Rev(), got[2].Header.Revision)
+
+	// A snapshot may bring changes that were not published.
+	k.unseen(func(b engine.Batch) { k.store.Put(b, []byte("mine"), []byte("unseen"), 0) })
+	k.hub.Jump(k.store.Rev())
+	_, err := s.Round()
+	require.NoError(t, err)
+	require.Len(t, got, 4)
+	require.Equal(t, "unseen", string(got[3].Events[0].Kv.Value))
+}
+
 func TestOnlyWatchersThatGainRest(t *testing.T) {
 	for read, rests := range map[int64]bool{700: false, 850: false, 900: true} {
-		r := rest{first: time.Now(), from: 10, rev: 100_000}
-		r.begin(r.first.Add(maxYield), r.from+read, r.rev+800)
+		r := rest{first: time.Now(), from: 10, to: 100_000}
+		r.begin(r.first.Add(maxYield), r.from+read, r.to+800)
 		require.Equal(t, rests, r.left() > 0, read)
 	}
 }

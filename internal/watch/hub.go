@@ -39,6 +39,7 @@ type Hub struct {
 
 	mu      sync.Mutex
 	rev     int64
+	jumped  int64 // revision of the last snapshot; some changes up to it were not published
 	keys    map[string][]*sub
 	ranges  rangeIndex
 	streams map[*Stream]struct{}
@@ -71,6 +72,14 @@ type sub struct {
 	stream   *Stream
 	r        wire.Range
 	watchers []*watcher // guarded by the stream's mutex
+	changed  int64      // no later revision has changed the range; guarded by the hub's mutex
+}
+
+// lastChange returns a revision after which nothing in the range of s has changed so far.
+func (h *Hub) lastChange(s *sub) int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return max(s.changed, h.jumped)
 }
 
 // Rev returns the last published revision.
@@ -117,7 +126,7 @@ func (h *Hub) revision(changes []wire.Change) {
 		c := &changes[i]
 		var ev *Event
 		push := func(s *sub) {
-			if s.stream.lagging() {
+			if s.changed = c.Rev.Main; s.stream.lagging() {
 				return
 			}
 			if big {
@@ -163,6 +172,7 @@ func (h *Hub) eachWithin(d *wire.Deletion, fn func(*sub)) {
 }
 
 func (h *Hub) subscribe(s *sub) {
+	s.changed = h.rev
 	if key, ok := s.r.Single(); ok {
 		h.keys[key] = append(h.keys[key], s)
 		return
@@ -231,7 +241,7 @@ func (h *Hub) Jump(rev int64) {
 			s.lag(h.rev + 1)
 		}
 	}
-	h.rev = rev
+	h.rev, h.jumped = rev, rev
 	for s := range h.streams {
 		s.settle(rev)
 	}

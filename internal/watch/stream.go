@@ -426,16 +426,14 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 
 func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	s.mu.Lock()
-	gone := w.dead || w.sub == nil
-	var r wire.Range
-	if !gone {
-		r = w.sub.r
-	}
+	gone, sb := w.dead, w.sub
 	s.mu.Unlock()
 	if gone {
 		return true, nil
 	}
-	changes, next, due, err := s.hub.history.read(s.hub.source.KV(), r, w.from, rev, w.prior)
+	// The watcher needs no revision after its last change, so it does not chase other writers.
+	to := min(rev, s.hub.lastChange(sb))
+	changes, next, due, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior)
 	if compact := s.hub.source.KV().CompactRev(); w.from < compact {
 		s.mu.Lock()
 		w.dead = true
@@ -446,12 +444,15 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if next > to {
+		next = rev + 1
+	}
 	w.from = max(next, w.from)
 	if !due.IsZero() {
 		if w.rest == nil {
-			w.rest = &rest{first: time.Now(), from: w.from, rev: rev}
+			w.rest = &rest{first: time.Now(), from: w.from, to: to}
 		}
-		w.rest.begin(due, w.from, rev)
+		w.rest.begin(due, w.from, to)
 	}
 	if len(changes) > 0 {
 		arena := make([]Event, len(changes))
