@@ -106,24 +106,31 @@ func manyWatchers(ctx context.Context, s *subject) (report.Sample, error) {
 	})
 }
 
-// watchersBehind compares puts beside watchers that read the whole history with puts before and
-// after that. Each watcher has a prefix of its own, with an equal part of the changes.
+// watchersBehind compares puts beside watchers that catch up with puts before and after that. Each
+// watcher has a prefix of its own, with an equal part of the changes. The puts use other keys, and
+// go on until the watchers have all events.
 func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
-	ctx, cancel := context.WithTimeout(ctx, watchLimit)
+	ctx, cancel := context.WithTimeout(ctx, 2*watchLimit)
 	defer cancel()
 	cs, err := s.dial(ctx, s.plan.Conns)
 	if err != nil {
 		return nil, err
 	}
 	defer cs.close()
+	const plainRuns = 3
+	plain := func(runs int) bool { return runs < plainRuns }
+	before, err := meanOfPuts(ctx, s, plain)
+	if err != nil {
+		return nil, err
+	}
+	start, err := pb.NewKVClient(cs[0]).Range(ctx, &pb.RangeRequest{Key: []byte("none")})
+	if err != nil {
+		return nil, err
+	}
 	prefix := func(n int) string { return fmt.Sprint("old", n%len(cs)) }
 	if err := s.times(cs, s.plan.Crowd/2, func(c conn, n int) error {
 		return c.Invoke(ctx, methodPut, newPutBody(prefix(n)).set(n, newRand(n)), new(int), raw)
 	}); err != nil {
-		return nil, err
-	}
-	before, err := putMany(ctx, s)
-	if err != nil {
 		return nil, err
 	}
 	var took time.Duration
@@ -133,20 +140,32 @@ func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 		began := time.Now()
 		err := each(len(cs), func(i int) error {
 			from, to := under(prefix(i))
-			q := &pb.WatchCreateRequest{Key: from, RangeEnd: to, StartRevision: 1}
+			q := &pb.WatchCreateRequest{Key: from, RangeEnd: to, StartRevision: start.Header.Revision}
 			return hear(ctx, cs[i], q, s.plan.Crowd/2/len(cs))
 		})
 		took = time.Since(began)
 		heard <- err
 	}()
-	with, err := putMany(ctx, s)
+	with, err := meanOfPuts(ctx, s, func(int) bool { return len(heard) == 0 })
 	if err = errors.Join(err, <-heard); err != nil {
 		return nil, err
 	}
-	after, err := putMany(ctx, s)
-	plain := (before[report.Throughput] + after[report.Throughput]) / 2
-	return report.Sample{report.Throughput: with[report.Throughput], report.Time: took.Seconds(),
-		report.Kept: with[report.Throughput] / plain}, err
+	after, err := meanOfPuts(ctx, s, plain)
+	return report.Sample{report.Throughput: with, report.Time: took.Seconds(),
+		report.Kept: with / ((before + after) / 2)}, err
+}
+
+// meanOfPuts runs putMany once, and again while more says so. It returns the mean throughput.
+func meanOfPuts(ctx context.Context, s *subject, more func(runs int) bool) (float64, error) {
+	sum, runs := 0.0, 0
+	for ; runs == 0 || more(runs); runs++ {
+		sample, err := putMany(ctx, s)
+		if err != nil {
+			return 0, err
+		}
+		sum += sample[report.Throughput]
+	}
+	return sum / float64(runs), nil
 }
 
 // hear opens a stream with one watcher, and waits for its events.
