@@ -2,9 +2,13 @@ package host
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
+	"syscall"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -58,5 +62,9 @@ func (h *Host) Defragment(ctx context.Context) error {
 	}
 	h.measure()
 	h.checkDisk()
+	if errors.Is(err, syscall.ENOSPC) {
+		return status.Errorf(codes.ResourceExhausted,
+			"cairn: defragment needs free disk space; free some, and try again: %v", err)
+	}
 	return err
 }

@@ -3,6 +3,7 @@ package pebble
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -27,11 +28,22 @@ type defragmenter struct {
 	mu      sync.Mutex
 	fresh   []bounds // tables of new records, made by flushes
 	garbage garbage
-	asked   chan struct{} // closed at the end of the requested run; nil if none is requested
+	asked   *request // nil if no call of Defragment waits for the next run
 	running bool
 	stopped bool
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
+}
+
+// request is a run that one or more calls of Defragment wait for.
+type request struct {
+	done chan struct{} // closed at its end
+	err  error         // its result, set before that
+}
+
+func (r *request) end(err error) {
+	r.err = err
+	close(r.done)
 }
 
 // bounds are the keys on disk with lo <= key < hi. The zero value has none.
@@ -58,14 +70,14 @@ func (e *Engine) Defragment(ctx context.Context) error {
 		return engine.ErrClosed
 	}
 	if t.asked == nil {
-		t.asked = make(chan struct{})
+		t.asked = &request{done: make(chan struct{})}
 	}
-	done := t.asked
+	run := t.asked
 	e.startDefragmenter()
 	t.mu.Unlock()
 	select {
-	case <-done:
-		return nil
+	case <-run.done:
+		return run.err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -113,17 +125,17 @@ func (t *defragmenter) stop() {
 	}
 }
 
-// next returns the next range to merge, after which the caller closes done unless it is nil. The
+// next returns the next range to merge, after which the caller ends run unless it is nil. The
 // range is empty if only new tables wait. ok is false if the goroutine must end.
 func (t *defragmenter) next(
 	ctx context.Context, inUse int64,
-) (b bounds, done chan struct{}, ok bool) {
+) (b bounds, run *request, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if ctx.Err() == nil {
-		if done, t.asked = t.asked, nil; done != nil {
+		if run, t.asked = t.asked, nil; run != nil {
 			t.garbage.take()
-			return allKeys, done, true
+			return allKeys, run, true
 		}
 		if t.garbage.due(inUse) {
 			return t.garbage.take(), nil, true
@@ -133,7 +145,7 @@ func (t *defragmenter) next(
 		}
 	}
 	if t.asked != nil {
-		close(t.asked)
+		t.asked.end(engine.ErrClosed)
 		t.asked = nil
 	}
 	t.running = false
@@ -144,33 +156,43 @@ func (t *defragmenter) next(
 func (e *Engine) runDefragmenter(ctx context.Context) {
 	defer e.defragmenter.wg.Done()
 	for {
-		b, done, ok := e.defragmenter.next(ctx, e.Size().InUse)
+		b, run, ok := e.defragmenter.next(ctx, e.Size().InUse)
 		if !ok {
 			return
 		}
 		e.moveFresh(ctx)
-		if b.hi != nil && !e.merge(ctx, b, done == nil) {
+		if b.hi == nil {
+			continue
+		}
+		err := e.merge(ctx, b, run == nil)
+		if err != nil {
 			e.defragmenter.putOff(b)
 		}
-		if done != nil {
-			close(done)
+		if ctx.Err() != nil {
+			err = engine.ErrClosed
+		}
+		if run != nil {
+			run.end(err)
 		}
 	}
 }
 
-// merge merges a range down to the lowest level, in steps, and reports whether it has finished. It
-// stops at the first error, which pebble reports elsewhere. With yield, it also stops for a call of
-// Defragment, which covers the same range.
-func (e *Engine) merge(ctx context.Context, b bounds, yield bool) bool {
+var errYielded = errors.New("pebble: a merge has yielded to Defragment")
+
+// merge merges a range down to the lowest level, in steps. It stops at the first error. With yield,
+// it also stops for a call of Defragment, which covers the same range.
+func (e *Engine) merge(ctx context.Context, b bounds, yield bool) error {
 	cuts, err := e.cuts(b)
 	for i := 0; i+1 < len(cuts) && err == nil; i++ {
-		if ctx.Err() != nil || yield && e.defragmenter.isAsked() {
-			return false
+		if yield && e.defragmenter.isAsked() {
+			return errYielded
 		}
-		err = e.compact(ctx, cuts[i], cuts[i+1])
-		e.moveFresh(ctx)
+		if err = ctx.Err(); err == nil {
+			err = e.compact(ctx, cuts[i], cuts[i+1])
+			e.moveFresh(ctx)
+		}
 	}
-	return err == nil
+	return err
 }
 
 func (t *defragmenter) isAsked() bool {

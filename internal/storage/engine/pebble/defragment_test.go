@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 	"time"
 
@@ -68,6 +69,22 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 		return e.Size().Total < before*9/10
 	}, 20*time.Second, 5*time.Millisecond, "files go later")
 	require.Equal(t, n, count(t, e))
+}
+
+func TestDefragmentReportsAFullDisk(t *testing.T) {
+	fs := vfs.NewFaults(vfs.NewMemory(), 1)
+	e, err := pebble.Open(fs, "/db", pebble.Options{})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, e.Close()) }()
+	for range 2 {
+		fill(t, e, 100, func(b engine.Batch, key []byte) { b.Set(engine.Key, key, key) })
+		require.NoError(t, e.Flush())
+	}
+	fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
+	require.ErrorIs(t, e.Defragment(t.Context()), syscall.ENOSPC)
+	fs.Clear()
+	require.NoError(t, e.Defragment(t.Context()))
+	require.Equal(t, 100, count(t, e))
 }
 
 func TestCloseEndsDefragment(t *testing.T) {
