@@ -12,8 +12,8 @@ import (
 	"github.com/cairn-kv/cairn/bench/report"
 )
 
-// busyScenes has the rows with very many leases or watchers. Each one has servers of its own, and
-// runs once.
+// busyScenes has the rows with very many leases, watchers or writes. Each one has servers of its
+// own, and runs once.
 func busyScenes(p *Plan) (all []*scene) {
 	atMost := func(m report.Metric, x float64) report.Target {
 		return report.Target{Metric: m, Bound: report.AtMost, Value: x}
@@ -28,6 +28,8 @@ func busyScenes(p *Plan) (all []*scene) {
 			targets: targets{{Metric: report.Kept, Bound: report.AtLeast, Value: 0.95}}},
 		{work: fmt.Sprintf("busy: %d streams of %d events of 1 MB", 2*p.WatchConns, p.Events/4),
 			measure: largeEvents, targets: targets{atMost(report.Growth, 1e9)}},
+		{work: fmt.Sprintf("busy: overwrites of %d bytes, and compactions", p.ValueSize),
+			measure: overwrites},
 	} {
 		r.once = true
 		all = append(all, &scene{rows: []row{r}})
@@ -178,6 +180,45 @@ func hear(ctx context.Context, c conn, q *pb.WatchCreateRequest, events int) err
 		return err
 	}
 	return (&listener{stream: st, counts: []int{0}, want: events}).run()
+}
+
+// overwrites shows whether compactions keep up with clients that write as fast as they can. After
+// each period, it compacts the revisions up to the period before, as Kubernetes does. The time is
+// that of the last compaction, after the writes. The size is the largest after any period.
+func overwrites(ctx context.Context, s *subject) (sample report.Sample, err error) {
+	const periods, clients = 8, 16
+	cs, err := s.dial(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	p, err := s.probe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sample = report.Sample{}
+	defer func() { err = errors.Join(err, p.end(sample)) }()
+	old := int64(1)
+	for n := range periods {
+		written, err := s.txns(ctx, clients, s.plan.ValueSize)
+		if err != nil {
+			return nil, err
+		}
+		status, err := pb.NewMaintenanceClient(cs[0]).Status(ctx, &pb.StatusRequest{})
+		if err != nil {
+			return nil, err
+		}
+		began := time.Now()
+		q := &pb.CompactionRequest{Revision: old, Physical: n == periods-1}
+		if _, err := pb.NewKVClient(cs[0]).Compact(ctx, q); err != nil {
+			return nil, err
+		}
+		old = status.Header.Revision
+		sample[report.Time] = time.Since(began).Seconds()
+		sample[report.Throughput] += written[report.Throughput] / periods
+		sample[report.Size] = max(sample[report.Size], float64(status.DbSizeInUse))
+	}
+	return sample, nil
 }
 
 // largeEvents measures the memory for watchers that cannot read as fast as a client writes.

@@ -30,7 +30,11 @@ func putOne(ctx context.Context, s *subject) (report.Sample, error) { return s.p
 // txns measures transactions of puts. The keys of one transaction follow each other, because they
 // must differ.
 func txns(ctx context.Context, s *subject) (report.Sample, error) {
-	return s.closedLoop(ctx, max(1, s.plan.Clients/10), max(1, s.plan.Conns/10),
+	return s.txns(ctx, max(1, s.plan.Clients/10), valueSize)
+}
+
+func (s *subject) txns(ctx context.Context, clients, size int) (report.Sample, error) {
+	return s.closedLoop(ctx, clients, max(1, s.plan.Conns/10),
 		func(_ context.Context, i int, c *grpc.ClientConn) (call, error) {
 			r := newRand(i)
 			var bodies [][]byte // some for each client, because making one is slow
@@ -40,7 +44,7 @@ func txns(ctx context.Context, s *subject) (report.Sample, error) {
 				for n := range s.plan.Batch {
 					keys = append(keys, key("txn", first+n))
 				}
-				bodies = append(bodies, body(txnOf(keys, valueSize, valueSize, r)))
+				bodies = append(bodies, body(txnOf(keys, size, size, r)))
 			}
 			turn := 0
 			return func(ctx context.Context) error {
