@@ -147,8 +147,8 @@ func TestWaitingEndsWithTheSession(t *testing.T) {
 	require.Equal(t, concurrency.ErrSessionExpired, mb.Lock(timeout(t)))
 }
 
-// lateContext ends, but does not tell the contexts that are derived from it. Each context is in
-// this state for a moment.
+// lateContext is canceled, but its children do not know that yet. Each context is in this state for
+// a moment.
 type lateContext struct{ context.Context }
 
 func (lateContext) Done() <-chan struct{} { return nil }

@@ -96,8 +96,10 @@ func (p *place) await(
 	defer cancel()
 	defer context.AfterFunc(p.s.Ctx(), cancel)()
 	fail := func(err error) (*pb.ResponseHeader, *mvccpb.KeyValue, error) {
-		// The session may have the caller's context. If that ends, the lease has not expired.
-		if p.s.Ctx().Err() != nil && caller.Err() == nil {
+		// The session may use the caller's context. Then both end, but the lease has not expired.
+		if caller.Err() != nil {
+			err = caller.Err()
+		} else if p.s.Ctx().Err() != nil {
 			err = ErrSessionExpired
 		}
 		return nil, nil, err
