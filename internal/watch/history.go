@@ -207,8 +207,9 @@ type rest struct {
 	to    int64     // the last revision that it needed at that time
 }
 
-// begin starts a pause, but only if the watcher has read an eighth more than its last revision has
-// moved since its first one. So it catches up, also if its client or the timers are slow.
+// begin starts a pause only if the watcher gains. Since its first pause, it must have read an
+// eighth more revisions than were added to its target. So it catches up, also if its client or the
+// timers are slow.
 func (r *rest) begin(until time.Time, from, to int64) {
 	moved := to - r.to
 	if from-r.from >= moved+moved/8 && until.Sub(r.first) <= maxYield {

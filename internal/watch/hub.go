@@ -72,7 +72,9 @@ type sub struct {
 	stream   *Stream
 	r        wire.Range
 	watchers []*watcher // guarded by the stream's mutex
-	changed  int64      // no later revision has changed the range; guarded by the hub's mutex
+	// changed is the revision of the last change in the range, or that at which the sub was
+	// created. The hub's mutex guards it.
+	changed int64
 }
 
 // lastChange returns a revision after which nothing in the range of s has changed so far.
@@ -233,6 +235,7 @@ func (h *Hub) Stats() (st Stats) {
 func (h *Hub) Jump(rev int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.jumped = max(h.rev, rev) // a repaired database may also have other changes than before
 	if rev <= h.rev {
 		return
 	}
@@ -241,7 +244,7 @@ func (h *Hub) Jump(rev int64) {
 			s.lag(h.rev + 1)
 		}
 	}
-	h.rev, h.jumped = rev, rev
+	h.rev = rev
 	for s := range h.streams {
 		s.settle(rev)
 	}

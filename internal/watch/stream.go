@@ -431,7 +431,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	if gone {
 		return true, nil
 	}
-	// The watcher needs no revision after its last change, so it does not chase other writers.
+	// The range has no changes after revision to, so the watcher skips the later revisions.
 	to := min(rev, s.hub.lastChange(sb))
 	changes, next, due, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior)
 	if compact := s.hub.source.KV().CompactRev(); w.from < compact {
