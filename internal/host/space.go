@@ -57,14 +57,17 @@ func (h *Host) Defragment(ctx context.Context) error {
 	if t, ok := h.machine().Engine().(interface{ Defragment(context.Context) error }); ok {
 		err = t.Defragment(ctx)
 	}
-	if fs, ok := h.cfg.FS.(interface{ Drain() }); ok && err == nil {
+	if fs, ok := h.cfg.FS.(interface{ Drain() }); ok && ctx.Err() == nil {
 		fs.Drain()
 	}
 	h.measure()
 	h.checkDisk()
-	if errors.Is(err, syscall.ENOSPC) {
+	switch {
+	case errors.Is(err, syscall.ENOSPC):
 		return status.Errorf(codes.ResourceExhausted,
 			"cairn: defragment needs free disk space; free some, and try again: %v", err)
+	case err != nil && ctx.Err() == nil: // also if a snapshot has replaced the database
+		return status.Errorf(codes.Unavailable, "cairn: defragment has not finished: %v", err)
 	}
 	return err
 }

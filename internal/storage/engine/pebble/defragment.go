@@ -38,7 +38,7 @@ type defragmenter struct {
 // request is a run that one or more calls of Defragment wait for.
 type request struct {
 	done chan struct{} // closed at its end
-	err  error         // its result, set before that
+	err  error         // its result; valid after done is closed
 }
 
 func (r *request) end(err error) {
@@ -61,8 +61,12 @@ var allKeys = bounds{[]byte{0}, []byte{byte(engine.Index) + 1}}
 
 // Defragment frees the disk space of deleted and overwritten data. Reads and commits continue
 // meanwhile. If it is called during a run, another run follows. If the context ends, Defragment
-// returns and the work continues until Close.
+// returns and the work continues until Close. It fails as soon as a table could not be written.
 func (e *Engine) Defragment(ctx context.Context) error {
+	failed, err := e.fail.watch()
+	if err != nil {
+		return e.wrap("defragment", err)
+	}
 	t := &e.defragmenter
 	t.mu.Lock()
 	if t.stopped {
@@ -78,6 +82,8 @@ func (e *Engine) Defragment(ctx context.Context) error {
 	select {
 	case <-run.done:
 		return run.err
+	case <-failed: // a merge waits for flushes, and pebble repeats a failed flush without end
+		return e.wrap("defragment", e.fail.last())
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -125,8 +131,8 @@ func (t *defragmenter) stop() {
 	}
 }
 
-// next returns the next range to merge, after which the caller ends run unless it is nil. The
-// range is empty if only new tables wait. ok is false if the goroutine must end.
+// next returns the next range to merge. If run is not nil, the caller must end it after the merge.
+// The range is empty if only new tables wait. ok is false if the goroutine must end.
 func (t *defragmenter) next(
 	ctx context.Context, inUse int64,
 ) (b bounds, run *request, ok bool) {
@@ -168,9 +174,6 @@ func (e *Engine) runDefragmenter(ctx context.Context) {
 		if err != nil {
 			e.defragmenter.putOff(b)
 		}
-		if ctx.Err() != nil {
-			err = engine.ErrClosed
-		}
 		if run != nil {
 			run.end(err)
 		}
@@ -191,6 +194,9 @@ func (e *Engine) merge(ctx context.Context, b bounds, yield bool) error {
 			err = e.compact(ctx, cuts[i], cuts[i+1])
 			e.moveFresh(ctx)
 		}
+	}
+	if err != nil && ctx.Err() != nil {
+		return engine.ErrClosed
 	}
 	return err
 }

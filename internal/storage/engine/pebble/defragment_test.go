@@ -72,19 +72,28 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 }
 
 func TestDefragmentReportsAFullDisk(t *testing.T) {
-	fs := vfs.NewFaults(vfs.NewMemory(), 1)
-	e, err := pebble.Open(fs, "/db", pebble.Options{})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, e.Close()) }()
-	for range 2 {
-		fill(t, e, 100, func(b engine.Batch, key []byte) { b.Set(engine.Key, key, key) })
-		require.NoError(t, e.Flush())
+	for name, flushed := range map[string]bool{"a merge fails": true, "a flush fails": false} {
+		t.Run(name, func(t *testing.T) {
+			fs := vfs.NewFaults(vfs.NewMemory(), 1)
+			e, err := pebble.Open(fs, "/db", pebble.Options{})
+			require.NoError(t, err)
+			defer func() { require.NoError(t, e.Close()) }()
+			for i := range 2 {
+				fill(t, e, 100, func(b engine.Batch, key []byte) { b.Set(engine.Key, key, key) })
+				if i == 0 || flushed {
+					require.NoError(t, e.Flush())
+				}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
+			require.ErrorIs(t, e.Defragment(ctx), syscall.ENOSPC)
+			fs.Clear()
+			require.Eventually(t, func() bool { return e.Defragment(ctx) == nil },
+				20*time.Second, 5*time.Millisecond, "a failure from before may still arrive")
+			require.Equal(t, 100, count(t, e))
+		})
 	}
-	fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
-	require.ErrorIs(t, e.Defragment(t.Context()), syscall.ENOSPC)
-	fs.Clear()
-	require.NoError(t, e.Defragment(t.Context()))
-	require.Equal(t, 100, count(t, e))
 }
 
 func TestCloseEndsDefragment(t *testing.T) {
