@@ -119,9 +119,7 @@ func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 		return nil, err
 	}
 	defer cs.close()
-	const plainRuns = 3
-	plain := func(runs int) bool { return runs < plainRuns }
-	before, err := meanOfPuts(ctx, s, plain)
+	before, err := plainPuts(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -136,38 +134,42 @@ func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 		return nil, err
 	}
 	var took time.Duration
-	heard := make(chan error, 1)
+	var failed error
+	heard := make(chan struct{})
 	go func() {
+		defer close(heard)
 		time.Sleep(s.plan.Warm) // they begin together with the measurement of the puts
 		began := time.Now()
-		err := each(len(cs), func(i int) error {
+		failed = each(len(cs), func(i int) error {
 			from, to := under(prefix(i))
 			q := &pb.WatchCreateRequest{Key: from, RangeEnd: to, StartRevision: start.Header.Revision}
 			return hear(ctx, cs[i], q, s.plan.Crowd/2/len(cs))
 		})
 		took = time.Since(began)
-		heard <- err
 	}()
-	with, err := meanOfPuts(ctx, s, func(int) bool { return len(heard) == 0 })
-	if err = errors.Join(err, <-heard); err != nil {
+	beside := *s
+	beside.until = heard
+	with, err := putMany(ctx, &beside)
+	<-heard
+	if err = errors.Join(err, failed); err != nil {
 		return nil, err
 	}
-	after, err := meanOfPuts(ctx, s, plain)
-	return report.Sample{report.Throughput: with, report.Time: took.Seconds(),
-		report.Kept: with / ((before + after) / 2)}, err
+	after, err := plainPuts(ctx, s)
+	return report.Sample{report.Throughput: with[report.Throughput], report.Time: took.Seconds(),
+		report.Kept: with[report.Throughput] / ((before + after) / 2)}, err
 }
 
-// meanOfPuts runs putMany once, and again while more says so. It returns the mean throughput.
-func meanOfPuts(ctx context.Context, s *subject, more func(runs int) bool) (float64, error) {
-	sum, runs := 0.0, 0
-	for ; runs == 0 || more(runs); runs++ {
+// plainPuts returns the mean throughput of several runs of putMany.
+func plainPuts(ctx context.Context, s *subject) (mean float64, err error) {
+	const runs = 3
+	for range runs {
 		sample, err := putMany(ctx, s)
 		if err != nil {
 			return 0, err
 		}
-		sum += sample[report.Throughput]
+		mean += sample[report.Throughput] / runs
 	}
-	return sum / float64(runs), nil
+	return mean, nil
 }
 
 // hear opens a stream with one watcher, and waits for its events.
@@ -183,9 +185,9 @@ func hear(ctx context.Context, c conn, q *pb.WatchCreateRequest, events int) err
 }
 
 // overwrites shows whether compactions keep up with clients that write as fast as they can. After
-// each period, it compacts the revisions up to the period before, as Kubernetes does. The time is
-// that of the last compaction, after the writes. The size is the largest after any period.
-func overwrites(ctx context.Context, s *subject) (sample report.Sample, err error) {
+// each period, it compacts up to the revision at which that period began, as Kubernetes does. The
+// time is that of the last compaction, after the writes. The size is the largest after any period.
+func overwrites(ctx context.Context, s *subject) (_ report.Sample, err error) {
 	const periods, clients = 8, 16
 	cs, err := s.dial(ctx, 1)
 	if err != nil {
@@ -196,7 +198,7 @@ func overwrites(ctx context.Context, s *subject) (sample report.Sample, err erro
 	if err != nil {
 		return nil, err
 	}
-	sample = report.Sample{}
+	sample := report.Sample{}
 	defer func() { err = errors.Join(err, p.end(sample)) }()
 	old := int64(1)
 	for n := range periods {

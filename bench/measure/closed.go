@@ -31,7 +31,11 @@ func (s *subject) closedLoop(ctx context.Context, clients, connections int,
 // It first runs for a while without measuring.
 func (s *subject) loop(ctx context.Context, clients int, client func(ctx context.Context, i int) (
 	call, error)) (report.Sample, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.plan.Warm+s.plan.Run+time.Minute)
+	limit := s.plan.Warm + s.plan.Run + time.Minute
+	if s.until != nil {
+		limit += watchLimit
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var into atomic.Pointer[histogram]
 	var stop atomic.Bool
@@ -58,7 +62,9 @@ func (s *subject) loop(ctx context.Context, clients int, client func(ctx context
 	before, cpuErr := s.CPU()
 	begin := time.Now()
 	into.Store(h)
-	time.Sleep(s.plan.Run)
+	if time.Sleep(s.plan.Run); s.until != nil {
+		<-s.until
+	}
 	took := time.Since(begin)
 	n := h.count.Load()
 	into.Store(new(histogram))

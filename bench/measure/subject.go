@@ -21,6 +21,8 @@ type subject struct {
 	members []*process.Server
 	spread  bool // clients connect to all members, and not only to the leader
 
+	until <-chan struct{} // if not nil, loop measures at least until it is closed
+
 	way     []grpc.DialOption // how clients connect, if not plainly
 	tlsAddr string            // address with TLS, if there is one
 	tls     *tls.Config       // configuration of clients with TLS
