@@ -36,12 +36,22 @@ type rig struct {
 	disk *vfs.Memory
 	fs   *vfs.Faults
 	eng  *mem.Engine
-	h    *Host
+	// What the engine's Defragment returns.
+	defragmentErr error
+	h             *Host
 	// Whom the host asks, if anybody.
 	others Others
 	// What connects it to others, if anything.
 	connect func(*Host) Transport
 }
+
+// rigEngine adds Defragment to the engine of a rig.
+type rigEngine struct {
+	*mem.Engine
+	r *rig
+}
+
+func (e rigEngine) Defragment(context.Context) error { return e.r.defragmentErr }
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
@@ -80,7 +90,7 @@ func (r *rig) start() {
 	r.fs = vfs.NewFaults(r.disk, 1)
 	log, rec, err := wal.Open(r.fs, "d/wal", wal.Options{})
 	require.NoError(r.t, err)
-	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: 2}, r.eng)
+	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: 2}, rigEngine{r.eng, r})
 	require.NoError(r.t, err)
 	r.h, err = Start(Config{MemberID: cluster.ID(rec.Metadata.NodeID), ClusterID: 9, Name: "a",
 		ClientURLs: []string{"http://a:2379"},
@@ -214,6 +224,21 @@ func TestFailedLogStopsWritesAndReadsGoOn(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDefragmentSaysWhyItFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		defer func() { require.NoError(t, r.h.Stop()) }()
+		for fault, want := range map[error]codes.Code{
+			nil:            codes.OK,
+			syscall.ENOSPC: codes.ResourceExhausted,
+			syscall.EIO:    codes.Unavailable,
+		} {
+			r.defragmentErr = fault
+			require.Equal(t, want, status.Code(r.h.Defragment(t.Context())), fault)
+		}
+	})
 }
 
 // A member among others that cannot write learns of nothing any more. Who asks it is told so at
