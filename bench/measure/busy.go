@@ -142,7 +142,8 @@ func watchersBehind(ctx context.Context, s *subject) (report.Sample, error) {
 		began := time.Now()
 		failed = each(len(cs), func(i int) error {
 			from, to := under(prefix(i))
-			q := &pb.WatchCreateRequest{Key: from, RangeEnd: to, StartRevision: start.Header.Revision}
+			q := &pb.WatchCreateRequest{Key: from, RangeEnd: to,
+				StartRevision: start.Header.Revision}
 			return hear(ctx, cs[i], q, s.plan.Crowd/2/len(cs))
 		})
 		took = time.Since(began)
