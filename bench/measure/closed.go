@@ -62,7 +62,8 @@ func (s *subject) loop(ctx context.Context, clients int, client func(ctx context
 	before, cpuErr := s.CPU()
 	begin := time.Now()
 	into.Store(h)
-	if time.Sleep(s.plan.Run); s.until != nil {
+	time.Sleep(s.plan.Run)
+	if s.until != nil {
 		<-s.until
 	}
 	took := time.Since(begin)

@@ -33,6 +33,7 @@ func txns(ctx context.Context, s *subject) (report.Sample, error) {
 	return s.txns(ctx, max(1, s.plan.Clients/10), valueSize)
 }
 
+// txns is the function txns with any number of clients, and values of size bytes.
 func (s *subject) txns(ctx context.Context, clients, size int) (report.Sample, error) {
 	return s.closedLoop(ctx, clients, max(1, s.plan.Conns/10),
 		func(_ context.Context, i int, c *grpc.ClientConn) (call, error) {

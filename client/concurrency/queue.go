@@ -96,7 +96,7 @@ func (p *place) await(
 	defer cancel()
 	defer context.AfterFunc(p.s.Ctx(), cancel)()
 	fail := func(err error) (*pb.ResponseHeader, *mvccpb.KeyValue, error) {
-		// The session may use the caller's context. Then both end, but the lease has not expired.
+		// If the session uses the caller's context, it ends with that. Its lease has not expired.
 		if caller.Err() != nil {
 			err = caller.Err()
 		} else if p.s.Ctx().Err() != nil {

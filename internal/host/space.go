@@ -67,7 +67,8 @@ func (h *Host) Defragment(ctx context.Context) error {
 		return status.Errorf(codes.ResourceExhausted,
 			"cairn: defragment needs free disk space; free some, and try again: %v", err)
 	case err != nil && ctx.Err() == nil: // also if a snapshot has replaced the database
-		return status.Errorf(codes.Unavailable, "cairn: defragment has not finished: %v", err)
+		return status.Errorf(codes.Unavailable,
+			"cairn: defragment has failed; check the log of the member, and try again: %v", err)
 	}
 	return err
 }

@@ -39,7 +39,7 @@ type Hub struct {
 
 	mu      sync.Mutex
 	rev     int64
-	jumped  int64 // revision of the last snapshot; some changes up to it were not published
+	jumped  int64 // revision at the last Jump; some changes up to it were not published
 	keys    map[string][]*sub
 	ranges  rangeIndex
 	streams map[*Stream]struct{}
@@ -72,8 +72,8 @@ type sub struct {
 	stream   *Stream
 	r        wire.Range
 	watchers []*watcher // guarded by the stream's mutex
-	// changed is the revision of the last change in the range, or that at which the sub was
-	// created. The hub's mutex guards it.
+	// changed is the revision of the last change in the range. Before the first change, it is the
+	// revision at which the sub was created. The hub's mutex guards it.
 	changed int64
 }
 
@@ -128,7 +128,8 @@ func (h *Hub) revision(changes []wire.Change) {
 		c := &changes[i]
 		var ev *Event
 		push := func(s *sub) {
-			if s.changed = c.Rev.Main; s.stream.lagging() {
+			s.changed = c.Rev.Main // a lagging stream needs this, too
+			if s.stream.lagging() {
 				return
 			}
 			if big {
@@ -235,7 +236,7 @@ func (h *Hub) Stats() (st Stats) {
 func (h *Hub) Jump(rev int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.jumped = max(h.rev, rev) // a repaired database may also have other changes than before
+	h.jumped = max(h.rev, rev) // also at the same revision: a repair can change the history
 	if rev <= h.rev {
 		return
 	}
