@@ -27,7 +27,8 @@ func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer) 
 	if v.Corrupt(h.cfg.MemberID) {
 		return wire.ErrCorrupt
 	}
-	image, err := snapshot.Plan(ctx, h.paced(records), snapshot.Options{All: true})
+	paced, w := h.pacedFor(records, w)
+	image, err := snapshot.Plan(ctx, paced, snapshot.Options{All: true})
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/pace"
@@ -16,25 +18,48 @@ type pacedView struct {
 	engine.View
 	quit     <-chan struct{}
 	requests func() uint64
+	waited   *atomic.Int64 // nanoseconds that scans have waited for a receiver; this is no work
 }
 
 // requests changes with each write, and with each read that needs a read index.
 func (h *Host) requests() uint64 { return h.View().Applied + h.reads.Load() }
 
-func (h *Host) paced(v engine.View) engine.View { return pacedView{v, h.life.stop, h.requests} }
+func (h *Host) paced(v engine.View) engine.View {
+	return pacedView{v, h.life.stop, h.requests, new(atomic.Int64)}
+}
+
+// pacedFor is paced for scans that write to a receiver. They must use the writer that it returns.
+// Otherwise a slow receiver would make the pauses longer.
+func (h *Host) pacedFor(v engine.View, receiver io.Writer) (engine.View, io.Writer) {
+	waited := new(atomic.Int64)
+	return pacedView{v, h.life.stop, h.requests, waited}, timedWriter{receiver, waited}
+}
+
+// timedWriter adds up the time of its writes.
+type timedWriter struct {
+	io.Writer
+	took *atomic.Int64 // nanoseconds
+}
+
+func (w timedWriter) Write(b []byte) (int, error) {
+	began := time.Now()
+	n, err := w.Writer.Write(b)
+	w.took.Add(int64(time.Since(began)))
+	return n, err
+}
 
 // Scan implements engine.View.
 func (u pacedView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
-	began, read := time.Now(), 0
+	began, waited, read := time.Now(), u.waited.Load(), 0
 	pacer := pace.New(u.requests)
 	var stopped error
 	err := u.View.Scan(s, lo, hi, func(key, value []byte) bool {
 		if read += len(key) + len(value); read >= pieceBytes {
-			if !u.rest(pacer.Pause(began)) {
+			if !u.rest(pacer.Pause(began.Add(time.Duration(u.waited.Load() - waited)))) {
 				stopped = ErrStopping
 				return false
 			}
-			began, read = time.Now(), 0
+			began, waited, read = time.Now(), u.waited.Load(), 0
 		}
 		return fn(key, value)
 	})

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,20 +24,32 @@ func (slowPieces) Scan(_ engine.Space, _, _ []byte, fn func(key, value []byte) b
 	return nil
 }
 
+// slowReceiver needs this time for each write.
+type slowReceiver time.Duration
+
+func (r slowReceiver) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(r))
+	return len(b), nil
+}
+
 func TestScanPausesOnlyForClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		quit := make(chan struct{})
-		took := func(step uint64, want error) time.Duration {
+		took := func(step uint64, receiver slowReceiver, want error) time.Duration {
 			began, n := time.Now(), uint64(0)
-			v := pacedView{slowPieces{}, quit, func() uint64 { n += step; return n }}
-			require.Equal(t, want, v.Scan(engine.Key, nil, nil, func(_, _ []byte) bool {
-				return true
+			w := timedWriter{receiver, new(atomic.Int64)}
+			v := pacedView{slowPieces{}, quit, func() uint64 { n += step; return n }, w.took}
+			require.Equal(t, want, v.Scan(engine.Key, nil, nil, func(_, value []byte) bool {
+				_, err := w.Write(value)
+				return err == nil
 			}))
 			return time.Since(began)
 		}
-		require.Equal(t, 100*time.Millisecond, took(0, nil))
-		require.Equal(t, 200*time.Millisecond, took(1, nil))
+		require.Equal(t, 100*time.Millisecond, took(0, 0, nil))
+		require.Equal(t, 200*time.Millisecond, took(1, 0, nil))
+		require.Equal(t, 500*time.Millisecond, took(1, slowReceiver(3*time.Millisecond), nil),
+			"a wait for the receiver adds no pause")
 		close(quit)
-		took(0, ErrStopping)
+		took(0, 0, ErrStopping)
 	})
 }

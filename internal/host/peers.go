@@ -95,7 +95,8 @@ func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View
 	}
 	h.transport.SendSnapshot(m, func(ctx context.Context, w io.Writer, stream bool) error {
 		defer records.Release()
-		return snapshot.WriteState(ctx, w, h.paced(records), stream)
+		paced, w := h.pacedFor(records, w)
+		return snapshot.WriteState(ctx, w, paced, stream)
 	}, 0)
 }
 

@@ -222,7 +222,10 @@ func (d *Databases) receive(ctx context.Context, name string, r *bufio.Reader) e
 	if stream, err := snapshot.IsStream(r); err != nil {
 		return err
 	} else if stream {
-		return d.create(name, func(e engine.Engine) error { return snapshot.LoadStream(ctx, r, e) })
+		// A stream brings the saved index. So the member does not read all records again, and they
+		// need no place in the page cache.
+		return d.create(vfs.Direct(d.fs), name,
+			func(e engine.Engine) error { return snapshot.LoadStream(ctx, r, e) })
 	}
 	file := d.path(receivedFile)
 	err := d.save(file, r)
@@ -249,16 +252,17 @@ func (d *Databases) load(ctx context.Context, file, name string) error {
 		return err
 	}
 	defer f.Close()
-	return d.create(name, func(e engine.Engine) error { return f.Load(ctx, e, nil) })
+	return d.create(d.fs, name, func(e engine.Engine) error { return f.Load(ctx, e, nil) })
 }
 
-// create makes a database. After a crash it is there as a whole or not at all.
-func (d *Databases) create(name string, fill func(engine.Engine) error) error {
+// create makes a database, whose engine writes to fs. After a crash the database is there as a
+// whole or not at all.
+func (d *Databases) create(fs vfs.FS, name string, fill func(engine.Engine) error) error {
 	tmp := d.path(name + tmpSuffix)
 	if err := d.fs.RemoveAll(tmp); err != nil {
 		return err
 	}
-	eng, err := d.engine(d.fs, tmp)
+	eng, err := d.engine(fs, tmp)
 	if err != nil {
 		return err
 	}

@@ -17,11 +17,17 @@ const (
 	maxDirect = 1 << 20
 )
 
-// Direct returns a file system for a log. It is fs, but WriteAt goes around the page cache where it
-// can, which saves the kernel much work. The data is still durable only after a sync.
+// Direct returns a file system for files that nobody reads soon. It is fs, but WriteAt goes around
+// the page cache where it can, which saves the kernel much work. The data is still durable only
+// after a sync. Only a Gradual has direct writes; any other file system is returned as it is.
 //
 // WriteAt may overwrite the rest of its last block with zeros.
-func Direct(fs *Gradual) FS { return directFS{fs} }
+func Direct(fs FS) FS {
+	if g, ok := fs.(*Gradual); ok {
+		return directFS{g}
+	}
+	return fs
+}
 
 type directFS struct{ *Gradual }
 
@@ -93,6 +99,11 @@ func (f *directFile) fits(end int64) bool {
 func wholeBlocks(n int64) int64 { return (n + directBlock - 1) &^ (directBlock - 1) }
 
 func (f *directFile) writeBlocks(p []byte, at int64) error {
+	if at%directBlock == 0 && len(p)%directBlock == 0 && gapToBlock(p) == 0 { // no copy is needed
+		f.end = 0
+		_, err := f.direct.WriteAt(p, at)
+		return err
+	}
 	before := int(at % directBlock)
 	used := before + len(p)
 	size := int(wholeBlocks(int64(used)))
@@ -121,8 +132,11 @@ func (f *directFile) writeBlocks(p []byte, at int64) error {
 
 func alignedBytes(n int) []byte {
 	b := make([]byte, n+directBlock)
-	return b[-uintptr(unsafe.Pointer(&b[0]))%directBlock:][:n]
+	return b[gapToBlock(b):][:n]
 }
+
+// gapToBlock returns the index of the first byte of b whose address is aligned.
+func gapToBlock(b []byte) uintptr { return -uintptr(unsafe.Pointer(&b[0])) % directBlock }
 
 // Write implements File.
 func (f *directFile) Write(p []byte) (int, error) {

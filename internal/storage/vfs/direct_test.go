@@ -27,6 +27,11 @@ func TestDirectWritesEqualPlainOnes(t *testing.T) {
 		require.NoError(t, err)
 		for i, at := 0, 0; i < 40; i++ {
 			b := make([]byte, sizes[random.IntN(min(len(sizes), 2+i/2))])
+			if gap := int(wholeBlocks(int64(at))) - at; i%5 == 3 && gap > 0 {
+				b = make([]byte, gap)
+			} else if i%5 == 4 { // whole blocks in aligned memory are written without a copy
+				b = alignedBytes(2 * directBlock)
+			}
 			_, _ = source.Read(b)
 			n, err := f.WriteAt(b, int64(at))
 			require.NoError(t, err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"golang.org/x/sync/errgroup"
@@ -130,9 +131,10 @@ func (t *tableFile) flush() error {
 		return err
 	}
 	c := t.next.take()
+	end := io.NewOffsetWriter(t.file, t.size) // only WriteAt can go around the page cache
 	t.size += int64(c.used)
 	t.writing.Go(func() error {
-		err := c.writeTo(t.file)
+		err := c.writeTo(end)
 		if err == nil && !t.fullSync {
 			// SyncTo starts to write the piece to the disk. Without it, the whole table goes there
 			// at once, and delays the syncs of a log on the same disk.

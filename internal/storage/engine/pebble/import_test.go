@@ -17,11 +17,23 @@ type flakyFile struct {
 	good int // writes before it
 }
 
+func (f *flakyFile) fails() bool {
+	f.good--
+	return f.good == -1
+}
+
 func (f *flakyFile) Write(p []byte) (int, error) {
-	if f.good--; f.good == -1 {
+	if f.fails() {
 		return 0, io.ErrShortWrite
 	}
 	return f.File.Write(p)
+}
+
+func (f *flakyFile) WriteAt(p []byte, at int64) (int, error) {
+	if f.fails() {
+		return 0, io.ErrShortWrite
+	}
+	return f.File.WriteAt(p, at)
 }
 
 // The writes of a table happen in the background. Their order stays, and no error is lost.

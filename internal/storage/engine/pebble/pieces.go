@@ -1,9 +1,8 @@
 package pebble
 
 import (
+	"io"
 	"sync"
-
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // tableWrite is the size of a write to a table, in bytes. The kernel needs much less time for
@@ -42,8 +41,8 @@ func (c *piece) take() (taken piece) {
 }
 
 // writeTo writes a piece that was taken and is not empty.
-func (c piece) writeTo(f vfs.File) error {
+func (c piece) writeTo(w io.Writer) error {
 	defer tableBuffers.Put(c.buf)
-	_, err := f.Write(c.buf[:c.used])
+	_, err := w.Write(c.buf[:c.used])
 	return err
 }

@@ -1,0 +1,82 @@
+package datadir
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+func TestAStreamIsWrittenAroundThePageCache(t *testing.T) {
+	fs := vfs.NewGradual()
+	defer fs.Close()
+	dir := Dir{FS: fs, Path: t.TempDir()}
+	require.NoError(t, dir.Create())
+	d := dir.Databases(machine.Config{}, 0)
+
+	source, random := mem.New(), rand.NewChaCha8([32]byte{})
+	b, value := source.NewBatch(), make([]byte, 100_001)
+	for i := range 200 { // two tables
+		_, _ = random.Read(value)
+		b.Set(engine.Key, []byte{byte(i)}, value)
+	}
+	require.NoError(t, source.Commit(b))
+	sent := streamOf(t, source)
+	require.NoError(t, d.receive(t.Context(), "db-1", bufio.NewReader(bytes.NewReader(sent))))
+
+	tables, err := filepath.Glob(d.path("db-1/*.sst"))
+	require.NoError(t, err)
+	require.NotEmpty(t, tables)
+	cached := cachedBytes(t, tables...)
+	received, err := d.engine(fs, d.path("db-1"))
+	require.NoError(t, err)
+	defer received.Close()
+	require.True(t, bytes.Equal(sent, streamOf(t, received)), "the database has other content")
+
+	probe := d.path("probe")
+	f, err := vfs.Direct(fs).Create(probe, vfs.Unspecified)
+	require.NoError(t, err)
+	_, err = f.WriteAt(make([]byte, 1<<20), 0)
+	require.NoError(t, errors.Join(err, f.Close()))
+	if cachedBytes(t, probe) > 0 {
+		t.Skip("this file system has no writes around the page cache")
+	}
+	require.Less(t, cached, len(sent)/4)
+}
+
+func streamOf(t *testing.T, e engine.Engine) []byte {
+	v := e.View()
+	defer v.Release()
+	var b bytes.Buffer
+	require.NoError(t, snapshot.WriteState(t.Context(), &b, v, true))
+	return b.Bytes()
+}
+
+// cachedBytes returns how much of the files is in the page cache.
+func cachedBytes(t *testing.T, names ...string) (n int) {
+	for _, name := range names {
+		f, err := os.Open(name)
+		require.NoError(t, err)
+		var stat unix.Cachestat_t
+		err = unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{}, &stat, 0)
+		require.NoError(t, f.Close())
+		if err != nil {
+			return math.MaxInt // the kernel is older than 6.5
+		}
+		n += int(stat.Cache) * os.Getpagesize()
+	}
+	return n
+}
