@@ -121,7 +121,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	if r := recovered.Repaired; r != nil {
 		s.log.Warn("repaired a torn write at the end of the log", "repair", fmt.Sprint(*r))
 	}
-	dir.FS, dir.Logger = s.fs, s.log
+	dir.FS, dir.Logger, dir.QuotaBytes = s.fs, s.log, cfg.QuotaBackendBytes
 	s.databases = dir.Databases(cfg.machine(), s.files.Database)
 	if data.machine, err = s.databases.Open(recovered.Start.Index); err != nil {
 		data.close()

@@ -194,6 +194,24 @@ func TestWatcherSkipsRevisionsAfterItsLastChange(t *testing.T) {
 	require.Equal(t, "unseen", string(got[3].Events[0].Kv.Value))
 }
 
+// A repair replaces the state by one with the same revision. Its history may have changes that the
+// damaged state has not published.
+func TestWatcherReadsTheHistoryOfARepair(t *testing.T) {
+	k := newKeyspace(t)
+	k.put("other", "")
+	var got pb.WatchResponse
+	s := k.hub.NewStream(Config{Term: func() uint64 { return 1 }, Send: func(f *wire.Frame) error {
+		return proto.Unmarshal(slices.Concat(f.Bufs...), &got)
+	}})
+	s.Create(Create{Range: wire.Prefix("mine"), StartRevision: 1})
+	k.unseen(func(b engine.Batch) { k.store.Put(b, []byte("mine"), []byte("repaired"), 0) })
+	k.hub.Publish(k.store.Rev(), nil)
+	k.hub.Jump(k.store.Rev())
+	_, err := s.Round()
+	require.NoError(t, err)
+	require.Len(t, got.Events, 1)
+}
+
 func TestOnlyWatchersThatGainRest(t *testing.T) {
 	for read, rests := range map[int64]bool{700: false, 850: false, 900: true} {
 		r := rest{first: time.Now(), from: 10, to: 100_000}

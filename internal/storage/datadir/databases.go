@@ -49,7 +49,8 @@ type OpenEngine func(fs vfs.FS, dir string) (engine.Engine, error)
 // stands for the engine's default.
 func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
 	return d.DatabasesOn(func(fs vfs.FS, dir string) (engine.Engine, error) {
-		return pebble.Open(fs, dir, pebble.Options{OpenFiles: openFiles, Log: d.Logger})
+		return pebble.Open(fs, dir,
+			pebble.Options{OpenFiles: openFiles, Quota: d.QuotaBytes, Log: d.Logger})
 	}, cfg)
 }
 

@@ -41,6 +41,8 @@ type Dir struct {
 	WALPath string
 	// Logger gets the warnings of the databases. It may be nil.
 	Logger *slog.Logger
+	// QuotaBytes is the largest size of a database. If 0 or negative: no limit.
+	QuotaBytes int64
 	// Sabotage is for tests.
 	Sabotage Sabotage
 }

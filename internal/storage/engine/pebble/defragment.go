@@ -214,14 +214,21 @@ func (t *defragmenter) putOff(b bounds) {
 	t.garbage.add(b)
 }
 
-// findRecords tells the splitter of the tables that are there at the start.
+// findRecords tells the splitter and the defragmenter of the tables that are there at the start.
+// After an error, the first flushes are split badly, and old deletions wait for new ones.
 func (e *Engine) findRecords() {
 	tables, _ := e.tables(bounds{[]byte{byte(engine.Key)}, []byte{byte(engine.Key) + 1}})
-	for i := range tables { // without them, only the first flushes are split badly
+	var records []bounds
+	for i := range tables {
 		if b := boundsOf(&tables[i].TableInfo); b.hi[0] == byte(engine.Key) {
 			e.splitter.add(b)
+			records = append(records, b)
 		}
 	}
+	t := &e.defragmenter
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.garbage.find(records)
 }
 
 // moveFresh moves the tables of new records out of level 0.

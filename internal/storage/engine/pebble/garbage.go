@@ -3,6 +3,7 @@ package pebble
 import (
 	"bytes"
 	"cmp"
+	"slices"
 )
 
 // Deletions are merged when the database has grown by 1/garbageShare of its size.
@@ -18,7 +19,8 @@ type garbage struct {
 	deleting  bool   // the last flush had deletions, so more may follow
 	smallest  int64  // smallest size of the database since the last merge, in bytes; 0 if unknown
 	began     int64  // size of the database at the first of these deletions; 0 before that
-	minGrowth int64  // a growth of fewer bytes never starts a merge
+	minGrowth int64  // a growth of fewer bytes starts a merge only near the quota
+	quota     int64  // as in Options
 }
 
 // add notes a table with deletions.
@@ -42,13 +44,43 @@ func (g *garbage) due(size int64) bool {
 	}
 	g.began = cmp.Or(g.began, size)
 	if g.deleting { // a merge now would copy records that are about to be deleted
-		return size-g.began >= max(g.began, g.minGrowth)
+		return size >= g.limit(g.began, g.began)
 	}
-	return size-g.smallest >= max(g.smallest/garbageShare, g.minGrowth)
+	return size >= g.limit(g.smallest, g.smallest/garbageShare)
+}
+
+// limit returns the size that a database may reach from a smaller one without a merge. Half of the
+// way to the quota stays free for the writes that come during the merge.
+func (g *garbage) limit(from, growth int64) int64 {
+	growth = max(growth, g.minGrowth)
+	if g.quota > 0 {
+		growth = min(growth, (g.quota-from)/2)
+	}
+	return from + growth
+}
+
+// find notes the deletions of an earlier run, from the tables of records. A record is written only
+// once, so two tables overlap only where one has deletions.
+func (g *garbage) find(tables []bounds) {
+	slices.SortFunc(tables, func(a, b bounds) int { return bytes.Compare(a.lo, b.lo) })
+	var end []byte // of the tables so far
+	for _, b := range tables {
+		further := bytes.Compare(b.hi, end) > 0
+		switch {
+		case bytes.Compare(b.lo, end) >= 0:
+		case further:
+			g.add(bounds{b.lo, end})
+		default:
+			g.add(b)
+		}
+		if further {
+			end = b.hi
+		}
+	}
 }
 
 // take returns the range to merge, and begins anew.
 func (g *garbage) take() (b bounds) {
-	b, *g = g.deleted, garbage{minGrowth: g.minGrowth}
+	b, *g = g.deleted, garbage{minGrowth: g.minGrowth, quota: g.quota}
 	return b
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
+func keys(lo, hi string) bounds { return bounds{[]byte(lo), []byte(hi)} }
+
 func TestGarbageWaitsForGrowth(t *testing.T) {
-	keys := func(lo, hi string) bounds { return bounds{[]byte(lo), []byte(hi)} }
 	g := garbage{minGrowth: 10}
 	require.False(t, g.due(1000))
 	require.False(t, g.due(2000), "nothing is deleted")
@@ -36,27 +37,103 @@ func TestGarbageWaitsForGrowth(t *testing.T) {
 	require.Equal(t, keys("e", "f"), g.take())
 }
 
-// Each round writes records, and deletes those of the round before the last, as Kubernetes does.
-func TestDeletedRecordsFreeTheirSpace(t *testing.T) {
-	const size, constant, round = 10_000, 1000, 400 // bytes of a record, numbers of records
-	e, err := Open(vfs.NewMemory(), "/db", Options{MemTableSize: 1 << 20})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, e.Close()) }()
-	key := func(n int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
-	value := make([]byte, size)
-	for n := range constant + 12*round {
+func TestGarbageLeavesRoomBelowTheQuota(t *testing.T) {
+	g := garbage{minGrowth: 10, quota: 1100}
+	for _, deleting := range []bool{false, true} {
+		for from, limit := range map[int64]int64{1000: 1050, 1090: 1095} {
+			g.add(keys("a", "b"))
+			g.deleting = deleting
+			require.False(t, g.due(from))
+			require.False(t, g.due(limit-1))
+			require.True(t, g.due(limit))
+			g.take()
+		}
+	}
+	require.False(t, g.due(1200), "nothing is deleted")
+	g.add(keys("a", "b"))
+	require.True(t, g.due(1200), "a full database does not grow")
+}
+
+func TestGarbageIsWhereTablesOverlap(t *testing.T) {
+	for _, c := range []struct {
+		tables []bounds
+		want   bounds
+	}{
+		{nil, bounds{}},
+		{[]bounds{keys("c", "e"), keys("a", "c")}, bounds{}},
+		{[]bounds{keys("a", "d"), keys("d", "g"), keys("c", "e")}, keys("c", "e")},
+		{[]bounds{keys("a", "z"), keys("b", "c"), keys("e", "f")}, keys("b", "f")},
+	} {
+		var g garbage
+		g.find(c.tables)
+		require.Equal(t, c.want, g.take())
+	}
+}
+
+// recordSize is the size of a value in the next tests, in bytes.
+const recordSize = 10_000
+
+func recordKey(n int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
+
+// change commits records from n on, then deletes others, and waits for the merges that follow. It
+// returns the size in use, as a number of records.
+func change(t *testing.T, e *Engine, n, records int, deleted ...int) int {
+	value := make([]byte, recordSize)
+	for i := range records {
 		b := e.NewBatch()
 		_, _ = rand.Read(value)
-		b.Set(engine.Key, key(n), value)
-		if n > constant+round && (n+1-constant)%round == 0 {
-			require.NoError(t, e.Flush())
-			e.defragmenter.wg.Wait()
-			// Two rounds are not deleted yet, and the deletions of one more may wait.
-			require.Less(t, e.Size().InUse, int64((constant+3*round)*size*21/20), "after %d", n)
-			for i := range round {
-				b.Delete(engine.Key, key(n-round-i))
-			}
-		}
+		b.Set(engine.Key, recordKey(n+i), value)
 		require.NoError(t, e.Commit(b))
 	}
+	b := e.NewBatch()
+	for _, n := range deleted {
+		b.Delete(engine.Key, recordKey(n))
+	}
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, e.Flush())
+	e.defragmenter.wg.Wait()
+	return int(e.Size().InUse / recordSize)
+}
+
+func numbers(from, n int) (all []int) {
+	for i := range n {
+		all = append(all, from+i)
+	}
+	return all
+}
+
+// Each round writes records, and deletes those of the round before, as Kubernetes does.
+func TestDeletedRecordsFreeTheirSpace(t *testing.T) {
+	for name, c := range map[string]struct{ constant, round, quota, limit int }{ // in records
+		// Two rounds are not deleted yet, and the deletions of one more may wait.
+		"no quota":       {1000, 400, 0, (1000 + 3*400) * 21 / 20},
+		"near the quota": {4000, 100, 4400, 4400},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e, err := Open(vfs.NewMemory(), "/db",
+				Options{MemTableSize: 1 << 20, Quota: int64(c.quota) * recordSize})
+			require.NoError(t, err)
+			defer func() { require.NoError(t, e.Close()) }()
+			change(t, e, 0, c.constant+c.round)
+			for i := range 11 {
+				n := c.constant + (i+1)*c.round
+				require.Less(t, change(t, e, n, c.round), c.limit, "round %d", i)
+				change(t, e, 0, 0, numbers(n-c.round, c.round)...)
+			}
+		})
+	}
+}
+
+func TestDeletionsAreMergedAfterARestart(t *testing.T) {
+	fs := vfs.NewMemory()
+	e, err := Open(fs, "/db", Options{MemTableSize: 1 << 20})
+	require.NoError(t, err)
+	change(t, e, 0, 1000)
+	require.GreaterOrEqual(t, change(t, e, 0, 0, numbers(100, 800)...), 1000, "the deletions wait")
+	require.NoError(t, e.Close())
+
+	e, err = Open(fs, "/db", Options{MemTableSize: 1 << 20})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, e.Close()) }()
+	require.Less(t, change(t, e, 1000, 600), 900)
 }

@@ -70,7 +70,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	}
 	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{})}
 	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
-	e.defragmenter.garbage.minGrowth = o.MemTableSize
+	e.defragmenter.garbage = garbage{minGrowth: o.MemTableSize, quota: o.Quota}
 	e.warnings.log = o.Log
 	e.fail = newFailure(func() {
 		e.mu.Lock()
