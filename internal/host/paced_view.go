@@ -18,7 +18,7 @@ type pacedView struct {
 	engine.View
 	quit     <-chan struct{}
 	requests func() uint64
-	waited   *atomic.Int64 // nanoseconds that scans have waited for a receiver; this is no work
+	waited   *atomic.Int64 // nanoseconds in writes to a receiver, which mostly wait; they add no pause
 }
 
 // requests changes with each write, and with each read that needs a read index.
@@ -28,8 +28,8 @@ func (h *Host) paced(v engine.View) engine.View {
 	return pacedView{v, h.life.stop, h.requests, new(atomic.Int64)}
 }
 
-// pacedFor is paced for scans that write to a receiver. They must use the writer that it returns.
-// Otherwise a slow receiver would make the pauses longer.
+// pacedFor is like paced, for scans that write to a receiver. They must use the writer that it
+// returns. Otherwise a slow receiver would make the pauses longer.
 func (h *Host) pacedFor(v engine.View, receiver io.Writer) (engine.View, io.Writer) {
 	waited := new(atomic.Int64)
 	return pacedView{v, h.life.stop, h.requests, waited}, timedWriter{receiver, waited}

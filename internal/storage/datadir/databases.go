@@ -223,8 +223,8 @@ func (d *Databases) receive(ctx context.Context, name string, r *bufio.Reader) e
 	if stream, err := snapshot.IsStream(r); err != nil {
 		return err
 	} else if stream {
-		// A stream brings the saved index. So the member does not read all records again, and they
-		// need no place in the page cache.
+		// A stream usually brings the saved index. Then the member serves without reading all
+		// records again, so they need no place in the page cache.
 		return d.create(vfs.Direct(d.fs), name,
 			func(e engine.Engine) error { return snapshot.LoadStream(ctx, r, e) })
 	}

@@ -46,15 +46,20 @@ func TestAStreamIsWrittenAroundThePageCache(t *testing.T) {
 	defer received.Close()
 	require.True(t, bytes.Equal(sent, streamOf(t, received)), "the database has other content")
 
-	probe := d.path("probe")
-	f, err := vfs.Direct(fs).Create(probe, vfs.Unspecified)
-	require.NoError(t, err)
-	_, err = f.WriteAt(make([]byte, 1<<20), 0)
-	require.NoError(t, errors.Join(err, f.Close()))
-	if cachedBytes(t, probe) > 0 {
+	if !writesAroundTheCache(t, d.path("probe")) {
 		t.Skip("this file system has no writes around the page cache")
 	}
 	require.Less(t, cached, len(sent)/4)
+}
+
+// writesAroundTheCache tries a direct write. It does not use vfs.Direct, which the test checks.
+func writesAroundTheCache(t *testing.T, name string) bool {
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|unix.O_DIRECT, vfs.FileMode)
+	if err != nil {
+		return false
+	}
+	_, err = f.Write(make([]byte, 1<<20)) // Go aligns such a large buffer
+	return errors.Join(err, f.Close()) == nil && cachedBytes(t, name) == 0
 }
 
 func streamOf(t *testing.T, e engine.Engine) []byte {

@@ -215,7 +215,7 @@ func (t *defragmenter) putOff(b bounds) {
 }
 
 // findRecords tells the splitter and the defragmenter of the tables that are there at the start.
-// After an error, the first flushes are split badly, and old deletions wait for new ones.
+// If it cannot list them, the first flushes are split badly, and deletions are merged later.
 func (e *Engine) findRecords() {
 	tables, _ := e.tables(bounds{[]byte{byte(engine.Key)}, []byte{byte(engine.Key) + 1}})
 	var records []bounds

@@ -6,8 +6,13 @@ import (
 	"slices"
 )
 
-// Deletions are merged when the database has grown by 1/garbageShare of its size.
-const garbageShare = 4
+const (
+	// Deletions are merged when the database has grown by 1/garbageShare of its size.
+	garbageShare = 4
+	// Near the quota, they are merged sooner, but not before a growth of 1/nearQuotaShare. A merge
+	// may copy the whole database. And a merge that has failed must not start again at once.
+	nearQuotaShare = 64
+)
 
 // garbage decides when deletions of records are merged down, which frees the space of the records.
 //
@@ -49,12 +54,12 @@ func (g *garbage) due(size int64) bool {
 	return size >= g.limit(g.smallest, g.smallest/garbageShare)
 }
 
-// limit returns the size that a database may reach from a smaller one without a merge. Half of the
-// way to the quota stays free for the writes that come during the merge.
+// limit returns the size at which a merge is due, if the database grows from the size from. Half of
+// the space below the quota stays free for the writes that come during the merge.
 func (g *garbage) limit(from, growth int64) int64 {
 	growth = max(growth, g.minGrowth)
 	if g.quota > 0 {
-		growth = min(growth, (g.quota-from)/2)
+		growth = min(growth, max((g.quota-from)/2, from/nearQuotaShare, 1))
 	}
 	return from + growth
 }
@@ -67,7 +72,7 @@ func (g *garbage) find(tables []bounds) {
 	for _, b := range tables {
 		further := bytes.Compare(b.hi, end) > 0
 		switch {
-		case bytes.Compare(b.lo, end) >= 0:
+		case bytes.Compare(b.lo, end) >= 0: // no overlap
 		case further:
 			g.add(bounds{b.lo, end})
 		default:

@@ -40,18 +40,15 @@ func TestGarbageWaitsForGrowth(t *testing.T) {
 func TestGarbageLeavesRoomBelowTheQuota(t *testing.T) {
 	g := garbage{minGrowth: 10, quota: 1100}
 	for _, deleting := range []bool{false, true} {
-		for from, limit := range map[int64]int64{1000: 1050, 1090: 1095} {
+		for from, limit := range map[int64]int64{1000: 1050, 1090: 1107, 1280: 1300} {
 			g.add(keys("a", "b"))
 			g.deleting = deleting
-			require.False(t, g.due(from))
+			require.False(t, g.due(from), "without growth, a failed merge would repeat forever")
 			require.False(t, g.due(limit-1))
 			require.True(t, g.due(limit))
 			g.take()
 		}
 	}
-	require.False(t, g.due(1200), "nothing is deleted")
-	g.add(keys("a", "b"))
-	require.True(t, g.due(1200), "a full database does not grow")
 }
 
 func TestGarbageIsWhereTablesOverlap(t *testing.T) {
@@ -135,5 +132,6 @@ func TestDeletionsAreMergedAfterARestart(t *testing.T) {
 	e, err = Open(fs, "/db", Options{MemTableSize: 1 << 20})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, e.Close()) }()
-	require.Less(t, change(t, e, 1000, 600), 900)
+	change(t, e, 1000, 1) // the growth counts from the first flush
+	require.Less(t, change(t, e, 1001, 600), 900)
 }

@@ -131,10 +131,10 @@ func (t *tableFile) flush() error {
 		return err
 	}
 	c := t.next.take()
-	end := io.NewOffsetWriter(t.file, t.size) // only WriteAt can go around the page cache
+	w := io.NewOffsetWriter(t.file, t.size) // only WriteAt can go around the page cache
 	t.size += int64(c.used)
 	t.writing.Go(func() error {
-		err := c.writeTo(end)
+		err := c.writeTo(w)
 		if err == nil && !t.fullSync {
 			// SyncTo starts to write the piece to the disk. Without it, the whole table goes there
 			// at once, and delays the syncs of a log on the same disk.
