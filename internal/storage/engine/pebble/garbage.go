@@ -7,10 +7,11 @@ import (
 )
 
 const (
-	// Deletions are merged when the database has grown by 1/garbageShare of its size.
+	// Deletions are merged when the database has grown by 1/garbageShare of its size, or of the
+	// space below its quota.
 	garbageShare = 4
-	// Near the quota, they are merged sooner, but not before a growth of 1/nearQuotaShare. A merge
-	// may copy the whole database. And a merge that has failed must not start again at once.
+	// Also near the quota, a merge waits for a growth of 1/nearQuotaShare of the size. It may copy
+	// the whole database. And a merge that has failed must not start again at once.
 	nearQuotaShare = 64
 )
 
@@ -54,12 +55,12 @@ func (g *garbage) due(size int64) bool {
 	return size >= g.limit(g.smallest, g.smallest/garbageShare)
 }
 
-// limit returns the size at which a merge is due, if the database grows from the size from. Half of
-// the space below the quota stays free for the writes that come during the merge.
+// limit returns the size at which a merge is due, if the database grows from the size from. Most of
+// the space below the quota stays free: the check waits for a flush, and the merge takes time.
 func (g *garbage) limit(from, growth int64) int64 {
 	growth = max(growth, g.minGrowth)
 	if g.quota > 0 {
-		growth = min(growth, max((g.quota-from)/2, from/nearQuotaShare, 1))
+		growth = min(growth, max((g.quota-from)/garbageShare, from/nearQuotaShare, 1))
 	}
 	return from + growth
 }

@@ -40,7 +40,7 @@ func TestGarbageWaitsForGrowth(t *testing.T) {
 func TestGarbageLeavesRoomBelowTheQuota(t *testing.T) {
 	g := garbage{minGrowth: 10, quota: 1100}
 	for _, deleting := range []bool{false, true} {
-		for from, limit := range map[int64]int64{1000: 1050, 1090: 1107, 1280: 1300} {
+		for from, limit := range map[int64]int64{1000: 1025, 1090: 1107, 1280: 1300} {
 			g.add(keys("a", "b"))
 			g.deleting = deleting
 			require.False(t, g.due(from), "without growth, a failed merge would repeat forever")
