@@ -18,7 +18,7 @@ type pacedView struct {
 	engine.View
 	quit     <-chan struct{}
 	requests func() uint64
-	waited   *atomic.Int64 // nanoseconds in writes to a receiver, which mostly wait; they add no pause
+	waited   *atomic.Int64 // nanoseconds spent in writes to a receiver; they add no pause
 }
 
 // requests changes with each write, and with each read that needs a read index.
