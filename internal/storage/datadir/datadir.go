@@ -41,7 +41,7 @@ type Dir struct {
 	WALPath string
 	// Logger gets the warnings of the databases. It may be nil.
 	Logger *slog.Logger
-	// QuotaBytes is the largest size of a database. If 0 or negative: no limit.
+	// QuotaBytes tells the databases when to free space sooner: see pebble.Options.Quota.
 	QuotaBytes int64
 	// Sabotage is for tests.
 	Sabotage Sabotage

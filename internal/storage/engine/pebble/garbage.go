@@ -8,10 +8,10 @@ import (
 
 const (
 	// Deletions are merged when the database has grown by 1/garbageShare of its size, or of the
-	// space below its quota.
+	// free space below its quota if that is less.
 	garbageShare = 4
-	// Also near the quota, a merge waits for a growth of 1/nearQuotaShare of the size. It may copy
-	// the whole database. And a merge that has failed must not start again at once.
+	// A merge never starts before a growth of 1/nearQuotaShare of the size. A merge may copy the
+	// whole database, and one that has failed must not start again at once.
 	nearQuotaShare = 64
 )
 

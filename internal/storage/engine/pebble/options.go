@@ -20,8 +20,8 @@ type Options struct {
 	MemTableSize int64
 	// OpenFiles bounds the tables that are kept open (1024).
 	OpenFiles int
-	// Quota is the size at which the caller stops writing (none). Near this size, the engine frees
-	// the space of deleted records sooner.
+	// Quota is the size at which the caller stops writing; 0 or less means no quota. Near this
+	// size, the engine frees the space of deleted records sooner.
 	Quota int64
 	// ReadOnly opens a database that is there already, to look at it: nothing
 	// of it changes, and every commit fails.
