@@ -92,11 +92,14 @@ func (x *mix) replaceFirst(p process.Program, name string, clients *load) {
 		slices.Delete(x.ids, 0, 1)
 }
 
-// again repeats a change of the membership while the cluster rejects it.
+// again repeats a call until it succeeds. Each try has a third of the time, because an etcd that
+// leads drops a membership change without an answer if it has not finished the previous one.
 func (x *mix) again(f func(context.Context) error) {
 	x.t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		err := f(x.ctx())
+		ctx, cancel := context.WithTimeout(x.t.Context(), patience/3)
+		err := f(ctx)
+		cancel()
 		if err == nil {
 			return
 		}

@@ -2,6 +2,7 @@ package etcdctl
 
 import (
 	"context"
+	"path"
 	"sync/atomic"
 	"testing"
 
@@ -149,4 +150,59 @@ func TestMemberReplaceWaitsAfterARestart(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, list.Members, 2)
 	require.Equal(t, "old", list.Members[0].Name)
+}
+
+// An etcd that leads can drop a membership change without an answer. The command sends it again.
+func TestMemberReplaceRepeatsDroppedChanges(t *testing.T) {
+	// The caller of the leader gets no answer. The caller of a cairn that follows gets an error.
+	silence := func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	timeout := func(context.Context) error { return rpctypes.ErrGRPCTimeout }
+	for name, c := range map[string]struct {
+		method string                      // whose first call is dropped
+		drop   func(context.Context) error // how that call ends
+	}{
+		"add, no answer":     {"MemberAdd", silence},
+		"add, timeout":       {"MemberAdd", timeout},
+		"promote, no answer": {"MemberPromote", silence},
+		"remove, no answer":  {"MemberRemove", silence},
+		"remove, timeout":    {"MemberRemove", timeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := fake.Start(t)
+			urls := []string{"http://" + s.Addr}
+			old := &pb.Member{ID: 0x1f, Name: "old", ClientURLs: urls}
+			s.SetMembers(old)
+			started := func(learner bool) *pb.Member {
+				return &pb.Member{ID: fake.AddedID, Name: "new", ClientURLs: urls,
+					IsLearner: learner}
+			}
+			var dropped, added, promoted atomic.Bool
+			s.Hook = func(ctx context.Context, method string, _ any) error {
+				switch method = path.Base(method); {
+				case method == c.method && !dropped.Swap(true):
+					return c.drop(ctx)
+				case method == "MemberAdd":
+					added.Store(true)
+				case method == "MemberPromote":
+					promoted.Store(true)
+					s.SetMembers(old, started(false))
+				case method == "MemberList" && added.Load() && !promoted.Load():
+					s.SetMembers(old, started(true))
+				}
+				return nil
+			}
+			p, _, errs := program(t, s, "", "member", "replace", "1f", "new", "--peer-urls",
+				"http://n:1", "--command-timeout", "1s")
+			require.Equal(t, 0, p.Run(), errs)
+			require.True(t, dropped.Load())
+			list, err := s.MemberList(t.Context(), nil)
+			require.NoError(t, err)
+			require.Len(t, list.Members, 1)
+			require.Equal(t, "new", list.Members[0].Name)
+		})
+	}
 }

@@ -25,6 +25,8 @@ func autoPromote(ctx context.Context) context.Context {
 const (
 	replacePoll  = 300 * time.Millisecond
 	promoteEvery = 4 // polls
+	// changeTries is how often the command sends a membership change that times out.
+	changeTries = 3
 	// settleWithin is how long the command waits for an unhealthy cluster. After a restart, a
 	// member must be connected for 5 s before the others count it.
 	settleWithin = 15 * time.Second
@@ -227,16 +229,33 @@ func (r *replacement) mayGoFirst(members []*pb.Member) error {
 	return nil
 }
 
-// add adds the new member. If an earlier run of the command has done that, it goes on with this
-// member.
-func (r *replacement) add() (*client.MemberAddResponse, error) {
-	ctx, cancel := r.app.timed(r.cmd)
-	defer cancel()
+// change sends a membership change, and sends it again if it times out. An etcd that leads drops a
+// change without an answer if it has not finished the previous one.
+func (r *replacement) change(send func(context.Context) error) (err error) {
+	for range changeTries {
+		ctx, cancel := r.app.timed(r.cmd)
+		err = send(ctx)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, rpctypes.ErrTimeout) {
+			break
+		}
+	}
+	return err
+}
+
+// add adds the new member. If an earlier try or an earlier run of the command has done that, it
+// goes on with this member.
+func (r *replacement) add() (added *client.MemberAddResponse, err error) {
 	urls := strings.Split(r.urls, ",")
-	added, err := r.c.MemberAddAsLearner(autoPromote(ctx), urls)
+	err = r.change(func(ctx context.Context) (err error) {
+		added, err = r.c.MemberAddAsLearner(autoPromote(ctx), urls)
+		return err
+	})
 	if !errors.Is(err, rpctypes.ErrPeerURLExist) {
 		return added, err
 	}
+	ctx, cancel := r.app.timed(r.cmd)
+	defer cancel()
 	list, e := r.c.MemberList(ctx)
 	if e != nil {
 		return nil, e
@@ -251,9 +270,11 @@ func (r *replacement) add() (*client.MemberAddResponse, error) {
 }
 
 func (r *replacement) remove() error {
-	ctx, cancel := r.app.timed(r.cmd)
-	defer cancel()
-	if _, err := r.c.MemberRemove(ctx, r.old); err != nil {
+	err := r.change(func(ctx context.Context) error {
+		_, err := r.c.MemberRemove(ctx, r.old)
+		return err
+	})
+	if err != nil {
 		// The answer is lost if the member that sends it stops.
 		if members, e := r.members(); e != nil || find(members, r.old) != nil {
 			return err
@@ -291,7 +312,10 @@ func (r *replacement) await(id uint64, limit time.Duration) error {
 			case m.Name != "" && tries%promoteEvery == 0:
 				// An etcd that leads does not promote a learner by itself. It refuses as long as
 				// the learner has not caught up.
-				_, _ = r.c.MemberPromote(ctx, id)
+				_ = r.change(func(ctx context.Context) error {
+					_, err := r.c.MemberPromote(ctx, id)
+					return err
+				})
 			}
 		}
 		select {

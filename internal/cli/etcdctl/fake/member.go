@@ -17,9 +17,14 @@ func (s *Server) memberHeader() *pb.ResponseHeader {
 	return h
 }
 
-// SetMembers replaces the member list; SetAlarms the alarms.
-func (s *Server) SetMembers(list ...*pb.Member) { s.members = list }
+// SetMembers replaces the member list.
+func (s *Server) SetMembers(list ...*pb.Member) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.members = list
+}
 
+// SetAlarms replaces the alarms.
 func (s *Server) SetAlarms(list ...*pb.AlarmMember) { s.alarms = list }
 
 func (s *Server) MemberList(
@@ -35,7 +40,7 @@ func (s *Server) MemberAdd(
 ) (*pb.MemberAddResponse, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := &pb.Member{ID: 0xced000fda4d05edf, PeerURLs: r.PeerURLs, IsLearner: r.IsLearner}
+	m := &pb.Member{ID: AddedID, PeerURLs: r.PeerURLs, IsLearner: r.IsLearner}
 	s.members = append(slices.Clone(s.members), m)
 	return &pb.MemberAddResponse{Header: s.memberHeader(), Member: m, Members: s.members}, nil
 }

@@ -29,6 +29,9 @@ const (
 	LeaseID   = 0x694d7550f0e4bb0c
 )
 
+// AddedID is the ID of a member that MemberAdd adds.
+const AddedID = 0xced000fda4d05edf
+
 // Server is the fake. Fields in the first group may be set while no call runs.
 type Server struct {
 	// Other makes the server a member of another cluster.
