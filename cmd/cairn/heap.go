@@ -30,7 +30,8 @@ func tuneRuntime(serving *atomic.Bool) (stop func()) {
 	}
 	t := &heapTuner{serving: serving, quit: make(chan struct{})}
 	debug.SetGCPercent(maxGCPercent)
-	t.wg.Go(t.run)
+	t.wg.Go(t.setPercent)
+	t.wg.Go(t.managePages)
 	return t.stop
 }
 
@@ -74,38 +75,48 @@ func (t *heapTuner) stop() {
 	t.wg.Wait()
 }
 
-func (t *heapTuner) run() {
+// setPercent keeps the percentage of the garbage collector right for the size of the heap. It does
+// nothing else, because a late change lets the heap grow by the percentage of a smaller one.
+func (t *heapTuner) setPercent() {
 	ticker := time.NewTicker(tuneInterval)
 	defer ticker.Stop()
 	current := maxGCPercent
-	var idle idleDetector
-	var pages hugePages
 	collected := nextCollection()
 	for {
-		ticked := false
 		select {
 		case <-t.quit:
 			return
 		case <-ticker.C:
-			ticked = true
 		case <-collected:
-			// A heap can grow a lot between two ticks. The percentage of a small heap would then
-			// let it grow several times more.
 			collected = nextCollection()
 		}
-		heap := readHeap()
-		want := gcPercent(heap.live)
+		want := gcPercent(readHeap().live)
 		if !t.serving.Load() {
-			want, idle.busy = max(want, startGCPercent), 0
+			want = max(want, startGCPercent)
 		}
 		if want < current*9/10 || want > current*11/10 {
 			debug.SetGCPercent(want)
 			current = want
 		}
-		if !ticked {
-			continue
+	}
+}
+
+// managePages returns free memory while the process is idle, and makes huge pages while it is busy.
+func (t *heapTuner) managePages() {
+	ticker := time.NewTicker(tuneInterval)
+	defer ticker.Stop()
+	var idle idleDetector
+	var pages hugePages
+	for {
+		select {
+		case <-t.quit:
+			return
+		case <-ticker.C:
 		}
-		if idle.tick(heap.allocated, heap.resident-heap.live) {
+		if !t.serving.Load() {
+			idle.busy = 0
+		}
+		if heap := readHeap(); idle.tick(heap.allocated, heap.resident-heap.live) {
 			debug.FreeOSMemory()
 		}
 		if idle.longWork() {
