@@ -330,38 +330,6 @@ func raids() []raid {
 				h.WriteData(1, true, nil))
 			return wait(func() bool { return h.refs.Load() >= 1 })
 		}},
-		// the responses share 256 MiB, and some hundreds of them are encoded
-		{"answers that nobody reads", 900, func(p *prey) error {
-			ctx := process.Within(p.t, patience)
-			for i := range 100 {
-				var ops []clientv3.Op
-				for j := range 100 {
-					ops = append(ops, clientv3.OpPut(fmt.Sprintf("read/%03d/%03d", i, j),
-						strings.Repeat("x", 1000)))
-				}
-				if _, err := p.root.Txn(ctx).Then(ops...).Commit(); err != nil {
-					return err
-				}
-			}
-			login, err := p.root.Authenticate(ctx, "root", rootPassword)
-			if err != nil {
-				return err
-			}
-			h := p.h2(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
-			all, err := proto.Marshal(&pb.RangeRequest{Key: []byte("read/"),
-				RangeEnd: []byte("read0")})
-			if err != nil {
-				return err
-			}
-			for i := range 300 {
-				id := 1 + 2*i
-				if errors.Join(h.begin(id, callOf(pb.KV_Range_FullMethodName, "token", login.Token),
-					false), h.body(id, len(all), all), h.WriteData(uint32(id), true, nil)) != nil {
-					return nil
-				}
-			}
-			return h.closed() // other clients wait for the memory
-		}},
 		{"a length of 4 GB", usual, func(p *prey) error {
 			h := p.h2()
 			for i := range 1000 {
@@ -518,6 +486,39 @@ func raids() []raid {
 				}
 				return nil
 			})
+		}},
+		// The responses share 256 MiB, and some hundreds of them are encoded. This attack is the
+		// last one: Go returns memory slowly, so it would count for the next attacks too.
+		{"answers that nobody reads", 900, func(p *prey) error {
+			ctx := process.Within(p.t, patience)
+			for i := range 100 {
+				var ops []clientv3.Op
+				for j := range 100 {
+					ops = append(ops, clientv3.OpPut(fmt.Sprintf("read/%03d/%03d", i, j),
+						strings.Repeat("x", 1000)))
+				}
+				if _, err := p.root.Txn(ctx).Then(ops...).Commit(); err != nil {
+					return err
+				}
+			}
+			login, err := p.root.Authenticate(ctx, "root", rootPassword)
+			if err != nil {
+				return err
+			}
+			h := p.h2(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
+			all, err := proto.Marshal(&pb.RangeRequest{Key: []byte("read/"),
+				RangeEnd: []byte("read0")})
+			if err != nil {
+				return err
+			}
+			for i := range 300 {
+				id := 1 + 2*i
+				if errors.Join(h.begin(id, callOf(pb.KV_Range_FullMethodName, "token", login.Token),
+					false), h.body(id, len(all), all), h.WriteData(uint32(id), true, nil)) != nil {
+					return nil
+				}
+			}
+			return h.closed() // other clients wait for the memory
 		}},
 	}
 }
