@@ -37,8 +37,8 @@ var (
 	clusterDowngrade   = []byte("downgrade")
 )
 
-// Apply moves records together in memory after each batch: it examines minMoves records, and
-// three more for each change.
+// Apply frees memory after each batch: it works on minMoves records, and on three more for each
+// change.
 const minMoves = 16
 
 // Config must be the same on all members of a cluster, except for Keyspace.

@@ -50,11 +50,14 @@ func (m *Machine) Compacted() int64 { return m.kv.Finished() }
 
 // IndexDue reports whether IndexStep has something to do.
 func (m *Machine) IndexDue(maySave bool) bool {
-	return m.kv.Sweeping() || m.kv.Warming() || maySave && m.kv.SaveDue()
+	return m.freeing() || m.kv.Warming() || maySave && m.kv.SaveDue()
 }
 
+// freeing reports whether the next IndexStep frees memory.
+func (m *Machine) freeing() bool { return m.kv.Sweeping() || m.kv.OverBudget() }
+
 // Saving reports whether the next IndexStep saves, if it may.
-func (m *Machine) Saving() bool { return !m.kv.Sweeping() && m.kv.SaveDue() }
+func (m *Machine) Saving() bool { return !m.freeing() && m.kv.SaveDue() }
 
 // SaveOverdue reports whether the next save should not wait any longer.
 func (m *Machine) SaveOverdue() bool { return m.kv.SaveOverdue() }
@@ -62,14 +65,17 @@ func (m *Machine) SaveOverdue() bool { return m.kv.SaveOverdue() }
 // savesPerRead is how many keys are saved in the time in which one value is read into memory.
 const savesPerRead = 8
 
-// IndexStep works on about n keys. First it frees the values of large deletions. Then it saves the
-// index, which makes the next Open fast; saved reports that this is complete. Last, it reads the
-// values into memory that Open has left on the disk.
+// IndexStep works on about n keys. First it frees the values of large deletions, and evicts those
+// that exceed the budget. Then it saves the index, which makes the next Open fast; saved reports
+// that this is complete. Last, it reads the values into memory that Open has left on the disk.
 func (m *Machine) IndexStep(n int, maySave bool) (saved bool, err error) {
 	switch {
 	case m.kv.Sweeping():
 		m.kv.Sweep(n)
 		m.publish() // the old view holds the values
+	case m.kv.OverBudget():
+		m.kv.FreeMemory(n)
+		m.publish()
 	case maySave && m.Saving():
 		b := m.eng.NewBatch()
 		saved = m.kv.Save(b, savesPerRead*n)

@@ -48,15 +48,30 @@ func (v View) Outdated(newer View) bool {
 		newer.memory.freed-v.memory.freed > min(v.memory.Budget/4, 512<<20)
 }
 
-// FreeMemory evicts values until the keyspace is within its budget. It also examines up to n
-// records in sparsely used memory, and moves the live ones together. Readers notice nothing. All
-// changes must be committed to the engine.
+// OverBudget reports whether FreeMemory has values to evict.
+func (s *Store) OverBudget() bool { return s.memory().room() < 0 }
+
+// FreeMemory examines up to n records in sparsely used memory, and moves the live ones together.
+// While the keyspace is over its budget, it evicts as many bytes of values as have come since its
+// last call, and at least n records. Readers notice nothing. All changes must be committed to the
+// engine.
+//
+// So the time of a call depends on the writes before it. A large deletion can leave much more to
+// evict; later calls do that when the sweep is over.
 func (s *Store) FreeMemory(n int) {
-	a := &s.records
-	a.evacuate(n, func(r record) { s.replace(r, a.moved(r)) })
-	for s.memory().room() < 0 {
-		a.evict(func(r record) { s.replace(r, a.stub(r.kv.Fields(), subOf(r.kv))) })
+	a, moves, evictions := &s.records, n, n
+	if s.Sweeping() {
+		// To replace a record below a mark sweeps its whole leaf, and makes the index larger.
+		moves, evictions = n/keysPerLeaf, 0
 	}
+	a.evacuate(moves, func(r record) { s.replace(r, a.moved(r)) })
+	for s.OverBudget() && (evictions > 0 || a.bytes[evictable] > s.valuesKept) {
+		a.evict(func(r record) {
+			s.replace(r, a.stub(r.kv.Fields(), subOf(r.kv)))
+			evictions--
+		})
+	}
+	s.valuesKept = a.bytes[evictable]
 }
 
 // replace lets the index refer to another form of the same record.
@@ -111,6 +126,7 @@ func (s *Store) Warming() bool { return s.warming.next != nil }
 func (s *Store) Warm(n int) error {
 	w := s.warming
 	s.warming.next = nil
+	defer func() { s.valuesKept = s.memory().Values }() // no write has brought these values
 	return s.eng.Scan(engine.Key, w.next, w.end, func(k, v []byte) bool {
 		if n <= 0 {
 			s.warming.next = append([]byte(nil), k...)

@@ -385,7 +385,9 @@ func TestAgainstModel(t *testing.T) {
 				}
 				p.keep()
 				p.store.FreeMemory(p.rng.IntN(40))
-				require.GreaterOrEqual(t, p.store.memory().room(), int64(0))
+				for !p.store.Sweeping() && p.store.OverBudget() {
+					p.store.FreeMemory(1)
+				}
 				v := p.store.View()
 				p.check(v, p.model.rev, p.model.compact)
 				p.checkHistory(v)

@@ -34,6 +34,7 @@ type Store struct {
 	physical   []compaction
 	made       int64 // records written since the last compaction; after a start, all records
 	stored     int64 // records that the index knows
+	valuesKept int64 // Memory.Values after the last FreeMemory or Warm
 
 	saved   savedIndex
 	saving  *saving // nil unless a save is under way
