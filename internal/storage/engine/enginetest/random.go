@@ -99,10 +99,6 @@ func (w *workload) bounds() (lo, hi []byte) {
 
 // fill adds a few random changes to b and to m.
 func (w *workload) fill(b engine.Batch, m model) {
-	if w.rng.IntN(8) == 0 {
-		w.setAll(b, m)
-		return
-	}
 	for range w.rng.IntN(12) {
 		s := w.space()
 		switch n := w.rng.IntN(20); {
@@ -120,13 +116,18 @@ func (w *workload) fill(b engine.Batch, m model) {
 			m.delRange(s, lo, hi)
 		}
 	}
+	for w.rng.IntN(6) == 0 {
+		w.setAll(b, m)
+	}
 }
 
-// setAll adds pairs that take a while to read, so that the next calls come before their end.
+// setAll adds pairs that take a while to read, so that the next calls come before their end. Their
+// keys lie between those of the other changes. Half of the series have large values.
 func (w *workload) setAll(b engine.Batch, m model) {
 	s, pairs := w.space(), map[string][]byte{}
+	padding := make([]byte, w.rng.IntN(2)*8000)
 	for range w.rng.IntN(20) {
-		k, v := string(w.key()), w.value()
+		k, v := string(w.key())+"s", append(w.value(), padding...)
 		pairs[k], m[string(byte(s))+k] = v, string(v)
 	}
 	b.SetAll(s, func(yield func(key, value []byte) bool) {

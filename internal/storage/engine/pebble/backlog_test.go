@@ -1,6 +1,7 @@
 package pebble_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -18,9 +19,9 @@ func withBacklog(t *testing.T, last <-chan []byte) *pebble.Engine {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, e.Close()) })
 	require.NoError(t, setOne(e, "a"))
-	b := e.NewBatch()
+	b, lastKey := e.NewBatch(), sync.OnceValue(func() []byte { return <-last })
 	b.SetAll(engine.Key, func(yield func(key, value []byte) bool) {
-		_ = yield([]byte("b"), nil) && yield(<-last, nil)
+		_ = yield([]byte("b"), nil) && yield(lastKey(), nil)
 	})
 	require.NoError(t, e.Commit(b))
 	require.NoError(t, setOne(e, "z"))

@@ -214,8 +214,9 @@ func (t *defragmenter) putOff(b bounds) {
 	t.garbage.add(b)
 }
 
-// findRecords tells the splitter and the defragmenter of the tables that are there at the start.
-// If it cannot list them, the first flushes are split badly, and deletions are merged later.
+// findRecords tells the splitter and the defragmenter of the tables that are there at the start,
+// or after an import. If it cannot list them, the next flushes are split badly, and deletions are
+// merged later.
 func (e *Engine) findRecords() {
 	tables, _ := e.tables(bounds{[]byte{byte(engine.Key)}, []byte{byte(engine.Key) + 1}})
 	var records []bounds

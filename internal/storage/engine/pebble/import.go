@@ -22,18 +22,28 @@ func (e *Engine) Import(s engine.Space, pairs func(add func(key, value []byte) e
 	if !s.Valid() {
 		return engine.ErrSpace
 	}
-	if err := e.Flush(); err != nil { // the content stays a prefix of the changes after a crash
-		return err
-	}
 	if err := e.enter(); err != nil {
 		return err
 	}
 	defer e.leave()
-	im := &importer{engine: e, space: s}
+	if err := e.backlog.await(); err != nil {
+		return err
+	}
+	return e.importTables(func(im *importer) error {
+		return pairs(func(key, value []byte) error { return im.change(s, key, value, false) })
+	})
+}
+
+// importTables lets fill write tables, and gives pebble all of them or none.
+func (e *Engine) importTables(fill func(*importer) error) error {
+	im := &importer{engine: e}
 	im.closing.SetLimit(maxClosing)
-	err := pairs(im.add)
+	err := fill(im)
 	im.closeTable()
 	err = errors.Join(err, im.closing.Wait())
+	if err == nil {
+		err = e.flush() // the content stays a prefix of the changes after a crash
+	}
 	if err == nil && len(im.paths) > 0 {
 		err = e.fail.guard(func() error { return e.db.Ingest(context.Background(), im.paths) })
 		e.size.stale.Store(true)
@@ -45,37 +55,47 @@ func (e *Engine) Import(s engine.Space, pairs func(add func(key, value []byte) e
 		for _, path := range im.paths {
 			_ = e.fs.Remove(path) // the next Open tries again
 		}
+		return err
 	}
-	return err
+	e.findRecords()
+	return nil
 }
 
-// importer writes the tables of one Import.
+// importer writes the tables of one import.
 type importer struct {
 	engine  *Engine
-	space   engine.Space
 	paths   []string
 	table   *sstable.Writer // nil between two tables
+	space   engine.Space    // of table
 	bytes   int64           // of the pairs in table
 	key     []byte
 	closing errgroup.Group // tables that wait for the disk
 }
 
-func (im *importer) add(key, value []byte) error {
+// change sets or deletes a key. The keys must come in the order of the disk.
+func (im *importer) change(s engine.Space, key, value []byte, deleted bool) (err error) {
 	if len(key) == 0 {
 		return engine.ErrEmptyKey
+	}
+	// The tables get the size of those that Flush writes. A table with two spaces would overlap all
+	// tables between its keys.
+	if s != im.space || im.bytes >= int64(im.engine.opts.MemTableSize) {
+		im.closeTable()
 	}
 	if im.table == nil {
 		if err := im.openTable(); err != nil {
 			return err
 		}
 	}
-	im.key = appendKey(im.key[:0], im.space, key)
-	if err := im.table.Set(im.key, value); err != nil {
-		return im.engine.wrap("import", err)
+	im.space, im.key = s, appendKey(im.key[:0], s, key)
+	im.bytes += int64(len(key) + len(value))
+	if deleted {
+		err = im.table.Delete(im.key)
+	} else {
+		err = im.table.Set(im.key, value)
 	}
-	// The tables get the size of those that Flush writes.
-	if im.bytes += int64(len(key) + len(value)); im.bytes >= int64(im.engine.opts.MemTableSize) {
-		im.closeTable()
+	if err != nil {
+		return im.engine.wrap("import", err)
 	}
 	return nil
 }

@@ -187,6 +187,14 @@ func (e *Engine) Commit(eb engine.Batch) error {
 // apply gives a batch to pebble.
 func (e *Engine) apply(b *batch) error {
 	defer b.b.Close()
+	if b.largeSeries(int(e.opts.MemTableSize / 4)) {
+		err := e.importTables(func(im *importer) error { return e.importBatch(b, im) })
+		if err == nil {
+			return nil
+		}
+		// The disk may be full. In memory, the batch can wait until there is space again.
+		e.warnings.failed(err)
+	}
 	for _, x := range b.series {
 		for key, value := range x.pairs {
 			b.Set(x.space, key, value)
@@ -244,6 +252,11 @@ func (e *Engine) Flush() error {
 	if err := e.backlog.await(); err != nil {
 		return err
 	}
+	return e.flush()
+}
+
+// flush is Flush for the batches that pebble has.
+func (e *Engine) flush() error {
 	e.flushMu.Lock()
 	defer e.flushMu.Unlock()
 	target := e.committed.Load()
