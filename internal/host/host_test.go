@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -38,6 +39,7 @@ type rig struct {
 	eng  *mem.Engine
 	// What the engine's Defragment returns.
 	defragmentErr error
+	behind        atomic.Bool // what the engine's Behind returns
 	h             *Host
 	// Whom the host asks, if anybody.
 	others Others
@@ -45,13 +47,15 @@ type rig struct {
 	connect func(*Host) Transport
 }
 
-// rigEngine adds Defragment to the engine of a rig.
+// rigEngine adds Defragment and Behind to the engine of a rig.
 type rigEngine struct {
 	*mem.Engine
 	r *rig
 }
 
 func (e rigEngine) Defragment(context.Context) error { return e.r.defragmentErr }
+
+func (e rigEngine) Behind() bool { return e.r.behind.Load() }
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
@@ -388,6 +392,30 @@ func TestCompactionGoesOnBesideWrites(t *testing.T) {
 		n = 0
 		require.NoError(t, r.eng.Scan(1, nil, nil, func(_, _ []byte) bool { n++; return true }))
 		require.Equal(t, 11, n)
+	})
+}
+
+// A step of a compaction would wait for the engine, and all writes would wait for the step.
+func TestUpkeepWaitsWhileTheEngineIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		defer func() { require.NoError(t, r.h.Stop()) }()
+		require.NoError(t, r.put("k", "old"))
+		require.NoError(t, r.put("k", "new"))
+		r.behind.Store(true)
+		rev := r.h.KV().Rev()
+		_, err := r.h.ProposeMessage(t.Context(), wire.KindCompaction,
+			&pb.CompactionRequest{Revision: rev})
+		require.NoError(t, err)
+		require.NoError(t, r.put("during", "x"))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorIs(t, r.h.AwaitCompaction(ctx, rev), context.DeadlineExceeded)
+
+		r.behind.Store(false)
+		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.NoError(t, r.h.AwaitCompaction(ctx, rev), "it goes on without another write")
 	})
 }
 

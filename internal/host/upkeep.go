@@ -11,6 +11,7 @@ const maxUpkeep = 20 * time.Millisecond
 
 // upkeep is the work that the applier does in steps between its batches.
 type upkeep struct {
+	host    *Host
 	compact compactor
 	index   indexKeeper
 	pacer   pace.Pacer
@@ -18,7 +19,7 @@ type upkeep struct {
 }
 
 func newUpkeep(h *Host) *upkeep {
-	return &upkeep{compact: compactor{host: h, hashed: make(chan compactHashed, 1)},
+	return &upkeep{host: h, compact: compactor{host: h, hashed: make(chan compactHashed, 1)},
 		index: indexKeeper{host: h}, pacer: pace.New(h.requests)}
 }
 
@@ -32,6 +33,11 @@ func (u *upkeep) run(applying time.Duration) error {
 		u.pause = nil // the pause has ended during the batches
 	}
 	if u.pause != nil {
+		return nil
+	}
+	if u.host.machine().Engine().Behind() {
+		// A step could wait for the engine, and all writes would wait for the step.
+		u.pause = time.After(pace.MaxPause)
 		return nil
 	}
 	began, busy := time.Now(), u.due()

@@ -69,6 +69,9 @@ func (r reader) Commit(engine.Batch) error { return errReadOnly }
 // Flush implements engine.Engine.
 func (r reader) Flush() error { return nil }
 
+// Behind implements engine.Engine.
+func (reader) Behind() bool { return false }
+
 // Size implements engine.Engine.
 func (r reader) Size() engine.Sizes {
 	return engine.Sizes{Total: r.f.Size(), InUse: r.f.Size()}

@@ -189,6 +189,9 @@ func (e *Engine) CrashKeeping(n int) *Engine {
 	return fresh
 }
 
+// Behind implements engine.Engine. SetAll reads its pairs at once.
+func (e *Engine) Behind() bool { return false }
+
 // Size implements engine.Engine.
 func (e *Engine) Size() engine.Sizes {
 	e.mu.Lock()

@@ -74,10 +74,44 @@ func (l *backlog) applyAll(apply func(*batch) error) {
 		l.batches[0] = nil
 		l.batches, l.bytes, l.err = l.batches[1:], l.bytes-size, err
 		l.applied++
+		b.done(err)
 		l.changed.Broadcast()
+	}
+	for _, b := range l.batches {
+		b.done(l.err)
 	}
 	l.batches, l.bytes = nil, 0
 	l.active.Store(l.err != nil)
+}
+
+func (b *batch) done(err error) {
+	for _, f := range b.then {
+		f(err)
+	}
+}
+
+// then calls f when pebble has all batches that were committed before the call, and no later one.
+// f gets the error of a lost batch, and must not use the backlog.
+func (l *backlog) then(f func(error)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.batches) == 0 {
+		f(l.err)
+		return
+	}
+	last := l.batches[len(l.batches)-1]
+	last.then = append(last.then, f)
+}
+
+// Behind implements engine.Engine.
+func (e *Engine) Behind() bool {
+	l := &e.backlog
+	if !l.active.Load() {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.batches) > 0
 }
 
 // await waits until pebble has all batches that were committed before the call.

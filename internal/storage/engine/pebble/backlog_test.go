@@ -46,14 +46,37 @@ func TestCommitsAndOlderKeysDoNotWaitForSetAll(t *testing.T) {
 	}
 }
 
+func TestViewDoesNotWaitForSetAll(t *testing.T) {
+	last := make(chan []byte)
+	e := withBacklog(t, last)
+	require.True(t, e.Behind())
+	e.View().Release() // before it is ready
+	v := e.View()
+	defer v.Release()
+	require.NoError(t, setOne(e, "later"))
+	last <- []byte("c")
+	var keys []string
+	require.NoError(t, v.Scan(engine.Key, nil, nil, func(key, _ []byte) bool {
+		keys = append(keys, string(key))
+		return true
+	}))
+	require.Equal(t, []string{"a", "b", "c", "z"}, keys)
+	require.NoError(t, e.Flush())
+	require.False(t, e.Behind())
+}
+
 func TestLostBatchFailsLaterCalls(t *testing.T) {
 	last := make(chan []byte)
 	e := withBacklog(t, last)
+	early := e.View()
 	last <- nil
 	require.ErrorIs(t, e.Flush(), engine.ErrEmptyKey)
 	require.ErrorIs(t, setOne(e, "y"), engine.ErrEmptyKey)
 	_, _, err := e.Get(engine.Key, []byte("z"))
 	require.ErrorIs(t, err, engine.ErrEmptyKey)
-	_, _, err = e.View().Get(engine.Key, []byte("z"))
-	require.ErrorIs(t, err, engine.ErrEmptyKey)
+	for _, v := range []engine.View{early, e.View()} {
+		_, _, err = v.Get(engine.Key, []byte("z"))
+		require.ErrorIs(t, err, engine.ErrEmptyKey)
+	}
+	require.False(t, e.Behind())
 }

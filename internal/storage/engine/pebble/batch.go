@@ -17,7 +17,8 @@ type batch struct {
 	len    int
 	bytes  int
 	err    error
-	series []series // are not in b yet
+	series []series      // are not in b yet
+	then   []func(error) // see backlog.then; guarded by the lock of the backlog
 }
 
 // series is a call of SetAll.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -15,13 +16,14 @@ import (
 // Release beside a Get cannot pull it away.
 type view struct {
 	owner    *Engine
+	ready    sync.WaitGroup // done when snap or err is set
 	snap     *pebble.Snapshot
 	err      error // why there is no snap
 	released atomic.Bool
-	refs     atomic.Int64 // one of the holder, one of each call inside
+	refs     atomic.Int64 // one of the holder, one of each call inside, and one until it is ready
 }
 
-// View implements engine.Engine.
+// View implements engine.Engine. It does not wait for the backlog; the reads of the view do.
 func (e *Engine) View() engine.View {
 	v := &view{owner: e}
 	if err := e.enter(); err != nil {
@@ -29,12 +31,15 @@ func (e *Engine) View() engine.View {
 		return v
 	}
 	defer e.leave()
-	if v.err = e.backlog.await(); v.err != nil {
-		v.released.Store(true)
-		return v
-	}
-	v.snap = e.db.NewSnapshot()
-	v.refs.Store(1)
+	v.refs.Store(2)
+	v.ready.Add(1)
+	e.backlog.then(func(err error) {
+		if v.err = err; err == nil {
+			v.snap = e.db.NewSnapshot()
+		}
+		v.ready.Done()
+		v.unref()
+	})
 	e.mu.Lock()
 	e.views[v] = struct{}{}
 	e.mu.Unlock()
@@ -45,9 +50,10 @@ func (v *view) enter() error {
 	if err := v.owner.enter(); err != nil {
 		return err
 	}
+	v.ready.Wait()
 	for {
 		n := v.refs.Load()
-		if n == 0 || v.released.Load() {
+		if n == 0 || v.released.Load() || v.err != nil {
 			v.owner.leave()
 			return cmp.Or(v.err, engine.ErrReleased)
 		}
@@ -63,7 +69,7 @@ func (v *view) leave() {
 }
 
 func (v *view) unref() {
-	if v.refs.Add(-1) == 0 {
+	if v.refs.Add(-1) == 0 && v.snap != nil {
 		_ = v.snap.Close() // only ever returns nil
 	}
 }
