@@ -18,6 +18,9 @@ const (
 	pageBytes = 4 << 20
 	pageSteps = 16
 	ownBytes  = 512 << 10
+	// A page ends before a revision that would take it beyond maxPageBytes. Each stream reads such
+	// a revision by itself, and keeps only its encoded events.
+	maxPageBytes = 2 * pageBytes
 	// sharedPages and sharedBytes bound the pages that are kept, but the newest one always stays.
 	sharedPages = 256
 	sharedBytes = 32 << 20
@@ -64,23 +67,24 @@ func (h *history) count(more int) {
 }
 
 // read is like View.History. The watcher should not read more before due.
-func (h *history) read(v mvcc.View, r wire.Range, from, to int64, prev bool) (
-	changes []wire.Change, next int64, due time.Time, err error) {
+func (h *history) read(
+	v mvcc.View, r wire.Range, from, to int64, prev bool, fn func(wire.Change) bool,
+) (next int64, due time.Time, err error) {
 	var p page
 	if from <= to && v.ScansHistory(r) {
 		if p, err = h.page(v, r, from); err != nil {
-			return nil, 0, due, err
+			return 0, due, err
 		}
 	}
 	if p.next > from {
-		changes, next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev)
+		next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev, fn)
 	} else {
-		changes, next, err = v.History(r, from, to, catchUpRevs, prev)
+		next, err = v.History(r, from, to, catchUpRevs, prev, fn)
 	}
 	if p.rate > 0 {
 		due = p.began.Add(time.Duration(float64(next-p.from) / p.rate * float64(time.Second)))
 	}
-	return changes, next, due, err
+	return next, due, err
 }
 
 // candidates returns changes from revision from on, in order. All changes in r are among them.
@@ -105,7 +109,8 @@ func (p *page) candidates(r wire.Range, from int64) []wire.Change {
 	return some
 }
 
-// page returns a page with revision from, or an empty one if too few streams are behind.
+// page returns a page with revision from. It returns an empty one if too few streams are behind, or
+// if the revision is too large.
 func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -124,7 +129,7 @@ func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error
 		p.began = time.Now()
 		p.rate = h.writes.forReaders(v.Rev(), p.began)
 	}
-	if err = p.fill(v, r); err != nil {
+	if err = p.fill(v, r); err != nil || p.next == from {
 		return page{}, err
 	}
 	for i, sum := len(h.pages)-1, p.bytes; i >= 0; i-- {
@@ -139,24 +144,27 @@ func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error
 
 // fill reads the changes of a page whose first reader watches r.
 func (p *page) fill(v mvcc.View, r wire.Range) error {
-	var steps [][]wire.Change
+	own := 0
+	add := func(c wire.Change) bool {
+		if p.bytes += perChange + len(c.KV); r.Contains(c.KV.Key()) {
+			own += len(c.KV)
+		}
+		p.changes = append(p.changes, c)
+		return p.bytes < maxPageBytes
+	}
 	p.next = p.from
-	for own := 0; own < ownBytes && p.bytes < pageBytes && len(steps) < pageSteps; {
-		changes, next, err := v.History(wire.Range{}, p.next, v.Rev(), catchUpRevs, false)
+	for range pageSteps {
+		next, err := v.History(wire.Range{}, p.next, v.Rev(), catchUpRevs, false, add)
 		if err != nil {
 			return err
 		}
-		for i := range changes {
-			kv := changes[i].KV
-			if p.bytes += perChange + len(kv); r.Contains(kv.Key()) {
-				own += len(kv)
-			}
-		}
-		if steps, p.next = append(steps, changes), next; next > v.Rev() {
+		if p.next = next; next > v.Rev() || own >= ownBytes || p.bytes >= pageBytes {
 			break
 		}
 	}
-	p.changes = slices.Concat(steps...)
+	p.changes = slices.DeleteFunc(p.changes, func(c wire.Change) bool {
+		return c.Rev.Main >= p.next // of a revision that is too large
+	})
 	p.byKey = make([]keyAt, len(p.changes))
 	for i := range p.changes {
 		p.byKey[i] = keyAt{p.changes[i].KV.Key(), i}

@@ -19,6 +19,44 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
+func readAll(
+	t *testing.T, h *history, v mvcc.View, r wire.Range, from, to int64, prev bool,
+) (out []wire.Change) {
+	for from <= to {
+		next, _, err := h.read(v, r, from, to, prev, func(c wire.Change) bool {
+			out = append(out, c)
+			return true
+		})
+		require.NoError(t, err)
+		require.Greater(t, next, from)
+		require.LessOrEqual(t, next, to+1)
+		from = next
+	}
+	return out
+}
+
+// A revision can have millions of changes. No page keeps them, and readers get each one once.
+func TestLargeRevisionIsInNoPage(t *testing.T) {
+	k := newKeyspace(t)
+	const keys = maxPageBytes / 1000
+	k.put("key before", "")
+	k.tx(func(b engine.Batch) {
+		for i := range keys {
+			k.store.Put(b, fmt.Append(nil, "key", i), make([]byte, 1000), 0)
+		}
+	})
+	k.put("key after", "")
+	h, v := &k.hub.history, k.KV()
+	h.count(sharedFrom)
+	got := readAll(t, h, v, wire.Prefix("key"), 2, v.Rev(), false)
+	require.Len(t, got, keys+2)
+	require.True(t, slices.Equal(k.all, got))
+	require.Len(t, h.pages, 2)
+	for _, p := range h.pages {
+		require.Len(t, p.changes, 1)
+	}
+}
+
 // Streams that share pages get the same changes as a stream that reads alone.
 func TestSharedHistory(t *testing.T) {
 	eng, rng := mem.New(), rand.New(rand.NewPCG(1, 1))
@@ -48,17 +86,8 @@ func TestSharedHistory(t *testing.T) {
 			r = wire.Prefix(fmt.Sprint(n%3, "/", n%10))
 		}
 		require.True(t, v.ScansHistory(r))
-		all := func(h *history) (out []wire.Change) {
-			for next := from; next <= to; {
-				var some []wire.Change
-				some, next, _, err = h.read(v, r, next, to, n%2 == 0)
-				require.NoError(t, err)
-				require.LessOrEqual(t, next, to+1)
-				out = append(out, some...)
-			}
-			return out
-		}
-		require.Equal(t, all(&alone), all(&shared))
+		require.Equal(t, readAll(t, &alone, v, r, from, to, n%2 == 0),
+			readAll(t, &shared, v, r, from, to, n%2 == 0))
 	}
 	require.Empty(t, alone.pages)
 	require.InDelta(t, 6, len(shared.pages), 3, "without sharing, they read 36 such pages")
@@ -144,10 +173,14 @@ func TestRestIsForWhatWasRead(t *testing.T) {
 	require.NoError(t, err)
 	p := &h.pages[0]
 	p.began, p.rate = time.Now(), 1000
-	changes, next, due, err := h.read(v, wire.Prefix("key"), 2, v.Rev(), false)
+	var changes time.Duration
+	next, due, err := h.read(v, wire.Prefix("key"), 2, v.Rev(), false, func(wire.Change) bool {
+		changes++
+		return true
+	})
 	require.NoError(t, err)
 	require.Less(t, next, p.next)
-	require.WithinDuration(t, p.began.Add(time.Duration(len(changes))*time.Millisecond), due, 10)
+	require.WithinDuration(t, p.began.Add(changes*time.Millisecond), due, 10)
 
 	// A page is not much larger than what its first reader takes.
 	h.pages = nil

@@ -26,79 +26,81 @@ const (
 	// Events of less than copyBelow bytes are copied into one buffer. Larger ones are sent by
 	// reference.
 	copyBelow   = 4 << 10
-	splitAround = 1 << 20 // a response of this size gets no further revision
+	runBytes    = 64 << 10 // largest buffer of copied events
+	splitAround = 1 << 20  // a response of this size gets no further revision
 )
 
-// pack encodes events into few responses. It divides the events of one revision only if the
-// response would reach fragment bytes. 0 means that they are never divided.
-func pack(evs []*Event, prior bool, fragment int) (out []payload) {
-	for len(evs) > 0 {
-		size, n := 0, 0
-		for n < len(evs) {
-			m := n
-			for m < len(evs) && evs[m].change.Rev.Main == evs[n].change.Rev.Main {
-				size += len(evs[m].encoding(prior))
-				m++
-			}
-			n = m
-			if size >= splitAround {
-				break
-			}
-		}
-		if fragment > 0 && size >= fragment && n > 1 {
-			out = append(out, fragments(evs[:n], prior, fragment)...)
-		} else {
-			out = append(out, join(evs[:n], prior, size))
-		}
-		evs = evs[n:]
-	}
-	return out
-}
-
-func fragments(evs []*Event, prior bool, limit int) (out []payload) {
-	rev := evs[len(evs)-1].change.Rev.Main
-	for len(evs) > 0 {
-		size, n := len(evs[0].encoding(prior)), 1
-		for n < len(evs) && size+len(evs[n].encoding(prior)) < limit {
-			size += len(evs[n].encoding(prior))
-			n++
-		}
-		p := join(evs[:n], prior, size)
-		p.rev = rev
-		if evs = evs[n:]; len(evs) > 0 {
-			p.flags = flagFragment
-		}
-		out = append(out, p)
-	}
-	return out
-}
-
-func join(evs []*Event, prior bool, size int) payload {
-	p := payload{size: size, rev: evs[len(evs)-1].change.Rev.Main}
-	var run []byte
+// pack encodes events into few responses. fragment is as in packer.
+func pack(evs []*Event, prior bool, fragment int) []payload {
+	p := packer{fragment: fragment}
 	for _, e := range evs {
-		b := e.encoding(prior)
-		if len(evs) == 1 || len(b) >= copyBelow {
-			if len(run) > 0 {
-				p.bufs = append(p.bufs, run)
-				run = nil
-			}
-			p.bufs = append(p.bufs, b)
-			continue
-		}
-		if cap(run)-len(run) < len(b) {
-			if len(run) > 0 {
-				p.bufs = append(p.bufs, run)
-			}
-			run = make([]byte, 0, min(max(size, len(b)), 64<<10))
-		}
-		run = append(run, b...)
-		size -= len(b)
+		p.expected += len(e.encoding(prior))
 	}
-	if len(run) > 0 {
-		p.bufs = append(p.bufs, run)
+	for _, e := range evs {
+		p.add(e.change.Rev.Main, e.encoding(prior))
 	}
-	return p
+	return p.end()
+}
+
+// packer joins encoded events to few responses. It divides the events of one revision only if the
+// response would reach fragment bytes.
+type packer struct {
+	fragment int       // 0 means that the events of a revision are never divided
+	expected int       // bytes of the events that are known to follow
+	parts    []payload // complete responses and fragments
+	first    int       // position in parts at which the open response begins
+	size     int       // of the open response, with all its fragments
+	open     payload   // last fragment of the open response, without run
+	run      []byte    // copies of its last events
+}
+
+func (p *packer) add(rev int64, event []byte) {
+	switch {
+	case p.size >= splitAround && rev != p.open.rev:
+		p.end()
+	case p.fragment > 0 && p.open.size > 0 && p.open.size+len(event) >= p.fragment:
+		p.endPart(flagFragment)
+	}
+	p.size += len(event)
+	p.open.size += len(event)
+	p.open.rev = rev
+	byReference := len(event) >= copyBelow || len(event) == p.expected && p.run == nil
+	if byReference || len(p.run)+len(event) > runBytes {
+		p.endRun()
+	}
+	switch {
+	case byReference:
+		p.open.bufs = append(p.open.bufs, event)
+	case p.run == nil:
+		p.run = append(make([]byte, 0, min(max(p.expected, p.size), runBytes)), event...)
+	default:
+		p.run = append(p.run, event...)
+	}
+	p.expected -= len(event)
+}
+
+func (p *packer) endRun() {
+	if p.run != nil {
+		p.open.bufs, p.run = append(p.open.bufs, p.run), nil
+	}
+}
+
+func (p *packer) endPart(f flags) {
+	p.endRun()
+	p.open.flags = f
+	p.parts, p.open = append(p.parts, p.open), payload{}
+}
+
+// end completes the open response, and returns all responses.
+func (p *packer) end() []payload {
+	if rev := p.open.rev; p.size > 0 {
+		p.endPart(0)
+		for ; p.first < len(p.parts); p.first++ {
+			p.parts[p.first].rev = rev // all fragments have the same header
+		}
+		p.size = 0
+	}
+	return p.parts
 }
 
 // Field numbers of WatchResponse.

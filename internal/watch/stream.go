@@ -433,7 +433,14 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	}
 	// The range has no changes after revision to, so the watcher skips the later revisions.
 	to := min(rev, s.hub.lastChange(sb))
-	changes, next, due, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior)
+	p := packer{fragment: s.fragmentSize(w)}
+	next, due, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior,
+		func(c wire.Change) bool {
+			if w.wants(&c) {
+				p.add(c.Rev.Main, encodeEvent(&c, w.prior))
+			}
+			return true
+		})
 	if compact := s.hub.source.KV().CompactRev(); w.from < compact {
 		s.mu.Lock()
 		w.dead = true
@@ -454,22 +461,11 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 		}
 		w.rest.begin(due, w.from, to)
 	}
-	if len(changes) > 0 {
-		arena := make([]Event, len(changes))
-		evs := make([]*Event, len(changes))
-		for i := range changes {
-			arena[i].change = changes[i]
-			evs[i] = &arena[i]
-		}
-		parts := pack(w.wantedTypes(evs), w.prior, s.fragmentSize(w))
-		if n := len(parts); n > 0 && w.from > rev {
-			parts[n-1].rev = rev
-		}
-		if err := s.send(w, parts); err != nil {
-			return false, err
-		}
+	parts := p.end()
+	if n := len(parts); n > 0 && w.from > rev {
+		parts[n-1].rev = rev
 	}
-	return w.from > rev, nil
+	return w.from > rev, s.send(w, parts)
 }
 
 func (s *Stream) send(w *watcher, parts []payload) error {
@@ -559,21 +555,17 @@ func (s *Stream) fragmentSize(w *watcher) int {
 func (w *watcher) wanted(evs []*Event) []*Event {
 	out := make([]*Event, 0, len(evs))
 	for _, e := range evs {
-		if e.change.Rev.Main >= w.from {
+		if e.change.Rev.Main >= w.from && w.wants(&e.change) {
 			out = append(out, e)
 		}
 	}
-	return w.wantedTypes(out)
+	return out
 }
 
-func (w *watcher) wantedTypes(evs []*Event) []*Event {
-	if !w.noPut && !w.noDelete {
-		return evs
+// wants reports whether a change passes the filters of the watcher.
+func (w *watcher) wants(c *wire.Change) bool {
+	if c.Deleted() {
+		return !w.noDelete
 	}
-	return slices.DeleteFunc(evs, func(e *Event) bool {
-		if e.change.Deleted() {
-			return w.noDelete
-		}
-		return w.noPut
-	})
+	return !w.noPut
 }

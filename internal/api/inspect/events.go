@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sort"
@@ -233,22 +234,20 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 			break
 		}
 		kv := e.s.member.View().KV
-		changes, next, err := kv.History(wire.Range{}, e.next, to, revisionsAtOnce, false)
+		next, err := kv.History(wire.Range{}, e.next, to, revisionsAtOnce, false,
+			func(old wire.Change) bool {
+				c := changeOf(&old, 0)
+				c.time = e.s.moments.at(c.revision)
+				add(&c)
+				return true
+			})
 		if compacted := e.s.member.View().KV.CompactRev(); e.next < compacted {
 			b.Compacted = true
-			e.next = compacted
+			e.next = max(next, compacted)
 			continue
 		}
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
-		}
-		for i := range changes {
-			c := changeOf(&changes[i], 0)
-			c.time = e.s.moments.at(c.revision)
-			add(&c)
 		}
 		e.next = next
 	}

@@ -68,7 +68,9 @@ func playDeletions(t *testing.T, seed uint64, large int) (seen []any) {
 			seen = append(seen, v.Count(r), v.Bytes(r), v.At(r, 7).Meta(), res, err)
 			versions, _, err := v.Versions(k, math.MaxInt64, 1)
 			seen = append(seen, versions, err)
-			changes, _, err := v.History(wire.Range{Lo: k[:3], Hi: k}, v.Rev(), v.Rev(), 9, true)
+			var changes []wire.Change
+			_, err = v.History(wire.Range{Lo: k[:3], Hi: k}, v.Rev(), v.Rev(), 9, true,
+				collect(&changes))
 			seen = append(seen, changes, err)
 		}
 		for _, _, due := p.store.Pending(); due; _, _, due = p.store.Pending() {

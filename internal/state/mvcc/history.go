@@ -17,32 +17,30 @@ const fewKeys = 256
 // historyBytes is the size of records from which History reads no further revision.
 const historyBytes = 1 << 20
 
-// History returns the changes of the keys in r from revision from to revision to, both included, in
-// order. It returns only whole transactions, and stops after maxRevs revisions or historyBytes
-// bytes. next is the revision to continue from, or to+1 at the end.
+// History calls fn for the changes of the keys in r from revision from to revision to, both
+// included, in order. It reads only whole transactions, and stops after maxRevs revisions or
+// historyBytes bytes. next is the revision to continue from, or to+1 at the end. If fn returns
+// false, next is the revision of that change. One revision can have millions of changes.
 //
 // A compaction may remove records during the call. So the caller must check afterwards that from is
-// still above the compaction revision, and ignore the result if it is not.
+// still above the compaction revision, and ignore the changes if it is not.
 func (v View) History(
-	r wire.Range, from, to int64, maxRevs int, prev bool,
-) (changes []wire.Change, next int64, err error) {
+	r wire.Range, from, to int64, maxRevs int, prev bool, fn func(wire.Change) bool,
+) (next int64, err error) {
 	if from < v.compactRev {
-		return nil, 0, wire.ErrCompacted
+		return 0, wire.ErrCompacted
 	}
 	to = min(to, v.rev)
 	if from > to || r.Empty() {
-		return nil, to + 1, nil
+		return to + 1, nil
 	}
-	h := historyPage{view: v, prev: prev, revs: maxRevs, next: to + 1}
+	h := historyPage{view: v, prev: prev, revs: maxRevs, next: to + 1, fn: fn}
 	if vers, ok := v.versionsOf(r, from, to, maxRevs); ok {
-		err = h.fromIndex(vers)
+		h.fromIndex(vers)
 	} else {
-		err = h.fromRecords(r, from, to)
+		h.fromRecords(r, from, to)
 	}
-	if err != nil {
-		return nil, 0, err
-	}
-	return h.changes, h.next, nil
+	return h.end()
 }
 
 // ScansHistory reports whether History has to read the changes of all keys to find those in r.
@@ -51,15 +49,15 @@ func (v View) ScansHistory(r wire.Range) bool { return v.root.count(r) > fewKeys
 // Select is History for a caller that has all changes from its first revision on, up to revision to
 // or further.
 func (v View) Select(
-	all []wire.Change, r wire.Range, to int64, prev bool,
-) (changes []wire.Change, next int64, err error) {
-	h := historyPage{view: v, prev: prev, revs: len(all), next: min(to, v.rev) + 1}
-	for i := 0; i < len(all) && all[i].Rev.Main < h.next && err == nil; i++ {
-		if r.Contains(all[i].KV.Key()) && h.fits(all[i].Rev.Main) {
-			err = h.add(all[i])
+	all []wire.Change, r wire.Range, to int64, prev bool, fn func(wire.Change) bool,
+) (next int64, err error) {
+	h := historyPage{view: v, prev: prev, revs: len(all), next: min(to, v.rev) + 1, fn: fn}
+	for i := 0; i < len(all) && all[i].Rev.Main < h.next; i++ {
+		if r.Contains(all[i].KV.Key()) && (!h.fits(all[i].Rev.Main) || !h.add(all[i])) {
+			break
 		}
 	}
-	return h.changes, h.next, err
+	return h.end()
 }
 
 // Previous returns the record that a key had before a change. It is "" if the change has created
@@ -75,15 +73,23 @@ func (v View) Previous(c *wire.Change) (wire.KV, error) {
 	return kv, err
 }
 
-// historyPage collects the result of History.
+// historyPage is one call of History.
 type historyPage struct {
-	view    View
-	prev    bool
-	revs    int   // how many more revisions may be read
-	bytes   int   // size of the records so far
-	last    int64 // revision of the last record
-	next    int64
-	changes []wire.Change
+	view  View
+	prev  bool
+	revs  int   // how many more revisions may be read
+	bytes int   // size of the records so far
+	last  int64 // revision of the last record
+	next  int64
+	fn    func(wire.Change) bool
+	err   error
+}
+
+func (h *historyPage) end() (next int64, err error) {
+	if h.err != nil {
+		return 0, h.err
+	}
+	return h.next, nil
 }
 
 // fits reports whether the page takes a record of a revision. If not, the page ends before it.
@@ -98,13 +104,19 @@ func (h *historyPage) fits(rev int64) bool {
 	return true
 }
 
-func (h *historyPage) add(c wire.Change) (err error) {
+// add gives a change to the caller, and reports whether the page goes on.
+func (h *historyPage) add(c wire.Change) bool {
 	if h.prev {
-		c.Prev, err = h.view.Previous(&c)
+		if c.Prev, h.err = h.view.Previous(&c); h.err != nil {
+			return false
+		}
 	}
 	h.bytes += len(c.KV) + len(c.Prev)
-	h.changes = append(h.changes, c)
-	return err
+	if !h.fn(c) {
+		h.next = c.Rev.Main
+		return false
+	}
+	return true
 }
 
 type keyVersion struct {
@@ -149,32 +161,27 @@ func (v View) versionsOf(r wire.Range, from, to int64, maxRevs int) (out []keyVe
 // the changes again for each page.
 const manyVersions = 8192
 
-func (h *historyPage) fromIndex(vers []keyVersion) error {
+func (h *historyPage) fromIndex(vers []keyVersion) {
 	for _, x := range vers {
 		if !h.fits(x.main) {
-			break
+			return
 		}
 		kv, err := h.view.record(x.of, x.version)
 		if err == wire.ErrCompacted && x.main == h.view.compactRev {
 			continue // a later change of the key in the same transaction has replaced it
 		}
-		if err == nil {
-			err = h.add(wire.Change{Rev: x.rev(), KV: kv})
-		}
-		if err != nil {
-			return err
+		if h.err = err; err != nil || !h.add(wire.Change{Rev: x.rev(), KV: kv}) {
+			return
 		}
 	}
-	return nil
 }
 
-func (h *historyPage) fromRecords(r wire.Range, from, to int64) error {
+func (h *historyPage) fromRecords(r wire.Range, from, to int64) {
 	lo := binary.BigEndian.AppendUint64(nil, uint64(from))
 	hi := binary.BigEndian.AppendUint64(nil, uint64(to+1))
-	var bad error
 	err := h.view.eng.Scan(engine.Key, lo, hi, func(k, val []byte) bool {
 		rev, tomb, err := wire.ParseRevKey(k)
-		if bad = err; err != nil || !h.fits(rev.Main) {
+		if h.err = err; err != nil || !h.fits(rev.Main) {
 			return false
 		}
 		if len(val) == 0 || !r.Contains(wire.KV(wire.BytesString(val)).Key()) {
@@ -184,8 +191,7 @@ func (h *historyPage) fromRecords(r wire.Range, from, to int64) error {
 		if tomb {
 			kv = wire.Tombstone(kv.Key())
 		}
-		bad = h.add(wire.Change{Rev: rev, KV: kv})
-		return bad == nil
+		return h.add(wire.Change{Rev: rev, KV: kv})
 	})
-	return cmp.Or(err, bad)
+	h.err = cmp.Or(err, h.err)
 }

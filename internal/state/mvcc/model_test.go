@@ -319,7 +319,8 @@ func (p *pair) checkHistory(v View) {
 		return // the compaction may not have removed its records yet
 	}
 	for next := from; next <= v.Rev(); {
-		cs, n, err := v.History(r, next, v.Rev(), 1+p.rng.IntN(4), true)
+		var cs []wire.Change
+		n, err := v.History(r, next, v.Rev(), 1+p.rng.IntN(4), true, collect(&cs))
 		require.NoError(p.t, err)
 		require.Greater(p.t, n, next)
 		for _, c := range cs {
@@ -359,6 +360,13 @@ func (p *pair) checkArena() {
 			listed := a.dir.directory[id/slabsPerPage].slabs[id%slabsPerPage]
 			require.Len(p.t, listed, len(a.slabs[id].buf), "slab %d in the directory", id)
 		}
+	}
+}
+
+func collect(into *[]wire.Change) func(wire.Change) bool {
+	return func(c wire.Change) bool {
+		*into = append(*into, c)
+		return true
 	}
 }
 
