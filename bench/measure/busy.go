@@ -103,7 +103,7 @@ func manyWatchers(ctx context.Context, s *subject) (report.Sample, error) {
 		keys[n%len(cs)] = append(keys[n%len(cs)], key("own", n))
 	}
 	return s.timed(func() error {
-		_, err := listen(ctx, cs, keys, 0)
+		_, err := listen(ctx, cs, keys, nil, 0)
 		return err
 	})
 }

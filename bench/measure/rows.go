@@ -61,16 +61,22 @@ func scenes(p *Plan) []*scene {
 		v2Scene(p),
 		kubernetesScene(p),
 		large(p),
+		{prepare: loadLarge, copies: true, rows: []row{{
+			work:    fmt.Sprintf("clean up: delete %d watched keys, and compact", p.Keys),
+			measure: disturbed(cleanUp),
+			targets: targets{never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}}}},
 	}, busyScenes(p)...)
+}
+
+// loadLarge puts each key of the large store.
+func loadLarge(ctx context.Context, s *subject) error {
+	return s.loadSized(ctx, loadPrefix, s.plan.Keys, s.plan.ValueSize)
 }
 
 // large has the rows for the large store: reads, restarts, and work after every key was
 // overwritten.
 func large(p *Plan) *scene {
 	n := p.Keys
-	load := func(ctx context.Context, s *subject) error {
-		return s.loadSized(ctx, loadPrefix, n, p.ValueSize)
-	}
 	inTime := targets{{Metric: report.Mean, Bound: report.AtMost, Value: 1e-3}}
 	down, byKey := pb.RangeRequest_DESCEND, pb.RangeRequest_KEY
 	rows := []row{{work: fmt.Sprintf("memory with %d keys, after load", n), measure: memory, once: true,
@@ -112,7 +118,7 @@ func large(p *Plan) *scene {
 		rows = append(rows, row{work: fmt.Sprintf("%s, of %d keys", r.what, n), measure: page(r.q),
 			targets: inTime})
 	}
-	overwritten := &scene{prepare: load, copies: true, rows: []row{
+	overwritten := &scene{prepare: loadLarge, copies: true, rows: []row{
 		{work: "no work, for comparison with compaction", measure: disturbed(nothing)},
 		{work: fmt.Sprintf("compaction of %d old revisions", n), measure: disturbed(compaction),
 			targets: targets{
@@ -128,7 +134,7 @@ func large(p *Plan) *scene {
 			targets: targets{
 				never(report.MaxRead, 0.030), never(report.MaxWrite, 0.050)}},
 	}}
-	return &scene{prepare: load, rows: rows, then: &scene{then: overwritten, rows: []row{
+	return &scene{prepare: loadLarge, rows: rows, then: &scene{then: overwritten, rows: []row{
 		{work: fmt.Sprintf("a new member receives %d keys", n), measure: newMember,
 			targets: targets{{Metric: report.Rate, Bound: report.AtLeast, Value: 200e6},
 				{Metric: report.Slowed, Bound: report.AtMost, Value: 1.2}}},

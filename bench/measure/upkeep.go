@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -104,6 +105,41 @@ func deleteAll(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.Sam
 	if err == nil && r.Deleted != int64(s.plan.Keys) {
 		err = fmt.Errorf("%d of %d keys deleted", r.Deleted, s.plan.Keys)
 	}
+	return err
+}
+
+// cleanUp deletes all keys while four clients watch them, and compacts at once. It ends when the
+// watchers have their events and the old records are removed.
+func cleanUp(ctx context.Context, s *subject, c *grpc.ClientConn, into report.Sample) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*watchLimit)
+	defer cancel() // ends the streams
+	cs, err := s.dial(ctx, 4)
+	if err != nil {
+		return err
+	}
+	defer cs.close()
+	from, to := under(loadPrefix)
+	ls, err := listen(ctx, cs, slices.Repeat([][][]byte{{from}}, len(cs)), to, s.plan.Keys)
+	if err != nil {
+		return err
+	}
+	// A compaction beyond the deletion would end the watchers.
+	kv := pb.NewKVClient(c)
+	last, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("none")})
+	if err != nil {
+		return err
+	}
+	all, err := s.timed(func() error {
+		if err := deleteAll(ctx, s, c, into); err != nil {
+			return err
+		}
+		heard := make(chan error, 1)
+		go func() { heard <- each(len(ls), func(i int) error { return ls[i].run() }) }()
+		_, err := kv.Compact(ctx,
+			&pb.CompactionRequest{Revision: last.Header.Revision, Physical: true})
+		return errors.Join(err, <-heard)
+	})
+	into[report.Growth] = all[report.Growth]
 	return err
 }
 

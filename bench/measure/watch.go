@@ -25,7 +25,10 @@ type listener struct {
 }
 
 // listen opens streams, each on its own connection, and waits until all watchers are created.
-func listen(ctx context.Context, cs conns, keys [][][]byte, want int) ([]*listener, error) {
+// end is the end of their ranges, or nil for single keys.
+func listen(
+	ctx context.Context, cs conns, keys [][][]byte, end []byte, want int,
+) ([]*listener, error) {
 	ls := make([]*listener, len(cs))
 	return ls, each(len(cs), func(i int) error {
 		st, err := cs[i].NewStream(ctx, bidirectional, methodWatch, raw)
@@ -36,7 +39,7 @@ func listen(ctx context.Context, cs conns, keys [][][]byte, want int) ([]*listen
 		var sending sync.WaitGroup // a server stops reading while its responses are not read
 		sending.Go(func() {
 			for _, k := range keys[i] { // RecvMsg has the error
-				_ = st.SendMsg(body(createWatcher(&pb.WatchCreateRequest{Key: k})))
+				_ = st.SendMsg(body(createWatcher(&pb.WatchCreateRequest{Key: k, RangeEnd: end})))
 			}
 		})
 		for n := 0; n < len(keys[i]); n++ {
@@ -134,7 +137,7 @@ func (s *subject) deliver(ctx context.Context, watched func(stream int) [][]byte
 	for i := range cs {
 		keys = append(keys, watched(i))
 	}
-	ls, err := listen(ctx, cs, keys, perWatcher)
+	ls, err := listen(ctx, cs, keys, nil, perWatcher)
 	if err != nil {
 		return nil, err
 	}
