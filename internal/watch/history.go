@@ -27,6 +27,8 @@ const (
 	perChange   = 64 // bytes beside the record
 	// From sharedFrom streams on, one page with all keys is cheaper than a page for each stream.
 	sharedFrom = 4
+	// A read with longRead changes has taken some milliseconds. It may be in a large deletion.
+	longRead = 16384
 )
 
 // history reads old changes for watchers that are behind. After a restart or a broken network, many
@@ -38,6 +40,13 @@ type history struct {
 	pages   []page // the newest last
 	origin  any    // the database of the pages
 	writes  writeRate
+	// longReads has an element for each read that is past longRead changes. Further ones wait, so
+	// that other requests find a processor.
+	longReads chan struct{}
+}
+
+func newHistory() *history {
+	return &history{longReads: make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1))}
 }
 
 // page has all changes from revision from on, and before next.
@@ -47,6 +56,7 @@ type page struct {
 	changes []wire.Change
 	byKey   []keyAt // of all changes, sorted
 	bytes   int
+	large   bool      // the page only notes that revision from is too large for a page
 	began   time.Time // when the first reader came
 	rate    float64   // revisions that its readers may take in a second; 0 means any number
 }
@@ -66,7 +76,8 @@ func (h *history) count(more int) {
 	}
 }
 
-// read is like View.History. The watcher should not read more before due.
+// read is like View.History. The watcher should not read more before due. fn must not wait
+// for a client.
 func (h *history) read(
 	v mvcc.View, r wire.Range, from, to int64, prev bool, fn func(wire.Change) bool,
 ) (next int64, due time.Time, err error) {
@@ -76,10 +87,20 @@ func (h *history) read(
 			return 0, due, err
 		}
 	}
-	if p.next > from {
-		next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev, fn)
+	changes := 0
+	counted := func(c wire.Change) bool {
+		if changes++; changes == longRead {
+			h.longReads <- struct{}{}
+		}
+		return fn(c)
+	}
+	if p.next > from && !p.large {
+		next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev, counted)
 	} else {
-		next, err = v.History(r, from, to, catchUpRevs, prev, fn)
+		next, err = v.History(r, from, to, catchUpRevs, prev, counted)
+	}
+	if changes >= longRead {
+		<-h.longReads
 	}
 	if p.rate > 0 {
 		due = p.began.Add(time.Duration(float64(next-p.from) / p.rate * float64(time.Second)))
@@ -109,8 +130,7 @@ func (p *page) candidates(r wire.Range, from int64) []wire.Change {
 	return some
 }
 
-// page returns a page with revision from. It returns an empty one if too few streams are behind, or
-// if the revision is too large.
+// page returns a page with revision from, or an empty one if too few streams are behind.
 func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -129,8 +149,11 @@ func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error
 		p.began = time.Now()
 		p.rate = h.writes.forReaders(v.Rev(), p.began)
 	}
-	if err = p.fill(v, r); err != nil || p.next == from {
+	if err = p.fill(v, r); err != nil {
 		return page{}, err
+	}
+	if p.next == from && from <= v.Rev() { // the next streams need not find that out again
+		p = page{from: from, next: from + 1, large: true}
 	}
 	for i, sum := len(h.pages)-1, p.bytes; i >= 0; i-- {
 		if sum += h.pages[i].bytes; sum > sharedBytes || len(h.pages)-i == sharedPages {
@@ -162,9 +185,11 @@ func (p *page) fill(v mvcc.View, r wire.Range) error {
 			break
 		}
 	}
-	p.changes = slices.DeleteFunc(p.changes, func(c wire.Change) bool {
-		return c.Rev.Main >= p.next // of a revision that is too large
-	})
+	n := len(p.changes)
+	for ; n > 0 && p.changes[n-1].Rev.Main >= p.next; n-- { // of a revision that is too large
+		p.bytes -= perChange + len(p.changes[n-1].KV)
+	}
+	p.changes = slices.Clone(p.changes[:n])
 	p.byKey = make([]keyAt, len(p.changes))
 	for i := range p.changes {
 		p.byKey[i] = keyAt{p.changes[i].KV.Key(), i}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,15 +47,42 @@ func TestLargeRevisionIsInNoPage(t *testing.T) {
 		}
 	})
 	k.put("key after", "")
-	h, v := &k.hub.history, k.KV()
+	h, v := k.hub.history, k.KV()
 	h.count(sharedFrom)
 	got := readAll(t, h, v, wire.Prefix("key"), 2, v.Rev(), false)
 	require.Len(t, got, keys+2)
 	require.True(t, slices.Equal(k.all, got))
-	require.Len(t, h.pages, 2)
+	require.Len(t, h.pages, 3)
+	require.True(t, h.pages[1].large, "the next stream does not try again")
 	for _, p := range h.pages {
-		require.Len(t, p.changes, 1)
+		require.Less(t, p.bytes, 1000)
+		require.Less(t, cap(p.changes), 10)
 	}
+}
+
+func TestLongReadsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		k.tx(func(b engine.Batch) {
+			for i := range longRead {
+				k.store.Put(b, fmt.Append(nil, i), nil, 0)
+			}
+		})
+		h := &history{longReads: make(chan struct{}, 1)}
+		h.longReads <- struct{}{} // another stream
+		require.Len(t, readAll(t, h, k.KV(), wire.Prefix("1"), 2, 2, false), 7495, "a short read")
+		var done atomic.Bool
+		go func() {
+			readAll(t, h, k.KV(), wire.Range{}, 2, 2, false)
+			done.Store(true)
+		}()
+		synctest.Wait()
+		require.False(t, done.Load())
+		<-h.longReads
+		synctest.Wait()
+		require.True(t, done.Load())
+		require.Empty(t, h.longReads)
+	})
 }
 
 // Streams that share pages get the same changes as a stream that reads alone.
@@ -78,7 +106,7 @@ func TestSharedHistory(t *testing.T) {
 	require.NoError(t, eng.Commit(b))
 	v := store.View()
 
-	var alone, shared history
+	alone, shared := newHistory(), newHistory()
 	shared.count(sharedFrom)
 	for n := range 12 {
 		r, from, to := wire.Prefix(fmt.Sprint(n%3)), 1+rng.Int64N(2000), v.Rev()-rng.Int64N(2000)
@@ -86,8 +114,8 @@ func TestSharedHistory(t *testing.T) {
 			r = wire.Prefix(fmt.Sprint(n%3, "/", n%10))
 		}
 		require.True(t, v.ScansHistory(r))
-		require.Equal(t, readAll(t, &alone, v, r, from, to, n%2 == 0),
-			readAll(t, &shared, v, r, from, to, n%2 == 0))
+		require.Equal(t, readAll(t, alone, v, r, from, to, n%2 == 0),
+			readAll(t, shared, v, r, from, to, n%2 == 0))
 	}
 	require.Empty(t, alone.pages)
 	require.InDelta(t, 6, len(shared.pages), 3, "without sharing, they read 36 such pages")
@@ -167,7 +195,7 @@ func TestRestIsForWhatWasRead(t *testing.T) {
 			k.store.End()
 		}
 	})
-	h, v := &k.hub.history, k.KV()
+	h, v := k.hub.history, k.KV()
 	h.count(sharedFrom)
 	_, err := h.page(v, wire.Prefix("other"), 2)
 	require.NoError(t, err)

@@ -35,7 +35,7 @@ type Hub struct {
 	source  Source
 	entries int // queueEntries, or less in tests
 	big     int
-	history history
+	history *history
 
 	mu      sync.Mutex
 	rev     int64
@@ -64,7 +64,7 @@ func (h *Hub) SetTap(t Tap) (rev int64) {
 // NewHub returns a hub for a state at revision rev.
 func NewHub(source Source, rev int64) *Hub {
 	return &Hub{source: source, entries: queueEntries, big: bigRevision, rev: rev,
-		keys: map[string][]*sub{}, streams: map[*Stream]struct{}{}}
+		history: newHistory(), keys: map[string][]*sub{}, streams: map[*Stream]struct{}{}}
 }
 
 // sub is a range that a stream watches. All watchers of the stream with this range share it.

@@ -64,24 +64,23 @@ func (p *packer) add(rev int64, event []byte) {
 	p.size += len(event)
 	p.open.size += len(event)
 	p.open.rev = rev
-	byReference := len(event) >= copyBelow || len(event) == p.expected && p.run == nil
-	if byReference || len(p.run)+len(event) > runBytes {
+	if len(event) >= copyBelow || len(event) == p.expected && len(p.run) == 0 {
 		p.endRun()
-	}
-	switch {
-	case byReference:
 		p.open.bufs = append(p.open.bufs, event)
-	case p.run == nil:
-		p.run = append(make([]byte, 0, min(max(p.expected, p.size), runBytes)), event...)
-	default:
+	} else {
+		if cap(p.run)-len(p.run) < len(event) {
+			p.endRun()
+			p.run = make([]byte, 0, min(max(p.expected, p.size), runBytes))
+		}
 		p.run = append(p.run, event...)
 	}
 	p.expected -= len(event)
 }
 
+// endRun adds run to the open fragment. The next run uses the rest of its buffer.
 func (p *packer) endRun() {
-	if p.run != nil {
-		p.open.bufs, p.run = append(p.open.bufs, p.run), nil
+	if n := len(p.run); n > 0 {
+		p.open.bufs, p.run = append(p.open.bufs, p.run[:n:n]), p.run[n:]
 	}
 }
 

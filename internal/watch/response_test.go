@@ -60,6 +60,9 @@ func TestPackerMakesSmallBuffers(t *testing.T) {
 	}
 	parts := p.end()
 	require.Len(t, parts, 1)
-	require.Len(t, parts[0].bufs, 5)
+	require.Less(t, len(parts[0].bufs), 20)
+	for _, b := range parts[0].bufs {
+		require.LessOrEqual(t, len(b), runBytes)
+	}
 	require.Len(t, bytes.Join(parts[0].bufs, nil), 300_000)
 }

@@ -233,17 +233,18 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 			e.next = max(e.next, to+1)
 			break
 		}
-		kv := e.s.member.View().KV
+		kv, added := e.s.member.View().KV, int64(0)
 		next, err := kv.History(wire.Range{}, e.next, to, revisionsAtOnce, false,
 			func(old wire.Change) bool {
 				c := changeOf(&old, 0)
 				c.time = e.s.moments.at(c.revision)
 				add(&c)
+				added = c.revision
 				return true
 			})
 		if compacted := e.s.member.View().KV.CompactRev(); e.next < compacted {
 			b.Compacted = true
-			e.next = max(next, compacted)
+			e.next = max(added+1, compacted) // the batch keeps what it has got, once
 			continue
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {

@@ -311,11 +311,10 @@ func (r *replacement) await(id uint64, limit time.Duration) error {
 				return nil
 			case m.Name != "" && tries%promoteEvery == 0:
 				// An etcd that leads does not promote a learner by itself. It refuses as long as
-				// the learner has not caught up.
-				_ = r.change(func(ctx context.Context) error {
-					_, err := r.c.MemberPromote(ctx, id)
-					return err
-				})
+				// the learner has not caught up, and it may drop the call: see change.
+				once, cancel := context.WithTimeout(ctx, r.app.flags.commandTimeout)
+				_, _ = r.c.MemberPromote(once, id)
+				cancel()
 			}
 		}
 		select {

@@ -23,7 +23,7 @@ const historyBytes = 1 << 20
 // false, next is the revision of that change. One revision can have millions of changes.
 //
 // A compaction may remove records during the call. So the caller must check afterwards that from is
-// still above the compaction revision, and ignore the changes if it is not.
+// still above the compaction revision. If it is not, some changes may be missing.
 func (v View) History(
 	r wire.Range, from, to int64, maxRevs int, prev bool, fn func(wire.Change) bool,
 ) (next int64, err error) {

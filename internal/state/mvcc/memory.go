@@ -52,12 +52,12 @@ func (v View) Outdated(newer View) bool {
 func (s *Store) OverBudget() bool { return s.memory().room() < 0 }
 
 // FreeMemory examines up to n records in sparsely used memory, and moves the live ones together.
-// While the keyspace is over its budget, it evicts as many bytes of values as have come since its
-// last call, and at least n records. Readers notice nothing. All changes must be committed to the
-// engine.
+// While the keyspace is over its budget, it evicts values. It stops when it has evicted n records
+// and the values need no more memory than after its last call. So a call is about as long as the
+// writes before it.
 //
-// So the time of a call depends on the writes before it. A large deletion can leave much more to
-// evict; later calls do that when the sweep is over.
+// During a sweep it does less, and the keyspace can stay over its budget. Readers notice nothing.
+// All changes must be committed to the engine.
 func (s *Store) FreeMemory(n int) {
 	a, moves, evictions := &s.records, n, n
 	if s.Sweeping() {

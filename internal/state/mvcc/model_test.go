@@ -393,7 +393,8 @@ func TestAgainstModel(t *testing.T) {
 				}
 				p.keep()
 				p.store.FreeMemory(p.rng.IntN(40))
-				for !p.store.Sweeping() && p.store.OverBudget() {
+				for calls := 0; !p.store.Sweeping() && p.store.OverBudget(); calls++ {
+					require.Less(t, calls, len(p.store.records.slabs), "each call evicts a slab")
 					p.store.FreeMemory(1)
 				}
 				v := p.store.View()

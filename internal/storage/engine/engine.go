@@ -80,9 +80,9 @@ type Importer interface {
 type Batch interface {
 	Set(s Space, key, value []byte)
 	// SetAll is Set for very many pairs in ascending order, whose keys the batch does not change
-	// otherwise. The engine may read them after Commit has returned, on another goroutine, and more
-	// than once. Then Len and Bytes do not count them, and a later call reports a mistake. The
-	// engine on disk takes more of them than MaxBatchBytes.
+	// otherwise. A further call must have higher keys, or a higher space. The engine may read the
+	// pairs after Commit has returned, on another goroutine, and more than once. Then Len, Bytes
+	// and MaxBatchBytes do not count them, and a later call reports a mistake.
 	SetAll(s Space, pairs iter.Seq2[[]byte, []byte])
 	Delete(s Space, key []byte)
 	// DeleteRange deletes lo <= key < hi; a nil hi is the end of the space, a

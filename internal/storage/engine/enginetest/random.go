@@ -64,9 +64,10 @@ func newWorkload(seed uint64) *workload {
 	return &workload{rand.New(rand.NewPCG(seed, 1))}
 }
 
-func (w *workload) space() engine.Space {
-	return engine.Spaces[w.rng.IntN(3)*5] // the first, a middle one, the last
-}
+// usedSpaces are the first space, a middle one and a late one, in ascending order.
+var usedSpaces = []engine.Space{engine.Spaces[0], engine.Spaces[5], engine.Spaces[10]}
+
+func (w *workload) space() engine.Space { return usedSpaces[w.rng.IntN(len(usedSpaces))] }
 
 func (w *workload) key() []byte {
 	k := fmt.Appendf(nil, "%02d", w.rng.IntN(40))
@@ -116,15 +117,17 @@ func (w *workload) fill(b engine.Batch, m model) {
 			m.delRange(s, lo, hi)
 		}
 	}
-	for w.rng.IntN(6) == 0 {
-		w.setAll(b, m)
+	for _, s := range usedSpaces {
+		if w.rng.IntN(16) == 0 {
+			w.setAll(b, m, s)
+		}
 	}
 }
 
 // setAll adds pairs that take a while to read, so that the next calls come before their end. Their
 // keys lie between those of the other changes. Half of the series have large values.
-func (w *workload) setAll(b engine.Batch, m model) {
-	s, pairs := w.space(), map[string][]byte{}
+func (w *workload) setAll(b engine.Batch, m model, s engine.Space) {
+	pairs := map[string][]byte{}
 	padding := make([]byte, w.rng.IntN(2)*8000)
 	for range w.rng.IntN(20) {
 		k, v := string(w.key())+"s", append(w.value(), padding...)

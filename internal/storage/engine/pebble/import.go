@@ -51,14 +51,15 @@ func (e *Engine) importTables(fill func(*importer) error) error {
 			err = e.wrap("import", err)
 		}
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+		e.findRecords()
+	case !e.fail.dead(): // otherwise another engine may have the directory by now
 		for _, path := range im.paths {
 			_ = e.fs.Remove(path) // the next Open tries again
 		}
-		return err
 	}
-	e.findRecords()
-	return nil
+	return err
 }
 
 // importer writes the tables of one import.
@@ -102,6 +103,9 @@ func (im *importer) change(s engine.Space, key, value []byte, deleted bool) (err
 
 func (im *importer) openTable() error {
 	e := im.engine
+	if e.fail.dead() {
+		return e.wrap("import", e.fail.err())
+	}
 	// Pebble deletes files with such a name when it opens a directory.
 	path := e.fs.PathJoin(e.dir, fmt.Sprintf("temporary.%06d.dbtmp", len(im.paths)))
 	f, err := e.fs.Create(path, vfs.Unspecified)

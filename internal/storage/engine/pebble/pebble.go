@@ -187,13 +187,11 @@ func (e *Engine) Commit(eb engine.Batch) error {
 // apply gives a batch to pebble.
 func (e *Engine) apply(b *batch) error {
 	defer b.b.Close()
+	if err := e.fail.err(); err != nil {
+		return err
+	}
 	if b.largeSeries(int(e.opts.MemTableSize / 4)) {
-		err := e.importTables(func(im *importer) error { return e.importBatch(b, im) })
-		if err == nil {
-			return nil
-		}
-		// The disk may be full. In memory, the batch can wait until there is space again.
-		e.warnings.failed(err)
+		return e.importTables(func(im *importer) error { return e.importBatch(b, im) })
 	}
 	for _, x := range b.series {
 		for key, value := range x.pairs {
@@ -202,9 +200,6 @@ func (e *Engine) apply(b *batch) error {
 	}
 	if b.err != nil {
 		return b.err
-	}
-	if err := e.fail.err(); err != nil {
-		return err
 	}
 	if b.b.Empty() {
 		return nil

@@ -24,8 +24,7 @@ func (b *batch) largeSeries(limit int) bool {
 	return false
 }
 
-// importBatch gives all changes of a batch to an importer, in the order of their keys. It fails if
-// the keys of a series are not above those of the series before it.
+// importBatch gives all changes of a batch to an importer, in the order of their keys.
 func (e *Engine) importBatch(b *batch, im *importer) error {
 	values, err := e.finalValues(b)
 	if err != nil {

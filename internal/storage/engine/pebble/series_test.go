@@ -70,18 +70,38 @@ func TestLargeSeriesFlushTheBatchesBefore(t *testing.T) {
 	require.Equal(t, want, count(t, h.(*harness).Crash(t, e, 0)))
 }
 
-func TestLargeSeriesWaitInMemoryIfTheirTablesFail(t *testing.T) {
+func TestFailedSeriesLeavesNoFiles(t *testing.T) {
 	fs := newFaults(t)
 	e, err := pebble.Open(fs, "/db", small)
 	require.NoError(t, err)
 	defer e.Close()
 	fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: "temporary.000002", Err: syscall.ENOSPC})
 	commitSeries(t, e)
-	require.Equal(t, 2*seriesKeys+4, count(t, e))
-	require.NoError(t, e.Flush())
+	require.ErrorIs(t, e.Flush(), syscall.ENOSPC)
 	names, err := fs.List("/db")
 	require.NoError(t, err)
 	for _, name := range names {
 		require.NotContains(t, name, "temporary")
 	}
+}
+
+// With any amount of free space, a crash leaves the whole batch or nothing of it.
+func TestLargeSeriesOnAFullDisk(t *testing.T) {
+	seen := map[bool]bool{}
+	for free := int64(0); free < 500_000; free += 25_000 {
+		h := newHarness(t).(*harness)
+		fs := vfs.NewFaults(h.fs, 1)
+		e, err := pebble.Open(fs, "/data/db", small)
+		require.NoError(t, err)
+		fs.Limit(free)
+		commitSeries(t, e)
+		flushed := e.Flush() == nil
+		seen[flushed] = true
+		h.fs = h.fs.Crash(0, vfs.Loss{})
+		_ = e.Close()
+		if keys := count(t, h.Open(t)); flushed || keys > 3 {
+			require.Equal(t, 2*seriesKeys+4, keys, "%d bytes free", free)
+		}
+	}
+	require.Len(t, seen, 2, "some disks are too small, and others are not")
 }
