@@ -40,8 +40,8 @@ type history struct {
 	pages   []page // the newest last
 	origin  any    // the database of the pages
 	writes  writeRate
-	// longReads has an element for each read that is past longRead changes. Further ones wait, so
-	// that other requests find a processor.
+	// longReads is a semaphore. A read takes it after longRead changes, so that long reads leave
+	// processors for other requests.
 	longReads chan struct{}
 }
 
@@ -152,7 +152,7 @@ func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error
 	if err = p.fill(v, r); err != nil {
 		return page{}, err
 	}
-	if p.next == from && from <= v.Rev() { // the next streams need not find that out again
+	if p.next == from && from <= v.Rev() { // so that other streams do not try it again
 		p = page{from: from, next: from + 1, large: true}
 	}
 	for i, sum := len(h.pages)-1, p.bytes; i >= 0; i-- {

@@ -244,7 +244,7 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 			})
 		if compacted := e.s.member.View().KV.CompactRev(); e.next < compacted {
 			b.Compacted = true
-			e.next = max(added+1, compacted) // the batch keeps what it has got, once
+			e.next = max(added+1, compacted) // do not add the same changes again
 			continue
 		}
 		if err := cmp.Or(err, ctx.Err()); err != nil {

@@ -126,7 +126,7 @@ func (s *Store) Warming() bool { return s.warming.next != nil }
 func (s *Store) Warm(n int) error {
 	w := s.warming
 	s.warming.next = nil
-	defer func() { s.valuesKept = s.memory().Values }() // no write has brought these values
+	defer func() { s.valuesKept = s.memory().Values }() // FreeMemory must not count them as new
 	return s.eng.Scan(engine.Key, w.next, w.end, func(k, v []byte) bool {
 		if n <= 0 {
 			s.warming.next = append([]byte(nil), k...)

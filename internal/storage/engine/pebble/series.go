@@ -61,8 +61,8 @@ func (e *Engine) importBatch(b *batch, im *importer) error {
 	return nil
 }
 
-// finalValues returns what a batch, without its series, leaves in each key on disk that it changes.
-// The value of a deleted key is nil.
+// finalValues returns the last value of each key that a batch changes, except in its series. The
+// keys have their form on disk. The value of a deleted key is nil.
 func (e *Engine) finalValues(b *batch) (map[string][]byte, error) {
 	values := map[string][]byte{}
 	for r := b.b.Reader(); ; {
