@@ -92,7 +92,7 @@ func (h *Host) apply(
 	h.cfg.Metrics.Events.Add(float64(wire.CountChanges(eff.Changes)))
 	h.tellSessions(eff.Sessions)
 	h.effective.reach(v.Applied)
-	answers = h.shared.Claim(eff.Results, answers)
+	answers = h.shared.Claim(eff.Results, v.Applied, answers)
 	// The replica is told before the callers: a caller may ask at once for the lease that it was
 	// granted.
 	h.loopBox.add(applied{job, replica.Report{View: v, Conf: eff.Conf, Leases: eff.Leases,

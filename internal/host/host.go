@@ -116,6 +116,8 @@ type Transport interface {
 	// IsCairn reports whether a member runs cairn, and whether that is known yet: the member has to
 	// connect first.
 	IsCairn(cluster.ID) (is, known bool)
+	// KeepsOrder reports whether a member is known to keep numbered proposals in order.
+	KeepsOrder(cluster.ID) bool
 	// ActiveSince is since when a member is connected.
 	ActiveSince(cluster.ID) (time.Time, bool)
 	replica.Abilities
@@ -148,6 +150,7 @@ func (nowhere) SendSnapshot(*raftpb.Message, Image, int64) {}
 func (nowhere) SetPeers([]cluster.Member)           {}
 func (nowhere) Etcd() (id cluster.ID, found bool)   { return 0, false }
 func (nowhere) IsCairn(cluster.ID) (is, known bool) { return true, true }
+func (nowhere) KeepsOrder(cluster.ID) bool          { return true }
 func (nowhere) WithoutLimits() (id cluster.ID, silent, found bool) {
 	return 0, false, false
 }

@@ -70,6 +70,7 @@ func (p *port) Send(ms []*raftpb.Message) {
 }
 
 func (p *port) IsCairn(cluster.ID) (is, known bool) { return !p.lan.etcd.Load(), true }
+func (p *port) KeepsOrder(cluster.ID) bool          { return !p.lan.etcd.Load() }
 
 func (l *lan) carry(box *mailbox[*raftpb.Message]) {
 	for {

@@ -24,7 +24,12 @@ const (
 	headerV2 = "X-Cairn-V2"
 	// headerLimits is a header of cairn. The sender enforces quotas.
 	headerLimits = "X-Cairn-Limits"
+	// headerOrder is a header of cairn. The sender keeps numbered proposals in order.
+	headerOrder = "X-Cairn-Order"
 )
+
+// capabilities are the headers that tell other members what this one supports.
+var capabilities = []string{headerV2, headerLimits, headerOrder}
 
 // Members send these texts when they refuse a connection.
 var (
@@ -88,7 +93,10 @@ func newIdentity(cfg *Config) (*identity, error) {
 	me.head = http.Header{
 		headerFrom: {cfg.ID.String()}, headerVersion: {cfg.Version},
 		headerMinVersion: {cfg.MinClusterVersion},
-		headerCluster:    {cfg.ClusterID.String()}, headerV2: {"1"}, headerLimits: {"1"},
+		headerCluster:    {cfg.ClusterID.String()},
+	}
+	for _, name := range capabilities {
+		me.head.Set(name, "1")
 	}
 	if len(cfg.PeerURLs) > 0 {
 		me.head.Set(headerPeerURLs, strings.Join(cfg.PeerURLs, ","))

@@ -38,7 +38,8 @@ type peer struct {
 	cut      atomic.Bool
 	v2       atomic.Bool  // the peer supports commands of the v2 API; etcd does not
 	limits   atomic.Bool  // the peer enforces quotas
-	heard    atomic.Bool  // the peer has sent the headers that set v2 and limits
+	ordered  atomic.Bool  // the peer keeps numbered proposals in order
+	heard    atomic.Bool  // the peer has sent the headers that set the three fields above
 	used     atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
 
 	departureMu sync.Mutex
@@ -87,6 +88,7 @@ func (p *peer) stop() {
 func (p *peer) readCapabilities(h http.Header) {
 	p.v2.Store(h.Get(headerV2) != "")
 	p.limits.Store(h.Get(headerLimits) != "")
+	p.ordered.Store(h.Get(headerOrder) != "")
 	p.heard.Store(true)
 }
 

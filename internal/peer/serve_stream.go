@@ -88,6 +88,16 @@ func (t *Transport) attach(w http.ResponseWriter, p *peer, kind streamKind) {
 		p.log.Warn("closed TCP streaming connection with remote peer", "stream-writer-type",
 			kind.String())
 	}
-	l.run(fmt.Sprintf("HTTP/1.1 200 OK\r\n%s: %s\r\n%s: %s\r\n%s: 1\r\n%s: 1\r\nDate: %s\r\nTransfer-Encoding: chunked\r\n\r\n", headerCluster, t.me.cluster, headerVersion,
-		t.cfg.Version, headerV2, headerLimits, time.Now().UTC().Format(http.TimeFormat)))
+	l.run(t.streamHead())
+}
+
+// streamHead returns the status line and the headers of the response that begins a stream.
+func (t *Transport) streamHead() string {
+	head := fmt.Sprintf("HTTP/1.1 200 OK\r\n%s: %s\r\n%s: %s\r\n",
+		headerCluster, t.me.cluster, headerVersion, t.cfg.Version)
+	for _, name := range capabilities {
+		head += name + ": 1\r\n"
+	}
+	return head + "Date: " + time.Now().UTC().Format(http.TimeFormat) +
+		"\r\nTransfer-Encoding: chunked\r\n\r\n"
 }

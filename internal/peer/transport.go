@@ -307,6 +307,12 @@ func (t *Transport) IsCairn(id cluster.ID) (is, known bool) {
 	return p.v2.Load(), p.heard.Load()
 }
 
+// KeepsOrder reports whether a peer is known to keep numbered proposals in order.
+func (t *Transport) KeepsOrder(id cluster.ID) bool {
+	p := t.peer(id)
+	return p != nil && p.ordered.Load()
+}
+
 // WithoutLimits returns a peer that does not enforce quotas. If there is none, it returns a peer
 // that has never connected, and silent is true.
 func (t *Transport) WithoutLimits() (id cluster.ID, silent, found bool) {

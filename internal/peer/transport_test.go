@@ -382,6 +382,8 @@ func TestWithoutLimits(t *testing.T) {
 	come("3", nil)
 	expect(cluster.ID(3), false, true)
 	come("3", http.Header{headerLimits: {"1"}})
+	require.True(t, a.t.KeepsOrder(2))
+	require.False(t, a.t.KeepsOrder(3))
 	expect(cluster.ID(0), false, false)
 	come("2", nil)
 	expect(cluster.ID(2), false, true)

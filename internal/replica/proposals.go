@@ -49,6 +49,8 @@ type Ticket struct {
 	onlyIn uint64
 	// term is the one that the command was proposed in, 0 while it waits to be proposed.
 	term uint64
+	// number is that of the proposal that has the command, 0 if it has none. See numbering.
+	number uint64
 	// once forbids to propose the command again: the leader of its term is an etcd, which may pass
 	// the command on to a later leader. See NoEtcd.
 	once bool
@@ -84,6 +86,7 @@ type Proposals struct {
 	bytes   int                // of queue
 	changes []*Ticket          // membership changes without an effect yet, in order
 	tickets map[uint64]*Ticket // by the ID of the command
+	numbers numbering
 	closed  error
 	// keepChanges makes NewTerm propose membership changes again that were answered (a sabotage).
 	keepChanges bool
@@ -100,7 +103,7 @@ type Proposals struct {
 // Stats counts what has happened to proposals.
 type Stats struct {
 	Kept  int // proposals of peers that were kept
-	Again int // commands that were queued again after an election
+	Again int // commands that were queued again, after an election or a loss
 }
 
 // queued is a command that waits to be proposed. ticket is nil if no caller waits for its effect.
@@ -189,11 +192,17 @@ func understood(m *raftpb.Message) bool {
 	return true
 }
 
+// Route describes the way of proposals to the present leader.
+type Route struct {
+	Etcd     bool // the leader is another member, which may be an etcd
+	Numbered bool // the leader is another member, which keeps numbered proposals in order
+	HoldV2   bool // writes of the v2 API have to wait
+}
+
 // Propose steps all that waits. What raft does not take goes on waiting: there is no leader, or
-// leadership is moving. etcdLeads tells that the present leader may be an etcd. holdV2 lets writes
-// of the v2 API wait. Propose appends answers to to: those of commands that belong to a term which
-// is over. The goroutine that owns the node calls it.
-func (p *Proposals) Propose(n *node.Node, etcdLeads, holdV2 bool, to []Answer) []Answer {
+// leadership is moving. Propose appends answers to to: those of commands that belong to a term
+// which is over. The goroutine that owns the node calls it.
+func (p *Proposals) Propose(n *node.Node, via Route, to []Answer) []Answer {
 	if kept := p.kept; len(kept) > 0 {
 		p.kept, p.keptBytes = nil, 0
 		for _, m := range kept {
@@ -201,25 +210,31 @@ func (p *Proposals) Propose(n *node.Node, etcdLeads, holdV2 bool, to []Answer) [
 		}
 	}
 	s := n.Status()
-	once := etcdLeads && !s.IsLeader
-	batch, to := p.take(s, once, holdV2, to)
+	batch, number, to := p.take(s, via, to)
 	if len(batch) > 0 {
 		commands := make([][]byte, len(batch))
 		for i, x := range batch {
 			commands[i] = x.command
 		}
-		if n.Propose(commands) != nil {
+		if n.ProposeNumbered(commands, number) != nil {
 			p.putBack(batch)
 		}
 	}
-	return p.proposeChanges(n, s, once, to)
+	return p.proposeChanges(n, s, via.Etcd, to)
 }
 
-// take moves the commands out of the queue that may be proposed now.
-func (p *Proposals) take(s node.Status, once, holdV2 bool, to []Answer) ([]queued, []Answer) {
+// take moves the commands out of the queue that may be proposed now. It also returns the number
+// of their proposal.
+func (p *Proposals) take(
+	s node.Status, via Route, to []Answer,
+) (batch []queued, number uint64, _ []Answer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	batch := p.queue[:0]
+	if via.Numbered && len(p.queue) > 0 {
+		p.numbers.last++
+		number = p.numbers.last
+	}
+	batch = p.queue[:0]
 	var held []queued
 	heldBytes := 0
 	for _, x := range p.queue {
@@ -232,20 +247,20 @@ func (p *Proposals) take(s node.Status, once, holdV2 bool, to []Answer) ([]queue
 				to = p.open(t, ErrTermOver, to)
 			}
 			continue
-		case holdV2 && isV2(x.command):
+		case via.HoldV2 && isV2(x.command):
 			if t != nil {
 				held = append(held, x)
 				heldBytes += len(x.command)
 			}
 			continue
 		case t != nil:
-			t.term, t.once = s.Term, once
+			t.term, t.number, t.once = s.Term, number, via.Etcd
 		}
 		batch = append(batch, x)
 	}
 	clear(p.queue[len(batch):])
 	p.queue, p.bytes = held, heldBytes
-	return batch, to
+	return batch, number, to
 }
 
 // stale reports whether something that belongs to a term must not be proposed any more.
@@ -260,7 +275,7 @@ func (p *Proposals) putBack(batch []queued) {
 	for _, x := range batch {
 		p.bytes += len(x.command)
 		if x.ticket != nil {
-			x.ticket.term = 0
+			x.ticket.term, x.ticket.number = 0, 0
 		}
 	}
 }
@@ -280,14 +295,18 @@ func (p *Proposals) proposeChanges(n *node.Node, s node.Status, once bool, to []
 	return to
 }
 
-// Claim appends the answers to those who wait for the results. The goroutine that applies entries
-// calls it, before it tells anybody else of the effects.
-func (p *Proposals) Claim(results []machine.Result, to []Answer) []Answer {
+// Claim appends the answers to those who wait for the results of an apply job, which ends at the
+// log index applied. The goroutine that applies entries calls it, before it tells anybody else of
+// the effects.
+func (p *Proposals) Claim(results []machine.Result, applied uint64, to []Answer) []Answer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range results {
 		if t := p.tickets[results[i].ID]; t != nil {
 			p.forget(t)
+			if t.number != 0 {
+				p.numbers.applied = appliedProposal{t.term, t.number, applied}
+			}
 			if t.own != nil {
 				res := results[i]
 				p.own = append(p.own, Answer{Ticket: t, Result: &res})
@@ -358,7 +377,7 @@ func passedOn(term uint64) func(*Ticket) bool {
 
 // again lets a proposal be made again that never will have an effect.
 func (p *Proposals) again(t *Ticket) {
-	t.term, t.once = 0, false
+	t.term, t.number, t.once = 0, 0, false
 	if t.change == nil {
 		p.queue = append(p.queue, queued{command: t.command, ticket: t})
 		p.bytes += len(t.command)

@@ -60,18 +60,18 @@ func TestWhatIsProposedAgain(t *testing.T) {
 
 	expired := p.Expire(5, wire.ErrTimeout, nil)
 	require.Equal(t, []Answer{{Ticket: late, Err: wire.ErrTimeout}}, expired)
-	answers := p.Propose(n, false, false, nil)
+	answers := p.Propose(n, Route{}, nil)
 	require.Equal(t, []Answer{{Ticket: passed, Err: ErrTermOver}}, answers)
 	require.Equal(t, []string{"plain", "bound"}, drain(t, n))
 
 	require.Empty(t, p.NewTerm(term, nil), "the term that they were proposed in")
 	require.Equal(t, []Answer{{Ticket: bound, Err: ErrTermOver}}, p.NewTerm(term+1, nil))
-	require.Empty(t, p.Propose(n, false, false, nil))
+	require.Empty(t, p.Propose(n, Route{}, nil))
 	require.Equal(t, []string{"plain"}, drain(t, n))
 	require.Equal(t, 1, p.Stats().Again)
 
 	results := []machine.Result{{ID: 1}, {ID: 2}, {ID: 7}}
-	require.Equal(t, []Answer{{Ticket: plain, Result: &results[0]}}, p.Claim(results, nil))
+	require.Equal(t, []Answer{{Ticket: plain, Result: &results[0]}}, p.Claim(results, 1, nil))
 	require.Zero(t, p.Waiting())
 }
 
@@ -90,7 +90,7 @@ func TestProposalsThatAnEtcdMayPassOn(t *testing.T) {
 	require.Empty(t, p.NewTerm(2, nil))
 	require.Empty(t, p.queue)
 	results := []machine.Result{{ID: 0}}
-	require.Equal(t, []Answer{{Ticket: tickets[0], Result: &results[0]}}, p.Claim(results, nil),
+	require.Equal(t, []Answer{{Ticket: tickets[0], Result: &results[0]}}, p.Claim(results, 1, nil),
 		"it was passed on")
 	require.Equal(t, []Answer{{Ticket: tickets[1], Err: wire.ErrTimeout}},
 		p.Expire(20, wire.ErrTimeout, nil))
@@ -102,6 +102,26 @@ func TestProposalsThatAnEtcdMayPassOn(t *testing.T) {
 	require.Len(t, p.queue, 1)
 }
 
+// The applier may claim results from behind a new database before the loop has heard of that
+// database. It may hold the effects of earlier proposals, so these are not proposed again.
+func TestOvertakenProposalWaitsForTheLoop(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		n, p := leader(t), NewProposals()
+		for id := range uint64(2) {
+			require.NoError(t, p.Submit(&Ticket{}, id, nil, 0))
+			require.Empty(t, p.Propose(n, Route{Numbered: true}, nil))
+		}
+		require.Len(t, p.Claim([]machine.Result{{ID: 1}}, 20, nil), 1)
+		require.EqualValues(t, 1, p.repeatOvertaken(10, n.Term()))
+		require.Empty(t, p.queue)
+		if replaced {
+			require.Len(t, p.Lose(wire.ErrTimeout, nil), 1)
+		}
+		require.Zero(t, p.repeatOvertaken(20, n.Term()))
+		require.Equal(t, replaced, len(p.queue) == 0)
+	}
+}
+
 func TestClosedProposals(t *testing.T) {
 	p, closed := NewProposals(), errors.New("closed")
 	a, b := &Ticket{}, &Ticket{}
@@ -111,7 +131,7 @@ func TestClosedProposals(t *testing.T) {
 		p.Close(closed, nil))
 	require.Equal(t, closed, p.Submit(a, 3, nil, 0))
 	require.Equal(t, closed, p.SubmitChange(b, &raftpb.ConfChange{}, 0))
-	require.Empty(t, p.Propose(leader(t), false, false, nil))
+	require.Empty(t, p.Propose(leader(t), Route{}, nil))
 }
 
 func TestProposalsAreBounded(t *testing.T) {

@@ -121,6 +121,8 @@ type Replica struct {
 	lastScan  time.Duration
 	lastTask  time.Duration
 
+	newestProposal waitingProposal
+
 	published time.Duration // when the member last proposed its name and URLs
 	open      bool          // the cluster knows them, and clients may come
 
@@ -134,6 +136,8 @@ type PeerState struct {
 	// before it has connected.
 	Cairn bool
 	Etcd  bool
+	// Ordered is set if the member is known to keep numbered proposals in order.
+	Ordered bool
 	// Active is set while the member is connected, and ActiveSince is since when.
 	Active      bool
 	ActiveSince time.Duration
@@ -184,6 +188,7 @@ func (c *Config) node() node.Config {
 		ElectionTicks: c.ElectionTicks,
 		PreVote:       c.PreVote,
 		FirstRead:     c.FirstID,
+		Life:          c.FirstID,
 		HardState:     c.HardState,
 		ConfState:     c.View.Cluster.ConfState(),
 		Start:         c.Start,
@@ -191,6 +196,7 @@ func (c *Config) node() node.Config {
 		Applied:       c.View.Applied,
 		KeepEntries:   c.KeepEntries,
 	}
+	n.AcceptOvertaken = c.Sabotage.AcceptOvertaken
 	if c.Sabotage.ReuseReadIDs {
 		n.FirstRead = 0
 	}
@@ -210,6 +216,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 		r.append(now, &AppendJob{}) // no entries have come that the commit index could ride with
 	}
 	r.scanLeases(now)
+	r.repeatLost(now)
 	if now-r.lastScan < scanEvery {
 		return
 	}
@@ -435,8 +442,11 @@ func (r *Replica) append(now time.Duration, j *AppendJob) {
 // propose hands to raft what waits to be proposed.
 func (r *Replica) propose() {
 	lead := r.node.Status().Leader
-	etcdLeads := lead != 0 && !r.runsCairn(lead) && !r.cfg.Sabotage.RepeatBesideEtcd
-	r.answers = r.shared.Propose(r.node, etcdLeads, r.holdsV2(), r.answers[:0])
+	r.answers = r.shared.Propose(r.node, Route{
+		Etcd:     lead != 0 && !r.runsCairn(lead) && !r.cfg.Sabotage.RepeatBesideEtcd,
+		Numbered: r.peer(lead).Ordered,
+		HoldV2:   r.holdsV2(),
+	}, r.answers[:0])
 	r.deliver(r.answers)
 }
 

@@ -13,6 +13,8 @@ type Sabotage struct {
 	ReuseReadIDs bool
 	// ProposeTwice makes a member propose commands again that were proposed in the present term.
 	ProposeTwice bool
+	// AcceptOvertaken lets a leader accept a proposal after a later one of the same member.
+	AcceptOvertaken bool
 	// NoTreeSync lets keys of the v2 API live on when their time is over.
 	NoTreeSync bool
 	// RevokeTwice makes a leader ask again and again for the end of a lease.

@@ -48,6 +48,9 @@ import (
 //	disk a slow=100ms       writes of a's log take so long; slow=0s ends that
 //	cut a                   a is cut off from the others
 //	join a                  it is not any more
+//	hold a                  the next proposal of a stays on its way
+//	release a               it arrives
+//	revision a              shows the revision and the last applied log index of a
 //	fail a                  a's log fails for good
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
@@ -93,6 +96,8 @@ type actor struct {
 	writes  []write
 	slow    time.Duration // how long a write takes
 	cut     bool
+	holds   bool // its next proposal goes to held
+	held    *raftpb.Message
 	failed  bool
 	etcd    bool          // it has no use for entries of the v2 API
 	blind   bool          // it does not know which members are etcds
@@ -261,6 +266,15 @@ func (s *stage) command(cmd string, args []datadriven.CmdArg) {
 	case "cut", "join":
 		a := s.actor(arg(0))
 		a.cut, a.since = cmd == "cut", s.now
+	case "hold":
+		s.actor(arg(0)).holds = true
+	case "release":
+		m := s.actor(arg(0)).held
+		to := s.actor(s.name(cluster.ID(m.GetTo())))
+		to.inbox = append(to.inbox, m)
+	case "revision":
+		v := s.actor(arg(0)).machine.View()
+		s.say(arg(0), fmt.Sprintf("revision %d, log index %d", v.KV.Rev(), v.Applied))
 	case "fail":
 		a := s.actor(arg(0))
 		a.failed = true
@@ -320,7 +334,7 @@ func (a *actor) observePeers() {
 	for _, b := range a.s.members {
 		if _, known := a.machine.View().Cluster.Member(b.id); known && b != a {
 			all = append(all, replica.PeerState{ID: b.id, Cairn: !b.etcd, Etcd: b.etcd && !a.blind,
-				Active: !a.cut && !b.cut, ActiveSince: max(a.since, b.since)})
+				Ordered: !b.etcd, Active: !a.cut && !b.cut, ActiveSince: max(a.since, b.since)})
 		}
 	}
 	a.r.Peers(all)
@@ -347,6 +361,10 @@ func (a *actor) step() (busy bool) {
 		s.say(a.name, e.String())
 	}
 	for _, m := range out.Send {
+		if a.holds && m.GetType() == raftpb.MsgProp {
+			a.holds, a.held = false, proto.Clone(m).(*raftpb.Message)
+			continue
+		}
 		for _, b := range s.members {
 			if b.id == cluster.ID(m.GetTo()) && !a.cut && !b.cut {
 				b.inbox = append(b.inbox, proto.Clone(m).(*raftpb.Message))
@@ -397,7 +415,7 @@ func (a *actor) readAsEtcd(m *raftpb.Message) {
 func (a *actor) apply(j *replica.ApplyJob) {
 	var eff machine.Effects
 	require.NoError(a.s.t, a.machine.Apply(j.Entries, &eff))
-	answers := a.r.Shared().Claim(eff.Results, nil)
+	answers := a.r.Shared().Claim(eff.Results, a.machine.View().Applied, nil)
 	a.r.Applied(a.s.now, j, replica.Report{View: a.machine.View(), Conf: eff.Conf,
 		Leases: eff.Leases, NewTerm: eff.NewTerm})
 	a.answer(answers)

@@ -68,7 +68,7 @@ func (m *member) applyJob(j *replica.ApplyJob) error {
 			return err
 		}
 		m.publish(eff)
-		answers = m.shared.Claim(eff.Results, answers)
+		answers = m.shared.Claim(eff.Results, m.machine.View().Applied, answers)
 		e.Conf = append(e.Conf, eff.Conf...)
 		e.Leases = append(e.Leases, eff.Leases...)
 		e.NewTerm = max(e.NewTerm, eff.NewTerm)

@@ -114,7 +114,7 @@ func (m *member) observePeers(now time.Duration) {
 			continue
 		}
 		p := replica.PeerState{ID: x.ID, Cairn: !other.etcd(), Etcd: other.etcd(),
-			Active: other.up && m.s.net.connected(m, other)}
+			Ordered: !other.etcd(), Active: other.up && m.s.net.connected(m, other)}
 		if !p.Active {
 			delete(m.active, x.ID)
 		} else if _, ok := m.active[x.ID]; !ok {

@@ -61,6 +61,11 @@ func (p *hostedLink) SetPeers([]cluster.Member) {}
 // Stop tells the checks that the member has no duties any more.
 func (p *hostedLink) Stop() { p.post(func() { p.m.leadTerm, p.m.closed = 0, true }) }
 
+func (p *hostedLink) KeepsOrder(id cluster.ID) bool {
+	is, _ := p.IsCairn(id)
+	return is
+}
+
 func (p *hostedLink) IsCairn(id cluster.ID) (is, known bool) {
 	if !p.l.plan.etcd {
 		return true, true

@@ -54,6 +54,8 @@ var sabotages = []struct {
 		Sabotage{Machine: machine.Sabotage{RepeatWrites: true}}},
 	{"commands are proposed twice", nil, 0,
 		Sabotage{Replica: replica.Sabotage{ProposeTwice: true}}},
+	{"leaders accept proposals that were overtaken", three, 3,
+		Sabotage{Replica: replica.Sabotage{AcceptOvertaken: true}}},
 	{"membership changes are applied twice", changing, 9,
 		Sabotage{Replica: replica.Sabotage{ConfTwice: true}}},
 	{"membership changes do not reach raft", changing, 3,

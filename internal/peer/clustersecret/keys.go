@@ -26,8 +26,6 @@ const (
 	lookEvery = time.Second
 	// mostFile limits the size of the file.
 	mostFile = 64 << 10
-	// endWithin is how long a connection may go on whose secret was removed.
-	endWithin = time.Second
 	// greetWithin limits the wait for the proof of the other side.
 	greetWithin = 5 * time.Second
 )
@@ -155,7 +153,7 @@ func (k *Keys) look() {
 	k.log.Info("the cluster's secrets have changed", "secrets", len(set.Secrets),
 		"members-without-one", set.Open, "connections-ended", len(gone))
 	for _, c := range gone {
-		c.closeSoon()
+		_ = c.Close()
 	}
 }
 
@@ -183,17 +181,6 @@ func (c *Conn) Close() error {
 	delete(c.keys.conns, c)
 	c.keys.mu.Unlock()
 	return c.Conn.Close()
-}
-
-// closeSoon tells the other side that the connection ends, and closes it endWithin later. What the
-// other side has sent already still arrives: a proposal that is lost on the way makes a client wait
-// for its timeout.
-func (c *Conn) closeSoon() {
-	if c.CloseWrite() != nil {
-		_ = c.Close()
-		return
-	}
-	time.AfterFunc(endWithin, func() { _ = c.Close() })
 }
 
 // CloseWrite lets net/http send a response to a client that is still sending, before it closes the

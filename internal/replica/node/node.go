@@ -30,6 +30,10 @@ type Config struct {
 	// FirstRead is the first ID for reads. Every start of every member needs its own range of IDs:
 	// otherwise a late answer to an earlier process would look like an answer to this one.
 	FirstRead uint64
+	// Life differs for every start of this member.
+	Life uint64
+	// AcceptOvertaken is a defect for tests: the leader ignores the numbers of proposals.
+	AcceptOvertaken bool
 
 	// The state recovered from the log and the machine.
 	HardState *raftpb.HardState
@@ -87,6 +91,7 @@ type Node struct {
 	removedLeader  removedLeader
 	unsyncedCommit unsyncedCommit
 	confChangeGate confChangeGate
+	proposalOrder  proposalOrder
 	// confCommit is the commit index at the time when raft got the present configuration.
 	confCommit uint64
 
@@ -202,14 +207,22 @@ func (n *Node) Term() uint64 { return n.raw.BasicStatus().GetTerm() }
 // A proposal belongs to the term in which it was made: only the leader of that term accepts it.
 // After the first entry of a later term has been applied, a proposal that has had no effect will
 // never have one. The caller may then propose it again.
-func (n *Node) Propose(cmds [][]byte) error {
+func (n *Node) Propose(cmds [][]byte) error { return n.ProposeNumbered(cmds, 0) }
+
+// ProposeNumbered is Propose with a number, which must be higher than all earlier ones; 0 stands
+// for none. The leader drops the proposal if it has accepted one with a higher number.
+func (n *Node) ProposeNumbered(cmds [][]byte, number uint64) error {
 	entries := make([]*raftpb.Entry, len(cmds))
 	arena := make([]raftpb.Entry, len(cmds))
 	for i, c := range cmds {
 		entries[i] = &arena[i]
 		entries[i].Data = c
 	}
-	return n.propose(entries)
+	m := n.proposal(entries)
+	if number != 0 {
+		m.Index, m.Commit = new(number), new(n.cfg.Life)
+	}
+	return n.raw.Step(m)
 }
 
 // ChangeMembers proposes a membership change. Like Propose, it may return raft.ErrProposalDropped.
@@ -221,14 +234,14 @@ func (n *Node) ChangeMembers(cc *raftpb.ConfChange) error {
 	if !n.canChangeMembers() {
 		return raft.ErrProposalDropped
 	}
-	return n.noteChange(n.propose([]*raftpb.Entry{{Type: raftpb.EntryConfChange.Enum(),
-		Data: data}}))
+	entry := &raftpb.Entry{Type: raftpb.EntryConfChange.Enum(), Data: data}
+	return n.noteChange(n.raw.Step(n.proposal([]*raftpb.Entry{entry})))
 }
 
-// propose stores the term in LogTerm, a field that raft does not use for proposals.
-func (n *Node) propose(entries []*raftpb.Entry) error {
-	return n.raw.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(uint64(n.cfg.ID)),
-		LogTerm: new(n.Term()), Entries: entries})
+// proposal stores the term in LogTerm, a field that raft does not use for proposals.
+func (n *Node) proposal(entries []*raftpb.Entry) *raftpb.Message {
+	return &raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(uint64(n.cfg.ID)),
+		LogTerm: new(n.Term()), Entries: entries}
 }
 
 // Receive handles a message from a peer. It returns raft.ErrProposalDropped for a proposal that
@@ -239,17 +252,7 @@ func (n *Node) Receive(m *raftpb.Message) error {
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
 		n.quorumContact.lastHeard[m.GetFrom()] = n.now
 	case raftpb.MsgProp:
-		// Proposals from etcd members carry no term.
-		if s := n.raw.BasicStatus(); m.GetLogTerm() != 0 && (m.GetLogTerm() != s.GetTerm() ||
-			s.RaftState != raft.StateLeader) {
-			return nil
-		}
-		if changesMembers(m) {
-			if !n.canChangeMembers() {
-				return raft.ErrProposalDropped
-			}
-			return n.noteChange(n.raw.Step(m))
-		}
+		return n.receiveProposal(m)
 	case raftpb.MsgTimeoutNow:
 		if n.stalled && !n.sole() {
 			return nil // this member could not do a leader's work
@@ -279,6 +282,28 @@ func (n *Node) Receive(m *raftpb.Message) error {
 		}
 	}
 	return n.raw.Step(m)
+}
+
+func (n *Node) receiveProposal(m *raftpb.Message) error {
+	// Proposals from etcd members carry no term.
+	if s := n.raw.BasicStatus(); m.GetLogTerm() != 0 && (m.GetLogTerm() != s.GetTerm() ||
+		s.RaftState != raft.StateLeader) {
+		return nil
+	}
+	if changesMembers(m) {
+		if !n.canChangeMembers() {
+			return raft.ErrProposalDropped
+		}
+		return n.noteChange(n.raw.Step(m))
+	}
+	if n.proposalOrder.overtaken(m) && !n.cfg.AcceptOvertaken {
+		return nil // the peer proposes the commands again
+	}
+	if err := n.raw.Step(m); err != nil {
+		return err
+	}
+	n.proposalOrder.accepted(m)
+	return nil
 }
 
 // ExpectsSnapshot reports whether a received snapshot of the given index may still have to be

@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,8 +21,8 @@ func newSecret(t *testing.T) string {
 }
 
 // TestSecretIsExchanged: a cluster without a secret gets one, then a second one, and then removes
-// the first one, while a client writes. No write fails. After that, members reject the first
-// secret.
+// the first one, while clients write on every member. No write fails, and each takes effect once.
+// After that, members reject the first secret.
 func TestSecretIsExchanged(t *testing.T) {
 	t.Parallel()
 	first, second := newSecret(t), newSecret(t)
@@ -54,28 +52,14 @@ func TestSecretIsExchanged(t *testing.T) {
 		m.Start()
 	}
 	c := g.Connect()
-	ctx, stop := context.WithCancel(context.Background())
-	failed, puts := make(chan error, 1), atomic.Int64{}
-	go func() {
-		var err error
-		for ctx.Err() == nil && err == nil {
-			_, err = c.Put(within(t, patience), "k", "v")
-			puts.Add(1)
-		}
-		failed <- err
-	}()
+	finish := writeEverywhere(g)
 	for round, lines := range [][]string{{first}, {first, second}, {second}} {
 		for _, m := range g.Members {
 			write(m, lines...)
 			read(m, round+1)
 		}
 	}
-	before := puts.Load()
-	require.Eventually(t, func() bool {
-		return puts.Load() > before+20 || len(failed) > 0
-	}, patience, 10*time.Millisecond)
-	stop()
-	require.NoError(t, <-failed)
+	finish()
 	g.Agree()
 
 	// A member that joins without the secret gets a clear error.

@@ -1,0 +1,80 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// emptyAfterTicks is how long a follower waits for its last proposal before it proposes an empty
+// command.
+const emptyAfterTicks = 3
+
+// emptyCommand marks the ticket of a command that changes nothing. When it is applied, the follower
+// knows that its earlier proposals are lost if they still wait.
+type emptyCommand struct{}
+
+// numbering is what a follower knows about the proposals that it has sent to leaders. A leader
+// accepts them only in the order of their numbers: see docs/decisions/0024.
+type numbering struct {
+	last    uint64          // the number of the last proposal
+	applied appliedProposal // the last proposal that has had its effect
+}
+
+// appliedProposal is a numbered proposal that has had its effect.
+type appliedProposal struct {
+	term   uint64
+	number uint64
+	index  uint64 // the last log index of its apply job
+}
+
+// waitingProposal is the last numbered proposal that has had no effect yet.
+type waitingProposal struct {
+	number uint64
+	since  time.Duration // when a tick first saw it
+}
+
+// repeatLost proposes again what was lost on the way to the leader.
+func (r *Replica) repeatLost(now time.Duration) {
+	number := r.shared.repeatOvertaken(r.view.Applied, r.node.Term())
+	if number == 0 || number != r.newestProposal.number {
+		r.newestProposal = waitingProposal{number, now}
+		return
+	}
+	if now-r.newestProposal.since >= emptyAfterTicks*r.cfg.Tick {
+		r.newestProposal.since = now
+		t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, own: emptyCommand{}}
+		r.proposeBody(t, 0, wire.KindRange, nil)
+	}
+}
+
+// repeatOvertaken queues commands again that were proposed before one that has had its effect. They
+// will never have one. It returns the highest number that still waits in the given term, without
+// empty commands; 0 if there is none.
+//
+// applied is the last log index that the loop knows as applied. Claim can be ahead of it, and a new
+// database in between may hold the effects of the commands. Lose ends their wait first.
+func (p *Proposals) repeatOvertaken(applied, term uint64) (newest uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.numbers.last == 0 {
+		return 0
+	}
+	last := p.numbers.applied
+	for _, t := range p.waiting(func(t *Ticket) bool {
+		return t.number != 0 && t.number < last.number && t.term == last.term &&
+			last.index <= applied
+	}) {
+		if t.own == (emptyCommand{}) {
+			p.forget(t)
+		} else {
+			p.again(t)
+		}
+	}
+	for _, t := range p.tickets {
+		if t.term == term && t.own != (emptyCommand{}) {
+			newest = max(newest, t.number)
+		}
+	}
+	return newest
+}
