@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -19,6 +20,8 @@ const (
 	// pipelineQueue limits the messages that wait for the pipeline of one peer. Further messages
 	// are dropped, and raft is told.
 	pipelineQueue = 64
+	// Proposals are dropped earlier, so that raft's other messages find room.
+	pipelineProposals = pipelineQueue / 2
 	// pipelineWorkers limits the requests that send to one peer at the same time.
 	pipelineWorkers = 4
 	// The timeout of a request assumes that at least slowestRate bytes are sent in a second.
@@ -27,17 +30,22 @@ const (
 
 // pipeline sends messages for which there is no stream, each one in a request of its own. It starts
 // workers when messages arrive. They end when no message is left.
+//
+// Proposals go one at a time. The leader drops a proposal that a later one has overtaken, so a
+// large one would lose against small ones again and again.
 type pipeline struct {
 	p       *peer
 	mu      sync.Mutex
 	queue   []*raftpb.Message
 	workers int
 	stopped bool
+	// proposing is set while a worker sends a proposal.
+	proposing bool
 }
 
 func (s *pipeline) push(m *raftpb.Message) {
 	s.mu.Lock()
-	full := len(s.queue) >= pipelineQueue
+	full := len(s.queue) >= pipelineQueue || isProposal(m) && len(s.queue) >= pipelineProposals
 	start := false
 	if !s.stopped && !full {
 		s.queue = append(s.queue, m)
@@ -60,22 +68,30 @@ func (s *pipeline) stop() {
 	s.mu.Unlock()
 }
 
-func (s *pipeline) next() *raftpb.Message {
+func isProposal(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgProp }
+
+// next returns the next message for a worker, or nil if the worker has to end. sent is the worker's
+// previous message, nil at its start.
+func (s *pipeline) next(sent *raftpb.Message) *raftpb.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.queue) == 0 {
+	s.proposing = s.proposing && !isProposal(sent)
+	i := slices.IndexFunc(s.queue, func(m *raftpb.Message) bool {
+		return !s.proposing || !isProposal(m)
+	})
+	if i < 0 {
 		s.workers--
 		return nil
 	}
-	m := s.queue[0]
-	s.queue[0] = nil
-	s.queue = s.queue[1:]
+	m := s.queue[i]
+	s.queue = slices.Delete(s.queue, i, i+1)
+	s.proposing = s.proposing || isProposal(m)
 	return m
 }
 
 func (s *pipeline) work() {
 	p := s.p
-	for m := s.next(); m != nil; m = s.next() {
+	for m := s.next(nil); m != nil; m = s.next(m) {
 		began := time.Now()
 		n, err := s.post(m)
 		if isAppend(m) {

@@ -27,6 +27,8 @@ const (
 	// and those of its peers each.
 	MaxQueue      = 100_000
 	MaxQueueBytes = 256 << 20
+	// A follower begins a new message to the leader when one has proposalBytes of commands.
+	proposalBytes = 4 << 20
 )
 
 // ErrTermOver is the error for a command that belongs to a term in which this member leads no more.
@@ -96,8 +98,9 @@ type Proposals struct {
 	// them.
 	kept      []*raftpb.Message
 	keptBytes int
+	keptFrom  []uint64 // the members with a numbered proposal in kept
 
-	stats Stats // of Receive and NewTerm
+	stats Stats
 }
 
 // Stats counts what has happened to proposals.
@@ -162,15 +165,22 @@ func (p *Proposals) Receive(n *node.Node, m *raftpb.Message) error {
 	if m.GetType() == raftpb.MsgProp && !understood(m) {
 		return nil
 	}
-	err := n.Receive(m)
-	if !errors.Is(err, raft.ErrProposalDropped) {
-		return err
+	// A numbered proposal does not overtake kept ones of its sender: they would be lost.
+	numbered := node.Numbered(m)
+	behind := numbered && slices.Contains(p.keptFrom, m.GetFrom())
+	if !behind {
+		if err := n.Receive(m); !errors.Is(err, raft.ErrProposalDropped) {
+			return err
+		}
 	}
 	for _, e := range m.GetEntries() {
 		p.keptBytes += len(e.GetData())
 	}
 	if p.keptBytes <= MaxQueueBytes && len(p.kept) < MaxQueue {
 		p.kept = append(p.kept, m)
+		if numbered && !behind {
+			p.keptFrom = append(p.keptFrom, m.GetFrom())
+		}
 		p.mu.Lock()
 		p.stats.Kept++
 		p.mu.Unlock()
@@ -204,37 +214,40 @@ type Route struct {
 // which is over. The goroutine that owns the node calls it.
 func (p *Proposals) Propose(n *node.Node, via Route, to []Answer) []Answer {
 	if kept := p.kept; len(kept) > 0 {
-		p.kept, p.keptBytes = nil, 0
+		p.kept, p.keptBytes, p.keptFrom = nil, 0, nil
 		for _, m := range kept {
 			_ = p.Receive(n, m)
 		}
 	}
 	s := n.Status()
-	batch, number, to := p.take(s, via, to)
-	if len(batch) > 0 {
-		commands := make([][]byte, len(batch))
-		for i, x := range batch {
+	batch, to := p.take(s, via, to)
+	for len(batch) > 0 {
+		size := len(batch)
+		if !s.IsLeader {
+			size = oneMessage(batch)
+		}
+		commands := make([][]byte, size)
+		for i, x := range batch[:size] {
 			commands[i] = x.command
+		}
+		var number uint64
+		if via.Numbered {
+			number = p.number(batch[:size])
 		}
 		if n.ProposeNumbered(commands, number) != nil {
 			p.putBack(batch)
+			break
 		}
+		batch = batch[size:]
 	}
 	return p.proposeChanges(n, s, via.Etcd, to)
 }
 
-// take moves the commands out of the queue that may be proposed now. It also returns the number
-// of their proposal.
-func (p *Proposals) take(
-	s node.Status, via Route, to []Answer,
-) (batch []queued, number uint64, _ []Answer) {
+// take moves the commands out of the queue that may be proposed now.
+func (p *Proposals) take(s node.Status, via Route, to []Answer) ([]queued, []Answer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if via.Numbered && len(p.queue) > 0 {
-		p.numbers.last++
-		number = p.numbers.last
-	}
-	batch = p.queue[:0]
+	batch := p.queue[:0]
 	var held []queued
 	heldBytes := 0
 	for _, x := range p.queue {
@@ -254,13 +267,25 @@ func (p *Proposals) take(
 			}
 			continue
 		case t != nil:
-			t.term, t.number, t.once = s.Term, number, via.Etcd
+			t.term, t.once = s.Term, via.Etcd
 		}
 		batch = append(batch, x)
 	}
 	clear(p.queue[len(batch):])
 	p.queue, p.bytes = held, heldBytes
-	return batch, number, to
+	return batch, to
+}
+
+// oneMessage returns how many of the commands go into the next message to the leader.
+func oneMessage(batch []queued) int {
+	bytes := 0
+	for i, x := range batch {
+		if bytes >= proposalBytes {
+			return i
+		}
+		bytes += len(x.command)
+	}
+	return len(batch)
 }
 
 // stale reports whether something that belongs to a term must not be proposed any more.
@@ -407,7 +432,7 @@ func (p *Proposals) Close(err error, to []Answer) []Answer {
 	return p.end(err, to, func(*Ticket) bool { return true })
 }
 
-// Waiting is the number of callers that wait.
+// Waiting is the number of tickets that wait, also those of the replica itself.
 func (p *Proposals) Waiting() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

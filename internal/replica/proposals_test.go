@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -119,6 +120,45 @@ func TestOvertakenProposalWaitsForTheLoop(t *testing.T) {
 		}
 		require.Zero(t, p.repeatOvertaken(20, n.Term()))
 		require.Equal(t, replaced, len(p.queue) == 0)
+	}
+}
+
+// A leader keeps a proposal for which it has no room. A later, smaller one does not overtake it.
+func TestKeptProposalsStayInOrder(t *testing.T) {
+	n, p := leader(t), NewProposals()
+	require.NoError(t, n.Propose([][]byte{make([]byte, 255<<20)}))
+	var want []string
+	for i, size := range []int{2 << 20, 1} {
+		c := wire.AppendCommand(nil, &wire.Command{Kind: wire.KindPut, Body: make([]byte, size)})
+		want = append(want, string(c))
+		require.NoError(t, p.Receive(n, &raftpb.Message{Type: raftpb.MsgProp.Enum(),
+			From: new(uint64(2)), Index: new(uint64(i + 1)), Entries: []*raftpb.Entry{{Data: c}}}))
+	}
+	require.Len(t, drain(t, n), 1)
+	require.Empty(t, p.Propose(n, Route{}, nil))
+	require.True(t, slices.Equal(want, drain(t, n)))
+}
+
+func TestFollowerCutsLargeProposals(t *testing.T) {
+	n, err := node.New(node.Config{ID: 1, Tick: 100 * time.Millisecond, ElectionTicks: 10,
+		ConfState: &raftpb.ConfState{Voters: []uint64{1, 2}}})
+	require.NoError(t, err)
+	require.NoError(t, n.Receive(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(),
+		From: new(uint64(2)), Term: new(uint64(1))}))
+	p, tickets := NewProposals(), make([]Ticket, 5)
+	for i := range tickets {
+		require.NoError(t, p.Submit(&tickets[i], uint64(i), make([]byte, proposalBytes/2), 0))
+	}
+	require.Empty(t, p.Propose(n, Route{Numbered: true}, nil))
+	var out node.Output
+	n.Drain(&out)
+	var sent []uint64 // the number of each command's proposal
+	for _, m := range out.Send {
+		sent = append(sent, slices.Repeat([]uint64{m.GetIndex()}, len(m.Entries))...)
+	}
+	require.Equal(t, []uint64{1, 1, 2, 2, 3}, sent)
+	for i := range tickets {
+		require.Equal(t, sent[i], tickets[i].number)
 	}
 }
 

@@ -121,7 +121,7 @@ type Replica struct {
 	lastScan  time.Duration
 	lastTask  time.Duration
 
-	newestProposal waitingProposal
+	newestProposal newestProposal
 
 	published time.Duration // when the member last proposed its name and URLs
 	open      bool          // the cluster knows them, and clients may come

@@ -8,6 +8,7 @@ import (
 
 // maxSenders limits the processes whose proposals a leader keeps in order. Each start of a member
 // is a new one. Beyond the limit, the leader forgets the one that has been silent the longest.
+// A message of that process could take effect twice if it were still on its way.
 const maxSenders = 256
 
 // sender is one process of a member that has sent numbered proposals.
@@ -23,6 +24,9 @@ type proposalOrder struct {
 	senders []sender // the one with the latest accepted proposal is first
 }
 
+// Numbered reports whether a message is a proposal with a number.
+func Numbered(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgProp && m.GetIndex() != 0 }
+
 func (o *proposalOrder) find(m *raftpb.Message) int {
 	return slices.IndexFunc(o.senders, func(s sender) bool {
 		return s.member == m.GetFrom() && s.life == m.GetCommit()
@@ -31,7 +35,7 @@ func (o *proposalOrder) find(m *raftpb.Message) int {
 
 // overtaken reports whether a later proposal of the same sender was accepted already.
 func (o *proposalOrder) overtaken(m *raftpb.Message) bool {
-	if m.GetIndex() == 0 {
+	if !Numbered(m) {
 		return false
 	}
 	i := o.find(m)
@@ -40,7 +44,7 @@ func (o *proposalOrder) overtaken(m *raftpb.Message) bool {
 
 // accepted notes that a proposal is in the log.
 func (o *proposalOrder) accepted(m *raftpb.Message) {
-	if m.GetIndex() == 0 {
+	if !Numbered(m) {
 		return
 	}
 	if i := o.find(m); i >= 0 {

@@ -10,7 +10,8 @@ import (
 func TestProposalOrder(t *testing.T) {
 	var o proposalOrder
 	accepts := func(member, life, number uint64) bool {
-		m := &raftpb.Message{From: &member, Commit: &life, Index: &number}
+		m := &raftpb.Message{Type: raftpb.MsgProp.Enum(), From: &member, Commit: &life,
+			Index: &number}
 		if o.overtaken(m) {
 			return false
 		}
