@@ -21,6 +21,13 @@ func (s *subject) load(ctx context.Context, prefix string, n int) error {
 
 // loadSized is load with values of any size.
 func (s *subject) loadSized(ctx context.Context, prefix string, n, size int) error {
+	return s.loadLeased(ctx, prefix, n, size, func(int) int64 { return 0 })
+}
+
+// loadLeased is loadSized with leases. lease returns the one of the i-th put, or 0.
+func (s *subject) loadLeased(
+	ctx context.Context, prefix string, n, size int, lease func(i int) int64,
+) error {
 	cs, err := s.dial(ctx, 4)
 	if err != nil {
 		return err
@@ -42,7 +49,11 @@ func (s *subject) loadSized(ctx context.Context, prefix string, n, size int) err
 			for i := from; i < min(n, from+s.plan.Batch); i++ {
 				keys = append(keys, key(prefix, i*step%n))
 			}
-			if _, err := kv.Txn(ctx, txnOf(keys, size, random, r)); err != nil {
+			t := txnOf(keys, size, random, r)
+			for i, op := range t.Success {
+				op.GetRequestPut().Lease = lease(from + i)
+			}
+			if _, err := kv.Txn(ctx, t); err != nil {
 				return err
 			}
 		}

@@ -61,16 +61,46 @@ func scenes(p *Plan) []*scene {
 		v2Scene(p),
 		kubernetesScene(p),
 		large(p),
-		{prepare: loadLarge, copies: true, rows: []row{{
-			work:    fmt.Sprintf("clean up: delete %d watched keys, and compact", p.Keys),
-			measure: disturbed(cleanUp),
-			targets: targets{never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}}}},
+		deletion(fmt.Sprintf("clean up: delete %d watched keys, and compact", p.Keys),
+			loadLarge, cleanUp),
+		deletion(fmt.Sprintf("leased: delete %d keys, %d for each lease", p.Keys, keysPerLease),
+			loadWithLeases(keysPerLease), deleteAll),
+		deletion(fmt.Sprintf("leased: revoke a lease with %d keys", p.Keys),
+			loadWithLeases(p.Keys), revokeFirst),
 	}, busyScenes(p)...)
 }
 
 // loadLarge puts each key of the large store.
 func loadLarge(ctx context.Context, s *subject) error {
 	return s.loadSized(ctx, loadPrefix, s.plan.Keys, s.plan.ValueSize)
+}
+
+// keysPerLease is the number of objects that share a lease in Kubernetes, at most.
+const keysPerLease = 1000
+
+// loadWithLeases is loadLarge with a new lease for each n puts. Their IDs count from 1.
+func loadWithLeases(n int) func(context.Context, *subject) error {
+	return func(ctx context.Context, s *subject) error {
+		cs, err := s.dial(ctx, 1)
+		if err != nil {
+			return err
+		}
+		defer cs.close()
+		lease := func(i int) int64 { return int64(1 + i/n) }
+		for i := 0; i < s.plan.Keys; i += n {
+			q := &pb.LeaseGrantRequest{ID: lease(i), TTL: 36_000}
+			if _, err := pb.NewLeaseClient(cs[0]).LeaseGrant(ctx, q); err != nil {
+				return err
+			}
+		}
+		return s.loadLeased(ctx, loadPrefix, s.plan.Keys, s.plan.ValueSize, lease)
+	}
+}
+
+// deletion is a scene with one row, whose work deletes the keys that load has put.
+func deletion(name string, load func(context.Context, *subject) error, work operation) *scene {
+	return &scene{prepare: load, copies: true, rows: []row{{work: name, measure: disturbed(work),
+		targets: targets{never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}}}}
 }
 
 // large has the rows for the large store: reads, restarts, and work after every key was

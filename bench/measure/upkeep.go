@@ -18,10 +18,12 @@ import (
 	"github.com/cairn-kv/cairn/bench/report"
 )
 
+// operation is large work for a server. It may add figures to into.
+type operation func(ctx context.Context, s *subject, c *grpc.ClientConn, into report.Sample) error
+
 // disturbed measures the time of a large operation, and how long other requests take in the
 // meantime.
-func disturbed(work func(ctx context.Context, s *subject, c *grpc.ClientConn,
-	into report.Sample) error) measurement {
+func disturbed(work operation) measurement {
 	return func(ctx context.Context, s *subject) (sample report.Sample, err error) {
 		s.settle()
 		cs, err := s.dial(ctx, 1)
@@ -106,6 +108,16 @@ func deleteAll(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.Sam
 		err = fmt.Errorf("%d of %d keys deleted", r.Deleted, s.plan.Keys)
 	}
 	return err
+}
+
+// revokeFirst ends the lease 1, which has all keys.
+func revokeFirst(ctx context.Context, _ *subject, c *grpc.ClientConn, _ report.Sample) error {
+	_, err := pb.NewLeaseClient(c).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: 1})
+	if err != nil && status.Code(err) != codes.Unavailable { // after a timeout, it continues
+		return err
+	}
+	from, to := under(loadPrefix)
+	return goneAfter(ctx, c, from, to, err)
 }
 
 // cleanUp deletes all keys while four clients watch them, and compacts at once. It ends when the

@@ -95,7 +95,7 @@ func TestSharedHistory(t *testing.T) {
 	for n := range 2 * revs {
 		key := fmt.Sprint(n%3, "/", rng.IntN(10), "/", rng.IntN(600))
 		if n%10 == 0 {
-			store.Delete(b, wire.One(key), nil)
+			store.Delete(b, wire.One(key))
 		} else {
 			store.Put(b, []byte(key), fmt.Append(nil, n), 0)
 		}

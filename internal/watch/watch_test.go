@@ -73,7 +73,7 @@ func (k *keyspace) put(key, value string) {
 }
 
 func (k *keyspace) delete(r wire.Range) {
-	k.tx(func(b engine.Batch) { k.store.Delete(b, r, nil) })
+	k.tx(func(b engine.Batch) { k.store.Delete(b, r) })
 }
 
 // client receives the responses of a stream.

@@ -190,7 +190,7 @@ func TestPermissions(t *testing.T) {
 		w := append(strings.Fields(c.need), "")
 		arg := func(s string) []byte { return []byte(strings.ReplaceAll(s, "0", "\x00")) }
 		id := Identity{strings.TrimPrefix(c.who, "-"), now}
-		n := Need{wire.ParseRange(arg(w[1]), arg(w[2])), w[0] == "w"}
+		n := Need{Range: wire.ParseRange(arg(w[1]), arg(w[2])), Write: w[0] == "w"}
 		require.ErrorIs(t, r.View().Allow(id, n), c.want, "%s %s", c.who, c.need)
 	}
 	a := wire.One("a")
@@ -300,4 +300,23 @@ func TestRanges(t *testing.T) {
 	require.Equal(t, []wire.Range{{}}, all)
 	_, err = v.Ranges(Identity{}, false)
 	require.Equal(t, wire.ErrUserEmpty, err)
+}
+
+// A lease may have a million keys. A put of an administrator does not visit them.
+func TestNeedForManyKeys(t *testing.T) {
+	r := newRig(t)
+	for _, line := range []string{"user root", "grant root root", "user ann", "role r",
+		"grant ann r", "allow r w a c", "enable"} {
+		require.NoError(t, r.run(line))
+	}
+	v := r.View()
+	ann := Identity{User: "ann", Revision: v.Revision}
+	need := func(write bool, keys ...string) Need {
+		return Need{Keys: slices.Values(keys), Write: write}
+	}
+	require.NoError(t, v.Allow(ann, need(true, "a", "b")))
+	require.Equal(t, wire.ErrPermissionDenied, v.Allow(ann, need(true, "a", "c")))
+	require.Equal(t, wire.ErrPermissionDenied, v.Allow(ann, need(false, "a")))
+	require.NoError(t, v.Allow(Identity{User: Root, Revision: v.Revision},
+		Need{Keys: func(func(string) bool) { t.Error("the keys are visited") }}))
 }

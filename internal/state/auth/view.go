@@ -2,6 +2,7 @@ package auth
 
 import (
 	"go.etcd.io/etcd/api/v3/authpb"
+	"iter"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -130,6 +131,8 @@ func (v *View) Writer(id Identity) error {
 type Need struct {
 	Range wire.Range
 	Write bool
+	// Keys replaces Range, unless it is nil. Allow does not visit them for the role root.
+	Keys iter.Seq[string]
 }
 
 // Read and Write return the need to read or write a range.
@@ -229,6 +232,9 @@ func (v *View) GrantOf(id Identity, n Need) (role string, p Permission, ok bool)
 // covered reports whether the roles together allow every key of a range. For an empty range, the
 // first key counts.
 func covered(held []*Role, n Need) bool {
+	if n.Keys != nil {
+		return allCovered(held, n.Keys, n.Write)
+	}
 	r := n.Range
 	if r.Empty() {
 		r = wire.One(r.Lo)
@@ -261,3 +267,13 @@ func covered(held []*Role, n Need) bool {
 
 // Everything is the permission that clients see for the role root.
 var Everything = Permission{Type: authpb.READWRITE, Key: []byte{}, End: []byte{0}}
+
+// allCovered is covered for single keys.
+func allCovered(held []*Role, keys iter.Seq[string], write bool) bool {
+	for k := range keys {
+		if !covered(held, Need{Range: wire.One(k), Write: write}) {
+			return false
+		}
+	}
+	return true
+}

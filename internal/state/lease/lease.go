@@ -9,6 +9,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -45,6 +47,7 @@ type Table struct {
 type View struct {
 	leases *btree.BTreeG[Lease]
 	keys   *btree.BTreeG[attachment]
+	exists func(key string) bool // see Existing; nil if all attached keys exist
 }
 
 func newTable() *Table {
@@ -97,16 +100,11 @@ func (t *Table) Put(b engine.Batch, l Lease) {
 	b.Set(engine.Lease, k, v)
 }
 
-// Delete removes a lease. It detaches its keys, and returns them in ascending order.
-func (t *Table) Delete(b engine.Batch, id int64) []string {
-	keys := View{keys: t.keys}.Keys(id) // after a real view, each change would copy nodes
-	for _, k := range keys {
-		t.Detach(id, k)
-	}
+// Delete removes a lease. Its keys are detached when they are deleted.
+func (t *Table) Delete(b engine.Batch, id int64) {
 	t.changed = true
 	t.leases.Delete(Lease{ID: id})
 	b.Delete(engine.Lease, key(id))
-	return keys
 }
 
 // Attach attaches a key to a lease.
@@ -127,10 +125,21 @@ func (t *Table) Detach(id int64, key string) {
 // View returns the present table.
 func (t *Table) View() View {
 	if t.changed {
-		t.view = View{t.leases.Copy(), t.keys.Copy()}
+		t.view = View{leases: t.leases.Copy(), keys: t.keys.Copy()}
 		t.changed = false
 	}
 	return t.view
+}
+
+// Peek returns a view that is valid until the next change. After a real view, each change has to
+// copy nodes.
+func (t *Table) Peek() View { return View{leases: t.leases, keys: t.keys} }
+
+// Existing returns the view without the keys that do not exist. The keys of a large deletion stay
+// attached for a while, and for a different time on each member.
+func (v View) Existing(exists func(key string) bool) View {
+	v.exists = exists
+	return v
 }
 
 // Get returns a lease.
@@ -143,16 +152,15 @@ func (v View) Len() int { return v.leases.Len() }
 func (v View) Each(fn func(Lease) bool) { v.leases.Scan(fn) }
 
 // Keys returns the keys attached to a lease, in ascending order.
-func (v View) Keys(id int64) []string {
-	var keys []string
-	v.keys.Ascend(attachment{lease: id}, func(a attachment) bool {
-		if a.lease != id {
-			return false
-		}
-		keys = append(keys, a.key)
-		return true
-	})
-	return keys
+func (v View) Keys(id int64) []string { return slices.Collect(v.AllKeys(id)) }
+
+// AllKeys is Keys without the list.
+func (v View) AllKeys(id int64) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		v.keys.Ascend(attachment{lease: id}, func(a attachment) bool {
+			return a.lease == id && (v.exists != nil && !v.exists(a.key) || yield(a.key))
+		})
+	}
 }
 
 func key(id int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(id)) }

@@ -24,8 +24,9 @@ func TestTable(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, old.Keys(1))
 	require.Empty(t, old.Keys(99))
 	tab.Detach(1, "b")
-	tab.Delete(b, 2)  // with a key
-	tab.Delete(b, -5) // without one
+	tab.Detach(2, "c")
+	tab.Delete(b, 2)
+	tab.Delete(b, -5)
 	v := tab.View()
 	require.Equal(t, []string{"a"}, v.Keys(1))
 	require.Empty(t, v.Keys(2))
@@ -36,6 +37,7 @@ func TestTable(t *testing.T) {
 	require.Equal(t, 1, v.Len())
 	require.Equal(t, 3, old.Len(), "a view never changes")
 	require.Equal(t, []string{"a", "b"}, old.Keys(1))
+	require.Equal(t, []string{"b"}, old.Existing(func(k string) bool { return k != "a" }).Keys(1))
 	require.NoError(t, eng.Commit(b))
 
 	again, err := Open(eng)

@@ -77,8 +77,9 @@ func TxnNeeds(out []auth.Need, t *wire.TxnRequest, leases lease.View) []auth.Nee
 
 // LeaseNeeds adds the permission to read or write each key of a lease to out.
 func LeaseNeeds(out []auth.Need, leases lease.View, id int64, write bool) []auth.Need {
-	for _, k := range leases.Keys(id) {
-		out = append(out, auth.Need{Range: wire.One(k), Write: write})
+	keys := leases.AllKeys(id)
+	for range keys { // a lease without keys needs nothing
+		return append(out, auth.Need{Keys: keys, Write: write})
 	}
 	return out
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/lease"
-	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -37,7 +36,7 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 		}
 		if m.auth.Enabled() {
 			if r.Err = m.auth.View().Allow(identity(c),
-				PutNeeds(nil, &p, m.leases.View())...); r.Err != nil {
+				PutNeeds(nil, &p, m.peekLeases())...); r.Err != nil {
 				return nil
 			}
 		}
@@ -71,7 +70,7 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 		}
 		if m.auth.Enabled() {
 			if r.Err = m.auth.View().Allow(identity(c),
-				TxnNeeds(nil, t, m.leases.View())...); r.Err != nil {
+				TxnNeeds(nil, t, m.peekLeases())...); r.Err != nil {
 				return nil
 			}
 		}
@@ -102,7 +101,7 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 			return nil
 		}
 		if m.auth.Enabled() {
-			if r.Err = m.auth.View().Allow(identity(c), LeaseNeeds(nil, m.leases.View(), q.ID,
+			if r.Err = m.auth.View().Allow(identity(c), LeaseNeeds(nil, m.peekLeases(), q.ID,
 				true)...); r.Err != nil {
 				return nil
 			}
@@ -194,8 +193,8 @@ func (m *Machine) checkPut(p *wire.PutRequest) error {
 	return nil
 }
 
-// put writes the record and attaches the key to its lease. checkPut must have accepted the put.
-// It returns the previous record if the put asks for it. An error means that the engine has failed.
+// put writes the record. checkPut must have accepted the put. It returns the previous record if the
+// put asks for it. An error means that the engine has failed.
 func (m *Machine) put(p *wire.PutRequest) (prevKV wire.KV, err error) {
 	if p.PrevKV {
 		res, err := m.read(&wire.RangeRequest{Key: p.Key})
@@ -217,16 +216,7 @@ func (m *Machine) put(p *wire.PutRequest) (prevKV wire.KV, err error) {
 	if p.IgnoreLease {
 		id = m.kv.Get(p.Key).LeaseID()
 	}
-	prev := m.kv.Put(m.batch, p.Key, value, id)
-	old := prev.LeaseID()
-	if old != id {
-		if old != 0 {
-			m.leases.Detach(old, prev.Key())
-		}
-		if id != 0 {
-			m.leases.Attach(id, string(p.Key))
-		}
-	}
+	m.kv.Put(m.batch, p.Key, value, id)
 	return prevKV, nil
 }
 
@@ -238,10 +228,7 @@ func (m *Machine) deleteRange(d *wire.DeleteRequest) (deleted int64, prevs []wir
 		}
 		prevs = res.KVs
 	}
-	deleted = m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End), func(prev mvcc.Entry) {
-		m.leases.Detach(prev.LeaseID(), prev.Key())
-	})
-	return deleted, prevs, nil
+	return m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End)), prevs, nil
 }
 
 func (m *Machine) leaseGrant(q *pb.LeaseGrantRequest, eff *Effects) (lease.Lease, error) {
@@ -266,9 +253,8 @@ func (m *Machine) leaseRevoke(id int64, eff *Effects) error {
 	if !ok {
 		return wire.ErrLeaseNotFound
 	}
-	for _, k := range m.leases.Delete(m.batch, id) {
-		m.kv.Delete(m.batch, wire.One(k), nil)
-	}
+	m.kv.DeleteKeys(m.batch, m.peekLeases().AllKeys(id))
+	m.leases.Delete(m.batch, id)
 	eff.Leases = append(eff.Leases, LeaseEvent{l, LeaseRevoked})
 	return nil
 }

@@ -112,7 +112,7 @@ func Open(cfg Config, eng engine.Engine) (*Machine, error) {
 	if m.leases, err = lease.Open(eng); err != nil {
 		return nil, err
 	}
-	if m.kv, err = cfg.Keyspace.Open(eng, m.leases.Attach); err != nil {
+	if m.kv, err = cfg.Keyspace.Open(eng, m.leases); err != nil {
 		return nil, err
 	}
 	if m.alarms, err = openAlarms(eng); err != nil {
@@ -178,13 +178,25 @@ func (m *Machine) Engine() engine.Engine { return m.eng }
 
 func (m *Machine) publish() {
 	m.warmed = 0
-	m.view.Store(&View{KV: m.kv.View(), Leases: m.leases.View(), Alarms: m.alarms.list(),
+	kv := m.kv.View()
+	m.view.Store(&View{KV: kv, Leases: m.existing(m.leases.View(), kv), Alarms: m.alarms.list(),
 		Cluster: m.config.View(),
 		Tree:    m.tree.View(), Auth: m.auth.View(), Limits: m.limits.View(),
 		TreeStats: m.tree.Stats(), StorageVersion: m.storage, Downgrade: m.downgrade,
 		Mirror:  m.mirror,
 		Repeats: m.requests.On(),
 		Applied: m.applied, Term: m.term})
+}
+
+// peekLeases returns the leases with their keys. The view is valid until the next write.
+func (m *Machine) peekLeases() lease.View { return m.existing(m.leases.Peek(), m.kv.Peek()) }
+
+// existing hides the keys of large deletions that are still attached to their leases.
+func (m *Machine) existing(leases lease.View, kv mvcc.View) lease.View {
+	if !m.kv.Sweeping() {
+		return leases
+	}
+	return leases.Existing(kv.Has)
 }
 
 // Apply executes the entries in order, and adds what has happened to eff. An error means that the

@@ -51,7 +51,7 @@ func (m *Machine) setMirror(prefix string) error {
 		return err
 	}
 	if m.mirror != "" {
-		m.kv.Delete(m.batch, mirrorRange(m.mirror), nil)
+		m.kv.Delete(m.batch, mirrorRange(m.mirror))
 	}
 	m.mirror = prefix
 	if prefix != "" {
@@ -74,9 +74,9 @@ func (m *Machine) mirrorEvents(events []*v2tree.Event) {
 		case e.Action.Removes():
 			path := m.mirror + e.Node.Path
 			if e.Node.Dir {
-				m.kv.Delete(m.batch, mirrorRange(path), nil)
+				m.kv.Delete(m.batch, mirrorRange(path))
 			} else {
-				m.kv.Delete(m.batch, wire.One(path), nil)
+				m.kv.Delete(m.batch, wire.One(path))
 			}
 		default:
 			m.mirrorNode(e.Node)
@@ -88,7 +88,7 @@ func (m *Machine) mirrorEvents(events []*v2tree.Event) {
 // replaces a key deletes the key's copy.
 func (m *Machine) mirrorNode(n *v2tree.Node) {
 	if n.Dir {
-		m.kv.Delete(m.batch, wire.One(m.mirror+n.Path), nil)
+		m.kv.Delete(m.batch, wire.One(m.mirror+n.Path))
 	} else {
 		m.kv.Put(m.batch, []byte(m.mirror+n.Path), []byte(n.Value), 0)
 	}

@@ -138,7 +138,7 @@ func (p *part) emit(it item, f *wire.Fields) {
 		return
 	}
 	evicted := evictedOf(it.kv)
-	leaf.add(weigh(len(f.Key), len(f.Value)+evicted, f.LeaseID))
+	leaf.add(weigh(len(f.Key), len(f.Value)+evicted))
 	if evicted > 0 {
 		p.ages.add(max(f.ModRevision, 0), len(it.kv)+evicted)
 	}

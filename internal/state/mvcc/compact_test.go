@@ -28,7 +28,7 @@ func TestBothWaysOfCompactionRemoveTheSame(t *testing.T) {
 				for range n {
 					key := fmt.Sprint(rnd.IntN(40))
 					if rnd.IntN(3) == 0 {
-						s.Delete(b, wire.ParseRange([]byte(key), nil), nil)
+						s.Delete(b, wire.ParseRange([]byte(key), nil))
 					} else {
 						s.Put(b, []byte(key), []byte("v"), 0)
 					}

@@ -23,11 +23,8 @@ type mark struct {
 const maxUnswept = 64
 
 // deleteLarge is Delete for a range with many live keys.
-func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int, leased func(Entry)) {
+func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int) {
 	before, first := s.index.freeze(), wire.Rev{Main: s.rev + 1, Sub: s.sub}
-	if leased != nil {
-		before.eachLeased(r, leased)
-	}
 	next := first
 	s.index.marked += keys
 	s.index.root = s.index.markRange(before.node, wire.Range{}, r, &next)
@@ -48,6 +45,41 @@ func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int, leased func(
 	s.countRecords(keys, keys)
 }
 
+// DeleteKeys deletes live keys, which come in ascending order. It reads all of them before it
+// changes anything. Many keys that follow each other in the keyspace are one large deletion.
+func (s *Store) DeleteKeys(b engine.Batch, keys iter.Seq[string]) {
+	var ranges []wire.Range
+	var group []string
+	for k := range keys {
+		if group = append(group, k); len(group) == s.opts.LargeDeletion {
+			ranges, group = s.addRanges(ranges, group), group[:0]
+		}
+	}
+	for _, r := range s.addRanges(ranges, group) {
+		s.Delete(b, r)
+	}
+}
+
+// addRanges appends ranges that have no live keys but the given ones. It joins neighbours.
+func (s *Store) addRanges(ranges []wire.Range, keys []string) []wire.Range {
+	if len(keys) == 0 {
+		return ranges
+	}
+	index := s.index.peek()
+	r := wire.Range{Lo: keys[0], Hi: wire.One(keys[len(keys)-1]).Hi}
+	if len(keys) > 1 && index.count(r) != len(keys) {
+		for _, k := range keys {
+			ranges = append(ranges, wire.One(k))
+		}
+		return ranges
+	}
+	if n := len(ranges); n > 0 && index.count(wire.Range{Lo: ranges[n-1].Hi, Hi: r.Lo}) == 0 {
+		ranges[n-1].Hi = r.Hi
+		return ranges
+	}
+	return append(ranges, r)
+}
+
 // deletions returns the changes that delete the live keys of r. n must be frozen.
 func (n subtree) deletions(r wire.Range, first wire.Rev) iter.Seq[wire.Change] {
 	return func(yield func(wire.Change) bool) {
@@ -58,23 +90,6 @@ func (n subtree) deletions(r wire.Range, first wire.Rev) iter.Seq[wire.Change] {
 			c.Prev, c.PrevEvicted = asPrev(wire.KV(e))
 			return yield(c)
 		})
-	}
-}
-
-// eachLeased calls fn for the live keys of r that have a lease.
-func (n subtree) eachLeased(r wire.Range, fn func(Entry)) {
-	if n.leased == 0 {
-		return
-	}
-	for i := range n.used {
-		if it := n.at(i); it.kv.LeaseID() != 0 && r.Contains(it.kv.Key()) {
-			fn(Entry(it.kv))
-		}
-	}
-	for i := range n.children {
-		if n.boundsOf(i, wire.Range{}).Overlaps(r) {
-			n.below(i).eachLeased(r, fn)
-		}
 	}
 }
 
@@ -123,8 +138,11 @@ func (t *tree) markBelow(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 	return n
 }
 
-// deleted returns a live item after the deletion of its key.
+// deleted returns a live item after the deletion of its key. It detaches the key from its lease.
 func (t *tree) deleted(it item, rev wire.Rev) item {
+	if lease := it.kv.LeaseID(); lease != 0 {
+		t.leases.Detach(lease, it.kv.Key())
+	}
 	t.records.release(it.record)
 	return it.successor(t.records.make(&wire.Fields{Key: it.kv.Key()}, rev.Sub), rev)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,9 +27,11 @@ func playDeletions(t *testing.T, seed uint64, large int) (seen []any) {
 	const keys = 3000
 	p := newPair(t, seed)
 	p.opts = Options{Memory: []int64{0, 200_000}[seed%2], SaveAfter: 500, LargeDeletion: large}
+	var leases attached
 	open := func() {
 		var err error
-		p.store, err = p.opts.Open(p.eng, nil)
+		leases = attached{}
+		p.store, err = p.opts.Open(p.eng, leases)
 		require.NoError(t, err)
 	}
 	open()
@@ -40,16 +43,25 @@ func playDeletions(t *testing.T, seed uint64, large int) (seen []any) {
 	for range 100 {
 		before := p.store.View()
 		p.transact(func(b engine.Batch) {
-			switch s := p.store; rng.IntN(8) {
+			switch s := p.store; rng.IntN(9) {
 			case 0, 1, 2, 3:
 				for i, step := rng.IntN(keys), 1<<rng.IntN(10); i < keys; i += step {
-					s.Put(b, fmt.Appendf(nil, "%04d", i), make([]byte, 50), rng.Int64N(50)/49)
+					s.Put(b, fmt.Appendf(nil, "%04d", i), make([]byte, 50), rng.Int64N(3))
 				}
 			case 4, 5:
 				for range 1 + rng.IntN(2) {
-					n := s.Delete(b, someRange(), func(e Entry) { seen = append(seen, e.Key()) })
-					seen = append(seen, n)
+					seen = append(seen, s.Delete(b, someRange()))
 				}
+			case 8:
+				var some []string
+				s.Peek().Each(someRange(), func(e Entry) bool {
+					if rng.IntN(200) > 0 {
+						some = append(some, e.Key())
+					}
+					return true
+				})
+				s.DeleteKeys(b, slices.Values(some))
+				require.False(t, slices.ContainsFunc(some, s.Peek().Has))
 			case 6:
 				seen = append(seen, s.Compact(b, s.Rev()-1))
 			case 7:
@@ -78,6 +90,8 @@ func playDeletions(t *testing.T, seed uint64, large int) (seen []any) {
 		}
 	}
 	p.checkArena()
+	p.store.Sweep(math.MaxInt)
+	seen = append(seen, leases)
 	hash, err := p.store.View().HashKV(p.eng.View(), 0, -1)
 	return append(seen, hash, err)
 }
@@ -102,7 +116,7 @@ func TestLargeDeletionLeavesItsKeysToSweep(t *testing.T) {
 		}
 	})
 	full := s.memory().Values
-	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{Lo: "0001"}, nil) })
+	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{Lo: "0001"}) })
 	require.Equal(t, 1, s.View().Keys())
 	require.Equal(t, full, s.memory().Values)
 	s.Sweep(5000)
@@ -123,7 +137,7 @@ func TestEvictionBelowAMark(t *testing.T) {
 			s.Put(b, fmt.Append(nil, i), make([]byte, 10_000), 0)
 		}
 	})
-	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{}, nil) })
+	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{}) })
 	s.opts.Memory = 1
 	s.FreeMemory(0)
 	p.checkArena()
@@ -150,7 +164,7 @@ func TestLargeDeletionInAFullStore(t *testing.T) {
 	require.False(t, s.OverBudget())
 	full := s.memory().Values
 
-	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{Hi: "b"}, nil) })
+	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{Hi: "b"}) })
 	s.FreeMemory(20)
 	require.True(t, s.OverBudget())
 	require.Greater(t, s.index.marked, keys*9/10)
@@ -173,7 +187,7 @@ func TestEvictionAfterALargeDeletionTakesSteps(t *testing.T) {
 		})
 		s.FreeMemory(3)
 	}
-	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{Hi: "20000"}, nil) })
+	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{Hi: "20000"}) })
 	s.Sweep(math.MaxInt)
 	steps := 0
 	for ; s.OverBudget(); steps++ {
@@ -209,7 +223,7 @@ func TestLargeDeletionAfterAStart(t *testing.T) {
 	for s.Warming() {
 		require.NoError(t, s.Warm(keys))
 	}
-	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{}, nil) })
+	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{}) })
 	s.FreeMemory(20)
 	require.Greater(t, s.index.marked, keys*9/10)
 }

@@ -45,7 +45,7 @@ func TestHashVectors(t *testing.T) {
 	check(2, 3628877040, -1)
 	tx(func(b engine.Batch) { s.Put(b, []byte("a"), []byte("c"), 0) })
 	check(3, 2695939337, -1)
-	tx(func(b engine.Batch) { s.Delete(b, wire.One("a"), nil) })
+	tx(func(b engine.Batch) { s.Delete(b, wire.One("a")) })
 	check(4, 849889012, -1)
 	tx(func(b engine.Batch) { s.Put(b, []byte("x"), nil, 0) })
 	check(5, 1320377550, -1)

@@ -43,9 +43,9 @@ type loaded struct {
 }
 
 // loadIndex makes the index from a saved one, which may be the zero value, and the records behind
-// it. If it succeeds, it calls attach, unless that is nil, for every live key with a lease.
-func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)) error {
-	s.index, s.records = newTree(&s.records), newArena(s.opts.Memory)
+// it. If it succeeds, it attaches every live key to its lease.
+func (s *Store) loadIndex(saved savedIndex, leases Leases) error {
+	s.index, s.records = newTree(&s.records, leases), newArena(s.opts.Memory)
 	s.rev, s.unsaved = max(saved.rev, 1), 0
 	runs, err := s.readBehind(saved.rev)
 	if err != nil {
@@ -56,9 +56,7 @@ func (s *Store) loadIndex(saved savedIndex, attach func(lease int64, key string)
 		return err
 	}
 	for _, e := range all.leased {
-		if attach != nil {
-			attach(e.LeaseID(), strings.Clone(e.Key())) // the key must not hold its slab
-		}
+		leases.Attach(e.LeaseID(), strings.Clone(e.Key())) // the key must not hold its slab
 	}
 	s.stored, s.made = all.stored, all.stored
 	s.FreeMemory(0)

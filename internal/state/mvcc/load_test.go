@@ -26,7 +26,7 @@ func TestWeightOfWhatIsLoadedInChunks(t *testing.T) {
 		for i := range n {
 			key := fmt.Sprintf("%05d", i)
 			if round == 2 && i%3 == 0 {
-				s.Delete(b, wire.One(key), nil)
+				s.Delete(b, wire.One(key))
 			} else {
 				value := strings.Repeat("v", (i*7+round*31)%200)
 				s.Put(b, []byte(key), []byte(value), 0)
@@ -60,7 +60,7 @@ func TestLoadedIndexIsTheWrittenOne(t *testing.T) {
 			key += []string{"\x00", "\xff", "a", "/registry/"}[rng.IntN(4)]
 		}
 		if rng.IntN(5) == 0 {
-			written.Delete(b, wire.One(key), nil)
+			written.Delete(b, wire.One(key))
 		} else {
 			written.Put(b, []byte(key), fmt.Append(nil, i), 0)
 		}

@@ -114,7 +114,7 @@ func (p *pair) write() {
 		if p.rng.IntN(4) == 0 {
 			r := p.randomRange()
 			want := p.model.delete(r, rev)
-			require.Equal(p.t, want, p.store.Delete(b, r, nil))
+			require.Equal(p.t, want, p.store.Delete(b, r))
 			rev.Sub += want
 			continue
 		}
@@ -186,18 +186,38 @@ func (p *pair) keep() {
 	}
 }
 
+// attached has the lease of each attached key. It panics if a change does not fit its state.
+type attached map[string]int64
+
+func (a attached) Attach(lease int64, key string) {
+	if a[key] != 0 {
+		panic("attached twice: " + key)
+	}
+	a[key] = lease
+}
+
+func (a attached) Detach(lease int64, key string) {
+	if a[key] != lease {
+		panic("not attached: " + key)
+	}
+	delete(a, key)
+}
+
 func (p *pair) reopen() {
-	leases := map[string]int64{}
+	leases := attached{}
 	p.opts.chunk, p.opts.unmerged = 1<<p.rng.IntN(16), 1<<p.rng.IntN(16)
-	s, err := p.opts.Open(p.eng, func(l int64, k string) { leases[k] = l })
+	s, err := p.opts.Open(p.eng, leases)
 	require.NoError(p.t, err)
 	p.store = s
+	leased := 0
 	for _, kv := range p.model.live(wire.Range{}, p.model.rev) {
 		f := kv.Fields()
 		require.Equal(p.t, f.LeaseID, leases[f.Key])
-		delete(leases, f.Key)
+		if f.LeaseID != 0 {
+			leased++
+		}
 	}
-	require.Empty(p.t, leases)
+	require.Len(p.t, leases, leased)
 }
 
 // check compares random reads of a view with the model.

@@ -163,7 +163,7 @@ func TestNewestValuesStayInMemory(t *testing.T) {
 	require.Equal(t, ErrAllowance, within(4999, all))
 	all.Limit, all.KeysOnly = 0, true
 	require.NoError(t, within(0, all))
-	c.commit(func(b engine.Batch) { c.store.Delete(b, wire.Range{}, nil) })
+	c.commit(func(b engine.Batch) { c.store.Delete(b, wire.Range{}) })
 	require.Zero(t, c.reads, "none of these needs a value")
 }
 
@@ -173,7 +173,7 @@ func FuzzSavedIndex(f *testing.F) {
 		c := newCounted(t, Options{Memory: 1 << 20})
 		c.put(0, 3)
 		c.put(1, 2)
-		c.commit(func(b engine.Batch) { c.store.Delete(b, wire.One("00002"), nil) })
+		c.commit(func(b engine.Batch) { c.store.Delete(b, wire.One("00002")) })
 		c.save()
 		c.put(0, 1)
 		return c

@@ -73,9 +73,26 @@ type Options struct {
 	unmerged int
 }
 
-// Open rebuilds the index from the engine. It calls attach for every live key with a lease, in the
-// order of keys.
-func (o Options) Open(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
+// Leases is told which keys have which lease. Its methods must not use the store.
+//
+// The keys of a large deletion are detached later: before they are written again, and at the latest
+// when Sweeping ends.
+type Leases interface {
+	Attach(lease int64, key string)
+	Detach(lease int64, key string) // it must not keep the key
+}
+
+type noLeases struct{}
+
+func (noLeases) Attach(int64, string) {}
+func (noLeases) Detach(int64, string) {}
+
+// Open rebuilds the index from the engine. It attaches every live key that has a lease, in the
+// order of keys. leases may be nil.
+func (o Options) Open(eng engine.Engine, leases Leases) (*Store, error) {
+	if leases == nil {
+		leases = noLeases{}
+	}
 	o.Memory, o.SaveAfter = cmp.Or(o.Memory, 1<<30), cmp.Or(o.SaveAfter, 50_000)
 	o.LargeDeletion = max(cmp.Or(o.LargeDeletion, 4096), 2)
 	o.chunk, o.unmerged = cmp.Or(o.chunk, 8<<20), cmp.Or(o.unmerged, 384<<20)
@@ -84,7 +101,7 @@ func (o Options) Open(eng engine.Engine, attach func(lease int64, key string)) (
 		o.Parallel = inOrder
 	}
 	s := &Store{eng: eng, opts: o, id: new(byte), compactRev: -1, finished: -1}
-	if err := s.load(attach); err != nil {
+	if err := s.load(leases); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -97,9 +114,7 @@ func inOrder(n int, f func(int)) {
 }
 
 // Open is Options.Open with the default options.
-func Open(eng engine.Engine, attach func(lease int64, key string)) (*Store, error) {
-	return Options{}.Open(eng, attach)
-}
+func Open(eng engine.Engine, leases Leases) (*Store, error) { return Options{}.Open(eng, leases) }
 
 // Rev returns the revision of the last transaction that changed something, and 1 for a new store.
 func (s *Store) Rev() int64 { return s.rev }
@@ -113,14 +128,16 @@ func (s *Store) Wrote() bool { return s.sub > 0 }
 // Put writes a record in the open transaction. It returns the previous entry.
 func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev Entry) {
 	c := wire.Change{Rev: s.nextRev()}
+	var oldLease int64
 	s.index.update(wire.BytesString(key), func(old item) (item, weight) {
 		f := wire.Fields{Key: wire.BytesString(key), Value: wire.BytesString(value),
 			CreateRevision: c.Rev.Main, ModRevision: c.Rev.Main, Version: 1, LeaseID: lease}
-		delta := weigh(len(key), len(value), lease)
+		delta := weigh(len(key), len(value))
 		if prev = live(old, old.kv != ""); prev != "" {
 			o := prev.Meta()
 			f.CreateRevision, f.Version = o.CreateRevision, o.Version+1
-			delta.sub(weigh(len(key), o.ValueSize, o.LeaseID))
+			delta.sub(weigh(len(key), o.ValueSize))
+			oldLease = o.LeaseID
 		}
 		if f.CreateRevision != c.Rev.Main {
 			s.setPrev(&c, old)
@@ -132,6 +149,12 @@ func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev Entry)
 		return old.successor(r, c.Rev), delta
 	})
 	s.write(b, &c, false)
+	if oldLease != lease && oldLease != 0 {
+		s.index.leases.Detach(oldLease, wire.BytesString(key))
+	}
+	if oldLease != lease && lease != 0 {
+		s.index.leases.Attach(lease, string(key))
+	}
 	return prev
 }
 
@@ -182,27 +205,23 @@ func (s *Store) setPrev(c *wire.Change, it item) {
 	}
 }
 
-// Delete deletes the live keys of r in the open transaction, in ascending order. It calls leased,
-// unless it is nil, with each deleted entry that has a lease. leased must not use the store.
-func (s *Store) Delete(b engine.Batch, r wire.Range, leased func(Entry)) (deleted int64) {
+// Delete deletes the live keys of r in the open transaction, in ascending order.
+func (s *Store) Delete(b engine.Batch, r wire.Range) (deleted int64) {
 	n := s.index.peek().count(r)
 	if n == 0 {
 		return 0
 	}
 	if n >= s.opts.LargeDeletion && len(s.unswept) < maxUnswept {
-		s.deleteLarge(b, r, n, leased)
+		s.deleteLarge(b, r, n)
 		return int64(n)
 	}
 	s.changes = slices.Grow(s.changes, n)
 	s.index.deleteLive(r, func(it item) item {
-		c, prev := wire.Change{Rev: s.nextRev()}, it.kv
+		c := wire.Change{Rev: s.nextRev()}
 		s.setPrev(&c, it)
 		it = s.index.deleted(it, c.Rev)
 		c.KV = it.kv
 		s.write(b, &c, true)
-		if leased != nil && prev.LeaseID() != 0 {
-			leased(Entry(prev))
-		}
 		return it
 	})
 	return int64(n)
@@ -253,7 +272,7 @@ func (s *Store) View() View {
 		store: s.id, memory: s.memory()}
 }
 
-func (s *Store) load(attach func(int64, string)) error {
+func (s *Store) load(leases Leases) error {
 	for _, m := range []struct {
 		name []byte
 		to   *int64
@@ -273,8 +292,8 @@ func (s *Store) load(attach func(int64, string)) error {
 	}
 	s.compactRev = max(s.compactRev, s.finished)
 	s.saved = findSaved(s.eng)
-	if s.saved.rev < max(s.compactRev, 1) || s.loadIndex(s.saved, attach) != nil {
-		if err := s.loadIndex(savedIndex{}, attach); err != nil {
+	if s.saved.rev < max(s.compactRev, 1) || s.loadIndex(s.saved, leases) != nil {
+		if err := s.loadIndex(savedIndex{}, leases); err != nil {
 			return err
 		}
 	}

@@ -28,6 +28,14 @@ func (n subtree) get(key string) (item, bool) {
 	return item{}, false
 }
 
+// has reports whether a key is live. Unlike get, it makes no tombstone for a key below a mark.
+func (n subtree) has(key string) bool {
+	for !n.leaf() {
+		n = n.below(n.child(key))
+	}
+	return n.live > 0 && live(n.get(key)) != ""
+}
+
 // rank returns the number of live keys below key.
 func (n subtree) rank(key string) int {
 	sum := 0

@@ -73,32 +73,23 @@ func (it item) successor(r record, rev wire.Rev) item {
 
 // weight is the number of live keys, and the size of these keys and their values.
 type weight struct {
-	live   int
-	bytes  int64
-	leased int // live keys that have a lease
+	live  int
+	bytes int64
 }
 
 // weigh returns the weight of one live key with a value.
-func weigh(key, value int, lease int64) weight {
-	w := weight{live: 1, bytes: int64(key + value)}
-	if lease != 0 {
-		w.leased = 1
-	}
-	return w
-}
+func weigh(key, value int) weight { return weight{1, int64(key + value)} }
 
-func (w *weight) add(o weight) {
-	*w = weight{w.live + o.live, w.bytes + o.bytes, w.leased + o.leased}
-}
+func (w *weight) add(o weight) { *w = weight{w.live + o.live, w.bytes + o.bytes} }
 
-func (w *weight) sub(o weight) { w.add(weight{-o.live, -o.bytes, -o.leased}) }
+func (w *weight) sub(o weight) { w.add(weight{-o.live, -o.bytes}) }
 
 func (it item) weight() weight {
 	if !it.live() {
 		return weight{}
 	}
 	f := it.kv.Fields()
-	return weigh(len(f.Key), len(f.Value)+evictedOf(it.kv), f.LeaseID)
+	return weigh(len(f.Key), len(f.Value)+evictedOf(it.kv))
 }
 
 type node struct {
@@ -149,10 +140,13 @@ type tree struct {
 	root    *node
 	epoch   uint64
 	records *arena
+	leases  Leases
 	marked  int // deleted keys that have no tombstone yet
 }
 
-func newTree(records *arena) tree { return tree{root: newLeaf(1), epoch: 1, records: records} }
+func newTree(records *arena, leases Leases) tree {
+	return tree{root: newLeaf(1), epoch: 1, records: records, leases: leases}
+}
 
 // dir returns the directory of the records. It is valid until the next write.
 func (t *tree) dir() directory { return t.records.dir.directory }

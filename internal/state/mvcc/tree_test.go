@@ -16,7 +16,7 @@ import (
 func TestTreeCountsAndOrder(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	records := newArena(1 << 30)
-	tr := newTree(&records)
+	tr := newTree(&records, noLeases{})
 	alive := map[string]bool{}
 	dead := map[string]bool{}
 	sizes := map[string]int64{}
@@ -38,7 +38,7 @@ func TestTreeCountsAndOrder(t *testing.T) {
 				f := wire.Fields{Key: k, Value: value, CreateRevision: 1, ModRevision: int64(i + 2),
 					Version: 1}
 				return old.successor(records.make(&f, 0), wire.Rev{Main: int64(i + 2)}),
-					weigh(len(k), len(value), 0)
+					weigh(len(k), len(value))
 			})
 			alive[k] = true
 			sizes[k] = int64(len(k) + len(value))

@@ -34,6 +34,9 @@ func (v View) Keys() int { return v.root.live }
 // Get returns the entry of a key, or "" if the key does not exist.
 func (v View) Get(key string) Entry { return live(v.root.get(key)) }
 
+// Has reports whether a key exists.
+func (v View) Has(key string) bool { return v.root.has(key) }
+
 // Count returns the number of live keys in r.
 func (v View) Count(r wire.Range) int { return v.root.count(r) }
 
