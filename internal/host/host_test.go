@@ -39,7 +39,7 @@ type rig struct {
 	eng  *mem.Engine
 	// What the engine's Defragment returns.
 	defragmentErr error
-	behind        atomic.Bool // what the engine's Behind returns
+	backlog       atomic.Bool // what the engine's HasBacklog returns
 	h             *Host
 	// Whom the host asks, if anybody.
 	others Others
@@ -55,7 +55,7 @@ type rigEngine struct {
 
 func (e rigEngine) Defragment(context.Context) error { return e.r.defragmentErr }
 
-func (e rigEngine) Behind() bool { return e.r.behind.Load() }
+func (e rigEngine) HasBacklog() bool { return e.r.backlog.Load() }
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
@@ -396,13 +396,13 @@ func TestCompactionGoesOnBesideWrites(t *testing.T) {
 }
 
 // A step of a compaction would wait for the engine, and all writes would wait for the step.
-func TestUpkeepWaitsWhileTheEngineIsBehind(t *testing.T) {
+func TestUpkeepWaitsWhileTheEngineHasABacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		defer func() { require.NoError(t, r.h.Stop()) }()
 		require.NoError(t, r.put("k", "old"))
 		require.NoError(t, r.put("k", "new"))
-		r.behind.Store(true)
+		r.backlog.Store(true)
 		rev := r.h.KV().Rev()
 		_, err := r.h.ProposeMessage(t.Context(), wire.KindCompaction,
 			&pb.CompactionRequest{Revision: rev})
@@ -412,7 +412,7 @@ func TestUpkeepWaitsWhileTheEngineIsBehind(t *testing.T) {
 		defer cancel()
 		require.ErrorIs(t, r.h.AwaitCompaction(ctx, rev), context.DeadlineExceeded)
 
-		r.behind.Store(false)
+		r.backlog.Store(false)
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		require.NoError(t, r.h.AwaitCompaction(ctx, rev), "it goes on without another write")

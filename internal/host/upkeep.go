@@ -35,7 +35,7 @@ func (u *upkeep) run(applying time.Duration) error {
 	if u.pause != nil {
 		return nil
 	}
-	if u.host.machine().Engine().Behind() {
+	if u.host.machine().Engine().HasBacklog() {
 		// A step could wait for the engine, and all writes would wait for the step.
 		u.pause = time.After(pace.MaxPause)
 		return nil

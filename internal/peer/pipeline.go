@@ -14,49 +14,62 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
 	// pipelineQueue limits the messages that wait for the pipeline of one peer. Further messages
 	// are dropped, and raft is told.
 	pipelineQueue = 64
-	// Proposals are dropped earlier, so that raft's other messages find room.
+	// Numbered proposals are dropped earlier, so that raft's other messages find room.
 	pipelineProposals = pipelineQueue / 2
 	// pipelineWorkers limits the requests that send to one peer at the same time.
 	pipelineWorkers = 4
 	// The timeout of a request assumes that at least slowestRate bytes are sent in a second.
 	slowestRate = 1 << 20
+	// proposalTurn is how long a small proposal holds up the next one. Its connection may be dead.
+	proposalTurn = time.Second
 )
 
 // pipeline sends messages for which there is no stream, each one in a request of its own. It starts
 // workers when messages arrive. They end when no message is left.
 //
-// Proposals go one at a time. The leader drops a proposal that a later one has overtaken, so a
-// large one would lose against small ones again and again.
+// Numbered proposals go one at a time. The leader drops a proposal that a later one has overtaken,
+// so a large one would lose against small ones again and again.
 type pipeline struct {
 	p       *peer
 	mu      sync.Mutex
 	queue   []*raftpb.Message
 	workers int
 	stopped bool
-	// proposing is set while a worker sends a proposal.
-	proposing bool
+	// proposal is the numbered proposal whose turn it is, nil if there is none.
+	proposal *raftpb.Message
 }
 
 func (s *pipeline) push(m *raftpb.Message) {
 	s.mu.Lock()
-	full := len(s.queue) >= pipelineQueue || isProposal(m) && len(s.queue) >= pipelineProposals
-	start := false
+	full := len(s.queue) >= pipelineQueue ||
+		wire.NumberedProposal(m) && len(s.queue) >= pipelineProposals
 	if !s.stopped && !full {
 		s.queue = append(s.queue, m)
-		if start = s.workers < pipelineWorkers; start {
-			s.workers++
-		}
 	}
 	s.mu.Unlock()
 	if full {
 		s.p.dropped(1)
+		return
 	}
+	s.addWorker()
+}
+
+// addWorker starts a worker if a message waits, unless there are enough.
+func (s *pipeline) addWorker() {
+	s.mu.Lock()
+	start := len(s.queue) > 0 && s.workers < pipelineWorkers
+	if start {
+		s.workers++
+	}
+	s.mu.Unlock()
 	if start && !s.p.t.spawn(s.work) {
 		s.stop()
 	}
@@ -68,16 +81,12 @@ func (s *pipeline) stop() {
 	s.mu.Unlock()
 }
 
-func isProposal(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgProp }
-
-// next returns the next message for a worker, or nil if the worker has to end. sent is the worker's
-// previous message, nil at its start.
-func (s *pipeline) next(sent *raftpb.Message) *raftpb.Message {
+// next returns the next message for a worker, or nil if the worker has to end.
+func (s *pipeline) next() *raftpb.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.proposing = s.proposing && !isProposal(sent)
 	i := slices.IndexFunc(s.queue, func(m *raftpb.Message) bool {
-		return !s.proposing || !isProposal(m)
+		return s.proposal == nil || !wire.NumberedProposal(m)
 	})
 	if i < 0 {
 		s.workers--
@@ -85,27 +94,48 @@ func (s *pipeline) next(sent *raftpb.Message) *raftpb.Message {
 	}
 	m := s.queue[i]
 	s.queue = slices.Delete(s.queue, i, i+1)
-	s.proposing = s.proposing || isProposal(m)
+	if wire.NumberedProposal(m) {
+		s.proposal = m
+	}
 	return m
 }
 
+// endTurn lets the next proposal go, if it is still the turn of m.
+func (s *pipeline) endTurn(m *raftpb.Message) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.proposal == m {
+		s.proposal = nil
+	}
+}
+
 func (s *pipeline) work() {
-	p := s.p
-	for m := s.next(nil); m != nil; m = s.next(m) {
-		began := time.Now()
-		n, err := s.post(m)
-		if isAppend(m) {
-			p.appended(1, n, began, err)
-		}
-		if err == nil {
-			p.activated()
-			p.peerMetrics.sent(n)
-			continue
-		}
-		if p.ctx.Err() == nil {
-			p.failed("write", "pipeline", err)
-			p.dropped(1)
-		}
+	for m := s.next(); m != nil; m = s.next() {
+		s.send(m)
+	}
+}
+
+func (s *pipeline) send(m *raftpb.Message) {
+	if wire.NumberedProposal(m) {
+		defer s.endTurn(m)
+		turn := proposalTurn + time.Duration(weight(m))*time.Second/slowestRate
+		defer time.AfterFunc(turn, func() {
+			s.endTurn(m)
+			s.addWorker()
+		}).Stop()
+	}
+	p, began := s.p, time.Now()
+	n, err := s.post(m)
+	if isAppend(m) {
+		p.appended(1, n, began, err)
+	}
+	switch {
+	case err == nil:
+		p.activated()
+		p.peerMetrics.sent(n)
+	case p.ctx.Err() == nil:
+		p.failed("write", "pipeline", err)
+		p.dropped(1)
 	}
 }
 

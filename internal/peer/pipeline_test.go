@@ -2,20 +2,35 @@ package peer
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
-func TestPipelineSendsOneProposalAtATime(t *testing.T) {
-	first := &raftpb.Message{Type: raftpb.MsgProp.Enum()}
-	second := &raftpb.Message{Type: raftpb.MsgProp.Enum()}
-	other := &raftpb.Message{Type: raftpb.MsgAppResp.Enum()}
-	s := pipeline{queue: []*raftpb.Message{first, second, other}, workers: 2}
-	require.Same(t, first, s.next(nil))
-	require.Same(t, other, s.next(nil), "it does not wait for the proposals")
-	require.Nil(t, s.next(other))
-	require.Same(t, second, s.next(first))
-	require.Nil(t, s.next(second))
-	require.Zero(t, s.workers)
+// Without a stream, a numbered proposal waits for the one before, but not until that one times out.
+func TestNumberedProposalsTakeTurns(t *testing.T) {
+	arrived, hung := make(chan uint64, 4), make(chan struct{})
+	defer close(hung)
+	a := newTestMember(t, 1, nil)
+	b := newTestMember(t, 2, func(m *raftpb.Message) {
+		if arrived <- m.GetIndex(); m.GetIndex() == 1 {
+			<-hung
+		}
+	})
+	a.t.SetPeers([]cluster.Member{a.self(), b.self()}) // b does not know a, so it opens no stream
+	propose := func(number uint64) {
+		a.t.Send([]*raftpb.Message{{Type: raftpb.MsgProp.Enum(), From: new(uint64(1)),
+			To: new(uint64(2)), Index: &number}})
+	}
+	began := time.Now()
+	propose(1)
+	require.EqualValues(t, 1, <-arrived)
+	propose(2)
+	propose(3)
+	require.EqualValues(t, 2, <-arrived)
+	require.WithinRange(t, time.Now(), began.Add(proposalTurn), began.Add(defaultTimeout))
+	require.EqualValues(t, 3, <-arrived)
 }

@@ -94,8 +94,7 @@ type Proposals struct {
 	keepChanges bool
 	own         []Answer // to tickets of the replica itself, until the loop takes them
 
-	// Proposals of peers that came while leadership was moving. Only Receive and Propose touch
-	// them.
+	// Proposals of peers that raft could not take yet. Only Receive and Propose touch them.
 	kept      []*raftpb.Message
 	keptBytes int
 	keptFrom  []uint64 // the members with a numbered proposal in kept
@@ -159,14 +158,15 @@ func (p *Proposals) SubmitChange(t *Ticket, change *raftpb.ConfChange, onlyIn ui
 	return nil
 }
 
-// Receive steps a message of a peer. It keeps a proposal that comes while leadership is moving;
-// Propose steps it again. The goroutine that owns the node calls it.
+// Receive steps a message of a peer. It keeps a proposal that raft cannot take now: leadership is
+// moving, or too much is not committed. Propose steps it again. The goroutine that owns the node
+// calls it.
 func (p *Proposals) Receive(n *node.Node, m *raftpb.Message) error {
 	if m.GetType() == raftpb.MsgProp && !understood(m) {
 		return nil
 	}
 	// A numbered proposal does not overtake kept ones of its sender: they would be lost.
-	numbered := node.Numbered(m)
+	numbered := wire.NumberedProposal(m)
 	behind := numbered && slices.Contains(p.keptFrom, m.GetFrom())
 	if !behind {
 		if err := n.Receive(m); !errors.Is(err, raft.ErrProposalDropped) {

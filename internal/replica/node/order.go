@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // maxSenders limits the processes whose proposals a leader keeps in order. Each start of a member
@@ -24,9 +26,6 @@ type proposalOrder struct {
 	senders []sender // the one with the latest accepted proposal is first
 }
 
-// Numbered reports whether a message is a proposal with a number.
-func Numbered(m *raftpb.Message) bool { return m.GetType() == raftpb.MsgProp && m.GetIndex() != 0 }
-
 func (o *proposalOrder) find(m *raftpb.Message) int {
 	return slices.IndexFunc(o.senders, func(s sender) bool {
 		return s.member == m.GetFrom() && s.life == m.GetCommit()
@@ -35,7 +34,7 @@ func (o *proposalOrder) find(m *raftpb.Message) int {
 
 // overtaken reports whether a later proposal of the same sender was accepted already.
 func (o *proposalOrder) overtaken(m *raftpb.Message) bool {
-	if !Numbered(m) {
+	if !wire.NumberedProposal(m) {
 		return false
 	}
 	i := o.find(m)
@@ -44,7 +43,7 @@ func (o *proposalOrder) overtaken(m *raftpb.Message) bool {
 
 // accepted notes that a proposal is in the log.
 func (o *proposalOrder) accepted(m *raftpb.Message) {
-	if !Numbered(m) {
+	if !wire.NumberedProposal(m) {
 		return
 	}
 	if i := o.find(m); i >= 0 {

@@ -1,8 +1,9 @@
 package auth
 
 import (
-	"go.etcd.io/etcd/api/v3/authpb"
 	"iter"
+
+	"go.etcd.io/etcd/api/v3/authpb"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -203,7 +204,7 @@ func (v *View) Ranges(id Identity, write bool) ([]wire.Range, error) {
 
 // GrantOf returns the role and the permission that allow a user to do something. If several
 // permissions allow it only together, it returns the one for the first key. ok is false if the user
-// may not do it.
+// may not do it. The need must have a Range.
 func (v *View) GrantOf(id Identity, n Need) (role string, p Permission, ok bool) {
 	held, root, err := v.rolesOf(id)
 	switch {

@@ -100,7 +100,7 @@ func (t *Table) Put(b engine.Batch, l Lease) {
 	b.Set(engine.Lease, k, v)
 }
 
-// Delete removes a lease. Its keys are detached when they are deleted.
+// Delete removes a lease. The caller deletes its keys, and the keyspace detaches them.
 func (t *Table) Delete(b engine.Batch, id int64) {
 	t.changed = true
 	t.leases.Delete(Lease{ID: id})
@@ -131,8 +131,8 @@ func (t *Table) View() View {
 	return t.view
 }
 
-// Peek returns a view that is valid until the next change. After a real view, each change has to
-// copy nodes.
+// Peek returns a view that is valid until the next change. Unlike View, it does not make later
+// changes copy nodes.
 func (t *Table) Peek() View { return View{leases: t.leases, keys: t.keys} }
 
 // Existing returns the view without the keys that do not exist. The keys of a large deletion stay
@@ -154,7 +154,7 @@ func (v View) Each(fn func(Lease) bool) { v.leases.Scan(fn) }
 // Keys returns the keys attached to a lease, in ascending order.
 func (v View) Keys(id int64) []string { return slices.Collect(v.AllKeys(id)) }
 
-// AllKeys is Keys without the list.
+// AllKeys is Keys as a sequence.
 func (v View) AllKeys(id int64) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		v.keys.Ascend(attachment{lease: id}, func(a attachment) bool {

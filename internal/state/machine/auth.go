@@ -38,7 +38,7 @@ func PutNeeds(out []auth.Need, p *wire.PutRequest, leases lease.View) []auth.Nee
 		out = append(out, auth.Read(key))
 	}
 	if p.Lease != 0 {
-		out = LeaseNeeds(out, leases, p.Lease, true)
+		out = append(out, auth.Need{Keys: leases.AllKeys(p.Lease), Write: true})
 	}
 	return out
 }

@@ -2,13 +2,16 @@ package machine
 
 import (
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -88,4 +91,40 @@ func TestLargeDeletionOfLeasedKeys(t *testing.T) {
 	}
 	require.Empty(t, m.leases.Peek().Keys(1))
 	require.Equal(t, []string{"0700x"}, m.View().Leases.Keys(2))
+}
+
+// A user needs no permission for the deleted keys of a lease, whether they are still attached or
+// not. Otherwise members would disagree.
+func TestDeletedKeysOfALeaseNeedNoPermission(t *testing.T) {
+	for _, large := range []int{2, math.MaxInt} {
+		m, err := Open(Config{Keyspace: mvcc.Options{LargeDeletion: large}}, mem.New())
+		require.NoError(t, err)
+		l := &limited{t: t, m: m}
+		must := func(k wire.Kind, q proto.Message) { require.NoError(t, l.v3(k, q)) }
+		as := func(user string) {
+			l.who = auth.Identity{User: user, Revision: m.View().Auth.Revision}
+		}
+		must(wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 1, TTL: 9})
+		for i := range 500 {
+			must(wire.KindPut, &pb.PutRequest{Key: fmt.Appendf(nil, "secret%d", i), Lease: 1})
+		}
+		must(wire.KindAuthRoleAdd, &pb.AuthRoleAddRequest{Name: "ann"})
+		must(wire.KindAuthRoleGrantPermission, &pb.AuthRoleGrantPermissionRequest{Name: "ann",
+			Perm: &authpb.Permission{PermType: authpb.Permission_WRITE, Key: []byte("mine")}})
+		for _, u := range []string{"root", "ann"} {
+			must(wire.KindAuthUserAdd, &pb.AuthUserAddRequest{Name: u})
+			must(wire.KindAuthUserGrantRole, &pb.AuthUserGrantRoleRequest{User: u, Role: u})
+		}
+		must(wire.KindAuthEnable, &pb.AuthEnableRequest{})
+		put, revoke := &pb.PutRequest{Key: []byte("mine"), Lease: 1}, &pb.LeaseRevokeRequest{ID: 1}
+		as("ann")
+		require.Equal(t, wire.ErrPermissionDenied, l.v3(wire.KindPut, put))
+		require.Equal(t, wire.ErrPermissionDenied, l.v3(wire.KindLeaseRevoke, revoke))
+		as("root")
+		must(wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("s"), RangeEnd: []byte("t")})
+		as("ann")
+		must(wire.KindPut, put)
+		must(wire.KindLeaseRevoke, revoke)
+		require.Zero(t, m.View().KV.Keys())
+	}
 }

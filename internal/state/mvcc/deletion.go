@@ -45,8 +45,9 @@ func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int) {
 	s.countRecords(keys, keys)
 }
 
-// DeleteKeys deletes live keys, which come in ascending order. It reads all of them before it
-// changes anything. Many keys that follow each other in the keyspace are one large deletion.
+// DeleteKeys deletes keys. They must be live, and in ascending order: otherwise it can delete other
+// keys. It reads all of them before it changes anything. Many keys that follow each other in the
+// keyspace are one large deletion.
 func (s *Store) DeleteKeys(b engine.Batch, keys iter.Seq[string]) {
 	var ranges []wire.Range
 	var group []string

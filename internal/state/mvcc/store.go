@@ -125,15 +125,15 @@ func (s *Store) CompactRev() int64 { return s.compactRev }
 // Wrote reports whether the open transaction has changed something.
 func (s *Store) Wrote() bool { return s.sub > 0 }
 
-// Put writes a record in the open transaction. It returns the previous entry.
-func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev Entry) {
+// Put writes a record in the open transaction.
+func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) {
 	c := wire.Change{Rev: s.nextRev()}
 	var oldLease int64
 	s.index.update(wire.BytesString(key), func(old item) (item, weight) {
 		f := wire.Fields{Key: wire.BytesString(key), Value: wire.BytesString(value),
 			CreateRevision: c.Rev.Main, ModRevision: c.Rev.Main, Version: 1, LeaseID: lease}
 		delta := weigh(len(key), len(value))
-		if prev = live(old, old.kv != ""); prev != "" {
+		if prev := live(old, old.kv != ""); prev != "" {
 			o := prev.Meta()
 			f.CreateRevision, f.Version = o.CreateRevision, o.Version+1
 			delta.sub(weigh(len(key), o.ValueSize))
@@ -155,7 +155,6 @@ func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) (prev Entry)
 	if oldLease != lease && lease != 0 {
 		s.index.leases.Attach(lease, string(key))
 	}
-	return prev
 }
 
 func (s *Store) nextRev() wire.Rev {

@@ -55,9 +55,9 @@ type Engine interface {
 	// Flush returns when everything committed before the call is durable.
 	// Commits go on beside it.
 	Flush() error
-	// Behind reports whether the engine still works on the pairs of a SetAll. Reads can wait for
-	// that work; Commit and View do not, unless very much is committed meanwhile.
-	Behind() bool
+	// HasBacklog reports whether the engine still works on the pairs of a SetAll. Reads can wait
+	// for that work; Commit and View do not, unless very much is committed meanwhile.
+	HasBacklog() bool
 	// Size tells how many bytes the content takes.
 	Size() Sizes
 	// Close releases the storage. It does not flush: what was committed since

@@ -69,8 +69,8 @@ func (r reader) Commit(engine.Batch) error { return errReadOnly }
 // Flush implements engine.Engine.
 func (r reader) Flush() error { return nil }
 
-// Behind implements engine.Engine.
-func (reader) Behind() bool { return false }
+// HasBacklog implements engine.Engine.
+func (reader) HasBacklog() bool { return false }
 
 // Size implements engine.Engine.
 func (r reader) Size() engine.Sizes {

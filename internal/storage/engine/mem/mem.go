@@ -189,8 +189,8 @@ func (e *Engine) CrashKeeping(n int) *Engine {
 	return fresh
 }
 
-// Behind implements engine.Engine. SetAll reads its pairs at once.
-func (e *Engine) Behind() bool { return false }
+// HasBacklog implements engine.Engine. SetAll reads its pairs at once.
+func (e *Engine) HasBacklog() bool { return false }
 
 // Size implements engine.Engine.
 func (e *Engine) Size() engine.Sizes {

@@ -11,10 +11,10 @@ import (
 const (
 	// maxBacklog is the size of the backlog from which Commit waits.
 	maxBacklog = 64 << 20
-	// A batch counts for perBatch more bytes than its changes have, and a call of SetAll for
-	// perSeries.
-	perBatch  = 1 << 10
-	perSeries = 4 << 20
+	// A batch counts for perBatch more bytes than its changes have. Its calls of SetAll count for
+	// withSeries together: the end of a lease can make many of them.
+	perBatch   = 1 << 10
+	withSeries = 4 << 20
 )
 
 // backlog has the batches that are committed, and that pebble has not got yet. It begins with a
@@ -32,7 +32,7 @@ type backlog struct {
 	err     error                   // a batch is lost; all later calls fail
 }
 
-func (b *batch) backlogSize() int { return b.bytes + perBatch + len(b.series)*perSeries }
+func (b *batch) backlogSize() int { return b.bytes + perBatch + min(len(b.series), 1)*withSeries }
 
 // add takes a batch, unless the caller can apply it itself. With start, the caller has to run
 // applyAll.
@@ -103,8 +103,8 @@ func (l *backlog) then(f func(error)) {
 	last.then = append(last.then, f)
 }
 
-// Behind implements engine.Engine.
-func (e *Engine) Behind() bool {
+// HasBacklog implements engine.Engine.
+func (e *Engine) HasBacklog() bool {
 	l := &e.backlog
 	if !l.active.Load() {
 		return false

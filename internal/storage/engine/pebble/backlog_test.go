@@ -46,10 +46,27 @@ func TestCommitsAndOlderKeysDoNotWaitForSetAll(t *testing.T) {
 	}
 }
 
+// The end of a lease calls SetAll for each range of its keys.
+func TestCommitDoesNotWaitForManyCallsOfSetAll(t *testing.T) {
+	last := make(chan []byte)
+	e := withBacklog(t, last)
+	stuck := time.AfterFunc(10*time.Second, func() { last <- []byte("c") })
+	b := e.NewBatch()
+	for i := range byte(64) {
+		b.SetAll(engine.Key, func(yield func(key, value []byte) bool) {
+			yield([]byte{'z', i}, nil)
+		})
+	}
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, setOne(e, "zz"))
+	require.True(t, stuck.Stop(), "the commit has waited")
+	last <- []byte("c")
+}
+
 func TestViewDoesNotWaitForSetAll(t *testing.T) {
 	last := make(chan []byte)
 	e := withBacklog(t, last)
-	require.True(t, e.Behind())
+	require.True(t, e.HasBacklog())
 	e.View().Release() // before it is ready
 	v := e.View()
 	defer v.Release()
@@ -62,7 +79,7 @@ func TestViewDoesNotWaitForSetAll(t *testing.T) {
 	}))
 	require.Equal(t, []string{"a", "b", "c", "z"}, keys)
 	require.NoError(t, e.Flush())
-	require.False(t, e.Behind())
+	require.False(t, e.HasBacklog())
 }
 
 func TestLostBatchFailsLaterCalls(t *testing.T) {
@@ -78,5 +95,5 @@ func TestLostBatchFailsLaterCalls(t *testing.T) {
 		_, _, err = v.Get(engine.Key, []byte("z"))
 		require.ErrorIs(t, err, engine.ErrEmptyKey)
 	}
-	require.False(t, e.Behind())
+	require.False(t, e.HasBacklog())
 }
