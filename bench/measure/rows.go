@@ -67,6 +67,8 @@ func scenes(p *Plan) []*scene {
 			loadWithLeases(keysPerLease), deleteAll),
 		deletion(fmt.Sprintf("leased: revoke a lease with %d keys", p.Keys),
 			loadWithLeases(p.Keys), revokeFirst),
+		{rows: []row{{work: fmt.Sprintf("leased: %d keys expire, %d for each lease", p.Keys, keysPerLease),
+			measure: keysExpire, once: true, targets: shortWaits}}},
 	}, busyScenes(p)...)
 }
 
@@ -75,33 +77,14 @@ func loadLarge(ctx context.Context, s *subject) error {
 	return s.loadSized(ctx, loadPrefix, s.plan.Keys, s.plan.ValueSize)
 }
 
-// keysPerLease is the number of objects that share a lease in Kubernetes, at most.
-const keysPerLease = 1000
-
-// loadWithLeases is loadLarge with a new lease for each n puts. Their IDs count from 1.
-func loadWithLeases(n int) func(context.Context, *subject) error {
-	return func(ctx context.Context, s *subject) error {
-		cs, err := s.dial(ctx, 1)
-		if err != nil {
-			return err
-		}
-		defer cs.close()
-		lease := func(i int) int64 { return int64(1 + i/n) }
-		for i := 0; i < s.plan.Keys; i += n {
-			q := &pb.LeaseGrantRequest{ID: lease(i), TTL: 36_000}
-			if _, err := pb.NewLeaseClient(cs[0]).LeaseGrant(ctx, q); err != nil {
-				return err
-			}
-		}
-		return s.loadLeased(ctx, loadPrefix, s.plan.Keys, s.plan.ValueSize, lease)
-	}
-}
-
 // deletion is a scene with one row, whose work deletes the keys that load has put.
 func deletion(name string, load func(context.Context, *subject) error, work operation) *scene {
 	return &scene{prepare: load, copies: true, rows: []row{{work: name, measure: disturbed(work),
-		targets: targets{never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}}}}
+		targets: shortWaits}}}
 }
+
+// shortWaits are the targets for other clients during large work.
+var shortWaits = targets{never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}
 
 // large has the rows for the large store: reads, restarts, and work after every key was
 // overwritten.

@@ -110,16 +110,6 @@ func deleteAll(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.Sam
 	return err
 }
 
-// revokeFirst ends the lease 1, which has all keys.
-func revokeFirst(ctx context.Context, _ *subject, c *grpc.ClientConn, _ report.Sample) error {
-	_, err := pb.NewLeaseClient(c).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: 1})
-	if err != nil && status.Code(err) != codes.Unavailable { // after a timeout, it continues
-		return err
-	}
-	from, to := under(loadPrefix)
-	return goneAfter(ctx, c, from, to, err)
-}
-
 // cleanUp deletes all keys while four clients watch them, and compacts at once. It ends when the
 // watchers have their events and the old records are removed.
 func cleanUp(ctx context.Context, s *subject, c *grpc.ClientConn, into report.Sample) error {

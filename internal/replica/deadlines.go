@@ -39,9 +39,11 @@ const (
 	// MaxRevokes bounds the revokes that one Tick asks for, MaxCheckpoints the checkpoints.
 	MaxRevokes     = 100
 	MaxCheckpoints = 1000
-	revokeRetry    = 7 * time.Second
-	minCheckpoint  = time.Second
-	maxCheckpoint  = 5 * time.Minute
+	// revokeKeys ends the revokes of one Tick earlier. Other writes wait about 5 ms for so many.
+	revokeKeys    = 1000
+	revokeRetry   = 7 * time.Second
+	minCheckpoint = time.Second
+	maxCheckpoint = 5 * time.Minute
 	// checkpointRate is how many checkpoints all leases together get in a second, on average.
 	checkpointRate = 2000
 	// Checkpoints are taken at multiples of checkpointStep, so that many share one entry.
@@ -197,15 +199,20 @@ func (d *Deadlines) Remaining(now time.Duration, id int64) (time.Duration, bool)
 func (d *Deadlines) Len() int { return len(d.leases.queue) }
 
 // Tick returns the leases to revoke and the checkpoints to take, at most MaxRevokes and
-// MaxCheckpoints of them.
-func (d *Deadlines) Tick(now time.Duration) (revoke []int64, checkpoints []Checkpoint) {
-	for d.Due(now) && len(revoke) < MaxRevokes && len(checkpoints) < MaxCheckpoints {
+// MaxCheckpoints of them. count returns the number of keys of a lease, up to a limit.
+func (d *Deadlines) Tick(
+	now time.Duration, count func(id int64, limit int) int,
+) (revoke []int64, checkpoints []Checkpoint) {
+	keys := 0
+	for d.Due(now) && len(revoke) < MaxRevokes && keys < revokeKeys &&
+		len(checkpoints) < MaxCheckpoints {
 		e := d.leases.at(d.leases.queue[0].slot)
 		wake := e.next()
 		switch {
 		case e.ends <= now:
 			if e.retry <= now {
 				revoke = append(revoke, e.lease.ID)
+				keys += count(e.lease.ID, revokeKeys)
 				e.retry = now + revokeRetry
 			}
 			wake = e.retry

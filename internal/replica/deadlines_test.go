@@ -18,20 +18,20 @@ func TestLeaseIsRevokedWhenItsTimeIsOver(t *testing.T) {
 	left, ok := d.Remaining(sec(12), 7)
 	require.True(t, ok)
 	require.Equal(t, sec(3), left)
-	revoke, _ := d.Tick(sec(14.9))
+	revoke, _ := d.Tick(sec(14.9), noKeys)
 	require.Empty(t, revoke)
-	revoke, _ = d.Tick(sec(15))
+	revoke, _ = d.Tick(sec(15), noKeys)
 	require.Equal(t, []int64{7}, revoke)
 	// The proposal may be lost: it is made again, but not all the time.
-	revoke, _ = d.Tick(sec(15.5))
+	revoke, _ = d.Tick(sec(15.5), noKeys)
 	require.Empty(t, revoke)
-	revoke, _ = d.Tick(sec(15) + revokeRetry)
+	revoke, _ = d.Tick(sec(15)+revokeRetry, noKeys)
 	require.Equal(t, []int64{7}, revoke)
 	require.Equal(t, Renewal{Known: true, Expired: true}, d.Renew(sec(23), 7))
 	d.Forget(7)
 	d.Forget(7)
 	require.Zero(t, d.Len())
-	revoke, _ = d.Tick(sec(1000))
+	revoke, _ = d.Tick(sec(1000), noKeys)
 	require.Empty(t, revoke)
 	require.Equal(t, Renewal{}, d.Renew(sec(1000), 7))
 	_, ok = d.Remaining(0, 7)
@@ -42,13 +42,13 @@ func TestRenewalGivesTheWholeTimeAgain(t *testing.T) {
 	d := NewDeadlines()
 	d.Set(0, lease.Lease{ID: 1, TTL: 10})
 	for now := 9.0; now < 100; now += 9 {
-		revoke, _ := d.Tick(sec(now))
+		revoke, _ := d.Tick(sec(now), noKeys)
 		require.Empty(t, revoke, now)
 		require.Equal(t, int64(10), d.Renew(sec(now), 1).TTLSeconds)
 	}
-	revoke, _ := d.Tick(sec(108.9))
+	revoke, _ := d.Tick(sec(108.9), noKeys)
 	require.Empty(t, revoke)
-	revoke, _ = d.Tick(sec(109))
+	revoke, _ = d.Tick(sec(109), noKeys)
 	require.Equal(t, []int64{1}, revoke)
 }
 
@@ -60,14 +60,29 @@ func TestExpiredTogetherAreRevokedInOrderAndInBounds(t *testing.T) {
 	}
 	var all []int64
 	for range 4 {
-		revoke, _ := d.Tick(sec(2))
+		revoke, _ := d.Tick(sec(2), noKeys)
 		require.LessOrEqual(t, len(revoke), MaxRevokes)
 		require.True(t, slices.IsSorted(revoke))
 		all = append(all, revoke...)
 	}
 	require.Len(t, all, n)
-	revoke, _ := d.Tick(sec(2))
+	revoke, _ := d.Tick(sec(2), noKeys)
 	require.Empty(t, revoke)
+}
+
+func noKeys(int64, int) int { return 0 }
+
+// Leases with many keys end in smaller groups, because other writes wait for a whole group.
+func TestRevokesAreBoundedByKeys(t *testing.T) {
+	d := NewDeadlines()
+	keys := []int{400, 400, 400, 50_000, 1, 1}
+	for id := range keys {
+		d.Set(0, lease.Lease{ID: int64(id), TTL: 2})
+	}
+	for _, want := range [][]int64{{0, 1, 2}, {3}, {4, 5}} {
+		revoke, _ := d.Tick(sec(2), func(id int64, limit int) int { return min(keys[id], limit) })
+		require.Equal(t, want, revoke)
+	}
 }
 
 func TestLeaseThatNobodyRenewsIsCheckpointed(t *testing.T) {
@@ -76,7 +91,7 @@ func TestLeaseThatNobodyRenewsIsCheckpointed(t *testing.T) {
 	var at []float64
 	var left []int64
 	for now := 0.0; now < 60; now += 0.5 {
-		_, cps := d.Tick(sec(now))
+		_, cps := d.Tick(sec(now), noKeys)
 		for _, c := range cps {
 			at, left = append(at, now), append(left, c.RemainingSeconds)
 		}
@@ -90,7 +105,7 @@ func TestLeaseThatNobodyRenewsIsCheckpointed(t *testing.T) {
 	require.Equal(t, Renewal{TTLSeconds: 320, Known: true}, d.Renew(sec(61), 1))
 	// One that is renewed all the time costs nothing.
 	for now := 61.0; now < 2000; now += 100 {
-		_, cps := d.Tick(sec(now))
+		_, cps := d.Tick(sec(now), noKeys)
 		require.Empty(t, cps)
 		d.Renew(sec(now), 1)
 	}
@@ -102,7 +117,7 @@ func TestCheckpointsCarryDeadlinesOverARestart(t *testing.T) {
 	old.Set(0, lease.Lease{ID: 2, TTL: 100})
 	left := map[int64]int64{}
 	for now := 0.0; now <= 50; now += 0.5 {
-		_, cps := old.Tick(sec(now))
+		_, cps := old.Tick(sec(now), noKeys)
 		for _, c := range cps {
 			left[c.ID] = c.RemainingSeconds
 		}
@@ -131,7 +146,7 @@ func TestCheckpointsAreBoundedAndAtLeastASecondApart(t *testing.T) {
 	}
 	seen := map[int64]int{}
 	for range 5 {
-		_, cps := d.Tick(sec(1))
+		_, cps := d.Tick(sec(1), noKeys)
 		require.LessOrEqual(t, len(cps), MaxCheckpoints)
 		for _, c := range cps {
 			seen[c.ID]++
@@ -148,7 +163,7 @@ func TestLongestTTLDoesNotOverflow(t *testing.T) {
 	d.Set(sec(3600*24*365*5), lease.Lease{ID: 1, TTL: lease.MaxTTL})
 	left, _ := d.Remaining(sec(3600*24*365*5), 1)
 	require.Equal(t, time.Duration(lease.MaxTTL)*time.Second, left)
-	revoke, _ := d.Tick(sec(3600 * 24 * 365 * 6))
+	revoke, _ := d.Tick(sec(3600*24*365*6), noKeys)
 	require.Empty(t, revoke)
 }
 
@@ -164,10 +179,10 @@ func TestFollowerKnowsTheDeadlinesWhenItComesToLead(t *testing.T) {
 		require.True(t, ok)
 		require.Equal(t, want, left, id)
 	}
-	revoke, _ := d.Tick(sec(50) + graceTime)
+	revoke, _ := d.Tick(sec(50)+graceTime, noKeys)
 	require.Equal(t, []int64{3}, revoke)
 	// Checkpoints are due anew, and no renewal moves a deadline back.
-	_, cps := d.Tick(sec(52))
+	_, cps := d.Tick(sec(52), noKeys)
 	require.Equal(t, []Checkpoint{{1, 8}, {2, 48}}, cps)
 	require.Equal(t, Renewal{TTLSeconds: 60, Known: true}, d.Alive(sec(59), 1))
 	require.Equal(t, Renewal{TTLSeconds: 60, Known: true, Expired: true}, d.Alive(sec(100), 2))
@@ -180,7 +195,7 @@ func TestLeaseWhoseEndIsAskedForIsNotRenewed(t *testing.T) {
 	d := NewDeadlines()
 	d.Set(0, lease.Lease{ID: 1, TTL: 10})
 	require.False(t, d.Alive(sec(5), 1).Expired)
-	revoke, _ := d.Tick(sec(16))
+	revoke, _ := d.Tick(sec(16), noKeys)
 	require.Equal(t, []int64{1}, revoke)
 	d.Renewed(sec(16), lease.Lease{ID: 1, TTL: 10})
 	require.True(t, d.Alive(sec(17), 1).Expired)
@@ -195,10 +210,10 @@ func TestLeaseWhoseEndIsAskedForIsNotRenewed(t *testing.T) {
 func TestNothingOvertakesARenewal(t *testing.T) {
 	d := NewDeadlines()
 	d.Set(0, lease.Lease{ID: 1, TTL: 10})
-	d.Tick(sec(9.4))
+	d.Tick(sec(9.4), noKeys)
 	require.False(t, d.Alive(sec(9.5), 1).Expired)
 	for now := 9.5; now < 13; now += 0.5 {
-		revoke, cps := d.Tick(sec(now))
+		revoke, cps := d.Tick(sec(now), noKeys)
 		require.Empty(t, revoke)
 		require.Empty(t, cps)
 	}
@@ -212,13 +227,13 @@ func TestCheckpointsBesideAnEtcd(t *testing.T) {
 	d.BesideEtcd = true
 	var got []Checkpoint
 	for now := time.Duration(0); now < 80*time.Second; now += time.Second {
-		revoke, checkpoints := d.Tick(now)
+		revoke, checkpoints := d.Tick(now, noKeys)
 		require.Empty(t, revoke)
 		got = append(got, checkpoints...)
 	}
 	require.Equal(t, []Checkpoint{{ID: 2}}, got)
 	d.BesideEtcd = false
-	_, got = d.Tick(85 * time.Second)
+	_, got = d.Tick(85*time.Second, noKeys)
 	require.Equal(t, []Checkpoint{{1, 15}, {2, 5}}, got)
 }
 
@@ -228,9 +243,9 @@ func TestRenewAll(t *testing.T) {
 	d.Set(0, lease.Lease{ID: 1, TTL: 10})
 	d.RenewAll(9 * time.Second)
 	d.Lead(9 * time.Second)
-	revoke, _ := d.Tick(18 * time.Second)
+	revoke, _ := d.Tick(18*time.Second, noKeys)
 	require.Empty(t, revoke)
-	revoke, _ = d.Tick(19 * time.Second)
+	revoke, _ = d.Tick(19*time.Second, noKeys)
 	require.Equal(t, []int64{1}, revoke)
 }
 
@@ -240,6 +255,6 @@ func TestCheckpointsOfLeasesGrantedAtOtherTimesShareATick(t *testing.T) {
 		d.Set(time.Duration(i+1)*checkpointStep/5, lease.Lease{ID: i, TTL: 20})
 	}
 	require.False(t, d.Due(minCheckpoint+checkpointStep-1))
-	_, checkpoints := d.Tick(minCheckpoint + checkpointStep)
+	_, checkpoints := d.Tick(minCheckpoint+checkpointStep, noKeys)
 	require.Len(t, checkpoints, 5)
 }

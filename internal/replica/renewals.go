@@ -286,7 +286,7 @@ func (r *Replica) scanLeases(now time.Duration) {
 		// The lock is held until all is queued: a renewal of a member that is alone must not
 		// overtake a checkpoint.
 		d.BesideEtcd = besideEtcd
-		revoke, checkpoints := d.Tick(now)
+		revoke, checkpoints := d.Tick(now, r.view.Leases.CountAttached)
 		if r.cfg.Sabotage.RevokeTwice {
 			revoke, r.leases.revoked = append(revoke, r.leases.revoked...), revoke
 		}

@@ -163,6 +163,17 @@ func (v View) AllKeys(id int64) iter.Seq[string] {
 	}
 }
 
+// CountAttached counts the keys of a lease, up to a limit. It ignores Existing, so members can
+// have different results.
+func (v View) CountAttached(id int64, limit int) (n int) {
+	for range v.Existing(nil).AllKeys(id) {
+		if n++; n == limit {
+			break
+		}
+	}
+	return n
+}
+
 func key(id int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(id)) }
 
 // Record returns the pair of the lease in the database.

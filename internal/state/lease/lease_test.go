@@ -23,6 +23,7 @@ func TestTable(t *testing.T) {
 	old := tab.View()
 	require.Equal(t, []string{"a", "b"}, old.Keys(1))
 	require.Empty(t, old.Keys(99))
+	require.Equal(t, []int{2, 1}, []int{old.CountAttached(1, 9), old.CountAttached(1, 1)})
 	tab.Detach(1, "b")
 	tab.Detach(2, "c")
 	tab.Delete(b, 2)

@@ -1,0 +1,76 @@
+package measure
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/bench/report"
+)
+
+// keysPerLease is the number of objects that share a lease in Kubernetes, at most.
+const keysPerLease = 1000
+
+// loadWithLeases is loadLarge with a new lease for each n puts. The leases outlast the run.
+func loadWithLeases(n int) func(context.Context, *subject) error {
+	return func(ctx context.Context, s *subject) error {
+		return s.grantAndLoad(ctx, n, time.Now().Add(10*time.Hour))
+	}
+}
+
+// grantAndLoad is loadLarge with a new lease for each n puts. Their IDs count from 1, and they end
+// in the second before end.
+func (s *subject) grantAndLoad(ctx context.Context, n int, end time.Time) error {
+	cs, err := s.dial(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer cs.close()
+	if err := s.times(cs, (s.plan.Keys+n-1)/n, func(c conn, i int) error {
+		_, err := pb.NewLeaseClient(c).LeaseGrant(ctx,
+			&pb.LeaseGrantRequest{ID: int64(1 + i), TTL: int64(time.Until(end).Seconds())})
+		return err
+	}); err != nil {
+		return err
+	}
+	return s.loadLeased(ctx, loadPrefix, s.plan.Keys, s.plan.ValueSize,
+		func(i int) int64 { return int64(1 + i/n) })
+}
+
+// revokeFirst ends the lease 1, which has all keys.
+func revokeFirst(ctx context.Context, _ *subject, c *grpc.ClientConn, _ report.Sample) error {
+	_, err := pb.NewLeaseClient(c).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: 1})
+	if err != nil && status.Code(err) != codes.Unavailable { // after a timeout, it continues
+		return err
+	}
+	from, to := under(loadPrefix)
+	return goneAfter(ctx, c, from, to, err)
+}
+
+// keysExpire lets the leases of all keys end in one second. The keys of a lease lie between those
+// of the others. The time runs from the end of that second until all keys are gone.
+func keysExpire(ctx context.Context, s *subject) (report.Sample, error) {
+	// The first load shows how long the second one takes, which attaches the keys to leases.
+	began := time.Now()
+	if err := loadLarge(ctx, s); err != nil {
+		return nil, err
+	}
+	end := time.Now().Add(3*time.Since(began) + 2*s.plan.Settle + 4*time.Second)
+	if err := s.grantAndLoad(ctx, keysPerLease, end); err != nil {
+		return nil, err
+	}
+	time.Sleep(time.Until(end) - 2*time.Second - s.plan.Settle - s.plan.Warm)
+	return disturbed(func(
+		ctx context.Context, _ *subject, c *grpc.ClientConn, into report.Sample,
+	) error {
+		from, to := under(loadPrefix)
+		err := goneAfter(ctx, c, from, to, errors.New("measure: keys outlive their leases"))
+		into[report.Time] = max(0, time.Since(end).Seconds())
+		return err
+	})(ctx, s)
+}
