@@ -39,7 +39,8 @@ const (
 	// MaxRevokes bounds the revokes that one Tick asks for, MaxCheckpoints the checkpoints.
 	MaxRevokes     = 100
 	MaxCheckpoints = 1000
-	// revokeKeys ends the revokes of one Tick earlier. Other writes wait about 5 ms for so many.
+	// revokeKeys is the number of keys from which a Tick asks for no further revoke. Other writes
+	// wait while they are deleted.
 	revokeKeys    = 1000
 	revokeRetry   = 7 * time.Second
 	minCheckpoint = time.Second

@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
-
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // maxSenders limits the processes whose proposals a leader keeps in order. Each start of a member
@@ -21,7 +19,7 @@ type sender struct {
 }
 
 // proposalOrder keeps the numbered proposals of each sender in order. A proposal has its number in
-// the field Index, and the life of its sender in Commit. Raft uses neither for proposals.
+// the field Index (0 for none), and the life of its sender in Commit. Raft uses neither there.
 type proposalOrder struct {
 	senders []sender // the one with the latest accepted proposal is first
 }
@@ -34,7 +32,7 @@ func (o *proposalOrder) find(m *raftpb.Message) int {
 
 // overtaken reports whether a later proposal of the same sender was accepted already.
 func (o *proposalOrder) overtaken(m *raftpb.Message) bool {
-	if !wire.NumberedProposal(m) {
+	if m.GetIndex() == 0 {
 		return false
 	}
 	i := o.find(m)
@@ -43,7 +41,7 @@ func (o *proposalOrder) overtaken(m *raftpb.Message) bool {
 
 // accepted notes that a proposal is in the log.
 func (o *proposalOrder) accepted(m *raftpb.Message) {
-	if !wire.NumberedProposal(m) {
+	if m.GetIndex() == 0 {
 		return
 	}
 	if i := o.find(m); i >= 0 {
