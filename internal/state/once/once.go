@@ -87,6 +87,9 @@ func Open(eng engine.Engine, keep int) (*Table, error) {
 	if err != nil || !on {
 		return t, err
 	}
+	if len(b) != 8 {
+		return nil, fmt.Errorf("once: record %x is damaged", startKey)
+	}
 	t.on, t.floor, t.byID = true, int64(binary.BigEndian.Uint64(b)), map[id]int{}
 	var bad error
 	err = eng.Scan(engine.Requests, nil, startKey, func(key, value []byte) bool {
