@@ -44,6 +44,13 @@ func (s *Shared) Admit(
 	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil && !bad.AdmitDiverging {
 		return nil, err
 	}
+	if _, _, mayBeEtcd := peers.WithoutLimits(); mayBeEtcd && len(c.Body) <= limit {
+		body, err := wire.Normalize(c.Kind, c.Body)
+		if err != nil {
+			return nil, err
+		}
+		c.Body = body
+	}
 	n := wire.CommandSize(c)
 	switch {
 	case n > limit && !bad.AdmitLarge:

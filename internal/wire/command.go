@@ -72,7 +72,7 @@ func (k Kind) Known() bool {
 }
 
 // Command is the data of one log entry, encoded as etcd's InternalRaftRequest. The body is the
-// client's request, unchanged.
+// client's request, unchanged unless Normalize is needed.
 type Command struct {
 	ID           uint64 // the request's ID; the member that proposed the command waits for it
 	User         string // the user who sent the request, "" for none

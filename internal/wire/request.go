@@ -10,7 +10,8 @@ import (
 // These types are the requests of the key-value service. They are decoded by hand, because nearly
 // every log entry and every read contains one. Byte slices share the memory of the encoded request.
 // As protobuf requires, unknown fields are skipped, and the last value counts if a field comes
-// twice.
+// twice. A message that comes twice is merged: each method merge decodes into what is already
+// there, and reports whether the bytes are valid. So the time is linear in the size of a request.
 
 // PutRequest is etcdserverpb.PutRequest.
 type PutRequest struct {
@@ -59,8 +60,8 @@ type RangeRequest struct {
 }
 
 // Filtered reports whether a revision filter is set.
-func (r *RangeRequest) Filtered() bool {
-	return r.MinMod != 0 || r.MaxMod != 0 || r.MinCreate != 0 || r.MaxCreate != 0
+func (q *RangeRequest) Filtered() bool {
+	return q.MinMod != 0 || q.MaxMod != 0 || q.MinCreate != 0 || q.MaxCreate != 0
 }
 
 // DeleteRequest is etcdserverpb.DeleteRangeRequest.
@@ -114,7 +115,7 @@ type TxnRequest struct {
 	Compare []Compare
 	Success []Op
 	Failure []Op
-	TooMany bool // the request has more operations than ParseTxnOf allows, and was not decoded
+	TooMany bool // the request has more operations than ParseTxnOf allows, and is incomplete
 }
 
 // maxTxnDepth limits the nesting of txns that are decoded.
@@ -122,6 +123,11 @@ const maxTxnDepth = 10000
 
 // ParsePut decodes a PutRequest.
 func ParsePut(b []byte) (p PutRequest, ok bool) {
+	ok = p.merge(b)
+	return p, ok
+}
+
+func (p *PutRequest) merge(b []byte) bool {
 	r := fieldReader{b: b}
 	for r.next() {
 		if r.typ == protowire.BytesType {
@@ -147,11 +153,16 @@ func ParsePut(b []byte) (p PutRequest, ok bool) {
 			p.IgnoreLease = r.v != 0
 		}
 	}
-	return p, !r.bad
+	return !r.bad
 }
 
 // ParseRangeRequest decodes a RangeRequest.
 func ParseRangeRequest(b []byte) (q RangeRequest, ok bool) {
+	ok = q.merge(b)
+	return q, ok
+}
+
+func (q *RangeRequest) merge(b []byte) bool {
 	r := fieldReader{b: b}
 	for r.next() {
 		if r.typ == protowire.BytesType {
@@ -191,11 +202,16 @@ func ParseRangeRequest(b []byte) (q RangeRequest, ok bool) {
 			q.MaxCreate = int64(r.v)
 		}
 	}
-	return q, !r.bad
+	return !r.bad
 }
 
 // ParseDelete decodes a DeleteRangeRequest.
 func ParseDelete(b []byte) (d DeleteRequest, ok bool) {
+	ok = d.merge(b)
+	return d, ok
+}
+
+func (d *DeleteRequest) merge(b []byte) bool {
 	r := fieldReader{b: b}
 	for r.next() {
 		switch {
@@ -207,62 +223,55 @@ func ParseDelete(b []byte) (d DeleteRequest, ok bool) {
 			d.PrevKV = r.v != 0
 		}
 	}
-	return d, !r.bad
+	return !r.bad
 }
 
 // ParseTxn decodes a TxnRequest.
-func ParseTxn(b []byte) (*TxnRequest, bool) { return parseTxn(b, maxTxnDepth, math.MaxInt) }
+func ParseTxn(b []byte) (*TxnRequest, bool) { return ParseTxnOf(b, math.MaxInt) }
 
 // ParseTxnOf decodes a TxnRequest with at most most operations, nested ones included. For a larger
-// one it sets TooMany and decodes nothing.
-func ParseTxnOf(b []byte, most int) (*TxnRequest, bool) { return parseTxn(b, maxTxnDepth, most) }
+// one it sets TooMany and stops decoding.
+func ParseTxnOf(b []byte, most int) (*TxnRequest, bool) {
+	if t := new(TxnRequest); t.merge(b, maxTxnDepth, most) {
+		return t, true
+	}
+	return nil, false
+}
 
-func parseTxn(b []byte, depth, most int) (*TxnRequest, bool) {
-	if depth == 0 {
-		return nil, false
-	}
-	t := &TxnRequest{}
+func (t *TxnRequest) merge(b []byte, depth, most int) bool {
 	n := countTxn(b)
-	if n.most() > most {
-		t.TooMany = true
-		return t, !n.bad
+	if depth == 0 || n.bad {
+		return false
 	}
-	most -= n.most()
-	if n.compares > 0 {
-		t.Compare = make([]Compare, 0, n.compares)
+	most -= max(len(t.Compare)+n.compares, len(t.Success)+n.success, len(t.Failure)+n.failure)
+	if t.TooMany = t.TooMany || most < 0; t.TooMany {
+		return true
 	}
-	if n.success > 0 {
-		t.Success = make([]Op, 0, n.success)
-	}
-	if n.failure > 0 {
-		t.Failure = make([]Op, 0, n.failure)
-	}
+	t.Compare = slices.Grow(t.Compare, n.compares)
+	t.Success = slices.Grow(t.Success, n.success)
+	t.Failure = slices.Grow(t.Failure, n.failure)
 	puts := make([]PutRequest, n.puts)
+	ok := true
 	r := fieldReader{b: b}
-	for r.next() {
+	for ok && r.next() {
 		if r.typ != protowire.BytesType {
 			continue
 		}
+		var op Op
 		switch r.num {
 		case 1:
-			c, ok := parseCompare(r.data)
-			if !ok {
-				return nil, false
-			}
+			var c Compare
+			c, ok = parseCompare(r.data)
 			t.Compare = append(t.Compare, c)
-		case 2, 3:
-			op, ok := parseOp(r.data, &puts, depth-1, most)
-			if !ok {
-				return nil, false
-			}
-			if r.num == 2 {
-				t.Success = append(t.Success, op)
-			} else {
-				t.Failure = append(t.Failure, op)
-			}
+		case 2:
+			op, ok = parseOp(r.data, &puts, depth-1, most)
+			t.Success = append(t.Success, op)
+		case 3:
+			op, ok = parseOp(r.data, &puts, depth-1, most)
+			t.Failure = append(t.Failure, op)
 		}
 	}
-	return t, !r.bad
+	return ok
 }
 
 func parseCompare(b []byte) (c Compare, ok bool) {
@@ -305,7 +314,7 @@ func parseCompare(b []byte) (c Compare, ok bool) {
 	return c, !r.bad
 }
 
-// txnCounts holds the number of elements in a txn without its nested txns. parseTxn uses it to
+// txnCounts holds the number of elements in a txn without its nested txns. merge uses it to
 // allocate its slices once.
 type txnCounts struct {
 	compares int
@@ -332,6 +341,8 @@ func countTxn(b []byte) (n txnCounts) {
 			n.success++
 		case 3:
 			n.failure++
+		default:
+			continue
 		}
 		if len(r.data) > 0 && r.data[0] == 2<<3|byte(protowire.BytesType) {
 			n.puts++
@@ -370,44 +381,53 @@ func elements(b []byte, depth, most int) int64 {
 // parseOp decodes one operation. It uses an element of puts for a put while there is one.
 func parseOp(b []byte, puts *[]PutRequest, depth, most int) (op Op, ok bool) {
 	r := fieldReader{b: b}
-	var num protowire.Number // of the last field
-	var data []byte          // its value
-	for r.next() {
-		if r.typ != protowire.BytesType {
+	var last protowire.Number
+	for ok = true; ok && r.next(); {
+		if r.typ != protowire.BytesType || r.num > 4 {
 			continue
 		}
-		if r.num == num { // protobuf merges a message that comes twice
-			r.data = slices.Concat(data, r.data)
+		replaces := r.num != last
+		if replaces && op.Txn != nil && op.Txn.incomplete() {
+			break // the caller must refuse the request: some of its bytes are not checked
 		}
-		num, data = r.num, r.data
-		ok := true
-		switch r.num {
+		switch last = r.num; r.num {
 		case 1:
-			var q RangeRequest
-			q, ok = ParseRangeRequest(r.data)
-			op = Op{Range: &q}
-		case 2:
-			if len(*puts) == 0 {
-				*puts = make([]PutRequest, 1)
+			if replaces {
+				op = Op{Range: new(RangeRequest)}
 			}
-			p := &(*puts)[0]
-			*puts = (*puts)[1:]
-			*p, ok = ParsePut(r.data)
-			op = Op{Put: p}
+			ok = op.Range.merge(r.data)
+		case 2:
+			if replaces {
+				op = Op{Put: nextPut(puts)}
+			}
+			ok = op.Put.merge(r.data)
 		case 3:
-			var d DeleteRequest
-			d, ok = ParseDelete(r.data)
-			op = Op{Delete: &d}
+			if replaces {
+				op = Op{Delete: new(DeleteRequest)}
+			}
+			ok = op.Delete.merge(r.data)
 		case 4:
-			var t *TxnRequest
-			t, ok = parseTxn(r.data, depth, most)
-			op = Op{Txn: t}
-		}
-		if !ok {
-			return op, false
+			if replaces {
+				op = Op{Txn: new(TxnRequest)}
+			}
+			ok = op.Txn.merge(r.data, depth, most)
 		}
 	}
-	return op, !r.bad
+	return op, ok && !r.bad
+}
+
+func nextPut(puts *[]PutRequest) *PutRequest {
+	if len(*puts) == 0 {
+		return new(PutRequest)
+	}
+	p := &(*puts)[0]
+	*puts = (*puts)[1:]
+	return p
+}
+
+// incomplete reports whether the txn or a nested one has too many operations.
+func (t *TxnRequest) incomplete() bool {
+	return t.TooMany || t.any(func(op *Op) bool { return op.Txn != nil && op.Txn.TooMany })
 }
 
 // EachPut calls f for each put of the txn, in both branches and in nested txns.

@@ -183,9 +183,7 @@ func FuzzRequests(f *testing.F) {
 	// a field with a number that is too large
 	f.Add([]byte("\n\x01A\x08\x01\xfa\xff\xff\xff\x3f\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		// The decoders must accept the same bytes as protobuf, and read the same values. Protobuf
-		// merges groups in unknown fields, and a oneof that is given twice; for such bodies the
-		// test only checks that nothing crashes.
+		// The decoders must accept the same bytes as protobuf, and read the same values.
 		var put pb.PutRequest
 		err := proto.Unmarshal(b, &put)
 		p, ok := ParsePut(b)
@@ -223,24 +221,6 @@ func FuzzRequests(f *testing.F) {
 			_ = kv.IsTombstone()
 		}
 	})
-}
-
-// protobuf merges a message that comes twice in a field.
-func TestOperationThatComesTwice(t *testing.T) {
-	put := &pb.RequestOp_RequestPut{
-		RequestPut: &pb.PutRequest{Key: []byte("a"), Value: []byte("1")},
-	}
-	whole, err := proto.Marshal(&pb.TxnRequest{Success: []*pb.RequestOp{{Request: put}}})
-	require.NoError(t, err)
-	twice := append([]byte(nil), whole...)
-	twice[1] += 2 // the operation is longer by an empty put
-	twice = append(twice, 0x12, 0)
-	var want pb.TxnRequest
-	require.NoError(t, proto.Unmarshal(twice, &want))
-	require.Equal(t, "a", string(want.Success[0].GetRequestPut().Key))
-	got, ok := ParseTxn(twice)
-	require.True(t, ok)
-	require.Equal(t, "a", string(got.Success[0].Put.Key))
 }
 
 func TestPrefix(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -308,4 +309,20 @@ func TestALargeBodyIsAnswered(t *testing.T) {
 		require.Equal(t, 400, resp.StatusCode)
 		require.Contains(t, string(body), "a message is larger than")
 	}
+}
+
+// A txn of a few hundred bytes has each nested txn twice. Its cost must not double with each level.
+func TestTxnWithRepeatedFields(t *testing.T) {
+	t.Parallel()
+	c := start(t).Connect()
+	const success, nested = 2<<3 | 2, 4<<3 | 2 // tags of protobuf
+	var txn, answer []byte
+	for range 100 {
+		op := append(protowire.AppendBytes([]byte{nested}, txn), nested, 0)
+		txn = protowire.AppendBytes([]byte{success}, op)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	require.NoError(t, c.ActiveConnection().Invoke(ctx, pb.KV_Txn_FullMethodName, &txn, &answer,
+		grpc.ForceCodec(rawCodec{})))
 }
