@@ -62,7 +62,7 @@ func (c *service) beginRecord(call *access.Call, method string) *audited {
 func (a *audited) first(m any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	describe(&a.rec, m)
+	a.describe(&a.rec, m)
 	switch a.rec.Method {
 	case pb.Lease_LeaseKeepAlive_FullMethodName, access.ObserveMethod, access.HealthWatchMethod:
 		a.told = true
@@ -158,10 +158,10 @@ var refusals = []*wire.Error{wire.ErrPermissionDenied, wire.ErrUserEmpty, wire.E
 
 // describe notes the keys, leases, members, users and roles of a request. It copies only the
 // fields that it names, so that no secret gets into the log.
-func describe(r *audit.Record, req any) {
+func (c *service) describe(r *audit.Record, req any) {
 	switch q := req.(type) {
 	case *raw:
-		describeBody(r, q.b)
+		c.describeBody(r, q.b)
 	case *pb.LeaseGrantRequest:
 		r.Leases = some(q.ID)
 	case *pb.LeaseRevokeRequest:
@@ -218,19 +218,19 @@ func describe(r *audit.Record, req any) {
 }
 
 // addKeys names the first key of a request in the trace of its call, as etcd does.
-func addKeys(span trace.Span, method string, req any) {
+func (c *service) addKeys(span trace.Span, method string, req any) {
 	if !span.IsRecording() {
 		return
 	}
 	r := audit.Record{Method: method}
-	describe(&r, req)
+	c.describe(&r, req)
 	if key, end, ok := r.First(); ok {
 		span.SetAttributes(attribute.String("key", key), attribute.String("range_end", end))
 	}
 }
 
 // describeBody does the same for a request that is not decoded.
-func describeBody(r *audit.Record, b []byte) {
+func (c *service) describeBody(r *audit.Record, b []byte) {
 	var name, key []byte
 	var lease int64
 	n := keyNotes{rec: r}
@@ -248,7 +248,7 @@ func describeBody(r *audit.Record, b []byte) {
 			n.noteDelete(&q)
 		}
 	case pb.KV_Txn_FullMethodName:
-		if t, ok := wire.ParseTxn(b); ok {
+		if t, ok := wire.ParseTxnOf(b, c.cfg.MaxTxnOps); ok && !t.TooMany {
 			n.noteTxn(t)
 		}
 	case pb.Lease_LeaseKeepAlive_FullMethodName:

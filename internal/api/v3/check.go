@@ -1,6 +1,12 @@
 package v3
 
-import "github.com/cairn-kv/cairn/internal/wire"
+import (
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
 
 // These functions check the shape of a request before it is proposed.
 
@@ -78,15 +84,38 @@ func checkOps(t *wire.TxnRequest, maxOps int) error {
 	return nil
 }
 
+// maxKeptBytes bounds the values that a transaction writes again for ignore_value. Every member
+// needs memory for them. With the default limits, only nested transactions can have more.
+const maxKeptBytes = 256 << 20
+
+var errKeepsTooMuch = status.Errorf(codes.InvalidArgument, "cairn: the puts with ignore_value "+
+	"have more than %d MiB of values: split this transaction", maxKeptBytes>>20)
+
+// keptBytes returns the present size of the values that the puts with ignore_value keep.
+func keptBytes(v mvcc.View, t *wire.TxnRequest) int64 {
+	return largerBranch(t, func(p *wire.PutRequest) int {
+		if !p.IgnoreValue {
+			return 0
+		}
+		return v.Get(wire.BytesString(p.Key)).Meta().ValueSize
+	})
+}
+
 // txnCost returns the number of bytes that the more expensive branch adds to the database.
 func txnCost(t *wire.TxnRequest) int {
-	sum := func(ops []wire.Op) (n int) {
+	cost := func(p *wire.PutRequest) int { return putCost + len(p.Key) + len(p.Value) }
+	return int(largerBranch(t, cost))
+}
+
+// largerBranch adds up the sizes of the puts in each branch, and returns the larger sum.
+func largerBranch(t *wire.TxnRequest, size func(*wire.PutRequest) int) int64 {
+	sum := func(ops []wire.Op) (n int64) {
 		for i := range ops {
 			switch op := &ops[i]; {
 			case op.Put != nil:
-				n += putCost + len(op.Put.Key) + len(op.Put.Value)
+				n += int64(size(op.Put))
 			case op.Txn != nil:
-				n += txnCost(op.Txn)
+				n += largerBranch(op.Txn, size)
 			}
 		}
 		return n

@@ -1,12 +1,19 @@
 package v3
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -201,5 +208,29 @@ func TestTxnCostIsThatOfTheDearerBranch(t *testing.T) {
 	)
 	if want := 2*putCost + 1 + 100 + 1 + 1; got != want {
 		t.Errorf("got %d, want %d", got, want)
+	}
+}
+
+func TestKeptBytes(t *testing.T) {
+	eng := mem.New()
+	store, err := mvcc.Open(eng, nil)
+	require.NoError(t, err)
+	store.Put(eng.NewBatch(), []byte("k"), make([]byte, 1000), 0)
+	keep := func(key string) wire.Op {
+		return wire.Op{Put: &wire.PutRequest{Key: []byte(key), IgnoreValue: true}}
+	}
+	txn := doTxn(ops(doPut("k"), keep("missing"), doTxn(ops(keep("k")), ops(keep("k")))), nil)
+	require.EqualValues(t, 1000, keptBytes(store.Peek(), txn.Txn))
+}
+
+// The audit log also describes requests that were refused. A million compares would need 88 MB.
+func TestAuditDoesNotDecodeATxnWithTooManyOperations(t *testing.T) {
+	s := &service{cfg: Config{MaxTxnOps: 128}}
+	for compares, described := range map[int]bool{128: true, 129: false} {
+		r := audit.Record{Method: pb.KV_Txn_FullMethodName, Class: audit.Write}
+		s.describeBody(&r, bytes.Repeat([]byte("\x0a\x03\x1a\x01k"), compares))
+		_, _, ok := r.First()
+		require.Equal(t, described, ok)
+		require.Equal(t, described, r.Class == audit.Read)
 	}
 }

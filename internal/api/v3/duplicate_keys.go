@@ -8,8 +8,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// puts has the keys that a branch writes, also in nested transactions.
-type puts map[string]bool
+// puts has the keys that a branch writes, also in nested transactions. They are sorted, and
+// share the memory of the request.
+type puts []string
 
 // deletes has the keys that a branch deletes: single keys, and sorted intervals that do not
 // touch. So a request of any shape is checked in little more than linear time.
@@ -97,7 +98,7 @@ func (d *deletes) contains(key string) bool {
 // (v3-grpc.md section 11.3): it misses two deletes of one key, and the delete of a nested
 // transaction after a put of an earlier one.
 func checkDuplicateKeys(ops []wire.Op) (puts, deletes, error) {
-	dels, seen := deletesOf(ops), make(puts, len(ops))
+	dels, seen := deletesOf(ops), make(puts, 0, len(ops))
 	for i := range ops {
 		if ops[i].Txn == nil {
 			continue
@@ -110,23 +111,13 @@ func checkDuplicateKeys(ops []wire.Op) (puts, deletes, error) {
 		if err != nil {
 			return nil, deletes{}, err
 		}
-		for k := range thenPuts {
-			if seen[k] || dels.contains(k) {
-				return nil, deletes{}, wire.ErrDuplicateKey
-			}
+		// Only one branch runs, so both may have the same key.
+		either := append(thenPuts, elsePuts...)
+		slices.Sort(either)
+		if slices.ContainsFunc(either, dels.contains) {
+			return nil, deletes{}, wire.ErrDuplicateKey
 		}
-		for k := range elsePuts {
-			// Only one branch runs, so a key of the other branch does not count.
-			if (seen[k] && !thenPuts[k]) || dels.contains(k) {
-				return nil, deletes{}, wire.ErrDuplicateKey
-			}
-		}
-		for k := range thenPuts {
-			seen[k] = true
-		}
-		for k := range elsePuts {
-			seen[k] = true
-		}
+		seen = append(seen, slices.Compact(either)...)
 		dels.add(thenDels)
 		dels.add(elseDels)
 	}
@@ -134,11 +125,15 @@ func checkDuplicateKeys(ops []wire.Op) (puts, deletes, error) {
 		if ops[i].Put == nil {
 			continue
 		}
-		k := wire.BytesString(ops[i].Put.Key) // the map does not outlive the request
-		if seen[k] || dels.contains(k) {
+		k := wire.BytesString(ops[i].Put.Key)
+		if dels.contains(k) {
 			return nil, deletes{}, wire.ErrDuplicateKey
 		}
-		seen[k] = true
+		seen = append(seen, k)
+	}
+	slices.Sort(seen)
+	if len(slices.Compact(seen)) < len(seen) {
+		return nil, deletes{}, wire.ErrDuplicateKey
 	}
 	return seen, dels, nil
 }

@@ -54,7 +54,7 @@ func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServer
 		}
 	}
 	if g.cfg.Traced {
-		addKeys(trace.SpanFromContext(ctx), info.FullMethod, req)
+		g.addKeys(trace.SpanFromContext(ctx), info.FullMethod, req)
 	}
 	if g.cfg.Audit == nil {
 		return g.call(ctx, req, info, handler)
@@ -63,7 +63,7 @@ func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServer
 	a := g.beginRecord(call, info.FullMethod)
 	resp, err := g.call(context.WithValue(call, notesKey{}, &a.parsed), req, info, handler)
 	if !a.parsed.done {
-		describe(&a.rec, req)
+		g.describe(&a.rec, req)
 	}
 	a.end(resp, err)
 	return resp, err

@@ -178,6 +178,9 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
+	if keptBytes(s.View().KV, t) > maxKeptBytes {
+		return nil, errKeepsTooMuch
+	}
 	if err := s.CheckSpace(ctx, txnCost(t)); err != nil {
 		return nil, err
 	}
