@@ -10,6 +10,7 @@
 package watch
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -105,7 +106,7 @@ func (h *Hub) Publish(rev int64, changes []wire.Change) {
 	if len(h.streams) == 0 {
 		return
 	}
-	if len(h.keys) > 0 || h.ranges.len() > 0 {
+	if len(h.keys) > 0 || !h.ranges.empty() {
 		for len(changes) > 0 {
 			n := 1
 			for n < len(changes) && changes[n].Rev.Main == changes[0].Rev.Main {
@@ -162,7 +163,7 @@ func (h *Hub) eachWithin(d *wire.Deletion, fn func(*sub)) {
 			}
 		}
 	}
-	overlapping(h.ranges.subs)
+	h.ranges.eachOverlapping(d.Range, fn)
 	if d.Keys < len(h.keys) {
 		for c := range d.Changes {
 			overlapping(h.keys[c.KV.Key()])
@@ -174,6 +175,7 @@ func (h *Hub) eachWithin(d *wire.Deletion, fn func(*sub)) {
 	}
 }
 
+// subscribe adds a sub. The caller holds h.mu.
 func (h *Hub) subscribe(s *sub) {
 	s.changed = h.rev
 	if key, ok := s.r.Single(); ok {
@@ -183,26 +185,28 @@ func (h *Hub) subscribe(s *sub) {
 	h.ranges.add(s)
 }
 
+// unsubscribe takes the lock for one sub only: a stream that ends can have a million of them.
 func (h *Hub) unsubscribe(s *sub) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	key, ok := s.r.Single()
 	if !ok {
 		h.ranges.remove(s)
 		return
 	}
-	subs := h.keys[key]
-	for i := range subs {
-		if subs[i] == s {
-			subs[i] = subs[len(subs)-1]
-			subs[len(subs)-1] = nil
-			subs = subs[:len(subs)-1]
-			break
-		}
-	}
-	if len(subs) == 0 {
+	if subs := removeSub(h.keys[key], s); len(subs) == 0 {
 		delete(h.keys, key)
 	} else {
 		h.keys[key] = subs
 	}
+}
+
+// removeSub removes s from a list that has it. The order changes.
+func removeSub(subs []*sub, s *sub) []*sub {
+	last := len(subs) - 1
+	subs[slices.Index(subs, s)] = subs[last]
+	subs[last] = nil
+	return subs[:last]
 }
 
 // Stats has the hub's numbers for metrics.

@@ -1,85 +1,123 @@
 package watch
 
 import (
-	"slices"
+	"cmp"
+	"math/rand/v2"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// rangeIndex finds the ranges that contain a key. It is a slice of ranges, sorted by lower bound
-// and read as a balanced tree whose root is the middle element. top has the largest upper bound of
-// each subtree. It is computed again at the first search after a change.
-type rangeIndex struct {
-	subs  []*sub
-	top   []string // "" means no upper bound
-	stale bool
+// rangeIndex finds the ranges that contain a key. It is a treap: a search tree, ordered by the
+// bounds of the ranges, which random priorities keep balanced. So a change takes O(log n), whatever
+// ranges the clients choose.
+type rangeIndex struct{ root *rangeNode }
+
+type rangeNode struct {
+	subs     []*sub // at least one; all have the same range
+	top      string // the largest upper bound in this subtree; "" means no bound
+	priority uint32 // no child has a higher one
+	left     *rangeNode
+	right    *rangeNode
 }
 
-func (x *rangeIndex) len() int { return len(x.subs) }
+func (x *rangeIndex) empty() bool { return x.root == nil }
 
-func (x *rangeIndex) add(s *sub) {
-	i, _ := slices.BinarySearchFunc(x.subs, s, func(a, b *sub) int {
-		return strings.Compare(a.r.Lo, b.r.Lo)
-	})
-	x.subs = slices.Insert(x.subs, i, s)
-	x.stale = true
-}
+func (x *rangeIndex) add(s *sub) { x.root = x.root.with(s) }
 
-func (x *rangeIndex) remove(s *sub) {
-	i, _ := slices.BinarySearchFunc(x.subs, s, func(a, b *sub) int {
-		return strings.Compare(a.r.Lo, b.r.Lo)
-	})
-	for ; i < len(x.subs) && x.subs[i].r.Lo == s.r.Lo; i++ {
-		if x.subs[i] == s {
-			x.subs = slices.Delete(x.subs, i, i+1)
-			x.stale = true
-			return
-		}
-	}
-}
+// remove removes a sub that was added.
+func (x *rangeIndex) remove(s *sub) { x.root = x.root.without(s) }
 
 // each calls fn for every range that contains key.
 func (x *rangeIndex) each(key string, fn func(*sub)) {
-	if x.stale {
-		x.top = slices.Grow(x.top[:0], len(x.subs))[:len(x.subs)]
-		x.build(0, len(x.subs))
-		x.stale = false
-	}
-	x.visit(0, len(x.subs), key, fn)
+	x.root.visit(key, func(lo string) bool { return lo <= key }, fn)
 }
 
-func (x *rangeIndex) build(lo, hi int) (top string, any bool) {
-	if lo == hi {
-		return "", false
-	}
-	m := (lo + hi) / 2
-	top = x.subs[m].r.Hi
-	for _, side := range [2][2]int{{lo, m}, {m + 1, hi}} {
-		if t, ok := x.build(side[0], side[1]); ok && above(t, top) {
-			top = t
+// eachOverlapping calls fn for every range that overlaps r, which must not be empty.
+func (x *rangeIndex) eachOverlapping(r wire.Range, fn func(*sub)) {
+	x.root.visit(r.Lo, func(lo string) bool { return below(lo, r.Hi) }, fn)
+}
+
+// below reports whether a key is below an upper bound.
+func below(key, hi string) bool { return hi == "" || key < hi }
+
+// visit calls fn for the ranges that end above from, and whose lower bound is low enough.
+func (n *rangeNode) visit(from string, lowEnough func(lo string) bool, fn func(*sub)) {
+	for ; n != nil && below(from, n.top); n = n.right {
+		n.left.visit(from, lowEnough, fn)
+		if !lowEnough(n.bounds().Lo) {
+			return
+		}
+		if below(from, n.bounds().Hi) {
+			for _, s := range n.subs {
+				fn(s)
+			}
 		}
 	}
-	x.top[m] = top
-	return top, true
 }
 
-// above reports whether the upper bound a is above b. "" is above all others.
-func above(a, b string) bool { return b != "" && (a == "" || a > b) }
+func (n *rangeNode) bounds() wire.Range { return n.subs[0].r }
 
-func (x *rangeIndex) visit(lo, hi int, key string, fn func(*sub)) {
-	if lo == hi {
-		return
+func compareRanges(a, b wire.Range) int {
+	return cmp.Or(strings.Compare(a.Lo, b.Lo), strings.Compare(a.Hi, b.Hi))
+}
+
+// link gives n its children, and returns n.
+func (n *rangeNode) link(left, right *rangeNode) *rangeNode {
+	n.left, n.right = left, right
+	n.top = n.bounds().Hi
+	for _, child := range [...]*rangeNode{left, right} {
+		if child != nil && n.top != "" && below(n.top, child.top) {
+			n.top = child.top
+		}
 	}
-	m := (lo + hi) / 2
-	if x.top[m] != "" && x.top[m] <= key {
-		return
+	return n
+}
+
+// with adds s to the subtree, and returns its new root.
+func (n *rangeNode) with(s *sub) *rangeNode {
+	if n == nil {
+		return &rangeNode{subs: []*sub{s}, top: s.r.Hi, priority: rand.Uint32()}
 	}
-	x.visit(lo, m, key, fn)
-	s := x.subs[m]
-	if s.r.Lo > key {
-		return
+	switch order := compareRanges(s.r, n.bounds()); {
+	case order < 0:
+		left := n.left.with(s)
+		if left.priority > n.priority {
+			return left.link(left.left, n.link(left.right, n.right))
+		}
+		return n.link(left, n.right)
+	case order > 0:
+		right := n.right.with(s)
+		if right.priority > n.priority {
+			return right.link(n.link(n.left, right.left), right.right)
+		}
+		return n.link(n.left, right)
 	}
-	if s.r.Hi == "" || key < s.r.Hi {
-		fn(s)
+	n.subs = append(n.subs, s)
+	return n
+}
+
+// without removes s from the subtree, and returns its new root.
+func (n *rangeNode) without(s *sub) *rangeNode {
+	switch order := compareRanges(s.r, n.bounds()); {
+	case order < 0:
+		return n.link(n.left.without(s), n.right)
+	case order > 0:
+		return n.link(n.left, n.right.without(s))
 	}
-	x.visit(m+1, hi, key, fn)
+	if n.subs = removeSub(n.subs, s); len(n.subs) > 0 {
+		return n
+	}
+	return joinTrees(n.left, n.right)
+}
+
+// joinTrees makes one tree of two. All ranges of left come before those of right.
+func joinTrees(left, right *rangeNode) *rangeNode {
+	switch {
+	case left == nil || right == nil:
+		return cmp.Or(left, right)
+	case left.priority > right.priority:
+		return left.link(left.left, joinTrees(left.right, right))
+	}
+	return right.link(joinTrees(left, right.left), right.right)
 }

@@ -96,7 +96,7 @@ func (s *Stream) Cancel(id int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w := s.watchers[id]
-	if w == nil || !s.awaitSpace() {
+	if w == nil || !s.awaitSpace() || s.watchers[id] != w { // awaitSpace may release the lock
 		return
 	}
 	delete(s.watchers, id)
@@ -105,9 +105,7 @@ func (s *Stream) Cancel(id int64) {
 	sb.watchers = slices.DeleteFunc(sb.watchers, func(x *watcher) bool { return x == w })
 	if len(sb.watchers) == 0 {
 		delete(s.subs, sb.r)
-		s.hub.mu.Lock()
 		s.hub.unsubscribe(sb)
-		s.hub.mu.Unlock()
 	}
 	s.control = append(s.control, s.canceled(s.settledRev(), id))
 	s.signal()
@@ -138,11 +136,12 @@ func (s *Stream) close() {
 	s.ended = true
 	s.space.Broadcast()
 	h := s.hub
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	for _, sb := range s.subs {
 		h.unsubscribe(sb)
 	}
+	s.subs = nil
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	delete(h.streams, s)
 	s.queue = nil
 }

@@ -515,6 +515,38 @@ func TestRangeIndex(t *testing.T) {
 			got[s] = true
 		})
 		require.Equal(t, want, got)
+
+		r := wire.Range{Lo: key, Hi: []string{"", key + "x", key[:1] + "x"}[rng.IntN(3)]}
+		clear(got)
+		x.eachOverlapping(r, func(s *sub) { got[s] = true })
+		for _, s := range all {
+			require.True(t, s.r.Overlaps(r) == got[s])
+		}
+	}
+}
+
+func (n *rangeNode) height() int {
+	if n == nil {
+		return 0
+	}
+	return 1 + max(n.left.height(), n.right.height())
+}
+
+func TestRangeIndexStaysBalanced(t *testing.T) {
+	for _, step := range []int{1, -1} {
+		var x rangeIndex
+		subs := make([]sub, 10_000)
+		for i := range subs {
+			subs[i].r.Lo = fmt.Sprint(50_000 + step*i)
+			x.add(&subs[i])
+		}
+		for i := range subs {
+			if i%1000 == 0 {
+				require.Less(t, x.root.height(), 100)
+			}
+			x.remove(&subs[i*7%len(subs)])
+		}
+		require.True(t, x.empty())
 	}
 }
 
