@@ -302,21 +302,33 @@ func TestRanges(t *testing.T) {
 	require.Equal(t, wire.ErrUserEmpty, err)
 }
 
-// A lease may have a million keys. A put of an administrator does not visit them.
+// A lease may have a million keys. A put looks at one of them for each permission.
 func TestNeedForManyKeys(t *testing.T) {
 	r := newRig(t)
 	for _, line := range []string{"user root", "grant root root", "user ann", "role r",
-		"grant ann r", "allow r w a c", "enable"} {
+		"grant ann r", "allow r w a c", "allow r w e g", "enable"} {
 		require.NoError(t, r.run(line))
 	}
 	v := r.View()
 	ann := Identity{User: "ann", Revision: v.Revision}
+	var visited []string
 	need := func(write bool, keys ...string) Need {
-		return Need{Keys: slices.Values(keys), Write: write}
+		visited = nil
+		return Need{Write: write, Keys: func(from string) (string, bool) {
+			i, _ := slices.BinarySearch(keys, from)
+			if i == len(keys) {
+				return "", false
+			}
+			visited = append(visited, keys[i])
+			return keys[i], true
+		}}
 	}
-	require.NoError(t, v.Allow(ann, need(true, "a", "b")))
-	require.Equal(t, wire.ErrPermissionDenied, v.Allow(ann, need(true, "a", "c")))
+	require.NoError(t, v.Allow(ann, need(true, "a", "aa", "b", "e", "f")))
+	require.Equal(t, []string{"a", "e"}, visited)
+	for _, keys := range [][]string{{"a", "c"}, {"a", "b", "d", "e"}, {"0", "a"}, {"f", "g"}} {
+		require.Equal(t, wire.ErrPermissionDenied, v.Allow(ann, need(true, keys...)), keys)
+	}
 	require.Equal(t, wire.ErrPermissionDenied, v.Allow(ann, need(false, "a")))
-	require.NoError(t, v.Allow(Identity{User: Root, Revision: v.Revision},
-		Need{Keys: func(func(string) bool) { t.Error("the keys are visited") }}))
+	require.NoError(t, v.Allow(Identity{User: Root, Revision: v.Revision}, need(true, "a")))
+	require.Empty(t, visited)
 }

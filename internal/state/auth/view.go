@@ -1,8 +1,6 @@
 package auth
 
 import (
-	"iter"
-
 	"go.etcd.io/etcd/api/v3/authpb"
 
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -132,8 +130,8 @@ func (v *View) Writer(id Identity) error {
 type Need struct {
 	Range wire.Range
 	Write bool
-	// Keys replaces Range, unless it is nil. Allow does not visit them for the role root.
-	Keys iter.Seq[string]
+	// Keys replaces Range, unless it is nil. It returns the first key that is not below from.
+	Keys func(from string) (key string, ok bool)
 }
 
 // Read and Write return the need to read or write a range.
@@ -234,47 +232,50 @@ func (v *View) GrantOf(id Identity, n Need) (role string, p Permission, ok bool)
 // first key counts.
 func covered(held []*Role, n Need) bool {
 	if n.Keys != nil {
-		return allCovered(held, n.Keys, n.Write)
+		return allCovered(held, n)
 	}
 	r := n.Range
 	if r.Empty() {
 		r = wire.One(r.Lo)
 	}
 	for at := r.Lo; ; {
-		reach, found := at, false
-		for _, role := range held {
-			c := role.read
-			if n.Write {
-				c = role.write
-			}
-			hi, ok := c.from(at)
-			switch {
-			case !ok:
-			case hi == "":
-				return true
-			case !found || hi > reach:
-				reach, found = hi, true
-			}
+		hi, ok := reach(held, at, n.Write)
+		if !ok || hi == "" || r.Hi != "" && hi >= r.Hi {
+			return ok
 		}
-		if !found {
-			return false
-		}
-		if r.Hi != "" && reach >= r.Hi {
-			return true
-		}
-		at = reach
+		at = hi
 	}
+}
+
+// reach returns the end of the longest permission that allows a key; "" means no end. ok is false
+// if no permission allows the key.
+func reach(held []*Role, key string, write bool) (end string, ok bool) {
+	for _, role := range held {
+		c := role.read
+		if write {
+			c = role.write
+		}
+		if hi, found := c.from(key); found {
+			if hi == "" {
+				return "", true
+			}
+			end, ok = max(end, hi), true
+		}
+	}
+	return end, ok
 }
 
 // Everything is the permission that clients see for the role root.
 var Everything = Permission{Type: authpb.READWRITE, Key: []byte{}, End: []byte{0}}
 
-// allCovered is covered for single keys.
-func allCovered(held []*Role, keys iter.Seq[string], write bool) bool {
-	for k := range keys {
-		if !covered(held, Need{Range: wire.One(k), Write: write}) {
-			return false
+// allCovered is covered for a need with Keys. It looks only at the first key of each permission.
+func allCovered(held []*Role, n Need) bool {
+	for key, more := n.Keys(""); more; {
+		hi, ok := reach(held, key, n.Write)
+		if !ok || hi == "" {
+			return ok
 		}
+		key, more = n.Keys(hi)
 	}
 	return true
 }

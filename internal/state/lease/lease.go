@@ -155,9 +155,19 @@ func (v View) Each(fn func(Lease) bool) { v.leases.Scan(fn) }
 func (v View) Keys(id int64) []string { return slices.Collect(v.AllKeys(id)) }
 
 // AllKeys is Keys as a sequence.
-func (v View) AllKeys(id int64) iter.Seq[string] {
+func (v View) AllKeys(id int64) iter.Seq[string] { return v.keysFrom(id, "") }
+
+// FirstKey returns the first key of a lease that is not below from.
+func (v View) FirstKey(id int64, from string) (key string, ok bool) {
+	for key := range v.keysFrom(id, from) {
+		return key, true
+	}
+	return "", false
+}
+
+func (v View) keysFrom(id int64, from string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		v.keys.Ascend(attachment{lease: id}, func(a attachment) bool {
+		v.keys.Ascend(attachment{id, from}, func(a attachment) bool {
 			return a.lease == id && (v.exists != nil && !v.exists(a.key) || yield(a.key))
 		})
 	}

@@ -38,7 +38,7 @@ func PutNeeds(out []auth.Need, p *wire.PutRequest, leases lease.View) []auth.Nee
 		out = append(out, auth.Read(key))
 	}
 	if p.Lease != 0 {
-		out = append(out, auth.Need{Keys: leases.AllKeys(p.Lease), Write: true})
+		out = append(out, leaseNeed(leases, p.Lease, true))
 	}
 	return out
 }
@@ -77,11 +77,15 @@ func TxnNeeds(out []auth.Need, t *wire.TxnRequest, leases lease.View) []auth.Nee
 
 // LeaseNeeds adds the permission to read or write each key of a lease to out.
 func LeaseNeeds(out []auth.Need, leases lease.View, id int64, write bool) []auth.Need {
-	keys := leases.AllKeys(id)
-	for range keys { // a lease without keys needs nothing
-		return append(out, auth.Need{Keys: keys, Write: write})
+	if _, ok := leases.FirstKey(id, ""); !ok {
+		return out // a lease without keys needs nothing
 	}
-	return out
+	return append(out, leaseNeed(leases, id, write))
+}
+
+func leaseNeed(leases lease.View, id int64, write bool) auth.Need {
+	first := func(from string) (string, bool) { return leases.FirstKey(id, from) }
+	return auth.Need{Keys: first, Write: write}
 }
 
 // needsAdmin reports whether only users with the role root may send the command.
