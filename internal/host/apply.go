@@ -14,7 +14,7 @@ type applyWork struct {
 	call func()
 }
 
-// compactStep is how many records one step of a compaction examines. Between two steps the applier
+// compactStep is how many keys one step of a compaction examines. Between two steps the applier
 // applies what has come meanwhile.
 const compactStep = 250
 

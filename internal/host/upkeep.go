@@ -6,7 +6,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/pace"
 )
 
-// maxUpkeep limits the upkeep between two batches. After this time, it begins no further step.
+// maxUpkeep limits the usual upkeep between two batches. After this time, no step begins.
 const maxUpkeep = 20 * time.Millisecond
 
 // upkeep is the work that the applier does in steps between its batches.
@@ -26,8 +26,17 @@ func newUpkeep(h *Host) *upkeep {
 // due reports whether a step waits to be taken.
 func (u *upkeep) due() bool { return u.pause == nil && (u.compact.due() || u.index.due()) }
 
-// run takes one step of each kind. After long batches it takes more, for a quarter of their time:
-// with one step, a compaction would be slower than the writes.
+// share returns how long the steps may run. applying is the time that the last batches took. If
+// compactions fall behind, writers have to slow down, or the database would grow to its quota.
+func (u *upkeep) share(applying time.Duration) time.Duration {
+	if u.compact.due() && u.host.machine().CompactionsBehind() {
+		return applying
+	}
+	return min(applying/4, maxUpkeep)
+}
+
+// run takes one step of each kind. After long batches it takes more: with one step, a compaction
+// would be slower than the writes.
 func (u *upkeep) run(applying time.Duration) error {
 	if applying >= pace.MaxPause {
 		u.pause = nil // the pause has ended during the batches
@@ -41,7 +50,7 @@ func (u *upkeep) run(applying time.Duration) error {
 		return nil
 	}
 	began, busy := time.Now(), u.due()
-	until := began.Add(min(applying/4, maxUpkeep))
+	until := began.Add(u.share(applying))
 	for more := true; more; more = u.due() && time.Now().Before(until) {
 		if err := u.compact.run(); err != nil {
 			return err

@@ -41,6 +41,10 @@ var (
 // change.
 const minMoves = 16
 
+// commitBytes is the size from which Apply commits between two entries. Small entries can write
+// much, and the engine refuses a batch above engine.MaxBatchBytes.
+const commitBytes = 4 << 20
+
 // Config must be the same on all members of a cluster, except for Keyspace.
 type Config struct {
 	MinLeaseTTLSeconds int64
@@ -220,6 +224,11 @@ func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 			return err
 		}
 		m.applied, m.term = e.GetIndex(), e.GetTerm()
+		if m.batch.Bytes() >= commitBytes {
+			if err := m.commitBatch(); err != nil {
+				return err
+			}
+		}
 	}
 	changes := m.kv.TakeChanges()
 	if len(eff.Changes) == 0 {

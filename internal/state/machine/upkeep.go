@@ -4,7 +4,7 @@ import "github.com/cairn-kv/cairn/internal/storage/engine"
 
 // This file has the work between calls of Apply. Each member does it at its own pace.
 
-// CompactStep removes up to n obsolete records of the pending compaction. done reports that the
+// CompactStep works on up to n keys of the pending compaction. done reports that the
 // compaction is finished. It is called between calls of Apply, by the same goroutine.
 func (m *Machine) CompactStep(n int) (removed int, done bool, err error) {
 	b := m.eng.NewBatch()
@@ -26,6 +26,9 @@ func (m *Machine) CompactStep(n int) (removed int, done bool, err error) {
 // Compaction returns the revision of the pending compaction as to, and that of the previous one as
 // from.
 func (m *Machine) Compaction() (from, to int64, ok bool) { return m.kv.Pending() }
+
+// CompactionsBehind reports whether a further compaction waits for the pending one.
+func (m *Machine) CompactionsBehind() bool { return m.kv.Behind() }
 
 // CompactionHash is called before CompactStep. Once for each compaction it returns a function,
 // which must be called, on any goroutine. It hashes the records as they are now. A compaction that

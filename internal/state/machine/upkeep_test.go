@@ -13,6 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -127,4 +128,35 @@ func TestDeletedKeysOfALeaseNeedNoPermission(t *testing.T) {
 		must(wire.KindLeaseRevoke, revoke)
 		require.Zero(t, m.View().KV.Keys())
 	}
+}
+
+// batchSizes is an engine that notes the size of its largest batch.
+type batchSizes struct {
+	*mem.Engine
+	largest int
+}
+
+func (e *batchSizes) Commit(b engine.Batch) error {
+	e.largest = max(e.largest, b.Bytes())
+	return e.Engine.Commit(b)
+}
+
+func TestSmallEntriesThatWriteMuchAreCommittedInParts(t *testing.T) {
+	eng := &batchSizes{Engine: mem.New()}
+	m, err := Open(Config{}, eng)
+	require.NoError(t, err)
+	key := []byte("k")
+	applyOne(t, m, wire.KindPut, &pb.PutRequest{Key: key, Value: make([]byte, 1<<20)})
+	c, err := wire.MessageCommand(1, wire.KindPut, &pb.PutRequest{Key: key, IgnoreValue: true})
+	require.NoError(t, err)
+	var entries []*raftpb.Entry
+	for i := range uint64(20) {
+		entries = append(entries, &raftpb.Entry{Index: new(2 + i), Data: wire.AppendCommand(nil, c)})
+	}
+	require.NoError(t, m.Apply(entries, &Effects{}))
+	require.Less(t, eng.largest, commitBytes+1<<20)
+	m, err = Open(Config{}, eng)
+	require.NoError(t, err)
+	require.EqualValues(t, 21, m.Applied())
+	require.EqualValues(t, 21, m.View().KV.Get("k").Meta().Version)
 }

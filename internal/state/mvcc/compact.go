@@ -17,15 +17,20 @@ type compaction struct {
 	to       int64 // revision of this compaction
 	records  int64 // approximate number of records written since the previous compaction
 	begun    bool
-	resumed  bool   // it was pending when the store was opened
-	byKey    bool   // Step scans the index
-	revision []byte // next revision key to scan, if byKey is not set
-	key      string // next key to scan, if byKey is set
+	resumed  bool     // it was pending when the store was opened
+	byKey    bool     // Step scans the index
+	revision []byte   // next revision key to scan, if byKey is not set
+	key      string   // next key to scan, if byKey is set
+	scanned  bool     // the scan has reached its end
+	keys     []string // found by one part of the scan, and not trimmed yet
 }
 
 // Reading one record and finding its key takes as long as skipping itemsPerRecord items of the
 // index.
 const itemsPerRecord = 16
+
+// Finding a key and changing its item takes as long as removing dropsPerKey of its records.
+const dropsPerKey = 4
 
 // maxPhysical is the largest number of pending compactions. Further ones are merged into the last.
 const maxPhysical = 8
@@ -60,6 +65,9 @@ func (s *Store) Pending() (from, to int64, ok bool) {
 	return s.physical[0].from, s.physical[0].to, true
 }
 
+// Behind reports whether a further compaction waits for the pending one.
+func (s *Store) Behind() bool { return len(s.physical) > 1 }
+
 // Resumed reports whether the pending compaction was pending when the store was opened. Some of its
 // records may be gone then, so a hash of the records has no meaning.
 func (s *Store) Resumed() bool { return len(s.physical) > 0 && s.physical[0].resumed }
@@ -67,9 +75,9 @@ func (s *Store) Resumed() bool { return len(s.physical) > 0 && s.physical[0].res
 // Finished returns the revision of the last compaction whose records are removed.
 func (s *Store) Finished() int64 { return s.finished }
 
-// Step examines up to n records of the pending compaction and removes the obsolete ones. done
-// reports that the compaction is finished. Step must not be called while a batch with changes of
-// keys is open.
+// Step removes obsolete records of the pending compaction: those of up to n keys, and at most
+// n*dropsPerKey. done reports that the compaction is finished. Step must not be called while a
+// batch with changes of keys is open.
 func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) {
 	if len(s.physical) == 0 {
 		return 0, true, nil
@@ -81,17 +89,17 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 		// The previous compaction has kept a tombstone at exactly its revision. It can go now.
 		c.revision = binary.BigEndian.AppendUint64(nil, uint64(max(c.from, 0)))
 	}
-	var keys []string
-	var more bool
-	if c.byKey {
-		keys, more = s.oldKeys(c, n)
-	} else if keys, more, err = s.changedKeys(c, n); err != nil {
-		return 0, false, err
+	if len(c.keys) == 0 {
+		if err := s.findKeys(c, n); err != nil {
+			return 0, false, err
+		}
 	}
-	for _, k := range keys {
-		removed += s.trim(b, k, c.to)
+	for limit := n * dropsPerKey; len(c.keys) > 0; c.keys = c.keys[1:] {
+		if removed += s.trim(b, c.keys[0], c.to, limit-removed); removed == limit {
+			return removed, false, nil // the key may have more obsolete records
+		}
 	}
-	if more {
+	if !c.scanned {
 		return removed, false, nil
 	}
 	s.finished = c.to
@@ -101,15 +109,29 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 	return removed, true, nil
 }
 
-// changedKeys returns the keys of the next n records that the compaction covers.
+// findKeys continues the scan of a compaction, until it has up to n keys.
+func (s *Store) findKeys(c *compaction, n int) (err error) {
+	var more bool
+	if c.byKey {
+		c.keys, more = s.oldKeys(c, n)
+	} else if c.keys, more, err = s.changedKeys(c, n); err != nil {
+		return err
+	}
+	c.scanned = !more
+	return nil
+}
+
+// changedKeys returns the keys of the next n records that the compaction covers. Large records
+// count for several.
 func (s *Store) changedKeys(c *compaction, n int) (keys []string, more bool, err error) {
 	keys = make([]string, 0, n)
 	hi := binary.BigEndian.AppendUint64(nil, uint64(c.to+1))
 	err = s.eng.Scan(engine.Key, c.revision, hi, func(k, v []byte) bool {
-		if len(keys) == n {
+		if n <= 0 {
 			c.revision, more = append(c.revision[:0], k...), true
 			return false
 		}
+		n -= effort(len(v))
 		keys = append(keys, string(wire.KV(wire.BytesString(v)).Key()))
 		return true
 	})
@@ -141,9 +163,7 @@ func (it item) superfluous(rev int64) (n int, keepNewest bool) {
 		return 0, true
 	}
 	older, newest := it.hist.older, it.newest()
-	for n < len(older) && older[n].main <= rev {
-		n++
-	}
+	n = it.olderUpTo(rev)
 	switch {
 	case newest.main <= rev:
 		// The newest record is the one to keep, unless it is a tombstone from before rev.
@@ -154,8 +174,9 @@ func (it item) superfluous(rev int64) (n int, keepNewest bool) {
 	return n, true
 }
 
-// trim removes the records of a key that a compaction at rev makes obsolete.
-func (s *Store) trim(b engine.Batch, key string, rev int64) (removed int) {
+// trim removes the records of a key that a compaction at rev makes obsolete, up to a limit. It
+// begins with the oldest: a tombstone must outlast the records that it hides.
+func (s *Store) trim(b engine.Batch, key string, rev int64, limit int) (removed int) {
 	if s.Sweeping() {
 		s.index.ownLeaf(key) // below a mark, get returns a tombstone that is not in the arena
 	}
@@ -166,6 +187,9 @@ func (s *Store) trim(b engine.Batch, key string, rev int64) (removed int) {
 	n, keepNewest := it.superfluous(rev)
 	if n == 0 && keepNewest {
 		return 0
+	}
+	if n >= limit {
+		n, keepNewest = limit, true
 	}
 	older, newest := it.hist.older, it.newest()
 	for _, v := range older[:n] {

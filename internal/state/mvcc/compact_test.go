@@ -143,3 +143,41 @@ func TestCompactionIsResumed(t *testing.T) {
 	}
 	require.False(t, s.Resumed())
 }
+
+// A key can have millions of revisions. A start between two steps must not bring one of them back.
+func TestALongHistoryIsRemovedInSteps(t *testing.T) {
+	for _, revisions := range []int{199, 200, 201} {
+		c := newCounted(t, Options{})
+		for range revisions {
+			c.put(0, 2)
+		}
+		c.commit(func(b engine.Batch) { c.store.Delete(b, wire.One(string(keyOf(0)))) })
+		c.put(1, 2)
+		c.commit(func(b engine.Batch) { require.NoError(t, c.store.Compact(b, c.store.Rev())) })
+		for step, done := 0, false; !done; step++ {
+			c.commit(func(b engine.Batch) {
+				removed, last, err := c.store.Step(b, 5)
+				require.NoError(t, err)
+				require.LessOrEqual(t, removed, 5*dropsPerKey)
+				done = last
+			})
+			if step%3 == 0 {
+				c.open()
+			}
+			require.Equal(t, 1, c.store.View().Keys())
+		}
+		c.open()
+		require.EqualValues(t, 1, c.store.stored)
+	}
+}
+
+func TestAStepReadsFewLargeRecords(t *testing.T) {
+	c := newCounted(t, Options{})
+	for n := range 50 {
+		c.commit(func(b engine.Batch) { c.store.Put(b, keyOf(n), make([]byte, 100<<10), 0) })
+	}
+	keys, more, err := c.store.changedKeys(&compaction{to: c.store.Rev()}, 250)
+	require.NoError(t, err)
+	require.True(t, more)
+	require.Len(t, keys, 3)
+}

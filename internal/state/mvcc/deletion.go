@@ -20,11 +20,24 @@ type mark struct {
 }
 
 // maxUnswept bounds Store.unswept. Further deletions visit their keys.
-const maxUnswept = 64
+const maxUnswept = 1024
+
+// A deletion of at most Options.LargeDeletion/smallPart keys always visits them. It covers
+// few whole leaves, so marks would save little.
+const smallPart = 16
+
+// isLarge reports whether the next deletion, which has n keys, should mark them.
+func (s *Store) isLarge(n int) bool {
+	large := s.opts.LargeDeletion
+	return n > max(1, large/smallPart) && s.visited+n >= large && len(s.unswept) < maxUnswept
+}
 
 // deleteLarge is Delete for a range with many live keys.
 func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int) {
 	before, first := s.index.freeze(), wire.Rev{Main: s.rev + 1, Sub: s.sub}
+	if s.beforeLarge.node == nil {
+		s.beforeLarge = before
+	}
 	next := first
 	s.index.marked += keys
 	s.index.root = s.index.markRange(before.node, wire.Range{}, r, &next)

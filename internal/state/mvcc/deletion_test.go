@@ -227,3 +227,41 @@ func TestLargeDeletionAfterAStart(t *testing.T) {
 	s.FreeMemory(20)
 	require.Greater(t, s.index.marked, keys*9/10)
 }
+
+func TestManyDeletionsOfABatchAreLargeTogether(t *testing.T) {
+	c := newCounted(t, Options{LargeDeletion: 64})
+	c.put(0, 4040)
+	forty := func(n int) wire.Range {
+		return wire.Range{Lo: string(keyOf(40 * n)), Hi: string(keyOf(40*n + 40))}
+	}
+	c.commit(func(b engine.Batch) {
+		for n := range 100 {
+			c.store.Delete(b, forty(n))
+		}
+		require.Len(t, c.store.changes, 40+99, "only the first one visits its keys")
+	})
+	c.commit(func(b engine.Batch) {
+		c.store.Delete(b, forty(100))
+		require.Len(t, c.store.changes, 40, "the next batch begins anew")
+	})
+	c.open()
+	require.Zero(t, c.store.View().Keys())
+}
+
+// Watchers get the record from before the transaction, however the first deletion was done.
+func TestPreviousRecordOfAKeyThatIsDeletedTwice(t *testing.T) {
+	for _, large := range []int{2, math.MaxInt} {
+		for n := range 4 {
+			c := newCounted(t, Options{LargeDeletion: large})
+			c.put(0, 4)
+			c.commit(func(b engine.Batch) {
+				s := c.store
+				s.Delete(b, wire.Range{Hi: string(keyOf(2))})
+				s.Delete(b, wire.Range{})
+				s.Put(b, keyOf(n), []byte("new"), 0)
+				s.Delete(b, wire.Range{})
+				require.Equal(t, string(valueOf(n)), s.changes[len(s.changes)-1].Prev.Fields().Value)
+			})
+		}
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
-	"sort"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -135,7 +134,7 @@ func (v View) versionsOf(r wire.Range, from, to int64, maxRevs int) (out []keyVe
 		seen++
 		if it.hist != nil {
 			older := it.hist.older
-			i := sort.Search(len(older), func(i int) bool { return older[i].main >= from })
+			i := it.olderUpTo(from - 1)
 			for revs := 0; i < len(older) && older[i].main <= to; i++ {
 				out = append(out, keyVersion{older[i], it})
 				if i == 0 || older[i-1].main != older[i].main {

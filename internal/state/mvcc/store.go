@@ -46,6 +46,8 @@ type Store struct {
 	changes     []wire.Change
 	lastChanges int // how many changes the last batch had; the next one has about as many
 	scratch     []byte
+	visited     int     // keys that deletions have visited in this batch
+	beforeLarge subtree // the index before the first large deletion of the open transaction
 }
 
 // Options change the speed and the memory of a store, but none of its results. Members of a cluster
@@ -56,8 +58,8 @@ type Options struct {
 	// SaveAfter is the least number of new records for which the index is saved. 0 stands for
 	// 50,000, which a start reads in a tenth of a second.
 	SaveAfter int64
-	// LargeDeletion is the number of keys from which a deletion does not visit them. 0 stands for
-	// 4096, which take about 4 ms.
+	// When the deletions of a batch reach LargeDeletion keys, they mark subtrees and do not visit
+	// each key. 0 stands for 4096, which take about 4 ms.
 	LargeDeletion int
 	// Parallel calls f for 0 to n-1, in any order or at the same time, and waits for all calls. A
 	// start uses it to build the index. nil stands for one call after the other.
@@ -196,12 +198,14 @@ func (s *Store) setPrev(c *wire.Change, it item) {
 		return
 	}
 	// The key was already changed in this transaction. Its first change has the record.
-	key := it.kv.Key()
-	for i := len(s.changes) - 1; i >= 0 && s.changes[i].Rev.Main == c.Rev.Main; i-- {
-		if first := &s.changes[i]; first.Many == nil && first.KV.Key() == key {
-			c.Prev, c.PrevEvicted = first.Prev, first.PrevEvicted
-		}
+	i, found := slices.BinarySearchFunc(s.changes, it.firstChangeIn(c.Rev.Main),
+		func(c wire.Change, rev wire.Rev) int { return c.Rev.Compare(rev) })
+	if found && s.changes[i].Many == nil {
+		c.Prev, c.PrevEvicted = s.changes[i].Prev, s.changes[i].PrevEvicted
+		return
 	}
+	was, _ := s.beforeLarge.get(it.kv.Key()) // that change is a part of a large deletion
+	c.Prev, c.PrevEvicted = asPrev(was.kv)
 }
 
 // Delete deletes the live keys of r in the open transaction, in ascending order.
@@ -210,10 +214,11 @@ func (s *Store) Delete(b engine.Batch, r wire.Range) (deleted int64) {
 	if n == 0 {
 		return 0
 	}
-	if n >= s.opts.LargeDeletion && len(s.unswept) < maxUnswept {
+	if s.isLarge(n) {
 		s.deleteLarge(b, r, n)
 		return int64(n)
 	}
+	s.visited += n
 	s.changes = slices.Grow(s.changes, n)
 	s.index.deleteLive(r, func(it item) item {
 		c := wire.Change{Rev: s.nextRev()}
@@ -231,13 +236,14 @@ func (s *Store) Delete(b engine.Batch, r wire.Range) (deleted int64) {
 func (s *Store) End() {
 	if s.sub > 0 {
 		s.rev++
-		s.sub = 0
+		s.sub, s.beforeLarge = 0, subtree{}
 	}
 }
 
 // TakeChanges returns the changes since its last call, in the order of revisions.
 func (s *Store) TakeChanges() []wire.Change {
 	c := s.changes
+	s.visited = 0
 	s.changes, s.lastChanges = nil, min(len(c), 1<<14)
 	return c
 }

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -53,6 +54,23 @@ func (it item) rev() wire.Rev {
 func (it item) newest() version {
 	r := it.rev()
 	return version{r.Main, int32(r.Sub), !it.live()}
+}
+
+// olderUpTo returns the number of older records with a revision of at most rev.
+func (it item) olderUpTo(rev int64) int {
+	if it.hist == nil {
+		return 0
+	}
+	older := it.hist.older
+	return sort.Search(len(older), func(i int) bool { return older[i].main > rev })
+}
+
+// firstChangeIn returns the first change of the key in rev, the revision of its newest record.
+func (it item) firstChangeIn(rev int64) wire.Rev {
+	if i := it.olderUpTo(rev - 1); it.hist != nil && i < len(it.hist.older) {
+		return it.hist.older[i].rev()
+	}
+	return it.rev()
 }
 
 // successor returns the item after a change of its key to r at revision rev.
@@ -142,6 +160,9 @@ type tree struct {
 	records *arena
 	leases  Leases
 	marked  int // deleted keys that have no tombstone yet
+	// path has the nodes from the root to the leaf of the last update. The tree owns them. path is
+	// empty after a freeze, and after nodes were split or merged.
+	path []*node
 }
 
 func newTree(records *arena, leases Leases) tree {
@@ -157,6 +178,7 @@ func (t *tree) peek() subtree { return subtree{t.root, t.dir()} }
 // freeze returns the present index. Later changes copy its nodes first.
 func (t *tree) freeze() subtree {
 	t.epoch++
+	t.forgetPath()
 	return subtree{t.root, t.records.dir.freeze()}
 }
 
@@ -190,49 +212,74 @@ func (t *tree) set(it item) {
 // update replaces the item of key with the result of fn. old is the zero item if the key is new. fn
 // also returns the change of the weight.
 func (t *tree) update(key string, fn func(old item) (next item, delta weight)) {
+	tag := tagOf(key)
+	if t.replaceOnPath(key, tag, fn) { // the keys of a txn are often neighbours
+		return
+	}
+	t.forgetPath()
 	t.root = t.own(t.root)
-	_, right, sep := t.updateKey(t.root, key, fn)
+	right, sep := t.updateKey(t.root, key, tag, fn)
 	if right != nil {
 		t.root = newInner(t.epoch, newSeparators([]string{sep}), t.root, right).sum()
 	}
 }
 
+func (t *tree) forgetPath() {
+	clear(t.path)
+	t.path = t.path[:0]
+}
+
+func (t *tree) addToPath(delta weight) {
+	for _, n := range t.path {
+		n.add(delta)
+	}
+}
+
+// replaceOnPath is update for a key in the leaf of t.path. It reports whether the key is there.
+func (t *tree) replaceOnPath(key string, tag byte, fn func(item) (item, weight)) bool {
+	if len(t.path) == 0 {
+		return false
+	}
+	leaf := t.path[len(t.path)-1]
+	i := leaf.lookup(t.dir(), key, tag)
+	if i < 0 {
+		return false
+	}
+	it, delta := fn(leaf.item(t.dir(), i))
+	leaf.set(i, it)
+	t.addToPath(delta)
+	return true
+}
+
+// updateKey is update below n. If n splits, it returns the new node and their separator.
 func (t *tree) updateKey(
-	n *node, key string, fn func(item) (item, weight),
-) (delta weight, right *node, sep string) {
+	n *node, key string, tag byte, fn func(item) (item, weight),
+) (right *node, sep string) {
+	t.path = append(t.path, n)
 	if n.leaf() {
-		var it item
-		d, tag := t.dir(), tagOf(key)
-		if i := n.lookup(d, key, tag); i >= 0 {
-			it, delta = fn(n.item(d, i))
-			n.set(i, it)
-			n.add(delta)
-			return delta, nil, ""
+		if t.replaceOnPath(key, tag, fn) {
+			return nil, ""
 		}
-		i := n.find(d, key)
-		it, delta = fn(item{})
+		i := n.find(t.dir(), key)
+		it, delta := fn(item{})
 		n.insert(i, tag, it)
-		if n.add(delta); n.size() <= maxLeaf {
-			return delta, nil, ""
+		if t.addToPath(delta); n.size() <= maxLeaf {
+			return nil, ""
 		}
-		right, sep = t.splitLeaf(n, i)
-		return delta, right, sep
+		t.forgetPath()
+		return t.splitLeaf(n, i)
 	}
 	i := n.child(key)
-	c := t.own(n.children[i])
-	n.children[i] = c
-	delta, r, s := t.updateKey(c, key, fn)
-	n.add(delta)
-	if r == nil {
-		return delta, nil, ""
+	n.children[i] = t.own(n.children[i])
+	if right, sep = t.updateKey(n.children[i], key, tag, fn); right == nil {
+		return nil, ""
 	}
-	n.separators = newSeparators(n.keys[:i], []string{s}, n.keys[i:])
-	n.children = slices.Insert(n.children, i+1, r)
+	n.separators = newSeparators(n.keys[:i], []string{sep}, n.keys[i:])
+	n.children = slices.Insert(n.children, i+1, right)
 	if len(n.children) <= maxInner {
-		return delta, nil, ""
+		return nil, ""
 	}
-	right, sep = t.splitInner(n, i+1)
-	return delta, right, sep
+	return t.splitInner(n, i+1)
 }
 
 // splitLeaf splits a full leaf. at is the position of the last insert. If that was the last item,
@@ -270,6 +317,7 @@ func (t *tree) remove(key string) {
 	if it, ok := t.peek().get(key); !ok || it.live() {
 		return
 	}
+	t.forgetPath()
 	t.root = t.own(t.root)
 	t.removeBelow(t.root, key)
 	for !t.root.leaf() && len(t.root.children) == 1 {

@@ -3,7 +3,6 @@ package mvcc
 import (
 	"cmp"
 	"slices"
-	"sort"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -233,15 +232,11 @@ func (it item) at(rev int64) (version, bool) {
 	if n := it.newest(); n.main <= rev {
 		return n, true
 	}
-	if it.hist == nil {
-		return version{}, false
-	}
-	older := it.hist.older
-	i := sort.Search(len(older), func(i int) bool { return older[i].main > rev })
+	i := it.olderUpTo(rev)
 	if i == 0 {
 		return version{}, false
 	}
-	return older[i-1], true
+	return it.hist.older[i-1], true
 }
 
 // GetAt returns the record that a key had at revision rev, or "" if the key did not exist.
