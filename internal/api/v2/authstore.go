@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -146,24 +147,24 @@ func (a *Auth) updateUser(ctx context.Context, u access.V2User) (out access.V2Us
 
 // changedUser returns the user with the requested changes.
 func changedUser(u, q access.V2User, hash string) (access.V2User, error) {
-	out := access.V2User{User: u.User, Password: u.Password, Roles: asSet(u.Roles)}
+	out := access.V2User{User: u.User, Password: u.Password}
 	if hash != "" {
 		out.Password = hash
 	}
+	roles := setOf(u.Roles)
 	for _, r := range q.Grant {
-		if slices.Contains(out.Roles, r) {
+		if roles[r] {
 			return out, refuseAuth(http.StatusConflict, "Granting duplicate role %s for user %s", r, u.User)
 		}
-		out.Roles = append(out.Roles, r)
+		roles[r] = true
 	}
 	for _, r := range q.Revoke {
-		i := slices.Index(out.Roles, r)
-		if i < 0 {
+		if !roles[r] {
 			return out, refuseAuth(http.StatusConflict, "Revoking ungranted role %s for user %s", r, u.User)
 		}
-		out.Roles = slices.Delete(out.Roles, i, i+1)
+		delete(roles, r)
 	}
-	slices.Sort(out.Roles)
+	out.Roles = roles.sorted()
 	return out, nil
 }
 
@@ -246,27 +247,37 @@ func changedRole(r access.V2Role, grant, revoke *access.V2Permissions) (access.V
 }
 
 func granted(kind string, have, more []string) ([]string, error) {
-	out := asSet(have)
+	out := setOf(have)
 	for _, p := range more {
-		if slices.Contains(out, p) {
+		if out[p] {
 			return nil, refuseAuth(http.StatusConflict, "Granting duplicate %s permission %s", kind, p)
 		}
-		out = append(out, p)
+		out[p] = true
 	}
-	slices.Sort(out)
-	return out, nil
+	return out.sorted(), nil
 }
 
 func without(have, less []string) []string {
-	return slices.DeleteFunc(asSet(have), func(p string) bool { return slices.Contains(less, p) })
+	out := setOf(have)
+	for _, p := range less {
+		delete(out, p)
+	}
+	return out.sorted()
 }
 
-// asSet returns a sorted list without duplicates. It is never nil.
-func asSet(list []string) []string {
-	out := append([]string{}, list...)
-	slices.Sort(out)
-	return slices.Compact(out)
+// nameSet has roles or permissions. One request can name 100,000 of them.
+type nameSet map[string]bool
+
+func setOf(names []string) nameSet {
+	set := nameSet{}
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
+
+// sorted never returns nil, which would be null in JSON.
+func (s nameSet) sorted() []string { return append([]string{}, slices.Sorted(maps.Keys(s))...) }
 
 func (a *Auth) deleteRole(ctx context.Context, name string) error {
 	err := mayChangeRole(name)

@@ -223,6 +223,9 @@ func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest) err
 	if c.PrevExist != nil && !*c.PrevExist {
 		c.PrevValue, c.PrevIndex, c.Refresh = "", 0, false
 	}
+	if q.method != http.MethodDelete && v2tree.ParentBytes(q.path) > maxParentBytes {
+		return &refusal{codeInvalidForm, "cairn: the key is too deep: use fewer directories"}
+	}
 	if err := k.checkSpace(r.Context(), &c); err != nil {
 		return failure(err)
 	}
@@ -246,6 +249,10 @@ func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest) err
 	return nil
 }
 
+// maxParentBytes bounds the paths of the directories that one write can create. It allows 256
+// levels with names of 30 bytes.
+const maxParentBytes = 1 << 20
+
 // nodeCost is the number of bytes that a node is assumed to add to the database, besides its path
 // and value.
 const nodeCost = 256
@@ -256,7 +263,7 @@ func (k *Keys) checkSpace(ctx context.Context, c *wire.V2Request) error {
 	if c.Method == wire.V2Delete || c.Refresh {
 		return nil
 	}
-	return k.log.CheckSpace(ctx, nodeCost+len(c.Path)+len(c.Val))
+	return k.log.CheckSpace(ctx, nodeCost+len(c.Path)+len(c.Val)+int(v2tree.ParentBytes(c.Path)))
 }
 
 // failure converts an error of the log to an error of /v2/keys. Only its text is kept.

@@ -1,6 +1,7 @@
 package v2
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -417,4 +418,18 @@ func TestFullDatabase(t *testing.T) {
 	}
 	require.Equal(t, 200, s.send("PUT", "/v2/keys/a", form, "refresh=true&ttl=9&prevExist=true").Code)
 	require.Equal(t, 200, s.send("DELETE", "/v2/keys/a", "", "").Code)
+}
+
+// Each directory is stored with its whole path. A URL of 60 KB would write a gigabyte.
+func TestVeryDeepKeysAreRefused(t *testing.T) {
+	s := newV2Site(t)
+	deep := "/v2/keys" + strings.Repeat("/a", 2000)
+	for _, method := range []string{"PUT", "POST"} {
+		w := s.send(method, deep, "", "")
+		require.Equal(t, 400, w.Code)
+		require.Contains(t, w.Body.String(), "the key is too deep")
+	}
+	require.Equal(t, 404, s.send("DELETE", deep, "", "").Code)
+	allowed := "/v2/keys" + strings.Repeat("/"+strings.Repeat("a", 30), 256)
+	require.Equal(t, 201, s.send("PUT", allowed, "", "").Code)
 }

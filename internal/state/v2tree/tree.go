@@ -213,29 +213,35 @@ func (t *Tree) put(b engine.Batch, n *Node) {
 	b.Set(engine.Tree, nodeKey(n.Path), n.append(nil))
 }
 
+// largeDirectory is the number of nodes from which the engine deletes them as one range. Many small
+// ranges would slow the engine down.
+const largeDirectory = 1000
+
 // drop removes a node and everything below it.
 func (t *Tree) drop(b engine.Batch, n *Node) {
-	remove := func(n *Node) {
-		t.nodes.Delete(n)
-		if n.Expires != 0 {
-			t.deadlines.Delete(deadline{n.Expires, n.Path})
-		}
-		b.Delete(engine.Tree, nodeKey(n.Path))
-	}
+	all := []*Node{n}
 	if n.Dir {
-		var under []*Node
 		t.nodes.Ascend(&Node{Path: n.Path + "/"}, func(x *Node) bool {
 			if !below(x.Path, n.Path) {
 				return false
 			}
-			under = append(under, x)
+			all = append(all, x)
 			return true
 		})
-		for _, x := range under {
-			remove(x)
+	}
+	for _, x := range all {
+		t.nodes.Delete(x)
+		if x.Expires != 0 {
+			t.deadlines.Delete(deadline{x.Expires, x.Path})
 		}
 	}
-	remove(n)
+	if len(all) >= largeDirectory {
+		b.DeleteRange(engine.Tree, nodeKey(n.Path+"/"), nodeKey(n.Path+"0")) // "0" follows "/"
+		all = all[:1]
+	}
+	for _, x := range all {
+		b.Delete(engine.Tree, nodeKey(x.Path))
+	}
 }
 
 func (t *Tree) get(path string) (*Node, bool) { return t.nodes.Get(&Node{Path: path}) }
@@ -297,4 +303,15 @@ func (t *Tree) makeParents(b engine.Batch, path string, index uint64) {
 			t.put(b, &Node{Path: path[:i], Dir: true, Created: index, Modified: index})
 		}
 	}
+}
+
+// ParentBytes returns the length of the paths of all parent directories together. Each directory is
+// stored with its whole path, so the sum grows with the square of the depth.
+func ParentBytes(path string) (sum int64) {
+	for i := range len(path) {
+		if path[i] == '/' {
+			sum += int64(i)
+		}
+	}
+	return sum
 }

@@ -419,3 +419,27 @@ func TestTimesOfEvents(t *testing.T) {
 	require.Zero(t, r.View().history[1].Time)
 	require.Len(t, r.View().history, 2)
 }
+
+func TestALargeDirectoryIsDeletedAsARange(t *testing.T) {
+	r := newRig(t)
+	neighbours := []string{"/d.", "/d0", "/c"}
+	b := r.eng.NewBatch()
+	set := func(path string) {
+		_, err := r.Set(b, Change{Path: path})
+		require.NoError(t, err)
+	}
+	for _, path := range neighbours {
+		set(path)
+	}
+	for i := range largeDirectory {
+		set(fmt.Sprintf("/d/%d/%d", i%3, i))
+	}
+	before := b.Len()
+	_, err := r.Delete(b, "/d", true, true)
+	require.NoError(t, err)
+	require.Equal(t, 3, b.Len()-before, "the range, the directory and the event")
+	set("/d/new")
+	require.NoError(t, r.eng.Commit(b))
+	r.open()
+	require.Equal(t, len(neighbours)+2, r.View().Len())
+}

@@ -60,6 +60,14 @@ func (v *View) Due(now int64) bool {
 	return ok && d.at <= now
 }
 
+// DueUntil returns now, or the earlier time at which the first n nodes have expired.
+func (v *View) DueUntil(now int64, n int) int64 {
+	if d, ok := v.deadlines.GetAt(n - 1); ok {
+		return min(d.at, now)
+	}
+	return now
+}
+
 // Len returns the number of nodes without the root.
 func (v *View) Len() int { return v.nodes.Len() }
 
