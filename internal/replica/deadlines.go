@@ -39,6 +39,9 @@ const (
 	// MaxRevokes bounds the revokes that one Tick asks for, MaxCheckpoints the checkpoints.
 	MaxRevokes     = 100
 	MaxCheckpoints = 1000
+	// maxWakeups bounds the leases that one Tick looks at. Renewed leases need nothing, but after an
+	// election all of them wake at the same time.
+	maxWakeups = 2000
 	// revokeKeys is the number of keys from which a Tick asks for no further revoke. Other writes
 	// wait while they are deleted.
 	revokeKeys    = 1000
@@ -205,8 +208,11 @@ func (d *Deadlines) Tick(
 	now time.Duration, count func(id int64, limit int) int,
 ) (revoke []int64, checkpoints []Checkpoint) {
 	keys := 0
-	for d.Due(now) && len(revoke) < MaxRevokes && keys < revokeKeys &&
-		len(checkpoints) < MaxCheckpoints {
+	for range maxWakeups {
+		if !d.Due(now) || len(revoke) == MaxRevokes || keys >= revokeKeys ||
+			len(checkpoints) == MaxCheckpoints {
+			break
+		}
 		e := d.leases.at(d.leases.queue[0].slot)
 		wake := e.next()
 		switch {

@@ -19,6 +19,8 @@ const (
 	// applyWait is how long a request may wait until a new leader has applied everything before its
 	// term.
 	applyWait = time.Second
+	// scanPause is the time between the parts of a scan of leases that has nothing to propose.
+	scanPause = time.Millisecond
 )
 
 // leaseRequest is a request that only the leader can serve: to renew a lease, or to tell how long
@@ -38,6 +40,7 @@ type leaseRequest struct {
 type leaseRequests struct {
 	scan     bool            // the next Work scans the deadlines
 	scanning bool            // a leaseScan is under way
+	resume   time.Duration   // when the scan goes on after a scanPause; 0 for never
 	fresh    []*leaseRequest // not looked at yet
 	waiting  []*leaseRequest // for a leader, for what it has to apply, or for the end of a lease
 	again    bool            // something has happened that they may have waited for
@@ -277,7 +280,7 @@ type leaseScan struct{}
 
 // scanLeases proposes what the deadlines ask for, if this member leads.
 func (r *Replica) scanLeases(now time.Duration) {
-	r.leases.scan = false
+	r.leases.scan, r.leases.resume = false, 0
 	if !r.acts() || r.failed != nil || r.leases.scanning {
 		return
 	}
@@ -291,7 +294,11 @@ func (r *Replica) scanLeases(now time.Duration) {
 			revoke, r.leases.revoked = append(revoke, r.leases.revoked...), revoke
 		}
 		var next *Ticket
-		if d.Due(now) {
+		switch {
+		case !d.Due(now):
+		case len(revoke) == 0 && len(checkpoints) == 0:
+			r.leases.resume = now + scanPause
+		default:
 			next = &Ticket{Since: now, Deadline: now + r.electionTimeout(), own: leaseScan{}}
 			r.leases.scanning = true
 		}
@@ -309,13 +316,4 @@ func (r *Replica) scanLeases(now time.Duration) {
 			r.proposeOwn(next, r.leadTerm, wire.KindLeaseCheckpoint, q)
 		}
 	})
-}
-
-// expireV2 proposes the end of v2 keys, if this member leads.
-func (r *Replica) expireV2(wall int64) {
-	if r.acts() && r.failed == nil && r.view.Tree.Due(wall) && !r.besideEtcd() &&
-		!r.cfg.Sabotage.NoTreeSync {
-		q := wire.V2Request{Method: wire.V2Sync, Time: wall}
-		r.proposeBody(nil, r.leadTerm, wire.KindV2, q.Append(nil))
-	}
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -209,6 +210,10 @@ func (r *Replica) Shared() *Shared { return r.shared }
 // Tick tells that time has passed. Call it at NextTick or later. wall is the time of day in
 // nanoseconds of unix time; keys of the v2 API end by it.
 func (r *Replica) Tick(now time.Duration, wall int64) {
+	if r.leases.resume != 0 && now < r.node.NextTick() {
+		r.scanLeases(now) // nothing else is due
+		return
+	}
 	r.node.Tick(now)
 	r.watchDisk(now)
 	r.expireTransfers(now)
@@ -221,7 +226,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 		return
 	}
 	r.lastScan = now
-	r.expireV2(wall)
+	r.expireV2(v2Expiry{now, wall})
 	r.repeatAfterEtcds(now)
 	r.answers = r.shared.Expire(now, wire.ErrTimeout, r.answers[:0])
 	for i := range r.answers {
@@ -259,7 +264,12 @@ func (r *Replica) tasks(now time.Duration) {
 }
 
 // NextTick is when Tick has something to do.
-func (r *Replica) NextTick() time.Duration { return r.node.NextTick() }
+func (r *Replica) NextTick() time.Duration {
+	if r.leases.resume != 0 {
+		return min(r.leases.resume, r.node.NextTick())
+	}
+	return r.node.NextTick()
+}
 
 // Peers tells how this member is connected with the others. Call it before each Work that follows a
 // change.
@@ -405,9 +415,10 @@ func (r *Replica) drain(now time.Duration) (again bool) {
 	}
 	switch j := d.Append; {
 	case j == nil:
-	case j.OnlyCommit():
+	case j.OnlyCommit() && (len(r.writes) == 0 && !r.logFailed || !j.HasResponses()):
 		// The commit index need not be durable on its own, so it is written with the next entries.
-		r.commit = j.HardState
+		// But responses must not overtake those of earlier writes.
+		r.commit = cmp.Or(j.HardState, r.commit)
 		r.check(r.node.Appended(j))
 		return true
 	default:
@@ -500,6 +511,10 @@ func (r *Replica) noteOwn(a Answer) {
 		r.leases.fresh = append(r.leases.fresh, own)
 	case leaseScan:
 		r.leases.scan, r.leases.scanning = a.Err == nil, false
+	case v2Expiry:
+		if a.Err == nil && a.Result.Err == nil {
+			r.expireV2(own)
+		}
 	case noEtcd:
 		if a.Err == nil {
 			r.shared.NoEtcd(own.term)

@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -94,6 +95,7 @@ type actor struct {
 	work    replica.Output
 	inbox   []*raftpb.Message
 	writes  []write
+	written int           // number of writes so far
 	slow    time.Duration // how long a write takes
 	cut     bool
 	holds   bool // its next proposal goes to held
@@ -307,13 +309,16 @@ func (a *actor) ticket(what string) *replica.Ticket {
 	return &replica.Ticket{Owner: what, Since: a.s.now, Deadline: a.s.now + timeout}
 }
 
+// wall is the time of day.
+func (s *stage) wall() int64 { return v2tree.Permanent + int64(s.now) }
+
 // run lets time pass, a tick at a time.
 func (s *stage) run(d time.Duration) {
 	for end := s.now + d; s.now < end; {
 		s.now += tick
 		for _, a := range s.members {
 			a.observePeers()
-			a.r.Tick(s.now, int64(s.now))
+			a.r.Tick(s.now, s.wall())
 		}
 		s.settle()
 	}
@@ -353,6 +358,7 @@ func (a *actor) step() (busy bool) {
 	for len(a.writes) > 0 && a.writes[0].done <= s.now {
 		a.r.Appended(s.now, a.writes[0].job)
 		a.writes = a.writes[1:]
+		a.written++
 		busy = true
 	}
 	require.NoError(s.t, a.r.Work(s.now, &a.work))

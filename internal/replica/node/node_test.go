@@ -207,7 +207,7 @@ func TestCommitDoesNotAnswerForEntriesThatAreNotDurable(t *testing.T) {
 	require.NoError(t, m.node.Receive(app(2, 1, 2)))
 	m.work()
 	require.Len(t, m.waiting, 2)
-	require.False(t, m.waiting[1].OnlyCommit())
+	require.True(t, m.waiting[1].HasResponses())
 	require.Empty(t, m.applied)
 	for _, r := range m.out {
 		require.NotEqual(t, raftpb.MsgAppResp, r.GetType(), "acknowledged before it is durable")

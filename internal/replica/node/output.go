@@ -41,13 +41,13 @@ type Mark struct {
 	ConfState *raftpb.ConfState
 }
 
-// OnlyCommit reports whether the job holds only a new commit index and no response waits for it. A
-// commit index need not be durable. A job with responses is never skipped: its responses must not
-// overtake those of earlier jobs.
+// OnlyCommit reports whether the job has nothing to write, except perhaps a new commit index.
 func (j *AppendJob) OnlyCommit() bool {
-	return len(j.Entries) == 0 && j.Snapshot == nil && !j.MustSync && j.HardState != nil &&
-		len(j.responses) == 0
+	return len(j.Entries) == 0 && j.Snapshot == nil && !j.MustSync
 }
+
+// HasResponses reports whether messages wait until this job and all earlier ones are durable.
+func (j *AppendJob) HasResponses() bool { return len(j.responses) > 0 }
 
 // ApplyJob holds committed entries for the machine.
 type ApplyJob struct {
