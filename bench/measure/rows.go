@@ -3,6 +3,7 @@ package measure
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -29,7 +30,7 @@ func scenes(p *Plan) []*scene {
 		return s.load(ctx, pagePrefix, p.Page)
 	}
 	watchers := fmt.Sprintf("%d watchers of a key on %d connections, %d events", p.Watchers, p.WatchConns, p.Events)
-	return append([]*scene{
+	return slices.Concat([]*scene{
 		alone("put, "+many, putMany,
 			report.Target{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 2.5},
 			times(report.CPUPerOp, 0.25), times(report.P99, 0.4)),
@@ -69,7 +70,7 @@ func scenes(p *Plan) []*scene {
 			loadWithLeases(p.Keys), revokeFirst),
 		{rows: []row{{work: fmt.Sprintf("leased: %d keys expire, %d for each lease", p.Keys, keysPerLease),
 			measure: keysExpire, once: true, targets: shortWaits}}},
-	}, busyScenes(p)...)
+	}, shapeScenes(p), busyScenes(p))
 }
 
 // loadLarge puts each key of the large store.
@@ -77,7 +78,7 @@ func loadLarge(ctx context.Context, s *subject) error {
 	return s.loadSized(ctx, loadPrefix, s.plan.Keys, s.plan.ValueSize)
 }
 
-// deletion is a scene with one row, whose work deletes the keys that load has put.
+// deletion is a scene with one row, whose work deletes keys or revisions that load has put.
 func deletion(name string, load func(context.Context, *subject) error, work operation) *scene {
 	return &scene{prepare: load, copies: true, rows: []row{{work: name, measure: disturbed(work),
 		targets: shortWaits}}}
