@@ -22,6 +22,7 @@ func (nowhere) Commit(engine.Batch) error { return nil }
 
 type nowhereBatch struct{ engine.Batch }
 
+func (nowhereBatch) Bytes() int                                     { return 0 }
 func (nowhereBatch) Set(engine.Space, []byte, []byte)               {}
 func (nowhereBatch) SetAll(engine.Space, iter.Seq2[[]byte, []byte]) {}
 func (nowhereBatch) DeleteRange(engine.Space, []byte, []byte)       {}
