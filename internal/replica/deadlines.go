@@ -39,8 +39,8 @@ const (
 	// MaxRevokes bounds the revokes that one Tick asks for, MaxCheckpoints the checkpoints.
 	MaxRevokes     = 100
 	MaxCheckpoints = 1000
-	// maxWakeups bounds the leases that one Tick looks at. Renewed leases need nothing, but after an
-	// election all of them wake at the same time.
+	// maxWakeups bounds the leases that one Tick looks at. Renewed leases need nothing, but after
+	// an election all of them wake at the same time.
 	maxWakeups = 2000
 	// revokeKeys is the number of keys from which a Tick asks for no further revoke. Other writes
 	// wait while they are deleted.

@@ -151,7 +151,8 @@ func TestSmallEntriesThatWriteMuchAreCommittedInParts(t *testing.T) {
 	require.NoError(t, err)
 	var entries []*raftpb.Entry
 	for i := range uint64(20) {
-		entries = append(entries, &raftpb.Entry{Index: new(2 + i), Data: wire.AppendCommand(nil, c)})
+		entries = append(entries,
+			&raftpb.Entry{Index: new(2 + i), Data: wire.AppendCommand(nil, c)})
 	}
 	require.NoError(t, m.Apply(entries, &Effects{}))
 	require.Less(t, eng.largest, commitBytes+1<<20)

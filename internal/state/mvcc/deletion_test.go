@@ -260,7 +260,8 @@ func TestPreviousRecordOfAKeyThatIsDeletedTwice(t *testing.T) {
 				s.Delete(b, wire.Range{})
 				s.Put(b, keyOf(n), []byte("new"), 0)
 				s.Delete(b, wire.Range{})
-				require.Equal(t, string(valueOf(n)), s.changes[len(s.changes)-1].Prev.Fields().Value)
+				last := s.changes[len(s.changes)-1]
+				require.Equal(t, string(valueOf(n)), last.Prev.Fields().Value)
 			})
 		}
 	}
