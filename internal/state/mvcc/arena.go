@@ -1,9 +1,6 @@
 package mvcc
 
 import (
-	"encoding/binary"
-	"unsafe"
-
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -22,6 +19,7 @@ type arena struct {
 	cur      [2]uint32 // for each class, the slab that new records go to
 	bytes    [2]int64  // for each class, the size of its slabs
 	freed    int64     // size of all slabs that were ever freed
+	recent   int64     // versions in the preambles of live records
 	sparse   []uint32  // slabs whose records evacuate moves
 	at       int       // position in the first slab of sparse
 	hand     uint32    // the slab that was evicted last
@@ -44,16 +42,7 @@ type slab struct {
 	queued bool // the slab is in arena.sparse
 }
 
-// header precedes each record in its slab. Only size changes, and only the arena reads it.
-type header struct {
-	size    int32  // of the record; negative after the record was released
-	sub     uint32 // sub-revision, which the record itself does not contain
-	evicted uint32 // for a stub the size of the value, else 0
-}
-
 const (
-	headerSize  = int(unsafe.Sizeof(header{}))
-	align       = int(unsafe.Alignof(header{}))
 	minSlabSize = 256
 	maxSlabSize = 128 << 10
 	// spareSlabs is how many sparse slabs wait before their records are moved. Meanwhile most of
@@ -76,19 +65,18 @@ func (a *arena) classOf(n int) class {
 	return fixed
 }
 
-// make encodes a record with the sub-revision sub.
-func (a *arena) make(f *wire.Fields, sub int64) record {
-	r, space := a.alloc(a.classOf(len(f.Value)), wire.SizeKV(f), header{sub: uint32(sub)})
-	wire.AppendKV(space[:0], f)
-	return r
+// make encodes a record.
+func (a *arena) make(f *wire.Fields, h header, p *past) item {
+	it := a.alloc(a.classOf(len(f.Value)), wire.SizeKV(f), h, p)
+	wire.AppendKV(it.kv.Bytes()[:0], f)
+	return it
 }
 
-// stub is make without the value, unless that is short.
-func (a *arena) stub(f wire.Fields, sub int64) record {
-	h := header{sub: uint32(sub), evicted: a.dropValue(&f)}
-	r, space := a.alloc(fixed, wire.SizeKV(&f), h)
-	wire.AppendKV(space[:0], &f)
-	return r
+// stub returns a copy of an item without its value.
+func (a *arena) stub(it item) item {
+	f, h := it.kv.Fields(), *headerOf(it.kv)
+	h.evicted = a.dropValue(&f)
+	return a.make(&f, h, new(it.past()))
 }
 
 // dropValue removes a value that can be evicted, and returns its size.
@@ -100,26 +88,25 @@ func (a *arena) dropValue(f *wire.Fields) (evicted uint32) {
 }
 
 // copy copies an encoded record into the arena.
-func (a *arena) copy(kv wire.KV, c class, h header) record {
-	r, space := a.alloc(c, len(kv), h)
-	copy(space, kv)
-	return r
+func (a *arena) copy(kv wire.KV, c class, h header, p *past) item {
+	it := a.alloc(c, len(kv), h, p)
+	copy(it.kv.Bytes(), kv)
+	return it
 }
 
-// moved returns a copy of a record of the arena.
-func (a *arena) moved(r record) record {
-	return a.copy(r.kv, a.slabs[r.ref.slab].class, *headerOf(r.kv))
+// moved returns a copy of an item of the arena.
+func (a *arena) moved(it item) item {
+	return a.copy(it.kv, a.slabs[it.ref.slab].class, *headerOf(it.kv), new(it.past()))
 }
 
-func footprint(n int) int { return headerSize + (n+align-1)&^(align-1) }
-
-// alloc returns a record of n bytes, which the caller must write to space. n must not be 0: the
+// alloc returns an item with a record of n bytes, which the caller must write. n must not be 0: the
 // address of an empty string is undefined, and so its header could not be found.
-func (a *arena) alloc(c class, n int, h header) (r record, space []byte) {
-	id, need := a.cur[c], footprint(n)
+func (a *arena) alloc(c class, n int, h header, p *past) item {
+	preamble := p.preambleSize()
+	id, need := a.cur[c], preamble+footprint(n)
 	switch old := id; {
 	case a.large(n):
-		id = a.open(c, headerSize+n)
+		id = a.open(c, preamble+headerSize+n)
 	case a.slabs[old].used+need > len(a.slabs[old].buf):
 		id = a.open(c, a.slabSize)
 		if a.cur[c] = id; old != 0 {
@@ -128,23 +115,25 @@ func (a *arena) alloc(c class, n int, h header) (r record, space []byte) {
 	}
 	s := &a.slabs[id]
 	h.size = int32(n)
-	*(*header)(unsafe.Pointer(&s.buf[s.used])) = h
-	r = a.recordAt(id, s.used, n)
+	writeFront(s.buf[s.used:], p, h)
+	r := a.refTo(id, s.used+preamble, n).withRecent(p.used)
 	s.used += need
 	s.live += need
-	return r, r.kv.Bytes()
+	a.recent += int64(p.used)
+	return item{a.dir.record(r), p.hist}
 }
 
 // large reports whether a record of n bytes gets a slab of its own.
-func (a *arena) large(n int) bool { return footprint(n) >= max(a.slabSize/8, minSlabSize) }
+func (a *arena) large(n int) bool {
+	return maxPreamble+footprint(n) >= max(a.slabSize/(maxSlabSize>>sizeBits), minSlabSize)
+}
 
-// recordAt returns the record of n bytes whose header is at a position of a slab.
-func (a *arena) recordAt(slab uint32, at, n int) record {
-	r := ref{slab: slab}
-	if !a.large(n) {
-		r.at, r.size = uint16(at/align), uint16(n)
+// refTo returns the ref of the record of n bytes whose header is at a position of a slab.
+func (a *arena) refTo(slab uint32, at, n int) ref {
+	if a.large(n) {
+		n = 0
 	}
-	return a.dir.record(r)
+	return ref{slab, uint16(at / align), uint16(n)}
 }
 
 func (a *arena) open(c class, size int) uint32 {
@@ -163,30 +152,23 @@ func (a *arena) open(c class, size int) uint32 {
 // release marks a record as dead. The index must no longer refer to it.
 func (a *arena) release(r record) {
 	headerOf(r.kv).size *= -1
-	a.slabs[r.ref.slab].live -= footprint(len(r.kv))
+	a.slabs[r.ref.slab].live -= r.liveBytes()
+	a.recent -= int64(r.ref.recent())
 	a.look(r.ref.slab)
 }
 
-func released(kv wire.KV) bool { return headerOf(kv).size < 0 }
-
-// headerOf returns the header of a record of the arena.
-func headerOf(kv wire.KV) *header {
-	return (*header)(unsafe.Add(unsafe.Pointer(unsafe.StringData(string(kv))), -headerSize))
+// forget returns an item without its n oldest versions. It must replace the given one in the index.
+func (a *arena) forget(it item, n int) item {
+	h := it.hist.versions()
+	next := item{it.record, h[min(n, len(h)):].orNil()}
+	if n -= len(h); n > 0 {
+		next.ref = it.ref.withRecent(it.ref.recent() - n)
+		a.slabs[it.ref.slab].live -= it.liveBytes() - next.liveBytes()
+		a.recent -= int64(n)
+		a.look(it.ref.slab)
+	}
+	return next
 }
-
-// withHeader copies a record from elsewhere, so that it may stand among records of the arena.
-func withHeader(kv wire.KV, sub int64) wire.KV {
-	b := append(make([]byte, headerSize, footprint(len(kv))), kv...)
-	kv = wire.KV(wire.BytesString(b[headerSize:]))
-	headerOf(kv).sub = uint32(sub)
-	return kv
-}
-
-// subOf returns the sub-revision of a record of the arena.
-func subOf(kv wire.KV) int64 { return int64(headerOf(kv).sub) }
-
-// evictedOf returns the size of the value if a record of the arena is a stub, else 0.
-func evictedOf(kv wire.KV) int { return int(headerOf(kv).evicted) }
 
 // look frees a slab without live records, and queues a slab with mostly dead ones.
 func (a *arena) look(id uint32) {
@@ -208,17 +190,17 @@ func (a *arena) look(id uint32) {
 
 // visit calls fn for the record at a position of a slab, if it is live. It returns the position of
 // the next record.
-func (a *arena) visit(slab uint32, at int, fn func(record)) (next int) {
-	size := int(int32(binary.NativeEndian.Uint32(a.slabs[slab].buf[at:])))
-	if size > 0 {
-		fn(a.recordAt(slab, at, size))
+func (a *arena) visit(slab uint32, at int, fn func(wire.KV)) (next int) {
+	preamble, size := readFront(a.slabs[slab].buf[at:])
+	if at += preamble; size > 0 {
+		fn(a.dir.record(a.refTo(slab, at, size)).kv)
 	}
 	return at + footprint(max(size, -size))
 }
 
 // evacuate examines up to n records in slabs with mostly dead records. It calls move for each live
 // one, which must release it.
-func (a *arena) evacuate(n int, move func(record)) {
+func (a *arena) evacuate(n int, move func(wire.KV)) {
 	for ; n > 0 && len(a.sparse) > spareSlabs*a.slabSize/maxSlabSize; n-- {
 		id := a.sparse[0]
 		if a.slabs[id].live > 0 {
@@ -236,7 +218,7 @@ func (a *arena) evacuate(n int, move func(record)) {
 //
 // The hand goes round all slabs. A new slab takes the number that was freed last, so it lies behind
 // the hand and stays for a whole round.
-func (a *arena) evict(move func(record)) {
+func (a *arena) evict(move func(wire.KV)) {
 	for {
 		if a.hand = (a.hand + 1) % uint32(len(a.slabs)); a.slabs[a.hand].class == evictable {
 			break
@@ -256,6 +238,7 @@ func (a *arena) evict(move func(record)) {
 // ref of that arena.
 func (a *arena) adopt(other *arena) (shift uint32) {
 	shift = uint32(len(a.slabs) - 1)
+	a.recent += other.recent
 	for _, s := range other.slabs[1:] {
 		a.dir.set(uint32(len(a.slabs)), s.buf)
 		a.slabs = append(a.slabs, s)
@@ -272,9 +255,4 @@ func (a *arena) adopt(other *arena) (shift uint32) {
 		}
 	}
 	return shift
-}
-
-// sameRecord reports whether two records are the same string in memory.
-func sameRecord(a, b wire.KV) bool {
-	return len(a) == len(b) && unsafe.StringData(string(a)) == unsafe.StringData(string(b))
 }

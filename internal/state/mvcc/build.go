@@ -96,7 +96,7 @@ func (p *part) fill(s *Store, saved savedIndex, runs []run) error {
 		case later.more() && later.key() == f.Key:
 			emit(join(it, saved.rev, later.next()))
 			p.records.release(it.record)
-		case f.ModRevision > saved.rev || it.hist != nil && it.hist.rev.Main > saved.rev:
+		case f.ModRevision > saved.rev || !it.live() && deletedAt(it.kv) > saved.rev:
 			return false // its record is missing
 		default:
 			it.ref.slab |= ofPart
@@ -131,9 +131,7 @@ func (p *part) emit(it item, f *wire.Fields) {
 	}
 	leaf := p.level[len(p.level)-1]
 	leaf.push(tagOf(f.Key), it.ref, it.hist)
-	if p.stored++; it.hist != nil {
-		p.stored += int64(len(it.hist.older))
-	}
+	p.stored += int64(1 + it.olderCount())
 	if !it.live() {
 		return
 	}

@@ -159,16 +159,15 @@ func (s *Store) oldKeys(c *compaction, n int) (keys []string, more bool) {
 // the oldest, and whether the newest record stays. The compaction keeps the newest record at or
 // below rev and all later ones. It also removes that record if it is a tombstone from before rev.
 func (it item) superfluous(rev int64) (n int, keepNewest bool) {
-	if it.hist == nil {
+	if it.olderCount() == 0 && it.live() {
 		return 0, true
 	}
-	older, newest := it.hist.older, it.newest()
-	n = it.olderUpTo(rev)
+	n, newest := it.olderUpTo(rev), it.newest()
 	switch {
 	case newest.main <= rev:
 		// The newest record is the one to keep, unless it is a tombstone from before rev.
 		return n, !newest.tombstone || newest.main == rev
-	case n > 0 && (!older[n-1].tombstone || older[n-1].main == rev):
+	case n > 0 && (!it.older(n-1).tombstone || it.older(n-1).main == rev):
 		n--
 	}
 	return n, true
@@ -191,22 +190,17 @@ func (s *Store) trim(b engine.Batch, key string, rev int64, limit int) (removed 
 	if n >= limit {
 		n, keepNewest = limit, true
 	}
-	older, newest := it.hist.older, it.newest()
-	for _, v := range older[:n] {
-		s.drop(b, v)
+	for i := range n {
+		s.drop(b, it.older(i))
 	}
 	removed = n
 	if !keepNewest {
-		s.drop(b, newest)
+		s.drop(b, it.newest())
 		s.index.remove(key)
 		s.records.release(it.record)
 		return removed + 1
 	}
-	next := item{record: it.record}
-	if n < len(older) || newest.tombstone {
-		next.hist = &history{rev: it.hist.rev, older: older[n:]}
-	}
-	s.index.set(next)
+	s.index.set(s.records.forget(it, n))
 	return removed
 }
 

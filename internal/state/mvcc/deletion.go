@@ -158,7 +158,8 @@ func (t *tree) deleted(it item, rev wire.Rev) item {
 		t.leases.Detach(lease, it.kv.Key())
 	}
 	t.records.release(it.record)
-	return it.successor(t.records.make(&wire.Fields{Key: it.kv.Key()}, rev.Sub), rev)
+	return t.records.make(&wire.Fields{Key: it.kv.Key()}, header{sub: uint32(rev.Sub)},
+		new(it.pastOfDeletion(rev.Main)))
 }
 
 // unmark returns the node that a mark stands for: with tombstones, or with marks as its children.
@@ -170,10 +171,8 @@ func (t *tree) unmark(m *mark) *node {
 // asDeleted is tree.deleted for a reader. It changes nothing that others use, and its tombstone is
 // in no arena.
 func (it item) asDeleted(rev wire.Rev) item {
-	if h := it.hist; h != nil { // only the writer may append in place
-		it.hist = &history{h.rev, slices.Clip(h.older)}
-	}
-	return it.successor(record{kv: withHeader(wire.Tombstone(it.kv.Key()), rev.Sub)}, rev)
+	it.hist = slices.Clip(it.hist.versions()).orNil() // only the writer may append in place
+	return outsideArena(wire.Tombstone(it.kv.Key()), rev.Sub, new(it.pastOfDeletion(rev.Main)))
 }
 
 // beforeMark returns the subtree that a mark has replaced, and the revision of the first tombstone

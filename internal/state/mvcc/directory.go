@@ -11,13 +11,22 @@ import (
 type ref struct {
 	slab uint32
 	at   uint16 // position of the header in the slab, divided by align
-	size uint16 // of the record; 0 if it has the slab for itself
+	// The lowest sizeBits bits have the size of the record, or 0 if it has the slab for itself. The
+	// others have the number of recent versions.
+	sizes uint16
 }
 
-// record is a record of an arena, with its place.
-type record struct {
-	kv  wire.KV
-	ref ref
+const (
+	sizeBits  = 14 // see arena.large
+	maxRecent = 1<<(16-sizeBits) - 1
+)
+
+func (r ref) size() int   { return int(r.sizes & (1<<sizeBits - 1)) }
+func (r ref) recent() int { return int(r.sizes >> sizeBits) }
+
+func (r ref) withRecent(n int) ref {
+	r.sizes = uint16(n<<sizeBits | r.size())
+	return r
 }
 
 // directory finds the memory of a ref. A view keeps the directory of its moment. So the slabs of
@@ -33,8 +42,8 @@ type directoryPage struct {
 
 func (d directory) record(r ref) record {
 	rest := d[r.slab/slabsPerPage].slabs[r.slab%slabsPerPage][int(r.at)*align+headerSize:]
-	if r.size > 0 {
-		rest = rest[:r.size]
+	if n := r.size(); n > 0 {
+		rest = rest[:n]
 	}
 	return record{wire.KV(rest), r}
 }

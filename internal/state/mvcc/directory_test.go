@@ -16,7 +16,7 @@ func TestDirectoryOutlivesItsSlabs(t *testing.T) {
 	fill := func(letter string) (records []record) {
 		for i := range 3 * slabsPerPage { // from small records to those with a slab of their own
 			f := wire.Fields{Key: fmt.Sprint(i), Value: strings.Repeat(letter, i*i)}
-			r := a.make(&f, 0)
+			r := a.make(&f, header{}, &past{}).record
 			require.Equal(t, wire.MakeKV(f), r.kv)
 			records = append(records, r)
 		}

@@ -132,15 +132,13 @@ func (v View) versionsOf(r wire.Range, from, to int64, maxRevs int) (out []keyVe
 	seen := 0
 	v.root.ascend(r, false, func(it item) bool {
 		seen++
-		if it.hist != nil {
-			older := it.hist.older
-			i := it.olderUpTo(from - 1)
-			for revs := 0; i < len(older) && older[i].main <= to; i++ {
-				out = append(out, keyVersion{older[i], it})
-				if i == 0 || older[i-1].main != older[i].main {
-					if revs++; revs > maxRevs {
-						to = older[i].main
-					}
+		i := it.olderUpTo(from - 1)
+		for revs := 0; i < it.olderCount() && it.older(i).main <= to; i++ {
+			ver := it.older(i)
+			out = append(out, keyVersion{ver, it})
+			if i == 0 || it.older(i-1).main != ver.main {
+				if revs++; revs > maxRevs {
+					to = ver.main
 				}
 			}
 		}

@@ -226,18 +226,12 @@ func (l *loader) endChunk() {
 func (l *loader) item(records []place) item {
 	last := len(records) - 1
 	newest := &l.chunk[records[last].n]
-	rev := newest.rev()
-	r := l.records.copy(l.record(records[last].n), newest.class,
-		header{sub: uint32(rev.Sub), evicted: newest.evicted})
-	l.unmerged += len(r.kv)
-	if last == 0 {
-		return item{}.successor(r, rev)
-	}
-	h := &history{rev: rev, older: make([]version, last)}
-	for i := range h.older {
-		h.older[i] = l.chunk[records[i].n].version
-	}
-	return item{r, h}
+	p := past{deleted: newest.tombstone, main: newest.main}
+	p.fill(last, func(i int) version { return l.chunk[records[i].n].version })
+	it := l.records.copy(l.record(records[last].n), newest.class,
+		header{sub: uint32(newest.sub), evicted: newest.evicted}, &p)
+	l.unmerged += len(it.kv)
+	return it
 }
 
 // merge makes one run of all runs, which frees the records that are replaced.

@@ -74,8 +74,8 @@ func TestLoadedIndexIsTheWrittenOne(t *testing.T) {
 		root := s.index.peek()
 		root.ascend(wire.Range{}, false, func(it item) bool {
 			var older []version
-			if it.hist != nil {
-				older = it.hist.older
+			for i := range it.olderCount() {
+				older = append(older, it.older(i))
 			}
 			key := it.kv.Key()
 			_, found := root.get(key)

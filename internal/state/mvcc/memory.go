@@ -18,14 +18,14 @@ type Memory struct {
 // Estimates of the bytes in nodes and histories.
 const (
 	indexPerKey    = 24 // for each live key
-	indexPerRecord = 40 // for each other record in the engine
+	indexPerRecord = 40 // for each other record in the engine, unless a preamble has its version
 	indexPerList   = 12 // for each key of a leaf that has a list of histories
 	keysPerLeaf    = 16 // on average
 )
 
 func (s *Store) memory() Memory {
 	a, keys := &s.records, int64(s.index.root.live)
-	others := s.stored - int64(s.index.marked) - keys
+	others := s.stored - int64(s.index.marked) - keys - a.recent
 	nodes := keys*indexPerKey + others*indexPerRecord + min(others*keysPerLeaf, keys)*indexPerList
 	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + nodes,
 		Values: a.bytes[evictable], freed: a.freed}
@@ -64,10 +64,10 @@ func (s *Store) FreeMemory(n int) {
 		// To replace a record below a mark sweeps its whole leaf, and makes the index larger.
 		moves, evictions = n/keysPerLeaf, 0
 	}
-	a.evacuate(moves, func(r record) { s.replace(r, a.moved(r)) })
+	a.evacuate(moves, func(kv wire.KV) { s.replace(kv, a.moved) })
 	for s.OverBudget() && (evictions > 0 || a.bytes[evictable] > s.valuesKept) {
-		a.evict(func(r record) {
-			s.replace(r, a.stub(r.kv.Fields(), subOf(r.kv)))
+		a.evict(func(kv wire.KV) {
+			s.replace(kv, a.stub)
 			evictions--
 		})
 	}
@@ -75,14 +75,14 @@ func (s *Store) FreeMemory(n int) {
 }
 
 // replace lets the index refer to another form of the same record.
-func (s *Store) replace(old, next record) {
-	s.index.update(next.kv.Key(), func(it item) (item, weight) {
+func (s *Store) replace(old wire.KV, form func(item) item) {
+	s.index.update(old.Key(), func(it item) (item, weight) {
 		switch {
-		case sameRecord(it.kv, old.kv):
-			it.record = next
-			s.records.release(old)
-		case released(old.kv): // it was below a mark, which update has removed
-			s.records.release(next)
+		case sameRecord(it.kv, old):
+			was := it.record
+			it = form(it)
+			s.records.release(was)
+		case released(old): // it was below a mark, which update has removed
 		default:
 			panic("mvcc: a record that the index does not refer to was not released")
 		}
@@ -138,8 +138,11 @@ func (s *Store) Warm(n int) error {
 		if err != nil || deleted || kv.Check() != nil {
 			return true
 		}
-		if it, ok := s.index.peek().get(kv.Key()); ok && evictedOf(it.kv) > 0 && it.rev() == rev {
-			s.replace(it.record, s.records.copy(kv, evictable, header{sub: uint32(rev.Sub)}))
+		it, ok := s.index.peek().get(kv.Key())
+		if ok && evictedOf(it.kv) > 0 && it.newest().rev() == rev {
+			s.replace(it.kv, func(it item) item {
+				return s.records.copy(kv, evictable, header{sub: uint32(rev.Sub)}, new(it.past()))
+			})
 		}
 		return s.memory().room() > 0
 	})

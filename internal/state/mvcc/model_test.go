@@ -367,13 +367,15 @@ func (p *pair) checkArena() {
 	for _, id := range p.store.records.cur {
 		require.True(p.t, id == 0 || p.store.records.slabs[id].buf != nil, "slab %d is freed", id)
 	}
-	want := map[uint32]int{}
+	want, recent := map[uint32]int{}, 0
 	a := &p.store.records
 	p.store.index.peek().ascend(wire.Range{}, false, func(it item) bool {
 		require.False(p.t, released(it.kv))
-		want[it.ref.slab] += footprint(len(it.kv))
+		want[it.ref.slab] += it.liveBytes()
+		recent += it.ref.recent()
 		return true
 	})
+	require.EqualValues(p.t, recent, a.recent)
 	for id := range a.slabs {
 		require.Equal(p.t, want[uint32(id)], a.slabs[id].live, "slab %d", id)
 		if id > 0 {

@@ -77,15 +77,11 @@ func (v View) Versions(key string, before int64, n int) (out []Version, more boo
 	if !ok {
 		return nil, false, nil
 	}
-	newest := it.newest()
-	var older []version
-	if it.hist != nil {
-		older = it.hist.older
-	}
-	for i := len(older); i >= 0; i-- {
+	newest, older := it.newest(), it.olderCount()
+	for i := older; i >= 0; i-- {
 		ver := newest
-		if i < len(older) {
-			ver = older[i]
+		if i < older {
+			ver = it.older(i)
 		}
 		if ver.main >= before {
 			continue

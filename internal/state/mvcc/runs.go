@@ -78,15 +78,15 @@ func (m *merger) pop() item {
 
 // join returns an item with the versions of old up to revision rev, and all versions of later.
 func join(old item, rev int64, later item) item {
-	it := old.successor(later.record, later.rev())
-	h := it.hist
-	for n := len(h.older); n > 0 && h.older[n-1].main > rev; n-- {
-		h.older = h.older[:n-1]
+	h := old.hist.versions()
+	for _, v := range old.recent() {
+		h = append(h, v.unpack())
 	}
-	if later.hist != nil {
-		h.older = append(h.older, later.hist.older...)
+	h = append(h, old.newest())
+	for len(h) > 0 && h[len(h)-1].main > rev {
+		h = h[:len(h)-1]
 	}
-	return it
+	return item{later.record, append(h, later.hist.versions()...).orNil()}
 }
 
 // siftDown moves run i to its place in a binary heap.

@@ -85,30 +85,33 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 // savedPerKey is the size of a short key in a chunk.
 const savedPerKey = 32
 
-func (s *Store) appendItem(b []byte, it item) []byte {
-	evicted := uint32(evictedOf(it.kv))
+// appendStub appends a record of the arena without its value, and its header.
+func (s *Store) appendStub(b []byte, kv wire.KV) []byte {
+	evicted := uint32(evictedOf(kv))
 	if evicted > 0 {
-		b = append(binary.AppendUvarint(b, uint64(len(it.kv))), it.kv...)
+		b = append(binary.AppendUvarint(b, uint64(len(kv))), kv...)
 	} else {
-		f := it.kv.Fields()
+		f := kv.Fields()
 		evicted = s.records.dropValue(&f)
 		b = wire.AppendKV(binary.AppendUvarint(b, uint64(wire.SizeKV(&f))), &f)
 	}
-	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(evicted)), uint64(subOf(it.kv)))
-	if it.hist == nil {
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(evicted)), uint64(subOf(kv)))
+}
+
+func (s *Store) appendItem(b []byte, it item) []byte {
+	b = s.appendStub(b, it.kv)
+	older := it.olderCount()
+	if older == 0 && it.live() {
 		return append(b, 0)
 	}
-	b = binary.AppendUvarint(b, uint64(len(it.hist.older)+1))
+	b = binary.AppendUvarint(b, uint64(older+1))
 	last := int64(0)
-	for _, v := range it.hist.older {
-		sub := uint64(v.sub) << 1
-		if v.tombstone {
-			sub |= 1
-		}
-		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(v.main-last)), sub)
-		last = v.main
+	for i := range older {
+		v := it.older(i)
+		b = binary.AppendUvarint(b, uint64(v.main-last))
+		b, last = binary.AppendUvarint(b, uint64(v.subAndKind())), v.main
 	}
-	return binary.AppendUvarint(b, uint64(it.hist.rev.Main-last))
+	return binary.AppendUvarint(b, uint64(it.newest().main-last))
 }
 
 // findSaved returns the complete saved index of an engine. That is always the first generation. If
@@ -216,34 +219,38 @@ func (r *chunkReader) number(most int64) int64 {
 	return 0
 }
 
-func (r *chunkReader) item() (it item) {
-	size := int(r.number(math.MaxInt32))
-	if size == 0 || size > r.left() {
-		r.bad = true
-		return it
-	}
-	kv := wire.KV(wire.BytesString(r.chunk[r.at : r.at+size]))
+// stub is the inverse of appendStub. It sets r.fields. They and the record are a part of the chunk.
+func (r *chunkReader) stub() (kv wire.KV, h header) {
+	size := min(int(r.number(math.MaxInt32)), r.left()) // if it is cut, the next number is missing
+	kv = wire.KV(wire.BytesString(r.chunk[r.at : r.at+size]))
 	r.at += size
-	h := header{evicted: uint32(r.number(math.MaxInt32)), sub: uint32(r.number(math.MaxInt32))}
-	it.record = r.records.copy(kv, fixed, h)
-	before := r.fields.Key
-	if it.kv.Parse(&r.fields) != nil || r.fields.Key <= before {
-		r.bad = true
+	h = header{evicted: uint32(r.number(math.MaxInt32)), sub: uint32(r.number(math.MaxInt32))}
+	r.bad = r.bad || kv.Parse(&r.fields) != nil
+	return kv, h
+}
+
+func (r *chunkReader) item() (it item) {
+	previous := r.fields.Key
+	kv, h := r.stub()
+	if r.bad = r.bad || r.fields.Key <= previous; r.bad {
 		return it
 	}
-	rev := r.fields.ModRevision
+	p, rev := past{deleted: kv.IsTombstone()}, r.fields.ModRevision
 	if versions := r.number(int64(r.left())); versions > 0 {
-		it.hist, rev = &history{older: make([]version, versions-1)}, 0
-		for i := range it.hist.older {
-			rev += r.number(math.MaxInt64 - rev)
-			sub := r.number(math.MaxUint32)
-			it.hist.older[i] = version{rev, int32(sub >> 1), sub&1 == 1}
-		}
-		rev += r.number(math.MaxInt64 - rev)
-		it.hist.rev = wire.Rev{Main: rev, Sub: int64(h.sub)}
+		rev = r.versions(int(versions-1), &p)
 	}
-	if rev <= 0 || rev != r.fields.ModRevision && it.live() {
-		r.bad = true
-	}
+	r.bad = r.bad || rev <= 0 || rev != r.fields.ModRevision && !p.deleted
+	p.main = rev
+	it = r.records.copy(kv, fixed, h, &p)
+	r.fields.Key = it.kv.Key() // it must outlast the chunk
 	return it
+}
+
+// versions reads n older versions into p, and returns the revision of the newest record.
+func (r *chunkReader) versions(n int, p *past) (rev int64) {
+	p.fill(n, func(int) version {
+		rev += r.number(math.MaxInt64 - rev)
+		return makeVersion(rev, uint32(r.number(math.MaxUint32)))
+	})
+	return rev + r.number(math.MaxInt64-rev)
 }

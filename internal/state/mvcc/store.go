@@ -144,11 +144,11 @@ func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) {
 		if f.CreateRevision != c.Rev.Main {
 			s.setPrev(&c, old)
 		}
-		r := s.records.make(&f, c.Rev.Sub)
-		if c.KV = r.kv; old.kv != "" {
+		it := s.records.make(&f, header{sub: uint32(c.Rev.Sub)}, new(old.pastOfPut()))
+		if c.KV = it.kv; old.kv != "" {
 			s.records.release(old.record)
 		}
-		return old.successor(r, c.Rev), delta
+		return it, delta
 	})
 	s.write(b, &c, false)
 	if oldLease != lease && oldLease != 0 {

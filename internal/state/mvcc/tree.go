@@ -2,7 +2,6 @@ package mvcc
 
 import (
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -18,76 +17,6 @@ const (
 	maxInner = 32 // children of an inner node
 	minFill  = 6  // a node with fewer elements is merged with a neighbour
 )
-
-// item is one key in the index, with its newest record. A deleted key stays in the index until its
-// tombstone is compacted.
-type item struct {
-	record
-	hist *history // nil for a live key with only one record
-}
-
-// history holds the revisions of a key's records. Views may share it, so only one change is
-// allowed: appending to older, beyond the length that existing views know.
-type history struct {
-	rev   wire.Rev  // revision of the newest record
-	older []version // older records, in ascending order
-}
-
-// version identifies an older record of a key. The record itself is in the engine.
-type version struct {
-	main      int64
-	sub       int32
-	tombstone bool
-}
-
-func (v version) rev() wire.Rev { return wire.Rev{Main: v.main, Sub: int64(v.sub)} }
-
-func (it item) live() bool { return !it.kv.IsTombstone() }
-
-func (it item) rev() wire.Rev {
-	if it.hist != nil {
-		return it.hist.rev
-	}
-	return wire.Rev{Main: it.kv.ModRevision(), Sub: subOf(it.kv)}
-}
-
-func (it item) newest() version {
-	r := it.rev()
-	return version{r.Main, int32(r.Sub), !it.live()}
-}
-
-// olderUpTo returns the number of older records with a revision of at most rev.
-func (it item) olderUpTo(rev int64) int {
-	if it.hist == nil {
-		return 0
-	}
-	older := it.hist.older
-	return sort.Search(len(older), func(i int) bool { return older[i].main > rev })
-}
-
-// firstChangeIn returns the first change of the key in rev, the revision of its newest record.
-func (it item) firstChangeIn(rev int64) wire.Rev {
-	if i := it.olderUpTo(rev - 1); it.hist != nil && i < len(it.hist.older) {
-		return it.hist.older[i].rev()
-	}
-	return it.rev()
-}
-
-// successor returns the item after a change of its key to r at revision rev.
-func (it item) successor(r record, rev wire.Rev) item {
-	if it.kv == "" {
-		if !r.kv.IsTombstone() {
-			return item{record: r} // the record and its header contain the revision
-		}
-		return item{r, &history{rev: rev}}
-	}
-	h := &history{rev: rev}
-	if it.hist != nil {
-		h.older = it.hist.older
-	}
-	h.older = append(h.older, it.newest())
-	return item{r, h}
-}
 
 // weight is the number of live keys, and the size of these keys and their values.
 type weight struct {

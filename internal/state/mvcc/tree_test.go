@@ -37,8 +37,7 @@ func TestTreeCountsAndOrder(t *testing.T) {
 			tr.update(k, func(old item) (item, weight) {
 				f := wire.Fields{Key: k, Value: value, CreateRevision: 1, ModRevision: int64(i + 2),
 					Version: 1}
-				return old.successor(records.make(&f, 0), wire.Rev{Main: int64(i + 2)}),
-					weigh(len(k), len(value))
+				return records.make(&f, header{}, new(old.pastOfPut())), weigh(len(k), len(value))
 			})
 			alive[k] = true
 			sizes[k] = int64(len(k) + len(value))

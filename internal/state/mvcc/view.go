@@ -213,7 +213,7 @@ func (v View) fetchOld(r wire.Range, q *wire.RangeRequest, n int, reverse bool, 
 			} else if err := v.charge(int64(len(kv))); err != nil {
 				return err
 			}
-			kv = withHeader(kv, h.ver.rev().Sub)
+			kv = outsideArena(kv, h.ver.rev().Sub, &past{}).kv
 		}
 		res.KVs = append(res.KVs, kv)
 	}
@@ -236,7 +236,7 @@ func (it item) at(rev int64) (version, bool) {
 	if i == 0 {
 		return version{}, false
 	}
-	return it.hist.older[i-1], true
+	return it.older(i - 1), true
 }
 
 // GetAt returns the record that a key had at revision rev, or "" if the key did not exist.
