@@ -55,6 +55,7 @@ func (m *member) openData() (*wal.Recovered, error) {
 	// In each life another amount of memory: for all values, for none, or for some.
 	config.Keyspace.Memory = [...]int64{1 << 20, 1, 4 << 10}[(m.n+int(m.life))%3]
 	config.Keyspace.SaveAfter = 30
+	config.Keyspace.JournalFrom = [...]int64{1, 20, 1, 0}[(m.n+int(m.life))%4]
 	config.Keyspace.LargeDeletion = [...]int{0, 2}[m.n%2]
 	config.Sabotage = m.s.sabotage.Machine
 	m.databases = dir.DatabasesOn(m.openEngine, config)

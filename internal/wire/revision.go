@@ -161,3 +161,14 @@ func CountChanges(changes []Change) int {
 
 // Deleted reports whether the change is a deletion.
 func (c *Change) Deleted() bool { return c.KV.IsTombstone() }
+
+// CommonPrefix returns the number of bytes with which both keys begin.
+func CommonPrefix(a, b string) int {
+	n := min(len(a), len(b))
+	for i := range n {
+		if a[i] != b[i] {
+			return i
+		}
+	}
+	return n
+}

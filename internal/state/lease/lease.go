@@ -5,12 +5,12 @@
 package lease
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -30,15 +30,10 @@ type Lease struct {
 	RemainingSeconds int64
 }
 
-type attachment struct {
-	lease int64
-	key   string
-}
-
 // Table is the table for its writer. Only one goroutine may use it; all others use views.
 type Table struct {
 	leases  *btree.BTreeG[Lease]
-	keys    *btree.BTreeG[attachment]
+	keys    attachments
 	changed bool
 	view    View
 }
@@ -46,7 +41,7 @@ type Table struct {
 // View is the table at one moment; it never changes.
 type View struct {
 	leases *btree.BTreeG[Lease]
-	keys   *btree.BTreeG[attachment]
+	keys   attachments
 	exists func(key string) bool // see Existing; nil if all attached keys exist
 }
 
@@ -55,12 +50,7 @@ func newTable() *Table {
 		leases: btree.NewBTreeGOptions(func(a, b Lease) bool {
 			return a.ID < b.ID
 		}, btree.Options{NoLocks: true}),
-		keys: btree.NewBTreeGOptions(func(a, b attachment) bool {
-			if c := cmp.Compare(a.lease, b.lease); c != 0 {
-				return c < 0
-			}
-			return a.key < b.key
-		}, btree.Options{NoLocks: true}),
+		keys:    newAttachments(),
 		changed: true,
 	}
 }
@@ -113,19 +103,19 @@ func (t *Table) Attach(id int64, key string) {
 		return
 	}
 	t.changed = true
-	t.keys.Set(attachment{id, key})
+	t.keys.add(attachment{id, key})
 }
 
 // Detach detaches a key from a lease.
 func (t *Table) Detach(id int64, key string) {
 	t.changed = true
-	t.keys.Delete(attachment{id, key})
+	t.keys.remove(attachment{id, key})
 }
 
 // View returns the present table.
 func (t *Table) View() View {
 	if t.changed {
-		t.view = View{leases: t.leases.Copy(), keys: t.keys.Copy()}
+		t.view = View{leases: t.leases.Copy(), keys: t.keys.freeze()}
 		t.changed = false
 	}
 	return t.view
@@ -167,16 +157,18 @@ func (v View) FirstKey(id int64, from string) (key string, ok bool) {
 
 func (v View) keysFrom(id int64, from string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		v.keys.Ascend(attachment{id, from}, func(a attachment) bool {
-			return a.lease == id && (v.exists != nil && !v.exists(a.key) || yield(a.key))
-		})
+		for key := range v.keys.keys(id, from) {
+			if (v.exists == nil || v.exists(key)) && !yield(strings.Clone(key)) {
+				return
+			}
+		}
 	}
 }
 
 // CountAttached counts the keys of a lease, up to a limit. It ignores Existing, so members can
 // have different results.
 func (v View) CountAttached(id int64, limit int) (n int) {
-	for range v.Existing(nil).AllKeys(id) {
+	for range v.keys.keys(id, "") {
 		if n++; n == limit {
 			break
 		}

@@ -260,6 +260,7 @@ func (m *Machine) commitBatch() error {
 			return err
 		}
 	}
+	m.kv.EndBatch(b)
 	SetApplied(b, m.applied, m.term)
 	return m.eng.Commit(b)
 }

@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"encoding/binary"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -87,7 +86,7 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 		c.begun = true
 		c.byKey = c.records*itemsPerRecord > int64(s.index.root.live)
 		// The previous compaction has kept a tombstone at exactly its revision. It can go now.
-		c.revision = binary.BigEndian.AppendUint64(nil, uint64(max(c.from, 0)))
+		c.revision = revisionKey(max(c.from, 0))
 	}
 	if len(c.keys) == 0 {
 		if err := s.findKeys(c, n); err != nil {
@@ -125,7 +124,7 @@ func (s *Store) findKeys(c *compaction, n int) (err error) {
 // count for several.
 func (s *Store) changedKeys(c *compaction, n int) (keys []string, more bool, err error) {
 	keys = make([]string, 0, n)
-	hi := binary.BigEndian.AppendUint64(nil, uint64(c.to+1))
+	hi := revisionKey(c.to + 1)
 	err = s.eng.Scan(engine.Key, c.revision, hi, func(k, v []byte) bool {
 		if n <= 0 {
 			c.revision, more = append(c.revision[:0], k...), true

@@ -55,6 +55,7 @@ func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int) {
 	})
 	s.changes = append(s.changes, wire.Change{Rev: first,
 		Many: &wire.Deletion{Range: r, Keys: keys, Changes: changes}})
+	s.journal.skip = true
 	s.countRecords(keys, keys)
 }
 

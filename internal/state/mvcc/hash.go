@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"encoding/binary"
 	"hash/crc32"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -22,7 +21,7 @@ func (v View) HashKV(records engine.View, rev, compactRev int64) (uint32, error)
 	if rev < 0 {
 		return h, nil // there were no records before the first revision
 	}
-	hi := binary.BigEndian.AppendUint64(nil, uint64(rev+1))
+	hi := revisionKey(rev + 1)
 	var bad error
 	err := records.Scan(engine.Key, nil, hi, func(k, val []byte) bool {
 		r, tomb, err := wire.ParseRevKey(k)

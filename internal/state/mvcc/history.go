@@ -2,7 +2,6 @@ package mvcc
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -174,8 +173,8 @@ func (h *historyPage) fromIndex(vers []keyVersion) {
 }
 
 func (h *historyPage) fromRecords(r wire.Range, from, to int64) {
-	lo := binary.BigEndian.AppendUint64(nil, uint64(from))
-	hi := binary.BigEndian.AppendUint64(nil, uint64(to+1))
+	lo := revisionKey(from)
+	hi := revisionKey(to + 1)
 	err := h.view.eng.Scan(engine.Key, lo, hi, func(k, val []byte) bool {
 		rev, tomb, err := wire.ParseRevKey(k)
 		if h.err = err; err != nil || !h.fits(rev.Main) {

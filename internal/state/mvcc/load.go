@@ -21,11 +21,13 @@ type loader struct {
 	records arena
 	rev     int64 // of the last record
 	effort  int64 // to read the records
+	gap     bool  // it has read records that are not in the journal
 	err     error
 
 	chunk []loaded
 	bytes []byte  // the records of chunk
 	order []place // of chunk, after sort
+	stub  []byte  // memory for add
 	spare []place // memory for sort
 
 	runs     []run
@@ -56,7 +58,7 @@ func (s *Store) loadIndex(saved savedIndex, leases Leases) error {
 		return err
 	}
 	for _, e := range all.leased {
-		leases.Attach(e.LeaseID(), strings.Clone(e.Key())) // the key must not hold its slab
+		leases.Attach(e.LeaseID(), e.Key())
 	}
 	s.stored, s.made = all.stored, all.stored
 	s.FreeMemory(0)
@@ -68,18 +70,24 @@ func (s *Store) loadIndex(saved savedIndex, leases Leases) error {
 // revision of the saved index, or 0 if there is none.
 func (s *Store) readBehind(rev int64) (runs []run, err error) {
 	// The size of the index is not known yet, so it gets half of the budget.
-	bounds, room := [][]byte{nil, nil}, s.opts.Memory/2
+	parts, room := []revisions{{}}, s.opts.Memory/2
 	if rev > 0 {
 		room = 0 // a saved index may need all of it; Warm reads the values later
-		if bounds, err = s.divide(uint64(rev) + 1); err != nil {
+		if parts, err = s.divide(rev + 1); err != nil {
 			return nil, err
 		}
 	}
-	loaders := make([]*loader, len(bounds)-1)
+	loaders := make([]*loader, len(parts))
 	s.opts.Parallel(len(loaders), func(i int) {
 		l := &loader{opts: s.opts, room: room, records: newArena(s.opts.Memory)}
 		l.opts.unmerged /= len(loaders)
-		l.read(s.eng, bounds[i], bounds[i+1])
+		if rev > 0 {
+			l.err = l.readJournal(s.eng, parts[i], s.compactRev)
+		} else {
+			l.err = l.readRecords(s.eng, nil, nil)
+		}
+		l.endChunk()
+		l.chunk, l.bytes, l.order, l.spare = nil, nil, nil, nil
 		loaders[i] = l
 	})
 	for _, l := range loaders {
@@ -87,6 +95,7 @@ func (s *Store) readBehind(rev int64) (runs []run, err error) {
 			return nil, l.err
 		}
 		s.rev, s.unsaved = max(s.rev, l.rev), s.unsaved+l.effort
+		s.journal.gap = s.journal.gap || l.gap
 		shift := s.records.adopt(&l.records)
 		for _, r := range l.runs {
 			for i := range r.items {
@@ -102,14 +111,22 @@ func (s *Store) readBehind(rev int64) (runs []run, err error) {
 // maxLoaders bounds the number of loaders.
 const maxLoaders = 16
 
-// divide splits the revisions from a given one on into ranges. Loader i reads the engine from
-// bounds[i] to bounds[i+1]. divide only estimates the last revision, so some ranges may be empty.
-func (s *Store) divide(from uint64) (bounds [][]byte, err error) {
-	key := func(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, from+n) }
+// revisions is a range of revisions.
+type revisions struct {
+	from int64
+	to   int64 // the revision after the last one
+}
+
+// revisionKey returns a key of the engine between the records before rev and all others.
+func revisionKey(rev int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(rev)) }
+
+// divide splits the revisions from a given one on into ranges, one for each loader. It only
+// estimates the last revision, so some ranges may be empty.
+func (s *Store) divide(from int64) (parts []revisions, err error) {
 	width := s.opts.partRevisions
-	for ; width <= math.MaxInt64/2; width *= 2 {
+	for ; width < (math.MaxInt64-from)/4; width *= 2 {
 		more := false
-		err := s.eng.Scan(engine.Key, key(width), nil, func(_, _ []byte) bool {
+		err := s.eng.Scan(engine.Key, revisionKey(from+width), nil, func(_, _ []byte) bool {
 			more = true
 			return false
 		})
@@ -120,21 +137,22 @@ func (s *Store) divide(from uint64) (bounds [][]byte, err error) {
 			break
 		}
 	}
-	for n := uint64(0); n < width; n += max(width/maxLoaders, s.opts.partRevisions) {
-		bounds = append(bounds, key(n))
+	step := max(width/maxLoaders, s.opts.partRevisions)
+	for n := int64(0); n < width; n += step {
+		parts = append(parts, revisions{from + n, from + n + step})
 	}
-	return append(bounds, nil), nil
+	parts[len(parts)-1].to = math.MaxInt64
+	return parts, nil
 }
 
-// read makes the runs of a range of the engine.
-func (l *loader) read(eng engine.Engine, from, to []byte) {
+// readRecords reads a range of the engine.
+func (l *loader) readRecords(eng engine.Engine, from, to []byte) error {
+	var bad error
 	err := eng.Scan(engine.Key, from, to, func(k, v []byte) bool {
-		l.err = l.add(k, v)
-		return l.err == nil
+		bad = l.add(k, v)
+		return bad == nil
 	})
-	l.err = cmp.Or(err, l.err)
-	l.endChunk()
-	l.chunk, l.bytes, l.order, l.spare = nil, nil, nil, nil
+	return cmp.Or(err, bad)
 }
 
 // CheckRecord checks a pair of the space Key, as Open does, and sets f to its fields. An empty
@@ -163,7 +181,7 @@ func (l *loader) add(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	l.rev = max(l.rev, rev.Main)
+	l.rev, l.gap = max(l.rev, rev.Main), true
 	if len(v) == 0 {
 		return nil
 	}
@@ -171,24 +189,32 @@ func (l *loader) add(k, v []byte) error {
 	if tomb && !kv.IsTombstone() {
 		kv, f = wire.Tombstone(f.Key), wire.Fields{Key: f.Key}
 	}
+	one := loaded{version: version{rev.Main, int32(rev.Sub), tomb}}
+	if l.records.bytes[evictable] >= l.room {
+		one.evicted = l.records.dropValue(&f)
+		l.stub = wire.AppendKV(l.stub[:0], &f)
+		kv = wire.KV(wire.BytesString(l.stub))
+	}
+	one.class = l.records.classOf(len(f.Value))
+	l.keep(kv, one)
+	l.effort += int64(effort(len(v)))
+	return nil
+}
+
+// keep copies a record into the chunk. It sets the position of one.
+func (l *loader) keep(kv wire.KV, one loaded) {
 	if len(l.bytes)+len(kv) > l.opts.chunk {
 		l.endChunk()
 	}
-	from := len(l.bytes)
-	if from+len(kv) > cap(l.bytes) { // append would grow in many small steps
-		l.bytes = slices.Grow(l.bytes, min(3*from, l.opts.chunk-from))
+	one.from, one.to = len(l.bytes), len(l.bytes)+len(kv)
+	if one.to > cap(l.bytes) { // append would grow in many small steps
+		l.bytes = slices.Grow(l.bytes, min(3*one.from, l.opts.chunk-one.from))
 	}
-	one := loaded{version: version{rev.Main, int32(rev.Sub), tomb}, from: from}
-	if l.records.bytes[evictable] >= l.room {
-		one.evicted = l.records.dropValue(&f)
-		l.bytes = wire.AppendKV(l.bytes, &f)
-	} else {
-		l.bytes = append(l.bytes, kv...)
+	if len(l.chunk) == cap(l.chunk) {
+		l.chunk = slices.Grow(l.chunk, 2*len(l.chunk))
 	}
-	one.to, one.class = len(l.bytes), l.records.classOf(len(f.Value))
-	l.chunk = append(l.chunk, one)
-	l.effort += int64(effort(len(v)))
-	return nil
+	l.bytes, l.chunk = append(l.bytes, kv...), append(l.chunk, one)
+	l.rev = max(l.rev, one.main)
 }
 
 // record returns record n of the chunk. It is valid until the chunk ends.
@@ -265,7 +291,7 @@ func (l *loader) sort() {
 	prefix := l.record(0).Key()
 	for n := range l.chunk {
 		if key := l.record(n).Key(); !strings.HasPrefix(key, prefix) {
-			prefix = prefix[:commonPrefix(prefix, key)]
+			prefix = prefix[:wire.CommonPrefix(prefix, key)]
 		}
 	}
 	l.order = l.order[:0]
@@ -313,14 +339,4 @@ func (l *loader) sortByHead() {
 		}
 		l.order, l.spare = l.spare, l.order
 	}
-}
-
-func commonPrefix(a, b string) int {
-	n := min(len(a), len(b))
-	for i := range n {
-		if a[i] != b[i] {
-			return i
-		}
-	}
-	return n
 }

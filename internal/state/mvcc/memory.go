@@ -1,8 +1,6 @@
 package mvcc
 
 import (
-	"encoding/binary"
-
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -111,9 +109,9 @@ func (a *ages) newest(room int64) (w warming) {
 			continue
 		}
 		room -= a.bytes[i]
-		w.next = binary.BigEndian.AppendUint64(nil, uint64(i)<<a.shift)
+		w.next = revisionKey(int64(i) << a.shift)
 		if w.end == nil {
-			w.end = binary.BigEndian.AppendUint64(nil, uint64(i+1)<<a.shift)
+			w.end = revisionKey(int64(i+1) << a.shift)
 		}
 	}
 	return w

@@ -81,7 +81,7 @@ type pair struct {
 func newPair(t *testing.T, seed uint64) *pair {
 	eng := mem.New()
 	opts := Options{Memory: []int64{0, 1, 6000}[seed%3], SaveAfter: 20,
-		partChunks: uint32(seed % 4), partRevisions: uint64(seed % 5), Parallel: atOnce,
+		partChunks: uint32(seed % 4), partRevisions: int64(seed % 5), Parallel: atOnce,
 		LargeDeletion: []int{0, 2}[seed%2]}
 	s, err := opts.Open(eng, nil)
 	require.NoError(t, err)
@@ -127,6 +127,7 @@ func (p *pair) write() {
 	}
 	require.Equal(p.t, rev.Sub > 0, p.store.Wrote())
 	p.store.End()
+	p.store.EndBatch(b)
 	before := p.model.rev
 	if rev.Sub > 0 {
 		p.model.rev++
@@ -193,7 +194,7 @@ func (a attached) Attach(lease int64, key string) {
 	if a[key] != 0 {
 		panic("attached twice: " + key)
 	}
-	a[key] = lease
+	a[strings.Clone(key)] = lease
 }
 
 func (a attached) Detach(lease int64, key string) {
@@ -206,6 +207,7 @@ func (a attached) Detach(lease int64, key string) {
 func (p *pair) reopen() {
 	leases := attached{}
 	p.opts.chunk, p.opts.unmerged = 1<<p.rng.IntN(16), 1<<p.rng.IntN(16)
+	p.opts.JournalFrom = []int64{0, 1, 1, 100}[p.rng.IntN(4)]
 	s, err := p.opts.Open(p.eng, leases)
 	require.NoError(p.t, err)
 	p.store = s

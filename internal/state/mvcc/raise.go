@@ -19,6 +19,7 @@ func (s *Store) Raise(b engine.Batch, by uint64) error {
 			by, int64(maxRevision))
 	}
 	s.rev += int64(by)
+	s.journal.skip = true
 	// A record without a key does nothing but hold the revision.
 	b.Set(engine.Key, wire.AppendRevKey(nil, wire.Rev{Main: s.rev}, false), nil)
 	return s.Compact(b, s.rev)

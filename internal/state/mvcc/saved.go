@@ -17,7 +17,8 @@ import (
 // The index changes while it is saved. A saved index of revision r has every version up to r, and
 // may have later ones, which a start ignores. It may also have versions that a compaction has
 // removed since. No read asks for these, and the next compaction removes them from the index. But a
-// compaction beyond r removes tombstones that the saved index does not know, so it is useless then.
+// compaction beyond r removes tombstones that the saved index does not know. Then it is useless,
+// unless the journal has them.
 
 // savedIndex describes a saved index.
 type savedIndex struct {
@@ -46,7 +47,7 @@ type saving struct {
 // SaveDue reports whether Save has something to do: a start would have to read many records.
 func (s *Store) SaveDue() bool {
 	return s.saving != nil || s.unsaved >= max(s.opts.SaveAfter, s.stored/64) ||
-		s.saved.generation != 0 && s.saved.rev < s.compactRev
+		s.saved.generation != 0 && s.saved.rev < s.compactRev || s.journal.gap && s.needsJournal()
 }
 
 // SaveOverdue reports whether a start would need more time for the new records than for the saved
@@ -58,8 +59,8 @@ func (s *Store) SaveOverdue() bool { return s.unsaved >= max(20*s.opts.SaveAfter
 func (s *Store) Save(b engine.Batch, n int) (done bool) {
 	if s.saving == nil {
 		s.saving = &saving{savedIndex: savedIndex{generation: s.saved.generation + 1, rev: s.rev}}
-		s.unsaved = 0
-		b.DeleteRange(engine.Index, s.saving.key(0), nil) // what an interrupted save has left
+		s.unsaved, s.journal.gap = 0, false
+		b.DeleteRange(engine.Index, s.saving.key(0), pagesFrom(0)) // left by an interrupted save
 	}
 	w := s.saving
 	w.buf = w.buf[:0]
@@ -77,6 +78,7 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 		seal := binary.BigEndian.AppendUint64([]byte{savedFormat}, uint64(w.rev))
 		b.Set(engine.Index, w.key(sealChunk), binary.BigEndian.AppendUint32(seal, w.chunks))
 		b.DeleteRange(engine.Index, nil, w.key(0))
+		b.DeleteRange(engine.Index, pagesFrom(0), pagesFrom(w.rev+1))
 		s.saved, s.saving = w.savedIndex, nil
 	}
 	return done
@@ -135,7 +137,7 @@ func findSaved(eng engine.Engine) (x savedIndex) {
 	return x
 }
 
-var errSavedIndex = errors.New("mvcc: the saved index is damaged")
+var errSavedIndex = errors.New("mvcc: the saved index is damaged or too old")
 
 // section is some chunks of a saved index that follow each other.
 type section struct {

@@ -55,6 +55,7 @@ func (c *counted) commit(f func(engine.Batch)) {
 	b := c.NewBatch()
 	f(b)
 	c.store.End()
+	c.store.EndBatch(b)
 	c.store.TakeChanges()
 	require.NoError(c.t, c.Commit(b))
 	c.store.FreeMemory(10)
@@ -184,14 +185,18 @@ func FuzzSavedIndex(f *testing.F) {
 	f.Fuzz(func(t *testing.T, chunk []byte) {
 		c := fill(t)
 		c.commit(func(b engine.Batch) { b.Set(engine.Index, c.store.saved.key(0), chunk) })
-		c.open()
-		v := c.store.View()
-		v.Each(wire.Range{}, func(e Entry) bool {
-			require.Equal(t, e, v.Get(e.Key()))
-			_, _, _ = v.Versions(e.Key(), v.Rev(), 10)
-			return true
-		})
-		c.put(0, 3)
-		c.get(0, 3)
+		c.openAndUse()
 	})
+}
+
+func (c *counted) openAndUse() {
+	c.open()
+	v := c.store.View()
+	v.Each(wire.Range{}, func(e Entry) bool {
+		require.Equal(c.t, e, v.Get(e.Key()))
+		_, _, _ = v.Versions(e.Key(), v.Rev(), 10)
+		return true
+	})
+	c.put(0, 3)
+	c.get(0, 3)
 }

@@ -3,6 +3,8 @@ package mvcc
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // separators are the keys between the children of an inner node. They never change, so copies of a
@@ -27,7 +29,7 @@ func newSeparators(lists ...[]string) *separators {
 		return s
 	}
 	first, last := s.keys[0], s.keys[len(s.keys)-1]
-	s.skip = uint8(copy(s.prefix[:], first[:commonPrefix(first, last)]))
+	s.skip = uint8(copy(s.prefix[:], first[:wire.CommonPrefix(first, last)]))
 	for i, key := range s.keys {
 		s.heads[i] = headOf(key[s.skip:])
 	}

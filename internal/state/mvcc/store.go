@@ -39,6 +39,7 @@ type Store struct {
 	saved   savedIndex
 	saving  *saving // nil unless a save is under way
 	unsaved int64   // effort to read the records behind the saved index
+	journal journal
 	warming warming
 	unswept []wire.Range // of large deletions; the index has no marks outside of them
 
@@ -58,6 +59,9 @@ type Options struct {
 	// SaveAfter is the least number of new records for which the index is saved. 0 stands for
 	// 50,000, which a start reads in a tenth of a second.
 	SaveAfter int64
+	// JournalFrom is the number of records from which the store keeps a journal. Large records
+	// count for several. 0 stands for 2,000,000.
+	JournalFrom int64
 	// When the deletions of a batch reach LargeDeletion keys, they mark subtrees and do not visit
 	// each key. 0 stands for 4096, which take about 4 ms.
 	LargeDeletion int
@@ -67,7 +71,7 @@ type Options struct {
 
 	partChunks uint32 // least number of saved chunks for one call of f; 0 stands for 32
 	// partRevisions is the least number of revisions for one call of f. 0 stands for 1024.
-	partRevisions uint64
+	partRevisions int64
 	chunk         int // bytes of records that a start sorts at once; 0 stands for 8 MiB
 	// unmerged is the size of sorted records from which a start merges them before the end. Until
 	// then it keeps records that later ones have replaced. Each loader gets an equal part. 0 stands
@@ -75,13 +79,13 @@ type Options struct {
 	unmerged int
 }
 
-// Leases is told which keys have which lease. Its methods must not use the store.
+// Leases is told which keys have which lease. Its methods must not use the store, or keep a key.
 //
 // The keys of a large deletion are detached later: before they are written again, and at the latest
 // when Sweeping ends.
 type Leases interface {
 	Attach(lease int64, key string)
-	Detach(lease int64, key string) // it must not keep the key
+	Detach(lease int64, key string)
 }
 
 type noLeases struct{}
@@ -96,6 +100,7 @@ func (o Options) Open(eng engine.Engine, leases Leases) (*Store, error) {
 		leases = noLeases{}
 	}
 	o.Memory, o.SaveAfter = cmp.Or(o.Memory, 1<<30), cmp.Or(o.SaveAfter, 50_000)
+	o.JournalFrom = cmp.Or(o.JournalFrom, 2_000_000)
 	o.LargeDeletion = max(cmp.Or(o.LargeDeletion, 4096), 2)
 	o.chunk, o.unmerged = cmp.Or(o.chunk, 8<<20), cmp.Or(o.unmerged, 384<<20)
 	o.partChunks, o.partRevisions = cmp.Or(o.partChunks, 32), cmp.Or(o.partRevisions, 1024)
@@ -155,7 +160,7 @@ func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) {
 		s.index.leases.Detach(oldLease, wire.BytesString(key))
 	}
 	if oldLease != lease && lease != 0 {
-		s.index.leases.Attach(lease, string(key))
+		s.index.leases.Attach(lease, wire.BytesString(key))
 	}
 }
 
@@ -172,7 +177,7 @@ func (s *Store) write(b engine.Batch, c *wire.Change, deleted bool) {
 		s.changes = make([]wire.Change, 0, s.lastChanges)
 	}
 	s.changes = append(s.changes, *c)
-	s.countRecords(1, effort(len(c.KV)))
+	s.countRecords(1, s.addToJournal(c))
 }
 
 // countRecords counts new records, and the effort to read them.
@@ -297,7 +302,7 @@ func (s *Store) load(leases Leases) error {
 	}
 	s.compactRev = max(s.compactRev, s.finished)
 	s.saved = findSaved(s.eng)
-	if s.saved.rev < max(s.compactRev, 1) || s.loadIndex(s.saved, leases) != nil {
+	if s.saved.rev < 1 || s.loadIndex(s.saved, leases) != nil {
 		if err := s.loadIndex(savedIndex{}, leases); err != nil {
 			return err
 		}

@@ -23,6 +23,10 @@ const (
 	Index Space = 13
 )
 
+// Journal is the first byte of those keys of Index that come with each batch, in ascending order.
+// An engine may keep them apart from the others.
+const Journal = 0xff
+
 // Spaces lists the spaces of the state in ascending order.
 var Spaces = []Space{
 	Key, Meta, Lease, Alarm, Cluster, Members, MembersRemoved, Auth, AuthUsers, AuthRoles, Tree,

@@ -19,13 +19,17 @@ type splitter struct {
 	flushed atomic.Pointer[[]byte] // a bound above all records that flushes have written
 }
 
+// No table has keys on both sides of one of the fixedBounds.
+var fixedBounds = [][]byte{{byte(engine.Key + 1)}, {byte(engine.Index)},
+	{byte(engine.Index), engine.Journal}}
+
 // end implements pebble.SpanPolicyFunc.
 func (s *splitter) end(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
 	if bound := s.flushed.Load(); bound != nil && bytes.Compare(start, *bound) < 0 {
 		return policy, *bound, nil
 	}
-	for _, space := range []engine.Space{engine.Key + 1, engine.Index} {
-		if bound := []byte{byte(space)}; bytes.Compare(start, bound) < 0 {
+	for _, bound := range fixedBounds {
+		if bytes.Compare(start, bound) < 0 {
 			return policy, bound, nil
 		}
 	}
