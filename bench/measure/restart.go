@@ -25,6 +25,30 @@ func restart(ctx context.Context, s *subject) (report.Sample, error) {
 		return nil, err
 	}
 	s.settle()
+	return killAndStart(ctx, s)
+}
+
+// restartUnderLoad is restart at a bad moment. Clients overwrite a tenth of the keys at full speed,
+// ask for a compaction, and write on. The kill follows their last write.
+func restartUnderLoad(ctx context.Context, s *subject) (report.Sample, error) {
+	cs, err := s.dial(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	if err := s.loadSized(ctx, loadPrefix, s.plan.Keys/10, s.plan.ValueSize); err != nil {
+		return nil, err
+	}
+	if err := compactAll(ctx, cs[0], false); err != nil {
+		return nil, err
+	}
+	if err := s.loadSized(ctx, "touched", 10*s.plan.Touched, s.plan.ValueSize); err != nil {
+		return nil, err
+	}
+	return killAndStart(ctx, s)
+}
+
+func killAndStart(ctx context.Context, s *subject) (report.Sample, error) {
 	if err := s.Kill(); err != nil {
 		return nil, err
 	}

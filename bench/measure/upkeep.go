@@ -55,12 +55,17 @@ func disturbed(work operation) measurement {
 // compaction removes the old revision of each key. The response to a physical compaction comes when
 // they are deleted.
 func compaction(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.Sample) error {
+	return compactAll(ctx, c, true)
+}
+
+// compactAll compacts up to the newest revision. With wait, it returns when the records are gone.
+func compactAll(ctx context.Context, c *grpc.ClientConn, wait bool) error {
 	kv := pb.NewKVClient(c)
 	r, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("none")})
 	if err != nil {
 		return err
 	}
-	_, err = kv.Compact(ctx, &pb.CompactionRequest{Revision: r.Header.Revision, Physical: true})
+	_, err = kv.Compact(ctx, &pb.CompactionRequest{Revision: r.Header.Revision, Physical: wait})
 	return err
 }
 
