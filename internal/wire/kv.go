@@ -33,6 +33,11 @@ type Fields struct {
 	LeaseID        int64
 }
 
+// IsTombstone is KV.IsTombstone for a decoded record.
+func (f *Fields) IsTombstone() bool {
+	return f.ModRevision == 0 && *f == Fields{Key: f.Key}
+}
+
 // MakeKV encodes a record.
 func MakeKV(f Fields) KV {
 	b := AppendKV(make([]byte, 0, SizeKV(&f)), &f)

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -121,8 +120,8 @@ func (t *Table) View() View {
 	return t.view
 }
 
-// Peek returns a view that is valid until the next change. Unlike View, it does not make later
-// changes copy nodes.
+// Peek returns a view that is valid until the next change, and so are the keys that it returns.
+// Unlike View, it does not make later changes copy nodes.
 func (t *Table) Peek() View { return View{leases: t.leases, keys: t.keys} }
 
 // Existing returns the view without the keys that do not exist. The keys of a large deletion stay
@@ -158,7 +157,7 @@ func (v View) FirstKey(id int64, from string) (key string, ok bool) {
 func (v View) keysFrom(id int64, from string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for key := range v.keys.keys(id, from) {
-			if (v.exists == nil || v.exists(key)) && !yield(strings.Clone(key)) {
+			if (v.exists == nil || v.exists(key)) && !yield(key) {
 				return
 			}
 		}

@@ -42,6 +42,7 @@ func (m *Machine) Adopt(s *v2store.Store, later []*raftpb.Entry) error {
 	m.tree.TakeEvents()
 	b := m.batch
 	m.batch = nil
+	m.kv.EndBatch(b)
 	if err := m.eng.Commit(b); err != nil {
 		return err
 	}

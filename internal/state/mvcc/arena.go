@@ -157,14 +157,12 @@ func (a *arena) release(r record) {
 	a.look(r.ref.slab)
 }
 
-// forget returns an item without its n oldest versions. It must replace the given one in the index.
+// forget is item.without for an item of the index. The bytes of these versions are dead then.
 func (a *arena) forget(it item, n int) item {
-	h := it.hist.versions()
-	next := item{it.record, h[min(n, len(h)):].orNil()}
-	if n -= len(h); n > 0 {
-		next.ref = it.ref.withRecent(it.ref.recent() - n)
+	next := it.without(n)
+	if next.ref != it.ref {
 		a.slabs[it.ref.slab].live -= it.liveBytes() - next.liveBytes()
-		a.recent -= int64(n)
+		a.recent -= int64(it.ref.recent() - next.ref.recent())
 		a.look(it.ref.slab)
 	}
 	return next

@@ -16,15 +16,23 @@ const builtFill = maxLeaf - 2
 // change, so they can be made at the same time.
 type part struct {
 	section
-	epoch    uint64
-	records  arena    // of the keys from the saved index
-	shift    uint32   // what the store has added to the numbers of its slabs
-	replaced []record // records of the runs that the store has to release
-	level    []*node  // the highest nodes so far
-	stored   int64
-	ages     ages
-	leased   []Entry
-	err      error
+	epoch     uint64
+	records   arena       // of the keys from the saved index
+	shift     uint32      // what the store has added to the numbers of its slabs
+	replaced  []record    // records of the runs that the store has to release
+	shortened []shortened // items of the runs whose oldest versions the store has to forget
+	finished  int64       // the compaction whose versions are left out, or 0
+	level     []*node     // the highest nodes so far
+	stored    int64
+	ages      ages
+	leased    []Entry
+	err       error
+}
+
+// shortened has the arguments of arena.forget.
+type shortened struct {
+	item     item
+	versions int
 }
 
 // build makes the index from a saved one and the runs. It returns the sum of all parts.
@@ -35,6 +43,9 @@ func (s *Store) build(saved savedIndex, runs []run) (*part, error) {
 	}
 	parts := make([]part, len(sections))
 	empty := part{epoch: s.index.epoch}
+	if saved.rev > 0 { // otherwise the runs have exactly the records of the engine
+		empty.finished = s.finished
+	}
 	empty.ages.shift = uint(bits.Len64(uint64(s.rev) / uint64(len(empty.ages.bytes))))
 	s.opts.Parallel(len(parts), func(i int) {
 		p := &parts[i]
@@ -57,6 +68,9 @@ func (s *Store) build(saved savedIndex, runs []run) (*part, error) {
 	all := empty
 	for i := range parts {
 		all.add(&parts[i])
+		for _, x := range parts[i].shortened {
+			s.records.forget(x.item, x.versions)
+		}
 	}
 	for _, r := range all.replaced {
 		s.records.release(r)
@@ -84,30 +98,53 @@ func (p *part) add(next *part) {
 // fill makes the leaves. It merges the section of the saved index and the runs.
 func (p *part) fill(s *Store, saved savedIndex, runs []run) error {
 	later := newMerger(func(r record) { p.replaced = append(p.replaced, r) }, runs)
-	emit := func(it item) {
-		f := it.kv.Fields()
-		p.emit(it, &f)
-	}
 	err := saved.each(s.eng, p.section, &p.records, func(it item, f *wire.Fields) bool {
-		for later.more() && later.key() < f.Key {
-			emit(later.next())
+		order := later.compare(f.Key)
+		for ; order < 0; order = later.compare(f.Key) {
+			p.emitLater(later.next())
 		}
 		switch {
-		case later.more() && later.key() == f.Key:
-			emit(join(it, saved.rev, later.next()))
+		case order == 0:
+			p.emitLater(join(it, saved.rev, later.next()))
 			p.records.release(it.record)
-		case f.ModRevision > saved.rev || !it.live() && deletedAt(it.kv) > saved.rev:
+		case f.ModRevision > saved.rev || f.IsTombstone() && deletedAt(it.kv) > saved.rev:
 			return false // its record is missing
 		default:
-			it.ref.slab |= ofPart
-			p.emit(it, f)
+			p.emitSaved(it, f)
 		}
 		return true
 	})
 	for err == nil && later.more() {
-		emit(later.next())
+		p.emitLater(later.next())
 	}
 	return err
+}
+
+// emitSaved is emit for an item of the saved index. It leaves out what compactions have removed.
+func (p *part) emitSaved(it item, f *wire.Fields) {
+	if it.olderCount() > 0 || f.IsTombstone() {
+		n, keep := it.superfluous(p.finished)
+		if !keep {
+			p.records.release(it.record)
+			return
+		}
+		it = p.records.forget(it, n)
+	}
+	it.ref.slab |= ofPart
+	p.emit(it, f)
+}
+
+// emitLater is emitSaved for an item of the runs. A part must not change their arena.
+func (p *part) emitLater(it item) {
+	switch n, keep := it.superfluous(p.finished); {
+	case !keep:
+		p.replaced = append(p.replaced, it.record)
+		return
+	case n > 0:
+		p.shortened = append(p.shortened, shortened{it, n})
+		it = it.without(n)
+	}
+	p.emit(it, new(it.kv.Fields()))
 }
 
 // ofPart is a bit in the slab number of a ref: the record is in the arena of the part.
@@ -132,13 +169,13 @@ func (p *part) emit(it item, f *wire.Fields) {
 	leaf := p.level[len(p.level)-1]
 	leaf.push(tagOf(f.Key), it.ref, it.hist)
 	p.stored += int64(1 + it.olderCount())
-	if !it.live() {
+	if f.IsTombstone() {
 		return
 	}
 	evicted := evictedOf(it.kv)
 	leaf.add(weigh(len(f.Key), len(f.Value)+evicted))
 	if evicted > 0 {
-		p.ages.add(max(f.ModRevision, 0), len(it.kv)+evicted)
+		p.ages.add(max(f.ModRevision, 0), preambleSize(it.ref.recent(), false)+len(it.kv)+evicted)
 	}
 	if f.LeaseID != 0 {
 		p.leased = append(p.leased, Entry(it.kv))

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -60,8 +61,8 @@ func (s *Store) deleteLarge(b engine.Batch, r wire.Range, keys int) {
 }
 
 // DeleteKeys deletes keys. They must be live, and in ascending order: otherwise it can delete other
-// keys. It reads all of them before it changes anything. Many keys that follow each other in the
-// keyspace are one large deletion.
+// keys. It reads all of them before it changes anything, and keeps none. Many keys that follow each
+// other in the keyspace are one large deletion.
 func (s *Store) DeleteKeys(b engine.Batch, keys iter.Seq[string]) {
 	var ranges []wire.Range
 	var group []string
@@ -81,10 +82,10 @@ func (s *Store) addRanges(ranges []wire.Range, keys []string) []wire.Range {
 		return ranges
 	}
 	index := s.index.peek()
-	r := wire.Range{Lo: keys[0], Hi: wire.One(keys[len(keys)-1]).Hi}
+	r := wire.Range{Lo: strings.Clone(keys[0]), Hi: wire.One(keys[len(keys)-1]).Hi}
 	if len(keys) > 1 && index.count(r) != len(keys) {
 		for _, k := range keys {
-			ranges = append(ranges, wire.One(k))
+			ranges = append(ranges, wire.One(strings.Clone(k)))
 		}
 		return ranges
 	}

@@ -10,7 +10,7 @@ import (
 // deleted key stays in the index until its tombstone is compacted.
 //
 // Up to maxRecent older versions are in the preamble of the record. So most keys need no history,
-// and the garbage collector has no work for them.
+// and the garbage collector has no work for them. Only a start makes shorter histories: see join.
 type item struct {
 	record
 	hist *history // the versions before those of the preamble; nil if there are none
@@ -76,6 +76,14 @@ func (it item) firstChangeIn(rev int64) wire.Rev {
 		return it.older(i).rev()
 	}
 	return it.newest().rev()
+}
+
+// without returns the item without its n oldest versions.
+func (it item) without(n int) item {
+	h := it.hist.versions()
+	it.hist = h[min(n, len(h)):].orNil()
+	it.ref = it.ref.withRecent(it.ref.recent() - max(n-len(h), 0))
+	return it
 }
 
 // past has what an item needs besides its record. The zero value is right for a new key.

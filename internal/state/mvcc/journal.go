@@ -12,8 +12,8 @@ import (
 // one page for each batch. A start reads it much faster than the records. And compactions remove
 // nothing from it, so the saved index stays useful after them. docs/format/db.md has the bytes.
 //
-// The journal may have gaps: for large deletions, and from builds that wrote none. A start reads
-// the records of a gap.
+// The journal may have gaps: from large deletions, from Raise, from times when the store was small,
+// and from builds that wrote none. A start reads the records of a gap.
 
 // journal collects the next page.
 type journal struct {

@@ -70,7 +70,9 @@ func TestStartWithJournal(t *testing.T) {
 		}, 85, 20, true},
 		{"a compaction beyond a gap", func(c *counted) {
 			c.delete(80, 100)
+			require.False(t, c.store.SaveOverdue())
 			c.compactAll()
+			require.True(t, c.store.SaveOverdue())
 		}, 80, 80, true},
 		{"a compaction by a build without a journal", func(c *counted) {
 			c.put(0, 5)
@@ -89,14 +91,13 @@ func TestStartWithJournal(t *testing.T) {
 			require.Empty(t, c.pages(), "they are useless without a saved index")
 			c.save()
 			tc.then(c)
-			rev := c.store.Rev()
+			rev, stored := c.store.Rev(), c.store.stored
 			require.Equal(t, tc.reads, c.open())
 			require.Equal(t, rev, c.store.Rev())
 			require.Equal(t, tc.keys, c.store.View().Keys())
 			require.Equal(t, tc.saveDue, c.store.SaveDue())
 			c.get(0, tc.keys)
-			c.compactAll()
-			require.EqualValues(t, tc.keys, c.store.stored, "no removed version is left")
+			require.Equal(t, stored, c.store.stored, "no removed version is back")
 		})
 	}
 }

@@ -211,6 +211,12 @@ func (p *pair) reopen() {
 	s, err := p.opts.Open(p.eng, leases)
 	require.NoError(p.t, err)
 	p.store = s
+	p.checkArena()
+	if _, _, pending := s.Pending(); !pending {
+		all, err := Verify(p.eng, func(error) {})
+		require.NoError(p.t, err)
+		require.EqualValues(p.t, all.Records, s.stored)
+	}
 	leased := 0
 	for _, kv := range p.model.live(wire.Range{}, p.model.rev) {
 		f := kv.Fields()

@@ -25,7 +25,7 @@ type record struct {
 	ref ref
 }
 
-// header precedes each record. Only size changes, and only the arena reads it.
+// header precedes each record. Only size changes, and views do not read size.
 type header struct {
 	size    int32  // of the record; negative after the record was released
 	sub     uint32 // sub-revision, which the record itself does not contain

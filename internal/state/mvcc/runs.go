@@ -53,6 +53,14 @@ func newMerger(release func(record), runs []run) *merger {
 func (m *merger) more() bool  { return len(m.heap) > 0 }
 func (m *merger) key() string { return m.heap[0].key }
 
+// compare compares the next key with another one. The end is above all keys.
+func (m *merger) compare(key string) int {
+	if !m.more() {
+		return 1
+	}
+	return strings.Compare(m.key(), key)
+}
+
 func (m *merger) next() item {
 	key := m.key()
 	it := m.pop()

@@ -16,9 +16,9 @@ import (
 //
 // The index changes while it is saved. A saved index of revision r has every version up to r, and
 // may have later ones, which a start ignores. It may also have versions that a compaction has
-// removed since. No read asks for these, and the next compaction removes them from the index. But a
-// compaction beyond r removes tombstones that the saved index does not know. Then it is useless,
-// unless the journal has them.
+// removed since. A start leaves those of finished compactions out, and a pending one removes the
+// rest. But a compaction beyond r removes tombstones that the saved index does not know. Then it is
+// useless, unless the journal has them.
 
 // savedIndex describes a saved index.
 type savedIndex struct {
@@ -51,8 +51,11 @@ func (s *Store) SaveDue() bool {
 }
 
 // SaveOverdue reports whether a start would need more time for the new records than for the saved
-// index.
-func (s *Store) SaveOverdue() bool { return s.unsaved >= max(20*s.opts.SaveAfter, s.stored/16) }
+// index, or might have to read all records of a large store.
+func (s *Store) SaveOverdue() bool {
+	return s.unsaved >= max(20*s.opts.SaveAfter, s.stored/16) ||
+		s.journal.gap && s.saved.rev < s.compactRev && s.needsJournal()
+}
 
 // Save writes about n more keys of the index to b. done reports that these were the last ones. It
 // must not be called while a batch with changes of keys is open.
@@ -237,7 +240,7 @@ func (r *chunkReader) item() (it item) {
 	if r.bad = r.bad || r.fields.Key <= previous; r.bad {
 		return it
 	}
-	p, rev := past{deleted: kv.IsTombstone()}, r.fields.ModRevision
+	p, rev := past{deleted: r.fields.IsTombstone()}, r.fields.ModRevision
 	if versions := r.number(int64(r.left())); versions > 0 {
 		rev = r.versions(int(versions-1), &p)
 	}

@@ -19,7 +19,7 @@ type splitter struct {
 	flushed atomic.Pointer[[]byte] // a bound above all records that flushes have written
 }
 
-// No table has keys on both sides of one of the fixedBounds.
+// fixedBounds are keys at which each flush and each merge ends a table.
 var fixedBounds = [][]byte{{byte(engine.Key + 1)}, {byte(engine.Index)},
 	{byte(engine.Index), engine.Journal}}
 
