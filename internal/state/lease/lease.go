@@ -155,9 +155,13 @@ func (v View) FirstKey(id int64, from string) (key string, ok bool) {
 }
 
 func (v View) keysFrom(id int64, from string) iter.Seq[string] {
+	attached := v.keys.keys(id, from)
+	if v.exists == nil {
+		return attached
+	}
 	return func(yield func(string) bool) {
-		for key := range v.keys.keys(id, from) {
-			if (v.exists == nil || v.exists(key)) && !yield(key) {
+		for key := range attached {
+			if v.exists(key) && !yield(key) {
 				return
 			}
 		}

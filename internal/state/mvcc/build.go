@@ -21,7 +21,9 @@ type part struct {
 	shift     uint32      // what the store has added to the numbers of its slabs
 	replaced  []record    // records of the runs that the store has to release
 	shortened []shortened // items of the runs whose oldest versions the store has to forget
-	finished  int64       // the compaction whose versions are left out, or 0
+	finished  int64       // the compaction whose versions are left out
+	exact     bool        // the runs are exactly the records of the engine; all of them stay
+	leftovers bool        // as in Store
 	level     []*node     // the highest nodes so far
 	stored    int64
 	ages      ages
@@ -42,10 +44,7 @@ func (s *Store) build(saved savedIndex, runs []run) (*part, error) {
 		return nil, err
 	}
 	parts := make([]part, len(sections))
-	empty := part{epoch: s.index.epoch}
-	if saved.rev > 0 { // otherwise the runs have exactly the records of the engine
-		empty.finished = s.finished
-	}
+	empty := part{epoch: s.index.epoch, finished: s.finished, exact: saved.rev == 0}
 	empty.ages.shift = uint(bits.Len64(uint64(s.rev) / uint64(len(empty.ages.bytes))))
 	s.opts.Parallel(len(parts), func(i int) {
 		p := &parts[i]
@@ -90,6 +89,7 @@ func (p *part) add(next *part) {
 	p.level = append(p.level, next.level...)
 	p.leased = append(p.leased, next.leased...)
 	p.stored += next.stored
+	p.leftovers = p.leftovers || next.leftovers
 	for i, n := range next.ages.bytes {
 		p.ages.bytes[i] += n
 	}
@@ -137,6 +137,8 @@ func (p *part) emitSaved(it item, f *wire.Fields) {
 // emitLater is emitSaved for an item of the runs. A part must not change their arena.
 func (p *part) emitLater(it item) {
 	switch n, keep := it.superfluous(p.finished); {
+	case p.exact:
+		p.leftovers = p.leftovers || n > 0 || !keep
 	case !keep:
 		p.replaced = append(p.replaced, it.record)
 		return

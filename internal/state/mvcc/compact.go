@@ -101,7 +101,7 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 	if !c.scanned {
 		return removed, false, nil
 	}
-	s.finished = c.to
+	s.finished, s.leftovers = c.to, false
 	s.physical = s.physical[1:]
 	b.Set(engine.Meta, metaFinishedCompact, wire.AppendRevKey(nil, wire.Rev{Main: s.finished},
 		false))

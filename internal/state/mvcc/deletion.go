@@ -85,7 +85,7 @@ func (s *Store) addRanges(ranges []wire.Range, keys []string) []wire.Range {
 	r := wire.Range{Lo: strings.Clone(keys[0]), Hi: wire.One(keys[len(keys)-1]).Hi}
 	if len(keys) > 1 && index.count(r) != len(keys) {
 		for _, k := range keys {
-			ranges = append(ranges, wire.One(strings.Clone(k)))
+			ranges = append(ranges, wire.One(k))
 		}
 		return ranges
 	}

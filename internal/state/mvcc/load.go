@@ -60,7 +60,7 @@ func (s *Store) loadIndex(saved savedIndex, leases Leases) error {
 	for _, e := range all.leased {
 		leases.Attach(e.LeaseID(), e.Key())
 	}
-	s.stored, s.made = all.stored, all.stored
+	s.stored, s.made, s.leftovers = all.stored, all.stored, all.leftovers
 	s.FreeMemory(0)
 	s.warming = all.ages.newest(s.memory().room())
 	return nil

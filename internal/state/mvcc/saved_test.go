@@ -133,6 +133,22 @@ func TestStartWithSavedIndex(t *testing.T) {
 	}
 }
 
+// A database from elsewhere may claim a compaction whose records are still there.
+func TestNoSaveWhileRecordsAreLeftOver(t *testing.T) {
+	c := newCounted(t, Options{SaveAfter: 1})
+	c.put(0, 100)
+	c.put(5, 7)
+	c.commit(func(b engine.Batch) {
+		b.Set(engine.Meta, metaFinishedCompact,
+			wire.AppendRevKey(nil, wire.Rev{Main: c.store.rev}, false))
+	})
+	require.Equal(t, 102, c.open())
+	require.False(t, c.store.SaveDue())
+	c.compactAll()
+	require.True(t, c.store.SaveDue())
+	require.Equal(t, 100, c.open())
+}
+
 func TestNewestValuesStayInMemory(t *testing.T) {
 	const budget, keys = 2 << 20, 10_000
 	c := newCounted(t, Options{Memory: budget})

@@ -42,6 +42,9 @@ type Store struct {
 	journal journal
 	warming warming
 	unswept []wire.Range // of large deletions; the index has no marks outside of them
+	// leftovers is set if a start has found records that a finished compaction should have removed.
+	// The first compaction after a start scans the index, and removes them.
+	leftovers bool
 
 	sub         int64 // number of changes in the open transaction
 	changes     []wire.Change
