@@ -134,7 +134,8 @@ func (p *part) emitSaved(it item, f *wire.Fields) {
 	p.emit(it, f)
 }
 
-// emitLater is emitSaved for an item of the runs. A part must not change their arena.
+// emitLater is emitSaved for an item of the runs. All parts share the arena of the runs, so
+// emitLater only notes what the store has to free.
 func (p *part) emitLater(it item) {
 	switch n, keep := it.superfluous(p.finished); {
 	case p.exact:

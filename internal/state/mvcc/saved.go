@@ -47,7 +47,7 @@ type saving struct {
 // SaveDue reports whether Save has something to do: a start would have to read many records.
 func (s *Store) SaveDue() bool {
 	if s.leftovers {
-		return false // a start from the saved index would forget them, and they would stay
+		return false // the next start would drop these records from the index, but not the disk
 	}
 	return s.saving != nil || s.unsaved >= max(s.opts.SaveAfter, s.stored/64) ||
 		s.saved.generation != 0 && s.saved.rev < s.compactRev || s.journal.gap && s.needsJournal()
