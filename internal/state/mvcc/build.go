@@ -3,7 +3,6 @@ package mvcc
 import (
 	"math/bits"
 	"slices"
-	"strings"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -155,7 +154,8 @@ const ofPart = 1 << 31
 
 // renumber changes the refs in the leaves after the store has adopted the arena of the part.
 func (p *part) renumber() {
-	for _, leaf := range p.level {
+	for _, n := range p.level {
+		leaf := n.leaf()
 		for i := range leaf.used {
 			if r := &leaf.refs[i]; r.slab&ofPart != 0 {
 				r.slab += p.shift - ofPart
@@ -166,11 +166,14 @@ func (p *part) renumber() {
 
 // emit adds the item of the next key. f has the fields of its record.
 func (p *part) emit(it item, f *wire.Fields) {
-	if n := len(p.level); n == 0 || p.level[n-1].used == builtFill {
-		p.level = append(p.level, newLeaf(p.epoch))
+	if n := len(p.level); n == 0 || p.level[n-1].leaf().used == builtFill {
+		p.level = append(p.level, &newLeaf(p.epoch, false).node)
 	}
-	leaf := p.level[len(p.level)-1]
-	leaf.push(tagOf(f.Key), it.ref, it.hist)
+	leaf := p.level[len(p.level)-1].leaf()
+	if leaf.push(tagOf(f.Key), it.ref); it.hist != nil {
+		leaf = leaf.setHist(leaf.used-1, it.hist)
+		p.level[len(p.level)-1] = &leaf.node
+	}
 	p.stored += int64(1 + it.olderCount())
 	if f.IsTombstone() {
 		return
@@ -192,16 +195,16 @@ func (p *part) rise(d directory) {
 	for children := range slices.Chunk(p.level, builtFill) {
 		keys = keys[:0]
 		for _, c := range children[1:] {
-			keys = append(keys, strings.Clone(c.firstKey(d)))
+			keys = append(keys, separatorOf(c.firstKey(d)))
 		}
-		above = append(above, newInner(p.epoch, newSeparators(keys), children...).sum())
+		above = append(above, newInner(p.epoch, newSeparators(keys...), children...).sum())
 	}
 	p.level = above
 }
 
 func (n *node) firstKey(d directory) string {
-	for !n.leaf() {
-		n = n.children[0]
+	for n.inner() != nil {
+		n = n.inner().children[0]
 	}
-	return n.key(d, 0)
+	return n.leaf().key(d, 0)
 }

@@ -16,6 +16,7 @@ import (
 
 // mark says that all keys of a subtree are deleted.
 type mark struct {
+	node
 	was   *node    // the subtree before the deletion
 	first wire.Rev // of the tombstone of its first live key; the others follow in order
 }
@@ -110,12 +111,12 @@ func (n subtree) deletions(r wire.Range, first wire.Rev) iter.Seq[wire.Change] {
 }
 
 // boundsOf returns the range that child i covers, if n covers bounds.
-func (n *node) boundsOf(i int, bounds wire.Range) wire.Range {
+func (n *inner) boundsOf(i int, bounds wire.Range) wire.Range {
 	if i > 0 {
-		bounds.Lo = n.keys[i-1]
+		bounds.Lo = n.key(i - 1)
 	}
-	if i < len(n.keys) {
-		bounds.Hi = n.keys[i]
+	if i < len(n.children)-1 {
+		bounds.Hi = n.key(i)
 	}
 	return bounds
 }
@@ -127,7 +128,7 @@ func (t *tree) markRange(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 	case n.live == 0 || !bounds.Overlaps(r):
 		return n
 	case bounds.Intersect(r) == bounds:
-		marked := &node{items: &noItems, mark: &mark{n, *next}}
+		marked := newMark(n, *next)
 		next.Sub += int64(n.live)
 		return marked
 	}
@@ -136,21 +137,19 @@ func (t *tree) markRange(n *node, bounds, r wire.Range, next *wire.Rev) *node {
 
 // markBelow is markRange for each element of n.
 func (t *tree) markBelow(n *node, bounds, r wire.Range, next *wire.Rev) *node {
-	n = n.copy(t.epoch)
-	n.weight = weight{}
-	for i := range n.used {
-		if it := n.item(t.dir(), i); r.Contains(it.kv.Key()) && it.live() {
-			n.set(i, t.deleted(it, *next))
-			next.Sub++
-			t.marked--
-		} else {
-			n.add(it.weight())
+	n = n.clone(t.epoch)
+	if in := n.inner(); in != nil {
+		for i, c := range in.children {
+			in.children[i] = t.markRange(c, in.boundsOf(i, bounds), r, next)
 		}
+		return in.sum()
 	}
-	for i, c := range n.children {
-		n.children[i] = t.markRange(c, n.boundsOf(i, bounds), r, next)
-		n.add(n.children[i].weight)
-	}
+	t.deleteInLeaf(&n, r, func(it item) item {
+		it = t.deleted(it, *next)
+		next.Sub++
+		t.marked--
+		return it
+	})
 	return n
 }
 
@@ -180,7 +179,7 @@ func (it item) asDeleted(rev wire.Rev) item {
 // beforeMark returns the subtree that a mark has replaced, and the revision of the first tombstone
 // from a key on.
 func (n subtree) beforeMark(key string) (subtree, wire.Rev) {
-	was, rev := subtree{n.mark.was, n.dir}, n.mark.first
+	was, rev := subtree{n.mark().was, n.dir}, n.mark().first
 	rev.Sub += int64(was.rank(key))
 	return was, rev
 }
@@ -222,11 +221,10 @@ func (s *Store) Sweep(n int) {
 
 // ownLeaf removes the marks on the way to the leaf of a key. It returns the range of that leaf.
 func (t *tree) ownLeaf(key string) (bounds wire.Range) {
-	t.root = t.own(t.root)
-	for n := t.root; !n.leaf(); {
+	for n := t.own(&t.root).inner(); n != nil; {
 		i := n.child(key)
-		n.children[i] = t.own(n.children[i])
-		n, bounds = n.children[i], n.boundsOf(i, bounds)
+		bounds = n.boundsOf(i, bounds)
+		n = t.own(&n.children[i]).inner()
 	}
 	return bounds
 }

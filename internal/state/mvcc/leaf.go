@@ -11,10 +11,13 @@ import (
 // leafSlots has room for the item that makes a leaf split.
 const leafSlots = maxLeaf + 1
 
-// items are the items of a leaf, in the order of their keys.
-type items struct {
-	hists *histories // nil if no item has a history
-	used  int        // number of items
+// leaf is a node with items, in the order of their keys.
+//
+// A leaf has room for histories only while it needs them. So the methods that return a leaf may
+// return a copy. The caller must then use the copy instead.
+type leaf struct {
+	node
+	used int // number of items
 	// tags has a hash of the key of each item. The keys are all over the memory, so each key that a
 	// search does not read saves a cache miss.
 	tags [leafSlots]byte
@@ -23,9 +26,6 @@ type items struct {
 
 type histories [leafSlots]*history
 
-// noItems belongs to inner nodes and marks. It never changes.
-var noItems items
-
 // tagOf is a hash of a key. Equal tags of different keys only cost time.
 func tagOf(key string) byte {
 	mix := func(n uint64) uint64 {
@@ -33,31 +33,33 @@ func tagOf(key string) byte {
 		return hi ^ lo
 	}
 	b, h := wire.StringBytes(key), uint64(0)
-	for ; len(b) >= 8; b = b[8:] {
-		h = mix(h ^ binary.LittleEndian.Uint64(b))
+	if len(b) < 8 {
+		return byte(mix(mix(headOf(key))) >> 32)
 	}
-	for _, c := range b {
-		h = bits.RotateLeft64(h, 8) ^ uint64(c)
+	for i := 8; i < len(b); i += 8 {
+		h = mix(h ^ binary.LittleEndian.Uint64(b[i-8:i]))
 	}
-	return byte(mix(h) >> 32)
+	return byte(mix(h^binary.BigEndian.Uint64(b[len(b)-8:])) >> 32)
 }
 
-func (l *items) item(d directory, i int) item { return item{d.record(l.refs[i]), l.hist(i)} }
+func (l *leaf) item(d directory, i int) item { return item{d.record(l.refs[i]), l.hist(i)} }
 
-func (l *items) key(d directory, i int) string { return d.record(l.refs[i]).kv.Key() }
+func (l *leaf) key(d directory, i int) string { return d.record(l.refs[i]).kv.Key() }
 
-func (l *items) hist(i int) *history {
-	if l.hists == nil {
-		return nil
+func (l *leaf) hist(i int) *history {
+	if hists := l.histories(); hists != nil {
+		return hists[i]
 	}
-	return l.hists[i]
+	return nil
 }
+
+func (l *leaf) hasHistory() bool { return l.histories() != nil && *l.histories() != histories{} }
 
 // touch loads the records into the cache of the processor. The loop is so short that the processor
 // loads many records at the same time. The result only keeps the compiler from removing the loop.
 //
 //go:noinline
-func (l *items) touch(d directory) (sum byte) {
+func (l *leaf) touch(d directory) (sum byte) {
 	for _, r := range l.refs[:l.used] {
 		kv := d.record(r).kv
 		sum += kv[0] + kv[len(kv)-1]
@@ -66,7 +68,7 @@ func (l *items) touch(d directory) (sum byte) {
 }
 
 // find returns the position of the first item whose key is not below key.
-func (l *items) find(d directory, key string) int {
+func (l *leaf) find(d directory, key string) int {
 	if key == "" {
 		return 0
 	}
@@ -82,7 +84,7 @@ func (l *items) find(d directory, key string) int {
 }
 
 // lookup returns the position of the item with a key and its tag, or -1.
-func (l *items) lookup(d directory, key string, tag byte) int {
+func (l *leaf) lookup(d directory, key string, tag byte) int {
 	for i := 0; ; i++ {
 		skip := bytes.IndexByte(l.tags[i:l.used], tag)
 		if skip < 0 {
@@ -95,65 +97,65 @@ func (l *items) lookup(d directory, key string, tag byte) int {
 }
 
 // set replaces item i by one with the same key.
-func (l *items) set(i int, it item) {
+func (l *leaf) set(i int, it item) *leaf {
 	l.refs[i] = it.ref
-	l.setHist(i, it.hist)
+	return l.setHist(i, it.hist)
 }
 
-func (l *items) setHist(i int, h *history) {
-	if l.hists == nil {
-		if h == nil {
-			return
-		}
-		l.hists = new(histories)
+func (l *leaf) setHist(i int, h *history) *leaf {
+	if h == l.hist(i) {
+		return l
 	}
-	if l.hists[i] = h; h == nil && *l.hists == (histories{}) {
-		l.hists = nil
+	if l.histories() == nil {
+		l = l.copy(l.epoch, true)
 	}
+	if l.histories()[i] = h; h == nil && !l.hasHistory() {
+		return l.copy(l.epoch, false)
+	}
+	return l
 }
 
-func (l *items) insert(i int, tag byte, it item) {
+func (l *leaf) insert(i int, tag byte, it item) *leaf {
 	l.shift(i+1, i)
 	l.tags[i] = tag
-	l.set(i, it)
+	return l.set(i, it)
 }
 
-// push adds an item at the end.
-func (l *items) push(tag byte, r ref, h *history) {
+// push adds an item without a history at the end.
+func (l *leaf) push(tag byte, r ref) {
 	l.tags[l.used], l.refs[l.used] = tag, r
-	if h != nil {
-		l.setHist(l.used, h)
-	}
 	l.used++
 }
 
-func (l *items) remove(i int) {
-	l.shift(i, i+1)
-	l.setHist(l.used, nil)
-}
+func (l *leaf) remove(i int) { l.shift(i, i+1) }
 
 // shift moves the items from a position on to another position.
-func (l *items) shift(to, from int) {
+func (l *leaf) shift(to, from int) {
 	copy(l.tags[to:], l.tags[from:l.used])
 	copy(l.refs[to:], l.refs[from:l.used])
-	if l.hists != nil {
-		copy(l.hists[to:], l.hists[from:l.used])
+	if hists := l.histories(); hists != nil {
+		n := copy(hists[to:], hists[from:l.used])
+		clear(hists[to+n:])
 	}
 	l.used += to - from
 }
 
 // take moves the items of another leaf from a position on to the end of l.
-func (l *items) take(other *items, from int) {
+func (l *leaf) take(other *leaf, from int) *leaf {
 	for i := from; i < other.used; i++ {
-		l.push(other.tags[i], other.refs[i], other.hist(i))
-		other.setHist(i, nil)
+		l.push(other.tags[i], other.refs[i])
+		l = l.setHist(l.used-1, other.hist(i))
 	}
-	other.used = from
+	other.shift(from, other.used)
+	return l
 }
 
-// copyFrom makes l a copy of other that shares nothing that changes.
-func (l *items) copyFrom(other *items) {
-	if *l = *other; l.hists != nil {
-		l.hists = new(*other.hists)
+// copy returns a leaf with the same items and weight.
+func (l *leaf) copy(epoch uint64, withHistories bool) *leaf {
+	c := newLeaf(epoch, withHistories)
+	c.weight, c.used, c.tags, c.refs = l.weight, l.used, l.tags, l.refs
+	if withHistories && l.histories() != nil {
+		*c.histories() = *l.histories()
 	}
+	return c
 }

@@ -37,8 +37,8 @@ func (n subtree) seek(at int64, of func(weight) int64) Entry {
 	if at >= of(n.weight) {
 		return ""
 	}
-	for !n.leaf() {
-		for _, c := range n.children {
+	for in := n.inner(); in != nil; in = n.inner() {
+		for _, c := range in.children {
 			w := of(c.weight)
 			if at < w {
 				n.node = c
@@ -47,7 +47,7 @@ func (n subtree) seek(at int64, of func(weight) int64) Entry {
 			at -= w
 		}
 	}
-	for i := range n.used {
+	for i := range n.leaf().used {
 		w := of(n.at(i).weight())
 		if at < w {
 			return Entry(n.at(i).kv)

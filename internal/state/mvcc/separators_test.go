@@ -11,7 +11,8 @@ import (
 
 // FuzzSeparators compares child with a plain search. Commas separate the keys.
 func FuzzSeparators(f *testing.F) {
-	for _, prefix := range []string{"", "a/", strings.Repeat("p", maxPrefix+3)} {
+	for _, prefix := range []string{"", "a/", strings.Repeat("p", maxPrefix+3),
+		strings.Repeat("p", maxShort-2)} {
 		f.Add(prefix, "b,b\x00,b\x00\x00,c12345678a,c12345678b,c1234567,d,\xff")
 		f.Add(prefix, "b")
 	}
@@ -23,7 +24,8 @@ func FuzzSeparators(f *testing.F) {
 		slices.Sort(keys)
 		keys = slices.Compact(keys)
 		keys = keys[:min(len(keys), maxInner)]
-		s := newSeparators(keys)
+		s := newSeparators(keys...)
+		require.Equal(t, keys, s.keys())
 		for _, k := range keys {
 			for _, key := range []string{k, k + "\x00", k[:len(k)/2], k[:len(k)/2] + "\xff",
 				k[:max(len(k)-1, 0)], list} {

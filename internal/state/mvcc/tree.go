@@ -2,7 +2,6 @@ package mvcc
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -39,49 +38,6 @@ func (it item) weight() weight {
 	return weigh(len(f.Key), len(f.Value)+evictedOf(it.kv))
 }
 
-type node struct {
-	epoch  uint64 // the tree may change the node in place if its own epoch is the same
-	weight        // sum of everything below the node
-	*items        // noItems, unless the node is a leaf
-	// separators and children are only in inner nodes. keys[i] is above all keys of children[i],
-	// and not above any key of children[i+1].
-	*separators
-	children []*node
-	mark     *mark // if it is set, the node looks like an empty leaf
-}
-
-// newLeaf returns an empty leaf. Its parts are one object, which saves a cache miss.
-func newLeaf(epoch uint64) *node {
-	both := &struct {
-		node  node
-		items items
-	}{}
-	both.node.epoch, both.node.items = epoch, &both.items
-	return &both.node
-}
-
-// newInner returns an inner node without a weight. Its parts are one object, too.
-func newInner(epoch uint64, s *separators, children ...*node) *node {
-	both := &struct {
-		node     node
-		children [maxInner + 1]*node
-	}{}
-	n := &both.node
-	n.epoch, n.items, n.separators = epoch, &noItems, s
-	n.children = append(both.children[:0], children...)
-	return n
-}
-
-func (n *node) leaf() bool { return n.children == nil }
-
-// sum sets the weight of a new inner node.
-func (n *node) sum() *node {
-	for _, c := range n.children {
-		n.add(c.weight)
-	}
-	return n
-}
-
 // tree is the index for its writer. Only one goroutine may use it.
 type tree struct {
 	root    *node
@@ -89,13 +45,13 @@ type tree struct {
 	records *arena
 	leases  Leases
 	marked  int // deleted keys that have no tombstone yet
-	// path has the nodes from the root to the leaf of the last update. The tree owns them. path is
-	// empty after a freeze, and after nodes were split or merged.
-	path []*node
+	// path has the places of the nodes from the root to the leaf of the last update. The tree owns
+	// these nodes. path is empty after a freeze, and after nodes were split or merged.
+	path []**node
 }
 
 func newTree(records *arena, leases Leases) tree {
-	return tree{root: newLeaf(1), epoch: 1, records: records, leases: leases}
+	return tree{root: &newLeaf(1, false).node, epoch: 1, records: records, leases: leases}
 }
 
 // dir returns the directory of the records. It is valid until the next write.
@@ -111,26 +67,16 @@ func (t *tree) freeze() subtree {
 	return subtree{t.root, t.records.dir.freeze()}
 }
 
-// own returns n in a form that the tree may change.
-func (t *tree) own(n *node) *node {
-	switch {
+// own replaces the node at a place by a form that the tree may change, and returns that.
+func (t *tree) own(at **node) *node {
+	switch n := *at; {
 	case n.epoch == t.epoch:
-		return n
-	case n.mark != nil:
-		return t.unmark(n.mark)
+	case n.mark() != nil:
+		*at = t.unmark(n.mark())
+	default:
+		*at = n.clone(t.epoch)
 	}
-	return n.copy(t.epoch)
-}
-
-func (n *node) copy(epoch uint64) (c *node) {
-	if n.leaf() {
-		c = newLeaf(epoch)
-		c.copyFrom(n.items)
-	} else {
-		c = newInner(epoch, n.separators, n.children...)
-	}
-	c.weight = n.weight
-	return c
+	return *at
 }
 
 // set replaces the item of a key. The weight of the key must not change.
@@ -146,10 +92,9 @@ func (t *tree) update(key string, fn func(old item) (next item, delta weight)) {
 		return
 	}
 	t.forgetPath()
-	t.root = t.own(t.root)
-	right, sep := t.updateKey(t.root, key, tag, fn)
+	right, sep := t.updateKey(&t.root, key, tag, fn)
 	if right != nil {
-		t.root = newInner(t.epoch, newSeparators([]string{sep}), t.root, right).sum()
+		t.root = newInner(t.epoch, newSeparators(sep), t.root, right).sum()
 	}
 }
 
@@ -159,8 +104,8 @@ func (t *tree) forgetPath() {
 }
 
 func (t *tree) addToPath(delta weight) {
-	for _, n := range t.path {
-		n.add(delta)
+	for _, at := range t.path {
+		(*at).add(delta)
 	}
 }
 
@@ -169,76 +114,77 @@ func (t *tree) replaceOnPath(key string, tag byte, fn func(item) (item, weight))
 	if len(t.path) == 0 {
 		return false
 	}
-	leaf := t.path[len(t.path)-1]
+	at := t.path[len(t.path)-1]
+	leaf := (*at).leaf()
 	i := leaf.lookup(t.dir(), key, tag)
 	if i < 0 {
 		return false
 	}
 	it, delta := fn(leaf.item(t.dir(), i))
-	leaf.set(i, it)
+	*at = &leaf.set(i, it).node
 	t.addToPath(delta)
 	return true
 }
 
-// updateKey is update below n. If n splits, it returns the new node and their separator.
+// updateKey is update below a node. If that splits, it returns the new node and their separator.
 func (t *tree) updateKey(
-	n *node, key string, tag byte, fn func(item) (item, weight),
+	at **node, key string, tag byte, fn func(item) (item, weight),
 ) (right *node, sep string) {
-	t.path = append(t.path, n)
-	if n.leaf() {
-		if t.replaceOnPath(key, tag, fn) {
+	t.path = append(t.path, at)
+	if n := t.own(at).inner(); n != nil {
+		i := n.child(key)
+		if right, sep = t.updateKey(&n.children[i], key, tag, fn); right == nil {
 			return nil, ""
 		}
-		i := n.find(t.dir(), key)
-		it, delta := fn(item{})
-		n.insert(i, tag, it)
-		if t.addToPath(delta); n.size() <= maxLeaf {
-			return nil, ""
-		}
-		t.forgetPath()
-		return t.splitLeaf(n, i)
+		return t.addChild(n, i+1, right, sep)
 	}
-	i := n.child(key)
-	n.children[i] = t.own(n.children[i])
-	if right, sep = t.updateKey(n.children[i], key, tag, fn); right == nil {
+	if t.replaceOnPath(key, tag, fn) {
 		return nil, ""
 	}
-	n.separators = newSeparators(n.keys[:i], []string{sep}, n.keys[i:])
-	n.children = slices.Insert(n.children, i+1, right)
-	if len(n.children) <= maxInner {
+	l := (*at).leaf()
+	i := l.find(t.dir(), key)
+	it, delta := fn(item{})
+	l = l.insert(i, tag, it)
+	*at = &l.node
+	if t.addToPath(delta); l.used <= maxLeaf {
 		return nil, ""
 	}
-	return t.splitInner(n, i+1)
+	t.forgetPath()
+	return t.splitLeaf(l, i)
 }
 
 // splitLeaf splits a full leaf. at is the position of the last insert. If that was the last item,
 // it alone moves to the new leaf. So the leaves stay full when keys are inserted in ascending
 // order, which is how most data is loaded.
-func (t *tree) splitLeaf(n *node, at int) (*node, string) {
-	cut := n.size() / 2
-	if at == n.size()-1 {
+func (t *tree) splitLeaf(l *leaf, at int) (*node, string) {
+	cut := l.used / 2
+	if at == l.used-1 {
 		cut = at
 	}
-	r := newLeaf(t.epoch)
-	r.take(n.items, cut)
-	for i := range r.size() {
+	r := newLeaf(t.epoch, false).take(l, cut)
+	for i := range r.used {
 		r.add(r.item(t.dir(), i).weight())
 	}
-	n.sub(r.weight)
-	return r, strings.Clone(r.key(t.dir(), 0))
+	l.sub(r.weight)
+	return &r.node, separatorOf(r.key(t.dir(), 0))
 }
 
-func (t *tree) splitInner(n *node, at int) (*node, string) {
+// addChild inserts a child and the separator before it. It splits a full node as splitLeaf does.
+func (t *tree) addChild(n *inner, at int, child *node, sep string) (*node, string) {
+	keys := slices.Insert(n.keys(), at-1, sep)
+	if n.children = slices.Insert(n.children, at, child); len(n.children) <= maxInner {
+		n.separators = newSeparators(keys...)
+		return nil, ""
+	}
 	cut := len(n.children) / 2
 	if at == len(n.children)-1 {
 		cut = at
 	}
-	r := newInner(t.epoch, newSeparators(n.keys[cut:]), n.children[cut:]...).sum()
-	sep := n.keys[cut-1]
+	r := newInner(t.epoch, newSeparators(keys[cut:]...), n.children[cut:]...).sum()
 	n.sub(r.weight)
 	clear(n.children[cut:])
-	n.children, n.separators = n.children[:cut], newSeparators(n.keys[:cut-1])
-	return r, sep
+	n.children, n.separators = n.children[:cut], newSeparators(keys[:cut-1]...)
+	return r, keys[cut-1]
 }
 
 // remove removes a deleted key from the index.
@@ -247,100 +193,94 @@ func (t *tree) remove(key string) {
 		return
 	}
 	t.forgetPath()
-	t.root = t.own(t.root)
-	t.removeBelow(t.root, key)
-	for !t.root.leaf() && len(t.root.children) == 1 {
-		t.root = t.own(t.root.children[0])
+	t.removeBelow(t.own(&t.root), key)
+	for n := t.root.inner(); n != nil && len(n.children) == 1; n = t.root.inner() {
+		t.root = t.own(&n.children[0])
 	}
 }
 
 func (t *tree) removeBelow(n *node, key string) {
-	if n.leaf() {
-		if i := n.lookup(t.dir(), key, tagOf(key)); i >= 0 {
-			n.remove(i)
-		}
-		return
+	if in := n.inner(); in != nil {
+		i := in.child(key)
+		t.removeBelow(t.own(&in.children[i]), key)
+		t.rebalance(in, i)
+	} else if i := n.leaf().lookup(t.dir(), key, tagOf(key)); i >= 0 {
+		n.leaf().remove(i)
 	}
-	i := n.child(key)
-	c := t.own(n.children[i])
-	n.children[i] = c
-	t.removeBelow(c, key)
-	t.rebalance(n, i)
 }
 
 // rebalance merges child i of n with a neighbour if it has few elements, and removes it if it is
 // empty.
-func (t *tree) rebalance(n *node, i int) {
+func (t *tree) rebalance(n *inner, i int) {
 	c := n.children[i]
-	if c.size() >= minFill {
+	if c.size() >= minFill || len(n.children) == 1 {
 		return
 	}
-	l := i
-	if l == len(n.children)-1 {
-		l--
-	}
-	if l < 0 {
-		return
-	}
-	n.children[l], n.children[l+1] = t.own(n.children[l]), t.own(n.children[l+1])
-	left, right := n.children[l], n.children[l+1]
+	l := min(i, len(n.children)-2)
+	left, right := t.own(&n.children[l]), t.own(&n.children[l+1])
 	limit := maxInner
-	if left.leaf() {
+	if c.inner() == nil {
 		limit = maxLeaf
 	}
 	if left.size()+right.size() > limit*3/4 && c.size() > 0 {
 		return
 	}
 	left.add(right.weight)
-	if left.leaf() {
-		left.take(right.items, 0)
+	if a, b := left.inner(), right.inner(); a != nil {
+		a.separators = newSeparators(append(append(a.keys(), n.key(l)), b.keys()...)...)
+		a.children = append(a.children, b.children...)
 	} else {
-		left.separators = newSeparators(left.keys, n.keys[l:l+1], right.keys)
-		left.children = append(left.children, right.children...)
+		n.children[l] = &left.leaf().take(right.leaf(), 0).node
 	}
 	n.children = slices.Delete(n.children, l+1, l+2)
-	n.separators = newSeparators(n.keys[:l], n.keys[l+1:])
-}
-
-func (n *node) size() int {
-	if n.leaf() {
-		return n.used
-	}
-	return len(n.children)
+	n.separators = newSeparators(slices.Delete(n.keys(), l, l+1)...)
 }
 
 // deleteLive replaces every live item in r by the deleted one that fn returns, in ascending order.
+// r must have a live key.
 func (t *tree) deleteLive(r wire.Range, fn func(item) item) {
-	t.root = t.own(t.root)
-	t.deleteBelow(t.root, r, fn)
+	key, single := r.Single()
+	if !single {
+		t.deleteBelow(&t.root, r, fn)
+		return
+	}
+	t.update(key, func(it item) (_ item, delta weight) { // it reads no other key
+		delta.sub(it.weight())
+		return fn(it), delta
+	})
 }
 
-func (t *tree) deleteBelow(n *node, r wire.Range, fn func(item) item) (died weight) {
-	if n.leaf() {
-		for i := n.find(t.dir(), r.Lo); i < n.used; i++ {
-			it := n.item(t.dir(), i)
-			if r.Hi != "" && it.kv.Key() >= r.Hi {
-				break
-			}
-			if it.live() {
-				died.add(it.weight())
-				n.set(i, fn(it))
-			}
-		}
-		n.sub(died)
-		return died
+func (t *tree) deleteBelow(at **node, r wire.Range, fn func(item) item) (died weight) {
+	n := t.own(at).inner()
+	if n == nil {
+		return t.deleteInLeaf(at, r, fn)
 	}
 	for i := n.child(r.Lo); i < len(n.children); i++ {
-		if i > 0 && r.Hi != "" && n.keys[i-1] >= r.Hi {
+		if i > 0 && r.Hi != "" && n.key(i-1) >= r.Hi {
 			break
 		}
-		if n.children[i].live == 0 {
-			continue
+		if n.children[i].live > 0 {
+			died.add(t.deleteBelow(&n.children[i], r, fn))
 		}
-		c := t.own(n.children[i])
-		n.children[i] = c
-		died.add(t.deleteBelow(c, r, fn))
 	}
 	n.sub(died)
+	return died
+}
+
+// deleteInLeaf is deleteBelow for a leaf that the tree owns.
+func (t *tree) deleteInLeaf(at **node, r wire.Range, fn func(item) item) (died weight) {
+	l := (*at).leaf()
+	for i := l.find(t.dir(), r.Lo); i < l.used; i++ {
+		it := l.item(t.dir(), i)
+		if r.Hi != "" && it.kv.Key() >= r.Hi {
+			break
+		}
+		if it.live() {
+			died.add(it.weight())
+			l = l.set(i, fn(it))
+		}
+	}
+	l.sub(died)
+	*at = &l.node
 	return died
 }
