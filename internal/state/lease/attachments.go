@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"math"
@@ -39,6 +40,7 @@ type slot struct {
 type page struct {
 	epoch uint64
 	bytes []byte
+	count int // of attachments
 }
 
 const (
@@ -90,7 +92,8 @@ func (s *attachments) find(a attachment) (in slot, at int, found bool) {
 // own returns the page of a slot in a form that may change, with room for more bytes.
 func (s *attachments) own(in slot, more int) *page {
 	if in.epoch != s.epoch {
-		in.page = &page{s.epoch, append(slices.Grow([]byte(nil), len(in.bytes)+more), in.bytes...)}
+		room := slices.Grow([]byte(nil), len(in.bytes)+more)
+		in.page = &page{s.epoch, append(room, in.bytes...), in.count}
 		s.pages.Set(in)
 	}
 	in.bytes = slices.Grow(in.bytes, more)
@@ -109,6 +112,7 @@ func (s *attachments) add(a attachment) {
 	binary.LittleEndian.PutUint64(p.bytes[at:], uint64(a.lease))
 	binary.LittleEndian.PutUint32(p.bytes[at+leaseSize:], uint32(len(a.key)))
 	copy(p.bytes[at+headSize:], a.key)
+	p.count++
 	s.split(p)
 }
 
@@ -122,13 +126,14 @@ func (s *attachments) split(p *page) {
 		return
 	}
 	first, next := p.read(cut)
-	for cut < len(p.bytes)/2 && next < len(p.bytes) {
+	kept := 1
+	for ; cut < len(p.bytes)/2 && next < len(p.bytes); kept++ {
 		last, cut = first, next
 		first, next = p.read(cut)
 	}
-	right := &page{s.epoch, slices.Clone(p.bytes[cut:])}
+	right := &page{s.epoch, slices.Clone(p.bytes[cut:]), p.count - kept}
 	s.pages.Set(slot{boundBetween(last, first), right})
-	p.bytes = slices.Clone(p.bytes[:cut])
+	p.bytes, p.count = slices.Clone(p.bytes[:cut]), kept
 	s.split(p)
 	s.split(right)
 }
@@ -150,6 +155,7 @@ func (s *attachments) remove(a attachment) {
 		s.pages.Delete(in)
 	default:
 		p := s.own(in, 0)
+		p.count--
 		if p.bytes = slices.Delete(p.bytes, at, at+size); len(p.bytes) < cap(p.bytes)/4 {
 			p.bytes = slices.Clone(p.bytes)
 		}
@@ -172,3 +178,36 @@ func (s *attachments) keys(lease int64, from string) iter.Seq[string] {
 		})
 	}
 }
+
+// span returns the first and the last key of a lease, and the number of its keys. It reads only the
+// pages at both ends. The keys are valid until the set changes.
+func (s *attachments) span(lease int64) (first, last string, keys int) {
+	read := func(p *page) {
+		for at := 0; at < len(p.bytes); {
+			var a attachment
+			if a, at = p.read(at); a.lease == lease {
+				first, last, keys = cmp.Or(first, a.key), a.key, keys+1
+			}
+		}
+	}
+	// The last page may have only keys of later leases. So the one before it is read, too.
+	ends := [2]*page{&noPage, &noPage}
+	start, _, _ := s.find(attachment{lease: lease})
+	s.pages.Ascend(start, func(in slot) bool {
+		switch {
+		case in.bound.lease > lease:
+			return false
+		case keys == 0:
+			read(in.page)
+		default:
+			keys += ends[0].count
+			ends = [2]*page{ends[1], in.page}
+		}
+		return true
+	})
+	read(ends[0])
+	read(ends[1])
+	return first, last, keys
+}
+
+var noPage page

@@ -253,7 +253,13 @@ func (m *Machine) leaseRevoke(id int64, eff *Effects) error {
 	if !ok {
 		return wire.ErrLeaseNotFound
 	}
-	m.kv.DeleteKeys(m.batch, m.peekLeases().AllKeys(id))
+	switch r, keys := m.leases.Span(id); {
+	case keys == 0:
+	case !m.kv.Sweeping() && m.kv.Peek().Count(r) == keys: // no other key lies between them
+		m.kv.Delete(m.batch, r)
+	default:
+		m.kv.DeleteKeys(m.batch, m.peekLeases().AllKeys(id))
+	}
 	m.leases.Delete(m.batch, id)
 	eff.Leases = append(eff.Leases, LeaseEvent{l, LeaseRevoked})
 	return nil
