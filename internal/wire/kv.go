@@ -129,39 +129,56 @@ func (kv KV) Check() error { return kv.Parse(new(Fields)) }
 
 // Parse is Check, and also decodes the record into f.
 func (kv KV) Parse(f *Fields) error {
-	var s string
-	f.Key, s = consumeText(string(kv), tagKey)
-	f.CreateRevision, s = consumeInt(s, tagCreate)
-	f.ModRevision, s = consumeInt(s, tagMod)
-	f.Version, s = consumeInt(s, tagVersion)
-	if f.Value, f.LeaseID = "", 0; s != "" { // the index has many records that end here
-		f.Value, s = consumeText(s, tagValue)
-		f.LeaseID, s = consumeInt(s, tagLease)
+	// A start calls this for each key. So it is one loop without calls.
+	*f = Fields{}
+	for at, last := 0, byte(0); at < len(kv); {
+		tag := kv[at]
+		n, end := shortestVarint(string(kv), at+1)
+		if n == 0 || tag <= last {
+			return errMalformedKV
+		}
+		at, last = end, tag
+		switch {
+		case tag == tagCreate:
+			f.CreateRevision = int64(n)
+		case tag == tagMod:
+			f.ModRevision = int64(n)
+		case tag == tagVersion:
+			f.Version = int64(n)
+		case tag == tagLease:
+			f.LeaseID = int64(n)
+		case n > uint64(len(kv)-at):
+			return errMalformedKV
+		case tag == tagKey:
+			at += int(n)
+			f.Key = string(kv[end:at])
+		case tag == tagValue:
+			at += int(n)
+			f.Value = string(kv[end:at])
+		default:
+			return errMalformedKV
+		}
 	}
-	if s != "" || f.Key == "" {
+	if f.Key == "" {
 		return errMalformedKV
 	}
 	return nil
 }
 
-// consumeInt is the inverse of appendInt. If s begins with no such field, it returns 0 and s.
-func consumeInt(s string, tag byte) (v int64, rest string) {
-	if len(s) == 0 || s[0] != tag {
-		return 0, s
+// shortestVarint reads the varint at a position. It returns 0 for a varint that is cut, too large,
+// or longer than it has to be.
+func shortestVarint(s string, at int) (n uint64, end int) {
+	for unit := uint64(1); uint(at) < uint(len(s)); unit <<= 7 {
+		c := uint64(s[at])
+		if at++; c < 0x80 {
+			if over, last := bits.Mul64(c, unit); over == 0 && last != 0 {
+				return n + last, at
+			}
+			break
+		}
+		n += (c - 0x80) * unit
 	}
-	// A last byte of 0 means that the number is 0, or longer than it has to be.
-	if n, w := consumeVarint(s[1:]); w > 0 && s[w] != 0 {
-		return int64(n), s[1+w:]
-	}
-	return 0, s
-}
-
-// consumeText is consumeInt for a key or a value.
-func consumeText(s string, tag byte) (text, rest string) {
-	if n, rest := consumeInt(s, tag); uint64(n) <= uint64(len(rest)) {
-		return rest[:n], rest[n:]
-	}
-	return "", s
+	return 0, at
 }
 
 // Bytes returns the record as a slice that must not be written.

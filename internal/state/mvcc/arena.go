@@ -14,6 +14,7 @@ import (
 type arena struct {
 	dir      directoryWriter
 	slabSize int
+	maxSmall int       // size of the largest record that shares its slab
 	slabs    []slab    // number 0 is never used
 	free     []uint32  // numbers of unused slabs
 	cur      [2]uint32 // for each class, the slab that new records go to
@@ -52,8 +53,9 @@ const (
 
 // newArena returns an arena for about the given number of bytes.
 func newArena(memory int64) arena {
-	size := min(max(memory/(8*spareSlabs), minSlabSize), maxSlabSize)
-	return arena{slabSize: int(size) &^ 7, slabs: make([]slab, 1)}
+	size := int(min(max(memory/(8*spareSlabs), minSlabSize), maxSlabSize)) &^ 7
+	small := max(size/(maxSlabSize>>sizeBits), minSlabSize) - maxPreamble - headerSize - align
+	return arena{slabSize: size, maxSmall: small, slabs: make([]slab, 1)}
 }
 
 // classOf returns the class of a record with a value of n bytes. To evict a value of 32 bytes saves
@@ -104,29 +106,37 @@ func (a *arena) moved(it item) item {
 func (a *arena) alloc(c class, n int, h header, p *past) item {
 	preamble := p.preambleSize()
 	id, need := a.cur[c], preamble+footprint(n)
-	switch old := id; {
-	case a.large(n):
-		id = a.open(c, preamble+headerSize+n)
-	case a.slabs[old].used+need > len(a.slabs[old].buf):
-		id = a.open(c, a.slabSize)
-		if a.cur[c] = id; old != 0 {
-			a.look(old)
-		}
-	}
 	s := &a.slabs[id]
-	h.size = int32(n)
-	writeFront(s.buf[s.used:], p, h)
-	r := a.refTo(id, s.used+preamble, n).withRecent(p.used)
+	if a.large(n) || s.used+need > len(s.buf) {
+		id = a.slabFor(c, preamble, n)
+		s = &a.slabs[id]
+	}
+	at := s.used + preamble
+	if preamble > 0 {
+		p.writePreamble(s.buf[s.used:at])
+		a.recent += int64(p.used)
+	}
 	s.used += need
 	s.live += need
-	a.recent += int64(p.used)
-	return item{a.dir.record(r), p.hist}
+	h.size = int32(n)
+	kv := writeHeader(s.buf[at:at+headerSize+n], h)
+	return item{record{kv, a.refTo(id, at, n).withRecent(p.used)}, p.hist}
+}
+
+// slabFor opens a slab for a record of n bytes that the current one does not take.
+func (a *arena) slabFor(c class, preamble, n int) uint32 {
+	if a.large(n) {
+		return a.open(c, preamble+headerSize+n)
+	}
+	old := a.cur[c]
+	if a.cur[c] = a.open(c, a.slabSize); old != 0 {
+		a.look(old)
+	}
+	return a.cur[c]
 }
 
 // large reports whether a record of n bytes gets a slab of its own.
-func (a *arena) large(n int) bool {
-	return maxPreamble+footprint(n) >= max(a.slabSize/(maxSlabSize>>sizeBits), minSlabSize)
-}
+func (a *arena) large(n int) bool { return n > a.maxSmall }
 
 // refTo returns the ref of the record of n bytes whose header is at a position of a slab.
 func (a *arena) refTo(slab uint32, at, n int) ref {

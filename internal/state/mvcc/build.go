@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"cmp"
 	"math/bits"
 	"slices"
 
@@ -14,165 +15,180 @@ const builtFill = maxLeaf - 2
 // part makes the index of a range of keys, from its leaves upwards. Parts share nothing that they
 // change, so they can be made at the same time.
 type part struct {
-	section
-	epoch     uint64
-	records   arena       // of the keys from the saved index
-	shift     uint32      // what the store has added to the numbers of its slabs
-	replaced  []record    // records of the runs that the store has to release
-	shortened []shortened // items of the runs whose oldest versions the store has to forget
-	finished  int64       // the compaction whose versions are left out
-	exact     bool        // the runs are exactly the records of the engine; all of them stay
-	leftovers bool        // as in Store
-	level     []*node     // the highest nodes so far
-	stored    int64
-	ages      ages
-	leased    []Entry
-	err       error
+	epoch    uint64
+	finished int64 // as in Store
+	records  arena
+	leaves   []*node
+	level    []*node // the highest nodes so far
+	stored   int64
+	ages     ages
+	leased   []Entry
 }
 
-// shortened has the arguments of arena.forget.
-type shortened struct {
-	item     item
-	versions int
+func (s *Store) newPart() *part {
+	p := &part{epoch: s.index.epoch, finished: s.finished, records: newArena(s.opts.Memory)}
+	p.ages.shift = uint(bits.Len64(uint64(s.rev) / uint64(len(p.ages.bytes))))
+	return p
 }
 
-// build makes the index from a saved one and the runs. It returns the sum of all parts.
-func (s *Store) build(saved savedIndex, runs []run) (*part, error) {
-	sections, err := saved.sections(s.eng, s.opts.partChunks)
+// buildFromRecords reads all records of the engine. All of them stay in the index.
+func (s *Store) buildFromRecords() (*part, error) {
+	// The size of the index is not known yet, so it gets half of the budget.
+	l := &loader{opts: s.opts, room: s.opts.Memory / 2, records: newArena(s.opts.Memory)}
+	l.end(l.readRecords(s.eng, nil, nil))
+	runs, err := s.collect(1, l)
 	if err != nil {
 		return nil, err
 	}
-	parts := make([]part, len(sections))
-	empty := part{epoch: s.index.epoch, finished: s.finished, exact: saved.rev == 0}
-	empty.ages.shift = uint(bits.Len64(uint64(s.rev) / uint64(len(empty.ages.bytes))))
-	s.opts.Parallel(len(parts), func(i int) {
-		p := &parts[i]
-		*p = empty
-		p.section, p.records = sections[i], newArena(s.opts.Memory)
-		p.err = p.fill(s, saved, within(runs, p.keys))
-	})
-	for i := range parts {
-		p := &parts[i]
-		if p.err != nil {
-			return nil, p.err
+	p := s.newPart()
+	p.records = l.records
+	for m := newMerger(p.records.release, runs); m.more(); {
+		it := m.next()
+		if n, keep := it.superfluous(s.finished); n > 0 || !keep {
+			s.leftovers = true
 		}
-		p.shift = s.records.adopt(&p.records)
+		p.emit(it, new(it.kv.Fields()))
 	}
-	s.opts.Parallel(len(parts), func(i int) {
-		if parts[i].renumber(); len(parts) > 1 {
-			parts[i].rise(s.index.dir())
-		}
-	})
-	all := empty
-	for i := range parts {
-		all.add(&parts[i])
-		for _, x := range parts[i].shortened {
-			s.records.forget(x.item, x.versions)
-		}
-	}
-	for _, r := range all.replaced {
-		s.records.release(r)
-	}
-	for len(all.level) > 1 {
-		all.rise(s.index.dir())
-	}
-	if len(all.level) == 1 {
-		s.index.root = all.level[0]
-	}
-	return &all, nil
+	p.level = p.leaves
+	return p, nil
 }
 
-// add appends the part with the next keys.
-func (p *part) add(next *part) {
-	p.replaced = append(p.replaced, next.replaced...)
+// buildFromSaved reads the saved index and the records behind it. It returns the sum of all parts.
+func (s *Store) buildFromSaved() (*part, error) {
+	if s.saved.rev < 1 {
+		return nil, errSavedIndex
+	}
+	runs, err := s.readBehind(s.saved.rev)
+	if err != nil {
+		return nil, err
+	}
+	sections, err := s.saved.sections(s.eng, s.opts.partChunks)
+	if err != nil {
+		return nil, err
+	}
+	parts, errs := make([]*part, len(sections)), make([]error, len(sections))
+	s.opts.Parallel(len(parts), func(i int) {
+		p := s.newPart()
+		parts[i], errs[i] = p, p.fill(s, sections[i], runs)
+		if p.level = p.leaves; len(parts) > 1 {
+			p.rise()
+		}
+	})
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	all, shifts := s.newPart(), make([]uint32, len(parts))
+	for i, p := range parts {
+		shifts[i] = all.add(p)
+	}
+	s.opts.Parallel(len(parts), func(i int) { parts[i].renumber(shifts[i]) })
+	return all, nil
+}
+
+// add appends the part with the next keys. The caller must give the result to next.renumber.
+func (p *part) add(next *part) (shift uint32) {
 	p.level = append(p.level, next.level...)
 	p.leased = append(p.leased, next.leased...)
 	p.stored += next.stored
-	p.leftovers = p.leftovers || next.leftovers
 	for i, n := range next.ages.bytes {
 		p.ages.bytes[i] += n
 	}
+	return p.records.adopt(&next.records)
 }
 
-// fill makes the leaves. It merges the section of the saved index and the runs.
-func (p *part) fill(s *Store, saved savedIndex, runs []run) error {
-	later := newMerger(func(r record) { p.replaced = append(p.replaced, r) }, runs)
-	err := saved.each(s.eng, p.section, &p.records, func(it item, f *wire.Fields) bool {
-		order := later.compare(f.Key)
-		for ; order < 0; order = later.compare(f.Key) {
-			p.emitLater(later.next())
+// renumber changes the refs in the leaves after another arena has adopted that of the part.
+func (p *part) renumber(shift uint32) {
+	for _, n := range p.leaves {
+		leaf := n.leaf()
+		for i := range leaf.used {
+			leaf.refs[i].slab += shift
+		}
+	}
+}
+
+// draft is an item before it is copied into an arena. Its value cannot be evicted.
+type draft struct {
+	kv     wire.KV
+	fields wire.Fields // of kv
+	header header
+	rev    int64   // of kv
+	older  history // the next draft uses its memory again
+}
+
+// follow makes the draft that of a later item of the same key. Only d.older stays, and grows.
+func (d *draft) follow(it item) *draft {
+	d.kv, d.fields, d.header, d.rev = it.kv, it.kv.Fields(), *headerOf(it.kv), it.newest().main
+	for i := range it.olderCount() {
+		d.older = append(d.older, it.older(i))
+	}
+	return d
+}
+
+// versionsUpTo returns all versions with a revision of at most rev, in the memory of d.older.
+func (d *draft) versionsUpTo(rev int64) history {
+	h := append(d.older, version{d.rev, int32(d.header.sub), d.fields.IsTombstone()})
+	for len(h) > 0 && h[len(h)-1].main > rev {
+		h = h[:len(h)-1]
+	}
+	return h
+}
+
+// fill makes the leaves. It merges a section of the saved index and the runs.
+func (p *part) fill(s *Store, of section, runs []run) error {
+	later := newMerger(func(record) {}, within(runs, of.keys)) // nothing keeps their arenas
+	var fresh draft
+	storeFresh := func() {
+		fresh.older = fresh.older[:0]
+		p.store(fresh.follow(later.next()))
+	}
+	err := s.saved.each(s.eng, of, func(d *draft) bool {
+		order := later.compare(d.fields.Key)
+		for ; order < 0; order = later.compare(d.fields.Key) {
+			storeFresh()
 		}
 		switch {
 		case order == 0:
-			p.emitLater(join(it, saved.rev, later.next()))
-			p.records.release(it.record)
-		case f.ModRevision > saved.rev || f.IsTombstone() && deletedAt(it.kv) > saved.rev:
+			d.older = d.versionsUpTo(s.saved.rev)
+			d.follow(later.next())
+		case d.rev > s.saved.rev:
 			return false // its record is missing
-		default:
-			p.emitSaved(it, f)
 		}
+		p.store(d)
 		return true
 	})
 	for err == nil && later.more() {
-		p.emitLater(later.next())
+		storeFresh()
 	}
 	return err
 }
 
-// emitSaved is emit for an item of the saved index. It leaves out what compactions have removed.
-func (p *part) emitSaved(it item, f *wire.Fields) {
-	if it.olderCount() > 0 || f.IsTombstone() {
-		n, keep := it.superfluous(p.finished)
-		if !keep {
-			p.records.release(it.record)
-			return
-		}
-		it = p.records.forget(it, n)
-	}
-	it.ref.slab |= ofPart
-	p.emit(it, f)
-}
-
-// emitLater is emitSaved for an item of the runs. All parts share the arena of the runs, so
-// emitLater only notes what the store has to free.
-func (p *part) emitLater(it item) {
-	switch n, keep := it.superfluous(p.finished); {
-	case p.exact:
-		p.leftovers = p.leftovers || n > 0 || !keep
-	case !keep:
-		p.replaced = append(p.replaced, it.record)
+// store adds the draft of the next key. It leaves out what compactions have removed.
+func (p *part) store(d *draft) {
+	deleted := d.fields.IsTombstone()
+	if len(d.older) == 0 && !deleted {
+		p.emit(p.records.copy(d.kv, fixed, d.header, &noPast), &d.fields)
 		return
-	case n > 0:
-		p.shortened = append(p.shortened, shortened{it, n})
-		it = it.without(n)
 	}
-	p.emit(it, new(it.kv.Fields()))
-}
-
-// ofPart is a bit in the slab number of a ref: the record is in the arena of the part.
-const ofPart = 1 << 31
-
-// renumber changes the refs in the leaves after the store has adopted the arena of the part.
-func (p *part) renumber() {
-	for _, n := range p.level {
-		leaf := n.leaf()
-		for i := range leaf.used {
-			if r := &leaf.refs[i]; r.slab&ofPart != 0 {
-				r.slab += p.shift - ofPart
-			}
-		}
+	was := past{deleted: deleted, main: d.rev}
+	was.fill(len(d.older), func(i int) version { return d.older[i] })
+	it := p.records.copy(d.kv, fixed, d.header, &was)
+	if n, keep := it.superfluous(p.finished); keep {
+		p.emit(p.records.forget(it, n), &d.fields)
+	} else {
+		p.records.release(it.record)
 	}
 }
 
 // emit adds the item of the next key. f has the fields of its record.
 func (p *part) emit(it item, f *wire.Fields) {
-	if n := len(p.level); n == 0 || p.level[n-1].leaf().used == builtFill {
-		p.level = append(p.level, &newLeaf(p.epoch, false).node)
+	if n := len(p.leaves); n == 0 || p.leaves[n-1].leaf().used == builtFill {
+		p.leaves = append(p.leaves, &newLeaf(p.epoch, false).node)
 	}
-	leaf := p.level[len(p.level)-1].leaf()
+	last := &p.leaves[len(p.leaves)-1]
+	leaf := (*last).leaf()
 	if leaf.push(tagOf(f.Key), it.ref); it.hist != nil {
 		leaf = leaf.setHist(leaf.used-1, it.hist)
-		p.level[len(p.level)-1] = &leaf.node
+		*last = &leaf.node
 	}
 	p.stored += int64(1 + it.olderCount())
 	if f.IsTombstone() {
@@ -189,13 +205,13 @@ func (p *part) emit(it item, f *wire.Fields) {
 }
 
 // rise makes the next level of inner nodes.
-func (p *part) rise(d directory) {
+func (p *part) rise() {
 	var above []*node
 	var keys []string
 	for children := range slices.Chunk(p.level, builtFill) {
 		keys = keys[:0]
 		for _, c := range children[1:] {
-			keys = append(keys, separatorOf(c.firstKey(d)))
+			keys = append(keys, separatorOf(c.firstKey(p.records.dir.directory)))
 		}
 		above = append(above, newInner(p.epoch, newSeparators(keys...), children...).sum())
 	}

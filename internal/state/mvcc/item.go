@@ -10,7 +10,8 @@ import (
 // deleted key stays in the index until its tombstone is compacted.
 //
 // Up to maxRecent older versions are in the preamble of the record. So most keys need no history,
-// and the garbage collector has no work for them. Only a start makes shorter histories: see join.
+// and the garbage collector has no work for them. Only a start that reads all records makes
+// shorter histories: see join.
 type item struct {
 	record
 	hist *history // the versions before those of the preamble; nil if there are none
@@ -94,6 +95,9 @@ type past struct {
 	deleted bool  // the record is a tombstone
 	main    int64 // revision of that tombstone
 }
+
+// noPast belongs to a live key with one version. It never changes.
+var noPast past
 
 // add appends a version. If the preamble is full, all its versions move to the history.
 func (p *past) add(v version) {

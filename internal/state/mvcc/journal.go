@@ -110,7 +110,8 @@ func (l *loader) readPages(eng engine.Engine, r revisions) (gap revisions, err e
 func (l *loader) readPage(page []byte, has, wanted revisions) error {
 	r, ver := chunkReader{chunk: page}, version{main: has.from - 1, sub: -1}
 	for r.left() > 0 {
-		kv, h := r.stub()
+		r.stub()
+		kv, h := r.kv, r.header
 		if ver.sub++; h.sub == 0 {
 			ver = version{main: ver.main + 1}
 		}

@@ -44,68 +44,69 @@ type loaded struct {
 	evicted uint32 // as in header
 }
 
-// loadIndex makes the index from a saved one, which may be the zero value, and the records behind
-// it. If it succeeds, it attaches every live key to its lease.
-func (s *Store) loadIndex(saved savedIndex, leases Leases) error {
-	s.index, s.records = newTree(&s.records, leases), newArena(s.opts.Memory)
-	s.rev, s.unsaved = max(saved.rev, 1), 0
-	runs, err := s.readBehind(saved.rev)
+// loadIndex makes the index, and attaches every live key to its lease.
+func (s *Store) loadIndex(leases Leases) error {
+	s.index, s.saved = newTree(&s.records, leases), findSaved(s.eng)
+	all, err := s.buildFromSaved()
 	if err != nil {
-		return err
+		if all, err = s.buildFromRecords(); err != nil {
+			return err
+		}
 	}
-	all, err := s.build(saved, runs)
-	if err != nil {
-		return err
+	for len(all.level) > 1 {
+		all.rise()
+	}
+	if len(all.level) == 1 {
+		s.index.root = all.level[0]
 	}
 	for _, e := range all.leased {
 		leases.Attach(e.LeaseID(), e.Key())
 	}
-	s.stored, s.made, s.leftovers = all.stored, all.stored, all.leftovers
+	s.records, s.stored, s.made = all.records, all.stored, all.stored
 	s.FreeMemory(0)
 	s.warming = all.ages.newest(s.memory().room())
 	return nil
 }
 
-// readBehind reads the records after revision rev, and returns them as sorted runs. rev is the
-// revision of the saved index, or 0 if there is none.
-func (s *Store) readBehind(rev int64) (runs []run, err error) {
-	// The size of the index is not known yet, so it gets half of the budget.
-	parts, room := []revisions{{}}, s.opts.Memory/2
-	if rev > 0 {
-		room = 0 // a saved index may need all of it; Warm reads the values later
-		if parts, err = s.divide(rev + 1); err != nil {
-			return nil, err
-		}
+// readBehind reads the records after the revision of the saved index. It keeps no values that can
+// be evicted: the index may need all memory. Warm reads them later.
+func (s *Store) readBehind(rev int64) ([]run, error) {
+	parts, err := s.divide(rev + 1)
+	if err != nil {
+		return nil, err
 	}
 	loaders := make([]*loader, len(parts))
 	s.opts.Parallel(len(loaders), func(i int) {
-		l := &loader{opts: s.opts, room: room, records: newArena(s.opts.Memory)}
+		l := &loader{opts: s.opts, records: newArena(s.opts.Memory)}
 		l.opts.unmerged /= len(loaders)
-		if rev > 0 {
-			l.err = l.readJournal(s.eng, parts[i], s.compactRev)
-		} else {
-			l.err = l.readRecords(s.eng, nil, nil)
-		}
-		l.endChunk()
-		l.chunk, l.bytes, l.order, l.spare = nil, nil, nil, nil
+		l.end(l.readJournal(s.eng, parts[i], s.compactRev))
 		loaders[i] = l
 	})
+	return s.collect(rev, loaders...)
+}
+
+// collect returns the runs of loaders that have read everything after rev. It sets the revision of
+// the store, and what the next save has to know.
+func (s *Store) collect(rev int64, loaders ...*loader) (runs []run, err error) {
+	s.rev, s.unsaved = rev, 0
 	for _, l := range loaders {
 		if l.err != nil {
 			return nil, l.err
 		}
 		s.rev, s.unsaved = max(s.rev, l.rev), s.unsaved+l.effort
 		s.journal.gap = s.journal.gap || l.gap
-		shift := s.records.adopt(&l.records)
 		for _, r := range l.runs {
-			for i := range r.items {
-				r.items[i].ref.slab += shift
-			}
 			r.age = len(runs)
 			runs = append(runs, r)
 		}
 	}
 	return runs, nil
+}
+
+// end completes the runs. err is the result of the reading.
+func (l *loader) end(err error) {
+	l.endChunk()
+	l.err, l.chunk, l.bytes, l.order, l.spare = err, nil, nil, nil, nil
 }
 
 // maxLoaders bounds the number of loaders.

@@ -89,19 +89,21 @@ func (r record) liveBytes() int {
 	return preambleSize(r.ref.recent(), r.kv.IsTombstone()) + footprint(len(r.kv))
 }
 
-// writeFront writes the preamble and the header to the start of b.
-func writeFront(b []byte, p *past, h header) {
-	n := p.preambleSize()
-	if n > 0 {
-		binary.NativeEndian.PutUint32(b, uint32(preambleMark+n))
-		for i := range p.used {
-			*(*packedVersion)(b[markSize+i*packedSize:]) = p.recent[i]
-		}
-		if p.deleted {
-			binary.NativeEndian.PutUint64(b[n-revisionSize:], uint64(p.main))
-		}
+// writePreamble fills b, which has the size of the preamble. That must not be 0.
+func (p *past) writePreamble(b []byte) {
+	binary.NativeEndian.PutUint32(b, uint32(preambleMark+len(b)))
+	for i := range p.used {
+		*(*packedVersion)(b[markSize+i*packedSize:]) = p.recent[i]
 	}
-	*(*header)(unsafe.Pointer(&b[n])) = h
+	if p.deleted {
+		binary.NativeEndian.PutUint64(b[len(b)-revisionSize:], uint64(p.main))
+	}
+}
+
+// writeHeader writes h to the start of b, and returns the rest of b as a record.
+func writeHeader(b []byte, h header) wire.KV {
+	*(*header)(unsafe.Pointer(&b[0])) = h
+	return wire.KV(wire.BytesString(b[headerSize:]))
 }
 
 // readFront reads the start of b. It returns the size of the preamble, and header.size.
@@ -115,10 +117,13 @@ func readFront(b []byte) (preamble, size int) {
 
 // outsideArena copies a record, so that it may stand among the records of an arena.
 func outsideArena(kv wire.KV, sub int64, p *past) item {
-	front := p.preambleSize() + headerSize
-	b := append(make([]byte, front, p.preambleSize()+footprint(len(kv))), kv...)
-	writeFront(b, p, header{sub: uint32(sub)})
-	return item{record{wire.KV(wire.BytesString(b[front:])), ref{}.withRecent(p.used)}, p.hist}
+	preamble := p.preambleSize()
+	b := append(make([]byte, preamble+headerSize, preamble+footprint(len(kv))), kv...)
+	if preamble > 0 {
+		p.writePreamble(b[:preamble])
+	}
+	kv = writeHeader(b[preamble:], header{sub: uint32(sub)})
+	return item{record{kv, ref{}.withRecent(p.used)}, p.hist}
 }
 
 // before returns the address that lies n bytes before a record of the arena.

@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"math"
 	"sort"
 	"strings"
 
@@ -66,7 +65,7 @@ func (m *merger) next() item {
 	it := m.pop()
 	for m.more() && m.key() == key {
 		old := it.record
-		it = join(it, math.MaxInt64, m.pop())
+		it = join(it, m.pop())
 		m.release(old)
 	}
 	return it
@@ -84,16 +83,13 @@ func (m *merger) pop() item {
 	return it
 }
 
-// join returns an item with the versions of old up to revision rev, and all versions of later.
-func join(old item, rev int64, later item) item {
+// join returns an item with the versions of old and later.
+func join(old, later item) item {
 	h := old.hist.versions()
 	for _, v := range old.recent() {
 		h = append(h, v.unpack())
 	}
 	h = append(h, old.newest())
-	for len(h) > 0 && h[len(h)-1].main > rev {
-		h = h[:len(h)-1]
-	}
 	return item{later.record, append(h, later.hist.versions()...).orNil()}
 }
 

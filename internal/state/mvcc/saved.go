@@ -164,8 +164,7 @@ func (x *savedIndex) sections(eng engine.Engine, n uint32) ([]section, error) {
 		if err != nil {
 			return nil, err
 		}
-		records := newArena(0)
-		r, last := chunkReader{records: &records, chunk: chunk}, &all[len(all)-1]
+		r, last := chunkReader{chunk: chunk}, &all[len(all)-1]
 		if r.item(); r.bad || r.fields.Key <= last.keys.Lo {
 			return nil, errSavedIndex
 		}
@@ -175,14 +174,10 @@ func (x *savedIndex) sections(eng engine.Engine, n uint32) ([]section, error) {
 	return all, nil
 }
 
-// each calls fn for the items of a section in ascending order, with their records in a.
-func (x *savedIndex) each(
-	eng engine.Engine, s section, a *arena, fn func(item, *wire.Fields) bool,
-) error {
-	if x.rev == 0 {
-		return nil
-	}
-	r := chunkReader{records: a}
+// each calls fn for the items of a section in ascending order. fn may change the draft, except for
+// its key, and must not keep it.
+func (x *savedIndex) each(eng engine.Engine, s section, fn func(*draft) bool) error {
+	var r chunkReader
 	chunks, end := s.from, x.key(s.to)
 	if s.keys.Hi == "" {
 		end = x.key(sealChunk) // so that a chunk too many is noticed
@@ -190,10 +185,11 @@ func (x *savedIndex) each(
 	err := eng.Scan(engine.Index, x.key(s.from), end, func(_, chunk []byte) bool {
 		chunks++
 		for r.chunk, r.at = chunk, 0; r.left() > 0 && !r.bad; {
-			if it := r.item(); !r.bad {
-				r.bad = !fn(it, &r.fields)
+			if r.item(); !r.bad {
+				r.bad = !fn(&r.draft)
 			}
 		}
+		r.fields.Key = strings.Clone(r.fields.Key) // the next chunk is compared with it
 		return !r.bad
 	})
 	if err == nil && (r.bad || chunks != s.to || s.keys.Hi != "" && r.fields.Key >= s.keys.Hi) {
@@ -204,11 +200,10 @@ func (x *savedIndex) each(
 
 // chunkReader is the inverse of appendItem.
 type chunkReader struct {
-	records *arena
-	chunk   []byte
-	at      int         // position in chunk
-	fields  wire.Fields // of the last item
-	bad     bool
+	draft // the last item
+	chunk []byte
+	at    int // position in chunk
+	bad   bool
 }
 
 func (r *chunkReader) left() int { return len(r.chunk) - r.at }
@@ -216,49 +211,39 @@ func (r *chunkReader) left() int { return len(r.chunk) - r.at }
 // number reads a number that may be up to most.
 func (r *chunkReader) number(most int64) int64 {
 	v := uint64(0)
-	for shift := 0; r.at < len(r.chunk) && shift < 63; shift += 7 {
-		c := r.chunk[r.at]
-		r.at++
-		if v |= uint64(c&0x7f) << shift; c < 0x80 && v <= uint64(most) {
+	for i, c := range r.chunk[r.at:] {
+		if v |= uint64(c&0x7f) << (7 * i & 63); c < 0x80 && i < 9 && v <= uint64(most) {
+			r.at += i + 1
 			return int64(v)
 		}
 	}
-	r.bad = true
+	r.bad, r.at = true, len(r.chunk)
 	return 0
 }
 
-// stub is the inverse of appendStub. It sets r.fields. They and the record are a part of the chunk.
-func (r *chunkReader) stub() (kv wire.KV, h header) {
+// stub is the inverse of appendStub. It sets kv, fields and header. They refer to the chunk.
+func (r *chunkReader) stub() {
 	size := min(int(r.number(math.MaxInt32)), r.left()) // if it is cut, the next number is missing
-	kv = wire.KV(wire.BytesString(r.chunk[r.at : r.at+size]))
+	r.kv = wire.KV(wire.BytesString(r.chunk[r.at : r.at+size]))
 	r.at += size
-	h = header{evicted: uint32(r.number(math.MaxInt32)), sub: uint32(r.number(math.MaxInt32))}
-	r.bad = r.bad || kv.Parse(&r.fields) != nil
-	return kv, h
+	r.header.evicted = uint32(r.number(math.MaxInt32))
+	r.header.sub = uint32(r.number(math.MaxInt32))
+	r.bad = r.bad || r.kv.Parse(&r.fields) != nil
 }
 
-func (r *chunkReader) item() (it item) {
+// item reads the next draft.
+func (r *chunkReader) item() {
 	previous := r.fields.Key
-	kv, h := r.stub()
-	if r.bad = r.bad || r.fields.Key <= previous; r.bad {
-		return it
-	}
-	p, rev := past{deleted: r.fields.IsTombstone()}, r.fields.ModRevision
+	r.stub()
+	r.rev, r.older = r.fields.ModRevision, r.older[:0]
 	if versions := r.number(int64(r.left())); versions > 0 {
-		rev = r.versions(int(versions-1), &p)
+		r.rev = 0
+		for range versions - 1 {
+			r.rev += r.number(math.MaxInt64 - r.rev)
+			r.older = append(r.older, makeVersion(r.rev, uint32(r.number(math.MaxUint32))))
+		}
+		r.rev += r.number(math.MaxInt64 - r.rev)
 	}
-	r.bad = r.bad || rev <= 0 || rev != r.fields.ModRevision && !p.deleted
-	p.main = rev
-	it = r.records.copy(kv, fixed, h, &p)
-	r.fields.Key = it.kv.Key() // it must outlast the chunk
-	return it
-}
-
-// versions reads n older versions into p, and returns the revision of the newest record.
-func (r *chunkReader) versions(n int, p *past) (rev int64) {
-	p.fill(n, func(int) version {
-		rev += r.number(math.MaxInt64 - rev)
-		return makeVersion(rev, uint32(r.number(math.MaxUint32)))
-	})
-	return rev + r.number(math.MaxInt64-rev)
+	r.bad = r.bad || r.fields.Key <= previous || r.rev <= 0 ||
+		r.rev != r.fields.ModRevision && !r.fields.IsTombstone()
 }

@@ -304,11 +304,8 @@ func (s *Store) load(leases Leases) error {
 		*m.to = r.Main
 	}
 	s.compactRev = max(s.compactRev, s.finished)
-	s.saved = findSaved(s.eng)
-	if s.saved.rev < 1 || s.loadIndex(s.saved, leases) != nil {
-		if err := s.loadIndex(savedIndex{}, leases); err != nil {
-			return err
-		}
+	if err := s.loadIndex(leases); err != nil {
+		return err
 	}
 	s.rev = max(s.rev, s.compactRev)
 	if s.finished < s.compactRev {
