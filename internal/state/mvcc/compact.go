@@ -131,7 +131,7 @@ func (s *Store) changedKeys(c *compaction, n int) (keys []string, more bool, err
 			return false
 		}
 		n -= effort(len(v))
-		keys = append(keys, string(wire.KV(wire.BytesString(v)).Key()))
+		keys = append(keys, strings.Clone(wire.KV(wire.BytesString(v)).Key()))
 		return true
 	})
 	return keys, more, err

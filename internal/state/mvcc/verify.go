@@ -3,6 +3,7 @@ package mvcc
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -93,7 +94,7 @@ func Verify(eng engine.Engine, fault func(error)) (*Verified, error) {
 			}
 			c = chain{f.CreateRevision, f.Version, f.LeaseID, true}
 		}
-		chains[string([]byte(kv.Key()))] = c
+		chains[strings.Clone(kv.Key())] = c
 		return true
 	})
 	for _, c := range chains { // only counts, so the order of the map does not matter

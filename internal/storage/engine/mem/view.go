@@ -1,6 +1,7 @@
 package mem
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -38,18 +39,23 @@ func (v *view) Get(s engine.Space, key []byte) ([]byte, bool, error) {
 	return append([]byte{}, value...), true, nil
 }
 
-// Scan implements engine.View.
+// Scan implements engine.View. It erases each pair after fn has returned. So tests notice a caller
+// that keeps a pair: on the disk engine, that caller would read memory that is freed.
 func (v *view) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
 	if err := v.check(s); err != nil {
 		return err
 	}
 	end := upper(s, hi)
 	var err error
+	var pair []byte
 	v.at.Ascend(join(s, lo), func(k string, value []byte) bool {
 		if k >= end {
 			return false
 		}
-		if !fn([]byte(k[1:]), value) {
+		pair = append(append(pair[:0], k[1:]...), value...)
+		n := len(k) - 1
+		more := fn(pair[:n:n], slices.Clip(pair[n:]))
+		if clear(pair); !more {
 			return false
 		}
 		err = v.check(s)
