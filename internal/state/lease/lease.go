@@ -114,6 +114,7 @@ func (t *Table) Detach(id int64, key string) {
 
 // Span returns the smallest range with all keys of a lease, and the number of these keys. It is
 // much faster than reading them. It also counts keys of large deletions that are still attached.
+// Without keys, the range has no meaning.
 func (t *Table) Span(id int64) (r wire.Range, keys int) {
 	first, last, keys := t.keys.span(id)
 	return wire.Range{Lo: strings.Clone(first), Hi: wire.One(last).Hi}, keys

@@ -94,6 +94,38 @@ func TestLargeDeletionOfLeasedKeys(t *testing.T) {
 	require.Equal(t, []string{"0700x"}, m.View().Leases.Keys(2))
 }
 
+// The range of a lease may have as many keys as the lease, because deleted keys are still attached.
+func TestARevokeDeletesOnlyItsOwnKeys(t *testing.T) {
+	m, err := Open(Config{Keyspace: mvcc.Options{LargeDeletion: 100}}, mem.New())
+	require.NoError(t, err)
+	put := func(prefix string, keys int, lease int64) {
+		for i := range keys {
+			applyOne(t, m, wire.KindPut,
+				&pb.PutRequest{Key: fmt.Appendf(nil, "%s%04d", prefix, i), Lease: lease})
+		}
+	}
+	applyOne(t, m, wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 1, TTL: 9})
+	applyOne(t, m, wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 2, TTL: 9})
+	put("a", 500, 1)
+	put("b", 50, 1)
+	put("d", 1, 1)
+	put("e", 50, 2)
+	put("f", 1, 0)
+	applyOne(t, m, wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: 2})
+	require.Equal(t, 552, m.View().KV.Keys())
+
+	applyOne(t, m, wire.KindDeleteRange,
+		&pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})
+	r, attached := m.leases.Span(1)
+	others := attached - m.View().KV.Count(r)
+	require.Positive(t, others)
+	put("c", others, 0)
+	r, attached = m.leases.Span(1)
+	require.Equal(t, attached, m.View().KV.Count(r))
+	applyOne(t, m, wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: 1})
+	require.Equal(t, others+1, m.View().KV.Keys())
+}
+
 // A user needs no permission for the deleted keys of a lease, whether they are still attached or
 // not. Otherwise members would disagree.
 func TestDeletedKeysOfALeaseNeedNoPermission(t *testing.T) {

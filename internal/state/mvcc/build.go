@@ -106,7 +106,7 @@ func (p *part) renumber(shift uint32) {
 	}
 }
 
-// draft is an item before it is copied into an arena. Its value cannot be evicted.
+// draft is an item before it is copied into an arena. It has a short value, or none.
 type draft struct {
 	kv     wire.KV
 	fields wire.Fields // of kv
@@ -135,7 +135,7 @@ func (d *draft) versionsUpTo(rev int64) history {
 
 // fill makes the leaves. It merges a section of the saved index and the runs.
 func (p *part) fill(s *Store, of section, runs []run) error {
-	later := newMerger(func(record) {}, within(runs, of.keys)) // nothing keeps their arenas
+	later := newMerger(func(record) {}, within(runs, of.keys)) // their arenas end with the start
 	var fresh draft
 	storeFresh := func() {
 		fresh.older = fresh.older[:0]
@@ -172,10 +172,15 @@ func (p *part) store(d *draft) {
 	was := past{deleted: deleted, main: d.rev}
 	was.fill(len(d.older), func(i int) version { return d.older[i] })
 	it := p.records.copy(d.kv, fixed, d.header, &was)
-	if n, keep := it.superfluous(p.finished); keep {
-		p.emit(p.records.forget(it, n), &d.fields)
-	} else {
+	switch n, keep := it.superfluous(p.finished); {
+	case !keep:
 		p.records.release(it.record)
+	case n > 0 && it.hist != nil: // the other versions may fit into a preamble
+		p.records.release(it.record)
+		d.older = slices.Delete(d.older, 0, n)
+		p.store(d)
+	default:
+		p.emit(p.records.forget(it, n), &d.fields)
 	}
 }
 

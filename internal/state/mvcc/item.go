@@ -10,8 +10,8 @@ import (
 // deleted key stays in the index until its tombstone is compacted.
 //
 // Up to maxRecent older versions are in the preamble of the record. So most keys need no history,
-// and the garbage collector has no work for them. Only a start that reads all records makes
-// shorter histories: see join.
+// and the garbage collector has no work for them. Shorter histories come only from compactions,
+// and from a start that reads all records: see join.
 type item struct {
 	record
 	hist *history // the versions before those of the preamble; nil if there are none

@@ -13,8 +13,8 @@ const leafSlots = maxLeaf + 1
 
 // leaf is a node with items, in the order of their keys.
 //
-// A leaf has room for histories only while it needs them. So the methods that return a leaf may
-// return a copy. The caller must then use the copy instead.
+// A leaf gets room for histories with the first one, and loses it when the last one is removed. So
+// the methods that return a leaf may return a copy. The caller must then use the copy instead.
 type leaf struct {
 	node
 	used int // number of items
@@ -127,7 +127,11 @@ func (l *leaf) push(tag byte, r ref) {
 	l.used++
 }
 
-func (l *leaf) remove(i int) { l.shift(i, i+1) }
+func (l *leaf) remove(i int) *leaf {
+	l = l.setHist(i, nil)
+	l.shift(i, i+1)
+	return l
+}
 
 // shift moves the items from a position on to another position.
 func (l *leaf) shift(to, from int) {

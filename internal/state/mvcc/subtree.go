@@ -158,7 +158,7 @@ func (n subtree) descend(r wire.Range, fn func(item) bool) bool {
 	}
 	for ; i >= 0; i-- {
 		if i < len(in.children)-1 && in.key(i) <= r.Lo {
-			// keys[i] is a lower bound of the next child, so no key of this child is in r.
+			// Separator i is above all keys of this child, so none of them is in r.
 			return false
 		}
 		if in.children[i].live == 0 {

@@ -193,19 +193,20 @@ func (t *tree) remove(key string) {
 		return
 	}
 	t.forgetPath()
-	t.removeBelow(t.own(&t.root), key)
+	t.removeBelow(&t.root, key)
 	for n := t.root.inner(); n != nil && len(n.children) == 1; n = t.root.inner() {
 		t.root = t.own(&n.children[0])
 	}
 }
 
-func (t *tree) removeBelow(n *node, key string) {
+func (t *tree) removeBelow(at **node, key string) {
+	n := t.own(at)
 	if in := n.inner(); in != nil {
 		i := in.child(key)
-		t.removeBelow(t.own(&in.children[i]), key)
+		t.removeBelow(&in.children[i], key)
 		t.rebalance(in, i)
 	} else if i := n.leaf().lookup(t.dir(), key, tagOf(key)); i >= 0 {
-		n.leaf().remove(i)
+		*at = &n.leaf().remove(i).node
 	}
 }
 
@@ -237,7 +238,7 @@ func (t *tree) rebalance(n *inner, i int) {
 }
 
 // deleteLive replaces every live item in r by the deleted one that fn returns, in ascending order.
-// r must have a live key.
+// If r is a single key, that key must be live: deleteLive does not check it.
 func (t *tree) deleteLive(r wire.Range, fn func(item) item) {
 	key, single := r.Single()
 	if !single {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -22,6 +23,9 @@ func TestTreeCountsAndOrder(t *testing.T) {
 	sizes := map[string]int64{}
 	for i := range 30000 {
 		k := fmt.Sprintf("%05d", rng.IntN(8000))
+		if k[4] < '2' {
+			k += strings.Repeat("x", maxShort)
+		}
 		switch {
 		case alive[k]:
 			tr.deleteLive(wire.One(k), func(it item) item {
@@ -84,4 +88,39 @@ func TestTreeCountsAndOrder(t *testing.T) {
 		require.Equal(t, append([]string(nil), want...), up)
 		require.Equal(t, up, down)
 	}
+}
+
+// historyLeaves counts the leaves that the garbage collector has to read.
+func historyLeaves(n *node) (sum int) {
+	if in := n.inner(); in != nil {
+		for _, c := range in.children {
+			sum += historyLeaves(c)
+		}
+	} else if n.leaf().histories() != nil {
+		sum++
+	}
+	return sum
+}
+
+func TestOnlyLongHistoriesGiveALeafPointers(t *testing.T) {
+	c := newCounted(t, Options{JournalFrom: 1})
+	c.put(0, 500)
+	c.save()
+	c.put(0, 500)
+	c.open()
+	require.Zero(t, historyLeaves(c.store.index.root), "a start joins versions in the preamble")
+
+	for range maxRecent {
+		c.put(0, 1)
+		c.put(400, 401)
+	}
+	require.Equal(t, 2, historyLeaves(c.store.index.root))
+	c.commit(func(b engine.Batch) { c.store.Delete(b, wire.One("00400")) })
+	c.put(0, 1)
+	c.compactAll()
+	require.Zero(t, historyLeaves(c.store.index.root))
+
+	c.put(0, 1)
+	require.Zero(t, c.open(), "the journal has the compacted versions")
+	require.Zero(t, historyLeaves(c.store.index.root))
 }
