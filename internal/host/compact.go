@@ -82,7 +82,7 @@ func (h *Host) AwaitCompaction(ctx context.Context, rev int64) error {
 // applier removes the old ones in small steps between batches.
 type compactor struct {
 	host    *Host
-	of      *machine.Machine // what it works on
+	of      *machine.Machine // what it works on; nil between compactions
 	hashing bool
 	hashed  chan compactHashed
 	result  *machine.KVHash
@@ -104,7 +104,7 @@ func (c *compactor) due() bool { return c.steps }
 func (c *compactor) run() error {
 	h := c.host
 	if c.steps && c.of != h.machine() {
-		c.steps, c.result = false, nil // the machine was replaced
+		c.steps, c.result, c.of = false, nil, nil // the machine was replaced
 	}
 	if !c.hashing && !c.steps {
 		if _, _, pending := h.machine().Compaction(); pending {
@@ -134,7 +134,7 @@ func (c *compactor) run() error {
 		if hash := c.result; hash != nil {
 			h.loopBox.put(onLoop{func(r *replica.Replica) { r.Compacted(*hash) }})
 		}
-		c.steps, c.result = false, nil
+		c.steps, c.result, c.of = false, nil, nil
 		return c.run()
 	}
 	return nil

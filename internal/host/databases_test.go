@@ -4,14 +4,20 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+	"unsafe"
+	"weak"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // noted are stores that remember the database that the next start opens, and count those that are
@@ -104,5 +110,41 @@ func TestUnusedDatabasesAreRemoved(t *testing.T) {
 		require.Error(t, h.ProcessSnapshot(t.Context(), snapshotFrom(hs[0], h, []byte("{")),
 			bytes.NewReader(nil)))
 		require.EqualValues(t, 2, stores.removed.Load())
+	})
+}
+
+// A machine and each of its views can have gigabytes, and the memory budget counts only the newest.
+func TestAReplacedMachineIsFreed(t *testing.T) {
+	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
+		h := hs[1]
+		h.cfg.Stores = images{}
+		putKey(t, hs[0], "k")
+		propose(t, hs[0], wire.KindCompaction, &pb.CompactionRequest{Revision: 2})
+		time.Sleep(time.Second)
+		old, view := weak.Make(h.machine()), weak.Make(h.View())
+		l.isolate(h)
+		require.NoError(t, h.ProcessSnapshot(t.Context(), snapshotFrom(hs[0], h, nil),
+			bytes.NewReader(nil)))
+		time.Sleep(10 * time.Minute)
+		runtime.GC()
+		require.True(t, old.Value() == nil, "the machine")
+		require.True(t, view.Value() == nil, "its view")
+	})
+}
+
+// The index of a start must not stay in memory beside the present one.
+func TestTheRecordsOfAStartAreFreed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		propose(t, r.h, wire.KindPut, &pb.PutRequest{Key: []byte("k"), Value: make([]byte, 50_000)})
+		time.Sleep(time.Minute)
+		r.crash()
+		defer func() { require.NoError(t, r.h.Stop()) }()
+		record := weak.Make(unsafe.StringData(r.h.View().KV.Get("k").Key()))
+		putKey(t, r.h, "k")
+		putKey(t, r.h, "k")
+		time.Sleep(time.Minute)
+		runtime.GC()
+		require.True(t, record.Value() == nil)
 	})
 }

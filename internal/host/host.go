@@ -208,12 +208,13 @@ func Start(cfg Config) (*Host, error) {
 		flushes:   newFlushRequests(),
 	}
 	h.state.Store(cfg.Machine)
+	h.cfg.Machine, h.cfg.Recovered = nil, nil // they are large, and the host outlives them
 	h.tickets.New = newTicket
 	if err := h.replay(cfg.Recovered); err != nil {
 		return nil, err
 	}
 	h.start = time.Now() // leases count from now, however long the replay took
-	r, err := h.newReplica()
+	r, err := h.newReplica(cfg.Recovered)
 	if err != nil {
 		return nil, err
 	}
@@ -244,8 +245,8 @@ func Start(cfg Config) (*Host, error) {
 }
 
 // newReplica makes the replica from what was recovered.
-func (h *Host) newReplica() (*replica.Replica, error) {
-	cfg, rec := &h.cfg, h.cfg.Recovered
+func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
+	cfg := &h.cfg
 	return replica.New(replica.Config{
 		ID:             cfg.MemberID,
 		Tick:           cfg.Tick,

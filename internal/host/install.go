@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -192,7 +193,7 @@ func (r *retired) take(now time.Duration) *machine.Machine {
 		return nil
 	}
 	mc := r.list[0].Machine
-	r.list = r.list[1:]
+	r.list = slices.Delete(r.list, 0, 1) // the array must not keep the machine
 	return mc
 }
 

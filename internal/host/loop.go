@@ -127,10 +127,11 @@ func (l *looper) close() {
 
 // receive brings a message of another member, and those behind it.
 func (l *looper) receive(m *raftpb.Message) {
+	l.r.Receive(m)
 	for range inboxSize {
-		l.r.Receive(m)
 		select {
-		case m = <-l.loopBox.messages:
+		case m := <-l.loopBox.messages:
+			l.r.Receive(m)
 		default:
 			return
 		}

@@ -165,6 +165,7 @@ func New(cfg Config) (*Replica, error) {
 	}
 	applied := cfg.View.Applied
 	r := &Replica{cfg: cfg, view: cfg.View, shared: newShared(&cfg)}
+	r.cfg.View, r.cfg.Entries = nil, nil // they are large, and the replica outlives them
 	r.shared.keepChanges = cfg.Sabotage.RepeatChanges
 	if hs := cfg.HardState; hs.GetCommit() < applied {
 		// The log does not know yet that what the database holds is committed. A mark needs that.

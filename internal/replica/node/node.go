@@ -136,6 +136,7 @@ func New(cfg Config) (*Node, error) {
 		trimmed: cfg.Start.Index, readID: cfg.FirstRead,
 		keptBytes:     entriesBytes(cfg.Entries),
 		quorumContact: quorumContact{lastHeard: map[uint64]time.Duration{}}}
+	n.cfg.Entries = nil // the log has them, until it is trimmed
 	n.unsyncedCommit.commitsChange(&AppendJob{Entries: cfg.Entries, HardState: cfg.HardState})
 	n.appended, _ = log.LastIndex()
 	if cfg.Applied > n.appended {
