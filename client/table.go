@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,7 +22,8 @@ type Table[T any] struct {
 	Codec  Codec[T]
 }
 
-// Codec converts the values of a Table.
+// Codec converts the values of a Table. Decode should copy what it keeps of text: the values of
+// many events share one block of memory.
 type Codec[T any] interface {
 	Encode(value T) ([]byte, error)
 	Decode(text []byte) (T, error)
@@ -68,7 +70,7 @@ func (defaultCodec[T]) Decode(text []byte) (value T, err error) {
 	case *string:
 		*v = string(text)
 	case *[]byte:
-		*v = text
+		*v = bytes.Clone(text)
 	default:
 		err = json.Unmarshal(text, &value)
 	}

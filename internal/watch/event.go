@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"strings"
 	"sync/atomic"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -14,6 +15,12 @@ type Event struct {
 	change    wire.Change
 	plain     atomic.Pointer[[]byte]
 	withPrior atomic.Pointer[[]byte]
+}
+
+// copyEvent returns an event that shares no memory with the keyspace.
+func copyEvent(c wire.Change) *Event {
+	c.KV, c.Prev = wire.KV(strings.Clone(string(c.KV))), wire.KV(strings.Clone(string(c.Prev)))
+	return &Event{change: c}
 }
 
 // Field numbers of Event and of WatchResponse.

@@ -28,6 +28,9 @@ const (
 	// A revision with more than bigRevision changes is not queued. Streams read it from history.
 	// The value must be below queueEntries.
 	bigRevision = 2048
+	// A stream is stalled if it has not taken its queue during so many calls of Publish. It then
+	// gets copies: a record of the keyspace keeps a whole slab in memory, however small it is.
+	stalledAfter = 64
 )
 
 // Hub knows which streams watch which keys. The goroutine that applies entries calls Publish.
@@ -127,20 +130,24 @@ func (h *Hub) revision(changes []wire.Change) {
 	big := len(changes) > h.big || wire.CountChanges(changes) > len(changes)
 	for i := range changes {
 		c := &changes[i]
-		var ev *Event
+		var ev, copied *Event
 		push := func(s *sub) {
 			s.changed = c.Rev.Main // a lagging stream needs this, too
-			if s.stream.lagging() {
-				return
-			}
-			if big {
+			switch {
+			case s.stream.lagging():
+			case big:
 				s.stream.lag(c.Rev.Main)
-				return
+			case s.stream.waited == stalledAfter:
+				if copied == nil {
+					copied = copyEvent(*c)
+				}
+				s.stream.push(s, copied)
+			default:
+				if ev == nil {
+					ev = &Event{change: *c}
+				}
+				s.stream.push(s, ev)
 			}
-			if ev == nil {
-				ev = &Event{change: *c}
-			}
-			s.stream.push(s, ev)
 		}
 		if c.Many != nil {
 			h.eachWithin(c.Many, push)

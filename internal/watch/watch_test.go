@@ -572,3 +572,24 @@ func TestLargeDeletion(t *testing.T) {
 			fmt.Sprintf("%v %s %s", events[0].Type, events[0].Kv.Key, events[0].PrevKv.Value))
 	}
 }
+
+// A record of the keyspace keeps its whole slab in memory.
+func TestAStalledStreamQueuesCopies(t *testing.T) {
+	k := newKeyspace(t)
+	var streams [3]*Stream // only the first one reads
+	for i := range streams {
+		streams[i] = k.hub.NewStream(Config{})
+		k.hub.subscribe(&sub{stream: streams[i], r: wire.One("k")})
+	}
+	same := func(a, b wire.KV) bool { return a != "" && &a.Bytes()[0] == &b.Bytes()[0] }
+	for i := range 2 * stalledAfter {
+		k.put("k", "v")
+		streams[0].take()
+		require.True(t, same(k.all[i].KV, streams[0].taken[0].ev.change.KV))
+		queued := streams[1].queue[i].ev
+		require.Same(t, queued, streams[2].queue[i].ev)
+		require.Equal(t, k.all[i], queued.change)
+		require.Equal(t, i < stalledAfter,
+			same(k.all[i].KV, queued.change.KV) || same(k.all[i].Prev, queued.change.Prev))
+	}
+}

@@ -11,7 +11,7 @@ const (
 	maxRecent      = 65_536   // writes that the log remembers
 	maxRecentBytes = 16 << 20 // their size in memory, roughly
 	perWrite       = 200
-	perKey         = 160
+	perKey         = 112 // without the texts
 )
 
 // recent remembers the latest successful writes of the v3 API, so that the history of a key can
@@ -37,7 +37,13 @@ type Author struct {
 	Reason   string    `json:"reason"`
 }
 
-func (w *written) size() int { return perWrite + len(w.Reason) + perKey*len(w.keys) }
+func (w *written) size() int {
+	n := perWrite + len(w.Reason)
+	for _, k := range w.keys {
+		n += perKey + len(k.Key) + len(k.Key64) + len(k.End) + len(k.End64)
+	}
+	return n
+}
 
 func (r *recent) add(rec *Record, now time.Time) {
 	if rec.API != "v3" || rec.writes == 0 || rec.Revision == 0 || rec.Code != "OK" {
