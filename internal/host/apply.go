@@ -71,7 +71,7 @@ func (h *Host) applier() {
 func (h *Host) apply(
 	job *replica.ApplyJob, eff *machine.Effects, answers []replica.Answer,
 ) (_ []replica.Answer, broken bool) {
-	eff.Reset()
+	defer eff.Reset() // at once: the change of a large deletion keeps the whole old index
 	began := time.Now()
 	if err := h.machine().Apply(job.Entries, eff); err != nil {
 		h.fail(false, engineError(err))

@@ -3,6 +3,7 @@ package host
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"runtime"
 	"sync/atomic"
@@ -144,6 +145,28 @@ func TestTheRecordsOfAStartAreFreed(t *testing.T) {
 		putKey(t, r.h, "k")
 		putKey(t, r.h, "k")
 		time.Sleep(time.Minute)
+		runtime.GC()
+		require.True(t, record.Value() == nil)
+	})
+}
+
+// The memory of a large deletion must become free without a further write.
+func TestAnIdleMemberFreesDeletedRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newRig(t).h
+		defer func() { require.NoError(t, h.Stop()) }()
+		var many pb.TxnRequest
+		for i := range 5000 {
+			many.Success = append(many.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{
+				RequestPut: &pb.PutRequest{Key: fmt.Append(nil, i)}}})
+		}
+		propose(t, h, wire.KindTxn, &many)
+		propose(t, h, wire.KindPut, &pb.PutRequest{Key: []byte("3"), Value: make([]byte, 50_000)})
+		time.Sleep(time.Minute)
+		record := weak.Make(unsafe.StringData(h.View().KV.Get("3").Key()))
+		propose(t, h, wire.KindDeleteRange,
+			&pb.DeleteRangeRequest{Key: []byte("0"), RangeEnd: []byte("a")})
+		time.Sleep(time.Second)
 		runtime.GC()
 		require.True(t, record.Value() == nil)
 	})

@@ -162,6 +162,7 @@ func (l *looper) round() {
 		}
 	}
 	if now >= l.r.NextTick() {
+		l.r.RefreshView(l.View())
 		l.r.Tick(now, l.wall())
 	}
 	if err := l.r.Work(now, &l.out); err != nil {

@@ -358,6 +358,14 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	}
 }
 
+// RefreshView takes a newer view of the same state, and ignores any other view. Between entries,
+// the machine frees memory that the older view would keep.
+func (r *Replica) RefreshView(v *machine.View) {
+	if v.Applied == r.view.Applied && v.KV.Origin() == r.view.KV.Origin() {
+		r.view = v
+	}
+}
+
 // Replaced tells that another database is in use: that of a snapshot, or one from another member.
 func (r *Replica) Replaced(now time.Duration, v *machine.View) {
 	r.view = v
