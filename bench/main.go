@@ -46,6 +46,8 @@ func run() error {
 	keys := flag.Int("keys", 0, "keys of the large store; 1,000,000 if not given")
 	size := flag.Int("value-size", 0, "bytes of each value of the large store; 256 if not given")
 	alone := flag.Bool("alone", false, "measure only cairn, except in clusters")
+	inTurn := flag.Bool("in-turn", false,
+		"measure all rounds of cairn, delete its data, then measure etcd: for a small disk")
 	zeros := flag.Bool("compressible", false, "load values that are 31/32 zeros: see large.sh")
 	flag.Parse()
 	if flag.NArg() > 0 {
@@ -63,7 +65,8 @@ func run() error {
 	plan.Keys, plan.ValueSize = cmp.Or(*keys, plan.Keys), max(*size, plan.ValueSize)
 	plan.Compressible = *zeros
 	begin := time.Now()
-	r := &measure.Run{Plan: plan, Alone: *alone, Profiles: *profiles, Want: want.MatchString,
+	r := &measure.Run{Plan: plan, Alone: *alone, InTurn: *inTurn, Profiles: *profiles,
+		Want: want.MatchString,
 		Log: func(format string, args ...any) {
 			fmt.Fprintf(os.Stderr, "%4.0f s  %s\n", time.Since(begin).Seconds(),
 				fmt.Sprintf(format, args...))
@@ -81,7 +84,7 @@ func run() error {
 		return draw(*history)
 	}
 	if *quick || *profiles != "" || *against != "" || os.Getenv("CAIRN_PROGRAM") != "" ||
-		os.Getenv("ETCD_PROGRAM") != "" || *alone || *size != 0 || *zeros {
+		os.Getenv("ETCD_PROGRAM") != "" || *alone || *inTurn || *size != 0 || *zeros {
 		*history = "" // results with these settings are not comparable with earlier ones
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)

@@ -21,6 +21,7 @@ type Run struct {
 	Dir    string          // for the data of both
 	Plan   Plan
 	Alone  bool // rows with single servers measure only cairn
+	InTurn bool // they finish with cairn before they start etcd
 	// folder for a profile of each work on each server, or ""; profiles cost processor time
 	Profiles string
 	Want     func(work string) bool
@@ -60,22 +61,34 @@ func (r *Run) Works() (works []string) {
 	return works
 }
 
-// pair has etcd and cairn, or only cairn.
+// pair has etcd and cairn, or one of them.
 type pair []*subject
 
-func (r *Run) play(ctx context.Context, sc *scene) (err error) {
+// play measures a scene with single servers.
+func (r *Run) play(ctx context.Context, sc *scene) error {
+	etcd := r.Etcd
+	if sc.v2 {
+		etcd = r.EtcdV2
+	}
+	if !r.Alone && !r.InTurn {
+		return r.playWith(ctx, sc, etcd, r.Cairn)
+	}
+	if err := r.playWith(ctx, sc, r.Cairn); err != nil || r.Alone {
+		return err
+	}
+	return r.playWith(ctx, sc, etcd)
+}
+
+func (r *Run) playWith(ctx context.Context, sc *scene, programs ...process.Program) (err error) {
 	var p pair
 	defer func() { err = errors.Join(err, p.end()) }()
-	programs, args := []process.Program{r.Etcd, r.Cairn}, r.args()
+	args := r.args()
 	if sc.v2 {
-		programs[0], args = r.EtcdV2, append(args, "--enable-v2")
+		args = append(args, "--enable-v2")
 	}
 	begin := newSubject
 	if sc.secure {
 		begin = newSecureSubject
-	}
-	if r.Alone {
-		programs = programs[1:]
 	}
 	p = make(pair, len(programs))
 	for i, program := range programs {

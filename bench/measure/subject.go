@@ -28,7 +28,11 @@ type subject struct {
 	tls     *tls.Config       // configuration of clients with TLS
 }
 
-const startLimit = 2 * time.Minute
+// A server may need startLimit for its start, and startPerKey for each key of the large store.
+const (
+	startLimit  = 2 * time.Minute
+	startPerKey = 30 * time.Microsecond
+)
 
 func newSubject(ctx context.Context, p process.Program, dir string, plan *Plan, args ...string) (
 	*subject, error) {
@@ -61,7 +65,7 @@ func newSecureSubject(ctx context.Context, p process.Program, dir string, plan *
 }
 
 func (s *subject) start(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	ctx, cancel := context.WithTimeout(ctx, startLimit+time.Duration(s.plan.Keys)*startPerKey)
 	defer cancel()
 	return s.Start(ctx)
 }
