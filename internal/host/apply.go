@@ -62,6 +62,7 @@ func (h *Host) applier() {
 				answers, broken = h.apply(w.job, &eff, answers[:0])
 			}
 		}
+		clear(box)
 		applying = time.Since(began)
 	}
 }
@@ -71,7 +72,7 @@ func (h *Host) applier() {
 func (h *Host) apply(
 	job *replica.ApplyJob, eff *machine.Effects, answers []replica.Answer,
 ) (_ []replica.Answer, broken bool) {
-	defer eff.Reset() // at once: the change of a large deletion keeps the whole old index
+	defer eff.Reset() // the change of a large deletion would keep the whole old index
 	began := time.Now()
 	if err := h.machine().Apply(job.Entries, eff); err != nil {
 		h.fail(false, engineError(err))

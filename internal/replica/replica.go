@@ -101,7 +101,7 @@ type Replica struct {
 	pending Output // handed out by the next Work
 	err     error  // raft refused its own work; the next Work returns it
 
-	view  *machine.View // as of the last Applied or Replaced
+	view  *machine.View // as of the last Applied, Replaced or RefreshView
 	peers []PeerState
 
 	leadership
@@ -239,6 +239,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.discardSnapshots()
 	r.publish(now)
 	r.compactHistory(now)
+	r.trim() // a member may have caught up since the last entry
 	if now-r.lastTask >= tasksEvery {
 		r.tasks(now)
 	}
@@ -352,10 +353,15 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	r.corruptOrNot()
 	r.deliver(r.shared.takeOwn())
 	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
-	r.check(r.node.Trim(func() int64 { return r.view.KV.Bytes(wire.Range{}) }))
+	r.trim()
 	if !r.open || len(e.Conf) > 0 {
 		r.publish(now)
 	}
+}
+
+// trim frees the entries that no other member needs soon.
+func (r *Replica) trim() {
+	r.check(r.node.Trim(func() int64 { return r.view.KV.Bytes(wire.Range{}) }))
 }
 
 // RefreshView takes a newer view of the same state, and ignores any other view. Between entries,

@@ -45,6 +45,7 @@ func (m simulated) pump() error {
 	m.observePeers(now)
 	m.replica.Peers(m.peers)
 	if now >= m.replica.NextTick() {
+		m.replica.RefreshView(m.machine.View())
 		m.replica.Tick(now, m.wall())
 	}
 	if err := m.replica.Work(now, &m.out); err != nil {

@@ -28,9 +28,9 @@ const (
 	// A revision with more than bigRevision changes is not queued. Streams read it from history.
 	// The value must be below queueEntries.
 	bigRevision = 2048
-	// A stream is stalled if it has not taken its queue during so many calls of Publish. It then
-	// gets copies: a record of the keyspace keeps a whole slab in memory, however small it is.
-	stalledAfter = 64
+	// Behind so many events, a queue gets copies. A record of the keyspace keeps its whole slab in
+	// memory, and a client may stop reading for any time.
+	copyAfter = 256
 )
 
 // Hub knows which streams watch which keys. The goroutine that applies entries calls Publish.
@@ -137,7 +137,7 @@ func (h *Hub) revision(changes []wire.Change) {
 			case s.stream.lagging():
 			case big:
 				s.stream.lag(c.Rev.Main)
-			case s.stream.waited == stalledAfter:
+			case len(s.stream.queue) >= copyAfter:
 				if copied == nil {
 					copied = copyEvent(*c)
 				}

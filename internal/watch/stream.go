@@ -55,7 +55,6 @@ type Stream struct {
 	// Guarded by the hub's mutex.
 	queue   []entry
 	bytes   int
-	waited  int   // calls of Publish that have left events in queue
 	lagFrom int64 // first revision that did not fit the queue, 0 if the queue is complete
 	settled int64 // revision up to which all changes were published
 	wake    chan struct{}
@@ -157,7 +156,6 @@ func (s *Stream) lag(rev int64) {
 func (s *Stream) settle(rev int64) {
 	s.settled = rev
 	if len(s.queue) > 0 || s.lagging() {
-		s.waited = min(s.waited+1, stalledAfter)
 		s.signal()
 	}
 }
@@ -292,7 +290,7 @@ func (s *Stream) take() (rev, lag int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.taken, s.queue = s.queue, s.taken[:0]
-	s.bytes, s.waited = 0, 0
+	s.bytes = 0
 	lag, s.lagFrom = s.lagFrom, 0
 	return s.settled, lag
 }

@@ -582,14 +582,14 @@ func TestAStalledStreamQueuesCopies(t *testing.T) {
 		k.hub.subscribe(&sub{stream: streams[i], r: wire.One("k")})
 	}
 	same := func(a, b wire.KV) bool { return a != "" && &a.Bytes()[0] == &b.Bytes()[0] }
-	for i := range 2 * stalledAfter {
+	for i := range 2 * copyAfter {
 		k.put("k", "v")
 		streams[0].take()
 		require.True(t, same(k.all[i].KV, streams[0].taken[0].ev.change.KV))
 		queued := streams[1].queue[i].ev
 		require.Same(t, queued, streams[2].queue[i].ev)
 		require.Equal(t, k.all[i], queued.change)
-		require.Equal(t, i < stalledAfter,
+		require.Equal(t, i < copyAfter,
 			same(k.all[i].KV, queued.change.KV) || same(k.all[i].Prev, queued.change.Prev))
 	}
 }

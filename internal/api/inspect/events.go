@@ -193,7 +193,7 @@ type events struct {
 	q     *inspectpb.EventsRequest
 	next  int64 // first revision that the client has not got
 	users *auth.View
-	keys  []*keyspace // what the caller may read of each range
+	keys  []parts // what the caller may read of each range; a keyspace would keep its view
 }
 
 // check finds out again what the caller may read if users have changed.
@@ -208,7 +208,7 @@ func (e *events) check(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		e.keys = append(e.keys, k)
+		e.keys = append(e.keys, k.parts)
 	}
 	e.users = v
 	return nil
@@ -219,7 +219,7 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 	b := &inspectpb.EventBatch{}
 	var last []change // at most twice as many as the batch may have
 	add := func(c *change) {
-		if !slices.ContainsFunc(e.keys, func(k *keyspace) bool { return k.has(c.key) }) {
+		if !slices.ContainsFunc(e.keys, func(p parts) bool { return p.has(c.key) }) {
 			return
 		}
 		b.Count++

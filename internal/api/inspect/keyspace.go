@@ -11,12 +11,15 @@ import (
 // keyspace is the part of a range that a caller may read. Its methods do not know the other keys.
 // All of them take O(log n), however many keys there are.
 type keyspace struct {
-	kv    mvcc.View
-	view  *machine.View
-	r     wire.Range
-	parts []part // in ascending order; they do not overlap
+	kv   mvcc.View
+	view *machine.View
+	r    wire.Range
+	parts
 	weight
 }
+
+// parts are in ascending order, and do not overlap.
+type parts []part
 
 // part is one range, and the keys in the parts before it.
 type part struct {
@@ -115,9 +118,9 @@ func (k *keyspace) each(from string, fn func(mvcc.Entry) bool) {
 }
 
 // has reports whether the caller may read a key.
-func (k *keyspace) has(key string) bool {
-	i := sort.Search(len(k.parts), func(i int) bool { return k.parts[i].Lo > key }) - 1
-	return i >= 0 && k.parts[i].Contains(key)
+func (p parts) has(key string) bool {
+	i := sort.Search(len(p), func(i int) bool { return p[i].Lo > key }) - 1
+	return i >= 0 && p[i].Contains(key)
 }
 
 // covers reports whether the caller may read the whole range.

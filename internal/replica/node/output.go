@@ -69,6 +69,7 @@ type Notice struct {
 
 // Drain moves all work that is ready into out. It empties out first.
 func (n *Node) Drain(out *Output) {
+	clear(out.Send) // a message keeps all entries that raft had in memory with it
 	*out = Output{Send: out.Send[:0], Snapshots: out.Snapshots[:0], Reads: out.Reads[:0],
 		Notices: out.Notices[:0]}
 	if len(n.readsInFlight) == 0 && len(n.readsNext) > 0 {

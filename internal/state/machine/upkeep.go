@@ -53,7 +53,7 @@ func (m *Machine) Compacted() int64 { return m.kv.Finished() }
 
 // IndexDue reports whether IndexStep has something to do.
 func (m *Machine) IndexDue(maySave bool) bool {
-	return m.freeing() || m.kv.Warming() || maySave && m.kv.SaveDue()
+	return m.freeing() || m.kv.Warming() || m.kv.Sparse() || maySave && m.kv.SaveDue()
 }
 
 // freeing reports whether the next IndexStep frees memory.
@@ -70,7 +70,8 @@ const savesPerRead = 8
 
 // IndexStep works on about n keys. First it frees the values of large deletions, and evicts those
 // that exceed the budget. Then it saves the index, which makes the next Open fast; saved reports
-// that this is complete. Last, it reads the values into memory that Open has left on the disk.
+// that this is complete. Then it reads the values into memory that Open has left on the disk. Last,
+// it moves the records of sparsely used memory together.
 func (m *Machine) IndexStep(n int, maySave bool) (saved bool, err error) {
 	switch {
 	case m.kv.Sweeping():
@@ -89,6 +90,9 @@ func (m *Machine) IndexStep(n int, maySave bool) (saved bool, err error) {
 		if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
 			m.publish()
 		}
+	case m.kv.Sparse():
+		m.kv.FreeMemory(n)
+		m.publish()
 	}
 	return saved, err
 }

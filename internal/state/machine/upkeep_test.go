@@ -94,6 +94,24 @@ func TestLargeDeletionOfLeasedKeys(t *testing.T) {
 	require.Equal(t, []string{"0700x"}, m.View().Leases.Keys(2))
 }
 
+// Each slab keeps some of its records, so none becomes free by itself.
+func TestIndexStepsFreeSparseMemory(t *testing.T) {
+	m, err := Open(Config{Keyspace: mvcc.Options{Memory: 16 << 20, LargeDeletion: 100}}, mem.New())
+	require.NoError(t, err)
+	for i := range 5000 {
+		applyOne(t, m, wire.KindPut,
+			&pb.PutRequest{Key: fmt.Appendf(nil, "%d/%d", i%10, i), Value: make([]byte, 500)})
+	}
+	before := m.View().KV.Memory().Values
+	applyOne(t, m, wire.KindDeleteRange,
+		&pb.DeleteRangeRequest{Key: []byte("1"), RangeEnd: []byte("a")})
+	for m.IndexDue(false) {
+		_, err := m.IndexStep(100, false)
+		require.NoError(t, err)
+	}
+	require.Less(t, m.View().KV.Memory().Values, before/4)
+}
+
 // The range of a lease may have as many keys as the lease, because deleted keys are still attached.
 func TestARevokeDeletesOnlyItsOwnKeys(t *testing.T) {
 	m, err := Open(Config{Keyspace: mvcc.Options{LargeDeletion: 100}}, mem.New())

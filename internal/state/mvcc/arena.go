@@ -206,10 +206,13 @@ func (a *arena) visit(slab uint32, at int, fn func(wire.KV)) (next int) {
 	return at + footprint(max(size, -size))
 }
 
+// spare is spareSlabs, or less if the memory is small.
+func (a *arena) spare() int { return spareSlabs * a.slabSize / maxSlabSize }
+
 // evacuate examines up to n records in slabs with mostly dead records. It calls move for each live
 // one, which must release it.
 func (a *arena) evacuate(n int, move func(wire.KV)) {
-	for ; n > 0 && len(a.sparse) > spareSlabs*a.slabSize/maxSlabSize; n-- {
+	for ; n > 0 && len(a.sparse) > a.spare(); n-- {
 		id := a.sparse[0]
 		if a.slabs[id].live > 0 {
 			a.at = a.visit(id, a.at, move)

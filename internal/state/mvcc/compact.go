@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -102,7 +103,7 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 		return removed, false, nil
 	}
 	s.finished, s.leftovers = c.to, false
-	s.physical = s.physical[1:]
+	s.physical = slices.Delete(s.physical, 0, 1) // the keys of c would keep their slabs
 	b.Set(engine.Meta, metaFinishedCompact, wire.AppendRevKey(nil, wire.Rev{Main: s.finished},
 		false))
 	return removed, true, nil

@@ -49,6 +49,10 @@ func (v View) Outdated(newer View) bool {
 // OverBudget reports whether FreeMemory has values to evict.
 func (s *Store) OverBudget() bool { return s.memory().room() < 0 }
 
+// Sparse reports whether FreeMemory has much more to move than writes usually leave. That happens
+// after a large deletion or a compaction.
+func (s *Store) Sparse() bool { return len(s.records.sparse) > 2*s.records.spare() }
+
 // FreeMemory examines up to n records in sparsely used memory, and moves the live ones together.
 // While the keyspace is over its budget, it evicts values. It stops when it has evicted n records
 // and the values need no more memory than after its last call. So a call is about as long as the
