@@ -134,7 +134,8 @@ func start(ctx context.Context, s *Server) (_ *Server, err error) {
 		}
 	}
 	// The addresses come first: a member that nobody can reach should not touch its data.
-	if s.files, err = listener.DivideOpenFiles(); err != nil {
+	const databases = 2 // the one in use, and one that the member receives
+	if s.files, err = listener.DivideOpenFiles(databases); err != nil {
 		return nil, err
 	}
 	if s.tls, err = cfg.openTLS(s.log, false); err != nil {

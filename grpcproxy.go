@@ -159,7 +159,7 @@ func (p *GRPCProxy) start(cfg Config, to GRPCProxyConfig) error {
 	if err != nil {
 		return err
 	}
-	files, err := listener.DivideOpenFiles()
+	files, err := listener.DivideOpenFiles(0)
 	if err != nil {
 		return err
 	}

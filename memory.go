@@ -25,11 +25,15 @@ func (c *Config) memoryLimit() int64 {
 	if c.MemoryLimit != 0 {
 		return c.MemoryLimit
 	}
-	machine, err := memlimit.FromSystem()
+	return defaultMemoryLimit(memlimit.FromSystem, memlimit.FromCgroup)
+}
+
+func defaultMemoryLimit(ofMachine, ofCgroup memlimit.Provider) int64 {
+	machine, err := ofMachine()
 	if err != nil {
 		machine = unknownMemory
 	}
-	if group, err := memlimit.FromCgroup(); err == nil && group < machine {
+	if group, err := ofCgroup(); err == nil && group < machine {
 		return int64(group)
 	}
 	return int64(machine / 2) // other programs share the machine

@@ -60,8 +60,8 @@ func (p peerService) Promote(ctx context.Context, id cluster.ID) ([]cluster.Memb
 	return p.Members(), nil
 }
 
-func (p peerService) Renew(ctx context.Context, id int64) (ttlSeconds int64, err error) {
-	return p.host.RenewForPeer(ctx, id)
+func (p peerService) Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error) {
+	return p.host.RenewForPeer(ctx, ids)
 }
 
 // TimeToLive does not check permissions, because the member that the client is connected to has
@@ -76,8 +76,10 @@ func (p peerService) TimeToLive(
 	return r, err
 }
 
-func (p peerService) HashKV(ctx context.Context, rev int64) (*pb.HashKVResponse, error) {
-	h, err := p.host.HashKV(ctx, rev)
+func (p peerService) HashKV(
+	ctx context.Context, rev int64, compacted *int64,
+) (*pb.HashKVResponse, error) {
+	h, err := p.host.HashAfter(ctx, rev, compacted)
 	if err != nil {
 		return nil, err
 	}

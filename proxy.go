@@ -106,7 +106,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		protocolHTTP1, "h2")); err != nil {
 		return err
 	}
-	files, err := listener.DivideOpenFiles()
+	files, err := listener.DivideOpenFiles(0)
 	if err != nil {
 		return err
 	}

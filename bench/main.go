@@ -49,6 +49,7 @@ func run() error {
 	inTurn := flag.Bool("in-turn", false,
 		"measure all rounds of cairn, delete its data, then measure etcd: for a small disk")
 	zeros := flag.Bool("compressible", false, "load values that are 31/32 zeros: see large.sh")
+	apart := flag.Duration("round-trip", 0, "add this time to each round trip between members")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		return fmt.Errorf("bench: %q is not a flag", flag.Arg(0))
@@ -63,7 +64,7 @@ func run() error {
 	}
 	plan.Rounds = cmp.Or(*rounds, plan.Rounds)
 	plan.Keys, plan.ValueSize = cmp.Or(*keys, plan.Keys), max(*size, plan.ValueSize)
-	plan.Compressible = *zeros
+	plan.Compressible, plan.RoundTrip = *zeros, *apart
 	begin := time.Now()
 	r := &measure.Run{Plan: plan, Alone: *alone, InTurn: *inTurn, Profiles: *profiles,
 		Want: want.MatchString,
@@ -84,7 +85,8 @@ func run() error {
 		return draw(*history)
 	}
 	if *quick || *profiles != "" || *against != "" || os.Getenv("CAIRN_PROGRAM") != "" ||
-		os.Getenv("ETCD_PROGRAM") != "" || *alone || *inTurn || *size != 0 || *zeros {
+		os.Getenv("ETCD_PROGRAM") != "" || *alone || *inTurn || *size != 0 || *zeros ||
+		*apart != 0 {
 		*history = "" // results with these settings are not comparable with earlier ones
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)

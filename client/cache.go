@@ -10,8 +10,10 @@ import (
 )
 
 const (
-	askWhileWaiting = 50 * time.Millisecond // pause between questions for the revision
+	askFirst        = time.Millisecond      // an event that comes by then saves the question
+	askWhileWaiting = 50 * time.Millisecond // longest pause between questions for the revision
 	askWhenIdle     = 5 * time.Second
+	progressTimeout = time.Second // wait for the answer to a progress request
 )
 
 // Cache is a copy of a Table in memory that follows its changes. Table.Cache makes one.
@@ -26,6 +28,7 @@ type Cache[T any] struct {
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when the revision grows
+	asked   time.Time     // of the last progress request of Wait
 }
 
 // Cache copies the table into memory and keeps the copy up to date until Close. It returns when the
@@ -112,9 +115,25 @@ func (c *Cache[T]) publish(e *edit[T], rev int64) {
 // stayConfirmed asks for the revision when nothing has changed for a while, so that Age is small.
 func (c *Cache[T]) stayConfirmed() {
 	for sleep(c.ctx, askWhenIdle) == nil {
-		if c.Age() >= askWhenIdle {
-			_ = c.t.Client.RequestProgress(c.ctx) // the answer comes to the watch of follow
+		if c.Age() < askWhenIdle {
+			continue
 		}
+		_ = c.t.Client.RequestProgress(c.ctx) // the answer comes to the watch of follow
+		if sleep(c.ctx, progressTimeout) == nil && c.Age() >= askWhenIdle {
+			c.confirmByRead()
+		}
+	}
+}
+
+// confirmByRead confirms the copy if the cluster is still at its revision. A new or resumed watch
+// begins at the next revision, and servers answer no progress request before that revision exists.
+func (c *Cache[T]) confirmByRead() {
+	ctx, cancel := context.WithTimeout(c.ctx, askWhenIdle)
+	defer cancel()
+	key := c.t.Prefix + "\x00" // any key that the user may read
+	resp, err := c.t.Client.KV.Get(ctx, key, WithCountOnly())
+	if err == nil && resp.Header.GetRevision() == c.Revision() {
+		c.confirmed.Store(time.Now().UnixNano())
 	}
 }
 
@@ -128,9 +147,21 @@ func (c *Cache[T]) All() iter.Seq2[string, T] { return c.state.Load().all() }
 // restored from a backup.
 func (c *Cache[T]) Revision() int64 { return c.state.Load().rev }
 
+// mayAsk lets the callers of Wait share requests. It reports whether none was made during a pause.
+func (c *Cache[T]) mayAsk(pause time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.asked) < pause {
+		return false
+	}
+	c.asked = time.Now()
+	return true
+}
+
 // Wait waits until the copy has all changes up to a revision. After a write, Header.Revision of its
 // response is the one to wait for.
 func (c *Cache[T]) Wait(ctx context.Context, revision int64) error {
+	pause, ask := askFirst, time.After(askFirst)
 	for {
 		c.mu.Lock()
 		changed := c.changed
@@ -140,8 +171,12 @@ func (c *Cache[T]) Wait(ctx context.Context, revision int64) error {
 		}
 		select {
 		case <-changed:
-		case <-time.After(askWhileWaiting):
-			_ = c.t.Client.RequestProgress(c.ctx)
+		case <-ask:
+			if c.mayAsk(pause) {
+				_ = c.t.Client.RequestProgress(c.ctx)
+			}
+			pause = min(2*pause, askWhileWaiting)
+			ask = time.After(pause)
 		case <-ctx.Done():
 			return c.t.Client.explain(ctx.Err(), "wait for the cache of "+c.t.Prefix)
 		case <-c.ctx.Done():

@@ -393,6 +393,7 @@ func (s *callStream) end(err error) {
 	switch {
 	case err == io.EOF || isMessage(err, rpctypes.ErrGRPCStopped):
 		err = errNotBegun
+	case isCut(err): // unaryRetry counts these errors
 	case status.Code(err) != codes.Canceled: // Canceled: the client is closed
 		err = status.Error(codes.Unavailable,
 			"the stream of calls has ended: "+status.Convert(err).Message())

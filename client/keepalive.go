@@ -1,6 +1,7 @@
 package client
 
 import (
+	"container/heap"
 	"context"
 	"time"
 
@@ -17,14 +18,16 @@ import (
 // than that.
 
 const (
-	keepAliveReopen  = 500 * time.Millisecond // pause before a new stream
+	keepAliveReopen  = 500 * time.Millisecond // longest pause before a new stream
 	keepAliveResend  = 500 * time.Millisecond // first wait for a response
 	keepAliveMinTick = 10 * time.Millisecond
 )
 
 // renewal is one lease that is kept alive. lessor.mu guards it.
 type renewal struct {
-	listeners []*listener
+	id        LeaseID       // its key in lessor.leases
+	index     int           // its position in lessor.byTime
+	listeners []*listener   // at least one
 	ttl       time.Duration // 0 before the first answer
 	due       time.Time     // when to send next
 	resend    time.Duration // wait after the next unanswered send
@@ -53,8 +56,9 @@ func (l *lessor) KeepAlive(
 	r := l.leases[id]
 	if r == nil {
 		now := time.Now()
-		r = &renewal{due: now, resend: keepAliveResend, deadline: now.Add(l.firstTimeout)}
+		r = &renewal{id: id, due: now, resend: keepAliveResend, deadline: now.Add(l.firstTimeout)}
 		l.leases[id] = r
+		heap.Push(&l.byTime, r)
 	}
 	r.listeners = append(r.listeners, li)
 	li.stop = context.AfterFunc(ctx, func() { l.leave(id, li) })
@@ -91,16 +95,17 @@ func (l *lessor) leave(id LeaseID, li *listener) {
 		}
 	}
 	if len(r.listeners) == 0 {
-		delete(l.leases, id)
+		l.drop(id)
 	}
 }
 
-// drop closes all listeners of a lease. The caller holds l.mu.
+// drop forgets a lease and closes all its listeners. The caller holds l.mu.
 func (l *lessor) drop(id LeaseID) {
 	for _, li := range l.leases[id].listeners {
 		li.stop()
 		close(li.ch)
 	}
+	heap.Remove(&l.byTime, l.leases[id].index)
 	delete(l.leases, id)
 }
 
@@ -120,27 +125,37 @@ func (l *lessor) halt(reason error) {
 func (l *lessor) run() {
 	defer close(l.done)
 	defer func() { l.halt(l.ctx.Err()) }()
+	var waited time.Duration // sum of the pauses since a stream was open for keepAliveReopen
 	for l.ctx.Err() == nil {
 		_, round := l.c.tokenRound()
+		began := time.Now()
 		err := l.serveStream()
+		if time.Since(began) >= keepAliveReopen {
+			waited = 0
+		}
 		switch {
 		case isMessage(err, rpctypes.ErrGRPCNoLeader):
-			l.dropLeaderless()
+			// The first attempts after a break may meet an election. They end no listener.
+			if waited == 0 || waited >= keepAliveReopen {
+				l.dropLeaderless()
+			}
 		case l.c != nil && l.c.tokens.refused(err):
 			err = l.c.tokens.refresh(l.ctx, round)
 		}
 		if l.c != nil && err != nil && l.ctx.Err() == nil {
 			l.c.logger().Debug("keep-alive stream ended", "error", err)
 		}
-		l.waitClosedStream()
+		pause := min(max(waited, defaultBackoff), keepAliveReopen)
+		l.waitClosedStream(pause)
+		waited += pause
 	}
 }
 
 // waitClosedStream waits before the next attempt, and then closes the channels of leases that have
 // expired.
-func (l *lessor) waitClosedStream() {
-	_ = sleep(l.ctx, keepAliveReopen) // ctx is looked at by the caller
-	l.expire(time.Now())
+func (l *lessor) waitClosedStream(pause time.Duration) {
+	_ = sleep(l.ctx, pause) // ctx is looked at by the caller
+	l.takeDue(time.Now(), false)
 }
 
 // serveStream opens one stream and uses it until it breaks.
@@ -160,13 +175,6 @@ func (l *lessor) serveStream() error {
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	for _, r := range l.leases { // responses to the old stream will not come
-		r.due = time.Now()
-		r.resend = keepAliveResend
-		r.sent = nil
-	}
-	l.mu.Unlock()
 	opened <- stream
 	for {
 		resp, err := stream.Recv()
@@ -188,63 +196,57 @@ func (l *lessor) send(ctx context.Context, opened <-chan pb.Lease_LeaseKeepAlive
 		case <-ctx.Done():
 			return
 		case stream = <-opened:
+			l.makeAllDue()
 		case <-l.wake:
 		case <-timer.C:
 		}
-		now := time.Now()
-		next := l.expire(now)
-		if stream != nil {
-			var ids []LeaseID
-			if ids, next = l.takeDue(now); len(ids) > 0 {
-				for _, id := range ids {
-					if stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(id)}) != nil {
-						return
-					}
-				}
+		ids, next := l.takeDue(time.Now(), stream != nil)
+		for _, id := range ids {
+			if stream.Send(&pb.LeaseKeepAliveRequest{ID: int64(id)}) != nil {
+				return
 			}
 		}
-		l.mu.Lock()
-		l.planned = next
-		l.mu.Unlock()
 		timer.Reset(max(keepAliveMinTick, time.Until(next)))
 	}
 }
 
-// takeDue marks the leases to renew at now as sent, and returns the time of its next call.
-func (l *lessor) takeDue(now time.Time) (ids []LeaseID, next time.Time) {
+// makeAllDue prepares the leases for a new stream: responses to the old stream will not come. The
+// order differs each time, because a refused renewal ends the stream for the leases after it.
+func (l *lessor) makeAllDue() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	next = now.Add(time.Second)
-	for id, r := range l.leases {
-		if !r.due.After(now) {
-			ids = append(ids, id)
+	l.byTime = l.byTime[:0]
+	for _, r := range l.leases {
+		r.due = time.Now()
+		r.resend = keepAliveResend
+		r.sent = nil
+		heap.Push(&l.byTime, r)
+	}
+}
+
+// takeDue closes leases that had no response in time. If a stream is open, it returns the leases to
+// renew at now, and marks them as sent. It also returns the time of its next call.
+func (l *lessor) takeDue(now time.Time, open bool) (ids []LeaseID, next time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(l.byTime) > 0 {
+		switch r := l.byTime[0]; {
+		case r.next().After(now):
+			return ids, r.next()
+		case !r.deadline.After(now):
+			l.drop(r.id)
+		case !open:
+			r.due = r.deadline // a new stream makes it due again
+			heap.Fix(&l.byTime, r.index)
+		default:
+			ids = append(ids, r.id)
 			r.sent = append(r.sent, now)
 			r.due = now.Add(r.resend)
 			r.resend = min(2*r.resend, max(r.ttl/3, keepAliveResend))
-		}
-		if r.due.Before(next) {
-			next = r.due
-		}
-		if r.deadline.Before(next) {
-			next = r.deadline
+			heap.Fix(&l.byTime, r.index)
 		}
 	}
-	return ids, next
-}
-
-// expire closes leases that had no response in time, and returns the time of its next call.
-func (l *lessor) expire(now time.Time) (next time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	next = now.Add(time.Second)
-	for id, r := range l.leases {
-		if r.deadline.Before(now) {
-			l.drop(id)
-		} else if r.deadline.Before(next) {
-			next = r.deadline
-		}
-	}
-	return next
+	return ids, now.Add(time.Second)
 }
 
 // received handles one response and offers it to the listeners.
@@ -266,6 +268,7 @@ func (l *lessor) received(resp *pb.LeaseKeepAliveResponse) {
 		sent, r.sent = r.sent[0], r.sent[1:]
 	}
 	ka := keptAlive(resp, sent)
+	planned := l.byTime[0].next() // the sender wakes by then
 	r.ttl, r.deadline = ttl(resp.TTL), ka.until
 	r.due = now.Add(r.ttl / 3)
 	r.resend = keepAliveResend
@@ -275,7 +278,8 @@ func (l *lessor) received(resp *pb.LeaseKeepAliveResponse) {
 		default: // the listener does not read; the lease is renewed anyway
 		}
 	}
-	if r.due.Before(l.planned) {
+	heap.Fix(&l.byTime, r.index)
+	if r.next().Before(planned) {
 		l.nudge()
 	}
 }
@@ -295,7 +299,7 @@ func (l *lessor) dropLeaderless() {
 			}
 		}
 		if r.listeners = kept; len(kept) == 0 {
-			delete(l.leases, id)
+			l.drop(id)
 		}
 	}
 }

@@ -102,7 +102,7 @@ type lessor struct {
 	running bool // the loop has been started
 	halted  error
 	leases  map[LeaseID]*renewal
-	planned time.Time // when the sender looks at the leases again
+	byTime  schedule // the same leases
 }
 
 // NewLease returns a Lease that sends its requests through c.

@@ -59,7 +59,7 @@ func TestKeepAliveOfAnUnknownLeaseCloses(t *testing.T) {
 
 func TestKeepAliveStopsWithItsContext(t *testing.T) {
 	_, c := start(t)
-	g, err := c.Grant(timeout(t), 30)
+	g, err := c.Grant(timeout(t), 9) // b may miss the first renewal, and wait for the next
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(timeout(t))
 	a, _ := c.KeepAlive(ctx, g.ID)
@@ -67,6 +67,9 @@ func TestKeepAliveStopsWithItsContext(t *testing.T) {
 	renewal(t, a)
 	renewal(t, b)
 	cancel()
+	for range len(a) {
+		<-a
+	}
 	require.Nil(t, renewal(t, a))
 	select {
 	case r := <-b:

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"io"
 	"math/rand/v2"
 	"strings"
 	"time"
@@ -135,6 +136,19 @@ func (c *Client) judge(
 // errDropped is the error with which etcd rejects a write while its leadership moves.
 var errDropped = status.Error(codes.Unknown, "raft proposal dropped")
 
+// errCut stands for an answer that the member has ended in the middle. It has the code of a lost
+// connection.
+var errCut = status.Error(codes.Unavailable,
+	"cairn: the member has not sent the whole answer: this client may have read too slowly")
+
+// maxCuts bounds the attempts that end with errCut. Each one holds up other clients.
+const maxCuts = 3
+
+func isCut(err error) bool {
+	s := status.Convert(err)
+	return s.Code() == codes.Internal && s.Message() == io.ErrUnexpectedEOF.Error()
+}
+
 // unaryRetry is the interceptor of every unary call.
 func (c *Client) unaryRetry(
 	ctx context.Context, full string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker,
@@ -149,6 +163,7 @@ func (c *Client) unaryRetry(
 	quorum := endpoints/2 + 1
 	now := full            // the method of the next attempt
 	var err, unknown error // unknown is that of an attempt that may have taken effect
+	cuts := 0
 	patient := c.servers.await(ctx)
 	defer func() { c.servers.ended(patient, err) }()
 	for attempt := range int(c.cfg.MaxUnaryRetries) {
@@ -166,6 +181,11 @@ func (c *Client) unaryRetry(
 		}
 		if err == nil {
 			return nil
+		}
+		if isCut(err) {
+			if err, cuts = errCut, cuts+1; cuts == maxCuts {
+				break
+			}
 		}
 		c.noteTransport(err)
 		c.logger().Debug("call failed", "method", now, "attempt", attempt, "error", err)

@@ -31,6 +31,14 @@ func failing(s *fake.Server, method string, n int32, err error) *atomic.Int32 {
 	return &count
 }
 
+func TestACutReadIsRepeatedOnlyTwice(t *testing.T) {
+	s, c := start(t, func(cfg *client.Config) { cfg.BackoffWaitBetween = time.Millisecond })
+	count := failing(s, "KV/Range", 10, status.Error(codes.Internal, "unexpected EOF"))
+	_, err := c.Get(timeout(t), "a")
+	require.ErrorContains(t, err, "read too slowly")
+	require.EqualValues(t, 3, count.Load())
+}
+
 func TestRetryRules(t *testing.T) {
 	unavailable := status.Error(codes.Unavailable, "going away")
 	get := func(ctx context.Context, c *client.Client) error {
@@ -61,6 +69,8 @@ func TestRetryRules(t *testing.T) {
 		want         error
 	}{
 		{"a read", "KV/Range", get, unavailable, 3, nil},
+		{"a read that is cut", "KV/Range", get, status.Error(codes.Internal, "unexpected EOF"), 3,
+			nil},
 		{"a read without leader", "KV/Range", get, rpctypes.ErrGRPCNoLeader, 3, nil},
 		{"a read with a semantic error", "KV/Range", get, rpctypes.ErrGRPCCompacted, 1,
 			rpctypes.ErrCompacted},

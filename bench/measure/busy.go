@@ -18,9 +18,12 @@ func busyScenes(p *Plan) (all []*scene) {
 	atMost := func(m report.Metric, x float64) report.Target {
 		return report.Target{Metric: m, Bound: report.AtMost, Value: x}
 	}
+	endInTime := targets{atMost(report.Time, 3), atMost(report.Slowed, 2)}
 	for _, r := range []row{
 		{work: fmt.Sprintf("busy: %d of %d leases end in one second", p.Crowd/10, p.Crowd),
-			measure: leasesEnd, targets: targets{atMost(report.Time, 3), atMost(report.Slowed, 2)}},
+			measure: leasesEndBeside(0), targets: endInTime},
+		{work: fmt.Sprintf("busy: %d leases end beside %d writers", p.Crowd/10, p.Clients),
+			measure: leasesEndBeside(p.Clients), targets: endInTime},
 		{work: fmt.Sprintf("busy: %d watchers", p.Crowd), measure: manyWatchers,
 			targets: targets{atMost(report.Growth, 600e6)}},
 		{work: fmt.Sprintf("busy: puts while %d watchers are %d revisions behind", p.Conns, p.Crowd/2),
@@ -48,9 +51,34 @@ func (s *subject) times(cs conns, n int, f func(c conn, n int) error) error {
 	})
 }
 
+// keepPutting lets clients put as fast as they can, until stop is called.
+func (s *subject) keepPutting(ctx context.Context, cs conns, clients int) (stop func() error) {
+	var done atomic.Bool
+	ended := make(chan error)
+	go func() {
+		ended <- each(clients, func(i int) (err error) {
+			for put, r := newPutBody("beside"), newRand(i); !done.Load() && err == nil; {
+				q := put.set(r.IntN(s.plan.Space), r)
+				err = cs[i%len(cs)].Invoke(ctx, methodPut, q, new(int), raw)
+			}
+			return err
+		})
+	}()
+	return func() error {
+		done.Store(true)
+		return <-ended
+	}
+}
+
+func leasesEndBeside(writers int) measurement {
+	return func(ctx context.Context, s *subject) (report.Sample, error) {
+		return leasesEnd(ctx, s, writers)
+	}
+}
+
 // leasesEnd measures the time from the end of the second in which many leases end, until their keys
 // are gone.
-func leasesEnd(ctx context.Context, s *subject) (report.Sample, error) {
+func leasesEnd(ctx context.Context, s *subject, writers int) (report.Sample, error) {
 	cs, err := s.dial(ctx, s.plan.WatchConns)
 	if err != nil {
 		return nil, err
@@ -80,6 +108,7 @@ func leasesEnd(ctx context.Context, s *subject) (report.Sample, error) {
 	if err != nil {
 		return nil, err
 	}
+	stop := s.keepPutting(ctx, cs, writers)
 	time.Sleep(time.Until(end) - time.Second)
 	calm := p.write.Load().quantile(0.99)
 	p.begin()
@@ -88,7 +117,7 @@ func leasesEnd(ctx context.Context, s *subject) (report.Sample, error) {
 	p99 := p.write.Load().quantile(0.99)
 	sample := report.Sample{report.Time: max(0, time.Since(end).Seconds()), report.P99: p99,
 		report.Slowed: p99 / max(calm, 1e-6)}
-	return sample, errors.Join(err, p.end(sample))
+	return sample, errors.Join(err, p.end(sample), stop())
 }
 
 // manyWatchers measures the memory of watchers with a key each.

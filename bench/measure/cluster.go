@@ -28,6 +28,10 @@ func clusterScene(p *Plan) *scene {
 			{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.8}}},
 		{work: "3 members: put to all, " + many, measure: spread(putMany),
 			targets: targets{times(report.CPUPerOp, 0.5)}},
+		{work: "3 members: keep-alive at all, " + many, measure: spread(keepAlives)},
+		{work: "3 members: keep-alive at the leader, one stream", measure: keepAlivesOfOneClient},
+		{work: "3 members: keep-alive at a follower, one stream",
+			measure: atFollower(keepAlivesOfOneClient)},
 		{work: "3 members: kill -9 of the leader, until a write succeeds", measure: killLeader, targets: targets{
 			times(report.Time, 1), {Metric: report.Time, Bound: report.Never, Value: 0.5}}},
 	}}
@@ -41,6 +45,20 @@ func spread(f measurement) measurement {
 	}
 }
 
+func atFollower(f measurement) measurement {
+	return func(ctx context.Context, s *subject) (report.Sample, error) {
+		s.Server = s.follower() // the next row looks for the leader again
+		return f(ctx, s)
+	}
+}
+
+func (s *subject) follower() *process.Server {
+	if s.members[0] == s.Server {
+		return s.members[1]
+	}
+	return s.members[0]
+}
+
 // newCluster starts a cluster. The subject's server is its leader.
 func newCluster(ctx context.Context, p process.Program, dir string, plan *Plan, n int,
 	args ...string) (*subject, error) {
@@ -49,6 +67,11 @@ func newCluster(ctx context.Context, p process.Program, dir string, plan *Plan, 
 		return nil, err
 	}
 	s := &subject{Server: members[0], plan: plan, members: members}
+	for _, m := range members {
+		if err := keepApart(ctx, m, plan.RoundTrip); err != nil {
+			return s, err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
 	for _, m := range members {
@@ -125,11 +148,7 @@ func killLeader(ctx context.Context, s *subject) (report.Sample, error) {
 		return nil, err
 	}
 	dead := s.Server
-	other := s.members[0]
-	if other == dead {
-		other = s.members[1]
-	}
-	c, err := other.Dial()
+	c, err := s.follower().Dial()
 	if err != nil {
 		return nil, err
 	}
@@ -173,6 +192,8 @@ func (r *Run) rounds(ctx context.Context, sc *scene) error {
 }
 
 func (r *Run) onCluster(ctx context.Context, sc *scene, program process.Program) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	dir := r.folder(program.Kind)
 	s, err := newCluster(ctx, program, dir, &r.Plan, sc.members, r.args()...)
 	if s != nil {

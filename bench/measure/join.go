@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,11 +18,67 @@ import (
 // slowestJoin is the rate below which a new member counts as failed, in bytes a second.
 const slowestJoin = 10e6
 
-// newMember adds a learner to the large store while a client reads and writes. It measures the time
-// until the learner has caught up, and the peak of the learner's memory. Then it removes it again.
-func newMember(ctx context.Context, s *subject) (_ report.Sample, err error) {
+// newMember adds a learner to the large store.
+func newMember(ctx context.Context, s *subject) (report.Sample, error) {
+	return s.withLearner(ctx, func(cs conns, learner *process.Server) (report.Sample, error) {
+		sample, err := s.catchUp(ctx, cs[0], learner)
+		if err == nil {
+			sample[report.Rate] = float64(s.plan.Keys*s.plan.ValueSize) / sample[report.Time]
+		}
+		return sample, err
+	})
+}
+
+// newMemberBesideWrites is newMember while clients write up to 40 MB a second. The leader has to
+// keep these entries until the learner has its snapshot.
+func newMemberBesideWrites(ctx context.Context, s *subject) (report.Sample, error) {
+	const writers, size, every = 4, 200_000, 20 * time.Millisecond
+	return s.withLearner(ctx, func(cs conns, learner *process.Server) (report.Sample, error) {
+		put := body(&pb.PutRequest{Key: key("large", 0), Value: randomValue(size, newRand(0))})
+		var done atomic.Bool
+		written := make(chan error)
+		go func() {
+			written <- each(writers, func(int) (err error) {
+				for tick := time.Tick(every); !done.Load() && err == nil; <-tick {
+					err = cs[1].Invoke(ctx, methodPut, put, new(int), raw)
+				}
+				return err
+			})
+		}()
+		sample, err := s.catchUp(ctx, cs[0], learner)
+		done.Store(true)
+		return sample, errors.Join(err, <-written)
+	})
+}
+
+// memberReturns starts a learner again that has missed more entries than a leader has in memory.
+func memberReturns(ctx context.Context, s *subject) (report.Sample, error) {
+	return s.withLearner(ctx, func(cs conns, learner *process.Server) (report.Sample, error) {
+		if err := s.startLearner(ctx, cs[0], learner); err != nil {
+			return nil, err
+		}
+		// After these puts, the leader treats the learner like any other member.
+		if _, err := putMany(ctx, s); err != nil {
+			return nil, err
+		}
+		if err := learner.Kill(); err != nil {
+			return nil, err
+		}
+		if err := s.times(cs, s.plan.Space, func(c conn, n int) error {
+			return c.Invoke(ctx, methodPut, newPutBody("missed").set(n, newRand(n)), new(int), raw)
+		}); err != nil {
+			return nil, err
+		}
+		return s.catchUp(ctx, cs[0], learner)
+	})
+}
+
+// withLearner calls f with a learner that has not started, and then removes the learner.
+func (s *subject) withLearner(
+	ctx context.Context, f func(conns, *process.Server) (report.Sample, error),
+) (report.Sample, error) {
 	s.settle()
-	cs, err := s.dial(ctx, 1)
+	cs, err := s.dial(ctx, s.plan.WatchConns)
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +87,30 @@ func newMember(ctx context.Context, s *subject) (_ report.Sample, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, remove()) }()
+	relay, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := keepApart(relay, learner, s.plan.RoundTrip); err != nil {
+		return nil, errors.Join(err, remove())
+	}
+	sample, err := f(cs, learner)
+	return sample, errors.Join(err, remove())
+}
+
+// startLearner returns when the learner has caught up.
+func (s *subject) startLearner(ctx context.Context, leader conn, learner *process.Server) error {
+	limit := startLimit + time.Duration(s.plan.Keys*s.plan.ValueSize/slowestJoin)*time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if err := learner.Spawn(); err != nil {
+		return err
+	}
+	return awaitLearner(ctx, pb.NewKVClient(leader), learner)
+}
+
+// catchUp starts a learner while a client reads and writes. It measures the time until the learner
+// has caught up, and the peak of the learner's memory.
+func (s *subject) catchUp(ctx context.Context, leader conn, learner *process.Server) (
+	report.Sample, error) {
 	p, err := s.probe(ctx)
 	if err != nil {
 		return nil, err
@@ -38,22 +118,12 @@ func newMember(ctx context.Context, s *subject) (_ report.Sample, err error) {
 	time.Sleep(s.plan.Run) // the prober measures the p99 without the learner
 	usual := p.write.Load().quantile(0.99)
 	p.begin()
-	values := float64(s.plan.Keys * s.plan.ValueSize)
-	sample, err := s.timed(func() error {
-		limit := startLimit + time.Duration(values/slowestJoin)*time.Second
-		ctx, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		if err := learner.Spawn(); err != nil {
-			return err
-		}
-		return awaitLearner(ctx, pb.NewKVClient(cs[0]), learner)
-	})
+	sample, err := s.timed(func() error { return s.startLearner(ctx, leader, learner) })
 	if err != nil {
 		return nil, errors.Join(err, p.end(report.Sample{}))
 	}
 	// The other figures of timed are those of the leader, so the row leaves them out.
 	sample = report.Sample{report.Time: sample[report.Time]}
-	sample[report.Rate] = values / sample[report.Time]
 	sample[report.P99] = p.write.Load().quantile(0.99)
 	sample[report.Slowed] = sample[report.P99] / usual
 	m, err := learner.Memory()

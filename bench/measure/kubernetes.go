@@ -83,6 +83,8 @@ type watchCache struct {
 	revs   []int64 // of each object; one client owns it
 	stream pb.Watch_WatchClient
 	send   sync.Mutex
+	// progress counts the answers to progress requests. A server may join or skip some.
+	progress int
 }
 
 func newWatchCache(ctx context.Context, c conn, prefix string, n int) (w *watchCache, err error) {
@@ -115,6 +117,9 @@ func (w *watchCache) follow(ctx context.Context) error {
 		}
 		if len(r.Events) == 0 {
 			known = r.Header.Revision
+		}
+		if r.WatchId == -1 {
+			w.progress++
 		}
 	}
 }
@@ -179,6 +184,9 @@ func mix(n int, prefix func(int) string, size, lists int) measurement {
 			}, nil
 		})
 		cancel()
-		return sample, errors.Join(err, <-followed)
+		if err = errors.Join(err, <-followed); err == nil && lists > 0 && caches[0].progress == 0 {
+			err = errors.New("measure: the server has answered no progress request")
+		}
+		return sample, err
 	}
 }

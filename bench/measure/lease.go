@@ -56,3 +56,38 @@ func (s *subject) keepAlives(ctx context.Context, stays bool) (report.Sample, er
 			return func(context.Context) error { return renew(st) }, nil
 		})
 }
+
+// keepAlivesOfOneClient measures a client with many leases. It renews them on one stream, and does
+// not wait for an answer before the next request.
+func keepAlivesOfOneClient(ctx context.Context, s *subject) (report.Sample, error) {
+	cs, err := s.dial(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	leases, ids := pb.NewLeaseClient(cs[0]), make([]int64, 2*s.plan.Clients)
+	if err := s.times(cs, len(ids), func(_ conn, n int) error {
+		l, err := leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 3600})
+		ids[n] = l.GetID()
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	sample, err := s.loop(ctx, 1, func(ctx context.Context, _ int) (call, error) {
+		st, err := leases.LeaseKeepAlive(ctx)
+		sent, answered := 0, 0
+		return func(context.Context) error {
+			for ; sent < answered+len(ids); sent++ {
+				_ = st.Send(&pb.LeaseKeepAliveRequest{ID: ids[sent%len(ids)]}) // Recv has the error
+			}
+			a, err := st.Recv()
+			if err == nil && (a.ID != ids[answered%len(ids)] || a.TTL != 3600) {
+				err = fmt.Errorf("measure: wrong answer to a keep-alive: %v", a)
+			}
+			answered++
+			return err
+		}, err
+	})
+	return report.Sample{report.Throughput: sample[report.Throughput],
+		report.CPUPerOp: sample[report.CPUPerOp]}, err
+}

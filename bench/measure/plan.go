@@ -33,7 +33,8 @@ type Plan struct {
 	Polls   int   // v2 clients that watch a directory
 	Polled  int   // changes of that directory
 
-	Compressible bool // 31/32 of each loaded value are zeros
+	Compressible bool          // 31/32 of each loaded value are zeros
+	RoundTrip    time.Duration // added between members
 
 	Etcdutl string // etcd's tool for backups
 }

@@ -2,6 +2,7 @@ package measure
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -46,6 +47,22 @@ func restartUnderLoad(ctx context.Context, s *subject) (report.Sample, error) {
 		return nil, err
 	}
 	return killAndStart(ctx, s)
+}
+
+// loadCompacted loads the large store, overwrites half of its keys, and compacts. The removed
+// records then lie between the others.
+func loadCompacted(ctx context.Context, s *subject) error {
+	if err := loadLarge(ctx, s); err != nil {
+		return err
+	}
+	if err := s.loadSized(ctx, loadPrefix, s.plan.Keys/2, s.plan.ValueSize); err != nil {
+		return err
+	}
+	c, err := s.Dial()
+	if err != nil {
+		return err
+	}
+	return errors.Join(compactAll(ctx, c, true), c.Close())
 }
 
 func killAndStart(ctx context.Context, s *subject) (report.Sample, error) {

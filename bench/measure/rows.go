@@ -62,9 +62,17 @@ func scenes(p *Plan) []*scene {
 		v2Scene(p),
 		kubernetesScene(p),
 		large(p),
+		{prepare: loadLarge, rows: []row{
+			{work: fmt.Sprintf("catch up: a member with %d keys has missed %d puts", p.Keys, p.Space),
+				measure: memberReturns, targets: shortWaits},
+			{work: fmt.Sprintf("catch up: a new member receives %d keys beside large writes", p.Keys),
+				measure: newMemberBesideWrites, once: true},
+		}},
 		{prepare: loadLarge, rows: []row{{measure: restartUnderLoad,
 			work:    fmt.Sprintf("crash under load, after a compaction, with %d keys", p.Keys),
-			targets: targets{{Metric: report.Time, Bound: report.AtMost, Value: 5}}}}},
+			targets: targets{quickStart}}}},
+		{prepare: loadCompacted, rows: []row{{measure: largeGets,
+			work: fmt.Sprintf("after a compaction: get any of %d keys", p.Keys)}}},
 		deletion(fmt.Sprintf("clean up: delete %d watched keys, and compact", p.Keys),
 			loadLarge, cleanUp),
 		deletion(fmt.Sprintf("leased: delete %d keys, %d for each lease", p.Keys, keysPerLease),
@@ -87,6 +95,8 @@ func deletion(name string, load func(context.Context, *subject) error, work oper
 		targets: shortWaits}}}
 }
 
+var quickStart = report.Target{Metric: report.Time, Bound: report.AtMost, Value: 5}
+
 // shortWaits are the targets for other clients during large work.
 var shortWaits = targets{never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}
 
@@ -96,24 +106,29 @@ func large(p *Plan) *scene {
 	n := p.Keys
 	inTime := targets{{Metric: report.Mean, Bound: report.AtMost, Value: 1e-3}}
 	down, byKey := pb.RangeRequest_DESCEND, pb.RangeRequest_KEY
+	loaded, restarted := 1.0, 0.8 // memory, compared with that of etcd
+	if n*p.ValueSize >= 3e9 {
+		loaded, restarted = 0.5, 0.5
+	}
 	rows := []row{{work: fmt.Sprintf("memory with %d keys, after load", n), measure: memory, once: true,
-		targets: targets{times(report.Memory, 1)}}}
+		targets: targets{times(report.Memory, loaded)}}}
 	// The whole store is read right after a restart, and first as a stream. Otherwise the process
 	// would still have memory from a larger response, which would hide the growth.
 	rows = append(rows,
+		row{work: fmt.Sprintf("backup of %d keys with one revision each", n),
+			measure: disturbed(snapshot),
+			targets: append(targets{times(report.Time, 0.5)}, shortWaits...)},
 		row{work: fmt.Sprintf("restore a backup of %d keys", n), measure: restore,
 			targets: targets{times(report.Time, 0.6)}},
 		row{work: fmt.Sprintf("first start on the data of an etcd, %d keys", n), measure: takeOver,
 			targets: targets{times(report.Time, 0.6)}},
 		row{work: fmt.Sprintf("kill -9 to serving with %d keys", n), measure: restart,
-			targets: targets{times(report.Time, 0.15)}},
+			targets: targets{times(report.Time, 0.15), quickStart}},
 		row{work: fmt.Sprintf("memory with %d keys, after restart", n), measure: afterRestart,
-			targets: targets{times(report.Memory, 0.8)}},
+			targets: targets{times(report.Memory, restarted)}},
 		row{work: fmt.Sprintf("all %d keys, stream", n), measure: all(allAsStream),
 			targets: targets{times(report.Time, 0.4),
 				{Metric: report.Growth, Bound: report.AtMost, Value: 64e6}}},
-		row{work: fmt.Sprintf("backup of %d keys with one revision each", n),
-			measure: disturbed(snapshot), targets: targets{times(report.Time, 0.5)}},
 		row{work: fmt.Sprintf("get any of %d keys", n), measure: largeGets},
 		row{work: fmt.Sprintf("all %d keys, pages of 10000", n), measure: all(allInPages),
 			targets: targets{times(report.Time, 0.4)}},
@@ -153,7 +168,7 @@ func large(p *Plan) *scene {
 	}}
 	return &scene{prepare: loadLarge, rows: rows, then: &scene{then: overwritten, rows: []row{
 		{work: fmt.Sprintf("a new member receives %d keys", n), measure: newMember,
-			targets: targets{{Metric: report.Rate, Bound: report.AtLeast, Value: 200e6},
-				{Metric: report.Slowed, Bound: report.AtMost, Value: 1.2}}},
+			targets: append(targets{{Metric: report.Rate, Bound: report.AtLeast, Value: 200e6},
+				{Metric: report.Slowed, Bound: report.AtMost, Value: 1.2}}, shortWaits...)},
 	}}}
 }

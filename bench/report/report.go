@@ -38,13 +38,13 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	}{r, "v1", r.dataItems()})
 }
 
-// Missed returns the works that have missed a target.
+// Missed returns the works that have missed a target, or in which a call to cairn has failed.
 func (r *Report) Missed() (works []string) {
 	for _, row := range r.Rows {
 		if slices.ContainsFunc(row.Targets, func(t Target) bool {
 			return (len(row.Etcd) > 0 || !t.compares()) &&
 				!t.reached(valuesOf(row.Etcd, t.Metric), valuesOf(row.Cairn, t.Metric))
-		}) {
+		}) || valuesOf(row.Cairn, Failed).Max() > 0 {
 			works = append(works, row.Work)
 		}
 	}

@@ -34,6 +34,13 @@ func TestTable(t *testing.T) {
 	}
 }
 
+func TestFailedCallsAreAMiss(t *testing.T) {
+	r := &Report{Rows: []*Row{{Cairn: []Sample{{Failed: 0}, {Failed: 1}}}}}
+	if len(r.Missed()) != 1 {
+		t.Error("the work counts as met")
+	}
+}
+
 func TestUnits(t *testing.T) {
 	for _, c := range []struct {
 		m    Metric

@@ -72,9 +72,11 @@ func (r *Report) lines() (lines [][]string) {
 				if t.Metric != m || len(etcd) == 0 && t.compares() {
 					continue
 				}
-				l[5], l[6] = t.String(), "no"
-				if t.reached(etcd, cairn) {
+				l[5] = strings.TrimPrefix(l[5]+", "+t.String(), ", ")
+				if l[6] != "no" && t.reached(etcd, cairn) {
 					l[6] = "yes"
+				} else {
+					l[6] = "no"
 				}
 			}
 			lines = append(lines, l)

@@ -9,18 +9,20 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl2"
 	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // runEtcdctl runs the command line of the API that ETCDCTL_API names. Programs that commands start
 // do not see the variable. If name stands for a single command, short has that command.
 func runEtcdctl(name string, args []string, short ...string) int {
 	p := etcdctl.Program{
-		Name:    name,
-		Short:   short,
-		Args:    args,
-		Environ: os.Environ(),
-		V2:      runEtcdctl2,
-		Offline: runEtcdutl,
+		Name:         name,
+		Short:        short,
+		Args:         args,
+		Environ:      os.Environ(),
+		V2:           runEtcdctl2,
+		Offline:      runEtcdutl,
+		RemoveBackup: vfs.RemoveGradually,
 	}
 	if err := os.Unsetenv("ETCDCTL_API"); err != nil {
 		panic(err) // it has a name

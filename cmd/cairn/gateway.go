@@ -74,7 +74,7 @@ func (g *gateway) run() error {
 	if err != nil {
 		return err
 	}
-	files, err := listener.DivideOpenFiles()
+	files, err := listener.DivideOpenFiles(0)
 	if err != nil {
 		return err
 	}

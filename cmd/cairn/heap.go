@@ -16,7 +16,7 @@ import (
 // tuneRuntime changes settings of the whole process: the number of processors and the garbage
 // collector. The variables GOMAXPROCS, GOMEMLIMIT and GOGC take precedence. Programs that embed a
 // member decide for themselves.
-func tuneRuntime(serving *atomic.Bool) (stop func()) {
+func tuneRuntime(serving *atomic.Bool, memoryLimit int64) (stop func()) {
 	if os.Getenv("GOMAXPROCS") == "" {
 		// One more than the machine has: when compactions and garbage collection keep all of them
 		// busy, a request still finds one, and the kernel runs it soon. See docs/decisions/0005.
@@ -28,7 +28,7 @@ func tuneRuntime(serving *atomic.Bool) (stop func()) {
 	if os.Getenv("GOGC") != "" {
 		return func() {}
 	}
-	t := &heapTuner{serving: serving, quit: make(chan struct{})}
+	t := &heapTuner{serving: serving, limit: memoryLimit, quit: make(chan struct{})}
 	debug.SetGCPercent(maxGCPercent)
 	t.wg.Go(t.setPercent)
 	t.wg.Go(t.managePages)
@@ -50,6 +50,7 @@ func runtimeLimit(container uint64) int64 {
 // process is idle after a burst of work, heapTuner returns free memory to the operating system.
 type heapTuner struct {
 	serving *atomic.Bool
+	limit   int64 // --memory-limit, or 0
 	quit    chan struct{}
 	wg      sync.WaitGroup
 }
@@ -90,9 +91,10 @@ func (t *heapTuner) setPercent() {
 		case <-collected:
 			collected = nextCollection()
 		}
-		want := gcPercent(readHeap().live)
+		live := readHeap().live
+		want := gcPercent(live)
 		if !t.serving.Load() {
-			want = max(want, startGCPercent)
+			want = max(want, startPercent(live, t.limit))
 		}
 		if want < current*9/10 || want > current*11/10 {
 			debug.SetGCPercent(want)
@@ -117,6 +119,7 @@ func (t *heapTuner) managePages() {
 			idle.busy = 0
 		}
 		if heap := readHeap(); idle.tick(heap.allocated, heap.resident-heap.live) {
+			runtime.GC() // the buffers in a sync.Pool survive one collection
 			debug.FreeOSMemory()
 		}
 		if idle.longWork() {
@@ -178,6 +181,14 @@ func (d *idleDetector) tick(allocated, free int64) bool {
 
 // longWork reports whether the process is busy, and has been for a long time.
 func (d *idleDetector) longWork() bool { return d.ticks == 0 && d.busy >= longWorkTicks }
+
+// startPercent returns startGCPercent, or less if the heap would then exceed a limit that is not 0.
+func startPercent(live, limit int64) int {
+	if limit == 0 {
+		return startGCPercent
+	}
+	return int(min(startGCPercent, runtimeLimit(uint64(limit))/max(live/100, 1)-100))
+}
 
 // gcPercent returns by how many percent a heap may grow before it is collected.
 func gcPercent(live int64) int {

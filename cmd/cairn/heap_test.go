@@ -83,3 +83,11 @@ func TestNextCollection(t *testing.T) {
 		t.Fatal("the collection was not noticed")
 	}
 }
+
+func TestAStartKeepsToTheMemoryLimit(t *testing.T) {
+	for limit, want := range map[int64]int{0: 100, 16 << 30: 100, 6 << 30: 33} {
+		if got := startPercent(4<<30, limit); got != want {
+			t.Errorf("limit %d: got %d, want %d", limit, got, want)
+		}
+	}
+}

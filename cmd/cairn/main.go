@@ -157,7 +157,7 @@ func serve(opts *flags.Options) int {
 		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 	}
 	var serving atomic.Bool
-	defer tuneRuntime(&serving)()
+	defer tuneRuntime(&serving, cfg.MemoryLimit)()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	tellSystemd(cfg.Logger, "", "starting: a member serves when a majority of the cluster has started")

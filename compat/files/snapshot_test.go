@@ -148,7 +148,9 @@ func TestSnapshotIsLikeEtcds(t *testing.T) {
 	for i, p := range []process.Program{etcdProgram, cairnProgram} {
 		s, c := start(t, p, t.TempDir())
 		fill(t, c)
-		awaitVersion(t, c)
+		if err := s.WaitStorageVersion(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		file := filepath.Join(t.TempDir(), "backup.db")
 		ctl(t, s, "snapshot", "save", file)
 		var err error
@@ -180,23 +182,6 @@ func TestSnapshotIsLikeEtcds(t *testing.T) {
 	if same && a.Hash != b.Hash {
 		t.Errorf("hash: etcd %d, cairn %d, with the same content", a.Hash, b.Hash)
 	}
-}
-
-// awaitVersion waits until the server has written its storage version, which it does some time
-// after its start.
-func awaitVersion(t *testing.T, c *grpc.ClientConn) {
-	t.Helper()
-	for range 200 {
-		r, err := pb.NewMaintenanceClient(c).Status(t.Context(), &pb.StatusRequest{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if r.StorageVersion != "" {
-			return
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	t.Error("no storage version")
 }
 
 func merged(ms ...map[string]string) map[string]string {
@@ -284,7 +269,9 @@ func TestEtcdGoesOnWithUsers(t *testing.T) {
 func TestTakeOverOfARestoredEtcd(t *testing.T) {
 	s, old := start(t, etcdProgram, t.TempDir())
 	fill(t, old)
-	awaitVersion(t, old)
+	if err := s.WaitStorageVersion(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	dir := t.TempDir()
 	file := filepath.Join(dir, "backup.db")
 	ctl(t, s, "snapshot", "save", file)

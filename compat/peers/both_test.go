@@ -23,6 +23,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
 
 // pair connects a member of cairn with the ID 1 and one of etcd with the ID 2, and waits until all
@@ -205,7 +206,7 @@ func TestSnapshots(t *testing.T) {
 				Data: []byte("{}"), Metadata: &raftpb.SnapshotMetadata{Index: new(uint64(12)),
 					Term: new(uint64(7)), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2}}}}}
 	}
-	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer, _ bool) error {
+	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, err := w.Write(image)
 		return err
 	}, int64(len(image)))
@@ -225,7 +226,7 @@ func TestSnapshots(t *testing.T) {
 	requireAll(t, []*raftpb.Message{msg(1, 2)}, e.received())
 
 	// etcd does not keep an incomplete snapshot.
-	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer, _ bool) error {
+	c.t.SendSnapshot(msg(1, 2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, _ = w.Write(image)
 		return errors.New("broken")
 	}, int64(len(image)))

@@ -75,6 +75,8 @@ func (m *cairnMember) Process(_ context.Context, msg *raftpb.Message) error {
 	return nil
 }
 
+func (m *cairnMember) ResumeAt() []byte { return nil }
+
 func (m *cairnMember) ProcessSnapshot(_ context.Context, msg *raftpb.Message,
 	image io.Reader) error {
 	b, err := io.ReadAll(image)
@@ -127,14 +129,14 @@ func (m *cairnMember) Promote(context.Context, cluster.ID) ([]cluster.Member, er
 	return nil, wire.ErrMemberNotLearner
 }
 
-func (m *cairnMember) Renew(_ context.Context, id int64) (int64, error) {
-	switch id {
+func (m *cairnMember) Renew(_ context.Context, ids []int64) ([]int64, error) {
+	switch ids[0] { // an etcd asks for one
 	case 1:
-		return 60, nil
+		return []int64{60}, nil
 	case 2:
-		return 0, wire.ErrTimeout
+		return nil, wire.ErrTimeout
 	}
-	return 0, nil
+	return []int64{0}, nil
 }
 
 func (m *cairnMember) TimeToLive(_ context.Context, id int64, keys bool) (
@@ -146,7 +148,9 @@ func (m *cairnMember) TimeToLive(_ context.Context, id int64, keys bool) (
 		Keys: [][]byte{[]byte("k")}}, nil
 }
 
-func (m *cairnMember) HashKV(_ context.Context, rev int64) (*pb.HashKVResponse, error) {
+func (m *cairnMember) HashKV(
+	_ context.Context, rev int64, _ *int64,
+) (*pb.HashKVResponse, error) {
 	if rev == 1 {
 		return nil, wire.ErrCompacted
 	}

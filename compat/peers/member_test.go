@@ -73,10 +73,10 @@ func TestRequestsToEtcd(t *testing.T) {
 		Lease: 5}); err != nil {
 		t.Fatal(err)
 	}
-	if ttl, err := c.Renew(ctx, u, 5); err != nil || ttl != 100 {
+	if ttl, err := c.Renew(ctx, u, []int64{5}); err != nil || ttl[0] != 100 {
 		t.Fatal(ttl, err)
 	}
-	if ttl, err := c.Renew(ctx, u, 6); err != nil || ttl != 0 {
+	if ttl, err := c.Renew(ctx, u, []int64{6, 5}); err != nil || ttl[0] != 0 || ttl[1] != 100 {
 		t.Fatal(ttl, err)
 	}
 	if left, err := c.TimeToLive(ctx, u, 5, true); err != nil || left.GrantedTTL != 100 ||
@@ -86,13 +86,13 @@ func TestRequestsToEtcd(t *testing.T) {
 	if _, err := c.TimeToLive(ctx, u, 6, true); err != wire.ErrLeaseNotFound {
 		t.Fatal(err)
 	}
-	if h, err := c.HashKV(ctx, u, id, 0); err != nil || h.Hash == 0 || h.HashRevision != 2 {
+	if h, err := c.HashKV(ctx, u, id, 0, nil); err != nil || h.Hash == 0 || h.HashRevision != 2 {
 		t.Fatal(h, err)
 	}
-	if _, err := c.HashKV(ctx, u, id, 99); err != wire.ErrFutureRev {
+	if _, err := c.HashKV(ctx, u, id, 99, nil); err != wire.ErrFutureRev {
 		t.Fatal(err)
 	}
-	if _, err := c.HashKV(ctx, u, 1, 0); err != wire.ErrClusterIDMismatch {
+	if _, err := c.HashKV(ctx, u, 1, 0, nil); err != wire.ErrClusterIDMismatch {
 		t.Fatal(err)
 	}
 	if on, err := c.DowngradeEnabled(ctx, u); err != nil || on {
@@ -114,6 +114,8 @@ func (f *follower) Process(ctx context.Context, m *raftpb.Message) error {
 		return ctx.Err()
 	}
 }
+
+func (f *follower) ResumeAt() []byte { return nil }
 
 func (f *follower) ProcessSnapshot(context.Context, *raftpb.Message, io.Reader) error {
 	return errors.New("not expected")

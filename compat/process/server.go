@@ -116,6 +116,14 @@ func (s *Server) Advertise() string {
 	return s.advertised
 }
 
+// HidePeerPort makes a member that has not started listen for peers at another address. The caller
+// must forward connections from the public address to the hidden one.
+func (s *Server) HidePeerPort() (public, hidden string, err error) {
+	public = s.peer
+	s.peer, err = ports.Addr()
+	return public, s.peer, err
+}
+
 // Secure sets flags for TLS between the members of a cluster that has not started yet.
 func Secure(members []*Server, flags ...string) {
 	for _, s := range members {
@@ -186,6 +194,29 @@ func (s *Server) WaitReady(ctx context.Context) error {
 			return fmt.Errorf("process: %s does not serve: %w\n%s", s.Program.Kind, ctx.Err(), s.LogTail())
 		case <-time.After(2 * time.Millisecond):
 		}
+	}
+}
+
+// WaitStorageVersion waits until a new server has written its storage version. etcd does that up to
+// 4 s after it begins to serve. Until then, its status and its backups lack this version.
+func (s *Server) WaitStorageVersion(ctx context.Context) error {
+	conn, err := s.Dial()
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for {
+		r, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
+		if err != nil {
+			return fmt.Errorf("process: %s has no storage version: %w", s.Program.Kind, err)
+		}
+		minor := strings.TrimSuffix(r.Version, filepath.Ext(r.Version))
+		if r.StorageVersion == minor+".0" || minor == "3.4" || minor == "3.5" { // these have none
+			return nil
+		}
+		time.Sleep(10 * time.Millisecond)
 	}
 }
 

@@ -3,8 +3,11 @@ package rpc
 import (
 	"flag"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +19,10 @@ import (
 	"github.com/summerwind/h2spec/hpack"
 	"github.com/summerwind/h2spec/http2"
 	"github.com/summerwind/h2spec/spec"
+
+	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/test/certs"
 )
 
 var compare = flag.Bool("compare", false, "run all cases of h2spec against both servers")
@@ -37,19 +44,59 @@ func h2specCases() map[string]*spec.TestCase {
 // noTimeout only ends a case that hangs.
 const noTimeout = 2 * time.Minute
 
-// play runs the cases at the same time, and returns the errors of those that do not pass.
-func play(t *testing.T, s server, cases map[string]*spec.TestCase,
-	timeout time.Duration) map[string]error {
+// transport gives a server its connections.
+type transport struct {
+	name   string
+	tls    bool
+	listen func(*testing.T) net.Listener
+}
+
+var transports = []transport{{"plain", false, listenPlain}, {"TLS", true, listenTLS}}
+
+func listenPlain(t *testing.T) net.Listener {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	return l
+}
+
+// listenTLS listens as a member does: with its TLS, its choice of the protocol, and its limits.
+func listenTLS(t *testing.T) net.Listener {
+	pair := certs.NewCA(t, "ca").Issue(t, "", []string{"127.0.0.1"})
+	source, err := tlsfiles.Open(tlsfiles.Options{Logger: slog.New(slog.DiscardHandler),
+		Files: tlsfiles.Files{Cert: pair.Cert, Key: pair.Key}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ls, err := listener.Listen([]url.URL{{Scheme: "https", Host: "127.0.0.1:0"}},
+		listener.Options{TLS: source.Server("http/1.1", "h2")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ready := make(chan struct{})
+	close(ready)
+	p := ls[0].Protocols()
+	p.Bodies, p.Ready = listener.NewBudget(128<<20), ready
+	go func() { _ = p.Run() }()
+	go func() { _ = http.Serve(p.HTTP(), http.NotFoundHandler()) }()
+	t.Cleanup(func() {
+		listener.CloseAll(ls)
+		p.Bodies.Close()
+	})
+	return p.GRPC()
+}
+
+// play runs the cases at the same time, and returns the errors of those that do not pass.
+func (tr transport) play(t *testing.T, s server, cases map[string]*spec.TestCase,
+	timeout time.Duration) map[string]error {
+	l := tr.listen(t)
 	if timeout == noTimeout {
 		l = patient{l}
 	}
 	serve(t, s, l)
 	cfg := &config.Config{Host: "127.0.0.1", Port: l.Addr().(*net.TCPAddr).Port, Path: "/",
-		Timeout: timeout, MaxHeaderLen: 4000}
+		Timeout: timeout, MaxHeaderLen: 4000, TLS: tr.tls, Insecure: true}
 	failed := map[string]error{}
 	var mu sync.Mutex
 	var running sync.WaitGroup
@@ -82,8 +129,10 @@ func TestH2spec(t *testing.T) {
 			delete(cases, name)
 		}
 	}
-	for name, err := range play(t, lean(), cases, noTimeout) { // in any order
-		t.Errorf("%s (%s): %v", name, cases[name].Desc, err)
+	for _, tr := range transports {
+		for name, err := range tr.play(t, lean(), cases, noTimeout) { // in any order
+			t.Errorf("%s: %s (%s): %v", tr.name, name, cases[name].Desc, err)
+		}
 	}
 	t.Logf("%d cases", len(cases))
 }
@@ -93,8 +142,15 @@ func TestH2specCompared(t *testing.T) {
 	if !*compare {
 		t.Skip("it depends on timeouts; run it with -v -compare")
 	}
+	for _, tr := range transports {
+		t.Run(tr.name, tr.compare)
+	}
+}
+
+func (tr transport) compare(t *testing.T) {
 	cases := h2specCases()
-	ours, theirs := play(t, lean(), cases, 4*time.Second), play(t, standard(), cases, 4*time.Second)
+	ours := tr.play(t, lean(), cases, 4*time.Second)
+	theirs := tr.play(t, standard(), cases, 4*time.Second)
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		if ours[name] != nil || theirs[name] != nil {
 			t.Logf("%s %s: ours: %s; grpc-go: %s", name, cases[name].Desc, verdict(ours[name]),
@@ -142,6 +198,8 @@ var exceptions = []struct{ reason, cases string }{
 		"http2/8.1.2.3/1 http2/8.1.2.3/2 http2/8.1.2.3/4"},
 	{"fails: te, :scheme and content-length are not checked, because nothing uses them",
 		"http2/8.1.2.2/2 http2/8.1.2.3/3 http2/8.1.2.6/1 http2/8.1.2.6/2"},
+	{"passes alone; behind the listener, a wrong preface is for HTTP/1, which answers with 400",
+		"http2/3.5/2"},
 	{"passes, but waits until a timer closes the connection",
-		"http2/3.5/2 http2/5.1/6 http2/5.1/9 http2/5.1/12 http2/5.4.1/1"},
+		"http2/5.1/6 http2/5.1/9 http2/5.1/12 http2/5.4.1/1"},
 }

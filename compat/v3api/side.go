@@ -35,7 +35,10 @@ func startSide(p process.Program, dir string, args ...string) (*side, error) {
 		return nil, err
 	}
 	s := &side{server: sv}
-	return s, s.start()
+	if err := s.start(); err != nil {
+		return s, err
+	}
+	return s, sv.WaitStorageVersion(context.Background())
 }
 
 func (s *side) start() (err error) {

@@ -48,14 +48,11 @@ func (c *compactions) done(h *machine.KVHash, finished int64) {
 	c.moved = make(chan struct{})
 }
 
-// CompactHash returns the hash of the records as they were before the compaction at rev, and the
-// revision of the compaction before that.
-func (h *Host) CompactHash(rev int64) (hash uint32, compactedRev int64, ok bool) {
-	c := &h.compactions
+// hash returns a stored hash, as machine.KVHashes.At does.
+func (c *compactions) hash(rev int64, compacted *int64) (machine.KVHash, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	x, ok := c.hashes.At(rev)
-	return x.Hash, x.CompactRev, ok
+	return c.hashes.At(rev, compacted)
 }
 
 // AwaitCompaction waits until the old records of the compaction at rev are removed, durably.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -13,11 +14,15 @@ import (
 	"unsafe"
 	"weak"
 
+	pvfs "github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -75,7 +80,7 @@ func TestASnapshotIsInstalledDuringAHeal(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
 		h := hs[1]
 		stores := note(hs[0])
-		h.cfg.Stores = stores
+		useStores(h, stores)
 		putKey(t, hs[0], "k")
 		time.Sleep(time.Second)
 		healed := make(chan error)
@@ -92,12 +97,41 @@ func TestASnapshotIsInstalledDuringAHeal(t *testing.T) {
 	})
 }
 
+// slowImages calls meanwhile between the copy of a database and its arrival.
+type slowImages struct {
+	images
+	meanwhile func()
+}
+
+func (s slowImages) Receive(ctx context.Context, i uint64, r io.Reader) (*machine.Machine, error) {
+	defer s.meanwhile()
+	return s.images.Receive(ctx, i, r)
+}
+
+// The copy takes so long that neither the memory nor a start needs the entries after it.
+func TestAHealUnderSteadyWrites(t *testing.T) {
+	withData(t, func(t *testing.T, _ *lan, hs []*Host) {
+		h, first := hs[1], hs[0].View().Applied
+		useStores(h, slowImages{images{hs[0]}, func() {
+			for i := range 7000 {
+				putKey(t, hs[0], fmt.Sprintf("%400d", i))
+			}
+			time.Sleep(time.Minute)
+		}})
+		require.NoError(t, h.Heal(t.Context(), presentImage(hs[0])))
+		require.Equal(t, 7001, h.KV().Keys())
+		time.Sleep(5 * time.Second)
+		_, err := h.log.wal.Term(first)
+		require.ErrorIs(t, err, wal.ErrGone, "after the heal, the member deletes the old log")
+	})
+}
+
 // What a heal or a failed snapshot has received must not fill the disk.
 func TestUnusedDatabasesAreRemoved(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, _ *lan, hs []*Host) {
 		h := hs[1]
 		stores := note(hs[0])
-		h.cfg.Stores = stores
+		useStores(h, stores)
 		release := holdApplier(h)
 		putKey(t, hs[0], "k")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -118,7 +152,7 @@ func TestUnusedDatabasesAreRemoved(t *testing.T) {
 func TestAReplacedMachineIsFreed(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
 		h := hs[1]
-		h.cfg.Stores = images{}
+		useStores(h, images{})
 		putKey(t, hs[0], "k")
 		propose(t, hs[0], wire.KindCompaction, &pb.CompactionRequest{Revision: 2})
 		time.Sleep(time.Second)
@@ -170,4 +204,89 @@ func TestAnIdleMemberFreesDeletedRecords(t *testing.T) {
 		runtime.GC()
 		require.True(t, record.Value() == nil)
 	})
+}
+
+// fillingDisk loses a free byte for each byte that is read from it.
+type fillingDisk struct {
+	vfs.FS
+	free uint64
+}
+
+func (d *fillingDisk) Read(b []byte) (int, error) { d.free -= uint64(len(b)); return len(b), nil }
+
+func (d *fillingDisk) GetDiskUsage(string) (pvfs.DiskUsage, error) {
+	return pvfs.DiskUsage{AvailBytes: d.free}, nil
+}
+
+func TestAReceivedDatabaseDoesNotFillTheDisk(t *testing.T) {
+	// A file must leave space for the database that is made of it.
+	for start, left := range map[string]int{"cairn pairs 1\n": 310 << 20, "a file": 660 << 20} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := &fillingDisk{free: 1 << 30}
+			h := &Host{cfg: Config{FS: disk}, start: time.Now(), life: newLifecycle()}
+			r := h.whileDiskHasRoom(io.MultiReader(bytes.NewBufferString(start), disk))
+			time.Sleep(time.Minute)
+			_, err := io.CopyN(io.Discard, r, 1<<30)
+			require.ErrorIs(t, err, errNoRoom)
+			require.InDelta(t, left, disk.free, checkRoomEvery)
+			require.ErrorIs(t, h.refuseWithoutRoom(t.Context()), errNoRoom)
+			time.Sleep(noRoomPause * time.Minute)
+			require.NoError(t, h.refuseWithoutRoom(t.Context()))
+		})
+	}
+}
+
+// interrupted has a partial database.
+type interrupted struct {
+	images
+	index   atomic.Uint64
+	removed atomic.Bool
+}
+
+func (s *interrupted) Progress() datadir.Progress {
+	return datadir.Progress{Index: s.index.Load(), Next: []byte("next")}
+}
+
+func (s *interrupted) RemovePartial() error { s.removed.Store(true); return nil }
+
+func TestAUselessPartialDatabaseIsRemoved(t *testing.T) {
+	for name, event := range map[string]func(t *testing.T, leader, h *Host){
+		"caught up": func(t *testing.T, leader, _ *Host) {
+			for range 20 {
+				putKey(t, leader, "k")
+			}
+		},
+		"no room": func(_ *testing.T, _, h *Host) { h.received.noRoomUntil.Store(math.MaxInt64) },
+	} {
+		inCluster(t, "a b c", func(t *testing.T, _ *lan, hs []*Host) {
+			h, stores := hs[1], &interrupted{}
+			stores.index.Store(hs[0].View().Applied + 20)
+			useStores(h, stores)
+			time.Sleep(time.Minute)
+			require.False(t, stores.removed.Load(), name)
+			event(t, hs[0], h)
+			time.Sleep(time.Minute)
+			require.True(t, stores.removed.Load(), name)
+		})
+	}
+}
+
+// lateStores are the stores that a test gives to a running host. The host asks for their progress
+// at any time.
+type lateStores struct {
+	Stores
+	given atomic.Bool
+}
+
+func (s *lateStores) Progress() datadir.Progress {
+	if !s.given.Load() {
+		return datadir.Progress{}
+	}
+	return s.Stores.Progress()
+}
+
+func useStores(h *Host, stores Stores) {
+	s := h.cfg.Stores.(*lateStores)
+	s.Stores = stores
+	s.given.Store(true)
 }

@@ -25,7 +25,7 @@ func (f flushRequests) request(out *replica.Output) {
 }
 
 // flusher makes the database durable, and measures the space, when the replica asks for it. With
-// each measurement it frees the space of databases that were replaced.
+// each measurement it frees the space of databases that were replaced, and of the old log.
 func (h *Host) flusher() {
 	for {
 		select {
@@ -35,8 +35,10 @@ func (h *Host) flusher() {
 			h.flush()
 		case <-h.flushes.measure:
 			h.removeRetired()
+			h.removeUselessPartial()
 			h.measure()
 			h.checkDisk()
+			h.pruneLog()
 		}
 	}
 }
@@ -57,6 +59,12 @@ func (h *Host) measure() {
 	s := h.machine().Engine().Size()
 	h.space.size.Store(s.Total)
 	h.shared.Measured(s.InUse)
+}
+
+func (h *Host) pruneLog() {
+	if err := h.log.wal.Prune(h.shared.OldLogBytes(h.View())); err != nil {
+		h.cfg.Logger.Warn("failed to delete an old part of the log", "error", err.Error())
+	}
 }
 
 // checkDisk tells the replica how much of the disk is free.

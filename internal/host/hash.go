@@ -1,22 +1,62 @@
 package host
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
+
+// maxScans is how many scans for hashes run at a time. Further ones wait. The hash of a compaction
+// does not count.
+const maxScans = 2
 
 // HashKV hashes the keyspace at a revision, 0 for the present one (v3-grpc.md section 16.6).
 func (h *Host) HashKV(ctx context.Context, rev int64) (machine.KVHash, error) {
-	if rev > 0 {
-		if hash, compacted, ok := h.CompactHash(rev); ok {
-			return machine.KVHash{Hash: hash, Rev: rev, CompactRev: compacted}, nil
-		}
+	return h.HashAfter(ctx, rev, nil)
+}
+
+// HashAfter is HashKV for a comparison, which needs the hash after the compaction at a certain
+// revision; nil stands for any. If this member cannot give that hash, it reads nothing.
+func (h *Host) HashAfter(ctx context.Context, rev int64, compacted *int64) (machine.KVHash, error) {
+	hash, ok := h.compactions.hash(rev, compacted)
+	if ok {
+		return hash, nil
 	}
+	// The view is taken before the wait in Scan, so that no compaction overtakes rev meanwhile.
 	records, state, err := h.Snapshot(ctx)
 	if err != nil {
-		return machine.KVHash{}, err
+		return hash, err
 	}
 	defer records.Release()
-	return state.HashKV(records, rev)
+	if err := cmp.Or(state.KV.CheckRev(rev), state.CheckCompacted(compacted)); err != nil {
+		return hash, err
+	}
+	err = h.Scan(ctx, records, func(paced engine.View) (err error) {
+		hash, err = state.HashKV(paced, rev)
+		return err
+	})
+	return hash, err
+}
+
+// Scan waits until fewer than maxScans run, and calls read with a paced view of the records. Scans
+// of that view fail when the context ends or the host stops.
+func (h *Host) Scan(ctx context.Context, records engine.View, read func(engine.View) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(h.life.ctx, func() { cancel(ErrStopping) })()
+	select {
+	case h.scans <- struct{}{}:
+		defer func() { <-h.scans }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	err := read(pacedView{records, ctx.Done(), h.requests, new(atomic.Int64)})
+	if errors.Is(err, ErrStopping) {
+		return context.Cause(ctx)
+	}
+	return err
 }

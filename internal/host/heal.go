@@ -13,12 +13,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// Fetch gets a database file from a member, by one of its peer URLs, and the index it belongs to.
+// Fetch gets a database from a member, by one of its peer URLs, and the index it belongs to.
 type Fetch func(ctx context.Context, url string) (index uint64, image io.ReadCloser, err error)
 
-// WriteImage writes the present state as a database file. index is told before the first byte is
-// written.
-func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer) error {
+// WriteImage writes the present state as snapshot.WriteState does. index is told before the first
+// byte is written.
+func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer, stream bool) error {
 	records, v, err := h.Snapshot(ctx)
 	if err != nil {
 		return err
@@ -28,13 +28,8 @@ func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer) 
 		return wire.ErrCorrupt
 	}
 	paced, w := h.pacedFor(records, w)
-	image, err := snapshot.Plan(ctx, paced, snapshot.Options{All: true})
-	if err != nil {
-		return err
-	}
 	index(v.Applied)
-	_, err = image.WriteTo(w)
-	return err
+	return snapshot.WriteState(ctx, w, paced, snapshot.Form{Stream: stream})
 }
 
 // Heal replaces this member's database by a copy of another member's. It carries out the steps that
@@ -46,6 +41,7 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 	if err := h.Failed(); err != nil {
 		return err
 	}
+	defer h.shared.HoldLog()()
 	heal := replica.NewHeal(
 		replica.HealConfig{ID: h.cfg.MemberID, Leader: h.Leader(), Chunk: replayChunk}, h.View())
 	next := func(err error) {
@@ -76,10 +72,7 @@ func (h *Host) healStep(ctx context.Context, heal *replica.Heal, fetch Fetch) (e
 		err = h.effective.await(ctx, h.life.stop, mc.Applied())
 	case replica.HealFollow:
 		var entries []*raftpb.Entry
-		if e := h.onReplica(func(r *replica.Replica) { entries, err = heal.Entries(r) }); e != nil {
-			return e
-		}
-		if err == nil {
+		if entries, err = heal.Entries(h.log.wal); err == nil {
 			err = mc.Apply(entries, &machine.Effects{})
 		}
 	case replica.HealFlush:
@@ -113,7 +106,7 @@ func (h *Host) fetchFrom(ctx context.Context, fetch Fetch, url string) (*machine
 	if _, err := h.offerSnapshot(ctx, nil); err != nil {
 		return nil, err
 	}
-	mc, err := h.cfg.Stores.Receive(ctx, index, image)
+	mc, err := h.cfg.Stores.Receive(ctx, index, h.whileDiskHasRoom(image))
 	if e := h.snapshotReceived(nil); e != nil && err == nil { // the member stops
 		err = e
 		h.remove(mc)

@@ -22,6 +22,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -132,12 +133,13 @@ type Sessions interface {
 
 // Others asks other members what only they can tell or do. peer.Client is one.
 type Others interface {
-	Renew(ctx context.Context, url string, lease int64) (ttlSeconds int64, err error)
+	Renew(ctx context.Context, url string, leases []int64) (ttlSeconds []int64, err error)
 	TimeToLive(ctx context.Context, url string, lease int64,
 		keys bool) (*pb.LeaseTimeToLiveResponse, error)
 	Promote(ctx context.Context, url string, id cluster.ID) ([]cluster.Member, error)
 	Version(ctx context.Context, url string) (server, cluster string, err error)
-	HashKV(ctx context.Context, url string, of cluster.ID, rev int64) (*pb.HashKVResponse, error)
+	HashKV(ctx context.Context, url string, of cluster.ID, rev int64,
+		compacted *int64) (*pb.HashKVResponse, error)
 }
 
 // nowhere is the transport of a member without others.
@@ -174,9 +176,12 @@ type Host struct {
 	hub       *watch.Hub
 	paths     *watch.Paths
 	transport Transport
-	tickets   sync.Pool // of *ticket
+	tickets   sync.Pool           // of *ticket
+	renewing  *semaphore.Weighted // counts the renewals that the replica has
+	tenure    atomic.Pointer[leaderTenure]
 	life      *lifecycle
 	reads     atomic.Uint64 // counts the reads that have waited for the leader
+	scans     chan struct{} // has a token for each running Scan
 
 	// The ways to the four goroutines. Their mailboxes are bounded by what is under way: one item
 	// for each job that the replica has handed out, and one for each caller that waits.
@@ -202,6 +207,8 @@ func Start(cfg Config) (*Host, error) {
 		start:     time.Now(),
 		transport: nowhere{},
 		life:      newLifecycle(),
+		scans:     make(chan struct{}, maxScans),
+		renewing:  semaphore.NewWeighted(maxRenewing),
 		loopBox:   newLoopInputs(),
 		log:       newLogWriter(cfg.Log),
 		applies:   newMailbox[applyWork](),
@@ -209,6 +216,7 @@ func Start(cfg Config) (*Host, error) {
 	}
 	h.state.Store(cfg.Machine)
 	h.cfg.Machine, h.cfg.Recovered = nil, nil // they are large, and the host outlives them
+	h.tenure.Store(newLeaderTenure())
 	h.tickets.New = newTicket
 	if err := h.replay(cfg.Recovered); err != nil {
 		return nil, err

@@ -40,6 +40,7 @@ type rig struct {
 	// What the engine's Defragment returns.
 	defragmentErr error
 	backlog       atomic.Bool // what the engine's HasBacklog returns
+	scans         slowScans
 	h             *Host
 	// Whom the host asks, if anybody.
 	others Others
@@ -92,7 +93,7 @@ func prepareRig(t *testing.T, names ...string) *rig {
 func (r *rig) start() {
 	r.t.Helper()
 	r.fs = vfs.NewFaults(r.disk, 1)
-	log, rec, err := wal.Open(r.fs, "d/wal", wal.Options{})
+	log, rec, err := wal.Open(r.fs, "d/wal", wal.Options{SegmentSize: 1 << 20})
 	require.NoError(r.t, err)
 	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: 2}, rigEngine{r.eng, r})
 	require.NoError(r.t, err)
@@ -100,7 +101,7 @@ func (r *rig) start() {
 		ClientURLs: []string{"http://a:2379"},
 		Version:    "3.7.0", Tick: 100 * time.Millisecond, ElectionTicks: 10, PreVote: true,
 		MaxRequestBytes: 1 << 20, DataDir: "d", FS: r.fs,
-		Machine: m, Log: log, Recovered: rec,
+		Machine: m, Log: log, Recovered: rec, Stores: &lateStores{},
 		Logger:  slog.New(slog.NewJSONHandler(io.Discard, nil)),
 		Metrics: NewMetrics(prometheus.NewRegistry()), Others: r.others, Connect: r.connect})
 	require.NoError(r.t, err)
@@ -284,7 +285,7 @@ func TestFailedMemberAmongOthersIsCutOff(t *testing.T) {
 // forgetful is a leader that has no lease.
 type forgetful struct{ Others }
 
-func (forgetful) Renew(context.Context, string, int64) (int64, error) { return 0, nil }
+func (forgetful) Renew(context.Context, string, []int64) ([]int64, error) { return []int64{0}, nil }
 
 func (forgetful) TimeToLive(
 	context.Context, string, int64, bool,
@@ -309,7 +310,7 @@ func TestFollowerLearnsThatALeaseIsNotThere(t *testing.T) {
 		_, known, err := r.h.Remaining(t.Context(), 7)
 		require.NoError(t, err)
 		require.False(t, known)
-		ttl, err := r.h.Renew(t.Context(), 7)
+		ttl, err := renew(t.Context(), r.h, 7)
 		require.NoError(t, err)
 		require.Zero(t, ttl)
 	})
@@ -333,7 +334,7 @@ func TestLeaseEndsThroughTheLogAndAcrossRestarts(t *testing.T) {
 		grant(3, 1000)
 		for range 6 {
 			time.Sleep(5 * time.Second)
-			ttl, err := r.h.Renew(ctx, 2)
+			ttl, err := renew(ctx, r.h, 2)
 			require.NoError(t, err)
 			require.EqualValues(t, 10, ttl)
 		}
@@ -353,7 +354,7 @@ func TestLeaseEndsThroughTheLogAndAcrossRestarts(t *testing.T) {
 		left, _, err = r.h.Remaining(ctx, 2)
 		require.NoError(t, err)
 		time.Sleep(left)
-		ttl, err := r.h.Renew(ctx, 2)
+		ttl, err := renew(ctx, r.h, 2)
 		require.NoError(t, err)
 		require.Zero(t, ttl)
 		require.EqualValues(t, 1, r.h.KV().Count(wire.ParseRange([]byte("\x00"), []byte("\x00"))))
@@ -373,9 +374,9 @@ func TestCompactionGoesOnBesideWrites(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, r.put("during", "x"))
 		require.NoError(t, r.h.AwaitCompaction(context.Background(), rev))
-		_, compacted, ok := r.h.CompactHash(rev)
+		hash, ok := r.h.compactions.hash(rev, nil)
 		require.True(t, ok)
-		require.EqualValues(t, -1, compacted)
+		require.EqualValues(t, -1, hash.CompactRev)
 		n := 0
 		require.NoError(t, r.eng.Scan(1, nil, nil, func(_, _ []byte) bool { n++; return true }))
 		require.Equal(t, 11, n)

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -25,6 +26,8 @@ type Stores = datadir.Stores
 type received struct {
 	mu    sync.Mutex
 	ready map[uint64]*machine.Machine
+
+	noRoomUntil atomic.Int64 // on the clock of the host; see refuseWithoutRoom
 }
 
 // ProcessSnapshot takes a snapshot from a peer: the message and the database file behind it. The
@@ -34,20 +37,50 @@ func (h *Host) ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.
 	if h.cfg.Stores == nil {
 		return errors.New("host: this member takes no snapshots")
 	}
+	if err := h.refuseWithoutRoom(ctx); err != nil {
+		return err
+	}
 	index := m.GetSnapshot().GetMetadata().GetIndex()
 	if wanted, err := h.offerSnapshot(ctx, m); err != nil || !wanted {
 		return err
 	}
 	began := time.Now()
-	mc, err := datadir.ReceiveSnapshot(ctx, h.cfg.Stores, m.GetSnapshot(), image)
+	mc, err := datadir.ReceiveSnapshot(ctx, h.cfg.Stores, m.GetSnapshot(),
+		h.whileDiskHasRoom(image))
 	if err != nil {
 		h.cfg.Logger.Warn("failed to receive a snapshot", "index", index, "error", err.Error())
+		h.removeUselessPartial()
 		return errors.Join(err, h.snapshotReceived(nil))
 	}
 	h.cfg.Logger.Info("received a snapshot",
 		"index", index, "from", fmt.Sprintf("%x", m.GetFrom()), "took", time.Since(began).String())
 	h.received.put(index, mc)
 	return h.snapshotReceived(m)
+}
+
+// ResumeAt returns the key below which this member has the records of an interrupted snapshot.
+func (h *Host) ResumeAt() []byte {
+	if h.cfg.Stores == nil {
+		return nil
+	}
+	return h.cfg.Stores.Progress().Next
+}
+
+// removeUselessPartial deletes the partial database if no transfer will resume it: the member has
+// caught up in another way, or it leads, or the rest does not fit. It does not wait.
+func (h *Host) removeUselessPartial() {
+	if h.ResumeAt() == nil {
+		return
+	}
+	caughtUp := h.View().Applied >= h.cfg.Stores.Progress().Index || h.Leader() == h.cfg.MemberID
+	if !caughtUp && !h.lacksRoom() {
+		return
+	}
+	h.life.spawn(func() {
+		if err := h.cfg.Stores.RemovePartial(); err != nil {
+			h.cfg.Logger.Warn("failed to delete a part of a snapshot", "error", err.Error())
+		}
+	})
 }
 
 // offerSnapshot asks the replica whether to receive a snapshot; m is nil for one that a heal
@@ -215,7 +248,7 @@ func (r *retired) end() {
 }
 
 // removeRetired deletes the databases that were replaced long enough ago, beside the caller: it
-// waits for readers, such as a backup that takes minutes.
+// waits for running scans, which can take minutes. The next scan of such a reader fails.
 func (h *Host) removeRetired() {
 	if !h.retired.begin() {
 		return

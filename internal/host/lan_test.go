@@ -176,6 +176,24 @@ func grantLease(t *testing.T, h *Host, id, ttl int64) {
 	propose(t, h, wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: id, TTL: ttl})
 }
 
+// renew renews a lease as the v3 API does.
+func renew(ctx context.Context, h *Host, id int64) (ttlSeconds int64, _ error) {
+	if ttl, ok := h.RenewAtOnce(id); ok {
+		return ttl, nil
+	}
+	for range h.RequestTimeout() / askAgain {
+		ttls, err := h.Renew(ctx, []int64{id})
+		if err != nil {
+			return 0, err
+		}
+		if ttls[0] != wire.LeaseEnding {
+			return ttls[0], nil
+		}
+		time.Sleep(askAgain)
+	}
+	return 0, wire.ErrTimeout
+}
+
 func hasLease(h *Host, id int64) bool {
 	_, ok := h.View().Leases.Get(id)
 	return ok
@@ -208,12 +226,12 @@ func (o lanOthers) host(url string) (*Host, error) {
 	return nil, wire.ErrNotLeader
 }
 
-func (o lanOthers) Renew(ctx context.Context, url string, lease int64) (int64, error) {
+func (o lanOthers) Renew(ctx context.Context, url string, ids []int64) ([]int64, error) {
 	h, err := o.host(url)
 	if err != nil || !h.IsLeader() {
-		return 0, wire.ErrNotLeader
+		return nil, wire.ErrNotPrimary // as peer.Client
 	}
-	return h.Renew(ctx, lease)
+	return h.RenewForPeer(ctx, ids)
 }
 
 func (o lanOthers) TimeToLive(
@@ -231,12 +249,12 @@ func (o lanOthers) Version(context.Context, string) (server, cluster string, err
 }
 
 func (o lanOthers) HashKV(
-	ctx context.Context, url string, _ cluster.ID, rev int64,
+	ctx context.Context, url string, _ cluster.ID, rev int64, compacted *int64,
 ) (*pb.HashKVResponse, error) {
 	h, err := o.host(url)
 	if err != nil {
 		return nil, err
 	}
-	x, err := h.HashKV(ctx, rev)
+	x, err := h.HashAfter(ctx, rev, compacted)
 	return &pb.HashKVResponse{Hash: x.Hash, HashRevision: x.Rev, CompactRevision: x.CompactRev}, err
 }

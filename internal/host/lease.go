@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -13,20 +14,65 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// Renew gives a lease its full TTL again and returns the TTL in seconds, or 0 if there is no such
-// lease. Only the leader can do it; another member asks the leader. If the lease's time is over,
-// Renew waits until the lease has ended.
-func (h *Host) Renew(ctx context.Context, id int64) (ttlSeconds int64, err error) {
-	if ttl, ok := h.shared.RenewLocally(h.now(), h.View().Leases, id); ok {
+// maxRenewing bounds the renewals that the replica has. Further ones wait. The replica would refuse
+// them, which ends the stream of a client.
+const maxRenewing = replica.MaxLeaseRequests / 2
+
+// RenewAtOnce renews a lease if that needs no entry in the log. If ok is false, use Renew.
+func (h *Host) RenewAtOnce(id int64) (ttlSeconds int64, ok bool) {
+	if ttlSeconds, ok = h.shared.RenewLocally(h.now(), h.View().Leases, id); ok {
 		h.cfg.Metrics.LeaseRenewed.Inc()
-		return ttl, nil
 	}
-	a, err := h.requestOfLeader(ctx, func(r *replica.Replica, t *replica.Ticket) { r.Renew(t, id) },
-		func(ctx context.Context, url string) (err error) {
-			ttlSeconds, err = h.cfg.Others.Renew(ctx, url, id)
+	return ttlSeconds, ok
+}
+
+// Renew gives up to wire.MaxRenewals leases their full TTL again. For each lease, it returns the
+// TTL in seconds, 0 if there is no such lease, or wire.LeaseEnding. Only the leader can do it;
+// another member asks the leader. After an error, the replica may still read ids.
+func (h *Host) Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error) {
+	_, err = h.atLeader(ctx, leaderRequest{idempotent: true,
+		local: func(ctx context.Context) (a replica.Answer, err error) {
+			ttlSeconds, a.Ask, err = h.renewHere(ctx, ids)
+			return a, err
+		},
+		remote: func(ctx context.Context, url string) (err error) {
+			ttlSeconds, err = h.cfg.Others.Renew(ctx, url, ids)
 			return err
-		})
-	return max(ttlSeconds, a.Seconds), err
+		}})
+	return ttlSeconds, err
+}
+
+// renewHere brings renewals to the replica. It returns the TTLs, or another member that leads.
+func (h *Host) renewHere(ctx context.Context, ids []int64) (_ []int64, ask cluster.ID, _ error) {
+	if err := h.renewing.Acquire(ctx, int64(len(ids))); err != nil {
+		return nil, 0, err
+	}
+	release := func() { h.renewing.Release(1) }
+	tickets := make([]*ticket, len(ids))
+	for i := range tickets {
+		tickets[i] = h.ticket()
+		tickets[i].Notify(release) // the replica keeps a request also if its caller gives up
+	}
+	if !h.loopBox.put(onLoop{func(r *replica.Replica) {
+		for i, t := range tickets {
+			r.Renew(&t.Ticket, ids[i])
+		}
+	}}) {
+		h.renewing.Release(int64(len(ids)))
+		return nil, 0, wire.ErrStopped
+	}
+	ttls := make([]int64, len(ids))
+	for i, t := range tickets {
+		a, err := t.await(ctx)
+		if err != nil {
+			return nil, 0, err
+		}
+		ttls[i], ask = a.Seconds, cmp.Or(a.Ask, ask)
+	}
+	if ask != 0 {
+		return nil, ask, nil
+	}
+	return ttls, 0, nil
 }
 
 // Remaining is how long a lease has left, negative once it is over. known is false for a lease that
@@ -34,17 +80,20 @@ func (h *Host) Renew(ctx context.Context, id int64) (ttlSeconds int64, err error
 func (h *Host) Remaining(
 	ctx context.Context, id int64,
 ) (left time.Duration, known bool, err error) {
-	a, err := h.requestOfLeader(ctx, func(r *replica.Replica, t *replica.Ticket) {
-		r.TimeToLive(t, id)
-	},
-		func(ctx context.Context, url string) error {
+	a, err := h.atLeader(ctx, leaderRequest{idempotent: true,
+		local: func(ctx context.Context) (replica.Answer, error) {
+			return h.request(ctx, func(r *replica.Replica, t *replica.Ticket) {
+				r.TimeToLive(t, id)
+			})
+		},
+		remote: func(ctx context.Context, url string) error {
 			r, err := h.cfg.Others.TimeToLive(ctx, url, id, false)
 			left, known = time.Duration(r.GetTTL())*time.Second, err == nil && r.GetTTL() >= 0
 			if errors.Is(err, wire.ErrLeaseNotFound) {
 				return nil
 			}
 			return err
-		})
+		}})
 	if a.Found {
 		left, known = a.Left, true
 	}
@@ -61,15 +110,33 @@ func (h *Host) NewLeaseID() int64 { return int64(h.shared.NextID() &^ (1 << 63))
 // askAgain is the pause before a question is asked again that no leader has answered.
 const askAgain = 50 * time.Millisecond
 
-// requestOfLeader brings a request to the replica. If another member leads, it asks that one:
-// remote asks at one of the leader's peer URLs.
-func (h *Host) requestOfLeader(ctx context.Context, local func(*replica.Replica, *replica.Ticket),
-	remote func(ctx context.Context, url string) error) (replica.Answer, error) {
+// leaderRequest is a request that only the leader can answer.
+type leaderRequest struct {
+	local  func(context.Context) (replica.Answer, error) // brings it to the replica
+	remote func(ctx context.Context, url string) error   // asks another member that leads
+	// An idempotent request may take effect twice. So it does not wait for a replaced leader.
+	idempotent bool
+}
+
+// leaderTenure has a context that ends when the leader changes.
+type leaderTenure struct {
+	context.Context
+	end context.CancelFunc
+}
+
+func newLeaderTenure() *leaderTenure {
+	ctx, end := context.WithCancel(context.Background())
+	return &leaderTenure{ctx, end}
+}
+
+// atLeader repeats a request until a leader answers it.
+func (h *Host) atLeader(ctx context.Context, q leaderRequest) (replica.Answer, error) {
 	// The replica answers within the request timeout, and knows best what to say then.
 	ctx, cancel := context.WithTimeout(ctx, h.RequestTimeout()+time.Second)
 	defer cancel()
 	for {
-		a, err := h.request(ctx, local)
+		tenure := h.tenure.Load()
+		a, err := q.local(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = wire.ErrTimeout
 		}
@@ -80,7 +147,7 @@ func (h *Host) requestOfLeader(ctx context.Context, local func(*replica.Replica,
 		case h.cfg.Others == nil:
 			return a, wire.ErrNoLeader
 		default:
-			if answered, err := h.askMember(ctx, a.Ask, remote); answered {
+			if answered, err := h.askLeader(ctx, a.Ask, tenure, q); answered {
 				return replica.Answer{}, err
 			}
 		}
@@ -92,6 +159,17 @@ func (h *Host) requestOfLeader(ctx context.Context, local func(*replica.Replica,
 			return replica.Answer{}, wire.ErrStopped
 		}
 	}
+}
+
+func (h *Host) askLeader(
+	ctx context.Context, leader cluster.ID, tenure *leaderTenure, q leaderRequest,
+) (answered bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if q.idempotent {
+		defer context.AfterFunc(tenure, cancel)()
+	}
+	return h.askMember(ctx, leader, q.remote)
 }
 
 // askMember asks a member at one of its peer URLs after the other, until one answers.
@@ -113,7 +191,8 @@ func unanswered(err error) bool {
 		return false
 	}
 	s, ok := status.FromError(err)
-	return !ok || errors.Is(err, wire.ErrNotLeader) || s.Code() == codes.Unavailable
+	return !ok || errors.Is(err, wire.ErrNotLeader) || errors.Is(err, wire.ErrNotPrimary) ||
+		s.Code() == codes.Unavailable
 }
 
 func (h *Host) pause(ctx context.Context, d time.Duration) error {

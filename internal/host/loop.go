@@ -178,7 +178,7 @@ func (l *looper) round() {
 
 // observePeers tells the replica how this member is connected with the others.
 func (l *looper) observePeers(now time.Duration) {
-	if now >= l.r.NextTick() {
+	if now >= l.r.NextTick() || now < l.cfg.Tick { // a leader may be known before the first tick
 		l.peers = l.peers[:0]
 		for _, m := range l.View().Cluster.Members() {
 			if m.ID != l.cfg.MemberID {
@@ -225,6 +225,9 @@ func (l *looper) carryOut(out *replica.Output) {
 	}
 	for _, m := range out.Snapshots {
 		l.sendSnapshot(m)
+	}
+	for _, q := range out.LogReads {
+		l.life.spawn(func() { l.readLog(q) })
 	}
 	for _, j := range out.Append {
 		l.log.jobs.put(j)

@@ -74,13 +74,16 @@ func (h *Host) changeMember(ctx context.Context, c replica.MemberChange) error {
 		return err
 	}
 	for {
-		_, err := h.requestOfLeader(ctx, func(r *replica.Replica, t *replica.Ticket) {
-			r.ChangeMember(h.now(), t, c)
-		},
-			func(ctx context.Context, url string) error {
+		_, err := h.atLeader(ctx, leaderRequest{
+			local: func(ctx context.Context) (replica.Answer, error) {
+				return h.request(ctx, func(r *replica.Replica, t *replica.Ticket) {
+					r.ChangeMember(h.now(), t, c)
+				})
+			},
+			remote: func(ctx context.Context, url string) error {
 				_, err := h.cfg.Others.Promote(ctx, url, c.Member.ID)
 				return err
-			})
+			}})
 		if !errors.Is(err, replica.ErrTermOver) {
 			return err
 		}

@@ -13,6 +13,7 @@ func (h *Host) observe(e replica.Event) {
 	log, m := h.cfg.Logger, h.cfg.Metrics
 	switch e := e.(type) {
 	case *replica.LeaderChanged:
+		h.tenure.Swap(newLeaderTenure()).end()
 		if e.New {
 			m.LeaderChanges.Inc()
 		}

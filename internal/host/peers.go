@@ -51,11 +51,15 @@ func (h *Host) Down(id cluster.ID) {
 func (h *Host) Expelled(error) { h.leave() }
 
 // RenewForPeer is Renew for a request that a peer has passed on. It needs the leader.
-func (h *Host) RenewForPeer(ctx context.Context, id int64) (ttlSeconds int64, err error) {
+func (h *Host) RenewForPeer(ctx context.Context, ids []int64) (ttlSeconds []int64, err error) {
 	if !h.IsLeader() {
-		return 0, wire.ErrNotLeader
+		return nil, wire.ErrNotLeader
 	}
-	return h.Renew(ctx, id)
+	ttlSeconds, leader, err := h.renewHere(ctx, ids)
+	if leader != 0 {
+		return nil, wire.ErrNotLeader
+	}
+	return ttlSeconds, err
 }
 
 // PromoteForPeer is PromoteMember for a request that a peer has passed on. It needs the leader.
@@ -64,6 +68,15 @@ func (h *Host) PromoteForPeer(ctx context.Context, id cluster.ID) error {
 		return wire.ErrNotLeader
 	}
 	return h.PromoteMember(ctx, id)
+}
+
+// readLog reads entries for a member that catches up.
+func (h *Host) readLog(q *replica.LogRead) {
+	if err := q.Do(h.log.wal); err != nil {
+		h.cfg.Logger.Info("a member gets a snapshot instead of old entries",
+			"remote-peer-id", q.To.String(), "why", err.Error())
+	}
+	h.loopBox.put(onLoop{func(r *replica.Replica) { r.LogWasRead(q) }})
 }
 
 // sendSnapshot sends the state with a message that needs it: the present state, which is never
@@ -93,12 +106,12 @@ func (h *Host) sendState(m *raftpb.Message, v *machine.View, records engine.View
 		}
 		return
 	}
-	h.transport.SendSnapshot(m, func(ctx context.Context, w io.Writer, stream bool) error {
+	h.transport.SendSnapshot(m, func(ctx context.Context, w io.Writer, form snapshot.Form) error {
 		defer records.Release()
 		paced, w := h.pacedFor(records, w)
-		return snapshot.WriteState(ctx, w, paced, stream)
-	}, 0)
+		return snapshot.WriteState(ctx, w, paced, form)
+	}, h.shared.InUse())
 }
 
 // Image writes a database, as snapshot.WriteState does.
-type Image = func(ctx context.Context, w io.Writer, stream bool) error
+type Image = func(ctx context.Context, w io.Writer, form snapshot.Form) error

@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -73,7 +74,7 @@ func TestRenewalThatComesAfterTheLeaseHasEnded(t *testing.T) {
 		time.Sleep(time.Second)
 		l.isolate(hs[0])
 		time.AfterFunc(4*time.Second, func() { l.keep(nil) })
-		ttl, err := hs[0].Renew(t.Context(), 7)
+		ttl, err := renew(t.Context(), hs[0], 7)
 		lasts := err == nil && ttl > 0
 		require.False(t, lasts && !hasLease(hs[0], 7),
 			"told that the lease lasts for %d s; it is gone", ttl)
@@ -98,7 +99,7 @@ func TestRenewalThatComesAfterARevoke(t *testing.T) {
 		grantLease(t, hs[0], 7, 60)
 		time.AfterFunc(50*time.Millisecond, holdApplier(hs[0]))
 		propose(t, hs[1], wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: 7})
-		ttl, err := hs[0].Renew(t.Context(), 7)
+		ttl, err := renew(t.Context(), hs[0], 7)
 		require.False(t, err == nil && ttl > 0, "revoked before, and renewed for %d s", ttl)
 	})
 }
@@ -112,7 +113,7 @@ func TestRevokeOfAFormerLeaderIsDropped(t *testing.T) {
 		disk.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: 1800 * time.Millisecond, Times: 1})
 		go func() { putKey(t, hs[0], "k") }()
 		next := nextLeader(hs)
-		ttl, err := next.Renew(t.Context(), 7)
+		ttl, err := renew(t.Context(), next, 7)
 		require.NoError(t, err)
 		time.Sleep(3 * time.Second)
 		require.True(t, hasLease(next, 7), "renewed for %d s, gone after less than 3", ttl)
@@ -126,7 +127,7 @@ func TestStopDuringARenewal(t *testing.T) {
 		time.Sleep(30 * time.Second) // a checkpoint: the next renewal goes through the log
 		l.rigs[uint64(hs[0].MemberID())].fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal",
 			Delay: 20 * time.Millisecond})
-		go func() { _, _ = hs[0].Renew(context.Background(), 7) }()
+		go func() { _, _ = renew(context.Background(), hs[0], 7) }()
 		time.Sleep(5 * time.Millisecond)
 		hung := time.AfterFunc(time.Hour, func() {
 			t.Error("Stop hangs")
@@ -190,6 +191,10 @@ type images struct{ from *Host }
 
 func (images) Use(*machine.Machine) error { return nil }
 
+func (images) Progress() datadir.Progress { return datadir.Progress{} }
+
+func (images) RemovePartial() error { return nil }
+
 func (images) Remove(mc *machine.Machine) error { return mc.Engine().Close() }
 
 func (s images) Receive(_ context.Context, index uint64, _ io.Reader) (*machine.Machine, error) {
@@ -220,7 +225,7 @@ func TestSnapshotsOfFormerLeadersMakeRoom(t *testing.T) {
 		r := prepareRig(t, "a", "b", "c")
 		r.start()
 		defer func() { _ = r.h.Stop() }()
-		r.h.cfg.Stores = images{}
+		useStores(r.h, images{})
 		cs, me := r.h.View().Cluster.ConfState(), uint64(r.h.MemberID())
 		from := cs.Voters[slices.IndexFunc(cs.Voters, func(v uint64) bool { return v != me })]
 		require.NoError(t,
@@ -241,7 +246,7 @@ func TestSnapshotsOfFormerLeadersMakeRoom(t *testing.T) {
 // A client that gives a heal up must not take the database away while it is put into use.
 func TestHealThatIsGivenUp(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
-		hs[1].cfg.Stores = images{hs[0]}
+		useStores(hs[1], images{hs[0]})
 		// the new database takes 2 s to flush
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -273,15 +278,12 @@ func (s oldFirst) Receive(
 
 // The first member that a heal asks may lag so far that the log does not reach back to its data.
 func TestHealAsksTheNextMember(t *testing.T) {
-	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
-		putKey(t, hs[0], "k")
-		time.Sleep(time.Second)
-		old := l.rigs[uint64(hs[1].MemberID())]
-		require.NoError(t, old.h.Stop()) // the log begins anew
-		h := l.join(&rig{t: t, disk: old.disk, eng: old.eng.Crash(), others: lanOthers{l}})
-		time.Sleep(3 * time.Second)
+	withData(t, func(t *testing.T, _ *lan, hs []*Host) {
+		h := hs[1]
+		// Behind the mark of a snapshot, the log has no earlier entries.
+		require.NoError(t, h.log.wal.Mark(wal.Mark{Index: h.View().Applied, Term: h.Term() + 1}))
 		asked := 0
-		h.cfg.Stores = oldFirst{images{hs[0]}, &asked}
+		useStores(h, oldFirst{images{hs[0]}, &asked})
 		require.NoError(t, h.Heal(t.Context(),
 			func(context.Context, string) (uint64, io.ReadCloser, error) {
 				return hs[0].View().Applied, io.NopCloser(bytes.NewReader(nil)), nil
@@ -312,7 +314,7 @@ func TestFailedMemberTakesNoEntries(t *testing.T) {
 type otherHashes struct{ Others }
 
 func (otherHashes) HashKV(
-	_ context.Context, _ string, _ cluster.ID, rev int64,
+	_ context.Context, _ string, _ cluster.ID, rev int64, _ *int64,
 ) (*pb.HashKVResponse, error) {
 	return &pb.HashKVResponse{Hash: 7, HashRevision: rev, CompactRevision: -1}, nil
 }
@@ -327,19 +329,13 @@ func TestNobodyIsCorruptWhereNoKeyLives(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
 		h := hs[1]
 		h.cfg.Others = otherHashes{}
-		compare := func() error {
-			_, err := h.request(t.Context(), func(r *replica.Replica, t *replica.Ticket) {
-				r.CompareData(h.now(), t)
-			})
-			return err
-		}
 		putKey(t, hs[0], "k")
 		propose(t, hs[0], wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("k")})
 		time.Sleep(time.Second)
-		require.NoError(t, compare())
+		require.NoError(t, compareData(t, h))
 		putKey(t, hs[0], "k")
 		time.Sleep(time.Second)
-		require.Equal(t, replica.ErrDataDiffers, compare())
+		require.Equal(t, replica.ErrDataDiffers, compareData(t, h))
 	})
 }
 
@@ -359,7 +355,7 @@ func TestReaderOfAReplacedDatabaseHoldsNothingUp(t *testing.T) {
 		left := make(chan struct{})
 		mc, err := machine.Open(machine.Config{}, busy{mem.New(), left})
 		require.NoError(t, err)
-		r.h.cfg.Stores = images{}
+		useStores(r.h, images{})
 		r.h.retired.add(mc, r.h.now())
 		time.Sleep(2 * retireAfter)
 		before := r.h.shared.InUse()
@@ -395,7 +391,7 @@ func TestStopDuringAnInstallation(t *testing.T) {
 		r := prepareRig(t, "a", "b", "c")
 		r.start()
 		made := &countedImages{}
-		r.h.cfg.Stores = made
+		useStores(r.h, made)
 		cs, me := r.h.View().Cluster.ConfState(), uint64(r.h.MemberID())
 		from := cs.Voters[slices.IndexFunc(cs.Voters, func(v uint64) bool { return v != me })]
 		release := holdApplier(r.h)
@@ -415,11 +411,11 @@ func TestStopDuringAnInstallation(t *testing.T) {
 }
 
 // countedImages counts the databases that it makes, and those that are closed again.
-type countedImages struct{ opened, closed atomic.Int32 }
-
-func (*countedImages) Use(*machine.Machine) error { return nil }
-
-func (*countedImages) Remove(mc *machine.Machine) error { return mc.Engine().Close() }
+type countedImages struct {
+	images
+	opened atomic.Int32
+	closed atomic.Int32
+}
 
 func (s *countedImages) Receive(
 	ctx context.Context, index uint64, _ io.Reader,
@@ -449,10 +445,10 @@ func TestRenewalRightAfterARevoke(t *testing.T) {
 		defer func() { require.NoError(t, r.h.Stop()) }()
 		for id := range int64(200) {
 			grantLease(t, r.h, id+1, 60)
-			_, err := r.h.Renew(t.Context(), id+1)
+			_, err := renew(t.Context(), r.h, id+1)
 			require.NoError(t, err)
 			propose(t, r.h, wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: id + 1})
-			ttl, err := r.h.Renew(t.Context(), id+1)
+			ttl, err := renew(t.Context(), r.h, id+1)
 			require.NoError(t, err)
 			require.Zero(t, ttl, "revoked, and renewed")
 		}

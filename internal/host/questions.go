@@ -7,11 +7,17 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
 	versionWithin = time.Second
-	hashWithin    = 30 * time.Second
+	// A hash may take hashWithin, and a second more for each hashRate bytes of the database. The
+	// rate is low, because a scan pauses for clients and may wait for other scans.
+	hashWithin = 30 * time.Second
+	hashRate   = 4 << 20
+	// A member that has not reached a revision is asked so many times more, a tick apart.
+	behindTries = 50
 )
 
 var errNotAsked = errors.New("host: this member cannot ask others")
@@ -21,27 +27,38 @@ var errNotAsked = errors.New("host: this member cannot ask others")
 func (h *Host) ask(q replica.Question) {
 	within := versionWithin
 	if q.Kind == replica.AskHash {
-		within = hashWithin
+		within = hashWithin + time.Duration(h.Size().InUse/hashRate)*time.Second
 	}
 	ctx, cancel := context.WithTimeout(h.life.ctx, within)
 	defer cancel()
 	a := replica.Reply{Question: q, Err: errNotAsked}
 	switch {
 	case q.Kind == replica.AskHash && q.To == h.cfg.MemberID:
-		a.Hash, a.Err = h.HashKV(ctx, q.Rev)
+		a.Hash, a.Err = h.HashAfter(ctx, q.Rev, &q.CompactRev)
 	case h.cfg.Others != nil:
 		_, a.Err = h.askMember(ctx, q.To, func(ctx context.Context, url string) (err error) {
 			if q.Kind == replica.AskVersion {
 				a.Version, _, err = h.cfg.Others.Version(ctx, url)
 				return err
 			}
-			r, err := h.cfg.Others.HashKV(ctx, url, h.cfg.ClusterID, q.Rev)
-			if err == nil {
-				a.Hash = machine.KVHash{Hash: r.Hash, Rev: r.HashRevision,
-					CompactRev: r.CompactRevision}
-			}
+			a.Hash, err = h.askHash(ctx, url, q)
 			return err
 		})
 	}
 	h.loopBox.put(onLoop{func(r *replica.Replica) { r.Replied(h.now(), a) }})
+}
+
+// askHash asks another member for a hash. The revision is new, so the member may need a moment to
+// reach it.
+func (h *Host) askHash(
+	ctx context.Context, url string, q replica.Question,
+) (machine.KVHash, error) {
+	for try := 0; ; try++ {
+		r, err := h.cfg.Others.HashKV(ctx, url, h.cfg.ClusterID, q.Rev, &q.CompactRev)
+		if !errors.Is(err, wire.ErrFutureRev) || try == behindTries ||
+			h.pause(ctx, h.cfg.Tick) != nil {
+			return machine.KVHash{Hash: r.GetHash(), Rev: r.GetHashRevision(),
+				CompactRev: r.GetCompactRevision()}, err
+		}
+	}
 }

@@ -61,7 +61,7 @@ func TestTwoSnapshotsAtATime(t *testing.T) {
 		r.start()
 		defer func() { _ = r.h.Stop() }()
 		g := gated{once: new(sync.Once), gate: make(chan struct{})}
-		r.h.cfg.Stores = g
+		useStores(r.h, g)
 		cs, me := r.h.View().Cluster.ConfState(), uint64(r.h.MemberID())
 		from := cs.Voters[slices.IndexFunc(cs.Voters, func(v uint64) bool { return v != me })]
 		require.NoError(t,
@@ -100,7 +100,7 @@ func TestRenewalSlowerThanTheLease(t *testing.T) {
 			l.rigs[uint64(h.MemberID())].fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal",
 				Delay: 3 * time.Second, Times: 1})
 		}
-		ttl, err := hs[0].Renew(t.Context(), 7)
+		ttl, err := renew(t.Context(), hs[0], 7)
 		time.Sleep(500 * time.Millisecond)
 		require.False(t, err == nil && ttl > 0 && !hasLease(hs[0], 7),
 			"renewed for %d s, gone after 0.5 s", ttl)
@@ -133,7 +133,7 @@ func TestLoopDoesNotWaitForAClose(t *testing.T) {
 	defer func() { _ = r.h.Stop() }()
 	mc, err := machine.Open(machine.Config{}, slowToClose{mem.New()})
 	require.NoError(t, err)
-	r.h.cfg.Stores = images{}
+	useStores(r.h, images{})
 	r.h.received.put(1, mc)
 	began := time.Now()
 	require.NoError(t, r.h.onReplica(func(*replica.Replica) { r.h.discardSnapshot(1) }))

@@ -98,6 +98,11 @@ func (h *Host) requestWith(
 	if !h.loopBox.put(onLoop{func(r *replica.Replica) { f(r, &t.Ticket) }}) {
 		return replica.Answer{}, wire.ErrStopped
 	}
+	return t.await(ctx)
+}
+
+// await waits for the answer to a request. The caller must not use the ticket afterwards.
+func (t *ticket) await(ctx context.Context) (replica.Answer, error) {
 	select {
 	case <-t.done:
 	case <-ctx.Done():
@@ -110,6 +115,6 @@ func (h *Host) requestWith(
 	if a.Result != nil { // of a membership change
 		a.Result, a.Err = nil, t.result.Err
 	}
-	h.release(t)
+	t.host.release(t)
 	return a, a.Err
 }

@@ -19,7 +19,7 @@ import (
 type logWriter struct {
 	wal       *wal.Log
 	jobs      *mailbox[*replica.AppendJob]
-	proposed  signal // commands wait; the replica proposes them only between two writes
+	proposed  signal // commands wait; the replica proposes them after the present write
 	running   sync.WaitGroup
 	abandoned atomic.Bool // the goroutine has ended before it has written everything
 }

@@ -69,7 +69,9 @@ func (t *Transport) serveMember(w http.ResponseWriter, r *http.Request) {
 			t.servePromote(w, r, strings.TrimPrefix(path, pathPromote))
 		}
 	case path == pathLeases:
-		t.serveLease(w, r, t.renew)
+		t.serveLease(w, r, t.renewOne)
+	case path == pathManyLeases:
+		t.serveLease(w, r, t.renewMany)
 	case path == pathLeaseInternal:
 		t.serveLease(w, r, t.timeToLive)
 	default:
@@ -130,7 +132,11 @@ func (t *Transport) serveHashKV(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "error unmarshalling request", http.StatusBadRequest)
 		return
 	}
-	h, err := t.cfg.Member.HashKV(r.Context(), q.Revision)
+	var compacted *int64
+	if rev, err := strconv.ParseInt(r.Header.Get(headerCompacted), 10, 64); err == nil {
+		compacted = &rev
+	}
+	h, err := t.cfg.Member.HashKV(r.Context(), q.Revision, compacted)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -251,21 +257,6 @@ func notPrimary(err error) bool {
 	return errors.Is(err, wire.ErrNotPrimary) || errors.Is(err, wire.ErrNotLeader) ||
 		errors.Is(err, wire.ErrNoLeader) ||
 		errors.Is(err, wire.ErrLeaderChanged)
-}
-
-func (t *Transport) renew(ctx context.Context, b []byte) ([]byte, error) {
-	var q pb.LeaseKeepAliveRequest
-	if err := proto.Unmarshal(b, &q); err != nil {
-		return nil, errMalformed
-	}
-	ttl, err := t.cfg.Member.Renew(ctx, q.ID)
-	if err == nil && ttl <= 0 {
-		err = wire.ErrLeaseNotFound
-	}
-	if err != nil {
-		return nil, err
-	}
-	return proto.Marshal(&pb.LeaseKeepAliveResponse{ID: q.ID, TTL: ttl})
 }
 
 func (t *Transport) timeToLive(ctx context.Context, b []byte) ([]byte, error) {

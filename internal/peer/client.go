@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -30,14 +31,15 @@ const maxAnswer = 100 << 20
 type Client struct {
 	transports *transports
 	timeout    time.Duration
+	renewals   sync.Map // *renewals by URL, for each member that has led
 }
 
 // NewClient returns a client. tls returns the TLS configuration for each connection. If keys is not
-// nil, the client proves that it knows the cluster secret. The timeout limits each request.
+// nil, the client proves that it knows the cluster secret. The timeout limits each request,
+// except those of Open and HashKV.
 func NewClient(tls func() *tls.Config, keys *clustersecret.Keys, timeout time.Duration) *Client {
-	return &Client{newTransports(transportsConfig{keys: keys, tls: tls, dial: timeout,
-		write: timeout,
-		reuse: true}), timeout}
+	return &Client{timeout: timeout, transports: newTransports(transportsConfig{keys: keys,
+		tls: tls, dial: timeout, write: timeout, idle: renewalRequests + singleRequests})}
 }
 
 // Close closes the idle connections.
@@ -65,9 +67,16 @@ func (a answer) says(text string) bool { return bytes.Contains(a.body, []byte(te
 
 func (c *Client) ask(
 	ctx context.Context, method, url, path string, head http.Header, body []byte,
-) (a answer, err error) {
+) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
+	return c.askLong(ctx, method, url, path, head, body)
+}
+
+// askLong is ask without the client's timeout.
+func (c *Client) askLong(
+	ctx context.Context, method, url, path string, head http.Header, body []byte,
+) (a answer, err error) {
 	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(url, "/")+path,
 		bytes.NewReader(body))
 	if err != nil {
@@ -183,6 +192,8 @@ func (c *Client) Promote(ctx context.Context, url string, id cluster.ID) ([]clus
 
 var protobufHead = http.Header{"Content-Type": {"application/protobuf"}}
 
+var errUnknownPath = errors.New("peer: the member does not know this request")
+
 // lease sends a request about a lease.
 func (c *Client) lease(ctx context.Context, url, path string, body []byte) ([]byte, error) {
 	a, err := c.ask(ctx, http.MethodPost, url, path, protobufHead.Clone(), body)
@@ -196,31 +207,12 @@ func (c *Client) lease(ctx context.Context, url, path string, body []byte) ([]by
 		return nil, wire.ErrTimeout
 	case a.status == http.StatusNotFound && a.says(textNoLease):
 		return nil, wire.ErrLeaseNotFound
+	case a.status == http.StatusNotFound && path == pathManyLeases:
+		return nil, errUnknownPath
 	case a.says(textNotPrimary):
 		return nil, wire.ErrNotPrimary
 	}
 	return nil, a.unexpected()
-}
-
-// Renew asks the leader to renew a lease. It returns 0 if the lease does not exist. After
-// ErrTimeout and ErrNotPrimary the caller may try again.
-func (c *Client) Renew(ctx context.Context, url string, lease int64) (ttlSeconds int64, err error) {
-	body, err := proto.Marshal(&pb.LeaseKeepAliveRequest{ID: lease})
-	if err != nil {
-		return 0, err
-	}
-	b, err := c.lease(ctx, url, pathLeases, body)
-	if errors.Is(err, wire.ErrLeaseNotFound) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	var a pb.LeaseKeepAliveResponse
-	if err := proto.Unmarshal(b, &a); err != nil || a.ID != lease {
-		return 0, fmt.Errorf("peer: malformed answer to a renewal")
-	}
-	return a.TTL, nil
 }
 
 // TimeToLive asks the leader for the remaining time of a lease. It returns ErrLeaseNotFound if the
@@ -232,7 +224,7 @@ func (c *Client) TimeToLive(
 	if err != nil {
 		return nil, err
 	}
-	b, err := c.lease(ctx, url, pathLeaseInternal, wrap(body))
+	b, err := c.singleLease(ctx, url, pathLeaseInternal, wrap(body))
 	if err != nil {
 		return nil, err
 	}
@@ -247,17 +239,24 @@ func (c *Client) TimeToLive(
 }
 
 // HashKV returns the member's hash of the keyspace at a revision. Known errors are ErrCompacted,
-// ErrFutureRev and ErrClusterIDMismatch.
+// ErrFutureRev and ErrClusterIDMismatch. compacted is the compact revision that the hash should
+// have, nil for any; an etcd ignores it. A hash may take minutes: the context must limit the wait.
 func (c *Client) HashKV(
-	ctx context.Context, url string, clusterID cluster.ID, rev int64,
+	ctx context.Context, url string, clusterID cluster.ID, rev int64, compacted *int64,
 ) (*pb.HashKVResponse, error) {
 	body, err := json.Marshal(hashRequest{rev})
 	if err != nil {
 		return nil, err
 	}
-	a, err := c.ask(ctx, http.MethodGet, url, pathHashKV,
-		http.Header{headerCluster: {clusterID.String()}, "Content-Type": {"application/json"}},
-		body)
+	// A short request comes first, so that a member that hangs does not cost the long wait.
+	if _, err := c.ask(ctx, http.MethodGet, url, pathVersion, nil, nil); err != nil {
+		return nil, err
+	}
+	head := http.Header{headerCluster: {clusterID.String()}, "Content-Type": {"application/json"}}
+	if compacted != nil {
+		head.Set(headerCompacted, strconv.FormatInt(*compacted, 10))
+	}
+	a, err := c.askLong(ctx, http.MethodGet, url, pathHashKV, head, body)
 	if err != nil {
 		return nil, err
 	}

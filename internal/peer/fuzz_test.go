@@ -106,7 +106,7 @@ func FuzzRequest(f *testing.F) {
 	for _, path := range []string{pathRaft, pathStream + "msgapp/2", pathStream + "message/zz",
 		pathStream, pathSnapshot, pathProbing, pathMembers,
 		pathPromote + "7", pathHashKV, pathVersion, pathLeases, pathLeaseInternal, pathDowngrade,
-		pathTransfer, pathPiece, "/", "/raft/x"} {
+		pathTransfer, pathPiece, pathManyLeases, "/", "/raft/x"} {
 		f.Add(path, true, true, "3.7.3", "http://127.0.0.1:1,unix://x:1", []byte("{}"))
 		f.Add(path, true, false, "", ",,%zz",
 			append(append(append([]byte(nil), head[:7]...), byte(len(snap))), snap...))

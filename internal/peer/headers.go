@@ -26,6 +26,10 @@ const (
 	headerLimits = "X-Cairn-Limits"
 	// headerOrder is a header of cairn. The sender keeps numbered proposals in order.
 	headerOrder = "X-Cairn-Order"
+	// headerCompacted is a header of cairn. The sender needs a hash with this compact revision.
+	headerCompacted = "X-Cairn-Compacted"
+	// headerResume is a header of cairn. The receiver of a transfer has the records below this key.
+	headerResume = "X-Cairn-Resume"
 )
 
 // capabilities are the headers that tell other members what this one supports.

@@ -199,6 +199,8 @@ func (m *testMember) await(n int) []*raftpb.Message {
 	return m.received()
 }
 
+func (m *testMember) ResumeAt() []byte { return []byte("next\x00") }
+
 func (m *testMember) ProcessSnapshot(
 	_ context.Context, msg *raftpb.Message, image io.Reader,
 ) error {
@@ -268,7 +270,13 @@ func (m *testMember) Promote(ctx context.Context, id cluster.ID) ([]cluster.Memb
 	return m.promote(ctx, id)
 }
 
-func (m *testMember) Renew(ctx context.Context, id int64) (int64, error) { return m.lease(ctx, id) }
+func (m *testMember) Renew(ctx context.Context, ids []int64) (ttls []int64, err error) {
+	ttls = make([]int64, len(ids))
+	for i := 0; i < len(ids) && err == nil; i++ {
+		ttls[i], err = m.lease(ctx, ids[i])
+	}
+	return ttls, err
+}
 
 func (m *testMember) TimeToLive(
 	ctx context.Context, id int64, keys bool,
@@ -276,7 +284,9 @@ func (m *testMember) TimeToLive(
 	return m.ttl(ctx, id, keys)
 }
 
-func (m *testMember) HashKV(_ context.Context, rev int64) (*pb.HashKVResponse, error) {
+func (m *testMember) HashKV(
+	_ context.Context, rev int64, _ *int64,
+) (*pb.HashKVResponse, error) {
 	return m.hash(rev)
 }
 

@@ -20,6 +20,8 @@ type Raft interface {
 	// ProcessSnapshot stores image, the database file that follows the MsgSnap m, and then passes m
 	// to raft.
 	ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.Reader) error
+	// ResumeAt returns snapshot.Form.Resume for the next snapshot that this member receives.
+	ResumeAt() []byte
 	// Removed reports whether id was a member and has been removed.
 	Removed(id cluster.ID) bool
 	// Unreachable reports that messages to id were dropped.
@@ -40,12 +42,14 @@ type Member interface {
 	Version() (server, cluster string)
 	// Promote promotes a learner. The context may carry the token of the user (TokenFrom).
 	Promote(ctx context.Context, id cluster.ID) ([]cluster.Member, error)
-	// Renew renews a lease if this member leads. It returns 0 if the lease does not exist.
-	Renew(ctx context.Context, id int64) (ttlSeconds int64, err error)
+	// Renew renews leases if this member leads. The TTL is 0 for a lease that does not exist. It
+	// may be wire.LeaseEnding.
+	Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error)
 	// TimeToLive returns the remaining time of a lease if this member leads. For a lease that does
 	// not exist it returns ErrLeaseNotFound or a negative TTL.
 	TimeToLive(ctx context.Context, id int64, keys bool) (*pb.LeaseTimeToLiveResponse, error)
-	HashKV(ctx context.Context, rev int64) (*pb.HashKVResponse, error)
+	// HashKV returns the hash at rev, after the compaction at compacted; nil stands for any.
+	HashKV(ctx context.Context, rev int64, compacted *int64) (*pb.HashKVResponse, error)
 	DowngradeEnabled(ctx context.Context) (bool, error)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
 
 func testKeys(tb testing.TB) *clustersecret.Keys {
@@ -31,7 +32,7 @@ func TestMembersWithASecret(t *testing.T) {
 	msgs := appMessages(1, 2, 3, 10, 1000)
 	a.t.Send(msgs)
 	b.await(len(msgs))
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, err := w.Write(make([]byte, 1<<20))
 		return err
 	}, 1<<20)

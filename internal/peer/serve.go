@@ -25,6 +25,7 @@ const (
 	pathHashKV        = "/members/hashkv"
 	pathVersion       = "/version"
 	pathLeases        = "/leases"
+	pathManyLeases    = "/leases/many"
 	pathLeaseInternal = "/leases/internal"
 	pathDowngrade     = "/downgrade/enabled"
 )

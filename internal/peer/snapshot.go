@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
 
 const (
@@ -36,15 +37,15 @@ type failing struct{ err error }
 
 func (f failing) Write([]byte) (int, error) { return 0, f.err }
 
-// Image writes a database: as a stream of pairs if the receiver can read that, else as a file of
-// etcd. It must return when its context ends or its writer fails.
-type Image = func(ctx context.Context, w io.Writer, stream bool) error
+// Image writes a database in the form that the receiver needs. It must return when its context ends
+// or its writer fails.
+type Image = func(ctx context.Context, w io.Writer, form snapshot.Form) error
 
 // dismiss lets an image that is not sent release its resources.
 func dismiss(image Image, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = image(ctx, failing{err}, true)
+	_ = image(ctx, failing{err}, snapshot.Form{Stream: true})
 }
 
 // departure is a snapshot that is being sent. It holds a place in Transport.sending.
@@ -91,7 +92,7 @@ func (p *peer) endDeparture(d *departure) bool {
 // the background and then calls Raft.SnapshotSent, unless a snapshot of a later term has replaced
 // this one. It fails at once if the peer is unknown, if it is getting a snapshot of the same or a
 // later term, or if maxSnapshots transfers are running. image is called exactly once in every case,
-// so that it can release its resources. size is for the log; 0 means unknown.
+// so that it can release its resources. size estimates the whole database; 0 means unknown.
 func (t *Transport) SendSnapshot(m *raftpb.Message, image Image, size int64) {
 	to := cluster.ID(m.GetTo())
 	p := t.peer(to)
@@ -131,7 +132,7 @@ func (p *peer) sendSnapshot(ctx context.Context, m *raftpb.Message, image Image,
 	done := counted.begun(p.id.String())
 	log := p.log.With("snapshot-index", m.GetSnapshot().GetMetadata().GetIndex(), "bytes", size)
 	log.Info("sending database snapshot")
-	n, err := p.postSnapshot(ctx, m, image)
+	n, err := p.postSnapshot(ctx, m, image, size)
 	done(time.Since(began).Seconds(), err)
 	p.peerMetrics.sent(int(n))
 	if err == nil {
@@ -147,14 +148,16 @@ func (p *peer) sendSnapshot(ctx context.Context, m *raftpb.Message, image Image,
 	return err
 }
 
-func (p *peer) postSnapshot(ctx context.Context, m *raftpb.Message, image Image) (int64, error) {
+func (p *peer) postSnapshot(
+	ctx context.Context, m *raftpb.Message, image Image, size int64,
+) (int64, error) {
 	head, err := proto.Marshal(m)
 	if err != nil {
 		dismiss(image, err)
 		return 0, err
 	}
 	head = append(binary.BigEndian.AppendUint64(nil, uint64(len(head))), head...)
-	transfer, err := p.beginTransfer(ctx, head)
+	id, form, err := p.beginTransfer(ctx, head)
 	if err != nil {
 		dismiss(image, err)
 		return 0, err
@@ -167,19 +170,19 @@ func (p *peer) postSnapshot(ctx context.Context, m *raftpb.Message, image Image)
 	failed := make(chan error, 1)
 	go func() {
 		w := bufio.NewWriterSize(written, snapshotBuffer)
-		err := image(ctx, w, transfer != nil)
+		err := image(ctx, w, form)
 		if err == nil {
 			err = w.Flush()
 		}
 		// After an error, the body must not end regularly: the peer would take the file for
 		// complete.
 		_ = pw.CloseWithError(err)
-		overdue = time.AfterFunc(storeTimeout+time.Duration(written.n/storeRate)*time.Second,
-			func() { cancel(errNotStored) })
+		within := storeTimeout + time.Duration(max(written.n, size)/storeRate)*time.Second
+		overdue = time.AfterFunc(within, func() { cancel(errNotStored) })
 		failed <- err
 	}()
-	if transfer != nil {
-		err = p.transfer(ctx, *transfer, pr)
+	if form.Stream {
+		err = p.transfer(ctx, id, pr)
 	} else {
 		err = p.postWhole(ctx, head, bufio.NewReader(pr))
 	}

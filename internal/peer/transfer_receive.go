@@ -129,7 +129,7 @@ func (t *Transport) servePiece(w http.ResponseWriter, r *http.Request) {
 }
 
 // skipPiece reads the rest of a piece. An earlier answer could look like a broken connection.
-func skipPiece(body io.Reader) { _, _ = io.CopyN(io.Discard, body, pieceBytes+1) }
+func skipPiece(body io.Reader) { _, _ = io.CopyN(io.Discard, body, maxPieceBytes+1) }
 
 // add appends those bytes of a piece that the file does not have yet.
 func (a *arrival) add(head pieceHead, body io.Reader) error {

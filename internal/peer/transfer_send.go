@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -16,14 +17,18 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
 
 // A transfer carries a snapshot from one cairn to another in pieces. Each piece is a request that
 // the sender may repeat. So a broken connection costs one piece at most.
 
 const (
-	// pieceBytes is the size of a piece. A sender holds two: it fills one while it sends the other.
-	pieceBytes = 4 << 20
+	// A piece has pieceBytes to maxPieceBytes. A sender holds two: it fills one while it sends the
+	// other.
+	pieceBytes    = 4 << 20
+	maxPieceBytes = 32 << 20
 	// repeatAfter is the pause before a piece is sent again.
 	repeatAfter = 100 * time.Millisecond
 	// abortOffset is the offset of a piece that says that the sender gives up.
@@ -53,21 +58,28 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // errStored ends a transfer well: the receiver needs nothing more.
 var errStored = errors.New("peer: the snapshot is stored")
 
-// beginTransfer sends a framed MsgSnap. The ID is nil if the peer does not know transfers.
-func (p *peer) beginTransfer(ctx context.Context, message []byte) (*transferID, error) {
+// beginTransfer sends a framed MsgSnap. The form is no stream if the peer does not know transfers.
+func (p *peer) beginTransfer(
+	ctx context.Context, message []byte,
+) (id transferID, form snapshot.Form, _ error) {
 	if !p.v2.Load() {
-		return nil, nil
+		return id, form, nil
 	}
-	var id transferID
 	_, _ = rand.Read(id[:]) // never fails
-	switch status, err := p.insist(ctx, pathTransfer, message, id[:]); {
+	status, header, err := p.insist(ctx, pathTransfer, message, id[:])
+	switch {
 	case status == http.StatusNotFound:
-		return nil, nil
+		return id, form, nil
 	case err != nil:
 		p.abort(id)
-		return nil, err
+		return id, form, err
 	}
-	return &id, nil
+	form.Stream = true
+	if key, err := hex.DecodeString(header.Get(headerResume)); err == nil && len(key) > 0 {
+		p.log.Info("the member has a part of an earlier snapshot; sending only the rest")
+		form.Resume = key
+	}
+	return id, form, nil
 }
 
 // transfer sends the database of a transfer that has begun.
@@ -85,10 +97,13 @@ func (p *peer) sendPieces(ctx context.Context, id transferID, file io.Reader) er
 	var sending errgroup.Group
 	var buffers [2]bytes.Buffer
 	next := pieceHead{ID: id}
-	for i := 0; ; i++ {
+	for i, began := 0, time.Now(); ; i++ {
 		b := &buffers[i%2]
-		b.Reset()
-		n, err := b.ReadFrom(io.LimitReader(file, pieceBytes))
+		size := pieceSize(next.Offset, time.Since(began), p.status.get().RoundTrip)
+		if b.Reset(); next.Size >= pieceBytes && size >= b.Cap() { // ReadFrom would double it
+			*b = *bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+		}
+		n, err := b.ReadFrom(io.LimitReader(file, int64(size)))
 		next.Offset += uint64(next.Size)
 		next.Size, next.Sum = uint32(n), crc32.Update(next.Sum, castagnoli, b.Bytes())
 		if err := errors.Join(sending.Wait(), err); err != nil {
@@ -97,6 +112,21 @@ func (p *peer) sendPieces(ctx context.Context, id transferID, file io.Reader) er
 		head := next
 		sending.Go(func() error { return p.sendPiece(ctx, head, b.Bytes()) })
 	}
+}
+
+// pieceSize returns the size of the next piece. After each piece, the link is idle for a round
+// trip. So a distant member gets larger pieces.
+func pieceSize(sent uint64, took, roundTrip time.Duration) int {
+	most := min(
+		uint64(roundTrip/time.Millisecond)*pieceBytes/2,
+		sent/16,                           // the database is much larger than the buffers
+		sent/uint64(2*took/time.Second+1), // the link repeats a piece in half a second
+	)
+	size := pieceBytes
+	for size < maxPieceBytes && uint64(2*size) <= most {
+		size *= 2
+	}
+	return size
 }
 
 // abort tries once to end a transfer at the receiver. A receiver that waits for more pieces cannot
@@ -109,7 +139,7 @@ func (p *peer) abort(id transferID) {
 }
 
 func (p *peer) sendPiece(ctx context.Context, head pieceHead, data []byte) error {
-	status, err := p.insist(ctx, pathPiece, head.encode(), data)
+	status, _, err := p.insist(ctx, pathPiece, head.encode(), data)
 	if status == http.StatusNoContent {
 		return errStored
 	}
@@ -117,25 +147,27 @@ func (p *peer) sendPiece(ctx context.Context, head pieceHead, data []byte) error
 }
 
 // insist sends a request until the receiver takes or refuses it, or resumeWithin has passed.
-func (p *peer) insist(ctx context.Context, path string, prefix, data []byte) (status int, _ error) {
+func (p *peer) insist(
+	ctx context.Context, path string, prefix, data []byte,
+) (status int, _ http.Header, _ error) {
 	for began, first := time.Now(), true; ; first = false {
 		body := &lentReader{parts: net.Buffers{prefix, data}}
-		status, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
+		status, header, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
 		body.takeBack()
 		broken := status == 0 || status == http.StatusRequestTimeout ||
 			status >= http.StatusBadGateway
 		switch {
 		case path == pathTransfer && errors.Is(err, syscall.ECONNREFUSED):
-			return status, err // the member is down, and raft notices when it is back
+			return status, nil, err // the member is down, and raft notices when it is back
 		case !broken || ctx.Err() != nil || time.Since(began) > p.t.resumeWithin():
-			return status, err
+			return status, header, err
 		case first:
 			p.log.Warn("a snapshot was interrupted; trying to resume", "error", err.Error())
 		}
 		select {
 		case <-time.After(repeatAfter):
 		case <-ctx.Done():
-			return 0, context.Cause(ctx)
+			return 0, nil, context.Cause(ctx)
 		}
 	}
 }

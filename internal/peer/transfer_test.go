@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
 
 // A fault serves piece number n, counted from 1 and with repetitions. next is the receiver.
@@ -56,7 +58,7 @@ func threePieces() []byte {
 }
 
 func (m *testMember) sendFile(file []byte) error {
-	m.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
+	m.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, err := w.Write(file)
 		return err
 	}, 0)
@@ -128,7 +130,7 @@ func TestSnapshotForAMemberWithoutTransfers(t *testing.T) {
 func TestFailedImageEndsTheTransfer(t *testing.T) {
 	a, b := transferPair(t, noFault)
 	a.t.SendSnapshot(snapshotTo(2),
-		func(context.Context, io.Writer, bool) error { return errTest }, 0)
+		func(context.Context, io.Writer, snapshot.Form) error { return errTest }, 0)
 	a.eventually(func() bool { return len(a.sent) == 1 })
 	b.eventually(b.t.arrival.Load().ended)
 	require.Empty(t, b.received())
@@ -162,7 +164,7 @@ func TestNewLeaderReplacesATransfer(t *testing.T) {
 
 func TestSenderAbortsATransfer(t *testing.T) {
 	a, b := transferPair(t, noFault)
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, _ = w.Write(make([]byte, 2*snapshotBuffer))
 		return errTest
 	}, 0)
@@ -178,7 +180,7 @@ func TestLaterTermCancelsThePlanOfASnapshot(t *testing.T) {
 	*old.Term--
 	var cause error
 	begun := make(chan struct{})
-	a.t.SendSnapshot(old, func(ctx context.Context, _ io.Writer, _ bool) error {
+	a.t.SendSnapshot(old, func(ctx context.Context, _ io.Writer, _ snapshot.Form) error {
 		close(begun)
 		<-ctx.Done()
 		cause = context.Cause(ctx)
@@ -206,12 +208,30 @@ func TestBytesKeepATransferAlive(t *testing.T) {
 	})
 }
 
-func TestFileForAMemberWithoutTransfers(t *testing.T) {
-	a, _ := transferPair(t, nil)
-	got := make(chan bool, 1)
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, _ io.Writer, stream bool) error {
-		got <- stream
+// formFor returns the form that a sender chooses for the receiver of transferPair.
+func formFor(t *testing.T, f fault) snapshot.Form {
+	a, _ := transferPair(t, f)
+	got := make(chan snapshot.Form, 1)
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, _ io.Writer, form snapshot.Form) error {
+		got <- form
 		return nil
 	}, 0)
-	require.False(t, <-got)
+	return <-got
+}
+
+func TestFileForAMemberWithoutTransfers(t *testing.T) { require.Zero(t, formFor(t, nil)) }
+
+func TestTheReceiverSaysWhereToResume(t *testing.T) {
+	require.Equal(t, snapshot.Form{Stream: true, Resume: []byte("next\x00")}, formFor(t, noFault))
+}
+
+func emptyImage(context.Context, io.Writer, snapshot.Form) error { return nil }
+
+func TestPiecesGrowForDistantMembers(t *testing.T) {
+	const far = 20 * time.Millisecond
+	require.Equal(t, pieceBytes, pieceSize(100e9, time.Minute, time.Millisecond))
+	require.Equal(t, pieceBytes, pieceSize(100e6, 0, far), "a small database")
+	require.Equal(t, pieceBytes, pieceSize(10e9, time.Hour, far), "a slow link")
+	require.Equal(t, 16<<20, pieceSize(3e9, time.Minute, far))
+	require.Equal(t, maxPieceBytes, pieceSize(100e9, time.Minute, far))
 }

@@ -142,7 +142,7 @@ func New(cfg Config) *Transport {
 	streams := common
 	pipeline := common
 	streams.read, streams.readBuffer = cfg.ReadTimeout, readBuffer
-	pipeline.reuse = true
+	pipeline.idle = pipelineWorkers
 	t.streams = newTransports(streams)
 	t.pipeline = newTransports(pipeline)
 	t.snapshots = newTransports(common)

@@ -31,6 +31,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/ports"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/tlsfiles"
 )
 
@@ -209,7 +210,7 @@ func TestCutAndHeal(t *testing.T) {
 	c.await(1)
 	// Messages in requests and snapshots are dropped, too.
 	post(t, a, beat(2, 1, 1), http.StatusInternalServerError)
-	a.t.SendSnapshot(snapshotTo(2), func(context.Context, io.Writer, bool) error { return nil }, 0)
+	a.t.SendSnapshot(snapshotTo(2), emptyImage, 0)
 	a.eventually(func() bool { return len(a.sent) == 1 && a.sent[0] != nil })
 	time.Sleep(20 * time.Millisecond)
 	require.Empty(t, a.received())
@@ -396,7 +397,7 @@ func TestSnapshot(t *testing.T) {
 	connect(t, a, b)
 	image := make([]byte, 5<<20)
 	_, _ = rand.Read(image)
-	send := func(write func(context.Context, io.Writer, bool) error) error {
+	send := func(write func(context.Context, io.Writer, snapshot.Form) error) error {
 		a.mu.Lock()
 		n := len(a.sent)
 		a.mu.Unlock()
@@ -404,17 +405,17 @@ func TestSnapshot(t *testing.T) {
 		a.eventually(func() bool { return len(a.sent) == n+1 })
 		return a.sent[n]
 	}
-	whole := func(_ context.Context, w io.Writer, _ bool) error {
+	whole := func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, err := w.Write(image)
 		return err
 	}
 	require.NoError(t, send(whole))
 	require.True(t, bytes.Equal(image, b.snapshots[0]))
 	require.True(t, proto.Equal(snapshotTo(2), b.received()[0]))
-	require.NoError(t, send(func(context.Context, io.Writer, bool) error { return nil }))
+	require.NoError(t, send(emptyImage))
 	require.Empty(t, b.snapshots[1])
-	require.ErrorContains(t, send(func(_ context.Context, w io.Writer, _ bool) error {
-		_ = whole(t.Context(), w, true)
+	require.ErrorContains(t, send(func(_ context.Context, w io.Writer, _ snapshot.Form) error {
+		_ = whole(t.Context(), w, snapshot.Form{})
 		return errors.New("broken disk")
 	}), "broken disk")
 	require.Len(t, b.snapshots, 2, "what breaks off is not taken for whole")
@@ -430,7 +431,7 @@ func TestSnapshot(t *testing.T) {
 
 	// Only one snapshot is sent to a peer at a time.
 	hold := make(chan struct{})
-	a.t.SendSnapshot(snapshotTo(2), func(context.Context, io.Writer, bool) error {
+	a.t.SendSnapshot(snapshotTo(2), func(context.Context, io.Writer, snapshot.Form) error {
 		<-hold
 		return nil
 	}, 0)
@@ -445,7 +446,7 @@ func TestSnapshot(t *testing.T) {
 	require.Error(t, a.sent[8])
 
 	// Stop ends a transfer.
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		for {
 			if _, err := w.Write(image); err != nil {
 				return err
@@ -605,7 +606,7 @@ func TestTLS(t *testing.T) {
 	for i, m := range b.await(len(msgs)) {
 		require.True(t, proto.Equal(msgs[i], m))
 	}
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, err := w.Write(make([]byte, 1<<20))
 		return err
 	}, 1<<20)
@@ -648,7 +649,7 @@ func TestStop(t *testing.T) {
 		_, err := io.ReadAll(image)
 		return err
 	}
-	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
+	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
 		_, err := w.Write(make([]byte, 2*snapshotBuffer))
 		<-block
 		return err
@@ -666,7 +667,8 @@ func TestStop(t *testing.T) {
 		m.t.SetPeers([]cluster.Member{a.self(), b.self(), c.self()})
 		require.Empty(t, m.t.Peers())
 		called := 0
-		m.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ bool) error {
+		m.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer,
+			_ snapshot.Form) error {
 			called++
 			_, err := w.Write([]byte("x"))
 			require.Error(t, err)
@@ -696,11 +698,11 @@ func TestMetrics(t *testing.T) {
 	b.await(1)
 	b.t.Send([]*raftpb.Message{beat(2, 1, 1)})
 	a.await(1)
-	a.t.SendSnapshot(snapshotTo(2), func(context.Context, io.Writer, bool) error { return nil }, 0)
+	a.t.SendSnapshot(snapshotTo(2), emptyImage, 0)
 	a.eventually(func() bool { return len(a.sent) == 1 })
 	b.t.SendSnapshot(&raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: new(uint64(2)),
 		To: new(uint64(1)), Snapshot: &raftpb.Snapshot{},
-	}, func(context.Context, io.Writer, bool) error {
+	}, func(context.Context, io.Writer, snapshot.Form) error {
 		return nil
 	}, 0)
 	b.eventually(func() bool { return len(b.sent) == 1 })

@@ -42,7 +42,7 @@ type transportsConfig struct {
 	from       net.Addr      // local address of connections; nil for any
 	read       time.Duration // longest time without a received byte; 0 for no limit
 	write      time.Duration // longest time without a sent byte; 0 for no limit
-	reuse      bool          // keep idle connections for further requests
+	idle       int           // connections to one member that are kept for further requests
 	answer     time.Duration // time from the end of a request to the response; 0 for no limit
 	readBuffer int
 }
@@ -96,8 +96,8 @@ func newTransports(c transportsConfig) *transports {
 				return c.tls()
 			})
 		}
-		if c.reuse {
-			t.MaxIdleConnsPerHost, t.IdleConnTimeout = pipelineWorkers, time.Minute
+		if c.idle > 0 {
+			t.MaxIdleConnsPerHost, t.IdleConnTimeout = c.idle, time.Minute
 		}
 		return t
 	}

@@ -20,6 +20,7 @@ import (
 // or a crash could end the lease early.
 type Deadlines struct {
 	leases deadlineTable
+	group  int // how many revokes the next Tick may ask for
 
 	// BesideEtcd is set while an etcd is among the members. An etcd that leads gives a renewed
 	// lease only the time of its last checkpoint, and never takes that back. So no checkpoint may
@@ -33,11 +34,16 @@ type deadline struct {
 	checkpoint time.Duration // when the next one is due
 	retry      time.Duration // of a revoke under way, 0 if none
 	pos        int32         // in deadlineTable.queue
+	proposed   int32         // checkpoints with a remaining time that are not applied yet
 }
 
 const (
-	// MaxRevokes bounds the revokes that one Tick asks for, MaxCheckpoints the checkpoints.
-	MaxRevokes     = 100
+	// When many leases end together, a leader tries to revoke revokeRate or more in a second. It
+	// does so in groups, one after the other. See Pace.
+	revokeRate = 40_000
+	MinRevokes = 100 // the size of the first group
+	maxRevokes = 1000
+	// MaxCheckpoints bounds the checkpoints that one Tick asks for.
 	MaxCheckpoints = 1000
 	// maxWakeups bounds the leases that one Tick looks at. Renewed leases need nothing, but after
 	// an election all of them wake at the same time.
@@ -62,7 +68,7 @@ type Checkpoint struct {
 }
 
 // NewDeadlines returns an empty table.
-func NewDeadlines() *Deadlines { return &Deadlines{} }
+func NewDeadlines() *Deadlines { return &Deadlines{group: MinRevokes} }
 
 // Reset starts over with the leases of a machine that was just opened.
 func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool)) {
@@ -79,7 +85,7 @@ func (d *Deadlines) Lead(now time.Duration) {
 	d.leases.requeue(func(e *deadline) time.Duration {
 		e.ends = max(e.ends, now+graceTime)
 		e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
-		e.retry = 0
+		e.retry, e.proposed = 0, 0
 		return e.next()
 	})
 }
@@ -96,7 +102,9 @@ func (d *Deadlines) RenewAll(now time.Duration) {
 // deadline of a lease that is watched already.
 func (d *Deadlines) Set(now time.Duration, l lease.Lease) {
 	if e, ok := d.leases.get(l.ID); ok {
-		e.lease = l
+		if e.lease = l; l.RemainingSeconds > 0 && e.proposed > 0 {
+			e.proposed--
+		}
 		return
 	}
 	left := l.TTL
@@ -115,12 +123,11 @@ func (d *Deadlines) Renewed(now time.Duration, l lease.Lease) {
 	e.renew(now)
 }
 
-// Follow takes note of what entries have done to leases. ended reports whether a lease has ended.
-func (d *Deadlines) Follow(now time.Duration, events []machine.LeaseEvent) (ended bool) {
+// Follow takes note of what entries have done to leases.
+func (d *Deadlines) Follow(now time.Duration, events []machine.LeaseEvent) {
 	for _, e := range events {
 		switch e.What {
 		case machine.LeaseRevoked:
-			ended = true
 			d.Forget(e.Lease.ID)
 		case machine.LeaseRenewed:
 			d.Renewed(now, e.Lease)
@@ -128,7 +135,6 @@ func (d *Deadlines) Follow(now time.Duration, events []machine.LeaseEvent) (ende
 			d.Set(now, e.Lease)
 		}
 	}
-	return ended
 }
 
 // renew leaves the queue as it is: Tick finds out that there is nothing to do yet.
@@ -167,7 +173,8 @@ func (d *Deadlines) Renew(now time.Duration, id int64) Renewal {
 		return Renewal{Known: true, Expired: true}
 	}
 	e.renew(now)
-	return Renewal{TTLSeconds: e.lease.TTL, Known: true, Reset: e.lease.RemainingSeconds > 0}
+	return Renewal{TTLSeconds: e.lease.TTL, Known: true,
+		Reset: e.lease.RemainingSeconds > 0 || e.proposed > 0}
 }
 
 // Alive tells of a lease that is about to be renewed through the log. Its time may be over. If it
@@ -202,14 +209,14 @@ func (d *Deadlines) Remaining(now time.Duration, id int64) (time.Duration, bool)
 // Len is the number of leases watched.
 func (d *Deadlines) Len() int { return len(d.leases.queue) }
 
-// Tick returns the leases to revoke and the checkpoints to take, at most MaxRevokes and
-// MaxCheckpoints of them. count returns the number of keys of a lease, up to a limit.
+// Tick returns the next group of leases to revoke, and the checkpoints to take. count returns the
+// number of keys of a lease, up to a limit.
 func (d *Deadlines) Tick(
 	now time.Duration, count func(id int64, limit int) int,
 ) (revoke []int64, checkpoints []Checkpoint) {
 	keys := 0
 	for range maxWakeups {
-		if !d.Due(now) || len(revoke) == MaxRevokes || keys >= revokeKeys ||
+		if !d.Due(now) || len(revoke) == d.group || keys >= revokeKeys ||
 			len(checkpoints) == MaxCheckpoints {
 			break
 		}
@@ -232,14 +239,33 @@ func (d *Deadlines) Tick(
 				checkpoints = append(checkpoints, Checkpoint{e.lease.ID, left})
 			}
 			// Noted at once: a renewal that comes before the entry is applied has to take it back
-			// as well.
-			e.lease.RemainingSeconds = left
+			// as well. An earlier renewal may overwrite e.lease meanwhile.
+			if e.lease.RemainingSeconds = left; left > 0 {
+				e.proposed++
+			}
 			e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
 			wake = e.next()
 		}
 		d.leases.delayFirst(wake)
 	}
 	return revoke, checkpoints
+}
+
+// Pace sets the size of the next group from the time that the last one took until it was applied.
+// A write of a client waits for a group. So groups are small where writes are fast. They are large
+// with a slow disk, network or processor. They grow in steps, so one slow sync changes little.
+func (d *Deadlines) Pace(took time.Duration) {
+	needed := int(min(took/(time.Second/revokeRate), maxRevokes))
+	d.group = max(MinRevokes, min(needed, d.group+d.group/2))
+}
+
+// Dropped tells that the checkpoints of the last Tick will never be applied.
+func (d *Deadlines) Dropped(checkpoints []Checkpoint) {
+	for _, c := range checkpoints {
+		if e, ok := d.leases.get(c.ID); ok && c.RemainingSeconds > 0 {
+			e.proposed--
+		}
+	}
 }
 
 // Due reports whether Tick has more to do.

@@ -54,14 +54,14 @@ func TestRenewalGivesTheWholeTimeAgain(t *testing.T) {
 
 func TestExpiredTogetherAreRevokedInOrderAndInBounds(t *testing.T) {
 	d := NewDeadlines()
-	const n = 3*MaxRevokes + 10
+	const n = 3*MinRevokes + 10
 	for i := range int64(n) {
 		d.Set(0, lease.Lease{ID: (i * 7919) % n, TTL: 2})
 	}
 	var all []int64
 	for range 4 {
 		revoke, _ := d.Tick(sec(2), noKeys)
-		require.LessOrEqual(t, len(revoke), MaxRevokes)
+		require.LessOrEqual(t, len(revoke), MinRevokes)
 		require.True(t, slices.IsSorted(revoke))
 		all = append(all, revoke...)
 	}
@@ -94,6 +94,7 @@ func TestLeaseThatNobodyRenewsIsCheckpointed(t *testing.T) {
 		_, cps := d.Tick(sec(now), noKeys)
 		for _, c := range cps {
 			at, left = append(at, now), append(left, c.RemainingSeconds)
+			d.Set(sec(now), lease.Lease{ID: 1, TTL: 320, RemainingSeconds: c.RemainingSeconds})
 		}
 	}
 	require.Equal(t, []float64{10, 20, 30, 40, 50}, at)
@@ -257,4 +258,59 @@ func TestCheckpointsOfLeasesGrantedAtOtherTimesShareATick(t *testing.T) {
 	require.False(t, d.Due(minCheckpoint+checkpointStep-1))
 	_, checkpoints := d.Tick(minCheckpoint+checkpointStep, noKeys)
 	require.Len(t, checkpoints, 5)
+}
+
+// A slow disk applies a renewal after the next checkpoint was proposed.
+func TestAnEarlierRenewalDoesNotHideACheckpoint(t *testing.T) {
+	d, l := NewDeadlines(), lease.Lease{ID: 1, TTL: 4}
+	now := 3 * time.Second
+	d.Set(0, l)
+	_, checkpoints := d.Tick(now, nil)
+	require.Len(t, checkpoints, 1)
+	d.Renewed(now, l)
+	require.True(t, d.Renew(now, 1).Reset)
+	d.Set(now, lease.Lease{ID: 1, TTL: 4, RemainingSeconds: 1})
+	d.Renewed(now, l)
+	require.False(t, d.Renew(now, 1).Reset)
+}
+
+func TestRenewalsDoNotWaitForADroppedCheckpoint(t *testing.T) {
+	d, l := NewDeadlines(), lease.Lease{ID: 1, TTL: 4}
+	now := 3 * time.Second
+	d.Set(0, l)
+	_, checkpoints := d.Tick(now, nil)
+	d.Dropped(checkpoints)
+	d.Renewed(now, l)
+	require.False(t, d.Renew(now, 1).Reset)
+}
+
+func TestManyLeasesEndInTime(t *testing.T) {
+	const leases, apply = 100_000, 10 * time.Microsecond
+	for _, tc := range []struct {
+		name    string
+		commit  time.Duration
+		largest int // group
+	}{
+		{"a fast disk", 300 * time.Microsecond, 150},
+		{"a cluster in three zones", 5 * time.Millisecond, 500},
+		{"a busy member", 15 * time.Millisecond, maxRevokes},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			d, now := NewDeadlines(), sec(2)
+			for id := range int64(leases) {
+				d.Set(0, lease.Lease{ID: id, TTL: 2})
+			}
+			for n := 0; d.Due(now); n++ {
+				revoke, _ := d.Tick(now, noKeys)
+				require.LessOrEqual(t, len(revoke), tc.largest)
+				took := tc.commit + time.Duration(len(revoke))*apply
+				if n == 50 {
+					took += 100 * time.Millisecond // one slow sync
+				}
+				d.Pace(took)
+				now += took
+				require.Less(t, now, sec(2+3))
+			}
+		})
+	}
 }

@@ -12,9 +12,17 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// compareAgain is the time between two tries to compare this member's data with the others' after a
-// start.
-const compareAgain = 5 * time.Second
+const (
+	// After a start, a comparison without a result is repeated. The pause is compareAgain, or
+	// pauseFactor times as long as the comparison took, if that is more.
+	compareAgain = 5 * time.Second
+	pauseFactor  = 4
+	// compareTries is how often a comparison begins if compactions overtake its revision.
+	compareTries = 3
+)
+
+// ErrNotCompared answers CompareData if no other member gave a hash that can be compared.
+var ErrNotCompared = errors.New("no other member has confirmed this member's data")
 
 // ErrDataDiffers answers CompareData if this member's data is not what most others hold.
 var ErrDataDiffers = errors.New("this member's data differs from what the others hold")
@@ -28,13 +36,34 @@ type comparisons struct {
 	// comparingStart is set while this member's data is compared after its start.
 	comparingStart bool
 	startDone      bool // this member's data was compared after its start
-	lastStart      time.Duration
+	nextStart      time.Duration
 	checking       bool // the members' present data are being compared
 	lastCheck      time.Duration
 }
 
 // Compacted tells that a compaction has left behind this hash of what was there before.
 func (r *Replica) Compacted(h machine.KVHash) { r.newest = h }
+
+// forgetHashes makes sure that no hash of this member's former database is compared.
+func (r *Replica) forgetHashes() {
+	r.newest = machine.KVHash{}
+	for _, x := range r.rounds {
+		x.healed = append(x.healed, 0)
+	}
+}
+
+// setView takes the next state. It leaves the members whose alarms have ended out of all open
+// comparisons: their hashes may be those of their former databases.
+func (r *Replica) setView(next *machine.View) {
+	for _, a := range r.view.Alarms {
+		if a.Type == pb.AlarmType_CORRUPT && !slices.Contains(next.Alarms, a) {
+			for _, x := range r.rounds {
+				x.healed = append(x.healed, a.Member)
+			}
+		}
+	}
+	r.view = next
+}
 
 // verdict is what the members' hashes say: which members differ from the majority. Without a
 // majority no member can be named.
@@ -43,10 +72,11 @@ type verdict struct {
 	unclear  bool
 	complete bool // every member has answered
 	shared   bool // a majority of all members has the data of this one, and so has the leader
+	matched  bool // another member has the data of this one
 }
 
 // judge compares a hash of this member with the others' at the same revision, over the same
-// compaction.
+// compaction. Where no key lives, equal data may have different hashes: every hash matches then.
 func (r *Replica) judge(own machine.KVHash, others []Reply) verdict {
 	v := verdict{complete: true}
 	type vote struct {
@@ -61,6 +91,9 @@ func (r *Replica) judge(own machine.KVHash, others []Reply) verdict {
 			continue
 		}
 		n++
+		if own.Unsteady && !r.cfg.Sabotage.CompareUnsteady {
+			a.Hash.Hash = own.Hash
+		}
 		i := slices.IndexFunc(votes, func(x vote) bool { return x.hash == a.Hash.Hash })
 		if i < 0 {
 			i = len(votes)
@@ -69,6 +102,7 @@ func (r *Replica) judge(own machine.KVHash, others []Reply) verdict {
 		votes[i].ids = append(votes[i].ids, a.To)
 	}
 	same := votes[0].ids
+	v.matched = len(same) > 1
 	if v.shared = 2*len(same) > 1+len(others) && slices.Contains(same, r.leader); len(votes) == 1 {
 		return v
 	}
@@ -82,20 +116,6 @@ func (r *Replica) judge(own machine.KVHash, others []Reply) verdict {
 	}
 	slices.Sort(v.corrupt)
 	return v
-}
-
-// compare asks the others for their hashes and calls done with the verdict. Where no key lives,
-// equal data may have different hashes: that is not compared.
-func (r *Replica) compare(
-	now time.Duration, own machine.KVHash, done func(now time.Duration, v verdict),
-) {
-	if own.Unsteady && !r.cfg.Sabotage.CompareUnsteady {
-		done(now, verdict{complete: true})
-		return
-	}
-	r.ask(now, AskHash, own.Rev, r.others(), func(now time.Duration, all []Reply) {
-		done(now, r.judge(own, all))
-	})
 }
 
 // accuse raises the CORRUPT alarm for the members that a verdict names, or for none in particular.
@@ -128,8 +148,10 @@ func (r *Replica) compareCompactions(now time.Duration) {
 		return
 	}
 	r.comparing, r.lastHashes = true, now
-	r.compare(now, own, func(_ time.Duration, v verdict) {
+	q := Question{Kind: AskHash, Rev: own.Rev, CompactRev: own.CompactRev}
+	r.ask(now, q, r.others(), func(_ time.Duration, all []Reply) {
 		r.comparing = false
+		v := r.judge(own, all)
 		r.accuse(v, own)
 		if v.complete {
 			r.comparedTo = own.Rev
@@ -141,11 +163,9 @@ func (r *Replica) compareCompactions(now time.Duration) {
 // others compare with a leader, so a leader need not. A member that is down compares at its own
 // start. Every member calls it once a second.
 func (r *Replica) compareAtStart(now time.Duration) {
-	if r.startDone || r.comparingStart || !r.open || r.lastStart != 0 &&
-		now-r.lastStart < compareAgain {
+	if r.startDone || r.comparingStart || !r.open || now < r.nextStart {
 		return
 	}
-	r.lastStart = now
 	size := r.shared.InUse()
 	if r.members.alone || r.leadTerm != 0 || size > r.cfg.CheckAtStart {
 		r.startDone = true
@@ -155,12 +175,11 @@ func (r *Replica) compareAtStart(now time.Duration) {
 		return
 	}
 	r.comparingStart = true
-	r.comparePresentData(now, func(own machine.KVHash, v verdict, err error) {
+	r.comparePresentData(now, compareTries, func(end time.Duration, own Reply, v verdict) {
 		r.comparingStart = false
-		if err == nil {
-			r.accuse(v, own)
-			r.startDone = r.startDone || v.complete || v.shared
-		}
+		r.nextStart = end + max(compareAgain, pauseFactor*(end-now))
+		r.accuse(v, own.Hash)
+		r.startDone = r.startDone || v.complete || v.shared
 	})
 }
 
@@ -171,44 +190,46 @@ func (r *Replica) comparePresent(now time.Duration) {
 		r.members.alone {
 		return
 	}
-	r.checking, r.lastCheck = true, now
-	r.comparePresentData(now, func(own machine.KVHash, v verdict, err error) {
-		r.checking = false
-		if err == nil {
-			r.accuse(v, own)
-		}
+	r.checking = true
+	r.comparePresentData(now, compareTries, func(end time.Duration, own Reply, v verdict) {
+		r.checking, r.lastCheck = false, end
+		r.accuse(v, own.Hash)
 	})
 }
 
-// comparePresentData hashes this member's keyspace, asks the others for their hashes at the same
-// revision, and calls done with the verdict.
+// comparePresentData asks all members for their hashes at this member's revision, and calls done
+// with the verdict, which is empty if this member has no hash. All members hash at the same time:
+// after a long scan here, the others may have compacted the revision.
 func (r *Replica) comparePresentData(
-	now time.Duration, done func(own machine.KVHash, v verdict, err error),
+	now time.Duration, tries int, done func(now time.Duration, own Reply, v verdict),
 ) {
-	r.ownHash(now, func(now time.Duration, own machine.KVHash, err error) {
-		if err != nil {
-			done(own, verdict{}, err)
+	q := Question{Kind: AskHash, Rev: r.view.KV.Rev(), CompactRev: r.view.KV.CompactRev()}
+	r.ask(now, q, slices.Insert(r.others(), 0, r.cfg.ID), func(now time.Duration, all []Reply) {
+		var v verdict
+		if all[0].Err == nil {
+			v = r.judge(all[0].Hash, all[1:])
+		}
+		overtaken := slices.ContainsFunc(all, func(a Reply) bool {
+			return errors.Is(a.Err, wire.ErrCompacted)
+		})
+		if overtaken && tries > 1 && r.view.KV.CompactRev() != q.CompactRev {
+			r.comparePresentData(now, tries-1, done)
 			return
 		}
-		r.compare(now, own, func(_ time.Duration, v verdict) { done(own, v, nil) })
-	})
-}
-
-// ownHash has this member's keyspace hashed, which may take a while.
-func (r *Replica) ownHash(
-	now time.Duration, done func(now time.Duration, own machine.KVHash, err error),
-) {
-	r.ask(now, AskHash, 0, []cluster.ID{r.cfg.ID}, func(now time.Duration, all []Reply) {
-		done(now, all[0].Hash, all[0].Err)
+		done(now, all[0], v)
 	})
 }
 
 // CompareData compares this member's data with what the others hold. The error of the answer is
-// ErrDataDiffers if it differs, or if no majority agrees.
+// ErrDataDiffers if it differs, or if no majority agrees. Without a hash of another member it is
+// ErrNotCompared. The deadline of the ticket does not count: each question has its own.
 func (r *Replica) CompareData(now time.Duration, t *Ticket) {
-	r.comparePresentData(now, func(_ machine.KVHash, v verdict, err error) {
+	r.comparePresentData(now, compareTries, func(_ time.Duration, own Reply, v verdict) {
+		err := own.Err
 		if v.unclear || slices.Contains(v.corrupt, r.cfg.ID) {
 			err = ErrDataDiffers
+		} else if err == nil && !v.matched {
+			err = ErrNotCompared
 		}
 		if r.closed != nil {
 			err = r.closed

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
@@ -48,6 +49,7 @@ type HealConfig struct {
 // came later. The log is the same on all members, so the result is what the others have.
 //
 // Carry out Step and call Next, until Step is HealDone. One goroutine at a time may use a Heal.
+// Hold the log meanwhile, with Shared.HoldLog.
 type Heal struct {
 	Step     HealStep
 	Source   Source
@@ -149,7 +151,7 @@ func (h *Heal) afterError(err error) HealStep {
 	case HealUse:
 		return HealFail // nobody knows which database the next start opens
 	}
-	if errors.Is(err, ErrDataDiffers) {
+	if errors.Is(err, ErrDataDiffers) || errors.Is(err, ErrNotCompared) {
 		h.Err = fmt.Errorf("the database was exchanged at index %d, but %w", h.Index, err)
 	}
 	h.Paused = false
@@ -187,12 +189,13 @@ func (h *Heal) abandon(err error) HealStep {
 	return HealRemove
 }
 
-// Entries returns the entries for HealFollow. The goroutine that owns the replica calls it.
-func (h *Heal) Entries(r *Replica) ([]*raftpb.Entry, error) {
-	entries, err := r.Entries(h.Database.Applied()+1, h.upTo)
+// Entries returns the entries for HealFollow.
+func (h *Heal) Entries(log node.DiskLog) ([]*raftpb.Entry, error) {
+	entries, err := log.Entries(h.Database.Applied()+1, h.upTo, node.ReadBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errGap, err)
 	}
+	h.near = h.near && entries[len(entries)-1].GetIndex() == h.upTo
 	return entries, nil
 }
 

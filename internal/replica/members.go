@@ -188,7 +188,8 @@ func (r *Replica) mayPromote(id cluster.ID) error {
 	case !m.IsLearner:
 		return wire.ErrMemberNotLearner
 	}
-	if match, last, known := r.node.Progress(id); !known || match*100 < last*inSync {
+	if match, last, known := r.node.Progress(id); !known || match*100 < last*inSync ||
+		r.node.FarBehind(id) {
 		return wire.ErrLearnerNotReady
 	}
 	if r.cfg.StrictChecks {

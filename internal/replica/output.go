@@ -13,6 +13,8 @@ type (
 	AppendJob = node.AppendJob
 	// ApplyJob holds committed entries for the machine.
 	ApplyJob = node.ApplyJob
+	// LogRead asks for entries from the disk.
+	LogRead = node.LogRead
 	// Mark says that the state at an index is durable in the database.
 	Mark = node.Mark
 	// Position is a place in the log.
@@ -31,6 +33,8 @@ type Output struct {
 	// Snapshots are messages to be sent with the present database. Call SnapshotSent when that is
 	// over.
 	Snapshots []*raftpb.Message
+	// LogReads are for members that catch up. Call Do beside the rounds, and then LogWasRead.
+	LogReads []*LogRead
 	// Append is for the log. Make the jobs durable in order, as Write says, and call Appended for
 	// each.
 	Append []*AppendJob
@@ -45,7 +49,8 @@ type Output struct {
 	Ask []Question
 	// Flush asks to make the database durable. Call Flushed when that is over.
 	Flush bool
-	// Measure asks how much space there is. Call Shared.Measured and Shared.MeasuredDisk.
+	// Measure asks how much space there is. Call Shared.Measured and Shared.MeasuredDisk, and
+	// prune the log to Shared.OldLogBytes.
 	Measure bool
 }
 

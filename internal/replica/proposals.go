@@ -74,7 +74,7 @@ type Answer struct {
 
 	// Answers to Renew and TimeToLive.
 	Found   bool          // the lease exists
-	Seconds int64         // the TTL of a lease that was renewed, 0 if there is no such lease
+	Seconds int64         // the TTL of a lease that was renewed; else 0 or wire.LeaseEnding
 	Left    time.Duration // how long the lease has left
 	Ask     cluster.ID    // this member leads: ask it; 0 if the answer is here
 }

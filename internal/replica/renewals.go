@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxLeaseRequests bounds the renewals and questions about leases that wait.
-	maxLeaseRequests = 100_000
+	// MaxLeaseRequests bounds the renewals and questions about leases that wait.
+	MaxLeaseRequests = 100_000
 	// maxRenewals bounds the renewals of one entry of the log.
 	maxRenewals = 5000
 	// applyWait is how long a request may wait until a new leader has applied everything before its
@@ -40,9 +40,10 @@ type leaseRequest struct {
 type leaseRequests struct {
 	scan     bool            // the next Work scans the deadlines
 	scanning bool            // a leaseScan is under way
+	applied  *Ticket         // of the leaseScan that was just applied, or nil
 	resume   time.Duration   // when the scan goes on after a scanPause; 0 for never
 	fresh    []*leaseRequest // not looked at yet
-	waiting  []*leaseRequest // for a leader, for what it has to apply, or for the end of a lease
+	waiting  []*leaseRequest // for a leader, or for what it has to apply
 	again    bool            // something has happened that they may have waited for
 	next     []*leaseRequest // for the next entry that renews leases
 	renewal  *renewal        // the entry under way, nil if there is none
@@ -61,7 +62,7 @@ type renewal struct {
 }
 
 // Renew gives a lease its full TTL again. The answer has the TTL in Seconds, or 0 if there is no
-// such lease. If the lease's time is over, the answer waits for its end. If another member leads,
+// such lease. If the lease's time is over, Seconds is wire.LeaseEnding. If another member leads,
 // Ask names it.
 func (r *Replica) Renew(t *Ticket, lease int64) {
 	r.askLease(&leaseRequest{ticket: t, lease: lease, renew: true})
@@ -77,7 +78,7 @@ func (r *Replica) askLease(q *leaseRequest) {
 	switch {
 	case r.closed != nil:
 		r.answerLease(Answer{Ticket: q.ticket, Err: r.closed})
-	case r.leases.count() >= maxLeaseRequests:
+	case r.leases.count() >= MaxLeaseRequests:
 		r.answerLease(Answer{Ticket: q.ticket, Err: wire.ErrTooManyRequests})
 	default:
 		r.leases.fresh = append(r.leases.fresh, q)
@@ -158,7 +159,8 @@ func (r *Replica) serveLease(now time.Duration, q *leaseRequest) step {
 		r.answerLease(Answer{Ticket: q.ticket, Found: true, Left: left})
 		return answered
 	case x.Expired:
-		return waits
+		r.answerLease(Answer{Ticket: q.ticket, Seconds: wire.LeaseEnding})
+		return answered
 	case x.Reset || !local:
 		// Also for a member that is alone if the log holds a checkpoint: it would end the lease
 		// early after a crash.
@@ -209,7 +211,7 @@ func (r *Replica) renewed(now time.Duration, x *renewal) {
 			r.answerLease(Answer{Ticket: q.ticket})
 		case ending:
 			// Its end was asked for while the renewal was on its way.
-			r.leases.waiting = append(r.leases.waiting, q)
+			r.answerLease(Answer{Ticket: q.ticket, Seconds: wire.LeaseEnding})
 		default:
 			count++
 			r.answerLease(Answer{Ticket: q.ticket, Found: true, Seconds: q.ttl})
@@ -252,11 +254,7 @@ func (r *Replica) followLeases(now time.Duration, events []machine.LeaseEvent) {
 	if len(events) == 0 {
 		return
 	}
-	r.shared.withDeadlines(func(d *Deadlines) {
-		if d.Follow(now, events) {
-			r.leases.again = true
-		}
-	})
+	r.shared.withDeadlines(func(d *Deadlines) { d.Follow(now, events) })
 }
 
 func (r *Replica) resetDeadlines(now time.Duration) {
@@ -280,7 +278,11 @@ type leaseScan struct{}
 
 // scanLeases proposes what the deadlines ask for, if this member leads.
 func (r *Replica) scanLeases(now time.Duration) {
-	r.leases.scan, r.leases.resume = false, 0
+	var took time.Duration // a new series begins with a small group
+	if last := r.leases.applied; last != nil {
+		took = now - last.Since
+	}
+	r.leases.scan, r.leases.resume, r.leases.applied = false, 0, nil
 	if !r.acts() || r.failed != nil || r.leases.scanning {
 		return
 	}
@@ -289,6 +291,7 @@ func (r *Replica) scanLeases(now time.Duration) {
 		// The lock is held until all is queued: a renewal of a member that is alone must not
 		// overtake a checkpoint.
 		d.BesideEtcd = besideEtcd
+		d.Pace(took)
 		revoke, checkpoints := d.Tick(now, r.view.Leases.CountAttached)
 		if r.cfg.Sabotage.RevokeTwice {
 			revoke, r.leases.revoked = append(revoke, r.leases.revoked...), revoke
@@ -313,7 +316,9 @@ func (r *Replica) scanLeases(now time.Duration) {
 				q.Checkpoints = append(q.Checkpoints,
 					&pb.LeaseCheckpoint{ID: c.ID, Remaining_TTL: c.RemainingSeconds})
 			}
-			r.proposeOwn(next, r.leadTerm, wire.KindLeaseCheckpoint, q)
+			if !r.proposeOwn(next, r.leadTerm, wire.KindLeaseCheckpoint, q) {
+				d.Dropped(checkpoints)
+			}
 		}
 	})
 }

@@ -31,9 +31,11 @@ type Config struct {
 	Tick          time.Duration // raft's tick, the heartbeat interval
 	ElectionTicks int
 	PreVote       bool
-	// KeepEntries is how many applied entries stay in memory for slow members; 0 stands for 5000. A
-	// member that needs older ones is sent a snapshot.
+	// KeepEntries is how many applied entries stay in memory for slow members; 0 stands for 5000.
 	KeepEntries uint64
+	// LargeBytes is the size of the database from which on a member that needs older entries gets
+	// them from the disk, and no snapshot; 0 stands for 128 MiB.
+	LargeBytes int64
 
 	// HardState and Entries are what the log held. Start is the entry before the first one in
 	// Entries.
@@ -58,8 +60,8 @@ type Config struct {
 	QuotaBytes int64
 	// RequestTimeout bounds the wait for a command, a read or a renewal.
 	RequestTimeout time.Duration
-	// MaxAppends is how many append jobs may be under way while commands are proposed; 0 stands for
-	// 1. With 1, commands gather while the log is written, and one write serves all of them.
+	// MaxAppends is the number of append jobs under way from which commands wait; 0 stands for 1.
+	// See mayPropose.
 	MaxAppends int
 	// FlushBytes is how many bytes of applied entries make a flush of the database due; 0 stands
 	// for 48 MiB. FlushEvery is after how long it is due for less; 0 stands for 20 s.
@@ -119,6 +121,7 @@ type Replica struct {
 	leases    leaseRequests
 	answers   []Answer // scratch
 	queued    bool     // the replica has queued a command that raft was not given yet
+	wrote     bool     // a write of the log has ended since the last Work
 	lastScan  time.Duration
 	lastTask  time.Duration
 
@@ -239,7 +242,6 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.discardSnapshots()
 	r.publish(now)
 	r.compactHistory(now)
-	r.trim() // a member may have caught up since the last entry
 	if now-r.lastTask >= tasksEvery {
 		r.tasks(now)
 	}
@@ -330,6 +332,7 @@ func (r *Replica) SnapshotSent(to cluster.ID, ok bool) { r.node.SnapshotSent(to,
 // Appended tells that an append job is durable. Report every job once, in order, but for those that
 // come after a failure of the log.
 func (r *Replica) Appended(now time.Duration, j *AppendJob) {
+	r.wrote = true
 	r.written(now)
 	r.check(r.node.Appended(j))
 }
@@ -337,7 +340,7 @@ func (r *Replica) Appended(now time.Duration, j *AppendJob) {
 // Applied tells that an apply job has had its effect. Report every job once, in order, and before
 // the callers of Claim are told: they may ask for what the job has changed.
 func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
-	r.view = e.View
+	r.setView(e.View)
 	for _, entry := range j.Entries {
 		r.unflushed += int64(len(entry.GetData()))
 	}
@@ -353,15 +356,10 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	r.corruptOrNot()
 	r.deliver(r.shared.takeOwn())
 	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
-	r.trim()
+	r.check(r.node.Trim())
 	if !r.open || len(e.Conf) > 0 {
 		r.publish(now)
 	}
-}
-
-// trim frees the entries that no other member needs soon.
-func (r *Replica) trim() {
-	r.check(r.node.Trim(func() int64 { return r.view.KV.Bytes(wire.Range{}) }))
 }
 
 // RefreshView takes a newer view of the same state, and ignores any other view. Between entries,
@@ -374,8 +372,8 @@ func (r *Replica) RefreshView(v *machine.View) {
 
 // Replaced tells that another database is in use: that of a snapshot, or one from another member.
 func (r *Replica) Replaced(now time.Duration, v *machine.View) {
-	r.view = v
-	r.newest = machine.KVHash{}         // of the former database
+	r.setView(v)
+	r.forgetHashes()
 	r.marked = max(r.marked, v.Applied) // a heal flushes
 	r.resetDeadlines(now)
 	r.membersChanged()
@@ -397,13 +395,14 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 		len(r.leases.fresh) > 0 {
 		r.serveLeaseRequests(now)
 		r.queued = false
-		if len(r.writes) < r.cfg.MaxAppends && r.failed == nil {
+		if r.mayPropose() {
 			r.propose()
 		}
 		for r.err == nil && r.drain(now) {
 		}
 		r.releaseReads()
 	}
+	r.wrote = false
 	r.askForFlush(now)
 	r.pending.Measure = r.measured.due(now, r.view.Applied) && !r.cfg.Sabotage.MeasureOnce
 	r.otherWritesCommitted(now)
@@ -418,13 +417,16 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 // drain takes what raft wants done. It reports whether there may be more.
 func (r *Replica) drain(now time.Duration) (again bool) {
 	d, out := &r.drained, &r.pending
+	r.node.PreferEntries(r.shared.InUse() >= cmp.Or(r.cfg.LargeBytes, largeDatabase))
 	r.node.Drain(d)
+	r.shared.catchingUp.Store(r.node.CatchingUp())
 	for _, n := range d.Notices {
 		r.leaderChanged(now, n)
 	}
 	r.readsDone(now, d.Reads)
 	out.Send = append(out.Send, r.withoutV2(now, d.Send)...)
 	out.Snapshots = append(out.Snapshots, d.Snapshots...)
+	out.LogReads = append(out.LogReads, d.LogReads...)
 	if d.Apply != nil {
 		out.Apply = append(out.Apply, d.Apply)
 	}
@@ -439,7 +441,7 @@ func (r *Replica) drain(now time.Duration) (again bool) {
 	default:
 		r.append(now, j)
 	}
-	return false
+	return len(d.Reads) > 0 || len(d.Notices) > 0 // a request for a read index may follow
 }
 
 // append hands a job to the log, with the commit index that the log does not know yet.
@@ -465,6 +467,13 @@ func (r *Replica) append(now time.Duration, j *AppendJob) {
 	r.writeBegan(now, j)
 }
 
+// mayPropose reports whether commands go to raft now. They wait while the log is written, so that
+// many share the next write. But they wait for one write at most: entries from other members can
+// keep the log busy all the time.
+func (r *Replica) mayPropose() bool {
+	return r.failed == nil && (len(r.writes) < r.cfg.MaxAppends || r.wrote)
+}
+
 // propose hands to raft what waits to be proposed.
 func (r *Replica) propose() {
 	lead := r.node.Status().Leader
@@ -478,15 +487,16 @@ func (r *Replica) propose() {
 
 // proposeOwn proposes a command of this member. If term is not 0, the command is dropped once the
 // member does not lead in that term any more. t is nil if the replica does not wait for the effect.
-func (r *Replica) proposeOwn(t *Ticket, term uint64, kind wire.Kind, m proto.Message) {
+// It reports whether the queue has taken the command.
+func (r *Replica) proposeOwn(t *Ticket, term uint64, kind wire.Kind, m proto.Message) bool {
 	body, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
 	if err != nil {
-		return // no message of this package has invalid text
+		return false // no message of this package has invalid text
 	}
-	r.proposeBody(t, term, kind, body)
+	return r.proposeBody(t, term, kind, body)
 }
 
-func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byte) {
+func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byte) bool {
 	if r.cfg.Sabotage.ForwardRevokes {
 		term = 0
 	}
@@ -495,11 +505,13 @@ func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byt
 		AuthRevision: me.Revision}
 	b := wire.AppendCommand(make([]byte, 0, wire.CommandSize(&c)), &c)
 	r.queued = true
-	if err := r.shared.Submit(t, c.ID, b, term); err != nil && t != nil {
+	err := r.shared.Submit(t, c.ID, b, term)
+	if err != nil && t != nil {
 		// A full queue drops a command that the replica does not wait for: the next scan makes it
 		// again.
 		r.deliver([]Answer{{Ticket: t, Err: err}})
 	}
+	return err == nil
 }
 
 // deliver hands out answers. Those to the replica's own tickets it takes itself.
@@ -525,7 +537,9 @@ func (r *Replica) noteOwn(a Answer) {
 		own.checked = true
 		r.leases.fresh = append(r.leases.fresh, own)
 	case leaseScan:
-		r.leases.scan, r.leases.scanning = a.Err == nil, false
+		if r.leases.scan, r.leases.scanning = a.Err == nil, false; a.Err == nil {
+			r.leases.applied = a.Ticket
+		}
 	case v2Expiry:
 		if a.Err == nil && a.Result.Err == nil {
 			r.expireV2(own)
@@ -590,12 +604,6 @@ func (r *Replica) Close(err error) {
 	r.failLeaseRequests(err)
 	r.endTransfers(err, func(transfer) bool { return true })
 	r.endRounds(err)
-}
-
-// Entries returns a part of the log, both ends included. It fails if they are not in memory any
-// more.
-func (r *Replica) Entries(first, last uint64) ([]*raftpb.Entry, error) {
-	return r.node.Entries(first, last)
 }
 
 // check keeps the first error of raft for Work.

@@ -15,18 +15,19 @@ type QuestionKind int
 const (
 	// AskVersion asks a member for the version of its server.
 	AskVersion QuestionKind = iota
-	// AskHash asks a member for the hash of its keyspace at a revision, 0 for the present one. This
-	// member may be asked, too.
+	// AskHash asks a member for the hash of its keyspace at Rev, after the compaction at
+	// CompactRev. This member may be asked, too.
 	AskHash
 )
 
 // Question is a question to one member. Answer each one with Replied, also if the member was not
 // reached.
 type Question struct {
-	Round uint64 // tells questions of different times apart
-	Kind  QuestionKind
-	To    cluster.ID
-	Rev   int64
+	Round      uint64 // tells questions of different times apart
+	Kind       QuestionKind
+	To         cluster.ID
+	Rev        int64
+	CompactRev int64
 }
 
 // Reply is a member's answer to a question.
@@ -42,19 +43,19 @@ type round struct {
 	id      uint64
 	missing int
 	replies []Reply
+	healed  []cluster.ID // members with another database since the question; 0 stands for all
 	done    func(now time.Duration, replies []Reply)
 }
 
 // ask puts a question to members. done is called when all have answered, with the answers in the
 // order of the members.
 func (r *Replica) ask(
-	now time.Duration, kind QuestionKind, rev int64, to []cluster.ID,
-	done func(time.Duration, []Reply),
+	now time.Duration, q Question, to []cluster.ID, done func(time.Duration, []Reply),
 ) {
 	r.lastRound++
 	x := &round{id: r.lastRound, missing: len(to), replies: make([]Reply, len(to)), done: done}
 	for i, id := range to {
-		q := Question{Round: x.id, Kind: kind, To: id, Rev: rev}
+		q.Round, q.To = x.id, id
 		x.replies[i].Question = q
 		r.pending.Ask = append(r.pending.Ask, q)
 	}
@@ -95,6 +96,12 @@ func (r *Replica) Replied(now time.Duration, a Reply) {
 	}
 	if x.missing == 0 {
 		r.rounds = slices.Delete(r.rounds, i, i+1)
+		anybody := slices.Contains(x.healed, 0)
+		for j, a := range x.replies {
+			if a.Kind == AskHash && (anybody || slices.Contains(x.healed, a.To)) {
+				x.replies[j].Err = ErrNotCompared
+			}
+		}
 		x.done(now, x.replies)
 	}
 }

@@ -15,6 +15,7 @@ import (
 type Shared struct {
 	*Proposals
 	space
+	oldLog
 	id        cluster.ID
 	applyGap  uint64
 	status    atomic.Pointer[Status]

@@ -14,6 +14,8 @@ const (
 	// diskReserve is the number of free bytes below which writes are refused. It is three segments
 	// of the log, which needs space for the alarm.
 	diskReserve = 192 << 20
+	// ReceiveReserve is the number of free bytes below which a member stops receiving a database.
+	ReceiveReserve = diskReserve + 128<<20
 	// measureBusy is the time between two measurements while entries are applied. measureIdle is
 	// the time without entries: other programs may fill the disk, too.
 	measureBusy = 200 * time.Millisecond

@@ -397,7 +397,7 @@ func (a *actor) step() (busy bool) {
 	a.answer(out.Answers)
 	for _, q := range out.Ask {
 		a.r.Replied(s.now, replica.Reply{Question: q, Version: "3.7.0",
-			Hash: machine.KVHash{Rev: q.Rev, Hash: s.spoilt[q.To]}})
+			Hash: machine.KVHash{Rev: q.Rev, CompactRev: q.CompactRev, Hash: s.spoilt[q.To]}})
 	}
 	if out.Flush {
 		a.r.Flushed(s.now, a.machine.View())
@@ -454,14 +454,17 @@ func TestOneGroupOfRevokesAtATime(t *testing.T) {
 	s := &stage{t: t}
 	s.command("cluster", []datadriven.CmdArg{{Key: "1"}})
 	a := s.actor("a")
-	for id := range int64(3 * replica.MaxRevokes) {
+	for id := range int64(3 * replica.MinRevokes) {
 		a.propose("", wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: id + 1, TTL: 2})
 	}
 	s.settle()
 	s.run(2*time.Second - tick)
 	a.slow = 5 * tick
 	s.run(4 * tick)
-	require.Equal(t, replica.MaxRevokes, strings.Count(s.out.String(), "LeaseExpired"))
+	require.Equal(t, replica.MinRevokes, strings.Count(s.out.String(), "LeaseExpired"))
+	s.run(5 * tick)
+	require.Equal(t, replica.MinRevokes*5/2, strings.Count(s.out.String(), "LeaseExpired"),
+		"the group after a slow one is larger")
 	s.run(2 * time.Second)
-	require.Equal(t, 3*replica.MaxRevokes, strings.Count(s.out.String(), "LeaseExpired"))
+	require.Equal(t, 3*replica.MinRevokes, strings.Count(s.out.String(), "LeaseExpired"))
 }

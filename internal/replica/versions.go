@@ -39,7 +39,7 @@ func (r *Replica) agreeOnVersions(now time.Duration, first bool) {
 	if downgrade {
 		r.askedDowngrade = now
 	}
-	r.ask(now, AskVersion, 0, r.others(), func(_ time.Duration, all []Reply) {
+	r.ask(now, Question{Kind: AskVersion}, r.others(), func(_ time.Duration, all []Reply) {
 		r.asking = false
 		if !r.acts() {
 			return

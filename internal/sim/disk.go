@@ -119,6 +119,17 @@ func (m *member) afterDisk(f func() error) {
 	m.later(d, done)
 }
 
+// readLog reads entries for a member that catches up.
+func (m *member) readLog(q *replica.LogRead) {
+	m.afterDisk(func() error {
+		if q.Do(m.log) == nil {
+			m.s.rep.LogReads++
+		}
+		m.onLoop(func() { m.replica.LogWasRead(q) })
+		return nil
+	})
+}
+
 // report tells the replica that append jobs are durable.
 func (m *member) report(jobs []*replica.AppendJob) {
 	m.onLoop(func() {

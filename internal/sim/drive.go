@@ -57,10 +57,13 @@ func (m simulated) pump() error {
 	}
 	m.send(out.Send)
 	for _, msg := range out.Snapshots {
-		cairn := !m.s.member(msg.GetTo()).etcd()
-		msg, err := replica.SnapshotMessage(msg, m.machine.View(), cairn)
+		to := m.s.member(msg.GetTo())
+		msg, err := replica.SnapshotMessage(msg, m.machine.View(), !to.etcd())
 		must(err)
-		m.sendImage(msg, m.image(cairn && !m.etcd()))
+		m.sendImage(msg, m.image(m.formFor(to)))
+	}
+	for _, q := range out.LogReads {
+		m.readLog(q)
 	}
 	for _, j := range out.Apply {
 		m.applyLater(j)
@@ -82,6 +85,7 @@ func (m simulated) pump() error {
 	}
 	if out.Measure {
 		m.measure()
+		_ = m.log.Prune(m.shared.OldLogBytes(m.machine.View())) // a host only warns
 	}
 	m.countProposals()
 	m.arm()
@@ -232,15 +236,18 @@ func (m *member) ask(q replica.Question) {
 func (m *member) reply(q replica.Question) replica.Reply {
 	a := replica.Reply{Question: q, Version: serverVersion}
 	if q.Kind == replica.AskHash {
-		a.Hash, a.Err = m.hash(q.Rev)
+		a.Hash, a.Err = m.hash(q.Rev, &q.CompactRev)
 	}
 	return a
 }
 
-// hash returns the hash of the keyspace at a revision; 0 means the present revision.
-func (m *member) hash(rev int64) (machine.KVHash, error) {
-	if h, ok := m.hashes.At(rev); ok {
+// hash returns the hash of the keyspace at a revision, after the compaction at compacted.
+func (m *member) hash(rev int64, compacted *int64) (machine.KVHash, error) {
+	if h, ok := m.hashes.At(rev, compacted); ok {
 		return h, nil
+	}
+	if err := m.machine.View().CheckCompacted(compacted); err != nil {
+		return machine.KVHash{}, err
 	}
 	records := m.machine.Engine().View()
 	defer records.Release()

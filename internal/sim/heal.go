@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -135,6 +136,7 @@ func (m simulated) heal() error {
 	m.w.note("%v heals", m)
 	h := replica.NewHeal(replica.HealConfig{ID: m.id.ID, Leader: m.lead, Chunk: healChunk,
 		Sabotage: m.s.sabotage.Replica}, m.machine.View())
+	release := m.shared.HoldLog()
 	var next func(error)
 	next = func(err error) {
 		if m.failed || m.databaseFailed {
@@ -142,7 +144,9 @@ func (m simulated) heal() error {
 		} else if m.w.chance(3) && !m.s.settling {
 			h.GiveUp(errGivenUp)
 		}
-		h.Next(m.machine.View(), err)
+		if h.Next(m.machine.View(), err); h.Step == replica.HealDone {
+			release()
+		}
 		m.healStep(h, next)
 	}
 	m.healStep(h, next)
@@ -157,7 +161,7 @@ func (m *member) healStep(h *replica.Heal, done func(error)) {
 	case replica.HealAwait, replica.HealPause:
 		m.onMachine(m.w.span(5*time.Millisecond), func() error { done(nil); return nil })
 	case replica.HealFollow:
-		entries, err := h.Entries(m.replica)
+		entries, err := h.Entries(m.log)
 		if err == nil {
 			err = mc.Apply(entries, &machine.Effects{})
 		}
@@ -210,7 +214,7 @@ func (m *member) fetchImage(h *replica.Heal, done func(error)) {
 		done(errNoImage)
 		return
 	}
-	img := from.image(false)
+	img := from.image(snapshot.Form{Stream: true})
 	t := m.ticket(func(a replica.Answer) {
 		if a.Err != nil {
 			done(a.Err)

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
 
 // hostedLink connects a host with the simulator's network. It implements host.Transport and
@@ -48,7 +49,7 @@ func (p *hostedLink) SendSnapshot(
 	msg *raftpb.Message, write host.Image, _ int64,
 ) {
 	var b bytes.Buffer
-	if err := write(p.ctx, &b, true); err != nil {
+	if err := write(p.ctx, &b, snapshot.Form{Stream: true}); err != nil {
 		p.host.SnapshotSent(cluster.ID(msg.GetTo()), err)
 		return
 	}
@@ -122,10 +123,10 @@ func ask[T any](
 	return result, err
 }
 
-func (p *hostedLink) Renew(ctx context.Context, url string, lease int64) (int64, error) {
-	return ask(ctx, p.hosted, url, func(to *member, reply func(int64, error)) {
+func (p *hostedLink) Renew(ctx context.Context, url string, ids []int64) ([]int64, error) {
+	return ask(ctx, p.hosted, url, func(to *member, reply func([]int64, error)) {
 		other := to.process.(*hosted)
-		other.renewBy(other.host.RenewForPeer, lease, reply)
+		other.renewBy(other.host.RenewForPeer, ids[0], reply) // each client has one lease
 	})
 }
 
@@ -155,12 +156,12 @@ func (p *hostedLink) Version(ctx context.Context, url string) (server, _ string,
 }
 
 func (p *hostedLink) HashKV(
-	ctx context.Context, url string, _ cluster.ID, rev int64,
+	ctx context.Context, url string, _ cluster.ID, rev int64, compacted *int64,
 ) (*pb.HashKVResponse, error) {
 	return ask(ctx, p.hosted, url, func(to *member, reply func(*pb.HashKVResponse, error)) {
 		other := to.process.(*hosted)
 		_ = other.spawn(func() {
-			h, err := other.host.HashKV(other.ctx, rev)
+			h, err := other.host.HashAfter(other.ctx, rev, compacted)
 			other.post(func() {
 				reply(&pb.HashKVResponse{Hash: h.Hash, HashRevision: h.Rev,
 					CompactRevision: h.CompactRev}, err)

@@ -160,20 +160,26 @@ func (p *hosted) read(done func(*machine.View)) {
 }
 
 func (p *hosted) renew(lease int64, done func(time.Duration)) {
-	p.renewBy(p.host.Renew, lease, func(seconds int64, err error) {
-		if err == nil {
-			done(time.Duration(seconds) * time.Second)
+	renew := func(ctx context.Context, ids []int64) ([]int64, error) {
+		if seconds, ok := p.host.RenewAtOnce(lease); ok {
+			return []int64{seconds}, nil
+		}
+		return p.host.Renew(ctx, ids)
+	}
+	p.renewBy(renew, lease, func(seconds []int64, err error) {
+		if err == nil && seconds[0] != wire.LeaseEnding {
+			done(time.Duration(seconds[0]) * time.Second)
 		}
 	})
 }
 
 // renewBy calls a method of the host that renews a lease, and tells the checks.
 func (p *hosted) renewBy(
-	renew func(context.Context, int64) (int64, error), lease int64, done func(int64, error),
+	renew func(context.Context, []int64) ([]int64, error), lease int64, done func([]int64, error),
 ) {
 	p.m.renewing[lease]++
 	_ = p.spawn(func() {
-		seconds, err := renew(p.ctx, lease)
+		seconds, err := renew(p.ctx, []int64{lease})
 		p.post(func() {
 			p.m.renewing[lease]--
 			p.m.renewedLocally(lease)
@@ -232,7 +238,7 @@ func (p *hosted) serveImage(reply func(*image, error)) {
 	_ = p.spawn(func() {
 		var index uint64
 		var b bytes.Buffer
-		err := p.host.WriteImage(p.ctx, func(i uint64) { index = i }, &b)
+		err := p.host.WriteImage(p.ctx, func(i uint64) { index = i }, &b, true)
 		p.post(func() {
 			// No rule keeps a wrong database from being sent before it is found out.
 			if err == nil && (wasSpoilt || p.m.isSpoilt()) {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"time"
@@ -20,12 +21,28 @@ type image struct {
 }
 
 // image returns the member's present database.
-func (m *member) image(stream bool) *image {
+func (m *member) image(form snapshot.Form) *image {
 	records := m.machine.Engine().View()
 	defer records.Release()
 	var b bytes.Buffer
-	must(snapshot.WriteState(context.Background(), &b, records, stream))
+	must(snapshot.WriteState(context.Background(), &b, records, form))
 	return &image{m.machine.View().Applied, b.Bytes()}
+}
+
+func (img *image) kind() (stream, resumed bool) {
+	stream, resumed, err := snapshot.IsStream(bufio.NewReader(bytes.NewReader(img.file)))
+	must(err)
+	return stream, resumed
+}
+
+// formFor returns the form of a snapshot for another member. The receiver may crash or get another
+// snapshot before this one arrives, so the key to resume at can be wrong by then.
+func (m *member) formFor(to *member) snapshot.Form {
+	form := snapshot.Form{Stream: !m.etcd() && !to.etcd()}
+	if to.databases != nil {
+		form.Resume = to.databases.Progress().Next
+	}
+	return form
 }
 
 // sendImage sends a snapshot: the message and its database.
@@ -57,8 +74,11 @@ func (m *member) sendImage(msg *raftpb.Message, img *image) {
 	// No rule keeps a wrong database from being sent before it is found out.
 	if m.isSpoilt() || m.w.chance(m.s.plan.cutImages) {
 		m.w.note("the transfer of the snapshot breaks off")
-		m.later(m.w.span(took), report(false))
-		return
+		if stream, _ := img.kind(); !stream || m.isSpoilt() {
+			m.later(m.w.span(took), report(false))
+			return
+		}
+		img = &image{img.index, img.file[:len(img.file)-1-m.w.rng.IntN(len(img.file)/2)]}
 	}
 	arrive := func(arrived func(ok bool)) {
 		link := m.s.net.link(m, to)
@@ -111,6 +131,9 @@ func (m *member) prepare(img *image, msg *raftpb.Message, done func(ok bool)) {
 		msg = nil
 	} else {
 		m.received[img.index] = mc
+		if _, resumed := img.kind(); resumed {
+			m.s.rep.Resumed++
+		}
 	}
 	m.mayCrash()
 	m.later(m.w.span(5*time.Millisecond), func() error {

@@ -183,7 +183,7 @@ func (m simulated) renew(id int64, done func(ttl time.Duration)) {
 					return l.pump()
 				})
 			})
-		case a.Err == nil:
+		case a.Err == nil && a.Seconds != wire.LeaseEnding: // otherwise the client asks again
 			done(time.Duration(a.Seconds) * time.Second)
 		}
 	})

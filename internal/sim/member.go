@@ -234,8 +234,8 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 	}
 	return replica.Config{
 		ID: m.id.ID, Tick: tick, ElectionTicks: electionTicks, PreVote: p.preVote,
-		KeepEntries: p.keepEntries,
-		HardState:   rec.HardState, Entries: rec.Entries,
+		KeepEntries: p.keepEntries, LargeBytes: p.largeBytes,
+		HardState: rec.HardState, Entries: rec.Entries,
 		Start: replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
 		View:  v, FirstID: m.s.lives << 32, Name: m.id.Name, Version: serverVersion,
 		RequestTimeout: requestTimeout, MaxAppends: appends, FlushEvery: p.flushEvery,

@@ -20,6 +20,7 @@ type plan struct {
 	think          time.Duration // average pause between two operations of a client
 	keepEntries    uint64        // applied entries that a member keeps in memory for slow members
 	batchProposals bool          // proposals wait while the log is being written
+	largeBytes     int64         // see replica.Config.LargeBytes
 	segmentSize    int64         // size of a log segment in bytes
 	flushEvery     time.Duration
 	preVote        bool
@@ -66,6 +67,7 @@ func newPlan(seed uint64, members int) plan {
 		treeClients:  1 + w.rng.IntN(4), waiters: 3,
 		think:          w.between(15*time.Millisecond, 150*time.Millisecond),
 		keepEntries:    pick(w, []uint64{3, 10, 40, 200, 5000}),
+		largeBytes:     pick(w, []int64{0, 0, 1}),
 		batchProposals: w.chance(50), segmentSize: pick(w, []int64{4 << 10, 16 << 10, 64 << 10}),
 		flushEvery:    w.between(300*time.Millisecond, 8*time.Second),
 		faultInterval: w.between(100*time.Millisecond, 1500*time.Millisecond),

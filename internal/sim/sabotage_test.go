@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -40,7 +41,7 @@ var sabotages = []struct {
 		Sabotage{Write: replica.WriteSabotage{VoteNotSaved: true}, Blind: true}},
 	{"terms are not saved", three, 1,
 		Sabotage{Write: replica.WriteSabotage{TermNotSaved: true}, Blind: true}},
-	{"entries that replace others are not written", diverging, 195,
+	{"entries that replace others are not written", diverging, 23,
 		Sabotage{Write: replica.WriteSabotage{KeepConflicts: true}, Blind: true}},
 	{"reads show an old state", nil, 0,
 		Sabotage{Replica: replica.Sabotage{StaleReads: true}}},
@@ -88,7 +89,7 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{ResetDeadlines: true}}},
 	{"a renewal is believed though the lease had ended", moving, 34,
 		Sabotage{Replica: replica.Sabotage{TrustRenewals: true}}},
-	{"snapshots without use are kept", lagging, 131,
+	{"snapshots without use are kept", outdating, 0,
 		Sabotage{Replica: replica.Sabotage{KeepSnapshots: true}}},
 	{"membership changes are proposed again after their effect", changing, 4,
 		Sabotage{Replica: replica.Sabotage{RepeatChanges: true}}},
@@ -284,14 +285,13 @@ func failing(p *plan) {
 }
 
 // diverging gives the members different entries at the end of their logs.
+// There are few writes, so that they crash before the next flush.
 func diverging(p *plan) {
-	p.voters = 3
-	p.faultInterval = 500 * time.Millisecond
-	p.think = 30 * time.Millisecond
-	p.flushEvery = 10 * time.Second
-	p.batchProposals = false
-	p.faults = []fault{faultNamed("isolation"), faultNamed("one way"), faultNamed("split"),
-		faultNamed("crash")}
+	*p = faultlessPlan(3)
+	onlyKeys(p)
+	p.batchProposals, p.keepEntries, p.flushEvery = false, 5000, time.Hour
+	p.faultInterval, p.think = time.Second, 500*time.Millisecond
+	p.faults = []fault{faultNamed("isolation"), faultNamed("isolation"), faultNamed("power loss")}
 }
 
 // starting crashes the only member in the middle of its starts.
@@ -301,6 +301,14 @@ func starting(p *plan) { p.voters, p.crashBoot = 1, 80 }
 func installing(p *plan) {
 	lagging(p)
 	p.crashImage = 100
+}
+
+// outdating changes the leader so often that many snapshots arrive with an old term.
+func outdating(p *plan) {
+	lagging(p)
+	p.voters, p.cutImages, p.crashImage = 5, 0, 0
+	p.faultInterval = 100 * time.Millisecond
+	p.faults = append(slices.Repeat([]fault{faultNamed("transfer")}, 20), faultNamed("isolation"))
 }
 
 // damaging damages the disks of members that have more than one database.

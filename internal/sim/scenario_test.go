@@ -174,6 +174,30 @@ func TestMemberJoinsAndIsPromoted(t *testing.T) {
 	}
 }
 
+// A former leader comes back with entries that were never committed. The new one has the entries
+// that replace them only on its disk.
+func TestAFormerLeaderCatchesUpWithoutASnapshot(t *testing.T) {
+	p := faultlessPlan(3)
+	p.keepEntries, p.largeBytes = 3, 1
+	s := scenario(t, 1, p)
+	old := s.leader()
+	s.put(t, old, "before")
+	snapshots := s.rep.Snapshots
+	s.cut("the leader", 8*time.Second, s.alone(old))
+	old.onLoop(func() { old.propose(wire.KindPut, &pb.PutRequest{Key: []byte("lost")}, nil) })
+	require.True(t, s.until(5*time.Second, func() bool {
+		return s.leader() != nil && s.leader() != old
+	}))
+	for i := range 40 {
+		s.put(t, s.leader(), fmt.Sprint("x", i%4))
+	}
+	s.settle()
+	s.checkEnd()
+	require.Positive(t, s.rep.LogReads)
+	require.Positive(t, s.rep.Conflicts)
+	require.Equal(t, snapshots, s.rep.Snapshots)
+}
+
 // TestCrashAtEveryStepOfAnInstallation crashes a member while it installs a snapshot: during each
 // disk operation, and at many moments in between. The member has to start again with the old state
 // or the new one.

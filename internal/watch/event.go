@@ -52,13 +52,7 @@ func encodeEvent(c *wire.Change, prior bool) []byte {
 		// The event of a deletion has the key and the revision of the deletion.
 		kv = wire.MakeKV(wire.Fields{Key: c.KV.Key(), ModRevision: c.Rev.Main})
 	}
-	n := protowire.SizeTag(eventKV) + protowire.SizeBytes(len(kv))
-	if deleted {
-		n += 2
-	}
-	if prior && c.Prev != "" {
-		n += protowire.SizeTag(eventPrevKV) + protowire.SizeBytes(len(c.Prev))
-	}
+	n := fieldsSize(c, len(kv), deleted, prior)
 	b := make([]byte, 0, n+6)
 	b = protowire.AppendTag(b, respEvents, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(n))
@@ -70,4 +64,25 @@ func encodeEvent(c *wire.Change, prior bool) []byte {
 		b = wire.AppendString(b, eventPrevKV, string(c.Prev))
 	}
 	return b
+}
+
+// fieldsSize returns the size of the fields of an event whose record has kv bytes.
+func fieldsSize(c *wire.Change, kv int, deleted, prior bool) int {
+	n := protowire.SizeTag(eventKV) + protowire.SizeBytes(kv)
+	if deleted {
+		n += 2
+	}
+	if prior && c.Prev != "" {
+		n += protowire.SizeTag(eventPrevKV) + protowire.SizeBytes(len(c.Prev))
+	}
+	return n
+}
+
+// eventSize returns the size of the result of encodeEvent.
+func eventSize(c *wire.Change, prior bool) int {
+	kv, deleted := len(c.KV), c.Deleted()
+	if deleted {
+		kv += 1 + protowire.SizeVarint(uint64(c.Rev.Main))
+	}
+	return protowire.SizeTag(respEvents) + protowire.SizeBytes(fieldsSize(c, kv, deleted, prior))
 }

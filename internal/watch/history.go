@@ -87,25 +87,31 @@ func (h *history) read(
 			return 0, due, err
 		}
 	}
-	changes := 0
-	counted := func(c wire.Change) bool {
-		if changes++; changes == longRead {
-			h.longReads <- struct{}{}
+	h.inTurns(fn, func(fn func(wire.Change) bool) {
+		if p.next > from && !p.large {
+			next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev, fn)
+		} else {
+			next, err = v.History(r, from, to, catchUpRevs, prev, fn)
 		}
-		return fn(c)
-	}
-	if p.next > from && !p.large {
-		next, err = v.Select(p.candidates(r, from), r, min(to, p.next-1), prev, counted)
-	} else {
-		next, err = v.History(r, from, to, catchUpRevs, prev, counted)
-	}
-	if changes >= longRead {
-		<-h.longReads
-	}
+	})
 	if p.rate > 0 {
 		due = p.began.Add(time.Duration(float64(next-p.from) / p.rate * float64(time.Second)))
 	}
 	return next, due, err
+}
+
+// inTurns runs a read that calls fn. After longRead changes, the read waits for its turn.
+func (h *history) inTurns(fn func(wire.Change) bool, read func(fn func(wire.Change) bool)) {
+	changes := 0
+	read(func(c wire.Change) bool {
+		if changes++; changes == longRead {
+			h.longReads <- struct{}{}
+		}
+		return fn(c)
+	})
+	if changes >= longRead {
+		<-h.longReads
+	}
 }
 
 // candidates returns changes from revision from on, in order. All changes in r are among them.

@@ -51,7 +51,8 @@ type Hub struct {
 }
 
 // Tap receives everything that is published. Writers wait for it, so it must be quick. After a
-// snapshot has replaced the state, some revisions are missing.
+// snapshot has replaced the state, some revisions are missing. If the revision goes back, the tap
+// gets the lower revision without changes.
 type Tap interface {
 	Published(rev int64, changes []wire.Change)
 }
@@ -247,8 +248,11 @@ func (h *Hub) Stats() (st Stats) {
 func (h *Hub) Jump(rev int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.jumped = max(h.rev, rev) // also at the same revision: a repair can change the history
-	if rev <= h.rev {
+	h.jumped = rev // also at the same revision: a repair can change the history
+	if rev < h.rev {
+		h.rewind(rev)
+	}
+	if rev == h.rev {
 		return
 	}
 	for s := range h.streams {
@@ -259,5 +263,19 @@ func (h *Hub) Jump(rev int64) {
 	h.rev = rev
 	for s := range h.streams {
 		s.settle(rev)
+	}
+}
+
+// rewind goes back to a lower revision after a heal. Clients know revisions that will now get other
+// changes, so all watchers end. The pages of history notice the new database by themselves. The
+// caller holds h.mu.
+func (h *Hub) rewind(rev int64) {
+	h.rev = rev
+	if h.tap != nil {
+		h.tap.Published(rev, nil)
+	}
+	for s := range h.streams {
+		s.settled, s.rewound = rev, true
+		s.signal()
 	}
 }

@@ -72,7 +72,7 @@ func (s *Stream) Create(c Create) {
 		s.subs[c.Range] = sb
 		h.subscribe(sb)
 	}
-	rev := h.rev
+	rev, rewound := h.rev, s.rewound
 	h.mu.Unlock()
 	w.sub = sb
 	sb.watchers = append(sb.watchers, w)
@@ -84,7 +84,7 @@ func (s *Stream) Create(c Create) {
 		w.from++
 	}
 	w.since, w.shown = time.Now().Unix(), w.from-1
-	if w.from <= rev {
+	if w.from <= rev || rewound { // a round that is under way may have events of the old state
 		w.behind = true
 		s.arriving = append(s.arriving, w)
 	}
@@ -99,7 +99,7 @@ func (s *Stream) Cancel(id int64) {
 	if w == nil || !s.awaitSpace() || s.watchers[id] != w { // awaitSpace may release the lock
 		return
 	}
-	delete(s.watchers, id)
+	delete(s.watchers, w.id)
 	w.dead = true
 	sb := w.sub
 	sb.watchers = slices.DeleteFunc(sb.watchers, func(x *watcher) bool { return x == w })
@@ -107,7 +107,7 @@ func (s *Stream) Cancel(id int64) {
 		delete(s.subs, sb.r)
 		s.hub.unsubscribe(sb)
 	}
-	s.control = append(s.control, s.canceled(s.settledRev(), id))
+	s.control = append(s.control, s.canceled(s.settledRev(), w.id))
 	s.signal()
 }
 

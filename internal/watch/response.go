@@ -8,10 +8,11 @@ import (
 
 // payload is the encoded events of one response, and the response's revision and flags.
 type payload struct {
-	bufs  [][]byte
-	size  int
-	rev   int64 // revision of the last event
-	flags flags
+	bufs   [][]byte
+	size   int
+	rev    int64 // revision of the last event
+	flags  flags
+	holder wire.Holder // from Config.Reserve; nil for most responses
 }
 
 type flags uint8
@@ -90,6 +91,16 @@ func (p *packer) endPart(f flags) {
 	p.parts, p.open = append(p.parts, p.open), payload{}
 }
 
+// takeParts removes and returns the complete parts. The open response must get no later revision.
+func (p *packer) takeParts() []payload {
+	parts := p.parts
+	for i := p.first; i < len(parts); i++ {
+		parts[i].rev = p.open.rev
+	}
+	p.parts, p.first = nil, 0
+	return parts
+}
+
 // end completes the open response, and returns all responses.
 func (p *packer) end() []payload {
 	if rev := p.open.rev; p.size > 0 {
@@ -128,7 +139,7 @@ func (s *Stream) response(rev, id int64, f flags, p payload) *wire.Frame {
 	b := appendWatcher(append(s.scratch[:0], s.encodedHeader...), id, f)
 	fr := &s.last
 	clear(fr.Bufs)
-	*fr = wire.Frame{Bufs: fr.Bufs[:0]}
+	*fr = wire.Frame{Bufs: fr.Bufs[:0], Holder: p.holder}
 	if p.size > copyPayload {
 		fr.Add(b)
 		for _, x := range p.bufs {
@@ -188,6 +199,7 @@ func (s *Stream) refusal(rev int64, reason string) *wire.Frame {
 
 // compacted encodes the response that ends a watcher whose revisions are compacted. Its header has
 // no revision.
-func (s *Stream) compacted(id, compactRev int64) *wire.Frame {
-	return s.frame(wire.AppendUint(s.head(0, id, flagCanceled), respCompactRev, uint64(compactRev)))
+func (s *Stream) compacted(id, compactRev int64, reason string) *wire.Frame {
+	b := wire.AppendUint(s.head(0, id, flagCanceled), respCompactRev, uint64(compactRev))
+	return s.frame(wire.AppendString(b, respReason, reason))
 }

@@ -2,6 +2,7 @@ package watch
 
 import (
 	"context"
+	"maps"
 	"runtime"
 	"slices"
 	"sync"
@@ -22,9 +23,14 @@ type Config struct {
 	Send func(*wire.Frame) error
 	// Flush is called before the stream waits or catches up, but not after an error. Until then,
 	// Send may hold responses back. It may be nil.
-	Flush    func() error
-	Label    any // Info has it; the package does not read it
-	Sabotage Sabotage
+	Flush func() error
+	// Reserve waits until there is memory for a large response. Send gets the result as the Holder
+	// of the frame. Reserve fails only when ctx ends. It may be nil, and must be nil without Run.
+	Reserve func(ctx context.Context, bytes int64) (wire.Holder, error)
+	// MaxResponse lowers the limit for one revision from history without fragments, unless it is 0.
+	MaxResponse int64
+	Label       any // Info has it; the package does not read it
+	Sabotage    Sabotage
 }
 
 // Sabotage breaks rules on purpose, so that tests can show that the simulator notices.
@@ -57,6 +63,7 @@ type Stream struct {
 	bytes   int
 	lagFrom int64 // first revision that did not fit the queue, 0 if the queue is complete
 	settled int64 // revision up to which all changes were published
+	rewound bool  // the revision has gone back, so the next round ends all watchers
 	wake    chan struct{}
 
 	mu       sync.Mutex
@@ -75,7 +82,9 @@ type Stream struct {
 	delivered  int64
 
 	// Only Run uses the fields from here on.
-	catchingUp bool // the hub's history counts this stream
+	ctx        context.Context // ends with Run
+	claim      *claim          // nil if no watcher waits for memory
+	catchingUp bool            // the hub's history counts this stream
 	taken      []entry
 	audience   []*watcher
 	touched    []*sub
@@ -108,6 +117,7 @@ type watcher struct {
 	sent     bool  // events were sent since the last periodic progress
 	since    int64 // Unix time at which it was created
 	shown    int64 // while behind: the revision up to which it was sent everything
+	large    int64 // while behind: size of the response for revision from, if it needs a claim
 	rest     *rest // while behind: nil until it has to wait for writers
 }
 
@@ -169,6 +179,9 @@ func (s *Stream) signal() {
 
 // Run sends responses until ctx ends or until sending fails.
 func (s *Stream) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.ctx = ctx
 	defer s.close()
 	defer s.setCatchingUp(false)
 	ticker := time.NewTicker(s.cfg.ProgressInterval)
@@ -206,6 +219,9 @@ func (s *Stream) Run(ctx context.Context) error {
 			return err
 		} else {
 			runtime.Gosched() // for writers, and for the streams that need the same page of history
+			if err := s.tickIfDue(ticker); err != nil {
+				return err
+			}
 		}
 		last = time.Now()
 		s.responses = 0
@@ -224,18 +240,29 @@ func (s *Stream) shortestRest() (shortest time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, w := range s.behind {
-		if left := w.rest.left(); i == 0 || left < shortest {
+		if left := s.restOf(w); i == 0 || left < shortest {
 			shortest = left
 		}
 	}
 	return shortest
 }
 
+// restOf returns how long a watcher that is behind takes no step. The caller holds mu.
+func (s *Stream) restOf(w *watcher) time.Duration {
+	if !w.dead && s.awaitsMemory(w) {
+		return time.Hour // the claim wakes the stream
+	}
+	return w.rest.left()
+}
+
 // Round sends everything that waits. more reports that some watchers are still behind. Run calls
 // it. The simulator calls it directly instead of Run.
 func (s *Stream) Round() (more bool, err error) {
 	s.mu.Lock()
-	rev, lag := s.take()
+	rev, lag, rewound := s.take()
+	if rewound {
+		s.endWatchers(rev)
+	}
 	s.delivering = true
 	control, progress := s.control, s.progress
 	s.control, s.progress = nil, false
@@ -285,14 +312,26 @@ func (s *Stream) setCatchingUp(now bool) {
 
 // take takes over the queue. All changes up to revision rev were either queued or are in history
 // from revision lag on. The caller holds mu.
-func (s *Stream) take() (rev, lag int64) {
+func (s *Stream) take() (rev, lag int64, rewound bool) {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s.taken, s.queue = s.queue, s.taken[:0]
 	s.bytes = 0
 	lag, s.lagFrom = s.lagFrom, 0
-	return s.settled, lag
+	rewound, s.rewound = s.rewound, false
+	return s.settled, lag, rewound
+}
+
+// endWatchers ends all watchers as a compaction at rev would. Only this response makes all clients
+// read their keys again. The caller holds mu.
+func (s *Stream) endWatchers(rev int64) {
+	for _, id := range slices.Sorted(maps.Keys(s.watchers)) {
+		if w := s.watchers[id]; !w.dead {
+			w.dead = true
+			s.control = append(s.control, s.compacted(id, rev, ""))
+		}
+	}
 }
 
 // setBack lets the watchers that were up to date read the changes from revision lag on from
@@ -395,7 +434,7 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 	var run []*watcher
 	s.behind = behind[:0]
 	for _, w := range behind {
-		if len(run) < catchUpPerRun && w.rest.left() == 0 {
+		if len(run) < catchUpPerRun && s.restOf(w) == 0 {
 			run = append(run, w)
 		} else {
 			s.behind = append(s.behind, w)
@@ -429,27 +468,47 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	gone, sb := w.dead, w.sub
 	s.mu.Unlock()
 	if gone {
+		s.endClaim(w)
 		return true, nil
+	}
+	if w.large > 0 {
+		if err := s.sendLarge(w); err != nil {
+			return true, s.fail(w, err)
+		}
+		return w.from > rev, nil
 	}
 	// The range has no changes after revision to, so the watcher skips the later revisions.
 	to := min(rev, s.hub.lastChange(sb))
 	p := packer{fragment: s.fragmentSize(w)}
+	var stop wire.Rev // the change at which a large revision was interrupted
 	next, due, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior,
 		func(c wire.Change) bool {
+			if p.size >= largeResponse && c.Rev.Main == p.open.rev {
+				stop = c.Rev
+				return false
+			}
 			if w.wants(&c) {
 				p.add(c.Rev.Main, encodeEvent(&c, w.prior))
 			}
 			return true
 		})
-	if compact := s.hub.source.KV().CompactRev(); w.from < compact {
-		s.mu.Lock()
-		w.dead = true
-		s.mu.Unlock()
-		s.responses++
-		return true, s.cfg.Send(s.compacted(w.id, compact))
+	if w.from < s.hub.source.KV().CompactRev() {
+		err = wire.ErrCompacted
+	}
+	switch {
+	case err != nil || stop.Main == 0:
+	case p.fragment > 0:
+		next, err = stop.Main+1, s.finishInFragments(w, &p, stop)
+	case w.from < stop.Main: // the earlier revisions do not wait for memory
+		_, err = s.catchUpOne(w, stop.Main-1)
+		return false, err
+	default:
+		if err = s.measure(w, p.size, stop); err == nil {
+			return false, nil
+		}
 	}
 	if err != nil {
-		return false, err
+		return true, s.fail(w, err)
 	}
 	if next > to {
 		next = rev + 1
@@ -468,6 +527,26 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	return w.from > rev, s.send(w, parts)
 }
 
+// fail ends a watcher whose step through history has failed. It returns the errors that end the
+// whole stream.
+func (s *Stream) fail(w *watcher, err error) error {
+	v := s.hub.source.KV()
+	compact, reason := v.CompactRev(), ""
+	switch {
+	case err == errTooLarge: // clients must read their keys again, and go on after this revision
+		compact, reason = w.from+1, err.Error()
+	case err == wire.ErrFutureRev: // as in endWatchers
+		compact = v.Rev()
+	case err != wire.ErrCompacted || w.from >= compact:
+		return err
+	}
+	s.mu.Lock()
+	w.dead = true
+	s.mu.Unlock()
+	s.responses++
+	return s.cfg.Send(s.compacted(w.id, compact, reason))
+}
+
 func (s *Stream) send(w *watcher, parts []payload) error {
 	for _, p := range parts {
 		w.sent = true
@@ -475,35 +554,44 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 		if err := s.cfg.Send(s.response(p.rev, w.id, p.flags, p)); err != nil {
 			return err
 		}
+		if p.holder != nil {
+			clear(s.last.Bufs) // the next watcher may wait for this memory
+		}
 	}
 	return nil
+}
+
+func (s *Stream) tickIfDue(ticker *time.Ticker) error {
+	select {
+	case <-ticker.C:
+		return s.tick()
+	default:
+		return nil
+	}
 }
 
 // tick sends progress to the watchers that asked for it and have had no response since the last
 // tick.
 func (s *Stream) tick() error {
+	s.mu.Lock()
+	watchers := slices.Collect(maps.Values(s.watchers)) // the round confirms their creation
+	s.mu.Unlock()
 	if _, err := s.Round(); err != nil {
 		return err
 	}
 	s.mu.Lock()
-	rev := s.settledRev()
+	rev := s.delivered // later changes are still in the queue
 	var ids []int64
-	for _, w := range s.watchers {
+	for _, w := range watchers {
 		if w.notify && !w.sent && w.reached(rev) {
 			ids = append(ids, w.id)
 		}
 		w.sent = false
 	}
-	// Changes published since the round are still in the queue. The progress revision must not be
-	// above them.
-	quiet := s.idle()
 	if len(s.behind) > 0 {
 		s.signal()
 	}
 	s.mu.Unlock()
-	if !quiet {
-		return nil
-	}
 	slices.Sort(ids)
 	for _, id := range ids {
 		if err := s.cfg.Send(s.response(rev, id, 0, payload{})); err != nil {
@@ -517,12 +605,6 @@ func (s *Stream) settledRev() int64 {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	return s.settled
-}
-
-func (s *Stream) idle() bool {
-	s.hub.mu.Lock()
-	defer s.hub.mu.Unlock()
-	return len(s.queue) == 0 && !s.lagging()
 }
 
 // reached reports whether the watcher has got everything up to rev, and may be told so. A watcher

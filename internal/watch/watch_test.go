@@ -303,7 +303,6 @@ func TestJumpIsReadFromHistory(t *testing.T) {
 	}
 	k.hub.Jump(6)
 	k.hub.Jump(6) // no revision in between
-	k.hub.Jump(4)
 	require.EqualValues(t, 6, k.hub.Rev())
 	k.put("a", "7")
 	close(close2)
@@ -332,6 +331,27 @@ func TestJumpIsReadFromHistory(t *testing.T) {
 	for range 2 {
 		require.EqualValues(t, 9, c.next().CompactRevision)
 	}
+}
+
+func TestJumpToALowerRevision(t *testing.T) {
+	k := newKeyspace(t)
+	k.put("a", "2")
+	k.hub = NewHub(k, 9) // the revision before the heal
+	c := k.connect(Config{})
+	c.stream.Create(Create{Range: wire.One("a")})
+	require.True(t, c.next().Created)
+	k.hub.Jump(2)
+	r := c.next()
+	require.True(t, r.Canceled)
+	require.EqualValues(t, 2, r.CompactRevision)
+
+	c.stream.Create(Create{Range: wire.One("a")})
+	require.EqualValues(t, 2, c.next().Header.Revision)
+	k.put("a", "3")
+	r = c.next()
+	require.EqualValues(t, 1, r.WatchId)
+	require.EqualValues(t, 3, r.Events[0].Kv.ModRevision)
+	c.nothing()
 }
 
 func TestProgressNotify(t *testing.T) {
@@ -591,5 +611,25 @@ func TestAStalledStreamQueuesCopies(t *testing.T) {
 		require.Equal(t, k.all[i], queued.change)
 		require.Equal(t, i < copyAfter,
 			same(k.all[i].KV, queued.change.KV) || same(k.all[i].Prev, queued.change.Prev))
+	}
+}
+
+// Another watcher of the stream gets a new event while each of its responses is sent.
+func TestProgressBesideABusyWatcher(t *testing.T) {
+	k := newKeyspace(t)
+	var last pb.WatchResponse
+	s := k.hub.NewStream(Config{Term: func() uint64 { return 3 }, FragmentBytes: 1 << 20,
+		Flush: func() error { return nil },
+		Send: func(f *wire.Frame) error {
+			k.put("busy", "")
+			return proto.Unmarshal(f.AppendTo(nil), &last)
+		}})
+	s.Create(Create{Range: wire.One("busy")})
+	s.Create(Create{Range: wire.One("quiet"), Progress: true})
+	for range 3 {
+		rev := k.store.Rev()
+		require.NoError(t, s.tick())
+		require.Equal(t, []int64{1, rev}, []int64{last.WatchId, last.Header.Revision})
+		require.False(t, last.Created)
 	}
 }

@@ -10,7 +10,7 @@ import (
 // sends it without copying. Only a watch stream uses its first slice again: see watch.Config.
 type Frame struct {
 	Bufs [][]byte
-	Size int // total length of Bufs
+	Size int // total length of Bufs, and of the parts from Next
 	// Chunks has, for each slice of Bufs that belongs to the pool of chunks, a pointer to it, and
 	// nil for the others. The codec gives chunks back with FreeChunk after sending them. Chunks is
 	// nil if no slice belongs to the pool.
@@ -18,6 +18,9 @@ type Frame struct {
 	// Holder is told how much of the frame has been sent. It is nil if nobody limits the memory of
 	// the frame. The owner of a frame that is not sent calls Drop.
 	Holder Holder
+	// Next encodes the next part behind Bufs, and returns nil after the last one. It is nil if Bufs
+	// has the whole response. A frame with Next has a Holder.
+	Next func() *Frame
 }
 
 // Holder is a reservation of memory for a frame. It shrinks while gRPC sends the frame.
@@ -41,6 +44,11 @@ func (f *Frame) AppendTo(b []byte) []byte {
 			FreeChunk(f.Chunks[i])
 		}
 	}
+	if f.Next != nil {
+		for part := f.Next(); part != nil; part = f.Next() {
+			b = part.AppendTo(b)
+		}
+	}
 	f.Drop()
 	return b
 }
@@ -62,6 +70,25 @@ func (f *Frame) Add(b []byte) {
 		f.Bufs = append(f.Bufs, b)
 		f.Size += len(b)
 	}
+}
+
+// WithChunks takes a frame without chunks, and returns an equal one that can report to a Holder.
+// It moves single bytes to chunks.
+func (f *Frame) WithChunks() *Frame {
+	out, unreported := &Frame{}, 0
+	for i, b := range f.Bufs {
+		if unreported += len(b); unreported < reportEvery && i < len(f.Bufs)-1 {
+			out.Add(b)
+			continue
+		}
+		c := chunks.Get().(*[]byte)
+		*c = append(*c, b[len(b)-1])
+		out.Add(b[:len(b)-1])
+		out.Add(*c)
+		out.own(c)
+		unreported = 0
+	}
+	return out
 }
 
 // Header is etcdserverpb.ResponseHeader.

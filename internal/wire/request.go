@@ -476,6 +476,13 @@ func (t *TxnRequest) any(f func(*Op) bool) bool {
 	return false
 }
 
+// MaxRenewals is the number of leases that a stream or a member may ask to renew together.
+const MaxRenewals = 1024
+
+// LeaseEnding stands for the TTL of a lease whose time is over, but that is not revoked yet. Its
+// client must not hear of the end while the keys exist, so the caller asks again.
+const LeaseEnding = -1
+
 // ParseLeaseID decodes a LeaseKeepAliveRequest.
 func ParseLeaseID(b []byte) (id int64, ok bool) {
 	r := fieldReader{b: b}

@@ -60,6 +60,7 @@ func TestProgramsOnEtcd(t *testing.T) {
 		defer cancel()
 		require.NoError(t, s.Start(ctx))
 		t.Cleanup(func() { _ = s.Kill() })
+		require.NoError(t, s.WaitStorageVersion(ctx))
 		return s.Addr
 	})
 }

@@ -112,12 +112,13 @@ containerSecurityContext:
     type: RuntimeDefault
 resources: {}
 
-# A member that takes over the data of an etcd needs time at its first start.
+# A member that takes over the data of an etcd needs time at its first start. It gets two hours, because
+# an interrupted take-over begins anew.
 startupProbe:
   enabled: true
   periodSeconds: 5
   timeoutSeconds: 5
-  failureThreshold: 120
+  failureThreshold: 1440
 livenessProbe:
   enabled: true
   periodSeconds: 15

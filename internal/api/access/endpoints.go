@@ -298,6 +298,7 @@ var peerPages = map[string]peerPage{
 	"/version":           {Anyone, audit.None},
 	"/leases":            {Member, audit.None},
 	"/leases/internal":   {Member, audit.None},
+	"/leases/many":       {Member, audit.None},
 	"/downgrade/enabled": {Member, audit.None},
 	"/cairn/image":       {Member, audit.Admin},
 	"/cairn/inspect/":    {Member, audit.None},

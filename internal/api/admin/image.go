@@ -10,21 +10,22 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
-// ImagePath is the page of the peer port that serves the state of a member as a database file.
+// ImagePath is the page of the peer port that serves the state of a member.
 // Another member whose data is corrupt replaces its own state by it.
 const ImagePath = "/cairn/image"
 
 const (
 	appliedHeader = "X-Cairn-Applied" // the log index of the state
+	streamHeader  = "X-Cairn-Stream"  // the caller can read a stream of pairs
 	clusterHeader = "X-Etcd-Cluster-ID"
 )
 
 // ImageSource is a member that other members get its state from.
 type ImageSource interface {
 	ClusterID() cluster.ID
-	// WriteImage writes the state as a database file. It calls begin with the log index before the
-	// first byte.
-	WriteImage(ctx context.Context, begin func(applied uint64), w io.Writer) error
+	// WriteImage writes the state as a stream of pairs, or as a database file. It calls begin with
+	// the log index before the first byte.
+	WriteImage(ctx context.Context, begin func(applied uint64), w io.Writer, stream bool) error
 }
 
 // Image serves ImagePath.
@@ -41,7 +42,7 @@ func (p Image) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(appliedHeader, strconv.FormatUint(applied, 10))
 		w.Header().Set("Content-Type", "application/octet-stream")
 		begun = true
-	}, w)
+	}, w, r.Header.Get(streamHeader) != "")
 	switch {
 	case err != nil && !begun:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -61,6 +62,7 @@ func FetchImage(
 		return 0, nil, err
 	}
 	req.Header.Set(clusterHeader, id.String())
+	req.Header.Set(streamHeader, "true")
 	resp, err := open(req)
 	if err != nil {
 		return 0, nil, err

@@ -13,7 +13,7 @@ import (
 )
 
 // leases renews the leases of all clients. Clients with the same credentials share streams to a
-// member. A member answers the requests of a stream one after the other, so there are several.
+// member. An etcd answers the requests of a stream one after the other, so there are several.
 type leases struct {
 	p       *Proxy
 	mu      sync.Mutex
@@ -22,6 +22,10 @@ type leases struct {
 
 // maxRenewals is the number of requests of one client that may wait for their responses.
 const maxRenewals = 128
+
+// maxUnanswered bounds the requests without a response on one stream to a member. They fit into
+// gRPC's buffer, so Send never waits. A Send that waits would hold the lock that receive needs.
+const maxUnanswered = 2048
 
 // renewal is one request of a client.
 type renewal struct {
@@ -56,7 +60,7 @@ func (l *leases) serve(ctx context.Context, st grpc.ServerStream) error {
 			r := &renewal{id: req.ID, answer: make(chan renewed, 1)}
 			select {
 			case waiting <- r:
-				shared.send(r)
+				shared.send(ctx, r)
 			case <-ctx.Done():
 				return
 			}
@@ -99,13 +103,8 @@ func (l *leases) join(ctx context.Context) *renewals {
 	defer l.mu.Unlock()
 	r := l.streams[id]
 	if r == nil {
-		r = &renewals{identity: id}
-		var ctx context.Context
-		ctx, r.cancel = context.WithCancel(withMetadata(l.p.ctx, md))
-		c := pb.NewLeaseClient(l.p.client.Load().ActiveConnection())
-		for i := range r.streams {
-			r.streams[i].ctx, r.streams[i].c = ctx, c
-		}
+		r = newRenewals(withMetadata(l.p.ctx, md), id,
+			pb.NewLeaseClient(l.p.client.Load().ActiveConnection()))
 		l.streams[id] = r
 	}
 	r.clients++
@@ -130,8 +129,22 @@ type renewals struct {
 	streams  [16]renewalStream // by lease ID
 }
 
-func (r *renewals) send(n *renewal) {
+func newRenewals(ctx context.Context, identity string, c pb.LeaseClient) *renewals {
+	r := &renewals{identity: identity}
+	ctx, r.cancel = context.WithCancel(ctx)
+	for i := range r.streams {
+		r.streams[i] = renewalStream{c: c, ctx: ctx, unanswered: make(chan struct{}, maxUnanswered)}
+	}
+	return r
+}
+
+func (r *renewals) send(ctx context.Context, n *renewal) {
 	s := &r.streams[uint64(n.id)%uint64(len(r.streams))]
+	select {
+	case s.unanswered <- struct{}{}:
+	case <-ctx.Done():
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sendLocked(n)
@@ -140,8 +153,9 @@ func (r *renewals) send(n *renewal) {
 // renewalStream is one of these streams. It is opened for the first request, and again after it has
 // failed.
 type renewalStream struct {
-	c   pb.LeaseClient
-	ctx context.Context
+	c          pb.LeaseClient
+	ctx        context.Context
+	unanswered chan struct{} // has an element for each request
 
 	mu      sync.Mutex
 	stream  pb.Lease_LeaseKeepAliveClient // nil if it is not open
@@ -152,7 +166,7 @@ func (r *renewalStream) sendLocked(n *renewal) {
 	if r.stream == nil {
 		st, err := r.c.LeaseKeepAlive(r.ctx, grpc.WaitForReady(false))
 		if err != nil {
-			n.answer <- renewed{err: err}
+			r.answer(n, renewed{err: err})
 			return
 		}
 		r.stream = st
@@ -161,6 +175,11 @@ func (r *renewalStream) sendLocked(n *renewal) {
 	r.waiting = append(r.waiting, n)
 	// If the stream has failed, receive gets the reason.
 	_ = r.stream.Send(&pb.LeaseKeepAliveRequest{ID: n.id})
+}
+
+func (r *renewalStream) answer(n *renewal, a renewed) {
+	n.answer <- a
+	<-r.unanswered
 }
 
 // receive passes on the responses of a stream until it ends.
@@ -174,7 +193,7 @@ func (r *renewalStream) receive(st pb.Lease_LeaseKeepAliveClient) {
 			return
 		}
 		if len(r.waiting) > 0 {
-			r.waiting[0].answer <- renewed{resp: resp}
+			r.answer(r.waiting[0], renewed{resp: resp})
 			r.waiting = r.waiting[1:]
 		}
 		r.mu.Unlock()
@@ -191,7 +210,7 @@ func (r *renewalStream) fail(err error) {
 	}
 	for i, n := range all {
 		if i == 0 || r.ctx.Err() != nil || status.Code(err) == codes.Unavailable {
-			n.answer <- renewed{err: err}
+			r.answer(n, renewed{err: err})
 		} else {
 			r.sendLocked(n)
 		}

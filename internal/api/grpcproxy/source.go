@@ -226,21 +226,26 @@ func (src *source) give(w *watcher, resp *client.WatchResponse, events []*mvccpb
 		next = events[len(events)-1].Kv.ModRevision + 1
 	case d.notice && resp.Header.Revision+1 < w.next:
 		return true // the client knows more
-	case d.notice || w.next == 0:
+	case d.notice:
+		w.s.out.push(d)
+		w.next = resp.Header.Revision + 1
+		return true
+	case w.next == 0:
 		next = resp.Header.Revision + 1
 	}
 	select {
-	case w.s.out <- d:
+	case w.s.out.slots <- struct{}{}:
 	default:
 		src.ws.unshare(src)
 		select {
-		case w.s.out <- d:
+		case w.s.out.slots <- struct{}{}:
 		case <-w.s.ctx.Done():
 			return true
 		case <-src.crowded:
 			return false
 		}
 	}
+	w.s.out.push(d)
 	w.next = next
 	if resp.Created {
 		w.confirm()

@@ -17,10 +17,6 @@ import (
 	"github.com/cairn-kv/cairn/client"
 )
 
-// queueLength is the number of responses that may wait for one client. It is small, because each
-// may be as large as a request. Further events wait in the source of the watch.
-const queueLength = 4
-
 // watchStream is the watch stream of one client. One goroutine reads requests, one sends
 // responses, and those of the sources (source.go) fill the queue.
 type watchStream struct {
@@ -28,7 +24,7 @@ type watchStream struct {
 	ctx      context.Context
 	st       grpc.ServerStream
 	identity string
-	out      chan delivery
+	out      *queue
 	failed   chan error // has space for one error
 
 	mu       sync.Mutex
@@ -37,8 +33,9 @@ type watchStream struct {
 	nextID int64 // for the goroutine that reads requests
 
 	// for the goroutine that sends
-	progress map[*watcher]bool // watchers that a requested progress response still waits for
-	reached  *pb.ResponseHeader
+	progress map[*watcher]bool  // watchers that a requested progress response still waits for
+	answered []*watcher         // those that it no longer waits for
+	reached  *pb.ResponseHeader // the lowest revision of these
 	header   *pb.ResponseHeader // of the last response
 }
 
@@ -50,7 +47,10 @@ type watcher struct {
 	progress bool          // the client wants to hear of progress from time to time
 	fragment bool          // the client accepts large responses in parts
 	settled  chan struct{} // closed by confirm
-	over     bool          // its last response was sent; for the goroutine that sends
+
+	// for the goroutine that sends
+	over bool  // its last response was sent
+	told int64 // the revision of the last event or notice
 
 	// for the goroutine of its source
 	confirmed bool  // the client has a response to its request
@@ -73,7 +73,7 @@ type delivery struct {
 func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &watchStream{p: ws.p, ctx: ctx, st: st,
-		out: make(chan delivery, queueLength), failed: make(chan error, 1),
+		out: newQueue(), failed: make(chan error, 1),
 		watchers: map[int64]*watcher{}, header: &pb.ResponseHeader{}}
 	s.identity, _ = identityOf(ctx)
 	defer func() {
@@ -88,8 +88,8 @@ func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
 	go s.receive() // ends with the stream
 	for {
 		select {
-		case d := <-s.out:
-			if err := s.send(d); err != nil {
+		case <-s.out.ready:
+			if err := s.send(s.out.pop()); err != nil {
 				return err
 			}
 		case err := <-s.failed:
@@ -111,7 +111,8 @@ func (s *watchStream) fail(err error) {
 // put queues a response. It returns false if the stream has ended.
 func (s *watchStream) put(d delivery) bool {
 	select {
-	case s.out <- d:
+	case s.out.slots <- struct{}{}:
+		s.out.push(d)
 		return true
 	case <-s.ctx.Done():
 		return false
@@ -214,7 +215,11 @@ func (s *watchStream) send(d delivery) error {
 		d.resp.Header = s.header
 	}
 	s.header = d.resp.Header
+	if n := len(d.resp.Events); n > 0 {
+		d.w.told = d.resp.Events[n-1].Kv.ModRevision
+	}
 	if d.notice {
+		d.w.told = max(d.w.told, d.resp.Header.Revision)
 		if s.progress[d.w] {
 			return s.noteProgress(d.w, d.resp.Header)
 		}
@@ -260,7 +265,7 @@ func (s *watchStream) end(w *watcher) {
 // when each of them has got there.
 func (s *watchStream) askProgress() error {
 	s.mu.Lock()
-	s.progress, s.reached = map[*watcher]bool{}, nil
+	s.progress, s.answered, s.reached = map[*watcher]bool{}, nil, nil
 	for _, w := range s.watchers {
 		s.progress[w] = true
 	}
@@ -276,13 +281,35 @@ func (s *watchStream) noteProgress(w *watcher, h *pb.ResponseHeader) error {
 		return nil
 	}
 	delete(s.progress, w)
+	if !w.over {
+		s.answered = append(s.answered, w)
+	}
 	if s.reached == nil || h.GetRevision() < s.reached.GetRevision() {
 		s.reached = h
 	}
 	if len(s.progress) > 0 {
 		return nil
 	}
-	return s.st.SendMsg(&pb.WatchResponse{Header: s.reached, WatchId: client.InvalidWatchID})
+	return s.answerProgress()
+}
+
+// answerProgress sends one response for all watches, unless one has gone further meanwhile. Its
+// client would resume it at too low a revision, and get events twice. So each watch then gets a
+// response with its own revision.
+func (s *watchStream) answerProgress() error {
+	all := slices.DeleteFunc(s.answered, func(w *watcher) bool { return w.over })
+	s.answered = nil
+	if !slices.ContainsFunc(all, func(w *watcher) bool { return w.told > s.reached.Revision }) {
+		return s.st.SendMsg(&pb.WatchResponse{Header: s.reached, WatchId: client.InvalidWatchID})
+	}
+	for _, w := range all {
+		header := proto.CloneOf(s.reached)
+		header.Revision = w.told
+		if err := s.st.SendMsg(&pb.WatchResponse{Header: header, WatchId: w.id}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fragmentBytes is the size above which a response is sent in parts: what members use by default.

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -43,6 +44,8 @@ type feed struct {
 	to      int64      // the last one
 	changes []change
 	bytes   int
+	// rewound is the revision to which the last heal went back. Each heal makes a new pointer.
+	rewound atomic.Pointer[int64]
 }
 
 // change is a change without its value.
@@ -70,7 +73,7 @@ func (f *feed) join(hub *watch.Hub) (next int64, leave func()) {
 	if f.readers++; f.readers == 1 {
 		rev := hub.SetTap(f)
 		f.mu.Lock()
-		if f.to < rev {
+		if f.to == 0 { // nothing was published meanwhile
 			f.reset(rev)
 		}
 		f.mu.Unlock()
@@ -97,6 +100,9 @@ func (f *feed) Published(rev int64, changes []wire.Change) {
 	now := time.Now().UnixMilli()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if rev < f.to {
+		f.rewound.Store(new(rev))
+	}
 	if len(changes) == 0 {
 		f.reset(rev)
 		return
@@ -153,7 +159,7 @@ func (s *Server) Events(q *inspectpb.EventsRequest,
 		return status.Errorf(codes.InvalidArgument, "cairn: events need 1 to %d ranges, not %d",
 			maxRanges, n)
 	}
-	e := &events{s: s, q: q}
+	e := &events{s: s, q: q, rewound: s.feed.rewound.Load()}
 	if err := e.check(st.Context()); err != nil {
 		return err
 	}
@@ -194,6 +200,8 @@ type events struct {
 	next  int64 // first revision that the client has not got
 	users *auth.View
 	keys  []parts // what the caller may read of each range; a keyspace would keep its view
+	// rewound is the last value of feed.rewound that this call has seen.
+	rewound *int64
 }
 
 // check finds out again what the caller may read if users have changed.
@@ -228,6 +236,10 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 		}
 	}
 	for {
+		if rev := e.s.feed.rewound.Load(); rev != e.rewound {
+			e.rewound, e.next = rev, min(e.next, *rev+1)
+			b.Compacted = true // the client must read its keys again
+		}
 		to, complete := e.s.feed.read(e.next, add)
 		if complete {
 			e.next = max(e.next, to+1)

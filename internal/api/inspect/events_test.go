@@ -66,3 +66,23 @@ func TestEventsAreMerged(t *testing.T) {
 	leaveToo()
 	require.Empty(t, s.feed.changes)
 }
+
+func TestEventsAfterAHealToALowerRevision(t *testing.T) {
+	m := apitest.NewMember(t)
+	s := New(Config{Member: m})
+	m.Hub().Jump(9) // the revision before the heal
+	next, leave := s.feed.join(m.Hub())
+	defer leave()
+	e := &events{s: s, next: next, q: &inspectpb.EventsRequest{
+		Ranges: []*inspectpb.Interval{{Key: []byte("a"), RangeEnd: []byte("b")}}}}
+	require.NoError(t, e.check(t.Context()))
+	m.Hub().Jump(1)
+	for _, first := range []bool{true, false} {
+		m.Command(wire.KindPut, &pb.PutRequest{Key: []byte("a")})
+		b, err := e.batch(t.Context())
+		require.NoError(t, err)
+		require.EqualValues(t, 1, b.Count)
+		require.Equal(t, m.KV().Rev(), b.Revision)
+		require.Equal(t, first, b.Compacted)
+	}
+}

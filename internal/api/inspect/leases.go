@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/status"
+
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -23,7 +25,7 @@ const (
 var leasesQuestion = question[leasesOf, leases]{
 	name: "leases",
 	answer: func(s *Server, ctx context.Context, q *leasesOf) (*leases, error) {
-		return s.leases(ctx, q), nil
+		return s.leases(ctx, q), ctx.Err() // the list is incomplete if ctx has ended
 	},
 }
 
@@ -64,16 +66,24 @@ type oneLease struct {
 func (s *Server) leases(ctx context.Context, q *leasesOf) *leases {
 	v := s.member.View()
 	readable, r := parted(q.Readable), q.Range.keys()
+	readsAll := readable.covers(wire.Range{})
 	wanted := func(id int64) bool {
-		keys := v.Leases.Keys(id)
-		inside := q.Keyless && len(keys) == 0
-		for _, k := range keys {
-			if !readable.has(k) {
+		if readsAll && q.Keyless && r == (wire.Range{}) {
+			return true
+		}
+		if k, ok := v.Leases.FirstKey(id, r.Lo); !ok || !r.Contains(k) {
+			_, hasKeys := v.Leases.FirstKey(id, "")
+			return q.Keyless && !hasKeys
+		}
+		if readsAll {
+			return true
+		}
+		for k := range v.Leases.AllKeys(id) {
+			if !readable.has(k) || ctx.Err() != nil {
 				return false
 			}
-			inside = inside || r.Contains(k)
 		}
-		return inside
+		return true
 	}
 	var all []oneLease
 	var ids []int64
@@ -121,12 +131,19 @@ func (s *Server) Leases(
 	page := &inspectpb.LeasesPage{Count: found.Count}
 	v := s.member.View()
 	var ids []int64
-	names := 0
+	names, readable := 0, parted(ask.Readable)
 	for _, l := range found.First {
-		keys := v.Leases.Keys(l.ID)
-		one := &inspectpb.Lease{Id: l.ID, Ttl: l.TTL, Left: l.Left.Milliseconds(),
-			KeyCount: int64(len(keys))}
-		for _, k := range keys[:min(mostKeys, len(keys))] {
+		one := &inspectpb.Lease{Id: l.ID, Ttl: l.TTL, Left: l.Left.Milliseconds()}
+		for k := range v.Leases.AllKeys(l.ID) {
+			if err := ctx.Err(); err != nil {
+				return nil, status.FromContextError(err).Err()
+			}
+			if !readable.has(k) {
+				continue // the leader has checked the keys of the lease at another moment
+			}
+			if one.KeyCount++; one.KeyCount > mostKeys {
+				continue
+			}
 			if names += len(k); names <= maxNames {
 				one.Keys = append(one.Keys, []byte(k))
 			}

@@ -187,8 +187,11 @@ func (x *search) look(e mvcc.Entry) (*inspectpb.Hit, error) {
 		return nil, nil
 	}
 	kv, err := x.kv.Load(e)
-	if err == wire.ErrCompacted {
-		return nil, nil // the key has changed since the search began
+	if err == wire.ErrCompacted { // the key has changed since the search began
+		if inKey {
+			return &inspectpb.Hit{Row: rowOf(e)}, nil
+		}
+		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}

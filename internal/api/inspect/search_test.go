@@ -9,6 +9,9 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/apitest"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -75,4 +78,26 @@ func TestSearch(t *testing.T) {
 		_, err := matcher(q)
 		require.Error(t, err)
 	}
+}
+
+// withoutRecords is an engine after a compaction has removed the records of a view.
+type withoutRecords struct{ engine.Engine }
+
+func (withoutRecords) Record([]byte) ([]byte, bool, error) { return nil, false, nil }
+
+func TestSearchFindsAKeyWhoseValueIsCompacted(t *testing.T) {
+	eng := withoutRecords{mem.New()}
+	store, err := mvcc.Options{Memory: 1}.Open(eng, nil)
+	require.NoError(t, err)
+	store.Put(eng.NewBatch(), []byte("key"), make([]byte, 1000), 0)
+	store.End()
+	store.FreeMemory(10)
+	q := &inspectpb.SearchRequest{Text: "key"}
+	find, err := matcher(q)
+	require.NoError(t, err)
+	x := &search{keyspace: &keyspace{kv: store.View()}, q: q, find: find}
+	hit, err := x.look(x.kv.Get("key"))
+	require.NoError(t, err)
+	require.Equal(t, "key", string(hit.GetRow().GetKey()))
+	require.Empty(t, hit.Excerpt)
 }

@@ -51,6 +51,15 @@ func (c *Conn) setUnacknowledged(d time.Duration) error {
 	return nil
 }
 
+// LimitUnsent makes Write wait while the kernel has about this many bytes that it cannot send yet.
+// Bytes on their way do not count, so a long link stays full. The server of package rpc calls it.
+func (c *Conn) LimitUnsent(bytes int) error {
+	if tcp, ok := c.socket.(*net.TCPConn); ok {
+		return setUnsent(tcp, bytes)
+	}
+	return nil
+}
+
 // Peek waits for the first n bytes, and returns them without removing them. It may return more
 // bytes.
 func (c *Conn) Peek(n int) ([]byte, error) {

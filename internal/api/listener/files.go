@@ -13,8 +13,9 @@ const (
 	// leastDatabaseFiles is the part of reservedFiles that the database may keep open.
 	leastDatabaseFiles = 80
 	// mostDatabaseFiles is the number of files that the database may keep open if the process may
-	// open many files.
-	mostDatabaseFiles = 1024
+	// open many files. A large database has thousands of files, and a read is slower if it has to
+	// open one.
+	mostDatabaseFiles = 16384
 	// mostFiles stands for every higher limit of the process.
 	mostFiles = 1 << 20
 
@@ -31,29 +32,30 @@ const (
 
 // OpenFiles divides the files that the process may open.
 type OpenFiles struct {
-	// Database is how many files the database may keep open.
+	// Database is how many files each database may keep open.
 	Database int
 	// Connections is how many connections there may be.
 	Connections int
 }
 
-// DivideOpenFiles reads the limit of the process (ulimit -n) and divides it.
-func DivideOpenFiles() (OpenFiles, error) {
+// DivideOpenFiles reads the limit of the process (ulimit -n) and divides it. databases is the
+// number of databases that may be open together.
+func DivideOpenFiles(databases int) (OpenFiles, error) {
 	limit, err := FileLimit()
 	if err != nil {
 		return OpenFiles{}, fmt.Errorf("cairn: cannot read the limit of open files: %w", err)
 	}
-	return divide(limit)
+	return divide(limit, databases)
 }
 
-func divide(limit uint64) (OpenFiles, error) {
+func divide(limit uint64, databases int) (OpenFiles, error) {
 	if limit <= reservedFiles {
 		return OpenFiles{}, fmt.Errorf("cairn: file descriptor limit of the process is too low "+
 			"(%d): more than %d are needed, please set it higher (ulimit -n)", limit, reservedFiles)
 	}
 	n := int(min(limit, mostFiles))
 	f := OpenFiles{Database: min(mostDatabaseFiles, max(leastDatabaseFiles, n/16))}
-	f.Connections = n - reservedFiles - (f.Database - leastDatabaseFiles)
+	f.Connections = n - reservedFiles - databases*(f.Database-leastDatabaseFiles)
 	return f, nil
 }
 

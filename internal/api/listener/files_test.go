@@ -23,9 +23,17 @@ func TestEachKindOfListenerHasItsOwnConnections(t *testing.T) {
 }
 
 func TestTooFewOpenFiles(t *testing.T) {
-	_, err := divide(reservedFiles)
+	_, err := divide(reservedFiles, 2)
 	require.ErrorContains(t, err, "ulimit -n")
-	f, err := divide(reservedFiles + 1)
+	f, err := divide(reservedFiles+1, 2)
 	require.NoError(t, err)
 	require.Equal(t, OpenFiles{Database: leastDatabaseFiles, Connections: 1}, f)
+}
+
+func TestDatabasesGetTheirFilesFromTheConnections(t *testing.T) {
+	for databases, connections := range map[int]int{0: 524_138, 2: 491_530} {
+		f, err := divide(524_288, databases)
+		require.NoError(t, err)
+		require.Equal(t, OpenFiles{Database: 16_384, Connections: connections}, f)
+	}
 }

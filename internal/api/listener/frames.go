@@ -20,7 +20,7 @@ const (
 	// for each frame of a response: a client may acknowledge it with several frames
 	framesPerAnswer = 3
 	bytesPerFrame   = 4 << 10
-	smallData       = 64 // smaller DATA frames count for the budget, unless they end a message
+	smallData       = 64 // DATA frames with less data count, unless they end a message or a stream
 	mostSettings    = 32 // maximum number of values in a SETTINGS frame
 
 	// perStream estimates the memory of a stream before its first message.
@@ -75,6 +75,7 @@ type frames struct {
 	began      int64 // start of an incomplete frame or list of headers; 0 for none
 	last       int64 // time of the last read
 	framesLeft int   // rest of the frame budget
+	unended    int   // streams whose last DATA frame has not come; that frame is free
 	renewed    int64
 	bodies     bodies
 	held       int64
@@ -375,20 +376,25 @@ func (f *frames) finish() error {
 	id, flags, n := frameStream(&f.head), f.head[4], frameLength(&f.head)
 	switch f.head[3] {
 	case frameData:
+		ends := false
 		if flags&flagEndStream != 0 {
 			f.drop(id)
+			ends = f.unended > 0
+			f.unended = max(0, f.unended-1)
 		}
+		n -= max(0, f.padding)
 		f.earn(n / bytesPerFrame)
 		if f.whole {
 			f.earn(framesPerCall)
 			return nil
 		}
-		if n >= smallData || flags&flagEndStream != 0 {
+		if n >= smallData || ends {
 			return nil
 		}
 	case frameHeaders:
 		f.headers = flags&flagEndHeaders == 0
 		f.latest = max(f.latest, id)
+		f.unended++
 		if flags&flagEndStream != 0 {
 			f.drop(id)
 		} else if f.bodies.get(id) == nil {

@@ -145,8 +145,9 @@ func TestTooManyFramesEndTheConnection(t *testing.T) {
 		"unknown": func(f *http2.Framer) error { return f.WriteRawFrame(0xf, 0, 0, nil) },
 		"no data": func(f *http2.Framer) error { return f.WriteData(1, false, nil) },
 		"padding": func(f *http2.Framer) error {
-			return f.WriteDataPadded(1, false, nil, make([]byte, 20))
+			return f.WriteDataPadded(1, false, nil, make([]byte, 255))
 		},
+		"ends": func(f *http2.Framer) error { return f.WriteData(1, true, nil) },
 	} {
 		s := newSide(t, 1<<20)
 		sent := 0
@@ -175,6 +176,23 @@ func TestBusyClientsStay(t *testing.T) {
 		require.NoError(t, s.framer.WritePing(false, [8]byte{}))
 		require.NoError(t, s.send())
 	}
+}
+
+// A client may end all its streams at once, each with an empty frame.
+func TestEachStreamMayEndOnce(t *testing.T) {
+	s := newSide(t, 1<<30)
+	const streams = 3 * frameBudget
+	for i := range uint32(streams) {
+		s.head(1+2*i, false)
+	}
+	for i := range uint32(streams) {
+		require.NoError(t, s.framer.WriteData(1+2*i, true, nil))
+	}
+	require.NoError(t, s.send())
+	for range streams {
+		require.NoError(t, s.framer.WriteData(1, true, nil))
+	}
+	require.Error(t, s.send())
 }
 
 // Bodies have a time limit, which grows with the data that has arrived. Streams that wait for their

@@ -15,6 +15,11 @@ func withHeaders(pairs ...string) func(*rawClient) {
 	return func(r *rawClient) { r.call("Echo", pairs...) }
 }
 
+// withBlock opens a stream with encoded headers, which must not change the table of HPACK.
+func withBlock(block string) func(*rawClient) {
+	return func(r *rawClient) { r.openInParts(block, maxFrameBytes) }
+}
+
 func withBody(data string, pairs ...string) func(*rawClient) {
 	return func(r *rawClient) { r.open("Echo", pairs...); r.end(data) }
 }
@@ -43,6 +48,12 @@ var attacks = []struct {
 	want string
 }{
 	{"GET", withHeaders(":method", "GET"), "405/13"},
+	{"CONNECT to a method", withHeaders(":method", "CONNECT"), "405/13"},
+	{"CONNECT to a host", withBlock("\x02\x07CONNECT\x01\x03a:1"), "415/3"},
+	{"CONNECT with a protocol", withBlock("\x02\x07CONNECT\x86\x84\x01\x01a" +
+		"\x00\x09:protocol\x09websocket"), "PROTOCOL_ERROR"},
+	{"upgrade", withHeaders("connection", "upgrade", "upgrade", "h2c"), "PROTOCOL_ERROR"},
+	{"push", onStream(1, http2.FramePushPromise, 4, word(2)+"\x83"), "closed PROTOCOL_ERROR"},
 	{"not gRPC", withHeaders("content-type", "text/html"), "415/3"},
 	{"subtype", withHeaders("content-type", "application/grpc+proto"), "200/0"},
 	{"path without slash", withHeaders(":path", "t/Echo"), "200/12"},
@@ -75,12 +86,16 @@ var attacks = []struct {
 	{"trailers", onStream(1, http2.FrameHeaders, 5, "\x90"), "closed PROTOCOL_ERROR"},
 	{"unknown frame", single(0x0b, 0, "abc"), ""},
 	{"priority of an idle stream", single(http2.FramePriority, idleStream, word(0)+"a"), ""},
+	{"dependency on itself", single(http2.FramePriority, idleStream, word(idleStream)+"a"),
+		"closed PROTOCOL_ERROR"},
 	{"reset of an idle stream", single(http2.FrameRSTStream, idleStream, word(8)), ""},
 	{"data on an idle stream", single(http2.FrameData, idleStream, "a"), "closed PROTOCOL_ERROR"},
 	{"lone continuation", single(http2.FrameContinuation, 1, ""), "closed PROTOCOL_ERROR"},
 	{"short ping", single(http2.FramePing, 0, "a"), "closed FRAME_SIZE_ERROR"},
 	{"long frame", single(0x0b, 0, pattern(maxFrameBytes+1)), "closed FRAME_SIZE_ERROR"},
 	{"bad HPACK", single(http2.FrameHeaders, idleStream, "\x80"), "closed COMPRESSION_ERROR"},
+	{"HPACK string of 2 MB", single(http2.FrameHeaders, idleStream, "\x00\xff\xff\xff\x7f"),
+		"closed COMPRESSION_ERROR"},
 	{"window too large", single(http2.FrameWindowUpdate, 0, word(maxWindow)),
 		"closed FLOW_CONTROL_ERROR"},
 	{"many settings", single(http2.FrameSettings, 0, strings.Repeat("abcdef", maxSettings+1)),
@@ -104,6 +119,9 @@ var allowedDifferences = map[string]string{
 	"window too large":        "RFC 9113, 6.9.1, demands an error",
 	"data on an idle stream":  "RFC 9113, 5.1, demands an error",
 	"increment of zero":       "RFC 9113, 5.4.1, allows to end the whole connection",
+	"CONNECT with a protocol": "RFC 8441, 3: it is malformed unless the server has offered it",
+	"push":                    "RFC 9113, 8.4, demands an error",
+	"dependency on itself":    "RFC 7540, 5.3.1, demands an error",
 	"many settings":           "grpc-go has no limit",
 	"continuation flood":      "grpc-go has no limit for empty frames",
 }

@@ -296,6 +296,7 @@ func (c *conn) closeStream(s *stream) {
 	delete(c.streams, s.id)
 	s.leaveList()
 	s.queue.Free()
+	s.closeSource()
 	s.queue, s.in = nil, nil
 	if s.timer != nil {
 		s.timer.Stop()

@@ -32,6 +32,7 @@ const lean, standard = "lean", "standard"
 const (
 	testMessageBytes = 1 << 20
 	testStreams      = 100
+	testHeaderBytes  = 32 << 10
 )
 
 // textCodec sends strings as they are. It counts the buffers that nobody has freed.
@@ -95,8 +96,9 @@ func with(t *testing.T, kind string, test func(*fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{T: t, kind: kind, listener: bufconn.Listen(32 << 10),
 			release: make(chan struct{})}
-		cfg := Config{Codec: &f.codec, MaxMessageBytes: testMessageBytes, MaxHeaderBytes: 32 << 10,
-			MaxStreams: testStreams, HandshakeTimeout: 10 * time.Second,
+		cfg := Config{Codec: &f.codec, MaxMessageBytes: testMessageBytes,
+			MaxHeaderBytes: testHeaderBytes,
+			MaxStreams:     testStreams, HandshakeTimeout: 10 * time.Second,
 			MinPingInterval: 5 * time.Second, PingAfter: time.Hour, PingTimeout: 20 * time.Second}
 		f.server = NewServer(cfg)
 		if kind == standard {

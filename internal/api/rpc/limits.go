@@ -37,6 +37,8 @@ const (
 	otherFields = 512
 	// writeBatch is the size of the output from which answers wait in their streams.
 	writeBatch = 128 << 10
+	// maxUnsent is the size of the output that may wait in the kernel.
+	maxUnsent = 128 << 10
 	// maxQueued is the size of the waiting messages of a stream from which SendMsg waits.
 	maxQueued = 64 << 10
 	// fullBundle is the size from which a Bundle is full.

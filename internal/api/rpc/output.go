@@ -74,17 +74,20 @@ func (s *stream) beginData(n int) {
 func (s *stream) send(m encoded) error {
 	data := m.parts
 	if err := s.over(); err != nil {
-		data.Free()
+		m.free()
 		return err
 	}
 	c := s.conn
 	s.writeHeader()
-	size := len(m.lent) + data.Len()
+	size := m.size()
 	n := messageHead + size
-	if n > maxFrameBytes || s.mustQueue(n) {
+	if n > maxFrameBytes || m.source != nil || s.mustQueue(n) {
 		s.enqueue(mem.SliceBuffer(appendMessageHead(make([]byte, 0, messageHead), size)))
 		if s.enqueue(data...); m.lent != nil {
 			s.enqueue(mem.SliceBuffer(m.lent))
+		}
+		if s.source = m.source; s.source != nil {
+			s.queued += size
 		}
 		return nil
 	}
@@ -145,7 +148,11 @@ func (s *stream) takeTurn() {
 		s.changed.Broadcast()
 	}
 	s.queued -= n
-	for len(s.queue) > 0 {
+	for len(s.queue) > 0 || n > 0 {
+		if len(s.queue) == 0 {
+			s.queue = s.source.Next()
+			continue
+		}
 		b := s.queue[0].ReadOnlyData()[s.offset:]
 		if len(b) > n {
 			c.buf = append(c.buf, b[:n]...)
@@ -158,8 +165,10 @@ func (s *stream) takeTurn() {
 		s.queue[0] = nil
 		s.queue, s.offset = s.queue[1:], 0
 	}
-	if s.queued == 0 && s.result != nil {
-		s.writeStatus()
+	if s.queued == 0 {
+		if s.closeSource(); s.result != nil {
+			s.writeStatus()
+		}
 	}
 	c.schedule(s)
 }

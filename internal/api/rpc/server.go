@@ -148,6 +148,7 @@ func (s *Server) unlessStopped(f func()) bool {
 func (s *Server) start(c *conn) {
 	s.conns[c] = struct{}{}
 	s.readers.Go(func() {
+		limitUnsent(c.socket)
 		c.serve(context.Background())
 		s.mu.Lock()
 		defer s.mu.Unlock()

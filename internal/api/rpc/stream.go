@@ -45,8 +45,9 @@ type stream struct {
 	trailer    metadata.MD
 	headerSent bool
 	queue      mem.BufferSlice // messages that wait for a window or for the socket
+	source     Source          // the rest of the last message in queue, or nil
 	offset     int             // bytes of queue[0] that are sent
-	queued     int             // bytes of queue that are not
+	queued     int             // bytes of queue and source that are not
 	credit     int64           // the window for answers, minus output.streamWindow
 	result     *status.Status  // nil until the call has ended
 }
@@ -327,8 +328,22 @@ type Lender interface {
 
 // encoded is a response in bytes. One of its fields is set.
 type encoded struct {
-	lent  []byte
-	parts mem.BufferSlice
+	lent   []byte
+	parts  mem.BufferSlice
+	source Source
+}
+
+func (m *encoded) size() int {
+	if m.source != nil {
+		return m.source.Len()
+	}
+	return len(m.lent) + m.parts.Len()
+}
+
+func (m *encoded) free() {
+	if m.parts.Free(); m.source != nil {
+		m.source.Close()
+	}
 }
 
 func (s *stream) encode(v any) (m encoded, err error) {
@@ -338,11 +353,17 @@ func (s *stream) encode(v any) (m encoded, err error) {
 			return m, nil
 		}
 	}
-	if m.parts, err = codec.Marshal(v); err != nil {
+	if o, ok := codec.(Opener); ok {
+		m.source = o.Open(v)
+	}
+	if m.source == nil {
+		m.parts, err = codec.Marshal(v)
+	}
+	if err != nil {
 		return m, status.Errorf(codes.Internal, "grpc: error while marshaling: %v", err)
 	}
-	if n := m.parts.Len(); n > maxSendMessage {
-		m.parts.Free()
+	if n := m.size(); n > maxSendMessage {
+		m.free()
 		return m, status.Errorf(codes.ResourceExhausted,
 			"trying to send message larger than max (%d vs. %d)", n, maxSendMessage)
 	}
@@ -360,7 +381,7 @@ func (s *stream) SendMsg(m any) (err error) {
 	}
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	for s.queued >= maxQueued && s.over() == nil {
+	for (s.queued >= maxQueued || s.source != nil) && s.over() == nil {
 		s.wait()
 	}
 	if bundled {

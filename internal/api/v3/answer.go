@@ -38,22 +38,31 @@ func appendRange(b *wire.Builder, res *mvcc.Result, left int) {
 		if i%yieldEvery == yieldEvery-1 {
 			runtime.Gosched()
 		}
-		switch res.Strip {
-		case mvcc.StripNothing:
-			b.Record(2, kv, left)
-		case mvcc.StripValueAndLease:
-			appendStripped(b, kv, left)
-		case mvcc.StripValue:
-			f := kv.Fields()
-			f.Value = ""
-			b.Record(2, wire.MakeKV(f), left)
-		}
+		appendRecord(b, kv, res.Strip, left)
 		left -= len(kv) + perRecord
 	}
 	if res.More {
 		b.Uint(3, 1)
 	}
 	b.Uint(4, uint64(res.Count))
+}
+
+// appendRecord appends one record of a RangeResponse.
+func appendRecord(b *wire.Builder, kv wire.KV, strip mvcc.Strip, left int) {
+	switch strip {
+	case mvcc.StripNothing:
+		b.Record(2, kv, left)
+	case mvcc.StripValueAndLease:
+		appendStripped(b, kv, left)
+	case mvcc.StripValue:
+		b.Record(2, wire.MakeKV(withoutValue(kv)), left)
+	}
+}
+
+func withoutValue(kv wire.KV) wire.Fields {
+	f := kv.Fields()
+	f.Value = ""
+	return f
 }
 
 func appendStripped(b *wire.Builder, kv wire.KV, left int) {
@@ -73,7 +82,7 @@ func wrapRange(f *wire.Frame) *wire.Frame {
 // prefixed returns the frame with a few bytes in front.
 func prefixed(head []byte, f *wire.Frame) *wire.Frame {
 	out := &wire.Frame{Bufs: append([][]byte{head}, f.Bufs...), Size: f.Size + len(head),
-		Holder: f.Holder}
+		Holder: f.Holder, Next: f.Next}
 	if f.Chunks != nil {
 		out.Chunks = append([]*[]byte{nil}, f.Chunks...)
 	}

@@ -101,6 +101,39 @@ func keptBytes(v mvcc.View, t *wire.TxnRequest) int64 {
 	})
 }
 
+// maxComparedBytes bounds the values that a transaction with writes compares. Every member may have
+// to read them from the disk, while all other writes wait.
+const maxComparedBytes = 256 << 20
+
+var errComparesTooMuch = status.Errorf(codes.InvalidArgument,
+	"cairn: this transaction compares too many values (more than %d MiB): "+
+		"compare revisions or smaller ranges", maxComparedBytes>>20)
+
+// fewCompares is the default of --max-txn-ops.
+const fewCompares = 128
+
+// comparedBytes returns the present size of the keys and values that compares of values may read.
+// Single keys count only in nested transactions, or among more than fewCompares compares.
+func comparedBytes(v mvcc.View, t *wire.TxnRequest, nested bool) (n int64) {
+	all := nested || len(t.Compare) > fewCompares
+	for i := range t.Compare {
+		if c := &t.Compare[i]; c.Target == wire.CompareValue && (all || len(c.End) > 0) {
+			if r := wire.ParseRange(c.Key, c.End); !r.Empty() {
+				n += v.Bytes(r)
+			}
+		}
+	}
+	sum := func(ops []wire.Op) (n int64) {
+		for i := range ops {
+			if ops[i].Txn != nil {
+				n += comparedBytes(v, ops[i].Txn, true)
+			}
+		}
+		return n
+	}
+	return n + max(sum(t.Success), sum(t.Failure))
+}
+
 // txnCost returns the number of bytes that the more expensive branch adds to the database.
 func txnCost(t *wire.TxnRequest) int {
 	cost := func(p *wire.PutRequest) int { return putCost + len(p.Key) + len(p.Value) }

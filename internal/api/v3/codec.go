@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/callstream"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -55,6 +56,47 @@ func pool(f *wire.Frame) mem.BufferPool {
 	return p
 }
 
+// buffers hands f.Bufs over to gRPC, which gives the chunks back to a pool.
+func buffers(f *wire.Frame, chunks mem.BufferPool) mem.BufferSlice {
+	out := make(mem.BufferSlice, len(f.Bufs))
+	referenced := 0
+	for i, b := range f.Bufs {
+		if i < len(f.Chunks) && f.Chunks[i] != nil {
+			if p, ok := chunks.(reservedPool); ok {
+				p.before, referenced = referenced, 0
+				chunks = p
+			}
+			out[i] = mem.NewBuffer(f.Chunks[i], chunks)
+			continue
+		}
+		out[i] = mem.SliceBuffer(b)
+		referenced += len(b)
+	}
+	return out
+}
+
+// frameSource implements rpc.Source for a frame with further parts.
+type frameSource struct {
+	frame *wire.Frame
+	begun bool // Next has returned frame.Bufs
+	last  int  // size of the part that Next has returned last
+}
+
+func (s *frameSource) Len() int { return s.frame.Size }
+
+func (s *frameSource) Close() { s.frame.Drop() }
+
+func (s *frameSource) Next() mem.BufferSlice {
+	part := s.frame
+	if s.begun {
+		s.frame.Holder.Sent(s.last, false)
+		part = s.frame.Next()
+	}
+	out := buffers(part, chunkPool{})
+	s.begun, s.last = true, out.Len()
+	return out
+}
+
 // maxFields bounds the fields of a message that is decoded: a field of two bytes takes many times
 // that in memory. No such message needs more than a dozen fields, except for the URLs of members.
 const maxFields = 1000
@@ -68,21 +110,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	switch m := v.(type) {
 	case *wire.Frame:
 		c.metrics.bytesOut.Add(float64(m.Size))
-		out, chunks := make(mem.BufferSlice, len(m.Bufs)), pool(m)
-		referenced := 0
-		for i, b := range m.Bufs {
-			if i < len(m.Chunks) && m.Chunks[i] != nil {
-				if p, ok := chunks.(reservedPool); ok {
-					p.before, referenced = referenced, 0
-					chunks = p
-				}
-				out[i] = mem.NewBuffer(m.Chunks[i], chunks)
-				continue
-			}
-			out[i] = mem.SliceBuffer(b)
-			referenced += len(b)
-		}
-		return out, nil
+		return buffers(m, pool(m)), nil
 	case answers:
 		c.metrics.bytesOut.Add(float64(len(m.b)))
 		return callstream.Message(m.b), nil
@@ -105,6 +133,16 @@ func (c codec) Lend(v any) []byte {
 	}
 	c.metrics.bytesOut.Add(float64(f.Size))
 	return f.Bufs[0]
+}
+
+// Open implements rpc.Opener.
+func (c codec) Open(v any) rpc.Source {
+	f, ok := v.(*wire.Frame)
+	if !ok || f.Next == nil {
+		return nil
+	}
+	c.metrics.bytesOut.Add(float64(f.Size))
+	return &frameSource{frame: f}
 }
 
 // Adopt implements rpc.Adopter.

@@ -100,8 +100,7 @@ func call(ctx context.Context, h rawHandler, q, a proto.Message) error {
 	if err != nil {
 		return err
 	}
-	defer f.Drop()
-	return proto.Unmarshal(bytes.Join(f.Bufs, nil), a)
+	return proto.Unmarshal(f.AppendTo(make([]byte, 0, f.Size)), a)
 }
 
 func (r *concurrency) get(ctx context.Context, q *pb.RangeRequest) (*pb.RangeResponse, error) {

@@ -8,7 +8,6 @@ import (
 
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -212,12 +211,9 @@ func (g *interceptor) callThatWaits(ctx context.Context, req any, handler grpc.U
 // runEndable runs a call that the server may end before the client does: when the server stops, or
 // when the cluster has lost its leader and the client has asked for one.
 func (g *interceptor) runEndable(ctx context.Context, run func(context.Context) error) error {
-	if p, ok := peer.FromContext(ctx); ok {
-		// a connection without calls may be closed for a new one
-		if c, ok := p.Addr.(connection); ok {
-			c.Busy(1)
-			defer c.Busy(-1)
-		}
+	if c := connectionOf(ctx); c != nil {
+		c.Busy(1) // a connection without calls may be closed for a new one
+		defer c.Busy(-1)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -57,13 +58,14 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 		return nil, err
 	}
 	var res mvcc.Result
+	var read mvcc.Moment
 	v, reserved, err := s.readView(ctx, func(v *machine.View, kv mvcc.View) (int64, error) {
 		err := mayRead(v, id, &q)
 		if err != nil {
 			return 0, err
 		}
 		began := time.Now()
-		if res, err = s.pinnedViews.read(kv, &q); err != mvcc.ErrAllowance {
+		if res, read, err = s.pinnedViews.read(kv, &q); err != mvcc.ErrAllowance {
 			s.cfg.Metrics.readRanges.observe(time.Since(began), err)
 		}
 		return resultSize(&res), err
@@ -71,7 +73,11 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	if err != nil {
 		return nil, err
 	}
-	return withReservation(rangeFrame(s.header(v, v.KV.Rev()), &res), reserved), nil
+	h := s.header(v, v.KV.Rev())
+	if reserved != nil && rpc.CallOf(ctx) != nil { // grpc-go takes only whole messages
+		return longRangeFrame(h, &res, reserved, read, s.pinnedViews.newest), nil
+	}
+	return withReservation(rangeFrame(h, &res), reserved), nil
 }
 
 func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
@@ -170,6 +176,9 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 		f, err := s.readTxn(ctx, t)
 		s.cfg.Metrics.readTxns.observe(time.Since(began), err)
 		return f, err
+	}
+	if comparedBytes(s.View().KV, t, false) > maxComparedBytes {
+		return nil, errComparesTooMuch
 	}
 	if s.View().Limits.Quotas() && t.Puts() {
 		if err := s.checkQuota(ctx, func(v *machine.View) error {

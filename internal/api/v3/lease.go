@@ -1,17 +1,14 @@
 package v3
 
 import (
+	"cmp"
 	"context"
-	"io"
 	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -76,60 +73,6 @@ func (s *leaseServer) LeaseRevoke(
 	return &pb.LeaseRevokeResponse{Header: s.message(res.Rev)}, nil
 }
 
-// keepAlive answers the requests in order. It returns when the context of the call ends, also while
-// it waits for the next request.
-func (s *leaseServer) keepAlive(st grpc.ServerStream) error {
-	ctx := st.Context()
-	req, from := new(raw), s.access.CallerOf(ctx)
-	select {
-	case err := <-rpc.EachRequest(st, func() error { return s.renewNext(st, req, &from) }):
-		if err == io.EOF {
-			return nil
-		}
-		return err
-	case <-ctx.Done():
-		return status.FromContextError(ctx.Err()).Err()
-	}
-}
-
-// renewNext answers one request. The header of the response has the state before the renewal.
-func (s *leaseServer) renewNext(st grpc.ServerStream, req *raw, from *access.Caller) error {
-	if err := st.RecvMsg(req); err != nil {
-		return err
-	}
-	id, ok := wire.ParseLeaseID(req.b)
-	if !ok {
-		return wire.Malformed()
-	}
-	ctx := st.Context()
-	who, err := s.access.Identify(ctx)
-	if err != nil {
-		return err
-	}
-	v := s.View()
-	if v.Auth.Enabled {
-		if err := v.Auth.Known(who); err != nil {
-			return err
-		}
-		if err := v.Auth.Allow(who, machine.LeaseNeeds(nil, v.Leases, id, true)...); err != nil {
-			return err
-		}
-	}
-	h := s.header(v, v.KV.Rev())
-	ttl, err := s.Renew(ctx, id) // it waits no longer than a request may
-	if err != nil {
-		return err
-	}
-	if ttl > 0 && s.cfg.Owners != nil {
-		s.cfg.Owners.Note(id, from)
-	}
-	b := wire.NewBuilder(64)
-	appendHeader(b, h)
-	b.Uint(2, uint64(id))
-	b.Uint(3, uint64(ttl))
-	return st.SendMsg(b.Frame())
-}
-
 func (s *leaseServer) LeaseTimeToLive(
 	ctx context.Context,
 	q *pb.LeaseTimeToLiveRequest,
@@ -186,11 +129,7 @@ func (s *leaseServer) LeaseLeases(
 	if err := s.mayListLeases(ctx, v); err != nil {
 		return nil, err
 	}
-	r := &pb.LeaseLeasesResponse{Header: s.message(0)}
-	for _, id := range s.byRemaining(ctx, v) {
-		r.Leases = append(r.Leases, &pb.LeaseStatus{ID: id})
-	}
-	return r, nil
+	return &pb.LeaseLeasesResponse{Header: s.message(0), Leases: s.byRemaining(v)}, nil
 }
 
 // mayListLeases returns an error unless the caller may read all keys of all leases.
@@ -212,24 +151,21 @@ func (s *leaseServer) mayListLeases(ctx context.Context, v *machine.View) error 
 
 // byRemaining lists the leases. On the leader, which knows their deadlines, the lease that ends
 // first comes first.
-func (s *leaseServer) byRemaining(ctx context.Context, v *machine.View) []int64 {
-	type row struct {
-		id   int64
-		left time.Duration
+func (s *leaseServer) byRemaining(v *machine.View) []*pb.LeaseStatus {
+	var ids []int64
+	var order []int
+	for l := range v.Leases.Each {
+		ids, order = append(ids, l.ID), append(order, len(ids))
 	}
-	var rows []row
-	v.Leases.Each(func(l lease.Lease) bool {
-		r := row{id: l.ID}
-		if s.IsLeader() {
-			r.left, _, _ = s.Remaining(ctx, l.ID)
-		}
-		rows = append(rows, r)
-		return ctx.Err() == nil
-	})
-	slices.SortStableFunc(rows, func(a, b row) int { return int(max(-1, min(1, a.left-b.left))) })
-	ids := make([]int64, len(rows))
-	for i, r := range rows {
-		ids[i] = r.id
+	if s.IsLeader() {
+		left := s.Left(ids)
+		slices.SortFunc(order, func(a, b int) int {
+			return cmp.Or(cmp.Compare(left[a], left[b]), a-b)
+		})
 	}
-	return ids
+	all := make([]*pb.LeaseStatus, len(ids))
+	for i, at := range order {
+		all[i] = &pb.LeaseStatus{ID: ids[at]}
+	}
+	return all
 }

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -23,6 +24,7 @@ import (
 type maintenanceServer struct {
 	pb.UnimplementedMaintenanceServer
 	*service
+	backups atomic.Int64 // running calls of Snapshot
 }
 
 func (s *maintenanceServer) Status(
@@ -110,7 +112,18 @@ func (s *maintenanceServer) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.Ha
 		return nil, err
 	}
 	defer records.Release()
-	sum := uint32(0)
+	var sum uint32
+	err = s.service.Scan(ctx, records, func(paced engine.View) (err error) {
+		sum, err = hashDatabase(paced)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &pb.HashResponse{Header: s.message(0), Hash: sum}, nil
+}
+
+func hashDatabase(records engine.View) (sum uint32, _ error) {
 	for _, sp := range bucketsByName() {
 		sum = crc32.Update(sum, castagnoli, []byte(sp.Bucket()))
 		err := records.Scan(sp, nil, nil, func(k, v []byte) bool {
@@ -121,16 +134,13 @@ func (s *maintenanceServer) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.Ha
 				}
 			}
 			sum = crc32.Update(crc32.Update(sum, castagnoli, k), castagnoli, v)
-			return ctx.Err() == nil
+			return true
 		})
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
 	}
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	return &pb.HashResponse{Header: s.message(0), Hash: sum}, nil
+	return sum, nil
 }
 
 // HashKV returns the hash of the records at a revision, which is the same on all members
@@ -155,12 +165,24 @@ func (s *maintenanceServer) HashKV(
 
 const snapshotChunk = 32 << 10
 
+// maxBackups bounds the running calls of Snapshot. Each has large buffers, reads the whole
+// database, and keeps deleted records on the disk.
+const maxBackups = 16
+
+var errTooManyBackups = status.Errorf(codes.ResourceExhausted,
+	"cairn: this member already sends %d snapshots: try again later, or use another member",
+	maxBackups)
+
 // Snapshot streams the state as an etcd database file, followed by its SHA-256. Other calls
 // continue in the meantime.
 func (s *maintenanceServer) Snapshot(
 	_ *pb.SnapshotRequest,
 	st pb.Maintenance_SnapshotServer,
 ) error {
+	defer s.backups.Add(-1)
+	if s.backups.Add(1) > maxBackups {
+		return errTooManyBackups
+	}
 	began := time.Now()
 	defer func() { s.cfg.Metrics.snapshot.Observe(time.Since(began).Seconds()) }()
 	records, state, err := s.service.Snapshot(st.Context())
@@ -168,6 +190,7 @@ func (s *maintenanceServer) Snapshot(
 		return err
 	}
 	defer records.Release()
+	version := state.StorageVersion // the stream takes long, and must not keep state in memory
 	image, err := snapshot.Plan(st.Context(), records, snapshot.Options{
 		All:  s.View().Tree.Used(),
 		Skip: []engine.Space{engine.Requests}, // clients of a restored cluster begin anew
@@ -178,14 +201,14 @@ func (s *maintenanceServer) Snapshot(
 	}
 	w := &snapshotWriter{
 		st:      st,
-		version: state.StorageVersion,
+		version: version,
 		left:    uint64(image.Size()),
 		sum:     sha256.New(),
 	}
 	if _, err := image.WriteTo(w); err != nil {
 		return err
 	}
-	return st.Send(&pb.SnapshotResponse{Blob: w.sum.Sum(nil), Version: state.StorageVersion})
+	return st.Send(&pb.SnapshotResponse{Blob: w.sum.Sum(nil), Version: version})
 }
 
 // ForwardKey is a metadata key for MoveLeader. With the value true, a member that does not lead

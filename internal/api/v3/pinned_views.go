@@ -35,23 +35,24 @@ const (
 	maxIdleChecks  = 60
 )
 
-// read reads q from v, or from a pinned view if q asks for its revision.
-func (p *pinnedViews) read(v mvcc.View, q *wire.RangeRequest) (mvcc.Result, error) {
+// read reads q from v, or from a pinned view if q asks for its revision. It also returns the
+// moment of the view that it has used.
+func (p *pinnedViews) read(v mvcc.View, q *wire.RangeRequest) (mvcc.Result, mvcc.Moment, error) {
 	if q.Revision > 0 && q.Revision < v.Rev() {
 		if err := v.CheckRev(q.Revision); err != nil {
-			return mvcc.Result{Rev: v.Rev()}, err
+			return mvcc.Result{Rev: v.Rev()}, v.Moment(), err
 		}
 		if old, ok := p.find(v, q.Revision); ok {
 			res, err := old.Range(q)
 			res.Rev = v.Rev()
-			return res, err
+			return res, old.Moment(), err
 		}
 	}
 	res, err := v.Range(q)
 	if err == nil && res.More && (q.Revision <= 0 || q.Revision == v.Rev()) {
 		p.keep(v)
 	}
-	return res, err
+	return res, v.Moment(), err
 }
 
 // find returns the view of a revision, with the allowance of the newer view v.

@@ -1,7 +1,7 @@
 package v3
 
 import (
-	"math"
+	"context"
 	"sync"
 	"time"
 
@@ -72,7 +72,7 @@ const firstChunk = 10
 // chunks reads all chunks from one view, so that writes in the meantime do not matter.
 func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeRequest,
 	h wire.Header) error {
-	pages, err := s.pager(kv, q)
+	pages, err := s.pager(st.Context(), kv, q)
 	if err != nil {
 		return err
 	}
@@ -103,6 +103,7 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 // pager returns a function that reads the next n records of the range. The last page has the
 // fields count and more.
 func (s *kvServer) pager(
+	ctx context.Context,
 	kv mvcc.View,
 	q *wire.RangeRequest,
 ) (pageFunc, error) {
@@ -116,7 +117,7 @@ func (s *kvServer) pager(
 		}
 	}
 	if old || q.Target != wire.SortByKey || q.Order == wire.SortDescend {
-		return pagesOfAll(kv, q)
+		return s.pagesOfAll(ctx, kv, q)
 	}
 	page, left, count := *q, q.Limit, int64(-1)
 	return func(n int) (mvcc.Result, bool, error) {
@@ -157,13 +158,12 @@ func pageOf(kv mvcc.View, q *wire.RangeRequest) (mvcc.Result, error) {
 // pagesOfAll is pager for an old revision, where each page would look up every key, and for another
 // order than that of the keys, where each page would sort all of them. It reads the range once. If
 // many values are only on the disk, it reads these page by page.
-func pagesOfAll(kv mvcc.View, q *wire.RangeRequest) (pageFunc, error) {
+func (s *service) pagesOfAll(ctx context.Context, kv mvcc.View, q *wire.RangeRequest) (
+	pageFunc, error) {
 	all, err := kv.Within(&mvcc.Allowance{Bytes: smallResponse}).Range(q)
 	later := mvcc.Exceeds(err)
 	if later {
-		keys := *q
-		keys.KeysOnly = true
-		all, err = kv.Within(&mvcc.Allowance{Bytes: math.MaxInt64}).Range(&keys)
+		all, err = s.keysOf(ctx, kv, *q)
 	}
 	rev := q.Revision
 	if rev <= 0 {
@@ -175,14 +175,35 @@ func pagesOfAll(kv mvcc.View, q *wire.RangeRequest) (pageFunc, error) {
 		if later && !q.KeysOnly {
 			res.KVs, res.Strip = nil, mvcc.StripNothing
 			for size := 0; len(res.KVs) < n && size < pageBytes && err == nil; {
-				var record wire.KV
-				record, err = kv.GetAt(all.KVs[len(res.KVs)].Key(), rev)
+				record := all.KVs[len(res.KVs)]
+				if f := record.Fields(); f.Value == "" {
+					record, err = kv.GetAt(f.Key, rev)
+				}
 				res.KVs, size = append(res.KVs, record), size+len(record)
 			}
 		}
 		all.KVs = all.KVs[len(res.KVs):]
 		return res, len(all.KVs) == 0, err
 	}, err
+}
+
+// keysOf reads a large range, and keeps no values from the disk. It has a reservation meanwhile.
+func (s *service) keysOf(ctx context.Context, kv mvcc.View, q wire.RangeRequest) (
+	all mvcc.Result, err error) {
+	q.KeysOnly = true
+	_, reserved, err := s.readView(ctx, func(_ *machine.View, now mvcc.View) (_ int64, err error) {
+		all, err = kv.Within(now.Allowance()).Range(&q)
+		return 0, err
+	}, func() {})
+	if q.Target == wire.SortByValue {
+		for i, record := range all.KVs {
+			all.KVs[i] = wire.MakeKV(withoutValue(record))
+		}
+	}
+	if reserved != nil {
+		reserved.release()
+	}
+	return all, err
 }
 
 // pageFunc reads up to n more records of a stream.

@@ -34,7 +34,8 @@ func TestPagesOfEvictedValues(t *testing.T) {
 		}
 		fill()
 		q := wire.RangeRequest{Key: []byte{0}, End: []byte{0}, Limit: 1000}
-		pages, err := pagesOfAll(newest(), &q)
+		s := &service{Backend: newMember(t)}
+		pages, err := s.pagesOfAll(t.Context(), newest(), &q)
 		require.NoError(t, err)
 		held := holdPages(newest(), pages, newest)
 		defer held.release()
@@ -56,4 +57,15 @@ func TestPagesOfEvictedValues(t *testing.T) {
 		synctest.Wait()
 		require.Empty(t, pins.views)
 	})
+}
+
+func TestStreamKeepsNoSortedValues(t *testing.T) {
+	b, s := withLargeValues(t, 8<<20)
+	all, err := s.keysOf(t.Context(), b.KV(), wire.RangeRequest{Key: []byte("a"), End: []byte("b"),
+		Target: wire.SortByValue, Order: wire.SortDescend, Limit: 2})
+	require.NoError(t, err)
+	require.Equal(t, "a0", all.KVs[0].Key())
+	for _, kv := range all.KVs[:cap(all.KVs)] {
+		require.Less(t, len(kv), 100)
+	}
 }

@@ -2,14 +2,17 @@ package v3
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -26,12 +29,16 @@ const (
 	jsonFactor = 5
 
 	// While other calls wait, a client must read minRate bytes per second, on average over at least
-	// graceToRead. A client that is slower loses its connection: gRPC offers no other way to take
-	// back a response that it has queued.
+	// graceToRead. A client that is slower loses its stream. With grpc-go's server it loses its
+	// connection: there is no other way to take back a response that is queued.
 	graceToRead        = 10 * time.Second
 	minRate            = 256 << 10
 	slowClientInterval = time.Second
 )
+
+// errSlowClient has the code of a lost connection, after which clients resume their watches.
+var errSlowClient = status.Error(codes.Unavailable,
+	"cairn: the client read this answer too slowly, and other calls wait for its memory")
 
 // responseBudget limits the memory of large responses that gRPC has queued but not yet sent. A call
 // that finds the budget exhausted waits in FIFO order until its context ends.
@@ -41,8 +48,17 @@ type responseBudget struct {
 
 	mu           sync.Mutex
 	reservations map[*reservation]struct{}
+	waiters      map[*waiter]struct{} // one for each call of reserve
 	// gatewayCalls has the reservations of each call of the gateway, by the call's name.
 	gatewayCalls map[string][]*reservation
+}
+
+// waiter is a call that waits for a reservation.
+type waiter struct {
+	conn connection // nil for the gateway
+	// warned is set if conn has lost a stream meanwhile. If this call is slow as well, conn ends.
+	// Otherwise each waiting call of a stalled client would hold up all others for graceToRead.
+	warned bool
 }
 
 func newResponseBudget(size int64) *responseBudget {
@@ -53,6 +69,7 @@ func newResponseBudget(size int64) *responseBudget {
 		sem:          semaphore.NewWeighted(size),
 		size:         size,
 		reservations: map[*reservation]struct{}{},
+		waiters:      map[*waiter]struct{}{},
 		gatewayCalls: map[string][]*reservation{},
 	}
 }
@@ -62,11 +79,14 @@ func newResponseBudget(size int64) *responseBudget {
 type reservation struct {
 	budget *responseBudget
 	left   int64
-	beyond int64     // bytes of the response beyond left, which are sent before anything is free
-	sent   int64     // bytes sent since the last check for slow clients
-	since  time.Time // time of that check, or of the reservation
-	whole  bool      // released as a whole
-	abort  func()    // ends the connection; nil if that is impossible, or done
+	beyond int64      // bytes of the response beyond left, which are sent before anything is free
+	sent   int64      // bytes sent since the last check for slow clients
+	since  time.Time  // time of that check, or of the reservation
+	whole  bool       // released as a whole
+	conn   connection // nil for the gateway
+	abort  func()     // ends the stream or the connection; nil if that is impossible, or done
+	// While building is set, the client has nothing to read yet, so it cannot be slow.
+	building bool
 	// stopWatching unregisters the callback for the end of the connection; nil if there is none.
 	stopWatching func()
 }
@@ -86,23 +106,58 @@ func (b *responseBudget) tryReserve(ctx context.Context, n int64) *reservation {
 	if !b.sem.TryAcquire(n) {
 		return nil
 	}
-	return b.newReservation(ctx, n)
+	return b.newReservation(ctx, n, false)
 }
 
 // reserve waits until there is memory for a response of n bytes.
 func (b *responseBudget) reserve(ctx context.Context, n int64) (*reservation, error) {
 	n = b.cost(ctx, n)
+	w := &waiter{conn: connectionOf(ctx)}
+	b.mu.Lock()
+	b.waiters[w] = struct{}{}
+	b.mu.Unlock()
 	reserved := make(chan struct{})
 	go b.watchSlowClients(reserved)
 	err := b.sem.Acquire(ctx, n)
 	close(reserved)
+	b.mu.Lock()
+	delete(b.waiters, w)
+	b.mu.Unlock()
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
-	return b.newReservation(ctx, n), nil
+	return b.newReservation(ctx, n, w.warned), nil
 }
 
-// watchSlowClients disconnects slow clients until the waiting call has its reservation.
+// reserveToBuild is reserve for a response that may take long to build.
+func (b *responseBudget) reserveToBuild(ctx context.Context, n int64) (*reservation, error) {
+	r, err := b.reserve(ctx, n)
+	if err == nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		r.building = true
+	}
+	return r, err
+}
+
+// reserveForWatch reserves memory for one response of a watch stream. end ends the stream.
+func (b *responseBudget) reserveForWatch(ctx context.Context, n int64, end func()) (
+	wire.Holder, error) {
+	r, err := b.reserveToBuild(ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	// A watch through the gateway has no limit in time, and no connection of its own.
+	r.whole = false
+	if r.abort == nil {
+		r.abort = func() { end(); r.release() }
+	}
+	return r, nil
+}
+
+// watchSlowClients ends slow responses until the waiting call has its reservation.
 func (b *responseBudget) watchSlowClients(reserved <-chan struct{}) {
 	t := time.NewTicker(slowClientInterval)
 	defer t.Stop()
@@ -116,9 +171,9 @@ func (b *responseBudget) watchSlowClients(reserved <-chan struct{}) {
 	}
 }
 
-func (b *responseBudget) newReservation(ctx context.Context, n int64) *reservation {
+func (b *responseBudget) newReservation(ctx context.Context, n int64, warned bool) *reservation {
 	call := access.GatewayCall(ctx)
-	r := &reservation{budget: b, left: n, since: time.Now()}
+	r := &reservation{budget: b, left: n, since: time.Now(), conn: connectionOf(ctx)}
 	b.mu.Lock()
 	b.reservations[r] = struct{}{}
 	// If the gateway's call has ended already, gRPC drops the response and frees its buffers.
@@ -127,16 +182,27 @@ func (b *responseBudget) newReservation(ctx context.Context, n int64) *reservati
 		b.gatewayCalls[call] = append(rs, r)
 	}
 	b.mu.Unlock()
-	if p, ok := peer.FromContext(ctx); ok {
-		if c, ok := p.Addr.(connection); ok {
-			// When a connection ends, gRPC does not free the buffers that it has not sent.
-			stop := c.OnEnd(r.release)
-			b.mu.Lock()
-			r.abort, r.stopWatching = c.Abort, stop
-			b.mu.Unlock()
-		}
+	if r.conn == nil {
+		return r
 	}
+	abort := r.conn.Abort
+	if c := rpc.CallOf(ctx); c != nil && !warned {
+		abort = func() { c.Abort(errSlowClient) }
+	}
+	// When a connection ends, grpc-go does not free the buffers that it has not sent.
+	stop := r.conn.OnEnd(r.release)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r.abort, r.stopWatching = abort, stop
 	return r
+}
+
+// connectionOf returns the connection of a call, or nil if it has none of its own.
+func connectionOf(ctx context.Context) (c connection) {
+	if p, ok := peer.FromContext(ctx); ok {
+		c, _ = p.Addr.(connection)
+	}
+	return c
 }
 
 // connection is implemented by the address of a client: gRPC shows handlers nothing else of the
@@ -170,20 +236,26 @@ func (s *Server) CallEnded(call string) {
 	}
 }
 
-// endSlowClients ends the connections of clients that read less than minRate.
+// endSlowClients ends the responses of clients that read less than minRate.
 func (b *responseBudget) endSlowClients(now time.Time) {
 	var aborts []func()
+	slow := map[connection]bool{}
 	b.mu.Lock()
 	for r := range b.reservations {
 		waited := now.Sub(r.since)
-		if r.abort == nil || waited < graceToRead {
+		if r.abort == nil || r.building || waited < graceToRead {
 			continue
 		}
 		if r.sent < minRate*int64(waited/time.Second) {
 			aborts = append(aborts, r.abort)
-			r.abort = nil
+			r.abort, slow[r.conn] = nil, true
 		}
 		r.since, r.sent = now, 0
+	}
+	if len(slow) > 0 {
+		for w := range b.waiters {
+			w.warned = w.warned || slow[w.conn]
+		}
 	}
 	b.mu.Unlock()
 	for _, f := range aborts {
@@ -301,11 +373,17 @@ func (s *service) reserve(ctx context.Context, n int64) (*reservation, error) {
 func withReservation(f *wire.Frame, r *reservation) *wire.Frame {
 	if r != nil {
 		f.Holder = r
-		r.budget.mu.Lock()
-		defer r.budget.mu.Unlock()
-		r.beyond = max(int64(f.Size)-r.left, 0)
+		r.beginSending(f.Size)
 	}
 	return f
+}
+
+// beginSending is called when the client can begin to read a response that holds n bytes.
+func (r *reservation) beginSending(n int) {
+	r.budget.mu.Lock()
+	defer r.budget.mu.Unlock()
+	r.beyond = max(int64(n)-r.left, 0)
+	r.building, r.since = false, time.Now()
 }
 
 // maxStaleReads is how often a read begins again because a compaction has overtaken it.
@@ -318,6 +396,7 @@ func (s *service) readView(ctx context.Context,
 	read func(v *machine.View, kv mvcc.View) (int64, error), drop func(),
 ) (v *machine.View, reserved *reservation, err error) {
 	disk := &mvcc.Allowance{Bytes: smallResponse}
+	enough := int64(smallResponse) // a larger response needs another reservation
 	for stale := 0; ; {
 		v, disk.Needed = s.View(), 0
 		n, err := read(v, v.KV.Within(disk))
@@ -325,7 +404,7 @@ func (s *service) readView(ctx context.Context,
 		case err == mvcc.ErrAllowance:
 			// The values are in memory twice: as they are read, and in the response.
 			disk.Bytes = 2 * disk.Needed
-			n = disk.Bytes
+			n, enough = disk.Bytes, disk.Bytes
 			_ = reserved.fail(err)
 		case err == wire.ErrCompacted && stale < maxStaleReads &&
 			s.View().KV.CompactRev() > v.KV.CompactRev():
@@ -333,15 +412,17 @@ func (s *service) readView(ctx context.Context,
 			continue
 		case err != nil:
 			return nil, nil, reserved.fail(err)
-		case reserved != nil || n <= smallResponse:
+		case n <= enough || reserved != nil && enough >= s.responses.size:
 			return v, reserved, nil
 		default:
+			_ = reserved.fail(nil)
+			enough = math.MaxInt64 // do not wait again if the response grows meanwhile
 			if reserved = s.responses.tryReserve(ctx, n); reserved != nil {
 				return v, reserved, nil
 			}
 		}
 		drop()
-		if reserved, err = s.responses.reserve(ctx, n); err != nil {
+		if reserved, err = s.responses.reserveToBuild(ctx, n); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -55,11 +55,17 @@ type Backend interface {
 
 	Hub() *watch.Hub
 	NewLeaseID() int64
-	Renew(ctx context.Context, id int64) (ttlSeconds int64, err error)
+	RenewAtOnce(id int64) (ttlSeconds int64, ok bool)
+	// Renew returns a TTL for each lease, or 0, or wire.LeaseEnding.
+	Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error)
+	Left(ids []int64) []time.Duration
 	Remaining(ctx context.Context, id int64) (left time.Duration, known bool, err error)
 
 	// Snapshot returns the content of the engine and the state that belongs to it.
 	Snapshot(ctx context.Context) (engine.View, *machine.View, error)
+	// Scan calls read with a view for a long scan of the records. It limits and paces such scans,
+	// and ends them with the context.
+	Scan(ctx context.Context, records engine.View, read func(engine.View) error) error
 	// HashKV returns the hash of the keyspace at a revision; 0 stands for the present revision.
 	HashKV(ctx context.Context, rev int64) (machine.KVHash, error)
 	AwaitCompaction(ctx context.Context, rev int64) error

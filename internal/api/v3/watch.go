@@ -12,11 +12,16 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
+
+// maxGatewayEvents bounds a watch response through the gateway, which translates it after the
+// reservation has ended. The queue of a stream has the same size.
+const maxGatewayEvents = 16 << 20
 
 type watchServer struct{ *service }
 
@@ -27,6 +32,10 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 	defer cancel()
 	out := &watchSender{st: st, metrics: s.cfg.Metrics, bundles: rpc.TakesBundles(st)}
 	interval := s.cfg.ProgressInterval
+	var maxResponse int64
+	if _, gateway := access.Source(ctx); gateway {
+		maxResponse = maxGatewayEvents
+	}
 	w := s.Hub().NewStream(watch.Config{
 		ClusterID: uint64(s.ClusterID()), MemberID: uint64(s.MemberID()),
 		Term: func() uint64 { return s.View().Term },
@@ -35,6 +44,10 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		FragmentBytes:    s.cfg.MaxRequestBytes + OverheadBytes,
 		Label:            s.access.CallerOf(ctx),
 		Send:             out.send, Flush: out.flush,
+		MaxResponse: maxResponse,
+		Reserve: func(ctx context.Context, n int64) (wire.Holder, error) {
+			return s.responses.reserveForWatch(ctx, n, cancel)
+		},
 	})
 	failed := make(chan error, 1)
 	go func() {
@@ -73,12 +86,19 @@ func (w *watchSender) send(f *wire.Frame) error {
 		}
 		return nil
 	}
+	f.Bufs[0] = bytes.Clone(f.Bufs[0]) // gRPC keeps it
+	reserved, _ := f.Holder.(*reservation)
+	if reserved != nil {
+		f = withReservation(f.WithChunks(), reserved)
+	}
 	if err := w.flush(); err != nil {
-		return err
+		return reserved.fail(err)
 	}
 	w.metrics.watchSent.Inc()
-	f.Bufs[0] = bytes.Clone(f.Bufs[0]) // gRPC keeps it
-	return w.st.SendMsg(f)
+	if err := w.st.SendMsg(f); err != nil {
+		return reserved.fail(err)
+	}
+	return nil
 }
 
 func (w *watchSender) flush() error {

@@ -51,6 +51,8 @@ type Program struct {
 	// Offline is etcdutl. It runs "snapshot status" and "snapshot restore". Without it, these
 	// commands say that they are not available.
 	Offline Tool
+	// RemoveBackup deletes an old backup. nil stands for os.Remove.
+	RemoveBackup func(path string) error
 
 	sleep func(context.Context, time.Duration) error // for tests
 }

@@ -1,9 +1,11 @@
 package etcdctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -30,8 +32,6 @@ const (
 	// settleWithin is how long the command waits for an unhealthy cluster. After a restart, a
 	// member must be connected for 5 s before the others count it.
 	settleWithin = 15 * time.Second
-	// startWithin is how long a new member may take to start and to catch up.
-	startWithin = 10 * time.Minute
 )
 
 // memberReplace replaces a member by a new one. It adds the new member as a learner, waits until it
@@ -66,8 +66,8 @@ func (a *app) memberReplace() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&urls, "peer-urls", "", "comma separated peer URLs for the new member.")
-	cmd.Flags().DurationVar(&wait, "wait", startWithin,
-		"how long to wait for the new member to start and catch up")
+	cmd.Flags().DurationVar(&wait, "wait", 0,
+		"how long to wait for the new member to start and catch up; 0 means no limit")
 	anyVersion(cmd, &etcd)
 	return cmd
 }
@@ -295,9 +295,10 @@ func find(members []*pb.Member, id uint64) *pb.Member {
 	return nil
 }
 
-// await waits until the new member is a voter.
+// await waits until the new member is a voter. A limit of 0 means none: a large database can
+// take hours.
 func (r *replacement) await(id uint64, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(r.cmd.Context(), limit)
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), cmp.Or(limit, math.MaxInt64))
 	defer cancel()
 	fmt.Fprintf(r.app.Stdout, "\nWaiting for member %16x to be started and to catch up ...\n", id)
 	for tries := 1; ; tries++ {
@@ -319,8 +320,8 @@ func (r *replacement) await(id uint64, limit time.Duration) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf(
-				"member %x has not caught up in %v: start it and promote it with `member promote`, then remove %x", id, limit, r.old)
+			return fmt.Errorf("member %x has not caught up in time: start it and promote it "+
+				"with `member promote`, then remove %x", id, r.old)
 		case <-time.After(replacePoll):
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/doctor"
@@ -303,22 +304,32 @@ func (m *migration) await(member string) error {
 	}
 }
 
-// mostCompares is how often the data of all members are compared before they count as different. A
-// comparison fails while a member catches up, or when the cluster is compacted at that moment.
-const mostCompares = 60
+// A comparison fails while a member catches up, or when the cluster is compacted at that moment. So
+// the data count as different only after mostCompares tries. With a large database each try is
+// expensive: after comparesWithin, fewCompares are enough.
+const (
+	mostCompares   = 60
+	fewCompares    = 3
+	comparesWithin = 5 * time.Minute
+)
 
 // sameData returns an error if the data of the members differ.
 func (m *migration) sameData() error {
-	var err error
-	for range mostCompares {
-		if err = m.compare(); err == nil {
+	for tries, began := 1, time.Now(); ; tries++ {
+		err := m.compare()
+		late := time.Since(began) > comparesWithin
+		switch {
+		case err == nil:
 			return nil
+		case tries == mostCompares || late && tries >= fewCompares:
+			return fmt.Errorf("%w. Do not go on with the other members: run `cairn doctor`", err)
+		case late:
+			m.say("The comparison of the data has failed, and begins again: %v", err)
 		}
-		if e := m.app.sleep(m.cmd.Context(), m.poll); e != nil {
-			return e
+		if err := m.app.sleep(m.cmd.Context(), m.poll); err != nil {
+			return err
 		}
 	}
-	return fmt.Errorf("%w. Do not go on with the other members: run `cairn doctor`", err)
 }
 
 // compare compares the hashes of all members at a revision that all have.
@@ -341,31 +352,38 @@ func (m *migration) compare() error {
 		}
 		eps = append(eps, v.Endpoint)
 	}
-	type hash struct {
-		sum       uint32
-		compacted int64
+	hashes, err := m.hashes(eps, rev)
+	if err != nil {
+		return err
 	}
-	var first hash
-	for i, ep := range eps {
-		err := m.at(ep, func(ctx context.Context, c *client.Client) error {
-			resp, err := c.HashKV(ctx, ep, rev)
-			if err != nil {
-				return err
-			}
-			got := hash{resp.Hash, resp.CompactRevision}
-			if i == 0 {
-				first = got
-			}
-			if got != first {
-				return fmt.Errorf("%s and %s have different data at revision %d", eps[0], ep, rev)
-			}
-			return nil
-		})
-		if err != nil {
-			return err
+	for i, h := range hashes {
+		if h.Hash != hashes[0].Hash || h.CompactRevision != hashes[0].CompactRevision {
+			return fmt.Errorf("%s and %s have different data at revision %d", eps[0], eps[i], rev)
 		}
 	}
 	return nil
+}
+
+// hashWithin is the time for a hash, which reads the whole database.
+const hashWithin = 30 * time.Minute
+
+// hashes asks all endpoints at the same time. Otherwise a compaction could remove rev meanwhile.
+func (m *migration) hashes(eps []string, rev int64) ([]*client.HashKVResponse, error) {
+	ctx, cancel := context.WithTimeout(m.cmd.Context(), max(hashWithin, m.app.flags.commandTimeout))
+	defer cancel()
+	all := make([]*client.HashKVResponse, len(eps))
+	asking, ctx := errgroup.WithContext(ctx)
+	for i, ep := range eps {
+		c, err := m.app.connectTo(m.cfg, ep)
+		asking.Go(func() error {
+			if err == nil {
+				defer c.Close()
+				all[i], err = c.HashKV(ctx, ep, rev)
+			}
+			return err
+		})
+	}
+	return all, asking.Wait()
 }
 
 // replaceAll replaces the etcds by new members. Earlier runs of the command may have replaced some
@@ -391,7 +409,7 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 		}
 		r := replacement{app: m.app, cmd: m.cmd, cfg: m.cfg, out: out, old: id, name: name,
 			urls: urls}
-		if err := r.run(startWithin, false); err != nil {
+		if err := r.run(0, false); err != nil {
 			return err
 		}
 		m.say("Stop the etcd of %s. It has left the cluster.\n", old[i].Report.Name)

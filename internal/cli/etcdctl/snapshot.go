@@ -108,7 +108,7 @@ func (a *app) saveSnapshot(
 		error) {
 		a.debugLine("created temporary db file", "path", f.Name())
 		a.debugLine("fetching snapshot", "endpoint", cfg.Endpoints[0])
-		n, err := a.copyWithBar(f, r)
+		n, err := a.copyWithBar(steadily(f), r)
 		if err == nil {
 			a.debugLine("fetched snapshot", "endpoint", cfg.Endpoints[0], "size", n, "etcd-version",
 				r.Version)

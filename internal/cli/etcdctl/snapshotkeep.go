@@ -119,7 +119,7 @@ func (b *backups) removeParts() error {
 		if e != nil || time.Since(fi.ModTime()) < unfinishedFor {
 			continue // another process may just write it
 		}
-		err = errors.Join(err, os.Remove(p))
+		err = errors.Join(err, b.remove(p))
 	}
 	return err
 }
@@ -153,12 +153,19 @@ func (b *backups) check(path string) error {
 		return nil
 	}
 	var problem strings.Builder
-	args := []string{"snapshot", "status", path}
+	args := []string{"snapshot", "status", path, "--hash-check"}
 	if b.app.Offline(args, b.app.Stdin, io.Discard, &problem) != 0 {
 		return errors.Join(fmt.Errorf("the backup is damaged: %s", strings.TrimSpace(problem.String())),
-			os.Remove(path))
+			b.remove(path))
 	}
 	return nil
+}
+
+func (b *backups) remove(path string) error {
+	if b.app.RemoveBackup == nil {
+		return os.Remove(path)
+	}
+	return b.app.RemoveBackup(path)
 }
 
 // prune deletes the oldest backups. Backups from the future, when the clock was wrong, do not count
@@ -184,7 +191,7 @@ func (b *backups) prune(newest string) error {
 	})
 	slices.Sort(all)
 	for _, name := range all[:max(0, len(all)-b.keep)] {
-		err = errors.Join(err, os.Remove(filepath.Join(b.dir, name)))
+		err = errors.Join(err, b.remove(filepath.Join(b.dir, name)))
 	}
 	return err
 }

@@ -28,7 +28,8 @@ func checkFile(path string) error {
 }
 
 func (a *app) statusCommand() *cobra.Command {
-	return &cobra.Command{
+	var checkSum bool
+	cmd := &cobra.Command{
 		Use:   "status <filename>",
 		Short: "Checks a snapshot, and prints its hash, revision, keys, size and version",
 		RunE: a.do(func(cmd *cobra.Command, args []string) error {
@@ -44,9 +45,13 @@ func (a *app) statusCommand() *cobra.Command {
 			}
 			var s snapshot.Status
 			err := a.locked(cmd.Context(), func() (err error) {
-				s, err = snapshot.ReadStatus(vfs.OS(), args[0], true)
+				s, err = snapshot.ReadStatus(vfs.OS(), args[0], !checkSum)
 				return err
 			})
+			if errors.Is(err, snapshot.ErrNoSum) {
+				return fmt.Errorf("%s does not end with a SHA-256. If it is a copy from a data "+
+					"directory, leave out --hash-check. Otherwise it is incomplete", args[0])
+			}
 			if errors.Is(err, snapshot.ErrDamaged) {
 				return fmt.Errorf("snapshot file integrity check failed. 1 errors found.\n%w", err)
 			}
@@ -71,6 +76,9 @@ func (a *app) statusCommand() *cobra.Command {
 			})
 		}),
 	}
+	cmd.Flags().BoolVar(&checkSum, "hash-check", false,
+		"also check the SHA-256 at the end of a snapshot, as a restore does")
+	return cmd
 }
 
 func (a *app) hashCommand() *cobra.Command {

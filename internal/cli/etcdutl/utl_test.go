@@ -153,3 +153,16 @@ func TestLockedFile(t *testing.T) {
 	require.Contains(t, got.errs, "database file is in use by another process")
 	require.Contains(t, got.errs, "stop the server first")
 }
+
+func TestStatusChecksTheHashOnRequest(t *testing.T) {
+	require.Zero(t, run("snapshot", "status", etcd34, "--hash-check").code)
+	b, err := os.ReadFile(etcd34)
+	require.NoError(t, err)
+	b[len(b)-1]++
+	damaged := filepath.Join(t.TempDir(), "damaged.db")
+	require.NoError(t, os.WriteFile(damaged, b, 0o600))
+	require.Zero(t, run("snapshot", "status", damaged).code, "as in etcd")
+	require.Contains(t, run("snapshot", "status", damaged, "--hash-check").errs, "sha256")
+	require.NoError(t, os.WriteFile(damaged, b[:len(b)-32], 0o600))
+	require.Contains(t, run("snapshot", "status", damaged, "--hash-check").errs, "does not end")
+}

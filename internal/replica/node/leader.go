@@ -135,6 +135,7 @@ func (n *Node) Unreachable(id cluster.ID) { n.raw.ReportUnreachable(uint64(id)) 
 type earlyElection struct {
 	next  time.Duration
 	until time.Duration
+	term  uint64 // an election in a later term delays next
 }
 
 // electionStep is the time between the early elections of two members. Members start in the order
@@ -171,6 +172,14 @@ func (n *Node) campaignInstead(request *raftpb.Message) {
 	n.planElection(cluster.ID(request.GetFrom()), electionStep)
 }
 
+// noteRival takes a request for a vote. If this member is a candidate in the same term, the votes
+// are probably split. So the next early election does not wait for this one.
+func (n *Node) noteRival(request *raftpb.Message) {
+	if s := n.raw.BasicStatus(); request.GetTerm() == s.GetTerm() && s.GetVote() == s.ID {
+		n.earlyElection.term = s.GetTerm()
+	}
+}
+
 // planElection plans an early election after the given time. The voters other than the given member
 // take turns.
 func (n *Node) planElection(other cluster.ID, after time.Duration) {
@@ -180,7 +189,7 @@ func (n *Node) planElection(other cluster.ID, after time.Duration) {
 	slices.Sort(voters)
 	rank := slices.Index(voters, uint64(n.cfg.ID))
 	n.earlyElection = earlyElection{next: n.now + after + time.Duration(rank)*electionStep,
-		until: n.now + n.electionTimeout()}
+		until: n.now + n.electionTimeout(), term: n.Term()}
 }
 
 // campaignEarly calls the planned early election when it is due. It drops the plan if there is a
@@ -198,6 +207,12 @@ func (n *Node) campaignEarly() {
 	if n.now < n.earlyElection.next {
 		return
 	}
-	n.earlyElection.next = n.now + time.Duration(len(n.conf.GetVoters()))*electionStep
+	e, turn := &n.earlyElection, time.Duration(len(n.conf.GetVoters()))*electionStep
+	e.next = n.now + turn
+	if e.term != n.Term() {
+		// An election has begun, and another one would end it. It needs a round trip and two syncs.
+		e.next, e.term = e.next+turn, n.Term()
+		return
+	}
 	_ = n.raw.Campaign()
 }

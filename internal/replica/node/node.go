@@ -6,7 +6,6 @@
 package node
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"math"
@@ -43,7 +42,7 @@ type Config struct {
 	Applied   uint64
 
 	// KeepEntries is the number of applied entries that stay in memory for slow peers (etcd's
-	// snapshot-catchup-entries); 0 means 5000. A peer that needs older entries gets a snapshot.
+	// snapshot-catchup-entries); 0 means 5000.
 	KeepEntries uint64
 }
 
@@ -59,6 +58,7 @@ type ReadTicket uint64
 const (
 	maxMessageBytes   = 1 << 20
 	maxInflight       = 512
+	maxInflightBytes  = 32 << 20  // for one member; less than the queue of its stream takes
 	maxUncommitted    = 256 << 20 // bytes of entries that a leader has proposed but not committed
 	maxApplyBytes     = 16 << 20
 	readRetry         = 500 * time.Millisecond
@@ -83,8 +83,20 @@ type Node struct {
 	applying  int             // number of apply jobs that were handed out and not reported yet
 	snapshot  *raftpb.Message // a received snapshot that waits until all apply jobs are reported
 	trimmed   uint64
-	keptBytes int       // size of the entries in memory, in bytes
-	catchUps  []catchUp // at most one for each member
+	forgotten uint64 // no member gets the entries up to this index
+
+	keptBytes      int // of the applied entries in memory
+	unappliedBytes int // of the entries after them
+
+	sentLarge []sentEntries // since the last tick
+
+	takeOver      *raftpb.Message // the last MsgTimeoutNow
+	takeOverUntil time.Duration   // later, its sender may have given up
+
+	catchUps      []*catchUp // at most one for each member and term
+	preferEntries bool
+	logReads      []*LogRead        // for the next Drain
+	snapshots     []*raftpb.Message // for the next Drain
 
 	quorumContact  quorumContact
 	earlyElection  earlyElection
@@ -134,7 +146,6 @@ func New(cfg Config) (*Node, error) {
 	}
 	n := &Node{cfg: cfg, log: log, conf: cfg.ConfState, applied: cfg.Applied,
 		trimmed: cfg.Start.Index, readID: cfg.FirstRead,
-		keptBytes:     entriesBytes(cfg.Entries),
 		quorumContact: quorumContact{lastHeard: map[uint64]time.Duration{}}}
 	n.cfg.Entries = nil // the log has them, until it is trimmed
 	n.unsyncedCommit.commitsChange(&AppendJob{Entries: cfg.Entries, HardState: cfg.HardState})
@@ -142,12 +153,15 @@ func New(cfg Config) (*Node, error) {
 	if cfg.Applied > n.appended {
 		return nil, errors.New("node: the database is ahead of the log: log entries were lost")
 	}
+	n.unappliedBytes = n.bytesFrom(n.applied + 1)
+	n.keptBytes = entriesBytes(cfg.Entries) - n.unappliedBytes
 	raw, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(cfg.ID), ElectionTick: cfg.ElectionTicks, HeartbeatTick: 1,
 		Storage: storage{log, n}, Applied: cfg.Applied, AsyncStorageWrites: true,
 		MaxSizePerMsg: maxMessageBytes, MaxCommittedSizePerReady: maxApplyBytes,
-		MaxInflightMsgs: maxInflight, MaxUncommittedEntriesSize: maxUncommitted,
-		CheckQuorum: true, PreVote: cfg.PreVote, StepDownOnRemoval: true, Logger: silentLogger{},
+		MaxInflightMsgs: maxInflight, MaxInflightBytes: maxInflightBytes,
+		MaxUncommittedEntriesSize: maxUncommitted, CheckQuorum: true, PreVote: cfg.PreVote,
+		StepDownOnRemoval: true, Logger: silentLogger{},
 	})
 	if err != nil {
 		return nil, err
@@ -186,6 +200,8 @@ func (n *Node) Tick(now time.Duration) {
 	}
 	n.checkQuorumContact()
 	n.campaignEarly()
+	n.tickCatchUps()
+	n.sentLarge = n.sentLarge[:0]
 	if len(n.readsInFlight) > 0 && now-n.readSent >= readRetry {
 		n.sendRead()
 	}
@@ -252,11 +268,22 @@ func (n *Node) Receive(m *raftpb.Message) error {
 	// The peer has received a message from this member and has answered it.
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
 		n.quorumContact.lastHeard[m.GetFrom()] = n.now
+		if m.GetType() == raftpb.MsgAppResp {
+			defer n.continueCatchUp(m)
+		}
+	case raftpb.MsgApp:
+		// While a snapshot waits, an answer would make the leader send another one.
+		if n.snapshot != nil || n.mustDropEntries(m) {
+			return nil
+		}
 	case raftpb.MsgProp:
 		return n.receiveProposal(m)
 	case raftpb.MsgTimeoutNow:
 		if n.stalled && !n.sole() {
 			return nil // this member could not do a leader's work
+		}
+		if m.GetTerm() >= n.Term() {
+			n.takeOver, n.takeOverUntil = m, n.now+n.electionTimeout()/2
 		}
 	case raftpb.MsgVote:
 		// Raft does not answer a candidate of an earlier term. Suppose that two members campaign
@@ -268,6 +295,7 @@ func (n *Node) Receive(m *raftpb.Message) error {
 				Term: new(term), Reject: new(true)})
 			return nil
 		}
+		n.noteRival(m)
 		defer n.campaignInstead(m)
 	case raftpb.MsgSnap:
 		// Raft adopts the snapshot's configuration at once. Apply jobs that are still under way may
@@ -367,14 +395,15 @@ func (n *Node) Appended(job *AppendJob) error {
 		n.applied = s.GetMetadata().GetIndex()
 		n.appended = n.applied
 		n.trimmed = n.applied
-		n.keptBytes = 0
+		n.keptBytes, n.unappliedBytes = 0, 0
+	}
+	if k := len(job.Entries); k > 0 {
+		replaced := n.bytesFrom(job.Entries[0].GetIndex())
+		n.unappliedBytes += entriesBytes(job.Entries) - replaced
+		n.appended = job.Entries[k-1].GetIndex()
 	}
 	if err := n.log.Append(job.Entries); err != nil {
 		return err
-	}
-	if k := len(job.Entries); k > 0 {
-		n.appended = job.Entries[k-1].GetIndex()
-		n.keptBytes += entriesBytes(job.Entries)
 	}
 	if job.HardState != nil {
 		if err := n.log.SetHardState(job.HardState); err != nil {
@@ -395,7 +424,8 @@ func (n *Node) Applied(job *ApplyJob, conf []*raftpb.ConfChange) error {
 		n.applyConf(cc, last)
 	}
 	if last > n.applied {
-		n.applied = last
+		bytes := entriesBytes(job.Entries)
+		n.applied, n.keptBytes, n.unappliedBytes = last, n.keptBytes+bytes, n.unappliedBytes-bytes
 	}
 	if err := n.respond(job.responses); err != nil {
 		return err
@@ -409,6 +439,9 @@ func (n *Node) Applied(job *ApplyJob, conf []*raftpb.ConfChange) error {
 	}
 	if !sole && n.sole() {
 		_ = n.raw.Campaign() // no other vote is needed; raft ignores this on a leader
+	}
+	if len(conf) > 0 && n.now < n.takeOverUntil && n.takeOver.GetTerm() == n.Term() && !n.stalled {
+		return n.raw.Step(n.takeOver) // raft has ignored it while a change was not applied
 	}
 	return nil
 }
@@ -428,9 +461,8 @@ func (n *Node) respond(msgs []*raftpb.Message) error {
 	return nil
 }
 
-// Trim removes applied entries from memory that no peer is likely to need soon. stateBytes
-// returns the size of the live keys and values.
-func (n *Node) Trim(stateBytes func() int64) error {
+// Trim removes applied entries from memory that no peer is likely to need soon.
+func (n *Node) Trim() error {
 	keep := n.cfg.KeepEntries
 	if len(n.conf.GetVoters())+len(n.conf.GetLearners()) == 1 {
 		keep = 1
@@ -442,15 +474,15 @@ func (n *Node) Trim(stateBytes func() int64) error {
 	if n.keptBytes > maxKeptBytes {
 		to = max(to, n.trimmed+(n.applied-n.trimmed)/2)
 	}
-	if to > n.trimmed && len(n.catchUps) > 0 {
-		to = n.spareCatchUps(to, stateBytes())
-	}
 	return n.trimTo(to)
 }
 
 // Forget removes applied entries up to an index from memory. A peer that needs one of them gets a
 // snapshot.
-func (n *Node) Forget(index uint64) error { return n.trimTo(min(index, n.applied)) }
+func (n *Node) Forget(index uint64) error {
+	n.forgotten = max(n.forgotten, min(index, n.applied))
+	return n.trimTo(n.forgotten)
+}
 
 func (n *Node) trimTo(to uint64) error {
 	if to <= n.trimmed {
@@ -472,13 +504,13 @@ func entriesBytes(es []*raftpb.Entry) (n int) {
 	return n
 }
 
-// Entries returns the entries from first to last, both included. It fails if they are not in
-// memory. The database may be ahead of the log for a moment, while a snapshot is installed.
-func (n *Node) Entries(first, last uint64) ([]*raftpb.Entry, error) {
-	if end, err := n.log.LastIndex(); err != nil || last > end {
-		return nil, cmp.Or(err, raft.ErrUnavailable)
+// bytesFrom returns the size of the entries in memory from an index on.
+func (n *Node) bytesFrom(first uint64) int {
+	if first > n.appended {
+		return 0
 	}
-	return n.log.Entries(first, last+1, math.MaxUint64)
+	entries, _ := n.log.Entries(first, n.appended+1, math.MaxUint64) // only applied ones are gone
+	return entriesBytes(entries)
 }
 
 // Status describes the node at one moment.

@@ -30,8 +30,8 @@ type member struct {
 	waiting []*AppendJob
 	out     []*raftpb.Message
 
-	snapshots  []*raftpb.Message // that the node wants to send
-	stateBytes int64
+	snapshots []*raftpb.Message // that the node wants to send
+	logReads  int
 }
 
 func voters(ids ...uint64) *raftpb.ConfState { return &raftpb.ConfState{Voters: ids} }
@@ -51,6 +51,11 @@ func (m *member) work() {
 		m.node.Drain(&out)
 		m.out = append(m.out, out.Send...)
 		m.snapshots = append(m.snapshots, out.Snapshots...)
+		for _, q := range out.LogReads {
+			m.logReads++
+			_ = q.Do(m)
+			m.node.LogWasRead(q)
+		}
 		m.reads = append(m.reads, out.Reads...)
 		for _, n := range out.Notices {
 			m.leaders = append(m.leaders, n.Leader)
@@ -80,7 +85,7 @@ func (m *member) work() {
 				}
 			}
 			require.NoError(m.t, m.node.Applied(out.Apply, conf))
-			require.NoError(m.t, m.node.Trim(func() int64 { return m.stateBytes }))
+			require.NoError(m.t, m.node.Trim())
 		}
 	}
 }
@@ -108,17 +113,6 @@ func cmds(s ...string) (out [][]byte) {
 		out = append(out, []byte(c))
 	}
 	return out
-}
-
-func TestEntriesThatAreNotHere(t *testing.T) {
-	m := &member{t: t}
-	m.start(1, voters(1))
-	m.work()
-	all, err := m.node.Entries(1, m.last)
-	require.NoError(t, err)
-	require.Len(t, all, int(m.last))
-	_, err = m.node.Entries(1, m.last+1)
-	require.ErrorIs(t, err, raft.ErrUnavailable)
 }
 
 func TestSoleVoterLeadsAtOnceAndAfterARestart(t *testing.T) {

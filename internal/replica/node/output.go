@@ -3,6 +3,7 @@ package node
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -18,6 +19,7 @@ type Output struct {
 	// Snapshots are messages that have to be sent together with the machine's state. Call
 	// SnapshotSent when a transfer has ended.
 	Snapshots []*raftpb.Message
+	LogReads  []*LogRead // call Do, and then LogWasRead
 	Reads     []ReadsDone
 	Notices   []Notice
 }
@@ -70,8 +72,7 @@ type Notice struct {
 // Drain moves all work that is ready into out. It empties out first.
 func (n *Node) Drain(out *Output) {
 	clear(out.Send) // a message keeps all entries that raft had in memory with it
-	*out = Output{Send: out.Send[:0], Snapshots: out.Snapshots[:0], Reads: out.Reads[:0],
-		Notices: out.Notices[:0]}
+	*out = Output{Send: out.Send[:0], Reads: out.Reads[:0], Notices: out.Notices[:0]}
 	if len(n.readsInFlight) == 0 && len(n.readsNext) > 0 {
 		n.readsInFlight, n.readsNext = n.readsNext, nil
 		n.readID++
@@ -83,6 +84,8 @@ func (n *Node) Drain(out *Output) {
 		n.take(n.raw.Ready(), out)
 	}
 	n.hide(out)
+	out.Snapshots, n.snapshots = n.snapshots, nil
+	out.LogReads, n.logReads = n.logReads, nil
 	out.Send = append(out.Send, n.sends...)
 	clear(n.sends)
 	n.sends = n.sends[:0]
@@ -132,10 +135,13 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 		default:
 			switch m.GetType() {
 			case raftpb.MsgSnap:
-				out.Snapshots = append(out.Snapshots, m)
-				n.beginCatchUp(cluster.ID(m.GetTo()), m.GetSnapshot().GetMetadata().GetIndex())
+				n.fellBehind(m.GetTo())
 			case raftpb.MsgVote:
 				requests = append(requests, m)
+			case raftpb.MsgApp:
+				if !n.repeatsEntries(m) {
+					out.Send = append(out.Send, m)
+				}
 			case raftpb.MsgHeartbeat:
 				if !replaceHeartbeat(out.Send, m) {
 					out.Send = append(out.Send, m)
@@ -163,6 +169,27 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 	} else {
 		out.Send = append(out.Send, requests...)
 	}
+}
+
+// sentEntries identifies a message with entries.
+type sentEntries struct {
+	to    uint64
+	term  uint64
+	after uint64 // the index before its first entry
+}
+
+// repeatsEntries reports whether a large message was sent twice since the last tick. While a
+// member drops entries, raft sends them again after each heartbeat, and so for each round of reads.
+func (n *Node) repeatsEntries(m *raftpb.Message) bool {
+	if entriesBytes(m.GetEntries()) < maxMessageBytes/4 {
+		return false
+	}
+	sent := sentEntries{m.GetTo(), m.GetTerm(), m.GetIndex()}
+	if i := slices.Index(n.sentLarge, sent); i >= 0 && slices.Contains(n.sentLarge[i+1:], sent) {
+		return true
+	}
+	n.sentLarge = append(n.sentLarge, sent)
+	return false
 }
 
 // replaceHeartbeat replaces an earlier heartbeat to the same member by m and reports whether there

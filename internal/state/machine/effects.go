@@ -54,7 +54,7 @@ type Result struct {
 	AuthRevision uint64 // commands for users and roles: the auth revision after the command
 
 	// These two differ between members.
-	Loaded  int64 // bytes of the records above that were read from the engine
+	Loaded  int64 // bytes of the records above that were read from the engine, and of long lists
 	Omitted bool  // some records are missing, because they did not fit into the memory
 }
 
@@ -121,6 +121,18 @@ func (v *View) HashKV(records engine.View, rev int64) (KVHash, error) {
 	return KVHash{Hash: sum, Rev: rev, CompactRev: compacted, Unsteady: !v.KV.AnyAt(rev)}, err
 }
 
+// CheckCompacted returns an error unless the last compaction was at this revision. A hash of v
+// could not be compared with that of the member that asks. nil stands for any compaction.
+func (v *View) CheckCompacted(compacted *int64) error {
+	switch {
+	case compacted == nil || *compacted == v.KV.CompactRev():
+		return nil
+	case *compacted > v.KV.CompactRev():
+		return wire.ErrFutureRev
+	}
+	return wire.ErrCompacted
+}
+
 // keepHashes bounds KVHashes.
 const keepHashes = 10
 
@@ -136,10 +148,11 @@ func (h *KVHashes) Add(x KVHash) {
 	}
 }
 
-// At returns the hash of the compaction at a revision.
-func (h KVHashes) At(rev int64) (x KVHash, ok bool) {
+// At returns the hash of the compaction at rev, if the compaction before it was at compacted. nil
+// stands for any compaction.
+func (h KVHashes) At(rev int64, compacted *int64) (KVHash, bool) {
 	for _, x := range h {
-		if x.Rev == rev {
+		if rev > 0 && x.Rev == rev && (compacted == nil || x.CompactRev == *compacted) {
 			return x, true
 		}
 	}

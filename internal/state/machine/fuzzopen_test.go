@@ -3,6 +3,7 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -70,6 +71,10 @@ func FuzzOpen(f *testing.F) {
 				"keyval"...))
 		}
 	}
+	f.Add(byte(0), wire.AppendRevKey([]byte("\x01\x00\x13\x24scheduledCompactRev"),
+		wire.Rev{Main: math.MaxInt64 - 1}, false))
+	f.Add(byte(0), append(wire.AppendRevKey([]byte("\x00\x00\x11\x1a"),
+		wire.Rev{Main: 2, Sub: 1 << 32}, false), "\x0a\x01m\x10\x02\x18\x02\x20\x01"...))
 	f.Fuzz(func(t *testing.T, base byte, b []byte) {
 		boot, err := cluster.BootstrapEntries(
 			[]cluster.Member{{ID: 7, PeerURLs: []string{"http://a:1"}, Name: "a"}})

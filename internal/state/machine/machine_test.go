@@ -257,11 +257,11 @@ type unreadable struct {
 	ill bool
 }
 
-func (u *unreadable) Get(s engine.Space, key []byte) ([]byte, bool, error) {
-	if u.ill && s == engine.Key {
+func (u *unreadable) Record(key []byte) ([]byte, bool, error) {
+	if u.ill {
 		return nil, false, syscall.EIO
 	}
-	return u.Engine.Get(s, key)
+	return u.Engine.Record(key)
 }
 
 // A member that cannot read a record for a txn must stop, because the other members execute the

@@ -85,7 +85,9 @@ func (m *Machine) IndexStep(n int, maySave bool) (saved bool, err error) {
 		saved = m.kv.Save(b, savesPerRead*n)
 		err = m.eng.Commit(b)
 	case m.kv.Warming():
-		err = m.kv.Warm(n)
+		// After an error, the values stay on the disk, and a read of a damaged one reports it. A
+		// member that failed here would do so at each start, and could not be healed.
+		_ = m.kv.Warm(n)
 		// After each view, the index has to copy the nodes that it changes.
 		if m.warmed += n; m.warmed > m.View().KV.Keys()/4 || !m.kv.Warming() {
 			m.publish()

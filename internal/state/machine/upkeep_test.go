@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"testing"
@@ -210,4 +211,39 @@ func TestSmallEntriesThatWriteMuchAreCommittedInParts(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 21, m.Applied())
 	require.EqualValues(t, 21, m.View().KV.Get("k").Meta().Version)
+}
+
+// unscannable is an engine whose scans fail while damaged is set.
+type unscannable struct {
+	engine.Engine
+	damaged bool
+}
+
+func (e *unscannable) Scan(s engine.Space, lo, hi []byte, fn func(k, v []byte) bool) error {
+	if e.damaged {
+		return errors.New("wrong checksum")
+	}
+	return e.Engine.Scan(s, lo, hi, fn)
+}
+
+// A member that has failed cannot be healed.
+func TestADamagedValueDoesNotFailTheStepsAfterAStart(t *testing.T) {
+	cfg, eng := Config{Keyspace: mvcc.Options{SaveAfter: 10}}, &unscannable{Engine: mem.New()}
+	steps := func(m *Machine) {
+		for m.IndexDue(true) {
+			_, err := m.IndexStep(100, true)
+			require.NoError(t, err)
+		}
+	}
+	m, err := Open(cfg, eng)
+	require.NoError(t, err)
+	for i := range 100 {
+		applyOne(t, m, wire.KindPut, &pb.PutRequest{Key: []byte{byte(i)}, Value: make([]byte, 999)})
+	}
+	steps(m)
+	m, err = Open(cfg, eng)
+	require.NoError(t, err)
+	require.True(t, m.kv.Warming())
+	eng.damaged = true
+	steps(m)
 }

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -33,8 +34,8 @@ func (s *Store) newPart() *part {
 
 // buildFromRecords reads all records of the engine. All of them stay in the index.
 func (s *Store) buildFromRecords() (*part, error) {
-	// The size of the index is not known yet, so it gets half of the budget.
-	l := &loader{opts: s.opts, room: s.opts.Memory / 2, records: newArena(s.opts.Memory)}
+	// The size of the index is not known yet, and it may need all memory. Warm reads more values.
+	l := &loader{opts: s.opts, room: s.opts.Memory / leastShare, records: newArena(s.opts.Memory)}
 	l.end(l.readRecords(s.eng, nil, nil))
 	runs, err := s.collect(1, l)
 	if err != nil {
@@ -58,18 +59,22 @@ func (s *Store) buildFromSaved() (*part, error) {
 	if s.saved.rev < 1 {
 		return nil, errSavedIndex
 	}
-	runs, err := s.readBehind(s.saved.rev)
+	saved, interrupted, err := findSections(s.eng, s.saved, s.opts.partChunks)
 	if err != nil {
 		return nil, err
 	}
-	sections, err := s.saved.sections(s.eng, s.opts.partChunks)
+	runs, err := s.readBehind(saved)
 	if err != nil {
 		return nil, err
 	}
+	if len(saved.since(s.rev+1)) > 0 {
+		return nil, errSavedIndex // records are missing
+	}
+	sections := saved.byKey()
 	parts, errs := make([]*part, len(sections)), make([]error, len(sections))
 	s.opts.Parallel(len(parts), func(i int) {
 		p := s.newPart()
-		parts[i], errs[i] = p, p.fill(s, sections[i], runs)
+		parts[i], errs[i] = p, p.fill(s.eng, sections[i], runs)
 		if p.level = p.leaves; len(parts) > 1 {
 			p.rise()
 		}
@@ -82,6 +87,7 @@ func (s *Store) buildFromSaved() (*part, error) {
 		shifts[i] = all.add(p)
 	}
 	s.opts.Parallel(len(parts), func(i int) { parts[i].renumber(shifts[i]) })
+	s.saving = interrupted
 	return all, nil
 }
 
@@ -134,23 +140,23 @@ func (d *draft) versionsUpTo(rev int64) history {
 }
 
 // fill makes the leaves. It merges a section of the saved index and the runs.
-func (p *part) fill(s *Store, of section, runs []run) error {
+func (p *part) fill(eng engine.Engine, of section, runs []run) error {
 	later := newMerger(func(record) {}, within(runs, of.keys)) // their arenas end with the start
 	var fresh draft
 	storeFresh := func() {
 		fresh.older = fresh.older[:0]
 		p.store(fresh.follow(later.next()))
 	}
-	err := s.saved.each(s.eng, of, func(d *draft) bool {
+	err := of.each(eng, func(d *draft) bool {
 		order := later.compare(d.fields.Key)
 		for ; order < 0; order = later.compare(d.fields.Key) {
 			storeFresh()
 		}
 		switch {
 		case order == 0:
-			d.older = d.versionsUpTo(s.saved.rev)
+			d.older = d.versionsUpTo(of.rev)
 			d.follow(later.next())
-		case d.rev > s.saved.rev:
+		case d.rev > of.rev:
 			return false // its record is missing
 		}
 		p.store(d)

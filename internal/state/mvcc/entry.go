@@ -3,12 +3,10 @@ package mvcc
 import (
 	"cmp"
 	"errors"
-	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -50,7 +48,7 @@ func (v View) Load(e Entry) (wire.KV, error) {
 	if kv := wire.KV(e); kv == "" || evictedOf(kv) == 0 {
 		return kv, nil
 	}
-	return v.read(versionOf(wire.KV(e)))
+	return v.read(e.Key(), versionOf(wire.KV(e)))
 }
 
 // versionOf returns the version of a live record of the arena.
@@ -64,26 +62,37 @@ func (v View) record(it item, ver version) (wire.KV, error) {
 	case ver.tombstone:
 		return wire.Tombstone(it.kv.Key()), nil
 	}
-	return v.read(ver)
+	return v.read(it.kv.Key(), ver)
 }
 
-// read reads a record from the engine.
-func (v View) read(ver version) (wire.KV, error) {
+// read reads a version of a key from the engine.
+func (v View) read(key string, ver version) (wire.KV, error) {
 	var buf [wire.RevKeyLen]byte
-	b, ok, err := v.eng.Get(engine.Key, wire.AppendRevKey(buf[:0], ver.rev(), false))
+	b, ok, err := v.eng.Record(wire.AppendRevKey(buf[:0], ver.rev(), false))
 	if err != nil {
 		return "", err
 	}
 	if !ok {
 		return "", wire.ErrCompacted
 	}
-	return wire.KV(wire.BytesString(b)), nil
+	return checked(b, key, ver)
 }
 
-// Allowance limits the bytes that ranges read from the engine.
+// checked returns the bytes from the engine as a record. It does not trust the index, which may
+// come from the disk or from another member: a client must never get the record of another key.
+func checked(b []byte, key string, ver version) (wire.KV, error) {
+	kv := wire.KV(wire.BytesString(b))
+	if kv.Check() != nil || kv.Key() != key {
+		return "", status.Errorf(codes.DataLoss, "cairn: the record of revision %d does not match "+
+			"the index of this member: use another member, and replace this one", ver.main)
+	}
+	return kv, nil
+}
+
+// Allowance limits the bytes that ranges read from the engine, or take for long lists of records.
 type Allowance struct {
 	Bytes  int64 // the limit
-	Needed int64 // what the ranges so far have needed, with the one that has failed
+	Needed int64 // what the ranges so far have read or kept, and what a failed one has needed
 }
 
 // ErrAllowance means that a range needs more than its Allowance.
@@ -95,6 +104,11 @@ var ErrTooLarge = status.Error(codes.ResourceExhausted, "cairn: the values of th
 
 // maxMessage is the size of the largest message of gRPC.
 const maxMessage = 1<<31 - 1
+
+// MaxAnswer returns how many bytes of memory one answer may take.
+func (v View) MaxAnswer() int64 {
+	return min(cmp.Or(v.memory.Budget, maxMessage), maxMessage) // Peek has no budget
+}
 
 // Within returns the view for one goroutine, whose ranges keep within a. The state must not depend
 // on whether they fail: each member has other values in its memory.
@@ -113,7 +127,7 @@ func (v View) charge(bytes int64) error {
 		return nil
 	}
 	switch a.Needed += bytes; {
-	case a.Needed > min(cmp.Or(v.memory.Budget, maxMessage), maxMessage): // Peek has no budget
+	case a.Needed > v.MaxAnswer():
 		return ErrTooLarge
 	case a.Needed > a.Bytes:
 		return ErrAllowance
@@ -123,36 +137,3 @@ func (v View) charge(bytes int64) error {
 
 // Exceeds reports whether a range has failed for its Allowance.
 func Exceeds(err error) bool { return err == ErrAllowance || err == ErrTooLarge }
-
-// loadAll replaces the stubs among records of the arena by whole records.
-func (v View) loadAll(kvs []wire.KV) error {
-	var size int64
-	for _, kv := range kvs {
-		size += int64(evictedOf(kv))
-	}
-	if size == 0 {
-		return nil
-	}
-	if err := v.charge(size); err != nil {
-		return err
-	}
-	type stub struct {
-		version
-		at int
-	}
-	var stubs []stub
-	for i, kv := range kvs {
-		if evictedOf(kv) > 0 {
-			stubs = append(stubs, stub{versionOf(kv), i})
-		}
-	}
-	// In this order, the engine reads each of its blocks once.
-	slices.SortFunc(stubs, func(a, b stub) int { return a.rev().Compare(b.rev()) })
-	for _, s := range stubs {
-		var err error
-		if kvs[s.at], err = v.read(s.version); err != nil {
-			return err
-		}
-	}
-	return nil
-}

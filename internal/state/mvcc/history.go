@@ -36,9 +36,20 @@ func (v View) History(
 	if vers, ok := v.versionsOf(r, from, to, maxRevs); ok {
 		h.fromIndex(vers)
 	} else {
-		h.fromRecords(r, from, to)
+		h.fromRecords(r, wire.Rev{Main: from}, to)
 	}
 	return h.end()
+}
+
+// RestOfRevision is History for the change at from and the later changes of its transaction.
+func (v View) RestOfRevision(r wire.Range, from wire.Rev, prev bool,
+	fn func(wire.Change) bool) error {
+	if err := v.CheckRev(from.Main); err != nil {
+		return err
+	}
+	h := historyPage{view: v, prev: prev, revs: 1, fn: fn}
+	h.fromRecords(r, from, from.Main)
+	return h.err
 }
 
 // ScansHistory reports whether History has to read the changes of all keys to find those in r.
@@ -172,8 +183,8 @@ func (h *historyPage) fromIndex(vers []keyVersion) {
 	}
 }
 
-func (h *historyPage) fromRecords(r wire.Range, from, to int64) {
-	lo := revisionKey(from)
+func (h *historyPage) fromRecords(r wire.Range, from wire.Rev, to int64) {
+	lo := wire.AppendRevKey(nil, from, false)
 	hi := revisionKey(to + 1)
 	err := h.view.eng.Scan(engine.Key, lo, hi, func(k, val []byte) bool {
 		rev, tomb, err := wire.ParseRevKey(k)

@@ -95,6 +95,10 @@ func (l *loader) readPages(eng engine.Engine, r revisions) (gap revisions, err e
 		}
 		has := revisions{from: int64(binary.BigEndian.Uint64(key[1+revisionSize:])),
 			to: int64(binary.BigEndian.Uint64(key[1:])) + 1}
+		if has.from <= 0 || has.from >= has.to || !plausible(has.to) {
+			bad = errSavedIndex
+			return false
+		}
 		if has.from > r.from {
 			r.to = min(r.to, has.from)
 			return false
@@ -122,8 +126,7 @@ func (l *loader) readPage(page []byte, has, wanted revisions) error {
 			return errSavedIndex
 		}
 		if wanted.from <= ver.main && ver.main < wanted.to {
-			l.keep(kv, loaded{version: ver, evicted: h.evicted})
-			l.effort += int64(effort(len(kv)))
+			l.keep(kv, loaded{version: ver, evicted: h.evicted}, len(kv))
 		}
 	}
 	if ver.main+1 != has.to {

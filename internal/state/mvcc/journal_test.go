@@ -119,6 +119,8 @@ func FuzzJournal(f *testing.F) {
 	key := c.pages()[0]
 	page, _, _ := c.Get(engine.Index, key)
 	f.Add(key[1:], page)
+	const highest = "\x7f\xff\xff\xff\xff\xff\xff\xfe"
+	f.Add([]byte(highest+highest), []byte("\x07\x0a\x0500000\x00\x00"))
 	f.Fuzz(func(t *testing.T, key, page []byte) {
 		c := fill(t)
 		c.commit(func(b engine.Batch) {

@@ -17,9 +17,11 @@ import (
 // they change, so they can work at the same time.
 type loader struct {
 	opts    Options
-	room    int64 // bytes of values that may stay in memory
+	room    int64    // bytes of values that may stay in memory
+	saved   sections // those that were saved at the revision of the last record, or later
 	records arena
 	rev     int64 // of the last record
+	counted int64 // effort and gap count the records after this revision, where the last save began
 	effort  int64 // to read the records
 	gap     bool  // it has read records that are not in the journal
 	err     error
@@ -68,16 +70,18 @@ func (s *Store) loadIndex(leases Leases) error {
 	return nil
 }
 
-// readBehind reads the records after the revision of the saved index. It keeps no values that can
-// be evicted: the index may need all memory. Warm reads them later.
-func (s *Store) readBehind(rev int64) ([]run, error) {
+// readBehind reads the records that are newer than the section of their key. It keeps no values
+// that can be evicted: the index may need all memory. Warm reads them later.
+func (s *Store) readBehind(saved sections) ([]run, error) {
+	rev := saved[0].rev
 	parts, err := s.divide(rev + 1)
 	if err != nil {
 		return nil, err
 	}
 	loaders := make([]*loader, len(parts))
 	s.opts.Parallel(len(loaders), func(i int) {
-		l := &loader{opts: s.opts, records: newArena(s.opts.Memory)}
+		l := &loader{opts: s.opts, saved: saved, counted: saved[len(saved)-1].of.rev,
+			records: newArena(s.opts.Memory)}
 		l.opts.unmerged /= len(loaders)
 		l.end(l.readJournal(s.eng, parts[i], s.compactRev))
 		loaders[i] = l
@@ -162,6 +166,9 @@ func CheckRecord(k, v []byte, f *wire.Fields) (rev wire.Rev, tomb bool, err erro
 	if rev, tomb, err = wire.ParseRevKey(k); err != nil {
 		return rev, tomb, fmt.Errorf("mvcc: record %x: %w", k, err)
 	}
+	if uint64(rev.Sub) > math.MaxInt32 {
+		return rev, tomb, fmt.Errorf("mvcc: record %x: the sub-revision is too high", k)
+	}
 	if len(v) == 0 {
 		return rev, tomb, nil
 	}
@@ -182,7 +189,7 @@ func (l *loader) add(k, v []byte) error {
 	if err != nil {
 		return err
 	}
-	l.rev, l.gap = max(l.rev, rev.Main), true
+	l.rev, l.gap = max(l.rev, rev.Main), l.gap || rev.Main > l.counted
 	if len(v) == 0 {
 		return nil
 	}
@@ -197,13 +204,19 @@ func (l *loader) add(k, v []byte) error {
 		kv = wire.KV(wire.BytesString(l.stub))
 	}
 	one.class = l.records.classOf(len(f.Value))
-	l.keep(kv, one)
-	l.effort += int64(effort(len(v)))
+	l.keep(kv, one, len(v))
 	return nil
 }
 
-// keep copies a record into the chunk. It sets the position of one.
-func (l *loader) keep(kv wire.KV, one loaded) {
+// keep copies a record into the chunk, unless the saved index has it. It sets the position of one.
+// read is the size of the record on the disk.
+func (l *loader) keep(kv wire.KV, one loaded, read int) {
+	if l.rev = max(l.rev, one.main); one.main > l.counted {
+		l.effort += int64(effort(read))
+	}
+	if l.saved = l.saved.since(one.main); l.saved.contain(kv.Key()) {
+		return
+	}
 	if len(l.bytes)+len(kv) > l.opts.chunk {
 		l.endChunk()
 	}
@@ -215,7 +228,6 @@ func (l *loader) keep(kv wire.KV, one loaded) {
 		l.chunk = slices.Grow(l.chunk, 2*len(l.chunk))
 	}
 	l.bytes, l.chunk = append(l.bytes, kv...), append(l.chunk, one)
-	l.rev = max(l.rev, one.main)
 }
 
 // record returns record n of the chunk. It is valid until the chunk ends.
@@ -228,9 +240,16 @@ func (l *loader) endChunk() {
 	if len(l.chunk) == 0 {
 		return
 	}
-	l.sort()
+	l.order = slices.Grow(l.order[:0], len(l.chunk))
+	for n := range l.chunk {
+		l.order = append(l.order, place{n: n})
+	}
+	l.sort(l.order, 0)
 	items := make([]item, 0, len(l.order))
 	for rest := l.order; len(rest) > 0; {
+		if len(items)%touchRecords == 0 {
+			l.touch(rest[:min(touchRecords, len(rest))])
+		}
 		n := 1
 		for n < len(rest) && rest[n].head == rest[0].head && l.compare(rest[n], rest[0]) == 0 {
 			n++
@@ -246,6 +265,19 @@ func (l *loader) endChunk() {
 	if l.unmerged > max(l.opts.unmerged, l.merged/2) {
 		l.merge()
 	}
+}
+
+// touchRecords is about the number of cache misses that a processor serves at the same time.
+const touchRecords = 32
+
+// touch is leaf.touch for records of the chunk.
+//
+//go:noinline
+func (l *loader) touch(records []place) (sum byte) {
+	for _, p := range records {
+		sum += l.bytes[l.chunk[p.n].from] + l.bytes[l.chunk[p.n].to-1]
+	}
+	return sum
 }
 
 // item makes the item of a key from its records in the chunk. It copies only the newest record into
@@ -279,7 +311,7 @@ func (l *loader) merge() {
 
 // place stands for a record while the chunk is sorted.
 type place struct {
-	head uint64 // eight bytes of the key, behind the prefix that all keys of the chunk have
+	head uint64 // eight bytes of the key, behind the prefix that all keys of the last sort have
 	n    int    // number of the record in the chunk
 }
 
@@ -287,25 +319,34 @@ func (l *loader) compare(a, b place) int {
 	return strings.Compare(l.record(a.n).Key(), l.record(b.n).Key())
 }
 
-// sort orders the records of the chunk by key, and by revision for the same key.
-func (l *loader) sort() {
-	prefix := l.record(0).Key()
-	for n := range l.chunk {
-		if key := l.record(n).Key(); !strings.HasPrefix(key, prefix) {
+// If minRadix or more records have the same head, sort repeats with the next bytes of their keys.
+// After maxHeads such passes, it compares the whole keys.
+const (
+	minRadix = 128
+	maxHeads = 4
+)
+
+// sort orders records by key, and by revision for the same key. The input must be in the order of
+// revisions. heads is the depth of the recursion.
+func (l *loader) sort(order []place, heads int) {
+	prefix := l.record(order[0].n).Key()
+	for _, p := range order {
+		if key := l.record(p.n).Key(); !strings.HasPrefix(key, prefix) {
 			prefix = prefix[:wire.CommonPrefix(prefix, key)]
 		}
 	}
-	l.order = l.order[:0]
-	for n := range l.chunk {
-		l.order = append(l.order, place{headOf(l.record(n).Key()[len(prefix):]), n})
+	for i, p := range order {
+		order[i].head = headOf(l.record(p.n).Key()[len(prefix):])
 	}
-	l.sortByHead()
-	for rest := l.order; len(rest) > 0; {
+	l.sortByHead(order)
+	for rest := order; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && rest[n].head == rest[0].head {
 			n++
 		}
-		if n > 1 {
+		if minRadix <= n && n < len(order) && heads+1 < maxHeads {
+			l.sort(rest[:n], heads+1)
+		} else if n > 1 {
 			slices.SortFunc(rest[:n], func(a, b place) int {
 				return cmp.Or(l.compare(a, b), a.n-b.n)
 			})
@@ -315,29 +356,31 @@ func (l *loader) sort() {
 }
 
 // sortByHead is a radix sort. It skips the bytes that are the same in all heads.
-func (l *loader) sortByHead() {
+func (l *loader) sortByHead(order []place) {
 	var differ uint64
-	for _, p := range l.order {
-		differ |= p.head ^ l.order[0].head
+	for _, p := range order {
+		differ |= p.head ^ order[0].head
 	}
-	l.spare = slices.Grow(l.spare[:0], len(l.order))[:len(l.order)]
+	l.spare = slices.Grow(l.spare[:0], len(order))[:len(order)]
+	from, to := order, l.spare
 	for shift := 0; shift < 64; shift += 8 {
 		if byte(differ>>shift) == 0 {
 			continue
 		}
 		var next [256]int // for each value of the byte: first its count, then its next position
-		for _, p := range l.order {
+		for _, p := range from {
 			next[byte(p.head>>shift)]++
 		}
 		sum := 0
 		for i, count := range next {
 			next[i], sum = sum, sum+count
 		}
-		for _, p := range l.order {
+		for _, p := range from {
 			b := byte(p.head >> shift)
-			l.spare[next[b]] = p
+			to[next[b]] = p
 			next[b]++
 		}
-		l.order, l.spare = l.spare, l.order
+		from, to = to, from
 	}
+	copy(order, from)
 }

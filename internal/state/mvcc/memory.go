@@ -29,9 +29,12 @@ func (s *Store) memory() Memory {
 		Values: a.bytes[evictable], freed: a.freed}
 }
 
-// room returns how many more bytes of values fit. The index must not take all: without the newest
+// Values get at least 1/leastShare of the budget. The index must not take all: without the newest
 // values, each put would have to be read again for its watchers.
-func (m Memory) room() int64 { return max(m.Budget-m.Index, m.Budget/8) - m.Values }
+const leastShare = 8
+
+// room returns how many more bytes of values fit.
+func (m Memory) room() int64 { return max(m.Budget-m.Index, m.Budget/leastShare) - m.Values }
 
 // Memory returns the memory of the keyspace at the moment of the view.
 func (v View) Memory() Memory { return v.memory }
@@ -41,9 +44,21 @@ func (v View) Origin() any { return v.store }
 
 // Outdated reports whether it is too expensive to keep v, because it holds much memory that the
 // newer view has freed. It is also true if another database has replaced that of v.
-func (v View) Outdated(newer View) bool {
-	return v.store != newer.store ||
-		newer.memory.freed-v.memory.freed > min(v.memory.Budget/4, 512<<20)
+func (v View) Outdated(newer View) bool { return v.Moment().Outdated(newer) }
+
+// Moment tells when a view was made. It holds none of the memory of the view.
+type Moment struct {
+	store  *byte
+	memory Memory
+}
+
+// Moment returns the moment of the view.
+func (v View) Moment() Moment { return Moment{v.store, v.memory} }
+
+// Outdated is View.Outdated for a caller that keeps only records of the view.
+func (m Moment) Outdated(newer View) bool {
+	return m.store != newer.store ||
+		newer.memory.freed-m.memory.freed > min(m.memory.Budget/4, 512<<20)
 }
 
 // OverBudget reports whether FreeMemory has values to evict.

@@ -204,10 +204,15 @@ func (a attached) Detach(lease int64, key string) {
 	delete(a, key)
 }
 
+// reopen is open with other options.
 func (p *pair) reopen() {
-	leases := attached{}
 	p.opts.chunk, p.opts.unmerged = 1<<p.rng.IntN(16), 1<<p.rng.IntN(16)
 	p.opts.JournalFrom = []int64{0, 1, 1, 100}[p.rng.IntN(4)]
+	p.open()
+}
+
+func (p *pair) open() {
+	leases := attached{}
 	s, err := p.opts.Open(p.eng, leases)
 	require.NoError(p.t, err)
 	p.store = s

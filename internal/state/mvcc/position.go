@@ -71,7 +71,7 @@ type Version struct {
 }
 
 // Versions returns up to n versions of a key with revisions below before, the newest first. It
-// leaves out what compaction has removed. more reports that there are older versions.
+// ends at a version that it cannot read after a compaction. more reports older versions.
 func (v View) Versions(key string, before int64, n int) (out []Version, more bool, err error) {
 	it, ok := v.root.get(key)
 	if !ok {

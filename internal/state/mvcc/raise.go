@@ -11,6 +11,10 @@ import (
 // maxRevision leaves room for the revisions that come later.
 const maxRevision = math.MaxInt64 / 2
 
+// plausible reports whether a store can have reached a revision that was read from a disk. The next
+// writes could overflow a higher one.
+func plausible(rev int64) bool { return rev <= maxRevision+maxRevision/2 }
+
 // Raise raises the revision, and compacts everything up to the new one. A restored keyspace needs
 // it if clients know higher revisions than the backup has: they then read all keys again.
 func (s *Store) Raise(b engine.Batch, by uint64) error {

@@ -19,6 +19,10 @@ import (
 // removed since. A start leaves those of finished compactions out, and a pending one removes the
 // rest. But a compaction beyond r removes tombstones that the saved index does not know. Then it is
 // useless, unless the journal has them.
+//
+// A save of a large index takes long. So each chunk has a stamp with its own revision, and a start
+// skips the records that the chunks have. If it can use the complete save, it also uses an
+// interrupted one, which then continues.
 
 // savedIndex describes a saved index.
 type savedIndex struct {
@@ -33,15 +37,21 @@ const sealChunk = math.MaxUint32
 // savedFormat is the first byte of the seal. A start ignores a saved index of another format.
 const savedFormat = 1
 
+// chunkKeyLen is the length of the key of a chunk: its generation and its number.
+const chunkKeyLen = 8 + 4
+
 func (x *savedIndex) key(chunk uint32) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, x.generation), chunk)
 }
 
+func (x *savedIndex) stampKey(chunk uint32) []byte { return append(x.key(chunk), 0) }
+
 // saving is a save that is under way.
 type saving struct {
 	savedIndex
-	next string // the first key of the next chunk
-	buf  []byte
+	next    string // the first key of the next chunk
+	cleared bool   // Save has deleted the unused chunks of an interrupted save
+	buf     []byte
 }
 
 // SaveDue reports whether Save has something to do: a start would have to read many records.
@@ -66,9 +76,12 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 	if s.saving == nil {
 		s.saving = &saving{savedIndex: savedIndex{generation: s.saved.generation + 1, rev: s.rev}}
 		s.unsaved, s.journal.gap = 0, false
-		b.DeleteRange(engine.Index, s.saving.key(0), pagesFrom(0)) // left by an interrupted save
 	}
 	w := s.saving
+	if !w.cleared {
+		b.DeleteRange(engine.Index, w.key(w.chunks), pagesFrom(0))
+		w.cleared = true
+	}
 	w.buf = w.buf[:0]
 	done = s.index.peek().ascend(wire.Range{Lo: w.next}, false, func(it item) bool {
 		if len(w.buf) >= n*savedPerKey {
@@ -79,6 +92,7 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 		return true
 	})
 	b.Set(engine.Index, w.key(w.chunks), w.buf)
+	b.Set(engine.Index, w.stampKey(w.chunks), revisionKey(s.rev))
 	w.chunks++
 	if done {
 		seal := binary.BigEndian.AppendUint64([]byte{savedFormat}, uint64(w.rev))
@@ -127,7 +141,7 @@ func (s *Store) appendItem(b []byte, it item) []byte {
 func findSaved(eng engine.Engine) (x savedIndex) {
 	// An error only means that the start takes longer.
 	_ = eng.Scan(engine.Index, nil, nil, func(k, _ []byte) bool {
-		if len(k) == 12 {
+		if len(k) == chunkKeyLen {
 			x.generation = binary.BigEndian.Uint64(k)
 		}
 		return false
@@ -144,59 +158,6 @@ func findSaved(eng engine.Engine) (x savedIndex) {
 }
 
 var errSavedIndex = errors.New("mvcc: the saved index is damaged or too old")
-
-// section is some chunks of a saved index that follow each other.
-type section struct {
-	from uint32 // the first chunk
-	to   uint32 // the chunk after the last one
-	keys wire.Range
-}
-
-// maxSections bounds the number of sections.
-const maxSections = 256
-
-// sections divides a saved index into sections of n chunks or more. Together they cover all keys.
-func (x *savedIndex) sections(eng engine.Engine, n uint32) ([]section, error) {
-	n = max(n, x.chunks/maxSections+1)
-	all := []section{{to: x.chunks}}
-	for at := uint64(n); at+1 < uint64(x.chunks); at += uint64(n) { // the last chunk may be empty
-		chunk, _, err := eng.Get(engine.Index, x.key(uint32(at)))
-		if err != nil {
-			return nil, err
-		}
-		r, last := chunkReader{chunk: chunk}, &all[len(all)-1]
-		if r.item(); r.bad || r.fields.Key <= last.keys.Lo {
-			return nil, errSavedIndex
-		}
-		last.to, last.keys.Hi = uint32(at), r.fields.Key
-		all = append(all, section{uint32(at), x.chunks, wire.Range{Lo: r.fields.Key}})
-	}
-	return all, nil
-}
-
-// each calls fn for the items of a section in ascending order. fn may change the draft, except for
-// its key, and must not keep it.
-func (x *savedIndex) each(eng engine.Engine, s section, fn func(*draft) bool) error {
-	var r chunkReader
-	chunks, end := s.from, x.key(s.to)
-	if s.keys.Hi == "" {
-		end = x.key(sealChunk) // so that a chunk too many is noticed
-	}
-	err := eng.Scan(engine.Index, x.key(s.from), end, func(_, chunk []byte) bool {
-		chunks++
-		for r.chunk, r.at = chunk, 0; r.left() > 0 && !r.bad; {
-			if r.item(); !r.bad {
-				r.bad = !fn(&r.draft)
-			}
-		}
-		r.fields.Key = strings.Clone(r.fields.Key) // the next chunk is compared with it
-		return !r.bad
-	})
-	if err == nil && (r.bad || chunks != s.to || s.keys.Hi != "" && r.fields.Key >= s.keys.Hi) {
-		err = errSavedIndex
-	}
-	return err
-}
 
 // chunkReader is the inverse of appendItem.
 type chunkReader struct {

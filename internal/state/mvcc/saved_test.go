@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 
@@ -14,10 +15,12 @@ import (
 // counted is a store on an engine that counts the records which are read.
 type counted struct {
 	*mem.Engine
-	t     testing.TB
-	opts  Options
-	store *Store
-	reads int
+	t       testing.TB
+	opts    Options
+	store   *Store
+	reads   int
+	lookups int    // calls of Get and Scan
+	end     []byte // of the last Scan
 }
 
 func newCounted(t testing.TB, opts Options) *counted {
@@ -26,14 +29,15 @@ func newCounted(t testing.TB, opts Options) *counted {
 	return c
 }
 
-func (c *counted) Get(s engine.Space, key []byte) ([]byte, bool, error) {
-	if s == engine.Key {
-		c.reads++
-	}
-	return c.Engine.Get(s, key)
+func (c *counted) Record(key []byte) ([]byte, bool, error) {
+	c.lookups++
+	c.reads++
+	return c.Engine.Record(key)
 }
 
 func (c *counted) Scan(s engine.Space, lo, hi []byte, fn func(k, v []byte) bool) error {
+	c.lookups++
+	c.end = hi
 	return c.Engine.Scan(s, lo, hi, func(k, v []byte) bool {
 		if s == engine.Key {
 			c.reads++
@@ -198,6 +202,8 @@ func FuzzSavedIndex(f *testing.F) {
 	c := fill(f)
 	chunk, _, _ := c.Get(engine.Index, c.store.saved.key(0))
 	f.Add(chunk)
+	f.Add(bytes.Replace(chunk, keyOf(0), []byte("0000/"), 1))
+	f.Add(bytes.Replace(chunk, keyOf(2), keyOf(3), 1))
 	f.Fuzz(func(t *testing.T, chunk []byte) {
 		c := fill(t)
 		c.commit(func(b engine.Batch) { b.Set(engine.Index, c.store.saved.key(0), chunk) })
@@ -211,8 +217,17 @@ func (c *counted) openAndUse() {
 	v.Each(wire.Range{}, func(e Entry) bool {
 		require.Equal(c.t, e, v.Get(e.Key()))
 		_, _, _ = v.Versions(e.Key(), v.Rev(), 10)
+		if kv, err := v.Load(e); err == nil {
+			require.Equal(c.t, e.Key(), kv.Key(), "the record of another key")
+		}
 		return true
 	})
+	// A valid index can name keys that never existed. So only the keys of these puts are known.
 	c.put(0, 3)
-	c.get(0, 3)
+	v = c.store.View()
+	for n := range 3 {
+		kv, err := v.Load(v.Get(string(keyOf(n))))
+		require.NoError(c.t, err)
+		require.Equal(c.t, string(valueOf(n)), kv.Fields().Value)
+	}
 }

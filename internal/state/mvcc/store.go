@@ -307,7 +307,9 @@ func (s *Store) load(leases Leases) error {
 	if err := s.loadIndex(leases); err != nil {
 		return err
 	}
-	s.rev = max(s.rev, s.compactRev)
+	if s.rev = max(s.rev, s.compactRev); !plausible(s.rev) {
+		return fmt.Errorf("mvcc: the revision %d is too high: the database is damaged", s.rev)
+	}
 	if s.finished < s.compactRev {
 		s.physical = append(s.physical, compaction{from: s.finished, to: s.compactRev,
 			records: s.made, resumed: true})

@@ -2,8 +2,8 @@ package mvcc
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
-	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -19,12 +19,19 @@ type Verified struct {
 	Leased     map[int64]int // number of live keys of each lease
 }
 
-// chain is the state of one key after the records read so far.
+// chain is the state of a live key after the records read so far.
 type chain struct {
 	create  int64
 	version int64
 	lease   int64
-	live    bool
+}
+
+// digest stands for a key. It needs much less memory than the usual key.
+type digest [16]byte
+
+func digestOf(key string) digest {
+	sum := sha256.Sum256(wire.StringBytes(key))
+	return digest(sum[:])
 }
 
 // Verify reads every record and checks that it fits the previous record of the same key. It calls
@@ -46,7 +53,7 @@ func Verify(eng engine.Engine, fault func(error)) (*Verified, error) {
 		}
 		v.CompactRev = max(v.CompactRev, r.Main)
 	}
-	chains := map[string]chain{}
+	chains := map[digest]chain{}
 	last := []byte(nil)
 	err := eng.Scan(engine.Key, nil, nil, func(k, val []byte) bool {
 		if bytes.Compare(k, last) <= 0 && last != nil {
@@ -68,42 +75,40 @@ func Verify(eng engine.Engine, fault func(error)) (*Verified, error) {
 			fault(fmt.Errorf("record at revision %d.%d: %w", rev.Main, rev.Sub, err))
 			return true
 		}
-		c := chains[kv.Key()]
+		key := digestOf(kv.Key())
+		c, live := chains[key]
 		if dead {
 			v.Tombstones++
-			if !c.live && rev.Main > v.CompactRev {
+			if !live && rev.Main > v.CompactRev {
 				fault(fmt.Errorf("key %q is deleted at revision %d.%d, but is not there before",
 					kv.Key(), rev.Main, rev.Sub))
 			}
-			c = chain{}
+			delete(chains, key)
 		} else {
 			f := kv.Fields()
 			switch {
 			case f.ModRevision != rev.Main:
 				fault(fmt.Errorf("record at revision %d.%d says that its revision is %d", rev.Main,
 					rev.Sub, f.ModRevision))
-			case c.live && (f.CreateRevision != c.create || f.Version != c.version+1) &&
+			case live && (f.CreateRevision != c.create || f.Version != c.version+1) &&
 				rev.Main > v.CompactRev:
 				fault(fmt.Errorf("key %q at revision %d.%d has version %d, created at %d; before it were version %d and %d", f.Key, rev.Main, rev.Sub, f.Version,
 					f.CreateRevision, c.version, c.create))
-			case !c.live && f.Version == 1 && f.CreateRevision != rev.Main:
+			case !live && f.Version == 1 && f.CreateRevision != rev.Main:
 				fault(fmt.Errorf("key %q at revision %d.%d is new, but says that it was created at %d", f.Key, rev.Main, rev.Sub, f.CreateRevision))
-			case !c.live && f.Version != 1 && rev.Main > v.CompactRev &&
+			case !live && f.Version != 1 && rev.Main > v.CompactRev &&
 				f.CreateRevision > v.CompactRev:
 				fault(fmt.Errorf("key %q at revision %d.%d has version %d, but no earlier ones are there", f.Key, rev.Main, rev.Sub, f.Version))
 			}
-			c = chain{f.CreateRevision, f.Version, f.LeaseID, true}
+			chains[key] = chain{f.CreateRevision, f.Version, f.LeaseID}
 		}
-		chains[strings.Clone(kv.Key())] = c
 		return true
 	})
 	for _, c := range chains { // only counts, so the order of the map does not matter
-		if c.live {
-			v.Keys++
-			if c.lease != 0 {
-				v.Leased[c.lease]++
-			}
+		if c.lease != 0 {
+			v.Leased[c.lease]++
 		}
 	}
+	v.Keys = len(chains)
 	return v, err
 }

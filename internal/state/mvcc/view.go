@@ -1,16 +1,13 @@
 package mvcc
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // View is the keyspace at one moment. It never changes, and any number of goroutines may use it.
 // Older records and evicted values are read from the engine. If a compaction has removed them
-// since, the read returns ErrCompacted.
+// since, the read may return ErrCompacted.
 type View struct {
 	root       subtree
 	rev        int64
@@ -95,31 +92,38 @@ func (v View) Range(q *wire.RangeRequest) (Result, error) {
 		fetch = limit + 1
 	}
 	reverse := q.Target == wire.SortByKey && q.Order == wire.SortDescend
+	byValue := q.Target == wire.SortByValue
+	sel := selection{view: v, q: *q}
+	if limit > 0 && !byValue {
+		sel.keep = limit + 1
+	}
 	var err error
 	switch {
 	case old:
-		err = v.fetchOld(r, q, fetch, reverse, &res)
+		res.Count, err = sel.fetchOld(r, fetch, reverse)
 	case q.CountOnly:
 		res.Count = int64(v.root.count(r))
 	default:
-		v.fetch(r, fetch, reverse, &res)
+		res.Count, err = sel.fetch(r, fetch, reverse)
+	}
+	if err == nil {
+		err = sel.chargeMissing()
 	}
 	if err != nil || q.CountOnly {
 		return res, err
 	}
-	if q.Filtered() {
-		res.KVs = filter(res.KVs, q)
-	}
-	byValue := q.Target == wire.SortByValue
+	res.KVs = sel.kvs
 	if byValue {
 		if err := v.loadAll(res.KVs); err != nil {
 			return Result{Rev: v.rev}, err
 		}
 	}
-	order(res.KVs, q)
+	sel.order()
 	if limit > 0 && len(res.KVs) > limit {
+		clear(res.KVs[limit:]) // they may have values from the disk
 		res.KVs, res.More = res.KVs[:limit], true
 	}
+	res.KVs = sel.refund(res.KVs)
 	switch {
 	case q.KeysOnly && byValue:
 		res.Strip = StripValue
@@ -131,100 +135,6 @@ func (v View) Range(q *wire.RangeRequest) (Result, error) {
 		}
 	}
 	return res, nil
-}
-
-// fetch collects up to n live records of r, in the order of keys or in reverse.
-func (v View) fetch(r wire.Range, n int, reverse bool, res *Result) {
-	if r.Empty() {
-		return
-	}
-	if key, ok := r.Single(); ok {
-		if kv := v.Get(key); kv != "" {
-			res.KVs, res.Count = []wire.KV{wire.KV(kv)}, 1
-		}
-		return
-	}
-	res.Count = int64(v.root.count(r))
-	if n == 0 || int64(n) > res.Count {
-		n = int(res.Count)
-	}
-	if n == 0 {
-		return
-	}
-	kvs := make([]wire.KV, 0, n)
-	take := func(it item) bool {
-		if it.live() {
-			kvs = append(kvs, it.kv)
-		}
-		return len(kvs) < n
-	}
-	if reverse {
-		v.root.descend(r, take)
-	} else {
-		v.root.ascend(r, true, take)
-	}
-	res.KVs = kvs
-}
-
-// fetchOld collects the records that the keys of r had at an older revision. To count them it must
-// look at every key of the range.
-func (v View) fetchOld(r wire.Range, q *wire.RangeRequest, n int, reverse bool, res *Result) error {
-	if r.Empty() {
-		return nil
-	}
-	var hits []hit
-	v.root.ascend(r, false, func(it item) bool {
-		ver, ok := it.at(q.Revision)
-		if !ok || ver.tombstone {
-			return true
-		}
-		res.Count++
-		switch {
-		case q.CountOnly || (n > 0 && len(hits) == n && !reverse):
-			return true
-		case n > 0 && len(hits) == 2*n:
-			hits = append(hits[:0], hits[n:]...)
-		}
-		h := hit{ver: ver}
-		if ver == it.newest() {
-			h.kv = it.kv
-		}
-		hits = append(hits, h)
-		return true
-	})
-	if reverse {
-		if n > 0 && len(hits) > n {
-			hits = hits[len(hits)-n:]
-		}
-		slices.Reverse(hits)
-	}
-	if len(hits) > 0 {
-		res.KVs = make([]wire.KV, 0, len(hits))
-	}
-	for _, h := range hits {
-		kv := h.kv
-		if kv == "" {
-			var err error
-			if kv, err = v.read(h.ver); err != nil {
-				return err
-			}
-			if q.KeysOnly && q.Target != wire.SortByValue {
-				kv = wire.KV(wire.BytesString(kv.AppendStripped(nil)))
-			} else if err := v.charge(int64(len(kv))); err != nil {
-				return err
-			}
-			kv = outsideArena(kv, h.ver.rev().Sub, &past{}).kv
-		}
-		res.KVs = append(res.KVs, kv)
-	}
-	return nil
-}
-
-// hit is a key that existed at the requested revision. kv is "" if the record must be read from the
-// engine.
-type hit struct {
-	ver version
-	kv  wire.KV
 }
 
 // at returns the version that the key had at a revision.
@@ -253,59 +163,4 @@ func (v View) GetAt(key string, rev int64) (wire.KV, error) {
 		return "", nil
 	}
 	return v.record(it, ver)
-}
-
-func filter(kvs []wire.KV, q *wire.RangeRequest) []wire.KV {
-	out := kvs[:0:0]
-	for _, kv := range kvs {
-		f := kv.Fields()
-		if (q.MaxMod == 0 || f.ModRevision <= q.MaxMod) &&
-			(q.MinMod == 0 || f.ModRevision >= q.MinMod) &&
-			(q.MaxCreate == 0 || f.CreateRevision <= q.MaxCreate) &&
-			(q.MinCreate == 0 || f.CreateRevision >= q.MinCreate) {
-			out = append(out, kv)
-		}
-	}
-	return out
-}
-
-// order sorts the records as the request asks. A target other than the key is sorted even if no
-// order is given.
-func order(kvs []wire.KV, q *wire.RangeRequest) {
-	if q.Target == wire.SortByKey {
-		return // fetch has returned them in this order
-	}
-	type row struct {
-		n  int64
-		s  string
-		kv wire.KV
-	}
-	rows := make([]row, len(kvs))
-	for i, kv := range kvs {
-		f := kv.Fields()
-		rows[i].kv = kv
-		switch q.Target {
-		case wire.SortByVersion:
-			rows[i].n = f.Version
-		case wire.SortByCreate:
-			rows[i].n = f.CreateRevision
-		case wire.SortByMod:
-			rows[i].n = f.ModRevision
-		case wire.SortByValue:
-			rows[i].s = f.Value
-		}
-	}
-	slices.SortStableFunc(rows, func(a, b row) int {
-		c := cmp.Compare(a.n, b.n)
-		if c == 0 {
-			c = cmp.Compare(a.s, b.s)
-		}
-		if q.Order == wire.SortDescend {
-			c = -c
-		}
-		return c
-	})
-	for i := range rows {
-		kvs[i] = rows[i].kv
-	}
 }

@@ -2,10 +2,10 @@ package datadir
 
 import (
 	"bytes"
-	"hash/maphash"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -15,12 +15,8 @@ type census struct {
 	err    error // of the first damaged record
 	rev    int64
 	newest []byte // the engine's key of a record with the revision rev
-	// changes has the hash of the key of each record, in the order of revisions. The lowest bit is
-	// set for a deletion. The highest byte chooses the list, so that each fits into a CPU cache.
-	changes [256][]uint64
+	keys   snapshot.KeyCounter
 }
-
-var censusSeed = maphash.MakeSeed()
 
 // add takes the next record. It returns false from the first damaged one on.
 func (c *census) add(key, value []byte) bool {
@@ -37,31 +33,9 @@ func (c *census) add(key, value []byte) bool {
 		c.rev, c.newest = rev.Main, append(c.newest[:0], key...)
 	}
 	if f.Key != "" {
-		h := maphash.String(censusSeed, f.Key) &^ 1
-		if tomb {
-			h |= 1
-		}
-		c.changes[h>>56] = append(c.changes[h>>56], h)
+		c.keys.Add(wire.StringBytes(f.Key), tomb)
 	}
 	return true
-}
-
-// liveKeys returns the number of keys that exist at the end. It is for a message: two keys with the
-// same 63 bits of hash count as one.
-func (c *census) liveKeys() (n int) {
-	live := map[uint64]struct{}{}
-	for _, list := range c.changes {
-		clear(live)
-		for _, h := range list {
-			if h&1 == 0 {
-				live[h] = struct{}{}
-			} else {
-				delete(live, h&^1)
-			}
-		}
-		n += len(live)
-	}
-	return n
 }
 
 // newestOf returns an engine that hides all records but the newest. A machine on it knows the

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -40,6 +42,9 @@ type Databases struct {
 	fs      vfs.FS
 	machine machine.Config
 	engine  OpenEngine
+
+	partialOwner chan struct{}            // has a token while a goroutine uses the partial database
+	progress     atomic.Pointer[Progress] // nil if no transfer can resume
 }
 
 // OpenEngine opens the engine in a directory, and makes an empty one if there is none.
@@ -57,10 +62,11 @@ func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
 // DatabasesOn returns the databases of a member that uses another engine, as the simulator does.
 func (d Dir) DatabasesOn(open OpenEngine, cfg machine.Config) *Databases {
 	return &Databases{
-		dir:     d,
-		fs:      d.fs(),
-		machine: cfg,
-		engine:  open,
+		dir:          d,
+		fs:           d.fs(),
+		machine:      cfg,
+		engine:       open,
+		partialOwner: make(chan struct{}, 1),
 	}
 }
 
@@ -94,14 +100,20 @@ func (d *Databases) current() (string, error) {
 func (d *Databases) Use(m *machine.Machine) error { return d.use(nameOf(m)) }
 
 func (d *Databases) use(name string) error {
-	tmp := d.path(currentFile + tmpSuffix)
-	if err := vfs.WriteFile(d.fs, tmp, []byte(name+"\n")); err != nil {
-		return err
-	}
-	if err := d.fs.Rename(tmp, d.path(currentFile)); err != nil || d.dir.Sabotage.ForgetUse {
+	err := d.replaceFile(currentFile, []byte(name+"\n"))
+	if err != nil || d.dir.Sabotage.ForgetUse {
 		return err
 	}
 	return vfs.SyncDir(d.fs, d.dir.member())
+}
+
+// replaceFile writes a file so that a crash leaves the old content or the new one.
+func (d *Databases) replaceFile(name string, content []byte) error {
+	tmp := d.path(name + tmpSuffix)
+	if err := vfs.WriteFile(d.fs, tmp, content); err != nil {
+		return err
+	}
+	return d.fs.Rename(tmp, d.path(name))
 }
 
 // Open opens the database in use and then deletes all others. start is the index behind which the
@@ -166,15 +178,20 @@ func (d *Databases) next(start uint64) (name string, interrupted bool, err error
 	return name, false, err
 }
 
-// removeAllBut deletes the databases that earlier runs have left behind.
+// removeAllBut deletes the databases that earlier runs have left behind, unless a transfer can
+// resume with one.
 func (d *Databases) removeAllBut(inUse string) error {
 	names, err := d.fs.List(d.dir.member())
 	if err != nil {
 		return err
 	}
+	keep := []string{inUse}
+	if d.readProgress() {
+		keep = append(keep, partialDatabase, progressFile)
+	}
 	for _, n := range names {
 		left := n == firstDatabase || strings.HasPrefix(n, databasePrefix) || n == receivedFile
-		if left && n != inUse {
+		if left && !slices.Contains(keep, n) {
 			if err := d.fs.RemoveAll(d.path(n)); err != nil {
 				return err
 			}
@@ -201,11 +218,20 @@ func (d *Databases) open(name string) (*machine.Machine, error) {
 func (d *Databases) Receive(
 	ctx context.Context, index uint64, r io.Reader,
 ) (*machine.Machine, error) {
-	name := databaseName(index)
+	inUse, err := d.current()
+	if err != nil {
+		return nil, err
+	}
+	// The source of a heal may lag. But the index in the name must not go down, or next could take
+	// the replaced database for the newer one.
+	name := max(databaseName(index), strings.ReplaceAll(inUse, againSuffix, ""))
 	for d.exists(name) { // perhaps in use, or replaced and still open
 		name += againSuffix
 	}
-	if err := d.receive(ctx, name, bufio.NewReader(r)); err != nil {
+	if len(name) >= maxName {
+		return nil, errors.New("cairn: too many replaced databases are open: try again in a minute")
+	}
+	if err := d.receive(ctx, index, name, bufio.NewReader(r)); err != nil {
 		return nil, err
 	}
 	m, err := d.open(name)
@@ -219,17 +245,21 @@ func (d *Databases) Receive(
 	return m, nil
 }
 
-func (d *Databases) receive(ctx context.Context, name string, r *bufio.Reader) error {
-	if stream, err := snapshot.IsStream(r); err != nil {
+func (d *Databases) receive(ctx context.Context, index uint64, name string, r *bufio.Reader) error {
+	d.partialOwner <- struct{}{}
+	defer func() { <-d.partialOwner }()
+	stream, resumed, err := snapshot.IsStream(r)
+	if err == nil && !resumed {
+		err = d.removePartial()
+	}
+	if err != nil {
 		return err
-	} else if stream {
-		// A stream usually brings the saved index. Then the member serves without reading all
-		// records again, so they need no place in the page cache.
-		return d.create(vfs.Direct(d.fs), name,
-			func(e engine.Engine) error { return snapshot.LoadStream(ctx, r, e) })
+	}
+	if stream {
+		return d.loadStream(ctx, index, r, name)
 	}
 	file := d.path(receivedFile)
-	err := d.save(file, r)
+	err = d.save(file, r)
 	if err == nil {
 		err = d.load(ctx, file, name)
 	}
@@ -253,28 +283,7 @@ func (d *Databases) load(ctx context.Context, file, name string) error {
 		return err
 	}
 	defer f.Close()
-	return d.create(d.fs, name, func(e engine.Engine) error { return f.Load(ctx, e, nil) })
-}
-
-// create makes a database, whose engine writes to fs. After a crash the database is there as a
-// whole or not at all.
-func (d *Databases) create(fs vfs.FS, name string, fill func(engine.Engine) error) error {
-	tmp := d.path(name + tmpSuffix)
-	if err := d.fs.RemoveAll(tmp); err != nil {
-		return err
-	}
-	eng, err := d.engine(fs, tmp)
-	if err != nil {
-		return err
-	}
-	err = errors.Join(fill(eng), eng.Close())
-	if err != nil {
-		return errors.Join(err, d.fs.RemoveAll(tmp))
-	}
-	if err := d.fs.Rename(tmp, d.path(name)); err != nil {
-		return err
-	}
-	return vfs.SyncDir(d.fs, d.dir.member())
+	return d.complete(d.fs, name, func(e engine.Engine) error { return f.Load(ctx, e, nil) })
 }
 
 // Remove closes a database that is not in use, and deletes it. It waits for the readers of the

@@ -16,7 +16,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
-	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -35,7 +34,7 @@ func TestAStreamIsWrittenAroundThePageCache(t *testing.T) {
 	}
 	require.NoError(t, source.Commit(b))
 	sent := streamOf(t, source)
-	require.NoError(t, d.receive(t.Context(), "db-1", bufio.NewReader(bytes.NewReader(sent))))
+	require.NoError(t, d.receive(t.Context(), 1, "db-1", bufio.NewReader(bytes.NewReader(sent))))
 
 	tables, err := filepath.Glob(d.path("db-1/*.sst"))
 	require.NoError(t, err)
@@ -60,14 +59,6 @@ func writesAroundTheCache(t *testing.T, name string) bool {
 	}
 	_, err = f.Write(make([]byte, 1<<20)) // Go aligns such a large buffer
 	return errors.Join(err, f.Close()) == nil && cachedBytes(t, name) == 0
-}
-
-func streamOf(t *testing.T, e engine.Engine) []byte {
-	v := e.View()
-	defer v.Release()
-	var b bytes.Buffer
-	require.NoError(t, snapshot.WriteState(t.Context(), &b, v, true))
-	return b.Bytes()
 }
 
 // cachedBytes returns how much of the files is in the page cache.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"syscall"
 	"testing"
@@ -118,6 +119,26 @@ func TestHealedDatabaseIsKept(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, d.exists(databaseName(7)))
 	require.NoError(t, m.Engine().Close())
+}
+
+// The source of a heal may lag behind the index of the database that the heal replaces.
+func TestHealFromALaggingMemberIsKept(t *testing.T) {
+	d := databases(t)
+	first, err := d.Open(0)
+	require.NoError(t, err)
+	defer first.Engine().Close()
+	var healed string
+	images := map[uint64]io.Reader{7: image(t, first, 7), 9: image(t, first, 9)}
+	for _, index := range []uint64{9, 7} {
+		m, err := d.Receive(t.Context(), index, images[index])
+		require.NoError(t, err)
+		require.NoError(t, d.Use(m))
+		require.NoError(t, m.Engine().Close())
+		healed = nameOf(m)
+	}
+	name, _, err := d.next(9)
+	require.NoError(t, err)
+	require.Equal(t, healed, name)
 }
 
 // In a quiet cluster, a heal brings a database for the index that the one in use was made for.

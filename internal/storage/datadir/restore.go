@@ -287,7 +287,7 @@ func (r *restore) found(eng engine.Engine) error {
 		return err
 	}
 	v := m.View()
-	r.result.Keys = r.records.liveKeys()
+	r.result.Keys = r.records.keys.Live()
 	r.result.Revision = v.KV.Rev()
 	r.result.Leases = v.Leases.Len()
 	r.result.Alarms = v.Alarms

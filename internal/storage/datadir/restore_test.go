@@ -391,5 +391,5 @@ func TestCensusCountsLiveKeys(t *testing.T) {
 		}
 		require.True(t, c.add(wire.AppendRevKey(nil, wire.Rev{Main: rev}, tomb), kv.Bytes()))
 	}
-	require.Equal(t, 2, c.liveKeys())
+	require.Equal(t, 2, c.keys.Live())
 }

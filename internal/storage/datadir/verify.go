@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -121,6 +122,7 @@ func (v *verifier) database() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+	runtime.GC() // or the index would come on top of the memory of Verify
 	m, err := machine.Open(machine.Config{}, eng)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)

@@ -50,6 +50,9 @@ type Engine interface {
 	View() View
 	// Get is View().Get on the latest state.
 	Get(s Space, key []byte) (value []byte, ok bool, err error)
+	// Record is a faster Get in the space Key, for a caller that knows which records exist. It may
+	// also find a record that is deleted.
+	Record(key []byte) (value []byte, ok bool, err error)
 	// Scan is View().Scan on the latest state.
 	Scan(s Space, lo, hi []byte, fn func(key, value []byte) bool) error
 	// Flush returns when everything committed before the call is durable.

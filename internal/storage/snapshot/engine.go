@@ -54,6 +54,9 @@ func (r reader) Get(s engine.Space, key []byte) (value []byte, ok bool, err erro
 	return value, ok, err
 }
 
+// Record implements engine.Engine.
+func (r reader) Record(key []byte) ([]byte, bool, error) { return r.Get(engine.Key, key) }
+
 // View implements engine.Engine.
 func (r reader) View() engine.View { return r }
 

@@ -40,17 +40,35 @@ func copyPairs(e engine.Engine, s engine.Space, pairs func(func(k, v []byte) err
 	if fast, ok := e.(engine.Importer); ok && large {
 		return fast.Import(s, pairs)
 	}
-	b := e.NewBatch()
+	b := batches{e, e.NewBatch()}
 	err := pairs(func(key, value []byte) error {
-		if b.Set(s, key, value); b.Bytes() < loadBatch {
-			return nil
-		}
-		full := b
-		b = e.NewBatch()
-		return e.Commit(full)
+		b.Set(s, key, value)
+		return b.commitIfFull()
 	})
-	if err != nil || b.Len() == 0 {
+	if err != nil {
 		return err
 	}
-	return e.Commit(b)
+	return b.commit()
+}
+
+// batches takes any number of changes, and commits them in steps.
+type batches struct {
+	engine engine.Engine
+	engine.Batch
+}
+
+func (b *batches) commitIfFull() error {
+	if b.Bytes() < loadBatch {
+		return nil
+	}
+	err := b.commit()
+	b.Batch = b.engine.NewBatch()
+	return err
+}
+
+func (b *batches) commit() error {
+	if b.Len() == 0 {
+		return nil
+	}
+	return b.engine.Commit(b.Batch)
 }

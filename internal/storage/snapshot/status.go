@@ -25,14 +25,14 @@ type Status struct {
 }
 
 // ReadStatus reads a whole database file and sums it up. Unless skipSum is
-// set, a checksum that is there must be right.
+// set, the file must end with the right checksum.
 func ReadStatus(fs vfs.FS, path string, skipSum bool) (Status, error) {
 	f, err := OpenFile(fs, path)
 	if err != nil {
 		return Status{}, err
 	}
 	defer f.Close()
-	if f.sum && !skipSum {
+	if !skipSum {
 		if err := f.CheckSum(); err != nil {
 			return Status{}, err
 		}
@@ -46,7 +46,7 @@ const revisionSize = 17 // main, '_', sub; a tombstone has a 't' behind
 func (f *File) Status() (Status, error) {
 	s := Status{Size: f.Size()}
 	table := crc32.MakeTable(crc32.Castagnoli)
-	alive := make(map[string]struct{})
+	var keys KeyCounter
 	all := func([]byte) bool { return true }
 	err := f.each(all, func(bucket, key, value []byte) error {
 		s.Hash = crc32.Update(crc32.Update(s.Hash, table, key), table, value)
@@ -57,13 +57,8 @@ func (f *File) Status() (Status, error) {
 				return nil
 			}
 			s.Revision = int64(binary.BigEndian.Uint64(key))
-			user, ok := userKey(value)
-			switch {
-			case !ok:
-			case len(key) > revisionSize:
-				delete(alive, string(user))
-			default:
-				alive[string(user)] = struct{}{}
+			if user, ok := userKey(value); ok {
+				keys.Add(user, len(key) > revisionSize)
 			}
 		case "meta":
 			if string(key) == "storageVersion" {
@@ -75,7 +70,7 @@ func (f *File) Status() (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	s.Keys = len(alive)
+	s.Keys = keys.Live()
 	return s, nil
 }
 

@@ -20,9 +20,13 @@ import (
 // and the receiver needs no file. docs/format/peer.md has the bytes.
 
 const (
-	streamMagic = "cairn pairs 1\n"
-	blockHead   = 8         // the size of the pairs, and the checksum
-	blockSize   = 256 << 10 // a block of this size gets no further pair
+	streamMagic  = "cairn pairs 1\n"
+	resumedMagic = "cairn pairs+1\n"
+	blockHead    = 8         // the size of the pairs, and the checksum
+	blockSize    = 256 << 10 // a block of this size gets no further pair
+	// partBytes is the size of the records that a receiver makes durable together. A crash loses
+	// one part at most.
+	partBytes = 256 << 20
 )
 
 // streamSpaces are the spaces of the state, and the saved index. The receiver builds its index from
@@ -37,10 +41,16 @@ func nextSum(sum uint32, s engine.Space, pairs []byte) uint32 {
 	return crc32.Update(crc32.Update(sum, castagnoli, []byte{byte(s)}), castagnoli, pairs)
 }
 
-// WriteState writes all spaces of the state for another member: as a stream, or as a database file.
-func WriteState(ctx context.Context, w io.Writer, v engine.View, stream bool) error {
-	if stream {
-		return writeStream(w, v)
+// Form says what the receiver of a database can read.
+type Form struct {
+	Stream bool   // a stream of pairs, and no database file
+	Resume []byte // for a stream: the receiver has the records below this key; empty if it has none
+}
+
+// WriteState writes all spaces of the state for another member.
+func WriteState(ctx context.Context, w io.Writer, v engine.View, form Form) error {
+	if form.Stream {
+		return writeStream(w, v, form.Resume)
 	}
 	image, err := Plan(ctx, v, Options{All: true})
 	if err == nil {
@@ -49,85 +59,180 @@ func WriteState(ctx context.Context, w io.Writer, v engine.View, stream bool) er
 	return err
 }
 
-func writeStream(w io.Writer, v engine.View) error {
-	_, err := io.WriteString(w, streamMagic)
-	block, sum := make([]byte, blockHead), uint32(0)
-	endBlock := func(s engine.Space) {
-		sum = nextSum(sum, s, block[blockHead:])
-		binary.BigEndian.PutUint32(block, uint32(len(block)-blockHead))
-		binary.BigEndian.PutUint32(block[4:], sum)
-		if err == nil {
-			_, err = w.Write(block)
-		}
-		block = block[:blockHead]
+func writeStream(w io.Writer, v engine.View, resume []byte) (err error) {
+	out := streamWriter{w: w, block: make([]byte, blockHead)}
+	if len(resume) == 0 {
+		_, err = io.WriteString(w, streamMagic)
+	} else if _, err = io.WriteString(w, resumedMagic); err == nil {
+		err = out.writeSums(v, resume)
 	}
 	for _, s := range streamSpaces {
-		unread := v.Scan(s, nil, nil, func(key, value []byte) bool {
-			if len(block) >= blockSize {
-				endBlock(s)
+		if err != nil {
+			break
+		}
+		err = out.section(s, func() error {
+			switch s {
+			case engine.Key:
+				return v.Scan(s, resume, nil, out.add)
+			case engine.Index:
+				_ = v.Scan(s, nil, nil, out.add) // the receiver can do without a saved index
+				return nil
 			}
-			block = protowire.AppendBytes(protowire.AppendBytes(block, key), value)
-			return err == nil
+			return v.Scan(s, nil, nil, out.add)
 		})
-		if s == engine.Index {
-			unread = nil // the receiver ignores a saved index that is not complete
-		}
-		if err = cmp.Or(err, unread); err != nil {
-			return err
-		}
-		if len(block) > blockHead {
-			endBlock(s)
-		}
-		endBlock(s) // an empty block ends the space
 	}
 	return err
 }
 
-// IsStream reports whether r begins with a stream.
-func IsStream(r *bufio.Reader) (bool, error) {
+type streamWriter struct {
+	w     io.Writer
+	space engine.Space // of block
+	block []byte
+	sum   uint32
+	err   error // the first one of w
+}
+
+// section writes the pairs for which fill calls add, and an empty block.
+func (out *streamWriter) section(s engine.Space, fill func() error) error {
+	out.space = s
+	if err := fill(); err != nil {
+		return err
+	}
+	if len(out.block) > blockHead {
+		out.endBlock()
+	}
+	out.endBlock()
+	return out.err
+}
+
+// add reports whether more pairs may follow.
+func (out *streamWriter) add(key, value []byte) bool {
+	if len(out.block) >= blockSize {
+		out.endBlock()
+	}
+	out.block = protowire.AppendBytes(protowire.AppendBytes(out.block, key), value)
+	return out.err == nil
+}
+
+func (out *streamWriter) endBlock() {
+	b := out.block
+	out.sum = nextSum(out.sum, out.space, b[blockHead:])
+	binary.BigEndian.PutUint32(b, uint32(len(b)-blockHead))
+	binary.BigEndian.PutUint32(b[4:], out.sum)
+	if out.err == nil {
+		_, out.err = out.w.Write(b)
+	}
+	out.block = b[:blockHead]
+}
+
+// IsStream reports whether r begins with a stream, and whether that resumes an earlier one.
+func IsStream(r *bufio.Reader) (stream, resumed bool, err error) {
 	b, err := r.Peek(len(streamMagic))
 	if err == io.EOF {
 		err = nil
 	}
-	return string(b) == streamMagic, err
+	resumed = string(b) == resumedMagic
+	return resumed || string(b) == streamMagic, resumed, err
 }
 
 var errStream = errors.New("snapshot: the stream is damaged")
 
-// LoadStream is like File.Load. It reads r to its end.
-func LoadStream(ctx context.Context, r io.Reader, e engine.Engine) error {
-	in := streamReader{r: r}
-	if err := in.read(len(streamMagic)); err != nil || string(in.buf) != streamMagic {
-		return cmp.Or(err, errStream)
+// ErrInterrupted means that a stream was good as far as it came. A later one may resume it.
+var ErrInterrupted = errors.New("snapshot: the stream ends too early")
+
+// interruption returns ErrInterrupted with its cause, or nil without a cause.
+func interruption(cause error) error {
+	if cause == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrInterrupted, cause)
+}
+
+// LoadStream is like File.Load. It reads r to its end. e must be empty, unless the stream resumes
+// an earlier one. Now and then, LoadStream tells progress a key for Form.Resume.
+func LoadStream(
+	ctx context.Context, r io.Reader, e engine.Engine, progress func(next []byte) error,
+) error {
+	in := streamReader{ctx: ctx, r: r, part: partBytes}
+	return in.load(e, progress)
+}
+
+type streamReader struct {
+	ctx   context.Context
+	r     io.Reader
+	part  int // partBytes, but less in tests
+	buf   []byte
+	pairs []byte // the rest of the block in buf
+	sum   uint32
+	key   []byte // of the last pair; it is in buf
+	value []byte
+	err   error // why next has failed
+}
+
+func (in *streamReader) load(e engine.Engine, progress func(next []byte) error) error {
+	err := in.read(len(streamMagic))
+	switch {
+	case err != nil, string(in.buf) == streamMagic:
+	case string(in.buf) == resumedMagic:
+		err = in.keepListed(e)
+	default:
+		err = errStream
 	}
 	for _, s := range streamSpaces {
-		pairs := func(add func(key, value []byte) error) error { return in.each(ctx, s, add) }
-		if err := copyPairs(e, s, pairs); err != nil {
-			return err
+		switch {
+		case err != nil:
+		case s == engine.Key:
+			err = in.loadRecords(e, progress)
+		default:
+			err = copyPairs(e, s, func(add func(key, value []byte) error) (err error) {
+				for err == nil && in.next(s) {
+					err = add(in.key, in.value)
+				}
+				return cmp.Or(err, in.err)
+			})
 		}
 	}
-	if _, err := io.ReadFull(r, make([]byte, 1)); err != io.EOF {
-		return cmp.Or(err, errStream)
+	if err != nil {
+		return err
+	}
+	if _, err := io.ReadFull(in.r, make([]byte, 1)); err != io.EOF {
+		return cmp.Or(interruption(err), errStream)
 	}
 	return e.Flush()
 }
 
-type streamReader struct {
-	r   io.Reader
-	buf []byte
-	sum uint32
+// loadRecords loads the space Key in parts. It keeps what has come before an interruption.
+func (in *streamReader) loadRecords(e engine.Engine, progress func(next []byte) error) (err error) {
+	for more := in.next(engine.Key); more && err == nil; {
+		var last []byte
+		err = copyPairs(e, engine.Key, func(add func(key, value []byte) error) error {
+			for size := 0; more && size < in.part; more = in.next(engine.Key) {
+				if err := add(in.key, in.value); err != nil {
+					return err
+				}
+				size, last = size+len(in.key)+len(in.value), append(last[:0], in.key...)
+			}
+			return nil
+		})
+		if err == nil {
+			err = e.Flush()
+		}
+		if err == nil {
+			err = progress(append(last, 0))
+		}
+	}
+	return cmp.Or(err, in.err)
 }
 
 // read sets buf to the next n bytes. The memory grows only as these bytes come.
 func (in *streamReader) read(n int) error {
-	for in.buf = in.buf[:0]; len(in.buf) < n; {
+	err := in.ctx.Err()
+	for in.buf = in.buf[:0]; len(in.buf) < n && err == nil; {
 		have, more := len(in.buf), min(n-len(in.buf), 2*blockSize)
 		in.buf = slices.Grow(in.buf, more)[:have+more]
-		if _, err := io.ReadFull(in.r, in.buf[have:]); err != nil {
-			return fmt.Errorf("snapshot: the stream ends too early: %w", err)
-		}
+		_, err = io.ReadFull(in.r, in.buf[have:])
 	}
-	return nil
+	return interruption(err)
 }
 
 // block returns the pairs of the next block.
@@ -148,35 +253,24 @@ func (in *streamReader) block(s engine.Space) ([]byte, error) {
 	return in.buf, nil
 }
 
-// each calls add for the pairs of the next space.
-func (in *streamReader) each(
-	ctx context.Context, s engine.Space, add func(key, value []byte) error,
-) error {
-	for ctx.Err() == nil {
-		b, err := in.block(s)
-		if len(b) == 0 {
-			return err
-		}
-		if err := eachPair(b, add); err != nil {
-			return err
+// next sets key and value. It returns false at the end of a section, and after an error.
+func (in *streamReader) next(s engine.Space) bool {
+	if len(in.pairs) == 0 {
+		if in.pairs, in.err = in.block(s); len(in.pairs) == 0 {
+			return false
 		}
 	}
-	return ctx.Err()
+	in.key = in.field()
+	in.value = in.field()
+	return in.err == nil
 }
 
-func eachPair(b []byte, add func(key, value []byte) error) error {
-	for len(b) > 0 {
-		var pair [2][]byte
-		for i := range pair {
-			var n int
-			if pair[i], n = protowire.ConsumeBytes(b); n < 0 {
-				return errStream
-			}
-			b = b[n:]
-		}
-		if err := add(pair[0], pair[1]); err != nil {
-			return err
-		}
+func (in *streamReader) field() []byte {
+	b, n := protowire.ConsumeBytes(in.pairs)
+	if n < 0 {
+		in.err = errStream
+		return nil
 	}
-	return nil
+	in.pairs = in.pairs[n:]
+	return b
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 )
 
-func streamOf(t testing.TB, e engine.Engine) []byte {
-	var out bytes.Buffer
-	require.NoError(t, writeStream(&out, e.View()))
-	return out.Bytes()
+func streamOf(t testing.TB, e engine.Engine) []byte { return resumedStream(t, e, "") }
+
+func loadStream(t *testing.T, stream []byte, e engine.Engine) error {
+	return LoadStream(t.Context(), bytes.NewReader(stream), e, func([]byte) error { return nil })
 }
 
 // sampleStream has values of the given sizes in two spaces.
@@ -34,7 +34,7 @@ func sampleStream(t testing.TB, sizes ...int) []byte {
 func TestStreamKeepsAllPairs(t *testing.T) {
 	sizes := []int{0, 10, blockSize, 3 * blockSize, 1, blockSize}
 	e := mem.New()
-	require.NoError(t, LoadStream(t.Context(), bytes.NewReader(sampleStream(t, sizes...)), e))
+	require.NoError(t, loadStream(t, sampleStream(t, sizes...), e))
 	e = e.Crash()
 	for i, size := range sizes {
 		value, ok, err := e.Get(engine.Index, fmt.Append(nil, i))
@@ -45,7 +45,7 @@ func TestStreamKeepsAllPairs(t *testing.T) {
 
 func TestDamagedStreamIsRefused(t *testing.T) {
 	good := sampleStream(t, 0, 10)
-	load := func(b []byte) error { return LoadStream(t.Context(), bytes.NewReader(b), mem.New()) }
+	load := func(b []byte) error { return loadStream(t, b, mem.New()) }
 	for i := range good {
 		require.Error(t, load(good[:i]), "cut at %d", i)
 		bad := bytes.Clone(good)
@@ -57,9 +57,12 @@ func TestDamagedStreamIsRefused(t *testing.T) {
 
 func FuzzStream(f *testing.F) {
 	f.Add(sampleStream(f, 0, 10))
+	f.Add(resumedStream(f, lettered(f, "bcd", 10), "d"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		_ = LoadStream(t.Context(), bytes.NewReader(b), mem.New())
-		_ = eachPair(b, func(_, _ []byte) error { return nil }) // the checksum hides it otherwise
+		_ = loadStream(t, b, lettered(t, "abc", 10))
+		// Behind the checksum of a block, which hides most input otherwise.
+		in := streamReader{ctx: t.Context(), r: new(bytes.Buffer), pairs: b}
+		_ = in.keepListed(lettered(t, "abc", 10))
 	})
 }
 
@@ -78,7 +81,7 @@ func (v unreadable) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byt
 
 func TestOnlyTheSavedIndexMayBeUnreadable(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, writeStream(&out, unreadable{mem.New().View(), engine.Index}))
-	require.NoError(t, LoadStream(t.Context(), &out, mem.New()))
-	require.Error(t, writeStream(&out, unreadable{mem.New().View(), engine.Key}))
+	require.NoError(t, writeStream(&out, unreadable{mem.New().View(), engine.Index}, nil))
+	require.NoError(t, loadStream(t, out.Bytes(), mem.New()))
+	require.Error(t, writeStream(&out, unreadable{mem.New().View(), engine.Key}, nil))
 }

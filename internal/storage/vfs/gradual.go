@@ -35,6 +35,14 @@ func NewGradual() *Gradual {
 	return g
 }
 
+// RemoveGradually is Gradual.Remove for a single file. It returns when the space is free.
+func RemoveGradually(name string) error {
+	g := NewGradual()
+	defer g.Close()
+	defer g.Drain()
+	return g.Remove(name)
+}
+
 // Remove implements FS. The name is gone when it returns.
 func (g *Gradual) Remove(name string) error {
 	f := openLarge(name)

@@ -17,6 +17,9 @@ type Record struct {
 	CRC    uint32
 	// Data is valid until the next record is read.
 	Data []byte
+
+	segment   string // its name
+	crcBefore uint32 // the running checksum before the record
 }
 
 // parseLength splits a length field into the size of the record and its padding.

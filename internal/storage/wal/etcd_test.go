@@ -14,7 +14,7 @@ import (
 func TestLogWrittenByEtcd(t *testing.T) {
 	data, err := os.ReadFile("testdata/etcd-3.4/0000000000000000-0000000000000000.wal")
 	require.NoError(t, err)
-	fs := place(t, data)
+	fs := placeLog(t, data)
 	rep, err := Verify(fs, "/m/wal")
 	require.NoError(t, err)
 	require.Nil(t, rep.Torn)
@@ -41,7 +41,7 @@ func TestEntriesOfEtcdSurviveOurEncoder(t *testing.T) {
 	data, err := os.ReadFile("testdata/etcd-3.4/0000000000000000-0000000000000000.wal")
 	require.NoError(t, err)
 	var want []*raftpb.Entry
-	require.NoError(t, Read(place(t, data), "/m/wal", func(r *Record) error {
+	require.NoError(t, Read(placeLog(t, data), "/m/wal", func(r *Record) error {
 		if r.Type != TypeEntry {
 			return nil
 		}

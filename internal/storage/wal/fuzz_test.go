@@ -30,7 +30,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add(make([]byte, 100))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		defer fuzz.LimitAllocation(t, 32<<20)()
-		fs := place(t, data)
+		fs := placeLog(t, data)
 		rep, verifyErr := Verify(fs, "/m/wal")
 		l, rec, err := Open(fs, "/m/wal", Options{SegmentSize: 4096})
 		if err != nil {

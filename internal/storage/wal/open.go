@@ -183,6 +183,11 @@ func (l *Log) open() (*Recovered, error) {
 	l.state = s.state
 	l.marks = s.marks
 	l.segments = segs
+	l.places = s.places
+	// The log has no places in these, so Prune deletes them. A start does not wait for that.
+	if l.old, err = listFiles(l.fs, l.dir, oldSuffix); err != nil {
+		return nil, err
+	}
 	l.off = s.end.off
 	l.enc.crc = s.end.crc
 	l.last = rec.Start.Index + uint64(len(rec.Entries))

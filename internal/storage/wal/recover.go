@@ -11,13 +11,14 @@ import (
 // summary is the result of the first pass over a log. It shows where the entries begin that the
 // second pass has to read.
 type summary struct {
-	meta  Metadata
-	state *raftpb.HardState
-	marks []Mark
-	end   position
-	last  uint64        // index of the last entry or mark
-	path  string        // of the last segment
-	torn  *CorruptError // a torn write at its end, nil if there is none
+	meta   Metadata
+	state  *raftpb.HardState
+	marks  []Mark
+	places places
+	end    position
+	last   uint64        // index of the last entry or mark
+	path   string        // of the last segment
+	torn   *CorruptError // a torn write at its end, nil if there is none
 }
 
 func survey(fs vfs.FS, dir string, segs []segment, sabotage Sabotage) (*summary, error) {
@@ -36,7 +37,8 @@ func survey(fs vfs.FS, dir string, segs []segment, sabotage Sabotage) (*summary,
 			}
 			s.meta, known = meta, true
 		case TypeEntry:
-			index, _, err := r.entryIndex()
+			index, term, err := r.entryIndex()
+			s.places.noteEntry(place{index, term, r.segment, r.Offset, r.crcBefore})
 			s.last = index
 			s.marks = dropInterrupted(s.marks, index)
 			return err
@@ -52,6 +54,7 @@ func survey(fs vfs.FS, dir string, segs []segment, sabotage Sabotage) (*summary,
 				return err
 			}
 			s.marks = addMark(s.marks, mark)
+			s.places.noteMark(mark)
 			s.last = max(s.last, mark.Index)
 		}
 		return nil

@@ -15,6 +15,7 @@ import (
 type scanner struct {
 	file vfs.File
 	path string
+	name string
 	size int64
 	off  int64  // of the next record
 	crc  uint32 // running
@@ -24,7 +25,7 @@ type scanner struct {
 
 const scanBuffer = 256 << 10
 
-func openScanner(fs vfs.FS, path string, crc uint32) (*scanner, error) {
+func openScanner(fs vfs.FS, path string, off int64, crc uint32) (*scanner, error) {
 	f, err := fs.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("wal: %w", err)
@@ -33,9 +34,9 @@ func openScanner(fs vfs.FS, path string, crc uint32) (*scanner, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("wal: %s: %w", path, err), f.Close())
 	}
-	in := bufio.NewReaderSize(io.NewSectionReader(f, 0, info.Size()),
+	in := bufio.NewReaderSize(io.NewSectionReader(f, off, info.Size()-off),
 		int(min(info.Size(), scanBuffer)))
-	return &scanner{file: f, path: path, size: info.Size(), crc: crc, in: in}, nil
+	return &scanner{file: f, path: path, size: info.Size(), off: off, crc: crc, in: in}, nil
 }
 
 func (s *scanner) close() error { return s.file.Close() }
@@ -49,7 +50,7 @@ func (s *scanner) corrupt(format string, args ...any) error {
 // segment may end like that (see torn.go).
 func (s *scanner) next(r *Record) error {
 	left := s.size - s.off
-	if left == 0 {
+	if left <= 0 {
 		return io.EOF
 	}
 	var head [lengthSize]byte
@@ -78,7 +79,7 @@ func (s *scanner) next(r *Record) error {
 	if _, err := io.ReadFull(s.in, s.body); err != nil {
 		return s.fault(err)
 	}
-	*r = Record{File: s.path, Offset: s.off}
+	*r = Record{File: s.path, Offset: s.off, segment: s.name, crcBefore: s.crc}
 	crc, err := r.check(s.body[:size], s.crc)
 	if err != nil {
 		return s.corrupt("%v", err)
@@ -122,10 +123,11 @@ func scanSegments(
 ) (end position, tail *CorruptError, err error) {
 	var crc uint32
 	for i, seg := range segs {
-		s, err := openScanner(fs, fs.PathJoin(dir, seg.name), crc)
+		s, err := openScanner(fs, fs.PathJoin(dir, seg.name), 0, crc)
 		if err != nil {
 			return end, nil, err
 		}
+		s.name = seg.name
 		tail, err = s.all(visit)
 		end = position{segment: i, off: s.off, crc: s.crc}
 		if closeErr := s.close(); err == nil {

@@ -20,6 +20,7 @@ type segment struct {
 const (
 	segmentSuffix = ".wal"
 	tempSuffix    = ".tmp"
+	oldSuffix     = ".old"
 	brokenSuffix  = ".broken"
 	lockName      = "LOCK"
 )
@@ -42,9 +43,15 @@ func parseSegmentName(name string) (seq, index uint64, ok bool) {
 	return seq, index, true
 }
 
-// listSegments returns the segments of a directory in order, without those
-// before a gap: they are left of a Release that was cut short.
-func listSegments(fs vfs.FS, dir string) ([]segment, error) {
+func sizeOf(segs []segment) (bytes int64) {
+	for _, s := range segs {
+		bytes += s.size
+	}
+	return bytes
+}
+
+// listFiles returns, in order, the files with the name of a segment and a further suffix.
+func listFiles(fs vfs.FS, dir, suffix string) ([]segment, error) {
 	names, err := fs.List(dir)
 	if vfs.IsNotExist(err) {
 		return nil, nil
@@ -54,8 +61,9 @@ func listSegments(fs vfs.FS, dir string) ([]segment, error) {
 	}
 	var segs []segment
 	for _, name := range names {
-		seq, index, ok := parseSegmentName(name)
-		if !ok {
+		base, found := strings.CutSuffix(name, suffix)
+		seq, index, ok := parseSegmentName(base)
+		if !found || !ok {
 			continue
 		}
 		info, err := fs.Stat(fs.PathJoin(dir, name))
@@ -65,6 +73,16 @@ func listSegments(fs vfs.FS, dir string) ([]segment, error) {
 		segs = append(segs, segment{name, seq, index, info.Size()})
 	}
 	slices.SortFunc(segs, func(a, b segment) int { return strings.Compare(a.name, b.name) })
+	return segs, nil
+}
+
+// listSegments returns the segments of a directory in order, without those
+// before a gap: they are left of a Release that was cut short.
+func listSegments(fs vfs.FS, dir string) ([]segment, error) {
+	segs, err := listFiles(fs, dir, "")
+	if err != nil {
+		return nil, err
+	}
 	for i := len(segs) - 1; i > 0; i-- {
 		if segs[i].seq == segs[i-1].seq {
 			return nil, &CorruptError{File: fs.PathJoin(dir, segs[i].name),

@@ -18,7 +18,7 @@ import (
 const firstSegment = "/m/wal/0000000000000000-0000000000000000.wal"
 
 // place writes a segment of the given bytes into a fresh file system.
-func place(t *testing.T, data []byte) *vfs.Memory {
+func placeLog(t *testing.T, data []byte) *vfs.Memory {
 	t.Helper()
 	fs := newFS(t)
 	require.NoError(t, fs.MkdirAll("/m/wal", vfs.DirMode))
@@ -87,7 +87,7 @@ func TestTornTailAtEveryByte(t *testing.T) {
 			}
 			onBoundary := slices.Contains(at, cut)
 			what := fmt.Sprintf("entries of %d bytes, cut at %d", size, cut)
-			requireEntries(t, place(t, data[:cut]), left, !onBoundary, "end of file: "+what)
+			requireEntries(t, placeLog(t, data[:cut]), left, !onBoundary, "end of file: "+what)
 
 			zeroed := slices.Clone(data)
 			clear(zeroed[cut:])
@@ -100,7 +100,7 @@ func TestTornTailAtEveryByte(t *testing.T) {
 			if cut >= lastByte {
 				want, torn = left+1, false
 			}
-			requireEntries(t, place(t, zeroed), want, torn, "zeros: "+what)
+			requireEntries(t, placeLog(t, zeroed), want, torn, "zeros: "+what)
 		}
 	}
 }
@@ -118,7 +118,7 @@ func TestLostSectorOfTheLastWriteIsTorn(t *testing.T) {
 	for sector := (synced/512 + 1) * 512; sector+512 <= end; sector += 512 {
 		lost := slices.Clone(data)
 		clear(lost[sector : sector+512])
-		fs := place(t, lost)
+		fs := placeLog(t, lost)
 		l, rec, err := Open(fs, "/m/wal", Options{SegmentSize: 64 << 10})
 		require.NoError(t, err, "sector at %d", sector)
 		require.GreaterOrEqual(t, len(rec.Entries), 10)
@@ -139,7 +139,7 @@ func TestFlippedBitsAreRefused(t *testing.T) {
 			bit := byte(1) << (pos % 8)
 			bad := slices.Clone(data)
 			bad[pos] ^= bit
-			fs := place(t, bad)
+			fs := placeLog(t, bad)
 			l, rec, err := Open(fs, "/m/wal", Options{SegmentSize: 4096})
 			if err == nil {
 				// Padding carries nothing.
@@ -174,7 +174,7 @@ func TestFlippedBitsOfTheLastRecordDoNotChangeIt(t *testing.T) {
 		for bit := range 8 {
 			bad := slices.Clone(data)
 			bad[pos] ^= 1 << bit
-			l, rec, err := Open(place(t, bad), "/m/wal", Options{SegmentSize: 4096})
+			l, rec, err := Open(placeLog(t, bad), "/m/wal", Options{SegmentSize: 4096})
 			if err != nil {
 				refused++
 				continue

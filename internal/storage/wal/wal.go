@@ -83,6 +83,13 @@ type Log struct {
 	meta Metadata
 	lock io.Closer
 
+	// The order of the locks is files, mu, placesMu. Entries and Prune do not take mu, so they do
+	// not wait for a sync.
+	files    sync.RWMutex // guards old; Entries holds it while it has a segment open
+	old      []segment    // released, the oldest first
+	placesMu sync.Mutex
+	places   places
+
 	mu        sync.Mutex
 	err       error // the first failure, or ErrClosed
 	segments  []segment
@@ -104,7 +111,7 @@ type Log struct {
 // Sizes has the disk space of a log.
 type Sizes struct {
 	Segments int
-	// Bytes is the space of the segments, in bytes.
+	// Bytes is the space of the segments, without the old ones.
 	Bytes int64
 	// Written counts the bytes appended since Open.
 	Written int64
@@ -137,10 +144,15 @@ func (l *Log) Append(hs *raftpb.HardState, entries []*raftpb.Entry, sync bool) e
 	if err := l.begin(); err != nil {
 		return err
 	}
+	file, off := l.target()
+	l.placesMu.Lock()
 	for _, e := range entries {
+		l.places.noteEntry(place{index: e.GetIndex(), term: e.GetTerm(), file: file,
+			off: off + int64(len(l.enc.buf)), crc: l.enc.crc})
 		l.enc.entry(e)
 		l.last = e.GetIndex()
 	}
+	l.placesMu.Unlock()
 	if len(entries) > 0 {
 		l.marks = dropInterrupted(l.marks, entries[0].GetIndex())
 	}
@@ -196,45 +208,20 @@ func (l *Log) Mark(m Mark) error {
 	}
 	l.last = max(l.last, m.Index)
 	l.marks = addMark(l.marks, m)
+	l.placesMu.Lock()
+	defer l.placesMu.Unlock()
+	l.places.noteMark(m)
 	return nil
 }
 
 // Sync makes everything appended so far durable.
 func (l *Log) Sync() error { return l.Append(nil, nil, true) }
 
-// Release deletes segments that have only entries below index. It keeps everything that a start
-// from the newest mark needs.
-func (l *Log) Release(index uint64) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.err != nil {
-		return l.err
-	}
-	newest := newestMark(l.marks, l.state.GetCommit())
-	if newest < 0 {
-		return nil
-	}
-	keep := startSegment(l.segments, min(index, l.marks[newest].Index))
-	// Marks before the newest one are no longer needed.
-	l.marks = append(l.marks[:0], l.marks[newest:]...)
-	for range keep {
-		// In ascending order: if this is cut short, what is left is whole.
-		if err := l.fs.Remove(l.path(l.segments[0].name)); err != nil && !vfs.IsNotExist(err) {
-			return fmt.Errorf("wal: release: %w", err)
-		}
-		l.segments = l.segments[1:]
-	}
-	return nil
-}
-
 // Size returns the disk space of the log.
 func (l *Log) Size() Sizes {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := Sizes{Segments: len(l.segments), Written: l.written}
-	for _, seg := range l.segments {
-		s.Bytes += seg.size
-	}
+	s := Sizes{Segments: len(l.segments), Bytes: sizeOf(l.segments), Written: l.written}
 	if n := len(l.segments); n > 0 {
 		s.Bytes += max(0, l.off-l.segments[n-1].size)
 	}
@@ -243,6 +230,9 @@ func (l *Log) Size() Sizes {
 
 // Close closes the files and releases the lock. It does not sync. A second call returns nil.
 func (l *Log) Close() error {
+	l.files.Lock()
+	defer l.files.Unlock()
+	l.old = nil // a late Prune must not delete files of the next process
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if errors.Is(l.err, ErrClosed) {

@@ -45,6 +45,15 @@ func (l *Log) begin() error {
 	return nil
 }
 
+// target returns the segment and the offset that commit writes the buffer to.
+func (l *Log) target() (name string, off int64) {
+	last := &l.segments[len(l.segments)-1]
+	if next := l.prep.cutting; next != nil {
+		return segmentName(last.seq+1, next.index), 0
+	}
+	return last.name, l.off
+}
+
 func emptyState(hs *raftpb.HardState) bool {
 	return hs.GetTerm() == 0 && hs.GetVote() == 0 && hs.GetCommit() == 0
 }

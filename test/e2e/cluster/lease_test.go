@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"fmt"
+	"net/http"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
@@ -52,4 +54,32 @@ func TestGrantedLeaseIsKnownEverywhere(t *testing.T) {
 		all = append(all, f)
 	}
 	require.Empty(t, all)
+}
+
+// TestRenewalsOfOneStream: a client sends many renewals, and does not wait for their answers.
+func TestRenewalsOfOneStream(t *testing.T) {
+	t.Parallel()
+	g := process.NewGroup(t, 3)
+	lease, err := g.Connect().Grant(within(t, patience), 600)
+	require.NoError(t, err)
+	ids, ttls := []int64{int64(lease.ID), 1}, []int64{600, 0}
+	for _, m := range g.Members {
+		leases := pb.NewLeaseClient(g.Connect(m).ActiveConnection())
+		st, err := leases.LeaseKeepAlive(within(t, patience))
+		require.NoError(t, err)
+		for i := range 2500 {
+			require.NoError(t, st.Send(&pb.LeaseKeepAliveRequest{ID: ids[i%2]}))
+		}
+		require.NoError(t, st.CloseSend())
+		for i := range 2500 {
+			a, err := st.Recv()
+			require.NoError(t, err)
+			require.Equal(t, []int64{ids[i%2], ttls[i%2]}, []int64{a.ID, a.TTL})
+		}
+	}
+	// Without this path, followers would give the same answers, but slowly.
+	resp, err := http.Get(g.Members[0].PeerURL() + "/leases/many")
+	require.NoError(t, err)
+	defer resp.Body.Close()
+	require.Equal(t, http.StatusMethodNotAllowed, resp.StatusCode)
 }

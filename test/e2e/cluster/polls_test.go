@@ -27,7 +27,7 @@ func TestTenThousandPolls(t *testing.T) {
 	const polls = 10_000
 	var files syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
-	if files.Cur < polls+1000 {
+	if files.Cur < polls+2500 {
 		t.Skipf("this process may open only %d files", files.Cur)
 	}
 	m := process.NewMember(t, "a", "--enable-v2")

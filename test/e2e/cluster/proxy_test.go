@@ -58,7 +58,9 @@ func TestDiscoveryURL(t *testing.T) {
 	require.Equal(t, 1, exits.Cmd.ProcessState.ExitCode())
 	require.Contains(t, exits.Out.String(), "discovery: cluster is full")
 
-	proxy := process.NewMember(t, "e", "--discovery", token, "--proxy-refresh-interval", "300")
+	// All three members can restart between two refreshes. The proxy must not skip them meanwhile.
+	proxy := process.NewMember(t, "e", "--discovery", token, "--proxy-refresh-interval", "300",
+		"--proxy-failure-wait", "1")
 	proxy.Start()
 	require.NoDirExists(t, filepath.Join(proxy.Dir, "member"))
 	b, err := os.ReadFile(filepath.Join(proxy.Dir, "proxy", "cluster"))

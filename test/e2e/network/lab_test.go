@@ -120,8 +120,21 @@ func (l *lab) netem(ms []*process.Member, how ...string) {
 }
 
 func netem(namespace, device string, how ...string) (out []byte, err error) {
+	return qdisc(namespace, device, "netem", how...)
+}
+
+func qdisc(namespace, device, kind string, how ...string) (out []byte, err error) {
 	return exec.Command("tc", append([]string{"-n", namespace, "qdisc", "replace", "dev", device,
-		"root", "netem"}, how...)...).CombinedOutput()
+		"root", kind}, how...)...).CombinedOutput()
+}
+
+// limit bounds the bytes per second that a member receives. It skips the test if the kernel cannot.
+func (l *lab) limit(m *process.Member, rate int64) {
+	out, err := qdisc(l.router, port(m), "tbf", "rate", fmt.Sprint(rate, "bps"), "burst", "1mb",
+		"latency", "200ms")
+	if err != nil {
+		l.t.Skipf("SKIP: the kernel cannot limit a link: %s", out)
+	}
 }
 
 // canNetem reports whether the kernel supports these arguments of netem.

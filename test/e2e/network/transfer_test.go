@@ -6,15 +6,22 @@ import (
 	"crypto/rand"
 	"flag"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
-var transferMB = flag.Int("transfer-mb", 50, "the size of the values in TestTransferSpeed")
+var transferMB = flag.Int("transfer-mb", 50, "the size of the values in a snapshot")
 
 // How fast does a member get a large state? It needs one snapshot, also under steady writes.
 func TestTransferSpeed(t *testing.T) {
@@ -23,16 +30,18 @@ func TestTransferSpeed(t *testing.T) {
 	}
 }
 
-func transferSpeed(t *testing.T, kind string) {
-	s := newScene(t, "--snapshot-catchup-entries", "50", "--quota-backend-bytes", "-1")
-	lead := s.Leader()
-	behind := s.Others(lead)[0]
+// farBehind returns a cluster with a member that is down, and needs a snapshot of mb megabytes.
+// Each value has size bytes.
+func farBehind(t *testing.T, mb, size int) (s *scene, lead, behind *process.Member) {
+	s = newScene(t, "--snapshot-catchup-entries", "50", "--quota-backend-bytes", "-1")
+	lead = s.Leader()
+	behind = s.Others(lead)[0]
 	behind.Kill()
 	away(t, behind)
 	hurry(t)
-	value := make([]byte, 1000)
-	for i := range *transferMB * 10 {
-		ops := make([]clientv3.Op, 100)
+	value := make([]byte, size)
+	for i := range mb * 10 {
+		ops := make([]clientv3.Op, 100_000/size)
 		for k := range ops {
 			_, _ = rand.Read(value)
 			ops[k] = clientv3.OpPut(fmt.Sprintf("large/%08d/%02d", i, k), string(value))
@@ -41,12 +50,22 @@ func transferSpeed(t *testing.T, kind string) {
 		require.NoError(t, err)
 	}
 	time.Sleep(2 * time.Second) // let background work end
+	return s, lead, behind
+}
+
+func (s *scene) awaitSnapshot(m *process.Member) {
+	require.Eventually(s.t, func() bool {
+		return strings.Contains(m.Out.String(), "installed a snapshot")
+	}, patience+time.Duration(*transferMB)*time.Second/10, 5*time.Millisecond)
+	s.outside[m] = s.Connect(m) // after a long outage, the old client waits minutes to reconnect
+}
+
+func transferSpeed(t *testing.T, kind string) {
+	s, lead, behind := farBehind(t, *transferMB, 1000)
 	join := func() {
 		began := time.Now()
 		behind.Launch()
-		require.Eventually(t, func() bool {
-			return strings.Contains(behind.Out.String(), "installed a snapshot")
-		}, patience+time.Duration(*transferMB)*time.Second/10, 5*time.Millisecond)
+		s.awaitSnapshot(behind)
 		behind.Await()
 		_, err := behind.Connect().Get(within(t, patience), "large") // linearizable
 		require.NoError(t, err)
@@ -61,11 +80,89 @@ func transferSpeed(t *testing.T, kind string) {
 		measured(t, "transfer: p99 of puts before", 0, percentile(before, .99))
 		measured(t, "transfer: p99 of puts meanwhile", 0, percentile(s.rate(lead, join), .99))
 	}
-	for line := range strings.Lines(lead.Out.String() + behind.Out.String()) {
-		if strings.Contains(line, "snapshot\"") {
-			t.Log(strings.TrimSpace(line))
-		}
-	}
+	logSnapshots(t, lead, behind)
 	require.Equal(t, 1, strings.Count(behind.Out.String(), "installed a snapshot"))
 	s.end()
+}
+
+// A member that has half of a snapshot gets only the rest, although a compaction has changed the
+// first half meanwhile.
+func TestTransferResumes(t *testing.T) {
+	t.Run("the leader is killed", func(t *testing.T) {
+		transferResumes(t, 0, func(lead, behind *process.Member) {
+			lead.Kill()
+			behind.Signal(syscall.SIGCONT)
+			lead.Launch()
+		})
+	})
+	t.Run("the receiver restarts", func(t *testing.T) {
+		transferResumes(t, 0, func(lead, behind *process.Member) {
+			lead.Signal(syscall.SIGSTOP) // or the transfer could end first
+			behind.Signal(syscall.SIGCONT)
+			behind.Stop()
+			lead.Signal(syscall.SIGCONT)
+			behind.Launch()
+		})
+	})
+	t.Run("the receiver is killed", func(t *testing.T) {
+		if *transferMB < 1000 {
+			t.Skip("a kill loses up to 256 MiB: this needs -transfer-mb 1000")
+		}
+		transferResumes(t, 256<<20, func(_, behind *process.Member) {
+			behind.Kill()
+			behind.Launch()
+		})
+	})
+}
+
+var receivedBytes = regexp.MustCompile(`"incoming-snapshot-size-bytes":(\d+)`)
+
+// transferResumes calls interrupt while the receiver is paused. That may cost it lost bytes.
+func transferResumes(t *testing.T, lost int64, interrupt func(lead, behind *process.Member)) {
+	s, lead, behind := farBehind(t, *transferMB, 10_000)
+	all := int64(*transferMB) * 1e6
+	partial := filepath.Join(behind.Dir, "member", "db-partial.tmp")
+	s.lab.limit(behind, all/5)
+	behind.Launch()
+	require.Eventually(t, func() bool { return bytesIn(partial) > all/2 }, 2*patience,
+		10*time.Millisecond)
+	behind.Signal(syscall.SIGSTOP)
+	c := s.outside[lead]
+	deleted, err := c.Delete(within(t, patience), "large/00000003/", clientv3.WithPrefix())
+	require.NoError(t, err)
+	_, err = c.Compact(within(t, patience), deleted.Header.Revision, clientv3.WithCompactPhysical())
+	require.NoError(t, err)
+	interrupt(lead, behind)
+	s.awaitSnapshot(behind)
+	lead.Await()
+	behind.Await()
+	s.end()
+
+	logged := receivedBytes.FindStringSubmatch(behind.Out.String())
+	require.NotNil(t, logged)
+	rest, err := strconv.ParseInt(logged[1], 10, 64)
+	require.NoError(t, err)
+	require.Less(t, rest, all*3/4+lost)
+	require.NoDirExists(t, partial)
+	logSnapshots(t, behind)
+}
+
+func bytesIn(dir string) (n int64) {
+	files, _ := os.ReadDir(dir) // it may not exist yet
+	for _, f := range files {
+		if info, err := f.Info(); err == nil {
+			n += info.Size()
+		}
+	}
+	return n
+}
+
+func logSnapshots(t *testing.T, members ...*process.Member) {
+	for _, m := range members {
+		for line := range strings.Lines(m.Out.String()) {
+			if strings.Contains(line, "snapshot\"") {
+				t.Log(strings.TrimSpace(line))
+			}
+		}
+	}
 }

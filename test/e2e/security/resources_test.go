@@ -5,11 +5,13 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,6 +31,9 @@ import (
 
 	"github.com/cairn-kv/cairn/test/process"
 )
+
+var strict = flag.Bool("strict", false,
+	"check the times of TestAttacksOnMemory after each attack; it needs a quiet machine")
 
 // prey is one member with users and without TLS, and a client that it must serve all the time.
 type prey struct {
@@ -77,21 +82,22 @@ func (p *prey) status(name string) int {
 }
 
 // suffers runs an attack while another client works, and returns the highest memory use of the
-// member, in MiB.
-func (p *prey) suffers(attack func()) int {
+// member, in MiB, and the times of that client's puts.
+func (p *prey) suffers(attack func()) (peak int, puts []time.Duration) {
 	p.t.Helper()
 	// reset the highest value
 	require.NoError(p.t, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.Cmd.Process.Pid),
 		[]byte("5"), 0))
-	quit, done, served := make(chan struct{}), make(chan error, 1), 0
+	quit, done := make(chan struct{}), make(chan error, 1)
 	go func() {
 		for {
 			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			began := time.Now()
 			_, err := p.root.Put(ctx, "work", "x")
 			cancel()
-			served++
+			puts = append(puts, time.Since(began))
 			if err != nil {
-				done <- fmt.Errorf("call %d: %w", served, err)
+				done <- fmt.Errorf("call %d: %w", len(puts), err)
 				return
 			}
 			select {
@@ -105,7 +111,43 @@ func (p *prey) suffers(attack func()) int {
 	attack()
 	close(quit)
 	require.NoError(p.t, <-done, "another client is served during the attack")
-	return p.status("VmHWM") >> 10
+	return p.status("VmHWM") >> 10, puts
+}
+
+func percentile(times []time.Duration, n int) time.Duration {
+	if len(times) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(times))[(len(times)*n+99)/100-1]
+}
+
+// resident returns the memory of the member without its program, in MiB.
+func (p *prey) resident() int { return p.status("RssAnon") >> 10 }
+
+// inUse collects the garbage of the member, and returns the size of its heap and stacks in MiB.
+func (p *prey) inUse() int {
+	a := (&house{Member: p.Member}).ask(p.t, "Basic "+basic("root", rootPassword), "GET",
+		"/debug/pprof/heap?gc=1&debug=1", "")
+	total := 0
+	for _, name := range []string{"HeapAlloc", "Stack"} {
+		_, rest, _ := strings.Cut(a.body, "\n# "+name+" = ")
+		var n int
+		_, err := fmt.Sscan(rest, &n)
+		require.NoError(p.t, err, a.body)
+		total += n
+	}
+	return total >> 20
+}
+
+// recovers waits until a measure of the member's memory has fallen to the given MiB.
+func (p *prey) recovers(memory func() int, most int, within time.Duration) {
+	p.t.Helper()
+	began := time.Now()
+	for n := memory(); n > most; n = memory() {
+		require.Less(p.t, time.Since(began), within, "the member keeps %d MiB", n)
+		time.Sleep(50 * time.Millisecond)
+	}
+	p.t.Logf("back at %d MiB after %v", memory(), time.Since(began).Round(time.Millisecond))
 }
 
 // h2 is an HTTP/2 connection. The test writes its frames.
@@ -283,7 +325,13 @@ func raids() []raid {
 			if i == 0 {
 				return h.begin(1, rangeCall, false)
 			}
-			return h.WriteDataPadded(1, false, nil, make([]byte, 30))
+			return h.WriteDataPadded(1, false, nil, make([]byte, 255))
+		}),
+		flood("ends of a stream that has ended", func(h *h2, i int) error {
+			if i == 0 {
+				return h.begin(1, rangeCall, false)
+			}
+			return h.WriteData(1, true, nil)
 		}),
 		flood("messages in single bytes", func(h *h2, i int) error {
 			if i == 0 {
@@ -523,6 +571,13 @@ func raids() []raid {
 	}
 }
 
+// crowds are the raids that send megabytes on 10 to 200 connections at once. They keep all
+// processors busy, also those of the test. So they do not meet the strict limit for other clients.
+var crowds = []string{"txns of a million comparisons", "txns of a million comparisons in txns",
+	"members with a million URLs", "txns of a million comparisons as JSON",
+	"WebSocket frames that do not end", "headers that do not end", "logins under long names",
+	"forms that do not end"}
+
 // many runs f n times at once, and returns one of the errors.
 func many(n int, f func() error) error {
 	var wg sync.WaitGroup
@@ -551,23 +606,35 @@ func wait(f func() bool) error {
 
 // TestAttacksOnMemory: a client without credentials tries to use as much memory as possible, in all
 // ways that are known for HTTP/2 servers, and some more. The member must stay within its limits,
-// and serve another client in the meantime.
+// serve another client in the meantime, and return the memory afterwards.
 func TestAttacksOnMemory(t *testing.T) {
 	t.Parallel()
-	p := newPrey(t)
+	p := newPrey(t, "--enable-pprof")
+	var all []time.Duration
 	for _, r := range raids() {
 		t.Run(r.name, func(t *testing.T) {
 			p.t = t
 			began := time.Now()
-			took := p.suffers(func() {
+			took, puts := p.suffers(func() {
 				if err := r.run(p); err != nil {
 					t.Error(err)
 				}
 			})
-			t.Logf("%d MiB, %v", took, time.Since(began).Round(time.Millisecond))
+			all = append(all, puts...)
+			t.Logf("%d MiB, %v; %d puts, p99 %v, slowest %v", took,
+				time.Since(began).Round(time.Millisecond), len(puts), percentile(puts, 99),
+				slices.Max(puts))
 			require.LessOrEqual(t, took, r.most, "MiB")
+			if *strict && !slices.Contains(crowds, r.name) {
+				require.Less(t, percentile(puts, 99), 50*time.Millisecond, "p99 of the puts")
+			}
 		})
+		if p.t = t; *strict { // the connections of the attack are closed now
+			p.recovers(p.resident, 128, 10*time.Second)
+		}
 	}
-	p.t = t
+	t.Logf("%d puts, p99 %v", len(all), percentile(all, 99))
+	require.Less(t, percentile(all, 99), 2*time.Second, "p99 of all puts, on a busy machine")
+	p.recovers(p.inUse, 96, patience) // with the keys that the test has written
 	require.NotContains(t, p.Out.String(), "panic")
 }

@@ -159,7 +159,7 @@ func secretAttempts() (out []attempt) {
 	})
 	for _, q := range [][2]string{{"GET", "/cairn/image"}, {"GET", "/raft/stream/msgapp/1"},
 		{"GET", "/raft/stream/message/1"}, {"POST", "/raft/snapshot"},
-		{"POST", "/raft/transfer"}, {"POST", "/raft/piece"},
+		{"POST", "/raft/transfer"}, {"POST", "/raft/piece"}, {"POST", "/leases/many"},
 		{"POST", "/members/promote/1"}, {"POST", "/leases"}, {"POST", "/leases/internal"},
 		{"GET", "/members/hashkv"}, {"GET", "/downgrade/enabled"},
 		{"POST", "/members"}, {"GET", "/members/"}, {"GET", "//cairn/image"}} {

@@ -164,7 +164,7 @@ func TestLargeAnswersTakeTurns(t *testing.T) {
 }
 
 // A client that requests large responses and does not read them delays others only for a while.
-// Then the server closes its connection.
+// Then the server ends its call, or its connection.
 func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	t.Parallel()
 	p := start(t)

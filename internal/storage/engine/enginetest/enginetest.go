@@ -30,6 +30,7 @@ func Run(t *testing.T, fresh func(t *testing.T) Harness) {
 	}{
 		{"an empty engine holds nothing", testEmpty},
 		{"what is committed can be read", testReadBack},
+		{"a record is found beside deleted ones", testRecord},
 		{"spaces are apart", testSpaces},
 		{"changes of a batch apply in order", testOrder},
 		{"ranges are half open", testRanges},
@@ -121,6 +122,29 @@ func testReadBack(t *testing.T, h Harness) {
 	require.Positive(t, e.Size().InUse)
 	require.NoError(t, e.Flush())
 	require.Equal(t, "a=12 b=", dump(t, e, engine.Key, nil, nil))
+}
+
+func testRecord(t *testing.T, h Harness) {
+	e := h.Open(t)
+	remove := func(b engine.Batch) { b.Delete(engine.Key, []byte("a")) }
+	has := func(key, want string) {
+		v, ok, err := e.Record([]byte(key))
+		require.NoError(t, err)
+		require.Equal(t, want != "", ok, key)
+		require.Equal(t, want, string(v), key)
+	}
+	commit(t, e, set(engine.Key, "b", "kept"), set(engine.Key, "c\x00", "longer"),
+		set(engine.Meta, "c", "other space"))
+	for _, value := range []string{"1", "2"} {
+		commit(t, e, set(engine.Key, "a", value))
+		has("a", value)
+		require.NoError(t, e.Flush())
+		has("a", value)
+		commit(t, e, remove)
+		require.NoError(t, e.Flush())
+		has("b", "kept")
+		has("c", "")
+	}
 }
 
 func testSpaces(t *testing.T, h Harness) {

@@ -61,6 +61,8 @@ func testMisuse(t *testing.T, h Harness) {
 	held.Release()
 	_, _, err = e.Get(engine.Key, []byte("a"))
 	require.ErrorIs(t, err, engine.ErrClosed)
+	_, _, err = e.Record([]byte("a"))
+	require.ErrorIs(t, err, engine.ErrClosed)
 	require.ErrorIs(t, e.Commit(late), engine.ErrClosed)
 	require.ErrorIs(t, e.Flush(), engine.ErrClosed)
 	after := e.NewBatch()

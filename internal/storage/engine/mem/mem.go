@@ -118,6 +118,9 @@ func (e *Engine) Get(s engine.Space, key []byte) ([]byte, bool, error) {
 	return v.Get(s, key)
 }
 
+// Record implements engine.Engine.
+func (e *Engine) Record(key []byte) ([]byte, bool, error) { return e.Get(engine.Key, key) }
+
 // Scan implements engine.Engine.
 func (e *Engine) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
 	v := e.View()

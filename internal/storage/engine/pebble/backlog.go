@@ -27,6 +27,8 @@ type backlog struct {
 	changed sync.Cond
 	batches []*batch
 	bytes   int
+	series  int                     // number of calls of SetAll in batches
+	limit   int                     // of bytes; Commit waits above it
 	applied int                     // number of batches that have left the backlog
 	lowest  map[engine.Space][]byte // no batch changes a key below these
 	err     error                   // a batch is lost; all later calls fail
@@ -42,10 +44,15 @@ func (l *backlog) add(b *batch) (taken, start bool, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.bytes > maxBacklog {
+	if l.series > 0 || len(b.series) > 0 {
+		l.limit = maxBacklog
+	} else { // the backlog must end, also if commits come faster than pebble takes them
+		l.limit = max(0, l.limit-b.backlogSize())
+	}
+	for l.bytes > l.limit {
 		l.changed.Wait()
 	}
-	if l.err != nil {
+	if l.err != nil || len(b.series) == 0 && len(l.batches) == 0 {
 		return false, false, l.err
 	}
 	if start = !l.active.Swap(true); start {
@@ -57,7 +64,7 @@ func (l *backlog) add(b *batch) (taken, start bool, err error) {
 		}
 	})
 	l.batches = append(l.batches, b)
-	l.bytes += b.backlogSize()
+	l.bytes, l.series = l.bytes+b.backlogSize(), l.series+len(b.series)
 	return true, start, nil
 }
 
@@ -67,13 +74,13 @@ func (l *backlog) applyAll(apply func(*batch) error) {
 	defer l.mu.Unlock()
 	for len(l.batches) > 0 && l.err == nil {
 		b := l.batches[0]
-		size := b.backlogSize()
+		size, series := b.backlogSize(), len(b.series)
 		l.mu.Unlock()
 		err := apply(b)
 		l.mu.Lock()
 		l.batches[0] = nil
 		l.batches, l.bytes, l.err = l.batches[1:], l.bytes-size, err
-		l.applied++
+		l.applied, l.series = l.applied+1, l.series-series
 		b.done(err)
 		l.changed.Broadcast()
 	}

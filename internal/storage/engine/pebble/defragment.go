@@ -22,12 +22,13 @@ const maxSettle = 64
 
 // defragmenter merges tables in the background, in one goroutine while there is work. New tables of
 // records that overlap no other table are moved down at once. Deletions of records are merged down
-// when the database has grown. On request, all tables are merged down to the lowest level, so that
-// deleted and overwritten data uses no disk space any more.
+// when they are dense, or when the database has grown. On request, all tables are merged down to
+// the lowest level, so that deleted and overwritten data uses no disk space any more.
 type defragmenter struct {
 	mu      sync.Mutex
 	fresh   []bounds // tables of new records, made by flushes
 	garbage garbage
+	again   bool     // a flush has come: the goroutine must look at the tables once more
 	asked   *request // nil if no call of Defragment waits for the next run
 	running bool
 	stopped bool
@@ -100,11 +101,13 @@ func (e *Engine) settle(tables []pebble.TableInfo) {
 		case len(b.lo) == 0 || b.lo[0] != byte(engine.Key):
 		case !e.splitter.add(b):
 			t.garbage.add(b)
+			t.garbage.flushed += tables[i].Size
 		case len(t.fresh) < maxSettle:
 			t.fresh = append(t.fresh, b)
 		}
 	}
 	if len(t.fresh) > 0 || t.garbage.deleted.hi != nil {
+		t.again = true
 		e.startDefragmenter()
 	}
 }
@@ -132,9 +135,9 @@ func (t *defragmenter) stop() {
 }
 
 // next returns the next range to merge. If run is not nil, the caller must end it after the merge.
-// The range is empty if only new tables wait. ok is false if the goroutine must end.
+// The range is empty if nothing is due yet. ok is false if the goroutine must end.
 func (t *defragmenter) next(
-	ctx context.Context, inUse int64,
+	ctx context.Context, inUse int64, dense bool,
 ) (b bounds, run *request, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -143,10 +146,11 @@ func (t *defragmenter) next(
 			t.garbage.take()
 			return allKeys, run, true
 		}
-		if t.garbage.due(inUse) {
+		if t.garbage.due(inUse) || dense {
 			return t.garbage.take(), nil, true
 		}
-		if len(t.fresh) > 0 {
+		if t.again {
+			t.again = false
 			return bounds{}, nil, true
 		}
 	}
@@ -162,7 +166,7 @@ func (t *defragmenter) next(
 func (e *Engine) runDefragmenter(ctx context.Context) {
 	defer e.defragmenter.wg.Done()
 	for {
-		b, run, ok := e.defragmenter.next(ctx, e.Size().InUse)
+		b, run, ok := e.defragmenter.next(ctx, e.Size().InUse, e.denseDeletions())
 		if !ok {
 			return
 		}
@@ -178,6 +182,22 @@ func (e *Engine) runDefragmenter(ctx context.Context) {
 			run.end(err)
 		}
 	}
+}
+
+// denseDeletions reports whether the deletions that wait for a merge are dense: see denseShare.
+func (e *Engine) denseDeletions() bool {
+	e.defragmenter.mu.Lock()
+	g := e.defragmenter.garbage
+	e.defragmenter.mu.Unlock()
+	if g.flushed == 0 {
+		return false
+	}
+	tables, err := e.tables(g.deleted)
+	var size uint64
+	for i := range tables {
+		size += tables[i].Size
+	}
+	return err == nil && size <= denseShare*g.flushed
 }
 
 var errYielded = errors.New("pebble: a merge has yielded to Defragment")
@@ -262,7 +282,7 @@ func (e *Engine) compact(ctx context.Context, lo, hi []byte) error {
 		return err
 	}
 	defer e.leave()
-	return e.fail.guard(func() error { return e.db.Compact(ctx, lo, hi, false) })
+	return e.change(func() error { return e.db.Compact(ctx, lo, hi, false) })
 }
 
 // cuts divides a range into ranges of about stepBytes.

@@ -48,17 +48,17 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, e.Close()) }()
 	rnd := rand.New(rand.NewPCG(1, 2))
-	const n = 20_000
-	for range 2 {
-		fill(t, e, n, func(b engine.Batch, key []byte) {
-			value := make([]byte, 500)
-			for i := 0; i < len(value); i += 4 { // not to be packed
-				binary.LittleEndian.PutUint32(value[i:], rnd.Uint32())
-			}
-			b.Set(engine.Key, key, value)
-		})
-		require.NoError(t, e.Flush())
-	}
+	const n = 10_000
+	fill(t, e, 2*n, func(b engine.Batch, key []byte) {
+		value := make([]byte, 1000)          // so large that the deletions are not dense
+		for i := 0; i < len(value); i += 4 { // not to be packed
+			binary.LittleEndian.PutUint32(value[i:], rnd.Uint32())
+		}
+		b.Set(engine.Key, key, value)
+	})
+	require.NoError(t, e.Flush())
+	fill(t, e, n, func(b engine.Batch, key []byte) { b.Delete(engine.Key, key) })
+	require.NoError(t, e.Flush())
 	before := settled(e)
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -78,8 +78,8 @@ func TestDefragmentReportsAFullDisk(t *testing.T) {
 			e, err := pebble.Open(fs, "/db", pebble.Options{})
 			require.NoError(t, err)
 			defer func() { require.NoError(t, e.Close()) }()
-			for i := range 2 {
-				fill(t, e, 100, func(b engine.Batch, key []byte) { b.Set(engine.Key, key, key) })
+			for i, s := range []engine.Space{engine.Key, engine.Meta} { // both change Meta
+				fill(t, e, 100, func(b engine.Batch, key []byte) { b.Set(s, key, key) })
 				if i == 0 || flushed {
 					require.NoError(t, e.Flush())
 				}

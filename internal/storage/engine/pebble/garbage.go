@@ -13,6 +13,9 @@ const (
 	// A merge never starts before a growth of 1/nearQuotaShare of the size. A merge may copy the
 	// whole database, and one that has failed must not start again at once.
 	nearQuotaShare = 64
+	// Deletions are dense if they are 1/denseShare of the bytes in their range. Then they slow down
+	// scans, and a merge copies little for each of them. So the engine merges them at once.
+	denseShare = 40
 )
 
 // garbage decides when deletions of records are merged down, which frees the space of the records.
@@ -22,6 +25,7 @@ const (
 // merge each deletion at once could copy a large database for a few records.
 type garbage struct {
 	deleted   bounds // covers the deletions since the last merge
+	flushed   uint64 // bytes of their tables, without those of an earlier run
 	deleting  bool   // the last flush had deletions, so more may follow
 	smallest  int64  // smallest size of the database since the last merge, in bytes; 0 if unknown
 	began     int64  // size of the database at the first of these deletions; 0 before that

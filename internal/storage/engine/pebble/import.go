@@ -45,7 +45,7 @@ func (e *Engine) importTables(fill func(*importer) error) error {
 		err = e.flush() // the content stays a prefix of the changes after a crash
 	}
 	if err == nil && len(im.paths) > 0 {
-		err = e.fail.guard(func() error { return e.db.Ingest(context.Background(), im.paths) })
+		err = e.change(func() error { return e.db.Ingest(context.Background(), im.paths) })
 		e.size.stale.Store(true)
 		if err != nil {
 			err = e.wrap("import", err)

@@ -57,7 +57,12 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		MaxManifestFileSize:         16 << 20,
 		MaxOpenFiles:                cmp.Or(o.OpenFiles, defaultOpenFiles),
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 1 },
+		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{collectValues},
 	}
+	// The defragmenter merges dense deletions. Pebble compares them only with the next level, which
+	// often has nothing but older deletions. So it would copy all of these after each flush.
+	opts.Experimental.TombstoneDenseCompactionThreshold = -1
+	opts.Experimental.ReadSamplingMultiplier = -1 // reads start no merges
 	opts.TargetFileSizes = tableSizes(o.MemTableSize)
 	for i := range opts.Levels {
 		profile := sstable.NoCompression

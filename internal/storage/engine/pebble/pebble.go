@@ -49,6 +49,7 @@ type Engine struct {
 	splitter       splitter
 	backlog        backlog
 	defragmenter   defragmenter
+	merges         scheduler
 	warnings       warnings
 }
 
@@ -83,6 +84,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	opts.Lock = lock
 	opts.Logger = e.fail
 	opts.Experimental.SpanPolicyFunc = e.splitter.end
+	opts.Experimental.CompactionScheduler = &e.merges
 	opts.EventListener = e.listener()
 	e.opts = opts.Clone()
 	e.opts.EnsureDefaults()
@@ -204,13 +206,21 @@ func (e *Engine) apply(b *batch) error {
 	if b.b.Empty() {
 		return nil
 	}
-	if err := e.fail.guard(func() error { return e.db.Apply(b.b, pebble.NoSync) }); err != nil {
+	if err := e.change(func() error { return e.db.Apply(b.b, pebble.NoSync) }); err != nil {
 		return e.wrap("commit", err)
 	}
 	e.committed.Add(1)
 	e.committedBytes.Add(uint64(b.bytes))
 	e.size.pending.Add(int64(b.bytes))
 	return nil
+}
+
+// change runs a call into pebble that changes the database, and may wait for merges.
+func (e *Engine) change(call func() error) error {
+	return e.fail.guard(func() error {
+		e.merges.start()
+		return call()
+	})
 }
 
 // Get implements engine.Engine.

@@ -1,0 +1,103 @@
+package v3
+
+import (
+	"context"
+	"io"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+const (
+	commitTime  = 20 * time.Millisecond
+	endingLease = 3000
+)
+
+// renewer is a member, and a stream on which a client renews the leases from 1 on. The TTL of each
+// lease is its ID. Leases with an odd ID need no commit.
+type renewer struct {
+	*member
+	grpc.ServerStream
+	t        *testing.T
+	ctx      context.Context
+	leases   int64
+	end      error // of the requests
+	failure  error // of Renew
+	ending   int   // so many more times, endingLease is not revoked yet
+	received atomic.Int64
+	answered int64
+}
+
+func (r *renewer) Context() context.Context           { return r.ctx }
+func (r *renewer) RenewAtOnce(id int64) (int64, bool) { return id, id%2 == 1 }
+
+func (r *renewer) Renew(_ context.Context, ids []int64) ([]int64, error) {
+	time.Sleep(commitTime)
+	require.LessOrEqual(r.t, len(ids), wire.MaxRenewals)
+	require.LessOrEqual(r.t, r.received.Load()-r.answered, int64(2*wire.MaxRenewals))
+	ttls := slices.Clone(ids)
+	if i := slices.Index(ids, endingLease); i >= 0 && r.ending > 0 {
+		ttls[i], r.ending = wire.LeaseEnding, r.ending-1
+		require.True(r.t, i > 0 || len(ids) == wire.MaxRenewals, "later leases are renewed, too")
+	}
+	return ttls, r.failure
+}
+
+func (r *renewer) RecvMsg(m any) (err error) {
+	if r.received.Load() == r.leases {
+		return r.end
+	}
+	m.(*raw).b, err = proto.Marshal(&pb.LeaseKeepAliveRequest{ID: r.received.Add(1)})
+	return err
+}
+
+func (r *renewer) SendMsg(m any) error {
+	var a pb.LeaseKeepAliveResponse
+	err := proto.Unmarshal(m.(*wire.Frame).AppendTo(nil), &a)
+	if r.answered++; a.ID != r.answered || a.TTL != a.ID {
+		r.t.Errorf("response %d is %v", r.answered, &a)
+	}
+	return err
+}
+
+func TestRenewalsOfAStreamShareCommits(t *testing.T) {
+	const leases = 5 * wire.MaxRenewals
+	for _, tc := range []struct {
+		name     string
+		end      error
+		failure  error
+		ending   int
+		want     error
+		answered int64
+		commits  int // the time of so many at most
+	}{
+		{"the client closes", io.EOF, nil, 0, nil, leases, 6},
+		{"a refusal", wire.ErrPermissionDenied, nil, 0, wire.ErrPermissionDenied, leases, 6},
+		{"a commit fails", io.EOF, wire.ErrTimeout, 0, wire.ErrTimeout, 1, 1},
+		{"a lease ends", io.EOF, nil, 3, nil, leases, 17},
+		{"its revoke never comes", io.EOF, nil, 1000, wire.ErrTimeout, endingLease - 1, 60},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			m := newMember(t)
+			s := newTestServer(t, m, nil).interceptor.service
+			synctest.Test(t, func(t *testing.T) {
+				r := &renewer{member: m, t: t, ctx: t.Context(), leases: leases, end: tc.end,
+					failure: tc.failure, ending: tc.ending}
+				server := leaseServer{service: &service{Backend: r, access: s.access}}
+				began := time.Now()
+				require.Equal(t, tc.want, server.keepAlive(r))
+				require.Equal(t, tc.answered, r.answered)
+				require.LessOrEqual(t, time.Since(began), time.Duration(tc.commits)*commitTime)
+			})
+		})
+	}
+}

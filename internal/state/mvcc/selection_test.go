@@ -1,0 +1,87 @@
+package mvcc
+
+import (
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+func TestRangesMakeNoLongListWithoutAllowance(t *testing.T) {
+	const keys = 40_000
+	c := newCounted(t, Options{Memory: 8 << 20})
+	c.commit(func(b engine.Batch) {
+		for n := range keys {
+			c.store.Put(b, keyOf(n), valueOf(n), 0)
+		}
+	})
+	c.put(keys, keys+1)
+	type query = wire.RangeRequest
+	down, byMod := wire.SortDescend, wire.SortByMod
+	for name, x := range map[string]struct {
+		q     query
+		first int
+		err   error
+	}{
+		"newest":        {q: query{Target: byMod, Order: down, Limit: 1}, first: keys},
+		"old, ties":     {q: query{Target: byMod, Order: down, Limit: 3, Revision: 2}},
+		"filtered":      {q: query{MinMod: 3}, first: keys},
+		"old, filtered": {q: query{MinMod: 1, Order: down, Limit: 2, Revision: 2}, first: keys - 1},
+		"all values":    {err: ErrTooLarge},
+		"all keys":      {q: query{KeysOnly: true}, err: ErrAllowance},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x.q.Key, x.q.End = []byte{0}, []byte{0}
+			v := c.store.View().Within(&Allowance{Bytes: 10_000})
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			res, err := v.Range(&x.q)
+			runtime.ReadMemStats(&after)
+			require.Equal(t, x.err, err)
+			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(100_000))
+			if err == nil {
+				require.Equal(t, string(keyOf(x.first)), res.KVs[0].Key())
+			}
+		})
+	}
+}
+
+func TestChargesForLongLists(t *testing.T) {
+	const keys = 100_000
+	c := newCounted(t, Options{})
+	c.commit(func(b engine.Batch) {
+		for n := range keys {
+			c.store.Put(b, keyOf(n), nil, 0)
+		}
+	})
+	c.put(keys-1, keys)
+	type query = wire.RangeRequest
+	read := func(a *Allowance, q query) (Result, error) {
+		q.Key, q.End = []byte{0}, []byte{0}
+		return c.store.View().Within(a).Range(&q)
+	}
+	t.Run("temporary lists are refunded", func(t *testing.T) {
+		a := &Allowance{Bytes: 32 << 20}
+		for range 12 {
+			res, err := read(a, query{Target: wire.SortByValue, Order: wire.SortAscend, Limit: 1})
+			require.NoError(t, err)
+			require.Equal(t, 1, cap(res.KVs))
+		}
+		require.EqualValues(t, 12*slotBytes, a.Needed)
+	})
+	t.Run("the first failure shows the whole need", func(t *testing.T) {
+		for records, q := range map[int]query{
+			keys:     {Revision: 2},
+			keys - 1: {MaxMod: 2},
+			80_001:   {MinMod: 1, Limit: 80_000},
+		} {
+			a := &Allowance{Bytes: 1 << 20}
+			_, err := read(a, q)
+			require.Equal(t, ErrAllowance, err)
+			require.EqualValues(t, records*slotBytes, a.Needed)
+		}
+	})
+}
