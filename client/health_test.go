@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -76,14 +77,25 @@ func TestAStuckServerIsLeftOut(t *testing.T) {
 			works, stands := fake.Start(t), fake.Start(t)
 			release := fail(stands)
 			defer release()
+			var reached atomic.Bool
+			failing := stands.Hook
+			stands.Hook = func(ctx context.Context, method string, req any) error {
+				reached.Store(true)
+				return failing(ctx, method, req)
+			}
 			c := dial(t, works, func(cfg *client.Config) {
 				cfg.Endpoints = append(cfg.Endpoints, stands.Addr)
 				cfg.Log = new(logText).logger()
 			})
-			began := time.Now()
-			for range 20 {
-				_, err := c.Get(timeout(t), "a")
+			// The client calls a server only when its connection is ready. The other server can
+			// answer many calls before that.
+			began, ctx := time.Now(), timeout(t)
+			for after := 0; after < 20; {
+				_, err := c.Get(ctx, "a")
 				require.NoError(t, err)
+				if reached.Load() {
+					after++
+				}
 			}
 			require.Less(t, time.Since(began), 4*time.Second, "the server is left after about 2 s")
 			require.Eventually(t, func() bool { return !inUse(c)[1] }, limit, 10*time.Millisecond)
