@@ -21,8 +21,7 @@ const compactStep = 250
 // applier is the goroutine that owns the machine.
 func (h *Host) applier() {
 	var box []applyWork
-	defer close(h.longAnswers)
-	eff := machine.Effects{Postpone: true}
+	var eff machine.Effects
 	var answers []replica.Answer
 	up := newUpkeep(h)
 	defer up.compact.stop()
@@ -100,7 +99,7 @@ func (h *Host) apply(
 	h.loopBox.add(applied{job, replica.Report{View: v, Conf: eff.Conf, Leases: eff.Leases,
 		NewTerm: eff.NewTerm}})
 	eff.Leases = nil // the replica keeps them
-	h.answerWrites(answers)
+	answer(answers)
 	h.rounds.roundSoon()
 	return answers, false
 }

@@ -69,7 +69,7 @@ func (w *pendingWrite) response() (*wire.Frame, error) {
 	if res.Omitted {
 		return nil, errOmitted
 	}
-	size := res.Loaded + recordsSize(res.PrevKVs.Records())
+	size := res.Loaded + recordsSize(res.PrevKVs)
 	if res.Txn != nil {
 		size += txnSize(res.Txn)
 	}
@@ -87,7 +87,7 @@ func (w *pendingWrite) frame(res *machine.Result) *wire.Frame {
 	h := w.resultHeader(res)
 	switch w.kind {
 	case wire.KindDeleteRange:
-		return deleteFrame(&h, res.Deleted, res.PrevKVs.Records())
+		return deleteFrame(&h, res.Deleted, res.PrevKVs)
 	case wire.KindTxn:
 		return txnFrame(&h, res.Txn)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/lease"
-	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -221,11 +220,13 @@ func (m *Machine) put(p *wire.PutRequest) (prevKV wire.KV, err error) {
 	return prevKV, nil
 }
 
-func (m *Machine) deleteRange(d *wire.DeleteRequest) (n int64, prevs *mvcc.Result, err error) {
+func (m *Machine) deleteRange(d *wire.DeleteRequest) (deleted int64, prevs []wire.KV, err error) {
 	if d.PrevKV {
-		if prevs, err = m.read(&wire.RangeRequest{Key: d.Key, End: d.End}); err != nil {
+		res, err := m.read(&wire.RangeRequest{Key: d.Key, End: d.End})
+		if err != nil {
 			return 0, nil, err
 		}
+		prevs = res.KVs
 	}
 	return m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End)), prevs, nil
 }
