@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 
@@ -17,6 +18,10 @@ func shapeScenes(p *Plan) []*scene {
 			loadHistories, compaction),
 		deletion(fmt.Sprintf("shape: delete %d ranges of %d keys in a txn", p.Batch, p.Keys/parts),
 			loadLarge, deleteParts),
+		deletion(fmt.Sprintf("shape: delete %d keys with prev_kv", p.Keys),
+			loadLarge, deleteAndReturn),
+		deletion(fmt.Sprintf("shape: put, and find the newest of %d keys in the same txn", p.Keys),
+			loadLarge, putAndSort),
 		{rows: []row{{work: fmt.Sprintf("shape: %d watchers of ranges come and go", p.Crowd/5),
 			measure: disturbed(rangeWatchers), targets: shortWaits}}},
 	}
@@ -53,6 +58,37 @@ func deleteParts(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.S
 	}
 	_, err := pb.NewKVClient(c).Txn(ctx, txn)
 	return err
+}
+
+// deleteAndReturn deletes the large store, and gets its records in the answer.
+func deleteAndReturn(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.Sample) error {
+	from, end := under(loadPrefix)
+	q := body(&pb.DeleteRangeRequest{Key: from, RangeEnd: end, PrevKv: true})
+	var n int
+	err := c.Invoke(ctx, pb.KV_DeleteRange_FullMethodName, q, &n, raw)
+	if err == nil && n < s.plan.Keys*s.plan.ValueSize {
+		err = fmt.Errorf("measure: %s answered %d bytes to the deletion", s.Program.Kind, n)
+	}
+	return err
+}
+
+// putAndSort sends the transaction of a lock. It has a short answer, but visits all keys.
+func putAndSort(ctx context.Context, s *subject, c *grpc.ClientConn, _ report.Sample) error {
+	from, end := under(loadPrefix)
+	put := &pb.PutRequest{Key: key(loadPrefix, s.plan.Keys)}
+	newest := &pb.RangeRequest{Key: from, RangeEnd: end, Limit: 1,
+		SortTarget: pb.RangeRequest_CREATE, SortOrder: pb.RangeRequest_DESCEND}
+	resp, err := pb.NewKVClient(c).Txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{
+		{Request: &pb.RequestOp_RequestPut{RequestPut: put}},
+		{Request: &pb.RequestOp_RequestRange{RequestRange: newest}}}})
+	if err != nil {
+		return err
+	}
+	kvs := resp.Responses[1].GetResponseRange().Kvs
+	if len(kvs) != 1 || !bytes.Equal(kvs[0].Key, put.Key) {
+		return fmt.Errorf("measure: %s has not found the newest key", s.Program.Kind)
+	}
+	return nil
 }
 
 // rangeWatchers creates watchers of different ranges on one stream, and then ends the stream.

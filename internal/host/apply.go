@@ -21,7 +21,8 @@ const compactStep = 250
 // applier is the goroutine that owns the machine.
 func (h *Host) applier() {
 	var box []applyWork
-	var eff machine.Effects
+	defer close(h.longAnswers)
+	eff := machine.Effects{Postpone: true}
 	var answers []replica.Answer
 	up := newUpkeep(h)
 	defer up.compact.stop()
@@ -99,7 +100,7 @@ func (h *Host) apply(
 	h.loopBox.add(applied{job, replica.Report{View: v, Conf: eff.Conf, Leases: eff.Leases,
 		NewTerm: eff.NewTerm}})
 	eff.Leases = nil // the replica keeps them
-	answer(answers)
+	h.answerWrites(answers)
 	h.rounds.roundSoon()
 	return answers, false
 }

@@ -18,8 +18,9 @@ import (
 
 // slowScans counts the scans of a rig's views, and makes its database seem large.
 type slowScans struct {
-	begun atomic.Int64
-	large atomic.Bool // the database has 100 GiB, and a scan takes a minute
+	begun    atomic.Int64
+	large    atomic.Bool // the database has 100 GiB, and a scan takes a minute
+	slowGets atomic.Bool // a read of one record takes a minute
 }
 
 type slowView struct {
@@ -41,6 +42,13 @@ func (v slowView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte)
 		time.Sleep(time.Minute)
 	}
 	return v.View.Scan(s, lo, hi, fn)
+}
+
+func (v slowView) Get(s engine.Space, key []byte) ([]byte, bool, error) {
+	if v.scans.slowGets.Load() {
+		time.Sleep(time.Minute)
+	}
+	return v.View.Get(s, key)
 }
 
 func (l *lan) scans(h *Host) *slowScans { return &l.rigs[uint64(h.MemberID())].scans }

@@ -8,6 +8,7 @@
 //   - walWriter owns the log. One write and one sync serve all jobs that wait.
 //   - applier owns the machine. It applies entries, shows watchers the changes, answers callers,
 //     and compacts in between.
+//   - answerReader reads the records of long answers to writes, so that the applier can go on.
 //   - flusher makes the database durable and measures the free space.
 //   - Questions to other members, and databases that are closed, have a goroutine each.
 package host
@@ -190,6 +191,8 @@ type Host struct {
 	applies *mailbox[applyWork]
 	flushes flushRequests
 
+	longAnswers chan *longAnswer // from the applier to answerReader
+
 	space       space
 	effective   milestone // entries up to this index have taken effect, logins included
 	compactions compactions
@@ -213,6 +216,8 @@ func Start(cfg Config) (*Host, error) {
 		log:       newLogWriter(cfg.Log),
 		applies:   newMailbox[applyWork](),
 		flushes:   newFlushRequests(),
+
+		longAnswers: make(chan *longAnswer, maxLongAnswers),
 	}
 	h.state.Store(cfg.Machine)
 	h.cfg.Machine, h.cfg.Recovered = nil, nil // they are large, and the host outlives them
@@ -247,6 +252,7 @@ func Start(cfg Config) (*Host, error) {
 	}
 	h.life.spawn(h.rounds.loop)
 	h.life.spawn(h.applier)
+	h.life.spawn(h.answerReader)
 	h.life.spawn(h.flusher)
 	h.log.start(h.walWriter)
 	return h, nil
@@ -294,7 +300,7 @@ func (h *Host) machine() *machine.Machine { return h.state.Load() }
 
 // replay applies the committed entries that are in the log and not in the database.
 func (h *Host) replay(rec *wal.Recovered) error {
-	var eff machine.Effects
+	eff := machine.Effects{Postpone: true} // no caller waits for an answer
 	entries := rec.Entries
 	for len(entries) > 0 && entries[0].GetIndex() <= rec.HardState.GetCommit() {
 		n := 0

@@ -102,7 +102,7 @@ func (m *member) failReads(err error) {
 // members. If the database cannot be read, the member fails and there are no effects.
 func (m *member) apply(entries []*raftpb.Entry) (*machine.Effects, error) {
 	before := m.machine.View()
-	var eff machine.Effects
+	eff := machine.Effects{Postpone: (m.n+int(m.life))%2 == 0}
 	if m.unreadable {
 		m.failReads(errUnreadable)
 	}
@@ -121,9 +121,22 @@ func (m *member) apply(entries []*raftpb.Entry) (*machine.Effects, error) {
 		fail("applied index", "%v: the applied index went back from %d to %d", m,
 			before.Applied, m.machine.Applied())
 	}
-	m.sum.add(&eff)
-	m.truth().applied(m, entries)
+	m.checkEffects(entries, &eff)
 	return &eff, nil
+}
+
+// checkEffects completes the long answers of applied entries. Then it checks that the effects are
+// the same as on the other members, and on the machine of the truth, which postpones nothing.
+func (m *member) checkEffects(entries []*raftpb.Entry, eff *machine.Effects) {
+	for i := range eff.Results {
+		for r := &eff.Results[i]; r.Postponed != nil; {
+			records := m.machine.Engine().View()
+			must(r.ReadNext(records))
+			records.Release()
+		}
+	}
+	m.sum.add(eff)
+	m.truth().applied(m, entries)
 }
 
 // publish sends the changes of applied entries to the watchers.

@@ -308,8 +308,7 @@ func (p probe) Decided(e replica.Event) {
 func (p probe) Applied(entries []*raftpb.Entry, eff *machine.Effects) {
 	p.await(p.ctx, func(done func() error) {
 		m := p.m
-		m.sum.add(eff)
-		m.truth().applied(m, entries)
+		m.checkEffects(entries, eff)
 		m.leaseEffects(eff.Leases)
 		m.onMachine(m.applyTime(), func() error {
 			m.leaseEffects(eff.Leases) // the replica counts from now

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -98,19 +99,21 @@ func (s *effectHashes) result(r *machine.Result) {
 	if r.Txn != nil {
 		h = hashStrings(h, fmt.Sprint(r.Txn.Succeeded))
 		for _, op := range r.Txn.Ops {
-			h = hashInts(h, op.Rev, op.Deleted)
-			if op.Range != nil {
-				for _, kv := range op.Range.KVs {
-					h = hashStrings(h, string(kv))
-				}
-			}
+			h = hashRecords(hashRecords(hashInts(h, op.Rev, op.Deleted), op.Range), op.PrevKVs)
 		}
 	}
 	h = hashInts(hashStrings(h, r.Token), int64(r.AuthRevision))
 	if r.Event != nil {
 		h = hashEvent(h, r.Event)
 	}
-	s.results = hashStrings(h, string(r.Prev))
+	s.results = hashRecords(hashStrings(h, string(r.Prev)), r.PrevKVs)
+}
+
+func hashRecords(h uint64, r *mvcc.Result) uint64 {
+	for _, kv := range r.Records() {
+		h = hashStrings(h, string(kv))
+	}
+	return h
 }
 
 // finishedCompact is a key in the database. Its value differs between members, because each member

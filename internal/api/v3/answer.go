@@ -155,7 +155,7 @@ func opFrame(op *machine.OpResult) (field int, f *wire.Frame) {
 	case op.Range != nil:
 		return opRange, rangeFrame(h, op.Range)
 	case op.Delete:
-		return opDelete, deleteFrame(&h, op.Deleted, op.PrevKVs)
+		return opDelete, deleteFrame(&h, op.Deleted, op.PrevKVs.Records())
 	case op.Txn != nil:
 		return opTxn, txnFrame(&wire.Header{}, op.Txn)
 	}

@@ -346,7 +346,7 @@ func resultSize(res *mvcc.Result) int64 {
 func txnSize(t *machine.TxnResult) (n int64) {
 	for i := range t.Ops {
 		op := &t.Ops[i]
-		n += recordsSize(op.PrevKVs)
+		n += recordsSize(op.PrevKVs.Records())
 		if op.Range != nil {
 			n += resultSize(op.Range)
 		}

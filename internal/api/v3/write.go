@@ -69,7 +69,7 @@ func (w *pendingWrite) response() (*wire.Frame, error) {
 	if res.Omitted {
 		return nil, errOmitted
 	}
-	size := res.Loaded + recordsSize(res.PrevKVs)
+	size := res.Loaded + recordsSize(res.PrevKVs.Records())
 	if res.Txn != nil {
 		size += txnSize(res.Txn)
 	}
@@ -87,7 +87,7 @@ func (w *pendingWrite) frame(res *machine.Result) *wire.Frame {
 	h := w.resultHeader(res)
 	switch w.kind {
 	case wire.KindDeleteRange:
-		return deleteFrame(&h, res.Deleted, res.PrevKVs)
+		return deleteFrame(&h, res.Deleted, res.PrevKVs.Records())
 	case wire.KindTxn:
 		return txnFrame(&h, res.Txn)
 	}

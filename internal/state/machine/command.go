@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/lease"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -220,13 +221,11 @@ func (m *Machine) put(p *wire.PutRequest) (prevKV wire.KV, err error) {
 	return prevKV, nil
 }
 
-func (m *Machine) deleteRange(d *wire.DeleteRequest) (deleted int64, prevs []wire.KV, err error) {
+func (m *Machine) deleteRange(d *wire.DeleteRequest) (n int64, prevs *mvcc.Result, err error) {
 	if d.PrevKV {
-		res, err := m.read(&wire.RangeRequest{Key: d.Key, End: d.End})
-		if err != nil {
+		if prevs, err = m.read(&wire.RangeRequest{Key: d.Key, End: d.End}); err != nil {
 			return 0, nil, err
 		}
-		prevs = res.KVs
 	}
 	return m.kv.Delete(m.batch, wire.ParseRange(d.Key, d.End)), prevs, nil
 }

@@ -16,6 +16,9 @@ const KindConfChange wire.Kind = -1
 // Effects collects what Apply has done, for the caller to pass on: results to clients, changes to
 // watchers, and so on. Reset empties it, so that it can be used again.
 type Effects struct {
+	// Postpone is set by the caller. Apply then leaves long reads to Result.ReadNext.
+	Postpone bool
+
 	Results  []Result
 	Changes  []wire.Change   // in revision order
 	Events   []*v2tree.Event // changes of v2 keys, in index order
@@ -28,7 +31,7 @@ type Effects struct {
 // Reset prepares e for the next Apply. It does not touch slices that the caller may have passed on.
 func (e *Effects) Reset() {
 	clear(e.Results)
-	*e = Effects{Results: e.Results[:0], Leases: e.Leases[:0]}
+	*e = Effects{Postpone: e.Postpone, Results: e.Results[:0], Leases: e.Leases[:0]}
 }
 
 // Result is the result of one command.
@@ -39,11 +42,11 @@ type Result struct {
 	Rev  int64  // revision of the keyspace after the command
 	Term uint64 // term of the entry
 
-	Prev    wire.KV     // put: the previous record
-	Deleted int64       // delete range
-	PrevKVs []wire.KV   // delete range: the deleted records, if the request asks for them
-	Txn     *TxnResult  // txn
-	Lease   lease.Lease // lease grant
+	Prev    wire.KV      // put: the previous record
+	Deleted int64        // delete range
+	PrevKVs *mvcc.Result // delete range: the deleted records, if the request asks for them
+	Txn     *TxnResult   // txn
+	Lease   lease.Lease  // lease grant
 	// MissingLeases has the leases of a lease checkpoint that do not exist any more.
 	MissingLeases []int64
 	Alarms        []Alarm       // alarm
@@ -53,9 +56,10 @@ type Result struct {
 	Token        string // authenticate: the new token, if the members keep tokens
 	AuthRevision uint64 // commands for users and roles: the auth revision after the command
 
-	// These two differ between members.
-	Loaded  int64 // bytes of the records above that were read from the engine, and of long lists
-	Omitted bool  // some records are missing, because they did not fit into the memory
+	// These three differ between members.
+	Loaded    int64      // bytes of the records above that come from the engine, and of long lists
+	Omitted   bool       // some records are missing, because they did not fit into the memory
+	Postponed *Postponed // the reads that ReadNext has to do; nil if there are none
 }
 
 // TxnResult is the result of a txn.
@@ -72,7 +76,7 @@ type OpResult struct {
 	Prev    wire.KV
 	Delete  bool
 	Deleted int64
-	PrevKVs []wire.KV
+	PrevKVs *mvcc.Result
 	Txn     *TxnResult
 }
 

@@ -208,7 +208,7 @@ func (m *Machine) existing(leases lease.View, kv mvcc.View) lease.View {
 // after an error.
 func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 	fresh := m.applied == 0
-	m.answers.beginBatch(m.View().KV.Memory().Budget)
+	m.answers.beginBatch(m.View().KV.Memory().Budget, eff.Postpone)
 	for _, e := range entries {
 		if e.GetIndex() <= m.applied {
 			continue

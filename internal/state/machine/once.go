@@ -147,7 +147,7 @@ func (m *Machine) once(c *wire.Command, w *once.Write, r *Result, eff *Effects) 
 	m.kv.End()
 	o := once.Outcome{Revision: m.kv.Rev(), Details: unchanged}
 	if o.Revision > before {
-		if o.Details = details(c, r); m.answers.omitted {
+		if o.Details = details(c, r); !m.answers.complete() {
 			o.Details = answerLost // as on the members whose answer has the records
 		}
 	}
@@ -198,7 +198,7 @@ func details(c *wire.Command, r *Result) uint64 {
 			return answerLost
 		}
 	case wire.KindDeleteRange:
-		if len(r.PrevKVs) > 0 {
+		if len(r.PrevKVs.Records()) > 0 {
 			return answerLost
 		}
 		return uint64(r.Deleted)
@@ -244,7 +244,7 @@ func noteTxn(d *digits, t *TxnResult) {
 	d.push(succeeded)
 	for i := range t.Ops {
 		switch op := &t.Ops[i]; {
-		case op.Range != nil, op.Prev != "", len(op.PrevKVs) > 0:
+		case op.Range != nil, op.Prev != "", len(op.PrevKVs.Records()) > 0:
 			d.n = maxDigits + 1
 		case op.Delete:
 			d.push(op.Deleted)

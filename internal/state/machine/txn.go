@@ -189,8 +189,7 @@ func (m *Machine) execute(t *wire.TxnRequest, p *path) (*TxnResult, error) {
 		var err error
 		switch {
 		case op.Range != nil:
-			r.Range = new(mvcc.Result)
-			*r.Range, err = m.read(op.Range)
+			r.Range, err = m.read(op.Range)
 		case op.Put != nil:
 			r.Put = true
 			r.Prev, err = m.put(op.Put)

@@ -14,6 +14,9 @@ const (
 	rowBytes  = 40 // for each record while it is sorted
 )
 
+// ListBytes returns the memory of a list of n records, without the records themselves.
+func ListBytes(n int) int64 { return int64(n) * slotBytes }
+
 // selection collects the records of one range request. With a limit, it drops records as soon as
 // they cannot be in the result.
 type selection struct {

@@ -276,6 +276,14 @@ func (s *Store) Peek() View {
 	return View{root: s.index.peek(), rev: rev, compactRev: s.compactRev, eng: s.eng}
 }
 
+// Keep is Peek for a view that stays valid. Its older records are complete when the open batch is
+// committed.
+func (s *Store) Keep() View {
+	v := s.Peek()
+	v.root = s.index.freeze()
+	return v
+}
+
 // View returns a view of the present state. It must not be called within a transaction.
 func (s *Store) View() View {
 	if s.sub > 0 {

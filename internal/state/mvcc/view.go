@@ -12,10 +12,28 @@ type View struct {
 	root       subtree
 	rev        int64
 	compactRev int64
-	eng        engine.Engine
+	eng        source
 	store      *byte // Store.id
 	memory     Memory
 	allowance  *Allowance // nil for no limit
+}
+
+// source is the part of the engine that a view uses.
+type source interface {
+	Record(key []byte) (value []byte, ok bool, err error)
+	Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error
+}
+
+// viewSource is a view of the engine as a source.
+type viewSource struct{ engine.View }
+
+func (s viewSource) Record(key []byte) ([]byte, bool, error) { return s.Get(engine.Key, key) }
+
+// From returns the view with its older records and evicted values from a view of the engine. A
+// later compaction cannot remove them.
+func (v View) From(records engine.View) View {
+	v.eng = viewSource{records}
+	return v
 }
 
 // Rev returns the revision of the view.
@@ -62,6 +80,14 @@ type Result struct {
 	More  bool
 	Count int64
 	Rev   int64 // revision of the view
+}
+
+// Records returns r.KVs, or nil if r is nil.
+func (r *Result) Records() []wire.KV {
+	if r == nil {
+		return nil
+	}
+	return r.KVs
 }
 
 // CheckRev returns an error if the view cannot be read at revision rev. 0 and less mean the current
