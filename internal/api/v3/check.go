@@ -114,19 +114,50 @@ const fewCompares = 128
 
 // comparedBytes returns the present size of the keys and values that compares of values may read.
 // Single keys count only in nested transactions, or among more than fewCompares compares.
-func comparedBytes(v mvcc.View, t *wire.TxnRequest, nested bool) (n int64) {
-	all := nested || len(t.Compare) > fewCompares
-	for i := range t.Compare {
-		if c := &t.Compare[i]; c.Target == wire.CompareValue && (all || len(c.End) > 0) {
-			if r := wire.ParseRange(c.Key, c.End); !r.Empty() {
-				n += v.Bytes(r)
-			}
+func comparedBytes(v mvcc.View, t *wire.TxnRequest) int64 {
+	return sumOfCompares(t, func(in *wire.TxnRequest, c *wire.Compare) int64 {
+		counts := in != t || len(t.Compare) > fewCompares || len(c.End) > 0
+		if c.Target != wire.CompareValue || !counts {
+			return 0
 		}
+		return v.Bytes(wire.ParseRange(c.Key, c.End))
+	})
+}
+
+// A transaction with writes may compare each key of the store twice, and always minComparedKeys
+// keys. Every member visits them while all other writes wait.
+const minComparedKeys = 4_000_000
+
+var errComparesTooManyKeys = status.Error(codes.InvalidArgument,
+	"cairn: this transaction compares too many keys: compare fewer or smaller ranges")
+
+// checkCompares refuses a transaction with writes whose compares would take too long.
+func checkCompares(v mvcc.View, t *wire.TxnRequest) error {
+	keys := sumOfCompares(t, func(_ *wire.TxnRequest, c *wire.Compare) int64 {
+		if len(c.End) == 0 {
+			return 1
+		}
+		return int64(v.Count(wire.ParseRange(c.Key, c.End)))
+	})
+	if keys > max(minComparedKeys, 2*int64(v.Keys())) {
+		return errComparesTooManyKeys
+	}
+	if comparedBytes(v, t) > maxComparedBytes {
+		return errComparesTooMuch
+	}
+	return nil
+}
+
+// sumOfCompares adds up the costs of the compares that run if each transaction takes its more
+// expensive branch. cost gets a compare, and the transaction that has it.
+func sumOfCompares(t *wire.TxnRequest, cost func(*wire.TxnRequest, *wire.Compare) int64) (n int64) {
+	for i := range t.Compare {
+		n += cost(t, &t.Compare[i])
 	}
 	sum := func(ops []wire.Op) (n int64) {
 		for i := range ops {
 			if ops[i].Txn != nil {
-				n += comparedBytes(v, ops[i].Txn, true)
+				n += sumOfCompares(ops[i].Txn, cost)
 			}
 		}
 		return n

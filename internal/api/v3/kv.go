@@ -177,8 +177,8 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 		s.cfg.Metrics.readTxns.observe(time.Since(began), err)
 		return f, err
 	}
-	if comparedBytes(s.View().KV, t, false) > maxComparedBytes {
-		return nil, errComparesTooMuch
+	if err := checkCompares(s.View().KV, t); err != nil {
+		return nil, err
 	}
 	if s.View().Limits.Quotas() && t.Puts() {
 		if err := s.checkQuota(ctx, func(v *machine.View) error {

@@ -157,13 +157,29 @@ func TestTxnThatComparesTooManyValues(t *testing.T) {
 	require.ErrorContains(t, call(txn(pb.Compare_VALUE, 11, half)), "too many values")
 }
 
+func TestTxnThatComparesTooManyKeys(t *testing.T) {
+	b := newMember(t)
+	for i := range 1000 {
+		b.must(t, wire.KindPut, &pb.PutRequest{Key: fmt.Appendf(nil, "a%d", i)})
+	}
+	all := []wire.Compare{{Key: []byte("a"), End: []byte("b"), Target: wire.CompareMod}}
+	nested := []wire.Op{{Txn: &wire.TxnRequest{Compare: slices.Repeat(all, 100)}}}
+	forty := slices.Repeat(nested, 40)
+	q := &wire.TxnRequest{Success: forty, Failure: forty}
+	require.NoError(t, checkCompares(b.KV(), q))
+	q.Compare = []wire.Compare{{Key: []byte("b"), End: []byte("a"), Target: wire.CompareValue}}
+	require.NoError(t, checkCompares(b.KV(), q), "this range is empty")
+	q.Compare = all
+	require.ErrorContains(t, checkCompares(b.KV(), q), "too many keys")
+}
+
 func TestManyComparesOfSingleKeysCount(t *testing.T) {
 	b, _ := withLargeValues(t, 0)
 	one := []wire.Compare{{Key: []byte("a0"), Target: wire.CompareValue}}
 	q := &wire.TxnRequest{Compare: slices.Repeat(one, 128)}
-	require.Zero(t, comparedBytes(b.KV(), q, false))
+	require.Zero(t, comparedBytes(b.KV(), q))
 	q.Compare = slices.Repeat(one, 129)
-	require.Greater(t, comparedBytes(b.KV(), q, false), int64(129*512<<10))
+	require.Greater(t, comparedBytes(b.KV(), q), int64(129*512<<10))
 }
 
 func TestWatchThroughTheGatewayHasALowerLimit(t *testing.T) {
