@@ -357,14 +357,15 @@ func TestJumpToALowerRevision(t *testing.T) {
 func TestProgressNotify(t *testing.T) {
 	k := newKeyspace(t)
 	c := k.connect(Config{ProgressInterval: 20 * time.Millisecond})
-	c.stream.Create(Create{Range: wire.One("a"), Progress: true})
+	// The watcher with progress comes last, so that no progress can pass a created response.
 	c.stream.Create(Create{Range: wire.One("b")})
+	c.stream.Create(Create{Range: wire.One("a"), Progress: true})
 	require.True(t, c.next().Created)
 	require.True(t, c.next().Created)
 	k.put("z", "1")
 	for {
 		r := c.next()
-		require.EqualValues(t, 0, r.WatchId)
+		require.EqualValues(t, 1, r.WatchId)
 		require.Empty(t, r.Events)
 		if r.Header.Revision == 2 {
 			break
