@@ -870,29 +870,32 @@ func TestSlowBody(t *testing.T) {
 	a := newTestMember(t, 1, nil)
 	a.t.Stop()
 	a.start(func(c *Config) { c.ReadTimeout = 100 * time.Millisecond })
-	begin := func(path string) *bufio.Reader {
+	begin := func(path, headers string) *bufio.Reader {
 		conn, err := net.Dial("tcp", a.addr)
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
-		_, err = io.WriteString(conn,
-			"POST "+path+
-				" HTTP/1.1\r\nHost: x\r\nX-Server-Version: 3.7.3\r\nX-Min-Cluster-Version: 3.0.0\r\nX-Etcd-Cluster-ID: c1\r\nContent-Length: 100\r\n\r\n12345678")
+		_, err = io.WriteString(conn, "POST "+path+" HTTP/1.1\r\nHost: x\r\n"+headers+
+			"X-Server-Version: 3.7.3\r\nX-Min-Cluster-Version: 3.0.0\r\n"+
+			"X-Etcd-Cluster-ID: c1\r\nContent-Length: 100\r\n\r\n12345678")
 		require.NoError(t, err)
 		return bufio.NewReader(conn)
 	}
 	for _, path := range []string{"/raft", "/raft/snapshot", "/leases"} {
-		resp, err := http.ReadResponse(begin(path), nil)
+		resp, err := http.ReadResponse(begin(path, ""), nil)
 		require.NoError(t, err)
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode)
 	}
 	a.t.Stop()
 	a.start(func(c *Config) { c.ReadTimeout = time.Minute })
-	r := begin("/raft")
-	time.Sleep(50 * time.Millisecond)
+	// The status 100 comes when the handler begins to read the body.
+	r := begin("/raft", "Expect: 100-continue\r\n")
+	resp, err := http.ReadResponse(r, nil)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusContinue, resp.StatusCode)
 	began := time.Now()
 	a.t.Stop()
 	require.Less(t, time.Since(began), 5*time.Second)
-	resp, err := http.ReadResponse(r, nil)
+	resp, err = http.ReadResponse(r, nil)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusBadRequest, resp.StatusCode)
 }
