@@ -22,6 +22,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -546,22 +547,54 @@ func TestSilentPeer(t *testing.T) {
 	require.ErrorContains(t, a.t.Peers()[0].LastError, "timeout")
 }
 
-// TestIdleStream checks that an idle stream stays open.
-func TestIdleStream(t *testing.T) {
-	a, b := newTestMember(t, 1, nil), newTestMember(t, 2, nil)
-	for _, m := range []*testMember{a, b} {
-		m.t.Stop()
-		m.start(func(c *Config) { c.ReadTimeout = 300 * time.Millisecond })
+// oneConn is a listener that accepts one connection.
+type oneConn struct{ conn net.Conn }
+
+func (l *oneConn) Accept() (net.Conn, error) {
+	conn := l.conn
+	if conn == nil {
+		return nil, net.ErrClosed
 	}
-	connect(t, a, b)
-	first := a.t.peer(2).app.Load()
-	contactCount, _ := a.t.ActiveSince(2)
-	time.Sleep(900 * time.Millisecond)
-	require.Same(t, first, a.t.peer(2).app.Load())
-	still, ok := a.t.ActiveSince(2)
-	require.True(t, ok)
-	require.Equal(t, contactCount, still)
-	require.Empty(t, a.received())
+	l.conn = nil
+	return conn, nil
+}
+
+func (*oneConn) Close() error   { return nil }
+func (*oneConn) Addr() net.Addr { return &net.TCPAddr{} }
+
+// pipeStreams makes a member open its streams from another one without a network.
+func (m *testMember) pipeStreams(from *testMember) {
+	cfg, streams := m.t.cfg, m.t.streams.tcp
+	streams.Proxy = nil
+	streams.DialContext = func(context.Context, string, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		_ = http.Serve(&oneConn{far}, from.handler()) // returns at once; far is still served
+		return &timedConn{Conn: near, read: cfg.ReadTimeout, write: cfg.WriteTimeout}, nil
+	}
+}
+
+// TestIdleStream checks that an idle stream stays open. The clock is simulated, so that a busy
+// machine cannot delay a heartbeat.
+func TestIdleStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := &testMember{tb: t, id: 1, url: "http://a:2380", unreachable: map[cluster.ID]int{}}
+		b := &testMember{tb: t, id: 2, url: "http://b:2380", unreachable: map[cluster.ID]int{}}
+		for _, m := range []*testMember{a, b} {
+			m.start(func(c *Config) { c.ReadTimeout = 300 * time.Millisecond })
+			defer m.t.Stop()
+		}
+		a.pipeStreams(b)
+		b.pipeStreams(a)
+		connect(t, a, b)
+		first := a.t.peer(2).app.Load()
+		since, _ := a.t.ActiveSince(2)
+		time.Sleep(900 * time.Millisecond)
+		require.Same(t, first, a.t.peer(2).app.Load())
+		still, ok := a.t.ActiveSince(2)
+		require.True(t, ok)
+		require.Equal(t, since, still)
+		require.Empty(t, a.received())
+	})
 }
 
 // TestAddresses: a peer has several addresses, and only one of them works at a time.
