@@ -10,19 +10,17 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// slowHasher needs a second for a hash.
+// slowHasher calls work for each hash, and reports whether the context has ended meanwhile.
 type slowHasher struct {
 	Member
+	work  func(context.Context)
 	ended chan error
 }
 
 func (s slowHasher) HashKV(
 	ctx context.Context, _ int64, compacted *int64,
 ) (*pb.HashKVResponse, error) {
-	select {
-	case <-time.After(time.Second):
-	case <-ctx.Done():
-	}
+	s.work(ctx)
 	s.ended <- ctx.Err()
 	return &pb.HashKVResponse{CompactRevision: *compacted}, ctx.Err()
 }
@@ -30,19 +28,30 @@ func (s slowHasher) HashKV(
 func TestOnlyTheCallerLimitsAHash(t *testing.T) {
 	const timeout = 500 * time.Millisecond
 	m, ended := newTestMember(t, 1, nil), make(chan error, 2)
-	m.t.Stop()
-	m.start(func(c *Config) { c.Member, c.ReadTimeout = slowHasher{c.Member, ended}, timeout })
-	c := NewClient(nil, nil, timeout)
-	defer c.Close()
+	restart := func(timeout time.Duration, work func(context.Context)) *Client {
+		m.t.Stop()
+		m.start(func(c *Config) {
+			c.Member, c.ReadTimeout = slowHasher{c.Member, work, ended}, timeout
+		})
+		c := NewClient(nil, nil, timeout)
+		t.Cleanup(c.Close)
+		return c
+	}
+	c := restart(timeout, func(ctx context.Context) { sleep(ctx, 2*timeout) })
 	h, err := c.HashKV(t.Context(), m.url, testCluster, 5, new(int64(-1)))
 	require.NoError(t, err)
 	require.NoError(t, <-ended)
 	require.EqualValues(t, -1, h.CompactRevision)
 
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	// The caller gives up only when the hash has begun. No timeout can end it instead.
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	c = restart(time.Minute, func(own context.Context) {
+		cancel()
+		sleep(own, 10*time.Second)
+	})
 	_, err = c.HashKV(ctx, m.url, testCluster, 5, new(int64(-1)))
-	require.Error(t, err)
+	require.ErrorIs(t, err, context.Canceled)
 	require.Error(t, <-ended, "the member stops, too")
 }
 
