@@ -150,10 +150,13 @@ func TestTheContextEndsACallWithItsOwnError(t *testing.T) {
 	c, err := client.New(client.Config{Endpoints: []string{ports.Free(t)}})
 	require.NoError(t, err)
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 150*time.Millisecond)
-	defer cancel()
-	_, err = c.Get(ctx, "a")
-	require.Equal(t, context.DeadlineExceeded, err)
+	// On a busy machine, a call may end before the first connection has been refused.
+	for began := time.Now(); c.TransportError() == "" && time.Since(began) < limit; {
+		ctx, cancel := context.WithTimeout(context.Background(), 150*time.Millisecond)
+		_, err = c.Get(ctx, "a")
+		cancel()
+		require.Equal(t, context.DeadlineExceeded, err)
+	}
 	require.Contains(t, c.TransportError(), "connection refused")
 }
 
