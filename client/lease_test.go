@@ -2,15 +2,17 @@ package client_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
 )
 
 func renewal(
@@ -26,26 +28,74 @@ func renewal(
 	}
 }
 
+// revocable is a leaseServer with one lease that can be revoked. It counts its streams.
+type revocable struct {
+	leaseServer
+	streams atomic.Int32
+	revoked atomic.Int64 // the ID of the revoked lease
+}
+
+func (s *revocable) LeaseGrant(
+	_ context.Context, q *pb.LeaseGrantRequest, _ ...grpc.CallOption,
+) (*pb.LeaseGrantResponse, error) {
+	return &pb.LeaseGrantResponse{ID: q.TTL, TTL: q.TTL}, nil
+}
+
+func (s *revocable) LeaseRevoke(
+	_ context.Context, q *pb.LeaseRevokeRequest, _ ...grpc.CallOption,
+) (*pb.LeaseRevokeResponse, error) {
+	s.revoked.Store(q.ID)
+	return &pb.LeaseRevokeResponse{}, nil
+}
+
+func (s *revocable) LeaseKeepAlive(
+	ctx context.Context, _ ...grpc.CallOption,
+) (pb.Lease_LeaseKeepAliveClient, error) {
+	s.streams.Add(1)
+	stream, err := s.leaseServer.LeaseKeepAlive(ctx)
+	return revocableStream{stream, s}, err
+}
+
+type revocableStream struct {
+	pb.Lease_LeaseKeepAliveClient
+	server *revocable
+}
+
+func (s revocableStream) Recv() (*pb.LeaseKeepAliveResponse, error) {
+	r, err := s.Lease_LeaseKeepAliveClient.Recv()
+	if err == nil && r.ID == s.server.revoked.Load() {
+		r.TTL = 0
+	}
+	return r, err
+}
+
+// The clock is simulated, so that a busy machine cannot let the lease expire.
 func TestKeepAliveSharesAStreamAndEndsWithTheLease(t *testing.T) {
-	s, c := start(t)
-	g, err := c.Grant(timeout(t), 1)
-	require.NoError(t, err)
-	require.EqualValues(t, fake.LeaseID, g.ID)
-	a, err := c.KeepAlive(timeout(t), g.ID)
-	require.NoError(t, err)
-	b, err := c.KeepAlive(timeout(t), g.ID)
-	require.NoError(t, err)
-	for range 2 {
-		require.EqualValues(t, 1, renewal(t, a).TTL)
-		require.EqualValues(t, 1, renewal(t, b).TTL)
-	}
-	require.Len(t, s.Calls("Lease/LeaseKeepAlive"), 1)
-	_, err = c.Revoke(timeout(t), g.ID)
-	require.NoError(t, err)
-	for renewal(t, a) != nil {
-	}
-	for renewal(t, b) != nil {
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := new(revocable)
+		l := client.NewLeaseFromLeaseClient(s, nil, time.Minute)
+		defer l.Close()
+		g, err := l.Grant(t.Context(), 1)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, g.ID)
+		a, err := l.KeepAlive(t.Context(), g.ID)
+		require.NoError(t, err)
+		b, err := l.KeepAlive(t.Context(), g.ID)
+		require.NoError(t, err)
+		for range 2 {
+			require.EqualValues(t, 1, renewal(t, a).TTL)
+			require.EqualValues(t, 1, renewal(t, b).TTL)
+		}
+		require.EqualValues(t, 1, s.streams.Load())
+		_, err = l.Revoke(t.Context(), g.ID)
+		require.NoError(t, err)
+		revoked := time.Now()
+		for renewal(t, a) != nil {
+		}
+		for renewal(t, b) != nil {
+		}
+		require.Less(t, time.Since(revoked), time.Second/2, "the next renewal ends the channels")
+	})
 }
 
 func TestKeepAliveOfAnUnknownLeaseCloses(t *testing.T) {
