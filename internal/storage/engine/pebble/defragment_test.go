@@ -57,12 +57,17 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 		b.Set(engine.Key, key, value)
 	})
 	require.NoError(t, e.Flush())
+	e.AwaitDefragmenter(t) // a late move of the new tables could merge the deletions, too
 	fill(t, e, n, func(b engine.Batch, key []byte) { b.Delete(engine.Key, key) })
 	require.NoError(t, e.Flush())
 	before := settled(e)
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
+	release := e.HoldDefragmenter(t) // or the run could end before the call looks at its context
+	watchdog := time.AfterFunc(20*time.Second, release)
 	require.ErrorIs(t, e.Defragment(gone), context.Canceled)
+	require.True(t, watchdog.Stop(), "the call has waited for the run")
+	release()
 	require.NoError(t, e.Defragment(t.Context())) // while the first is running
 	require.Less(t, e.Size().InUse, before*9/10, "%d bytes before", before)
 	require.Eventually(t, func() bool {
