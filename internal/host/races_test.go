@@ -123,25 +123,45 @@ func TestBackupOfAFailedMember(t *testing.T) {
 	})
 }
 
-type slowToClose struct{ *mem.Engine }
+// slowToClose is an engine whose Close waits for the test.
+type slowToClose struct {
+	*mem.Engine
+	closing chan struct{} // closed when Close has begun
+	gate    chan struct{} // Close goes on when this is closed
+}
 
-func (s slowToClose) Close() error { time.Sleep(time.Second); return s.Engine.Close() }
+func (s slowToClose) Close() error {
+	close(s.closing)
+	<-s.gate
+	return s.Engine.Close()
+}
 
 // A database that was received for nothing is closed. In real time, as a mutex would be held.
 func TestLoopDoesNotWaitForAClose(t *testing.T) {
 	r := newRig(t)
 	defer func() { _ = r.h.Stop() }()
-	mc, err := machine.Open(machine.Config{}, slowToClose{mem.New()})
+	e := slowToClose{mem.New(), make(chan struct{}), make(chan struct{})}
+	defer close(e.gate)
+	mc, err := machine.Open(machine.Config{}, e)
 	require.NoError(t, err)
 	useStores(r.h, images{})
 	r.h.received.put(1, mc)
-	began := time.Now()
-	require.NoError(t, r.h.onReplica(func(*replica.Replica) { r.h.discardSnapshot(1) }))
-	require.Eventually(t, func() bool {
-		return !r.h.received.has(1)
-	}, 5*time.Second, time.Millisecond)
-	require.NoError(t, r.put("k", "v"))
-	require.Less(t, time.Since(began), 900*time.Millisecond)
+	done := make(chan error, 1)
+	go func() {
+		err := r.h.onReplica(func(*replica.Replica) { r.h.discardSnapshot(1) })
+		if err == nil {
+			<-e.closing
+			err = r.put("k", "v")
+		}
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		require.NoError(t, err)
+	case <-time.After(20 * time.Second):
+		t.Fatal("expected a put to succeed while the database is being closed")
+	}
+	require.False(t, r.h.received.has(1))
 }
 
 // A disk may stop answering during a write that holds nothing but a commit index. No entry of it
