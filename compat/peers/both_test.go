@@ -256,7 +256,9 @@ func TestMessagesWithoutStreams(t *testing.T) {
 	t.Run("etcd does not know cairn", func(t *testing.T) {
 		c, e := newCairnMember(t, 1), newEtcdMember(t, 2, nil)
 		c.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{e.url}}})
-		time.Sleep(50 * time.Millisecond) // etcd remembers the sender of a request for streams
+		eventually(t, "etcd remembers who has asked", func() bool {
+			return e.streamsEnded.Load() > 0
+		})
 		talk(t, c, e)
 	})
 	t.Run("cairn does not know etcd", func(t *testing.T) {

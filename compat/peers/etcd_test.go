@@ -3,6 +3,8 @@ package peers
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -30,6 +32,8 @@ type etcdMember struct {
 	onProcess func(*raftpb.Message)
 	errc      chan error
 
+	streamsEnded atomic.Int32 // requests for a stream whose handler has returned
+
 	mu          sync.Mutex
 	got         []*raftpb.Message
 	removed     map[uint64]bool
@@ -54,7 +58,13 @@ func newEtcdMember(tb testing.TB, id uint64, onProcess func(*raftpb.Message)) *e
 	if err := m.t.Start(); err != nil {
 		tb.Fatal(err)
 	}
-	set(m.t.Handler())
+	handler := m.t.Handler()
+	set(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handler.ServeHTTP(w, r)
+		if strings.HasPrefix(r.URL.Path, "/raft/stream/") {
+			m.streamsEnded.Add(1)
+		}
+	}))
 	tb.Cleanup(m.t.Stop)
 	return m
 }
