@@ -100,8 +100,9 @@ func (h *Host) apply(
 	h.loopBox.add(applied{job, replica.Report{View: v, Conf: eff.Conf, Leases: eff.Leases,
 		NewTerm: eff.NewTerm}})
 	eff.Leases = nil // the replica keeps them
-	h.answerWrites(answers)
+	long := h.answerShort(answers)
 	h.rounds.roundSoon()
+	h.answerLong(long)
 	return answers, false
 }
 

@@ -73,7 +73,7 @@ func (h *Host) healStep(ctx context.Context, heal *replica.Heal, fetch Fetch) (e
 	case replica.HealFollow:
 		var entries []*raftpb.Entry
 		if entries, err = heal.Entries(h.log.wal); err == nil {
-			err = mc.Apply(entries, &machine.Effects{})
+			err = mc.Replay(entries)
 		}
 	case replica.HealFlush:
 		err = mc.Engine().Flush()

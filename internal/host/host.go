@@ -300,7 +300,6 @@ func (h *Host) machine() *machine.Machine { return h.state.Load() }
 
 // replay applies the committed entries that are in the log and not in the database.
 func (h *Host) replay(rec *wal.Recovered) error {
-	eff := machine.Effects{Postpone: true} // no caller waits for an answer
 	entries := rec.Entries
 	for len(entries) > 0 && entries[0].GetIndex() <= rec.HardState.GetCommit() {
 		n := 0
@@ -308,10 +307,9 @@ func (h *Host) replay(rec *wal.Recovered) error {
 			entries[n].GetIndex() <= rec.HardState.GetCommit() {
 			n++
 		}
-		if err := h.machine().Apply(entries[:n], &eff); err != nil {
+		if err := h.machine().Replay(entries[:n]); err != nil {
 			return err
 		}
-		eff.Reset()
 		entries = entries[n:]
 	}
 	return nil

@@ -3,6 +3,7 @@ package host
 import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -16,11 +17,11 @@ type longAnswer struct {
 	ticket  *replica.Ticket
 	result  machine.Result
 	records engine.View // so that no compaction removes a record of the answer
+	moment  mvcc.Moment // of the keyspace whose memory the answer keeps
 }
 
-// answerWrites is answer for the applier. It gives long answers to answerReader.
-func (h *Host) answerWrites(all []replica.Answer) {
-	var long []*longAnswer
+// answerShort is answer for the applier. It returns the long answers, which need their records.
+func (h *Host) answerShort(all []replica.Answer) (long []*longAnswer) {
 	short := all[:0]
 	for _, a := range all {
 		if a.Result == nil || a.Result.Postponed == nil {
@@ -31,8 +32,13 @@ func (h *Host) answerWrites(all []replica.Answer) {
 	}
 	answer(short)
 	clear(all[len(short):])
+	return long
+}
+
+// answerLong gives long answers from the applier to answerReader.
+func (h *Host) answerLong(long []*longAnswer) {
 	for _, a := range long {
-		a.records = h.machine().Engine().View()
+		a.records, a.moment = h.machine().Engine().View(), h.KV().Moment()
 		h.longAnswers <- a
 	}
 }
@@ -42,25 +48,32 @@ func (h *Host) answerWrites(all []replica.Answer) {
 func (h *Host) answerReader() {
 	for a := range h.longAnswers {
 		end := replica.Answer{Ticket: a.ticket, Result: &a.result}
-		if !h.readRecords(a) {
-			end.Result, end.Err = nil, wire.ErrAnswerLost
+		if end.Err = h.readRecords(a); end.Err != nil {
+			end.Result = nil
 		}
 		answer([]replica.Answer{end})
 	}
 }
 
-// readRecords completes an answer. It gives up when the host stops, or when a read fails.
-func (h *Host) readRecords(a *longAnswer) (ok bool) {
+// readRecords completes an answer. Each of its errors tells a client that the write may have taken
+// effect.
+func (h *Host) readRecords(a *longAnswer) error {
 	defer a.records.Release()
 	for a.result.Postponed != nil {
-		if h.life.ctx.Err() != nil {
-			return false
+		switch {
+		case h.life.ctx.Err() != nil:
+			return wire.ErrStopped
+		case h.now() >= a.ticket.Deadline: // a txn can ask for hours of reads
+			return wire.ErrTimeout
+		case a.moment.Outdated(h.KV()):
+			a.result.Omit()
+			return nil
 		}
 		if err := a.result.ReadNext(a.records); err != nil {
-			h.cfg.Logger.Warn("a write has taken effect, but its answer cannot be read",
+			h.cfg.Logger.Warn("the answer to a write cannot be read",
 				"revision", a.result.Rev, "error", err.Error())
-			return false
+			return wire.ErrAnswerUnreadable
 		}
 	}
-	return true
+	return nil
 }

@@ -163,7 +163,7 @@ func (m *member) healStep(h *replica.Heal, done func(error)) {
 	case replica.HealFollow:
 		entries, err := h.Entries(m.log)
 		if err == nil {
-			err = mc.Apply(entries, &machine.Effects{})
+			err = mc.Replay(entries)
 		}
 		done(err)
 	case replica.HealFlush:

@@ -39,6 +39,10 @@ var (
 	ErrAnswerLost = newError(codes.Aborted, requestid.AnswerLost)
 )
 
+// ErrAnswerUnreadable means that the records for the answer to a write could not be read.
+var ErrAnswerUnreadable = newError(codes.Unavailable,
+	"cairn: this request was executed, but the member cannot read its answer: read the keys")
+
 // The errors of the v3 API (v3-grpc.md section 4).
 var (
 	ErrEmptyKey      = newError(codes.InvalidArgument, "etcdserver: key is not provided")

@@ -80,7 +80,7 @@ func (w *pendingWrite) response() (*wire.Frame, error) {
 	return withReservation(w.frame(&res), reserved), nil
 }
 
-var errOmitted = status.Error(codes.ResourceExhausted, "cairn: this write has taken effect, but "+
+var errOmitted = status.Error(codes.ResourceExhausted, "cairn: this request was executed, but "+
 	"the values of its answer do not fit into the memory of this member: read them in pages")
 
 func (w *pendingWrite) frame(res *machine.Result) *wire.Frame {

@@ -12,6 +12,9 @@ const (
 	// shortAnswer is the number of keys in ranges that Apply may read for one answer.
 	// Each of them can need a read from the disk, while all other writes wait.
 	shortAnswer = 64
+	// keptBytes is about the memory of the index that a postponed read keeps: the next write copies
+	// the nodes on its path.
+	keptBytes = 4 << 10
 )
 
 // answers limits the memory for the records that commands return. A small command can ask for more
@@ -19,7 +22,8 @@ const (
 // without its answer.
 type answers struct {
 	batch    mvcc.Allowance
-	postpone bool // Effects.Postpone
+	postpone bool  // Effects.Postpone
+	kept     int64 // bytes that the postponed reads of the batch keep
 
 	// These fields belong to the present command.
 	before    int64      // batch.Needed before it
@@ -37,7 +41,7 @@ func (a *answers) endCommand(r *Result) {
 	if !a.omitted {
 		r.Postponed = a.postponed
 	}
-	*a = answers{batch: a.batch, postpone: a.postpone, before: a.batch.Needed}
+	*a = answers{batch: a.batch, postpone: a.postpone, kept: a.kept, before: a.batch.Needed}
 }
 
 // complete reports whether the answer of the present command has all its records.
@@ -45,14 +49,13 @@ func (a *answers) complete() bool { return !a.omitted && a.postponed == nil }
 
 // isLong reports whether a read is too long for Apply. It counts the keys of a short one.
 func (a *answers) isLong(v mvcc.View, q *wire.RangeRequest) bool {
-	r := wire.ParseRange(q.Key, q.End)
-	if _, single := r.Single(); single {
+	if _, single := wire.ParseRange(q.Key, q.End).Single(); single {
 		return false
 	}
 	if q.Revision > 0 {
 		return true // it also visits deleted keys, which the index does not count
 	}
-	n := v.Count(r)
+	n := v.Visits(q)
 	if a.keys+n > shortAnswer {
 		return true
 	}
@@ -68,6 +71,10 @@ func (m *Machine) read(q *wire.RangeRequest) (*mvcc.Result, error) {
 		return res, nil
 	}
 	if a.postpone && a.isLong(m.kv.Peek(), q) {
+		if a.kept += keptBytes; a.kept > a.batch.Bytes {
+			a.omitted = true
+			return res, nil
+		}
 		if a.postponed == nil {
 			a.postponed = &Postponed{allowance: mvcc.Allowance{Bytes: a.batch.Bytes}}
 		}
@@ -98,6 +105,9 @@ type postponedRead struct {
 	to   *mvcc.Result // a part of the command's Result
 }
 
+// Omit gives up the postponed reads.
+func (r *Result) Omit() { r.Omitted, r.Postponed = true, nil }
+
 // ReadNext does one of the reads of r.Postponed. It sets that field to nil after the last one. Any
 // goroutine may call it. records is a view of the engine from the end of Apply, before the next
 // step of a compaction.
@@ -108,7 +118,7 @@ func (r *Result) ReadNext(records engine.View) error {
 	p.records += len(got.KVs)
 	// The allowance does not count short lists, and a txn can have thousands of them.
 	if mvcc.Exceeds(err) || mvcc.ListBytes(p.records) > p.allowance.Bytes {
-		r.Omitted, r.Postponed = true, nil
+		r.Omit()
 		return nil
 	}
 	if err != nil {

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -85,6 +86,36 @@ func TestManyPostponedListsAreOmitted(t *testing.T) {
 		require.NoError(t, r.ReadNext(records))
 	}
 	require.True(t, r.Omitted)
+}
+
+func TestOnlyLongReadsArePostponed(t *testing.T) {
+	m := withEvictedKeys(t)
+	byMod, descend := pb.RangeRequest_MOD, pb.RangeRequest_DESCEND
+	for _, c := range []struct {
+		q    *pb.RangeRequest
+		long bool
+	}{
+		{&pb.RangeRequest{}, true},
+		{&pb.RangeRequest{CountOnly: true}, false},
+		{&pb.RangeRequest{CountOnly: true, Revision: 5}, true},
+		{&pb.RangeRequest{Limit: 10}, false},
+		{&pb.RangeRequest{Limit: 10, SortOrder: descend}, false},
+		{&pb.RangeRequest{Limit: 100}, true},
+		{&pb.RangeRequest{Limit: 1, SortTarget: byMod, SortOrder: descend}, true},
+		{&pb.RangeRequest{Limit: 1, MinModRevision: 900}, true},
+	} {
+		c.q.Key, c.q.RangeEnd = []byte("a"), []byte("b")
+		body := mustMarshal(t, &pb.TxnRequest{Success: []*pb.RequestOp{rangeOp(c.q)}})
+		require.Equal(t, c.long, applyBody(t, m, wire.KindTxn, body, true).Postponed != nil, c.q)
+	}
+}
+
+func TestPostponedReadsKeepBoundedMemory(t *testing.T) {
+	all := rangeOp(&pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})
+	txn := &pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{all}, minAnswerBytes/keptBytes+1)}
+	r := applyBody(t, withEvictedKeys(t), wire.KindTxn, mustMarshal(t, txn), true)
+	require.True(t, r.Omitted)
+	require.Nil(t, r.Postponed)
 }
 
 // Members must remember the same outcome, whether they postpone the answer or not.

@@ -245,6 +245,11 @@ func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 	return nil
 }
 
+// Replay is Apply for entries whose results nobody needs. It leaves out the long reads.
+func (m *Machine) Replay(entries []*raftpb.Entry) error {
+	return m.Apply(entries, &Effects{Postpone: true})
+}
+
 // commitBatch commits the open batch. The batch also contains the applied index, so that changes
 // and index are stored together.
 func (m *Machine) commitBatch() error {

@@ -102,6 +102,28 @@ func (v View) CheckRev(rev int64) error {
 	return nil
 }
 
+// limitsOf returns how many records a request wants, and how many are needed to find them. 0
+// means all.
+func limitsOf(q *wire.RangeRequest) (limit, fetch int) {
+	limit = int(min(max(q.Limit, 0), 1<<40))
+	if limit > 0 && !q.Filtered() && (q.Order == wire.SortNone || q.Target == wire.SortByKey) {
+		fetch = limit + 1
+	}
+	return limit, fetch
+}
+
+// Visits returns the number of keys that Range visits for a request without a revision.
+func (v View) Visits(q *wire.RangeRequest) int {
+	if q.CountOnly {
+		return 0
+	}
+	n := v.Count(wire.ParseRange(q.Key, q.End))
+	if _, fetch := limitsOf(q); fetch > 0 {
+		return min(n, fetch)
+	}
+	return n
+}
+
 // Range executes a range request (v3-grpc.md section 7).
 func (v View) Range(q *wire.RangeRequest) (Result, error) {
 	res := Result{Rev: v.rev}
@@ -110,13 +132,7 @@ func (v View) Range(q *wire.RangeRequest) (Result, error) {
 	}
 	r := wire.ParseRange(q.Key, q.End)
 	old := q.Revision > 0 && q.Revision < v.rev
-	natural := q.Order == wire.SortNone || (q.Target == wire.SortByKey &&
-		q.Order == wire.SortAscend)
-	limit := int(min(max(q.Limit, 0), 1<<40))
-	fetch := 0 // number of records that are needed, 0 for all
-	if limit > 0 && !q.Filtered() && (natural || q.Target == wire.SortByKey) {
-		fetch = limit + 1
-	}
+	limit, fetch := limitsOf(q)
 	reverse := q.Target == wire.SortByKey && q.Order == wire.SortDescend
 	byValue := q.Target == wire.SortByValue
 	sel := selection{view: v, q: *q}

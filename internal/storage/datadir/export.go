@@ -132,7 +132,7 @@ func applyForExport(m *machine.Machine, rec *wal.Recovered) error {
 			return errNotStopped
 		}
 	}
-	return m.Apply(entries, &machine.Effects{})
+	return m.Replay(entries)
 }
 
 // errNotStopped says that the log has entries which this member must finish itself.

@@ -39,7 +39,7 @@ func TestMoreValuesThanMemory(t *testing.T) {
 
 	_, err = c.Txn(ctx).Then(clientv3.OpPut("other", "1"),
 		clientv3.OpGet("k/", clientv3.WithPrefix())).Commit()
-	require.ErrorContains(t, err, "this write has taken effect")
+	require.ErrorContains(t, err, "this request was executed")
 	page, err = c.Get(ctx, "other")
 	require.NoError(t, err)
 	require.Len(t, page.Kvs, 1)
