@@ -152,12 +152,19 @@ func cleanUp(ctx context.Context, s *subject, c *grpc.ClientConn, into report.Sa
 
 // goneAfter waits until a range is empty. It returns cause if that takes too long.
 func goneAfter(ctx context.Context, c *grpc.ClientConn, from, to []byte, cause error) error {
+	return awaitCount(ctx, c, from, to, 0, cause)
+}
+
+// awaitCount is goneAfter for a range in which n keys stay.
+func awaitCount(
+	ctx context.Context, c *grpc.ClientConn, from, to []byte, n int, cause error,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	for {
 		r, err := pb.NewKVClient(c).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to,
 			CountOnly: true})
-		if err == nil && r.Count == 0 {
+		if err == nil && r.Count == int64(n) {
 			return nil
 		}
 		if ctx.Err() != nil {

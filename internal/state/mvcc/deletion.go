@@ -72,12 +72,18 @@ func (s *Store) DeleteKeys(b engine.Batch, keys iter.Seq[string]) {
 			ranges, group = s.addRanges(ranges, group), group[:0]
 		}
 	}
-	for _, r := range s.addRanges(ranges, group) {
+	ranges = s.addRanges(ranges, group)
+	s.changes = slices.Grow(s.changes, len(ranges))
+	for _, r := range ranges {
 		s.Delete(b, r)
 	}
 }
 
-// addRanges appends ranges that have no live keys but the given ones. It joins neighbours.
+// smallestGroup is the number of keys that addRanges does not divide any further.
+const smallestGroup = 16
+
+// addRanges appends ranges that have no live keys but the given ones. It joins neighbours. If other
+// keys lie between the given ones, it divides them into halves.
 func (s *Store) addRanges(ranges []wire.Range, keys []string) []wire.Range {
 	if len(keys) == 0 {
 		return ranges
@@ -85,6 +91,9 @@ func (s *Store) addRanges(ranges []wire.Range, keys []string) []wire.Range {
 	index := s.index.peek()
 	r := wire.Range{Lo: strings.Clone(keys[0]), Hi: wire.One(keys[len(keys)-1]).Hi}
 	if len(keys) > 1 && index.count(r) != len(keys) {
+		if half := len(keys) / 2; len(keys) > smallestGroup {
+			return s.addRanges(s.addRanges(ranges, keys[:half]), keys[half:])
+		}
 		for _, k := range keys {
 			ranges = append(ranges, wire.One(k))
 		}

@@ -126,6 +126,30 @@ func TestLargeDeletionLeavesItsKeysToSweep(t *testing.T) {
 	require.LessOrEqual(t, s.memory().Values, int64(2*maxSlabSize))
 }
 
+func TestOtherKeysDoNotMakeADeletionVisitAllKeys(t *testing.T) {
+	p := &pair{t: t, eng: mem.New()}
+	s, err := Open(p.eng, nil)
+	require.NoError(t, err)
+	p.store = s
+	var deleted, others []string
+	p.transact(func(b engine.Batch) {
+		for i := range 40_000 {
+			key := fmt.Sprintf("%05d", i)
+			if s.Put(b, []byte(key), nil, 0); i%4000 == 1234 {
+				others = append(others, key)
+			} else {
+				deleted = append(deleted, key)
+			}
+		}
+	})
+	p.transact(func(b engine.Batch) { s.DeleteKeys(b, slices.Values(deleted)) })
+	require.Greater(t, s.index.marked, 35_000)
+	require.Equal(t, len(others), s.View().Keys())
+	for _, key := range others {
+		require.True(t, s.Peek().Has(key), key)
+	}
+}
+
 // To evict one record below a mark releases the others of its leaf, also those in the newest slab.
 func TestEvictionBelowAMark(t *testing.T) {
 	p := &pair{t: t, eng: mem.New()}
