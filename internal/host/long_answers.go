@@ -59,15 +59,14 @@ func (h *Host) answerReader() {
 // effect.
 func (h *Host) readRecords(a *longAnswer) error {
 	defer a.records.Release()
-	for a.result.Postponed != nil {
+	for first := true; a.result.Postponed != nil; first = false {
 		switch {
 		case h.life.ctx.Err() != nil:
 			return wire.ErrStopped
 		case h.now() >= a.ticket.Deadline: // a txn can ask for hours of reads
 			return wire.ErrTimeout
-		case a.moment.Outdated(h.KV()):
-			a.result.Omit()
-			return nil
+		case !first && a.moment.Outdated(h.KV()): // a large deletion outdates its own state
+			return wire.ErrAnswerUnreadable
 		}
 		if err := a.result.ReadNext(a.records); err != nil {
 			h.cfg.Logger.Warn("the answer to a write cannot be read",

@@ -10,8 +10,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -84,13 +86,22 @@ func TestStopEndsALongAnswer(t *testing.T) {
 	})
 }
 
-func TestALongAnswerGivesUpAnOutdatedState(t *testing.T) {
+// The answers are from another database, so their state is outdated from the start.
+func TestOnlyTheFirstReadUsesAnOutdatedState(t *testing.T) {
 	withData(t, func(t *testing.T, _ *lan, hs []*Host) {
-		h := hs[1]
-		a := &longAnswer{ticket: &h.ticket().Ticket, records: h.machine().Engine().View(),
-			result: machine.Result{Postponed: new(machine.Postponed)},
-			moment: hs[0].KV().Moment()} // of another database
-		require.NoError(t, h.readRecords(a))
-		require.True(t, a.result.Omitted)
+		q := &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("b"), Revision: 1}
+		op := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: q}}
+		for i, want := range []error{nil, wire.ErrAnswerUnreadable} {
+			m, err := machine.Open(machine.Config{}, mem.New())
+			require.NoError(t, err)
+			c, err := wire.MessageCommand(1, wire.KindTxn,
+				&pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{op}, 1+i)})
+			require.NoError(t, err)
+			eff := machine.Effects{Postpone: true}
+			require.NoError(t, m.Apply([]*raftpb.Entry{{Index: new(uint64(1)),
+				Term: new(uint64(1)), Data: wire.AppendCommand(nil, c)}}, &eff))
+			require.Equal(t, want, hs[0].readRecords(&longAnswer{ticket: &hs[0].ticket().Ticket,
+				result: eff.Results[0], records: m.Engine().View(), moment: m.View().KV.Moment()}))
+		}
 	})
 }

@@ -12,9 +12,9 @@ const (
 	// shortAnswer is the number of keys in ranges that Apply may read for one answer.
 	// Each of them can need a read from the disk, while all other writes wait.
 	shortAnswer = 64
-	// keptBytes is about the memory of the index that a postponed read keeps: the next write copies
-	// the nodes on its path.
-	keptBytes = 4 << 10
+	// keptPerRead is about the memory of the index that a postponed read keeps: the next write
+	// copies the nodes on its path.
+	keptPerRead = 4 << 10
 )
 
 // answers limits the memory for the records that commands return. A small command can ask for more
@@ -23,7 +23,7 @@ const (
 type answers struct {
 	batch    mvcc.Allowance
 	postpone bool  // Effects.Postpone
-	kept     int64 // bytes that the postponed reads of the batch keep
+	kept     int64 // bytes that the postponed reads of earlier commands keep
 
 	// These fields belong to the present command.
 	before    int64      // batch.Needed before it
@@ -38,8 +38,9 @@ func (a *answers) beginBatch(budget int64, postpone bool) {
 
 func (a *answers) endCommand(r *Result) {
 	r.Omitted, r.Loaded = a.omitted, a.batch.Needed-a.before
-	if !a.omitted {
+	if !a.omitted && a.postponed != nil {
 		r.Postponed = a.postponed
+		a.kept += a.postponed.keptBytes()
 	}
 	*a = answers{batch: a.batch, postpone: a.postpone, kept: a.kept, before: a.batch.Needed}
 }
@@ -71,12 +72,12 @@ func (m *Machine) read(q *wire.RangeRequest) (*mvcc.Result, error) {
 		return res, nil
 	}
 	if a.postpone && a.isLong(m.kv.Peek(), q) {
-		if a.kept += keptBytes; a.kept > a.batch.Bytes {
-			a.omitted = true
-			return res, nil
-		}
 		if a.postponed == nil {
 			a.postponed = &Postponed{allowance: mvcc.Allowance{Bytes: a.batch.Bytes}}
+		}
+		if a.kept+a.postponed.keptBytes() >= a.batch.Bytes {
+			a.omitted = true
+			return res, nil
 		}
 		a.postponed.reads = append(a.postponed.reads, postponedRead{m.kv.Keep(), *q, res})
 		return res, nil
@@ -99,14 +100,13 @@ type Postponed struct {
 	records   int // in the results so far
 }
 
+func (p *Postponed) keptBytes() int64 { return int64(len(p.reads)) * keptPerRead }
+
 type postponedRead struct {
 	view mvcc.View // the keyspace at this operation of the command
 	q    wire.RangeRequest
 	to   *mvcc.Result // a part of the command's Result
 }
-
-// Omit gives up the postponed reads.
-func (r *Result) Omit() { r.Omitted, r.Postponed = true, nil }
 
 // ReadNext does one of the reads of r.Postponed. It sets that field to nil after the last one. Any
 // goroutine may call it. records is a view of the engine from the end of Apply, before the next
@@ -118,7 +118,7 @@ func (r *Result) ReadNext(records engine.View) error {
 	p.records += len(got.KVs)
 	// The allowance does not count short lists, and a txn can have thousands of them.
 	if mvcc.Exceeds(err) || mvcc.ListBytes(p.records) > p.allowance.Bytes {
-		r.Omit()
+		r.Omitted, r.Postponed = true, nil
 		return nil
 	}
 	if err != nil {

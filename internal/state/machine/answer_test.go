@@ -110,12 +110,23 @@ func TestOnlyLongReadsArePostponed(t *testing.T) {
 	}
 }
 
+// The txns of a batch share the bound. One whose answer is omitted takes nothing from the others.
 func TestPostponedReadsKeepBoundedMemory(t *testing.T) {
-	all := rangeOp(&pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})
-	txn := &pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{all}, minAnswerBytes/keptBytes+1)}
-	r := applyBody(t, withEvictedKeys(t), wire.KindTxn, mustMarshal(t, txn), true)
-	require.True(t, r.Omitted)
-	require.Nil(t, r.Postponed)
+	const most = minAnswerBytes / keptPerRead
+	m, eff := withEvictedKeys(t), Effects{Postpone: true}
+	all := []*pb.RequestOp{rangeOp(&pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})}
+	var entries []*raftpb.Entry
+	for i, reads := range []int{most + 1, most - 1, 2, 1} {
+		c := &wire.Command{ID: 1, Kind: wire.KindTxn,
+			Body: mustMarshal(t, &pb.TxnRequest{Success: slices.Repeat(all, reads)})}
+		entries = append(entries, &raftpb.Entry{Index: new(m.Applied() + uint64(1+i)),
+			Term: new(uint64(1)), Data: wire.AppendCommand(nil, c)})
+	}
+	require.NoError(t, m.Apply(entries, &eff))
+	for i, omitted := range []bool{true, false, true, false} {
+		require.Equal(t, omitted, eff.Results[i].Omitted, i)
+		require.Equal(t, omitted, eff.Results[i].Postponed == nil, i)
+	}
 }
 
 // Members must remember the same outcome, whether they postpone the answer or not.

@@ -97,8 +97,9 @@ func playDeletions(t *testing.T, seed uint64, large int) (seen []any) {
 }
 
 func TestLargeDeletionsEqualSmallOnes(t *testing.T) {
-	for seed := range uint64(6) {
-		want, got := playDeletions(t, seed, math.MaxInt), playDeletions(t, seed, 2)
+	for seed := range uint64(10) {
+		large := []int{2, 4 * smallestGroup}[seed%2]
+		want, got := playDeletions(t, seed, math.MaxInt), playDeletions(t, seed, large)
 		for i := range want {
 			require.Equal(t, want[i], got[i], "seed %d, result %d", seed, i)
 		}
