@@ -50,8 +50,8 @@ func (s *subject) grantAndLoad(ctx context.Context, n int, end time.Time) error 
 		func(i int) int64 { return int64(1 + i/n) })
 }
 
-// revokeOne is the scene in which one lease ends. It has all keys of the large store, but for one
-// in each n. With n = 0, it has all of them.
+// revokeOne is the scene in which one lease ends. Every nth key of the large store has no lease,
+// and all other keys have this lease. With n = 0, all keys have it.
 func revokeOne(p *Plan, n int) *scene {
 	work, others := fmt.Sprintf("leased: revoke a lease with %d keys", p.Keys), 0
 	if n > 0 {

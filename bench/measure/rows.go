@@ -77,7 +77,7 @@ func scenes(p *Plan) []*scene {
 			loadLarge, cleanUp),
 		deletion(fmt.Sprintf("leased: delete %d keys, %d for each lease", p.Keys, keysPerLease),
 			loadWithLeases(keysPerLease), deleteAll),
-		revokeOne(p, 0), revokeOne(p, 4000), revokeOne(p, 2),
+		revokeOne(p, 0), revokeOne(p, 4000), revokeOne(p, 200), revokeOne(p, 2),
 		{rows: []row{{work: fmt.Sprintf("leased: %d keys expire, %d for each lease", p.Keys, keysPerLease),
 			measure: keysExpire, once: true, targets: shortWaits}}},
 	}, shapeScenes(p), busyScenes(p))

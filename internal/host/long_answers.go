@@ -17,7 +17,7 @@ type longAnswer struct {
 	ticket  *replica.Ticket
 	result  machine.Result
 	records engine.View // so that no compaction removes a record of the answer
-	moment  mvcc.Moment // of the keyspace whose memory the answer keeps
+	moment  mvcc.Moment // when the answer began to hold the memory of the keyspace
 }
 
 // answerShort is answer for the applier. It returns the long answers, which need their records.
@@ -65,7 +65,9 @@ func (h *Host) readRecords(a *longAnswer) error {
 			return wire.ErrStopped
 		case h.now() >= a.ticket.Deadline: // a txn can ask for hours of reads
 			return wire.ErrTimeout
-		case !first && a.moment.Outdated(h.KV()): // a large deletion outdates its own state
+		case !first && a.moment.Outdated(h.KV()):
+			// The answer holds too much old memory. The first read runs in any case, because a
+			// large deletion itself frees that much.
 			return wire.ErrAnswerUnreadable
 		}
 		if err := a.result.ReadNext(a.records); err != nil {

@@ -69,8 +69,9 @@ func (t *ticket) Notify(ready func()) {
 // Wait implements machine.Pending.
 func (t *ticket) Wait() (machine.Result, error) {
 	h := t.host
-	// The wait is not ended by ctx: the ticket is answered within the request timeout, or one long
-	// read later. A channel alone is cheaper to wait for. A client that has gone does not notice.
+	// The wait is not ended by ctx: the ticket is answered within the request timeout, plus the
+	// time to read one long range. A channel alone is cheaper to wait for. A client that has gone
+	// does not notice.
 	<-t.done
 	if err := t.answer.Err; err != nil {
 		h.cfg.Metrics.ProposalsFailed.Inc()

@@ -12,8 +12,8 @@ const (
 	// shortAnswer is the number of keys in ranges that Apply may read for one answer.
 	// Each of them can need a read from the disk, while all other writes wait.
 	shortAnswer = 64
-	// keptPerRead is about the memory of the index that a postponed read keeps: the next write
-	// copies the nodes on its path.
+	// keptPerRead estimates the bytes that one postponed read holds. The next write copies some
+	// nodes of the index, and the read keeps the old ones.
 	keptPerRead = 4 << 10
 )
 
