@@ -22,8 +22,11 @@ dist:
 # Before each commit: format, vet, staticcheck, and every test that starts no server process.
 # Many tests wait for timers, so four packages run at once.
 check: lint
-	$(GO) test -p 4 $$($(GO) list ./... | grep -v $(START_SERVERS))
-START_SERVERS = -e /test/e2e/ -e /internal/cli/dev -e /docs -e /examples
+	$(GO) test -p 4 ./...
+# The tests that start processes. They have the build tag e2e.
+.PHONY: e2e
+e2e:
+	GO=$(GO) test/e2e/run.sh
 # Everything that has to pass before a change lands, as root on Debian. More than an hour.
 ci:
 	.ci/run

@@ -1,3 +1,5 @@
+//go:build e2e
+
 // Package examples tests the programs in its folders: each test kills a process in the middle.
 package examples
 

@@ -26,7 +26,7 @@ finish() {
 }
 trap finish EXIT
 trap 'exit 130' INT TERM
-${GO:-go} test -c -o "$dir/network.test" .
+${GO:-go} test -tags e2e -c -o "$dir/network.test" .
 "$dir/network.test" -test.v -test.timeout 30m "$@" &
 tests=$!
 wait "$tests" && code=0 || code=$?

@@ -4,8 +4,8 @@
 //
 // It must never use a package of the server: the tests may only know what users can know.
 //
-//	go test ./test/e2e/single          the short variants, under a minute
-//	go test ./test/e2e/single -long    many more kills, clients and bytes
+//	go test -tags e2e ./test/e2e/single          the short variants, under a minute
+//	go test -tags e2e ./test/e2e/single -long    many more kills, clients and bytes
 //
 // CAIRN_BIN names a binary to test in place of one built from this tree.
 package single

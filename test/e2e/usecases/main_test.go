@@ -1,3 +1,5 @@
+//go:build e2e
+
 package usecases
 
 import (
@@ -48,10 +50,6 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	if spec := os.Getenv("CAIRN_ECHO_SERVER"); spec != "" {
 		echoServer(spec)
-		return
-	}
-	if os.Getenv("CAIRN_USECASES") == "" {
-		fmt.Println("SKIP: test/e2e/usecases/run.sh runs the use cases")
 		return
 	}
 	os.Exit(process.Main(m))

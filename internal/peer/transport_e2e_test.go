@@ -1,0 +1,55 @@
+//go:build e2e
+
+package peer
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+// TestKilledProcess kills the process of a member. Its peers must notice it at once.
+func TestKilledProcess(t *testing.T) {
+	if addr := os.Getenv("PEER_TEST_OF"); addr != "" {
+		m := newTestMember(t, 2, nil)
+		m.t.SetPeers([]cluster.Member{{ID: 1, PeerURLs: []string{addr}}, m.self()})
+		_, _ = os.Stdout.WriteString("\n" + m.url + "\n")
+		time.Sleep(time.Minute)
+		return
+	}
+	a := newTestMember(t, 1, nil)
+	cmd := exec.Command(os.Args[0], "-test.run", "^TestKilledProcess$")
+	cmd.Env = append(os.Environ(), "PEER_TEST_OF="+a.url)
+	out, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	defer func() { _ = cmd.Wait() }()
+	defer func() { _ = cmd.Process.Kill() }()
+	var text []byte
+	for !bytes.Contains(text, []byte("http://")) || text[len(text)-1] != '\n' {
+		b := make([]byte, 100)
+		n, err := out.Read(b)
+		require.NoError(t, err)
+		text = append(text, b[:n]...)
+	}
+	url := strings.TrimSpace(string(text))
+	a.t.SetPeers([]cluster.Member{a.self(), {ID: 2, PeerURLs: []string{url}}})
+	a.awaitStreams(t, 2)
+	require.Eventually(t, func() bool {
+		_, active := a.t.ActiveSince(2)
+		return active
+	}, 5*time.Second, time.Millisecond)
+	time.Sleep(100 * time.Millisecond) // both streams are open
+	began := time.Now()
+	require.NoError(t, cmd.Process.Kill())
+	a.eventually(func() bool { return len(a.down) == 1 })
+	t.Logf("known to be down after %v", time.Since(began))
+	require.Less(t, time.Since(began), time.Second)
+}

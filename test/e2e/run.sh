@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Runs the tests that have the build tag e2e, and no others. Arguments go to "go test".
+# The folders network and usecases need more tools, and have their own run.sh.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+go=${GO:-go}
+
+test_files() {
+	"$go" list "$@" -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end -}}
+		{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' ./... | sort
+}
+files=() packages=()
+while read -r file; do
+	case $file in */test/e2e/network/* | */test/e2e/usecases/*) continue ;; esac
+	files+=("$file")
+	packages+=("${file%/*}")
+done < <(comm -13 <(test_files) <(test_files -tags e2e))
+names=$(sed -nE 's/^func ((Test|Fuzz|Example)[^(]*)\(.*/\1/p' "${files[@]:?no file has the tag}" |
+	paste -sd '|' -)
+
+exec "$go" test -tags e2e -timeout 30m -run "^($names)\$" "${packages[@]}" "$@"
