@@ -1,0 +1,98 @@
+// Package release knows the releases of cairn, and builds them from the history of git.
+package release
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+)
+
+// Commits are the releases, the oldest first.
+var Commits = []string{"bf1506c9", "bc8fa494"}
+
+// Build returns the path of the program cairn of a commit. It builds the program once, and keeps it
+// in the user's cache directory. Several processes may call it at the same time.
+func Build(commit string) (path string, err error) {
+	id, err := Resolve(commit)
+	if err != nil {
+		return "", err
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "cairn", "releases", id)
+	path = filepath.Join(dir, "cairn")
+	if runtime.GOOS == "windows" {
+		path += ".exe"
+	}
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	source, err := os.MkdirTemp(dir, "source")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = os.RemoveAll(source) }()
+	if err := Extract(id, source); err != nil {
+		return "", err
+	}
+	built := filepath.Join(source, "built")
+	stamp := "-X github.com/cairn-kv/cairn/internal/buildinfo.stampedCommit=" + id
+	_, err = output(source, "go", "build", "-buildvcs=false", "-ldflags", "-s "+stamp,
+		"-o", built, "./cmd/cairn")
+	if err != nil {
+		return "", err
+	}
+	return path, os.Rename(built, path)
+}
+
+// Resolve returns the name that a commit has in Commits: the first 8 digits of its hash.
+func Resolve(commit string) (string, error) {
+	hash, err := output("", "git", "rev-parse", "--verify", commit+"^{commit}")
+	if err != nil {
+		return "", fmt.Errorf("%w\nin a shallow clone, run: git fetch --unshallow", err)
+	}
+	return string(hash[:8]), nil
+}
+
+// Root returns the top directory of the working tree.
+func Root() (string, error) {
+	root, err := output("", "git", "rev-parse", "--show-toplevel")
+	return strings.TrimSpace(string(root)), err
+}
+
+// Extract writes the files of a commit into dir, which is an absolute path.
+func Extract(commit, dir string) error {
+	root, err := Root()
+	if err != nil {
+		return err
+	}
+	const archive = "source.tar"
+	_, err = output(root, "git", "archive", "-o", filepath.Join(dir, archive), commit)
+	if err != nil {
+		return err
+	}
+	if _, err := output(dir, "tar", "-xf", archive); err != nil {
+		return err
+	}
+	return os.Remove(filepath.Join(dir, archive))
+}
+
+func output(dir, program string, args ...string) ([]byte, error) {
+	var stderr bytes.Buffer
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: %s", cmd, err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return out, nil
+}
