@@ -69,12 +69,13 @@ golden:
 # A million random requests to each pair of servers: cairn and etcd 3.7 (v3), cairn and etcd 3.4 (v2).
 golden-long:
 	cd compat && $(GO) test ./v3api ./v2api -v -p 1 -parallel 5 -timeout 0 -run '^TestRandomRequests$$' -runs 40 -ops 25000
-# Adds a line to bench/history.jsonl and draws bench/history.svg.
+# All rows with their targets. bench/README.md has the command that refreshes docs/performance.md.
 bench:
 	cd bench && $(GO) run .
-# The reference page and the sample file of the configuration.
+# The reference page and the sample file of the configuration, and the reference of metrics.
 generate:
 	$(GO) generate ./internal/flags
+	$(GO) test . -run TestMetricsReference -rewrite-metrics
 # The web console: console/dist from console/src. It needs Node 20; nothing else does.
 console:
 	cd console && npm ci --ignore-scripts --no-audit --no-fund && npm run build && npm test

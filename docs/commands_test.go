@@ -62,7 +62,7 @@ func TestCommandsOfTheFirstPages(t *testing.T) {
 func TestCommandsOfGuides(t *testing.T) {
 	t.Parallel()
 	guides := []string{"guide/restore.md", "guide/proxy.md", "guide/languages.md",
-		"zh/guide/ctl2.md"}
+		"guide/concepts.md", "zh/guide/ctl2.md"}
 	for _, pattern := range []string{"cookbook/[a-z]*.md", "zh/cookbook/[a-z]*.md"} {
 		recipes, err := filepath.Glob(pattern)
 		require.NoError(t, err)
