@@ -93,16 +93,20 @@ func AppendCommand(b []byte, c *Command) []byte {
 	if c.Kind < fieldHeader {
 		b = appendBody(b, c)
 	}
+	b = appendHeader(b, c)
+	if c.Kind > fieldHeader {
+		b = appendBody(b, c)
+	}
+	return b
+}
+
+func appendHeader(b []byte, c *Command) []byte {
 	n := SizeUint(1, c.ID) + SizeString(2, c.User) + SizeUint(3, c.AuthRevision)
 	b = protowire.AppendTag(b, fieldHeader, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(n))
 	b = AppendUint(b, 1, c.ID)
 	b = AppendString(b, 2, c.User)
-	b = AppendUint(b, 3, c.AuthRevision)
-	if c.Kind > fieldHeader {
-		b = appendBody(b, c)
-	}
-	return b
+	return AppendUint(b, 3, c.AuthRevision)
 }
 
 func appendBody(b []byte, c *Command) []byte {

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -74,8 +75,8 @@ type (
 type Table struct {
 	enabled  bool
 	revision uint64
-	users    *users
-	roles    *roles
+	users    digest.Tree[*User]
+	roles    digest.Tree[*Role]
 	view     *View // the present view; nil after a change
 }
 
@@ -87,12 +88,8 @@ var (
 // Open reads the table from the engine.
 func Open(eng engine.Engine) (*Table, error) {
 	t := &Table{
-		users: btree.NewBTreeGOptions(func(a, b *User) bool {
-			return a.Name < b.Name
-		}, btree.Options{NoLocks: true}),
-		roles: btree.NewBTreeGOptions(func(a, b *Role) bool {
-			return a.Name < b.Name
-		}, btree.Options{NoLocks: true}),
+		users: digest.NewTree(func(a, b *User) bool { return a.Name < b.Name }, (*User).digest),
+		roles: digest.NewTree(func(a, b *Role) bool { return a.Name < b.Name }, (*Role).digest),
 	}
 	var bad error
 	scan := func(s engine.Space, take func(k, v []byte) error) {

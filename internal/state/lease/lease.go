@@ -15,6 +15,7 @@ import (
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -32,7 +33,7 @@ type Lease struct {
 
 // Table is the table for its writer. Only one goroutine may use it; all others use views.
 type Table struct {
-	leases  *btree.BTreeG[Lease]
+	leases  digest.Tree[Lease]
 	keys    attachments
 	changed bool
 	view    View
@@ -47,9 +48,7 @@ type View struct {
 
 func newTable() *Table {
 	return &Table{
-		leases: btree.NewBTreeGOptions(func(a, b Lease) bool {
-			return a.ID < b.ID
-		}, btree.Options{NoLocks: true}),
+		leases:  digest.NewTree(func(a, b Lease) bool { return a.ID < b.ID }, Lease.digest),
 		keys:    newAttachments(),
 		changed: true,
 	}
@@ -131,7 +130,7 @@ func (t *Table) View() View {
 
 // Peek returns a view that is valid until the next change, and so are the keys that it returns.
 // Unlike View, it does not make later changes copy nodes.
-func (t *Table) Peek() View { return View{leases: t.leases, keys: t.keys} }
+func (t *Table) Peek() View { return View{leases: t.leases.BTreeG, keys: t.keys} }
 
 // Existing returns the view without the keys that do not exist. The keys of a large deletion stay
 // attached for a while, and for a different time on each member.

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -16,6 +17,7 @@ type Set struct {
 	users    []*Rule  // in the order of names
 	prefixes []prefix // in the order of prefixes
 	quotas   int      // number of prefixes with a quota
+	sum      digest.Sum
 }
 
 // prefix is a rule for a prefix.
@@ -36,7 +38,10 @@ func newSet(rules []*Rule) (*Set, error) {
 		return nil, fmt.Errorf("there are %d limits already", MaxRules)
 	}
 	s := &Set{}
+	var record []byte
 	for _, r := range rules {
+		record = r.Append(record[:0])
+		s.sum += digest.Sum('q').Text(wire.BytesString(record))
 		if r.Kind == User {
 			s.users = append(s.users, r)
 			continue

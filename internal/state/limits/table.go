@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -56,6 +57,14 @@ func Open(eng engine.Engine) (*Table, error) {
 
 // View returns the present rules, or nil if there are none.
 func (t *Table) View() *Set { return t.set }
+
+// Digest returns the checksum of all rules.
+func (t *Table) Digest() digest.Sum {
+	if t.set == nil {
+		return 0
+	}
+	return t.set.sum
+}
 
 // Set adds a rule, or replaces the rule of the same target.
 func (t *Table) Set(b engine.Batch, r *Rule) error {

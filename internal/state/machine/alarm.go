@@ -116,7 +116,8 @@ func (m *Machine) refusedByAlarm(c *wire.Command) error {
 	if len(m.alarms.set) == 0 {
 		return nil
 	}
-	if m.alarms.has(pb.AlarmType_CORRUPT) && corruptEverywhere(m.alarms.set, m.config.View()) {
+	if m.alarms.has(pb.AlarmType_CORRUPT) &&
+		(m.requests.BesideEtcd() || corruptEverywhere(m.alarms.set, m.config.View())) {
 		switch c.Kind {
 		case wire.KindPut, wire.KindDeleteRange, wire.KindTxn, wire.KindCompaction,
 			wire.KindLeaseGrant, wire.KindLeaseRevoke:
@@ -157,5 +158,5 @@ func corruptEverywhere(alarms []Alarm, members *cluster.View) bool {
 // Corrupt reports whether this member's data is known to be wrong while the cluster goes on.
 func (v *View) Corrupt(id cluster.ID) bool {
 	return slices.Contains(v.Alarms, Alarm{id, pb.AlarmType_CORRUPT}) &&
-		!corruptEverywhere(v.Alarms, v.Cluster)
+		!v.BesideEtcd && !corruptEverywhere(v.Alarms, v.Cluster)
 }

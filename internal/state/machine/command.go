@@ -119,30 +119,19 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 			r.Alarms, r.Err = m.alarm(&q)
 		}
 	case wire.KindV2:
-		q, err := wire.ParseV2Request(c.Body)
-		if err != nil {
-			r.Err = wire.Malformed()
-			return nil
-		}
-		switch q.Path {
-		case LimitsRecord:
-			r.Err = m.changeLimits(identity(c), &q)
-			return nil
-		case RepeatRecord:
-			return m.repeat(c, &q, r, eff)
-		}
-		m.v2(&q, r)
+		return m.v2Command(c, r, eff)
 	case wire.KindMemberAttrSet:
 		var q membershippb.ClusterMemberAttrSetRequest
 		if r.Err = unmarshal(c, &q); r.Err == nil {
 			a := q.GetMemberAttributes()
-			r.Err = m.setAttributes(cluster.ID(q.GetMember_ID()), a.GetName(), a.GetClientUrls())
+			r.Err = m.setAttributes(cluster.ID(q.GetMember_ID()), a.GetName(), a.GetClientUrls(),
+				wire.CountsInV2(c.Body))
 		}
 	case wire.KindClusterVersionSet:
 		var q membershippb.ClusterVersionSetRequest
 		if r.Err = unmarshal(c, &q); r.Err == nil {
 			before := m.config.View().Version()
-			m.setVersion(q.GetVer())
+			m.setVersion(q.GetVer(), wire.CountsInV2(c.Body))
 			if wire.CompareVersions(q.GetVer(), before) >= 0 {
 				r.Err = m.endRise()
 			}
@@ -157,7 +146,7 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 			r.Err = m.setDowngrade(d)
 		}
 	case wire.KindRange:
-		m.startRequests(c.Body)
+		return m.rangeCommand(c.Body)
 	case wire.KindDowngradeVersionTest: // no effect, as in etcd
 	}
 	return nil

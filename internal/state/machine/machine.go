@@ -17,6 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -67,6 +68,7 @@ type Machine struct {
 	limits *limits.Table
 
 	requests *once.Table
+	digests  digest.History
 	answers  answers
 
 	applied   uint64
@@ -105,8 +107,11 @@ type View struct {
 	Downgrade      Downgrade
 	Mirror         string // prefix of the mirrored v2 keys, "" for no mirror
 	Repeats        bool   // writes can be repeated by their request ID
+	BesideEtcd     bool   // each CORRUPT alarm stops the writes of all members
 	Applied        uint64
 	Term           uint64 // term of the last entry in the view
+
+	digests digest.History
 }
 
 // Open reads the state from an engine.
@@ -182,13 +187,14 @@ func (m *Machine) Engine() engine.Engine { return m.eng }
 
 func (m *Machine) publish() {
 	m.warmed = 0
+	m.recordDigest()
 	kv := m.kv.View()
 	m.view.Store(&View{KV: kv, Leases: m.existing(m.leases.View(), kv), Alarms: m.alarms.list(),
 		Cluster: m.config.View(),
 		Tree:    m.tree.View(), Auth: m.auth.View(), Limits: m.limits.View(),
 		TreeStats: m.tree.Stats(), StorageVersion: m.storage, Downgrade: m.downgrade,
 		Mirror:  m.mirror,
-		Repeats: m.requests.On(),
+		Repeats: m.requests.On(), BesideEtcd: m.requests.BesideEtcd(), digests: m.digests,
 		Applied: m.applied, Term: m.term})
 }
 
@@ -224,6 +230,7 @@ func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 			return err
 		}
 		m.applied, m.term = e.GetIndex(), e.GetTerm()
+		m.recordDigest()
 		if m.batch.Bytes() >= commitBytes {
 			if err := m.commitBatch(); err != nil {
 				return err
@@ -295,6 +302,9 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 			err = m.once(&c, &w, &r, eff)
 		} else {
 			err = m.command(&c, &r, eff)
+		}
+		if err == errUnknownCommand {
+			return &UnknownEntryError{Index: e.GetIndex(), Kind: c.Kind}
 		}
 		if err != nil {
 			return err

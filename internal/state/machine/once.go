@@ -69,15 +69,6 @@ func memberList(v *cluster.View) string {
 	return b.String()
 }
 
-// startRequests begins to remember request IDs, unless the members have changed since the leader
-// has seen that they run cairn.
-func (m *Machine) startRequests(body []byte) {
-	q, ok := wire.ParseRangeRequest(body)
-	if ok && string(q.Key) == startKey && string(q.End) == memberList(m.config.View()) {
-		m.requests.Start(m.batch, m.kv.Rev())
-	}
-}
-
 // IsRepeat reports whether RepeatBody has made the body of a KindV2 command.
 func IsRepeat(c *wire.Command) bool {
 	q, err := wire.ParseV2Request(c.Body)
@@ -101,6 +92,9 @@ func (m *Machine) repeat(c *wire.Command, q *wire.V2Request, r *Result, eff *Eff
 		return nil
 	}
 	write, valid := Repeated(c, q)
+	if valid && write.Kind != wire.KindNone && !write.Kind.Known() {
+		return errUnknownCommand
+	}
 	w, ok := m.namedWrite(&write)
 	if !valid || !ok {
 		r.Err = wire.Malformed()

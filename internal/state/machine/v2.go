@@ -85,7 +85,7 @@ func (m *Machine) ownRecord(q *wire.V2Request) error {
 		return nil
 	}
 	if q.Path == v2Version {
-		m.setVersion(q.Val)
+		m.setVersion(q.Val, false)
 		return nil
 	}
 	rest, ok := strings.CutPrefix(q.Path, v2Members)
@@ -98,25 +98,35 @@ func (m *Machine) ownRecord(q *wire.V2Request) error {
 	if !ok || !ok2 || err != nil || json.Unmarshal([]byte(q.Val), &a) != nil {
 		return wire.Malformed()
 	}
-	return m.setAttributes(cluster.ID(id), a.Name, a.ClientURLs)
+	return m.setAttributes(cluster.ID(id), a.Name, a.ClientURLs, false)
 }
 
-func (m *Machine) setAttributes(id cluster.ID, name string, clientURLs []string) error {
+// With level0, setAttributes and setVersion always take an index, as a member of level 0 does.
+func (m *Machine) setAttributes(id cluster.ID, name string, urls []string, level0 bool) error {
+	if level0 {
+		m.tree.Bump(m.batch)
+	}
 	if _, ok := m.config.View().Member(id); !ok {
 		return nil // it was removed meanwhile
 	}
-	err := m.config.SetAttributes(m.batch, id, name, clientURLs)
-	m.countMemberChange(1, false)
+	err := m.config.SetAttributes(m.batch, id, name, urls)
+	if !level0 {
+		m.countMemberChange(1, false)
+	}
 	return err
 }
 
-func (m *Machine) setVersion(v string) {
+func (m *Machine) setVersion(v string, level0 bool) {
 	if IsNewer(v) { // from the log of an etcd that was taken over: see LowerVersion
 		v = newestStorage
 	}
 	m.config.SetVersion(m.batch, v)
 	m.followVersion(v)
-	m.countMemberChange(1, false)
+	if level0 {
+		m.tree.Bump(m.batch)
+	} else {
+		m.countMemberChange(1, false)
+	}
 }
 
 // countMemberChange gives the v2 keyspace the index that it has after a change of members, which

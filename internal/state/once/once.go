@@ -52,6 +52,7 @@ const (
 type Table struct {
 	keep  int
 	on    bool
+	etcd  bool  // see NoteEtcd
 	floor int64 // the highest revision of a forgotten write
 	// last has the last writes. It grows to keep elements. Then each write takes the place of the
 	// oldest one.
@@ -76,6 +77,9 @@ type record struct {
 // startKey is behind the keys of all records, which are numbers with 8 bytes.
 var startKey = []byte{0xff}
 
+// etcdKey exists after NoteEtcd. It has no meaning while the table is in use.
+var etcdKey = []byte{0xff, 'e'}
+
 // Open reads the table from the engine. keep is the number of outcomes to keep: the same on all
 // members, 0 for the default.
 func Open(eng engine.Engine, keep int) (*Table, error) {
@@ -84,6 +88,9 @@ func Open(eng engine.Engine, keep int) (*Table, error) {
 	}
 	t := &Table{keep: keep}
 	b, on, err := eng.Get(engine.Requests, startKey)
+	if err == nil && !on {
+		_, t.etcd, err = eng.Get(engine.Requests, etcdKey)
+	}
 	if err != nil || !on {
 		return t, err
 	}
@@ -118,6 +125,18 @@ func Open(eng engine.Engine, keep int) (*Table, error) {
 
 // On reports whether the table is in use.
 func (t *Table) On() bool { return t.on }
+
+// NoteEtcd records why the table is not in use: an etcd is a member. It holds until Start. If the
+// table is in use, the note is outdated and has no effect.
+func (t *Table) NoteEtcd(b engine.Batch) {
+	if !t.on {
+		t.etcd = true
+		b.Set(engine.Requests, etcdKey, []byte{1})
+	}
+}
+
+// BesideEtcd reports whether NoteEtcd holds.
+func (t *Table) BesideEtcd() bool { return t.etcd }
 
 // Start begins to remember writes. rev is the present revision.
 func (t *Table) Start(b engine.Batch, rev int64) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -19,10 +20,8 @@ type record struct {
 
 type records = btree.BTreeG[record]
 
-func newRecords() *records {
-	return btree.NewBTreeGOptions(func(a, b record) bool {
-		return a.path < b.path
-	}, btree.Options{NoLocks: true})
+func newRecords() digest.Tree[record] {
+	return digest.NewTree(func(a, b record) bool { return a.path < b.path }, record.digest)
 }
 
 func recordKey(path string) []byte { return append([]byte{recordRecord}, path...) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tidwall/btree"
 
+	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -35,9 +36,9 @@ type deadline struct {
 
 // Tree is the keyspace for its writer. Only one goroutine may use it.
 type Tree struct {
-	nodes     *nodes
+	nodes     digest.Tree[*Node]
 	deadlines *btree.BTreeG[deadline]
-	records   *records
+	records   digest.Tree[record]
 	// recordsIndex is the index of the last change of a record, or the index when the tree was
 	// opened.
 	recordsIndex uint64
@@ -52,9 +53,9 @@ type Tree struct {
 
 func newTree() *Tree {
 	return &Tree{
-		nodes: btree.NewBTreeGOptions(func(a, b *Node) bool {
+		nodes: digest.NewTree(func(a, b *Node) bool {
 			return less(a.Path, b.Path)
-		}, btree.Options{NoLocks: true}),
+		}, (*Node).digest),
 		deadlines: btree.NewBTreeGOptions(func(a, b deadline) bool {
 			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.path, b.path)) < 0
 		}, btree.Options{NoLocks: true}),

@@ -73,7 +73,8 @@ func (v *View) Len() int { return v.nodes.Len() }
 
 // Get returns a node, or an error if it does not exist.
 func (v *View) Get(path string) (*Node, error) {
-	t := Tree{nodes: v.nodes, index: v.Index}
+	t := Tree{index: v.Index}
+	t.nodes.BTreeG = v.nodes
 	n, err := t.find(path)
 	return n, asError(err)
 }

@@ -1,0 +1,102 @@
+package cluster
+
+import (
+	"encoding/json"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// A member of protocol level 0 reads two kinds of entries differently from later levels:
+//
+//   - It skips a v2 request that is wrapped in a Range.
+//   - It takes an index of the v2 API for each change of the members, of their URLs and of the
+//     cluster version. Later levels do so only for a marked change.
+//
+// The functions below translate entries, so that they have the same effect on both sides. They
+// never change their arguments.
+
+// ToLevel0 returns entries in the form that level 0 reads.
+func ToLevel0(entries []*raftpb.Entry) []*raftpb.Entry {
+	return translate(entries, func(e *raftpb.Entry) []byte {
+		if e.GetType() != raftpb.EntryNormal || wire.FirstKind(e.GetData()) != wire.KindRange {
+			return nil
+		}
+		c, err := wire.ParseCommand(e.GetData())
+		if err != nil || c.Kind != wire.KindV2 {
+			return nil
+		}
+		return wire.AppendLevel0V2(nil, &c)
+	})
+}
+
+// FromLevel0 returns entries that have the effect here that they have on level 0.
+func FromLevel0(entries []*raftpb.Entry) []*raftpb.Entry { return translate(entries, counted) }
+
+// FromOldLog is FromLevel0 for the part of a log that level 0 has written. Such a log has no number
+// that says so. But only level 0 writes v2 requests without a Range, and it writes no Range.
+func FromOldLog(entries []*raftpb.Entry) []*raftpb.Entry {
+	end := 0
+	for i, e := range entries {
+		if e.GetType() != raftpb.EntryNormal {
+			continue
+		}
+		kind := wire.FirstKind(e.GetData())
+		if kind == wire.KindRange {
+			break
+		}
+		if kind == wire.KindV2 {
+			if c, err := wire.ParseCommand(e.GetData()); err == nil && !c.Raw {
+				end = i
+			}
+		}
+	}
+	if end == 0 {
+		return entries
+	}
+	return append(FromLevel0(entries[:end]), entries[end:]...)
+}
+
+// Uncounted reports whether an entry takes an index of the v2 API only on level 0.
+func Uncounted(e *raftpb.Entry) bool { return counted(e) != nil }
+
+// translate replaces the data of the entries for which data does not return nil.
+func translate(entries []*raftpb.Entry, data func(*raftpb.Entry) []byte) []*raftpb.Entry {
+	entries = slices.Clone(entries)
+	for i, e := range entries {
+		if b := data(e); b != nil {
+			entries[i] = &raftpb.Entry{Type: e.Type, Term: e.Term, Index: e.Index, Data: b}
+		}
+	}
+	return entries
+}
+
+// counted returns the data of a change with the mark, or nil if the entry needs no mark.
+func counted(e *raftpb.Entry) []byte {
+	if e.GetType() == raftpb.EntryConfChange {
+		return countedChange(e.GetData())
+	}
+	c, err := wire.ParseCommand(e.GetData())
+	if err != nil || !c.Kind.ChangesCluster() || wire.CountsInV2(c.Body) {
+		return nil
+	}
+	c.Body = wire.WithV2Count(c.Body)
+	return wire.AppendCommand(nil, &c)
+}
+
+func countedChange(data []byte) []byte {
+	var cc raftpb.ConfChange
+	var c Context
+	// The first entries of a cluster have no ID. All levels count them.
+	if proto.Unmarshal(data, &cc) != nil || cc.GetId() == 0 ||
+		len(cc.Context) > 0 && json.Unmarshal(cc.Context, &c) != nil || c.CountsInV2 {
+		return nil
+	}
+	c.CountsInV2 = true
+	cc.Context, _ = json.Marshal(c) // both values were just decoded, so they can be encoded
+	data, _ = proto.Marshal(&cc)
+	return data
+}

@@ -1,0 +1,22 @@
+package machine
+
+import "github.com/cairn-kv/cairn/internal/wire"
+
+// recordDigest notes the digest of the state after the last applied entry.
+func (m *Machine) recordDigest() {
+	m.digests.Add(m.applied, m.tree.Digest()+m.leases.Digest()+m.auth.Digest()+m.limits.Digest())
+}
+
+// Digest returns the checksum of the v2 keyspace, the leases, the users and the limits after a log
+// entry. The error is ErrFutureRev if the entry is not applied yet, and ErrCompacted if it is too
+// old.
+func (v *View) Digest(index uint64) (uint32, error) {
+	if index > v.Applied {
+		return 0, wire.ErrFutureRev
+	}
+	sum, ok := v.digests.At(index)
+	if !ok {
+		return 0, wire.ErrCompacted
+	}
+	return uint32(sum ^ sum>>32), nil
+}

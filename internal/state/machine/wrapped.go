@@ -1,0 +1,65 @@
+package machine
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// cairn wraps its own commands in a Range, because an etcd ignores that. A cairn must not ignore
+// one that it does not know. These prefixes, and wire.HasOwnField, tell that a command is cairn's.
+const (
+	ownKeys  = "cairn/" // of the key of the Range
+	ownPaths = "/3/"    // of the path of a v2 request
+)
+
+// besideEtcdKey is the key of the Range that records that an etcd is a member. It has level 2.
+const besideEtcdKey = ownKeys + "etcd"
+
+// errUnknownCommand becomes an UnknownEntryError.
+var errUnknownCommand = errors.New("machine: unknown command")
+
+// BesideEtcd returns the body of a KindRange command. After it, each CORRUPT alarm stops the writes
+// of all members, as it does on an etcd. StartRequests ends that.
+func BesideEtcd() []byte { return wire.AppendString(nil, 1, besideEtcdKey) }
+
+// rangeCommand executes a Range that carries no v2 request.
+func (m *Machine) rangeCommand(body []byte) error {
+	if wire.HasOwnField(body) {
+		return errUnknownCommand
+	}
+	q, ok := wire.ParseRangeRequest(body)
+	if !ok {
+		return nil
+	}
+	switch key := string(q.Key); {
+	case key == startKey:
+		// The members may have changed since the leader has seen that they run cairn.
+		if string(q.End) == memberList(m.config.View()) {
+			m.requests.Start(m.batch, m.kv.Rev())
+		}
+	case key == besideEtcdKey:
+		m.requests.NoteEtcd(m.batch)
+	case strings.HasPrefix(key, ownKeys):
+		return errUnknownCommand
+	}
+	return nil
+}
+
+// v2Command executes a v2 request, or the command of cairn that it carries.
+func (m *Machine) v2Command(c *wire.Command, r *Result, eff *Effects) error {
+	switch q, err := wire.ParseV2Request(c.Body); {
+	case err != nil:
+		r.Err = wire.Malformed()
+	case q.Path == LimitsRecord:
+		r.Err = m.changeLimits(identity(c), &q)
+	case q.Path == RepeatRecord:
+		return m.repeat(c, &q, r, eff)
+	case q.Path != MirrorRecord && strings.HasPrefix(q.Path, ownPaths) && !c.Raw:
+		return errUnknownCommand
+	default:
+		m.v2(&q, r)
+	}
+	return nil
+}

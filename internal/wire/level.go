@@ -1,0 +1,73 @@
+package wire
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// Level is the version of the protocol between members of cairn. Each member announces its level.
+// docs/format/peer.md lists what each level adds.
+type Level int
+
+// The protocol levels.
+const (
+	// Level0 reads v2 requests only without a Range around them.
+	Level0 Level = iota
+	// Level1 reads v2 requests in a Range, request IDs, numbered proposals and snapshots in pieces.
+	Level1
+	// Level2 compares digests, follows etcd's rule for alarms beside an etcd, and stops at a Range
+	// that it does not know.
+	Level2
+
+	// CurrentLevel is the level of this program.
+	CurrentLevel = Level2
+)
+
+const (
+	// Fields from firstOwnField on belong to cairn in all messages of etcd.
+	firstOwnField = 70000
+	// fieldCountsInV2 marks a command that takes an index of the v2 API, as it does on level 0.
+	fieldCountsInV2 = 70001
+)
+
+// HasOwnField reports whether a message of etcd has a field that belongs to cairn.
+func HasOwnField(body []byte) bool {
+	for r := (fieldReader{b: body}); r.next(); {
+		if r.num >= firstOwnField {
+			return true
+		}
+	}
+	return false
+}
+
+// CountsInV2 reports whether WithV2Count has marked the body of a command.
+func CountsInV2(body []byte) bool {
+	for r := (fieldReader{b: body}); r.next(); {
+		if r.num == fieldCountsInV2 {
+			return true
+		}
+	}
+	return false
+}
+
+// WithV2Count returns a marked copy of the body of a KindMemberAttrSet or KindClusterVersionSet.
+func WithV2Count(body []byte) []byte { return AppendUint(slices.Clip(body), fieldCountsInV2, 1) }
+
+// AppendLevel0V2 appends a KindV2 command in the form of level 0.
+func AppendLevel0V2(b []byte, c *Command) []byte {
+	b = protowire.AppendTag(b, protowire.Number(KindV2), protowire.BytesType)
+	return appendHeader(protowire.AppendBytes(b, c.Body), c)
+}
+
+// FirstKind returns the number of the first field of a command. For a v2 request it tells the form:
+// KindV2 for that of level 0, KindRange for that of later levels.
+func FirstKind(command []byte) Kind {
+	if r := (fieldReader{b: command}); r.next() {
+		return Kind(r.num)
+	}
+	return KindNone
+}
+
+// ChangesCluster reports whether a command sets the URLs of a member or the cluster version.
+func (k Kind) ChangesCluster() bool { return k == KindMemberAttrSet || k == KindClusterVersionSet }
