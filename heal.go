@@ -8,6 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
+	"github.com/cairn-kv/cairn/internal/peer"
 )
 
 // Heal replaces this member's data by that of another member.
@@ -23,6 +24,8 @@ func (s *Server) peerHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", s.peers.Handler())
 	mux.Handle("GET "+admin.ImagePath, admin.Image{Source: s.host})
+	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
+		func(index uint64) (uint32, error) { return s.host.View().Digest(index) }))
 	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
 	return access.PeerPages(s.audit, s.keys.Guard(mux, access.PeerPageForAnyone))
 }

@@ -34,6 +34,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/watch"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Retention is how much history automatic compaction keeps.
@@ -118,8 +119,8 @@ type Transport interface {
 	// IsCairn reports whether a member runs cairn, and whether that is known yet: the member has to
 	// connect first.
 	IsCairn(cluster.ID) (is, known bool)
-	// KeepsOrder reports whether a member is known to keep numbered proposals in order.
-	KeepsOrder(cluster.ID) bool
+	// Level returns the protocol level of a member that runs cairn.
+	Level(cluster.ID) wire.Level
 	// ActiveSince is since when a member is connected.
 	ActiveSince(cluster.ID) (time.Time, bool)
 	replica.Abilities
@@ -141,6 +142,7 @@ type Others interface {
 	Version(ctx context.Context, url string) (server, cluster string, err error)
 	HashKV(ctx context.Context, url string, of cluster.ID, rev int64,
 		compacted *int64) (*pb.HashKVResponse, error)
+	Digest(ctx context.Context, url string, of cluster.ID, index uint64) (uint32, error)
 }
 
 // nowhere is the transport of a member without others.
@@ -153,7 +155,7 @@ func (nowhere) SendSnapshot(*raftpb.Message, Image, int64) {}
 func (nowhere) SetPeers([]cluster.Member)           {}
 func (nowhere) Etcd() (id cluster.ID, found bool)   { return 0, false }
 func (nowhere) IsCairn(cluster.ID) (is, known bool) { return true, true }
-func (nowhere) KeepsOrder(cluster.ID) bool          { return true }
+func (nowhere) Level(cluster.ID) wire.Level         { return wire.CurrentLevel }
 func (nowhere) WithoutLimits() (id cluster.ID, silent, found bool) {
 	return 0, false, false
 }
@@ -300,6 +302,7 @@ func (h *Host) machine() *machine.Machine { return h.state.Load() }
 
 // replay applies the committed entries that are in the log and not in the database.
 func (h *Host) replay(rec *wal.Recovered) error {
+	rec.Entries = cluster.FromOldLog(rec.Entries)
 	entries := rec.Entries
 	for len(entries) > 0 && entries[0].GetIndex() <= rec.HardState.GetCommit() {
 		n := 0

@@ -70,7 +70,13 @@ func (p *port) Send(ms []*raftpb.Message) {
 }
 
 func (p *port) IsCairn(cluster.ID) (is, known bool) { return !p.lan.etcd.Load(), true }
-func (p *port) KeepsOrder(cluster.ID) bool          { return !p.lan.etcd.Load() }
+
+func (p *port) Level(cluster.ID) wire.Level {
+	if p.lan.etcd.Load() {
+		return 0
+	}
+	return wire.CurrentLevel
+}
 
 func (l *lan) carry(box *mailbox[*raftpb.Message]) {
 	for {
@@ -246,6 +252,14 @@ func (o lanOthers) Promote(context.Context, string, cluster.ID) ([]cluster.Membe
 
 func (o lanOthers) Version(context.Context, string) (server, cluster string, err error) {
 	return "3.7.0", "3.7.0", nil
+}
+
+func (o lanOthers) Digest(_ context.Context, url string, _ cluster.ID, i uint64) (uint32, error) {
+	h, err := o.host(url)
+	if err != nil {
+		return 0, err
+	}
+	return h.View().Digest(i)
 }
 
 func (o lanOthers) HashKV(

@@ -192,7 +192,7 @@ func (l *looper) observePeers(now time.Duration) {
 		p := &l.peers[i]
 		is, known := l.transport.IsCairn(p.ID)
 		p.Cairn, p.Etcd = is, known && !is
-		p.Ordered = l.transport.KeepsOrder(p.ID)
+		p.Level = l.transport.Level(p.ID)
 	}
 	l.r.Peers(l.peers)
 }

@@ -70,9 +70,14 @@ func (h *Host) observe(e replica.Event) {
 		log.Error("members hold different data: raising the CORRUPT alarm", "alarmed-member-id",
 			e.Member.String(),
 			"revision", e.Rev, "compact-revision", e.CompactRev, "hash", e.Hash)
+	case *replica.AlarmPostponed:
+		log.Error("members hold different data: start and upgrade all members, so that the "+
+			"CORRUPT alarm can name the wrong one", "suspected-member-id", e.Member.String())
 	case *replica.NotCompared:
 		log.Info("the database is not compared with those of other members at start",
 			"in-use-bytes", e.InUse)
+	case *replica.EtcdNoted:
+		log.Info("an etcd is a member: a CORRUPT alarm would stop the writes of all members")
 	case *replica.Published:
 		log.Info("published local member to cluster through raft",
 			"local-member-id", h.cfg.MemberID.String(), "cluster-id", h.cfg.ClusterID.String())

@@ -319,6 +319,10 @@ func (otherHashes) HashKV(
 	return &pb.HashKVResponse{Hash: 7, HashRevision: rev, CompactRevision: -1}, nil
 }
 
+func (otherHashes) Digest(context.Context, string, cluster.ID, uint64) (uint32, error) {
+	return 0, wire.ErrCompacted
+}
+
 func (otherHashes) Version(context.Context, string) (server, cluster string, err error) {
 	return "3.7.0", "3.7.0", nil
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -26,7 +28,7 @@ var errNotAsked = errors.New("host: this member cannot ask others")
 // of its own; the replica asks each member one question of a kind at a time.
 func (h *Host) ask(q replica.Question) {
 	within := versionWithin
-	if q.Kind == replica.AskHash {
+	if q.Kind != replica.AskVersion {
 		within = hashWithin + time.Duration(h.Size().InUse/hashRate)*time.Second
 	}
 	ctx, cancel := context.WithTimeout(h.life.ctx, within)
@@ -52,9 +54,14 @@ func (h *Host) ask(q replica.Question) {
 // reach it.
 func (h *Host) askHash(
 	ctx context.Context, url string, q replica.Question,
-) (machine.KVHash, error) {
+) (_ machine.KVHash, err error) {
 	for try := 0; ; try++ {
-		r, err := h.cfg.Others.HashKV(ctx, url, h.cfg.ClusterID, q.Rev, &q.CompactRev)
+		r := &pb.HashKVResponse{}
+		if q.Kind == replica.AskDigest {
+			r.Hash, err = h.cfg.Others.Digest(ctx, url, h.cfg.ClusterID, q.Index)
+		} else {
+			r, err = h.cfg.Others.HashKV(ctx, url, h.cfg.ClusterID, q.Rev, &q.CompactRev)
+		}
 		if !errors.Is(err, wire.ErrFutureRev) || try == behindTries ||
 			h.pause(ctx, h.cfg.Tick) != nil {
 			return machine.KVHash{Hash: r.GetHash(), Rev: r.GetHashRevision(),

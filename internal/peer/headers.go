@@ -20,6 +20,8 @@ const (
 	headerCluster    = "X-Etcd-Cluster-Id"
 	headerTo         = "X-Raft-To"
 	headerPeerURLs   = "X-Peerurls"
+	// headerLevel is a header of cairn. It has the protocol level of the sender.
+	headerLevel = "X-Cairn-Level"
 	// headerV2 is a header of cairn. The sender supports commands of the v2 API.
 	headerV2 = "X-Cairn-V2"
 	// headerLimits is a header of cairn. The sender enforces quotas.
@@ -31,9 +33,6 @@ const (
 	// headerResume is a header of cairn. The receiver of a transfer has the records below this key.
 	headerResume = "X-Cairn-Resume"
 )
-
-// capabilities are the headers that tell other members what this one supports.
-var capabilities = []string{headerV2, headerLimits, headerOrder}
 
 // Members send these texts when they refuse a connection.
 var (
@@ -99,8 +98,8 @@ func newIdentity(cfg *Config) (*identity, error) {
 		headerMinVersion: {cfg.MinClusterVersion},
 		headerCluster:    {cfg.ClusterID.String()},
 	}
-	for _, name := range capabilities {
-		me.head.Set(name, "1")
+	for _, h := range announcement {
+		me.head.Set(h[0], h[1])
 	}
 	if len(cfg.PeerURLs) > 0 {
 		me.head.Set(headerPeerURLs, strings.Join(cfg.PeerURLs, ","))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,16 +30,13 @@ type peer struct {
 	followerStats followerStats
 
 	// app and message write the streams. They are nil until the peer has opened them.
-	app      atomic.Pointer[streamWriter]
-	message  atomic.Pointer[streamWriter]
-	pipeline pipeline
-	expelled atomic.Bool // Raft.Expelled was called
-	cut      atomic.Bool
-	v2       atomic.Bool  // the peer supports commands of the v2 API; etcd does not
-	limits   atomic.Bool  // the peer enforces quotas
-	ordered  atomic.Bool  // the peer keeps numbered proposals in order
-	heard    atomic.Bool  // the peer has sent the headers that set the three fields above
-	used     atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
+	app       atomic.Pointer[streamWriter]
+	message   atomic.Pointer[streamWriter]
+	pipeline  pipeline
+	expelled  atomic.Bool // Raft.Expelled was called
+	cut       atomic.Bool
+	announced atomic.Pointer[abilities]
+	used      atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
 
 	departureMu sync.Mutex
 	departure   *departure // nil if no snapshot is being sent
@@ -84,17 +80,10 @@ func (p *peer) stop() {
 	p.log.Info("removed remote peer")
 }
 
-// readCapabilities reads from the headers of a request or a response what the peer supports.
-func (p *peer) readCapabilities(h http.Header) {
-	p.v2.Store(h.Get(headerV2) != "")
-	p.limits.Store(h.Get(headerLimits) != "")
-	p.ordered.Store(h.Get(headerOrder) != "")
-	p.heard.Store(true)
-}
-
 // send passes a message to a stream or to the pipeline. It returns the stream, so that the caller
 // can wake its writer.
 func (p *peer) send(m *raftpb.Message) *streamWriter {
+	m = p.translate(m, cluster.ToLevel0)
 	switch m.GetType() {
 	case raftpb.MsgSnap:
 		p.dropped(1)

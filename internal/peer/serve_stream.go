@@ -95,8 +95,8 @@ func (t *Transport) attach(w http.ResponseWriter, p *peer, kind streamKind) {
 func (t *Transport) streamHead() string {
 	head := fmt.Sprintf("HTTP/1.1 200 OK\r\n%s: %s\r\n%s: %s\r\n",
 		headerCluster, t.me.cluster, headerVersion, t.cfg.Version)
-	for _, name := range capabilities {
-		head += name + ": 1\r\n"
+	for _, h := range announcement {
+		head += h[0] + ": " + h[1] + "\r\n"
 	}
 	return head + "Date: " + time.Now().UTC().Format(http.TimeFormat) +
 		"\r\nTransfer-Encoding: chunked\r\n\r\n"

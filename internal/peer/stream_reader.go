@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
 // retryDelays are the delays before further attempts to open a stream. The first attempt after a
@@ -83,7 +85,10 @@ func (in *streamReader) open(attempt int) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusOK {
-		p.readCapabilities(resp.Header)
+		if err := p.readStreamHead(u, resp.Header); err != nil {
+			_ = resp.Body.Close()
+			return nil, err
+		}
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
@@ -137,7 +142,7 @@ func (in *streamReader) read(body io.Reader) error {
 		if isAppend(m) {
 			p.t.received.add(1, n, time.Now())
 		}
-		if err := raft.Process(p.ctx, m); err != nil {
+		if err := raft.Process(p.ctx, p.translate(m, cluster.FromLevel0)); err != nil {
 			p.peerMetrics.notReceived()
 			if now := time.Now(); now.Sub(loggedAt) > time.Second && p.ctx.Err() == nil {
 				loggedAt = now

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // A transfer carries a snapshot from one cairn to another in pieces. Each piece is a request that
@@ -62,7 +63,7 @@ var errStored = errors.New("peer: the snapshot is stored")
 func (p *peer) beginTransfer(
 	ctx context.Context, message []byte,
 ) (id transferID, form snapshot.Form, _ error) {
-	if !p.v2.Load() {
+	if p.abilities().level < wire.Level1 {
 		return id, form, nil
 	}
 	_, _ = rand.Read(id[:]) // never fails

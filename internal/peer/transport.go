@@ -291,7 +291,7 @@ func (t *Transport) ActiveSince(id cluster.ID) (time.Time, bool) {
 // to run cairn.
 func (t *Transport) Etcd() (cluster.ID, bool) {
 	for _, p := range *t.peers.Load() {
-		if p.heard.Load() && !p.v2.Load() && !p.temporary {
+		if p.abilities().etcd() && !p.temporary {
 			return p.id, true
 		}
 	}
@@ -300,26 +300,17 @@ func (t *Transport) Etcd() (cluster.ID, bool) {
 
 // IsCairn reports whether a peer runs cairn. known is false until the peer has connected.
 func (t *Transport) IsCairn(id cluster.ID) (is, known bool) {
-	p := t.peer(id)
-	if p == nil {
-		return false, false
-	}
-	return p.v2.Load(), p.heard.Load()
-}
-
-// KeepsOrder reports whether a peer is known to keep numbered proposals in order.
-func (t *Transport) KeepsOrder(id cluster.ID) bool {
-	p := t.peer(id)
-	return p != nil && p.ordered.Load()
+	a := t.peer(id).abilities()
+	return a.cairn, a.heard
 }
 
 // WithoutLimits returns a peer that does not enforce quotas. If there is none, it returns a peer
 // that has never connected, and silent is true.
 func (t *Transport) WithoutLimits() (id cluster.ID, silent, found bool) {
 	for _, p := range *t.peers.Load() {
-		switch {
-		case p.limits.Load():
-		case p.heard.Load():
+		switch a := p.abilities(); {
+		case a.cairn:
+		case a.heard:
 			return p.id, false, true
 		default:
 			id = p.id

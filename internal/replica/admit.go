@@ -39,12 +39,16 @@ func (s *Shared) Admit(
 			return nil, fmt.Errorf("cairn: member %s is an etcd, which does not take writes of "+
 				"the v2 API from a cairn: replace it first", id)
 		}
+		if s.besideLevel0.Load() && machine.IsRepeat(c) {
+			return nil, wire.ErrNoRepeats
+		}
 		limit += machine.RepeatOverhead
 	}
 	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil && !bad.AdmitDiverging {
 		return nil, err
 	}
-	if _, _, mayBeEtcd := peers.WithoutLimits(); mayBeEtcd && len(c.Body) <= limit {
+	_, _, mayBeEtcd := peers.WithoutLimits()
+	if (mayBeEtcd || s.besideLevel0.Load()) && len(c.Body) <= limit {
 		body, err := wire.Normalize(c.Kind, c.Body)
 		if err != nil {
 			return nil, err

@@ -28,11 +28,9 @@ func (r *Replica) onlyCairns() bool {
 }
 
 // startRequests has the members remember the request IDs of writes as soon as all of them are known
-// to run cairn. A new member ends that: see package once.
+// to have level 1. A new member ends that: see package once.
 func (r *Replica) startRequests() {
-	if r.view.Repeats || slices.ContainsFunc(r.view.Cluster.Members(), func(m cluster.Member) bool {
-		return m.ID != r.cfg.ID && !r.peer(m.ID).Cairn
-	}) {
+	if r.view.Repeats || !r.allHave(wire.Level1) {
 		return
 	}
 	r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.StartRequests(r.view.Cluster))
@@ -87,15 +85,23 @@ func (r *Replica) majority(ok func(PeerState) bool) bool {
 func (r *Replica) withoutV2(now time.Duration, ms []*raftpb.Message) []*raftpb.Message {
 	return slices.DeleteFunc(ms, func(m *raftpb.Message) bool {
 		to := cluster.ID(m.GetTo())
-		if m.GetType() != raftpb.MsgApp || len(m.Entries) == 0 || r.runsCairn(to) {
+		if m.GetType() != raftpb.MsgApp || len(m.Entries) == 0 || r.peer(to).Level >= wire.Level1 {
 			return false
 		}
-		committed, open := unreadable(m, r.view)
-		if committed == 0 && !(open && r.mayWithhold(now, m.GetCommit())) {
+		var committed uint64
+		var open, never bool
+		if r.runsCairn(to) {
+			committed, open, never = unreadableOnLevel0(m, r.view)
+		} else {
+			committed, open = unreadable(m, r.view)
+			// The transport cannot translate for a member whose level it does not know yet.
+			never = open && !r.peer(to).Etcd
+		}
+		if committed == 0 && !never && !(open && r.mayWithhold(now, m.GetCommit())) {
 			return false
 		}
 		r.node.Unreachable(to) // raft tries again after the next heartbeat
-		if committed > 0 && r.peer(to).Etcd {
+		if committed > 0 && (r.peer(to).Etcd || r.runsCairn(to)) {
 			r.check(r.node.Forget(committed))
 		}
 		return true

@@ -39,6 +39,9 @@ type comparisons struct {
 	nextStart      time.Duration
 	checking       bool // the members' present data are being compared
 	lastCheck      time.Duration
+
+	comparingDigests bool
+	lastDigests      time.Duration
 }
 
 // Compacted tells that a compaction has left behind this hash of what was there before.
@@ -62,17 +65,21 @@ func (r *Replica) setView(next *machine.View) {
 			}
 		}
 	}
+	if next.BesideEtcd && !r.view.BesideEtcd {
+		r.event(&EtcdNoted{})
+	}
 	r.view = next
 }
 
 // verdict is what the members' hashes say: which members differ from the majority. Without a
 // majority no member can be named.
 type verdict struct {
-	corrupt  []cluster.ID
-	unclear  bool
-	complete bool // every member has answered
-	shared   bool // a majority of all members has the data of this one, and so has the leader
-	matched  bool // another member has the data of this one
+	corrupt   []cluster.ID
+	unclear   bool
+	undecided bool // unclear, but only until more members answer
+	complete  bool // every member has answered
+	shared    bool // a majority of all members has the data of this one, and so has the leader
+	matched   bool // another member has the data of this one
 }
 
 // judge compares a hash of this member with the others' at the same revision, over the same
@@ -125,9 +132,11 @@ func (r *Replica) accuse(v verdict, own machine.KVHash) {
 		ids = []cluster.ID{0}
 	}
 	for _, id := range ids {
-		if slices.ContainsFunc(r.view.Alarms, func(a machine.Alarm) bool {
-			return a.Type == pb.AlarmType_CORRUPT && a.Member == id
-		}) {
+		if r.alarmed(id) {
+			continue
+		}
+		if v.undecided || !r.mayRaiseCorrupt() {
+			r.event(&AlarmPostponed{Member: id})
 			continue
 		}
 		r.event(&DataDiffers{Member: id, Rev: own.Rev, CompactRev: own.CompactRev, Hash: own.Hash})
@@ -137,6 +146,13 @@ func (r *Replica) accuse(v verdict, own machine.KVHash) {
 			Alarm:    pb.AlarmType_CORRUPT,
 		})
 	}
+}
+
+// mayRaiseCorrupt reports whether all members would follow the same rule after a CORRUPT alarm.
+func (r *Replica) mayRaiseCorrupt() bool { return r.view.BesideEtcd || !r.besideEtcd() }
+
+func (r *Replica) alarmed(id cluster.ID) bool {
+	return slices.Contains(r.view.Alarms, machine.Alarm{Member: id, Type: pb.AlarmType_CORRUPT})
 }
 
 // compareCompactions compares the newest hash that a compaction has left behind. A leader calls it
@@ -175,11 +191,12 @@ func (r *Replica) compareAtStart(now time.Duration) {
 		return
 	}
 	r.comparingStart = true
-	r.comparePresentData(now, compareTries, func(end time.Duration, own Reply, v verdict) {
+	r.compareState(now, func(end time.Duration, own Reply, v verdict) {
 		r.comparingStart = false
 		r.nextStart = end + max(compareAgain, pauseFactor*(end-now))
 		r.accuse(v, own.Hash)
-		r.startDone = r.startDone || v.complete || v.shared
+		r.startDone = r.startDone || (v.complete || v.shared) && own.Kind == AskHash &&
+			(r.mayRaiseCorrupt() || !v.unclear && len(v.corrupt) == 0)
 	})
 }
 
@@ -191,7 +208,7 @@ func (r *Replica) comparePresent(now time.Duration) {
 		return
 	}
 	r.checking = true
-	r.comparePresentData(now, compareTries, func(end time.Duration, own Reply, v verdict) {
+	r.compareState(now, func(end time.Duration, own Reply, v verdict) {
 		r.checking, r.lastCheck = false, end
 		r.accuse(v, own.Hash)
 	})
@@ -224,7 +241,7 @@ func (r *Replica) comparePresentData(
 // ErrDataDiffers if it differs, or if no majority agrees. Without a hash of another member it is
 // ErrNotCompared. The deadline of the ticket does not count: each question has its own.
 func (r *Replica) CompareData(now time.Duration, t *Ticket) {
-	r.comparePresentData(now, compareTries, func(_ time.Duration, own Reply, v verdict) {
+	r.compareState(now, func(_ time.Duration, own Reply, v verdict) {
 		err := own.Err
 		if v.unclear || slices.Contains(v.corrupt, r.cfg.ID) {
 			err = ErrDataDiffers

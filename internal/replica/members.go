@@ -98,7 +98,7 @@ func (r *Replica) proposeChange(x *change) {
 	}
 	var err error
 	cc.Context, err = json.Marshal(cluster.Context{Member: x.Member, IsPromote: x.Promote,
-		CountsInV2: r.onlyCairns()})
+		CountsInV2: r.onlyCairns() || r.besideLevel0()})
 	if err != nil {
 		r.changed(x, err)
 		return

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -140,8 +141,8 @@ type PeerState struct {
 	// before it has connected.
 	Cairn bool
 	Etcd  bool
-	// Ordered is set if the member is known to keep numbered proposals in order.
-	Ordered bool
+	// Level is the protocol level of a cairn, and 0 for other members.
+	Level wire.Level
 	// Active is set while the member is connected, and ActiveSince is since when.
 	Active      bool
 	ActiveSince time.Duration
@@ -254,6 +255,7 @@ func (r *Replica) tasks(now time.Duration) {
 	}
 	r.lastTask = now
 	r.reportStorage()
+	r.noteEtcd()
 	r.compareAtStart(now)
 	if !r.acts() {
 		return
@@ -264,6 +266,7 @@ func (r *Replica) tasks(now time.Duration) {
 	r.startRequests()
 	r.promoteCandidates()
 	r.compareCompactions(now)
+	r.compareDigestsOften(now)
 	r.comparePresent(now)
 }
 
@@ -279,6 +282,7 @@ func (r *Replica) NextTick() time.Duration {
 // change.
 func (r *Replica) Peers(all []PeerState) {
 	r.peers = append(r.peers[:0], all...)
+	r.shared.besideLevel0.Store(slices.ContainsFunc(all, PeerState.level0))
 	for _, p := range all {
 		if p.ID == r.leader {
 			r.leaderIsEtcd = !p.Cairn
@@ -312,6 +316,9 @@ func (r *Replica) Receive(m *raftpb.Message) {
 		if dropV2(m); len(m.Entries) == 0 {
 			return
 		}
+	}
+	if m.GetType() == raftpb.MsgProp && r.besideLevel0() {
+		m.Entries = cluster.FromLevel0(m.Entries) // the peer may not know that member yet
 	}
 	_ = r.shared.Receive(r.node, m) // raft ignores messages that come too late
 }
@@ -479,7 +486,7 @@ func (r *Replica) propose() {
 	lead := r.node.Status().Leader
 	r.answers = r.shared.Propose(r.node, Route{
 		Etcd:     lead != 0 && !r.runsCairn(lead) && !r.cfg.Sabotage.RepeatBesideEtcd,
-		Numbered: r.peer(lead).Ordered,
+		Numbered: r.peer(lead).Level >= wire.Level1,
 		HoldV2:   r.holdsV2(),
 	}, r.answers[:0])
 	r.deliver(r.answers)
@@ -499,6 +506,9 @@ func (r *Replica) proposeOwn(t *Ticket, term uint64, kind wire.Kind, m proto.Mes
 func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byte) bool {
 	if r.cfg.Sabotage.ForwardRevokes {
 		term = 0
+	}
+	if kind.ChangesCluster() && r.besideLevel0() {
+		body = wire.WithV2Count(body)
 	}
 	me := auth.Member
 	c := wire.Command{ID: r.shared.NextID(), Kind: kind, Body: body, User: me.User,

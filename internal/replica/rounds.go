@@ -18,6 +18,8 @@ const (
 	// AskHash asks a member for the hash of its keyspace at Rev, after the compaction at
 	// CompactRev. This member may be asked, too.
 	AskHash
+	// AskDigest asks another member for machine.View.Digest at Index. The reply has it in Hash.Hash.
+	AskDigest
 )
 
 // Question is a question to one member. Answer each one with Replied, also if the member was not
@@ -28,6 +30,7 @@ type Question struct {
 	To         cluster.ID
 	Rev        int64
 	CompactRev int64
+	Index      uint64
 }
 
 // Reply is a member's answer to a question.
@@ -98,7 +101,7 @@ func (r *Replica) Replied(now time.Duration, a Reply) {
 		r.rounds = slices.Delete(r.rounds, i, i+1)
 		anybody := slices.Contains(x.healed, 0)
 		for j, a := range x.replies {
-			if a.Kind == AskHash && (anybody || slices.Contains(x.healed, a.To)) {
+			if a.Kind != AskVersion && (anybody || slices.Contains(x.healed, a.To)) {
 				x.replies[j].Err = ErrNotCompared
 			}
 		}

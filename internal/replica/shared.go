@@ -24,6 +24,8 @@ type Shared struct {
 	local  atomic.Bool
 	lastID atomic.Uint64
 
+	besideLevel0 atomic.Bool // a member has protocol level 0
+
 	mu        sync.Mutex
 	deadlines *Deadlines
 }

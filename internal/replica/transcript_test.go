@@ -339,7 +339,10 @@ func (a *actor) observePeers() {
 	for _, b := range a.s.members {
 		if _, known := a.machine.View().Cluster.Member(b.id); known && b != a {
 			all = append(all, replica.PeerState{ID: b.id, Cairn: !b.etcd, Etcd: b.etcd && !a.blind,
-				Ordered: !b.etcd, Active: !a.cut && !b.cut, ActiveSince: max(a.since, b.since)})
+				Active: !a.cut && !b.cut, ActiveSince: max(a.since, b.since)})
+			if !b.etcd {
+				all[len(all)-1].Level = wire.CurrentLevel
+			}
 		}
 	}
 	a.r.Peers(all)
@@ -396,6 +399,11 @@ func (a *actor) step() (busy bool) {
 	}
 	a.answer(out.Answers)
 	for _, q := range out.Ask {
+		if q.Kind == replica.AskDigest {
+			sum, err := s.actor(s.name(q.To)).machine.View().Digest(q.Index)
+			a.r.Replied(s.now, replica.Reply{Question: q, Err: err, Hash: machine.KVHash{Hash: sum}})
+			continue
+		}
 		a.r.Replied(s.now, replica.Reply{Question: q, Version: "3.7.0",
 			Hash: machine.KVHash{Rev: q.Rev, CompactRev: q.CompactRev, Hash: s.spoilt[q.To]}})
 	}

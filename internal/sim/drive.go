@@ -9,6 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // leading is what the checks know about leadership, from the replica's events.
@@ -119,7 +120,10 @@ func (m *member) observePeers(now time.Duration) {
 			continue
 		}
 		p := replica.PeerState{ID: x.ID, Cairn: !other.etcd(), Etcd: other.etcd(),
-			Ordered: !other.etcd(), Active: other.up && m.s.net.connected(m, other)}
+			Active: other.up && m.s.net.connected(m, other)}
+		if p.Cairn {
+			p.Level = wire.CurrentLevel
+		}
 		if !p.Active {
 			delete(m.active, x.ID)
 		} else if _, ok := m.active[x.ID]; !ok {
@@ -235,8 +239,11 @@ func (m *member) ask(q replica.Question) {
 // reply answers a question from another member.
 func (m *member) reply(q replica.Question) replica.Reply {
 	a := replica.Reply{Question: q, Version: serverVersion}
-	if q.Kind == replica.AskHash {
+	switch q.Kind {
+	case replica.AskHash:
 		a.Hash, a.Err = m.hash(q.Rev, &q.CompactRev)
+	case replica.AskDigest:
+		a.Hash.Hash, a.Err = m.machine.View().Digest(q.Index)
 	}
 	return a
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // hostedLink connects a host with the simulator's network. It implements host.Transport and
@@ -62,9 +63,11 @@ func (p *hostedLink) SetPeers([]cluster.Member) {}
 // Stop tells the checks that the member has no duties any more.
 func (p *hostedLink) Stop() { p.post(func() { p.m.leadTerm, p.m.closed = 0, true }) }
 
-func (p *hostedLink) KeepsOrder(id cluster.ID) bool {
-	is, _ := p.IsCairn(id)
-	return is
+func (p *hostedLink) Level(id cluster.ID) wire.Level {
+	if is, _ := p.IsCairn(id); is {
+		return wire.CurrentLevel
+	}
+	return 0
 }
 
 func (p *hostedLink) IsCairn(id cluster.ID) (is, known bool) {
@@ -153,6 +156,14 @@ func (p *hostedLink) Version(ctx context.Context, url string) (server, _ string,
 		reply(to.reply(replica.Question{Kind: replica.AskVersion}).Version, nil)
 	})
 	return server, "", err
+}
+
+func (p *hostedLink) Digest(
+	ctx context.Context, url string, _ cluster.ID, index uint64,
+) (uint32, error) {
+	return ask(ctx, p.hosted, url, func(to *member, reply func(uint32, error)) {
+		reply(to.process.(*hosted).host.View().Digest(index))
+	})
 }
 
 func (p *hostedLink) HashKV(
