@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -46,6 +47,7 @@ func (p Place) Dial(ctx context.Context, addr string) (conn net.Conn, err error)
 type Member struct {
 	T       testing.TB
 	Name    string
+	Program string        // path of another program than Binary, such as an earlier release
 	Dir     string        // data directory
 	Client  string        // address for clients
 	Peer    string        // address for other members
@@ -102,7 +104,8 @@ func (m *Member) Launch(flags ...string) {
 	_, err := os.Stat(Binary)
 	require.NoError(m.T, err)
 	m.Out = &Output{}
-	args := append(slices.Clone(m.Under), Binary, "--name", m.Name, "--data-dir", m.Dir,
+	args := append(slices.Clone(m.Under), cmp.Or(m.Program, Binary),
+		"--name", m.Name, "--data-dir", m.Dir,
 		"--listen-client-urls", m.URL(), "--advertise-client-urls", m.URL(),
 		"--listen-peer-urls", m.PeerURL(), "--initial-advertise-peer-urls", m.PeerURL())
 	args = slices.Concat(args, m.Flags, flags)
