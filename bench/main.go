@@ -6,19 +6,19 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/cairn-kv/cairn/bench/measure"
+	"github.com/cairn-kv/cairn/bench/publish"
 	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/compat/process"
 )
@@ -39,8 +39,9 @@ func run() error {
 	markdown := flag.Bool("markdown", false, "print the table as markdown")
 	file := flag.String("json", "", "also write every sample to this file")
 	show := flag.String("show", "", "print the table of a file that -json wrote, and measure nothing")
-	history := flag.String("history", "history.jsonl", "file that keeps the medians of each run; its graph is beside it, as .svg")
-	graph := flag.Bool("graph", false, "draw the graph of the history again, and measure nothing")
+	publishes := flag.Bool("publish", false,
+		"measure the rows of docs/performance.md, keep them in run.json, and write the pages")
+	render := flag.Bool("render", false, "write the pages from run.json, and measure nothing")
 	profiles := flag.String("profiles", "", "folder for a CPU profile of each server at each work; the figures are worse for it")
 	against := flag.String("against", "", "measure against this cairn, such as an earlier build, in the place of etcd")
 	keys := flag.Int("keys", 0, "keys of the large store; 1,000,000 if not given")
@@ -62,12 +63,16 @@ func run() error {
 	if *quick {
 		plan = measure.Quick()
 	}
+	wanted := want.MatchString
+	if *publishes {
+		plan, wanted = measure.Published(), publish.Shows
+	}
 	plan.Rounds = cmp.Or(*rounds, plan.Rounds)
 	plan.Keys, plan.ValueSize = cmp.Or(*keys, plan.Keys), max(*size, plan.ValueSize)
 	plan.Compressible, plan.RoundTrip = *zeros, *apart
 	begin := time.Now()
 	r := &measure.Run{Plan: plan, Alone: *alone, InTurn: *inTurn, Profiles: *profiles,
-		Want: want.MatchString,
+		Want: wanted,
 		Log: func(format string, args ...any) {
 			fmt.Fprintf(os.Stderr, "%4.0f s  %s\n", time.Since(begin).Seconds(),
 				fmt.Sprintf(format, args...))
@@ -81,24 +86,25 @@ func run() error {
 	if *show != "" {
 		return again(*show, *markdown)
 	}
-	if *graph {
-		return draw(*history)
-	}
-	if *quick || *profiles != "" || *against != "" || os.Getenv("CAIRN_PROGRAM") != "" ||
-		os.Getenv("ETCD_PROGRAM") != "" || *alone || *inTurn || *size != 0 || *zeros ||
-		*apart != 0 {
-		*history = "" // results with these settings are not comparable with earlier ones
+	if *render {
+		return publish.Write(repository)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if *against != "" {
 		r.Etcd = process.Program{Kind: process.Etcd, Path: *against} // with the flags of etcd
 	}
-	return bench(ctx, r, *dir, *markdown, *file, *history)
+	if *publishes {
+		return publishRun(ctx, r, *dir)
+	}
+	return withPrograms(r, *dir, func() error {
+		rep, failed := r.Do(ctx)
+		return errors.Join(failed, print(rep, *markdown, *file))
+	})
 }
 
-func bench(ctx context.Context, r *measure.Run, dir string, markdown bool, file, history string) (
-	err error) {
+// withPrograms gives r its servers and a folder below dir, calls f, and deletes the folder.
+func withPrograms(r *measure.Run, dir string, f func() error) (err error) {
 	if dir == "" {
 		if dir, err = os.UserCacheDir(); err != nil {
 			return err
@@ -128,41 +134,7 @@ func bench(ctx context.Context, r *measure.Run, dir string, markdown bool, file,
 		return err
 	}
 	debug.SetGCPercent(400) // the client shares the processors
-	rep, failed := r.Do(ctx)
-	if rep.Machine.Filesystem == "tmpfs" {
-		fmt.Fprintln(os.Stderr, "bench: the data is in memory (tmpfs), where a sync costs nothing: give a -dir on a disk")
-	}
-	if err := print(rep, markdown, file); err != nil {
-		return err
-	}
-	if failed != nil || history == "" {
-		return failed
-	}
-	return record(rep, history)
-}
-
-// record adds a run to the history and draws its graph.
-func record(rep *report.Report, history string) error {
-	commit, err := exec.Command("git", "describe", "--always", "--dirty", "--exclude", "*").Output()
-	if err != nil {
-		return fmt.Errorf("bench: the history needs the commit: git describe: %w", err)
-	}
-	if err := report.AppendHistory(history,
-		rep.Entry(strings.TrimSpace(string(commit)))); err != nil {
-		return err
-	}
-	return draw(history)
-}
-
-// draw writes the graph of a history to a file beside it.
-func draw(history string) error {
-	entries, err := report.ReadHistory(history)
-	if err != nil {
-		return err
-	}
-	file := strings.TrimSuffix(history, filepath.Ext(history)) + ".svg"
-	fmt.Fprintf(os.Stderr, "bench: %d runs in %s\n", len(entries), file)
-	return os.WriteFile(file, report.Graph(entries), 0o644)
+	return f()
 }
 
 // again prints an earlier report.
@@ -180,6 +152,9 @@ func again(file string, markdown bool) error {
 }
 
 func print(rep *report.Report, markdown bool, file string) error {
+	if rep.Machine.Filesystem == "tmpfs" {
+		fmt.Fprintln(os.Stderr, "bench: the data is in memory (tmpfs), where a sync costs nothing: give a -dir on a disk")
+	}
 	if markdown {
 		if err := rep.WriteMarkdown(os.Stdout); err != nil {
 			return err

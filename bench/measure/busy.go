@@ -32,7 +32,8 @@ func busyScenes(p *Plan) (all []*scene) {
 		{work: fmt.Sprintf("busy: %d streams of %d events of 1 MB", 2*p.WatchConns, p.Events/4),
 			measure: largeEvents, targets: targets{atMost(report.Growth, 1e9)}},
 		{work: fmt.Sprintf("busy: overwrites of %d bytes, and compactions", p.ValueSize),
-			measure: overwrites},
+			measure: overwritesOf(p.ValueSize)},
+		{work: "busy: large overwrites of 10 KB, and compactions", measure: overwritesOf(10_000)},
 	} {
 		r.once = true
 		all = append(all, &scene{rows: []row{r}})
@@ -214,10 +215,16 @@ func hear(ctx context.Context, c conn, q *pb.WatchCreateRequest, events int) err
 	return (&listener{stream: st, counts: []int{0}, want: events}).run()
 }
 
+func overwritesOf(size int) measurement {
+	return func(ctx context.Context, s *subject) (report.Sample, error) {
+		return overwrites(ctx, s, size)
+	}
+}
+
 // overwrites shows whether compactions keep up with clients that write as fast as they can. After
 // each period, it compacts up to the revision at which that period began, as Kubernetes does. The
 // time is that of the last compaction, after the writes. The size is the largest after any period.
-func overwrites(ctx context.Context, s *subject) (_ report.Sample, err error) {
+func overwrites(ctx context.Context, s *subject, size int) (_ report.Sample, err error) {
 	const periods, clients = 8, 16
 	cs, err := s.dial(ctx, 1)
 	if err != nil {
@@ -232,7 +239,7 @@ func overwrites(ctx context.Context, s *subject) (_ report.Sample, err error) {
 	defer func() { err = errors.Join(err, p.end(sample)) }()
 	old := int64(1)
 	for n := range periods {
-		written, err := s.txns(ctx, clients, s.plan.ValueSize)
+		written, err := s.txns(ctx, clients, size)
 		if err != nil {
 			return nil, err
 		}

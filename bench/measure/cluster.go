@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,8 +33,18 @@ func clusterScene(p *Plan) *scene {
 		{work: "3 members: keep-alive at the leader, one stream", measure: keepAlivesOfOneClient},
 		{work: "3 members: keep-alive at a follower, one stream",
 			measure: atFollower(keepAlivesOfOneClient)},
-		{work: "3 members: kill -9 of the leader, until a write succeeds", measure: killLeader, targets: targets{
-			times(report.Time, 1), {Metric: report.Time, Bound: report.Never, Value: 0.5}}},
+		{work: "3 members: no writes after the leader is killed",
+			measure: failover((*process.Server).Kill),
+			targets: targets{times(report.Time, 1), never(report.Time, 0.5)}},
+		{work: "3 members: no writes after the leader goes silent",
+			measure: failover((*process.Server).Pause)},
+	}}
+}
+
+// distantScene shows what it costs that cairn writes renewals to the log.
+func distantScene() *scene {
+	return &scene{members: 3, roundTrip: 5 * time.Millisecond, rows: []row{
+		{work: "5 ms apart: keep-alive at the leader, one stream", measure: keepAlivesOfOneClient},
 	}}
 }
 
@@ -139,46 +150,6 @@ func (s *subject) endCluster(dir string) (err error) {
 	return errors.Join(err, os.RemoveAll(dir))
 }
 
-// killLeader kills the leader and sends writes to another member until one succeeds. Then it
-// restarts the killed member.
-func killLeader(ctx context.Context, s *subject) (report.Sample, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	if err := s.findLeader(ctx); err != nil {
-		return nil, err
-	}
-	dead := s.Server
-	c, err := s.follower().Dial()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	b, r := newPutBody("kill"), newRand(0)
-	put := func() error {
-		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-		defer cancel()
-		var n int
-		return c.Invoke(ctx, methodPut, b.set(1, r), &n, raw)
-	}
-	if err := put(); err != nil {
-		return nil, err
-	}
-	if err := dead.Kill(); err != nil {
-		return nil, err
-	}
-	begin := time.Now()
-	for err = put(); err != nil; err = put() {
-		if ctx.Err() != nil {
-			return nil, err
-		}
-	}
-	took := time.Since(begin)
-	if err := dead.Start(ctx); err != nil {
-		return nil, err
-	}
-	return report.Sample{report.Time: took.Seconds()}, s.findLeader(ctx)
-}
-
 // rounds measures a scene with clusters.
 func (r *Run) rounds(ctx context.Context, sc *scene) error {
 	for range r.Plan.Rounds {
@@ -195,15 +166,19 @@ func (r *Run) onCluster(ctx context.Context, sc *scene, program process.Program)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	dir := r.folder(program.Kind)
-	s, err := newCluster(ctx, program, dir, &r.Plan, sc.members, r.args()...)
+	plan := r.Plan
+	plan.RoundTrip = cmp.Or(sc.roundTrip, plan.RoundTrip)
+	s, err := newCluster(ctx, program, dir, &plan, sc.members, r.args()...)
 	if s != nil {
 		defer func() { err = errors.Join(err, s.endCluster(dir)) }()
 	}
 	if err != nil {
 		return err
 	}
-	if err := sc.prepare(ctx, s); err != nil {
-		return err
+	if sc.prepare != nil {
+		if err := sc.prepare(ctx, s); err != nil {
+			return err
+		}
 	}
 	for _, w := range sc.rows {
 		if err := s.findLeader(ctx); err != nil {

@@ -22,7 +22,8 @@ const slowestJoin = 10e6
 func newMember(ctx context.Context, s *subject) (report.Sample, error) {
 	return s.withLearner(ctx, func(cs conns, learner *process.Server) (report.Sample, error) {
 		sample, err := s.catchUp(ctx, cs[0], learner)
-		if err == nil {
+		// The time until an etcd serves can include a request timeout, so it gives no rate.
+		if err == nil && s.Program.Kind == process.Cairn {
 			sample[report.Rate] = float64(s.plan.Keys*s.plan.ValueSize) / sample[report.Time]
 		}
 		return sample, err

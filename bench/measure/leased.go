@@ -58,6 +58,9 @@ func revokeOne(p *Plan, n int) *scene {
 		others = (p.Keys + n - 1) / n
 		work = fmt.Sprintf("leased: revoke a lease with all but %d of %d keys", others, p.Keys)
 	}
+	if n == 2 {
+		work = fmt.Sprintf("leased: revoke a lease with half of %d keys", p.Keys)
+	}
 	load := func(ctx context.Context, s *subject) error {
 		if err := s.grant(ctx, 1, time.Now().Add(longLease)); err != nil {
 			return err

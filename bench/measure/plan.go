@@ -39,7 +39,7 @@ type Plan struct {
 	Etcdutl string // etcd's tool for backups
 }
 
-// Full is the plan for published results.
+// Full is the plan for which the targets are set.
 func Full() Plan {
 	return Plan{
 		Rounds: 3,
@@ -51,6 +51,15 @@ func Full() Plan {
 		Writers: 50,
 		V2Conns: []int{1, 64, 256}, Polls: 1000, Polled: 1000,
 	}
+}
+
+// Published is the plan of docs/performance.md. Its rows take about ten minutes on two cores.
+func Published() Plan {
+	p := Full()
+	p.Warm, p.Run = 500*time.Millisecond, 2*time.Second
+	p.Settle, p.Slow = time.Second, 500*time.Millisecond
+	p.Keys, p.Events = 250_000, 500
+	return p
 }
 
 // Quick is the plan for a first impression: the same work on a fifth of the keys, once.

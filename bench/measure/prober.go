@@ -56,7 +56,7 @@ func (p *prober) begin() {
 	p.failed.Store(0)
 }
 
-func (p *prober) run(ctx context.Context, c *grpc.ClientConn, method string,
+func (p *prober) run(ctx context.Context, c grpc.ClientConnInterface, method string,
 	into *atomic.Pointer[histogram], next func() []byte) {
 	t := time.NewTicker(probeEvery)
 	defer t.Stop()
@@ -67,16 +67,19 @@ func (p *prober) run(ctx context.Context, c *grpc.ClientConn, method string,
 		case <-t.C:
 		}
 		one, cancel := context.WithTimeout(ctx, probeLimit)
-		var n int
 		begin := time.Now()
-		err := c.Invoke(one, method, next(), &n, raw)
+		// The wait lasts until a call succeeds. Otherwise it would end at the server's timeout.
+		for c.Invoke(one, method, next(), new(int), raw) != nil {
+			p.failed.Add(1)
+			if one.Err() != nil {
+				break
+			}
+			<-t.C
+		}
 		// Also count the call if the measurement began after it, because it was running at that
 		// time.
 		into.Load().add(time.Since(begin))
 		cancel()
-		if err != nil {
-			p.failed.Add(1)
-		}
 	}
 }
 

@@ -59,6 +59,7 @@ func scenes(p *Plan) []*scene {
 		alone("lease keep-alive, a stream each time, "+many, keepAlivesOnce, times(report.CPUPerOp, 0.3)),
 		secureScene(p),
 		clusterScene(p),
+		distantScene(),
 		v2Scene(p),
 		kubernetesScene(p),
 		large(p),

@@ -32,18 +32,23 @@ type Run struct {
 	next int // number of the next folder
 }
 
-// Do measures all selected rows. After an error it returns the results so far.
+// Do measures all selected rows. An error ends only its scene, and the other results stay.
 func (r *Run) Do(ctx context.Context) (*report.Report, error) {
 	m, err := report.ThisMachine(r.Dir)
 	r.out = &report.Report{Machine: m, Rounds: r.Plan.Rounds, Keys: r.Plan.Keys}
 	r.rows = map[string]*report.Row{}
+	if err != nil {
+		return r.out, err
+	}
 	for _, sc := range scenes(&r.Plan) {
-		if sc = sc.selected(r.Want); err == nil && sc != nil {
-			if sc.members > 0 {
-				err = r.rounds(ctx, sc)
-			} else {
-				err = r.play(ctx, sc)
-			}
+		switch sc = sc.selected(r.Want); {
+		case sc == nil:
+		case ctx.Err() != nil:
+			return r.out, errors.Join(err, ctx.Err())
+		case sc.members > 0:
+			err = errors.Join(err, r.rounds(ctx, sc))
+		default:
+			err = errors.Join(err, r.play(ctx, sc))
 		}
 	}
 	return r.out, err

@@ -46,7 +46,7 @@ func TestEveryRow(t *testing.T) {
 		Plan: plan, Log: t.Logf, Want: func(string) bool {
 			return true
 		}}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
 	defer cancel()
 	rep, err := r.Do(ctx)
 	if err != nil {
@@ -60,7 +60,11 @@ func TestEveryRow(t *testing.T) {
 			continue
 		}
 		for _, target := range row.Targets {
-			for _, s := range []report.Sample{row.Etcd[0], row.Cairn[0]} {
+			samples := []report.Sample{row.Etcd[0], row.Cairn[0]}
+			if target.Metric == report.Rate { // see newMember
+				samples = row.Cairn
+			}
+			for _, s := range samples {
 				if _, ok := s[target.Metric]; !ok {
 					t.Errorf("%s: no %s", row.Work, target.Metric)
 				}

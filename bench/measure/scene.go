@@ -2,6 +2,7 @@ package measure
 
 import (
 	"context"
+	"time"
 
 	"github.com/cairn-kv/cairn/bench/report"
 )
@@ -26,6 +27,8 @@ type scene struct {
 	members int    // size of the clusters, which each round starts again; 0 for single servers
 	v2      bool   // the servers have the v2 API
 	secure  bool   // the servers also have a URL with TLS
+
+	roundTrip time.Duration // between members, in the place of that of the plan
 }
 
 // selected returns the scene with the rows for which want returns true, or nil if there are none.

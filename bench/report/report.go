@@ -19,9 +19,18 @@ type Row struct {
 	Cairn   []Sample `json:"cairn"`
 }
 
+// Source says what a published run has measured.
+type Source struct {
+	Commit  string `json:"commit"`
+	Command string `json:"command"`
+	Etcd    string `json:"etcd"`   // version
+	EtcdV2  string `json:"etcdV2"` // version, in the rows of the v2 API
+}
+
 // Report has the results of one run.
 type Report struct {
 	Machine Machine `json:"machine"`
+	Source  Source  `json:"source,omitzero"`
 	Rounds  int     `json:"rounds"`
 	Keys    int     `json:"keys"` // number of keys in the rows that name it
 	Rows    []*Row  `json:"rows"`

@@ -1,0 +1,127 @@
+// Package publish writes docs/performance.md, and the figures of the READMEs, from one kept run.
+package publish
+
+import (
+	"bytes"
+	_ "embed"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/template"
+
+	"github.com/cairn-kv/cairn/bench/report"
+)
+
+// RunFile is the path of the kept run in the repository.
+const RunFile = "bench/run.json"
+
+const (
+	page = "docs/performance.md"
+	// The figures of a README stand between these lines.
+	begin, end = "<!-- bench -->\n", "<!-- /bench -->\n"
+	// clearGain divides the two tables of the page.
+	clearGain = 1.5
+)
+
+//go:embed pages.tmpl
+var text string
+
+// templates has a template for each page, under the path of that page.
+var templates = template.Must(template.New("").Parse(text))
+
+// Write brings the pages of the repository at root into line with its kept run.
+func Write(root string) error {
+	pages, err := Pages(root)
+	if err != nil {
+		return err
+	}
+	for name, content := range pages {
+		if err := os.WriteFile(filepath.Join(root, name), []byte(content), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Pages returns what Write would write, by path.
+func Pages(root string) (map[string]string, error) {
+	b, err := os.ReadFile(filepath.Join(root, RunFile))
+	if err != nil {
+		return nil, err
+	}
+	run, err := report.Read(bytes.NewReader(b))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", RunFile, err)
+	}
+	return render(root, run)
+}
+
+func render(root string, run *report.Report) (map[string]string, error) {
+	pages, v := map[string]string{}, viewOf(run)
+	for _, name := range []string{page, "README.md", "README.zh-CN.md"} {
+		var b strings.Builder
+		err := templates.ExecuteTemplate(&b, name, v)
+		if pages[name] = b.String(); err == nil && name != page {
+			pages[name], err = withFigures(filepath.Join(root, name), b.String())
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return pages, nil
+}
+
+func withFigures(readme, figures string) (string, error) {
+	b, err := os.ReadFile(readme)
+	if err != nil {
+		return "", err
+	}
+	head, rest, _ := strings.Cut(string(b), begin)
+	_, tail, ok := strings.Cut(rest, end)
+	if !ok {
+		return "", fmt.Errorf("%s needs the lines %q and %q around its figures", readme, begin, end)
+	}
+	return head + begin + figures + end + tail, nil
+}
+
+// view is what the templates show.
+type view struct {
+	*report.Report
+	ClearGain       float64
+	Ahead, Others   []line
+	Missing, Failed []string // labels of rows
+
+	Puts, PutOne, Gets, Killed, Silent *report.Figure
+}
+
+type line struct {
+	Label string
+	*report.Figure
+}
+
+// viewOf sorts the figures by their results, so that no run can hide a loss among the gains.
+func viewOf(run *report.Report) view {
+	first := func(r row) *report.Figure { return r.figure(run, r.metrics[0]) }
+	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), PutOne: first(putOne),
+		Gets: first(gets), Killed: first(killed), Silent: first(silent)}
+	for _, r := range rows {
+		if first(r) == nil {
+			v.Missing = append(v.Missing, r.label)
+		}
+		if f := r.figure(run, report.Failed); f != nil && f.Etcd.Max()+f.Cairn.Max() > 0 {
+			v.Failed = append(v.Failed,
+				fmt.Sprintf("%s (etcd %g, cairn %g)", r.label, f.Etcd.Max(), f.Cairn.Max()))
+		}
+		for _, m := range r.metrics {
+			switch f := r.figure(run, m); {
+			case f == nil:
+			case f.Gain() >= clearGain && !f.Overlaps():
+				v.Ahead = append(v.Ahead, line{r.label, f})
+			default:
+				v.Others = append(v.Others, line{r.label, f})
+			}
+		}
+	}
+	return v
+}

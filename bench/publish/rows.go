@@ -1,0 +1,77 @@
+package publish
+
+import (
+	"regexp"
+	"slices"
+
+	"github.com/cairn-kv/cairn/bench/report"
+)
+
+// row selects figures of one work for the page.
+type row struct {
+	work    *regexp.Regexp
+	label   string
+	metrics []report.Metric
+}
+
+func show(work, label string, metrics ...report.Metric) row {
+	return row{regexp.MustCompile("^" + work), label, metrics}
+}
+
+// The READMEs repeat the first figure of these rows.
+var (
+	puts   = show("put, 1000 c", "put, 1000 clients", report.Throughput, report.P99, report.CPUPerOp)
+	putOne = show("put, 1 c", "put, 1 client", report.Throughput)
+	gets   = show("linearizable get, 1000 c", "get, 1000 clients", report.Throughput)
+	killed = show("3 members: no writes .* killed",
+		"3 members: no writes after the leader's process dies", report.Time)
+	silent = show("3 members: no writes .* silent",
+		"3 members: no writes after the leader goes silent", report.Time)
+)
+
+var rows = []row{
+	puts, putOne, gets,
+	show("secure: linearizable get over TLS, 1000 c", "get over TLS, 1000 clients",
+		report.Throughput),
+	show("1000 watchers of a key on .*, 1 writer", "1000 watchers get all changes of a key",
+		report.Time),
+	show("lease keep-alive, 1000 c", "lease keep-alive, 1000 clients", report.Throughput),
+	show("v2: put, 1 c", "put of the v2 API, 1 client", report.Throughput),
+	show("kubernetes: 5000 nodes", "requests as in Kubernetes: 5000 nodes renew their leases",
+		report.Throughput),
+	show("3 members: put to the leader, 1000 c", "3 members: put, 1000 clients",
+		report.Throughput, report.CPUPerOp),
+	show("3 members: put to the leader, 1 c", "3 members: put, 1 client", report.Throughput),
+	killed, silent,
+	show("5 ms apart", "3 members, 5 ms apart: 1 client renews many leases at the leader",
+		report.Throughput),
+	show("memory with .* after load", "large store: memory", report.Memory),
+	show("kill -9 to serving", "large store: restart after `kill -9`", report.Time),
+	show("count only, of", "large store: count all keys", report.Mean),
+	show("backup of", "large store: backup", report.Time, report.MaxWrite),
+	show("restore a backup", "large store: restore", report.Time),
+	show("a new member", "large store: puts while a new member joins", report.P99, report.MaxWrite),
+	show("compaction of", "large store: compact one revision of each key",
+		report.Time, report.MaxWrite),
+	show("defragment", "large store: defragment after that compaction", report.MaxWrite),
+	show(`delete \d+ keys in one`, "large store: delete all keys", report.MaxWrite),
+	show("leased: revoke a lease with half", "large store: revoke a lease with half of the keys",
+		report.MaxWrite),
+	show("busy: large overwrites", "txns of 100 overwrites of 10 KB, with compactions",
+		report.Throughput, report.MaxWrite, report.Size),
+}
+
+// Shows reports whether the page has figures of this work.
+func Shows(work string) bool {
+	return slices.ContainsFunc(rows, func(r row) bool { return r.work.MatchString(work) })
+}
+
+// figure returns nil if the run lacks it.
+func (r row) figure(run *report.Report, m report.Metric) *report.Figure {
+	for _, measured := range run.Rows {
+		if r.work.MatchString(measured.Work) {
+			return measured.Figure(m)
+		}
+	}
+	return nil
+}
