@@ -115,17 +115,20 @@ func (r *release) archive(t target, program string) error {
 	if t.os == "windows" {
 		ours += ".exe"
 	}
-	files, err := source([2]string{ours, program}, [2]string{dir + "/LICENSE", "LICENSE"},
-		[2]string{dir + "/README.md", "README.md"},
-		[2]string{dir + "/CHANGELOG.md", "CHANGELOG.md"})
+	files, err := source([2]string{ours, program})
 	if err != nil {
 		return err
 	}
 	files[0].mode = 0o755
+	pages, err := manual(os.DirFS("."), r.tracked, dir)
+	if err != nil {
+		return err
+	}
+	files = append(files, pages...)
 	pack, suffix := packZip, ".zip"
 	if t.os != "windows" { // where links need no permission
 		pack, suffix = packTarGz, ".tar.gz"
-		files = append(files, directory(dir+"/"))
+		files = withParents(files)
 		for _, name := range etcdNames {
 			files = append(files, link(dir+"/"+name, "cairn"))
 		}

@@ -6,6 +6,7 @@ import (
 	"embed"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"strings"
 )
@@ -26,6 +27,11 @@ func (r *release) deb(t target, program string) error {
 		return err
 	}
 	files[0].mode = 0o755
+	pages, err := manual(os.DirFS("."), r.tracked, "usr/share/doc/cairn")
+	if err != nil {
+		return err
+	}
+	files = append(files, pages...)
 	for _, name := range etcdNames {
 		files = append(files, link("usr/bin/"+name, "cairn"))
 	}

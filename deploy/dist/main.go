@@ -27,6 +27,7 @@ type release struct {
 	commit  string    // 12 digits, with "-dirty" if files were changed after it
 	time    time.Time // of the commit; all files in the packages have it
 	etcd    string    // version of etcd whose API cairn has, x.y.z
+	tracked []string  // paths of all files that git knows
 }
 
 // target is a system to build for.
@@ -135,6 +136,11 @@ func describe(dir string) (*release, error) {
 		return nil, fmt.Errorf("cairn.go has no line %s", versionConstant)
 	}
 	r := &release{dir: dir, commit: commit, time: time.Unix(unix, 0).UTC(), etcd: string(etcd[1])}
+	tracked, err := git("ls-files", "-z")
+	if err != nil {
+		return nil, err
+	}
+	r.tracked = strings.Split(tracked, "\x00")
 	if tag, err := git("describe", "--tags", "--exact-match", "--match=v[0-9]*"); err == nil {
 		r.version, r.tagged = tag, !strings.HasSuffix(commit, "-dirty")
 	}
