@@ -1,0 +1,110 @@
+package release
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
+	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/storage/datadir"
+)
+
+// kinds returns the fixtures that a commit can write.
+func kinds(commit string) []string {
+	all := []string{"stopped", "killed", "backup", "copied"}
+	if commit == Commits[0] {
+		return all
+	}
+	return append(all, "indexed", "taken-over-3.4", "taken-over-3.7")
+}
+
+func TestEachReleaseHasItsFixtures(t *testing.T) {
+	for _, commit := range Commits {
+		for _, kind := range kinds(commit) {
+			require.Contains(t, Fixtures(), commit+"/"+kind, "run: make fixtures COMMIT=%s", commit)
+		}
+	}
+}
+
+// The first start may convert the data. The second one shows that they have survived that, together
+// with new writes.
+func TestStoredDataOpens(t *testing.T) {
+	for _, fixture := range Fixtures() {
+		t.Run(fixture, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			require.NoError(t, Unpack(fixture, dir))
+			var want answers
+			text := must(os.ReadFile(filepath.Join(dir, "answers.json")))(t)
+			require.NoError(t, json.Unmarshal(text, &want))
+			require.Contains(t, want, "hash")
+
+			cfg := memberConfig(t, filepath.Join(dir, "data"))
+			switch path.Base(fixture) {
+			case "backup":
+				restore := etcdutl.Program{Stdout: t.Output(), Stderr: t.Output(), Args: []string{
+					"snapshot", "restore", filepath.Join(dir, "backup.db"),
+					"--data-dir", cfg.DataDir}}
+				require.Zero(t, restore.Run())
+			case "copied":
+				cfg.ForceNewCluster = true
+			}
+			serve(t, cfg, func(c *caller) {
+				compare(t, fixture, want, c.ask())
+				must(c.Put(c.ctx, "today", "v"))(t)
+				c.v2("root", http.MethodPut, "keys/today", "value=v")
+				want = c.ask()
+			})
+			cfg = memberConfig(t, cfg.DataDir)
+			serve(t, cfg, func(c *caller) { compare(t, fixture, want, c.ask()) })
+			require.NoError(t, datadir.Verify(t.Output(), datadir.Dir{Path: cfg.DataDir}))
+		})
+	}
+}
+
+func memberConfig(t *testing.T, dataDir string) cairn.Config {
+	cfg := cairn.DefaultConfig()
+	cfg.DataDir = dataDir
+	cfg.ListenClientURLs = []url.URL{{Scheme: "http", Host: ports.Free(t)}}
+	cfg.ListenPeerURLs = []url.URL{{Scheme: "http", Host: ports.Free(t)}}
+	cfg.BcryptCost = 4
+	cfg.Logger = slog.New(slog.NewTextHandler(t.Output(),
+		&slog.HandlerOptions{Level: slog.LevelError}))
+	return cfg
+}
+
+// serve runs a member while use runs.
+func serve(t *testing.T, cfg cairn.Config, use func(*caller)) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	s := must(cairn.Start(ctx, cfg))(t)
+	defer func() { assert.NoError(t, s.Stop()) }()
+	c := connect(t, s.URL())
+	defer func() { _ = c.Close() }()
+	use(c)
+}
+
+func compare(t *testing.T, fixture string, want, got answers) {
+	t.Helper()
+	if path.Base(fixture) == "taken-over-3.4" { // as in that etcd, a new client URL takes a v2 index
+		want.add("v2 index", must(strconv.Atoi(strings.Trim(want["v2 index"], "[]")))(t)+1)
+	}
+	for _, question := range slices.Sorted(maps.Keys(want)) {
+		require.Equal(t, want[question], got[question], question)
+	}
+}
