@@ -1,5 +1,5 @@
 # Every target runs on a fresh machine with only Go, but for "clients", which installs what it needs,
-# "usecases", which needs curl and jq, and "network", which needs root on Linux.
+# "lint", which needs Node, "usecases", which needs curl and jq, and "network", which needs root on Linux.
 GO ?= go
 SEEDS ?= 2000
 FUZZTIME ?= 10s
@@ -30,11 +30,20 @@ e2e:
 # Everything that has to pass before a change lands, as root on Debian. More than an hour.
 ci:
 	.ci/run
-# tools/go.mod has the version of staticcheck.
+# Go, TypeScript and shell. It needs Node, and installs its other tools. "tools/lint.sh PART" runs one part.
 lint:
-	test -z "$$(gofmt -l . | tee -a /dev/stderr)"
-	$(GO) vet ./...
-	$(GO) tool -modfile=tools/go.mod staticcheck ./...
+	tools/lint.sh
+# What the releases offer is still there, and their data open: see docs/stability.md.
+.PHONY: promises fixtures records
+promises:
+	$(GO) -C tools test ./apicheck
+	cd tools && $(GO) run ./apicheck -dir .. ../test/release/testdata/*/api.zip
+	$(GO) test -tags e2e ./test/release
+# Add the stored data of a commit, or the records of what it offers, to test/release/testdata.
+fixtures:
+	$(GO) test -tags e2e -count 1 -timeout 30m ./test/release -run TestAddFixtures -commit "$${COMMIT:?}"
+records:
+	$(GO) test -tags e2e -count 1 -timeout 30m ./test/release -run TestAddRecords -commit "$${COMMIT:?}"
 test:
 	$(GO) test ./...
 # Every package is raced, but for these:
