@@ -189,8 +189,8 @@ func (p *peer) exchange(
 		status = 0
 	case status == http.StatusNoContent || status == http.StatusAccepted && path == pathPiece:
 		return status, resp.Header, nil
-	case status == http.StatusForbidden && bytes.Contains(text, []byte(textMismatch)):
-		// Another member listens at this address now. etcd stops sending in this case as well.
+	case bytes.Contains(text, []byte(textMismatch)):
+		// Another member listens at this address now. An etcd says so with 403.
 		err = errOtherMember
 	case status == http.StatusForbidden:
 		p.reportRemoved()

@@ -30,8 +30,8 @@ const (
 	pathDowngrade     = "/downgrade/enabled"
 )
 
-// The two texts for the status 403. A member that receives one of them stops for good, so no other
-// error may use them.
+// Why a message is rejected. An etcd takes every 403 for its own removal and stops for good, so
+// only textRemoved may have this status.
 const (
 	textRemoved  = "cannot process message from removed member"
 	textMismatch = "cannot process message to mismatch member"
@@ -136,12 +136,11 @@ func (t *Transport) noteSender(r *http.Request) {
 
 // checkReceiver writes an error response for a message from a removed member or to another member.
 func (t *Transport) checkReceiver(w http.ResponseWriter, m *raftpb.Message) bool {
-	reason := ""
+	reason, status := textMismatch, http.StatusMisdirectedRequest
 	switch from := cluster.ID(m.GetFrom()); {
 	case t.cfg.Raft.Removed(from):
-		reason = textRemoved
+		reason, status = textRemoved, http.StatusForbidden
 	case m.GetTo() != uint64(t.cfg.ID):
-		reason = textMismatch
 	default:
 		if p := t.peer(from); p != nil && p.cut.Load() {
 			http.Error(w, "paused", http.StatusInternalServerError)
@@ -151,7 +150,7 @@ func (t *Transport) checkReceiver(w http.ResponseWriter, m *raftpb.Message) bool
 	}
 	t.problems.Warn("rejected Raft message", "reason", reason,
 		"from", cluster.ID(m.GetFrom()).String(), "to", cluster.ID(m.GetTo()).String())
-	writeMessage(w, http.StatusForbidden, reason)
+	writeMessage(w, status, reason)
 	return false
 }
 

@@ -142,7 +142,7 @@ func TestAnswers(t *testing.T) {
 		{"message by GET", get, "/raft", "", nil, 405, "Method Not Allowed\n"},
 		{"message that is none", post, "/raft", "\xff\xff", nil, 400,
 			"error unmarshalling raft message\n"},
-		{"message to another", post, "/raft", message(astray), nil, 403, mismatch},
+		{"message to another", post, "/raft", message(astray), nil, 421, mismatch},
 		{"message of a removed member", post, "/raft", message(beat),
 			func(m *testMember, _ http.Header) {
 				m.removed[0x2a] = true
@@ -203,7 +203,7 @@ func TestAnswers(t *testing.T) {
 
 		{"snapshot", post, "/raft/snapshot", framed(snap, "the image"), nil, 204, ""},
 		{"snapshot by GET", get, "/raft/snapshot", "", nil, 405, "Method Not Allowed\n"},
-		{"snapshot to another", post, "/raft/snapshot", framed(lost, ""), nil, 403, mismatch},
+		{"snapshot to another", post, "/raft/snapshot", framed(lost, ""), nil, 421, mismatch},
 		{"snapshot of a removed member", post, "/raft/snapshot", framed(snap, ""),
 			func(m *testMember, _ http.Header) {
 				m.removed[0x2a] = true
