@@ -63,9 +63,14 @@ func (a *app) authSwitch(
 const rootPassword = "ETCD_ROOT_PASSWORD"
 
 func (a *app) authEnable() *cobra.Command {
-	var createRoot bool
+	var createRoot, checkPassword bool
 	cmd := a.authSwitch("enable", "Enables authentication", "Authentication Enabled",
 		func(ctx context.Context, c *client.Client) error {
+			if checkPassword {
+				if err := checkRootPassword(ctx, c, a.env(rootPassword)); err != nil {
+					return err
+				}
+			}
 			if createRoot {
 				return enableAuthWithRoot(ctx, c, a.env(rootPassword))
 			}
@@ -73,7 +78,21 @@ func (a *app) authEnable() *cobra.Command {
 		})
 	cmd.Flags().BoolVar(&createRoot, "create-root", false, "First create the user root with the "+
 		"password in "+rootPassword+", if there is none. Succeeds also if authentication is already enabled")
+	cmd.Flags().BoolVar(&checkPassword, "check-password", false, "Fail if authentication is "+
+		"already enabled, and root has another password than that in "+rootPassword)
 	return cmd
+}
+
+func checkRootPassword(ctx context.Context, c *client.Client, password string) error {
+	_, err := c.Authenticate(ctx, "root", password)
+	switch {
+	case errors.Is(err, rpctypes.ErrAuthNotEnabled):
+		return nil
+	case errors.Is(err, rpctypes.ErrAuthFailed):
+		return errors.New("authentication is enabled, and root has another password: set " +
+			rootPassword + " (with Helm: auth.rbac.rootPassword) to the password of this cluster")
+	}
+	return err
 }
 
 // enableAuthWithRoot is for tools that install clusters: they may run it again at any time.

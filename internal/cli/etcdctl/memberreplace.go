@@ -105,15 +105,26 @@ func (r *replacement) run(wait time.Duration, etcd bool) error {
 	}
 	added, err := r.addOnceWell()
 	gone := false
-	if unwell(err) {
+	// A new member at the URLs of the old one can be added only when the old one is gone.
+	inPlace := errors.Is(err, rpctypes.ErrPeerURLExist) &&
+		slices.Equal(slices.Sorted(slices.Values(find(members, r.old).PeerURLs)),
+			slices.Sorted(strings.SplitSeq(r.urls, ",")))
+	if inPlace && r.app.answers(r.cmd.Context(), c, find(members, r.old)) {
+		return fmt.Errorf("%w: stop member %x first, or use other --peer-urls", err, r.old)
+	}
+	if unwell(err) || inPlace {
 		if err := r.mayGoFirst(members); err != nil {
 			return err
 		}
-		if err := r.remove(); err != nil {
+		if err := r.whileUnwell(r.remove); err != nil {
 			return err
 		}
 		gone = true
-		added, err = r.add()
+		// The other members may have started a moment ago.
+		err = r.whileUnwell(func() (err error) {
+			added, err = r.add()
+			return err
+		})
 	}
 	if err != nil {
 		return err
@@ -181,6 +192,20 @@ func (r *replacement) handOver(to uint64) error {
 func unwell(err error) bool {
 	return errors.Is(err, rpctypes.ErrUnhealthy) ||
 		errors.Is(err, rpctypes.ErrMemberNotEnoughStarted)
+}
+
+// whileUnwell repeats a change that an unhealthy cluster refuses, for settleWithin at most.
+func (r *replacement) whileUnwell(change func() error) error {
+	for deadline := time.Now().Add(settleWithin); ; {
+		if err := change(); !unwell(err) || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-r.cmd.Context().Done():
+			return r.cmd.Context().Err()
+		case <-time.After(replacePoll):
+		}
+	}
 }
 
 // addOnceWell adds the new member. It waits for an unhealthy cluster, unless the old member is
