@@ -92,7 +92,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		fs.Close()
 		logFS.Close()
 		_ = ownLog.Close()
-		return nil, err
+		return nil, cfg.withReplacement(err)
 	}
 	return s, nil
 }

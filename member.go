@@ -23,7 +23,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
@@ -127,18 +126,16 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 		data.close()
 		return nil, err
 	}
-	if err := s.checkRestored(ctx, data); err != nil {
+	if !first {
+		err = s.checkMembership(ctx, recovered, data.machine.View().Cluster)
+	}
+	if err != nil {
 		data.close()
 		return nil, err
 	}
-	if cfg.ForceNewCluster && !first {
-		s.log.Warn("forcing a new cluster of this member alone: " +
-			"all other members are removed from it")
-		err := datadir.StandAlone(log, recovered, data.machine.View().Cluster)
-		if err != nil {
-			data.close()
-			return nil, err
-		}
+	if err := s.forceNewCluster(data, first); err != nil {
+		data.close()
+		return nil, err
 	}
 	s.log.Info("opened data directory", "dir", cfg.DataDir, "applied-index", data.machine.Applied(),
 		"log-entries", len(recovered.Entries), "revision", data.machine.View().KV.Rev(),
@@ -163,25 +160,6 @@ func (s *Server) walOptions(metrics *host.Metrics) wal.Options {
 			metrics.WALBytes.Add(float64(n))
 		},
 	}
-}
-
-// checkRestored returns an error if a restored member starts for the first time although the others
-// know it: it has lost its data, and has that of a backup now. It could vote again for what it has
-// forgotten, and acknowledged writes would be lost.
-func (s *Server) checkRestored(ctx context.Context, d *memberData) error {
-	log := d.recovered
-	if log.Start.Index == 0 || log.HardState.GetTerm() != machine.FoundingTerm {
-		return nil // the log of another new member begins at index 0, and an election is a new term
-	}
-	c := bootstrap.Cluster{
-		ID:      cluster.ID(log.Metadata.ClusterID),
-		Me:      cluster.Member{ID: cluster.ID(log.Metadata.NodeID)},
-		Members: d.machine.View().Cluster.Members(),
-	}
-	if err := c.CheckFresh(ctx, s.others); err != nil {
-		return fmt.Errorf("cairn: %s has the data of a backup: %w", s.cfg.DataDir, err)
-	}
-	return nil
 }
 
 // machine returns the options of the replicated state.

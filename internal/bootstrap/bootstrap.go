@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/serverurl"
@@ -88,7 +87,9 @@ func Find(ctx context.Context, o Options) (*Cluster, error) {
 		return o.join(ctx, members)
 	}
 	c := o.first(members)
-	return c, c.CheckFresh(ctx, o.Peers)
+	// A member that does not answer may be starting as well.
+	answers, _ := askAll(ctx, o.Peers, o.otherURLs(members), freshWithin)
+	return c, c.checkNew(answers)
 }
 
 // First returns the new cluster that the options list. It asks no other member, so it can be used
@@ -190,38 +191,4 @@ func (o *Options) checkDuplicates(members map[string][]string) error {
 // formatMember is the inverse of parseMembers for one member.
 func formatMember(name string, urls []string) string {
 	return name + "=" + strings.Join(urls, ","+name+"=")
-}
-
-// CheckFresh returns an error if this member has lost its data: the other members know it already.
-// Such a member must not start again, because it could vote for a second leader in one term.
-func (c *Cluster) CheckFresh(ctx context.Context, ask Peers) error {
-	ctx, cancel := context.WithTimeout(ctx, freshWithin)
-	defer cancel()
-	var others []string
-	for _, m := range c.Members {
-		if m.ID != c.Me.ID {
-			others = append(others, m.PeerURLs...)
-		}
-	}
-	answers := make([][]cluster.Member, len(others))
-	var wg sync.WaitGroup
-	for i, u := range others {
-		wg.Go(func() {
-			// A member that does not answer may be starting as well.
-			if id, members, err := ask.Members(ctx, u); err == nil && id == c.ID {
-				answers[i] = members
-			}
-		})
-	}
-	wg.Wait()
-	for _, members := range answers {
-		for _, m := range members {
-			if m.ID == c.Me.ID && len(m.ClientURLs) > 0 {
-				return fmt.Errorf("member %s has already been bootstrapped: its data is gone; "+
-					"remove it from the cluster, add it again, and start it with "+
-					"--initial-cluster-state=existing and an empty data directory", m.ID)
-			}
-		}
-	}
-	return nil
 }

@@ -87,7 +87,7 @@ func TestFirstMembersAgreeOnTheCluster(t *testing.T) {
 func TestAMemberThatLostItsDataIsRefused(t *testing.T) {
 	b := &fakePeer{url: "http://127.0.0.1:2"}
 	o := optionsOf(t, both, b)
-	c, err := Find(context.Background(), o)
+	c, err := First(context.Background(), o)
 	require.NoError(t, err)
 	b.id = c.ID
 	b.members = []cluster.Member{{ID: c.Me.ID, ClientURLs: []string{"http://127.0.0.1:3"}}}

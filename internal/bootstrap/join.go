@@ -1,11 +1,10 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,61 +18,49 @@ import (
 // join gets the ID of this member from a running cluster. listed has the peer URLs of all members
 // by name, as the options list them.
 func (o *Options) join(ctx context.Context, listed map[string][]string) (*Cluster, error) {
-	var others []string
-	for _, name := range slices.Sorted(maps.Keys(listed)) {
-		if name != o.Name {
-			others = append(others, listed[name]...)
-		}
-	}
+	others := o.otherURLs(listed)
 	if len(others) == 0 {
 		return nil, errors.New("cannot fetch cluster info from peer urls: " +
 			"--initial-cluster names no other member to ask; " +
 			"with --initial-cluster-state=existing it has to list all " +
 			"members of the running cluster and this one")
 	}
-	c, from, err := o.askAny(ctx, others)
+	answers, err := o.awaitAnswers(ctx, others)
 	if err != nil {
 		return nil, fmt.Errorf("cannot fetch cluster info from peer urls: none of %s answers: %w",
 			strings.Join(others, ","), err)
 	}
-	if err := o.Peers.CheckSecret(ctx, from); err != nil {
+	if err := o.Peers.CheckSecret(ctx, answers[0].url); err != nil {
 		return nil, err
 	}
-	err = errors.Join(o.checkVersion(ctx, from), o.checkMembers(ctx, c.Members, from))
-	if err != nil {
-		return nil, err
-	}
-	if len(c.Members) != len(listed) {
-		return nil, fmt.Errorf("error validating peerURLs: member count is unequal: "+
-			"the cluster has %d members (was this one added with `etcdctl member add`?), "+
-			"--initial-cluster has %d",
-			len(c.Members), len(listed))
-	}
-	for _, m := range c.Members {
-		name, err := nameOf(ctx, m, listed)
+	// A member that is behind may not know this one yet, or know its predecessor at the same URLs.
+	var refusal, mismatch error
+	for _, a := range answers {
+		me, err := o.findSelf(ctx, a.members, listed)
 		if err != nil {
-			return nil, err
+			mismatch = cmp.Or(mismatch, err)
+			continue
 		}
-		if name == o.Name {
-			c.Me = m
-			c.Me.Name = o.Name
+		c := &Cluster{ID: a.cluster, Me: me, Members: a.members, Joining: true}
+		if err := c.checkFresh(answers); err != nil {
+			refusal = cmp.Or(refusal, err)
+			continue
 		}
-		delete(listed, name)
+		return c, errors.Join(o.checkVersion(ctx, a.url), o.checkMembers(ctx, c.Members, a.url))
 	}
-	return c, nil
+	return nil, cmp.Or(refusal, mismatch)
 }
 
-// askAny requests the member list from one member after the other, until one answers. It returns
-// the URL that has answered. Other members may still be starting, so it repeats this for a while.
-func (o *Options) askAny(ctx context.Context, urls []string) (c *Cluster, from string, err error) {
-	for until := time.Now().Add(AskWithin); ; {
-		for _, u := range urls {
-			if c, err = o.ask(ctx, u); err == nil {
-				return c, u, nil
-			}
+// awaitAnswers asks all members for the member list. They may still be starting, so it repeats this
+// for a while, until one answers.
+func (o *Options) awaitAnswers(ctx context.Context, urls []string) ([]answer, error) {
+	for until, within := time.Now().Add(AskWithin), freshWithin; ; within = AskWithin {
+		answers, err := askAll(ctx, o.Peers, urls, within)
+		if len(answers) > 0 {
+			return answers, nil
 		}
 		if ctx.Err() != nil || time.Now().After(until) {
-			return nil, "", err
+			return nil, err
 		}
 		select {
 		case <-ctx.Done():
@@ -82,28 +69,26 @@ func (o *Options) askAny(ctx context.Context, urls []string) (c *Cluster, from s
 	}
 }
 
-func (o *Options) ask(ctx context.Context, url string) (*Cluster, error) {
-	ctx, cancel := context.WithTimeout(ctx, AskWithin)
-	defer cancel()
-	id, members, err := o.Peers.Members(ctx, url)
-	return &Cluster{ID: id, Members: members, Joining: true}, err
-}
-
-// nameOf returns the name that the options have for a member of the running cluster.
-func nameOf(ctx context.Context, m cluster.Member, listed map[string][]string) (string, error) {
-	for _, name := range slices.Sorted(maps.Keys(listed)) {
-		same, err := sameAddresses(ctx, m.PeerURLs, listed[name])
-		if err != nil {
-			return "", fmt.Errorf("error validating peerURLs of %s: %w",
-				formatMember(name, listed[name]), err)
-		}
-		if same {
-			return name, nil
+// findSelf returns this member from the members of the running cluster.
+func (o *Options) findSelf(
+	ctx context.Context, members []cluster.Member, listed map[string][]string,
+) (me cluster.Member, err error) {
+	for _, m := range members {
+		// The list of a member that has served is often out of date, which is the lesser problem.
+		if len(m.ClientURLs) > 0 && sameTexts(m.PeerURLs, listed[o.Name]) {
+			return m, nil
 		}
 	}
-	return "", fmt.Errorf("error validating peerURLs: PeerURLs: "+
-		"no match found for existing member (%s, %v): "+
-		"--initial-cluster has to list the peer URLs that the cluster knows", m.ID, m.PeerURLs)
+	if len(members) != len(listed) {
+		return me, fmt.Errorf("error validating peerURLs: member count is unequal: "+
+			"the cluster has %d members (was this one added with `etcdctl member add`?), "+
+			"--initial-cluster has %d",
+			len(members), len(listed))
+	}
+	named, err := matchMembers(ctx, members, listed)
+	me = named[o.Name]
+	me.Name = o.Name
+	return me, err
 }
 
 // checkVersion returns an error if the cluster is at a later version than this server.

@@ -181,7 +181,9 @@ func (j *judge) leader() {
 				Severe: true,
 				Member: r.Member,
 				What:   "has no leader",
-				Advice: "check which members it cannot reach; without a majority there is no leader",
+				Advice: "check which members it cannot reach; without a majority there is no " +
+					"leader. If they are gone for good, see \"Most members are lost\" in " +
+					"docs/guide/cluster.md",
 			})
 			continue
 		}

@@ -87,9 +87,15 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 		*file = env[variable("config-file")]
 	}
 	var err error
+	forcedByFlag := p.result.Config.ForceNewCluster
 	if *file != "" {
 		p = newParser()
 		err = p.readFile(*file)
+		if forcedByFlag || env[variable("force-new-cluster")] == "true" {
+			p.note(slog.LevelWarn, "--force-new-cluster has no effect beside a configuration "+
+				"file: write \"force-new-cluster: true\" into the file", "path", *file)
+		}
+		forcedByFlag = false
 	} else {
 		err = cmp.Or(p.refused, p.readVariables(env), p.readDefaults(environ))
 	}
@@ -99,6 +105,7 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.result.Config.ForceNewClusterOnce = p.result.Config.ForceNewCluster && !forcedByFlag
 	for _, e := range environ {
 		if v, ok := strings.CutPrefix(e, secretVariable+"="); ok {
 			p.result.Config.ClusterSecret = v

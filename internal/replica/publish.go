@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/membershippb"
 
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -20,6 +21,10 @@ func (r *Replica) publish(now time.Duration) {
 		return
 	}
 	if !known {
+		// A published member whose log has no entry of a leader counts as one that has lost its data.
+		if r.view.Term <= machine.FoundingTerm {
+			return
+		}
 		if r.published == 0 || now-r.published >= publishAgain { // the last one may be on its way
 			r.published = max(now, 1)
 			r.proposeOwn(nil, 0, wire.KindMemberAttrSet, &membershippb.ClusterMemberAttrSetRequest{

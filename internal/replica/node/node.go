@@ -40,6 +40,8 @@ type Config struct {
 	Start     Position          // the entry before the first one in Entries
 	Entries   []*raftpb.Entry
 	Applied   uint64
+	// Remembered is the progress of the other members, from an earlier Witness.
+	Remembered []cluster.Progress
 
 	// KeepEntries is the number of applied entries that stay in memory for slow peers (etcd's
 	// snapshot-catchup-entries); 0 means 5000.
@@ -104,6 +106,7 @@ type Node struct {
 	unsyncedCommit unsyncedCommit
 	confChangeGate confChangeGate
 	proposalOrder  proposalOrder
+	witness        witness
 	// confCommit is the commit index at the time when raft got the present configuration.
 	confCommit uint64
 
@@ -147,6 +150,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, log: log, conf: cfg.ConfState, applied: cfg.Applied,
 		trimmed: cfg.Start.Index, readID: cfg.FirstRead,
 		quorumContact: quorumContact{lastHeard: map[uint64]time.Duration{}}}
+	n.witness = witness{others: slices.Clone(cfg.Remembered), durableTerm: cfg.HardState.GetTerm()}
 	n.cfg.Entries = nil // the log has them, until it is trimmed
 	n.unsyncedCommit.commitsChange(&AppendJob{Entries: cfg.Entries, HardState: cfg.HardState})
 	n.appended, _ = log.LastIndex()
@@ -185,6 +189,7 @@ func (n *Node) votes() bool { return slices.Contains(n.conf.GetVoters(), uint64(
 // Tick gives the node the present time, measured from a fixed moment.
 func (n *Node) Tick(now time.Duration) {
 	n.now = now
+	n.noteProgress()
 	// The node does not make up for ticks that it missed in a pause: they would only start
 	// elections.
 	if missed := now - n.nextTick; missed > n.cfg.Tick*time.Duration(n.cfg.ElectionTicks) {
@@ -264,6 +269,9 @@ func (n *Node) proposal(entries []*raftpb.Entry) *raftpb.Message {
 // Receive handles a message from a peer. It returns raft.ErrProposalDropped for a proposal that
 // raft cannot accept now; the caller may pass it in again.
 func (n *Node) Receive(m *raftpb.Message) error {
+	if n.unsafe(m) {
+		return nil
+	}
 	switch m.GetType() {
 	// The peer has received a message from this member and has answered it.
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
@@ -409,6 +417,9 @@ func (n *Node) Appended(job *AppendJob) error {
 		if err := n.log.SetHardState(job.HardState); err != nil {
 			return err
 		}
+	}
+	if job.MustSync {
+		n.witness.durableTerm = max(n.witness.durableTerm, job.HardState.GetTerm())
 	}
 	if n.unsyncedCommit.job == job {
 		n.unsyncedCommit.job = nil

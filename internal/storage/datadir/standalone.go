@@ -91,3 +91,8 @@ func membersAt(applied *cluster.View, entries []*raftpb.Entry) ([]cluster.Member
 	}
 	return members, nil
 }
+
+// LastMembers returns the members after the last entry of a log.
+func LastMembers(rec *wal.Recovered, applied *cluster.View) ([]cluster.Member, error) {
+	return membersAt(applied, rec.Entries)
+}

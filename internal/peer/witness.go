@@ -1,0 +1,91 @@
+package peer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+// PathWitness is where a member tells how far the members have come (docs/format/progress.md).
+const PathWitness = "/cairn/progress"
+
+const witnessVersion = 1
+
+type witnessBody struct {
+	Version int `json:"version"`
+	cluster.Witness
+}
+
+// WitnessHandler serves PathWitness.
+func WitnessHandler(get func(context.Context) (cluster.Witness, error)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		witness, err := get(r.Context())
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		writeJSON(w, witnessBody{witnessVersion, witness})
+	})
+}
+
+// Witness asks a member of a cluster what it knows of all members. The first of its URLs that
+// answers counts.
+func (c *Client) Witness(
+	ctx context.Context, of cluster.ID, m cluster.Member,
+) (*cluster.Witness, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type result struct {
+		w   *cluster.Witness
+		err error
+	}
+	results := make(chan result, len(m.PeerURLs))
+	for _, url := range m.PeerURLs {
+		go func() {
+			w, err := c.witnessAt(ctx, url, m.ID)
+			if err == nil && w.Cluster != of {
+				w, err = nil, errOtherCluster
+			}
+			results <- result{w, err}
+		}()
+	}
+	best := result{err: errors.New("peer: no address is known")}
+	for range m.PeerURLs {
+		if r := <-results; best.err != nil {
+			best = r
+		}
+		if best.err == nil {
+			cancel()
+		}
+	}
+	return best.w, best.err
+}
+
+func (c *Client) witnessAt(
+	ctx context.Context, url string, id cluster.ID,
+) (*cluster.Witness, error) {
+	a, err := c.get(ctx, url, PathWitness)
+	if err != nil && a.status != http.StatusNotFound {
+		return nil, err
+	}
+	if err == nil {
+		var body witnessBody
+		if err := json.Unmarshal(a.body, &body); err != nil {
+			return nil, fmt.Errorf("peer: malformed progress: %w", err)
+		}
+		if body.Version == witnessVersion {
+			return &body.Witness, nil
+		}
+	}
+	// An etcd, or a cairn without this version of the page, still knows who has served.
+	of, members, err := c.Members(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	return &cluster.Witness{Cluster: of, Own: cluster.Progress{Member: id},
+		Published: cluster.Published(members)}, nil
+}

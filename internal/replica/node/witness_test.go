@@ -1,0 +1,85 @@
+package node
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+// olderCopy returns a cluster in which the leader and a follower have acknowledged a write that the
+// stale member lacks. Then the follower got its disk from before the write back.
+func olderCopy(t *testing.T) (c *trio, leader, copied, stale *member) {
+	c = newTrio(t)
+	c.run(10 * time.Second)
+	c.leader().node.GiveUp() // no leader of a real cluster has term 1
+	c.run(10 * time.Second)
+	leader = c.leader()
+	id := uint64(leader.node.cfg.ID)%3 + 1
+	m := c.m[id]
+	copied = &member{t: t, hard: m.hard, entries: slices.Clone(m.entries), last: m.last}
+	c.cut[id%3+1] = true
+	require.NoError(t, leader.node.Propose(cmds("acknowledged")))
+	c.run(tick)
+	require.Equal(t, []string{"acknowledged"}, leader.applied)
+	clear(c.cut)
+	copied.start(cluster.ID(id), voters(1, 2, 3))
+	c.m[id] = copied
+	return c, leader, copied, c.m[id%3+1]
+}
+
+func TestHeartbeatBeyondTheLogIsDataLoss(t *testing.T) {
+	c, leader, copied, stale := olderCopy(t)
+	c.run(time.Second)
+	require.ErrorContains(t, copied.node.DataLoss(), "has an older copy")
+	require.Nil(t, stale.node.DataLoss())
+	require.Same(t, leader, c.leader())
+}
+
+func TestOlderCopyElectsNobody(t *testing.T) {
+	for _, remembers := range []bool{true, false} {
+		c, leader, copied, stale := olderCopy(t)
+		w := leader.node.Witness()
+		if !remembers {
+			w.Others = nil
+		}
+		copied.node.Hear(&w)
+		require.Equal(t, remembers, copied.node.DataLoss() != nil)
+		c.cut[uint64(leader.node.cfg.ID)] = true
+		c.run(10 * time.Second)
+		require.False(t, copied.node.Status().IsLeader || stale.node.Status().IsLeader)
+		clear(c.cut)
+		c.run(20 * time.Second)
+		require.Equal(t, []string{"acknowledged"}, stale.applied)
+	}
+}
+
+// A crash loses what the disk has not synced. No witness may know of that.
+func TestCrashIsNoDataLoss(t *testing.T) {
+	for id := uint64(1); id <= 3; id++ {
+		c := newTrio(t)
+		hear := func() {
+			for _, from := range c.m {
+				for _, to := range c.m {
+					to.node.Hear(new(from.node.Witness()))
+					require.Nil(t, to.node.DataLoss())
+				}
+			}
+		}
+		c.run(10 * time.Second)
+		m := c.m[id]
+		m.held = true
+		require.NoError(t, c.leader().node.Propose(cmds("a")))
+		c.run(time.Second)
+		hear()
+		c.leader().node.GiveUp()
+		c.run(5 * time.Second)
+		hear()
+		m.held, m.waiting = false, nil
+		m.start(cluster.ID(id), voters(1, 2, 3))
+		hear()
+	}
+}
