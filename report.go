@@ -6,8 +6,10 @@ import (
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
+	"github.com/cairn-kv/cairn/internal/buildinfo"
 	"github.com/cairn-kv/cairn/internal/doctor"
 	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // report makes the report of this member, for "cairn doctor" and for the other members.
@@ -52,6 +54,8 @@ func (s *Server) ownReport() doctor.Report {
 		Name:      s.cfg.Name,
 		Server:    doctor.Cairn,
 		Version:   Version,
+		Release:   buildinfo.Read().Short(),
+		Protocol:  int(wire.CurrentLevel),
 		Quota:     max(0, s.cfg.QuotaBackendBytes),
 		Sync:      doctor.Sync{Count: n, P99: p99.Seconds(), Longest: longest.Seconds()},
 		PeerRisks: s.peerRisks(),

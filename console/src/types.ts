@@ -28,6 +28,7 @@ export interface Member {
   leader?: boolean;
   error?: string;
   version?: string;
+  program?: string;
   uptime?: Int64;
   behind?: Int64;
   sync_p99?: number;

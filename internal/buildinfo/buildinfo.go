@@ -92,6 +92,9 @@ func from(info *debug.BuildInfo) (i Info) {
 func (i Info) Release() string { return cmp.Or(i.Version, "development") }
 
 // String is the version, the commit and the date, as far as they are known.
+// Short is the version of a release. For other builds it is the commit, if that is known.
+func (i Info) Short() string { return cmp.Or(i.Version, i.Commit, i.Release()) }
+
 func (i Info) String() string {
 	parts := []string{i.Release()}
 	if i.Commit != "" {

@@ -5,7 +5,11 @@
 // gets.
 package doctor
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // Path is the HTTP path of a member's report.
 const Path = "/cairn/report"
@@ -29,6 +33,11 @@ type Report struct {
 	Version        string    `json:"version"`
 	ClusterVersion string    `json:"clusterVersion"`
 	Now            time.Time `json:"now"`
+
+	// Release is the version of cairn itself, and Protocol its protocol level. Version is that of
+	// the API. Members below level 2 send neither.
+	Release  string `json:"release,omitempty"`
+	Protocol int    `json:"protocol,omitempty"`
 
 	Leader   string `json:"leader,omitempty"` // empty if none is known
 	IsLeader bool   `json:"isLeader,omitempty"`
@@ -58,6 +67,18 @@ type Report struct {
 
 	Members []Member `json:"members"`
 	Peers   []Peer   `json:"peers,omitempty"`
+}
+
+// Program names the program of the member and its version.
+func (r *Report) Program() string {
+	switch {
+	case r.Server == Etcd:
+	case r.Release != "":
+		return fmt.Sprintf("%s %s (protocol %d)", r.Server, r.Release, r.Protocol)
+	case r.Server == Cairn:
+		return fmt.Sprintf("%s (protocol 1, API %s)", r.Server, r.Version)
+	}
+	return strings.TrimSpace(r.Server + " " + r.Version)
 }
 
 // Sync has the durations of the latest syncs of the log.

@@ -294,7 +294,7 @@ type Member struct {
 	Learner         bool                   `protobuf:"varint,5,opt,name=learner,proto3" json:"learner,omitempty"`
 	Leader          bool                   `protobuf:"varint,6,opt,name=leader,proto3" json:"leader,omitempty"`
 	Error           string                 `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`                             // why the fields below are missing; empty if the member answered
-	Version         string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`                         // of the program
+	Version         string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`                         // of the API that the member serves
 	Uptime          int64                  `protobuf:"varint,9,opt,name=uptime,proto3" json:"uptime,omitempty"`                          // seconds
 	Behind          int64                  `protobuf:"varint,10,opt,name=behind,proto3" json:"behind,omitempty"`                         // log entries that the leader has and this member has not applied
 	SyncP99         float64                `protobuf:"fixed64,11,opt,name=sync_p99,json=syncP99,proto3" json:"sync_p99,omitempty"`       // seconds that one disk sync in a hundred takes at least
@@ -307,7 +307,8 @@ type Member struct {
 	Watchers        int64                  `protobuf:"varint,18,opt,name=watchers,proto3" json:"watchers,omitempty"`
 	CertificateEnds int64                  `protobuf:"varint,19,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"` // Unix time of the first certificate that expires; 0 without TLS
 	Alarms          []string               `protobuf:"bytes,20,rep,name=alarms,proto3" json:"alarms,omitempty"`
-	Series          *Series                `protobuf:"bytes,21,opt,name=series,proto3" json:"series,omitempty"` // the last hour
+	Series          *Series                `protobuf:"bytes,21,opt,name=series,proto3" json:"series,omitempty"`   // the last hour
+	Program         string                 `protobuf:"bytes,22,opt,name=program,proto3" json:"program,omitempty"` // with its own version, such as "cairn v0.2.0 (protocol 2)"
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -487,6 +488,13 @@ func (x *Member) GetSeries() *Series {
 		return x.Series
 	}
 	return nil
+}
+
+func (x *Member) GetProgram() string {
+	if x != nil {
+		return x.Program
+	}
+	return ""
 }
 
 // Series has one value per minute, the newest last.
@@ -2957,7 +2965,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\fauth_enabled\x18\r \x01(\bR\vauthEnabled\x12\x19\n" +
 	"\bcan_edit\x18\x0e \x01(\bR\acanEdit\x12\x12\n" +
 	"\x04user\x18\x0f \x01(\tR\x04user\x12\x12\n" +
-	"\x04root\x18\x10 \x01(\bR\x04root\"\xc9\x04\n" +
+	"\x04root\x18\x10 \x01(\bR\x04root\"\xe3\x04\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -2982,7 +2990,8 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\bwatchers\x18\x12 \x01(\x03R\bwatchers\x12)\n" +
 	"\x10certificate_ends\x18\x13 \x01(\x03R\x0fcertificateEnds\x12\x16\n" +
 	"\x06alarms\x18\x14 \x03(\tR\x06alarms\x120\n" +
-	"\x06series\x18\x15 \x01(\v2\x18.cairn.inspect.v1.SeriesR\x06series\"|\n" +
+	"\x06series\x18\x15 \x01(\v2\x18.cairn.inspect.v1.SeriesR\x06series\x12\x18\n" +
+	"\aprogram\x18\x16 \x01(\tR\aprogram\"|\n" +
 	"\x06Series\x12\x10\n" +
 	"\x03end\x18\x01 \x01(\x03R\x03end\x12\x16\n" +
 	"\x06writes\x18\x02 \x03(\x01R\x06writes\x12\x14\n" +

@@ -218,7 +218,7 @@ function MemberFigures({ m, tls }: { m: Member; tls: boolean }) {
       <td class="n">{m.leader || !m.leader_rtt ? "–" : seconds(m.leader_rtt)}</td>
       <td class="n">{size(num(m.db_size))}</td>
       <td class="n">{m.disk_free ? size(num(m.disk_free)) : "–"}</td>
-      <td>{m.version}</td>
+      <td>{m.program ?? m.version}</td>
       {tls && <td class="n">{m.certificate_ends ? <time title={ends}>{ends.slice(0, 10)}</time> : "–"}</td>}
       <td class="n">{span(num(m.uptime))}</td>
     </>

@@ -137,7 +137,7 @@ func memberOf(r *reply[memberReport], leader *doctor.Report) *inspectpb.Member {
 			DbSize:  seriesOf(past.Minutes, func(m *minute) float64 { return m.Size }),
 		}
 	}
-	m.Version = a.Version
+	m.Version, m.Program = a.Version, a.Program()
 	m.Uptime = int64(a.Uptime)
 	m.SyncP99 = a.Sync.P99
 	m.DbSize = a.Size

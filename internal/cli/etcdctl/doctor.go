@@ -199,8 +199,8 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 					t.line("%s: no answer", v.Endpoint)
 					continue
 				}
-				line := fmt.Sprintf("%s: %s (%s), %s, %s %s, term %d, applied %d",
-					v.Endpoint, r.Name, r.Member, roleOf(r), r.Server, r.Version, r.Term, r.Applied)
+				line := fmt.Sprintf("%s: %s (%s), %s, %s, term %d, applied %d",
+					v.Endpoint, r.Name, r.Member, roleOf(r), r.Program(), r.Term, r.Applied)
 				if r.Server != doctor.Etcd {
 					line += fmt.Sprintf(", sync p99 %.1f ms, %d peers connected of %d",
 						r.Sync.P99*1000, peersConnected(r), len(r.Peers))

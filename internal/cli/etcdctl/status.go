@@ -112,7 +112,7 @@ func (a *app) statusLines(visits []doctor.Visit) view {
 				}
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
 					cut(address(v.Endpoint), endpoint), role,
-					strings.TrimSpace(r.Server+" "+r.Version), data, fmt.Sprint(behind))
+					r.Program(), data, fmt.Sprint(behind))
 				line += cut(state, max(10, statusWidth-len(line)))
 				if colour != "" {
 					line = paint(colour, line)
