@@ -1,0 +1,115 @@
+package operator
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/release"
+)
+
+func eachRelease(t *testing.T, test func(*testing.T, cluster), flags ...string) {
+	for _, commit := range release.Commits {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, released(t, commit), func(m *process.Member) {
+				m.Flags = append(m.Flags, flags...)
+			})
+			c.writeEverywhere()
+			test(t, c)
+			c.finish(c.Group)
+		})
+	}
+}
+
+func (c cluster) writeEverywhere() {
+	c.t.Helper()
+	for _, m := range c.Members {
+		c.succeed(m, allWrites...)
+	}
+	for _, m := range c.Members {
+		c.awaitWhole(m)
+	}
+}
+
+func (c cluster) upgrade(m *process.Member) {
+	m.Stop()
+	m.Program = ""
+	c.launch(m, "new")
+	c.awaitWhole(m)
+}
+
+// At each step, an upgraded member leads, and then one that is not upgraded.
+func TestUpgradeMemberByMember(t *testing.T) {
+	eachRelease(t, func(t *testing.T, c cluster) {
+		last := c.Members[2]
+		for _, m := range c.Members {
+			c.upgrade(m)
+			for _, leader := range []*process.Member{m, last} {
+				c.lead(leader)
+				c.writeEverywhere()
+			}
+			out, _ := exec.Command(process.Binary, "doctor", "--endpoints",
+				c.Members[0].URL()+","+c.Members[1].URL()+","+last.URL()).CombinedOutput()
+			require.Contains(t, string(out), "protocol 2")
+			if m == last {
+				require.NotContains(t, string(out), "different versions")
+			} else {
+				require.Contains(t, string(out), "different versions")
+			}
+		}
+	})
+}
+
+// The upgraded members have never heard the level of the member that returns.
+func TestOldMemberReturns(t *testing.T) {
+	for name, entries := range map[string]string{"log": "5000", "snapshot": "1"} {
+		t.Run(name, func(t *testing.T) {
+			eachRelease(t, func(_ *testing.T, c cluster) {
+				old := c.Members[2]
+				old.Stop()
+				for _, m := range c.Others(old) {
+					c.upgrade(m)
+				}
+				for range 20 {
+					c.succeed(c.Members[0], v3Write, goWrite, v2Write)
+				}
+				c.launch(old, "new")
+				c.writeEverywhere()
+			}, "--snapshot-catchup-entries", entries)
+		})
+	}
+}
+
+// Changes of the members take the same indexes of the v2 API on all members.
+func TestUpgradeByReplacement(t *testing.T) {
+	eachRelease(t, func(_ *testing.T, c cluster) {
+		for i, m := range c.Members {
+			c.lead(c.Members[(i+2)%3])
+			m.Stop()
+			m.Program = ""
+			c.replace(m, c.Members[(i+1)%3])
+			c.writeEverywhere()
+		}
+	})
+}
+
+// An operator undoes an upgrade: a member of the old release joins a cluster that has used all
+// forms of entries.
+func TestOldMemberJoins(t *testing.T) {
+	eachRelease(t, func(_ *testing.T, c cluster) {
+		m := c.Members[2]
+		old := m.Program
+		for _, m := range c.Members {
+			c.upgrade(m)
+		}
+		c.lead(c.Members[0])
+		c.writeEverywhere()
+		m.Stop()
+		m.Program = old
+		c.replace(m, c.Members[0])
+		c.writeEverywhere()
+	})
+}
