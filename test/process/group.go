@@ -87,7 +87,8 @@ func (g *Group) Leader() *Member {
 	deadline := time.Now().Add(Patience)
 	for ; time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		for _, m := range g.Members {
-			if s := g.Status(m); s != nil && s.Leader == s.Header.MemberId {
+			// A frozen member must not use up the patience. A slow one is asked again.
+			if s := g.status(m, time.Second); s != nil && s.Leader == s.Header.MemberId {
 				return m
 			}
 		}
@@ -110,10 +111,17 @@ func (g *Group) Others(than *Member) (out []*Member) {
 }
 
 // Status returns the status of a member, or nil if it does not answer.
-func (g *Group) Status(m *Member) *clientv3.StatusResponse {
+func (g *Group) Status(m *Member) *clientv3.StatusResponse { return g.status(m, Patience) }
+
+func (g *Group) status(m *Member, wait time.Duration) *clientv3.StatusResponse {
+	select {
+	case <-m.Ended:
+		return nil
+	default:
+	}
 	c := connect(g.T, m.Place, []*Member{m})
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 	s, err := c.Status(ctx, m.URL())
 	if err != nil {

@@ -72,8 +72,9 @@ func build() (string, error) {
 	return "", fmt.Errorf("go run has not kept %s", path)
 }
 
-// Patience is how long a test waits for what must happen.
-const Patience = 30 * time.Second
+// Patience is how long a test waits for what must happen. It is the only limit on real time,
+// and must stay below LongTimeouts.
+const Patience = 45 * time.Second
 
 // Within is a context that ends after d, or with the test.
 func Within(t testing.TB, d time.Duration) context.Context {

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -27,20 +28,22 @@ func TestTheClientLeavesAFrozenMember(t *testing.T) {
 	c, err := client.Connect(within(t, patience), urls...)
 	require.NoError(t, err)
 	defer c.Close()
-	held, err := lock.Lock{Client: c, Name: "job"}.Acquire(within(t, patience))
+	held, err := lock.Lock{Client: c, Name: "job", TTL: patience}.Acquire(within(t, patience))
 	require.NoError(t, err)
 	defer held.Release()
 
 	for _, frozen := range []*process.Member{g.Followers()[0], g.Leader()} {
 		frozen.Signal(syscall.SIGSTOP)
-		began := time.Now()
-		for time.Since(began) < 8*time.Second {
-			asked := time.Now()
-			_, err := c.Get(within(t, patience), "a")
+		at := slices.Index(g.Members, frozen)
+		for ctx := within(t, patience); c.Health()[at].InUse; {
+			_, err := c.Get(ctx, "a")
+			require.NoError(t, err, "the client does not leave the member")
+		}
+		// A call that went to the frozen member would wait for seconds, and these have one patience.
+		ctx := within(t, patience)
+		for range 200 {
+			_, err := c.Get(ctx, "a")
 			require.NoError(t, err)
-			if time.Since(began) > 6*time.Second { // it has been left long ago
-				require.Less(t, time.Since(asked), time.Second)
-			}
 		}
 		_, err := held.Guarded().Put(within(t, patience), "job/state", "mine")
 		require.NoError(t, err)

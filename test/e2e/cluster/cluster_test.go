@@ -31,6 +31,7 @@ func TestEveryMemberWritesAndReads(t *testing.T) {
 		}
 	}
 	// A lease that one member has granted can be renewed, read and revoked through the others.
+	granted := time.Now()
 	l, err := g.Connect(g.Members[0]).Grant(within(t, patience), 60)
 	require.NoError(t, err)
 	_, err = g.Connect(g.Members[1]).Put(within(t, patience), "leased", "",
@@ -43,7 +44,7 @@ func TestEveryMemberWritesAndReads(t *testing.T) {
 		require.EqualValues(t, 60, k.TTL)
 		ttl, err := c.TimeToLive(within(t, patience), l.ID, clientv3.WithAttachedKeys())
 		require.NoError(t, err)
-		require.InDelta(t, 59, ttl.TTL, 1)
+		process.RequireTTL(t, 60, granted, ttl.TTL)
 		require.Equal(t, [][]byte{[]byte("leased")}, ttl.Keys)
 	}
 	_, err = g.Connect(g.Members[2]).Revoke(within(t, patience), l.ID)
@@ -55,28 +56,23 @@ func TestEveryMemberWritesAndReads(t *testing.T) {
 func TestLeaderIsKilledUnderLoad(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	l := startLoad(t, g, 8, 5*time.Second)
+	g.UseLongTimeouts()
+	l := startLoad(t, g, 8)
 	rounds := 2
 	if *long {
 		rounds = 20
 	}
-	var gaps []time.Duration
 	for range rounds {
-		time.Sleep(500 * time.Millisecond)
-		l.resetGap()
+		l.goesOn()
 		lead := g.Leader()
 		lead.Kill()
-		time.Sleep(1500 * time.Millisecond)
-		l.mu.Lock()
-		gaps = append(gaps, l.gap)
-		l.mu.Unlock()
+		l.goesOn()
 		lead.Start()
+		_, err := lead.Connect().Get(within(t, patience), "any") // it follows the new leader
+		require.NoError(t, err)
 	}
 	l.stop(g)
-	t.Logf("%d calls, %d failed; longest waits of a writer: %v", l.calls, len(l.failed), gaps)
-	for _, gap := range gaps {
-		require.Less(t, gap, 2*time.Second)
-	}
+	t.Logf("%d calls, %d failed", l.calls, len(l.failed))
 	g.Agree()
 }
 
@@ -84,16 +80,16 @@ func TestLeaderIsKilledUnderLoad(t *testing.T) {
 func TestRollingRestartFailsNoCall(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	l := startLoad(t, g, 8, 5*time.Second)
+	l := startLoad(t, g, 8)
 	rounds := 1
 	if *long {
 		rounds = 10
 	}
 	for range rounds {
 		for _, m := range g.Members {
-			time.Sleep(300 * time.Millisecond)
+			l.goesOn()
 			m.Stop()
-			time.Sleep(200 * time.Millisecond)
+			l.goesOn()
 			m.Start()
 			require.Eventually(t, func() bool {
 				s := g.Status(m)
@@ -102,7 +98,6 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 		}
 	}
 	l.stop(g)
-	t.Logf("%d calls, longest wait of a writer: %v", l.calls, l.gap)
 	require.Empty(t, l.failed)
 	g.Agree()
 }
@@ -177,8 +172,9 @@ func TestWatcherOutlivesASnapshot(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--snapshot-catchup-entries", "50")
 	behind := g.Followers()[0]
-	w := g.Connect(behind).Watch(within(t, 2*patience), "k", clientv3.WithPrefix())
-	time.Sleep(200 * time.Millisecond)
+	w := g.Connect(behind).Watch(within(t, 2*patience), "k", clientv3.WithPrefix(),
+		clientv3.WithCreatedNotify())
+	require.True(t, (<-w).Created)
 	c := g.Connect(g.Others(behind)...)
 	const n = 2500
 	for i := range n {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/test/process"
@@ -31,11 +32,25 @@ func TestWritesSurviveBrokenConnections(t *testing.T) {
 	}
 	g.Start()
 	finish := writeEverywhere(g)
+	c := g.Connect()
 	for range 5 {
-		time.Sleep(400 * time.Millisecond)
+		awaitRevisions(t, c, 200)
 		r.breakAll()
 	}
 	finish()
+}
+
+// awaitRevisions waits until the cluster has made n more revisions.
+func awaitRevisions(t *testing.T, c *clientv3.Client, n int64) {
+	t.Helper()
+	var goal int64
+	require.Eventually(t, func() bool {
+		r, err := c.Get(t.Context(), "any")
+		if err == nil && goal == 0 {
+			goal = r.Header.Revision + n
+		}
+		return err == nil && r.Header.Revision >= goal
+	}, patience, 10*time.Millisecond, "the writers do not go on")
 }
 
 // writeEverywhere starts clients that write one key through each member. They never repeat a write.

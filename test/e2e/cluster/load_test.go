@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -25,34 +24,36 @@ type load struct {
 	mu     sync.Mutex
 	acked  map[string]int // last acknowledged value of each key
 	calls  int
+	keys   []string
 	failed []error
-	gap    time.Duration // longest time between two acknowledged writes of one client
 }
 
 // startLoad starts a number of writers. Each has a client of its own.
-func startLoad(t testing.TB, g *process.Group, writers int, timeout time.Duration) *load {
+func startLoad(t testing.TB, g *process.Group, writers int) *load {
 	l := &load{t: t, acked: map[string]int{}}
 	var ctx context.Context
 	ctx, l.cancel = context.WithCancel(context.Background())
 	for i := range writers {
 		c := g.Connect()
+		key := fmt.Sprintf("load/%d", i)
+		l.keys = append(l.keys, key)
 		l.wg.Add(1)
 		go func() {
 			defer l.wg.Done()
-			l.write(ctx, c, fmt.Sprintf("load/%d", i), timeout)
+			l.write(ctx, c, key)
 		}()
 	}
+	t.Cleanup(l.cancel)
 	return l
 }
 
-func (l *load) write(ctx context.Context, c *clientv3.Client, key string, timeout time.Duration) {
-	last := time.Now()
+func (l *load) write(ctx context.Context, c *clientv3.Client, key string) {
 	for n := 1; ctx.Err() == nil; n++ {
-		call, cancel := context.WithTimeout(ctx, timeout)
+		call, cancel := context.WithTimeout(ctx, patience)
 		_, err := c.Put(call, key, fmt.Sprint(n))
 		cancel()
 		if err == nil && n%3 == 0 {
-			call, cancel = context.WithTimeout(ctx, timeout)
+			call, cancel = context.WithTimeout(ctx, patience)
 			var r *clientv3.GetResponse
 			if r, err = c.Get(call, key); err == nil &&
 				(len(r.Kvs) != 1 || string(r.Kvs[0].Value) != fmt.Sprint(n)) {
@@ -63,15 +64,12 @@ func (l *load) write(ctx context.Context, c *clientv3.Client, key string, timeou
 		if ctx.Err() != nil {
 			return
 		}
-		now := time.Now()
 		l.mu.Lock()
 		l.calls++
 		if err != nil {
-			l.failed = append(l.failed, fmt.Errorf("%s after %v: %w", key, now.Sub(last), err))
+			l.failed = append(l.failed, fmt.Errorf("%s: %w", key, err))
 		} else {
 			l.acked[key] = n
-			l.gap = max(l.gap, now.Sub(last))
-			last = now
 		}
 		l.mu.Unlock()
 	}
@@ -94,9 +92,14 @@ func (l *load) stop(g *process.Group) {
 	}
 }
 
-// resetGap starts a new measurement of gap.
-func (l *load) resetGap() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.gap = 0
+// goesOn waits until each writer has an acknowledged write that began after this call.
+func (l *load) goesOn() {
+	l.t.Helper()
+	for _, key := range l.keys {
+		process.AwaitMore(l.t, "writes of "+key, func() int64 {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			return int64(l.acked[key])
+		}, 5)
+	}
 }

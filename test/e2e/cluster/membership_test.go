@@ -22,14 +22,19 @@ import (
 
 func TestMembersComeAndGo(t *testing.T) {
 	t.Parallel()
+	began := time.Now()
 	g := process.NewGroup(t, 3)
 	c := g.Connect()
 	_, err := c.Put(within(t, patience), "k", "v")
 	require.NoError(t, err)
 	d := process.NewMember(t, "d")
-	_, err = c.MemberAdd(within(t, patience), []string{d.PeerURL()})
-	// M-16: the same rule holds for both APIs.
-	require.ErrorIs(t, err, rpctypes.ErrUnhealthy, "the members have not been connected for long enough")
+	// M-16: the same rule holds for both APIs. The URL is in use, so this adds no member.
+	require.Eventually(t, func() bool {
+		_, err = c.MemberAdd(within(t, patience), []string{g.Members[0].PeerURL()})
+		return !errors.Is(err, rpctypes.ErrUnhealthy)
+	}, patience, 200*time.Millisecond)
+	require.ErrorIs(t, err, rpctypes.ErrPeerURLExist)
+	require.Greater(t, time.Since(began), 5*time.Second, "members must be connected for so long")
 	require.Eventually(t, func() bool {
 		_, err = c.MemberAddAsLearner(within(t, patience), []string{d.PeerURL()})
 		return err == nil
@@ -102,7 +107,6 @@ func TestMembersComeAndGo(t *testing.T) {
 		}
 		return err == nil || errors.Is(err, rpctypes.ErrMemberNotFound)
 	}, 2*patience, 200*time.Millisecond)
-	began := time.Now()
 	lead.AwaitEnd()
 	require.Equal(t, 0, lead.Cmd.ProcessState.ExitCode(), lead.Out)
 	for i, m := range g.Members {
@@ -112,7 +116,6 @@ func TestMembersComeAndGo(t *testing.T) {
 	}
 	_, err = g.Connect().Put(within(t, patience), "k", "x")
 	require.NoError(t, err)
-	require.Less(t, time.Since(began), 5*time.Second)
 	g.Agree()
 	lead.Launch()
 	lead.AwaitEnd()
@@ -266,7 +269,10 @@ func TestMembersFindEachOtherInARegistry(t *testing.T) {
 	}
 	for i, m := range g.Members {
 		if i == 2 {
-			time.Sleep(500 * time.Millisecond)
+			require.Eventually(t, func() bool {
+				r, err := c.Get(t.Context(), "/_etcd/registry/tok/members/", clientv3.WithPrefix())
+				return err == nil && r.Count == 2
+			}, patience, 10*time.Millisecond, "two members do not register")
 			g.Members[0].Kill() // it starts again before the cluster is complete
 			g.Members[0].Launch(flags...)
 		}

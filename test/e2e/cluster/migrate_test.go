@@ -28,7 +28,8 @@ func TestMigrateV2(t *testing.T) {
 		put(fmt.Sprintf("/app/%03d", i), "value=v")
 	}
 	put("/app/_secret", "value=h")
-	put("/short", "value=s&ttl=3")
+	began := time.Now()
+	put("/short", "value=s&ttl=600")
 	run := func(want int, args ...string) string {
 		cmd := exec.Command(process.Binary,
 			append([]string{"migrate-v2", "--endpoints", m.URL(), "--prefix", "v2"}, args...)...)
@@ -48,10 +49,9 @@ func TestMigrateV2(t *testing.T) {
 	require.EqualValues(t, 252, count())
 	r, err := c.Get(within(t, patience), "v2/short")
 	require.NoError(t, err)
-	require.NotZero(t, r.Kvs[0].Lease)
-	require.Eventually(t, func() bool {
-		return count() == 251
-	}, patience, 100*time.Millisecond, "the key ends with its lease")
+	lease, err := c.TimeToLive(within(t, patience), clientv3.LeaseID(r.Kvs[0].Lease))
+	require.NoError(t, err)
+	process.RequireTTL(t, 600, began, lease.TTL)
 
 	_, err = c.Put(within(t, patience), "v2/app/000", "other")
 	require.NoError(t, err)

@@ -53,9 +53,9 @@ func TestMirrorOfTheV2Keys(t *testing.T) {
 	count(2)
 	w := c.Watch(within(t, 2*patience), "/v2/", clientv3.WithPrefix())
 	put("/app/after", "value=2")
-	put("/app/after", "value=3&ttl=1")
 	status1, body := v2(t, http.MethodDelete, g.Members[0].URL()+"/v2/keys/app/before", "")
 	require.Equal(t, http.StatusOK, status1, body)
+	put("/app/after", "value=3&ttl=1")
 	var seen []string
 	for len(seen) < 4 {
 		r, ok := <-w
@@ -65,7 +65,7 @@ func TestMirrorOfTheV2Keys(t *testing.T) {
 			seen = append(seen, e.Type.String()+" "+string(e.Kv.Key)+" "+string(e.Kv.Value))
 		}
 	}
-	require.Equal(t, []string{"PUT /v2/app/after 2", "PUT /v2/app/after 3", "DELETE /v2/app/before ",
+	require.Equal(t, []string{"PUT /v2/app/after 2", "DELETE /v2/app/before ", "PUT /v2/app/after 3",
 		"DELETE /v2/app/after "}, seen)
 
 	for name, err := range map[string]func() error{

@@ -22,6 +22,7 @@ import (
 // Leaders are killed while clients write. No call fails, and each write takes effect once: the
 // version of a key counts its writes.
 func TestWritesTakeEffectOnce(t *testing.T) {
+	t.Parallel()
 	g := process.NewGroup(t, 3)
 	var endpoints []string
 	for _, m := range g.Members {
@@ -60,11 +61,12 @@ func TestWritesTakeEffectOnce(t *testing.T) {
 			}
 		})
 	}
+	observer := g.Connect()
 	for range 5 {
-		time.Sleep(500 * time.Millisecond)
+		awaitRevisions(t, observer, 200)
 		leader := g.Leader()
 		leader.Kill()
-		time.Sleep(500 * time.Millisecond)
+		awaitRevisions(t, observer, 200)
 		leader.Start()
 	}
 	close(stop)

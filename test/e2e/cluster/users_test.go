@@ -76,10 +76,7 @@ func TestUsersInACluster(t *testing.T) {
 	root, ann := as("root"), as("ann")
 
 	// Leases expire, although no user has the permission to revoke them.
-	lease, err := ann.Grant(ctx, 2)
-	require.NoError(t, err)
-	_, err = ann.Put(ctx, "app/leased", "v", clientv3.WithLease(lease.ID))
-	require.NoError(t, err)
+	process.PutExpiring(t, ann, "app/leased", 2)
 	require.Eventually(t, func() bool {
 		r, err := ann.Get(ctx, "app/leased")
 		return err == nil && len(r.Kvs) == 0

@@ -73,7 +73,7 @@ func TestV2Cluster(t *testing.T) {
 			}
 		}
 		return true
-	}, 5*time.Second, 50*time.Millisecond)
+	}, patience, 50*time.Millisecond)
 	same := func() {
 		t.Helper()
 		var first string

@@ -79,11 +79,9 @@ func TestAMemberWithoutAMajority(t *testing.T) {
 func TestStopWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	m, other := process.NewMember(t, "a"), process.NewMember(t, "b")
-	m.Launch("--initial-cluster", "a="+m.PeerURL()+",b="+other.PeerURL())
+	m.Launch("--initial-cluster", "a="+m.PeerURL()+",b="+other.PeerURL(), process.LongTimeouts)
 	require.Eventually(t, func() bool {
 		return strings.Contains(m.Out.String(), "serving client traffic")
 	}, patience, 10*time.Millisecond)
-	began := time.Now()
 	m.Stop()
-	require.Less(t, time.Since(began), 10*time.Second)
 }

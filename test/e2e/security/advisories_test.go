@@ -106,7 +106,7 @@ func TestAdvisories(t *testing.T) {
 				}
 			}
 			for _, c := range conns {
-				require.Error(t, closedWithin(c, handshakeLimit), c.RemoteAddr())
+				require.Error(t, closedWithin(c, patience), c.RemoteAddr())
 				_ = c.Close()
 			}
 			w.healthy(t, w.Members[1])
@@ -257,7 +257,7 @@ func TestCVE_2020_15106(t *testing.T) {
 		ended := make(chan struct{})
 		go func() { // waits until the member serves or has ended
 			defer close(ended)
-			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), patience)
 			defer cancel()
 			for ctx.Err() == nil {
 				if r, err := http.Get(m.URL() + "/health"); err == nil {
@@ -318,7 +318,7 @@ func TestCVE_2020_15136(t *testing.T) {
 		p.Launch(flags...)
 		defer p.Kill()
 		way := &http.Client{Transport: &http.Transport{TLSClientConfig: p.TLS,
-			DisableKeepAlives: true}, Timeout: 10 * time.Second}
+			DisableKeepAlives: true}, Timeout: patience}
 		status := 0
 		require.Eventually(t, func() bool {
 			r, err := way.Get(p.URL() + "/v2/keys/")

@@ -381,11 +381,11 @@ func TestAttacksWithFalseTokens(t *testing.T) {
 	t.Parallel()
 	h := newHouse(t)
 	began := time.Now()
-	for range 5 {
+	for range 30 { // a wait for the entry would take 5 s each time
 		a := h.ask(t, "aaaaaaaaaaaaaaaa.99999999", "POST", "/v3/kv/range", `{"key":"YQ=="}`)
 		require.Equal(t, 401, a.status, a.body)
 	}
-	require.Less(t, time.Since(began), 5*time.Second, "the server has waited for the log entry of each token")
+	require.Less(t, time.Since(began), patience, "the server has waited for the log entry of each token")
 }
 
 // TestAttacksWithoutV2: if the v2 API is off, its pages do not exist, and the pages of the member

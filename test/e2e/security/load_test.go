@@ -34,9 +34,6 @@ func closedWithin(c net.Conn, d time.Duration) error {
 	return err
 }
 
-// handshakeLimit is the time limit for the TLS handshake of a connection, with a margin.
-const handshakeLimit = 15 * time.Second
-
 // loadAttempts try to use up the time, the connections or the memory of the server.
 func loadAttempts() (out []attempt) {
 	slow := func(name string, addr func(w *world) string, begin func(w *world, t *testing.T,
@@ -51,7 +48,7 @@ func loadAttempts() (out []attempt) {
 				if begin != nil {
 					c = begin(w, t, c)
 				}
-				return unless(closedWithin(c, handshakeLimit), "a connection that is kept")
+				return unless(closedWithin(c, patience), "a connection that is kept")
 			}})
 	}
 	for _, d := range doors() {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,7 +40,7 @@ func TestAttacksOnPlaces(t *testing.T) {
 	p.Start("--listen-metrics-urls", "http://"+metrics)
 	health := func(addr string) {
 		c := http.Client{Transport: &http.Transport{DisableKeepAlives: true},
-			Timeout: 10 * time.Second}
+			Timeout: patience}
 		r, err := c.Get("http://" + addr + "/health")
 		require.NoError(t, err)
 		_ = r.Body.Close()
@@ -81,11 +82,16 @@ func TestAttacksOnLogins(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	tried := make(chan struct{}, 10_000)
-	for i := range 1300 {
+	const guessers = 1300
+	var checked atomic.Int64
+	for i := range guessers {
 		go func() {
 			for ctx.Err() == nil {
-				_, _ = pb.NewAuthClient(conn).Authenticate(ctx,
+				_, err := pb.NewAuthClient(conn).Authenticate(ctx,
 					&pb.AuthenticateRequest{Name: fmt.Sprintf("user%d", i), Password: "x"})
+				if err != nil && strings.Contains(err.Error(), "authentication failed") {
+					checked.Add(1)
+				}
 				select {
 				case tried <- struct{}{}:
 				default:
@@ -95,7 +101,7 @@ func TestAttacksOnLogins(t *testing.T) {
 		}()
 	}
 	<-tried
-	began := time.Now()
+	before := checked.Load()
 	other, err := grpc.NewClient(p.Client, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer other.Close()
@@ -104,8 +110,7 @@ func TestAttacksOnLogins(t *testing.T) {
 	require.NoError(t, err)
 	_, err = p.root.UserAdd(process.Within(t, patience), "new", "new")
 	require.NoError(t, err)
-	t.Logf("a login and a new user took %v", time.Since(began))
-	require.Less(t, time.Since(began), 10*time.Second)
+	require.Less(t, checked.Load()-before, int64(guessers/2), "they waited behind the guesses")
 }
 
 // TestAttacksOnTheAuditLog: a client without credentials tries to fill the audit log. The records

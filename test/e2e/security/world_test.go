@@ -256,7 +256,7 @@ func untrusting(versions ...uint16) *tls.Config {
 func (w *world) healthy(t testing.TB, m *process.Member) {
 	t.Helper()
 	c := http.Client{Transport: &http.Transport{TLSClientConfig: m.TLS, DisableKeepAlives: true},
-		Timeout: 10 * time.Second}
+		Timeout: patience}
 	r, err := c.Get(m.URL() + "/health")
 	require.NoError(t, err)
 	_ = r.Body.Close()

@@ -5,14 +5,16 @@ package single
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 )
 
 // ack is an acknowledged write, which the server must keep.
@@ -26,6 +28,29 @@ type writer struct {
 	key  string
 	acks []ack
 	errs int
+	done atomic.Int64 // len(acks), for other goroutines
+}
+
+// awaitWrites waits until each writer has made some more writes.
+func awaitWrites(t *testing.T, ws []*writer) {
+	t.Helper()
+	goals := make([]int64, len(ws))
+	for i, w := range ws {
+		goals[i] = w.done.Load() + 10
+	}
+	for i, w := range ws {
+		require.Eventually(t, func() bool { return w.done.Load() >= goals[i] }, patience,
+			time.Millisecond, "%s is not written", w.key)
+	}
+}
+
+// reconnectSoon shortens the pause of a client after a failed connection.
+func reconnectSoon(cfg *clientv3.Config) {
+	const pause = 20 * time.Millisecond
+	cfg.DialOptions = append(cfg.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: pause, Multiplier: 1, MaxDelay: pause},
+		MinConnectTimeout: patience,
+	}))
 }
 
 func (w *writer) run(ctx context.Context, c *clientv3.Client) {
@@ -41,6 +66,7 @@ func (w *writer) run(ctx context.Context, c *clientv3.Client) {
 			continue
 		}
 		w.acks = append(w.acks, ack{w.key, value, put.Header.Revision})
+		w.done.Add(1)
 	}
 }
 
@@ -54,18 +80,18 @@ func storm(t *testing.T, p server, writers, kills int) []ack {
 	var wg sync.WaitGroup
 	const perClient = 10
 	for i := 0; i < writers; i += perClient {
-		c := p.Connect()
+		c := p.Connect(reconnectSoon)
 		for j := i; j < min(i+perClient, writers); j++ {
 			ws[j] = &writer{key: fmt.Sprintf("w%03d", j)}
 			wg.Go(func() { ws[j].run(ctx, c) })
 		}
 	}
 	for range kills {
-		time.Sleep(100*time.Millisecond + rand.N(200*time.Millisecond))
+		awaitWrites(t, ws)
 		p.Kill()
 		p.Start()
 	}
-	time.Sleep(100 * time.Millisecond)
+	awaitWrites(t, ws)
 	stop()
 	wg.Wait()
 	var acks []ack

@@ -323,7 +323,7 @@ func TestTxnWithRepeatedFields(t *testing.T) {
 		op := append(protowire.AppendBytes([]byte{nested}, txn), nested, 0)
 		txn = protowire.AppendBytes([]byte{success}, op)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	require.NoError(t, c.ActiveConnection().Invoke(ctx, pb.KV_Txn_FullMethodName, &txn, &answer,
 		grpc.ForceCodec(rawCodec{})))

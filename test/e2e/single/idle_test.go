@@ -22,12 +22,11 @@ import (
 func TestSilentConnectionsAreClosed(t *testing.T) {
 	t.Parallel()
 	p := start(t)
-	limit := 12 * time.Second
+	const limit = patience
 	heads := []string{"", "P", "GE", "PRI * HTTP/2.0\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
 		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x06\x04\x00\x00\x00\x00\x00",
 		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\xff\xff\x04\x00\x00\x00\x00\x00"}
 	if *long {
-		limit = 35 * time.Second
 		heads = append(heads, "GET /health HTTP/1.1\r\nX: ", "GET /v2/keys/k HTTP/1.1\r\nHos")
 	}
 	var wg sync.WaitGroup

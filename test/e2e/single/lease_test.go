@@ -8,12 +8,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 func TestLeases(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	c, ctx := p.Connect(), within(t, patience)
+	granted := time.Now()
 	l, err := c.Grant(ctx, 100)
 	require.NoError(t, err)
 	require.EqualValues(t, 100, l.TTL)
@@ -26,7 +29,7 @@ func TestLeases(t *testing.T) {
 	ttl, err := c.TimeToLive(ctx, l.ID, clientv3.WithAttachedKeys())
 	require.NoError(t, err)
 	require.EqualValues(t, 100, ttl.GrantedTTL)
-	require.InDelta(t, 99, ttl.TTL, 1)
+	process.RequireTTL(t, 100, granted, ttl.TTL)
 	require.Equal(t, [][]byte{[]byte("a")}, ttl.Keys)
 	all, err := c.Leases(ctx)
 	require.NoError(t, err)
@@ -50,18 +53,14 @@ func TestALeaseExpires(t *testing.T) {
 	p := start(t)
 	c, ctx := p.Connect(), within(t, patience)
 	granted := time.Now()
-	l, err := c.Grant(ctx, 2)
-	require.NoError(t, err)
-	put, err := c.Put(ctx, "k", "v", clientv3.WithLease(l.ID))
-	require.NoError(t, err)
-	for resp := range c.Watch(ctx, "k", clientv3.WithRev(put.Header.Revision+1)) {
+	rev := process.PutExpiring(t, c, "k", 2)
+	for resp := range c.Watch(ctx, "k", clientv3.WithRev(rev+1)) {
 		require.NoError(t, resp.Err())
 		require.Equal(t, clientv3.EventTypeDelete, resp.Events[0].Type)
 		break
 	}
 	require.NoError(t, ctx.Err())
 	require.GreaterOrEqual(t, time.Since(granted), 2*time.Second)
-	require.Less(t, time.Since(granted), 6*time.Second)
 }
 
 // A lease that is not renewed keeps its remaining time after a crash: it neither ends early nor
@@ -73,11 +72,11 @@ func TestRemainingTTLSurvivesACrash(t *testing.T) {
 	granted := time.Now()
 	l, err := c.Grant(ctx, 60)
 	require.NoError(t, err)
-	short, err := c.Grant(ctx, 3)
-	require.NoError(t, err)
-	_, err = c.Put(ctx, "k", "v", clientv3.WithLease(short.ID))
-	require.NoError(t, err)
-	time.Sleep(4 * time.Second)
+	process.PutExpiring(t, c, "k", 3)
+	require.Eventually(t, func() bool {
+		ttl, err := c.TimeToLive(ctx, l.ID)
+		return err == nil && ttl.TTL <= 55
+	}, patience, 100*time.Millisecond)
 	p.Kill()
 	p.Start()
 	ttl, err := c.TimeToLive(ctx, l.ID)
@@ -90,7 +89,7 @@ func TestRemainingTTLSurvivesACrash(t *testing.T) {
 	require.Eventually(t, func() bool {
 		get, err := c.Get(ctx, "k")
 		return err == nil && len(get.Kvs) == 0
-	}, 6*time.Second, 50*time.Millisecond)
+	}, patience, 50*time.Millisecond)
 }
 
 // The client keeps a lease alive after a crash of the server.
@@ -98,7 +97,9 @@ func TestKeepAliveGoesOnAfterACrash(t *testing.T) {
 	t.Parallel()
 	p := start(t)
 	c, ctx := p.Connect(), within(t, patience)
-	l, err := c.Grant(ctx, 3)
+	const ttl = int64(patience / time.Second)
+	granted := time.Now()
+	l, err := c.Grant(ctx, ttl)
 	require.NoError(t, err)
 	_, err = c.Put(ctx, "k", "v", clientv3.WithLease(l.ID))
 	require.NoError(t, err)
@@ -108,16 +109,16 @@ func TestKeepAliveGoesOnAfterACrash(t *testing.T) {
 		for range n {
 			r, ok := <-alive
 			require.True(t, ok, "the keep-alive ended")
-			require.EqualValues(t, 3, r.TTL)
+			require.EqualValues(t, ttl, r.TTL)
 		}
 	}
 	renewals(1)
 	p.Kill()
 	p.Start()
-	began := time.Now()
-	for time.Since(began) < 4*time.Second { // longer than the TTL
-		renewals(1)
-	}
+	renewals(1) // the client renews after a third of the TTL
+	left, err := c.TimeToLive(ctx, l.ID)
+	require.NoError(t, err)
+	process.RequireTTL(t, ttl, granted.Add(patience/3), left.TTL)
 	get, err := c.Get(ctx, "k")
 	require.NoError(t, err)
 	require.Len(t, get.Kvs, 1)

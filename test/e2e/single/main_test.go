@@ -6,7 +6,6 @@ import (
 	"flag"
 	"os"
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/test/process"
 )
@@ -19,7 +18,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience is how long a test waits for what must happen.
-const patience = 20 * time.Second
+const patience = process.Patience
 
 var within = process.Within
 

@@ -22,7 +22,7 @@ import (
 
 func session(t *testing.T, c *clientv3.Client) *concurrency.Session {
 	t.Helper()
-	s, err := concurrency.NewSession(c, concurrency.WithTTL(10))
+	s, err := concurrency.NewSession(c, concurrency.WithTTL(60))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s

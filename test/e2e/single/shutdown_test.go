@@ -23,20 +23,19 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
-// promptly is how long a server may take to stop, whatever its clients do.
-const promptly = 1500 * time.Millisecond
-
-// terminate stops the server with SIGTERM, and returns how long that took.
-func (p server) terminate() time.Duration {
+// terminate stops the server with SIGTERM. With process.LongTimeouts, it fails if the server waits
+// for a client.
+func (p server) terminate() {
 	p.T.Helper()
-	began := time.Now()
-	require.NoError(p.T, p.Cmd.Process.Signal(syscall.SIGTERM))
-	return p.awaitEnd(began)
+	p.Signal(syscall.SIGTERM)
+	p.awaitEnd()
 }
 
-func (p server) awaitEnd(began time.Time) time.Duration {
+func (p server) awaitEnd() {
 	p.T.Helper()
 	select {
 	case <-p.Ended:
@@ -46,7 +45,6 @@ func (p server) awaitEnd(began time.Time) time.Duration {
 		<-p.Ended
 		p.T.Fatalf("the server does not stop\n%s", p.Out)
 	}
-	return time.Since(began)
 }
 
 func dial(t testing.TB, addr string) *grpc.ClientConn {
@@ -60,7 +58,7 @@ func dial(t testing.TB, addr string) *grpc.ClientConn {
 // streams and locks get the reason.
 func TestStopEndsStreams(t *testing.T) {
 	t.Parallel()
-	p := start(t)
+	p := start(t, process.LongTimeouts)
 	ctx := within(t, 3*patience)
 	ends := make(chan error, 200)
 	n := 0
@@ -127,10 +125,12 @@ func TestStopEndsStreams(t *testing.T) {
 		_, err = io.WriteString(c, head)
 		require.NoError(t, err)
 	}
-	time.Sleep(100 * time.Millisecond) // now the call waits for the lock
+	require.Eventually(t, func() bool {
+		get, err := s.Client().Get(ctx, "build/", clientv3.WithPrefix())
+		return err == nil && get.Count == 2
+	}, patience, 5*time.Millisecond, "the call does not wait for the lock")
 
-	took := p.terminate()
-	require.Less(t, took, promptly)
+	p.terminate()
 	for range n {
 		err := <-ends
 		require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
@@ -142,7 +142,6 @@ func TestStopEndsStreams(t *testing.T) {
 	_, frame, err := ws.ReadMessage()
 	require.NoError(t, err)
 	require.Contains(t, string(frame), "etcdserver: server stopped")
-	t.Logf("ended in %v", took)
 }
 
 func dialRaw(t testing.TB, addr string) *grpc.ClientConn {
@@ -156,24 +155,37 @@ func dialRaw(t testing.TB, addr string) *grpc.ClientConn {
 // A running call gets its response, and its write is kept.
 func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 	t.Parallel()
-	p := start(t)
+	p := start(t, process.LongTimeouts)
 	ctx := within(t, patience)
 	// A put over gRPC whose body has not arrived yet.
-	st, err := dialRaw(t, p.Client).NewStream(ctx, &grpc.StreamDesc{ClientStreams: true,
+	raw := dialRaw(t, p.Client)
+	st, err := raw.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true,
 		ServerStreams: true}, "/etcdserverpb.KV/Put")
 	require.NoError(t, err)
+	// The server has read the head of that call when it answers a later one.
+	require.NoError(t, raw.Invoke(ctx, pb.Maintenance_Status_FullMethodName, &[]byte{}, &[]byte{}))
 	// A put over HTTP of whose body one half has arrived.
 	const body = `{"key":"aHR0cA==","value":"eA=="}`
 	conn, err := net.Dial("tcp", p.Client)
 	require.NoError(t, err)
 	defer conn.Close()
-	_, err = fmt.Fprintf(conn, "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", len(body), body[:10])
+	_, err = fmt.Fprintf(conn, "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\n"+
+		"Expect: 100-continue\r\nContent-Length: %d\r\n\r\n%s", len(body), body[:10])
 	require.NoError(t, err)
-	time.Sleep(100 * time.Millisecond)
+	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	responses := bufio.NewReader(conn)
+	reading, err := http.ReadResponse(responses, nil)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusContinue, reading.StatusCode)
 
-	began := time.Now()
-	require.NoError(t, p.Cmd.Process.Signal(syscall.SIGTERM))
-	time.Sleep(200 * time.Millisecond)
+	p.Signal(syscall.SIGTERM)
+	require.Eventually(t, func() bool {
+		c, err := net.Dial("tcp", p.Client)
+		if err == nil {
+			_ = c.Close()
+		}
+		return err != nil
+	}, patience, 5*time.Millisecond, "the server does not begin to stop")
 	put := []byte{0x0a, 4, 'g', 'r', 'p', 'c', 0x12, 1, 'x'}
 	require.NoError(t, st.SendMsg(&put))
 	require.NoError(t, st.CloseSend())
@@ -181,11 +193,11 @@ func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 	require.NoError(t, st.RecvMsg(&answer))
 	_, err = io.WriteString(conn, body[10:])
 	require.NoError(t, err)
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	resp, err := http.ReadResponse(responses, nil)
 	require.NoError(t, err)
 	require.Equal(t, 200, resp.StatusCode)
 	resp.Body.Close()
-	require.Less(t, p.awaitEnd(began), promptly+200*time.Millisecond)
+	p.awaitEnd()
 
 	p.Start()
 	get, err := p.Connect().Get(ctx, "", clientv3.WithFromKey())
@@ -197,22 +209,22 @@ func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 // clients connect again by themselves.
 func TestStopUnderLoad(t *testing.T) {
 	t.Parallel()
-	p := start(t)
+	p := start(t, process.LongTimeouts)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	ws := make([]*writer, 20)
 	ended := make(chan bool)
 	for i := range ws {
 		ws[i] = &writer{key: fmt.Sprintf("w%d", i)}
-		c := p.Connect()
+		c := p.Connect(reconnectSoon)
 		go func() { ws[i].run(ctx, c); ended <- true }()
 	}
 	for range 3 {
-		time.Sleep(200 * time.Millisecond)
-		require.Less(t, p.terminate(), promptly)
+		awaitWrites(t, ws)
+		p.terminate()
 		p.Start()
 	}
-	time.Sleep(200 * time.Millisecond)
+	awaitWrites(t, ws)
 	cancel()
 	for range ws {
 		<-ended

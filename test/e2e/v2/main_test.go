@@ -5,12 +5,14 @@ package v2
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -83,8 +85,12 @@ func (c *tool) story(steps []step) {
 	c.t.Helper()
 	for _, s := range steps {
 		line, stdin, _ := strings.Cut(s.line, " <<< ")
+		began := time.Now()
 		got := c.run(strings.ReplaceAll(stdin, `\n`, "\n"), split(line)...)
 		got.out = moment.ReplaceAllString(got.out, "TIME")
+		for passed := range int(time.Since(began) / time.Second) { // a slow write uses up some TTL
+			got.out = strings.Replace(got.out, fmt.Sprintf("TTL: %d\n", 59-passed), "TTL: 60\n", 1)
+		}
 		require.Equal(c.t, s.want, got, s.line)
 	}
 }
