@@ -35,11 +35,39 @@ const (
 	perTxn       = 64
 )
 
-// A follower that is far behind gets a snapshot, and clients do not notice it.
+// A follower that is far behind gets a snapshot, also a second time. No put fails meanwhile, and
+// the leader stays.
 func TestCatchUpBySnapshot(t *testing.T) {
-	s := newScene(t, "--snapshot-catchup-entries", "500")
-	lead := s.Leader()
-	behind := s.Others(lead)[0]
+	s, lead, behind := manyKeysBehind(t)
+	put := func(n int) {
+		for range n {
+			_, err := s.outside[lead].Put(within(t, patience), "k", "v")
+			require.NoError(t, err)
+		}
+	}
+	catchUp := func() {
+		s.rate(lead, func() {
+			behind.Launch()
+			s.awaitSnapshot(behind)
+		})
+		behind.Await()
+		s.Agree()
+	}
+	catchUp()
+	put(1100) // the leader notices that it need not keep entries when it trims its log
+	s.Agree()
+	behind.Kill()
+	put(1600)
+	catchUp()
+	require.Equal(t, lead, s.Leader())
+	s.end()
+}
+
+// manyKeysBehind returns a cluster with a member that is down, and lacks catchUpKeys keys.
+func manyKeysBehind(t testing.TB) (s *scene, lead, behind *process.Member) {
+	s = newScene(t, "--snapshot-catchup-entries", "500")
+	lead = s.Leader()
+	behind = s.Others(lead)[0]
 	behind.Kill()
 	away(t, behind)
 	hurry(t)
@@ -63,6 +91,12 @@ func TestCatchUpBySnapshot(t *testing.T) {
 	}
 	wg.Wait()
 	t.Logf("%d keys were put in %v", catchUpKeys, time.Since(began))
+	return s, lead, behind
+}
+
+// BenchmarkCatchUp measures how much a snapshot for a follower delays puts.
+func BenchmarkCatchUp(t *testing.B) {
+	s, lead, behind := manyKeysBehind(t)
 	time.Sleep(2 * time.Second) // let background work end
 
 	// A part of the cost of a catch-up is the follower's own work, which would usually happen on
@@ -105,8 +139,8 @@ func TestCatchUpBySnapshot(t *testing.T) {
 	measured(t, "puts at 500/s: p99 with a follower's work beside", 0, beside...)
 	measured(t, "puts at 500/s: p99 while a snapshot is sent", 0, sent...)
 	usual, noise := median(beside), percentile(beside, .75)-percentile(beside, .25)
-	// With all members on two processors the target is missed (docs/performance.md). So the test
-	// checks the limit only with -long, and always reports the value.
+	// With all members on two processors the target is missed (docs/performance.md). So the limit
+	// counts only with -long -strict.
 	bound := time.Duration(0)
 	if *long {
 		bound = usual + usual/5 + noise
@@ -141,7 +175,7 @@ func (s *scene) takeInBeside(image string) {
 	require.NoError(s.t, err, "%s", out)
 }
 
-var takeInImage = flag.String("takein", "", "only do what a follower does with an image; TestCatchUpBySnapshot uses it")
+var takeInImage = flag.String("takein", "", "only do what a follower does with an image; BenchmarkCatchUp uses it")
 
 // takeIn makes a database from a snapshot and opens it, as a follower does.
 func takeIn(image string) error {
@@ -247,6 +281,7 @@ func (s *scene) rate(through *process.Member, during func()) (took []time.Durati
 	value := strings.Repeat("w", catchUpValue)
 	stop, done := make(chan struct{}), make(chan struct{})
 	var mu sync.Mutex
+	keys := rand.New(rand.NewPCG(s.seed, s.rng.Uint64()))
 	go func() {
 		defer close(done)
 		var wg sync.WaitGroup
@@ -258,11 +293,11 @@ func (s *scene) rate(through *process.Member, during func()) (took []time.Durati
 				return
 			default:
 			}
+			key := fmt.Sprintf("far/%06d", keys.IntN(catchUpKeys))
 			wg.Go(func() {
-				ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+				ctx, cancel := context.WithTimeout(context.Background(), patience)
 				defer cancel()
-				if _, err := c.Put(ctx, fmt.Sprintf("far/%06d", rand.IntN(catchUpKeys)),
-					value); err != nil {
+				if _, err := c.Put(ctx, key, value); err != nil {
 					s.t.Errorf("put: %v", err)
 				}
 				mu.Lock()
@@ -271,8 +306,10 @@ func (s *scene) rate(through *process.Member, during func()) (took []time.Durati
 			})
 		}
 	}()
+	defer func() {
+		close(stop)
+		<-done
+	}()
 	during()
-	close(stop)
-	<-done
-	return took
+	return // the last puts still add to took
 }

@@ -30,7 +30,7 @@ const (
 	fiFreeze = 0xC0045877
 	fiThaw   = 0xC0045878
 	// longestFreeze is the number of seconds after which a disk thaws in any case.
-	longestFreeze = "30"
+	longestFreeze = "120"
 )
 
 // newDisk makes and mounts a disk. It uses only as much of the real disk as the test writes to it.

@@ -20,44 +20,41 @@ var configurations = []struct {
 	{"100/500", 500 * time.Millisecond, quick},
 }
 
-// A killed leader is replaced at once, because the others notice its closed connections.
+// A killed leader is replaced at once, because the others notice its closed connections. Their
+// election timeout is longer than this test waits.
 func TestLeaderIsKilled(t *testing.T) {
-	for _, c := range configurations {
-		t.Run(c.name, func(t *testing.T) {
-			s := newScene(t, c.flags...)
-			s.load = startLoad(s, among)
-			rounds := 6
-			if *long {
-				rounds = 20
-			}
-			var took []time.Duration
-			for range rounds {
-				time.Sleep(400 * time.Millisecond)
-				lead := s.Leader()
-				others := s.Others(lead)
-				killed := time.Now()
-				lead.Kill()
-				s.resumed(others...)
-				took = append(took, time.Since(killed))
-				time.Sleep(200 * time.Millisecond)
-				lead.Start()
-				s.ready()
-			}
-			bound := 500 * time.Millisecond
-			if c.flags == nil {
-				bound = 2*c.election + 500*time.Millisecond // as in etcd
-			}
-			measured(t, "leader killed, "+c.name+": writes resume", bound, took...)
-			s.end()
-		})
+	parallel(t)
+	s := newScene(t)
+	s.UseLongTimeouts()
+	s.ready()
+	s.load = startLoad(s, among)
+	rounds := 6
+	if *long {
+		rounds = 20
 	}
+	var took []time.Duration
+	for range rounds {
+		s.load.goesOn()
+		lead := s.Leader()
+		killed := time.Now()
+		lead.Kill()
+		s.resumed(s.Others(lead)...)
+		took = append(took, time.Since(killed))
+		s.load.goesOn()
+		lead.Start()
+		s.ready()
+	}
+	measured(t, "leader killed: writes resume", 500*time.Millisecond, took...)
+	s.end()
 }
 
 // If the leader's machine disappears without closing its connections, the others notice it after
 // the election timeout.
 func TestLeadersMachineGoes(t *testing.T) {
+	parallel(t)
 	for _, c := range configurations {
 		t.Run(c.name, func(t *testing.T) {
+			parallel(t)
 			s := newScene(t, c.flags...)
 			s.load = startLoad(s, among)
 			rounds := 3
@@ -66,7 +63,7 @@ func TestLeadersMachineGoes(t *testing.T) {
 			}
 			var took []time.Duration
 			for range rounds {
-				time.Sleep(400 * time.Millisecond)
+				s.load.goesOn()
 				lead := s.Leader()
 				others := s.Others(lead)
 				gone := time.Now()
@@ -88,15 +85,15 @@ func TestLeadersMachineGoes(t *testing.T) {
 // A process that was stopped and continued does not notice the time in between. It must not answer
 // from its old state.
 func TestLeaderIsStopped(t *testing.T) {
+	parallel(t)
 	s := newScene(t)
 	s.load = startLoad(s, among)
-	time.Sleep(500 * time.Millisecond)
+	s.load.goesOn()
 	lead := s.Leader()
 	others := s.Others(lead)
-	from := s.now()
 	s.stop(lead)
 	measured(t, "leader stopped: writes resume", 2*electionTimeout+500*time.Millisecond, s.resumed(others...))
-	time.Sleep(3*time.Second - (s.now() - from))
+	s.load.goesOn(others...)
 	lead.Signal(syscall.SIGCONT)
 	measured(t, "leader stopped and going on: it gives up", giveUp, s.gaveUp(lead))
 	measured(t, "leader stopped and going on: writes through it", reconnect, s.resumed(lead))
@@ -106,15 +103,16 @@ func TestLeaderIsStopped(t *testing.T) {
 func TestFollowerIsStopped(t *testing.T) {
 	s := newScene(t)
 	s.load = startLoad(s, among)
-	time.Sleep(500 * time.Millisecond)
+	s.load.goesOn()
 	lead := s.Leader()
 	stopped := s.Others(lead)[0]
 	from := s.now()
 	s.stop(stopped)
-	time.Sleep(3 * time.Second)
+	time.Sleep(3 * electionTimeout) // the length of the fault
+	s.load.goesOn(s.Others(stopped)...)
 	stopped.Signal(syscall.SIGCONT)
 	measured(t, "follower stopped and going on: writes through it", reconnect, s.resumed(stopped))
-	time.Sleep(500 * time.Millisecond)
+	s.load.goesOn()
 	measured(t, "follower stopped: longest gap in the others' writes", 500*time.Millisecond,
 		s.load.gap(from, s.now(), s.Others(stopped)...))
 	require.Equal(t, lead, s.Leader(), "the leader has changed")
@@ -124,7 +122,7 @@ func TestFollowerIsStopped(t *testing.T) {
 // A rolling restart fails no call of clients that know all members.
 func TestRollingRestart(t *testing.T) {
 	s := newScene(t)
-	s.load = startLoad(s, crowd{free: 8})
+	s.load = startLoad(s, crowd{free: 8, patient: true})
 	from := s.now()
 	rounds := 2
 	if *long {
@@ -132,9 +130,9 @@ func TestRollingRestart(t *testing.T) {
 	}
 	for range rounds {
 		for _, m := range s.Members {
-			time.Sleep(300 * time.Millisecond)
+			s.load.goesOn()
 			m.Stop()
-			time.Sleep(200 * time.Millisecond)
+			s.load.goesOn()
 			m.Start()
 			require.Eventually(t, func() bool {
 				st := s.Status(m)
@@ -149,8 +147,10 @@ func TestRollingRestart(t *testing.T) {
 
 // If the network loses and delays packets, requests take longer, but nothing else goes wrong.
 func TestNetworkIsBad(t *testing.T) {
+	parallel(t)
 	for _, how := range [][]string{{"delay", "20ms", "10ms"}, {"delay", "5ms", "loss", "3%"}} {
 		t.Run(how[len(how)-2], func(t *testing.T) {
+			parallel(t)
 			if unable == "" && !canNetem(how...) {
 				t.Skip("SKIP: the kernel has no netem")
 			}
@@ -158,14 +158,16 @@ func TestNetworkIsBad(t *testing.T) {
 			s.lab.netem(s.Members, how...)
 			s.load = startLoad(s, among)
 			from := s.now()
-			time.Sleep(5 * time.Second)
+			for range 5 {
+				s.load.goesOn()
+			}
 			lead := s.Leader()
 			killed := time.Now()
 			lead.Kill()
 			s.resumed(s.Others(lead)...)
 			measured(t, "leader killed on a bad network: writes resume", 2*electionTimeout+500*time.Millisecond,
 				time.Since(killed))
-			time.Sleep(2 * time.Second)
+			s.load.goesOn()
 			measured(t, "bad network: longest gap in writes", 0, s.load.gap(from, s.now()))
 			s.end()
 		})

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,11 +29,10 @@ type lab struct {
 	cuts   []string // routing rules, in the order in which they were added
 }
 
-var labs int
+var labs atomic.Int64
 
 func newLab(t testing.TB) *lab {
-	labs++
-	l := &lab{t: t, name: fmt.Sprintf("%s%d-", prefix, labs)}
+	l := &lab{t: t, name: fmt.Sprintf("%s%d-", prefix, labs.Add(1))}
 	l.router = l.name + "net"
 	l.namespace(l.router)
 	require.NoError(t, place(l.router)(func() error {
@@ -139,7 +139,7 @@ func (l *lab) limit(m *process.Member, rate int64) {
 
 // canNetem reports whether the kernel supports these arguments of netem.
 func canNetem(how ...string) bool {
-	name := prefix + "try"
+	name := fmt.Sprint(prefix, "try", labs.Add(1))
 	if exec.Command("ip", "netns", "add", name).Run() != nil {
 		return false
 	}

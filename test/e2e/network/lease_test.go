@@ -37,6 +37,7 @@ type tenure struct {
 
 // A lease lasts for its TTL after the last renewal, and not longer, even if the leader changes.
 func TestLeasesOutliveLeaders(t *testing.T) {
+	parallel(t)
 	s := newScene(t)
 	t.Logf("seed %d", s.seed)
 	leases := 10
@@ -50,7 +51,8 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 			key: fmt.Sprint("leased/", i)}
 		x.stop = s.now() + time.Duration(x.rng.Int64N(int64(6*time.Second)))
 		ts = append(ts, x)
-		wg.Go(x.live)
+		id := x.grant()
+		wg.Go(func() { x.live(id) })
 	}
 	type outage struct{ from, to time.Duration }
 	var outages []outage
@@ -101,8 +103,21 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 	s.end()
 }
 
-// live grants the lease, renews it for some time, and then reads its key until the key is deleted.
-func (x *tenure) live() {
+// grant makes the lease and its key.
+func (x *tenure) grant() clientv3.LeaseID {
+	s := x.s
+	c, ctx := s.outside[s.Members[x.rng.IntN(3)]], within(s.t, patience)
+	x.asked = s.now()
+	r, err := c.Grant(ctx, int64(leaseTTL/time.Second))
+	require.NoError(s.t, err)
+	_, err = c.Put(ctx, x.key, "here", clientv3.WithLease(r.ID))
+	require.NoError(s.t, err)
+	x.told = s.now()
+	return r.ID
+}
+
+// live renews the lease for some time, and then reads its key until the key is deleted.
+func (x *tenure) live(id clientv3.LeaseID) {
 	s := x.s
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()
@@ -111,20 +126,6 @@ func (x *tenure) live() {
 		ctx, cancel := context.WithTimeout(ctx, leaseCall)
 		defer cancel()
 		return f(ctx, s.outside[s.Members[x.rng.IntN(3)]])
-	}
-	var id clientv3.LeaseID
-	if err := call(func(ctx context.Context, c *clientv3.Client) error {
-		x.asked = s.now()
-		r, err := c.Grant(ctx, int64(leaseTTL/time.Second))
-		if err == nil {
-			id = r.ID
-			_, err = c.Put(ctx, x.key, "here", clientv3.WithLease(id))
-		}
-		x.told = s.now()
-		return err
-	}); err != nil {
-		s.t.Errorf("grant: %v", err)
-		return
 	}
 	for last := false; !last; {
 		pause(ctx, time.Duration(100+x.rng.IntN(900))*time.Millisecond)

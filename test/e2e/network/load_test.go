@@ -29,9 +29,10 @@ const (
 // member. The others run on the router, and know all members. The operations of all clients are one
 // history.
 type load struct {
-	s      *scene
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	timeout time.Duration // of a call
+	s       *scene
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
 
 	mu     sync.Mutex
 	ops    []*operation
@@ -40,10 +41,16 @@ type load struct {
 }
 
 // crowd is the number of clients: those that use one member, and those that know all members.
-type crowd struct{ staying, free int }
+type crowd struct {
+	staying, free int
+	patient       bool // they give up no call before the test does
+}
 
 func startLoad(s *scene, n crowd) *load {
-	l := &load{s: s, ledger: map[string]string{}}
+	l := &load{s: s, timeout: callTimeout, ledger: map[string]string{}}
+	if n.patient {
+		l.timeout = patience
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	l.cancel = cancel
 	s.t.Cleanup(func() { cancel(); l.wg.Wait() })
@@ -85,7 +92,7 @@ func (w *worker) run(ctx context.Context) {
 		op := w.draw()
 		k := op.key[len(op.key)-1] - '0'
 		op.call = w.s.now()
-		call, cancel := context.WithTimeout(context.Background(), callTimeout)
+		call, cancel := context.WithTimeout(context.Background(), w.timeout)
 		w.do(call, op)
 		cancel()
 		op.ret = w.s.now()
@@ -193,7 +200,7 @@ func (o *operation) fails(err error) bool {
 // enter puts a key that no other client uses.
 func (w *worker) enter(ctx context.Context) {
 	key := fmt.Sprintf("ledger/%s/%d", w.name, w.n)
-	call, cancel := context.WithTimeout(context.Background(), callTimeout)
+	call, cancel := context.WithTimeout(context.Background(), w.timeout)
 	defer cancel()
 	_, err := w.client.Put(call, key, key)
 	w.mu.Lock()
@@ -260,6 +267,15 @@ func (l *load) answeredWrites(from, to time.Duration, via ...*process.Member) (o
 	}
 	slices.SortFunc(out, func(a, b *operation) int { return int(a.ret - b.ret) })
 	return out
+}
+
+// goesOn waits until the clients have made some more writes. via is as in answeredWrites.
+func (l *load) goesOn(via ...*process.Member) {
+	l.s.t.Helper()
+	from := l.s.now()
+	process.AwaitMore(l.s.t, "writes", func() int64 {
+		return int64(len(l.answeredWrites(from, l.s.now(), via...)))
+	}, 50)
 }
 
 // gap returns the longest time between from and to in which no write through these members

@@ -20,12 +20,22 @@ import (
 
 var (
 	long      = flag.Bool("long", false, "run more rounds")
+	seed      = flag.Uint64("seed", 1, "the seed of the clients and the faults")
+	strict    = flag.Bool("strict", false, "check the measured times; it needs a quiet machine")
 	sweepOnly = flag.Bool("sweep", false, "only remove what runs with the prefix in CAIRN_NETWORK_PREFIX have left behind")
 )
 
 const patience = process.Patience
 
 var within = process.Within
+
+// parallel runs a test beside others, unless times are checked. A test that fails after an
+// unexpected election does not call it.
+func parallel(t *testing.T) {
+	if !*strict {
+		t.Parallel()
+	}
+}
 
 // prefix is the first part of the names of all namespaces and mounts of this run.
 var prefix = fmt.Sprintf("cairn-%d-", os.Getpid())

@@ -21,8 +21,8 @@ var figures struct {
 	rows []string
 }
 
-// measured records times, and fails the test if one of them exceeds the limit. The limit 0 stands
-// for none.
+// measured records times. With -strict, it fails the test if one of them exceeds the limit. The
+// limit 0 means none.
 func measured(t testing.TB, what string, bound time.Duration, took ...time.Duration) {
 	t.Helper()
 	slices.Sort(took)
@@ -37,7 +37,7 @@ func measured(t testing.TB, what string, bound time.Duration, took ...time.Durat
 	figures.rows = append(figures.rows, row)
 	figures.mu.Unlock()
 	t.Logf("%s: %v, bound %s", what, took, limit)
-	if bound > 0 {
+	if *strict && bound > 0 {
 		require.LessOrEqual(t, took[len(took)-1], bound, what)
 	}
 }

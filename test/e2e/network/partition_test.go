@@ -22,16 +22,17 @@ const reconnect = 6 * time.Second
 var among = crowd{staying: 2, free: 4}
 
 func TestLeaderIsCutOff(t *testing.T) {
+	parallel(t)
 	s := newScene(t)
 	s.load = startLoad(s, among)
-	time.Sleep(500 * time.Millisecond)
+	s.load.goesOn()
 	lead := s.Leader()
 	others := s.Others(lead)
 	s.lab.part(lead, others...)
 	gaveUp := s.watchGaveUp(lead)
 	measured(t, "leader cut off: writes resume", 2*electionTimeout+500*time.Millisecond, s.resumed(others...))
 	measured(t, "leader cut off: it gives up", giveUp, gaveUp())
-	time.Sleep(2 * time.Second)
+	s.load.goesOn()
 	s.lab.heal()
 	measured(t, "leader cut off, healed: writes through it", reconnect, s.resumed(lead))
 	s.end()
@@ -40,16 +41,17 @@ func TestLeaderIsCutOff(t *testing.T) {
 func TestFollowerIsCutOff(t *testing.T) {
 	s := newScene(t)
 	s.load = startLoad(s, among)
-	time.Sleep(500 * time.Millisecond)
+	s.load.goesOn()
 	lead := s.Leader()
 	cut := s.Others(lead)[0]
 	term := s.Status(lead).RaftTerm
 	from := s.now()
 	s.lab.part(cut, s.Others(cut)...)
-	time.Sleep(4 * time.Second)
+	time.Sleep(4 * electionTimeout) // the length of the fault
+	s.load.goesOn(s.Others(cut)...)
 	s.lab.heal()
 	measured(t, "follower cut off, healed: writes through it", reconnect, s.resumed(cut))
-	time.Sleep(time.Second)
+	s.load.goesOn()
 	measured(t, "follower cut off: longest gap in the others' writes", 500*time.Millisecond,
 		s.load.gap(from, s.now(), s.Others(cut)...))
 	require.Equal(t, lead, s.Leader(), "the leader has changed")
@@ -62,12 +64,13 @@ func TestFollowerIsCutOff(t *testing.T) {
 func TestTwoMembersLoseTheirConnection(t *testing.T) {
 	s := newScene(t)
 	s.load = startLoad(s, among)
-	time.Sleep(500 * time.Millisecond)
+	s.load.goesOn()
 	lead := s.Leader()
 	lost, third := s.Others(lead)[0], s.Others(lead)[1]
 	from := s.now()
 	s.lab.part(lead, lost)
-	time.Sleep(4 * time.Second)
+	time.Sleep(4 * electionTimeout) // the length of the fault
+	s.load.goesOn(lead, third)
 	measured(t, "leader and follower apart: longest gap in writes", 500*time.Millisecond, s.load.gap(from, s.now(), lead, third))
 	require.Equal(t, lead, s.Leader(), "the leader has changed")
 	s.lab.heal()
@@ -76,16 +79,17 @@ func TestTwoMembersLoseTheirConnection(t *testing.T) {
 }
 
 func TestAllMembersAreSeparated(t *testing.T) {
+	parallel(t)
 	s := newScene(t)
 	s.load = startLoad(s, among)
-	time.Sleep(500 * time.Millisecond)
+	s.load.goesOn()
 	lead := s.Leader()
 	for i, m := range s.Members {
 		s.lab.part(m, s.Members[i+1:]...)
 	}
 	from := s.now()
 	measured(t, "all apart: the leader gives up", giveUp, s.gaveUp(lead))
-	time.Sleep(3 * time.Second)
+	time.Sleep(3 * electionTimeout) // the length of the fault
 	require.Empty(t, s.load.answeredWrites(from, s.now()), "a write was acknowledged by a minority")
 	s.lab.heal()
 	measured(t, "all apart, healed: writes resume", reconnect, s.resumed(s.Members...))
@@ -94,6 +98,7 @@ func TestAllMembersAreSeparated(t *testing.T) {
 
 // While the network keeps changing, clients may have to wait, but nothing else may go wrong.
 func TestPartitionsFlap(t *testing.T) {
+	parallel(t)
 	s := newScene(t)
 	s.load = startLoad(s, among)
 	t.Logf("seed %d", s.seed)
@@ -130,6 +135,7 @@ func TestPartitionsFlap(t *testing.T) {
 
 // A leader that can send but not receive gives up its leadership.
 func TestLeaderIsHeardOneWay(t *testing.T) {
+	parallel(t)
 	for _, c := range []struct {
 		name string
 		cut  func(*lab, *process.Member, []*process.Member)
@@ -144,6 +150,7 @@ func TestLeaderIsHeardOneWay(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			parallel(t)
 			s := newScene(t)
 			s.load = startLoad(s, among)
 			rounds := 3
@@ -152,14 +159,14 @@ func TestLeaderIsHeardOneWay(t *testing.T) {
 			}
 			var gaps, resumes []time.Duration
 			for range rounds {
-				time.Sleep(700 * time.Millisecond)
+				s.load.goesOn()
 				lead := s.Leader()
 				others := s.Others(lead)
 				gaveUp := s.watchGaveUp(lead)
 				c.cut(s.lab, lead, others)
 				resumes = append(resumes, s.resumed(others...))
 				gaps = append(gaps, gaveUp())
-				time.Sleep(300 * time.Millisecond)
+				s.load.goesOn()
 				s.lab.heal()
 				s.ready()
 			}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests clusters while networks, disks and processes fail. Each of the three members has its own network namespace.
-# The tests take about six minutes and need root on Linux. Arguments go to the tests (-long for more rounds, -test.run
-# NAME for some of them).
+# The tests need root on Linux. Arguments go to the tests: -long for more rounds, -seed N for other faults, -strict to
+# check times on a quiet machine, -test.run NAME for some tests, -test.run none -test.bench NAME for a measurement.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../packages.sh

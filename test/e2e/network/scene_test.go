@@ -63,7 +63,7 @@ func stage(t testing.TB, own onDisk, flags ...string) *scene {
 	if unable != "" {
 		t.Skip("SKIP: " + unable)
 	}
-	s := &scene{t: t, seed: uint64(time.Now().UnixNano()), began: time.Now(),
+	s := &scene{t: t, seed: *seed, began: time.Now(),
 		disks:   map[*process.Member]*disk{},
 		inside:  map[*process.Member]*clientv3.Client{},
 		outside: map[*process.Member]*clientv3.Client{}}
@@ -131,7 +131,8 @@ func (s *scene) resumed(through ...*process.Member) time.Duration {
 	for _, m := range through {
 		go func() {
 			for time.Since(began) < patience {
-				ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+				wait := max(probeTimeout, time.Since(began)/10) // longer on a slow machine
+				ctx, cancel := context.WithTimeout(context.Background(), wait)
 				_, err := s.outside[m].Put(ctx, "probe/"+m.Name, "x")
 				cancel()
 				if err == nil {
@@ -223,7 +224,7 @@ func (s *scene) end() {
 	s.t.Helper()
 	s.settle()
 	if s.load != nil {
-		time.Sleep(300 * time.Millisecond)
+		s.load.goesOn()
 		s.load.end()
 	}
 	s.Agree()

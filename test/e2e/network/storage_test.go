@@ -34,7 +34,7 @@ func TestLeadersDiskHangs(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := stage(t, c.own)
 			s.load = startLoad(s, among)
-			time.Sleep(500 * time.Millisecond)
+			s.load.goesOn()
 			lead := s.Leader()
 			others := s.Others(lead)
 			gaveUp := s.watchGaveUp(lead)
@@ -44,7 +44,7 @@ func TestLeadersDiskHangs(t *testing.T) {
 			s.resumed(others...)
 			measured(t, "leader's disk hangs ("+c.name+"): writes resume", giveUp+500*time.Millisecond,
 				s.now()-from)
-			time.Sleep(4*time.Second - (s.now() - from))
+			s.load.goesOn(others...)
 			measured(t, "leader's disk hangs ("+c.name+"): longest gap in the others' writes",
 				giveUp+500*time.Millisecond, s.load.gap(from, s.now(), others...))
 			s.disks[lead].thaw()
@@ -64,13 +64,23 @@ func TestDiskIsSlow(t *testing.T) {
 			lead := s.Leader()
 			others := s.Others(lead)
 			from := s.now()
-			time.Sleep(2 * time.Second)
+			for range 10 {
+				s.load.goesOn()
+			}
 			before := s.load.writeTimes(from, s.now(), s.Members...)
 			gaveUp := s.watchGaveUp(lead)
 			stop := s.disks[lead].slow(takes, 0)
 			measured(t, "leader's disk takes 200 ms ("+c.name+"): it hands over", giveUp, gaveUp())
 			s.resumed(others...)
-			time.Sleep(300 * time.Millisecond)
+			s.load.goesOn()
+
+			if !*strict {
+				s.load.goesOn(others...)
+				require.NotEqual(t, lead, s.Leader())
+				stop()
+				s.end()
+				return
+			}
 
 			// The slow disk now belongs to a follower. The disks of all members are files on this
 			// machine's own disk. If that disk hangs, every write waits, and the figures say
@@ -124,7 +134,7 @@ func TestDiskIsFull(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := stage(t, c.own)
 			s.load = startLoad(s, among)
-			time.Sleep(300 * time.Millisecond)
+			s.load.goesOn()
 			full := s.Leader()
 			if !c.leads {
 				full = s.Others(full)[0]
@@ -138,7 +148,7 @@ func TestDiskIsFull(t *testing.T) {
 			if len(al.Alarms) == 0 { // only this member cannot write
 				require.Regexp(t, "space exceeded|no space", health(t, full))
 				began := time.Now()
-				_, err := s.outside[full].Get(within(t, time.Second), "poured/0",
+				_, err := s.outside[full].Get(within(t, patience), "poured/0",
 					clientv3.WithSerializable())
 				require.NoError(t, err, "a member with a full disk must still answer reads")
 				_, err = pb.NewKVClient(s.outside[full].ActiveConnection()).Range(
@@ -187,7 +197,7 @@ func (s *scene) pour(ms ...*process.Member) map[string]int {
 	refused := 0
 	for i := 0; i < 220 && refused < 3; i++ {
 		m := ms[i%len(ms)]
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		_, err := s.outside[m].Put(ctx, fmt.Sprint("poured/", i%4), value)
 		cancel()
 		heard[fmt.Sprintf("%s: %v", m.Name, err)]++

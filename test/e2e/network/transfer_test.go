@@ -3,9 +3,9 @@
 package network
 
 import (
-	"crypto/rand"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,33 +23,48 @@ import (
 
 var transferMB = flag.Int("transfer-mb", 50, "the size of the values in a snapshot")
 
-// How fast does a member get a large state? It needs one snapshot, also under steady writes.
-func TestTransferSpeed(t *testing.T) {
+// A member needs one snapshot to get a large state, also under steady writes.
+func TestTransferNeedsOneSnapshot(t *testing.T) {
+	s, lead, behind := farBehind(t, *transferMB, 1000)
+	s.rate(lead, func() {
+		behind.Launch()
+		s.awaitSnapshot(behind)
+		behind.Await()
+		r, err := behind.Connect().Get(within(t, patience), "large/", clientv3.WithPrefix(),
+			clientv3.WithCountOnly())
+		require.NoError(t, err)
+		require.EqualValues(t, *transferMB*1000, r.Count)
+	})
+	require.Equal(t, 1, strings.Count(behind.Out.String(), "installed a snapshot"))
+	s.end()
+}
+
+// BenchmarkTransferSpeed measures how fast a member gets a large state.
+func BenchmarkTransferSpeed(b *testing.B) {
 	for _, kind := range []string{"idle", "busy"} {
-		t.Run(kind, func(t *testing.T) { transferSpeed(t, kind) })
+		b.Run(kind, func(b *testing.B) { transferSpeed(b, kind) })
 	}
 }
 
 // farBehind returns a cluster with a member that is down, and needs a snapshot of mb megabytes.
 // Each value has size bytes.
-func farBehind(t *testing.T, mb, size int) (s *scene, lead, behind *process.Member) {
+func farBehind(t testing.TB, mb, size int) (s *scene, lead, behind *process.Member) {
 	s = newScene(t, "--snapshot-catchup-entries", "50", "--quota-backend-bytes", "-1")
 	lead = s.Leader()
 	behind = s.Others(lead)[0]
 	behind.Kill()
 	away(t, behind)
 	hurry(t)
-	value := make([]byte, size)
+	value, random := make([]byte, size), rand.NewChaCha8([32]byte{})
 	for i := range mb * 10 {
 		ops := make([]clientv3.Op, 100_000/size)
 		for k := range ops {
-			_, _ = rand.Read(value)
+			_, _ = random.Read(value)
 			ops[k] = clientv3.OpPut(fmt.Sprintf("large/%08d/%02d", i, k), string(value))
 		}
 		_, err := s.outside[lead].Txn(within(t, patience)).Then(ops...).Commit()
 		require.NoError(t, err)
 	}
-	time.Sleep(2 * time.Second) // let background work end
 	return s, lead, behind
 }
 
@@ -60,8 +75,9 @@ func (s *scene) awaitSnapshot(m *process.Member) {
 	s.outside[m] = s.Connect(m) // after a long outage, the old client waits minutes to reconnect
 }
 
-func transferSpeed(t *testing.T, kind string) {
+func transferSpeed(t testing.TB, kind string) {
 	s, lead, behind := farBehind(t, *transferMB, 1000)
+	time.Sleep(2 * time.Second) // let background work end
 	join := func() {
 		began := time.Now()
 		behind.Launch()
@@ -157,7 +173,7 @@ func bytesIn(dir string) (n int64) {
 	return n
 }
 
-func logSnapshots(t *testing.T, members ...*process.Member) {
+func logSnapshots(t testing.TB, members ...*process.Member) {
 	for _, m := range members {
 		for line := range strings.Lines(m.Out.String()) {
 			if strings.Contains(line, "snapshot\"") {
