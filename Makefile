@@ -67,6 +67,12 @@ soak:
 	$(GO) test ./internal/sim -run TestSeeds -v -sim.for $(SOAKTIME) -sim.seed $$(date +%s)0000 -timeout 0
 network:
 	test/e2e/network/run.sh
+# The limits on real time: failovers, requests during attacks, v2 writes. It needs a quiet machine, and root on Linux.
+.PHONY: timings
+timings:
+	$(GO) test -tags e2e -count 1 ./test/e2e/security -run OnMemory -strict
+	$(GO) test -tags e2e ./test/e2e/single -run none -bench V2Throughput
+	test/e2e/network/run.sh -strict
 # etcd's robustness suite: real clusters, failures, and etcd's own validators. A round takes about 10 s.
 robustness:
 	cd compat/robustness && $(GO) test . -v -run TestRounds -rounds $(ROUNDS) -timeout 0
