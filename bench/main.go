@@ -153,7 +153,9 @@ func again(file string, markdown bool) error {
 
 func print(rep *report.Report, markdown bool, file string) error {
 	if rep.Machine.Filesystem == "tmpfs" {
-		fmt.Fprintln(os.Stderr, "bench: the data is in memory (tmpfs), where a sync costs nothing: give a -dir on a disk")
+		fmt.Fprintln(os.Stderr,
+			"bench: the data is in memory (tmpfs), where a sync costs nothing: "+
+				"give a -dir on a disk")
 	}
 	if markdown {
 		if err := rep.WriteMarkdown(os.Stdout); err != nil {

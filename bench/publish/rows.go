@@ -20,7 +20,8 @@ func show(work, label string, metrics ...report.Metric) row {
 
 // The READMEs repeat the first figure of these rows.
 var (
-	puts   = show("put, 1000 c", "put, 1000 clients", report.Throughput, report.P99, report.CPUPerOp)
+	puts = show("put, 1000 c", "put, 1000 clients",
+		report.Throughput, report.P99, report.CPUPerOp)
 	putOne = show("put, 1 c", "put, 1 client", report.Throughput)
 	gets   = show("linearizable get, 1000 c", "get, 1000 clients", report.Throughput)
 	killed = show("3 members: no writes .* killed",

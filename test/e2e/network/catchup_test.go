@@ -139,7 +139,7 @@ func BenchmarkCatchUp(t *testing.B) {
 	measured(t, "puts at 500/s: p99 with a follower's work beside", 0, beside...)
 	measured(t, "puts at 500/s: p99 while a snapshot is sent", 0, sent...)
 	usual, noise := median(beside), percentile(beside, .75)-percentile(beside, .25)
-	// With all members on two processors the target is missed (docs/performance.md). So the limit
+	// With all members on two processors the target is missed (bench/README.md). So the limit
 	// counts only with -long -strict.
 	bound := time.Duration(0)
 	if *long {
