@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 )
@@ -18,7 +19,7 @@ printed if there is no FILE. Copy the file to all members, and start each of the
 
 // secret runs the command secret.
 func secret(args []string, stdout, stderr io.Writer) int {
-	if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {
+	if slices.Contains(args, "--help") || slices.Contains(args, "-h") {
 		fmt.Fprint(stdout, secretUsage)
 		return 0
 	}
