@@ -98,6 +98,18 @@ func (c *caller) ask() answers {
 	return a
 }
 
+// askWithLogins also tries two passwords of each user, which is slow.
+func (c *caller) askWithLogins() answers {
+	a, users := c.ask(), map[string]any{}
+	for _, name := range must(c.UserList(c.ctx))(c.t).Users {
+		_, right := c.Authenticate(c.ctx, name, name)
+		_, wrong := c.Authenticate(c.ctx, name, "first")
+		users[name] = []any{must(c.UserGet(c.ctx, name))(c.t).Roles, right == nil, wrong == nil}
+	}
+	a.add("users", users)
+	return a
+}
+
 func (c *caller) askKeys(a answers) {
 	last := must(c.Get(c.ctx, "k"))(c.t).Header.Revision
 	rev := last
@@ -142,14 +154,12 @@ func (c *caller) askUsers(a answers) {
 	a.add("authentication", status.Enabled, status.AuthRevision)
 	users, roles := map[string]any{}, map[string]any{}
 	for _, name := range must(c.UserList(c.ctx))(c.t).Users {
-		_, right := c.Authenticate(c.ctx, name, name)
-		_, wrong := c.Authenticate(c.ctx, name, "first")
-		users[name] = []any{must(c.UserGet(c.ctx, name))(c.t).Roles, right == nil, wrong == nil}
+		users[name] = must(c.UserGet(c.ctx, name))(c.t).Roles
 	}
 	for _, name := range must(c.RoleList(c.ctx))(c.t).Roles {
 		roles[name] = must(c.RoleGet(c.ctx, name))(c.t).Perm
 	}
-	a.add("users", users)
+	a.add("roles of users", users)
 	a.add("roles", roles)
 }
 

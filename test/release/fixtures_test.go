@@ -65,7 +65,7 @@ func TestStoredDataOpens(t *testing.T) {
 				cfg.ForceNewCluster = true
 			}
 			serve(t, cfg, func(c *caller) {
-				compare(t, fixture, want, c.ask())
+				compare(t, fixture, want, c.askWithLogins())
 				must(c.Put(c.ctx, "today", "v"))(t)
 				c.v2("root", http.MethodPut, "keys/today", "value=v")
 				want = c.ask()

@@ -87,7 +87,7 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	must(c.AuthEnable(c.ctx))(t)
 	c = connect(t, m.URL())
 	c.write("late", 4)
-	a := c.ask()
+	a := c.askWithLogins()
 
 	data := filepath.Join(dir, "data")
 	switch kind {

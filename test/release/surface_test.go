@@ -1,0 +1,127 @@
+//go:build e2e
+
+package release
+
+import (
+	"bytes"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
+
+// facts are what a program offers, such as "flag ctl get --limit" or "route GET /health". The first
+// word is the kind of the fact.
+type facts map[string]bool
+
+func (f facts) add(words ...string) {
+	f[strings.Join(strings.Fields(strings.Join(words, " ")), " ")] = true
+}
+
+// of returns the rest of the facts that begin with a word.
+func (f facts) of(kind string) (all []string) {
+	for _, fact := range slices.Sorted(maps.Keys(f)) {
+		if rest, ok := strings.CutPrefix(fact, kind+" "); ok {
+			all = append(all, rest)
+		}
+	}
+	return all
+}
+
+// survey asks process.Binary what it offers.
+type survey struct {
+	t *testing.T
+	// want has the facts to ask for, besides those that the program lists by itself.
+	want  facts
+	found facts
+	group *process.Group
+}
+
+func takeSurvey(t *testing.T, want facts) facts {
+	s := &survey{t, want, facts{}, process.NewGroup(t, 2, "--log-level", "debug",
+		"--metrics", "extensive", "--metrics-prefixes", "1")}
+	s.load()
+	s.commands()
+	s.variables()
+	s.methods()
+	s.pages()
+	program := must(os.ReadFile(process.Binary))(t)
+	for _, name := range want.of("text") {
+		if bytes.Contains(program, []byte(name)) {
+			s.found.add("text", name)
+		}
+	}
+	return s.found
+}
+
+func recorded(t *testing.T) facts {
+	want := facts{}
+	for _, file := range must(filepath.Glob("testdata/*/surface.txt"))(t) {
+		for line := range strings.Lines(string(must(os.ReadFile(file))(t))) {
+			want.add(line)
+		}
+	}
+	return want
+}
+
+func TestProgramsKeepWorking(t *testing.T) {
+	for _, commit := range Commits[1:] {
+		for _, record := range []string{"surface.txt", "api.zip"} {
+			require.FileExists(t, filepath.Join("testdata", commit, record),
+				"run: make records COMMIT=%s", commit)
+		}
+	}
+	want := recorded(t)
+	found := takeSurvey(t, want)
+	for _, fact := range slices.Sorted(maps.Keys(want)) {
+		if !found[fact] {
+			t.Errorf("removed or changed: %s", fact)
+		}
+	}
+}
+
+// TestAddRecords is "make records".
+func TestAddRecords(t *testing.T) {
+	commit := useCommit(t)
+	dir := must(filepath.Abs(filepath.Join("testdata", commit)))(t)
+	source := t.TempDir()
+	require.NoError(t, Extract(commit, source))
+	t.Run("api", func(t *testing.T) {
+		must(output(filepath.Join(must(Root())(t), "tools"), "go", "run", "./apicheck",
+			"-dir", source, "-write", filepath.Join(dir, "api.zip")))(t)
+	})
+	t.Run("surface", func(t *testing.T) {
+		want := recorded(t)
+		addTexts(t, want, os.DirFS(source))
+		lines := strings.Join(slices.Sorted(maps.Keys(takeSurvey(t, want))), "\n") + "\n"
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "surface.txt"), []byte(lines), 0o644))
+	})
+}
+
+var variableOrMetric = regexp.MustCompile(
+	`"((?:CAIRN|ETCD|ETCDCTL)_[A-Z0-9_]+|NO_COLOR|CLICOLOR_FORCE|` +
+		`(?:cairn|etcd)_\w+_\w+|\w+_(?:total|seconds|failures|success))["=]`)
+
+// addTexts adds the names of variables and metrics in the source. A program shows some of them only
+// in rare cases, such as a failure. For those, the survey only sees that it contains the name.
+func addTexts(t *testing.T, want facts, source fs.FS) {
+	require.NoError(t, fs.WalkDir(source, ".", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+			text := string(must(fs.ReadFile(source, path))(t))
+			for _, m := range variableOrMetric.FindAllStringSubmatch(text, -1) {
+				want.add("text", m[1])
+			}
+		}
+		return err
+	}))
+}
