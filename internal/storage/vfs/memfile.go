@@ -18,6 +18,7 @@ const sector = 512
 type node struct {
 	dir      bool
 	modified int64
+	handles  int // that are open
 
 	children       map[string]*node
 	syncedChildren map[string]*node
@@ -30,6 +31,19 @@ type node struct {
 }
 
 func newDir() *node { return &node{dir: true, children: make(map[string]*node)} }
+
+// isOpen reports whether n, or something below it, is open. n may be nil.
+func (n *node) isOpen() bool {
+	if n == nil {
+		return false
+	}
+	for _, child := range n.children {
+		if child.isOpen() {
+			return true
+		}
+	}
+	return n.handles > 0
+}
 
 // touch remembers the synced content of the sectors in [from, to).
 func (n *node) touch(from, to int) {
@@ -117,6 +131,7 @@ func (f *memFile) Close() error {
 		return err
 	}
 	defer end()
+	f.n.handles--
 	f.n = nil
 	return nil
 }

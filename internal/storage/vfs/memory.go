@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"io"
 	"os"
 	"path"
@@ -15,7 +16,7 @@ import (
 // Memory is a file system in memory that remembers what was synced, so that a
 // power loss can be played (Crash). Any goroutine may use it. It reads no
 // clock: times in it count operations. Locks are by path, and hold between
-// users of the same Memory.
+// users of the same Memory. Like Windows, it does not rename, replace or remove what is open.
 type Memory struct {
 	mu    sync.Mutex
 	root  *node
@@ -93,8 +94,16 @@ func (m *Memory) create(name string) (File, error) {
 	}
 	n := &node{modified: m.ops}
 	dir.children[base] = n
-	return &memFile{fs: m, n: n, name: base, writable: true}, nil
+	return m.open(n, name, true), nil
 }
+
+func (m *Memory) open(n *node, name string, writable bool) File {
+	n.handles++
+	return &memFile{fs: m, n: n, name: path.Base(clean(name)), writable: writable}
+}
+
+// ErrOpen is the error of Memory for a change that Windows refuses.
+var ErrOpen = errors.New("it is open, or has an open file")
 
 // Open implements FS.
 func (m *Memory) Open(name string, _ ...vfs.OpenOption) (File, error) {
@@ -103,7 +112,7 @@ func (m *Memory) Open(name string, _ ...vfs.OpenOption) (File, error) {
 	if n == nil {
 		return nil, missing("open", name)
 	}
-	return &memFile{fs: m, n: n, name: path.Base(clean(name))}, nil
+	return m.open(n, name, false), nil
 }
 
 // OpenReadWrite implements FS.
@@ -113,7 +122,7 @@ func (m *Memory) OpenReadWrite(name string, _ WriteCategory, _ ...vfs.OpenOption
 	if n == nil {
 		return m.create(name)
 	}
-	return &memFile{fs: m, n: n, name: path.Base(clean(name)), writable: true}, nil
+	return m.open(n, name, true), nil
 }
 
 // OpenDir implements FS.
@@ -151,6 +160,9 @@ func (m *Memory) Remove(name string) error {
 	if len(n.children) > 0 {
 		return &os.PathError{Op: "remove", Path: name, Err: syscall.ENOTEMPTY}
 	}
+	if n.isOpen() {
+		return &os.PathError{Op: "remove", Path: name, Err: ErrOpen}
+	}
 	delete(dir.children, base)
 	return nil
 }
@@ -159,6 +171,9 @@ func (m *Memory) Remove(name string) error {
 func (m *Memory) RemoveAll(name string) error {
 	defer m.begin()()
 	if dir, base, err := m.parent("remove", name); err == nil {
+		if dir.children[base].isOpen() {
+			return &os.PathError{Op: "remove", Path: name, Err: ErrOpen}
+		}
 		delete(dir.children, base)
 	}
 	return nil
@@ -181,6 +196,9 @@ func (m *Memory) Rename(oldname, newname string) error {
 	}
 	if old := to.children[newBase]; old != nil && old.dir && len(old.children) > 0 {
 		return &os.LinkError{Op: "rename", Old: oldname, New: newname, Err: syscall.ENOTEMPTY}
+	}
+	if n.isOpen() || to.children[newBase].isOpen() {
+		return &os.LinkError{Op: "rename", Old: oldname, New: newname, Err: ErrOpen}
 	}
 	delete(from.children, oldBase)
 	to.children[newBase] = n
@@ -227,6 +245,7 @@ func (m *Memory) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.find(name).handles--
 	m.locks[key] = struct{}{}
 	return &memLock{fs: m, key: key, f: f}, nil
 }

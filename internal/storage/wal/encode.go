@@ -77,10 +77,13 @@ func (e *encoder) frame(start int) {
 }
 
 // crcRecord begins a segment. It contains the checksum of the previous segment.
-func (e *encoder) crcRecord() {
+func (e *encoder) crcRecord(data ...byte) {
 	start := len(e.buf)
 	e.buf = append(e.buf, 0, 0, 0, 0, 0, 0, 0, 0, 0x08, byte(TypeCRC), 0x10)
 	e.buf = binary.AppendUvarint(e.buf, uint64(e.crc))
+	if len(data) > 0 {
+		e.buf = append(binary.AppendUvarint(append(e.buf, 0x1a), uint64(len(data))), data...)
+	}
 	e.frame(start)
 }
 

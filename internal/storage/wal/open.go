@@ -36,7 +36,7 @@ type Beginning struct {
 	Entries []*raftpb.Entry   // they follow Mark.Index
 	State   *raftpb.HardState // nil for none
 	// Short makes a small first segment, for a caller that cannot wait for a whole one. The log
-	// then prepares the second segment from its first write on.
+	// then prepares the second segment from its first write on. The first one names its size.
 	Short bool
 }
 
@@ -49,7 +49,7 @@ func Create(fs vfs.FS, dir string, meta Metadata, o Options) (*Log, error) {
 // CreateFrom is Create for a log that begins with a state and entries. They
 // are there as soon as the log is.
 func CreateFrom(fs vfs.FS, dir string, meta Metadata, first Beginning, o Options) (*Log, error) {
-	o = o.withDefaults()
+	o = o.withDefaults(fs, dir)
 	if found, err := Exists(fs, dir); err != nil {
 		return nil, err
 	} else if found {
@@ -78,15 +78,23 @@ func create(
 	if err := fs.MkdirAll(tmp, vfs.DirMode); err != nil {
 		return err
 	}
+	conf, err := first.Mark.conf()
+	if err != nil {
+		return err
+	}
+	size := o.SegmentSize
+	if first.Short {
+		size = min(size, shortSegment)
+	}
+	f, err := makeSegment(fs, fs.PathJoin(tmp, segmentName(0, 0)), size, nil)
+	if err != nil {
+		return err
+	}
 	var enc encoder
-	enc.crcRecord()
+	enc.head(f, o.NoteSize || first.Short)
 	enc.metadata(meta)
 	enc.mark(Mark{}, nil)
 	if first.Mark.Index > 0 {
-		conf, err := first.Mark.conf()
-		if err != nil {
-			return err
-		}
 		enc.mark(first.Mark, conf)
 	}
 	for _, e := range first.Entries {
@@ -94,14 +102,6 @@ func create(
 	}
 	if first.State != nil {
 		enc.state(first.State)
-	}
-	size := max(o.SegmentSize, int64(len(enc.buf)))
-	if first.Short && len(enc.buf) < shortSegment {
-		size = min(size, shortSegment)
-	}
-	f, err := makeSegment(fs, fs.PathJoin(tmp, segmentName(0, 0)), size, nil)
-	if err != nil {
-		return err
 	}
 	_, err = f.WriteAt(enc.buf, 0)
 	if err == nil {
@@ -116,7 +116,7 @@ func create(
 	// An empty directory may be there already; nothing else may.
 	if _, err := fs.Stat(dir); err == nil {
 		if err := fs.Remove(dir); err != nil {
-			return err
+			return fmt.Errorf("%w: if it is a mount point, name a directory below it", err)
 		}
 	}
 	if err := fs.Rename(tmp, dir); err != nil {
@@ -129,7 +129,7 @@ func create(
 // write at its end is cut off, after a copy was made; other damage gives a
 // *CorruptError. A log that another process has open gives ErrLocked.
 func Open(fs vfs.FS, dir string, o Options) (*Log, *Recovered, error) {
-	o = o.withDefaults()
+	o = o.withDefaults(fs, dir)
 	if found, err := Exists(fs, dir); err != nil {
 		return nil, nil, err
 	} else if !found {
@@ -191,7 +191,7 @@ func (l *Log) open() (*Recovered, error) {
 	l.off = s.end.off
 	l.enc.crc = s.end.crc
 	l.last = rec.Start.Index + uint64(len(rec.Entries))
-	if err := l.openTail(); err != nil {
+	if err := l.openTail(s.end.noted); err != nil {
 		return nil, err
 	}
 	l.prep.start(l)
@@ -201,7 +201,7 @@ func (l *Log) open() (*Recovered, error) {
 // openTail opens the last segment for writing and makes sure that what was read
 // is durable: a process that ended before it had synced has left bytes that a
 // power loss would take, and nobody writes them again.
-func (l *Log) openTail() error {
+func (l *Log) openTail(noted int64) error {
 	path := l.path(l.segments[len(l.segments)-1].name)
 	fail := func(err error) error { return fmt.Errorf("wal: open %s: %w", path, err) }
 	var err error
@@ -210,6 +210,9 @@ func (l *Log) openTail() error {
 	}
 	if err := lockFile(l.file); err != nil {
 		return fmt.Errorf("%w: %s (%v)", ErrLocked, path, err)
+	}
+	if err := l.restoreSize(noted); err != nil {
+		return fail(err)
 	}
 	if err := l.file.Sync(); err != nil {
 		return fail(err)

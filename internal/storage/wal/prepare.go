@@ -94,8 +94,12 @@ func (p *preparer) start(l *Log) {
 }
 
 func prepare(fs vfs.FS, path string, size int64, quit <-chan struct{}) (*prepared, error) {
+	if u, err := fs.GetDiskUsage(fs.PathDir(path)); err == nil && u.TotalBytes > 0 {
+		size = min(size, int64(u.AvailBytes/4)) // the database needs the last space, too
+	}
 	f, err := makeSegment(fs, path, size, quit)
 	if err != nil {
+		_ = fs.Remove(path) // or the next Open does
 		return nil, err
 	}
 	return &prepared{file: f, path: path, size: size}, nil
@@ -126,7 +130,10 @@ func (p *preparer) take(l *Log) (*prepared, error) {
 	}
 	if r.err != nil {
 		// The disk may have too little space for a whole segment, but enough for a small one.
-		r.made, r.err = prepare(l.fs, l.tempPath(), 0, nil)
+		r.err = vfs.Retry(l.wait, func() (err error) {
+			r.made, err = prepare(l.fs, l.tempPath(), 0, nil)
+			return err
+		})
 	}
 	return r.made, r.err
 }

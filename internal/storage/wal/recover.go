@@ -164,10 +164,11 @@ func repair(fs vfs.FS, s *summary) (*Repair, error) {
 	if err := vfs.Copy(fs, s.path, copyName); err != nil {
 		return fail(err)
 	}
-	if err := vfs.Truncate(fs, s.path, s.end.off); err != nil {
+	// The copy is what shows that the segment may be short: see judgeSize.
+	if err := vfs.SyncDir(fs, fs.PathDir(s.path)); err != nil {
 		return fail(err)
 	}
-	if err := vfs.SyncDir(fs, fs.PathDir(s.path)); err != nil {
+	if err := vfs.Truncate(fs, s.path, s.end.off); err != nil {
 		return fail(err)
 	}
 	return &Repair{File: s.path, Offset: s.end.off, Copy: copyName, Reason: s.torn.Reason}, nil

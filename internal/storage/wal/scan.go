@@ -21,6 +21,8 @@ type scanner struct {
 	crc  uint32 // running
 	in   *bufio.Reader
 	body []byte
+
+	noted int64 // as in position
 }
 
 const scanBuffer = 256 << 10
@@ -129,7 +131,7 @@ func scanSegments(
 		}
 		s.name = seg.name
 		tail, err = s.all(visit)
-		end = position{segment: i, off: s.off, crc: s.crc}
+		end = position{segment: i, off: s.off, crc: s.crc, size: s.size, noted: s.noted}
 		if closeErr := s.close(); err == nil {
 			err = closeErr
 		}
@@ -149,6 +151,8 @@ type position struct {
 	segment int
 	off     int64
 	crc     uint32
+	size    int64 // of the segment
+	noted   int64 // the size that its head names, 0 if none
 }
 
 func (s *scanner) all(visit func(*Record) error) (*CorruptError, error) {
@@ -161,6 +165,8 @@ func (s *scanner) all(visit func(*Record) error) (*CorruptError, error) {
 			return nil, s.corrupt("the segment ends before its head does")
 		case err == io.EOF:
 			return nil, nil
+		case head < 2 && errors.As(err, &bad):
+			return nil, bad // the head was synced before the segment got its name
 		case errors.As(err, &bad):
 			return bad, nil
 		case err != nil:
@@ -169,6 +175,9 @@ func (s *scanner) all(visit func(*Record) error) (*CorruptError, error) {
 		if head == 0 && r.Type != TypeCRC || head == 1 && r.Type != TypeMetadata {
 			s.off = r.Offset
 			return nil, s.corrupt("the segment does not begin with a checksum and metadata")
+		}
+		if head == 0 {
+			s.noted = notedSize(r.Data)
 		}
 		if err := visit(&r); err != nil {
 			return nil, &CorruptError{File: r.File, Offset: r.Offset, Reason: err.Error()}

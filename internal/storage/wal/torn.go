@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -24,6 +25,9 @@ const sectorSize = 512
 func judgeTail(
 	fs vfs.FS, path string, end position, last uint64, damage *CorruptError, sabotage Sabotage,
 ) (torn *CorruptError, err error) {
+	if err := judgeSize(fs, path, end, damage); err != nil {
+		return nil, err
+	}
 	if damage == nil {
 		// Zeros end a log. Data behind them means that a write was torn, or that the log has a
 		// hole.
@@ -46,6 +50,8 @@ func judgeTail(
 	}
 	if proofAnywhere(rest, last) {
 		damage.Reason += "; " + doubt
+	} else if endsInRecord(rest) && end.size < cmp.Or(end.noted, DefaultSegmentSize) {
+		damage.Reason += "; " + perhapsCutShort
 	}
 	return damage, nil
 }

@@ -45,8 +45,11 @@ type Mark struct {
 // Options tunes a Log.
 type Options struct {
 	// SegmentSize is when a new segment is begun, in bytes
-	// (DefaultSegmentSize). It is also how much is allocated beforehand.
+	// (DefaultSegmentSize, or less on a small disk). It is also how much is allocated beforehand.
 	SegmentSize int64
+	// NoteSize makes each new segment name its size, so that Open notices a copy that was cut
+	// short. A log for an etcd must not have that, because an etcd shortens its segments.
+	NoteSize bool
 	// Background lets a goroutine prepare the next segment. Without it the
 	// Append that needs one does.
 	Background bool
@@ -66,9 +69,9 @@ type Sabotage struct {
 	CutAtHole bool
 }
 
-func (o Options) withDefaults() Options {
+func (o Options) withDefaults(fs vfs.FS, dir string) Options {
 	if o.SegmentSize <= 0 {
-		o.SegmentSize = DefaultSegmentSize
+		o.SegmentSize = vfs.Share(fs, dir, DefaultSegmentSize)
 	}
 	return o
 }
@@ -106,7 +109,19 @@ type Log struct {
 	slowWrite time.Duration   // time of the slowest write since the last sync
 
 	prep preparer
+	wait func() bool // of WaitForSpace
 }
+
+// WaitForSpace makes the log call wait when its disk is full. If wait returns true, the log tries
+// again. Otherwise it fails.
+func (l *Log) WaitForSpace(wait func() bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.wait = wait
+}
+
+// Dir returns the directory of the log.
+func (l *Log) Dir() string { return l.dir }
 
 // Sizes has the disk space of a log.
 type Sizes struct {

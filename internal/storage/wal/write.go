@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -37,7 +38,7 @@ func (l *Log) begin() error {
 	}
 	next.index = l.last + 1
 	l.prep.cutting = next
-	l.enc.crcRecord()
+	l.enc.head(next.file, l.opts.NoteSize)
 	l.enc.metadata(l.meta)
 	if !emptyState(l.state) {
 		l.enc.state(l.state)
@@ -83,16 +84,20 @@ func (l *Log) cut(next *prepared) error {
 	if err == nil {
 		err = l.sync(next.file.Sync)
 	}
-	if err == nil {
-		err = l.fs.Rename(next.path, l.path(seg.name))
+	path := l.path(seg.name)
+	if err = errors.Join(err, next.file.Close()); err == nil { // Windows renames no open file
+		err = vfs.Retry(l.wait, func() error { return l.fs.Rename(next.path, path) })
 	}
 	if err == nil {
 		err = l.sync(func() error { return vfs.SyncDir(l.fs, l.dir) })
 	}
 	if err == nil {
-		err = lockFile(next.file)
+		next.file, err = l.fs.OpenReadWrite(path, vfs.Unspecified)
 	}
 	if err != nil {
+		return l.poison("cut", err)
+	}
+	if err := lockFile(next.file); err != nil {
 		_ = next.file.Close() // the log is at its end; err says why
 		return l.poison("cut", err)
 	}
@@ -120,8 +125,13 @@ func (l *Log) syncLocked(sync bool) error {
 	return nil
 }
 
-// write writes the buffer and tells how long it took.
+// write writes the buffer. If only a part has fit on the disk, it writes the same bytes again.
 func (l *Log) write(f vfs.File, at int64) error {
+	return vfs.Retry(l.wait, func() error { return l.writeOnce(f, at) })
+}
+
+// writeOnce writes the buffer and tells how long it took.
+func (l *Log) writeOnce(f vfs.File, at int64) error {
 	if l.opts.OnWrite == nil && l.opts.OnSync == nil {
 		_, err := f.WriteAt(l.enc.buf, at)
 		return err
