@@ -1,6 +1,9 @@
 package host
 
 import (
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -11,6 +14,9 @@ import (
 // maxLongAnswers is the number of long answers that wait for answerReader. Each one keeps an old
 // state in memory and on the disk. So the applier waits when there are more.
 const maxLongAnswers = 16
+
+var errAnswerDamaged = status.Error(codes.DataLoss, "cairn: this request was executed, but the "+
+	"member cannot read its answer: its database is damaged")
 
 // longAnswer is the answer to a write whose records are not read yet.
 type longAnswer struct {
@@ -65,7 +71,7 @@ func (h *Host) readRecords(a *longAnswer) error {
 			return wire.ErrStopped
 		case h.now() >= a.ticket.Deadline: // a txn can ask for hours of reads
 			return wire.ErrTimeout
-		case !first && a.moment.Outdated(h.KV()):
+		case !first && a.result.Postponed.KeepsIndex() && a.moment.Outdated(h.KV()):
 			// The answer holds too much old memory. The first read runs in any case, because a
 			// large deletion itself frees that much.
 			return wire.ErrAnswerUnreadable
@@ -73,6 +79,9 @@ func (h *Host) readRecords(a *longAnswer) error {
 		if err := a.result.ReadNext(a.records); err != nil {
 			h.cfg.Logger.Warn("the answer to a write cannot be read",
 				"revision", a.result.Rev, "error", err.Error())
+			if engine.IsDamage(err) {
+				return errAnswerDamaged
+			}
 			return wire.ErrAnswerUnreadable
 		}
 	}

@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	// minAnswerBytes is how many bytes the answers of one batch may always read from the engine.
+	// minAnswerBytes is how many bytes one answer may always read from the engine.
 	minAnswerBytes = 32 << 20
 	// shortAnswer is the number of keys in ranges that Apply may read for one answer.
-	// Each of them can need a read from the disk, while all other writes wait.
+	// All other writes wait meanwhile.
 	shortAnswer = 64
 	// keptPerRead estimates the bytes that one postponed read holds. The next write copies some
 	// nodes of the index, and the read keeps the old ones.
@@ -21,28 +21,46 @@ const (
 // than the memory holds. It must not stop every member, and again at each start. So it takes effect
 // without its answer.
 type answers struct {
-	batch    mvcc.Allowance
+	limit    int64 // for one answer, and for kept
 	postpone bool  // Effects.Postpone
 	kept     int64 // bytes that the postponed reads of earlier commands keep
 
 	// These fields belong to the present command.
-	before    int64      // batch.Needed before it
+	loaded    int64      // bytes that Apply has read from the engine
 	omitted   bool       // its answer is incomplete
 	keys      int        // that Apply has read in ranges
 	postponed *Postponed // nil if Apply has read everything
+	lastLater bool       // its last read is postponed
 }
 
 func (a *answers) beginBatch(budget int64, postpone bool) {
-	*a = answers{batch: mvcc.Allowance{Bytes: max(budget/2, minAnswerBytes)}, postpone: postpone}
+	*a = answers{limit: max(budget/2, minAnswerBytes), postpone: postpone}
 }
 
 func (a *answers) endCommand(r *Result) {
-	r.Omitted, r.Loaded = a.omitted, a.batch.Needed-a.before
+	r.Omitted, r.Loaded = a.omitted, a.loaded
 	if !a.omitted && a.postponed != nil {
 		r.Postponed = a.postponed
-		a.kept += a.postponed.keptBytes()
+		a.kept += a.postponed.kept
 	}
-	*a = answers{batch: a.batch, postpone: a.postpone, kept: a.kept, before: a.batch.Needed}
+	*a = answers{limit: a.limit, postpone: a.postpone, kept: a.kept}
+}
+
+// later postpones a read that keeps some bytes of the index.
+func (a *answers) later(read postponedRead, keeps int64) {
+	if a.postponed == nil {
+		a.postponed = &Postponed{allowance: mvcc.Allowance{Bytes: a.limit}}
+	}
+	p := a.postponed
+	p.reads, p.kept = append(p.reads, read), p.kept+keeps
+	a.lastLater, a.omitted = true, a.kept+p.kept > a.limit
+}
+
+// prevGoesTo names the place for the previous record of the put that a txn has just executed.
+func (a *answers) prevGoesTo(prev *wire.KV) {
+	if a.lastLater {
+		a.postponed.reads[len(a.postponed.reads)-1].prev = prev
+	}
 }
 
 // complete reports whether the answer of the present command has all its records.
@@ -50,11 +68,11 @@ func (a *answers) complete() bool { return !a.omitted && a.postponed == nil }
 
 // isLong reports whether a read is too long for Apply. It counts the keys of a short one.
 func (a *answers) isLong(v mvcc.View, q *wire.RangeRequest) bool {
+	if q.Revision > 0 || q.Target == wire.SortByValue {
+		return true // it may need the disk to find its records
+	}
 	if _, single := wire.ParseRange(q.Key, q.End).Single(); single {
 		return false
-	}
-	if q.Revision > 0 {
-		return true // it also visits deleted keys, which the index does not count
 	}
 	n := v.Visits(q)
 	if a.keys+n > shortAnswer {
@@ -64,49 +82,58 @@ func (a *answers) isLong(v mvcc.View, q *wire.RangeRequest) bool {
 	return false
 }
 
-// read reads records for the answer of a command. The result stays empty if the read is postponed,
-// or if the answer is omitted. An error means that the engine has failed.
-func (m *Machine) read(q *wire.RangeRequest) (*mvcc.Result, error) {
-	a, res := &m.answers, new(mvcc.Result)
-	if a.omitted {
-		return res, nil
-	}
-	if a.postpone && a.isLong(m.kv.Peek(), q) {
-		if a.postponed == nil {
-			a.postponed = &Postponed{allowance: mvcc.Allowance{Bytes: a.batch.Bytes}}
-		}
-		if a.kept+a.postponed.keptBytes() >= a.batch.Bytes {
+// read reads records for the answer of a command. The result is incomplete if the read is
+// postponed, or if the answer is omitted. An error means that the engine has failed. With
+// Effects.Postpone it never reads the engine, so a damaged record cannot stop the member.
+func (m *Machine) read(q *wire.RangeRequest) (res *mvcc.Result, err error) {
+	a, v, res := &m.answers, m.kv.Peek(), new(mvcc.Result)
+	switch a.lastLater = false; {
+	case a.omitted:
+	case !a.postpone:
+		allowance := mvcc.Allowance{Bytes: a.limit, Needed: a.loaded}
+		if *res, err = v.Within(&allowance).Range(q); mvcc.Exceeds(err) {
 			a.omitted = true
 			return res, nil
 		}
-		a.postponed.reads = append(a.postponed.reads, postponedRead{m.kv.Keep(), *q, res})
-		return res, nil
+		a.loaded = allowance.Needed
+	case a.isLong(v, q):
+		a.later(postponedRead{view: m.kv.Keep(), q: new(*q), to: res}, keptPerRead)
+	default:
+		var whole bool
+		if *res, whole, err = v.RangeInMemory(q); !whole {
+			a.later(postponedRead{view: v.WithoutIndex(), to: res}, 0)
+		}
 	}
-	needed := a.batch.Needed
-	got, err := m.kv.Peek().Within(&a.batch).Range(q)
-	if mvcc.Exceeds(err) {
-		a.omitted, a.batch.Needed = true, needed
-		return res, nil
-	}
-	*res = got
 	return res, err
 }
 
-// Postponed has the long reads for the answer of one command. They do not change the state, so only
+// Postponed has the slow reads for the answer of one command. They do not change the state, so only
 // the member of the caller needs them, and other writes need not wait for them.
 type Postponed struct {
 	reads     []postponedRead
 	allowance mvcc.Allowance
-	records   int // in the results so far
+	records   int   // in the results so far
+	kept      int64 // bytes of the index that the reads keep
 }
-
-func (p *Postponed) keptBytes() int64 { return int64(len(p.reads)) * keptPerRead }
 
 type postponedRead struct {
-	view mvcc.View // the keyspace at this operation of the command
-	q    wire.RangeRequest
-	to   *mvcc.Result // a part of the command's Result
+	view mvcc.View          // the keyspace at this operation of the command
+	q    *wire.RangeRequest // nil if to lacks only values
+	to   *mvcc.Result       // a part of the command's Result
+	prev *wire.KV           // of prevGoesTo
 }
+
+func (x *postponedRead) do(records engine.View, a *mvcc.Allowance) (err error) {
+	v := x.view.From(records).Within(a)
+	if x.q == nil {
+		return v.LoadValues(x.to)
+	}
+	*x.to, err = v.Range(x.q)
+	return err
+}
+
+// KeepsIndex reports whether the reads keep an old state of the index in memory.
+func (p *Postponed) KeepsIndex() bool { return p.kept > 0 }
 
 // ReadNext does one of the reads of r.Postponed. It sets that field to nil after the last one. Any
 // goroutine may call it. records is a view of the engine from the end of Apply, before the next
@@ -114,8 +141,8 @@ type postponedRead struct {
 func (r *Result) ReadNext(records engine.View) error {
 	p := r.Postponed
 	next := &p.reads[0]
-	got, err := next.view.From(records).Within(&p.allowance).Range(&next.q)
-	p.records += len(got.KVs)
+	err := next.do(records, &p.allowance)
+	p.records += len(next.to.KVs)
 	// The allowance does not count short lists, and a txn can have thousands of them.
 	if mvcc.Exceeds(err) || mvcc.ListBytes(p.records) > p.allowance.Bytes {
 		r.Omitted, r.Postponed = true, nil
@@ -124,7 +151,13 @@ func (r *Result) ReadNext(records engine.View) error {
 	if err != nil {
 		return err
 	}
-	*next.to, *next = got, postponedRead{}
+	if r.Kind == wire.KindPut {
+		next.prev = &r.Prev // only now, because callers copy a Result
+	}
+	if next.prev != nil {
+		*next.prev = next.to.KVs[0]
+	}
+	*next = postponedRead{}
 	if p.reads = p.reads[1:]; len(p.reads) == 0 {
 		r.Loaded, r.Postponed = r.Loaded+p.allowance.Needed, nil
 	}

@@ -88,7 +88,7 @@ func TestManyPostponedListsAreOmitted(t *testing.T) {
 	require.True(t, r.Omitted)
 }
 
-func TestOnlyLongReadsArePostponed(t *testing.T) {
+func TestOnlyLongReadsKeepTheIndex(t *testing.T) {
 	m := withEvictedKeys(t)
 	byMod, descend := pb.RangeRequest_MOD, pb.RangeRequest_DESCEND
 	for _, c := range []struct {
@@ -106,7 +106,8 @@ func TestOnlyLongReadsArePostponed(t *testing.T) {
 	} {
 		c.q.Key, c.q.RangeEnd = []byte("a"), []byte("b")
 		body := mustMarshal(t, &pb.TxnRequest{Success: []*pb.RequestOp{rangeOp(c.q)}})
-		require.Equal(t, c.long, applyBody(t, m, wire.KindTxn, body, true).Postponed != nil, c.q)
+		p := applyBody(t, m, wire.KindTxn, body, true).Postponed
+		require.Equal(t, c.long, p != nil && p.KeepsIndex(), c.q)
 	}
 }
 

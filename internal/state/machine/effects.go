@@ -16,7 +16,8 @@ const KindConfChange wire.Kind = -1
 // Effects collects what Apply has done, for the caller to pass on: results to clients, changes to
 // watchers, and so on. Reset empties it, so that it can be used again.
 type Effects struct {
-	// Postpone is set by the caller. Apply then leaves long reads to Result.ReadNext.
+	// Postpone is set by the caller. For answers, Apply then reads only a few keys, from memory.
+	// It leaves the rest to Result.ReadNext.
 	Postpone bool
 
 	Results  []Result

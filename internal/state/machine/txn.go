@@ -207,6 +207,9 @@ func (m *Machine) execute(t *wire.TxnRequest, p *path) (*TxnResult, error) {
 			r.Rev = m.kv.Peek().Rev()
 		}
 		res.Ops = append(res.Ops, r)
+		if r.Put && op.Put.PrevKV {
+			m.answers.prevGoesTo(&res.Ops[len(res.Ops)-1].Prev) // Ops never grows
+		}
 	}
 	return res, nil
 }

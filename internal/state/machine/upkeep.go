@@ -65,6 +65,15 @@ func (m *Machine) Saving() bool { return !m.freeing() && m.kv.SaveDue() }
 // SaveOverdue reports whether the next save should not wait any longer.
 func (m *Machine) SaveOverdue() bool { return m.kv.SaveOverdue() }
 
+// DropSavedIndex repairs damage that has a Drop. IndexStep then saves the index anew.
+func (m *Machine) DropSavedIndex(d *engine.Damage) error {
+	if err := d.Drop(); err != nil {
+		return err
+	}
+	m.kv.ForgetSaved()
+	return nil
+}
+
 // savesPerRead is how many keys are saved in the time in which one value is read into memory.
 const savesPerRead = 8
 

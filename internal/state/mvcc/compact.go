@@ -114,7 +114,9 @@ func (s *Store) findKeys(c *compaction, n int) (err error) {
 	var more bool
 	if c.byKey {
 		c.keys, more = s.oldKeys(c, n)
-	} else if c.keys, more, err = s.changedKeys(c, n); err != nil {
+	} else if c.keys, more, err = s.changedKeys(c, n); engine.IsDamage(err) {
+		c.byKey, more = true, true // the index knows the same keys
+	} else if err != nil {
 		return err
 	}
 	c.scanned = !more

@@ -3,10 +3,12 @@ package mvcc
 import (
 	"cmp"
 	"errors"
+	"fmt"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -75,16 +77,16 @@ func (v View) read(key string, ver version) (wire.KV, error) {
 	if !ok {
 		return "", wire.ErrCompacted
 	}
-	return checked(b, key, ver)
+	return v.checked(b, key, ver)
 }
 
 // checked returns the bytes from the engine as a record. It does not trust the index, which may
 // come from the disk or from another member: a client must never get the record of another key.
-func checked(b []byte, key string, ver version) (wire.KV, error) {
+func (v View) checked(b []byte, key string, ver version) (wire.KV, error) {
 	kv := wire.KV(wire.BytesString(b))
 	if kv.Check() != nil || kv.Key() != key {
-		return "", status.Errorf(codes.DataLoss, "cairn: the record of revision %d does not match "+
-			"the index of this member: use another member, and replace this one", ver.main)
+		return "", v.eng.Monitor().Report(&engine.Damage{
+			Cause: fmt.Errorf("the record of revision %d does not match the index", ver.main)})
 	}
 	return kv, nil
 }

@@ -104,6 +104,11 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 	return done
 }
 
+// ForgetSaved tells that the space Index was emptied. It makes a save due.
+func (s *Store) ForgetSaved() {
+	s.saved, s.saving, s.unsaved = savedIndex{}, nil, max(s.opts.SaveAfter, s.stored)
+}
+
 // savedPerKey is the size of a short key in a chunk.
 const savedPerKey = 32
 

@@ -22,6 +22,25 @@ type wanted struct {
 	at int // its position in the list of records
 }
 
+// RangeInMemory is Range without the engine, for a request that neither has a revision nor sorts
+// by value. If whole is false, some records lack their values until LoadValues.
+func (v View) RangeInMemory(q *wire.RangeRequest) (res Result, whole bool, err error) {
+	keys := *q
+	keys.KeysOnly = true
+	if res, err = v.Range(&keys); q.KeysOnly {
+		return res, true, err
+	}
+	res.Strip = StripNothing
+	isStub := func(kv wire.KV) bool { return evictedOf(kv) > 0 }
+	return res, !slices.ContainsFunc(res.KVs, isStub), err
+}
+
+// WithoutIndex returns a view for LoadValues alone. It stays valid, and keeps no memory.
+func (v View) WithoutIndex() View { return View{eng: v.eng} }
+
+// LoadValues completes a result of RangeInMemory.
+func (v View) LoadValues(res *Result) error { return v.loadAll(res.KVs) }
+
 // loadAll replaces the stubs among records of the arena by whole records.
 func (v View) loadAll(kvs []wire.KV) error {
 	var size, count int64
@@ -84,7 +103,7 @@ func (v View) scanStubs(kvs []wire.KV, stubs []wanted) (rest []wanted, err error
 			return skipped <= maxGap
 		}
 		s := rest[0]
-		kvs[s.at], err = checked(bytes.Clone(value), kvs[s.at].Key(), s.version)
+		kvs[s.at], err = v.checked(bytes.Clone(value), kvs[s.at].Key(), s.version)
 		more := err == nil && len(rest) > 1 && together(kvs, rest[:2])
 		if rest, skipped = rest[1:], 0; more {
 			next = wire.AppendRevKey(next[:0], rest[0].rev(), false)

@@ -22,17 +22,23 @@ type View struct {
 type source interface {
 	Record(key []byte) (value []byte, ok bool, err error)
 	Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error
+	Monitor() *engine.Monitor
 }
 
 // viewSource is a view of the engine as a source.
-type viewSource struct{ engine.View }
+type viewSource struct {
+	engine.View
+	monitor *engine.Monitor
+}
+
+func (s viewSource) Monitor() *engine.Monitor { return s.monitor }
 
 func (s viewSource) Record(key []byte) ([]byte, bool, error) { return s.Get(engine.Key, key) }
 
 // From returns the view with its older records and evicted values from a view of the engine. A
 // later compaction cannot remove them.
 func (v View) From(records engine.View) View {
-	v.eng = viewSource{records}
+	v.eng = viewSource{records, v.eng.Monitor()}
 	return v
 }
 

@@ -110,13 +110,11 @@ func (v *verifier) database() error {
 		return err
 	}
 	defer eng.Close()
-	for _, s := range engine.Spaces {
-		if s == engine.Key {
-			continue // Verify reads it
+	if err := eng.Check(); err != nil {
+		if d, ok := errors.AsType[*engine.Damage](err); !ok || d.Drop == nil {
+			return err
 		}
-		if err := eng.Scan(s, nil, nil, func(_, _ []byte) bool { return true }); err != nil {
-			return fmt.Errorf("%s, space %s: %w", path, s.Bucket(), err)
-		}
+		v.fault("%v; this is the saved index, which the member makes anew", err)
 	}
 	kv, err := mvcc.Verify(eng, func(err error) { v.fault("%s: %v", path, err) })
 	if err != nil {

@@ -61,6 +61,8 @@ type Engine interface {
 	// HasBacklog reports whether the engine still works on the pairs of a SetAll. Reads can wait
 	// for that work; Commit and View do not, unless very much is committed meanwhile.
 	HasBacklog() bool
+	// Monitor returns where the engine reports damage and a full disk.
+	Monitor() *Monitor
 	// Size tells how many bytes the content takes.
 	Size() Sizes
 	// Close releases the storage. It does not flush: what was committed since

@@ -75,6 +75,9 @@ func (r reader) Flush() error { return nil }
 // HasBacklog implements engine.Engine.
 func (reader) HasBacklog() bool { return false }
 
+// Monitor implements engine.Engine. A file has no owner.
+func (reader) Monitor() *engine.Monitor { return new(engine.Monitor) }
+
 // Size implements engine.Engine.
 func (r reader) Size() engine.Sizes {
 	return engine.Sizes{Total: r.f.Size(), InUse: r.f.Size()}

@@ -32,6 +32,7 @@ type Engine struct {
 	closed   bool
 	flushErr error
 	readErr  error
+	monitor  engine.Monitor
 	stored   *stored // where Flush writes the content; nil if it is in memory alone
 }
 
@@ -234,3 +235,6 @@ func upper(s engine.Space, hi []byte) string {
 	}
 	return join(s, hi)
 }
+
+// Monitor implements engine.Engine.
+func (e *Engine) Monitor() *engine.Monitor { return &e.monitor }

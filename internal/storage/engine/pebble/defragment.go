@@ -282,7 +282,13 @@ func (e *Engine) compact(ctx context.Context, lo, hi []byte) error {
 		return err
 	}
 	defer e.leave()
-	return e.change(func() error { return e.db.Compact(ctx, lo, hi, false) })
+	if err := e.fail.err(); e.outlasts(err) {
+		return e.wrap("merge", err) // it would begin with a flush
+	}
+	if err := e.change(func() error { return e.db.Compact(ctx, lo, hi, false) }); err != nil {
+		return e.wrap("merge", err)
+	}
+	return nil
 }
 
 // cuts divides a range into ranges of about stepBytes.

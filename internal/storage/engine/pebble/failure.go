@@ -1,7 +1,6 @@
 package pebble
 
 import (
-	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -21,6 +20,7 @@ import (
 type failure struct {
 	mu      sync.Mutex
 	current error
+	newest  error // stays when the failure is over
 	final   bool
 	failed  chan struct{} // closed by the next failure
 	died    chan struct{} // closed by a final failure
@@ -100,7 +100,7 @@ func (f *failure) note(err error, final bool) {
 	if f.final {
 		return
 	}
-	f.current, f.final = err, final
+	f.current, f.newest, f.final = err, err, final
 	close(f.failed)
 	f.failed = make(chan struct{})
 	if final {
@@ -126,10 +126,9 @@ func (f *failure) err() error {
 
 // last is the failure that closed a channel of watch, even if it is over.
 func (f *failure) last() error {
-	if err := f.err(); err != nil {
-		return err
-	}
-	return errors.New("a table could not be written")
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.newest
 }
 
 func (f *failure) dead() bool {
@@ -155,11 +154,12 @@ func (e *Engine) listener() *pebble.EventListener {
 	l := &pebble.EventListener{
 		BackgroundError: func(err error) {
 			e.warnings.failed(err)
+			e.tableDidNotFit.Store(e.outlasts(err))
 			time.Sleep(retryPause)
 		},
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { e.warnings.stalled(info.Reason) },
 		WriteStallEnd:   e.warnings.resumed,
-		DataCorruption:  func(pebble.DataCorruptionInfo) {}, // the read returns it
+		DataCorruption:  e.damaged,
 		FlushEnd: func(info pebble.FlushInfo) {
 			switch {
 			case !info.Done:

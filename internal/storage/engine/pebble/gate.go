@@ -1,7 +1,9 @@
 package pebble
 
 import (
+	"errors"
 	"io"
+	"os"
 	"sync"
 
 	pvfs "github.com/cockroachdb/pebble/v2/vfs"
@@ -95,7 +97,11 @@ func (f gateFile) WriteAt(b []byte, at int64) (int, error) {
 // Sync implements vfs.File.
 func (f gateFile) Sync() error {
 	f.gate.fail.stopDead()
-	return f.File.Sync()
+	err := f.File.Sync()
+	if errors.Is(err, os.ErrClosed) {
+		f.gate.fail.stopDead() // by closeAll; pebble would panic
+	}
+	return err
 }
 
 // SyncData implements vfs.File.

@@ -51,6 +51,10 @@ type Engine struct {
 	defragmenter   defragmenter
 	merges         scheduler
 	warnings       warnings
+	monitor        engine.Monitor
+	files          openFiles
+	badBlocks      badBlocks
+	tableDidNotFit atomic.Bool
 }
 
 var _ engine.Engine = (*Engine)(nil)
@@ -80,7 +84,8 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	})
 	// Pebble takes the memory of its tables out of the cache's size.
 	e.cache = pebble.NewCache(o.CacheSize + 2*o.MemTableSize)
-	opts := pebbleOptions(newPacedFS(gate{fs, e.fail}, e.committedBytes.Load), o, e.cache)
+	e.files.FS, e.badBlocks.FS = fs, waitingFS{&e.files, e}
+	opts := pebbleOptions(newPacedFS(gate{&e.badBlocks, e.fail}, e.committedBytes.Load), o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail
 	opts.Experimental.SpanPolicyFunc = e.splitter.end
@@ -115,6 +120,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	}
 	if err != nil {
 		e.warnings.close()
+		e.files.closeAll()
 		return nil, fmt.Errorf("engine: open %s: %w", dir, err)
 	}
 	e.size.stale.Store(true)
@@ -157,7 +163,7 @@ func (e *Engine) NewBatch() engine.Batch {
 }
 
 // Commit implements engine.Engine. It waits while four tables are waiting to
-// be written. When a table could not be written it fails until one could.
+// be written. When a table could not be written it fails until one could; but see writable.
 func (e *Engine) Commit(eb engine.Batch) error {
 	b, ok := eb.(*batch)
 	if !ok || b == nil || b.owner != e {
@@ -167,7 +173,7 @@ func (e *Engine) Commit(eb engine.Batch) error {
 	if err := e.enter(); err != nil {
 		return err
 	}
-	if err := cmp.Or(b.err, e.fail.err()); err != nil {
+	if err := cmp.Or(b.err, e.writable()); err != nil {
 		e.leave()
 		return err
 	}
@@ -189,11 +195,13 @@ func (e *Engine) Commit(eb engine.Batch) error {
 // apply gives a batch to pebble.
 func (e *Engine) apply(b *batch) error {
 	defer b.b.Close()
-	if err := e.fail.err(); err != nil {
+	if err := e.writable(); err != nil {
 		return err
 	}
 	if b.largeSeries(int(e.opts.MemTableSize / 4)) {
-		return e.importTables(func(im *importer) error { return e.importBatch(b, im) })
+		return vfs.Retry(e.awaitSpace, func() error {
+			return e.importTables(func(im *importer) error { return e.importBatch(b, im) })
+		})
 	}
 	for _, x := range b.series {
 		for key, value := range x.pairs {
@@ -268,6 +276,9 @@ func (e *Engine) flush() error {
 	if target == e.flushed {
 		return nil
 	}
+	if err := e.fail.err(); e.outlasts(err) {
+		return e.wrap("flush", err) // each further table in memory brings a wait in pebble nearer
+	}
 	failed, err := e.fail.watch()
 	if err != nil {
 		return e.wrap("flush", err)
@@ -309,6 +320,7 @@ func (e *Engine) Close() error {
 	}
 	closed, err := e.closeDatabase()
 	e.warnings.close()
+	e.files.closeAll()
 	if closed {
 		e.cache.Unref()
 	} else {
@@ -350,8 +362,4 @@ func (e *Engine) closeDatabase() (closed bool, err error) {
 			return false, final
 		}
 	}
-}
-
-func (e *Engine) wrap(what string, err error) error {
-	return fmt.Errorf("engine: %s %s: %w", what, e.dir, err)
 }
