@@ -52,6 +52,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 			}
 		}
 	}
+	j.disks() // first, because a full disk causes other findings
 	j.reachable()
 	j.leader()
 	j.quorum()
@@ -438,16 +439,6 @@ func (j *judge) member(r *Report) {
 				"used":    fmt.Sprint(r.InUse),
 				"quota":   fmt.Sprint(r.Quota),
 			},
-		})
-	}
-	if r.DiskFree > 0 && r.DiskFree < diskLimit {
-		free := fmt.Sprint(r.DiskFree >> 20)
-		add(Finding{
-			Code:   "disk-full",
-			Severe: r.DiskFree < diskLimit/4,
-			What:   fmt.Sprintf("its disk has %s MiB left", free),
-			Advice: "free some space: the member rejects writes when the disk is nearly full",
-			Values: values{"mebibytes": free},
 		})
 	}
 	if r.Commit > r.Applied+applyLimit {

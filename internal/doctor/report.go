@@ -51,6 +51,9 @@ type Report struct {
 	// Downgrade is the version that the cluster goes back to; empty if it does not.
 	Downgrade string `json:"downgrade,omitempty"`
 	DiskFree  uint64 `json:"diskFreeBytes"`
+	DiskSize  uint64 `json:"diskSizeBytes,omitempty"` // 0 if not known
+	DiskDir   string `json:"diskDir,omitempty"`       // on the fuller of the member's disks
+	DiskFull  bool   `json:"diskFull,omitempty"`      // so that the member refuses writes
 	InUse     int64  `json:"inUseBytes"`
 	Size      int64  `json:"sizeBytes"`
 	Quota     int64  `json:"quotaBytes"` // 0 for no quota

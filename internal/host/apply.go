@@ -1,6 +1,7 @@
 package host
 
 import (
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/replica"
@@ -29,17 +30,18 @@ func (h *Host) applier() {
 	var applying time.Duration // of the last batches
 	// After a failure nothing is applied, but functions still run: an operator needs a backup then.
 	broken := false
+	var jobs []*replica.ApplyJob // they wait only while the member is halted, and takes no entries
 	atOnce := make(chan struct{})
 	close(atOnce)
 	for {
-		if !broken {
+		if !broken && !h.halted() {
 			if err := up.run(applying); err != nil {
 				h.fail(false, engineError(err))
 				broken = true
 			}
 		}
 		wait := h.applies.wake
-		if !broken && up.due() {
+		if !broken && !h.halted() && up.due() {
 			wait = atOnce
 		}
 		select {
@@ -60,7 +62,12 @@ func (h *Host) applier() {
 			case w.call != nil:
 				w.call()
 			case !broken:
-				answers, broken = h.apply(w.job, &eff, answers[:0])
+				jobs = append(jobs, w.job)
+			}
+			for len(jobs) > 0 && !broken && !h.halted() {
+				if answers, broken = h.apply(jobs[0], &eff, answers[:0]); !h.halted() {
+					jobs = slices.Delete(jobs, 0, 1)
+				}
 			}
 		}
 		clear(box)
@@ -75,7 +82,9 @@ func (h *Host) apply(
 ) (_ []replica.Answer, broken bool) {
 	defer eff.Reset() // the change of a large deletion would keep the whole old index
 	began := time.Now()
-	if err := h.machine().Apply(job.Entries, eff); err != nil {
+	if err := h.machine().Apply(job.Entries, eff); h.haltAt(err) {
+		return answers, false
+	} else if err != nil {
 		h.fail(false, engineError(err))
 		return answers, true
 	}

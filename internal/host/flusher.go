@@ -66,19 +66,3 @@ func (h *Host) pruneLog() {
 		h.cfg.Logger.Warn("failed to delete an old part of the log", "error", err.Error())
 	}
 }
-
-// checkDisk tells the replica how much of the disk is free.
-func (h *Host) checkDisk() {
-	u, err := h.cfg.FS.GetDiskUsage(h.cfg.DataDir)
-	if err != nil {
-		return // not every file system can tell
-	}
-	h.space.diskFree.Store(u.AvailBytes)
-	if h.shared.MeasuredDisk(u.AvailBytes) {
-		h.cfg.Logger.Error("the disk is nearly full: writes are refused",
-			"available-bytes", u.AvailBytes, "dir", h.cfg.DataDir)
-	}
-}
-
-// DiskFree is how many bytes the disk with the data has left, 0 if that is not known.
-func (h *Host) DiskFree() uint64 { return h.space.diskFree.Load() }

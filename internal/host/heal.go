@@ -24,7 +24,7 @@ func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer, 
 		return err
 	}
 	defer records.Release()
-	if v.Corrupt(h.cfg.MemberID) {
+	if v.Corrupt(h.cfg.MemberID) || h.halted() {
 		return wire.ErrCorrupt
 	}
 	paced, w := h.pacedFor(records, w)
@@ -38,14 +38,18 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 	if h.cfg.Stores == nil {
 		return replica.ErrNoSource
 	}
-	if err := h.Failed(); err != nil {
+	failed, halted := h.Failed, h.halted()
+	if halted {
+		failed = h.life.failed
+	}
+	if err := failed(); err != nil {
 		return err
 	}
 	defer h.shared.HoldLog()()
-	heal := replica.NewHeal(
-		replica.HealConfig{ID: h.cfg.MemberID, Leader: h.Leader(), Chunk: replayChunk}, h.View())
+	heal := replica.NewHeal(replica.HealConfig{ID: h.cfg.MemberID, Leader: h.Leader(),
+		Chunk: replayChunk, Halted: halted}, h.View())
 	next := func(err error) {
-		heal.GiveUp(cmp.Or(h.Failed(), ctx.Err()))
+		heal.GiveUp(cmp.Or(failed(), ctx.Err()))
 		heal.Next(h.View(), err)
 	}
 	paused := func() {
@@ -83,6 +87,8 @@ func (h *Host) healStep(ctx context.Context, heal *replica.Heal, fetch Fetch) (e
 		h.replace(mc)
 		h.cfg.Logger.Warn("the database was exchanged for that of another member",
 			"index", heal.Index, "revision", h.KV().Rev())
+	case replica.HealInstall:
+		err = h.installCopy(ctx, mc)
 	case replica.HealCompare:
 		_, err = h.request(ctx, func(r *replica.Replica, t *replica.Ticket) {
 			r.CompareData(h.now(), t)

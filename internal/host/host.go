@@ -14,6 +14,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -225,7 +226,7 @@ func Start(cfg Config) (*Host, error) {
 	h.cfg.Machine, h.cfg.Recovered = nil, nil // they are large, and the host outlives them
 	h.tenure.Store(newLeaderTenure())
 	h.tickets.New = newTicket
-	if err := h.replay(cfg.Recovered); err != nil {
+	if err := h.replay(cfg.Recovered); err != nil && !h.haltAt(err) {
 		return nil, err
 	}
 	h.start = time.Now() // leases count from now, however long the replay took
@@ -240,6 +241,8 @@ func Start(cfg Config) (*Host, error) {
 	h.effective.reach(v.Applied)
 	h.compactions.init(h.machine().Compacted())
 	h.measure()
+	h.own(h.machine().Engine().Monitor())
+	cfg.Log.WaitForSpace(h.awaitSpace)
 	h.cfg.Metrics.observe(h)
 	if cfg.Probe != nil {
 		cfg.Probe.Started(h, h.shared)
@@ -263,6 +266,8 @@ func Start(cfg Config) (*Host, error) {
 // newReplica makes the replica from what was recovered.
 func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
 	cfg := &h.cfg
+	flushBytes := vfs.Share(cfg.FS, cfg.Log.Dir(),
+		vfs.Share(cfg.FS, cfg.DataDir, replica.DefaultFlushBytes))
 	return replica.New(replica.Config{
 		ID:             cfg.MemberID,
 		Tick:           cfg.Tick,
@@ -277,7 +282,7 @@ func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
 		Name:           cfg.Name,
 		ClientURLs:     cfg.ClientURLs,
 		RequestTimeout: h.RequestTimeout(),
-		FlushBytes:     cfg.FlushBytes,
+		FlushBytes:     cmp.Or(cfg.FlushBytes, flushBytes),
 		Version:        cfg.Version,
 		Mirror:         cfg.Mirror,
 		DowngradeEvery: cfg.DowngradeEvery,
@@ -402,8 +407,19 @@ func (h *Host) RequestTimeout() time.Duration { return 5*time.Second + 2*h.elect
 // Ready is closed once the member has published itself and serves.
 func (h *Host) Ready() <-chan struct{} { return h.life.ready }
 
-// Failed returns why the member cannot write any more, nil if it can.
-func (h *Host) Failed() error { return h.life.failed() }
+// Failed returns why the member cannot write now, nil if it can.
+func (h *Host) Failed() error {
+	if err := h.life.failed(); err != nil {
+		return err
+	}
+	if d := h.life.halt.Load(); d != nil {
+		return d.GRPCStatus().Err()
+	}
+	if f := h.shared.Status().Failure; f != nil {
+		return f.Err
+	}
+	return nil
+}
 
 // Stop ends all goroutines, makes the state durable and closes what Start took over.
 func (h *Host) Stop() error {
@@ -414,7 +430,10 @@ func (h *Host) Stop() error {
 		h.transport.Stop()
 		h.life.wait()
 		h.log.drain()
-		err = errors.Join(h.finish(), h.received.close(), h.retired.close(),
+		if err = h.finish(); vfs.IsNoSpace(err) {
+			err = nil // the next start replays the log
+		}
+		err = errors.Join(err, h.received.close(), h.retired.close(),
 			h.machine().Engine().Close(), h.log.wal.Close())
 	})
 	return err
@@ -423,7 +442,7 @@ func (h *Host) Stop() error {
 // finish makes the database durable and marks that in the log, so that the next start has nothing
 // to replay. Stop calls it when all goroutines have ended.
 func (h *Host) finish() error {
-	if h.Failed() != nil || h.log.abandoned.Load() {
+	if h.life.failed() != nil || h.log.abandoned.Load() {
 		return nil
 	}
 	v := h.View()

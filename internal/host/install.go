@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // Stores makes the databases of a member.
@@ -156,7 +157,7 @@ func (h *Host) install(index uint64) error {
 	// The applier calls both, because a heal may just be doing the same with another database.
 	var err error
 	if e := h.onApplier(context.Background(), func() {
-		if err = h.cfg.Stores.Use(mc); err == nil {
+		if err = vfs.Retry(h.awaitSpace, func() error { return h.cfg.Stores.Use(mc) }); err == nil {
 			h.replace(mc)
 		}
 	}); e != nil {
@@ -178,7 +179,9 @@ func (h *Host) replace(mc *machine.Machine) {
 	}
 	h.retired.add(old, h.now())
 	v := mc.View()
+	h.life.halt.Store(nil)
 	h.loopBox.put(replaced{v})
+	h.own(mc.Engine().Monitor())
 	h.compactions.reset(mc.Compacted())
 	if !h.cfg.Sabotage.NoJump {
 		h.hub.Jump(v.KV.Rev())

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
 // lifecycle is how a member begins and ends. It owns all goroutines but the WAL writer, which ends
@@ -12,7 +14,8 @@ type lifecycle struct {
 	ready    chan struct{} // closed when clients may come
 	departed chan struct{} // closed when this member is no member any more
 	leaving  sync.Once
-	failure  atomic.Pointer[error] // why this member cannot write any more
+	failure  atomic.Pointer[error]         // why this member cannot write any more
+	halt     atomic.Pointer[engine.Damage] // see haltAt
 
 	ctx     context.Context // ends with Stop
 	cancel  context.CancelFunc

@@ -27,6 +27,16 @@ func (h *Host) observe(e replica.Event) {
 		log.Info("the log can be written again")
 	case *replica.WritingEnded:
 		log.Error("the member has stopped writing and has to be restarted once the cause is removed", "error", e.Err.Error())
+	case *replica.WritingPaused:
+		if !e.Paused {
+			log.Info("the member writes again")
+			return
+		}
+		dir, _, _ := h.Disk()
+		log.Error("the disk is full: the member waits for space", "dir", dir)
+	case *replica.DamageFound:
+		log.Error("the database is damaged: run `cairn member heal` on this member, "+
+			"or restore a backup if it is alone", "halted", e.Halted, "error", e.Err.Error())
 	case *replica.ReadsSlow:
 		m.SlowReads.Add(float64(e.Count))
 	case *replica.ReadsFailed:

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -72,7 +74,10 @@ func (h *Host) PromoteForPeer(ctx context.Context, id cluster.ID) error {
 
 // readLog reads entries for a member that catches up.
 func (h *Host) readLog(q *replica.LogRead) {
-	if err := q.Do(h.log.wal); err != nil {
+	if err := q.Do(h.log.wal); errors.As(err, new(*wal.CorruptError)) {
+		h.cfg.Logger.Error("the log is damaged: check the disk; the member that needs these "+
+			"entries gets a snapshot", "remote-peer-id", q.To.String(), "error", err.Error())
+	} else if err != nil {
 		h.cfg.Logger.Info("a member gets a snapshot instead of old entries",
 			"remote-peer-id", q.To.String(), "why", err.Error())
 	}

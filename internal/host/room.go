@@ -7,7 +7,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
 
@@ -36,8 +35,7 @@ func (h *Host) refuseWithoutRoom(ctx context.Context) error {
 	return errors.Join(errNoRoom, h.pause(ctx, refuseAfter))
 }
 
-// whileDiskHasRoom returns a reader that fails before a received database fills the disk. A full
-// disk could raise the alarm NOSPACE, which stops the writes of all members.
+// whileDiskHasRoom returns a reader that fails before a received database fills the disk.
 func (h *Host) whileDiskHasRoom(r io.Reader) io.Reader {
 	return &roomReader{in: bufio.NewReader(r), host: h, began: h.now()}
 }
@@ -66,11 +64,11 @@ func (r *roomReader) Read(b []byte) (n int, err error) {
 }
 
 func (r *roomReader) check() error {
-	h, needed := r.host, uint64(replica.ReceiveReserve)
+	h, needed := r.host, uint64(0)
 	if !r.stream {
 		needed += r.read // the database is made beside the file
 	}
-	if u, err := h.cfg.FS.GetDiskUsage(h.cfg.DataDir); err == nil && u.AvailBytes < needed {
+	if d := h.measureDisk(h.cfg.DataDir); d != nil && d.Free < needed+d.ReceiveReserve() {
 		pause := min(noRoomPause*(h.now()-r.began), maxNoRoomPause)
 		h.received.noRoomUntil.Store(int64(h.now() + pause))
 		return errNoRoom

@@ -2,27 +2,30 @@ package host
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
-	"syscall"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // space is what the host keeps about space. The replica decides what fits.
 type space struct {
-	size     atomic.Int64  // of the files of the database
-	diskFree atomic.Uint64 // 0 if not known
-	telling  atomic.Bool   // an alarm NOSPACE is being raised
+	size    atomic.Int64         // of the files of the database
+	disk    atomic.Pointer[disk] // nil if not known
+	telling atomic.Bool          // an alarm NOSPACE is being raised
 }
 
 // CheckSpace returns an error if the database may not grow by cost bytes. It does what
 // replica.Room says.
 func (h *Host) CheckSpace(ctx context.Context, cost int) error {
+	if h.shared.SpendDisk(int64(cost)) {
+		h.checkDisk()
+	}
 	switch room := h.shared.CheckSpace(int64(cost), h.View(), h.measure); {
 	case room.Full:
 		h.tellFull(ctx, room.Alarm)
@@ -43,7 +46,7 @@ func (h *Host) tellFull(ctx context.Context, alarm *pb.AlarmRequest) {
 	}
 	defer h.space.telling.Store(false)
 	h.cfg.Logger.Warn("database space exceeded, raising alarm", "size", h.shared.InUse(), "quota",
-		h.cfg.QuotaBytes, "disk-full", h.shared.DiskFull())
+		h.cfg.QuotaBytes)
 	_, err := h.ProposeMessage(ctx, wire.KindAlarm, alarm)
 	if err != nil {
 		h.cfg.Logger.Warn("failed to raise alarm", "alarm", "NOSPACE", "error", err.Error())
@@ -63,7 +66,8 @@ func (h *Host) Defragment(ctx context.Context) error {
 	h.measure()
 	h.checkDisk()
 	switch {
-	case errors.Is(err, syscall.ENOSPC):
+	case engine.IsDamage(err):
+	case vfs.IsNoSpace(err):
 		return status.Errorf(codes.ResourceExhausted,
 			"cairn: defragment needs free disk space; free some, and try again: %v", err)
 	case err != nil && ctx.Err() == nil: // also if a snapshot has replaced the database

@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"syscall"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // logWriter is the log, its goroutine, and the jobs that wait for it.
@@ -57,7 +56,8 @@ func (h *Host) walWriter() {
 		for left := jobs; len(left) > 0; {
 			left = w.Next(left)
 			if err := h.write(&w); err != nil {
-				if !errors.Is(err, ErrStopping) {
+				if !errors.Is(err, ErrStopping) &&
+					(h.life.ctx.Err() == nil || !vfs.IsNoSpace(err)) {
 					h.fail(true, logError(err))
 				}
 				h.log.abandon()
@@ -99,9 +99,6 @@ func (h *Host) step(s *replica.Step) error {
 }
 
 func logError(err error) error {
-	if errors.Is(err, syscall.ENOSPC) {
-		return wire.ErrNoSpace
-	}
 	return status.Errorf(codes.Unavailable, "cairn: the log cannot be written: %v", err)
 }
 

@@ -34,6 +34,7 @@ const (
 	HealEndAlarm                 // propose Alarm
 	HealFail                     // end the member's writing with Err
 	HealRemove                   // close and delete Database
+	HealInstall                  // instead of HealAwait to HealReplace: call InstallCopy, and catch up
 	HealDone                     // Err is the result
 )
 
@@ -42,6 +43,7 @@ type HealConfig struct {
 	ID       cluster.ID
 	Leader   cluster.ID
 	Chunk    uint64 // how many entries one HealFollow applies at most
+	Halted   bool   // the member applies no entries
 	Sabotage Sabotage
 }
 
@@ -104,7 +106,12 @@ func (h *Heal) afterSuccess(v *machine.View) HealStep {
 	switch h.Step {
 	case HealFetch:
 		h.Index, h.Err, h.near = h.Database.Applied(), nil, false
+		if h.cfg.Halted {
+			return HealInstall
+		}
 		return h.catchUp(v)
+	case HealInstall:
+		return HealCompare
 	case HealAwait, HealFollow:
 		return h.catchUp(v)
 	case HealPause:
@@ -148,6 +155,10 @@ func (h *Heal) afterError(err error) HealStep {
 		return h.nextSource()
 	case HealAwait, HealFollow, HealPause, HealFlush:
 		return h.abandon(err)
+	case HealInstall:
+		if errors.Is(err, errNotAhead) {
+			return HealRemove
+		}
 	case HealUse:
 		return HealFail // nobody knows which database the next start opens
 	}

@@ -1,7 +1,10 @@
 package replica
 
 import (
+	"cmp"
 	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 const (
@@ -22,6 +25,10 @@ type health struct {
 	closed    error // of Close, nil before
 	corrupt   bool  // the cluster has found this member's data to be wrong
 	stalled   bool  // the log does not answer
+
+	paused      *Failure // the disk is full
+	pausedUntil time.Duration
+	damage      damage
 
 	writes []write // under way, the oldest first
 	slow   slowness
@@ -70,7 +77,29 @@ func (s *slowness) tooSlow(now time.Duration, w write) bool {
 
 // mayLead tells raft whether this member may lead.
 func (r *Replica) mayLead() {
-	r.node.SetStalled(r.stalled || r.corrupt || r.failed != nil)
+	r.node.SetStalled(r.stalled || r.corrupt || r.failure() != nil)
+}
+
+// failure returns why this member cannot write now, nil if it can.
+func (h *health) failure() *Failure { return cmp.Or(h.failed, h.damage.halted, h.paused) }
+
+// standAside follows a new failure: another member has to lead, and to answer reads.
+func (r *Replica) standAside() {
+	r.mayLead()
+	if err := r.cutOff(); err != nil {
+		r.failReads(err)
+	}
+}
+
+// mayWrite reports whether commands may go to raft. A halted follower still sends its alarm.
+func (r *Replica) mayWrite() bool {
+	return r.failed == nil && r.paused == nil && (r.damage.halted == nil || r.leadTerm == 0)
+}
+
+// takesEntries reports whether the member can use the entries or the snapshot of a message.
+func (h *health) takesEntries(m *raftpb.Message) bool {
+	return h.failed == nil && h.paused == nil &&
+		(h.damage.halted == nil || m.GetType() == raftpb.MsgSnap)
 }
 
 // corruptOrNot takes note of the alarms: a member whose data is wrong does not lead.

@@ -30,11 +30,11 @@ type Status struct {
 	Removed bool
 	// Published is set if the cluster knows this member's name and URLs, and clients may come.
 	Published bool
-	// Failure is why this member cannot write any more, nil if it can.
+	// Failure is why this member cannot write now, nil if it can.
 	Failure *Failure
 }
 
-// Failure is why a member cannot write any more.
+// Failure is why a member cannot write.
 type Failure struct{ Err error }
 
 // CutOff returns an error if this member can no longer follow the cluster: after a failure it does
@@ -156,7 +156,7 @@ func (r *Replica) status() Status {
 		Alone:       r.members.alone,
 		Removed:     r.members.removed,
 		Published:   r.open,
-		Failure:     r.failed,
+		Failure:     r.failure(),
 	}
 }
 
@@ -168,7 +168,7 @@ func (r *Replica) publishStatus() {
 	}
 	r.shared.committed.Store(r.node.Status().Commit)
 	bad := &r.cfg.Sabotage
-	r.shared.local.Store(r.node.KnowsAll() ||
+	r.shared.local.Store(r.node.KnowsAll() && (r.damage.halted == nil || r.acts()) ||
 		bad.LocalReads && r.leadTerm != 0 ||
 		bad.SoleReads && r.acts() && r.members.onlyVoter)
 }

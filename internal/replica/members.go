@@ -43,8 +43,8 @@ func (r *Replica) ChangeMember(now time.Duration, t *Ticket, c MemberChange) {
 	switch err := r.mayChange(now, &c); {
 	case r.closed != nil:
 		r.changed(x, r.closed)
-	case r.failed != nil:
-		r.changed(x, r.failed.Err)
+	case r.failure() != nil:
+		r.changed(x, r.failure().Err)
 	case c.Promote && r.leadTerm == 0 && r.leader != 0:
 		r.deliver([]Answer{{Ticket: t, Ask: r.leader}})
 	case c.Promote && r.leadTerm == 0:

@@ -16,7 +16,8 @@ const publishAgain = 2 * time.Second
 // publish tells the cluster this member's name and client URLs, until it knows them.
 func (r *Replica) publish(now time.Duration) {
 	me, member := r.view.Cluster.Member(r.cfg.ID)
-	known := member && me.Name == r.cfg.Name && slices.Equal(me.ClientURLs, r.cfg.ClientURLs)
+	known := member && me.Name == r.cfg.Name && slices.Equal(me.ClientURLs, r.cfg.ClientURLs) ||
+		r.damage.halted != nil // it would not see its publication, and has to open for a heal
 	if !member || r.leader == 0 || r.open && known {
 		return
 	}
@@ -38,7 +39,8 @@ func (r *Replica) publish(now time.Duration) {
 		return
 	}
 	// A member that is alone sets the cluster's version itself. Clients expect one.
-	if !r.members.alone || r.acts() && r.view.Cluster.Version() != "" {
+	if !r.members.alone || r.damage.halted != nil ||
+		r.acts() && r.view.Cluster.Version() != "" {
 		r.open = true
 		r.event(&Published{})
 	}

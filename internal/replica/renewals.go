@@ -283,7 +283,7 @@ func (r *Replica) scanLeases(now time.Duration) {
 		took = now - last.Since
 	}
 	r.leases.scan, r.leases.resume, r.leases.applied = false, 0, nil
-	if !r.acts() || r.failed != nil || r.leases.scanning {
+	if !r.acts() || r.failure() != nil || r.leases.scanning {
 		return
 	}
 	besideEtcd := r.besideEtcd()

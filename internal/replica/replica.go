@@ -22,7 +22,8 @@ const (
 	// announcement. Leases are scanned at each tick.
 	scanEvery = 500 * time.Millisecond
 
-	defaultFlushBytes = 48 << 20
+	// DefaultFlushBytes is the usual Config.FlushBytes.
+	DefaultFlushBytes = 48 << 20
 	defaultFlushEvery = 20 * time.Second
 )
 
@@ -162,7 +163,7 @@ func New(cfg Config) (*Replica, error) {
 		cfg.MaxAppends = 1
 	}
 	if cfg.FlushBytes <= 0 {
-		cfg.FlushBytes = defaultFlushBytes
+		cfg.FlushBytes = DefaultFlushBytes
 	}
 	if cfg.FlushEvery == 0 {
 		cfg.FlushEvery = defaultFlushEvery
@@ -221,6 +222,8 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	}
 	r.node.Tick(now)
 	r.watchDisk(now)
+	r.resumeWriting(now)
+	r.reportDamage(now)
 	r.expireTransfers(now)
 	if r.commit != nil && len(r.writes) == 0 {
 		r.append(now, &AppendJob{}) // no entries have come that the commit index could ride with
@@ -250,7 +253,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 
 // tasks does a member's periodic work, and that of a leader.
 func (r *Replica) tasks(now time.Duration) {
-	if r.failed != nil {
+	if r.failure() != nil {
 		return
 	}
 	r.lastTask = now
@@ -307,7 +310,7 @@ func (r *Replica) runsCairn(id cluster.ID) bool { return id == r.cfg.ID || r.pee
 func (r *Replica) Receive(m *raftpb.Message) {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgSnap, raftpb.MsgProp:
-		if r.failed != nil && !r.cfg.Sabotage.FailedTakesEntries {
+		if !r.takesEntries(m) && !r.cfg.Sabotage.FailedTakesEntries {
 			return
 		}
 	}
@@ -381,6 +384,7 @@ func (r *Replica) RefreshView(v *machine.View) {
 func (r *Replica) Replaced(now time.Duration, v *machine.View) {
 	r.setView(v)
 	r.forgetHashes()
+	r.forgetDamage()
 	r.marked = max(r.marked, v.Applied) // a heal flushes
 	r.resetDeadlines(now)
 	r.membersChanged()
@@ -478,7 +482,7 @@ func (r *Replica) append(now time.Duration, j *AppendJob) {
 // many share the next write. But they wait for one write at most: entries from other members can
 // keep the log busy all the time.
 func (r *Replica) mayPropose() bool {
-	return r.failed == nil && (len(r.writes) < r.cfg.MaxAppends || r.wrote)
+	return r.mayWrite() && (len(r.writes) < r.cfg.MaxAppends || r.wrote)
 }
 
 // propose hands to raft what waits to be proposed.
@@ -596,11 +600,8 @@ func (r *Replica) Failed(log bool, err error) {
 		r.failed = &Failure{err}
 		r.event(&WritingEnded{Err: err})
 	}
-	r.mayLead()
 	r.deliver(r.shared.Close(err, nil))
-	if err := r.cutOff(); err != nil {
-		r.failReads(err)
-	}
+	r.standAside()
 }
 
 // Close answers every ticket with err, and those that come later. Other inputs still work.

@@ -11,11 +11,6 @@ import (
 )
 
 const (
-	// diskReserve is the number of free bytes below which writes are refused. It is three segments
-	// of the log, which needs space for the alarm.
-	diskReserve = 192 << 20
-	// ReceiveReserve is the number of free bytes below which a member stops receiving a database.
-	ReceiveReserve = diskReserve + 128<<20
 	// measureBusy is the time between two measurements while entries are applied. measureIdle is
 	// the time without entries: other programs may fill the disk, too.
 	measureBusy = 200 * time.Millisecond
@@ -27,8 +22,8 @@ type space struct {
 	quota      int64
 	maxRequest int
 	inUse      atomic.Int64
-	diskFull   atomic.Bool
-	sabotage   Sabotage
+	diskSpace
+	sabotage Sabotage
 }
 
 // Measured tells how many bytes of the database are in use.
@@ -36,16 +31,6 @@ func (s *space) Measured(inUse int64) { s.inUse.Store(inUse) }
 
 // InUse is what Measured was told last.
 func (s *space) InUse() int64 { return s.inUse.Load() }
-
-// MeasuredDisk tells how many bytes of the disk are free. It reports whether the member begins to
-// refuse writes for that reason.
-func (s *space) MeasuredDisk(free uint64) (becameFull bool) {
-	full := free < diskReserve && !s.sabotage.IgnoreFullDisk
-	return !s.diskFull.Swap(full) && full
-}
-
-// DiskFull reports whether the disk is nearly full.
-func (s *space) DiskFull() bool { return s.diskFull.Load() }
 
 // Room is the answer of CheckSpace. The zero value lets the write pass.
 type Room struct {
@@ -63,6 +48,9 @@ func (s *Shared) CheckSpace(cost int64, v *machine.View, measure func()) Room {
 	if cost == 0 {
 		return Room{}
 	}
+	if s.DiskFull() {
+		return Room{Full: true}
+	}
 	if !s.fits(cost) {
 		measure() // space may have become free since the last look
 		if !s.fits(cost) {
@@ -75,15 +63,14 @@ func (s *Shared) CheckSpace(cost int64, v *machine.View, measure func()) Room {
 // fits reports whether the database may grow by cost bytes. It compares the quota with the bytes in
 // use, not with the size of the files: the engine deletes obsolete files a little later.
 func (s *space) fits(cost int64) bool {
-	return !s.diskFull.Load() &&
-		(s.quota <= 0 || s.inUse.Load()+cost < s.quota || s.sabotage.IgnoreQuota)
+	return s.quota <= 0 || s.inUse.Load()+cost < s.quota || s.sabotage.IgnoreQuota
 }
 
 // noSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
 //
-// The alarm stops all writes of the cluster, so one large write is no reason for it. The disk must
-// be full, or the quota must have no space for a request of the largest size. Where requests may be
-// large beside the quota, a quarter of the quota is space enough.
+// The alarm stops all writes of the cluster, so one large write is no reason for it. The quota must
+// have no space for a request of the largest size. Where requests may be large beside the quota, a
+// quarter of the quota is space enough.
 func (s *Shared) noSpaceAlarm(v *machine.View) *pb.AlarmRequest {
 	if s.fits(min(int64(s.maxRequest), s.quota/4)) && !s.sabotage.EagerAlarm ||
 		slices.Contains(v.Alarms, machine.Alarm{Member: s.id, Type: pb.AlarmType_NOSPACE}) {

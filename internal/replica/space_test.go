@@ -22,13 +22,16 @@ func TestQuotaAndItsAlarm(t *testing.T) {
 }
 
 func TestTheDiskKeepsAReserve(t *testing.T) {
-	s := newShared(&Config{})
-	require.True(t, s.MeasuredDisk(diskReserve-1))
-	require.False(t, s.MeasuredDisk(0), "it was full before")
-	require.False(t, s.fits(1))
-	require.NotNil(t, s.noSpaceAlarm(&machine.View{}))
-	require.False(t, s.MeasuredDisk(diskReserve))
-	require.True(t, s.fits(1<<40))
+	s, v := newShared(&Config{}), &machine.View{}
+	for total, reserve := range map[uint64]uint64{1 << 40: 128 << 20, 128 << 20: 16 << 20} {
+		require.True(t, s.MeasuredDisk(Disk{reserve - 1, total}))
+		require.False(t, s.MeasuredDisk(Disk{0, total}), "it was full before")
+		require.Equal(t, Room{Full: true}, s.CheckSpace(1, v, nil), "without an alarm")
+		require.True(t, s.MeasuredDisk(Disk{reserve + 100, total}))
+		require.Zero(t, s.CheckSpace(1, v, nil))
+		require.False(t, s.SpendDisk(50))
+		require.True(t, s.SpendDisk(1))
+	}
 }
 
 func TestEntriesMakeAMeasurementDue(t *testing.T) {

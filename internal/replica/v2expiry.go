@@ -18,7 +18,7 @@ type v2Expiry struct {
 
 // expireV2 proposes the next entry of an expiry, if this member leads.
 func (r *Replica) expireV2(x v2Expiry) {
-	if !r.acts() || r.failed != nil || !r.view.Tree.Due(x.wall) || r.besideEtcd() ||
+	if !r.acts() || r.failure() != nil || !r.view.Tree.Due(x.wall) || r.besideEtcd() ||
 		r.cfg.Sabotage.NoTreeSync {
 		return
 	}

@@ -40,7 +40,7 @@ func (m *member) measure() {
 		free = 100 << 20
 	}
 	m.measureDatabase()
-	m.shared.MeasuredDisk(free)
+	m.shared.MeasuredDisk(replica.Disk{Free: free})
 }
 
 func (m *member) measureDatabase() {
@@ -134,7 +134,8 @@ func (m *member) checkSpace(c *wire.Command) replica.Room {
 	}
 	m.s.rep.NoSpace++
 	raised := slices.Contains(v.Alarms, machine.Alarm{Member: m.id.ID, Type: pb.AlarmType_NOSPACE})
-	if due := !raised && !room(maxRequest) && !room(quota/4); known && due != (alarm != nil) {
+	due := !raised && !m.diskFull && !room(maxRequest) && !room(quota/4)
+	if known && due != (alarm != nil) {
 		fail("space", "%v proposes the alarm %v; quota %d, %+v", m, alarm, quota, m.space)
 	}
 	if alarm != nil && !m.s.settling {

@@ -33,7 +33,8 @@ func (m *member) dir() datadir.Dir {
 }
 
 func (m *member) walOptions() wal.Options {
-	return wal.Options{SegmentSize: m.s.plan.segmentSize, Sabotage: m.s.sabotage.WAL}
+	return wal.Options{SegmentSize: m.s.plan.segmentSize, NoteSize: true,
+		Sabotage: m.s.sabotage.WAL}
 }
 
 // openData opens the log and the database. The first start creates the log.

@@ -54,6 +54,9 @@ func (p *Pages) unhealthyReason(ctx context.Context, excluded []string, serializ
 		}
 		return "ALARM UNKNOWN"
 	}
+	if !serializable && p.DiskFull() && !slices.Contains(excluded, pb.AlarmType_NOSPACE.String()) {
+		return "DISK FULL"
+	}
 	if !serializable && p.Failed() == nil && p.Leader() == 0 {
 		return "RAFT NO LEADER"
 	}

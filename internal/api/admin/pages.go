@@ -25,6 +25,8 @@ type Backend interface {
 	Read(ctx context.Context) error
 	// Failed returns the reason why the member cannot write any more, nil if it can.
 	Failed() error
+	// DiskFull reports whether the member refuses writes until a disk has space again.
+	DiskFull() bool
 
 	MemberID() cluster.ID
 	Leader() cluster.ID // 0 if there is none

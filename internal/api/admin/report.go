@@ -8,6 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/doctor"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Reported is the member that the report describes.
@@ -15,7 +16,7 @@ type Reported interface {
 	Backend
 	ClusterID() cluster.ID
 	Size() engine.Sizes
-	DiskFree() uint64
+	Disk() (dir string, free, total uint64)
 }
 
 // Report serves this member's report for "cairn doctor".
@@ -51,11 +52,12 @@ func (p *Report) Make() *doctor.Report {
 	r.Applied = v.Applied
 	r.InUse = size.InUse
 	r.Size = size.Total
-	r.DiskFree = m.DiskFree()
+	r.DiskDir, r.DiskFree, r.DiskSize = m.Disk()
+	r.DiskFull = m.DiskFull()
 	if id := m.Leader(); id != 0 {
 		r.Leader = id.String()
 	}
-	if err := m.Failed(); err != nil {
+	if err := m.Failed(); err != nil && err != wire.ErrNoSpace { // DiskFull tells that
 		r.Failure = err.Error()
 	}
 	for _, a := range v.Alarms {

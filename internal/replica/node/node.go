@@ -116,6 +116,7 @@ type Node struct {
 	readSent      time.Duration
 	readDelayed   bool // the read waits until canAnswerReads holds
 
+	halted  bool // see SetHalted
 	stalled bool // the disk fails to write the log in time
 	sends   []*raftpb.Message
 }
@@ -309,7 +310,7 @@ func (n *Node) Receive(m *raftpb.Message) error {
 		// Raft adopts the snapshot's configuration at once. Apply jobs that are still under way may
 		// report older membership changes, which raft would then apply to the new configuration. So
 		// the snapshot waits for these jobs.
-		if n.applying > 0 {
+		if n.applying > 0 && !n.halted {
 			n.snapshot = m
 			return nil
 		}

@@ -1,0 +1,80 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+)
+
+// own makes this member hear of damage and of a full disk in the database that it uses.
+func (h *Host) own(monitor *engine.Monitor) {
+	inUse := func() bool { return h.machine().Engine().Monitor() == monitor }
+	var telling, dropping atomic.Bool // each mailbox has at most one report
+	monitor.SetOwner(engine.Owner{
+		AwaitSpace: func() bool { return inUse() && h.awaitSpace() },
+		Damaged: func(d *engine.Damage) {
+			switch {
+			case d.Drop == nil && !telling.Swap(true):
+				h.loopBox.put(onLoop{func(r *replica.Replica) {
+					if telling.Store(false); inUse() {
+						r.Damaged(d)
+					}
+				}})
+			case d.Drop != nil && !dropping.Swap(true):
+				h.applies.put(applyWork{call: func() {
+					defer dropping.Store(false)
+					if inUse() && h.Failed() == nil {
+						h.dropSavedIndex(d)
+					}
+				}})
+			}
+		},
+	})
+}
+
+func (h *Host) dropSavedIndex(d *engine.Damage) {
+	h.cfg.Logger.Warn("the saved index is damaged, and is made anew: no data is lost",
+		"error", d.Cause.Error())
+	if err := h.machine().DropSavedIndex(d); err != nil {
+		h.cfg.Logger.Warn("failed to delete the saved index", "error", err.Error())
+	}
+}
+
+// haltAt takes an error of the machine, and reports whether it is damage. The member then applies
+// nothing until it has another database.
+func (h *Host) haltAt(err error) bool {
+	d, damaged := errors.AsType[*engine.Damage](err)
+	if damaged {
+		h.life.halt.Store(d)
+		h.loopBox.put(onLoop{func(r *replica.Replica) { r.Halted(d) }})
+	}
+	return damaged
+}
+
+func (h *Host) halted() bool { return h.life.halt.Load() != nil }
+
+// installCopy is the step replica.HealInstall.
+func (h *Host) installCopy(ctx context.Context, mc *machine.Machine) (err error) {
+	v := mc.View()
+	if stopped := h.onReplica(func(r *replica.Replica) {
+		if err = r.InstallCopy(v); err == nil {
+			h.received.put(v.Applied, mc)
+		}
+	}); stopped != nil {
+		return errors.Join(stopped, mc.Engine().Close())
+	}
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.RequestTimeout())
+	defer cancel()
+	if err := h.effective.await(ctx, h.life.stop, v.Applied); err != nil {
+		return fmt.Errorf("the database of the other member is not in use yet: %w", err)
+	}
+	return h.Read(ctx) // so that the view has this member's last alarm
+}

@@ -1,0 +1,184 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// victimKey and victimValue do not compress, so a test finds them in the tables.
+var victimKey, victimValue = noise(1, 40), noise(2, 2000)
+
+func noise(seed byte, n int) string {
+	b := make([]byte, n)
+	_, _ = rand.NewChaCha8([32]byte{seed}).Read(b)
+	return string(b)
+}
+
+func awaitLogged(t *testing.T, m *process.Member, text string) {
+	t.Helper()
+	require.Eventually(t, func() bool { return strings.Contains(m.Out.String(), text) },
+		patience, 20*time.Millisecond, "no %q in %s", text, m.Out)
+}
+
+// withSavedIndex returns members whose next start does not read the record of victimKey.
+func withSavedIndex(t *testing.T, n int) *process.Group {
+	g := process.NewGroup(t, n, "--max-txn-ops", "10000", "--log-level", "debug")
+	c := g.Connect()
+	_, err := c.Put(within(t, patience), victimKey, victimValue)
+	require.NoError(t, err)
+	for i := range 6 {
+		var puts []clientv3.Op
+		for j := range 9000 {
+			puts = append(puts, clientv3.OpPut(fmt.Sprint("k", i, j), "v"))
+		}
+		_, err := c.Txn(within(t, patience)).Then(puts...).Commit()
+		require.NoError(t, err)
+	}
+	for _, m := range g.Members {
+		awaitLogged(t, m, "saved the index")
+	}
+	return g
+}
+
+// restartDamaged flips a bit of victimKey: in its record, or else in the saved index.
+func restartDamaged(t *testing.T, m *process.Member, record bool) {
+	m.Stop()
+	tables, err := filepath.Glob(filepath.Join(m.Dir, "member", "db*", "*.sst"))
+	require.NoError(t, err)
+	for _, name := range tables {
+		b, err := os.ReadFile(name)
+		require.NoError(t, err)
+		at := bytes.Index(b, []byte(victimKey))
+		if at >= 0 && record == bytes.Contains(b, []byte(victimValue)) {
+			b[at] ^= 1
+			require.NoError(t, os.WriteFile(name, b, 0o600))
+		}
+	}
+	require.Contains(t, verifyData(m), "checksum mismatch")
+	m.Launch()
+	awaitLogged(t, m, "ready to serve client requests")
+}
+
+// verifyData returns the faults that `cairn verify` finds.
+func verifyData(m *process.Member) string {
+	out, err := exec.Command(process.Binary, "verify", "--data-dir", m.Dir).CombinedOutput()
+	if err == nil {
+		return ""
+	}
+	return fmt.Sprint(string(out), err)
+}
+
+func awaitAlarms(t *testing.T, c *clientv3.Client, n int) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		r, err := c.AlarmList(within(t, patience))
+		return err == nil && len(r.Alarms) == n
+	}, patience, 50*time.Millisecond)
+}
+
+func swapVictim(t *testing.T, c *clientv3.Client) error {
+	_, err := c.Txn(within(t, patience)).
+		If(clientv3.Compare(clientv3.Value(victimKey), "=", victimValue)).
+		Then(clientv3.OpPut(victimKey, "new")).Commit()
+	return err
+}
+
+func TestADamagedRecordIsHealed(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"answer", "compare", "compare in a replay"} {
+		t.Run(name, func(t *testing.T) {
+			g := withSavedIndex(t, 3)
+			bad := g.Followers()[0]
+			well := g.Connect(g.Others(bad)...)
+			restartDamaged(t, bad, true)
+			awaitLogged(t, bad, "the database is damaged")
+			awaitAlarms(t, well, 1)
+			if name == "answer" {
+				_, err := well.Put(within(t, patience), victimKey, "new", clientv3.WithPrevKV())
+				require.NoError(t, err)
+			} else {
+				require.NoError(t, swapVictim(t, well))
+				awaitLogged(t, bad, `"halted":true`)
+			}
+			if name == "compare in a replay" {
+				bad.Stop()
+				bad.Launch()
+				awaitLogged(t, bad, "ready to serve client requests")
+				awaitLogged(t, bad, `"halted":true`)
+			}
+			_, err := well.Put(within(t, patience), "goes", "on")
+			require.NoError(t, err)
+
+			out, err := exec.Command(process.Binary, "member", "heal", "--endpoints",
+				bad.URL()).CombinedOutput()
+			require.NoError(t, err, "%s %s", out, bad.Out)
+			awaitAlarms(t, well, 0)
+			r, err := bad.Connect().Put(within(t, patience), victimKey, "", clientv3.WithPrevKV())
+			require.NoError(t, err)
+			require.Equal(t, "new", string(r.PrevKv.Value))
+			bad.Kill()
+			require.Empty(t, verifyData(bad))
+			bad.Start()
+			g.Agree()
+		})
+	}
+}
+
+func TestADamagedSingleMemberStarts(t *testing.T) {
+	t.Parallel()
+	for _, compare := range []bool{false, true} {
+		m := withSavedIndex(t, 1).Members[0]
+		restartDamaged(t, m, true)
+		c := m.Connect()
+		awaitAlarms(t, c, 1)
+		_, err := c.Get(within(t, patience), victimKey)
+		require.Equal(t, codes.DataLoss, status.Code(err), err)
+		require.NotContains(t, err.Error(), m.Dir)
+		_, err = c.AlarmDisarm(within(t, patience), &clientv3.AlarmMember{})
+		require.NoError(t, err)
+		if compare {
+			require.Error(t, swapVictim(t, c))
+			awaitLogged(t, m, `"halted":true`)
+		} else {
+			_, err = c.Put(within(t, patience), victimKey, "new", clientv3.WithPrevKV())
+			require.ErrorContains(t, err, "this request was executed")
+		}
+		m.Kill()
+		m.Launch()
+		awaitLogged(t, m, "ready to serve client requests")
+		r, err := m.Connect().Get(within(t, patience), "k5 1", clientv3.WithSerializable())
+		require.NoError(t, err)
+		require.Len(t, r.Kvs, 1)
+	}
+}
+
+func TestADamagedSavedIndexIsMadeAnew(t *testing.T) {
+	t.Parallel()
+	m := withSavedIndex(t, 1).Members[0]
+	restartDamaged(t, m, false)
+	awaitLogged(t, m, "the saved index is damaged")
+	awaitLogged(t, m, "saved the index")
+	c := m.Connect()
+	_, err := c.Defragment(within(t, patience), m.URL())
+	require.NoError(t, err)
+	require.NoError(t, swapVictim(t, c))
+	awaitAlarms(t, c, 0)
+	m.Stop()
+	require.Empty(t, verifyData(m))
+}
