@@ -342,7 +342,7 @@ func (j *judge) clocks() {
 func (j *judge) versions() {
 	servers := map[string][]string{}
 	for _, r := range j.reports {
-		version := strings.TrimSpace(r.Server + " " + r.Version)
+		version := r.Program()
 		servers[version] = append(servers[version], j.name(r.Member))
 	}
 	if len(servers) > 1 {

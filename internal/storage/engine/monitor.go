@@ -68,6 +68,13 @@ func (m *Monitor) Report(d *Damage) error {
 	return d
 }
 
+// Untold reports whether damage was found while there was no owner.
+func (m *Monitor) Untold() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.early != nil
+}
+
 // Waiter returns the AwaitSpace of the owner, or nil.
 func (m *Monitor) Waiter() func() bool {
 	m.mu.Lock()
