@@ -14,11 +14,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/test/process"
 )
@@ -145,30 +141,11 @@ func TestDiskIsFull(t *testing.T) {
 			t.Logf("after the disk of %s was full: %v", full.Name, outcomes)
 			al, err := s.outside[s.Others(full)[0]].AlarmList(within(t, patience))
 			require.NoError(t, err)
-			if len(al.Alarms) == 0 { // only this member cannot write
-				require.Regexp(t, "space exceeded|no space", health(t, full))
-				began := time.Now()
-				_, err := s.outside[full].Get(within(t, patience), "poured/0",
-					clientv3.WithSerializable())
-				require.NoError(t, err, "a member with a full disk must still answer reads")
-				_, err = pb.NewKVClient(s.outside[full].ActiveConnection()).Range(
-					within(t, patience), &pb.RangeRequest{Key: []byte("poured/0")})
-				require.Equal(t, codes.Unavailable, status.Code(err), "%v", err)
-				measured(t, "disk full ("+c.name+"): a read that it cannot answer fails", time.Second,
-					time.Since(began))
-				measured(t, "disk full ("+c.name+"): writes through the others", giveUp,
-					s.resumed(s.Others(full)...))
-			}
+			require.Empty(t, al.Alarms)
+			require.Contains(t, health(t, full), "DISK FULL")
+			s.resumed(s.Others(full)...)
 			d.empty()
-			full.Stop()
-			full.Start()
-			for _, a := range al.Alarms {
-				require.Eventually(t, func() bool {
-					_, err := s.outside[full].AlarmDisarm(within(t, time.Second),
-						(*clientv3.AlarmMember)(a))
-					return err == nil
-				}, patience, 100*time.Millisecond)
-			}
+			s.resumed(full)
 			s.end()
 		})
 	}
