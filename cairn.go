@@ -4,6 +4,7 @@
 package cairn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -192,6 +193,7 @@ func start(ctx context.Context, s *Server) (_ *Server, err error) {
 	}
 	if err := s.readiness.Wait(ctx, s.log); err != nil {
 		s.serving.stop(s.rpc, 0) // there were no clients yet
+		err = cmp.Or(s.host.DataLoss(), err)
 		return nil, errors.Join(err, s.host.Stop(), s.peerServing.stop())
 	}
 	s.rpc.SetReady()
@@ -255,11 +257,11 @@ func (s *Server) OwnCertificate() string {
 	return s.tls.clients.Cert()
 }
 
-// awaitDeparture stops serving when the member is removed from its cluster.
+// awaitDeparture stops serving when the member is removed from its cluster, or has lost data.
 func (s *Server) awaitDeparture() {
 	select {
 	case <-s.host.Departed():
-		s.serving.end(nil)
+		s.serving.end(s.cfg.withReplacement(s.host.DataLoss()))
 	case <-s.quit:
 	}
 }

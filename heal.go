@@ -26,6 +26,7 @@ func (s *Server) peerHandler() http.Handler {
 	mux.Handle("GET "+admin.ImagePath, admin.Image{Source: s.host})
 	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
 		func(index uint64) (uint32, error) { return s.host.View().Digest(index) }))
+	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
 	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
 	return access.PeerPages(s.audit, s.keys.Guard(mux, access.PeerPageForAnyone))
 }

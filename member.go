@@ -250,6 +250,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		Peers:           data.first,
 		Others:          s.others,
 		Stores:          s.databases,
+		Witnesses:       s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
 	})
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/internal/bootstrap"
+	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
@@ -63,6 +64,22 @@ func logState(rec *wal.Recovered) cluster.LogState {
 		l.LastIndex, l.LastTerm = rec.Entries[n-1].GetIndex(), rec.Entries[n-1].GetTerm()
 	}
 	return l
+}
+
+// witnesses returns how the host asks other members, and stores their progress.
+func (s *Server) witnesses(of cluster.ID) host.Witnesses {
+	dir := s.cfg.dataDir()
+	remembered, err := dir.PeerProgress(of)
+	if err != nil {
+		s.log.Warn("ignoring the saved progress of the other members", "error", err.Error())
+	}
+	return host.Witnesses{
+		Ask: func(ctx context.Context, m cluster.Member) (*cluster.Witness, error) {
+			return s.others.Witness(ctx, of, m)
+		},
+		Save:       func(all []cluster.Progress) error { return dir.SavePeerProgress(of, all) },
+		Remembered: remembered,
+	}
 }
 
 // withReplacement adds the steps that replace the member, if err tells that it has lost data.

@@ -10,6 +10,7 @@
 //     and compacts in between.
 //   - answerReader reads the records of long answers to writes, so that the applier can go on.
 //   - flusher makes the database durable and measures the free space.
+//   - progressSaver stores how far the other members have come.
 //   - Questions to other members, and databases that are closed, have a goroutine each.
 package host
 
@@ -102,6 +103,8 @@ type Config struct {
 	Peers   []cluster.Member
 	Others  Others // nil if there can be none
 	Stores  Stores // nil if no snapshots can be received
+
+	Witnesses Witnesses
 
 	// Probe and Sabotage are for tests. Probe may be nil.
 	Probe    Probe
@@ -201,6 +204,10 @@ type Host struct {
 	compactions compactions
 	received    received // databases of snapshots that are not installed yet
 	retired     retired  // databases that were replaced
+
+	hearings sync.Map // *hearing by cluster.ID, for each other member
+	saved    savedProgress
+	dataLoss atomic.Pointer[cluster.DataLossError]
 }
 
 // ErrStopping is what Start and waiting calls return while the host stops.
@@ -249,11 +256,16 @@ func Start(cfg Config) (*Host, error) {
 	}
 	if cfg.Connect != nil {
 		h.transport = cfg.Connect(h)
-		if members := v.Cluster.Members(); len(members) > 0 {
-			h.transport.SetPeers(members)
-		} else {
-			h.transport.SetPeers(cfg.Peers)
+		members := v.Cluster.Members()
+		if len(members) == 0 {
+			members = cfg.Peers
 		}
+		h.hearMembers(members, true)
+		h.transport.SetPeers(members)
+	}
+	if cfg.Witnesses.Save != nil {
+		h.saved.progress = cfg.Witnesses.Remembered
+		h.life.spawn(h.progressSaver)
 	}
 	h.life.spawn(h.rounds.loop)
 	h.life.spawn(h.applier)
@@ -276,6 +288,7 @@ func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
 		KeepEntries:    cfg.KeepEntries,
 		HardState:      rec.HardState,
 		Entries:        rec.Entries,
+		Remembered:     cfg.Witnesses.Remembered,
 		Start:          replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
 		View:           h.View(),
 		FirstID:        firstID(cfg.MemberID, h.start),
@@ -383,7 +396,7 @@ func (h *Host) LeaderSince() time.Time {
 	return h.start.Add(s.LeaderSince)
 }
 
-// Departed is closed when this member has been removed from the cluster.
+// Departed is closed when this member has been removed from the cluster, or after a DataLoss.
 func (h *Host) Departed() <-chan struct{} { return h.life.departed }
 
 // IsLeader reports whether this member leads.
@@ -430,6 +443,7 @@ func (h *Host) Stop() error {
 		h.transport.Stop()
 		h.life.wait()
 		h.log.drain()
+		h.saveProgress(h.rounds.r.Witness().Others)
 		if err = h.finish(); vfs.IsNoSpace(err) {
 			err = nil // the next start replays the log
 		}
@@ -467,7 +481,7 @@ func (h *Host) finish() error {
 // HandOver gives leadership to another voter, if this member leads and there is one. Stop calls it,
 // too. Call it before clients are sent to other members, which refuse some calls without a leader.
 func (h *Host) HandOver() {
-	if !h.IsLeader() || h.Failed() != nil {
+	if !h.IsLeader() || h.Failed() != nil || h.DataLoss() != nil {
 		return
 	}
 	t := h.ticket()

@@ -218,6 +218,7 @@ func (l *looper) carryOut(out *replica.Output) {
 		l.observe(e)
 	}
 	if out.Members != nil {
+		l.hearMembers(out.Members, false)
 		l.transport.SetPeers(out.Members)
 	}
 	if len(out.Send) > 0 {

@@ -92,6 +92,8 @@ func (h *Host) observe(e replica.Event) {
 		log.Info("published local member to cluster through raft",
 			"local-member-id", h.cfg.MemberID.String(), "cluster-id", h.cfg.ClusterID.String())
 		close(h.life.ready)
+	case *replica.DataLost:
+		h.leaveAfterLoss(e.Err)
 	case *replica.Left:
 		h.leave()
 	}

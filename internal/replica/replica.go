@@ -44,6 +44,8 @@ type Config struct {
 	HardState *raftpb.HardState
 	Entries   []*raftpb.Entry
 	Start     Position
+	// Remembered is the progress of the other members, from an earlier Witness.
+	Remembered []cluster.Progress
 
 	// View is the state of the machine after the log was replayed up to Applied.
 	View *machine.View
@@ -131,6 +133,7 @@ type Replica struct {
 
 	published time.Duration // when the member last proposed its name and URLs
 	open      bool          // the cluster knows them, and clients may come
+	dataLost  bool          // DataLost was reported
 
 	heldConf []*raftpb.ConfChange // of sabotageConf
 }
@@ -202,6 +205,7 @@ func (c *Config) node() node.Config {
 		Entries:       c.Entries,
 		Applied:       c.View.Applied,
 		KeepEntries:   c.KeepEntries,
+		Remembered:    c.Remembered,
 	}
 	n.AcceptOvertaken = c.Sabotage.AcceptOvertaken
 	if c.Sabotage.ReuseReadIDs {
@@ -418,6 +422,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 	r.pending.Measure = r.measured.due(now, r.view.Applied) && !r.cfg.Sabotage.MeasureOnce
 	r.otherWritesCommitted(now)
 	r.publishStatus()
+	r.silenceAfterLoss()
 	out.reset()
 	*out, r.pending = r.pending, *out
 	err := r.err

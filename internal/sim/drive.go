@@ -164,6 +164,8 @@ func (m *member) observe(e replica.Event) {
 		if m.s.rep.Spoilt == 0 {
 			fail("corrupt", "%v reports different data, but the data is equal: %v", m, e)
 		}
+	case *replica.DataLost:
+		fail("promises", "%v: %v", m, e)
 	case *replica.Left:
 		m.retire()
 	}

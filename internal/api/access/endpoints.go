@@ -301,6 +301,8 @@ var peerPages = map[string]peerPage{
 	"/leases/many":       {Member, audit.None},
 	"/downgrade/enabled": {Member, audit.None},
 	"/cairn/image":       {Member, audit.Admin},
+	"/cairn/progress":    {Member, audit.None},
+	"/cairn/digest":      {Member, audit.None},
 	"/cairn/inspect/":    {Member, audit.None},
 }
 

@@ -1,0 +1,169 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+const (
+	// hearEvery is the time between two questions to a witness, hearSoon before its first answer.
+	hearEvery = time.Second
+	hearSoon  = 200 * time.Millisecond
+	// holdWithin is how long the first message of a member waits for its answer as a witness. A
+	// member may be able to send although it cannot be asked, for example with a wrong peer URL.
+	holdWithin = 3 * time.Second
+	// saveEvery is the time between two saves if only indexes have changed.
+	saveEvery = 5 * time.Second
+)
+
+// Witnesses lets members tell each other how far they have come. With the zero value, a member asks
+// nobody and stores nothing.
+type Witnesses struct {
+	// Ask asks a member of this cluster.
+	Ask func(context.Context, cluster.Member) (*cluster.Witness, error)
+	// Save stores the progress of the other members. Remembered is what it has stored last.
+	Save       func([]cluster.Progress) error
+	Remembered []cluster.Progress
+}
+
+// hearing is the questioning of one member. Its goroutine ends when that member is removed.
+type hearing struct {
+	wake    signal
+	heard   chan struct{} // closed when the replica may get the messages of the member
+	release func()        // closes heard
+}
+
+// Witness returns what this member knows of all members.
+func (h *Host) Witness(ctx context.Context) (w cluster.Witness, err error) {
+	err = h.inRound(ctx, func(r *replica.Replica) { w = r.Witness() })
+	w.Cluster = h.cfg.ClusterID
+	return w, err
+}
+
+// inRound runs f in a round of the replica, and waits for it.
+func (h *Host) inRound(ctx context.Context, f func(*replica.Replica)) error {
+	t := newTask(func() { f(h.rounds.r) })
+	h.loopBox.put(onLoop{func(*replica.Replica) { t.run() }})
+	return t.wait(ctx, h.life.stop)
+}
+
+// hearMembers begins to ask those members that are not asked yet. If hold is set, their messages
+// wait for the first answer. A member that is added later knows no earlier life of this one.
+func (h *Host) hearMembers(members []cluster.Member, hold bool) {
+	for _, m := range members {
+		if _, known := h.hearings.Load(m.ID); known || m.ID == h.cfg.MemberID ||
+			h.cfg.Witnesses.Ask == nil {
+			continue
+		}
+		g := &hearing{wake: newSignal(), heard: make(chan struct{})}
+		g.release = sync.OnceFunc(func() { close(g.heard) })
+		if !hold {
+			g.release()
+		}
+		h.hearings.Store(m.ID, g)
+		h.life.spawn(func() { h.hear(m, g) })
+	}
+}
+
+func (h *Host) hear(m cluster.Member, g *hearing) {
+	defer h.hearings.Delete(m.ID)
+	defer g.release()
+	for pause := hearSoon; !h.Removed(m.ID); {
+		if present, ok := h.View().Cluster.Member(m.ID); ok {
+			m = present
+		}
+		if w, err := h.cfg.Witnesses.Ask(h.life.ctx, m); err == nil {
+			if h.inRound(h.life.ctx, func(r *replica.Replica) { r.Hear(w) }) != nil {
+				return
+			}
+			g.release()
+			pause = hearEvery
+		}
+		select {
+		case <-h.life.stop:
+			return
+		case <-g.wake:
+		case <-time.After(pause):
+		}
+	}
+}
+
+// awaitWitness waits until the replica has heard what a member remembers of this one.
+func (h *Host) awaitWitness(ctx context.Context, id cluster.ID) error {
+	v, ok := h.hearings.Load(id)
+	if !ok {
+		return nil
+	}
+	g := v.(*hearing)
+	select {
+	case <-g.heard:
+		return nil
+	default:
+	}
+	g.wake.raise()
+	select {
+	case <-g.heard:
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(holdWithin):
+		h.cfg.Logger.Warn("a member sends messages, but does not answer at its peer URLs: it "+
+			"cannot confirm that this member has all its data", "remote-peer-id", id.String())
+		g.release()
+	}
+	return nil
+}
+
+// progressSaver stores what the replica remembers of other members, until the host stops.
+func (h *Host) progressSaver() {
+	sameTerm := func(a, b cluster.Progress) bool { return a.Member == b.Member && a.Term == b.Term }
+	for last := -saveEvery; h.pause(h.life.ctx, hearEvery) == nil; {
+		w, err := h.Witness(h.life.ctx)
+		if err != nil {
+			return
+		}
+		if h.now()-last >= saveEvery || !slices.EqualFunc(w.Others, h.saved.progress, sameTerm) {
+			last = h.now()
+			h.saveProgress(w.Others)
+		}
+	}
+}
+
+// savedProgress belongs to progressSaver, and then to Stop.
+type savedProgress struct {
+	progress []cluster.Progress
+	failing  bool
+}
+
+func (h *Host) saveProgress(all []cluster.Progress) {
+	if h.cfg.Witnesses.Save == nil || slices.Equal(all, h.saved.progress) ||
+		h.Failed() != nil || h.DataLoss() != nil {
+		return
+	}
+	err := h.cfg.Witnesses.Save(all)
+	if err == nil {
+		h.saved.progress = all
+	} else if !h.saved.failing {
+		h.cfg.Logger.Warn("failed to save the progress of the other members", "error", err.Error())
+	}
+	h.saved.failing = err != nil
+}
+
+// DataLoss returns a *cluster.DataLossError if the member has departed because it has lost data.
+func (h *Host) DataLoss() error {
+	if loss := h.dataLoss.Load(); loss != nil {
+		return loss
+	}
+	return nil
+}
+
+func (h *Host) leaveAfterLoss(loss *cluster.DataLossError) {
+	h.life.depart(func() {
+		h.dataLoss.Store(loss)
+		h.cfg.Logger.Error("this member has lost data and must be replaced", "error", loss.Error())
+	})
+}
