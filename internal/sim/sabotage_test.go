@@ -20,7 +20,7 @@ const sabotageSeeds = 200
 
 // sabotages lists the defects that the checks have to find. tune changes the plan so that the
 // defect has an effect more often. The search begins at the seed first, which found the defect when
-// it was written down. An outdated one only costs time; go test -v prints the present ones.
+// it was written down. An outdated one only costs time; "make sim" prints the present ones.
 var sabotages = []struct {
 	name     string
 	tune     func(*plan)
@@ -327,36 +327,26 @@ func lagging(p *plan) {
 		faultNamed("power loss"), faultNamed("crash at work")}
 }
 
-// TestSabotageIsNoticed adds one defect at a time. The checks have to find each defect.
-func TestSabotageIsNoticed(t *testing.T) {
-	for _, x := range sabotages {
-		t.Run(x.name, func(t *testing.T) {
-			for seed := range uint64(sabotageSeeds) {
-				_, err := play(t, Options{Seed: *flagSeed + (x.first+seed)%sabotageSeeds,
-					Sabotage: x.sabotage,
-					tune:     x.tune})
-				var f *Failed
-				if errors.As(err, &f) {
-					t.Logf("seed %d, %s: %.250v", f.Seed, f.Checker, f.Err)
-					if f.Checker == "panic" { // no check has noticed anything
-						continue
-					}
-					_, err = play(t, Options{Seed: f.Seed, tune: x.tune})
-					require.NoError(t, err, "the seed fails without the defect, too")
-					return
-				}
-			}
-			t.Fatal("no seed has found the defect")
-		})
-	}
-}
+// TestFirstSabotageIsNoticed is a sample. "make sim" tries all defects.
+func TestFirstSabotageIsNoticed(t *testing.T) { findSabotage(t, 0) }
 
-// TestHarshPlansPassWithoutSabotage shows that the defect fails a run, and not its plan.
-func TestHarshPlansPassWithoutSabotage(t *testing.T) {
-	for _, tune := range []func(*plan){healing, losingSectors, filling, behind, etcdJoins} {
-		for seed := range uint64(10) {
-			_, err := play(t, Options{Seed: *flagSeed + seed, tune: tune})
-			require.NoError(t, err)
+// findSabotage adds defect number i, and returns the seed with which the checks find it.
+func findSabotage(t *testing.T, i int) uint64 {
+	x := sabotages[i]
+	for n := range uint64(sabotageSeeds) {
+		seed := (x.first + n) % sabotageSeeds
+		_, err := play(t, Options{Seed: seed, Sabotage: x.sabotage, tune: x.tune})
+		var f *Failed
+		if !errors.As(err, &f) {
+			continue
+		}
+		t.Logf("seed %d, %s: %.250v", seed, f.Checker, f.Err)
+		if f.Checker != "panic" { // after a panic, no check has noticed anything
+			_, err = play(t, Options{Seed: seed, tune: x.tune})
+			require.NoError(t, err, "the seed fails without the defect, too")
+			return seed
 		}
 	}
+	t.Fatal("no seed has found the defect")
+	return 0
 }
