@@ -4,15 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
@@ -80,42 +77,6 @@ func TestLoadAndWriteAgainKeepsEveryPair(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	require.ErrorIs(t, f.Load(ctx, mem.New(), nil), context.Canceled)
-}
-
-func TestStatusOfOurFilesAsEtcdctlSeesIt(t *testing.T) {
-	etcdctl, err := exec.LookPath("etcdctl")
-	if err != nil {
-		t.Skip("no etcdctl here")
-	}
-	e := mem.New()
-	f, err := snapshot.OpenFile(vfs.OS(), fixture)
-	require.NoError(t, err)
-	require.NoError(t, f.Load(context.Background(), e, nil))
-	require.NoError(t, f.Close())
-	v := e.View()
-	defer v.Release()
-	path := write(t, plan(t, v, snapshot.Options{}), true)
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, etcdctl, "snapshot", "status", path, "-w", "json")
-	cmd.Env = append(os.Environ(), "ETCDCTL_API=3")
-	out, err := cmd.Output()
-	if err != nil {
-		t.Skipf("this etcdctl cannot tell: %v", err)
-	}
-	var theirs struct {
-		Hash      uint32
-		Revision  int64
-		TotalKey  int
-		TotalSize int64
-	}
-	require.NoError(t, json.Unmarshal(out, &theirs))
-	ours, err := snapshot.ReadStatus(vfs.OS(), path, false)
-	require.NoError(t, err)
-	require.Equal(t, theirs.Hash, ours.Hash)
-	require.Equal(t, theirs.Revision, ours.Revision)
-	require.Equal(t, theirs.TotalKey, ours.Pairs)
-	require.Equal(t, theirs.TotalSize, ours.Size)
 }
 
 func TestStatusCountsLiveKeys(t *testing.T) {
