@@ -54,6 +54,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/fuzz"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // fuzzed is a member with the usual parts, except that its log and its database are in memory. It
@@ -129,7 +130,7 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 	s.rpc.RegisterHealer(s)
 	select {
 	case <-s.host.Ready():
-	case <-time.After(10 * time.Second):
+	case <-time.After(testtime.Patience):
 		tb.Fatal("the host does not get ready")
 	}
 	s.readiness = admin.NewReadiness(s.host, s.peers, nil)
@@ -169,10 +170,11 @@ const mostAnswers = 20
 // or within a short time.
 func (m *fuzzed) call(method string, stream bool, token string, messages ...[]byte) (out [][]byte,
 	err error) {
-	within := 10 * time.Second
+	within := testtime.Patience
 	if stream || method == access.LockMethod || method == access.CampaignMethod {
 		within = 30 * time.Millisecond // these calls may wait for as long as their client does
 	}
+	// real time: a call with the short limit may end in either way
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	if token != "" {
@@ -634,7 +636,7 @@ func FuzzConnection(f *testing.F) {
 		if n%40 == 0 {
 			require.Eventually(t, func() bool {
 				return runtime.NumGoroutine() < routines+20
-			}, 10*time.Second, time.Millisecond, "goroutines of the connection are still running")
+			}, testtime.Patience, time.Millisecond, "goroutines of the connection are still running")
 			require.Less(t, live(), heap+mostAllocated, "memory of the connection was not released")
 		}
 	})
@@ -668,7 +670,7 @@ func exchange(t *testing.T, socket string, sent []byte, secure bool) {
 	plain, err := net.Dial("unix", socket)
 	require.NoError(t, err)
 	defer plain.Close()
-	require.NoError(t, plain.SetDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(t, plain.SetDeadline(time.Now().Add(testtime.Patience)))
 	var c interface {
 		net.Conn
 		CloseWrite() error

@@ -13,12 +13,13 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/lock"
 	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
 
 func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -39,7 +40,7 @@ func TestAdvance(t *testing.T) {
 	s := cairntest.New(t)
 	dead, alive := s.Client(), s.Client()
 	put := func(c *client.Client, key string) client.LeaseID {
-		g, err := c.Grant(soon(t), 60)
+		g, err := c.Grant(soon(t), 3600)
 		require.NoError(t, err)
 		_, err = c.Put(soon(t), key, "", client.WithLease(g.ID))
 		require.NoError(t, err)
@@ -61,16 +62,16 @@ func TestAdvance(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, dead.Close())
 
-	s.Advance(40 * time.Second)
+	s.Advance(40 * time.Minute)
 	require.Len(t, keys(), 4)
 	ttl, err := alive.TimeToLive(soon(t), once)
 	require.NoError(t, err)
-	require.InDelta(t, 20, ttl.TTL, 2)
+	require.InDelta(t, 20*60, ttl.TTL, testtime.Patience.Seconds())
 	_, err = alive.KeepAliveOnce(soon(t), once)
 	require.NoError(t, err)
-	s.Advance(40 * time.Second)
+	s.Advance(40 * time.Minute)
 	require.Equal(t, []string{"kept", "renewed once"}, keys())
-	s.Advance(time.Hour)
+	s.Advance(60 * time.Hour)
 	require.Equal(t, []string{"kept"}, keys())
 }
 
@@ -130,6 +131,9 @@ func TestStartWaitsForTheOldListener(t *testing.T) {
 	s.Stop()
 	old, err := net.Listen("tcp", s.Endpoint())
 	require.NoError(t, err)
-	time.AfterFunc(100*time.Millisecond, func() { _ = old.Close() })
+	go func() {
+		goroutines.Await(t, "time.Sleep", "cairntest.(*Server).Start")
+		_ = old.Close()
+	}()
 	s.Start()
 }

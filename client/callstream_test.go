@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -119,6 +120,7 @@ func TestCallStreamWithManyCallers(t *testing.T) {
 					return
 				}
 				if n%4 == 0 {
+					// real time: the call may end in either way
 					ctx, cancel := context.WithTimeout(t.Context(),
 						time.Duration(i)*time.Microsecond)
 					_, _ = c.Get(ctx, "other")
@@ -141,25 +143,28 @@ func TestCallStreamOfAServerThatRestarts(t *testing.T) {
 	c := s.Client()
 	warm(t, c, 1)
 	var wg sync.WaitGroup
-	for i := range 20 {
+	var restarted atomic.Bool
+	var writes [20]atomic.Int64
+	for i := range writes {
 		wg.Go(func() {
-			for n := range 100 {
-				if _, err := c.Put(timeout(t), fmt.Sprint(i), fmt.Sprint(n)); err != nil {
+			for last := false; !last; writes[i].Add(1) {
+				last = restarted.Load()
+				if _, err := c.Put(timeout(t), fmt.Sprint(i), ""); err != nil {
 					t.Error(err)
 					return
 				}
-				time.Sleep(time.Millisecond)
 			}
 		})
 	}
-	time.Sleep(20 * time.Millisecond)
+	require.Eventually(t, func() bool { return writes[0].Load() >= 10 }, limit, tick)
 	s.Stop()
 	s.Start()
+	restarted.Store(true)
 	wg.Wait()
 	for i := range 20 {
 		r, err := c.Get(timeout(t), fmt.Sprint(i))
 		require.NoError(t, err)
-		require.Equal(t, int64(100), r.Kvs[0].Version)
+		require.Equal(t, writes[i].Load(), r.Kvs[0].Version)
 	}
 	warm(t, c, 1)
 }

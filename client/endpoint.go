@@ -78,9 +78,11 @@ func parseEndpoints(list []string) ([]endpoint, security, error) {
 // dialEndpoint is gRPC's dialer. Unlike gRPC's own, it ignores the proxy variables of the
 // environment.
 func dialEndpoint(ctx context.Context, addr string) (net.Conn, error) {
-	var d net.Dialer
 	if p, ok := strings.CutPrefix(addr, "unix:"); ok {
-		return d.DialContext(ctx, "unix", strings.TrimPrefix(p, "//"))
+		return dialContext(ctx, "unix", strings.TrimPrefix(p, "//"))
 	}
-	return d.DialContext(ctx, "tcp", addr)
+	return dialContext(ctx, "tcp", addr)
 }
+
+// dialContext opens a connection. Tests replace it.
+var dialContext = new(net.Dialer).DialContext

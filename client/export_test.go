@@ -1,5 +1,11 @@
 package client
 
+import (
+	"github.com/cairn-kv/cairn/test/memnet"
+)
+
+func init() { dialContext = memnet.DialContext }
+
 // CallStreams returns the number of servers to which short calls share a stream.
 func (c *Client) CallStreams() (n int) {
 	c.servers.mu.Lock()

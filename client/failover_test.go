@@ -17,7 +17,7 @@ import (
 func TestARollingRestart(t *testing.T) {
 	cluster := cairntest.NewCluster(t, 3)
 	c := cluster.Client()
-	lease, err := c.Grant(timeout(t), 30)
+	lease, err := c.Grant(timeout(t), 600)
 	require.NoError(t, err)
 	renewals, err := c.KeepAlive(t.Context(), lease.ID)
 	require.NoError(t, err)
@@ -28,7 +28,6 @@ func TestARollingRestart(t *testing.T) {
 	var mu sync.Mutex
 	acknowledged := map[string]bool{}
 	unknown := 0
-	var slowest time.Duration
 	for w := range 8 {
 		writers.Go(func() {
 			for i := 0; ; i++ {
@@ -38,10 +37,8 @@ func TestARollingRestart(t *testing.T) {
 				default:
 				}
 				key := fmt.Sprintf("k/%d/%d", w, i)
-				began := time.Now()
 				_, err := c.Put(timeout(t), key, "", client.WithLease(lease.ID))
 				mu.Lock()
-				slowest = max(slowest, time.Since(began))
 				switch {
 				case err == nil:
 					acknowledged[key] = true
@@ -51,7 +48,7 @@ func TestARollingRestart(t *testing.T) {
 					t.Error(err)
 				}
 				mu.Unlock()
-				time.Sleep(time.Millisecond)
+				time.Sleep(time.Millisecond) // real time: limits the load
 			}
 		})
 	}
@@ -65,8 +62,7 @@ func TestARollingRestart(t *testing.T) {
 	writers.Wait()
 	_, err = c.Put(timeout(t), "k/end", "")
 	require.NoError(t, err)
-	t.Logf("%d writes, %d with an unknown outcome, the slowest took %v", len(acknowledged), unknown,
-		slowest)
+	t.Logf("%d writes, %d with an unknown outcome", len(acknowledged), unknown)
 
 	last := int64(0)
 	for ended := false; !ended; {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -15,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
 	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // logText collects a log.
@@ -72,9 +74,8 @@ func TestAStuckServerIsLeftOut(t *testing.T) {
 			return func() { mu.Lock(); err = nil; mu.Unlock() }
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			works, stands := fake.Start(t), fake.Start(t)
+		test := func(t *testing.T) {
+			works, stands := fake.StartOn(t, memnet.Listen), fake.StartOn(t, memnet.Listen)
 			release := fail(stands)
 			defer release()
 			var reached atomic.Bool
@@ -105,37 +106,40 @@ func TestAStuckServerIsLeftOut(t *testing.T) {
 			release()
 			require.Eventually(t, func() bool { return inUse(c)[1] }, limit, 10*time.Millisecond)
 			require.NoError(t, c.Health()[1].Err)
-		})
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 	}
 }
 
 func TestNoServerIsLeftOutIfAllAreStuck(t *testing.T) {
-	t.Parallel()
-	a, b := fake.Start(t), fake.Start(t)
-	defer stuck(a)()
-	defer stuck(b)()
-	c := dial(t, a, func(cfg *client.Config) { cfg.Endpoints = append(cfg.Endpoints, b.Addr) })
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
-	defer cancel()
-	_, err := c.Get(ctx, "a")
-	require.Equal(t, context.DeadlineExceeded, err)
-	require.Equal(t, []bool{true, true}, inUse(c))
+	synctest.Test(t, func(t *testing.T) {
+		a, b := fake.StartOn(t, memnet.Listen), fake.StartOn(t, memnet.Listen)
+		defer stuck(a)()
+		defer stuck(b)()
+		c := dial(t, a, func(cfg *client.Config) { cfg.Endpoints = append(cfg.Endpoints, b.Addr) })
+		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+		defer cancel()
+		_, err := c.Get(ctx, "a")
+		require.Equal(t, context.DeadlineExceeded, err)
+		require.Equal(t, []bool{true, true}, inUse(c))
+	})
 }
 
 func TestOneWarningIfACallWithoutADeadlineWaits(t *testing.T) {
-	t.Parallel()
-	var log logText
-	addr := ports.Free(t)
-	c, err := client.New(client.Config{Endpoints: []string{addr}, Log: log.logger()})
-	require.NoError(t, err)
-	ended := make(chan error)
-	go func() { _, err := c.Put(context.Background(), "a", "1"); ended <- err }()
-	require.Eventually(t, func() bool { return log.String() != "" }, 2*limit, 10*time.Millisecond)
-	require.Contains(t, log.String(), "level=WARN msg=\"no endpoint answers")
-	require.Contains(t, log.String(), "since=5s calls=1 reasons=\""+addr)
-	require.Contains(t, log.String(), "connection refused")
-	time.Sleep(time.Second) // there would be more lines by now
-	require.Equal(t, 1, bytes.Count([]byte(log.String()), []byte("\n")))
-	require.NoError(t, c.Close())
-	require.Error(t, <-ended)
+	synctest.Test(t, func(t *testing.T) {
+		var log logText
+		addr := ports.Free(t)
+		c, err := client.New(client.Config{Endpoints: []string{addr}, Log: log.logger()})
+		require.NoError(t, err)
+		ended := make(chan error)
+		go func() { _, err := c.Put(context.Background(), "a", "1"); ended <- err }()
+		require.Eventually(t, func() bool { return log.String() != "" }, limit, tick)
+		require.Contains(t, log.String(), "level=WARN msg=\"no endpoint answers")
+		require.Contains(t, log.String(), "since=5s calls=1 reasons=\""+addr)
+		require.Contains(t, log.String(), "connection refused")
+		time.Sleep(time.Second) // there would be more lines by now
+		require.Equal(t, 1, bytes.Count([]byte(log.String()), []byte("\n")))
+		require.NoError(t, c.Close())
+		require.Error(t, <-ended)
+	})
 }

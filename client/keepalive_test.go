@@ -82,7 +82,7 @@ func TestKeepAliveDoesNotSlowDownWithManyLeases(t *testing.T) {
 		for i := range 200 {
 			began := time.Now()
 			keepAlive(t.Context(), t, l, firstID+i)
-			best = min(best, time.Since(began))
+			best = min(best, time.Since(began)) // real time: only a ratio is checked
 		}
 		return max(best, time.Microsecond)
 	}

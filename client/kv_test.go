@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -11,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
 	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 func TestGetStreamIsPutTogether(t *testing.T) {
@@ -166,20 +168,21 @@ func TestSyncTakesStartedVoters(t *testing.T) {
 }
 
 func TestSyncKeepsEndpointsThatWork(t *testing.T) {
-	t.Parallel()
-	s, c := start(t)
-	other := fake.Start(t)
-	other.Other = true
-	nobody := ports.Free(t)
-	for _, announced := range []string{other.Addr, nobody} {
-		s.SetMembers(&pb.Member{ID: 1, Name: "m1", ClientURLs: []string{"http://" + announced}})
-		require.ErrorIs(t, c.Sync(timeout(t)), client.ErrNoSync)
-		require.Equal(t, []string{s.Addr}, c.Endpoints())
-	}
-	s.SetMembers(&pb.Member{ID: 1, Name: "m1", ClientURLs: []string{"http://" + nobody}},
-		&pb.Member{ID: 2, Name: "m2", ClientURLs: []string{"http://" + s.Addr}})
-	require.NoError(t, c.Sync(timeout(t)))
-	require.Len(t, c.Endpoints(), 2, "a member that is down now may come back")
+	synctest.Test(t, func(t *testing.T) {
+		s, c := startInMemory(t)
+		other := fake.StartOn(t, memnet.Listen)
+		other.Other = true
+		nobody := ports.Free(t)
+		for _, announced := range []string{other.Addr, nobody} {
+			s.SetMembers(&pb.Member{ID: 1, Name: "m1", ClientURLs: []string{"http://" + announced}})
+			require.ErrorIs(t, c.Sync(timeout(t)), client.ErrNoSync)
+			require.Equal(t, []string{s.Addr}, c.Endpoints())
+		}
+		s.SetMembers(&pb.Member{ID: 1, Name: "m1", ClientURLs: []string{"http://" + nobody}},
+			&pb.Member{ID: 2, Name: "m2", ClientURLs: []string{"http://" + s.Addr}})
+		require.NoError(t, c.Sync(timeout(t)))
+		require.Len(t, c.Endpoints(), 2, "a member that is down now may come back")
+	})
 }
 
 func TestPeerURLsAreCheckedBeforeTheCall(t *testing.T) {

@@ -108,50 +108,56 @@ func TestKeepAliveOfAnUnknownLeaseCloses(t *testing.T) {
 }
 
 func TestKeepAliveStopsWithItsContext(t *testing.T) {
-	_, c := start(t)
-	g, err := c.Grant(timeout(t), 9) // b may miss the first renewal, and wait for the next
-	require.NoError(t, err)
-	ctx, cancel := context.WithCancel(timeout(t))
-	a, _ := c.KeepAlive(ctx, g.ID)
-	b, _ := c.KeepAlive(timeout(t), g.ID)
-	renewal(t, a)
-	renewal(t, b)
-	cancel()
-	for range len(a) {
-		<-a
-	}
-	require.Nil(t, renewal(t, a))
-	select {
-	case r := <-b:
-		require.NotNil(t, r, "the other listener continues")
-	default:
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, c := startInMemory(t)
+		g, err := c.Grant(timeout(t), 9) // b may miss the first renewal, and wait for the next
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(timeout(t))
+		a, _ := c.KeepAlive(ctx, g.ID)
+		b, _ := c.KeepAlive(timeout(t), g.ID)
+		renewal(t, a)
+		renewal(t, b)
+		cancel()
+		for range len(a) {
+			<-a
+		}
+		require.Nil(t, renewal(t, a))
+		select {
+		case r := <-b:
+			require.NotNil(t, r, "the other listener continues")
+		default:
+		}
+	})
 }
 
 func TestKeepAliveSurvivesARestart(t *testing.T) {
-	s, c := start(t)
-	g, err := c.Grant(timeout(t), 30)
-	require.NoError(t, err)
-	ch, err := c.KeepAlive(timeout(t), g.ID)
-	require.NoError(t, err)
-	require.NotNil(t, renewal(t, ch))
-	s.Stop()
-	s.Restart(t)
-	require.NotNil(t, renewal(t, ch), "a new stream renews at once")
+	synctest.Test(t, func(t *testing.T) {
+		s, c := startInMemory(t)
+		g, err := c.Grant(timeout(t), 30)
+		require.NoError(t, err)
+		ch, err := c.KeepAlive(timeout(t), g.ID)
+		require.NoError(t, err)
+		require.NotNil(t, renewal(t, ch))
+		s.Stop()
+		s.Restart(t)
+		require.NotNil(t, renewal(t, ch), "a new stream renews at once")
+	})
 }
 
 func TestKeepAliveGivesUpAfterATTLWithoutAnswer(t *testing.T) {
-	s, c := start(t)
-	g, err := c.Grant(timeout(t), 1)
-	require.NoError(t, err)
-	ch, err := c.KeepAlive(timeout(t), g.ID)
-	require.NoError(t, err)
-	require.NotNil(t, renewal(t, ch))
-	s.Stop()
-	began := time.Now()
-	for renewal(t, ch) != nil {
-	}
-	require.Less(t, time.Since(began), 5*time.Second)
+	synctest.Test(t, func(t *testing.T) {
+		s, c := startInMemory(t)
+		g, err := c.Grant(timeout(t), 1)
+		require.NoError(t, err)
+		ch, err := c.KeepAlive(timeout(t), g.ID)
+		require.NoError(t, err)
+		require.NotNil(t, renewal(t, ch))
+		s.Stop()
+		began := time.Now()
+		for renewal(t, ch) != nil {
+		}
+		require.Less(t, time.Since(began), 5*time.Second)
+	})
 }
 
 func TestKeepAliveAfterClose(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -147,17 +148,16 @@ func TestALearnerIsLeftForAnotherEndpoint(t *testing.T) {
 }
 
 func TestTheContextEndsACallWithItsOwnError(t *testing.T) {
-	c, err := client.New(client.Config{Endpoints: []string{ports.Free(t)}})
-	require.NoError(t, err)
-	defer c.Close()
-	// On a busy machine, a call may end before the first connection has been refused.
-	for began := time.Now(); c.TransportError() == "" && time.Since(began) < limit; {
+	synctest.Test(t, func(t *testing.T) {
+		c, err := client.New(client.Config{Endpoints: []string{ports.Free(t)}})
+		require.NoError(t, err)
+		defer c.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), 150*time.Millisecond)
 		_, err = c.Get(ctx, "a")
 		cancel()
 		require.Equal(t, context.DeadlineExceeded, err)
-	}
-	require.Contains(t, c.TransportError(), "connection refused")
+		require.Contains(t, c.TransportError(), "connection refused")
+	})
 }
 
 func TestARefusedTokenIsRenewedOnceForAll(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -35,12 +36,16 @@ func TestConnect(t *testing.T) {
 	_, err = c.GetValue(timeout(t), "b")
 	require.ErrorIs(t, err, client.ErrNotFound)
 	require.EqualError(t, err, `get "b": key not found`)
+}
 
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
-	_, err = client.Connect(ctx, ports.Free(t))
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "connection refused")
+func TestConnectWithoutAServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		_, err := client.Connect(ctx, ports.Free(t))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "connection refused")
+	})
 }
 
 // fill makes keys with values of very different sizes, and returns them in order.

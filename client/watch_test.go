@@ -18,10 +18,12 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = 10 * time.Second
+const limit = testtime.Patience
 
 // tick is the pause between two looks at a condition.
 const tick = 5 * time.Millisecond
@@ -29,6 +31,13 @@ const tick = 5 * time.Millisecond
 func start(t *testing.T, edit ...func(*client.Config)) (*fake.Server, *client.Client) {
 	t.Helper()
 	s := fake.Start(t)
+	return s, dial(t, s, edit...)
+}
+
+// startInMemory is start for tests in virtual time.
+func startInMemory(t *testing.T, edit ...func(*client.Config)) (*fake.Server, *client.Client) {
+	t.Helper()
+	s := fake.StartOn(t, memnet.Listen)
 	return s, dial(t, s, edit...)
 }
 

@@ -7,12 +7,14 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // The server is restarted again and again while clients write. Every watch gets every revision once
@@ -62,12 +64,16 @@ func (c distant) Read(p []byte) (int, error) {
 
 // After a reconnect, the client creates all watches without waiting for each answer.
 func TestManyWatchesComeBackTogether(t *testing.T) {
+	synctest.Test(t, testManyWatchesComeBackTogether)
+}
+
+func testManyWatchesComeBackTogether(t *testing.T) {
 	const watches = 500
 	far := grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		conn, err := memnet.Dial(ctx, addr)
 		return distant{conn}, err
 	})
-	s, c := start(t, func(cfg *client.Config) { cfg.DialOptions = []grpc.DialOption{far} })
+	s, c := startInMemory(t, func(cfg *client.Config) { cfg.DialOptions = []grpc.DialOption{far} })
 	var chans [watches]client.WatchChan
 	var created sync.WaitGroup
 	for i := range watches {

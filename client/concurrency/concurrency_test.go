@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -16,9 +17,10 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
 	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-const limit = 10 * time.Second
+const limit = testtime.Patience
 
 func setup(t *testing.T) (*fake.Server, *client.Client) {
 	t.Helper()
@@ -31,7 +33,7 @@ func setup(t *testing.T) (*fake.Server, *client.Client) {
 
 func session(t *testing.T, c *client.Client) *concurrency.Session {
 	t.Helper()
-	s, err := concurrency.NewSession(c, concurrency.WithTTL(30))
+	s, err := concurrency.NewSession(c, concurrency.WithTTL(600))
 	require.NoError(t, err)
 	return s
 }
@@ -255,13 +257,17 @@ func TestTheEndOfASessionHasAReason(t *testing.T) {
 	require.NoError(t, err)
 	<-lost.Done()
 	require.Equal(t, concurrency.ErrSessionExpired, context.Cause(lost.Ctx()))
+}
 
-	nobody, err := client.NewFromURL(ports.Free(t))
-	require.NoError(t, err)
-	defer nobody.Close()
-	_, err = concurrency.NewSession(nobody, concurrency.WithTTL(1))
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "connection refused")
+func TestASessionWithoutAServerHasAReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nobody, err := client.NewFromURL(ports.Free(t))
+		require.NoError(t, err)
+		defer nobody.Close()
+		_, err = concurrency.NewSession(nobody, concurrency.WithTTL(1))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "connection refused")
+	})
 }
 
 func TestElection(t *testing.T) {

@@ -3,10 +3,10 @@ package election_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // endpoint is the address of a server for the examples.
@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 }
 
 func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }

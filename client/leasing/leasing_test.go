@@ -3,10 +3,10 @@ package leasing_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,12 +14,13 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/leasing"
 	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
 
 func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -76,24 +77,32 @@ func TestReadsComeFromMemoryUntilSomebodyWrites(t *testing.T) {
 
 // Every read shows the last write that had ended before, whoever made it.
 func TestReadsAreLinearizable(t *testing.T) {
+	const writes = 50
+	// A client leaves a key alone after it had to give it up. So each key gets few writes.
+	key := func(write int) string { return fmt.Sprint("k", write/5) }
 	s := cairntest.New(t)
 	kvs := []client.KV{newKV(t, s), newKV(t, s), newKV(t, s)}
 	var mu sync.Mutex
 	written := 0 // the largest value whose write has ended
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
 	var all sync.WaitGroup
+	read := make(chan struct{})
 	all.Go(func() {
-		for i := 1; ctx.Err() == nil; i++ {
-			if _, err := kvs[i%len(kvs)].Put(soon(t), "k", fmt.Sprint(i)); err != nil {
+		defer cancel()
+		for i := 1; i <= writes && ctx.Err() == nil; i++ {
+			if _, err := kvs[i%len(kvs)].Put(soon(t), key(i), fmt.Sprint(i)); err != nil {
 				t.Error(err)
 				return
 			}
 			mu.Lock()
 			written = i
 			mu.Unlock()
-			if i%5 == 0 {
-				time.Sleep(50 * time.Millisecond) // readers own the key for a while
+			for n := 0; i%5 == 0 && n < 30; n++ { // readers own the key for a while
+				select {
+				case <-read:
+				case <-ctx.Done():
+				}
 			}
 		}
 	})
@@ -103,16 +112,21 @@ func TestReadsAreLinearizable(t *testing.T) {
 				mu.Lock()
 				least := written
 				mu.Unlock()
-				got, _ := strconv.Atoi(value(t, kv, "k"))
+				got, _ := strconv.Atoi(value(t, kv, key(least)))
 				if got < least {
 					t.Errorf("read %d after the write of %d", got, least)
 					return
+				}
+				select {
+				case read <- struct{}{}:
+				default:
+					runtime.Gosched() // a read from the cache never waits
 				}
 			}
 		})
 	}
 	all.Wait()
-	require.Greater(t, written, 10)
+	require.Equal(t, writes, written)
 }
 
 // between is a KV that does something between the leasing KV and the server.

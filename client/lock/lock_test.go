@@ -4,8 +4,8 @@ import (
 	"context"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -15,7 +15,10 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/lock"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
 	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/wire"
 )
 
@@ -29,7 +32,7 @@ func TestMain(m *testing.M) {
 }
 
 func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -101,24 +104,21 @@ func TestALostLock(t *testing.T) {
 
 // If the server cannot be reached, the context ends while the lease still lives.
 func TestTheContextEndsBeforeTheLease(t *testing.T) {
-	t.Parallel()
-	s := cairntest.New(t)
-	var w wire.Wire
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint()},
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial)}})
-	require.NoError(t, err)
-	other := s.Client()
-	l := lock.Lock{Client: c, Name: "job", TTL: 5 * time.Second}
-	err = l.Do(soon(t), func(ctx context.Context, h *lock.Held) error {
-		w.Cut()
-		<-ctx.Done()
-		require.Equal(t, lock.ErrLost, context.Cause(ctx))
-		_, err := lock.Lock{Client: other, Name: "job"}.TryAcquire(soon(t))
-		require.ErrorIs(t, err, lock.ErrHeld)
-		c.Close() // Release need not wait
-		return nil
+	synctest.Test(t, func(t *testing.T) {
+		var w wire.Wire
+		c := connect(t, fake.StartOn(t, memnet.Listen), &w)
+		began := time.Now()
+		l := lock.Lock{Client: c, Name: "job", TTL: 5 * time.Second}
+		err := l.Do(soon(t), func(ctx context.Context, h *lock.Held) error {
+			w.Cut()
+			<-ctx.Done()
+			require.Equal(t, lock.ErrLost, context.Cause(ctx))
+			require.Less(t, time.Since(began), l.TTL)
+			c.Close() // Release need not wait
+			return nil
+		})
+		require.ErrorIs(t, err, lock.ErrLost)
 	})
-	require.ErrorIs(t, err, lock.ErrLost)
 }
 
 func TestALockAndAMutexExcludeEachOther(t *testing.T) {
@@ -140,38 +140,27 @@ func TestALockAndAMutexExcludeEachOther(t *testing.T) {
 
 // Without a connection, a caller waits 5 s for all that there is to tidy up.
 func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
-	t.Parallel()
-	s := cairntest.New(t)
-	held, err := lock.Lock{Client: s.Client(), Name: "job"}.Acquire(soon(t))
-	require.NoError(t, err)
-	var w wire.Wire
-	// Acquire waits in a watch. An earlier cut could hit a call, which would fail Acquire.
-	var waits atomic.Bool
-	noteWatch := func(ctx context.Context, d *grpc.StreamDesc, c *grpc.ClientConn, method string,
-		open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
-		if method == "/etcdserverpb.Watch/Watch" {
-			waits.Store(true)
-		}
-		return open(ctx, d, c, method, o...)
-	}
-	c, err := client.New(client.Config{Endpoints: []string{s.Endpoint()},
-		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial),
-			grpc.WithChainStreamInterceptor(noteWatch)}})
-	require.NoError(t, err)
-	defer c.Close()
-	ctx, cancel := context.WithCancel(soon(t))
-	result := make(chan error)
-	go func() {
-		_, err := lock.Lock{Client: c, Name: "job"}.Acquire(ctx)
-		result <- err
-	}()
-	require.Eventually(t, waits.Load, 20*time.Second, time.Millisecond)
-	w.Cut()
-	cancel()
-	began := time.Now()
-	require.ErrorIs(t, <-result, context.Canceled)
-	require.Less(t, time.Since(began), 9*time.Second)
-	require.NoError(t, held.Release())
+	synctest.Test(t, func(t *testing.T) {
+		s := fake.StartOn(t, memnet.Listen)
+		other := connect(t, s, new(wire.Wire))
+		held, err := lock.Lock{Client: other, Name: "job"}.Acquire(soon(t))
+		require.NoError(t, err)
+		var w wire.Wire
+		c := connect(t, s, &w)
+		ctx, cancel := context.WithCancel(soon(t))
+		result := make(chan error)
+		go func() {
+			_, err := lock.Lock{Client: c, Name: "job"}.Acquire(ctx)
+			result <- err
+		}()
+		synctest.Wait() // an earlier cut could hit a call, which would fail Acquire
+		w.Cut()
+		cancel()
+		began := time.Now()
+		require.ErrorIs(t, <-result, context.Canceled)
+		require.Less(t, time.Since(began), 9*time.Second)
+		require.NoError(t, held.Release())
+	})
 }
 
 // Holders read a counter, pause until their lease has ended, and then write the counter. Another
@@ -207,7 +196,7 @@ func TestPausedHolders(t *testing.T) {
 					s.Advance(2 * time.Hour)
 					r, err := awake.Get(soon(t), "lock/", client.WithPrefix())
 					return err == nil && r.Count == 0
-				}, time.Minute, time.Millisecond)
+				}, testtime.Patience, time.Millisecond)
 				other := s.Client()
 				count(other, func() {})
 				other.Close()
@@ -225,4 +214,13 @@ func TestPausedHolders(t *testing.T) {
 	plain := func(c *client.Client, _ *lock.Held) client.KV { return c }
 	require.Zero(t, lostUpdates(guarded))
 	require.Equal(t, pauses, lostUpdates(plain))
+}
+
+// connect returns a client of a server in memory.
+func connect(t *testing.T, s *fake.Server, w *wire.Wire) *client.Client {
+	c, err := client.New(client.Config{Endpoints: []string{s.Addr},
+		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial)}})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	return c
 }

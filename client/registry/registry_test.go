@@ -2,13 +2,18 @@ package registry_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/cairntest"
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
 	"github.com/cairn-kv/cairn/client/registry"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 func TestRegistry(t *testing.T) {
@@ -58,13 +63,18 @@ func TestRegistry(t *testing.T) {
 }
 
 func TestCloseWithoutAServer(t *testing.T) {
-	t.Parallel()
-	s := cairntest.New(t)
-	r, err := registry.Service{Client: s.Client(), Name: "shop"}.Register(soon(t),
-		registry.Instance{Addr: "a:1"})
-	require.NoError(t, err)
-	s.Stop()
-	began := time.Now()
-	require.NoError(t, r.Close())
-	require.Less(t, time.Since(began), 9*time.Second)
+	synctest.Test(t, func(t *testing.T) {
+		s := fake.StartOn(t, memnet.Listen)
+		c, err := client.New(client.Config{Endpoints: []string{s.Addr},
+			DialOptions: []grpc.DialOption{grpc.WithContextDialer(memnet.Dial)}})
+		require.NoError(t, err)
+		defer func() { _ = c.Close() }()
+		r, err := registry.Service{Client: c, Name: "shop"}.Register(soon(t),
+			registry.Instance{Addr: "a:1"})
+		require.NoError(t, err)
+		s.Stop()
+		began := time.Now()
+		require.NoError(t, r.Close())
+		require.Less(t, time.Since(began), 9*time.Second)
+	})
 }

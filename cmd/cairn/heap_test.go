@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestGCPercent(t *testing.T) {
@@ -79,7 +81,7 @@ func TestNextCollection(t *testing.T) {
 	runtime.GC()
 	select {
 	case <-collected:
-	case <-time.After(time.Minute):
+	case <-time.After(testtime.Patience):
 		t.Fatal("the collection was not noticed")
 	}
 }

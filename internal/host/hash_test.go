@@ -39,14 +39,14 @@ func (e rigEngine) Size() engine.Sizes {
 
 func (v slowView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {
 	if v.scans.begun.Add(1); v.scans.large.Load() {
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // real time: never, only tests in synctest set the flag
 	}
 	return v.View.Scan(s, lo, hi, fn)
 }
 
 func (v slowView) Get(s engine.Space, key []byte) ([]byte, bool, error) {
 	if v.scans.slowGets.Load() {
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // real time: never, only tests in synctest set the flag
 	}
 	return v.View.Get(s, key)
 }

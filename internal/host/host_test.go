@@ -26,6 +26,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // scanEvery is after how long a replica notices at the latest that a wait has lasted too long.
@@ -121,7 +122,7 @@ func (r *rig) awaitReady() {
 	r.t.Helper()
 	select {
 	case <-r.h.Ready():
-	case <-time.After(10 * time.Second):
+	case <-time.After(testtime.Patience):
 		r.t.Fatal("the host does not get ready")
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // Moments at which two things happen together.
@@ -158,7 +159,7 @@ func TestLoopDoesNotWaitForAClose(t *testing.T) {
 	select {
 	case err := <-done:
 		require.NoError(t, err)
-	case <-time.After(20 * time.Second):
+	case <-time.After(testtime.Patience):
 		t.Fatal("expected a put to succeed while the database is being closed")
 	}
 	require.False(t, r.h.received.has(1))

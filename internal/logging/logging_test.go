@@ -10,6 +10,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/journal"
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestEachOutputGetsEachLine(t *testing.T) {
@@ -44,7 +46,7 @@ func TestRotation(t *testing.T) {
 	require.Eventually(t, func() bool { // old files are removed in the background
 		files, err = os.ReadDir(dir)
 		return err == nil && len(files) == 3
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	for _, f := range files {
 		info, err := f.Info()
 		require.NoError(t, err)

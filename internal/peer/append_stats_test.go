@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // S-04: rates are those of the last 200 messages, and 0 if the last message is more than a second
@@ -66,7 +67,7 @@ func TestAppendsAreCounted(t *testing.T) {
 	b.await(len(all))
 	require.Eventually(t, func() bool {
 		return a.t.Appends().Sent.Count == 5
-	}, 5*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	require.EqualValues(t, 5, b.t.Appends().Received.Count)
 	require.Zero(t, a.t.Appends().Received.Count)
 	f := a.t.Appends().Followers[2]

@@ -4,10 +4,13 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // slowHasher calls work for each hash, and reports whether the context has ended meanwhile.
@@ -26,33 +29,36 @@ func (s slowHasher) HashKV(
 }
 
 func TestOnlyTheCallerLimitsAHash(t *testing.T) {
-	const timeout = 500 * time.Millisecond
-	m, ended := newTestMember(t, 1, nil), make(chan error, 2)
-	restart := func(timeout time.Duration, work func(context.Context)) *Client {
-		m.t.Stop()
-		m.start(func(c *Config) {
-			c.Member, c.ReadTimeout = slowHasher{c.Member, work, ended}, timeout
-		})
-		c := NewClient(nil, nil, timeout)
-		t.Cleanup(c.Close)
-		return c
-	}
-	c := restart(timeout, func(ctx context.Context) { sleep(ctx, 2*timeout) })
-	h, err := c.HashKV(t.Context(), m.url, testCluster, 5, new(int64(-1)))
-	require.NoError(t, err)
-	require.NoError(t, <-ended)
-	require.EqualValues(t, -1, h.CompactRevision)
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 500 * time.Millisecond
+		m, ended := newMemoryMember(t, 1, nil), make(chan error, 2)
+		restart := func(timeout time.Duration, work func(context.Context)) *Client {
+			m.t.Stop()
+			m.start(func(c *Config) {
+				c.Member, c.ReadTimeout = slowHasher{c.Member, work, ended}, timeout
+			})
+			c := NewClient(nil, nil, timeout)
+			dialInMemory(c.transports)
+			t.Cleanup(c.Close)
+			return c
+		}
+		c := restart(timeout, func(ctx context.Context) { sleep(ctx, 2*timeout) })
+		h, err := c.HashKV(t.Context(), m.url, testCluster, 5, new(int64(-1)))
+		require.NoError(t, err)
+		require.NoError(t, <-ended)
+		require.EqualValues(t, -1, h.CompactRevision)
 
-	// The caller gives up only when the hash has begun. No timeout can end it instead.
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	c = restart(time.Minute, func(own context.Context) {
-		cancel()
-		sleep(own, 10*time.Second)
+		// The caller gives up only when the hash has begun. No timeout can end it instead.
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		c = restart(time.Minute, func(own context.Context) {
+			cancel()
+			sleep(own, 10*time.Second)
+		})
+		_, err = c.HashKV(ctx, m.url, testCluster, 5, new(int64(-1)))
+		require.ErrorIs(t, err, context.Canceled)
+		require.Error(t, <-ended, "the member stops, too")
 	})
-	_, err = c.HashKV(ctx, m.url, testCluster, 5, new(int64(-1)))
-	require.ErrorIs(t, err, context.Canceled)
-	require.Error(t, <-ended, "the member stops, too")
 }
 
 func TestNoLongWaitForAMemberThatHangs(t *testing.T) {
@@ -61,7 +67,7 @@ func TestNoLongWaitForAMemberThatHangs(t *testing.T) {
 	defer l.Close()
 	c := NewClient(nil, nil, 50*time.Millisecond)
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	_, err = c.HashKV(ctx, "http://"+l.Addr().String(), testCluster, 5, nil)
 	require.Error(t, err)

@@ -22,6 +22,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/ports"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const testCluster = cluster.ID(0xc1)
@@ -36,6 +38,8 @@ type testMember struct {
 	srv  *http.Server
 	keys *clustersecret.Keys // nil for no cluster secret
 
+	inMemory  bool
+	serving   sync.WaitGroup
 	onProcess func(*raftpb.Message)
 
 	mu          sync.Mutex
@@ -72,15 +76,28 @@ func newKeyedMember(
 	return m
 }
 
-func (m *testMember) listen(addr string) net.Listener {
-	var l net.Listener
-	var err error
-	for range 100 { // the port of a restarted member may not be free at once
-		if l, err = net.Listen("tcp", addr); err == nil {
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
+// newMemoryMember returns a member for a test in virtual time.
+func newMemoryMember(tb testing.TB, id cluster.ID, onProcess func(*raftpb.Message)) *testMember {
+	m := &testMember{tb: tb, id: id, inMemory: true, onProcess: onProcess,
+		removed: map[cluster.ID]bool{}, unreachable: map[cluster.ID]int{}}
+	m.listen(ports.Free(tb))
+	m.start(nil)
+	tb.Cleanup(m.stop)
+	return m
+}
+
+func dialInMemory(all ...*transports) {
+	for _, r := range all {
+		r.dial = memnet.DialContext
 	}
+}
+
+func (m *testMember) listen(addr string) net.Listener {
+	listen := net.Listen
+	if m.inMemory {
+		listen = memnet.Listen
+	}
+	l, err := listen("tcp", addr)
 	require.NoError(m.tb, err)
 	m.addr = l.Addr().String()
 	m.url = "http://" + m.addr
@@ -92,7 +109,7 @@ func (m *testMember) listen(addr string) net.Listener {
 	if m.keys != nil {
 		serve = keyedListener{l, m.keys}
 	}
-	go func() { _ = m.srv.Serve(serve) }()
+	m.serving.Go(func() { _ = m.srv.Serve(serve) })
 	return l
 }
 
@@ -108,7 +125,7 @@ func (l keyedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		_ = c.SetDeadline(time.Now().Add(time.Second))
+		_ = c.SetDeadline(time.Now().Add(testtime.Patience))
 		s := tls.Server(c, l.keys.Server())
 		if s.Handshake() == nil {
 			if m, err := l.keys.Accept(s); err == nil {
@@ -136,12 +153,16 @@ func (m *testMember) start(change func(*Config)) {
 	}
 	m.mu.Lock()
 	m.t = New(cfg)
+	if m.inMemory {
+		dialInMemory(m.t.streams, m.t.pipeline, m.t.snapshots, m.t.pieces)
+	}
 	m.mu.Unlock()
 }
 
 // stop ends the member like a killed process.
 func (m *testMember) stop() {
 	_ = m.srv.Close()
+	m.serving.Wait() // until the port is free
 	m.t.Stop()
 }
 
@@ -172,7 +193,7 @@ func (m *testMember) awaitStreams(tb testing.TB, to cluster.ID) {
 	require.Eventually(tb, func() bool {
 		p := m.t.peer(to)
 		return p != nil && p.app.Load() != nil && p.message.Load() != nil
-	}, 5*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 }
 
 func (m *testMember) Process(_ context.Context, msg *raftpb.Message) error {
@@ -195,7 +216,7 @@ func (m *testMember) received() []*raftpb.Message {
 func (m *testMember) await(n int) []*raftpb.Message {
 	require.Eventually(m.tb, func() bool {
 		return len(m.received()) >= n
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	return m.received()
 }
 
@@ -260,7 +281,7 @@ func (m *testMember) look(f func() bool) bool {
 
 func (m *testMember) eventually(f func() bool) {
 	m.tb.Helper()
-	require.Eventually(m.tb, func() bool { return m.look(f) }, 10*time.Second, time.Millisecond)
+	require.Eventually(m.tb, func() bool { return m.look(f) }, testtime.Patience, time.Millisecond)
 }
 
 func (m *testMember) Members() []cluster.Member { return m.members }

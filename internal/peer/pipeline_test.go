@@ -2,6 +2,7 @@ package peer
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -12,10 +13,14 @@ import (
 
 // Without a stream, a numbered proposal waits for the one before, but not until that one times out.
 func TestNumberedProposalsTakeTurns(t *testing.T) {
+	synctest.Test(t, testNumberedProposalsTakeTurns)
+}
+
+func testNumberedProposalsTakeTurns(t *testing.T) {
 	arrived, hung := make(chan uint64, 4), make(chan struct{})
 	defer close(hung)
-	a := newTestMember(t, 1, nil)
-	b := newTestMember(t, 2, func(m *raftpb.Message) {
+	a := newMemoryMember(t, 1, nil)
+	b := newMemoryMember(t, 2, func(m *raftpb.Message) {
 		if arrived <- m.GetIndex(); m.GetIndex() == 1 {
 			<-hung
 		}
@@ -31,6 +36,7 @@ func TestNumberedProposalsTakeTurns(t *testing.T) {
 	propose(2)
 	propose(3)
 	require.EqualValues(t, 2, <-arrived)
-	require.WithinRange(t, time.Now(), began.Add(proposalTurn), began.Add(defaultTimeout))
+	require.GreaterOrEqual(t, time.Since(began), proposalTurn)
+	require.Less(t, time.Since(began), defaultTimeout)
 	require.EqualValues(t, 3, <-arrived)
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -16,41 +16,45 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func clientOf(t *testing.T, leader func(http.ResponseWriter, string, []byte)) (*Client, string) {
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := memnet.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		leader(w, r.URL.Path, body)
 	}))
-	t.Cleanup(srv.Close)
-	c := NewClient(nil, nil, time.Minute)
+	c := NewClient(nil, nil, testtime.Patience)
+	dialInMemory(c.transports)
 	t.Cleanup(c.Close)
 	return c, srv.URL
 }
 
 // Each caller gets its own TTLs, also if others of its group give up.
 func TestRenewalsShareRequests(t *testing.T) {
-	var requests atomic.Int64
-	c, url := clientOf(t, func(w http.ResponseWriter, _ string, ids []byte) {
-		requests.Add(1)
-		time.Sleep(50 * time.Millisecond)
-		_, _ = w.Write(ids)
-	})
-	gone, cancel := context.WithCancel(t.Context())
-	cancel()
-	var callers sync.WaitGroup
-	for i := range int64(2000) {
-		callers.Go(func() {
-			ids := []int64{i, i + 5000}
-			_, _ = c.Renew(gone, url, ids)
-			ttls, err := c.Renew(t.Context(), url, ids)
-			assert.NoError(t, err)
-			assert.Equal(t, ids, ttls)
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int64
+		c, url := clientOf(t, func(w http.ResponseWriter, _ string, ids []byte) {
+			requests.Add(1)
+			time.Sleep(50 * time.Millisecond)
+			_, _ = w.Write(ids)
 		})
-	}
-	callers.Wait()
-	require.Less(t, requests.Load(), int64(1000))
+		gone, cancel := context.WithCancel(t.Context())
+		cancel()
+		var callers sync.WaitGroup
+		for i := range int64(2000) {
+			callers.Go(func() {
+				ids := []int64{i, i + 5000}
+				_, _ = c.Renew(gone, url, ids)
+				ttls, err := c.Renew(t.Context(), url, ids)
+				assert.NoError(t, err)
+				assert.Equal(t, ids, ttls)
+			})
+		}
+		callers.Wait()
+		require.Less(t, requests.Load(), int64(1000))
+	})
 }
 
 func TestRenewalsAtAnEtcd(t *testing.T) {
@@ -77,21 +81,23 @@ func TestRenewalsAtAnEtcd(t *testing.T) {
 }
 
 func TestRequestsAboutSingleLeasesAreBounded(t *testing.T) {
-	var underWay atomic.Int64
-	c, url := clientOf(t, func(w http.ResponseWriter, _ string, _ []byte) {
-		assert.LessOrEqual(t, underWay.Add(1), int64(singleRequests))
-		time.Sleep(50 * time.Millisecond)
-		underWay.Add(-1)
-		http.Error(w, textNoLease, http.StatusNotFound)
-	})
-	var callers sync.WaitGroup
-	for range 3 * singleRequests {
-		callers.Go(func() {
-			_, err := c.TimeToLive(t.Context(), url, 1, false)
-			assert.Equal(t, wire.ErrLeaseNotFound, err)
+	synctest.Test(t, func(t *testing.T) {
+		var underWay atomic.Int64
+		c, url := clientOf(t, func(w http.ResponseWriter, _ string, _ []byte) {
+			assert.LessOrEqual(t, underWay.Add(1), int64(singleRequests))
+			time.Sleep(50 * time.Millisecond)
+			underWay.Add(-1)
+			http.Error(w, textNoLease, http.StatusNotFound)
 		})
-	}
-	callers.Wait()
+		var callers sync.WaitGroup
+		for range 3 * singleRequests {
+			callers.Go(func() {
+				_, err := c.TimeToLive(t.Context(), url, 1, false)
+				assert.Equal(t, wire.ErrLeaseNotFound, err)
+			})
+		}
+		callers.Wait()
+	})
 }
 
 // An etcd would give a negative TTL to its client. After a timeout, it asks again.

@@ -5,7 +5,6 @@ import (
 	"io"
 	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
@@ -13,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func testKeys(tb testing.TB) *clustersecret.Keys {
@@ -37,7 +37,7 @@ func TestMembersWithASecret(t *testing.T) {
 		return err
 	}, 1<<20)
 	b.await(len(msgs) + 1)
-	c := NewClient(nil, keys, 5*time.Second)
+	c := NewClient(nil, keys, testtime.Patience)
 	defer c.Close()
 	_, members, err := c.Members(t.Context(), b.url)
 	require.NoError(t, err)

@@ -33,6 +33,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func beat(from, to, n uint64) *raftpb.Message {
@@ -130,6 +132,18 @@ func TestBigEntries(t *testing.T) {
 	}
 }
 
+// A member learns from the refused connection that a peer has ended, and needs no timeout.
+func TestEndOfAPeerIsNoticedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newMemoryMember(t, 1, nil), newMemoryMember(t, 2, nil)
+		connect(t, a, b)
+		time.Sleep(2 * stableAfter)
+		b.stop()
+		synctest.Wait()
+		require.True(t, a.look(func() bool { return len(a.down) == 1 }))
+	})
+}
+
 // TestRestart stops a member and starts it again at the same address.
 func TestRestart(t *testing.T) {
 	a, b := newTestMember(t, 1, nil), newTestMember(t, 2, nil)
@@ -139,14 +153,12 @@ func TestRestart(t *testing.T) {
 	_, ok = a.t.ActiveSince(9)
 	require.False(t, ok)
 	for round := 1; round <= 2; round++ {
-		began := time.Now()
 		b.stop()
 		a.eventually(func() bool { return len(a.down) == round })
-		t.Logf("known to be down after %v", time.Since(began))
 		require.Eventually(t, func() bool {
 			_, active := a.t.ActiveSince(2)
 			return !active
-		}, 5*time.Second, time.Millisecond)
+		}, testtime.Patience, time.Millisecond)
 		a.t.Send([]*raftpb.Message{beat(1, 2, 1)})
 		a.eventually(func() bool { return a.unreachable[2] > 0 })
 		b.listen(b.addr)
@@ -219,33 +231,35 @@ func post(t *testing.T, to *testMember, m *raftpb.Message, want int) {
 
 // TestRemoved: a member learns that it was removed, from its streams and from its requests.
 func TestRemoved(t *testing.T) {
-	a, b := newTestMember(t, 1, nil), newTestMember(t, 2, nil)
-	connect(t, a, b)
-	a.mu.Lock()
-	a.removed[2] = true
-	a.mu.Unlock()
-	before := runtime.NumGoroutine()
-	a.t.SetPeers([]cluster.Member{a.self()})
-	b.eventually(func() bool { return len(b.expelled) == 1 })
-	require.Empty(t, a.t.Peers())
-	require.Eventually(t, func() bool {
-		return runtime.NumGoroutine() < before
-	}, 5*time.Second, time.Millisecond)
-	// sent in a request, because there are no streams any more
-	b.t.Send([]*raftpb.Message{beat(2, 1, 1)})
-	b.eventually(func() bool { return b.unreachable[1] > 0 })
-	time.Sleep(50 * time.Millisecond)
-	require.Len(t, b.expelled, 1, "it is told once")
-	require.Empty(t, a.received())
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newMemoryMember(t, 1, nil), newMemoryMember(t, 2, nil)
+		connect(t, a, b)
+		a.mu.Lock()
+		a.removed[2] = true
+		a.mu.Unlock()
+		before := runtime.NumGoroutine()
+		a.t.SetPeers([]cluster.Member{a.self()})
+		b.eventually(func() bool { return len(b.expelled) == 1 })
+		require.Empty(t, a.t.Peers())
+		require.Eventually(t, func() bool {
+			return runtime.NumGoroutine() < before
+		}, 5*time.Second, time.Millisecond)
+		// sent in a request, because there are no streams any more
+		b.t.Send([]*raftpb.Message{beat(2, 1, 1)})
+		b.eventually(func() bool { return b.unreachable[1] > 0 })
+		time.Sleep(50 * time.Millisecond)
+		require.Len(t, b.expelled, 1, "it is told once")
+		require.Empty(t, a.received())
 
-	c, d := newTestMember(t, 3, nil), newTestMember(t, 4, nil)
-	d.removed[3] = true
-	c.t.SetPeers([]cluster.Member{d.self()})
-	c.t.peer(4).cancel() // so that it can only use requests
-	p := newPeer(c.t, 5, false)
-	p.addrs.set(parseURLs([]string{d.url}))
-	p.pipeline.push(beat(3, 4, 1))
-	c.eventually(func() bool { return len(c.expelled) > 0 })
+		c, d := newMemoryMember(t, 3, nil), newMemoryMember(t, 4, nil)
+		d.removed[3] = true
+		c.t.SetPeers([]cluster.Member{d.self()})
+		c.t.peer(4).cancel() // so that it can only use requests
+		p := newPeer(c.t, 5, false)
+		p.addrs.set(parseURLs([]string{d.url}))
+		p.pipeline.push(beat(3, 4, 1))
+		c.eventually(func() bool { return len(c.expelled) > 0 })
+	})
 }
 
 // TestUnawareMember: a member that does not know the sender yet answers it nevertheless.
@@ -254,7 +268,7 @@ func TestUnawareMember(t *testing.T) {
 	b.t.SetPeers([]cluster.Member{a.self(), b.self()})
 	require.Eventually(t, func() bool {
 		return a.t.peer(2) != nil
-	}, 5*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	require.True(t, a.t.Peers()[0].Temporary)
 	require.Equal(t, []string{b.url}, a.t.Peers()[0].URLs)
 	// sent in a request, because member 1 refuses streams
@@ -265,7 +279,7 @@ func TestUnawareMember(t *testing.T) {
 	require.Eventually(t, func() bool {
 		_, active := a.t.ActiveSince(2)
 		return active
-	}, 5*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	// A remote stays when the members change, and can become a member.
 	a.t.SetPeers([]cluster.Member{a.self(), {ID: 7}})
 	require.NotNil(t, a.t.peer(2))
@@ -324,7 +338,7 @@ func TestNewerStream(t *testing.T) {
 	_ = second.Body.Close()
 	require.Eventually(t, func() bool {
 		return a.t.peer(2).message.Load() == nil
-	}, 5*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 }
 
 // TestWithoutLimits: a peer that has not connected yet may not enforce quotas. A peer that has
@@ -420,25 +434,30 @@ func TestSnapshot(t *testing.T) {
 	require.Error(t, a.sent[8])
 
 	// Stop ends a transfer.
+	var writing atomic.Bool
 	a.t.SendSnapshot(snapshotTo(2), func(_ context.Context, w io.Writer, _ snapshot.Form) error {
-		for {
+		for ; ; writing.Store(true) {
 			if _, err := w.Write(image); err != nil {
 				return err
 			}
 		}
 	}, 0)
-	time.Sleep(10 * time.Millisecond)
+	a.eventually(writing.Load)
 	a.t.Stop()
 	require.Error(t, a.sent[9])
 }
 
 // TestBounds: a peer does not read. Messages beyond the limits are dropped, and raft is told.
 func TestBounds(t *testing.T) {
-	a := newTestMember(t, 1, nil)
+	synctest.Test(t, testBounds)
+}
+
+func testBounds(t *testing.T) {
+	a := newMemoryMember(t, 1, nil)
 	a.t.Stop()
 	a.start(func(c *Config) { c.WriteTimeout = 300 * time.Millisecond })
-	a.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{"http://127.0.0.1:1"}}})
-	conn, err := net.Dial("tcp", a.addr)
+	a.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{"http://" + ports.Free(t)}}})
+	conn, err := memnet.Dial(t.Context(), a.addr)
 	require.NoError(t, err)
 	defer conn.Close()
 	_, err = io.WriteString(conn,
@@ -463,7 +482,7 @@ func TestBounds(t *testing.T) {
 	require.False(t, l.push(msgs[0]))
 
 	// The same for many small messages, and for requests to an address that does not answer.
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	silent, err := memnet.Listen("tcp", ports.Free(t))
 	require.NoError(t, err)
 	defer silent.Close()
 	a.t.SetPeers([]cluster.Member{{ID: 3, PeerURLs: []string{"http://" + silent.Addr().String()}}})
@@ -481,8 +500,12 @@ func TestBounds(t *testing.T) {
 
 // TestSilentPeer opens streams to a server that sends nothing.
 func TestSilentPeer(t *testing.T) {
+	synctest.Test(t, testSilentPeer)
+}
+
+func testSilentPeer(t *testing.T) {
 	var opened atomic.Int64
-	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	mute, err := memnet.Listen("tcp", ports.Free(t))
 	require.NoError(t, err)
 	defer mute.Close()
 	go func() {
@@ -497,7 +520,7 @@ func TestSilentPeer(t *testing.T) {
 			t.Cleanup(func() { _ = c.Close() })
 		}
 	}()
-	a := newTestMember(t, 1, nil)
+	a := newMemoryMember(t, 1, nil)
 	a.t.Stop()
 	a.start(func(c *Config) { c.ReadTimeout = 200 * time.Millisecond })
 	a.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{"http://" + mute.Addr().String()}}})
@@ -617,7 +640,7 @@ func TestTLS(t *testing.T) {
 		return err
 	}, 1<<20)
 	b.await(len(msgs) + 1)
-	c := NewClient(src.Client, nil, 5*time.Second)
+	c := NewClient(src.Client, nil, testtime.Patience)
 	defer c.Close()
 	_, _, err = c.Version(t.Context(), b.url)
 	require.NoError(t, err)
@@ -682,14 +705,14 @@ func TestStop(t *testing.T) {
 		}, 0)
 		require.Equal(t, 1, called)
 	}
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(testtime.Patience)
 	for runtime.NumGoroutine() > before {
 		if time.Now().After(deadline) {
 			buf := make([]byte, 1<<20)
 			t.Fatalf("%d goroutines, %d before\n%s", runtime.NumGoroutine(), before,
 				buf[:runtime.Stack(buf, true)])
 		}
-		time.Sleep(time.Millisecond)
+		time.Sleep(time.Millisecond) // real time: Eventually would add a goroutine
 	}
 }
 
@@ -740,7 +763,7 @@ func TestMetrics(t *testing.T) {
 	b.stop()
 	require.Eventually(t, func() bool {
 		return figure("disconnected_peers_total", "Local=1", "Remote=2") == 1
-	}, 5*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	a.t.Stop()
 	require.Zero(t, figure("active_peers", "Local=1", "Remote=2"))
 }
@@ -750,10 +773,11 @@ func TestProbing(t *testing.T) {
 	a, b := newTestMember(t, 1, nil), newTestMember(t, 2, nil)
 	connect(t, a, b)
 	p := a.t.peer(2)
+	before := time.Now()
 	rtt, now, err := p.ask()
 	require.NoError(t, err)
-	require.Less(t, rtt, time.Second)
-	require.WithinDuration(t, time.Now(), now, time.Second)
+	require.WithinRange(t, before.Add(rtt), before, time.Now())
+	require.WithinRange(t, now, before, time.Now())
 	s := p.status.probed(100*time.Millisecond, func(s time.Duration) time.Duration {
 		return time.Second - s/2
 	})
@@ -767,7 +791,7 @@ func TestProbing(t *testing.T) {
 		srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = io.WriteString(w, body)
 		})}
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", ports.Free(t))
 		require.NoError(t, err)
 		go func() { _ = srv.Serve(l) }()
 		p.addrs.set(parseURLs([]string{"http://" + l.Addr().String()}))
@@ -784,31 +808,33 @@ func TestProbing(t *testing.T) {
 
 // TestWrongClock: a wrong clock and a missing answer are logged, but not at every probe.
 func TestWrongClock(t *testing.T) {
-	var text bytes.Buffer
-	a := newTestMember(t, 1, nil)
-	a.t.Stop()
-	reg := prometheus.NewRegistry()
-	a.start(func(c *Config) {
-		c.Logger, c.Metrics = slog.New(slog.NewTextHandler(&text, nil)), NewMetrics(reg)
+	synctest.Test(t, func(t *testing.T) {
+		var text bytes.Buffer
+		a := newMemoryMember(t, 1, nil)
+		a.t.Stop()
+		reg := prometheus.NewRegistry()
+		a.start(func(c *Config) {
+			c.Logger, c.Metrics = slog.New(slog.NewTextHandler(&text, nil)), NewMetrics(reg)
+		})
+		l, err := memnet.Listen("tcp", ports.Free(t))
+		require.NoError(t, err)
+		srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = fmt.Fprintf(w, `{"OK":true,"Now":%q}`,
+				time.Now().Add(time.Hour).Format(time.RFC3339Nano))
+		})}
+		go func() { _ = srv.Serve(l) }()
+		p := newPeer(a.t, 2, false)
+		p.addrs.set(parseURLs([]string{"http://" + l.Addr().String()}))
+		b := &prober{p: p}
+		b.probe()
+		b.probe()
+		require.InDelta(t, -time.Hour, p.status.get().ClockDifference, float64(time.Second))
+		require.Equal(t, 1, strings.Count(text.String(), "high clock drift"))
+		_ = srv.Close()
+		b.probe()
+		b.probe()
+		require.Equal(t, 1, strings.Count(text.String(), "unhealthy"))
 	})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = fmt.Fprintf(w, `{"OK":true,"Now":%q}`,
-			time.Now().Add(time.Hour).Format(time.RFC3339Nano))
-	})}
-	go func() { _ = srv.Serve(l) }()
-	p := newPeer(a.t, 2, false)
-	p.addrs.set(parseURLs([]string{"http://" + l.Addr().String()}))
-	b := &prober{p: p}
-	b.probe()
-	b.probe()
-	require.InDelta(t, -time.Hour, p.status.get().ClockDifference, float64(time.Second))
-	require.Equal(t, 1, strings.Count(text.String(), "high clock drift"))
-	_ = srv.Close()
-	b.probe()
-	b.probe()
-	require.Equal(t, 1, strings.Count(text.String(), "unhealthy"))
 }
 
 // TestMisfits dials members that refuse this one.
@@ -831,7 +857,7 @@ func TestMisfits(t *testing.T) {
 		a.t.SetPeers([]cluster.Member{b.self()})
 		require.Eventually(t, func() bool {
 			return a.t.Peers()[0].LastError != nil
-		}, 5*time.Second, time.Millisecond)
+		}, testtime.Patience, time.Millisecond)
 		require.ErrorContains(t, a.t.Peers()[0].LastError, c.want)
 		if c.want != "does not know this member" {
 			a.t.Send([]*raftpb.Message{beat(1, 2, 1)})
@@ -861,37 +887,39 @@ func TestRefusedMessage(t *testing.T) {
 
 // TestSlowBody: a sender sends very slowly, and the member stops while it waits.
 func TestSlowBody(t *testing.T) {
-	a := newTestMember(t, 1, nil)
-	a.t.Stop()
-	a.start(func(c *Config) { c.ReadTimeout = 100 * time.Millisecond })
-	begin := func(path, headers string) *bufio.Reader {
-		conn, err := net.Dial("tcp", a.addr)
+	synctest.Test(t, func(t *testing.T) {
+		a := newMemoryMember(t, 1, nil)
+		a.t.Stop()
+		a.start(func(c *Config) { c.ReadTimeout = 100 * time.Millisecond })
+		begin := func(path, headers string) *bufio.Reader {
+			conn, err := memnet.Dial(t.Context(), a.addr)
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = conn.Close() })
+			_, err = io.WriteString(conn, "POST "+path+" HTTP/1.1\r\nHost: x\r\n"+headers+
+				"X-Server-Version: 3.7.3\r\nX-Min-Cluster-Version: 3.0.0\r\n"+
+				"X-Etcd-Cluster-ID: c1\r\nContent-Length: 100\r\n\r\n12345678")
+			require.NoError(t, err)
+			return bufio.NewReader(conn)
+		}
+		for _, path := range []string{"/raft", "/raft/snapshot", "/leases"} {
+			resp, err := http.ReadResponse(begin(path, ""), nil)
+			require.NoError(t, err)
+			require.Equal(t, http.StatusBadRequest, resp.StatusCode)
+		}
+		a.t.Stop()
+		a.start(func(c *Config) { c.ReadTimeout = time.Minute })
+		// The status 100 comes when the handler begins to read the body.
+		r := begin("/raft", "Expect: 100-continue\r\n")
+		resp, err := http.ReadResponse(r, nil)
 		require.NoError(t, err)
-		t.Cleanup(func() { _ = conn.Close() })
-		_, err = io.WriteString(conn, "POST "+path+" HTTP/1.1\r\nHost: x\r\n"+headers+
-			"X-Server-Version: 3.7.3\r\nX-Min-Cluster-Version: 3.0.0\r\n"+
-			"X-Etcd-Cluster-ID: c1\r\nContent-Length: 100\r\n\r\n12345678")
-		require.NoError(t, err)
-		return bufio.NewReader(conn)
-	}
-	for _, path := range []string{"/raft", "/raft/snapshot", "/leases"} {
-		resp, err := http.ReadResponse(begin(path, ""), nil)
+		require.Equal(t, http.StatusContinue, resp.StatusCode)
+		began := time.Now()
+		a.t.Stop()
+		require.Less(t, time.Since(began), 5*time.Second)
+		resp, err = http.ReadResponse(r, nil)
 		require.NoError(t, err)
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode)
-	}
-	a.t.Stop()
-	a.start(func(c *Config) { c.ReadTimeout = time.Minute })
-	// The status 100 comes when the handler begins to read the body.
-	r := begin("/raft", "Expect: 100-continue\r\n")
-	resp, err := http.ReadResponse(r, nil)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusContinue, resp.StatusCode)
-	began := time.Now()
-	a.t.Stop()
-	require.Less(t, time.Since(began), 5*time.Second)
-	resp, err = http.ReadResponse(r, nil)
-	require.NoError(t, err)
-	require.Equal(t, http.StatusBadRequest, resp.StatusCode)
+	})
 }
 
 // TestBusy: requests beyond the limit are refused.

@@ -31,6 +31,8 @@ const (
 type transports struct {
 	tcp  *http.Transport
 	unix *http.Transport
+	// dial replaces the network in tests.
+	dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // transportsConfig configures a transports.
@@ -48,13 +50,18 @@ type transportsConfig struct {
 }
 
 func newTransports(c transportsConfig) *transports {
+	r := new(transports)
 	transport := func(network string) *http.Transport {
 		dialer := &net.Dialer{Timeout: c.dial, KeepAlive: keepAlive}
 		if network == "tcp" {
 			dialer.LocalAddr = c.from
 		}
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
-			conn, err := dialer.DialContext(ctx, network, addr)
+			open := dialer.DialContext
+			if r.dial != nil {
+				open = r.dial
+			}
+			conn, err := open(ctx, network, addr)
 			if err != nil {
 				return nil, err
 			}
@@ -101,7 +108,7 @@ func newTransports(c transportsConfig) *transports {
 		}
 		return t
 	}
-	r := &transports{tcp: transport("tcp"), unix: transport("unix")}
+	r.tcp, r.unix = transport("tcp"), transport("unix")
 	r.unix.Proxy = nil
 	return r
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/tlsfiles"
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // side has the files of a server. Tests change them.
@@ -66,7 +67,7 @@ func meet(
 			return
 		}
 		defer c.Close()
-		_ = c.SetDeadline(time.Now().Add(10 * time.Second))
+		_ = c.SetDeadline(time.Now().Add(testtime.Patience))
 		s := tls.Server(c, server)
 		err = s.HandshakeContext(t.Context())
 		if err == nil {
@@ -77,7 +78,7 @@ func meet(
 	c, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
 	defer c.Close()
-	require.NoError(t, c.SetDeadline(time.Now().Add(10*time.Second)))
+	require.NoError(t, c.SetDeadline(time.Now().Add(testtime.Patience)))
 	if client.ServerName == "" {
 		client = client.Clone()
 		client.ServerName = "127.0.0.1"

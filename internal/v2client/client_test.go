@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,10 +12,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = 10 * time.Second
+const limit = testtime.Patience
 
 // answers is a server with fixed answers that records the requests.
 type answers struct {
@@ -55,7 +57,7 @@ func serve(t *testing.T, queue ...answer) *answers {
 		}
 		a.mu.Unlock()
 		select {
-		case <-time.After(next.late):
+		case <-time.After(next.late): // real time: a slow server
 		case <-r.Context().Done():
 			return
 		}
@@ -92,10 +94,7 @@ func connect(t *testing.T, cfg Config, endpoints ...string) *Client {
 
 // closedPort returns an endpoint that refuses connections.
 func closedPort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return "http://" + l.Addr().String()
+	return "http://" + ports.Free(t)
 }
 
 const (
@@ -211,6 +210,7 @@ func TestReasons(t *testing.T) {
 		" exceeded header timeout\n")
 	require.True(t, Unreachable(err))
 
+	// real time: the call must time out
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
 	_, err = connect(t, Config{HeaderTimeout: limit}, slow.URL, slow.URL).Get(ctx, "k",

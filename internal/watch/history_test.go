@@ -274,11 +274,13 @@ func TestWatcherReadsTheHistoryOfARepair(t *testing.T) {
 }
 
 func TestOnlyWatchersThatGainRest(t *testing.T) {
-	for read, rests := range map[int64]bool{700: false, 850: false, 900: true} {
-		r := rest{first: time.Now(), from: 10, to: 100_000}
-		r.begin(r.first.Add(maxYield), r.from+read, r.to+800)
-		require.Equal(t, rests, r.left() > 0, read)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for read, rests := range map[int64]bool{700: false, 850: false, 900: true} {
+			r := rest{first: time.Now(), from: 10, to: 100_000}
+			r.begin(r.first.Add(maxYield), r.from+read, r.to+800)
+			require.Equal(t, rests, r.left() > 0, read)
+		}
+	})
 }
 
 func TestWatcherYieldsOnlyForAWhile(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestWatchers: a client that does not read has revisions that wait for it, until it reads again.
@@ -42,7 +43,7 @@ func TestWatchers(t *testing.T) {
 		require.Eventually(t, func() bool {
 			all := infos(wire.One("a/1"))
 			return all[0].Waiting == 0 && all[0].Delivered == k.hub.Rev() && all[1].Waiting == want
-		}, 10*time.Second, time.Millisecond)
+		}, testtime.Patience, time.Millisecond)
 	}
 	await(5)
 	close(slow.gate)
@@ -53,5 +54,5 @@ func TestWatchers(t *testing.T) {
 	fast.stream.Create(Create{Range: wire.One("a/1"), StartRevision: 2})
 	require.Eventually(t, func() bool {
 		return !slices.ContainsFunc(infos(wire.Range{}), func(i Info) bool { return i.Waiting > 0 })
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 }

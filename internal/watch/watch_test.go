@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -19,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // keyspace is a store with its hub.
@@ -140,14 +142,15 @@ func (c *client) next() *pb.WatchResponse {
 	select {
 	case r := <-c.got:
 		return r
-	case <-time.After(10 * time.Second):
-		c.t.Fatal("no response within 10 s")
+	case <-time.After(testtime.Patience):
+		c.t.Fatal("no response")
 		return nil
 	}
 }
 
 func (c *client) nothing() {
 	c.t.Helper()
+	synctest.Wait()
 	select {
 	case r := <-c.got:
 		c.t.Fatalf("unexpected response %v", r)
@@ -156,54 +159,56 @@ func (c *client) nothing() {
 }
 
 func TestCreateCancelAndIDs(t *testing.T) {
-	k := newKeyspace(t)
-	c := k.connect(Config{})
-	c.stream.Create(Create{Range: wire.One("a")})
-	r := c.next()
-	require.True(t, r.Created)
-	require.EqualValues(t, 0, r.WatchId)
-	require.EqualValues(t, 1, r.Header.Revision)
-	require.EqualValues(t, 7, r.Header.ClusterId)
-	c.stream.Create(Create{Range: wire.One("a"), ID: 1})
-	require.EqualValues(t, 1, c.next().WatchId)
-	c.stream.Create(Create{Range: wire.One("b")}) // skips the ID that the client has chosen
-	require.EqualValues(t, 2, c.next().WatchId)
-	for _, refused := range []struct {
-		create Create
-		reason string
-	}{
-		{Create{Range: wire.One("b"), ID: 2}, ReasonDuplicateID},
-		{Create{Range: wire.Range{Lo: "b", Hi: "a"}}, ReasonEmptyRange},
-		{Create{Range: wire.One("b"), StartRevision: -1}, wire.ErrCompacted.Error()},
-		{Create{Range: wire.One("b"), Refused: "no"}, "no"},
-	} {
-		c.stream.Create(refused.create)
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		c := k.connect(Config{})
+		c.stream.Create(Create{Range: wire.One("a")})
 		r := c.next()
-		require.True(t, r.Created && r.Canceled)
-		require.EqualValues(t, -1, r.WatchId)
-		require.Equal(t, refused.reason, r.CancelReason)
-	}
-	k.put("a", "1")
-	seen := map[int64]bool{}
-	for range 2 {
-		r := c.next()
-		seen[r.WatchId] = true
-		require.EqualValues(t, 2, r.Header.Revision)
-		require.Len(t, r.Events, 1)
-		require.Equal(t, mvccpb.Event_PUT, r.Events[0].Type)
-		require.Equal(t, "1", string(r.Events[0].Kv.Value))
-	}
-	require.Equal(t, map[int64]bool{0: true, 1: true}, seen)
-	c.stream.Cancel(0)
-	r = c.next()
-	require.True(t, r.Canceled)
-	require.EqualValues(t, 0, r.WatchId)
-	require.Empty(t, r.CancelReason)
-	c.stream.Cancel(0)
-	c.stream.Cancel(99)
-	k.put("a", "2")
-	require.EqualValues(t, 1, c.next().WatchId)
-	c.nothing()
+		require.True(t, r.Created)
+		require.EqualValues(t, 0, r.WatchId)
+		require.EqualValues(t, 1, r.Header.Revision)
+		require.EqualValues(t, 7, r.Header.ClusterId)
+		c.stream.Create(Create{Range: wire.One("a"), ID: 1})
+		require.EqualValues(t, 1, c.next().WatchId)
+		c.stream.Create(Create{Range: wire.One("b")}) // skips the ID that the client has chosen
+		require.EqualValues(t, 2, c.next().WatchId)
+		for _, refused := range []struct {
+			create Create
+			reason string
+		}{
+			{Create{Range: wire.One("b"), ID: 2}, ReasonDuplicateID},
+			{Create{Range: wire.Range{Lo: "b", Hi: "a"}}, ReasonEmptyRange},
+			{Create{Range: wire.One("b"), StartRevision: -1}, wire.ErrCompacted.Error()},
+			{Create{Range: wire.One("b"), Refused: "no"}, "no"},
+		} {
+			c.stream.Create(refused.create)
+			r := c.next()
+			require.True(t, r.Created && r.Canceled)
+			require.EqualValues(t, -1, r.WatchId)
+			require.Equal(t, refused.reason, r.CancelReason)
+		}
+		k.put("a", "1")
+		seen := map[int64]bool{}
+		for range 2 {
+			r := c.next()
+			seen[r.WatchId] = true
+			require.EqualValues(t, 2, r.Header.Revision)
+			require.Len(t, r.Events, 1)
+			require.Equal(t, mvccpb.Event_PUT, r.Events[0].Type)
+			require.Equal(t, "1", string(r.Events[0].Kv.Value))
+		}
+		require.Equal(t, map[int64]bool{0: true, 1: true}, seen)
+		c.stream.Cancel(0)
+		r = c.next()
+		require.True(t, r.Canceled)
+		require.EqualValues(t, 0, r.WatchId)
+		require.Empty(t, r.CancelReason)
+		c.stream.Cancel(0)
+		c.stream.Cancel(99)
+		k.put("a", "2")
+		require.EqualValues(t, 1, c.next().WatchId)
+		c.nothing()
+	})
 }
 
 // The number of watchers in a stream is limited. A cancelled watcher makes space for a new one.
@@ -225,55 +230,57 @@ func TestWatchersAreBounded(t *testing.T) {
 }
 
 func TestPastFutureAndCompacted(t *testing.T) {
-	k := newKeyspace(t)
-	for i := range 10 {
-		k.put("a", fmt.Sprint(i)) // revisions 2 to 11
-	}
-	c := k.connect(Config{})
-	c.stream.Create(Create{Range: wire.One("a"), StartRevision: 5, PrevKV: true})
-	require.True(t, c.next().Created)
-	r := c.next()
-	require.Len(t, r.Events, 7)
-	require.EqualValues(t, 5, r.Events[0].Kv.ModRevision)
-	require.Equal(t, "2", string(r.Events[0].PrevKv.Value))
-	require.EqualValues(t, 11, r.Header.Revision)
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		for i := range 10 {
+			k.put("a", fmt.Sprint(i)) // revisions 2 to 11
+		}
+		c := k.connect(Config{})
+		c.stream.Create(Create{Range: wire.One("a"), StartRevision: 5, PrevKV: true})
+		require.True(t, c.next().Created)
+		r := c.next()
+		require.Len(t, r.Events, 7)
+		require.EqualValues(t, 5, r.Events[0].Kv.ModRevision)
+		require.Equal(t, "2", string(r.Events[0].PrevKv.Value))
+		require.EqualValues(t, 11, r.Header.Revision)
 
-	c.stream.Create(Create{Range: wire.One("a"), StartRevision: 13, NoDelete: true})
-	require.True(t, c.next().Created)
-	c.stream.Progress() // dropped, because one watcher begins at a later revision
-	c.nothing()
-	k.put("a", "r12")
-	require.EqualValues(t, 0, c.next().WatchId)
-	c.stream.Progress() // still dropped: the next revision is the first one for this watcher
-	c.nothing()
-	k.put("a", "r13")
-	require.EqualValues(t, 1, c.next().WatchId+c.next().WatchId)
-	k.delete(wire.One("a"))
-	r = c.next()
-	require.EqualValues(t, 0, r.WatchId)
-	require.Equal(t, mvccpb.Event_DELETE, r.Events[0].Type)
-	require.Equal(t, "r13", string(r.Events[0].PrevKv.Value))
-	require.EqualValues(t, 14, r.Events[0].Kv.ModRevision)
-	require.Zero(t, r.Events[0].Kv.CreateRevision)
-	c.stream.Progress()
-	r = c.next()
-	require.EqualValues(t, -1, r.WatchId)
-	require.EqualValues(t, 14, r.Header.Revision)
+		c.stream.Create(Create{Range: wire.One("a"), StartRevision: 13, NoDelete: true})
+		require.True(t, c.next().Created)
+		c.stream.Progress() // dropped, because one watcher begins at a later revision
+		c.nothing()
+		k.put("a", "r12")
+		require.EqualValues(t, 0, c.next().WatchId)
+		c.stream.Progress() // still dropped: the next revision is the first one for this watcher
+		c.nothing()
+		k.put("a", "r13")
+		require.EqualValues(t, 1, c.next().WatchId+c.next().WatchId)
+		k.delete(wire.One("a"))
+		r = c.next()
+		require.EqualValues(t, 0, r.WatchId)
+		require.Equal(t, mvccpb.Event_DELETE, r.Events[0].Type)
+		require.Equal(t, "r13", string(r.Events[0].PrevKv.Value))
+		require.EqualValues(t, 14, r.Events[0].Kv.ModRevision)
+		require.Zero(t, r.Events[0].Kv.CreateRevision)
+		c.stream.Progress()
+		r = c.next()
+		require.EqualValues(t, -1, r.WatchId)
+		require.EqualValues(t, 14, r.Header.Revision)
 
-	k.tx(func(b engine.Batch) { require.NoError(t, k.store.Compact(b, 10)) })
-	c.stream.Create(Create{Range: wire.One("a"), StartRevision: 9})
-	require.True(t, c.next().Created)
-	r = c.next()
-	require.True(t, r.Canceled)
-	require.EqualValues(t, 10, r.CompactRevision)
-	require.EqualValues(t, 0, r.Header.Revision)
-	require.Empty(t, r.CancelReason)
-	c.stream.Progress() // a dead watcher counts until it is cancelled
-	c.nothing()
-	c.stream.Cancel(r.WatchId)
-	require.True(t, c.next().Canceled)
-	c.stream.Progress()
-	require.EqualValues(t, -1, c.next().WatchId)
+		k.tx(func(b engine.Batch) { require.NoError(t, k.store.Compact(b, 10)) })
+		c.stream.Create(Create{Range: wire.One("a"), StartRevision: 9})
+		require.True(t, c.next().Created)
+		r = c.next()
+		require.True(t, r.Canceled)
+		require.EqualValues(t, 10, r.CompactRevision)
+		require.EqualValues(t, 0, r.Header.Revision)
+		require.Empty(t, r.CancelReason)
+		c.stream.Progress() // a dead watcher counts until it is cancelled
+		c.nothing()
+		c.stream.Cancel(r.WatchId)
+		require.True(t, c.next().Canceled)
+		c.stream.Progress()
+		require.EqualValues(t, -1, c.next().WatchId)
+	})
 }
 
 // unseen executes one transaction without publishing it, as if it came from another member.
@@ -289,6 +296,10 @@ func (k *keyspace) unseen(f func(b engine.Batch)) {
 }
 
 func TestJumpIsReadFromHistory(t *testing.T) {
+	synctest.Test(t, testJumpIsReadFromHistory)
+}
+
+func testJumpIsReadFromHistory(t *testing.T) {
 	k := newKeyspace(t)
 	c := k.connect(Config{})
 	c.stream.Create(Create{Range: wire.One("a"), PrevKV: true})
@@ -334,24 +345,26 @@ func TestJumpIsReadFromHistory(t *testing.T) {
 }
 
 func TestJumpToALowerRevision(t *testing.T) {
-	k := newKeyspace(t)
-	k.put("a", "2")
-	k.hub = NewHub(k, 9) // the revision before the heal
-	c := k.connect(Config{})
-	c.stream.Create(Create{Range: wire.One("a")})
-	require.True(t, c.next().Created)
-	k.hub.Jump(2)
-	r := c.next()
-	require.True(t, r.Canceled)
-	require.EqualValues(t, 2, r.CompactRevision)
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		k.put("a", "2")
+		k.hub = NewHub(k, 9) // the revision before the heal
+		c := k.connect(Config{})
+		c.stream.Create(Create{Range: wire.One("a")})
+		require.True(t, c.next().Created)
+		k.hub.Jump(2)
+		r := c.next()
+		require.True(t, r.Canceled)
+		require.EqualValues(t, 2, r.CompactRevision)
 
-	c.stream.Create(Create{Range: wire.One("a")})
-	require.EqualValues(t, 2, c.next().Header.Revision)
-	k.put("a", "3")
-	r = c.next()
-	require.EqualValues(t, 1, r.WatchId)
-	require.EqualValues(t, 3, r.Events[0].Kv.ModRevision)
-	c.nothing()
+		c.stream.Create(Create{Range: wire.One("a")})
+		require.EqualValues(t, 2, c.next().Header.Revision)
+		k.put("a", "3")
+		r = c.next()
+		require.EqualValues(t, 1, r.WatchId)
+		require.EqualValues(t, 3, r.Events[0].Kv.ModRevision)
+		c.nothing()
+	})
 }
 
 func TestProgressNotify(t *testing.T) {
@@ -400,7 +413,7 @@ func TestFragment(t *testing.T) {
 // start in the past.
 func TestEveryChangeOnceInOrder(t *testing.T) {
 	for seed := range uint64(8) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		test := func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))
 			k := newKeyspace(t)
 			k.hub.entries, k.hub.big = 8, 6
@@ -498,7 +511,8 @@ func TestEveryChangeOnceInOrder(t *testing.T) {
 				}
 				c.nothing()
 			}
-		})
+		}
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, test) })
 	}
 }
 

@@ -9,10 +9,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-// patience is how long goroutines may need to end after the last test.
-const patience = 5 * time.Second
+	"github.com/cairn-kv/cairn/test/testtime"
+)
 
 // Main runs the tests of a package, for its TestMain, and then the functions that end what TestMain
 // has started. It fails if a goroutine is left.
@@ -22,7 +21,7 @@ func Main(m *testing.M, end ...func()) {
 		f()
 	}
 	var left []string
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(testtime.Patience); ; {
 		if left = others(); len(left) == 0 || time.Now().After(end) {
 			break
 		}
@@ -43,4 +42,20 @@ func others() []string {
 		return strings.Contains(s, "os/signal.") || strings.Contains(s, "runtime.ensureSigM") ||
 			strings.Contains(s, "testing.(*T)")
 	})
+}
+
+// Await waits until the stack of another goroutine has all these function names. It tells a test
+// that a call has begun to wait, where testing/synctest cannot.
+func Await(t testing.TB, names ...string) {
+	buf := make([]byte, 4<<20)
+	for end := time.Now().Add(testtime.Patience); time.Now().Before(end); {
+		for stack := range strings.SplitSeq(string(buf[:runtime.Stack(buf, true)]), "\n\n") {
+			lacks := func(name string) bool { return !strings.Contains(stack, name) }
+			if !slices.ContainsFunc(names, lacks) {
+				return
+			}
+		}
+		time.Sleep(time.Millisecond)
+	}
+	t.Errorf("no goroutine is in %v", names)
 }

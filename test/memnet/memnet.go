@@ -51,6 +51,12 @@ func (l *listener) Close() error {
 	return nil
 }
 
+// Has reports whether Listen was called with addr.
+func Has(addr string) bool {
+	_, ok := listeners.Load(addr)
+	return ok
+}
+
 // DialContext connects to a listener of this package. For an address that never had one, it opens a
 // real socket.
 func DialContext(ctx context.Context, network, addr string) (net.Conn, error) {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net"
 	"sync"
+
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // Wire opens connections, and closes all of them when it is cut. The zero value is not cut.
@@ -19,7 +21,7 @@ var errCut = errors.New("the wire is cut")
 
 // Dial is a dialer for gRPC.
 func (w *Wire) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := memnet.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package endpoints_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -12,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
 	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/wire"
 )
 
@@ -26,7 +26,7 @@ func TestChangesOverACompaction(t *testing.T) {
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial)}})
 	require.NoError(t, err)
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	m, err := endpoints.NewManager(c, "shop")
 	require.NoError(t, err)

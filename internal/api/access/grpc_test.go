@@ -3,7 +3,6 @@ package access
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
@@ -14,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // withUsers returns a member with authentication on. The user ann may write below a/, and every
@@ -59,7 +59,7 @@ func (c *counted) Identify(_ context.Context, _ string, revision uint64) (auth.I
 func TestIdentityIsFoundOnce(t *testing.T) {
 	s, g, tokens := withUsers(t)
 	call := NewCall(metadata.NewIncomingContext(t.Context(), metadata.Pairs("token", "x")))
-	ctx, cancel := context.WithTimeout(call, time.Minute)
+	ctx, cancel := context.WithTimeout(call, testtime.Patience)
 	defer cancel()
 	ask := func() {
 		for range 3 {

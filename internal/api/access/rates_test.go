@@ -182,6 +182,10 @@ func BenchmarkAllow(b *testing.B) {
 // TestRatesOfTheV2API: requests for v2 keys count for their user, as those of the v3 API do. With a
 // mirror, writes also count for the prefix that they are repeated below.
 func TestRatesOfTheV2API(t *testing.T) {
+	synctest.Test(t, testRatesOfTheV2API)
+}
+
+func testRatesOfTheV2API(t *testing.T) {
 	s, g := newStill(t)
 	refused := 0
 	g.Users.view = func() *auth.View { return s.view.Auth }

@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -79,7 +78,7 @@ func FuzzRequest(f *testing.F) {
 		if err != nil || method == "" {
 			return // net/http has already refused the request
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		r := (&http.Request{Method: method, URL: u, RequestURI: target, Proto: "HTTP/1.1",
 			ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{}, Host: "h",
@@ -90,10 +89,9 @@ func FuzzRequest(f *testing.F) {
 				r.Header.Add(name, strings.TrimSpace(value))
 			}
 		}
-		began := time.Now()
 		w := httptest.NewRecorder()
 		g.ServeHTTP(w, r)
-		require.Less(t, time.Since(began), patience, "the request has ended")
+		require.NoError(t, ctx.Err(), "the request has ended")
 		answer := w.Body.Bytes()
 		if w.Header().Get("Content-Type") == "application/json" {
 			for dec := json.NewDecoder(bytes.NewReader(answer)); ; {

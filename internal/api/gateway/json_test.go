@@ -115,6 +115,7 @@ func TestErrors(t *testing.T) {
 
 func TestMetadata(t *testing.T) {
 	var seen context.Context
+	earliest := time.Now().Add(5000 * time.Second)
 	s := newSite(
 		t,
 		&member{
@@ -133,7 +134,7 @@ func TestMetadata(t *testing.T) {
 		"Grpc-Metadata-hasleader",
 		"true",
 		"Grpc-Timeout",
-		"50S",
+		"5000S",
 		"Accept",
 		"application/json",
 		"X-Forwarded-For",
@@ -148,7 +149,7 @@ func TestMetadata(t *testing.T) {
 	require.Empty(t, incoming(seen, "x-other"))
 	end, ok := seen.Deadline()
 	require.True(t, ok)
-	require.InDelta(t, 50, time.Until(end).Seconds(), 5)
+	require.WithinDuration(t, earliest, end, patience)
 	resp, body := s.post("/v3/kv/range", `{}`, "Grpc-Timeout", "soon")
 	require.Equal(t, 400, resp.StatusCode)
 	require.Contains(t, body, "invalid grpc-timeout: soon")

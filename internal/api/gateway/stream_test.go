@@ -16,9 +16,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-const patience = 10 * time.Second
+const patience = testtime.Patience
 
 func TestKeepAliveEndsWithItsBody(t *testing.T) {
 	s := newSite(t, &member{}, Config{})

@@ -3,15 +3,15 @@ package grpcproxy
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // laggingMember answers serializable reads with an old revision.
@@ -36,7 +36,7 @@ func TestReadsNeverGoBack(t *testing.T) {
 		pb.RegisterKVServer(s, member)
 		p, conn := start(t, Config{Ordered: ordered})
 		require.NoError(t, p.SetEndpoints(listen(t, s)))
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 		defer cancel()
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", "t", "hasleader", "true")
 		c := pb.NewKVClient(conn)
@@ -65,7 +65,7 @@ func TestReadOnly(t *testing.T) {
 	pb.RegisterKVServer(s, &laggingMember{})
 	p, conn := start(t, Config{ReadOnly: true})
 	require.NoError(t, p.SetEndpoints(listen(t, s)))
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	defer p.Close(ctx)
 	_, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("k")})
@@ -80,7 +80,7 @@ func TestReadOnly(t *testing.T) {
 func TestCallStreamIsRefusedAtOnce(t *testing.T) {
 	p, conn := start(t, Config{})
 	require.NoError(t, p.SetEndpoints(listen(t, grpc.NewServer())))
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	defer p.Close(ctx)
 	st, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},

@@ -6,16 +6,16 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // leaseMember renews all leases but the one with the ID 13.
@@ -67,7 +67,7 @@ func TestSharedRenewals(t *testing.T) {
 	s := grpc.NewServer()
 	pb.RegisterLeaseServer(s, member)
 	p, conn := start(t, Config{})
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	c := pb.NewLeaseClient(conn)
 	_, err := c.LeaseGrant(ctx, &pb.LeaseGrantRequest{})
@@ -117,7 +117,7 @@ func TestManyRenewalsOnOneStream(t *testing.T) {
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	shared, answers := newRenewals(ctx, "", pb.NewLeaseClient(conn)), make(chan renewed, 100_000)
 	for range 100 {

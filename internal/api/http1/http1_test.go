@@ -13,9 +13,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // road is a listener that gives its connections to a Server, which may pass them on to net/http.
@@ -28,8 +33,10 @@ type road struct {
 	passed []string
 }
 
-func newRoad(t *testing.T, h http.Handler) *road {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+func newRoad(t *testing.T, h http.Handler) *road { return newRoadOn(t, net.Listen, h) }
+
+func newRoadOn(t *testing.T, listen func(_, _ string) (net.Listener, error), h http.Handler) *road {
+	l, err := listen("tcp", ports.Free(t))
 	require.NoError(t, err)
 	r := &road{t: t, addr: l.Addr().String()}
 	r.small = New(
@@ -59,7 +66,7 @@ func newRoad(t *testing.T, h http.Handler) *road {
 	t.Cleanup(func() {
 		require.NoError(t, l.Close())
 		<-ended
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testtime.Patience)
 		defer cancel()
 		r.small.Shutdown(ctx)
 	})
@@ -67,10 +74,10 @@ func newRoad(t *testing.T, h http.Handler) *road {
 }
 
 func (r *road) dial() (net.Conn, *bufio.Reader) {
-	c, err := net.Dial("tcp", r.addr)
+	c, err := memnet.Dial(r.t.Context(), r.addr)
 	require.NoError(r.t, err)
 	r.t.Cleanup(func() { _ = c.Close() })
-	require.NoError(r.t, c.SetDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(r.t, c.SetDeadline(time.Now().Add(testtime.Patience)))
 	return c, bufio.NewReader(c)
 }
 
@@ -87,7 +94,7 @@ func (r *road) given() string {
 		s = r.passed[0]
 		r.passed = r.passed[1:]
 		return true
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	return s
 }
 
@@ -260,8 +267,12 @@ var foreignRequests = []string{
 // TestClientLeaves: a client that closes its connection ends a waiting request. A client that sends
 // its next request early does not.
 func TestClientLeaves(t *testing.T) {
+	synctest.Test(t, testClientLeaves)
+}
+
+func testClientLeaves(t *testing.T) {
 	ended, release := make(chan error, 10), make(chan struct{})
-	r := newRoad(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	r := newRoadOn(t, memnet.Listen, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if http.NewResponseController(w).Flush() != nil {
 			return
 		}
@@ -298,7 +309,7 @@ func TestClientLeaves(t *testing.T) {
 	require.NoError(t, err)
 	_, err = io.WriteString(c, q[:10]) // the rest is sent later
 	require.NoError(t, err)
-	time.Sleep(20 * time.Millisecond)
+	synctest.Wait()
 	release <- struct{}{}
 	b, err := io.ReadAll(resp.Body)
 	require.NoError(t, err)
@@ -314,9 +325,13 @@ func TestClientLeaves(t *testing.T) {
 // TestSlowRequest: one time limit holds for the whole request, whether its head or its body arrives
 // byte by byte. The next request has a new limit.
 func TestSlowRequest(t *testing.T) {
+	synctest.Test(t, testSlowRequest)
+}
+
+func testSlowRequest(t *testing.T) {
 	for _, q := range []string{"GET /v2/keys/" + strings.Repeat("k", 3000) + " HTTP/1.1\r\nHost: h\r\n\r\n",
 		"PUT /v2/keys/k HTTP/1.1\r\nHost: h\r\nContent-Length: 3000\r\n\r\n" + strings.Repeat("v", 3000)} {
-		r := newRoad(t, http.HandlerFunc(mirror))
+		r := newRoadOn(t, memnet.Listen, http.HandlerFunc(mirror))
 		r.small.requestWithin = 300 * time.Millisecond
 		c, in := r.dial()
 		for range 2 {
@@ -342,8 +357,12 @@ func TestSlowRequest(t *testing.T) {
 
 // TestShutdown: requests that are being answered may end, and idle connections are closed.
 func TestShutdown(t *testing.T) {
+	synctest.Test(t, testShutdown)
+}
+
+func testShutdown(t *testing.T) {
 	began, release := make(chan struct{}, 2), make(chan struct{})
-	r := newRoad(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	r := newRoadOn(t, memnet.Listen, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery == "wait" {
 			began <- struct{}{}
 			select {
@@ -367,6 +386,7 @@ func TestShutdown(t *testing.T) {
 		require.NoError(t, err)
 		<-began
 	}
+	synctest.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()
 	ended := make(chan struct{})

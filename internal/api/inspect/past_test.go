@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -75,6 +76,10 @@ func TestGrowth(t *testing.T) {
 // TestUseOfPrefixes: rows have the rates and watchers of their keys, also small rows that are used
 // a lot.
 func TestUseOfPrefixes(t *testing.T) {
+	synctest.Test(t, testUseOfPrefixes)
+}
+
+func testUseOfPrefixes(t *testing.T) {
 	m := apitest.NewMember(t)
 	for i := range 2 * samples {
 		m.Command(wire.KindPut, &pb.PutRequest{Key: fmt.Appendf(nil, "p/%04d/x", i)})
@@ -102,14 +107,11 @@ func TestUseOfPrefixes(t *testing.T) {
 	require.EqualValues(t, 2*samples-3, page.Rest.Keys)
 	require.Empty(t, page.Missing)
 
-	began := time.Now()
 	again, err := s.Tree(t.Context(), &inspectpb.TreeRequest{Prefix: []byte("p/"),
 		Order: inspectpb.Order_READS, Limit: 3})
 	require.NoError(t, err)
 	require.Equal(t, page.Children[0].Reads, again.Children[0].Reads)
-	if time.Since(began) < keepRates/2 {
-		require.Len(t, s.counted.answers, 1, "the same question is counted once in a second")
-	}
+	require.Len(t, s.counted.answers, 1, "the same question is counted once in a second")
 	for i := range 2 * mostRates {
 		_, err := s.counted.of(&ratesOf{More: i}, s.rates)
 		require.NoError(t, err)

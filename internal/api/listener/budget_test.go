@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // request is a holder whose request has been arriving for a while.
@@ -40,7 +42,7 @@ func TestTheGreediestClientGivesWay(t *testing.T) {
 			done <- err
 		}()
 		t.Cleanup(func() { <-done })
-		require.Eventually(t, func() bool { return b.waiting.Load() > 0 }, 5*time.Second,
+		require.Eventually(t, func() bool { return b.waiting.Load() > 0 }, testtime.Patience,
 			time.Millisecond)
 	}
 	defer close(ended)

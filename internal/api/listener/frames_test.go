@@ -7,17 +7,21 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/http2"
+
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // side is an HTTP/2 connection. The test writes the bytes of the client.
 type side struct {
+	cuts   rand.PCG // chooses the sizes of pieces
 	t      *testing.T
 	f      *frames
 	b      *Budget
@@ -43,7 +47,7 @@ func newSide(t *testing.T, size int64) *side {
 func (s *side) send() error {
 	defer s.out.Reset()
 	for b := s.out.Bytes(); len(b) > 0; {
-		n := 1 + rand.IntN(len(b))
+		n := 1 + rand.New(&s.cuts).IntN(len(b))
 		if err := s.f.scan(b[:n]); err != nil {
 			return err
 		}
@@ -54,7 +58,7 @@ func (s *side) send() error {
 
 func (s *side) answer() {
 	for b := s.back.Bytes(); len(b) > 0; {
-		n := 1 + rand.IntN(len(b))
+		n := 1 + rand.New(&s.cuts).IntN(len(b))
 		s.f.wrote(b[:n])
 		b = b[n:]
 	}
@@ -233,43 +237,45 @@ func TestSlowBodies(t *testing.T) {
 
 // When the memory is used up, one request continues, and the others wait until it has ended.
 func TestBodiesWaitForMemory(t *testing.T) {
-	b := NewBudget(1 << 20)
-	defer b.Close()
-	enter, leave := make(chan string), make(chan struct{})
-	s := httptest.NewServer(b.Bodies(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(r.Body)
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-			return
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(1 << 20)
+		defer b.Close()
+		enter, leave := make(chan string), make(chan struct{})
+		s := memnet.HTTPServer(t, b.Bodies(http.HandlerFunc(func(w http.ResponseWriter,
+			r *http.Request) {
+			body, err := io.ReadAll(r.Body)
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusBadRequest)
+				return
+			}
+			enter <- r.URL.Path
+			<-leave
+			_, _ = io.WriteString(w, http.StatusText(len(body)%2+200))
+		}), func(*http.Request) bool { return false }))
+		post := func(path string, n int) {
+			r, err := s.Client().Post(s.URL+path, "", strings.NewReader(strings.Repeat("x", n)))
+			if err == nil {
+				_ = r.Body.Close()
+			}
 		}
-		enter <- r.URL.Path
-		<-leave
-		_, _ = io.WriteString(w, http.StatusText(len(body)%2+200))
-	}), func(*http.Request) bool { return false }))
-	defer s.Close()
-	post := func(path string, n int) {
-		r, err := http.Post(s.URL+path, "", strings.NewReader(strings.Repeat("x", n)))
-		if err == nil {
-			_ = r.Body.Close()
+		go post("/a", 300<<10)
+		require.Equal(t, "/a", <-enter)
+		go post("/b", 300<<10)
+		require.Equal(t, "/b", <-enter, "one request continues")
+		go post("/c", 300<<10)
+		select {
+		case <-enter:
+			t.Fatal("a second request continues")
+		case <-time.After(100 * time.Millisecond):
 		}
-	}
-	go post("/a", 300<<10)
-	require.Equal(t, "/a", <-enter)
-	go post("/b", 300<<10)
-	require.Equal(t, "/b", <-enter, "one request continues")
-	go post("/c", 300<<10)
-	select {
-	case <-enter:
-		t.Fatal("a second request continues")
-	case <-time.After(100 * time.Millisecond):
-	}
-	go post("/small", smallHold/2/perByte)
-	require.Equal(t, "/small", <-enter)
-	close(leave)
-	require.Equal(t, "/c", <-enter)
-	require.Eventually(t, func() bool {
-		return b.used.Load() == 0 && len(b.turn) == 0
-	}, 10*time.Second, time.Millisecond)
+		go post("/small", smallHold/2/perByte)
+		require.Equal(t, "/small", <-enter)
+		close(leave)
+		require.Equal(t, "/c", <-enter)
+		require.Eventually(t, func() bool {
+			return b.used.Load() == 0 && len(b.turn) == 0
+		}, 10*time.Second, time.Millisecond)
+	})
 }
 
 // BenchmarkCall measures the cost of parsing the frames of a small call: its request and its
@@ -357,7 +363,7 @@ func TestClientThatWaitsForMemoryIsNotSlow(t *testing.T) {
 	go func() { done <- s.f.await() }()
 	require.Eventually(t, func() bool {
 		return s.b.waiting.Load() == 1
-	}, 5*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	tick := s.b.tick.Load()
 	require.False(t, s.f.overdue(tick+memoryWithin, true))
 	require.True(t, s.f.overdue(tick+memoryWithin+2, true))

@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/tlsfiles"
 	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func parsed(t *testing.T, s string) []url.URL {
@@ -45,7 +46,7 @@ func echo(t *testing.T, e *Listener) {
 
 func answers(c net.Conn) error {
 	defer c.Close()
-	_ = c.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(testtime.Patience))
 	if _, err := io.WriteString(c, "hello"); err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func TestPlainAndTLS(t *testing.T) {
 			require.NoError(t, answers(tls.Client(dial(), client)))
 		} else {
 			c := dial() // the server echoes the TLS greeting, which is not a valid response
-			_ = c.SetDeadline(time.Now().Add(10 * time.Second))
+			_ = c.SetDeadline(time.Now().Add(testtime.Patience))
 			require.Error(t, tls.Client(c, client).HandshakeContext(t.Context()))
 			_ = c.Close()
 		}
@@ -140,12 +141,12 @@ func TestCloseDuringHandshakes(t *testing.T) {
 		es[0].mu.Lock()
 		defer es[0].mu.Unlock()
 		return len(es[0].pending) == 1
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	require.NoError(t, es[0].Close())
 	select {
 	case err := <-done:
 		require.ErrorIs(t, err, net.ErrClosed)
-	case <-time.After(10 * time.Second):
+	case <-time.After(testtime.Patience):
 		t.Fatal("Close waits for a handshake")
 	}
 	_, err = c.Read(make([]byte, 1))

@@ -8,11 +8,13 @@ import (
 	"net/netip"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/api/access/address"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func silent() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
@@ -53,39 +55,41 @@ func TestShares(t *testing.T) {
 // One client takes all places and keeps them busy. Other clients still get places, up to the same
 // number.
 func TestTheLargestShareGivesWay(t *testing.T) {
-	p := NewPlaces(4, silent())
-	var greedy []*Conn
-	for range 4 {
-		c := connFrom(t, "10.0.0.1")
-		c.Busy(1)
-		require.True(t, p.Enter(c))
-		greedy = append(greedy, c)
-	}
-	for i := range 2 {
-		c := connFrom(t, "10.0.0.2")
-		c.Busy(1)
-		require.True(t, p.Enter(c), i)
-	}
-	left := 0
-	for _, c := range greedy {
-		if !ended(c) {
-			left++
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPlaces(4, silent())
+		var greedy []*Conn
+		for range 4 {
+			c := connFrom(t, "10.0.0.1")
+			c.Busy(1)
+			require.True(t, p.Enter(c))
+			greedy = append(greedy, c)
 		}
-	}
-	require.Equal(t, 2, left)
-	more := make(chan bool, 1)
-	third := connFrom(t, "10.0.0.2")
-	go func() { more <- p.Enter(third) }()
-	select {
-	case <-more:
-		t.Fatal("a client got more than its share")
-	case <-time.After(2 * lookEvery):
-	}
-	require.NoError(t, greedy[3].Close()) // if it is closed already, the next one is
-	for _, c := range greedy {
-		_ = c.Close()
-	}
-	require.True(t, <-more)
+		for i := range 2 {
+			c := connFrom(t, "10.0.0.2")
+			c.Busy(1)
+			require.True(t, p.Enter(c), i)
+		}
+		left := 0
+		for _, c := range greedy {
+			if !ended(c) {
+				left++
+			}
+		}
+		require.Equal(t, 2, left)
+		more := make(chan bool, 1)
+		third := connFrom(t, "10.0.0.2")
+		go func() { more <- p.Enter(third) }()
+		select {
+		case <-more:
+			t.Fatal("a client got more than its share")
+		case <-time.After(2 * lookEvery):
+		}
+		require.NoError(t, greedy[3].Close()) // if it is closed already, the next one is
+		for _, c := range greedy {
+			_ = c.Close()
+		}
+		require.True(t, <-more)
+	})
 }
 
 // Connections without a request give way to new ones of the same client.
@@ -141,7 +145,7 @@ func TestPlacesAreLeftOnce(t *testing.T) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return len(p.waiting) == 1
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	require.NoError(t, waits.Close())
 	require.False(t, <-done)
 	require.NoError(t, first.Close())

@@ -22,6 +22,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // crowd is a set of members, and a peer that lists them.
@@ -55,8 +58,8 @@ func newProxy(t *testing.T, c *crowd, change func(*Config)) (*Proxy, *httptest.S
 			"http://dead:1",
 			"http://p:1",
 		}, File: filepath.Join(t.TempDir(), "proxy", "cluster"), Ask: c.ask,
-		FailureWait: time.Hour, RefreshInterval: time.Hour, DialTimeout: time.Second,
-		WriteTimeout: 5 * time.Second,
+		FailureWait: time.Hour, RefreshInterval: time.Hour, DialTimeout: testtime.Patience,
+		WriteTimeout: testtime.Patience,
 		Registry:     prometheus.NewRegistry(),
 		Logger:       slog.New(slog.NewTextHandler(io.Discard, nil)),
 	}
@@ -87,10 +90,7 @@ func send(t *testing.T, method, url, body string, header ...string) (*http.Respo
 
 // deadURL returns a URL on which no server listens.
 func deadURL(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return "http://" + l.Addr().String()
+	return "http://" + ports.Free(t)
 }
 
 // TestForwarding covers X-08: what the proxy forwards, and what it does not.
@@ -145,7 +145,7 @@ func TestForwarding(t *testing.T) {
 	require.InDelta(t, 1, testutil.ToFloat64(p.metrics.requests.WithLabelValues("PUT")), 0)
 	require.Eventually(t, func() bool { // the request is counted after the response
 		return testutil.ToFloat64(p.metrics.handled.WithLabelValues("PUT", "418")) == 1
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 
 	// Invented methods do not create new time series.
 	_, _ = send(t, "BREW", s.URL, "")
@@ -155,11 +155,11 @@ func TestForwarding(t *testing.T) {
 // TestNextEndpoint covers: the proxy skips an endpoint that cannot be reached, and
 // the next one gets the same body.
 func TestNextEndpoint(t *testing.T) {
-	member := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	member := serveOnReservedPort(t, func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		w.WriteHeader(http.StatusInternalServerError) // an error status is a response, too
 		_, _ = w.Write(b)
-	}))
+	})
 	defer member.Close()
 	c := &crowd{
 		clients: []string{deadURL(t), deadURL(t), deadURL(t), member.URL},
@@ -287,7 +287,7 @@ func TestLongPoll(t *testing.T) {
 	cancel()
 	select {
 	case <-gone:
-	case <-time.After(10 * time.Second):
+	case <-time.After(testtime.Patience):
 		t.Fatal("the request to the member continues although the client has left")
 	}
 }
@@ -370,7 +370,7 @@ func TestRefresh(t *testing.T) {
 	require.Eventually(t, func() bool {
 		l := endpointsOf(t, p)
 		return len(l) == 1 && l[0] == "http://z:1"
-	}, 10*time.Second, 5*time.Millisecond)
+	}, testtime.Patience, 5*time.Millisecond)
 
 	late := &crowd{err: errors.New("not yet"), peers: []string{"http://p:1"}}
 	p, _ = newProxy(t, late, nil)
@@ -378,7 +378,7 @@ func TestRefresh(t *testing.T) {
 	late.set(func() { late.err, late.clients = nil, []string{"http://a:1"} })
 	require.Eventually(t, func() bool {
 		return len(endpointsOf(t, p)) == 1
-	}, 10*time.Second, 20*time.Millisecond, "the proxy does not wait for the usual interval of an hour")
+	}, testtime.Patience, 20*time.Millisecond, "the proxy does not wait for the usual interval of an hour")
 }
 
 // TestProxyDoesNotForwardToItself covers X-15.
@@ -398,4 +398,13 @@ func TestClientsWithoutAnAddressAreMarkedAsForwarded(t *testing.T) {
 	r := &httputil.ProxyRequest{In: in, Out: in.Clone(t.Context())}
 	rewrite(r)
 	require.Equal(t, "unknown", r.Out.Header.Get("X-Forwarded-For"))
+}
+
+// serveOnReservedPort starts a server whose port refuses connections after Close.
+func serveOnReservedPort(t *testing.T, h http.HandlerFunc) *httptest.Server {
+	l, err := net.Listen("tcp", ports.Free(t))
+	require.NoError(t, err)
+	s := &httptest.Server{Listener: l, Config: &http.Server{Handler: h}}
+	s.Start()
+	return s
 }

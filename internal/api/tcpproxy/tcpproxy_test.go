@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // member answers each connection with its name and what it was sent.
@@ -51,9 +52,9 @@ func start(t *testing.T, cfg Config) (addr string, p *Proxy) {
 }
 
 func dial(t *testing.T, addr string) *net.TCPConn {
-	c, err := net.DialTimeout("tcp", addr, 10*time.Second)
+	c, err := net.DialTimeout("tcp", addr, testtime.Patience)
 	require.NoError(t, err)
-	require.NoError(t, c.SetDeadline(time.Now().Add(10*time.Second)))
+	require.NoError(t, c.SetDeadline(time.Now().Add(testtime.Patience)))
 	t.Cleanup(func() { _ = c.Close() })
 	return c.(*net.TCPConn)
 }
@@ -81,7 +82,7 @@ func TestConnectionsAreDistributed(t *testing.T) {
 }
 
 func TestFailedEndpoints(t *testing.T) {
-	a, stopA := member(t, "127.0.0.1:0", "a")
+	a, stopA := member(t, ports.Free(t), "a")
 	down := ports.Free(t)
 	addr, p := start(t, Config{RetryDelay: 10 * time.Millisecond,
 		Endpoints: []Endpoint{{Addr: a}, {Addr: down}}})
@@ -95,7 +96,7 @@ func TestFailedEndpoints(t *testing.T) {
 	}
 	require.True(t, isDown(down))
 	_, _ = member(t, down, "b")
-	require.Eventually(t, func() bool { return !isDown(down) }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return !isDown(down) }, testtime.Patience, time.Millisecond)
 	stopA()
 	for range 4 {
 		require.Equal(t, "b!", ask(t, addr, "!"))
@@ -140,11 +141,12 @@ func TestLimit(t *testing.T) {
 	_, err := io.WriteString(second, "2")
 	require.NoError(t, err)
 	require.NoError(t, second.CloseWrite())
+	// real time: the read must time out
 	require.NoError(t, second.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
 	_, err = second.Read(make([]byte, 1))
 	require.ErrorContains(t, err, "timeout")
 	require.NoError(t, first.Close())
-	require.NoError(t, second.SetReadDeadline(time.Now().Add(10*time.Second)))
+	require.NoError(t, second.SetReadDeadline(time.Now().Add(testtime.Patience)))
 	b, err := io.ReadAll(second)
 	require.NoError(t, err)
 	require.Equal(t, "a2", string(b))

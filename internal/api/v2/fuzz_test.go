@@ -25,6 +25,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/http1"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // The first byte of an input selects one of fuzzMethods. For larger values, the rest of the input
@@ -34,7 +35,7 @@ var fuzzMethods = []string{"GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "P
 // lastRequest closes the connection, so that all responses are known to be complete.
 const lastRequest = "GET /v2/machines HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
 
-const patience = 20 * time.Second
+const patience = testtime.Patience
 
 // FuzzConnection sends the same bytes to two members: to one through http1, as servers do, and to
 // the other through net/http alone. Both must send the same responses and end with the same state.
@@ -177,6 +178,7 @@ func newFuzzSide(t *testing.T, l net.Listener, small, protected bool) *fuzzSide 
 			// Behind so many early bytes, a server does not notice that the client has ended.
 			if r.URL.Query().Has("wait") && s.sent.Load() >= early {
 				s.waits.Store(true)
+				// real time: ends a wait whose response is not compared
 				_ = s.client.SetDeadline(time.Now().Add(100 * time.Millisecond))
 			}
 			h.ServeHTTP(w, r)

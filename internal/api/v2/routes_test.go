@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -120,6 +121,10 @@ func TestMemberRules(t *testing.T) {
 }
 
 func TestStatsRules(t *testing.T) {
+	synctest.Test(t, testStatsRules)
+}
+
+func testStatsRules(t *testing.T) {
 	s := newV2Site(t)
 	self := func() (fields map[string]any, body string) {
 		w := s.send("GET", "/v2/stats/self", "", "")

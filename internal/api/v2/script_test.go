@@ -151,7 +151,7 @@ func newV2Site(t *testing.T) *v2site {
 
 func (s *v2site) send(method, target, contentType, body string) *httptest.ResponseRecorder {
 	// ends a request that waits by mistake
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	r := httptest.NewRequestWithContext(ctx, method, target, strings.NewReader(body))
 	if contentType != "" {

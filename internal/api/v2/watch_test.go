@@ -8,9 +8,13 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // watcher is a client that waits for events.
@@ -19,12 +23,6 @@ type watcher struct {
 	head  http.Header
 	lines chan string
 	leave func()
-}
-
-func (s *v2site) serve(t *testing.T) *httptest.Server {
-	srv := httptest.NewServer(s.handler)
-	t.Cleanup(srv.Close)
-	return srv
 }
 
 func watchAt(t *testing.T, srv *httptest.Server, target string) *watcher {
@@ -56,7 +54,7 @@ func (w *watcher) next() string {
 	select {
 	case l := <-w.lines:
 		return l
-	case <-time.After(5 * time.Second):
+	case <-time.After(testtime.Patience):
 		w.t.Fatal("no event arrived")
 	}
 	return ""
@@ -93,9 +91,12 @@ func (s *v2site) remove(path string) {
 }
 
 func TestWatchRules(t *testing.T) {
-	t.Run("W-01 W-02 W-05 W-06 W-11: one event", func(t *testing.T) {
+	run := func(name string, test func(*testing.T)) {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+	}
+	run("W-01 W-02 W-05 W-06 W-11: one event", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		s.put("/a", "value=0&ttl=9")
 		for _, query := range []string{"", "&waitIndex=0"} {
 			w := watchAt(t, srv, "/a?wait=true"+query)
@@ -113,15 +114,15 @@ func TestWatchRules(t *testing.T) {
 		s.put("/none/yet", "value=1&noValueOnSuccess=true")
 		require.Contains(t, w.next(), `"value":"1"`, "only the writer's response omits the value")
 	})
-	t.Run("W-11: an event of the past has the times that it had", func(t *testing.T) {
+	run("W-11: an event of the past has the times that it had", func(t *testing.T) {
 		s := newV2Site(t)
 		told := s.put("/a", "value=1&ttl=60")
 		s.now = s.now.Add(time.Hour)
 		require.Equal(t, told, s.send("GET", "/v2/keys/a?wait=true&waitIndex=4", "", "").Body.String())
 	})
-	t.Run("W-03 W-04 W-32: from an index on", func(t *testing.T) {
+	run("W-03 W-04 W-32: from an index on", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		s.put("/a", "value=4")
 		s.put("/b", "value=5")
 		s.put("/a", "value=6")
@@ -138,9 +139,9 @@ func TestWatchRules(t *testing.T) {
 		s.put("/c", "value=9")
 		none.is("set", "/c")
 	})
-	t.Run("W-07 W-28 W-44 W-27: a stream", func(t *testing.T) {
+	run("W-07 W-28 W-44 W-27: a stream", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		w := watchAt(t, srv, "/a?wait=true&stream=true&recursive=true")
 		for range 3 {
 			s.put("/a/x", "value=same")
@@ -152,9 +153,9 @@ func TestWatchRules(t *testing.T) {
 		}
 		require.Contains(t, w.is("set", "/a/y"), `"modifiedIndex":8,`)
 	})
-	t.Run("W-20 W-21 W-22 W-26 W-29 K-23: who is told of what", func(t *testing.T) {
+	run("W-20 W-21 W-22 W-26 W-29 K-23: who is told of what", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		s.put("/foo/x", "value=1")
 		all := map[string]*watcher{}
 		for _, target := range []string{"/foo?", "/foo?recursive=true&", "/_a?", "/_a?recursive=true&",
@@ -184,14 +185,14 @@ func TestWatchRules(t *testing.T) {
 				require.Contains(t, all[target].next(), `"node":{"key":"`+key+`",`, target)
 			}
 		}
-		time.Sleep(20 * time.Millisecond)
+		synctest.Wait()
 		for target, w := range all {
 			require.Empty(t, w.lines, target)
 		}
 	})
-	t.Run("W-23 W-24 W-25 W-42 K-24: a directory goes", func(t *testing.T) {
+	run("W-23 W-24 W-25 W-42 K-24: a directory goes", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		s.put("/d/x/k", "value=1")
 		s.put("/d/_h", "value=1")
 		s.put("/t", "dir=true&ttl=1")
@@ -211,12 +212,12 @@ func TestWatchRules(t *testing.T) {
 			w.is("delete", "/d")
 		}
 		expires.is("expire", "/t")
-		time.Sleep(20 * time.Millisecond)
+		synctest.Wait()
 		for _, w := range append(never, there[3:]...) {
 			require.Empty(t, w.lines)
 		}
 	})
-	t.Run("W-30 W-31: what history has forgotten", func(t *testing.T) {
+	run("W-30 W-31: what history has forgotten", func(t *testing.T) {
 		s := newV2Site(t)
 		for range 1005 {
 			s.put("/fill", "value=1")
@@ -231,9 +232,9 @@ func TestWatchRules(t *testing.T) {
 		require.Equal(t, "1008", w.Header().Get("X-Etcd-Index"))
 		require.Equal(t, 200, s.send("GET", "/v2/keys/fill?wait=true&waitIndex=9", "", "").Code)
 	})
-	t.Run("W-34 W-35 W-41: history, done right", func(t *testing.T) {
+	run("W-34 W-35 W-41: history, done right", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		s.put("/foo/_h", "value=1") // 4
 		s.put("/foo/x", "value=1")  // 5
 		s.remove("/foo")            // 6
@@ -246,9 +247,9 @@ func TestWatchRules(t *testing.T) {
 		s.put("/foo/y", "value=1")
 		w.is("set", "/foo/y")
 	})
-	t.Run("W-08 W-40 W-43: watches end", func(t *testing.T) {
+	run("W-08 W-40 W-43: watches end", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		watchers := func(n int) {
 			require.Eventually(t, func() bool {
 				return strings.HasSuffix(
@@ -265,20 +266,20 @@ func TestWatchRules(t *testing.T) {
 		stays.ended()
 		watchers(0)
 	})
-	t.Run("W-09: what is refused", func(t *testing.T) {
+	run("W-09: what is refused", func(t *testing.T) {
 		s := newV2Site(t)
 		require.Equal(t, 400, s.send("GET", "/v2/keys/a?wait=true&waitIndex=x", "", "").Code)
 	})
-	t.Run("W-10: without a leader", func(t *testing.T) {
+	run("W-10: without a leader", func(t *testing.T) {
 		s := newV2Site(t)
 		s.b.Lead = 0
-		w := watchAt(t, s.serve(t), "/a?wait=true")
+		w := watchAt(t, memnet.HTTPServer(t, s.handler), "/a?wait=true")
 		s.put("/a", "value=1")
 		w.is("set", "/a")
 	})
-	t.Run("W-12: a right is looked at once", func(t *testing.T) {
+	run("W-12: a right is looked at once", func(t *testing.T) {
 		s := newV2Site(t)
-		srv := s.serve(t)
+		srv := memnet.HTTPServer(t, s.handler)
 		for _, q := range [][2]string{{users + "/root", `{"user":"root","password":"pw"}`}, {enable, ""}} {
 			require.Less(t, s.send("PUT", q[0], "", q[1]).Code, 300)
 		}

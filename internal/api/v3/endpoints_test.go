@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // noHealer is never called, because no caller has the permission.
@@ -62,7 +63,7 @@ func (bytesCodec) Unmarshal(data []byte, v any) error { *v.(*[]byte) = data; ret
 // call calls a method as a user, and returns the error of the first response. A watch that is
 // refused is also an error.
 func (s *site) call(t *testing.T, user, method string, body []byte) error {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	if user != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", user)
@@ -196,7 +197,7 @@ func TestRatesOfMethods(t *testing.T) {
 // another operation after one second. If the call came later than that, refusedByRate tries again.
 func refusedByRate(t *testing.T, s *site, method string, body []byte) bool {
 	z := wire.One("z")
-	for range 5 {
+	for {
 		began := time.Now()
 		_ = s.interceptor.access.Allow(t.Context(), func(c *access.Cost) { c.Write(z) })
 		_ = s.interceptor.access.Allow(t.Context(), func(c *access.Cost) { c.Read(z) })
@@ -204,10 +205,9 @@ func refusedByRate(t *testing.T, s *site, method string, body []byte) bool {
 		if status.Code(err) == codes.ResourceExhausted {
 			return true
 		}
-		if time.Since(began) < time.Second {
+		if time.Since(began) < time.Second { // real time: a slow attempt does not count
 			t.Log(method, err)
 			return false
 		}
 	}
-	return false
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -70,6 +71,10 @@ func (s *queuedStream) SendMsg(m any) error {
 }
 
 func TestLargeWatchResponsesShareMemory(t *testing.T) {
+	synctest.Test(t, testLargeWatchResponsesShareMemory)
+}
+
+func testLargeWatchResponsesShareMemory(t *testing.T) {
 	b, s := withLargeValues(t, 0)
 	b.must(t, wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})
 	b.hub = watch.NewHub(b, b.KV().Rev())
@@ -94,28 +99,30 @@ func TestLargeWatchResponsesShareMemory(t *testing.T) {
 }
 
 func TestStreamSortedByValueReservesMemory(t *testing.T) {
-	_, s := withLargeValues(t, 8<<20)
-	queue := make(chan grpcmem.BufferSlice, 24)
-	stream := func(ctx context.Context) error {
-		return (&kvServer{s}).rangeStream(&queuedStream{codec: codec{s.cfg.Metrics}, ctx: ctx,
-			queue: queue, request: &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("b"),
-				SortTarget: pb.RangeRequest_VALUE, Serializable: true}})
-	}
-	others := s.responses.tryReserve(t.Context(), s.responses.size)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	require.ErrorContains(t, stream(ctx), "deadline")
-	others.release()
-	require.NoError(t, stream(t.Context()))
-	require.True(t, s.responses.free())
-	for n := 0; n < 24; {
-		var r pb.RangeStreamResponse
-		require.NoError(t, proto.Unmarshal((<-queue).Materialize(), &r))
-		for _, kv := range r.RangeResponse.Kvs {
-			n++
-			require.EqualValues(t, n, kv.Value[0])
+	synctest.Test(t, func(t *testing.T) {
+		_, s := withLargeValues(t, 8<<20)
+		queue := make(chan grpcmem.BufferSlice, 24)
+		stream := func(ctx context.Context) error {
+			return (&kvServer{s}).rangeStream(&queuedStream{codec: codec{s.cfg.Metrics}, ctx: ctx,
+				queue: queue, request: &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("b"),
+					SortTarget: pb.RangeRequest_VALUE, Serializable: true}})
 		}
-	}
+		others := s.responses.tryReserve(t.Context(), s.responses.size)
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		require.ErrorContains(t, stream(ctx), "deadline")
+		others.release()
+		require.NoError(t, stream(t.Context()))
+		require.True(t, s.responses.free())
+		for n := 0; n < 24; {
+			var r pb.RangeStreamResponse
+			require.NoError(t, proto.Unmarshal((<-queue).Materialize(), &r))
+			for _, kv := range r.RangeResponse.Kvs {
+				n++
+				require.EqualValues(t, n, kv.Value[0])
+			}
+		}
+	})
 }
 
 // The reservation for a list of records is not enough for their response.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -87,27 +88,29 @@ func TestReservationsShrinkAsResponsesAreSent(t *testing.T) {
 
 // A waiting call gets its reservation in turn, and stops waiting when it ends.
 func TestReservationsWaitInTurn(t *testing.T) {
-	r := newResponseBudget(4 << 20)
-	first, err := r.reserve(context.Background(), 4<<20)
-	require.NoError(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	left, came := make(chan error), make(chan *reservation)
-	go func() { _, err := r.reserve(ctx, 4<<20); left <- err }()
-	cancel()
-	require.ErrorContains(t, <-left, "context canceled")
-	go func() {
-		h, _ := r.reserve(context.Background(), 4<<20)
-		came <- h
-	}()
-	select {
-	case <-came:
-		t.Fatal("the budget is exhausted")
-	case <-time.After(20 * time.Millisecond):
-	}
-	first.release()
-	first.release() // a second release has no effect
-	(<-came).release()
-	require.True(t, r.free())
+	synctest.Test(t, func(t *testing.T) {
+		r := newResponseBudget(4 << 20)
+		first, err := r.reserve(context.Background(), 4<<20)
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(context.Background())
+		left, came := make(chan error), make(chan *reservation)
+		go func() { _, err := r.reserve(ctx, 4<<20); left <- err }()
+		cancel()
+		require.ErrorContains(t, <-left, "context canceled")
+		go func() {
+			h, _ := r.reserve(context.Background(), 4<<20)
+			came <- h
+		}()
+		select {
+		case <-came:
+			t.Fatal("the budget is exhausted")
+		case <-time.After(20 * time.Millisecond):
+		}
+		first.release()
+		first.release() // a second release has no effect
+		(<-came).release()
+		require.True(t, r.free())
+	})
 }
 
 // Only clients that read too slowly lose their connection.

@@ -11,6 +11,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // slowLink reads about 3 MB/s. It pauses while its quota is used up.
@@ -22,7 +24,7 @@ type slowLink struct {
 
 func (l slowLink) Read(p []byte) (int, error) {
 	for l.ctx.Err() == nil {
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // real time: the speed of the link
 		if quota := int(l.quota.Load()); quota > 0 {
 			n, err := l.Conn.Read(p[:min(len(p), 32<<10, quota)])
 			l.quota.Add(-int64(n))
@@ -68,7 +70,7 @@ func TestShortAnswerPassesALongOne(t *testing.T) {
 	case err := <-answered:
 		require.NoError(t, err)
 		t.Logf("%d KiB came before the short answer", (most-quota.Load())>>10)
-	case <-time.After(20 * time.Second):
+	case <-time.After(testtime.Patience):
 		t.Fatalf("no short answer within %d KiB", (most-quota.Load())>>10)
 	}
 }

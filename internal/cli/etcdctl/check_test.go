@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -17,22 +18,29 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // checking returns a check without its command.
 func checking(t *testing.T, s *fake.Server) (*checkRun, *syncBuffer) {
 	p, out, _ := program(t, s, "")
 	a := &app{Program: p}
-	c, err := client.NewFromURL(s.Addr)
+	cfg := client.Config{Endpoints: []string{s.Addr}, DialOptions: p.dialOptions}
+	c, err := client.New(cfg)
 	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close() })
 	return &checkRun{
 		a: a, flags: &checkFlags{prefix: "/p/", autoCompact: true, autoDefrag: true},
-		cfg: client.Config{Endpoints: []string{s.Addr}}, writes: c,
+		cfg: cfg, writes: c,
 	}, out
 }
 
 func TestCheckPerfWritesAtItsRateAndCleansUp(t *testing.T) {
-	s := fake.Start(t)
+	synctest.Test(t, testCheckPerfWritesAtItsRateAndCleansUp)
+}
+
+func testCheckPerfWritesAtItsRateAndCleansUp(t *testing.T) {
+	s := fake.StartOn(t, memnet.Listen)
 	r, out := checking(t, s)
 	require.NoError(t, r.perf(context.Background(), perfLoad{rate: 100, clients: 5, seconds: 1}))
 	require.Regexp(t,

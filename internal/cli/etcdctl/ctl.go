@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
 )
@@ -54,7 +55,8 @@ type Program struct {
 	// RemoveBackup deletes an old backup. nil stands for os.Remove.
 	RemoveBackup func(path string) error
 
-	sleep func(context.Context, time.Duration) error // for tests
+	sleep       func(context.Context, time.Duration) error // for tests
+	dialOptions []grpc.DialOption                          // for tests
 }
 
 // Main runs etcdctl with the given arguments and returns the exit code.

@@ -3,20 +3,26 @@ package etcdctl
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
+	"net"
 	"os"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = 10 * time.Second
+const limit = testtime.Patience
 
 const (
 	header      = `{"cluster_id":14841639068965178418,"member_id":10276657743932975437,"revision":REV,"raft_term":2}`
@@ -64,6 +70,9 @@ func program(
 		Args: args, Stdin: strings.NewReader(stdin), Stdout: out, Stderr: errs,
 		Environ: []string{"PATH=" + os.Getenv("PATH")}, Context: ctx, Signals: make(chan os.Signal),
 		sleep: noSleep,
+	}
+	if s != nil && memnet.Has(s.Addr) {
+		p.dialOptions = []grpc.DialOption{grpc.WithContextDialer(dialInMemory)}
 	}
 	return p, out, errs
 }
@@ -137,11 +146,13 @@ func try(t *testing.T, list []example) {
 			name = e.args
 		}
 		t.Run(name, func(t *testing.T) {
-			s := fake.Start(t)
-			if e.setup != nil {
-				e.setup(s)
-			}
-			require.Equal(t, e.want, run(t, s, e.stdin, e.words()...))
+			synctest.Test(t, func(t *testing.T) {
+				s := fake.StartOn(t, memnet.Listen)
+				if e.setup != nil {
+					e.setup(s)
+				}
+				require.Equal(t, e.want, run(t, s, e.stdin, e.words()...))
+			})
 		})
 	}
 }
@@ -230,8 +241,16 @@ func TestMovedAndOtherTools(t *testing.T) {
 
 // noSleep skips short waits. Long ones last until the command ends.
 func noSleep(ctx context.Context, d time.Duration) error {
-	if d > limit {
+	if d > 10*time.Second {
 		<-ctx.Done()
 	}
 	return ctx.Err()
+}
+
+// dialInMemory opens no real socket: the fake announces localhost:2379, which no test owns.
+func dialInMemory(ctx context.Context, addr string) (net.Conn, error) {
+	if !memnet.Has(addr) {
+		return nil, errors.New("connection refused")
+	}
+	return memnet.Dial(ctx, addr)
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -14,12 +15,16 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
 	"github.com/cairn-kv/cairn/internal/clientsrv"
 	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // The formats of every command: s(imple), f(ields), j(son), t(able), p(rotobuf);
 // "plain" commands take any word.
 func TestFormatMatrix(t *testing.T) {
-	t.Parallel()
+	synctest.Test(t, testFormatMatrix)
+}
+
+func testFormatMatrix(t *testing.T) {
 	snap := filepath.Join(t.TempDir(), "snap")
 	letters := map[string]string{"s": "simple", "f": "fields", "j": "json", "t": "table",
 		"p": "protobuf"}
@@ -51,7 +56,7 @@ func TestFormatMatrix(t *testing.T) {
 			stdin = "pw"
 		}
 		for letter, name := range letters {
-			s := fake.Start(t)
+			s := fake.StartOn(t, memnet.Listen)
 			s.Blob = make([]byte, 32)
 			leased(s)
 			s.SetUser("alice", "p", "r1")
@@ -158,6 +163,10 @@ func TestDefaults(t *testing.T) {
 }
 
 func TestCommandsEndInTime(t *testing.T) {
+	synctest.Test(t, testCommandsEndInTime)
+}
+
+func testCommandsEndInTime(t *testing.T) {
 	addr := ports.Free(t)
 	for _, args := range []string{
 		"get k", "txn", "lease list", "lease timetolive 1", "user list", "role get r",
@@ -169,7 +178,7 @@ func TestCommandsEndInTime(t *testing.T) {
 			strings.Fields(args)...)...)
 		require.NotZero(t, got.code, args)
 		require.Contains(t, got.err, "context deadline exceeded", args)
-		require.Less(t, time.Since(began), limit, args)
+		require.Less(t, time.Since(began), time.Second, args)
 	}
 	require.Contains(t, run(t, nil, "", "--endpoints", addr, "--command-timeout", "1s", "get", "k").
 		err,

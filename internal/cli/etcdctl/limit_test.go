@@ -1,21 +1,31 @@
 package etcdctl
 
 import (
+	"context"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 func withLimits(t *testing.T) func(*fake.Server) {
 	return func(s *fake.Server) {
-		require.Zero(t, run(t, s, "", "limit", "set", "--for-user", "ann", "--reads-per-second",
-			"5", "--read-burst", "9").code)
-		require.Zero(t, run(t, s, "", "limit", "set", "--prefix", "app/", "--max-keys", "10").code)
-		require.Zero(t, run(t, s, "", "limit", "set", "--prefix", "app/", "--max-keys", "10",
-			"--max-bytes", "100").code)
+		for _, line := range []string{"--for-user ann --reads-per-second 5 --read-burst 9",
+			"--prefix app/ --max-keys 10", "--prefix app/ --max-keys 10 --max-bytes 100"} {
+			// Not run: it would leave its cleanup to t, which is outside of virtual time.
+			out := newSyncBuffer()
+			p := Program{Args: strings.Fields("limit set --endpoints " + s.Addr + " " + line),
+				Stdout: out, Stderr: out, Environ: []string{}, Context: context.Background(),
+				Signals:     make(chan os.Signal),
+				dialOptions: []grpc.DialOption{grpc.WithContextDialer(memnet.Dial)}}
+			require.Zero(t, p.Run(), out)
+		}
 	}
 }
 

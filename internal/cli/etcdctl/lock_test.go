@@ -6,11 +6,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // background starts a command. interrupt sends a signal to it, and done returns its exit code.
@@ -27,26 +29,26 @@ func background(
 }
 
 func TestLockIsHeldUntilInterrupted(t *testing.T) {
-	s := fake.Start(t)
-	out, errs, interrupt, done := background(t, s, "lock", "mylock")
-	out.await(t, "mylock/694d7550f0e4bb0c\n\n")
-	require.EqualValues(t, 10, s.Calls("Lease/LeaseGrant")[0].Req.(*pb.LeaseGrantRequest).TTL)
+	synctest.Test(t, func(t *testing.T) {
+		s := fake.StartOn(t, memnet.Listen)
+		out, errs, interrupt, done := background(t, s, "lock", "mylock")
+		out.await(t, "mylock/694d7550f0e4bb0c\n\n")
+		require.EqualValues(t, 10, s.Calls("Lease/LeaseGrant")[0].Req.(*pb.LeaseGrantRequest).TTL)
 
-	// A second lock waits, and can be interrupted.
-	_, errs2, interrupt2, done2 := background(t, s, "lock", "mylock", "--ttl", "7")
-	for len(s.Calls("Watch/Watch")) == 0 {
-		_, err := s.Range(context.Background(), &pb.RangeRequest{Key: []byte("x")})
-		require.NoError(t, err)
-	}
-	interrupt2()
-	require.Equal(t, 1, done2())
-	errs2.await(t, "Error: context canceled\n")
+		// A second lock waits, and can be interrupted.
+		_, errs2, interrupt2, done2 := background(t, s, "lock", "mylock", "--ttl", "7")
+		synctest.Wait()
+		require.NotEmpty(t, s.Calls("Watch/Watch"))
+		interrupt2()
+		require.Equal(t, 1, done2())
+		errs2.await(t, "Error: context canceled\n")
 
-	interrupt()
-	require.Equal(t, 0, done())
-	require.Empty(t, errs.String())
-	require.Equal(t, "", run(t, s, "", "get", "mylock/", "--prefix").out, "the key is gone")
-	require.Equal(t, "found 0 leases\n", run(t, s, "", "lease", "list").out)
+		interrupt()
+		require.Equal(t, 0, done())
+		require.Empty(t, errs.String())
+		require.Equal(t, "", run(t, s, "", "get", "mylock/", "--prefix").out, "the key is gone")
+		require.Equal(t, "found 0 leases\n", run(t, s, "", "lease", "list").out)
+	})
 }
 
 func TestLockJSON(t *testing.T) {
@@ -59,12 +61,14 @@ func TestLockJSON(t *testing.T) {
 }
 
 func TestLockEndsWithItsSession(t *testing.T) {
-	s := fake.Start(t)
-	out, errs, _, done := background(t, s, "lock", "l", "--ttl", "1")
-	out.await(t, "l/694d7550f0e4bb0c\n\n")
-	s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fake.LeaseID})
-	require.Equal(t, 1, done())
-	errs.await(t, "Error: session expired\n")
+	synctest.Test(t, func(t *testing.T) {
+		s := fake.StartOn(t, memnet.Listen)
+		out, errs, _, done := background(t, s, "lock", "l", "--ttl", "1")
+		out.await(t, "l/694d7550f0e4bb0c\n\n")
+		s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fake.LeaseID})
+		require.Equal(t, 1, done())
+		errs.await(t, "Error: session expired\n")
+	})
 }
 
 func TestElect(t *testing.T) {

@@ -5,12 +5,14 @@ import (
 	"path"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 const (
@@ -170,9 +172,8 @@ func TestMemberReplaceRepeatsDroppedChanges(t *testing.T) {
 		"remove, no answer":  {"MemberRemove", silence},
 		"remove, timeout":    {"MemberRemove", timeout},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := fake.Start(t)
+		test := func(t *testing.T) {
+			s := fake.StartOn(t, memnet.Listen)
 			urls := []string{"http://" + s.Addr}
 			old := &pb.Member{ID: 0x1f, Name: "old", ClientURLs: urls}
 			s.SetMembers(old)
@@ -203,6 +204,7 @@ func TestMemberReplaceRepeatsDroppedChanges(t *testing.T) {
 			require.NoError(t, err)
 			require.Len(t, list.Members, 1)
 			require.Equal(t, "new", list.Members[0].Name)
-		})
+		}
+		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 	}
 }

@@ -7,17 +7,24 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 func TestSnapshotKeep(t *testing.T) {
-	t.Parallel()
-	s := fake.Start(t)
+	synctest.Test(t, testSnapshotKeep)
+}
+
+func testSnapshotKeep(t *testing.T) {
+	s := fake.StartOn(t, memnet.Listen)
+	dead := ports.Free(t)
 	s.Blob = make([]byte, 2*512+32)
 	dir := t.TempDir()
 	p, out, errs := program(t, s, "")
@@ -32,7 +39,8 @@ func TestSnapshotKeep(t *testing.T) {
 		return 0
 	}
 	b := &backups{app: &app{Program: p}, dir: dir, keep: 2, answersIn: time.Second,
-		cfg: client.Config{Endpoints: []string{"127.0.0.1:1", s.Addr}, DialTimeout: time.Second}}
+		cfg: client.Config{Endpoints: []string{dead, s.Addr}, DialTimeout: time.Second,
+			DialOptions: p.dialOptions}}
 	left := "backup-20261230T000000Z.db.1.part"
 	future := "backup-20330101T000000Z.db" // the clock was wrong
 	for _, other := range []string{"backup-of-mine.db", "notes", left, future} {
@@ -61,7 +69,7 @@ func TestSnapshotKeep(t *testing.T) {
 	damaged = true
 	require.ErrorContains(t, b.take(t.Context(), at.Add(time.Hour)), "the backup is damaged: page 3")
 	b.cfg.Endpoints = b.cfg.Endpoints[:1]
-	require.ErrorContains(t, b.take(t.Context(), at.Add(time.Hour)), "127.0.0.1:1: ")
+	require.ErrorContains(t, b.take(t.Context(), at.Add(time.Hour)), dead+": ")
 	require.Equal(t, want, names(), "a backup that fails takes no other one away")
 }
 

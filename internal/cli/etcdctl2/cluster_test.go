@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +14,11 @@ const poll = 5 * time.Millisecond
 
 // C-C01 to C-C03.
 func TestHealth(t *testing.T) {
-	s, other := serve(t), serve(t)
+	synctest.Test(t, testHealth)
+}
+
+func testHealth(t *testing.T) {
+	s, other := serve(t).inMemory(t), serve(t).inMemory(t)
 	closed := closedPort(t)
 	for _, c := range []struct {
 		members string

@@ -69,7 +69,7 @@ func (a *app) client() (*v2client.Client, error) {
 		tlsConfig.ServerName = domain // G-44
 	}
 	cfg := v2client.Config{Endpoints: endpoints, TLS: tlsConfig, HeaderTimeout: a.g.timeout,
-		DialTimeout: longestDial}
+		DialTimeout: longestDial, Transport: a.transport}
 	if a.g.totalTimeout > 0 {
 		cfg.DialTimeout = min(cfg.DialTimeout, a.g.totalTimeout)
 	}

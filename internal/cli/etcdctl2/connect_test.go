@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -119,7 +120,11 @@ func TestUnreachable(t *testing.T) {
 
 // G-32, G-33, G-72: time limits.
 func TestTimeouts(t *testing.T) {
-	s := value(t, "v")
+	synctest.Test(t, testTimeouts)
+}
+
+func testTimeouts(t *testing.T) {
+	s := value(t, "v").inMemory(t)
 	s.on("GET /v2/keys/slow", answer{late: true})
 	slow := "client: etcd cluster is unavailable or misconfigured; error #0: client: endpoint EP exceeded header timeout\n"
 	require.Equal(t,

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -37,7 +38,8 @@ type Program struct {
 	// exist.
 	Backup func(Backup) error
 
-	sleep func(context.Context, time.Duration) error // for tests
+	sleep     func(context.Context, time.Duration) error // for tests
+	transport http.RoundTripper                          // for tests
 }
 
 // Backup has the directories of the command "backup". An empty WAL directory means that the log is

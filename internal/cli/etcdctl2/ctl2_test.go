@@ -6,20 +6,20 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/require"
+	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/test/memnet"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // limit is the time limit of every wait in these tests. Only failures reach it.
-const limit = 10 * time.Second
+const limit = testtime.Patience
 
 // result is the output and the exit code of a run.
 type result struct {
@@ -30,6 +30,8 @@ type result struct {
 // server sends prepared answers and records the requests.
 type server struct {
 	*httptest.Server
+	transport http.RoundTripper // nil for real sockets
+
 	mu      sync.Mutex
 	asked   []string
 	answers map[string][]answer // by method and path; the last answer is repeated
@@ -48,6 +50,15 @@ func serve(t *testing.T) *server {
 	s := &server{answers: map[string][]answer{}}
 	s.Server = httptest.NewServer(s)
 	t.Cleanup(s.Close)
+	s.on("GET /v2/members", ok(s.members(s.URL)))
+	return s
+}
+
+// inMemory moves the server to a network in memory, for a test in virtual time.
+func (s *server) inMemory(t *testing.T) *server {
+	s.Close()
+	s.Server = memnet.HTTPServer(t, s)
+	s.transport = s.Client().Transport
 	s.on("GET /v2/members", ok(s.members(s.URL)))
 	return s
 }
@@ -134,12 +145,14 @@ func program(
 ) (*Program, *syncBuffer, *syncBuffer) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	t.Cleanup(cancel)
+	var transport http.RoundTripper
 	if s != nil {
+		transport = s.transport
 		args = append([]string{"--endpoints", s.URL}, args...)
 	}
 	out, errs := &syncBuffer{}, &syncBuffer{}
 	return &Program{Args: args, Version: "1.2.3", Stdin: strings.NewReader(stdin), Stdout: out,
-		Stderr:  errs,
+		Stderr: errs, transport: transport,
 		Environ: []string{"PATH=" + os.Getenv("PATH")}, Context: ctx}, out, errs
 }
 
@@ -161,10 +174,7 @@ func words(s string) []string { return strings.Fields(s) }
 
 // closedPort returns an endpoint that refuses connections.
 func closedPort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return "http://" + l.Addr().String()
+	return "http://" + ports.Free(t)
 }
 
 func node(key, value string, more string) string {

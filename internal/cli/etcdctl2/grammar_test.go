@@ -35,7 +35,7 @@ func TestGrammar(t *testing.T) {
 		"--no-sync set foo bar":                          "PUT /v2/keys/foo value=bar",
 		"--no-sync=false -o=simple set foo bar":          "PUT /v2/keys/foo value=bar",
 		"-- set foo bar":                                 "PUT /v2/keys/foo value=bar",
-		"--timeout 500ms --total-timeout 1m set foo bar": "PUT /v2/keys/foo value=bar",
+		"--timeout 1m30s --total-timeout 2m set foo bar": "PUT /v2/keys/foo value=bar",
 	} {
 		r := run(t, s, "", words(line)...)
 		require.Equal(t, result{out: "v\n"}, r, line)

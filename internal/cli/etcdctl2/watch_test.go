@@ -3,6 +3,7 @@ package etcdctl2
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -17,7 +18,11 @@ func at(action, key, index, more string) answer {
 
 // W-C01 to W-C06. The answer without an event takes longer than the time limit of other commands.
 func TestWatch(t *testing.T) {
-	s := serve(t)
+	synctest.Test(t, testWatch)
+}
+
+func testWatch(t *testing.T) {
+	s := serve(t).inMemory(t)
 	events := []answer{
 		{status: 200}, at("set", "/d/x", "5", `,"dir":true`),
 		at("set", "/d/a", "6", `,"value":"1"`), at("delete", "/d/a", "8", ""),

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 var conf = &raftpb.ConfState{Voters: []uint64{1, 2, 3}}
@@ -167,7 +168,7 @@ func TestSegmentsAreCutAndReleased(t *testing.T) {
 				require.Eventually(t, func() bool {
 					info, err := fs.Stat(fs.PathJoin(dir, name))
 					return err == nil && info.Mode().Perm() == vfs.FileMode
-				}, 5*time.Second, time.Millisecond, name)
+				}, testtime.Patience, time.Millisecond, name)
 			}
 
 			require.NoError(t, l.Release(n), "nothing is marked")

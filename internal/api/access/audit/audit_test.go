@@ -18,6 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func silent() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
@@ -169,7 +171,7 @@ func TestRotation(t *testing.T) {
 		files, err := os.ReadDir(dir)
 		require.NoError(t, err)
 		return len(files) == 3
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	for _, f := range files {
@@ -256,7 +258,7 @@ func TestAFullQueueKeepsCallersWaiting(t *testing.T) {
 		require.LessOrEqual(t, len(l.waiting), maxQueued)
 		return l.space != nil
 	}
-	require.Eventually(t, full, 10*time.Second, time.Millisecond)
+	require.Eventually(t, full, testtime.Patience, time.Millisecond)
 	close(d.hang)
 	wg.Wait()
 	require.NoError(t, l.Close())
@@ -282,7 +284,7 @@ func TestDiskErrors(t *testing.T) {
 				return testutil.ToFloat64(l.records) == records &&
 					testutil.ToFloat64(l.losses) == lost
 			},
-			10*time.Second,
+			testtime.Patience,
 			time.Millisecond,
 		)
 	}
@@ -333,7 +335,7 @@ func TestCloseFreesWaiters(t *testing.T) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return l.space != nil
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	go func() { closed <- l.Close() }()
 	<-freed
 	close(d.hang)

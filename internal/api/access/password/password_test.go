@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func newChecker(t *testing.T) (*Checker, *time.Time) {
@@ -137,7 +139,7 @@ func TestOneClientKeepsNobodyWaiting(t *testing.T) {
 	}
 	require.Eventually(t, func() bool {
 		return lines() == mostWaiting
-	}, 10*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	enter("greedy")
 	require.Equal(t, "greedy refused", <-got)
 	enter("other")

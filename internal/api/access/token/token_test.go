@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -102,6 +103,10 @@ func pair(t *testing.T, key crypto.Signer) (private, public string) {
 }
 
 func TestJWT(t *testing.T) {
+	synctest.Test(t, testJWT)
+}
+
+func testJWT(t *testing.T) {
 	ctx := context.Background()
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
 	require.NoError(t, err)

@@ -75,6 +75,7 @@ type Server struct {
 	limits    []*structpb.Struct
 	calls     []Call
 
+	open   func(network, addr string) (net.Listener, error)
 	grpc   *grpc.Server
 	lis    net.Listener
 	served chan struct{} // closed when grpc has let go of lis
@@ -89,10 +90,14 @@ type Call struct {
 }
 
 // Start runs a fake on a free port until the test ends.
-func Start(t testing.TB) *Server {
+func Start(t testing.TB) *Server { return StartOn(t, net.Listen) }
+
+// StartOn is Start on another network, such as that of package memnet.
+func StartOn(t testing.TB, listen func(network, addr string) (net.Listener, error)) *Server {
 	t.Helper()
 	s := &Server{
-		rev: 1, kvs: map[string]*mvccpb.KeyValue{}, leases: map[int64]int64{},
+		open: listen,
+		rev:  1, kvs: map[string]*mvccpb.KeyValue{}, leases: map[int64]int64{},
 		changed: make(chan struct{}),
 		members: []*pb.Member{{
 			ID: MemberID, Name: "m1",
@@ -108,7 +113,7 @@ func Start(t testing.TB) *Server {
 
 func (s *Server) listen(t testing.TB, addr string) {
 	t.Helper()
-	lis, err := net.Listen("tcp", addr)
+	lis, err := s.open("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}

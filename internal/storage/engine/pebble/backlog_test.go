@@ -10,6 +10,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // withBacklog returns an engine with the keys a, b and z. SetAll gives b, and then waits for its
@@ -38,7 +40,10 @@ func TestCommitsAndOlderKeysDoNotWaitForSetAll(t *testing.T) {
 	last := make(chan []byte)
 	e := withBacklog(t, last)
 	_, ok, _ := e.Get(engine.Key, []byte("a"))
-	time.AfterFunc(20*time.Millisecond, func() { last <- []byte("c") })
+	go func() {
+		goroutines.Await(t, "pebble.(*Engine).Get")
+		last <- []byte("c")
+	}()
 	require.True(t, ok)
 	for _, key := range []string{"b", "c", "z"} {
 		_, ok, _ = e.Get(engine.Key, []byte(key))
@@ -50,7 +55,7 @@ func TestCommitsAndOlderKeysDoNotWaitForSetAll(t *testing.T) {
 func TestCommitDoesNotWaitForManyCallsOfSetAll(t *testing.T) {
 	last := make(chan []byte)
 	e := withBacklog(t, last)
-	stuck := time.AfterFunc(10*time.Second, func() { last <- []byte("c") })
+	stuck := time.AfterFunc(testtime.Patience, func() { last <- []byte("c") })
 	b := e.NewBatch()
 	for i := range byte(64) {
 		b.SetAll(engine.Key, func(yield func(key, value []byte) bool) {

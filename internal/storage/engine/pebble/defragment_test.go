@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func fill(t *testing.T, e engine.Engine, n int, set func(b engine.Batch, key []byte)) {
@@ -29,18 +30,6 @@ func fill(t *testing.T, e engine.Engine, n int, set func(b engine.Batch, key []b
 		b.Set(engine.Meta, []byte("consistent_index"), key[:])
 		require.NoError(t, e.Commit(b))
 	}
-}
-
-// settled is the size once what pebble does on its own is done.
-func settled(e engine.Engine) int64 {
-	last, since := e.Size().Total, time.Now()
-	for time.Since(since) < 300*time.Millisecond {
-		time.Sleep(10 * time.Millisecond)
-		if now := e.Size().Total; now != last {
-			last, since = now, time.Now()
-		}
-	}
-	return last
 }
 
 func TestDefragmentFreesDiskSpace(t *testing.T) {
@@ -60,11 +49,11 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 	e.AwaitDefragmenter(t) // a late move of the new tables could merge the deletions, too
 	fill(t, e, n, func(b engine.Batch, key []byte) { b.Delete(engine.Key, key) })
 	require.NoError(t, e.Flush())
-	before := settled(e)
+	before := e.SettledSize(t)
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	release := e.HoldDefragmenter(t) // or the run could end before the call looks at its context
-	watchdog := time.AfterFunc(20*time.Second, release)
+	watchdog := time.AfterFunc(testtime.Patience, release)
 	require.ErrorIs(t, e.Defragment(gone), context.Canceled)
 	require.True(t, watchdog.Stop(), "the call has waited for the run")
 	release()
@@ -72,7 +61,7 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 	require.Less(t, e.Size().InUse, before*9/10, "%d bytes before", before)
 	require.Eventually(t, func() bool {
 		return e.Size().Total < before*9/10
-	}, 20*time.Second, 5*time.Millisecond, "files go later")
+	}, testtime.Patience, 5*time.Millisecond, "files go later")
 	require.Equal(t, n, count(t, e))
 }
 
@@ -89,13 +78,13 @@ func TestDefragmentReportsAFullDisk(t *testing.T) {
 					require.NoError(t, e.Flush())
 				}
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 			defer cancel()
 			fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
 			require.ErrorIs(t, e.Defragment(ctx), syscall.ENOSPC)
 			fs.Clear()
 			require.Eventually(t, func() bool { return e.Defragment(ctx) == nil },
-				20*time.Second, 5*time.Millisecond, "a failure from before may still arrive")
+				testtime.Patience, 5*time.Millisecond, "a failure from before may still arrive")
 			require.Equal(t, 100, count(t, e))
 		})
 	}
@@ -111,7 +100,7 @@ func TestCloseEndsDefragment(t *testing.T) {
 			})
 			done := make(chan error, 1)
 			go func() { done <- e.Defragment(context.Background()) }()
-			time.Sleep(time.Duration(i) * time.Millisecond / 2)
+			time.Sleep(time.Duration(i) * time.Millisecond / 2) // real time: any order must work
 			require.NoError(t, e.Close())
 			<-done
 			require.ErrorIs(t, e.Defragment(context.Background()), engine.ErrClosed)

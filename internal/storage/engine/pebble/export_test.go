@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // HoldDefragmenter waits until the defragmenter has no work. It cannot start again before release
@@ -18,7 +20,7 @@ func (e *Engine) HoldDefragmenter(t *testing.T) (release func()) {
 		idle := !d.running
 		d.running = true // nobody starts the goroutine while this is set
 		return idle
-	}, 20*time.Second, time.Millisecond)
+	}, testtime.Patience, time.Millisecond)
 	return func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -33,4 +35,16 @@ func (e *Engine) HoldDefragmenter(t *testing.T) (release func()) {
 func (e *Engine) AwaitDefragmenter(t *testing.T) {
 	t.Helper()
 	e.HoldDefragmenter(t)()
+}
+
+// SettledSize returns the total size after pebble has done all work that it begins by itself.
+func (e *Engine) SettledSize(t *testing.T) int64 {
+	t.Helper()
+	e.AwaitDefragmenter(t)
+	require.Eventually(t, func() bool {
+		m := e.db.Metrics()
+		return m.Compact.NumInProgress == 0 && m.Table.PendingStatsCollectionCount == 0
+	}, testtime.Patience, time.Millisecond)
+	e.db.TestOnlyWaitForCleaning()
+	return e.Size().Total
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func newFaults(t *testing.T) *vfs.Faults {
@@ -159,6 +160,6 @@ func TestDamagedTableGivesErrors(t *testing.T) {
 
 // Pebble tries a failed table again after a pause of its own.
 const (
-	testPatience = 10 * time.Second
+	testPatience = testtime.Patience
 	testTick     = 5 * time.Millisecond
 )

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // openWithMergeDue opens a database with many overlapping tables, as a crash under load leaves it.
@@ -51,11 +52,16 @@ func TestMergesWaitForTheFirstChange(t *testing.T) {
 			_, found, err := e.Get(engine.Meta, []byte("a"))
 			require.NoError(t, err)
 			require.True(t, found)
-			time.Sleep(50 * time.Millisecond)
+			require.Eventually(t, func() bool {
+				e.merges.mu.Lock()
+				defer e.merges.mu.Unlock()
+				return e.merges.refused
+			}, testtime.Patience, time.Millisecond, "pebble asks for a merge")
+			require.Zero(t, e.db.Metrics().Compact.NumInProgress)
 			require.False(t, merged())
 			if change != nil {
 				require.NoError(t, change(e))
-				require.Eventually(t, merged, time.Minute, time.Millisecond)
+				require.Eventually(t, merged, testtime.Patience, time.Millisecond)
 			}
 		})
 	}

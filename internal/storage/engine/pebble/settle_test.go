@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestRecordsAreWrittenOnce: records come under ascending keys, with changes of Meta in each batch.
@@ -41,13 +42,13 @@ func recordsAreWrittenOnce(t *testing.T, settle bool) {
 		b.Set(engine.Meta, []byte("consistent_index"), key[:8])
 		require.NoError(t, e.Commit(b))
 		if i%200 == 0 {
-			time.Sleep(time.Millisecond) // as fast as a log that syncs
+			time.Sleep(time.Millisecond) // real time: as fast as a log that syncs
 		}
 	}
 	require.NoError(t, e.Flush())
 	e.defragmenter.wg.Wait()
 	require.Eventually(t, func() bool { return e.db.Metrics().Compact.NumInProgress == 0 },
-		time.Minute, time.Millisecond)
+		testtime.Patience, time.Millisecond)
 	m := e.db.Metrics()
 	merged := uint64(0)
 	for i := range m.Levels {
