@@ -1,7 +1,6 @@
 # Every target runs on a fresh machine with only Go, but for "clients", which installs what it needs,
 # "lint", which needs Node, "usecases", which needs curl and jq, and "network", which needs root on Linux.
 GO ?= go
-SEEDS ?= 2000
 FUZZTIME ?= 10s
 FUZZMINUTES ?= 30
 SOAKTIME ?= 1h
@@ -51,7 +50,7 @@ test:
 #   internal/sim      runs all members on one goroutine; only its live runs are raced
 NOT_RACED = -e /internal/state/ -e '/internal/sim$$'
 race:
-	$(GO) test -race -timeout 20m $$($(GO) list . ./client/... ./internal/... | grep -v $(NOT_RACED))
+	$(GO) test -race -tags long -timeout 20m $$($(GO) list . ./client/... ./internal/... | grep -v $(NOT_RACED))
 	$(GO) test -race ./internal/sim -run TestLiveCluster -sim.live 20
 # Three members on this machine, until Ctrl-C.
 cluster: build
@@ -60,8 +59,13 @@ fuzz:
 	EACH=$(FUZZTIME) test/fuzz/run.sh
 fuzz-long:
 	test/fuzz/run.sh $(FUZZMINUTES)
+# The heavy tests that start no process. They have the build tag long.
+.PHONY: long
+long:
+	GO=$(GO) test/long.sh
+# The simulator on all processors: planted defects, harsh plans, live runs, and SEEDS seeds from SEED on.
 sim:
-	$(GO) test ./internal/sim -run TestSeeds -v -sim.seeds $(SEEDS) -sim.seed $${SEED:-0} -timeout 60m
+	GO=$(GO) internal/sim/run.sh $(if $(SEEDS),-sim.seeds $(SEEDS)) $(if $(SEED),-sim.seed $(SEED))
 soak:
 	$(GO) test ./internal/sim -run TestLiveCluster -v -sim.live 1000 -sim.seed $$(date +%s)0000 -timeout 30m
 	$(GO) test ./internal/sim -run TestSeeds -v -sim.for $(SOAKTIME) -sim.seed $$(date +%s)0000 -timeout 0

@@ -22,7 +22,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
-	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -106,24 +105,6 @@ type slowImages struct {
 func (s slowImages) Receive(ctx context.Context, i uint64, r io.Reader) (*machine.Machine, error) {
 	defer s.meanwhile()
 	return s.images.Receive(ctx, i, r)
-}
-
-// The copy takes so long that neither the memory nor a start needs the entries after it.
-func TestAHealUnderSteadyWrites(t *testing.T) {
-	withData(t, func(t *testing.T, _ *lan, hs []*Host) {
-		h, first := hs[1], hs[0].View().Applied
-		useStores(h, slowImages{images{hs[0]}, func() {
-			for i := range 7000 {
-				putKey(t, hs[0], fmt.Sprintf("%400d", i))
-			}
-			time.Sleep(time.Minute)
-		}})
-		require.NoError(t, h.Heal(t.Context(), presentImage(hs[0])))
-		require.Equal(t, 7001, h.KV().Keys())
-		time.Sleep(5 * time.Second)
-		_, err := h.log.wal.Term(first)
-		require.ErrorIs(t, err, wal.ErrGone, "after the heal, the member deletes the old log")
-	})
 }
 
 // What a heal or a failed snapshot has received must not fill the disk.

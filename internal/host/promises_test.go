@@ -184,7 +184,10 @@ func TestMemberUpdateSurvivesAnElection(t *testing.T) {
 // slowToFlush is an engine that takes 2 s to make its content durable.
 type slowToFlush struct{ *mem.Engine }
 
-func (s slowToFlush) Flush() error { time.Sleep(2 * time.Second); return nil }
+func (s slowToFlush) Flush() error {
+	time.Sleep(2 * time.Second) // real time: never, only tests in synctest flush
+	return nil
+}
 
 // images makes databases with the content of another host, or empty ones if there is none.
 type images struct{ from *Host }
@@ -290,23 +293,6 @@ func TestHealAsksTheNextMember(t *testing.T) {
 			}))
 		require.Equal(t, 2, asked)
 		require.NotEmpty(t, h.KV().Get("k"))
-	})
-}
-
-// A member whose database has failed applies nothing, so it must not go on to collect entries.
-func TestFailedMemberTakesNoEntries(t *testing.T) {
-	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
-		putKey(t, hs[0], "k")
-		hs[1].fail(false, errors.New("input/output error"))
-		time.Sleep(time.Second)
-		before := hs[1].log.wal.Size().Written
-		for range 50 {
-			_, err := hs[0].ProposeMessage(t.Context(), wire.KindPut,
-				&pb.PutRequest{Key: []byte("k"), Value: make([]byte, 1<<19)})
-			require.NoError(t, err)
-		}
-		time.Sleep(2 * time.Second)
-		require.Less(t, hs[1].log.wal.Size().Written-before, int64(1<<20))
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 
 var (
 	flagSeed    = flag.Uint64("sim.seed", 0, "the first seed to run")
-	flagSeeds   = flag.Int("sim.seeds", 4, "how many seeds to run")
+	flagSeeds   = flag.Int("sim.seeds", 3, "how many seeds to run")
 	flagFor     = flag.Duration("sim.for", 0, "how long to run seeds; replaces -sim.seeds")
 	flagMembers = flag.Int("sim.members", 0,
 		"how many voters to begin with; 0 lets the seed choose")

@@ -101,25 +101,6 @@ func TestCompressedRequests(t *testing.T) {
 	})
 }
 
-// A request of 1 KB can stand for 1 MB.
-func TestDecompressionIsLimited(t *testing.T) {
-	withBoth(t, func(f *fixture) {
-		c, large := f.client(), strings.Repeat("a", testMessageBytes)
-		call := func() error {
-			return c.call(f.Context(), "Echo", large, grpc.UseCompressor(gzip.Name))
-		}
-		for range inflateBurst / testMessageBytes {
-			require.NoError(f, call())
-		}
-		require.ErrorContains(f, call(), errInflated.Error())
-		require.NoError(f, c.call(f.Context(), "Echo", large))
-		usual := pattern(100_000)
-		require.NoError(f, c.call(f.Context(), "Echo", usual, grpc.UseCompressor(gzip.Name)))
-		pause(time.Second)
-		require.NoError(f, call())
-	})
-}
-
 func TestCancel(t *testing.T) {
 	withBoth(t, func(f *fixture) {
 		ctx, cancel := context.WithCancel(f.Context())

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-	"weak"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
@@ -154,15 +153,6 @@ func TestUnreadRangeHoldsNoCopies(t *testing.T) {
 	f.begun(f.ask(ctx))
 	cancel()
 	f.eventually(f.budget.free)
-}
-
-func TestUnreadRangeLetsGoOfOldSlabs(t *testing.T) {
-	f := newRangeFixture(t)
-	slab := weak.Make(&wire.KV(f.member.KV().Get("a999")).Bytes()[0])
-	st := f.begun(f.ask(t.Context()))
-	f.fill('2')
-	f.eventually(func() bool { runtime.GC(); return slab.Value() == nil })
-	f.read(st)
 }
 
 func TestSlowClientLosesOnlyItsStream(t *testing.T) {

@@ -406,8 +406,10 @@ func collect(into *[]wire.Change) func(wire.Change) bool {
 }
 
 // TestAgainstModel runs random transactions, compactions, restarts and reads against the model.
-func TestAgainstModel(t *testing.T) {
-	for seed := range uint64(12) {
+func TestAgainstModel(t *testing.T) { againstModel(t, 0, 1) }
+
+func againstModel(t *testing.T, firstSeed, endSeed uint64) {
+	for seed := firstSeed; seed < endSeed; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := newPair(t, seed)
 			type kept struct {
@@ -473,52 +475,6 @@ func TestAgainstModel(t *testing.T) {
 				require.Equal(t, k.rev, k.v.Rev())
 			}
 		})
-	}
-}
-
-// TestCompactionLeavesWhatIsNeeded compares the records after a finished compaction with the rule,
-// one by one.
-func TestCompactionLeavesWhatIsNeeded(t *testing.T) {
-	for seed := range uint64(30) {
-		p := newPair(t, 1000+seed)
-		for range 200 {
-			p.write()
-			p.keep()
-			switch p.rng.IntN(20) {
-			case 0:
-				p.compact()
-			case 1:
-				p.reopen()
-			case 2, 3, 4:
-				p.step()
-			}
-		}
-		for {
-			if _, _, pending := p.store.Pending(); !pending {
-				break
-			}
-			p.step()
-		}
-		want := map[string]bool{}
-		for _, cs := range p.model.keys {
-			for i, c := range cs {
-				newestAtCompact := c.Rev.Main <= p.model.compact &&
-					(i+1 == len(cs) || cs[i+1].Rev.Main > p.model.compact)
-				switch {
-				case c.Rev.Main > p.model.compact:
-				case newestAtCompact && (!c.Deleted() || c.Rev.Main == p.model.compact):
-				default:
-					continue
-				}
-				want[string(wire.AppendRevKey(nil, c.Rev, c.Deleted()))] = true
-			}
-		}
-		got := map[string]bool{}
-		require.NoError(t, p.eng.Scan(engine.Key, nil, nil, func(k, _ []byte) bool {
-			got[string(k)] = true
-			return true
-		}))
-		require.Equal(t, want, got, "seed %d", seed)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/fnv"
 	"os"
 	"path/filepath"
@@ -233,26 +232,4 @@ func FuzzFile(f *testing.F) {
 			require.Equal(t, want, got)
 		}
 	})
-}
-
-func TestDamageIsBounded(t *testing.T) {
-	good, err := os.ReadFile(fixture)
-	require.NoError(t, err)
-	fs := vfs.NewMemory()
-	failed := 0
-	for at := 2 * 4096; at+8 < len(good)-32; at += 3 {
-		bad := bytes.Clone(good)
-		bad[at] ^= 0x55
-		name := fmt.Sprintf("/%d", at%7)
-		require.NoError(t, vfs.WriteFile(fs, name, bad))
-		f, err := snapshot.OpenFile(fs, name)
-		require.NoError(t, err)
-		if _, err := f.Status(); err != nil {
-			require.ErrorIs(t, err, snapshot.ErrDamaged)
-			failed++
-		}
-		require.ErrorAs(t, f.CheckSum(), new(*snapshot.SumError))
-		require.NoError(t, f.Close())
-	}
-	require.Positive(t, failed)
 }

@@ -3,7 +3,6 @@ package pebble_test
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"math/rand/v2"
 	"syscall"
 	"testing"
@@ -86,24 +85,6 @@ func TestDefragmentReportsAFullDisk(t *testing.T) {
 			require.Eventually(t, func() bool { return e.Defragment(ctx) == nil },
 				testtime.Patience, 5*time.Millisecond, "a failure from before may still arrive")
 			require.Equal(t, 100, count(t, e))
-		})
-	}
-}
-
-func TestCloseEndsDefragment(t *testing.T) {
-	for i := range 10 {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			e, err := pebble.Open(vfs.OS(), t.TempDir(), small)
-			require.NoError(t, err)
-			fill(t, e, 2000, func(b engine.Batch, key []byte) {
-				b.Set(engine.Key, key, make([]byte, 300))
-			})
-			done := make(chan error, 1)
-			go func() { done <- e.Defragment(context.Background()) }()
-			time.Sleep(time.Duration(i) * time.Millisecond / 2) // real time: any order must work
-			require.NoError(t, e.Close())
-			<-done
-			require.ErrorIs(t, e.Defragment(context.Background()), engine.ErrClosed)
 		})
 	}
 }

@@ -99,28 +99,6 @@ func numbers(from, n int) (all []int) {
 	return all
 }
 
-// Each round writes records, and deletes those of the round before, as Kubernetes does.
-func TestDeletedRecordsFreeTheirSpace(t *testing.T) {
-	for name, c := range map[string]struct{ constant, round, quota, limit int }{ // in records
-		// Two rounds are not deleted yet, and the deletions of one more may wait.
-		"no quota":       {1000, 400, 0, (1000 + 3*400) * 21 / 20},
-		"near the quota": {4000, 100, 4400, 4400},
-	} {
-		t.Run(name, func(t *testing.T) {
-			e, err := Open(vfs.NewMemory(), "/db",
-				Options{MemTableSize: 1 << 20, Quota: int64(c.quota) * recordSize})
-			require.NoError(t, err)
-			defer func() { require.NoError(t, e.Close()) }()
-			change(t, e, 0, c.constant+c.round)
-			for i := range 11 {
-				n := c.constant + (i+1)*c.round
-				require.Less(t, change(t, e, n, c.round), c.limit, "round %d", i)
-				change(t, e, 0, 0, numbers(n-c.round, c.round)...)
-			}
-		})
-	}
-}
-
 func TestDeletionsAreMergedAfterARestart(t *testing.T) {
 	fs := vfs.NewMemory()
 	e, err := Open(fs, "/db", Options{MemTableSize: 1 << 20})

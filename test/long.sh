@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Runs the tests that have the build tag long, and no others. Arguments go to "go test".
+# The simulator has its own script, internal/sim/run.sh.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+files=() packages=()
+while read -r file; do
+	files+=("$file")
+	packages+=("${file%/*}")
+done < <(grep -rlE --include '*_test.go' --exclude-dir sim --exclude-dir node_modules \
+	'^//go:build (.* )?long( |$)' . | sort)
+names=$(sed -nE 's/^func ((Test|Fuzz)[^(]*)\(.*/\1/p' "${files[@]:?no file has the tag}" |
+	paste -sd '|' -)
+
+exec "${GO:-go}" test -tags long -run "^($names)\$" "${packages[@]}" "$@"
