@@ -10,6 +10,8 @@ nameOverride: ""
 fullnameOverride: ""
 # The end of all names in the DNS of the Kubernetes cluster.
 clusterDomain: cluster.local
+# More names under which clients use HTTP without TLS, such as that of an ingress.
+extraHostNames: []
 # For all objects.
 commonLabels: {}
 commonAnnotations: {}
@@ -27,6 +29,8 @@ image:
 
 # The number of members. Use 1, 3 or 5. To change it later, see docs/guide/install.md.
 replicaCount: 1
+# To lower replicaCount by half or more, remove the members first. Then confirm the new number here.
+remainingMembers: 0
 # "existing" if new members join a running cluster.
 initialClusterState: new
 initialClusterToken: etcd-cluster-k8s
@@ -35,7 +39,7 @@ auth:
   rbac:
     # Creates the user root after the installation, and turns authentication on.
     create: true
-    # If not set: a random password, which upgrades keep.
+    # If not set: a random password, which upgrades and reinstallations keep.
     rootPassword: ""
     # A secret with the password, instead of rootPassword.
     existingSecret: ""
@@ -242,6 +246,7 @@ disasterRecovery:
 # Begins the cluster with a backup.
 startFromSnapshot:
   enabled: false
+  # All pods mount it. On several nodes, it needs the access mode ReadOnlyMany or ReadWriteMany.
   existingClaim: ""
   snapshotFilename: ""
 

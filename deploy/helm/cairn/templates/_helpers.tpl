@@ -79,6 +79,20 @@ securityContext:
 {{ include "cairn.fullname" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{/* All names under which clients reach a pod: those of both services, and its own. */}}
+{{- define "cairn.hostNames" -}}
+{{- $name := include "cairn.fullname" . -}}
+{{- $names := concat (list "$(MY_POD_NAME)") (.Values.extraHostNames | default list) -}}
+{{- range $host := list $name (printf "%s-headless" $name) (printf "$(MY_POD_NAME).%s-headless" $name) -}}
+{{- $names = append $names $host -}}
+{{- range list $.Release.Namespace "svc" $.Values.clusterDomain "" -}}
+{{- $host = printf "%s.%s" $host . -}}
+{{- $names = append $names $host -}}
+{{- end -}}
+{{- end -}}
+{{- join "," $names -}}
+{{- end -}}
+
 {{- define "cairn.initialCluster" -}}
 {{- range $i := until (int .Values.replicaCount) -}}
 {{- if $i }},{{ end }}{{ include "cairn.fullname" $ }}-{{ $i }}={{ include "cairn.peerScheme" $ }}://{{ include "cairn.fullname" $ }}-{{ $i }}.{{ include "cairn.domain" $ }}:{{ $.Values.containerPorts.peer }}

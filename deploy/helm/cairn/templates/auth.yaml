@@ -7,7 +7,8 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  {{- include "cairn.metadata" (dict "root" . "name" $name) | nindent 2 }}
+  # The volumes outlast an uninstallation, and they need this password.
+  {{- include "cairn.metadata" (dict "root" . "name" $name "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 type: Opaque
 data:
   {{ $key }}: {{ if $rbac.rootPassword }}{{ b64enc $rbac.rootPassword }}{{ else }}{{ dig "data" $key (b64enc (randAlphaNum 20)) $old }}{{ end }}
@@ -26,7 +27,7 @@ data:
   {{ $file }}: {{ dig "data" $file "" $old | default (genPrivateKey "rsa" | b64enc) }}
 ---
 {{ end -}}
-# Creates the user root and turns authentication on, unless it is on already.
+# Creates the user root and turns authentication on, unless it is on already. It fails if root has another password.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -39,5 +40,5 @@ spec:
         app.kubernetes.io/instance: {{ .Release.Name }}
         app.kubernetes.io/component: auth
     spec:
-      {{- include "cairn.jobPod" (dict "root" . "job" dict "command" (list "cairn" "ctl" "auth" "enable" "--create-root" "--command-timeout=60s")) | nindent 6 }}
+      {{- include "cairn.jobPod" (dict "root" . "job" dict "command" (list "cairn" "ctl" "auth" "enable" "--create-root" "--check-password" "--command-timeout=60s")) | nindent 6 }}
 {{- end }}

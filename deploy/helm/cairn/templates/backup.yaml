@@ -41,7 +41,7 @@ spec:
   resources:
     requests:
       storage: {{ .pvc.size }}
-  {{- include "cairn.storageClass" (default .pvc.storageClassName $.Values.global.defaultStorageClass) | nindent 2 }}
+  {{- include "cairn.storageClass" (default $.Values.global.defaultStorageClass .pvc.storageClassName) | nindent 2 }}
 {{- end }}
 {{- end }}
 {{- end }}

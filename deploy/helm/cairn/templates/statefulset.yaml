@@ -131,6 +131,9 @@ spec:
               value: {{ include "cairn.clientScheme" . }}://0.0.0.0:{{ $ports.client }}
             - name: ETCD_ADVERTISE_CLIENT_URLS
               value: {{ include "cairn.clientScheme" . }}://$(MY_POD_NAME).{{ include "cairn.domain" . }}:{{ $ports.client }}
+            # A default: a flag, or a variable from any source, replaces it.
+            - name: CAIRN_DEFAULT_ETCD_HOST_WHITELIST
+              value: {{ include "cairn.hostNames" . | quote }}
             - name: ETCD_LISTEN_PEER_URLS
               value: {{ include "cairn.peerScheme" . }}://0.0.0.0:{{ $ports.peer }}
             - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
@@ -262,7 +265,7 @@ spec:
         - name: data
           emptyDir: {}
         {{- end }}
-        {{- if .Values.startFromSnapshot.enabled }}
+        {{- if $restores }}
         - name: snapshot
           persistentVolumeClaim:
             claimName: {{ required "startFromSnapshot needs existingClaim" .Values.startFromSnapshot.existingClaim }}
@@ -289,7 +292,7 @@ spec:
         resources:
           requests:
             storage: {{ .size }}
-        {{- include "cairn.storageClass" (default .storageClass $.Values.global.defaultStorageClass) | nindent 8 }}
+        {{- include "cairn.storageClass" (default $.Values.global.defaultStorageClass .storageClass) | nindent 8 }}
         {{- with .selector }}
         selector:
           {{- toYaml . | nindent 10 }}

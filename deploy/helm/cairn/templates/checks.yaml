@@ -1,0 +1,33 @@
+{{- /*
+Refuses changes that would split the cluster, stop it, or lock its users out. This file makes no
+object. "lookup" finds nothing in "helm template": then only the members and the hook refuse.
+*/ -}}
+{{- $name := include "cairn.fullname" . -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $want := int .Values.replicaCount -}}
+{{- $have := lookup "apps/v1" "StatefulSet" $namespace $name | default dict | dig "spec" "replicas" 0 | int -}}
+
+{{- /* After an uninstallation, or with no replicas, the volumes tell the number of members. */ -}}
+{{- if and (not $have) .Values.persistence.enabled -}}
+{{- range $i := until (int (add1 (mul 2 $want))) -}}
+{{- if lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" $name $i) -}}
+{{- $have = add1 $i -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- if and $have (gt $want $have) (eq .Values.initialClusterState "new") -}}
+{{- $next := printf "%s-%d" $name $have -}}
+{{- $url := printf "%s://%s.%s:%v" (include "cairn.peerScheme" .) $next (include "cairn.domain" .) .Values.containerPorts.peer -}}
+{{- fail (printf "replicaCount rises from %d to %d, so the new pods would begin a second cluster. Add one member at a time while the cluster runs: \"cairn ctl member add %s --auto-promote --peer-urls %s\", and then upgrade with --set replicaCount=%d --set initialClusterState=existing" $have $want $next $url (add1 $have)) -}}
+{{- end -}}
+
+{{- if and $want (le (mul 2 $want) $have) (ne (int .Values.remainingMembers) $want) -}}
+{{- fail (printf "replicaCount=%d leaves the present cluster without a majority. First remove %s-%d and all later members with \"cairn ctl member remove ID\". Then repeat this command with --set remainingMembers=%d, and delete their volume claims" $want $name $want $want) -}}
+{{- end -}}
+
+{{- with .Values.auth.rbac -}}
+{{- if and $.Release.IsInstall $have .create (not .rootPassword) (not .existingSecret) (not (lookup "v1" "Secret" $namespace $name)) -}}
+{{- fail (printf "the volumes of an earlier installation are there, but the secret %s with the password of root is not. Set auth.rbac.rootPassword or auth.rbac.existingSecret to that password. For an empty cluster, delete the volume claims data-%s-*" $name $name) -}}
+{{- end -}}
+{{- end -}}
