@@ -30,7 +30,7 @@ type Gradual struct {
 
 // NewGradual returns a file system that the caller must close.
 func NewGradual() *Gradual {
-	g := &Gradual{osFS: osFS{vfs.Default}}
+	g := &Gradual{osFS: osFS{FS: vfs.Default}}
 	g.room.L = &g.mu
 	return g
 }

@@ -9,13 +9,16 @@ import (
 
 // OS is the operating system's file system. What it creates is for the owner
 // only: files get FileMode.
-func OS() FS { return osFS{vfs.Default} }
+func OS() FS { return osFS{FS: vfs.Default} }
 
-type osFS struct{ vfs.FS }
+type osFS struct {
+	vfs.FS
+	owner owner
+}
 
 var _ Truncater = osFS{}
 
-func private(name string, f File, err error) (File, error) {
+func (o osFS) private(name string, f File, err error) (File, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -23,12 +26,13 @@ func private(name string, f File, err error) (File, error) {
 		_ = f.Close()
 		return nil, err
 	}
+	o.owner.take(name)
 	return f, nil
 }
 
 func (o osFS) Create(name string, c WriteCategory) (File, error) {
 	f, err := o.FS.Create(name, c)
-	return private(name, f, err)
+	return o.private(name, f, err)
 }
 
 func (o osFS) OpenReadWrite(name string, c WriteCategory, opts ...vfs.OpenOption) (File, error) {
@@ -37,7 +41,7 @@ func (o osFS) OpenReadWrite(name string, c WriteCategory, opts ...vfs.OpenOption
 	if err != nil || statErr == nil {
 		return f, err
 	}
-	return private(name, f, nil)
+	return o.private(name, f, nil)
 }
 
 func (o osFS) Lock(name string) (io.Closer, error) {
@@ -49,6 +53,7 @@ func (o osFS) Lock(name string) (io.Closer, error) {
 		_ = l.Close()
 		return nil, err
 	}
+	o.owner.take(name)
 	return l, nil
 }
 

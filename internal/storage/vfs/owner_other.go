@@ -1,0 +1,5 @@
+//go:build !unix
+
+package vfs
+
+func ownerOf([]string) owner { return owner{} }
