@@ -37,6 +37,10 @@ const (
 	defaultOpenFiles    = 1024
 )
 
+// format is the version of Pebble's files. Pebble raises a database to it, with no way back. So a
+// higher one needs a new format of the data directory (docs/format/datadir.md).
+const format = pebble.FormatValueSeparation
+
 // pebbleOptions is the tuning for this content: records written once, mostly
 // under ascending keys, so that most compactions move a table and copy
 // nothing. Packing is left to the lowest level, where what is copied at all
@@ -48,7 +52,7 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		DisableWAL:                  true,
 		ReadOnly:                    o.ReadOnly,
 		ErrorIfNotExists:            o.ReadOnly,
-		FormatMajorVersion:          pebble.FormatNewest,
+		FormatMajorVersion:          format,
 		MemTableSize:                uint64(o.MemTableSize),
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       16,  // merge when 8 tables overlap: pebble counts each twice
