@@ -1,0 +1,93 @@
+package wal
+
+import (
+	"encoding/binary"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// Salvaged is what a damaged log can still add to a database.
+type Salvaged struct {
+	// Entries continue the database without a gap.
+	Entries []*raftpb.Entry
+	// Commit is the highest commit index that can be read.
+	Commit uint64
+	// Last is the index up to which the log has reached, as far as it can be read.
+	Last uint64
+
+	applied uint64
+	term    uint64
+	blind   bool // since the last of Entries, records were passed over
+}
+
+// Salvage reads the entries that follow the one with this index and term. It passes over what it
+// cannot read. It takes no lock and changes nothing.
+func Salvage(fs vfs.FS, dir string, index, term uint64) *Salvaged {
+	s := &Salvaged{applied: index, term: term}
+	segs, _ := listFiles(fs, dir, "") // a directory that cannot be read adds nothing
+	var crc uint32
+	for _, seg := range segs {
+		data, err := vfs.ReadFile(fs, fs.PathJoin(dir, seg.name), seg.size)
+		if err == nil { // otherwise the checksum of the next segment shows the gap
+			crc = s.segment(data, crc)
+		}
+	}
+	return s
+}
+
+// segment goes from one length field to the next. It does not search for records behind a damaged
+// length field: a value of a client can look like one.
+func (s *Salvaged) segment(data []byte, crc uint32) uint32 {
+	for len(data) >= lengthSize {
+		size, pad, err := parseLength(binary.LittleEndian.Uint64(data))
+		data = data[lengthSize:]
+		if err != nil || size == 0 || size+pad > int64(len(data)) {
+			break
+		}
+		var r Record
+		if _, err := r.check(data[:size], crc); err != nil || s.add(&r) != nil {
+			s.blind = true
+		}
+		crc, data = r.CRC, data[size+pad:]
+	}
+	return crc
+}
+
+func (s *Salvaged) add(r *Record) error {
+	switch r.Type {
+	case TypeState:
+		state, err := r.State()
+		if err != nil {
+			return err
+		}
+		s.Commit = max(s.Commit, state.GetCommit())
+		s.Last = max(s.Last, s.Commit)
+	case TypeEntry:
+		e, err := r.Entry()
+		if err != nil {
+			return err
+		}
+		s.entry(e)
+	}
+	return nil
+}
+
+func (s *Salvaged) entry(e *raftpb.Entry) {
+	s.Last = max(s.Commit, e.GetIndex())
+	if e.GetIndex() <= s.applied || e.GetTerm() < s.term {
+		s.Entries = nil
+		return
+	}
+	at := e.GetIndex() - s.applied - 1
+	if at > uint64(len(s.Entries)) {
+		return
+	}
+	s.Entries = s.Entries[:at]
+	// In the records that were passed over, a new leader may have replaced the entries before.
+	if s.blind && at > 0 && s.Entries[at-1].GetTerm() != e.GetTerm() {
+		return
+	}
+	s.Entries, s.blind = append(s.Entries, e), false
+}
