@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -32,6 +33,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/tracing"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Version is the etcd version whose behaviour the server shows.
@@ -46,7 +48,6 @@ type Server struct {
 	fs          *vfs.Gradual // of the databases
 	logFS       *vfs.Gradual // the log must not wait for their files
 	databases   *datadir.Databases
-	etcd        io.Closer // locks the etcd's files in the data directory; nil if there are none
 	peers       *peer.Transport
 	others      *peer.Client
 	rpc         *v3.Server
@@ -81,12 +82,16 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if err := cfg.dataDir().CheckFormat(); err != nil { // logs and certificates may go there, too
+		return nil, err
+	}
 	ownLog, err := cfg.openOwnLog()
 	if err != nil {
 		return nil, err
 	}
 	cfg.warnUnusedTLS(cfg.Logger)
-	fs, logFS := vfs.NewGradual(), vfs.NewGradual()
+	homes := cfg.dataDir().Homes()
+	fs, logFS := vfs.NewGradualAs(homes...), vfs.NewGradualAs(homes...)
 	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog, fs: fs, logFS: logFS,
 		registry: prometheus.NewRegistry(), started: time.Now()})
 	if err != nil {
@@ -179,11 +184,6 @@ func start(ctx context.Context, s *Server) (_ *Server, err error) {
 			s.others.Close()
 		}
 	}()
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, s.unlockEtcd())
-		}
-	}()
 	if err := s.open(ctx); err != nil {
 		return nil, errors.Join(err, s.peerServing.stop())
 	}
@@ -231,7 +231,6 @@ func (s *Server) stop() error {
 	s.background.Wait()
 	s.fs.Close()
 	s.logFS.Close()
-	err = errors.Join(err, s.unlockEtcd())
 	s.others.Close()
 	s.bodies.Close()
 	s.keys.Close()
@@ -280,7 +279,8 @@ func (s *Server) DataDir() string { return s.cfg.DataDir }
 // buildMetric is a gauge that is always 1. Its labels say which cairn a member runs.
 func buildMetric(b buildinfo.Info) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cairn_build_info",
-		Help:        "The version and the commit of cairn that the member runs. The value is always 1.",
-		ConstLabels: prometheus.Labels{"version": b.Release(), "commit": b.Commit},
+		Help: "The version and the commit of cairn that the member runs. The value is always 1.",
+		ConstLabels: prometheus.Labels{"version": b.Release(), "commit": b.Commit,
+			"protocol": fmt.Sprint(wire.CurrentLevel)},
 	}, func() float64 { return 1 })
 }

@@ -78,23 +78,22 @@ func (s *Server) open(ctx context.Context) error {
 // and creates the log.
 func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberData, error) {
 	cfg, dir := &s.cfg, s.cfg.dataDir()
-	var err error
-	if s.etcd, err = s.takeOver(ctx); err != nil {
+	start, err := s.examineData(ctx)
+	if err != nil {
 		return nil, err
 	}
-	first := !dir.HasLog()
-	begin := &bootstrap.Cluster{}
+	defer start.Close()
+	first, begin := start.Log == nil, &bootstrap.Cluster{}
 	if first {
-		if err := dir.CheckNew(); err != nil {
-			return nil, err
-		}
-		var err error
-		if begin, err = bootstrap.Find(ctx, s.bootstrapOptions()); err != nil {
-			return nil, err
-		}
+		begin, err = bootstrap.Find(ctx, s.bootstrapOptions())
+	} else {
+		err = s.checkMembership(ctx, start.Log, start.Cluster)
 	}
-	if err := dir.Create(); err != nil {
-		return nil, fmt.Errorf("cairn: cannot make the data directory %s: %w", cfg.DataDir, err)
+	if err == nil {
+		err = s.commitData(start)
+	}
+	if err != nil {
+		return nil, err
 	}
 	s.warnOfReaders()
 	options := s.walOptions(metrics)
@@ -122,14 +121,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	}
 	dir.FS, dir.Logger, dir.QuotaBytes = s.fs, s.log, cfg.QuotaBackendBytes
 	s.databases = dir.Databases(cfg.machine(), s.files.Database)
-	if data.machine, err = s.databases.Open(recovered.Start.Index); err != nil {
-		data.close()
-		return nil, err
-	}
-	if !first {
-		err = s.checkMembership(ctx, recovered, data.machine.View().Cluster)
-	}
-	if err != nil {
+	if data.machine, err = start.Open(s.databases, recovered.Start.Index); err != nil {
 		data.close()
 		return nil, err
 	}
@@ -147,6 +139,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 func (s *Server) walOptions(metrics *host.Metrics) wal.Options {
 	return wal.Options{
 		Background: true,
+		NoteSize:   true,
 		OnSync: func(d time.Duration) {
 			metrics.Fsync.Observe(d.Seconds())
 			if d > slowSync {

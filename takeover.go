@@ -3,9 +3,9 @@ package cairn
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
@@ -13,30 +13,21 @@ import (
 // progressEvery is how often the log tells how far a long step of the start is.
 const progressEvery = 2 * time.Second
 
-// takeOver makes this member the successor of the etcd whose data are in the data directory, if
-// there is one. The etcd's files are locked until the returned lock is closed; it is nil if there
-// are none.
-func (s *Server) takeOver(ctx context.Context) (io.Closer, error) {
-	dir := s.cfg.dataDir()
-	etcd, err := dir.OpenEtcd()
-	if err != nil || etcd == nil {
-		return nil, err
-	}
-	newer, err := etcd.NewerMembers()
-	if options := s.bootstrapOptions(); err == nil && !s.cfg.ForceNewCluster {
-		err = options.CheckStopped(ctx, newer)
-	}
-	if err != nil {
-		_ = etcd.Close()
-		return nil, err
-	}
-	began := time.Now()
-	told := began
-	taken, err := etcd.TakeOver(ctx, datadir.TakeOver{
+// examineData reads the data directory, and prepares the take-over if it is that of an etcd.
+func (s *Server) examineData(ctx context.Context) (*datadir.Start, error) {
+	told := time.Now()
+	return s.cfg.dataDir().Examine(ctx, datadir.TakeOver{
 		Choice:     s.cfg.TakeOver,
 		NewCluster: s.cfg.ForceNewCluster,
 		Machine:    s.cfg.machine(),
+		OpenFiles:  s.files.Database,
 		Log:        wal.Options{Background: true},
+		CheckStopped: func(newer []cluster.Member) error {
+			if options := s.bootstrapOptions(); !s.cfg.ForceNewCluster {
+				return options.CheckStopped(ctx, newer)
+			}
+			return nil
+		},
 		Progress: func(done, total int64) {
 			if time.Since(told) < progressEvery {
 				return
@@ -47,27 +38,22 @@ func (s *Server) takeOver(ctx context.Context) (io.Closer, error) {
 				"megabytes", total/1e6)
 		},
 	})
-	if err != nil {
-		_ = etcd.Close()
-		return nil, err
-	}
-	if taken != nil {
-		for _, w := range taken.Warnings {
-			s.log.Warn(w)
-		}
-		s.log.Info("took over the data of an etcd, whose files stay as they are",
-			"dir", s.cfg.DataDir, "storage-version", taken.Version, "applied-index", taken.Applied,
-			"took", time.Since(began).Round(time.Millisecond).String())
-		s.log.Warn("backups that copy the database file of the etcd have old data from now on: " +
-			"use \"etcdctl snapshot save\"")
-	}
-	return etcd, nil
 }
 
-// unlockEtcd unlocks the files of the etcd whose data this member has taken over.
-func (s *Server) unlockEtcd() error {
-	if s.etcd == nil {
-		return nil
+// commitData is the first change of the data directory. Every refusal of a start comes before it.
+func (s *Server) commitData(start *datadir.Start) error {
+	if err := start.Commit(); err != nil {
+		return err
 	}
-	return s.etcd.Close()
+	for _, w := range start.Warnings {
+		s.log.Warn(w)
+	}
+	if taken := start.Taken; taken != nil {
+		s.log.Info("took over the data of an etcd, whose files stay as they are",
+			"dir", s.cfg.DataDir, "storage-version", taken.Version, "applied-index", taken.Applied,
+			"took", time.Since(s.started).Round(time.Millisecond).String())
+		s.log.Warn("tools that open member/snap/db do not work with cairn, and " +
+			"\"etcdbrctl initialize\" deletes the data: see docs/guide/from-etcd.md")
+	}
+	return nil
 }

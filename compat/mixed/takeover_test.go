@@ -28,7 +28,7 @@ func (x *mix) takeOver(which ...int) {
 		}
 		check(x.t, end())
 		m.Program = cairnProgram
-		maps.Copy(before, files(x.t, m.DataDir()))
+		maps.Copy(before, files(x.t, m.DataDir(), "member"))
 	}
 	for _, i := range which {
 		check(x.t, x.members[i].Spawn())
@@ -38,7 +38,7 @@ func (x *mix) takeOver(which ...int) {
 		m := x.members[i]
 		check(x.t, m.WaitReady(x.ctx()))
 		x.reconnect(i)
-		maps.Copy(after, files(x.t, m.DataDir()))
+		maps.Copy(after, files(x.t, m.DataDir(), "member/etcd.old"))
 	}
 	if !maps.Equal(before, after) {
 		x.t.Errorf("the files of the etcds have changed: %v, %v", slices.Collect(maps.Keys(before)),
@@ -112,16 +112,16 @@ func (x *mix) v2Do(to int, method, path string) (string, error) {
 }
 
 // files returns the checksums of the files that an etcd has in a data directory.
-func files(t *testing.T, dir string) map[string][32]byte {
+func files(t *testing.T, dir, home string) map[string][32]byte {
 	t.Helper()
 	out := map[string][32]byte{}
-	check(t, filepath.WalkDir(filepath.Join(dir, "member"), func(path string, d os.DirEntry,
+	check(t, filepath.WalkDir(filepath.Join(dir, home), func(path string, d os.DirEntry,
 		err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
 		b, err := os.ReadFile(path)
-		out[path] = sha256.Sum256(b)
+		out[dir+strings.TrimPrefix(path, filepath.Join(dir, home))] = sha256.Sum256(b)
 		return err
 	}))
 	return out

@@ -29,6 +29,7 @@ type restoreFlags struct {
 	name          string
 	dataDir       string
 	walDir        string
+	fromWALDir    string
 	cluster       string
 	token         string
 	peerURLs      string
@@ -55,6 +56,9 @@ The file is a snapshot of etcd 3.4 to 3.7 or of cairn, made with "etcdctl snapsh
 It can also be a copy of the file member/snap/db of a stopped etcd: then add
 --skip-hash-check.
 
+In place of a file, name the data directory of a stopped cairn to rescue its database
+when its log is damaged or lost. That directory stays as it is.
+
 The new member begins a new cluster. For a cluster of several members, restore the same
 file for each of them, with the same --initial-cluster and its own --name.`,
 		RunE: a.do(func(cmd *cobra.Command, args []string) error {
@@ -80,6 +84,8 @@ file for each of them, with the same --initial-cluster and its own --name.`,
 		"data directory to make. It must not exist, or be empty. If not set: the name and .etcd")
 	f.StringVar(&r.walDir, "wal-dir", "",
 		"directory of the write-ahead log. It must not exist. If not set: inside the data directory")
+	f.StringVar(&r.fromWALDir, "from-wal-dir", "",
+		"the --wal-dir of the member whose data directory is rescued")
 	f.StringVar(&r.name, "name", defaultName, "name of this member")
 	f.StringVar(&r.cluster, "initial-cluster", initial,
 		"all members of the new cluster, as name=URL,name=URL")
@@ -127,6 +133,7 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 	var bar *layout.Bar
 	done, err := dir.Restore(ctx, datadir.Restoration{
 		File:    file,
+		WALDir:  r.fromWALDir,
 		SkipSum: r.skipSum,
 		Me:      first.Me.ID,
 		Cluster: first.ID,
@@ -147,6 +154,9 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 	}
 	if err != nil {
 		return err
+	}
+	for _, note := range done.Notes {
+		fmt.Fprintln(a.Stderr, note)
 	}
 	for _, al := range done.Alarms {
 		fmt.Fprintf(a.Stderr, "The backup has the alarm %v. Writes fail until \"etcdctl alarm disarm\".\n",

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -32,7 +33,8 @@ func Backup(from, to Dir) error {
 	if err := from.CheckForeign(); err != nil {
 		return err
 	}
-	b := &backup{from: from, to: to, fs: from.fs()}
+	b := &backup{from: from, to: to, fs: cmp.Or(from.FS, vfs.OS())}
+	b.to.FS = b.fs
 	for _, dir := range []string{to.member(), to.WAL()} {
 		if names, err := b.fs.List(dir); err == nil && len(names) > 0 {
 			return fmt.Errorf("cairn: %s is not empty", dir)
@@ -41,6 +43,7 @@ func Backup(from, to Dir) error {
 	if !from.HasLog() {
 		return fmt.Errorf("cairn: there is no member's log in %s", from.WAL())
 	}
+	missing := b.to.missing()
 	if err := MakeDir(b.fs, to.Path); err != nil {
 		return err
 	}
@@ -55,7 +58,9 @@ func Backup(from, to Dir) error {
 		}
 		time.Sleep(backupPause)
 	}
-	return errors.Join(err, b.fs.RemoveAll(b.tmp()))
+	err = errors.Join(err, b.fs.RemoveAll(b.tmp()))
+	removeEmpty(b.fs, missing)
+	return err
 }
 
 type backup struct {
@@ -140,7 +145,7 @@ func (b *backup) finish(view *machine.View, rec *wal.Recovered) error {
 	if err := b.writeLog(dir, view, rec); err != nil {
 		return err
 	}
-	if err := vfs.SyncDir(b.fs, b.tmp()); err != nil {
+	if err := b.to.in(filepath.Base(b.tmp())).stamp(); err != nil {
 		return err
 	}
 	if _, err := b.fs.Stat(b.to.member()); err == nil {

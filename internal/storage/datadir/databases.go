@@ -29,7 +29,7 @@ const (
 	// There may be several databases for one index: a heal brings one, and a snapshot another one.
 	againSuffix  = "-again"
 	receivedFile = "received.tmp" // a snapshot that is being received
-	maxName      = 64             // bytes in currentFile
+	maxName      = 64             // bytes in the name of a database
 )
 
 // Databases are the databases in the directory of a member. One is in use. The others were made of
@@ -42,6 +42,8 @@ type Databases struct {
 	fs      vfs.FS
 	machine machine.Config
 	engine  OpenEngine
+	// openFiles bounds the files of a database that is open for reading.
+	openFiles int
 
 	partialOwner chan struct{}            // has a token while a goroutine uses the partial database
 	progress     atomic.Pointer[Progress] // nil if no transfer can resume
@@ -53,10 +55,12 @@ type OpenEngine func(fs vfs.FS, dir string) (engine.Engine, error)
 // Databases returns the databases of the member. openFiles bounds the files that each keeps open; 0
 // stands for the engine's default.
 func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
-	return d.DatabasesOn(func(fs vfs.FS, dir string) (engine.Engine, error) {
+	all := d.DatabasesOn(func(fs vfs.FS, dir string) (engine.Engine, error) {
 		return pebble.Open(fs, dir,
 			pebble.Options{OpenFiles: openFiles, Quota: d.QuotaBytes, Log: d.Logger})
 	}, cfg)
+	all.openFiles = openFiles
+	return all
 }
 
 // DatabasesOn returns the databases of a member that uses another engine, as the simulator does.
@@ -81,26 +85,32 @@ func (d *Databases) exists(name string) bool {
 
 // current returns the name of the database in use.
 func (d *Databases) current() (string, error) {
-	b, err := vfs.ReadFile(d.fs, d.path(currentFile), maxName)
+	name, _, err := d.readCurrent()
+	return name, err
+}
+
+func (d *Databases) readCurrent() (name string, prefixed bool, err error) {
+	b, err := vfs.ReadFile(d.fs, d.path(currentFile), int64(len(currentPrefix))+maxName)
 	if vfs.IsNotExist(err) {
-		return firstDatabase, nil
+		return firstDatabase, false, nil
 	}
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
-	name := strings.TrimSpace(string(b))
+	name, prefixed = strings.CutPrefix(strings.TrimSpace(string(b)), currentPrefix)
 	known := name == firstDatabase || strings.HasPrefix(name, databasePrefix)
 	if !known || strings.ContainsAny(name, `/\`) {
-		return "", fmt.Errorf("cairn: %s names %q, which is no database", d.path(currentFile), name)
+		return "", false,
+			fmt.Errorf("cairn: %s names %q, which is no database", d.path(currentFile), name)
 	}
-	return name, nil
+	return name, prefixed, nil
 }
 
 // Use makes the next start open the database of a machine that Receive has returned.
 func (d *Databases) Use(m *machine.Machine) error { return d.use(nameOf(m)) }
 
 func (d *Databases) use(name string) error {
-	err := d.replaceFile(currentFile, []byte(name+"\n"))
+	err := d.replaceFile(currentFile, []byte(currentPrefix+name+"\n"))
 	if err != nil || d.dir.Sabotage.ForgetUse {
 		return err
 	}
@@ -120,8 +130,14 @@ func (d *Databases) replaceFile(name string, content []byte) error {
 // log begins. If a database was received for exactly this index and is newer than the one in use,
 // then a crash has interrupted its installation, and Open completes it.
 //
-// An error deletes nothing: another database in the directory may be the one that is missed.
+// An error deletes no other database: it may be the one that is missed. But Pebble can delete
+// tables of a damaged database, so a server calls Start.Open instead.
 func (d *Databases) Open(start uint64) (*machine.Machine, error) {
+	return d.openExamined(start, nil)
+}
+
+// openExamined is Open. m is nil, or the result of examine with its engine closed.
+func (d *Databases) openExamined(start uint64, m *machine.Machine) (*machine.Machine, error) {
 	name, interrupted, err := d.next(start)
 	if err != nil {
 		return nil, err
@@ -136,25 +152,42 @@ func (d *Databases) Open(start uint64) (*machine.Machine, error) {
 			return nil, err
 		}
 	}
-	if !d.exists(name) && (name != firstDatabase || start > 0) {
-		return nil, fmt.Errorf("cairn: the database %s is missing, but the log continues it: "+
-			"restore the data directory from a backup, or remove it and let the member join anew",
-			d.path(name))
+	if err := d.checkPresent(name, start); err != nil {
+		return nil, err
 	}
-	m, err := d.open(name)
+	if m == nil {
+		m, err = d.open(name)
+	} else {
+		m, err = d.reopen(m, name)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if m.Applied() < start {
-		err := fmt.Errorf("cairn: the database in %s is missing or older (index %d) than the log in %s, "+
-			"which starts at index %d: restore the data directory from a backup",
-			d.dir.member(), m.Applied(), d.dir.WAL(), start)
+	if err := d.checkRecent(m, start); err != nil {
 		return nil, errors.Join(err, m.Engine().Close())
 	}
 	if err := d.removeAllBut(name); err != nil {
 		return nil, errors.Join(err, m.Engine().Close())
 	}
 	return m, nil
+}
+
+func (d *Databases) checkPresent(name string, start uint64) error {
+	if d.exists(name) || name == firstDatabase && start == 0 {
+		return nil
+	}
+	return fmt.Errorf("cairn: the database %s is missing, but the log continues it (%s): "+
+		"restore the data directory from a backup, or remove both and let the member join anew",
+		d.path(name), d.dir.WAL())
+}
+
+func (d *Databases) checkRecent(m *machine.Machine, start uint64) error {
+	if m.Applied() >= start {
+		return nil
+	}
+	return fmt.Errorf("cairn: the database in %s is missing or older (index %d) than the log in "+
+		"%s, which starts at index %d: restore the data directory from a backup",
+		d.dir.member(), m.Applied(), d.dir.WAL(), start)
 }
 
 // next returns the name of the database that a start opens. interrupted is set if a crash has
@@ -205,6 +238,11 @@ func (d *Databases) open(name string) (*machine.Machine, error) {
 	if err != nil {
 		return nil, err
 	}
+	return d.machineOn(eng, name)
+}
+
+// machineOn reads the state. It closes the engine after an error.
+func (d *Databases) machineOn(eng engine.Engine, name string) (*machine.Machine, error) {
 	m, err := machine.Open(d.machine, &database{yielding.Wrap(eng), name})
 	if err != nil {
 		return nil, errors.Join(err, eng.Close())

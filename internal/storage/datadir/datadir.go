@@ -6,22 +6,27 @@
 //	member/db-INDEX/  a database made of a snapshot from another member, at that log index; a
 //	                  further one for the same index has a name that ends in -again
 //	member/current    the name of the database in use; db if there is no such file
+//	member/format     the number of the format
+//	member/snap       a file that keeps an etcd from starting
+//	member/etcd.old/  the files of the etcd whose data the member has taken over
 //	proxy/cluster     the members that a proxy has found
 //	fixtures/NAME/    a certificate that the server has made for itself
 //
-// A member that has taken over the data of an etcd has its files in cairn/ instead of member/,
-// where the files of the etcd stay. If --wal-dir names the directory of the etcd's log, the log of
-// the member is in the directory cairn in it.
+// During a take-over, and after one in format 1, the member is in cairn/. If --wal-dir names the
+// directory of the etcd's log, the log of the member is in the directory cairn in it.
 //
 // A name that ends in .tmp belongs to something unfinished, which no start reads.
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -45,31 +50,52 @@ type Dir struct {
 	QuotaBytes int64
 	// Sabotage is for tests.
 	Sabotage Sabotage
+
+	home string // the directory of the member in Path; "" stands for the one that a start uses
 }
+
+const memberDir = "member"
 
 func (d Dir) fs() vfs.FS {
 	if d.FS == nil {
-		return vfs.OS()
+		return vfs.OSAs(d.Homes()...)
 	}
 	return d.FS
+}
+
+// Homes are the directories that may have the data. New files belong to their owner.
+func (d Dir) Homes() []string { return []string{filepath.Join(d.Path, takenDir), d.etcdMember()} }
+
+// in returns the member in a directory of this name.
+func (d Dir) in(home string) Dir {
+	d.home = home
+	return d
 }
 
 func (d Dir) member() string {
 	if d.taken() {
 		return filepath.Join(d.Path, takenDir)
 	}
-	return filepath.Join(d.Path, "member")
+	return filepath.Join(d.Path, cmp.Or(d.home, memberDir))
 }
 
 func (d Dir) proxy() string { return filepath.Join(d.Path, "proxy") }
 
 // WAL is the directory of the write-ahead log.
 func (d Dir) WAL() string {
-	switch {
-	case d.WALPath == "":
+	if d.WALPath == "" {
 		return filepath.Join(d.member(), "wal")
-	case d.taken():
-		return filepath.Join(d.WALPath, takenDir)
+	}
+	own := filepath.Join(d.WALPath, takenDir)
+	if d.taken() {
+		rel, inside := below(d.etcdMember(), d.WALPath)
+		if moved := filepath.Join(d.member(), rel); inside && isDir(d.fs(), moved) {
+			return moved
+		}
+		return own
+	}
+	if isDir(d.fs(), own) && hasLog(d.fs(), own) && !hasLog(d.fs(), d.WALPath) {
+		return own
 	}
 	return d.WALPath
 }
@@ -90,6 +116,11 @@ func (d Dir) HasProxy() bool {
 	return err != nil && isDir(d.fs(), d.proxy())
 }
 
+func exists(fs vfs.FS, path string) bool {
+	_, err := fs.Stat(path)
+	return err == nil
+}
+
 func isDir(fs vfs.FS, path string) bool {
 	fi, err := fs.Stat(path)
 	return err == nil && fi.IsDir()
@@ -97,15 +128,29 @@ func isDir(fs vfs.FS, path string) bool {
 
 // HasLog reports whether a member has a log here. A member without one starts for the first time.
 // A log that cannot be read counts as a log: the caller gets the error when it opens the log.
-func (d Dir) HasLog() bool {
-	found, err := wal.Exists(d.fs(), d.WAL())
+func (d Dir) HasLog() bool { return hasLog(d.fs(), d.WAL()) }
+
+func hasLog(fs vfs.FS, dir string) bool {
+	found, err := wal.Exists(fs, dir)
 	return found || err != nil
 }
 
-// CheckForeign returns an error if the directory has the data of an etcd, and no member has taken
-// them over.
+// hasDatabase reports whether the directory of the member has a database of a cairn.
+func (d Dir) hasDatabase() bool {
+	names, _ := d.fs().List(d.member())
+	return slices.ContainsFunc(names, func(n string) bool {
+		return (n == firstDatabase || strings.HasPrefix(n, databasePrefix)) &&
+			isDir(d.fs(), filepath.Join(d.member(), n))
+	})
+}
+
+// CheckForeign returns an error if the directory has the data of a newer cairn, or those of an etcd
+// that no member has taken over.
 func (d Dir) CheckForeign() error {
-	if d.hasEtcd() && !d.taken() {
+	if err := d.CheckFormat(); err != nil {
+		return err
+	}
+	if d.hasEtcd() && !d.taken() && !d.hasDatabase() {
 		return fmt.Errorf("cairn: %s has the data of an etcd: start a cairn on it, which takes them "+
 			"over, or use a snapshot of \"etcdctl snapshot save\"", d.Path)
 	}

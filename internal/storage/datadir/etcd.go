@@ -28,7 +28,7 @@ type Etcd struct {
 }
 
 // etcdMember is the directory of an etcd's data.
-func (d Dir) etcdMember() string { return filepath.Join(d.Path, "member") }
+func (d Dir) etcdMember() string { return filepath.Join(d.Path, memberDir) }
 
 // etcdSnap is the directory in which an etcd keeps its database and its raft snapshots.
 func (d Dir) etcdSnap() string { return filepath.Join(d.etcdMember(), "snap") }
@@ -66,11 +66,8 @@ func (d Dir) OpenEtcd() (*Etcd, error) {
 func (e *Etcd) Close() error { return e.db.Close() }
 
 // NewerMembers returns the members of the etcd's cluster if its version is above that of this
-// server. They all have to stop before one is taken over. After the take-over it returns none.
+// server. They all have to stop before one is taken over.
 func (e *Etcd) NewerMembers() ([]cluster.Member, error) {
-	if e.dir.taken() {
-		return nil, nil
-	}
 	v, err := machine.StorageVersion(e.db.Engine())
 	if err != nil || !machine.IsNewer(v) {
 		return nil, err

@@ -54,7 +54,7 @@ type Exported struct {
 // must never be one member. An error before that leaves nothing, and after a crash the same export
 // can run again.
 func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
-	if err := d.CheckForeign(); err != nil {
+	if err := d.checkOneVersion(); err != nil {
 		return nil, err
 	}
 	if !d.HasLog() {
@@ -76,11 +76,15 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 		return nil, err
 	}
 	to := Dir{FS: d.FS, Path: path, WALPath: o.WALDir}
-	log, rec, err := wal.Open(d.fs(), d.WAL(), wal.Options{SegmentSize: o.Log.SegmentSize})
+	lock, err := d.lockLog()
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close()
+	defer lock.Close()
+	rec, err := d.loadLog()
+	if err != nil {
+		return nil, err
+	}
 	// From now on no other export of the member can end.
 	if err := d.checkExported(); err != nil && !d.exportBroke(to) {
 		return nil, err
@@ -88,22 +92,28 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 	if err := to.checkVacant(); err != nil {
 		return nil, err
 	}
-	m, err := d.Databases(machine.Config{}, 0).Open(rec.Start.Index)
+	all := d.Databases(machine.Config{}, 0)
+	m, err := all.examine(rec)
 	if err != nil {
 		return nil, err
 	}
 	defer m.Engine().Close()
-	if err := applyForExport(m, rec); err != nil {
+	entries, err := entriesForExport(m, rec)
+	if err != nil {
 		return nil, err
 	}
-	x := &export{Export: o, from: d, to: to, fs: d.fs(), version: version, machine: m, log: rec,
-		view: m.View(), result: &Exported{Version: version}}
-	if err := x.check(); err != nil {
-		return nil, err
-	}
+	x := &export{Export: o, from: d, to: to, fs: d.fs(), version: version, log: rec,
+		result: &Exported{Version: version}}
 	missing, done := to.missing(), false
 	if err = x.begin(); err == nil {
-		err = x.write(ctx)
+		scratch := filepath.Join(to.unfinished(), "replayed")
+		err = all.withReplayed(m, entries, scratch, func(m *machine.Machine) error {
+			x.machine, x.view = m, m.View()
+			if err := x.check(); err != nil {
+				return err
+			}
+			return x.write(ctx)
+		})
 	}
 	if err == nil {
 		done, err = to.finish()
@@ -118,21 +128,21 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 	return x.result, nil
 }
 
-// applyForExport applies the entries that are committed. Nobody else votes in a cluster of one
+// entriesForExport returns the entries that are committed. Nobody else votes in a cluster of one
 // member, so all of them are.
-func applyForExport(m *machine.Machine, rec *wal.Recovered) error {
+func entriesForExport(m *machine.Machine, rec *wal.Recovered) ([]*raftpb.Entry, error) {
 	entries := rec.Entries
 	if members, err := membersAt(m.View().Cluster, entries); err != nil {
-		return err
+		return nil, err
 	} else if len(members) > 1 {
 		entries = entries[:rec.HardState.GetCommit()-rec.Start.Index]
 	}
 	for _, e := range entries {
 		if e.GetIndex() > m.Applied() && machine.DependsOnConfig(e) {
-			return errNotStopped
+			return nil, errNotStopped
 		}
 	}
-	return m.Replay(entries)
+	return entries, nil
 }
 
 // errNotStopped says that the log has entries which this member must finish itself.
@@ -235,7 +245,8 @@ func (x *export) write(ctx context.Context) error {
 	if err := MakeDir(x.fs, snap); err != nil {
 		return err
 	}
-	if err := x.writeDatabase(ctx, filepath.Join(snap, "db")); err != nil {
+	forEtcd := snapshot.Options{Replace: x.view.ForEtcd(x.version)}
+	if err := writeImage(ctx, x.fs, filepath.Join(snap, "db"), x.machine, forEtcd); err != nil {
 		return err
 	}
 	name := fmt.Sprintf("%016x-%016x%s", x.view.Term, x.view.Applied, snapSuffix)
@@ -260,15 +271,17 @@ func (x *export) write(ctx context.Context) error {
 	return vfs.SyncDir(x.fs, x.from.member())
 }
 
-func (x *export) writeDatabase(ctx context.Context, path string) error {
-	records := x.machine.Engine().View()
+// writeImage writes the state as a database file.
+func writeImage(
+	ctx context.Context, fs vfs.FS, path string, m *machine.Machine, o snapshot.Options,
+) error {
+	records := m.Engine().View()
 	defer records.Release()
-	image, err := snapshot.Plan(ctx, records,
-		snapshot.Options{Replace: x.view.ForEtcd(x.version)})
+	image, err := snapshot.Plan(ctx, records, o)
 	if err != nil {
 		return err
 	}
-	f, err := x.fs.Create(path, vfs.Unspecified)
+	f, err := fs.Create(path, vfs.Unspecified)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"errors"
 	"path/filepath"
 	"testing"
 	"time"
@@ -103,101 +102,6 @@ func exportable(t *testing.T) (Dir, *vfs.Memory) {
 	_, err := takeOver(t, d, smallLog)
 	require.NoError(t, err)
 	return d, fs
-}
-
-// places are places for the log of an etcd with the data directory /back.
-var places = []string{"", "/fast/etcd", "/back/member/wal", "/back/log"}
-
-// isExported checks the data directory of an etcd.
-func isExported(t *testing.T, to Dir) {
-	rec, err := wal.Load(to.fs(), to.etcdLog())
-	require.NoError(t, err)
-	require.Positive(t, rec.Start.Index)
-	_, err = takeOver(t, to, smallLog)
-	require.NoError(t, err)
-	require.Equal(t, 40, running(t, to).KV.Keys())
-}
-
-// After an error there is no data directory for an etcd, and the member can still start. If the
-// error came after the last step, all files are there.
-func TestExportIsAllOrNothing(t *testing.T) {
-	late := 0
-	for _, place := range places {
-		o := Export{To: "/back", WALDir: place, Version: "3.7", Log: smallLog.Log}
-		for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename,
-			vfs.OpMkdir} {
-			for skip := 0; ; skip++ {
-				d, fs := exportable(t)
-				faults := vfs.NewFaults(fs, 1)
-				// Pebble panics if it cannot sync its directory.
-				faults.Add(vfs.Rule{Op: vfs.OpSyncDir, Path: "/data/cairn/db", Delay: 1})
-				faults.Sleep(func(time.Duration) {})
-				faults.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
-				d.FS = faults
-				_, err := d.Export(t.Context(), o)
-				d.FS = fs
-				if err == nil {
-					break
-				}
-				to := Dir{FS: fs, Path: "/back", WALPath: place}
-				if to.HasMember() {
-					late++
-					require.ErrorContains(t, d.checkExported(), "were exported to /back")
-					isExported(t, to)
-					continue
-				}
-				require.False(t, isDir(fs, "/back"))
-				require.False(t, isDir(fs, "/fast"))
-				require.NoError(t, d.checkExported())
-				require.Equal(t, 40, running(t, d).KV.Keys())
-			}
-		}
-	}
-	require.Positive(t, late)
-}
-
-// After a crash at any moment the same export can run again, also if it fails the next time, and
-// the member can start unless the export is complete.
-func TestInterruptedExport(t *testing.T) {
-	ops := []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove,
-		vfs.OpMkdir}
-	for _, place := range places {
-		o := Export{To: "/back", WALDir: place, Version: "3.7", Log: smallLog.Log}
-		d, fs := exportable(t)
-		complete, marked := 0, 0
-		for _, fs := range crashAtEach(fs, ops, func(fs vfs.FS) {
-			d.FS = fs
-			_, err := d.Export(t.Context(), o)
-			require.NoError(t, err)
-		}) {
-			d.FS = fs
-			to := Dir{FS: fs, Path: "/back", WALPath: place}
-			if to.HasMember() {
-				complete++
-				require.ErrorContains(t, d.checkExported(), "were exported to /back")
-				isExported(t, to)
-				continue
-			}
-			if d.checkExported() != nil {
-				marked++
-				_, err := d.Export(t.Context(), Export{To: "/other", Version: "3.7",
-					Log: smallLog.Log})
-				require.ErrorContains(t, err, "were exported to /back")
-				full := vfs.NewFaults(fs, 1)
-				full.Add(vfs.Rule{Op: vfs.OpCreate, Path: "/back", Err: errors.New("full")})
-				d.FS = full
-				_, err = d.Export(t.Context(), o)
-				d.FS = fs
-				require.ErrorContains(t, err, "full")
-				require.NoError(t, d.checkExported())
-			}
-			_, err := d.Export(t.Context(), o)
-			require.NoError(t, err)
-			isExported(t, to)
-		}
-		require.Positive(t, complete)
-		require.Positive(t, marked)
-	}
 }
 
 // An export that ends while the member starts, or while another export begins, must not make a

@@ -15,7 +15,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -61,6 +60,9 @@ type LogRecord struct {
 // behind it. path is a data directory, or the directory of a log. Only one record at a time is in
 // memory.
 func InspectLog(path string, f Filter, visit func(*LogRecord) error) error {
+	if err := checkFormatAround(path); err != nil {
+		return err
+	}
 	dir := path
 	if d := (Dir{Path: path}); d.HasLog() {
 		dir = d.WAL()
@@ -277,6 +279,9 @@ func (v *keyVisitor) pair(key, value []byte) error {
 // revision. path is a data directory, or the directory of a database. The newest writes may be only
 // in the log.
 func InspectDatabase(path string, f Filter, visit func(*KeyRecord) error) error {
+	if err := checkFormatAround(path); err != nil {
+		return err
+	}
 	if d := (Dir{Path: path}); d.HasMember() {
 		all := d.Databases(machine.Config{}, 0)
 		name, err := all.current()
@@ -286,11 +291,10 @@ func InspectDatabase(path string, f Filter, visit func(*KeyRecord) error) error 
 		path = all.path(name)
 	}
 	names, _ := vfs.OS().List(path)
-	isList := func(name string) bool { return strings.HasPrefix(name, "MANIFEST-") }
-	if !slices.ContainsFunc(names, isList) {
+	if !slices.ContainsFunc(names, isManifest) {
 		return fmt.Errorf("%s is neither the data directory of a member nor a database", path)
 	}
-	eng, err := pebble.Open(vfs.OS(), path, pebble.Options{ReadOnly: true})
+	eng, err := openReadOnly(vfs.OS(), path, 0)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -26,26 +27,58 @@ func HashFile(path string, rev int64) (machine.KVHash, error) {
 	return m.View().HashKV(file.Engine().View(), rev)
 }
 
-// openDatabase opens the database of a stopped member.
-func (d Dir) openDatabase(o pebble.Options) (*pebble.Engine, error) {
+// readDatabase opens the database of a stopped member for reading.
+func (d Dir) readDatabase() (eng *pebble.Engine, path string, err error) {
 	if err := d.CheckForeign(); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	all := d.Databases(machine.Config{}, 0)
 	name, err := all.current()
 	if err != nil {
+		return nil, "", err
+	}
+	path = all.path(name)
+	if _, err := d.fs().Stat(path); err != nil {
+		return nil, "", err
+	}
+	eng, err = openReadOnly(d.fs(), path, 0)
+	return eng, path, err
+}
+
+// writeDatabase opens the database of a stopped member for writing, if that destroys nothing.
+func (d Dir) writeDatabase() (*pebble.Engine, error) {
+	eng, path, err := d.readDatabase()
+	if err != nil {
 		return nil, err
 	}
-	if _, err := d.fs().Stat(all.path(name)); err != nil {
+	applied, err := machine.AppliedIndex(eng)
+	if err := errors.Join(err, eng.Close()); err != nil {
 		return nil, err
 	}
-	return pebble.Open(d.fs(), all.path(name), o)
+	if !d.HasLog() { // the command of etcdutl knows no --wal-dir
+		if names, _ := d.fs().List(path); applied == 0 && slices.ContainsFunc(names, isTable) {
+			return nil, fmt.Errorf("cairn: %s does not know its tables: run \"cairn verify\"", path)
+		}
+		return pebble.Open(d.fs(), path, pebble.Options{})
+	}
+	log, err := d.loadLog()
+	if err != nil {
+		return nil, err
+	}
+	m, err := d.Databases(machine.Config{}, 0).examine(log)
+	if err == nil {
+		err = m.Engine().Close()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return pebble.Open(d.fs(), path, pebble.Options{})
 }
 
 // Defragment gives the disk space back that deleted data uses in the database of a stopped member.
 // It returns the size of the database before and after, in bytes.
 func (d Dir) Defragment(ctx context.Context) (before, after int64, err error) {
-	eng, err := d.openDatabase(pebble.Options{})
+	eng, err := d.writeDatabase()
 	if err != nil {
 		return 0, 0, err
 	}
@@ -59,7 +92,7 @@ func (d Dir) Defragment(ctx context.Context) (before, after int64, err error) {
 
 // StorageVersion returns the version of the database schema of a stopped member, as etcd names it.
 func (d Dir) StorageVersion() (string, error) {
-	eng, err := d.openDatabase(pebble.Options{ReadOnly: true})
+	eng, _, err := d.readDatabase()
 	if err != nil {
 		return "", err
 	}

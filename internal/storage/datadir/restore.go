@@ -26,7 +26,10 @@ const restoreLock = "restore.lock"
 // Restoration says what Restore makes.
 type Restoration struct {
 	// File is a database file: a snapshot of etcd or cairn, or a copy of etcd's member/snap/db.
+	// It may also be the data directory of a stopped cairn, whose log may be damaged or lost.
 	File string
+	// WALDir is the --wal-dir of the member if File is a data directory.
+	WALDir string
 	// SkipSum accepts a file with a wrong checksum, or without one.
 	SkipSum bool
 	// Me is the member that the data directory is for.
@@ -52,6 +55,8 @@ type Restored struct {
 	Alarms []machine.Alarm
 	// SameIDs is true if the old cluster had a member with the ID of a new one.
 	SameIDs bool
+	// Notes say what may be missing if the source was a data directory.
+	Notes []string
 }
 
 // Restore makes the data directory of a member of a new cluster, with the keys, leases, users and
@@ -61,35 +66,16 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	if err := d.checkVacant(); err != nil {
 		return nil, err
 	}
-	if isDir(d.fs(), r.File) {
-		return nil, fmt.Errorf("%s is a directory, and a restore needs a file. For the data "+
-			"directory of a stopped etcd, name its file member/snap/db and add --skip-hash-check. "+
-			"For a backup of \"etcdctl backup\", start: cairn --data-dir %s --force-new-cluster",
-			r.File, r.File)
+	s := &restore{Restoration: r, dir: d, fs: d.fs()}
+	run := s.fromFile
+	if isDir(s.fs, r.File) {
+		run = s.fromMember
 	}
-	file, err := snapshot.OpenFile(d.fs(), r.File)
-	if errors.Is(err, snapshot.ErrInUse) {
-		return nil, fmt.Errorf("%w: stop the etcd, or save a snapshot with \"etcdctl snapshot save\"",
-			err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	if !file.HasSum() && !r.SkipSum {
-		return nil, fmt.Errorf("%w (%s). Use --skip-hash-check only for a copy of the file "+
-			"member/snap/db of an etcd", snapshot.ErrNoSum, r.File)
-	}
-	if err := machine.CheckVersion(file.Engine()); err != nil {
-		return nil, fmt.Errorf("%s: %w", r.File, err)
-	}
-	s := &restore{Restoration: r, dir: d, fs: d.fs(), file: file}
-	if err := checkSpace(s.fs, d.Path, file.Length()); err != nil {
-		return nil, err
-	}
-	err = s.begin()
+	err := run(ctx)
+	release(&s.lock) // Windows cannot rename or delete its directory otherwise
+	defer release(&s.namesLock)
 	if err == nil {
-		err = s.write(ctx)
+		err = d.in(filepath.Base(d.unfinished())).stamp()
 	}
 	if err == nil {
 		s.committed, err = s.dir.finish()
@@ -97,13 +83,63 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	if err != nil && !s.committed {
 		err = errors.Join(err, s.undo())
 	}
-	if s.lock != nil {
-		err = errors.Join(err, s.lock.Close())
-	}
 	if err != nil {
 		return nil, err
 	}
 	return s.result, nil
+}
+
+func (r *restore) fromFile(ctx context.Context) (err error) {
+	r.file, err = snapshot.OpenFile(r.fs, r.File)
+	if errors.Is(err, snapshot.ErrInUse) {
+		return fmt.Errorf("%w: stop the etcd, or save a snapshot with \"etcdctl snapshot save\"",
+			err)
+	}
+	if snap := filepath.Dir(r.File); err != nil && filepath.Base(snap) == "snap" &&
+		exists(r.fs, filepath.Join(filepath.Dir(snap), formatFile)) {
+		return fmt.Errorf("%w: a cairn has no such file. Name its data directory instead", err)
+	}
+	if err != nil {
+		return err
+	}
+	defer r.file.Close()
+	if !r.file.HasSum() && !r.SkipSum {
+		return fmt.Errorf("%w (%s). Use --skip-hash-check only for a copy of the file "+
+			"member/snap/db of an etcd", snapshot.ErrNoSum, r.File)
+	}
+	if err := machine.CheckVersion(r.file.Engine()); err != nil {
+		return fmt.Errorf("%s: %w", r.File, err)
+	}
+	if err := checkSpace(r.fs, r.dir.Path, r.file.Length()); err != nil {
+		return err
+	}
+	if !r.begun {
+		if err := r.begin(); err != nil {
+			return err
+		}
+	}
+	return r.write(ctx)
+}
+
+func (r *restore) fromMember(ctx context.Context) error {
+	source, err := openRescue(r.fs, r.File, r.WALDir)
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	if err := r.begin(); err != nil {
+		return err
+	}
+	r.File, r.SkipSum = filepath.Join(r.dir.unfinished(), "rescued"), true
+	notes, err := source.save(ctx, r.File)
+	if err == nil {
+		err = r.fromFile(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	r.result.Notes = notes
+	return r.fs.Remove(r.File)
 }
 
 // CheckNew returns an error if a new member must not begin in the directory: because a restore or a
@@ -119,7 +155,8 @@ func (d Dir) CheckNew() error {
 	all := d.Databases(machine.Config{}, 0)
 	if name, err := all.current(); err != nil || all.exists(name) {
 		return errors.Join(err, fmt.Errorf("cairn: %s has a database, but there is no log in %s: "+
-			"give the --wal-dir of the member, or use another --data-dir", d.member(), d.WAL()))
+			"give the --wal-dir of the member, or use another --data-dir. Is the log lost? %s",
+			d.member(), d.WAL(), d.withoutLog()))
 	}
 	return nil
 }
@@ -131,6 +168,8 @@ type restore struct {
 	fs        vfs.FS
 	file      *snapshot.File
 	lock      io.Closer
+	namesLock io.Closer
+	begun     bool     // the unfinished directory is that of this run
 	missing   []string // directories that were not there, the inner ones first
 	committed bool
 	records   census
@@ -175,11 +214,14 @@ func (r *restore) begin() error {
 	if err := MakeDir(r.fs, tmp); err != nil {
 		return err
 	}
-	lock, err := r.fs.Lock(filepath.Join(tmp, restoreLock))
+	var err error
+	if r.namesLock, err = r.dir.lockNames(); err == nil {
+		r.lock, err = r.fs.Lock(filepath.Join(tmp, restoreLock))
+	}
 	if err != nil {
 		return fmt.Errorf("cairn: another restore into %s is running (%w)", r.dir.Path, err)
 	}
-	r.lock = lock
+	r.begun = true
 	if err := r.dir.dropLog(); err != nil {
 		return err
 	}
@@ -189,12 +231,13 @@ func (r *restore) begin() error {
 // undo deletes everything that the restore has made.
 func (r *restore) undo() error {
 	err := r.removeFiles()
+	release(&r.namesLock)
 	removeEmpty(r.fs, r.missing)
 	return err
 }
 
 func (r *restore) removeFiles() error {
-	if r.lock == nil {
+	if !r.begun {
 		return nil // the files are those of another restore
 	}
 	return errors.Join(r.dir.dropLog(), r.fs.RemoveAll(r.dir.unfinished()))

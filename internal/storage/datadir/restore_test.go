@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -266,85 +263,6 @@ func everything(t *testing.T, fs vfs.FS, dir string) (out []string) {
 		}
 	}
 	return out
-}
-
-// crashAtEach runs f, and returns what a crash at each of these operations would leave of the file
-// system.
-func crashAtEach(fs *vfs.Memory, ops []vfs.Op, f func(vfs.FS)) (crashed []*vfs.Memory) {
-	faults := vfs.NewFaults(fs, 1)
-	for _, op := range ops {
-		faults.Add(vfs.Rule{Op: op, Delay: time.Nanosecond})
-	}
-	var mu sync.Mutex // the engine has goroutines of its own
-	faults.Sleep(func(time.Duration) {
-		mu.Lock()
-		defer mu.Unlock()
-		n := len(crashed)
-		crashed = append(crashed, fs.Crash(uint64(n), vfs.Loss{KeepPercent: n % 3 * 50}))
-	})
-	f(faults)
-	mu.Lock()
-	defer mu.Unlock()
-	return crashed
-}
-
-// After a crash at any moment there is either the whole member, or one that no start takes for a
-// member, and a second restore succeeds. After an error there is nothing.
-func TestRestoreIsAllOrNothing(t *testing.T) {
-	ops := []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove,
-		vfs.OpMkdir}
-	members := newMembers("a", "b")
-	for _, d := range []Dir{
-		{Path: "/data"},
-		{Path: "/data", WALPath: "/disk/wal"},
-		{Path: "/data", WALPath: "/data/disk/wal"},
-		{Path: "/data", WALPath: "/data/member/log"},
-	} {
-		fs, _ := withBackup(t)
-		crashed := crashAtEach(fs, ops, func(fs vfs.FS) {
-			d.FS = fs
-			_, err := d.Restore(context.Background(), restoration(members...))
-			require.NoError(t, err)
-		})
-		require.NotEmpty(t, crashed)
-		whole := 0
-		for i, fs := range crashed {
-			d.FS = fs
-			if d.HasMember() {
-				whole++
-			} else {
-				if isDir(fs, d.unfinished()) {
-					require.ErrorContains(t, d.CheckNew(), "interrupted")
-				}
-				_, err := d.Restore(context.Background(), restoration(members...))
-				require.NoError(t, err, "crash %d: %q", i, everything(t, fs, "/"))
-			}
-			v, _ := opened(t, d)
-			require.Equal(t, 30, v.KV.Keys())
-		}
-		require.Positive(t, whole)
-		require.Less(t, whole, len(crashed))
-
-		for _, op := range ops {
-			for skip := 0; ; skip++ {
-				fs, _ := withBackup(t)
-				faults := vfs.NewFaults(fs, 1)
-				// Pebble panics if it cannot sync its directory.
-				faults.Add(vfs.Rule{Op: vfs.OpSyncDir, Path: "member.tmp/db", Delay: 1})
-				faults.Sleep(func(time.Duration) {})
-				faults.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
-				d.FS = faults
-				if _, err := d.Restore(context.Background(), restoration(members...)); err == nil {
-					break
-				}
-				d.FS = fs
-				if !d.HasMember() { // otherwise the error came after the last rename
-					require.Equal(t, []string{"/backup.db"}, everything(t, fs, "/"), "%v %d", op,
-						skip)
-				}
-			}
-		}
-	}
 }
 
 // FuzzRestore restores a snapshot with some bytes changed, without a look at its checksum. The

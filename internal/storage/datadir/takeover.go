@@ -24,22 +24,18 @@ import (
 
 const (
 	// takenDir is the directory of a member that has taken over the data of an etcd. It is beside
-	// the directory of the etcd.
+	// the directory of the etcd, until settle gives it that name.
 	takenDir   = "cairn"
 	oldSuffix  = ".old" // of what --take-over=again has replaced
 	originFile = "origin.json"
-	takeLock   = "takeover.lock"
 	maxOrigin  = 64 << 10 // bytes in originFile
-	// guardFile explains the directory that keeps an etcd from starting.
-	guardFile = "README.txt"
 )
 
-// The values of TakeOver.Choice: what to do if an etcd has run on its data after this member had
-// taken them over.
+// The values of TakeOver.Choice: what to do if a directory has two versions of the data.
 const (
 	Refuse = ""      // return an error
-	Again  = "again" // use the etcd's data, and keep those of this member in cairn.old
-	Keep   = "keep"  // go on with the data of this member
+	Again  = "again" // use the data that an etcd or a restore has left in member/
+	Keep   = "keep"  // go on with the data that cairn has served
 )
 
 // TakeOver says how to take over the data of an etcd.
@@ -51,6 +47,10 @@ type TakeOver struct {
 	NewCluster bool
 	// Machine has the options that the member will run with.
 	Machine machine.Config
+	// OpenFiles is the bound of Dir.Databases.
+	OpenFiles int
+	// CheckStopped, if set, gets the result of Etcd.NewerMembers before the conversion.
+	CheckStopped func([]cluster.Member) error
 	// Log has the options of the new log.
 	Log wal.Options
 	// Progress, if set, is told from time to time how many bytes are read, and of how many.
@@ -72,108 +72,25 @@ type origin struct {
 	// Applied is the last entry whose effect is in the converted database.
 	Applied uint64 `json:"applied"`
 	// Change is the number of the last change of the etcd's database file. An etcd that starts on
-	// the file raises it.
+	// the file raises it, and so do tools.
 	Change uint64 `json:"change"`
 }
 
-// taken reports whether the member in the directory has taken over the data of an etcd.
+// taken reports whether the member is in takenDir.
 func (d Dir) taken() bool {
-	_, err := d.fs().Stat(filepath.Join(d.Path, takenDir, originFile))
-	return err == nil
+	return (d.home == "" || d.home == takenDir) &&
+		exists(d.fs(), filepath.Join(d.Path, takenDir, originFile))
 }
 
-// TakeOver makes a member of the etcd's data, with the same cluster, members, keys, leases and
-// users. Its files are beside those of the etcd, which stay as they are. If that has happened
-// before, it returns nil. A crash leaves nothing that a later start uses.
-func (e *Etcd) TakeOver(ctx context.Context, o TakeOver) (*Taken, error) {
-	d := e.dir
-	if d.taken() {
-		again, err := e.compareOrigin(o.Choice)
-		if err != nil || !again {
-			return nil, err
-		}
-	} else if other := filepath.Join(d.Path, takenDir); isDir(d.fs(), other) {
-		return nil, fmt.Errorf("cairn: the data of the etcd in %s are taken over into %s, but there is "+
-			"another directory of this name: move it away", d.Path, other)
-	}
-	t := &takeover{TakeOver: o, dir: d, fs: d.fs(), etcd: e, replaces: d.taken(), result: &Taken{}}
-	tmp := t.tmp()
-	if err := MakeDir(t.fs, tmp); err != nil {
-		return nil, err
-	}
-	lock, err := t.fs.Lock(filepath.Join(tmp, takeLock))
-	if err != nil {
-		return nil, fmt.Errorf("cairn: another process takes over %s (%w)", d.Path, err)
-	}
-	if t.replaces != d.taken() {
-		err = fmt.Errorf("cairn: another process has just taken over %s", d.Path)
-	} else {
-		err = t.run(ctx)
-	}
-	if err != nil && !t.committed {
-		err = errors.Join(err, t.fs.RemoveAll(tmp))
-	}
-	if err = errors.Join(err, lock.Close()); err != nil {
-		return nil, err
-	}
-	return t.result, nil
-}
-
-// compareOrigin returns an error if an etcd has run on its data since this member has taken them
-// over, and choice does not say what to do. again asks for another take-over.
-func (e *Etcd) compareOrigin(choice string) (again bool, err error) {
+// acceptChanges notes that the operator has chosen Keep for the etcd's data as they are now.
+func (e *Etcd) acceptChanges() error {
 	d := e.dir
 	o, err := readOrigin(d.fs(), d.member())
-	if err != nil || o.Change == e.db.Change() {
-		return false, err
-	}
-	text := fmt.Sprintf("cairn: an etcd has run on %s since this member has taken over its data, so "+
-		"there are two versions of the data. ", d.Path)
-	others, err := d.hasOthers()
 	if err != nil {
-		return false, err
+		return err
 	}
-	if others {
-		// Either version lacks entries or votes that the other one has acknowledged.
-		return false, errors.New(text + "Neither may be used in a cluster of several members: remove " +
-			"this member with \"cairn ctl member remove\", add it again, and start it with an empty " +
-			"data directory")
-	}
-	if choice != Again && !d.HasLog() {
-		return false, errors.New(text + "A start with --take-over=again was interrupted: start once " +
-			"more with it")
-	}
-	switch choice {
-	case Again:
-		return true, nil
-	case Keep:
-		o.Change = e.db.Change()
-		return false, errors.Join(d.guard(), writeOrigin(d.fs(), d.member(), o))
-	}
-	return false, errors.New(text + "Start once with --take-over=keep to go on with the data of cairn, " +
-		"or with --take-over=again to use the data of the etcd")
-}
-
-// hasOthers reports whether the cluster of a stopped member has other members.
-func (d Dir) hasOthers() (bool, error) {
-	rec, err := wal.Load(d.fs(), d.WAL())
-	if errors.Is(err, wal.ErrNotFound) { // an interrupted replaceOld has moved it
-		rec, err = wal.Load(d.fs(), d.WAL()+oldSuffix)
-	}
-	if err != nil {
-		return false, err
-	}
-	eng, err := d.openDatabase(pebble.Options{ReadOnly: true})
-	if err != nil {
-		return false, err
-	}
-	defer eng.Close()
-	table, err := cluster.Open(eng)
-	if err != nil {
-		return false, err
-	}
-	members, err := membersAt(table.View(), rec.Entries)
-	return len(members) > 1, err
+	o.Applied, o.Change = e.applied(), e.db.Change()
+	return writeOrigin(d.fs(), d.member(), o)
 }
 
 func readOrigin(fs vfs.FS, dir string) (o origin, err error) {
@@ -203,49 +120,78 @@ func writeOrigin(fs vfs.FS, dir string, o origin) error {
 	return vfs.SyncDir(fs, dir)
 }
 
-// takeover is one run of TakeOver.
+// takeover makes a member of the data of an etcd, with the same cluster, members, keys, leases and
+// users. The files of the etcd keep their content. A crash leaves nothing that a later start uses.
 type takeover struct {
 	TakeOver
-	dir       Dir
-	fs        vfs.FS
-	etcd      *Etcd
-	state     etcdState
-	schema    string
-	conf      *raftpb.ConfState
-	result    *Taken
-	replaces  bool // the data of this member, because the operator has chosen Again
-	committed bool
+	dir    Dir
+	fs     vfs.FS
+	etcd   *Etcd
+	state  etcdState
+	schema string
+	conf   *raftpb.ConfState
+	result *Taken
+	begun  bool // tmp is that of this run
 }
 
 func (t *takeover) tmp() string { return filepath.Join(t.dir.Path, takenDir+tmpSuffix) }
 
-func (t *takeover) run(ctx context.Context) error {
-	if err := t.read(); err != nil {
-		return err
+// convert makes the database in tmp, and returns what the log will have.
+func (t *takeover) convert(ctx context.Context) (*wal.Recovered, error) {
+	if other := filepath.Join(t.dir.Path, takenDir); !t.dir.taken() && exists(t.fs, other) {
+		return nil, fmt.Errorf("cairn: the data of the etcd in %s are taken over into %s, but "+
+			"there is another directory of this name: move it away", t.dir.Path, other)
 	}
-	if t.state.db != t.etcd.db {
-		defer t.state.db.Close()
+	newer, err := t.etcd.NewerMembers()
+	if err == nil && t.CheckStopped != nil {
+		err = t.CheckStopped(newer)
 	}
-	if err := checkSpace(t.fs, t.dir.Path, t.state.db.Length()); err != nil {
-		return err
+	if err == nil {
+		err = t.read()
 	}
-	if err := removeAllBut(t.fs, t.tmp(), takeLock); err != nil {
-		return err
+	if err != nil {
+		return nil, err
+	}
+	s := &t.state
+	if s.db != t.etcd.db {
+		defer s.db.Close()
+	}
+	if err := checkSpace(t.fs, t.dir.Path, s.db.Length()); err != nil {
+		return nil, err
+	}
+	t.begun = true
+	if err := t.fs.RemoveAll(t.tmp()); err != nil {
+		return nil, err
 	}
 	if err := t.write(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	if err := t.writeLog(); err != nil {
-		return err
+	t.result.Version, t.result.Applied = t.schema, s.applied
+	t.result.Later = len(s.entries(s.applied, s.last()))
+	log := continued(s.log, s.applied, s.term, t.conf)
+	return &wal.Recovered{
+		Metadata: s.log.Metadata, HardState: log.State, Start: log.Mark, Entries: log.Entries,
+	}, nil
+}
+
+// abandon deletes what has not got its final name.
+func (t *takeover) abandon() {
+	if t.begun {
+		_ = t.fs.RemoveAll(t.tmp()) // no start reads it
 	}
-	return t.commit()
+}
+
+// byHand tells what to do with a database file that has no log of its own.
+func (t *takeover) byHand() string {
+	return fmt.Sprintf("If the database is a backup, or the log is lost, use \"cairn restore %s "+
+		"--skip-hash-check --data-dir NEW-DIR\"", filepath.Join(t.dir.etcdSnap(), "db"))
 }
 
 // read finds out which of the etcd's files belong together.
 func (t *takeover) read() error {
 	log, err := wal.Load(t.fs, t.dir.etcdLog())
 	if err != nil {
-		return fmt.Errorf("cairn: the log of the etcd in %s: %w", t.dir.Path, err)
+		return fmt.Errorf("cairn: the log of the etcd in %s: %w. %s", t.dir.Path, err, t.byHand())
 	}
 	s := &t.state
 	s.log, s.db = log, t.etcd.db
@@ -257,7 +203,7 @@ func (t *takeover) read() error {
 		path := filepath.Join(t.dir.etcdSnap(), fmt.Sprintf("%016x.snap.db", start))
 		if s.db, err = snapshot.OpenFile(t.fs, path); err != nil {
 			return fmt.Errorf("cairn: the database of the etcd in %s is at index %d, but its log begins "+
-				"behind %d: %w", t.dir.Path, s.applied, start, err)
+				"behind %d: %w. %s", t.dir.Path, s.applied, start, err, t.byHand())
 		}
 		if s.applied, err = machine.AppliedIndex(s.db.Engine()); err == nil && s.applied < start {
 			err = fmt.Errorf("cairn: %s is at index %d", path, s.applied)
@@ -458,6 +404,9 @@ func (t *takeover) writeLog() error {
 
 // commit gives the directory its final name. Only then is there a member.
 func (t *takeover) commit() error {
+	if err := t.writeLog(); err != nil {
+		return err
+	}
 	o := origin{Schema: t.schema, Applied: t.state.applied, Change: t.etcd.db.Change()}
 	if err := writeOrigin(t.fs, t.tmp(), o); err != nil {
 		return err
@@ -465,27 +414,19 @@ func (t *takeover) commit() error {
 	if err := t.dir.guard(); err != nil {
 		return err
 	}
-	if err := t.replaceOld(); err != nil {
+	if err := t.dir.retire(); err != nil {
 		return err
 	}
 	if t.dir.WALPath != "" {
-		if err := t.fs.Rename(t.outside(tmpSuffix), t.outside("")); err != nil {
+		// A log in this place may belong to a member/ that the operator has moved away.
+		if err := moveAside(t.fs, t.outside(""), t.outside(oldSuffix)); err != nil {
 			return err
 		}
-		if err := vfs.SyncDir(t.fs, t.dir.WALPath); err != nil {
+		if err := rename(t.fs, t.outside(tmpSuffix), t.outside("")); err != nil {
 			return err
 		}
 	}
-	final := filepath.Join(t.dir.Path, takenDir)
-	if err := t.fs.Rename(t.tmp(), final); err != nil {
-		return err
-	}
-	t.committed = true
-	_ = t.fs.Remove(filepath.Join(final, takeLock)) // it has no use any more
-	t.result.Version = t.schema
-	t.result.Applied = t.state.applied
-	t.result.Later = len(t.state.entries(t.state.applied, t.state.last()))
-	return vfs.SyncDir(t.fs, t.dir.Path)
+	return rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, takenDir))
 }
 
 // outside is the directory of a log that is not in the data directory.
@@ -493,59 +434,8 @@ func (t *takeover) outside(suffix string) string {
 	return filepath.Join(t.dir.WALPath, takenDir+suffix)
 }
 
-// replaceOld moves the data of this member away, if they are to be replaced. The log goes first,
-// because the next start deletes a log without a database.
-func (t *takeover) replaceOld() error {
-	if !t.replaces {
-		if t.dir.WALPath == "" {
-			return nil
-		}
-		return t.fs.RemoveAll(t.outside("")) // a crash has left it
-	}
-	dirs := []string{t.dir.Path}
-	if t.dir.WALPath != "" {
-		dirs = []string{t.dir.WALPath, t.dir.Path}
-	}
-	for _, dir := range dirs {
-		now, old := filepath.Join(dir, takenDir), filepath.Join(dir, takenDir+oldSuffix)
-		if !isDir(t.fs, now) {
-			continue // a crash has come between the two
-		}
-		if err := t.fs.RemoveAll(old); err != nil {
-			return err
-		}
-		if err := t.fs.Rename(now, old); err != nil {
-			return err
-		}
-		if err := vfs.SyncDir(t.fs, dir); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// guard keeps an etcd from starting on its old data: it would have forgotten what the cluster has
-// acknowledged since. An etcd refuses a data directory of a member with a directory "proxy" in it.
-func (d Dir) guard() error {
-	if isDir(d.fs(), d.proxy()) {
-		return nil
-	}
-	text := "A cairn has taken over the data of the etcd in this directory. This directory \"proxy\" " +
-		"keeps the etcd\nfrom starting on its old data, which lack everything that was written since.\n\n" +
-		"To go back to the old data, stop all members of the cluster, and delete the directories " +
-		"\"proxy\" and \"cairn\"\non all machines.\n"
-	tmp := d.proxy() + tmpSuffix
-	if err := MakeDir(d.fs(), tmp); err != nil {
-		return err
-	}
-	if err := vfs.WriteFile(d.fs(), filepath.Join(tmp, guardFile), []byte(text)); err != nil {
-		return err
-	}
-	if err := vfs.SyncDir(d.fs(), tmp); err != nil {
-		return err
-	}
-	if err := d.fs().Rename(tmp, d.proxy()); err != nil {
-		return err
-	}
-	return vfs.SyncDir(d.fs(), d.Path)
+// retire moves a member in takenDir away, because the operator has chosen Again.
+func (d Dir) retire() error {
+	dir := filepath.Join(d.Path, takenDir)
+	return moveAside(d.fs(), dir, dir+oldSuffix)
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
@@ -44,10 +43,12 @@ func withEtcd(t testing.TB, from, logDir string) *vfs.Memory {
 var smallLog = TakeOver{Log: wal.Options{SegmentSize: 4096}}
 
 func takeOver(t *testing.T, d Dir, o TakeOver) (*Taken, error) {
-	etcd, err := d.OpenEtcd()
-	require.NoError(t, err)
-	defer etcd.Close()
-	return etcd.TakeOver(t.Context(), o)
+	s, err := d.Examine(t.Context(), o)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	return s.Taken, s.Commit()
 }
 
 // running returns the state of the member after it has applied its log.
@@ -64,7 +65,7 @@ func running(t *testing.T, d Dir) *machine.View {
 
 func TestTakeOver(t *testing.T) {
 	for _, from := range etcds {
-		for _, logDir := range []string{"", "/fast/wal"} {
+		for _, logDir := range []string{"", "/fast/wal", "/data/member/wal"} {
 			at := logDir
 			if at == "" {
 				at = "/data/member/wal"
@@ -97,11 +98,8 @@ func TestTakeOver(t *testing.T) {
 				require.Positive(t, taken.Later)
 			}
 
-			after := contents(t, fs, "/")
-			for name, data := range before {
-				require.Equal(t, data, after[name], "%s of the etcd has changed", name)
-			}
-			require.False(t, d.HasProxy(), "the directory only keeps the etcd from starting")
+			keepsFiles(t, fs, before)
+			isSettled(t, d)
 			taken, err = takeOver(t, d, smallLog)
 			require.NoError(t, err)
 			require.Nil(t, taken, "it happens once")
@@ -167,80 +165,21 @@ func contents(t *testing.T, fs vfs.FS, dir string) map[string]string {
 	return out
 }
 
-// An etcd that was started on its old data has written to its database.
-func TestEtcdHasRunSince(t *testing.T) {
-	for _, logDir := range []string{"", "/wal"} {
-		at := logDir
-		if at == "" {
-			at = "/data/member/wal"
-		}
-		fs := withEtcd(t, etcds[1], at)
-		d := Dir{FS: fs, Path: "/data", WALPath: logDir}
-		_, err := takeOver(t, d, smallLog)
-		require.NoError(t, err)
-		mine, err := d.Databases(machine.Config{}, 0).Open(1)
-		require.NoError(t, err)
-		require.NoError(t, mine.Engine().Close())
-
-		path := filepath.Join(d.Path, takenDir, originFile)
-		require.NoError(t, vfs.WriteFile(fs, path, []byte(`{"change":1}`)))
-		_, err = takeOver(t, d, smallLog)
-		require.ErrorContains(t, err, "--take-over=keep")
-		keep := smallLog
-		keep.Choice = Keep
-		for _, o := range []TakeOver{keep, smallLog} {
-			taken, err := takeOver(t, d, o)
-			require.NoError(t, err)
-			require.Nil(t, taken)
-		}
-		again := smallLog
-		again.Choice = Again
-		taken, err := takeOver(t, d, again)
-		require.NoError(t, err)
-		require.Nil(t, taken, "no etcd has run since")
-		require.NoError(t, vfs.WriteFile(fs, path, []byte(`{"change":1}`)))
-		taken, err = takeOver(t, d, again)
-		require.NoError(t, err)
-		require.NotNil(t, taken)
-		require.Equal(t, 40, running(t, d).KV.Keys())
-		require.True(t, isDir(fs, "/data/cairn.old"))
-		if logDir != "" {
-			require.True(t, isDir(fs, "/wal/cairn.old"))
-		}
-	}
-}
-
-// --take-over=again replaces data in two places if there is a --wal-dir. After a crash between the
-// two, the next start with it goes on.
+// Format 1 moved the log first for --take-over=again, and a crash could come then.
 func TestInterruptedTakeOverAgain(t *testing.T) {
-	ops := []vfs.Op{vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove}
-	for _, d := range []Dir{{Path: "/data"}, {Path: "/data", WALPath: "/disk/wal"}} {
-		fs := withEtcd(t, etcds[1], d.etcdLog())
-		d.FS = fs
-		_, err := takeOver(t, d, smallLog)
-		require.NoError(t, err)
-		running(t, d)
-		require.NoError(t, writeOrigin(fs, "/data/cairn", origin{Change: 1}))
-		again, keep := smallLog, smallLog
-		again.Choice, keep.Choice = Again, Keep
-		halfway := 0
-		for _, fs := range crashAtEach(fs, ops, func(fs vfs.FS) {
-			d.FS = fs
-			_, err := takeOver(t, d, again)
-			require.NoError(t, err)
-		}) {
-			d.FS = fs
-			if d.taken() && !d.HasLog() {
-				halfway++
-				_, err := takeOver(t, d, keep)
-				require.ErrorContains(t, err, "--take-over=again was interrupted")
-			}
-			_, err := takeOver(t, d, again)
-			require.NoError(t, err)
-			require.Equal(t, 40, running(t, d).KV.Keys())
-		}
-		require.Equal(t, d.WALPath != "", halfway > 0)
-	}
+	d, fs := inFormat1(t, "/disk/wal")
+	etcdRuns(t, d)
+	require.NoError(t, fs.Rename("/disk/wal/cairn", "/disk/wal/cairn.old"))
+	_, err := takeOver(t, d, choosing(Keep))
+	require.ErrorContains(t, err, "there is no log")
+	taken, err := takeOver(t, d, choosing(Again))
+	require.NoError(t, err)
+	require.NotNil(t, taken)
+	require.Equal(t, 40, running(t, d).KV.Keys())
+	require.True(t, isDir(fs, "/data/cairn.old"))
+	taken, err = takeOver(t, d, choosing(Again))
+	require.NoError(t, err)
+	require.Nil(t, taken, "no etcd has run since")
 }
 
 // A directory that happens to be called cairn has nothing to do with a member.
@@ -256,59 +195,6 @@ func TestAnotherDirectoryNamedCairn(t *testing.T) {
 	require.NoError(t, MakeDir(fs, "/data/cairn/member"))
 	_, err = takeOver(t, Dir{FS: fs, Path: "/data"}, smallLog)
 	require.ErrorContains(t, err, "/data/cairn, but there is another directory of this name")
-}
-
-// After a crash at any moment the next start has the whole data, and after an error the etcd's
-// files are as they were.
-func TestTakeOverIsAllOrNothing(t *testing.T) {
-	ops := []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove,
-		vfs.OpMkdir}
-	for _, d := range []Dir{{Path: "/data"}, {Path: "/data", WALPath: "/disk/wal"}} {
-		logDir := d.etcdLog()
-		fs := withEtcd(t, etcds[0], logDir)
-		before := contents(t, fs, "/")
-		crashed := crashAtEach(fs, ops, func(fs vfs.FS) {
-			d.FS = fs
-			_, err := takeOver(t, d, smallLog)
-			require.NoError(t, err)
-		})
-		require.NotEmpty(t, crashed)
-		again := 0
-		for _, fs := range crashed {
-			d.FS = fs
-			require.False(t, d.HasProxy())
-			taken, err := takeOver(t, d, smallLog)
-			require.NoError(t, err)
-			if taken != nil {
-				again++
-			}
-			require.Equal(t, 40, running(t, d).KV.Keys())
-			require.Subset(t, contents(t, fs, "/"), before)
-		}
-		require.Positive(t, again)
-		require.Less(t, again, len(crashed))
-
-		for _, op := range ops {
-			for skip := 0; ; skip++ {
-				fs := withEtcd(t, etcds[0], logDir)
-				faults := vfs.NewFaults(fs, 1)
-				// Pebble panics if it cannot sync its directory.
-				faults.Add(vfs.Rule{Op: vfs.OpSyncDir, Path: "cairn.tmp/db", Delay: 1})
-				faults.Sleep(func(time.Duration) {})
-				faults.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
-				d.FS = faults
-				_, err := takeOver(t, d, smallLog)
-				d.FS = fs
-				require.Subset(t, contents(t, fs, "/"), before)
-				if err == nil {
-					break
-				}
-				_, err = takeOver(t, d, smallLog)
-				require.NoError(t, err)
-				require.Equal(t, 40, running(t, d).KV.Keys())
-			}
-		}
-	}
 }
 
 func TestTakeOverRefuses(t *testing.T) {
@@ -395,7 +281,7 @@ func TestDataOfEtcd38(t *testing.T) {
 	require.Positive(t, done)
 
 	restored, r := Dir{FS: d.FS, Path: "/restored"}, restoration(newMembers("a")...)
-	r.File, r.SkipSum = "/data/member/snap/db", true
+	r.File, r.SkipSum = "/data/member/etcd.old/snap/db", true
 	_, err = restored.Restore(t.Context(), r)
 	require.NoError(t, err)
 	for _, v := range []*machine.View{running(t, d), running(t, restored)} {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -48,6 +49,7 @@ func (d Dir) checkVacant() error {
 		switch {
 		case n == filepath.Base(d.unfinished()):
 		case n == "lost+found": // a new file system has it
+		case strings.HasPrefix(n, takenDir+oldSuffix):
 		case begun == nil && n != filepath.Base(d.member()): // the log may be below this directory
 		default:
 			err = errors.New("it has " + n)

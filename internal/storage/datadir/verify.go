@@ -12,7 +12,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -27,6 +26,9 @@ const mostFaults = 100
 // log record and of every database block, the history of each key, and that log and database fit
 // together. It changes nothing. It writes its findings to w, one per line.
 func Verify(w io.Writer, d Dir) error {
+	if err := d.CheckFormat(); err != nil {
+		return err
+	}
 	v := &verifier{w: w, dir: d}
 	if err := v.log(); err != nil {
 		v.fault("%v", err)
@@ -105,7 +107,7 @@ func (v *verifier) database() error {
 		return err
 	}
 	path := v.dir.Databases(machine.Config{}, 0).path(name)
-	eng, err := pebble.Open(v.dir.fs(), path, pebble.Options{ReadOnly: true})
+	eng, err := openReadOnly(v.dir.fs(), path, 0)
 	if err != nil {
 		return err
 	}

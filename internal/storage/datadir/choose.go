@@ -1,0 +1,207 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+// source says which of the data in a directory a start uses.
+type source int
+
+const (
+	ownData      source = iota // those of Dir.member, if there are any
+	etcdData                   // those of the etcd in member/, after a conversion
+	restoredData               // those of the cairn in member/, in place of those in cairn/
+)
+
+// choose decides which data a start uses. It returns an error if there are two versions, and choice
+// does not name one. The caller closes etcd, unless it is nil.
+func (d Dir) choose(choice string) (use source, etcd *Etcd, err error) {
+	own := d.taken() || d.hasDatabase()
+	// Beside the data of a cairn, a file that cannot be read is no second version.
+	if etcd, err = d.OpenEtcd(); err != nil && (!own || errors.Is(err, snapshot.ErrInUse)) {
+		return 0, nil, err
+	}
+	switch {
+	case d.taken():
+		use, err = d.chooseTaken(etcd, choice)
+	case etcd == nil, etcd.empty() && (own || !hasLog(d.fs(), d.etcdLog())):
+		return ownData, etcd, nil
+	case !own || choice == Again:
+		use = etcdData
+	case choice != Keep && !etcd.withinLog():
+		err = fmt.Errorf("cairn: %s has the database of a cairn, and one of an etcd that does not "+
+			"belong to its log. If %s is a backup, restore it with \"cairn restore\". Or start "+
+			"once with --take-over=keep to go on with the data of cairn",
+			d.member(), filepath.Join(d.etcdSnap(), "db"))
+	}
+	return use, etcd, err
+}
+
+// chooseTaken is choose for a member in cairn/.
+func (d Dir) chooseTaken(etcd *Etcd, choice string) (source, error) {
+	o, err := readOrigin(d.fs(), d.member())
+	if err != nil {
+		return 0, err
+	}
+	fate := replaced
+	if etcd != nil {
+		fate = etcd.fateSince(o)
+	}
+	other, what := etcdData, d.etcdMember()+" was replaced"
+	switch {
+	case fate == untouched:
+		return ownData, nil
+	case fate == hasRun:
+		what = "an etcd has run on " + d.Path
+	case d.in(memberDir).hasDatabase():
+		other = restoredData
+	case etcd == nil || etcd.empty(): // deleted, as a whole or in part
+		return ownData, nil
+	}
+	text := "cairn: " + what + " since this member has taken over its data, so there are two " +
+		"versions of the data. "
+	if fate == hasRun {
+		if others, err := d.hasOthers(); err != nil {
+			return 0, err
+		} else if others {
+			// Either version lacks entries or votes that the other one has acknowledged.
+			return 0, errors.New(text + "Neither may be used in a cluster of several members: " +
+				"remove this member with \"cairn ctl member remove\", add it again, and start it " +
+				"with an empty data directory")
+		}
+	}
+	switch choice {
+	case Again:
+		return other, nil
+	case Keep:
+		return ownData, nil
+	}
+	return 0, fmt.Errorf("%sStart once with --take-over=keep to go on with the data in %s, which "+
+		"cairn has served, or with --take-over=again to use those in %s",
+		text, d.member(), d.etcdMember())
+}
+
+// fate is what has happened to the data of an etcd since a take-over.
+type fate int
+
+const (
+	untouched fate = iota // tools may have opened or defragmented the database
+	hasRun
+	replaced
+)
+
+func (e *Etcd) fateSince(o origin) fate {
+	d, applied := e.dir, e.applied()
+	log, err := wal.Load(d.fs(), d.etcdLog())
+	if err != nil {
+		log = &wal.Recovered{} // an operator may delete it
+	} else if log.HardState.GetTerm() <= machine.FoundingTerm && d.etcdLogIsNewer() {
+		return replaced // all restored directories have the same indexes
+	}
+	applied = max(applied, log.Start.Index) // as takeover.read does
+	if e.db.Change() == o.Change && applied >= o.Applied {
+		return untouched
+	}
+	if mine, myErr := d.takenLog(); err == nil && myErr == nil {
+		if log.Metadata != mine.Metadata {
+			return replaced
+		}
+		if log.HardState.GetTerm() > mine.HardState.GetTerm() {
+			return hasRun
+		}
+	}
+	switch {
+	case applied > o.Applied:
+		return hasRun
+	case applied < o.Applied:
+		return replaced
+	}
+	return untouched
+}
+
+// etcdLogIsNewer reports whether the log of the etcd was written after the take-over.
+func (d Dir) etcdLogIsNewer() bool {
+	taken, err := d.fs().Stat(filepath.Join(d.member(), originFile))
+	names, _ := d.fs().List(d.etcdLog())
+	return err == nil && slices.ContainsFunc(names, func(n string) bool {
+		info, err := d.fs().Stat(filepath.Join(d.etcdLog(), n))
+		return err == nil && isSegment(n) && info.ModTime().After(taken.ModTime())
+	})
+}
+
+// applied is the last entry in the database, 0 if it cannot be read.
+func (e *Etcd) applied() uint64 {
+	index, _ := machine.AppliedIndex(e.db.Engine())
+	return index
+}
+
+// empty reports whether the database is as a failed start of an etcd leaves it.
+func (e *Etcd) empty() bool {
+	found := false
+	for _, s := range []engine.Space{engine.Key, engine.Members} {
+		if e.db.Engine().Scan(s, nil, nil, func(_, _ []byte) bool {
+			found = true
+			return false
+		}) != nil {
+			return false
+		}
+	}
+	return !found && e.applied() == 0
+}
+
+// withinLog reports whether the etcd has made its database from the log of the cairn. Then the log
+// has everything that the etcd has done, and the cairn can go on with it.
+func (e *Etcd) withinLog() bool {
+	log, err := wal.Load(e.dir.fs(), e.dir.WAL())
+	at := e.applied()
+	return err == nil && (at == 0 || log.Start.Index <= at && at <= lastIndex(log))
+}
+
+// takenLog reads the log of a member in cairn/.
+func (d Dir) takenLog() (*wal.Recovered, error) {
+	rec, err := wal.Load(d.fs(), d.WAL())
+	if errors.Is(err, wal.ErrNotFound) { // format 1, after an interrupted --take-over=again
+		return wal.Load(d.fs(), d.WAL()+oldSuffix)
+	}
+	return rec, err
+}
+
+// hasOthers reports whether the cluster of a stopped member has other members.
+func (d Dir) hasOthers() (bool, error) {
+	rec, err := d.takenLog()
+	if err != nil {
+		return false, err
+	}
+	eng, _, err := d.readDatabase()
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = eng.Close() }()
+	table, err := cluster.Open(eng)
+	if err != nil {
+		return false, err
+	}
+	members, err := membersAt(table.View(), rec.Entries)
+	return len(members) > 1, err
+}
+
+// checkOneVersion returns an error unless a start would use the data of a cairn without a question.
+func (d Dir) checkOneVersion() error {
+	if err := d.CheckForeign(); err != nil {
+		return err
+	}
+	_, etcd, err := d.choose(Refuse)
+	if etcd != nil {
+		_ = etcd.Close()
+	}
+	return err
+}

@@ -1,0 +1,134 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
+	"github.com/cairn-kv/cairn/internal/storage/engine/yielding"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+// Pebble deletes the tables that it does not know when it opens a database for writing. With a
+// damaged manifest these are all. So a database is first opened for reading.
+
+// examine opens the database that the log continues, for reading, and checks that both fit.
+func (d *Databases) examine(log *wal.Recovered) (*machine.Machine, error) {
+	start := log.Start.Index
+	name, _, err := d.next(start)
+	if err == nil {
+		err = d.checkPresent(name, start)
+	}
+	if err != nil {
+		return nil, err
+	}
+	m, err := d.read(name, start == 0 && name == firstDatabase)
+	if err != nil {
+		return nil, err
+	}
+	if err = d.checkRecent(m, start); err == nil && m.Applied() > lastIndex(log) {
+		err = fmt.Errorf("cairn: the database is ahead of the log: %s is at index %d, and %s ends "+
+			"at %d, so log entries were lost. %s",
+			d.path(name), m.Applied(), d.dir.WAL(), lastIndex(log), d.dir.withoutLog())
+	}
+	if err != nil {
+		return nil, errors.Join(err, m.Engine().Close())
+	}
+	return m, nil
+}
+
+// read opens a database for reading. If it may be new, then it is empty while it has no table: a
+// crash may have come while it was made.
+func (d *Databases) read(name string, mayBeNew bool) (*machine.Machine, error) {
+	var eng engine.Engine
+	eng, err := openReadOnly(d.fs, d.path(name), d.openFiles)
+	if errors.Is(err, pebble.ErrLocked) {
+		return nil, err
+	}
+	if err != nil && mayBeNew {
+		if names, _ := d.fs.List(d.path(name)); !slices.ContainsFunc(names, isTable) {
+			eng, err = mem.New(), nil
+		}
+	}
+	var m *machine.Machine
+	if err == nil {
+		m, err = d.machineOn(eng, name)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cairn: the database %s cannot be read: %w. If it is a copy, copy "+
+			"it again with its empty files. Otherwise replace this member, or restore a backup",
+			d.path(name), err)
+	}
+	return m, nil
+}
+
+// reopen gives a machine of examine, whose engine is closed, an engine that can write.
+func (d *Databases) reopen(m *machine.Machine, name string) (*machine.Machine, error) {
+	eng, err := d.engine(d.fs, d.path(name))
+	if err != nil {
+		return nil, err
+	}
+	applied, err := machine.AppliedIndex(eng)
+	changed := err != nil || applied != m.Applied() || name != nameOf(m) // by another process
+	// The new engine has to find damage itself, or it would not tell the member.
+	if changed || m.Engine().Monitor().Untold() {
+		return d.machineOn(eng, name)
+	}
+	m.Engine().(*database).Engine = yielding.Wrap(eng)
+	return m, nil
+}
+
+// replayChunk bounds the entries of one batch.
+const replayChunk = 256
+
+// withReplayed calls f with the state of m after these entries. m is open for reading and stays as
+// it is: the entries go to a copy in the directory scratch, which is gone afterwards.
+func (d *Databases) withReplayed(
+	m *machine.Machine, entries []*raftpb.Entry, scratch string, f func(*machine.Machine) error,
+) (err error) {
+	if n := len(entries); n == 0 || entries[n-1].GetIndex() <= m.Applied() {
+		return f(m)
+	}
+	defer func() { err = errors.Join(err, d.fs.RemoveAll(scratch)) }()
+	if err := cloneDatabase(d.fs, d.path(nameOf(m)), scratch); err != nil {
+		return err
+	}
+	eng, err := d.engine(d.fs, scratch)
+	if err != nil {
+		return err
+	}
+	if m, err = d.machineOn(eng, ""); err != nil {
+		return err
+	}
+	defer func() { _ = eng.Close() }()
+	for chunk := range slices.Chunk(entries, replayChunk) {
+		if err := m.Replay(chunk); err != nil {
+			return err
+		}
+	}
+	return f(m)
+}
+
+// cloneDatabase copies a database that nobody writes. Tables never change, so links will do.
+func cloneDatabase(fs vfs.FS, from, to string) error {
+	names, err := fs.List(from)
+	if err != nil && !vfs.IsNotExist(err) {
+		return err
+	}
+	err = MakeDir(fs, to)
+	for _, n := range names {
+		a, b := filepath.Join(from, n), filepath.Join(to, n)
+		if err == nil && n != lockFile && !isDir(fs, a) && (!isTable(n) || fs.Link(a, b) != nil) {
+			err = vfs.Copy(fs, a, b)
+		}
+	}
+	return err
+}

@@ -1,0 +1,70 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"syscall"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+// lockFile is in the directory of a log, and in that of a database.
+const lockFile = "LOCK"
+
+type noLock struct{}
+
+func (noLock) Close() error { return nil }
+
+// reading is a file system that makes no lock file: where there is none, no member runs.
+type reading struct{ vfs.FS }
+
+func (r reading) Lock(name string) (io.Closer, error) {
+	if !exists(r.FS, name) {
+		return noLock{}, nil
+	}
+	lock, err := r.FS.Lock(name)
+	if errors.Is(err, syscall.EROFS) {
+		return noLock{}, nil
+	}
+	return lock, err
+}
+
+// openReadOnly opens a database without a change to its directory.
+func openReadOnly(fs vfs.FS, dir string, openFiles int) (*pebble.Engine, error) {
+	return pebble.Open(reading{fs}, dir, pebble.Options{ReadOnly: true, OpenFiles: openFiles})
+}
+
+// lockLog keeps the member from starting, and fails if it runs.
+func (d Dir) lockLog() (io.Closer, error) {
+	lock, err := reading{d.fs()}.Lock(filepath.Join(d.WAL(), lockFile))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s (%v)", wal.ErrLocked, d.WAL(), err)
+	}
+	return lock, nil
+}
+
+// lockNames lets one process at a time rename what is in the data directory. It locks the directory
+// itself: that needs no file, and Windows cannot rename a directory with a locked file in it.
+func (d Dir) lockNames() (io.Closer, error) {
+	f, err := d.fs().OpenDir(d.Path)
+	if err != nil {
+		return nil, err
+	}
+	if lockedByOther(f) {
+		return nil, errors.Join(fmt.Errorf("cairn: %s is in use by another process", d.Path),
+			f.Close())
+	}
+	return f, nil
+}
+
+// release closes a lock, if there is one, and forgets it.
+func release(lock *io.Closer) {
+	if *lock != nil {
+		_ = (*lock).Close() // nothing was written
+		*lock = nil
+	}
+}

@@ -1,0 +1,131 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+// rescue makes a snapshot of a stopped member for a restore: of its database, and of those entries
+// of its log that can be read. It changes no file of the member.
+type rescue struct {
+	from    *Databases
+	machine *machine.Machine
+	log     *wal.Salvaged
+	logErr  error // why a start cannot use the log
+	lock    io.Closer
+}
+
+// rescued returns the member that a path names: its data directory, its member/ under any name, or
+// its database.
+func rescued(fs vfs.FS, path, walPath string) (Dir, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return Dir{}, err
+	}
+	d := Dir{FS: fs, Path: path, WALPath: walPath}
+	if err := d.CheckFormat(); err != nil {
+		return d, err
+	}
+	if d.hasDatabase() {
+		return d, d.checkOneVersion()
+	}
+	home := path
+	if names, _ := fs.List(path); slices.ContainsFunc(names, isManifest) {
+		home = filepath.Dir(path)
+	}
+	d.Path = filepath.Dir(home)
+	if d = d.in(filepath.Base(home)); d.hasDatabase() {
+		return d, d.CheckFormat()
+	}
+	return d, fmt.Errorf("%s is a directory without the database of a cairn. For the data "+
+		"directory of a stopped etcd, name its file member/snap/db and add --skip-hash-check. "+
+		"For a backup of \"etcdctl backup\", start: cairn --data-dir %[1]s --force-new-cluster",
+		path)
+}
+
+func isManifest(name string) bool { return strings.HasPrefix(name, "MANIFEST-") }
+
+func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
+	d, err := rescued(fs, path, walPath)
+	if err != nil {
+		return nil, err
+	}
+	r := &rescue{from: d.Databases(machine.Config{}, 0)}
+	if r.lock, err = d.lockLog(); err != nil {
+		return nil, fmt.Errorf("%w: stop the member, or use \"cairn backup\"", err)
+	}
+	var start uint64
+	if log, err := wal.Load(fs, d.WAL()); err != nil {
+		r.logErr = err
+	} else {
+		start = log.Start.Index
+	}
+	name, _, err := r.from.next(start)
+	if err == nil {
+		r.machine, err = r.from.read(name, false)
+	}
+	if err != nil {
+		release(&r.lock)
+		return nil, err
+	}
+	v := r.machine.View()
+	r.log = wal.Salvage(fs, d.WAL(), v.Applied, v.Term)
+	if v.Applied == 0 && len(r.log.Entries) == 0 {
+		r.close()
+		return nil, errors.Join(fmt.Errorf("cairn: the database %s is empty, and the log adds "+
+			"nothing: give --from-wal-dir, or restore a backup", r.from.path(name)), r.logErr)
+	}
+	return r, nil
+}
+
+func (r *rescue) close() {
+	_ = r.machine.Engine().Close() // it was only read
+	release(&r.lock)
+}
+
+// save writes the snapshot. It returns sentences that say what may be missing.
+func (r *rescue) save(ctx context.Context, path string) (notes []string, err error) {
+	err = r.from.withReplayed(r.machine, r.log.Entries, path+".db", func(m *machine.Machine) error {
+		notes = r.notes(m.View())
+		return writeImage(ctx, r.from.fs, path, m, snapshot.Options{})
+	})
+	return notes, err
+}
+
+func (r *rescue) notes(v *machine.View) (out []string) {
+	note := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	stored := r.machine.Applied()
+	note("The database had the entries up to %d, and the log has added %d.",
+		stored, len(r.log.Entries))
+	switch {
+	case errors.Is(r.logErr, wal.ErrNotFound):
+		note("There is no log in %s. If the member has a --wal-dir, restore again with "+
+			"--from-wal-dir.", r.from.dir.WAL())
+	case r.logErr != nil:
+		note("The log is damaged (%v).", r.logErr)
+	}
+	if r.log.Last > v.Applied {
+		note("The entries %d to %d are lost.", v.Applied+1, r.log.Last)
+	}
+	if r.logErr != nil || r.log.Last != v.Applied || len(v.Cluster.Members()) > 1 {
+		note("Acknowledged writes after revision %d may be missing. If clients may know a later "+
+			"revision, restore again with --bump-revision and --mark-compacted.", v.KV.Rev())
+	}
+	if len(v.Cluster.Members()) > 1 {
+		note("Another member of the old cluster may have more: compare them with \"cairn verify\".")
+		if sure := max(stored, r.log.Commit); v.Applied > sure {
+			note("The last %d entries may never have been acknowledged.", v.Applied-sure)
+		}
+	}
+	return out
+}

@@ -1,0 +1,159 @@
+package datadir
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// A take-over ends with the member in cairn/, beside the etcd in member/. Format 1 has left it
+// there. settle moves it to member/.
+
+const (
+	// etcdAside, in the directory of the member, is what member/ was before.
+	etcdAside = "etcd.old"
+	// etcdSuffix hides a file of an etcd that stays in its directory.
+	etcdSuffix = ".etcd"
+	// guardFile explains the directory that keeps an etcd from starting.
+	guardFile = "README.txt"
+)
+
+// settle gives cairn/ the name member/. Until the last step the member is whole in cairn/, so after
+// a crash the next start does the remaining steps.
+func (d Dir) settle() error {
+	fs, home := d.fs(), d.member()
+	rel, inside := below(d.etcdMember(), d.etcdLog())
+	if own := filepath.Join(home, rel); inside && !isDir(fs, own) {
+		if err := moveLog(fs, d.WAL(), own); err != nil {
+			return err
+		}
+	}
+	if err := moveAside(fs, d.etcdMember(), filepath.Join(home, etcdAside)); err != nil {
+		return err
+	}
+	if !inside {
+		if err := hideSegments(fs, d.WALPath); err != nil {
+			return err
+		}
+	}
+	return rename(fs, home, d.etcdMember())
+}
+
+// moveLog moves a log by way of a copy: a link may lead to another file system.
+func moveLog(fs vfs.FS, from, to string) error {
+	tmp := to + tmpSuffix
+	if err := MakeDir(fs, tmp); err != nil {
+		return err
+	}
+	segments := &openFiles{fs: fs, dir: from}
+	err := segments.open(isSegment)
+	if err == nil {
+		err = segments.copyTo(tmp)
+	}
+	segments.close()
+	if err == nil {
+		err = rename(fs, tmp, to)
+	}
+	if err != nil {
+		return err
+	}
+	return fs.RemoveAll(from)
+}
+
+// hideSegments renames the log of an etcd, so that nobody starts with it.
+func hideSegments(fs vfs.FS, dir string) error {
+	names, err := fs.List(dir)
+	for _, n := range names {
+		if path := filepath.Join(dir, n); err == nil && isSegment(n) {
+			err = moveAside(fs, path, path+etcdSuffix)
+		}
+	}
+	return err
+}
+
+// moveAside renames something if it exists. It replaces nothing: a name in use gets a number.
+func moveAside(fs vfs.FS, from, to string) error {
+	if !exists(fs, from) {
+		return nil
+	}
+	free := to
+	for n := 2; exists(fs, free); n++ {
+		free = fmt.Sprintf("%s-%d", to, n)
+	}
+	return rename(fs, from, free)
+}
+
+// rename is durable when it returns.
+func rename(fs vfs.FS, from, to string) error {
+	if err := fs.Rename(from, to); err != nil {
+		return err
+	}
+	err := vfs.SyncDir(fs, filepath.Dir(to))
+	if err != nil || filepath.Dir(from) == filepath.Dir(to) {
+		return err
+	}
+	return vfs.SyncDir(fs, filepath.Dir(from))
+}
+
+// mountTable lists the mount points of Linux.
+var mountTable = "/proc/self/mounts"
+
+// mountBelow returns a mount point at or below a directory, "" if it knows of none. Such a
+// directory must keep its name: the next mount would hide what has taken its place.
+func mountBelow(dir string) string {
+	dir, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return ""
+	}
+	table, _ := os.ReadFile(mountTable)
+	for line := range strings.Lines(string(table)) {
+		if f := strings.Fields(line); len(f) > 1 {
+			point := strings.ReplaceAll(f[1], `\040`, " ")
+			if _, ok := below(dir, point); ok {
+				return point
+			}
+		}
+	}
+	return ""
+}
+
+// guard keeps an etcd from starting on its old data while they are in member/. An etcd refuses a
+// data directory of a member with a directory "proxy" in it.
+func (d Dir) guard() error {
+	if isDir(d.fs(), d.proxy()) {
+		return nil
+	}
+	const text = "A cairn takes over the data of the etcd in this directory. This directory\n" +
+		"\"proxy\" keeps the etcd from starting on its old data. Start the cairn again.\n"
+	tmp := d.proxy() + tmpSuffix
+	if err := MakeDir(d.fs(), tmp); err != nil {
+		return err
+	}
+	if err := vfs.WriteFile(d.fs(), filepath.Join(tmp, guardFile), []byte(text)); err != nil {
+		return err
+	}
+	if err := vfs.SyncDir(d.fs(), tmp); err != nil {
+		return err
+	}
+	return rename(d.fs(), tmp, d.proxy())
+}
+
+// unguard undoes guard. The name goes first: without its note the directory is that of a proxy.
+func (d Dir) unguard() error {
+	fs, tmp := d.fs(), d.proxy()+tmpSuffix
+	if exists(fs, tmp) {
+		if err := fs.RemoveAll(tmp); err != nil {
+			return err
+		}
+	}
+	if !exists(fs, filepath.Join(d.proxy(), guardFile)) {
+		return nil
+	}
+	if err := rename(fs, d.proxy(), tmp); err != nil {
+		return err
+	}
+	return fs.RemoveAll(tmp)
+}

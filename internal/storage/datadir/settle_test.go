@@ -1,0 +1,188 @@
+package datadir
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+func choosing(choice string) TakeOver { return TakeOver{Choice: choice, Log: smallLog.Log} }
+
+// logPuts adds committed puts of new keys to the log.
+func logPuts(t *testing.T, d Dir, keys ...string) {
+	log, rec, err := d.OpenLog(smallLog.Log)
+	require.NoError(t, err)
+	for i, key := range keys {
+		e := command(t, lastIndex(rec)+1+uint64(i), "", wire.KindPut,
+			&pb.PutRequest{Key: []byte(key)})
+		e.Term, rec.HardState.Commit = rec.HardState.Term, e.Index
+		require.NoError(t, log.Append(rec.HardState, []*raftpb.Entry{e}, true))
+	}
+	require.NoError(t, log.Close())
+}
+
+// inFormat1 returns a member in cairn/, with 41 keys, beside its etcd, which has 40.
+func inFormat1(t *testing.T, walPath string) (Dir, *vfs.Memory) {
+	d := Dir{Path: "/data", WALPath: walPath}
+	fs := withEtcd(t, etcds[1], d.etcdLog())
+	d.FS = fs
+	s, err := d.Examine(t.Context(), smallLog)
+	require.NoError(t, err)
+	require.NoError(t, s.takeover.commit())
+	s.Close()
+	logPuts(t, d, "since")
+	return d, fs
+}
+
+// durable returns a copy of everything that was written.
+func durable(fs *vfs.Memory) *vfs.Memory { return fs.Crash(0, vfs.Loss{KeepPercent: 100}) }
+
+// keepsFiles checks that the content of each file is still there, under any name.
+func keepsFiles(t *testing.T, fs vfs.FS, files map[string]string) {
+	found := map[string]bool{}
+	for _, data := range contents(t, fs, "/") {
+		found[data] = true
+	}
+	for name, data := range files {
+		require.True(t, found[data], "%s is lost", name)
+	}
+}
+
+// changeOrigin makes the etcd look as if it had changed its file, and applied some entries.
+func changeOrigin(t *testing.T, d Dir, entries uint64) {
+	o, err := readOrigin(d.FS, d.member())
+	require.NoError(t, err)
+	o.Change--
+	o.Applied -= entries
+	require.NoError(t, writeOrigin(d.FS, d.member(), o))
+}
+
+// replaceMember restores a backup with 30 keys as scripts do.
+func replaceMember(t *testing.T, d Dir) {
+	_, backup := withBackup(t)
+	require.NoError(t, vfs.WriteFile(d.FS, "/backup.db", backup))
+	_, err := Dir{FS: d.FS, Path: "/fresh"}.Restore(t.Context(), restoration(newMembers("a")...))
+	require.NoError(t, err)
+	require.NoError(t, d.FS.RemoveAll("/data/member"))
+	require.NoError(t, d.FS.Rename("/fresh/member", "/data/member"))
+}
+
+func deleting(paths ...string) func(*testing.T, Dir) {
+	return func(t *testing.T, d Dir) {
+		for _, path := range paths {
+			require.True(t, exists(d.FS, path), path)
+			require.NoError(t, d.FS.RemoveAll(path))
+		}
+	}
+}
+
+func etcdRuns(t *testing.T, d Dir) { changeOrigin(t, d, 1) }
+
+// etcdFails leaves an empty database, as an etcd does that ends at its start.
+func etcdFails(t *testing.T, d Dir) {
+	image, err := snapshot.Plan(t.Context(), mem.New().View(), snapshot.Options{})
+	require.NoError(t, err)
+	var b strings.Builder
+	_, err = image.WriteTo(&b)
+	require.NoError(t, err)
+	putEtcdFile(t, d, []byte(b.String()))
+}
+
+func putEtcdFile(t *testing.T, d Dir, content []byte) {
+	require.NoError(t, d.FS.RemoveAll(d.etcdSnap()))
+	require.NoError(t, MakeDir(d.FS, d.etcdSnap()))
+	require.NoError(t, vfs.WriteFile(d.FS, filepath.Join(d.etcdSnap(), "db"), content))
+}
+
+// isSettled checks the layout of the present format.
+func isSettled(t *testing.T, d Dir) {
+	names, err := d.FS.List(d.Path)
+	require.NoError(t, err)
+	require.Subset(t, []string{"member", "cairn.old"}, names)
+	files := contents(t, d.FS, "/data/member")
+	require.Equal(t, "2\n", files["/data/member/format"])
+	require.Equal(t, "for a newer cairn: db\n", files["/data/member/current"])
+	require.Contains(t, files, "/data/member/snap")
+}
+
+func TestEtcdAndItsToolsDoNotLockOut(t *testing.T) {
+	for name, change := range map[string]func(*testing.T, Dir){
+		"a tool has opened the file": func(t *testing.T, d Dir) { changeOrigin(t, d, 0) },
+		"the file is damaged":        func(t *testing.T, d Dir) { putEtcdFile(t, d, []byte("x")) },
+		"an etcd has failed":         etcdFails,
+		"an etcd has failed in member/": func(t *testing.T, d Dir) {
+			_, err := takeOver(t, d, smallLog)
+			require.NoError(t, err)
+			etcdFails(t, d)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, _ := inFormat1(t, "")
+			change(t, d)
+			require.NoError(t, d.checkOneVersion())
+			_, err := takeOver(t, d, smallLog)
+			require.NoError(t, err)
+			isSettled(t, d)
+			require.Equal(t, 41, running(t, d).KV.Keys())
+		})
+	}
+	d := Dir{FS: vfs.NewMemory(), Path: "/data"}
+	etcdFails(t, d)
+	_, err := takeOver(t, d, smallLog)
+	require.NoError(t, err, "the first start of an etcd has failed")
+	isSettled(t, d)
+}
+
+func TestScriptsFindTheDataInMember(t *testing.T) {
+	d, fs := exportable(t)
+	logPuts(t, d, "since")
+	keys := func(d Dir) int {
+		_, err := takeOver(t, d, smallLog)
+		require.NoError(t, err)
+		return running(t, d).KV.Keys()
+	}
+	require.NoError(t, MakeDir(fs, "/copy"))
+	require.NoError(t, fs.Rename("/data/member", "/copy/member"))
+	require.Empty(t, everything(t, fs, "/data"))
+	require.Equal(t, 41, keys(Dir{FS: fs, Path: "/copy"}))
+	require.NoError(t, fs.Rename("/copy/member/etcd.old", "/data/member"))
+	require.Equal(t, 40, keys(d), "the data of the etcd are whole")
+	replaceMember(t, d)
+	require.Equal(t, 30, keys(d))
+}
+
+// A volume at member/wal would hide the log of the member after the next boot.
+func TestAMountPointKeepsItsName(t *testing.T) {
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	require.NoError(t, err)
+	d := Dir{Path: filepath.Join(root, "data")}
+	require.NoError(t, os.CopyFS(d.etcdMember(), os.DirFS(etcds[1])))
+	defer func(was string) { mountTable = was }(mountTable)
+	mountTable = filepath.Join(root, "mounts")
+	require.NoError(t, os.WriteFile(mountTable, []byte("disk "+d.etcdLog()+" ext4\n"), 0o600))
+	for range 2 {
+		s, err := d.Examine(t.Context(), smallLog)
+		require.NoError(t, err)
+		_, err = d.Examine(t.Context(), smallLog)
+		require.ErrorContains(t, err, "in use by another process")
+		require.NoError(t, s.Commit())
+		s.Close()
+		require.Contains(t, fmt.Sprint(s.Warnings), "is a mount point")
+		require.DirExists(t, d.proxy())
+		require.Equal(t, 40, running(t, d).KV.Keys())
+	}
+	_, err = wal.Load(d.fs(), d.etcdLog())
+	require.NoError(t, err)
+}
