@@ -209,8 +209,8 @@ func TestFailedLogStopsWritesAndReadsGoOn(t *testing.T) {
 			"the log cannot be written"},
 		"write": {vfs.Rule{Op: vfs.OpWrite, Path: "wal", Err: syscall.EIO, Partial: true},
 			"the log cannot be written"},
-		"full disk": {vfs.Rule{Op: vfs.OpWrite, Path: "wal", Err: syscall.ENOSPC},
-			"database space exceeded"},
+		"full disk in a sync": {vfs.Rule{Op: vfs.OpSync, Path: "wal", Err: syscall.ENOSPC},
+			"no space left"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -34,7 +34,7 @@ const (
 	HealEndAlarm                 // propose Alarm
 	HealFail                     // end the member's writing with Err
 	HealRemove                   // close and delete Database
-	HealInstall                  // instead of HealAwait to HealReplace: call InstallCopy, and catch up
+	HealInstall                  // for a halted member: call InstallCopy, and catch up
 	HealDone                     // Err is the result
 )
 

@@ -59,7 +59,9 @@ func awaitWrites(t *testing.T, m *process.Member) {
 
 // The disk of one member has 0 bytes left. Nobody restarts the member, or disarms an alarm.
 func TestOneDiskIsFull(t *testing.T) {
-	for _, name := range []string{"leader wal-dir", "leader data-dir", "follower wal-dir data-dir"} {
+	for _, name := range []string{
+		"leader wal-dir", "leader data-dir", "follower wal-dir data-dir",
+	} {
 		t.Run(name, func(t *testing.T) {
 			words := strings.Fields(name)
 			g, disks := onSmallDisks(t, 3, words[1:]...)
