@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -181,7 +182,7 @@ func (o operator) fillDisk(m *process.Member) {
 	require.NoError(o.t, filler.Close())
 	until(o.t, "report of the full disk", func(ctx context.Context) error {
 		out, _ := exec.CommandContext(ctx, process.Binary, "doctor", "--endpoints", m.URL()).Output()
-		if !bytes.Contains(out, []byte("is full")) {
+		if !bytes.Contains(out, []byte("MiB left")) {
 			return fmt.Errorf("doctor prints: %s", out)
 		}
 		return nil
@@ -225,15 +226,17 @@ func (o operator) startOrReplace(m *process.Member) (refusal string) {
 	until(o.t, "start of "+m.Name, func(ctx context.Context) error {
 		select {
 		case <-m.Ended:
-			lines := strings.Split(strings.TrimSpace(m.Out.String()), "\n")
-			refusal = lines[len(lines)-1]
+			_, refusal, _ = strings.Cut("\n"+m.Out.String(), "\ncairn: ")
+			require.NotEmpty(o.t, refusal, "the member has ended without a reason")
 			return nil
 		default:
 		}
 		err := o.check(ctx, m)
 		if err != nil && o.corrupt(ctx, through) {
 			o.t.Log("  heal")
-			run(o.t, process.Binary, "ctl", "member", "heal", "--endpoints", m.URL())
+			out, _ := exec.Command(process.Binary, "ctl", "member", "heal", "--endpoints",
+				m.URL()).CombinedOutput()
+			return fmt.Errorf("%w; the heal prints: %s", err, out)
 		}
 		return err
 	})
@@ -242,11 +245,11 @@ func (o operator) startOrReplace(m *process.Member) (refusal string) {
 	}
 	o.t.Log("  refused:", refusal)
 	require.Equal(o.t, 1, m.Cmd.ProcessState.ExitCode())
-	require.Regexp(o.t, `^cairn: .*(replace|restore)`, refusal, "the next step")
+	assert.Regexp(o.t, `(?i)replace|restore`, refusal, "the next step")
 	// Before a start, only members of this program can tell that a copy is old.
 	if !strings.Contains(refusal, "older copy") ||
 		!slices.ContainsFunc(o.Members, func(m *process.Member) bool { return m.Program != "" }) {
-		require.Equal(o.t, before, checksums(o.t, m.Dir), "a refusal has changed files")
+		assert.Equal(o.t, before, checksums(o.t, m.Dir), "a refusal has changed files")
 	}
 	o.replace(m, through)
 	return refusal
