@@ -2,9 +2,11 @@ package etcdctl2
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"regexp"
@@ -56,7 +58,7 @@ type side struct {
 type line struct {
 	words     []string
 	stdin     string
-	interrupt bool // interrupt the command after a while
+	interrupt bool // interrupt the command when it waits for an event
 }
 
 func (l line) String() string {
@@ -89,15 +91,40 @@ func (s *side) run(t *testing.T, l line) outcome {
 	var out, errs strings.Builder
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if l.interrupt {
-		time.AfterFunc(600*time.Millisecond, func() { _ = cmd.Process.Signal(syscall.SIGINT) })
+		s.awaitWatchers(ctx, 0)
 	}
-	err := cmd.Run()
+	err := cmd.Start()
+	if err == nil && l.interrupt {
+		go func() {
+			s.awaitWatchers(ctx, 1)
+			_ = cmd.Process.Signal(syscall.SIGINT)
+		}()
+	}
+	if err == nil {
+		err = cmd.Wait()
+	}
 	if ctx.Err() != nil {
 		t.Errorf("%s: %s does not end", s.name, l)
 	} else if _, ok := err.(*exec.ExitError); err != nil && !ok {
 		t.Fatal(err)
 	}
 	return outcome{s.steady(out.String()), s.steady(errs.String()), cmd.ProcessState.ExitCode()}
+}
+
+// awaitWatchers waits until the server has n watchers, or ctx ends.
+func (s *side) awaitWatchers(ctx context.Context, n int) {
+	for ; ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		resp, err := http.Get("http://" + s.server.Addr + "/v2/stats/store")
+		if err != nil {
+			continue
+		}
+		var stats struct{ Watchers int }
+		err = json.NewDecoder(resp.Body).Decode(&stats)
+		_ = resp.Body.Close()
+		if err == nil && stats.Watchers == n {
+			return
+		}
+	}
 }
 
 var (

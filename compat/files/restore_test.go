@@ -44,6 +44,7 @@ func etcdOf(t *testing.T, version string) process.Program {
 	case "3.7":
 		p = etcdProgram
 	default:
+		process.NeedMatrix(t)
 		p, err = process.BuildEtcd(t.TempDir(), version)
 	}
 	if err != nil {

@@ -29,6 +29,7 @@ func etcdOf(t *testing.T, version string) process.Program {
 	if version == "3.7" {
 		return etcdProgram
 	}
+	process.NeedMatrix(t)
 	building.Lock()
 	defer building.Unlock()
 	p, err := process.BuildEtcd(filepath.Dir(cairnProgram.Path), version)

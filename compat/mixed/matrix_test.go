@@ -36,6 +36,7 @@ const (
 // way that docs/guide/from-etcd.md describes. Clients use the cluster all the time, and check what
 // it tells them: see load. The guide has the table of the results.
 func TestMatrix(t *testing.T) {
+	process.NeedMatrix(t)
 	results := map[string]string{}
 	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
@@ -230,6 +231,7 @@ const versionsEvery = 6 * time.Second
 // TestUpgradeFinish: the version rises when the operator says so. A downgrade opens the way back
 // again, although the log then has an entry at which an etcd 3.6 would stop.
 func TestUpgradeFinish(t *testing.T) {
+	process.NeedMatrix(t)
 	etcd, err := process.BuildOldEtcd(t.TempDir())
 	check(t, err)
 	x := begin(t, nil, allEntries, etcd, etcd, etcd)

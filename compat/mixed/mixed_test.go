@@ -2,6 +2,7 @@ package mixed
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -26,12 +27,14 @@ import (
 
 var etcdProgram, oldEtcdProgram, cairnProgram process.Program
 
+var seed = flag.Uint64("seed", 1, "the seed of the random requests")
+
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "mixed-bin-")
 	if err == nil {
 		etcdProgram, cairnProgram, err = process.Build(dir)
 	}
-	if err == nil {
+	if err == nil && process.Matrix() {
 		oldEtcdProgram, err = process.BuildOldEtcd(dir)
 	}
 	if err != nil {
@@ -80,6 +83,9 @@ func allEntries(process.Program) []string { return nil }
 func begin(t *testing.T, secure []string, flags func(process.Program) []string,
 	programs ...process.Program) *mix {
 	t.Helper()
+	if slices.Contains(programs, oldEtcdProgram) {
+		process.NeedMatrix(t)
+	}
 	members, err := process.NewCluster(etcdProgram, t.TempDir(), len(programs))
 	check(t, err)
 	if secure != nil {
@@ -261,9 +267,8 @@ func TestMixedClusters(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			seed := uint64(time.Now().UnixNano())
-			t.Logf("seed %d", seed)
-			r := rand.New(rand.NewPCG(seed, 0))
+			t.Logf("seed %d", *seed)
+			r := rand.New(rand.NewPCG(*seed, 0))
 			// If there are two etcds, the members use TLS, with allowed names and address checks.
 			var secure []string
 			if name != "one etcd among cairns" {

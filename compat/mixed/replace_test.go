@@ -24,7 +24,19 @@ func addresses(members []*process.Server) (addrs []string) {
 }
 
 // settle waits until an etcd accepts a new member: all members have to be connected for 5 s.
-func (x *mix) settle() { time.Sleep(5 * time.Second) }
+// It asks with a URL that is in use, so it adds no member.
+func (x *mix) settle() {
+	for _, conn := range x.conns {
+		x.again(func(ctx context.Context) error {
+			_, err := pb.NewClusterClient(conn).MemberAdd(ctx,
+				&pb.MemberAddRequest{PeerURLs: []string{x.members[0].PeerURL()}})
+			if err != nil && strings.Contains(err.Error(), "Peer URLs already exists") {
+				return nil
+			}
+			return fmt.Errorf("a member with a URL that is in use: %v", err)
+		})
+	}
+}
 
 // commandReplacesFirst replaces the first member by a new cairn with the command `member replace`.
 func (x *mix) commandReplacesFirst(name string, clients *load) {

@@ -42,7 +42,7 @@ func join(t *testing.T, c *cairnMember, e *etcdMember) {
 		_, ok := c.t.ActiveSince(2)
 		return ok && !e.t.ActiveSince(1).IsZero()
 	})
-	time.Sleep(300 * time.Millisecond) // etcd opens its second stream a little later
+	e.awaitStreams(t)
 }
 
 func (m *etcdMember) received() []*raftpb.Message {
@@ -187,7 +187,7 @@ func TestIdle(t *testing.T) {
 	if !ok || after != before || e.t.ActiveSince(1) != etcdBefore {
 		t.Fatal("the connection was lost")
 	}
-	if s := c.t.Peers()[0]; s.RoundTrip <= 0 || s.ClockDifference.Abs() > time.Second ||
+	if s := c.t.Peers()[0]; s.RoundTrip <= 0 || s.ClockDifference.Abs() > patience ||
 		s.LastError != nil {
 		t.Fatalf("unexpected status of the peer: %+v", s)
 	}
@@ -331,11 +331,11 @@ func TestRestarts(t *testing.T) {
 	c, e := pair(t)
 	e.t.RemovePeer(1)
 	e.t.AddPeer(1, []string{c.url})
-	time.Sleep(500 * time.Millisecond)
+	e.awaitStreams(t)
 	talk(t, c, e)
 	c.t.SetPeers(nil)
 	c.t.SetPeers([]cluster.Member{{ID: 2, PeerURLs: []string{e.url}}})
-	time.Sleep(500 * time.Millisecond)
+	e.awaitStreams(t)
 	c.got, e.got = nil, nil
 	talk(t, c, e)
 }

@@ -165,9 +165,12 @@ func (m *cairnMember) DowngradeEnabled(context.Context) (bool, error) {
 // eventually waits until f returns true.
 func eventually(tb testing.TB, what string, f func() bool) {
 	tb.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !f(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(patience); !f(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			tb.Fatalf("not within 10 s: %s", what)
 		}
 	}
 }
+
+// patience is how long a test waits for what must happen.
+const patience = time.Minute

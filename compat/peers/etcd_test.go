@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 )
 
 const testCluster = 0xc1
@@ -28,6 +29,7 @@ type etcdMember struct {
 	url  string
 	t    *rafthttp.Transport
 	snap *snap.Snapshotter
+	log  *observer.ObservedLogs
 
 	onProcess func(*raftpb.Message)
 	errc      chan error
@@ -48,8 +50,10 @@ func newEtcdMember(tb testing.TB, id uint64, onProcess func(*raftpb.Message)) *e
 	m.url = url
 	m.snap = snap.New(zap.NewNop(), tb.TempDir())
 	server := stats.NewServerStats("", "")
+	core, log := observer.New(zap.InfoLevel)
+	m.log = log
 	m.t = &rafthttp.Transport{
-		Logger: zap.NewNop(), ID: types.ID(id), ClusterID: testCluster,
+		Logger: zap.New(core), ID: types.ID(id), ClusterID: testCluster,
 		URLs: types.MustNewURLs([]string{m.url}), Raft: m,
 		Snapshotter: m.snap, ServerStats: server, LeaderStats: stats.NewLeaderStats(zap.NewNop(),
 			"1"), ErrorC: m.errc,
@@ -67,6 +71,15 @@ func newEtcdMember(tb testing.TB, id uint64, onProcess func(*raftpb.Message)) *e
 	}))
 	tb.Cleanup(m.t.Stop)
 	return m
+}
+
+// awaitStreams waits until four streams have opened since its last call.
+func (m *etcdMember) awaitStreams(t *testing.T) {
+	t.Helper()
+	eventually(t, "four streams", func() bool {
+		return m.log.FilterMessageSnippet("established TCP streaming connection").Len() >= 4
+	})
+	m.log.TakeAll()
 }
 
 func (m *etcdMember) Process(_ context.Context, msg *raftpb.Message) error {

@@ -49,7 +49,7 @@ func TestRequestsToEtcd(t *testing.T) {
 	e := startEtcd(t)
 	u := e.Config().ListenPeerUrls[0].String()
 	ctx := context.Background()
-	c := peer.NewClient(nil, nil, 5*time.Second)
+	c := peer.NewClient(nil, nil, patience)
 	defer c.Close()
 	id, members, err := c.Members(ctx, u)
 	if err != nil || uint64(id) != uint64(e.Server.Cluster().ID()) || len(members) != 1 ||
@@ -171,7 +171,7 @@ func (f *follower) run(ctx context.Context, tr *peer.Transport, applied func([]b
 // as a voter, without which nothing can be committed.
 func TestMember(t *testing.T) {
 	e := startEtcd(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	f := &follower{steps: make(chan *raftpb.Message, 1000)}
 	own, set := listen(t)

@@ -261,12 +261,12 @@ func (s *Server) Exited() <-chan struct{} { return s.exited }
 // Kill kills the process, and waits until it has ended.
 func (s *Server) Kill() error { return s.end(syscall.SIGKILL) }
 
-// Stop ends the process with SIGTERM, and kills it after 15 s.
+// Stop ends the process with SIGTERM, and kills it after a minute.
 func (s *Server) Stop() error {
 	if s.cmd == nil {
 		return nil
 	}
-	timer := time.AfterFunc(15*time.Second, func() { _ = s.cmd.Process.Kill() })
+	timer := time.AfterFunc(time.Minute, func() { _ = s.cmd.Process.Kill() })
 	defer timer.Stop()
 	return s.end(syscall.SIGTERM)
 }

@@ -1,3 +1,5 @@
+//go:debug randseednop=0
+
 package robustness
 
 import (
@@ -14,6 +16,7 @@ import (
 var (
 	rounds = flag.Int("rounds", 8, "how many rounds to run")
 	first  = flag.Int("first", 0, "the number of the first round: it decides which failure and which traffic come first")
+	seed   = flag.Int64("seed", 1, "the seed of the options, the traffic and the failing member")
 	keep   = flag.String("keep", "", "a folder that gets the logs, data and histories of failed rounds")
 )
 

@@ -3,7 +3,7 @@ package robustness
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
+	"math/rand"
 	"slices"
 	"testing"
 	"time"
@@ -59,7 +59,7 @@ func (o *outage) Available(c e2e.EtcdProcessClusterConfig, _ e2e.EtcdProcess,
 func (o *outage) Inject(ctx context.Context, _ *testing.T, _ *zap.Logger,
 	cluster *e2e.EtcdProcessCluster, _ time.Time, _ identity.Provider) ([]report.ClientReport,
 	error) {
-	n := rand.IntN(len(cluster.Procs))
+	n := rand.Intn(len(cluster.Procs))
 	c, err := clientv3.New(clientv3.Config{
 		Endpoints: slices.Delete(slices.Clone(cluster.EndpointsGRPC()), n, n+1),
 		Logger:    zap.NewNop(),

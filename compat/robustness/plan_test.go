@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"math/rand"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,10 +22,19 @@ var failures = []failpoint.Failpoint{
 
 // plan returns the scenario of round n. Eight consecutive rounds contain each failure of a cluster
 // of three members, and a killed single member. 32 rounds combine each failure with each kind of
-// traffic. The suite chooses the servers' options (timeouts, compaction batches, progress
-// notifications) at random.
+// traffic. It seeds the global source of math/rand, from which the suite draws.
 func plan(t *testing.T, n int) scenarios.TestScenario {
+	//lint:ignore SA1019 the suite takes no other source
+	rand.Seed(*seed<<20 + int64(n))
 	kinds := scenarios.Exploratory(t)
+	for i := range kinds { // the suite has drawn these options with a seed from the clock
+		c := &kinds[i].Cluster.ServerConfig
+		times := pick([2]uint{29, 271}, [2]uint{101, 521}, [2]uint{100, 2000}, [2]uint{100, 1000})
+		c.TickMs, c.ElectionMs = times[0], times[1]
+		c.SnapshotCount = pick[uint64](50, 100, 1000)
+		c.SnapshotCatchUpEntries = pick[uint64](100, 5000)
+		c.CompactionBatchLimit = pick(10, 100, 1000)
+	}
 	// the first half of the traffic runs against one member, the second half against three
 	traffics := len(kinds) / 2
 	require.Equal(t, 4, traffics)
@@ -41,6 +51,8 @@ func plan(t *testing.T, n int) scenarios.TestScenario {
 	}
 	return s
 }
+
+func pick[T any](of ...T) T { return of[rand.Intn(len(of))] }
 
 func TestPlan(t *testing.T) {
 	seen := map[string]bool{}

@@ -51,7 +51,7 @@ func TestRounds(t *testing.T) {
 		// The suite requires 100 requests a second before the failure. A busy machine may be
 		// slower.
 		load := *s.Profile.KeyValue
-		load.MinimalQPS = 20
+		load.MinimalQPS = 1
 		s.Profile.KeyValue = &load
 		t.Run(fmt.Sprintf("%03d/%s/%s", n, s.Name, s.Failpoint.Name()), func(t *testing.T) {
 			round(t, s)

@@ -84,7 +84,7 @@ func (c *counters) count(q *request, a *answer, code int) {
 // later, so check tries for a while.
 func (c *counters) check() error {
 	var err error
-	for range 100 {
+	for end := time.Now().Add(callLimit); time.Now().Before(end); {
 		var a, b map[string]int64
 		if a, b, err = c.fetch(); err != nil {
 			return err

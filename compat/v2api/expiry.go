@@ -113,7 +113,7 @@ func (r *run) endings() error {
 func (r *run) awaitIndex(want uint64) error {
 	q := &request{method: "GET", target: "/v2/keys/nothing", path: "/nothing"}
 	text := strconv.FormatUint(want, 10)
-	for limit := time.Now().Add(8 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	for limit := time.Now().Add(callLimit); ; time.Sleep(20 * time.Millisecond) {
 		a, b, err := r.pair.do(q)
 		if err != nil {
 			return err

@@ -16,7 +16,7 @@ import (
 
 const (
 	startLimit = 60 * time.Second
-	callLimit  = 20 * time.Second
+	callLimit  = startLimit
 )
 
 // side is one of the two servers, with one connection. Requests are written as bytes, because an

@@ -18,7 +18,7 @@ type watches struct {
 const (
 	mostWatches = 12
 	// eventLimit is the longest time between the arrivals of one event from the two servers.
-	eventLimit = 5 * time.Second
+	eventLimit = callLimit
 )
 
 func newWatches(r *run) *watches { return &watches{r: r} }

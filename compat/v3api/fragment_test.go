@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
@@ -17,7 +16,7 @@ const fragmentLimit = 1_572_864 + 512<<10
 
 func watchOf(t *testing.T, s *side, q *pb.WatchCreateRequest) pb.Watch_WatchClient {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), callLimit)
 	t.Cleanup(cancel)
 	w, err := pb.NewWatchClient(s.conn).Watch(ctx)
 	if err != nil {

@@ -15,12 +15,15 @@ import (
 func TestLeaseTimeAfterCrash(t *testing.T) {
 	for _, p := range both() {
 		s := start(t, p)
-		ctx := t.Context()
+		ctx, since := t.Context(), time.Now()
 		if _, err := pb.NewLeaseClient(s.conn).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: 7,
 			TTL: 30}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(3 * time.Second)
+		time.Sleep(3 * time.Second) // uses up some of the TTL
+		if p.Kind == process.Etcd {
+			since = time.Now()
+		}
 		if err := s.crash(); err != nil {
 			t.Fatal(err)
 		}
@@ -29,8 +32,7 @@ func TestLeaseTimeAfterCrash(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if least := map[process.Kind]int64{process.Etcd: 29,
-			process.Cairn: 26}[p.Kind]; r.TTL < least || r.TTL > 31 {
+		if least := 29 - int64(time.Since(since)/time.Second); r.TTL < least || r.TTL > 31 {
 			t.Errorf("%s: %d s left of 30 after a restart", p.Kind, r.TTL)
 		}
 		t.Logf("%s: %d", p.Kind, r.TTL)

@@ -92,10 +92,11 @@ func recipeScript() []step {
 		resign(&v3electionpb.LeaderKey{}),
 		proclaim(key("e", 99, 4), "x"), all, revoke(4), leader("e"), campaign("e", 5, ""),
 		leader("e"), leader(""),
-		campaign("", 6, "empty"), leader(""), campaign("e", 99, "x"), campaign("f", 6, "f"),
+		briefly(campaign("", 6, "empty")), // lease 5 holds the lock of this name
+		leader(""), campaign("e", 99, "x"), campaign("f", 6, "f"),
 		resign(key("f", 1, 6)), leader("f"),
-		briefly(step{observeMethod, &v3electionpb.LeaderRequest{Name: []byte("f")},
-			&v3electionpb.LeaderResponse{}, 0}), all)
+		step{observeMethod, &v3electionpb.LeaderRequest{Name: []byte("f")},
+			&v3electionpb.LeaderResponse{}, 0}, all)
 }
 
 func (s *side) step(st step) string {
@@ -134,12 +135,28 @@ func (s *side) step(st step) string {
 func TestRecipes(t *testing.T) {
 	e, c := start(t, etcdProgram), start(t, cairnProgram)
 	for i, st := range recipeScript() {
+		before := e.countKeys(t)
 		want, got := e.step(st), c.step(st)
 		if want != got {
 			t.Errorf("#%d %s %v\n    etcd:  %.300s\n    cairn: %.300s", i, st.method, st.req, want, got)
 		}
-		if st.wait > 0 {
-			time.Sleep(200 * time.Millisecond) // the key of the cancelled call is deleted
+		for end := time.Now().Add(callLimit); st.wait > 0; time.Sleep(10 * time.Millisecond) {
+			if e.countKeys(t) == before && c.countKeys(t) == before {
+				break
+			}
+			if time.Now().After(end) {
+				t.Fatalf("#%d: the key of the cancelled call stays", i)
+			}
 		}
 	}
+}
+
+func (s *side) countKeys(t *testing.T) int64 {
+	t.Helper()
+	r, err := pb.NewKVClient(s.conn).Range(t.Context(),
+		&pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, CountOnly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r.Count
 }

@@ -71,10 +71,10 @@ func (r *run) step() error {
 		}
 	}
 	var a, b answer
-	for try := 0; ; try++ {
+	for end := time.Now().Add(callLimit); ; {
 		a, b = r.both(o)
 		// A compaction continues after its response, and a hash may depend on its progress.
-		if o.method != hashKV || try == 40 || same(o, a, b, r.forget) ||
+		if o.method != hashKV || time.Now().After(end) || same(o, a, b, r.forget) ||
 			r.knows(&difference{op: o, etcd: a, cairn: b, crashed: r.crashed}) != "" {
 			break
 		}

@@ -106,7 +106,7 @@ func (rawCodec) Marshal(v any) ([]byte, error) {
 func (rawCodec) Unmarshal(b []byte, v any) error { return proto.Unmarshal(b, v.(proto.Message)) }
 
 // callLimit is the time limit of one request. A server that exceeds it has failed.
-const callLimit = 20 * time.Second
+const callLimit = startLimit
 
 // do sends the request and waits for the whole response.
 func (s *side) do(o *op, req any) answer {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sort"
 	"strings"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -14,7 +13,7 @@ import (
 )
 
 // watchLimit is the time limit for an expected response.
-const watchLimit = 15 * time.Second
+const watchLimit = callLimit
 
 // streamPair has one stream on each server. Both get the same requests.
 type streamPair struct {

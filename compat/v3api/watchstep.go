@@ -167,7 +167,8 @@ func (r *run) progress(p *streamPair) error {
 		ProgressRequest: &pb.WatchProgressRequest{}}}
 	was := [2]int{len(p.etcd.progress), len(p.cairn.progress)}
 	var came [2]bool
-	for try := 0; try < 20 && !(came[0] && came[1]); try++ {
+	end := time.Now().Add(watchLimit)
+	for try := 0; time.Now().Before(end) && !(came[0] && came[1]); try++ {
 		if silent && try == 2 {
 			break
 		}
