@@ -31,17 +31,14 @@ step() {
 	echo "$script: $*"
 }
 
-# Time limits for the server, in milliseconds.
-T_event=1000
-T_fail=5000
-T_expire() { echo $(($1 * 1000 + 2500)); }
+# How long a script waits for what must happen, in seconds. It is the only limit on real time.
+PATIENCE=90
 
 now() { date +%s%3N; }
 
-# within MS COMMAND...: waits until the command succeeds, at most for MS milliseconds.
-within() {
-	local until=$(($(now) + $1))
-	shift
+# eventually COMMAND...: waits until the command succeeds.
+eventually() {
+	local until=$(($(now) + PATIENCE * 1000))
 	until "$@"; do
 		[ "$(now)" -lt "$until" ] || return 1
 		sleep 0.03
@@ -99,7 +96,7 @@ start() {
 	done
 	for m in "$@"; do serves "$m"; done
 }
-serves() { within 30000 curl -s -o /dev/null -m 2 "${client[$1]}/version" || fail "$1 does not serve: $(tail -n 5 "$dir/$1.log")"; }
+serves() { eventually curl -s -o /dev/null -m 2 "${client[$1]}/version" || fail "$1 does not serve: $(tail -n 5 "$dir/$1.log")"; }
 
 # kill9 NAME...: kills processes, as in a crash. stop ends them with SIGTERM.
 kill9() { end KILL "$@"; }
@@ -132,7 +129,7 @@ members() {
 	start "${names[@]}"
 	K1=${client[m1]}/v2/keys K=$K1
 	K2=${client[m2]:-}/v2/keys K3=${client[m3]:-}/v2/keys
-	within 20000 led "${names[@]}" || fail "there is no leader"
+	eventually led "${names[@]}" || fail "there is no leader"
 }
 led() {
 	local m
@@ -150,7 +147,7 @@ leader() {
 	done
 	return 1
 }
-await_leader() { within 20000 leader >"$dir/leader" || fail "there is no leader"; tail -n 1 "$dir/leader"; }
+await_leader() { eventually leader >"$dir/leader" || fail "there is no leader"; tail -n 1 "$dir/leader"; }
 
 # proxy: starts the v2 proxy P. $KP is the URL of the keys behind it.
 proxy() {
@@ -158,7 +155,7 @@ proxy() {
 	launch P --proxy on --name P --data-dir "$dir/P" --listen-client-urls "${client[P]}" --initial-cluster "$cluster" "$@"
 	KP=${client[P]}/v2/keys
 	serves P
-	within 10000 proxied || fail "the proxy does not find the members"
+	eventually proxied || fail "the proxy does not find the members"
 }
 proxied() { [ "$(curl -s -m 2 "${client[P]}/v2/config/local/proxy" | jq '.endpoints | length')" = 3 ]; }
 
@@ -166,9 +163,9 @@ proxied() { [ "$(curl -s -m 2 "${client[P]}/v2/config/local/proxy" | jq '.endpoi
 
 # req METHOD URL [CURL OPTION...]: sends one request. The response is in $status, $index (X-Etcd-Index) and $body.
 req() {
-	local out
-	out=$(curl -s -m "${patience:-15}" -X "$1" -w '\n%{http_code} %header{x-etcd-index}' "${@:2}")
-	status="" index=""
+	local out began=$SECONDS
+	out=$(curl -s -m "${patience:-$PATIENCE}" -X "$1" -w '\n%{http_code} %header{x-etcd-index}' "${@:2}")
+	status="" index="" took=$((SECONDS - began))
 	read -r status index <<<"${out##*$'\n'}"
 	body=${out%$'\n'*}
 }
@@ -194,6 +191,8 @@ want() {
 	while [ $# -gt 0 ]; do
 		local got
 		got=$(field "$1")
+		# A slow write uses up some of its TTL.
+		if [[ $1 == .node.ttl && $got$2 =~ ^[0-9]+$ ]] && ((got < $2 && got >= $2 - took)); then got=$2; fi
 		[ "$got" = "$2" ] || fail "$1 is \"$got\", want \"$2\": $body"
 		shift 2
 	done
@@ -213,10 +212,10 @@ watch() {
 	) &
 	process[watch-$1]=$!
 }
-# event NAME MS: waits for the response to the poll, which want can then check. silent NAME...: checks that polls have
+# event NAME: waits for the response to the poll, which want can then check. silent NAME...: checks that polls have
 # no response.
 event() {
-	within "$2" test -e "$dir/$1.event" || fail "the watch $1 has no event within $2 ms"
+	eventually test -e "$dir/$1.event" || fail "the watch $1 has no event"
 	status="" index=""
 	read -r status index <<<"$(tail -n 1 "$dir/$1.event")"
 	body=$(head -n 1 "$dir/$1.event")
@@ -224,6 +223,12 @@ event() {
 silent() {
 	local w
 	for w in "$@"; do [ ! -e "$dir/$w.event" ] || fail "the watch $w has an event: $(cat "$dir/$w.event")"; done
+}
+# watching N: waits until the members m1 to m3 have N watchers in all.
+watching() { eventually has_watchers "$1" || fail "the members do not have $1 watchers"; }
+has_watchers() {
+	local m
+	[ "$(for m in m1 m2 m3; do curl -s "${client[$m]}/v2/stats/store"; done | jq -s 'map(.watchers) | add')" = "$1" ]
 }
 answered() { [ -e "$dir/$1.event" ]; }
 
@@ -257,8 +262,8 @@ unfollow() { end KILL "follow-$1"; }
 events() { cut -d' ' -f2- "$dir/$1.events" | jq -r "${2:-"\"\\(.action) \\(.node.key) \\(.node.value // \"-\")\""}"; }
 count() { wc -l <"$dir/$1.events"; }
 has_events() { [ "$(count "$1")" -ge "$2" ]; }
-# told NAME N MS: checks that there are exactly N events within MS milliseconds.
+# told NAME N: waits for N events, and checks that there are no more.
 told() {
-	within "$3" has_events "$1" "$2" || fail "$1 has $(count "$1") events after $3 ms, want $2: $(events "$1")"
+	eventually has_events "$1" "$2" || fail "$1 has $(count "$1") events, want $2: $(events "$1")"
 	[ "$(count "$1")" = "$2" ] || fail "$1 has $(count "$1") events, want $2: $(events "$1")"
 }

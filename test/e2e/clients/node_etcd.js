@@ -11,7 +11,6 @@ const call = (name, ...args) => new Promise((resolve, reject) => {
   etcd[name](...args, (err, body, headers) => (err ? reject(err) : resolve({ body, headers })));
 });
 const refused = (code) => (err) => { assert.strictEqual(err.errorCode, code, String(err)); return true; };
-const pause = (ms) => new Promise((resolve) => { setTimeout(resolve, ms); });
 
 async function keys() {
   const set = await call('set', '/node/a', 'eins & zwei');
@@ -64,8 +63,7 @@ async function sync() {
 
 async function watch() {
   const start = (await call('set', 'node/w/a', '0')).body.node.modifiedIndex + 1;
-  const waiting = call('watch', 'node/w', { recursive: true });
-  await pause(300);
+  const waiting = call('watch', 'node/w', { recursive: true, waitIndex: start });
   await call('set', 'node/w/a', '1');
   assert.strictEqual((await waiting).body.node.value, '1');
   assert.strictEqual((await call('watchIndex', 'node/w/a', start)).body.node.value, '1');

@@ -33,7 +33,7 @@ end_databases() {
 		[ -z "${process[$n]:-}" ] || kill -KILL "${process[$n]}"
 		kill -QUIT "$(postmaster $n)" # ends without a shutdown, together with its child processes
 	done
-	for n in n1 n2; do within 5000 gone "$(postmaster $n)"; done
+	for n in n1 n2; do eventually gone "$(postmaster $n)"; done
 	finish
 }
 gone() { [ -z "$1" ] || ! kill -0 "$1" 2>/dev/null; }
@@ -77,7 +77,7 @@ run() { # name
 	(cd "$dir/$1" && exec "${as[@]}" patroni "$dir/$1/patroni.yml") >>"$dir/$1.log" 2>&1 &
 	process[$1]=$!
 }
-query() { timeout 5 psql -qtAX -h 127.0.0.1 -p "${sql[$1]}" -U super -d postgres -c "$2" 2>>"$dir/psql.log"; }
+query() { timeout $PATIENCE psql -qtAX -h 127.0.0.1 -p "${sql[$1]}" -U super -d postgres -c "$2" 2>>"$dir/psql.log"; }
 
 # state NAME ROLE: checks the role of a PostgreSQL server in the v2 API. Patroni writes it there.
 state() {
@@ -89,8 +89,8 @@ leads() {
 follows() { state "$1" replica && [ "$(query "$2" "select count(*) from pg_stat_replication where application_name = '$1' and state = 'streaming'")" = 1 ]; }
 writes() { query "$1" "insert into t values ('$2')"; }
 reads() { [ "$(query "$1" "select string_agg(v, ' ' order by v) from t")" = "$2" ]; }
-await() { # ms, what, command...
-	within "$1" "${@:3}" || fail "not within $1 ms: $2: $(tail -n 12 "$dir"/n?.log)"
+await() { # what, command...
+	eventually "${@:2}" || fail "this does not happen: $1: $(tail -n 12 "$dir"/n?.log)"
 }
 
 step "three members, and the first PostgreSQL initializes the cluster"
@@ -99,7 +99,7 @@ members 3
 settle n1
 settle n2
 run n1
-await 60000 "n1 leads" leads n1
+await "n1 leads" leads n1
 query n1 "create table t (v text)" || fail "cannot create a table: $(tail -n 3 "$dir/psql.log")"
 req GET "$K2/service/story/leader?quorum=true"
 want 200 .node.value n1
@@ -108,17 +108,17 @@ ttl_left=$(field .node.ttl)
 
 step "the second is copied from it and follows"
 run n2
-await 60000 "n2 follows n1" follows n2 n1
-await 5000 "a write" writes n1 a
-await 5000 "n2 has it" reads n2 a
+await "n2 follows n1" follows n2 n1
+await "a write" writes n1 a
+await "n2 has it" reads n2 a
 
 step "a switchover"
 "${as[@]}" patronictl -c "$dir/n1/patroni.yml" switchover --master n1 --candidate n2 --force >"$dir/switchover.log" 2>&1 ||
 	fail "switchover: $(cat "$dir/switchover.log")"
-await 30000 "n2 leads" leads n2
-await 30000 "n1 follows n2" follows n1 n2
-await 5000 "a write" writes n2 b
-await 5000 "n1 has it" reads n1 "a b"
+await "n2 leads" leads n2
+await "n1 follows n2" follows n1 n2
+await "a write" writes n2 b
+await "n1 has it" reads n1 "a b"
 
 step "the leading member is killed, and PostgreSQL's leader stays"
 timeline() { query n2 "select substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"; }
@@ -132,17 +132,17 @@ while [ "$(now)" -lt $until ]; do
 done
 query n2 "delete from t where v = 'b'; insert into t values ('b')"
 start "$lead"
-await 10000 "n2 leads" leads n2
+await "n2 leads" leads n2
 same "$(timeline)" "$before" "timeline"
 
 step "the leading PostgreSQL and its Patroni are killed, and the other takes over"
 { kill -KILL "$(postmaster n2)" && end KILL n2; } 2>/dev/null
-await $((ttl * 1000 + 15000)) "n1 leads" leads n1
-await 5000 "a write" writes n1 c
+await "n1 leads" leads n1
+await "a write" writes n1 c
 reads n1 "a b c" || fail "a write is lost: $(query n1 "select * from t")"
 
 step "it comes back and follows"
 run n2
-await 60000 "n2 follows n1" follows n2 n1
-await 10000 "n2 has all" reads n2 "a b c"
+await "n2 follows n1" follows n2 n1
+await "n2 has all" reads n2 "a b c"
 step "done"

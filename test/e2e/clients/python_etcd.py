@@ -80,11 +80,11 @@ def directories(c):
 
 
 def ttl(c):
-    equal(c.write("/py/t", "v", ttl=1).ttl, 1, "ttl")
+    equal(0 < c.write("/py/t", "v", ttl=90).ttl <= 90, True, "ttl")
     began = time.time()
-    r = c.watch("/py/t", timeout=10)
+    r = c.watch("/py/t", index=c.write("/py/t", "v", ttl=1).modifiedIndex + 1, timeout=90)
     equal((r.action, r._prev_node.value, r.value), ("expire", "v", None), "expiry")
-    equal(0.9 < time.time() - began < 4, True, "the time it took")
+    equal(time.time() - began >= 1, True, "the time it took")
     c.write("/py/t", "v", ttl=60)
     watcher = connect()
     index = c.refresh("/py/t", ttl=90).modifiedIndex
@@ -112,12 +112,12 @@ def watch(c):
         if len(seen) == 5:
             break
     equal(seen, [("set", "/py/w/a", v) for v in "123"] + [("set", "/py/w/b", "4"), ("delete", "/py/w/b", None)], "eternal_watch")
-    again = c.watch("/py/w/a", index=start, timeout=5)
+    again = c.watch("/py/w/a", index=start, timeout=90)
     equal((again.value, again.etcd_index >= again.modifiedIndex), ("1", True), "watch of the past")
     raises(etcd.EtcdWatchTimedOut, "watch of a directory alone", c.watch, "/py/w", timeout=0.5)
     for i in range(1001):
         writer.write("/py/other", str(i))
-    raises(etcd.EtcdEventIndexCleared, "watch of what is forgotten", c.watch, "/py/w/a", index=start, timeout=5)
+    raises(etcd.EtcdEventIndexCleared, "watch of what is forgotten", c.watch, "/py/w/a", index=start, timeout=90)
 
 
 def lock(c):
@@ -125,12 +125,12 @@ def lock(c):
     equal(one.acquire(blocking=True, lock_ttl=60), True, "lock")
     equal(two.acquire(blocking=False, lock_ttl=60), False, "a lock that is held")
     equal((one.is_acquired, two.is_acquired), (True, False), "who holds it")
-    waiter = threading.Thread(target=two.acquire, kwargs={"lock_ttl": 60, "timeout": 20}, daemon=True)
+    waiter = threading.Thread(target=two.acquire, kwargs={"lock_ttl": 60, "timeout": 90}, daemon=True)
     waiter.start()
     waiter.join(0.5)
     equal(waiter.is_alive(), True, "waiting for a lock")
     one.release()
-    waiter.join(10)
+    waiter.join(90)
     equal((waiter.is_alive(), two.is_acquired), (False, True), "a lock that was let go")
     two.release()
     with etcd.Lock(c, "py") as held:
@@ -139,7 +139,7 @@ def lock(c):
     dead.acquire(lock_ttl=1)
     equal(two.client.read("/_locks/dead").dir, True, "the directory of locks")
     heir = etcd.Lock(connect(), "dead")
-    equal(heir.acquire(lock_ttl=60, timeout=10), True, "a lock whose holder has died")
+    equal(heir.acquire(lock_ttl=60, timeout=90), True, "a lock whose holder has died")
     equal(dead.is_acquired, False, "a lock that was lost")
     heir.release()
     # The client reports that etcd 2.0 has removed the old modules for locks and elections.

@@ -9,7 +9,7 @@ host, port = sys.argv[1].rsplit(":", 1)
 
 
 def connect():
-    return etcd3.client(host=host, port=int(port), timeout=10)
+    return etcd3.client(host=host, port=int(port), timeout=90)
 
 
 def equal(got, want, what):

@@ -9,7 +9,7 @@ host, port = sys.argv[1].rsplit(":", 1)
 
 
 def connect(path="/v3/"):
-    return etcd3gw.Etcd3Client(host=host, port=int(port), api_path=path, timeout=10)
+    return etcd3gw.Etcd3Client(host=host, port=int(port), api_path=path, timeout=90)
 
 
 def equal(got, want, what):
@@ -81,7 +81,7 @@ def watch(c):
     rev = int(event["kv"]["mod_revision"])
     got = queue.Queue()
     past = etcd3gw.watch.Watcher(c, "gw/w1", got.put, start_revision=rev - 1)
-    equal(got.get(timeout=10)["kv"]["value"], b"a", "watch of the past")
+    equal(got.get(timeout=90)["kv"]["value"], b"a", "watch of the past")
     past.stop()
 
 

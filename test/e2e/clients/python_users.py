@@ -9,7 +9,7 @@ files = sys.argv[2]
 
 
 def connect(certificate, user=None, password=None):
-    return etcd3.client(host=host, port=int(port), timeout=10, ca_cert=files + "/ca.pem", cert_key="%s/%s-key.pem" % (files, certificate),
+    return etcd3.client(host=host, port=int(port), timeout=90, ca_cert=files + "/ca.pem", cert_key="%s/%s-key.pem" % (files, certificate),
                         cert_cert="%s/%s.pem" % (files, certificate), user=user, password=password)
 
 

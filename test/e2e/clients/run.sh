@@ -32,7 +32,7 @@ free_port && peer=127.0.0.1:$port
 "$binary" --data-dir "$work/data" --listen-client-urls "http://$addr" --advertise-client-urls "http://$addr" \
 	--listen-peer-urls "http://$peer" --initial-advertise-peer-urls "http://$peer" --initial-cluster "default=http://$peer" >"$work/log" 2>&1 &
 server=$!
-for _ in $(seq 100); do
+for _ in $(seq 900); do
 	curl -sf "http://$addr/health" >/dev/null && break
 	kill -0 "$server" 2>/dev/null || fail "the server has ended"
 	sleep 0.1
@@ -79,7 +79,7 @@ page() { # program, folder to run in, command...
 	sed "s/localhost:2379/$addr/; s/2379/${addr##*:}/" "page/$program" >"$dir/$program" || fail "$program"
 	(cd "$dir" && exec "$@" "$program") >"$work/printed" 2>&1 &
 	local pid=$! found=
-	for _ in $(seq 300); do
+	for _ in $(seq 900); do
 		grep -q "^app/color is now blue$" "$work/printed" && found=yes && break
 		kill -0 $pid 2>/dev/null || break
 		sleep 0.1

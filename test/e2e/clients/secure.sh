@@ -48,7 +48,7 @@ for tokens in simple "jwt,pub-key=$work/jwt.pub,priv-key=$work/jwt.pem,sign-meth
 		--auth-token "$tokens" >"$work/log" 2>&1 &
 	server=$!
 	way=(curl -sS --cacert "$work/ca.pem" --cert "$work/nobody.pem" --key "$work/nobody-key.pem")
-	for _ in $(seq 100); do
+	for _ in $(seq 900); do
 		"${way[@]}" "https://$addr/health" >/dev/null 2>&1 && break
 		kill -0 "$server" 2>/dev/null || fail "the server has ended"
 		sleep 0.1

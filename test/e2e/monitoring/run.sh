@@ -36,7 +36,7 @@ query() {
 }
 finds() { [ "$(query "$1" 2>"$dir/error" || echo 0)" -gt 0 ]; }
 up() { [ "$(query 'up == 1' 2>/dev/null)" = 3 ]; }
-within 20000 up || fail "Prometheus does not reach the members: $(tail -n 5 "$dir/prometheus.log")"
+eventually up || fail "Prometheus does not reach the members: $(tail -n 5 "$dir/prometheus.log")"
 
 # Some series exist only after something has happened. The load ends with the script.
 (
@@ -53,7 +53,7 @@ step "each query of the dashboard finds data"
 queries=0
 while read -r q; do
 	q=${q//'$job'/.*etcd.*} q=${q//'$instance'/.*} q=${q//'$__rate_interval'/10s}
-	within 30000 finds "$q" || fail "no data: $q $(cat "$dir/error")"
+	eventually finds "$q" || fail "no data: $q $(cat "$dir/error")"
 	queries=$((queries + 1))
 done < <(jq -r '.panels[].targets[].expr' "$files/dashboard.json")
 [ "$queries" -gt 20 ] || fail "the dashboard has only $queries queries"
@@ -61,7 +61,7 @@ done < <(jq -r '.panels[].targets[].expr' "$files/dashboard.json")
 step "each alert finds the data that it compares"
 alerts=0
 while read -r q; do
-	within 30000 finds "$(sed -E 's/ [<>=]+ [0-9.]+$//' <<<"$q")" || fail "no data: $q $(cat "$dir/error")"
+	eventually finds "$(sed -E 's/ [<>=]+ [0-9.]+$//' <<<"$q")" || fail "no data: $q $(cat "$dir/error")"
 	alerts=$((alerts + 1))
 done < <(sed -n 's/^ *expr: //p' "$files/alerts.yaml")
 [ "$alerts" -gt 5 ] || fail "there are only $alerts alerts"
@@ -75,10 +75,10 @@ done
 
 step "a member is killed"
 kill9 m3
-within 20000 fires CairnMemberDown || fail "no alert. These fire: $(firing)"
+eventually fires CairnMemberDown || fail "no alert. These fire: $(firing)"
 fires CairnNoLeader && fail "two of three members have no leader"
 
 step "the majority is lost"
 kill9 m2
-within 30000 fires CairnNoLeader || fail "no alert. These fire: $(firing)"
+eventually fires CairnNoLeader || fail "no alert. These fire: $(firing)"
 echo "$script: 1 passed, 0 failed"

@@ -20,11 +20,12 @@ step "step 2: 30 readers, each at one member; each member serves about a third"
 # A reader prints "milliseconds wrong answers" for each round of 20 codes. After an error it uses the next member.
 reader() {
 	local at=$(($1 % 3)) from url=() c out
+	RANDOM=$((${USECASES_SEED:-1} + $1))
 	while :; do
 		from=$((RANDOM % 480 + 1))
 		url=()
 		for c in $(seq $from $((from + 19))); do url+=("${client[${names[at]}]}/v2/keys/codes/$c"); done
-		if out=$(curl -sf -m 5 "${url[@]}"); then
+		if out=$(curl -sf -m $PATIENCE "${url[@]}"); then
 			wrong=$(paste -d' ' <(jq -r .node.value <<<"$out") <(seq -f 'meaning-%g' $from $((from + 19))) | awk '$1 != $2' | wc -l)
 			echo "$(now) $wrong" >>"$dir/reader-$1"
 		else
@@ -40,7 +41,8 @@ for r in {1..30}; do
 	reader "$r" &
 	process[reader-$r]=$!
 done
-sleep 8
+have_read() { for r in {1..30}; do [ -e "$dir/reader-$r" ] && [ "$(wc -l <"$dir/reader-$r")" -ge "$1" ] || return 1; done; }
+eventually have_read 5 || fail "a reader does not read"
 sum=0
 declare -A gets=()
 for m in "${names[@]}"; do
@@ -55,12 +57,11 @@ step "step 3: a member is killed, and its readers go on at others"
 kill9 m2
 killed=$(now)
 all_read() { for r in {1..30}; do [ "$(tail -n 1 "$dir/reader-$r" | cut -d' ' -f1)" -gt $((killed + 500)) ] || return 1; done; }
-within $((T_fail + 500)) all_read || fail "a reader does not continue"
-sleep 2
+eventually all_read || fail "a reader does not continue"
 for r in {1..30}; do end KILL "reader-$r"; done
 same "$(cat "$dir"/reader-* | awk '$2 != 0' | wc -l)" 0 "rounds with a wrong answer"
 start m2
-within 10000 led "${names[@]}" || fail "m2 does not come back"
+eventually led "${names[@]}" || fail "m2 does not come back"
 
 step "steps 4 and 5: an update is there at once where it was made and for quorum reads, and soon elsewhere"
 for n in 1 2 3; do
@@ -74,7 +75,7 @@ for n in 1 2 3; do
 	put /codes/8 value=new-$n
 	for k in "$K2" "$K3"; do
 		shows() { [ "$(curl -s "$k/codes/8" | jq -r .node.value)" = "new-$n" ]; }
-		within $T_event shows || fail "$k does not show the update"
+		eventually shows || fail "$k does not show the update"
 	done
 done
 

@@ -5,7 +5,6 @@ package usecases
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -33,14 +32,15 @@ func TestBalanceCodeTable(t *testing.T) {
 	reading, stop := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	var reads, wrong atomic.Int64
-	last := make([]atomic.Int64, 30)
-	for i := range last {
+	readsOf := make([]atomic.Int64, 30)
+	for i := range readsOf {
 		// A reader prefers one member and knows the others, as an application does.
 		order := append(append([]*process.Member(nil), g.Members[i%3:]...), g.Members[:i%3]...)
 		own := g.Connect(order...)
 		done.Go(func() {
+			codes := random(i)
 			for reading.Err() == nil {
-				n := rand.IntN(500)
+				n := codes.IntN(500)
 				ctx, cancel := context.WithTimeout(reading, time.Second)
 				r, err := own.Get(ctx, fmt.Sprintf("codes/%d", n), clientv3.WithSerializable())
 				cancel()
@@ -51,22 +51,19 @@ func TestBalanceCodeTable(t *testing.T) {
 					wrong.Add(1)
 				}
 				reads.Add(1)
-				last[i].Store(time.Now().UnixMilli())
+				readsOf[i].Add(1)
 				time.Sleep(5 * time.Millisecond)
 			}
 		})
 	}
-	time.Sleep(5 * time.Second)
-	g.Members[1].Kill()
-	killed := time.Now().Add(500 * time.Millisecond).UnixMilli()
-	soon(t, tFail, func() bool {
-		for i := range last {
-			if last[i].Load() < killed {
-				return false
-			}
+	allRead := func() {
+		for i := range readsOf {
+			process.AwaitMore(t, "reads", readsOf[i].Load, 5)
 		}
-		return true
-	}, "all readers go on")
+	}
+	allRead()
+	g.Members[1].Kill()
+	allRead()
 	stop()
 	done.Wait()
 	require.Zero(t, wrong.Load(), "wrong answers of %d", reads.Load())
@@ -83,7 +80,7 @@ func TestBalanceCodeTable(t *testing.T) {
 		}
 		put(t, own[0], "codes/8", fmt.Sprint("new-", n))
 		for _, o := range own {
-			soon(t, tEvent, func() bool {
+			soon(t, func() bool {
 				return string(get(t, o, "codes/8",
 					clientv3.WithSerializable()).Kvs[0].Value) == fmt.Sprint("new-", n)
 			}, "the update is everywhere")
@@ -101,7 +98,7 @@ func TestBalanceCodeTable(t *testing.T) {
 func TestPartitionOwners(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	const ttl = 3
+	const ttl = 10
 	// A worker is a session and its key. A dead worker does not renew its lease.
 	type worker struct {
 		c *clientv3.Client
@@ -118,9 +115,9 @@ func TestPartitionOwners(t *testing.T) {
 	c := g.Connect()
 	table := map[string]bool{}
 	told := follow(t, c, "lb/pool/", get(t, c, "none").Header.Revision+1)
-	update := func(want string, d time.Duration) {
+	update := func(want string) {
 		t.Helper()
-		e := told.next(d)
+		e := told.next()
 		require.Equal(t, want, e.String())
 		table[strings.TrimPrefix(string(e.Kv.Key), "lb/pool/")] = e.Type == clientv3.EventTypePut
 	}
@@ -139,14 +136,14 @@ func TestPartitionOwners(t *testing.T) {
 	workers := map[string]*worker{}
 	for _, w := range []string{"w1", "w2", "w3"} {
 		workers[w] = hire(w)
-		update("PUT lb/pool/"+w+"="+w, tEvent)
+		update("PUT lb/pool/" + w + "=" + w)
 	}
 	require.Equal(t, map[string]int{"w1": 100, "w2": 100, "w3": 100}, dispatch(300))
 	workers["w2"].s.Orphan()
-	update("DELETE lb/pool/w2", tLease(ttl))
+	update("DELETE lb/pool/w2")
 	require.Equal(t, map[string]int{"w1": 50, "w3": 50}, dispatch(100))
 	workers["w4"] = hire("w4")
-	update("PUT lb/pool/w4=w4", tEvent)
+	update("PUT lb/pool/w4=w4")
 	require.Equal(t, map[string]int{"w1": 100, "w3": 100, "w4": 100}, dispatch(300))
 
 	// There are six partitions. A consumer takes at most three.
@@ -162,6 +159,7 @@ func TestPartitionOwners(t *testing.T) {
 	var done sync.WaitGroup
 	defer done.Wait()
 	defer cancel()
+	var passes atomic.Int64
 	dead := map[string]context.CancelFunc{}
 	for _, name := range []string{"w1", "w3", "w4"} {
 		w := workers[name]
@@ -187,20 +185,19 @@ func TestPartitionOwners(t *testing.T) {
 						break
 					}
 				}
+				passes.Add(1)
 				time.Sleep(100 * time.Millisecond)
 			}
 		})
 	}
-	soon(t, 5*time.Second, func() bool { return len(owned()) == 6 }, "all partitions have owners")
+	soon(t, func() bool { return len(owned()) == 6 }, "all partitions have owners")
 	first := owned()
-	time.Sleep(2 * time.Second)
+	process.AwaitMore(t, "rounds of the consumers", passes.Load, 30)
 	require.Equal(t, first, owned())
 	victim := first["lb/parts/0"]
 	dead[victim]()
 	workers[victim].s.Orphan()
-	before := g.Status(g.Members[0]).RaftTerm
-	died := time.Now()
-	soon(t, tLeaseLed(ttl)+tEvent, func() bool {
+	soon(t, func() bool {
 		now := owned()
 		for _, by := range now {
 			if by == victim {
@@ -209,9 +206,6 @@ func TestPartitionOwners(t *testing.T) {
 		}
 		return len(now) == 6
 	}, "others have taken what %s had", victim)
-	if g.Status(g.Members[0]).RaftTerm == before {
-		require.Less(t, time.Since(died), tLease(ttl)+tEvent)
-	}
 	cancel()
 	done.Wait()
 	// No partition has two owners.

@@ -31,8 +31,8 @@ step "step 4: it reads, and watches from there"
 get "/conf/app?recursive=true"
 want 200 '.node.nodes[0].value' debug
 watch again "/conf/app?recursive=true" $((index + 1))
-sleep 0.5
+watching 1
 silent again
 put /conf/app/log_level value=warn
-event again $T_event
+event again
 want 200 .node.value warn

@@ -22,26 +22,26 @@ watchers() {
 	echo $sum
 }
 twenty() { [ "$(watchers)" = 20 ]; }
-within 5000 twenty || fail "the members count $(watchers) watchers"
+eventually twenty || fail "the members count $(watchers) watchers"
 
 all_told() { for s in {1..20}; do has_events "$s" "$1" || return 1; done; }
-# everybody N MS: all subscribers get exactly N events within MS.
+# everybody N: all subscribers get exactly N events.
 everybody() {
-	within "$2" all_told "$1" || fail "not all have $1 events after $2 ms: $(wc -l "$dir"/*.events)"
+	eventually all_told "$1" || fail "not all have $1 events: $(wc -l "$dir"/*.events)"
 	for s in {1..20}; do same "$(count "$s")" "$1" "events of subscriber $s"; done
 }
 
 step "step 3: a change is told to all"
 put /conf/app/log_level value=debug
 want 200
-everybody 1 $T_event
+everybody 1
 for s in {1..20}; do same "$(events "$s" '"\(.action) \(.node.value) \(.prevNode.value)"')" "set debug info"; done
 
 step "step 4: two changes, one right after the other"
 put /conf/app/db_url value=db2
 del /conf/app/log_level
 want 200
-everybody 3 5000
+everybody 3
 for s in {1..20}; do
 	same "$(events "$s" | tail -n 2 | tr '\n' ' ')" "set /conf/app/db_url db2 delete /conf/app/log_level - "
 done

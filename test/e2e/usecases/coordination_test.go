@@ -48,18 +48,18 @@ func TestTasksAndHeartbeats(t *testing.T) {
 	}
 	require.Equal(t, 1, won)
 
-	const ttl = 3
+	const ttl = 10
 	w := g.Connect()
 	s, err := concurrency.NewSession(w, concurrency.WithTTL(ttl))
 	require.NoError(t, err)
 	lease := clientv3.WithLease(s.Lease())
 	for _, k := range []string{"state", "host"} {
 		put(t, w, "tasks/run/7/"+k, "x", lease)
-		manager.next(tEvent)
+		manager.next()
 	}
 	for p := 10; p <= 40; p += 10 {
 		put(t, w, "tasks/run/7/progress", fmt.Sprint(p), lease)
-		require.Equal(t, fmt.Sprintf("PUT tasks/run/7/progress=%d", p), manager.next(tEvent).String())
+		require.Equal(t, fmt.Sprintf("PUT tasks/run/7/progress=%d", p), manager.next().String())
 	}
 	manager.none((ttl + 1) * time.Second) // a renewal is not an event
 	s.Orphan()
@@ -67,7 +67,7 @@ func TestTasksAndHeartbeats(t *testing.T) {
 	gone := map[string]bool{}
 	var rev int64
 	for i := range 3 {
-		e := manager.next(tLease(ttl))
+		e := manager.next()
 		require.Equal(t, clientv3.EventTypeDelete, e.Type)
 		gone[string(e.Kv.Key)] = true
 		require.True(t, i == 0 || e.Kv.ModRevision == rev, "all in one revision")

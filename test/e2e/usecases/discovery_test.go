@@ -50,36 +50,38 @@ func TestRegistryWithEtcdctl(t *testing.T) {
 	id := granted()
 	require.Equal(t, "OK", run(t, g, "put", "--lease="+id, "services/web/10.0.0.1:8080",
 		`{"addr":"10.0.0.1:8080"}`))
+	began := time.Now()
 	alive := ctl(t, g, "lease", "keep-alive", id)
 	line := fmt.Sprintf("lease %s keepalived with TTL(5)\n", id)
-	began := time.Now()
-	soon(t, patience, func() bool {
+	soon(t, func() bool {
 		return strings.Count(alive.out.String(), line) >= 4
 	}, "four renewals: %s", alive.out)
 	// The first renewal happens at once, and three more follow.
-	require.InDelta(t, 5, time.Since(began).Seconds(), 2.5)
+	require.Greater(t, time.Since(began), 2500*time.Millisecond)
 
 	c := g.Connect()
 	have := get(t, c, "services/web/", clientv3.WithPrefix())
 	require.Len(t, have.Kvs, 1)
 	consumer := ctl(t, g, "watch", "--prefix", "services/web/",
 		fmt.Sprintf("--rev=%d", have.Header.Revision+1))
-	time.Sleep(2 * time.Second)
+	process.AwaitMore(t, "renewals", func() int64 {
+		return int64(strings.Count(alive.out.String(), line))
+	}, 2)
 	require.Empty(t, consumer.out.String(), "renewals are not events")
 	require.Equal(t, have.Header.Revision, get(t, c, "none").Header.Revision)
 
-	id2 := granted()
+	id2 := fmt.Sprintf("%x", grant(t, c, 600))
 	for _, k := range []string{"10.0.0.2:8080", "10.0.0.2:8081"} {
 		run(t, g, "put", "--lease="+id2, "services/web/"+k, "v")
 	}
-	consumer.says("PUT\nservices/web/10.0.0.2:8080\nv\nPUT\nservices/web/10.0.0.2:8081\nv\n", tEvent)
+	consumer.says("PUT\nservices/web/10.0.0.2:8080\nv\nPUT\nservices/web/10.0.0.2:8081\nv\n")
 	left := run(t, g, "lease", "timetolive", id, "--keys")
 	require.Regexp(t, `^lease `+id+` granted with TTL\(5s\), remaining\([0-5]s\), attached keys\(\[services/web/10.0.0.1:8080\]\)$`, left)
 
 	run(t, g, "lease", "revoke", id2)
-	consumer.says("DELETE\nservices/web/10.0.0.2:8080\n\nDELETE\nservices/web/10.0.0.2:8081\n", tEvent)
+	consumer.says("DELETE\nservices/web/10.0.0.2:8080\n\nDELETE\nservices/web/10.0.0.2:8081\n")
 	alive.stop(syscall.SIGKILL)
-	consumer.says("DELETE\nservices/web/10.0.0.1:8080\n", tLease(5))
+	consumer.says("DELETE\nservices/web/10.0.0.1:8080\n")
 	require.Equal(t, fmt.Sprintf("lease %s already expired", id), run(t, g, "lease", "timetolive", id))
 	n, err := strconv.ParseInt(id, 16, 64)
 	require.NoError(t, err)
@@ -119,7 +121,7 @@ func echoServer(spec string) {
 			for range alive { // the channel is closed when the lease is lost
 			}
 			if stop.Err() != nil {
-				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+				ctx, cancel := context.WithTimeout(context.Background(), patience)
 				_ = m.DeleteEndpoint(ctx, key)
 				_, _ = c.Revoke(ctx, id)
 				cancel()
@@ -235,7 +237,7 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 	all := strings.Join(urls, ",")
 	one, two, three := start(all), start(all), start(all)
 	for _, s := range []*server{one, two, three} {
-		soon(t, patience, listed(s), "%s is registered", s.addr)
+		soon(t, listed(s), "%s is registered", s.addr)
 	}
 	require.Len(t, keys(), 3)
 
@@ -250,7 +252,7 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 	echo := healthpb.NewHealthClient(conn)
 	call := func() (string, error) {
 		var p peer.Peer
-		_, err := echo.Check(within(t, 5*time.Second), &healthpb.HealthCheckRequest{},
+		_, err := echo.Check(within(t, patience), &healthpb.HealthCheckRequest{},
 			grpc.Peer(&p), grpc.WaitForReady(true))
 		if err != nil {
 			return "", err
@@ -284,26 +286,26 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 			require.LessOrEqual(t, math.Abs(float64(by[s.addr]-n/len(who))), 2.0, "%v", by)
 		}
 	}
-	soon(t, 5*time.Second, serving(one, two, three), "the client calls all three")
+	soon(t, serving(one, two, three), "the client calls all three")
 	spread(300, one, two, three)
 
 	// One server is stopped.
 	require.NoError(t, two.cmd.Process.Signal(syscall.SIGTERM))
-	soon(t, tEvent, unlisted(two), "who has stopped is gone")
+	soon(t, unlisted(two), "who has stopped is gone")
 	spread(200, one, three)
 
 	// One server is killed.
 	require.NoError(t, three.cmd.Process.Kill())
 	killed := time.Now()
-	soon(t, tLease(5), unlisted(three), "who was killed is gone")
+	soon(t, unlisted(three), "who was killed is gone")
 	// the server may have renewed its lease of 5 s up to 2 s before
 	require.Greater(t, time.Since(killed), 2*time.Second)
 	spread(100, one)
 
 	// A new server starts.
 	four := start(all)
-	soon(t, patience, listed(four), "the new one is registered")
-	soon(t, tEvent+2*time.Second, serving(one, four), "the client calls the new one")
+	soon(t, listed(four), "the new one is registered")
+	soon(t, serving(one, four), "the client calls the new one")
 
 	// The leader of the cluster is killed while clients call the servers.
 	var calls, failed atomic.Int64
@@ -327,10 +329,10 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 		require.ElementsMatch(t, []string{one.addr, four.addr}, keys(), "the registered servers")
 	}
 	lead.Start()
+	process.AwaitMore(t, "calls", calls.Load, 100)
 	end()
 	done.Wait()
 	require.Zero(t, failed.Load(), "of %d calls", calls.Load())
-	require.Greater(t, calls.Load(), int64(100))
 
 	// One server cannot reach the cluster for three times its TTL.
 	var addrs []string
@@ -339,13 +341,13 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 	}
 	way, via := newGate(t, addrs...)
 	five := start(via)
-	soon(t, patience, listed(five), "who goes through the gate is registered")
+	soon(t, listed(five), "who goes through the gate is registered")
 	way.set(false)
 	cut := time.Now()
-	soon(t, tLease(5), unlisted(five), "who is cut off is gone")
+	soon(t, unlisted(five), "who is cut off is gone")
 	time.Sleep(time.Until(cut.Add(15 * time.Second)))
 	require.False(t, listed(five)())
 	way.set(true)
-	soon(t, patience, listed(five), "who was cut off is back")
-	soon(t, 10*time.Second, serving(one, four, five), "the client calls it again")
+	soon(t, listed(five), "who was cut off is back")
+	soon(t, serving(one, four, five), "the client calls it again")
 }

@@ -37,7 +37,7 @@ build() { # version
 get "/?quorum=true"
 for n in 1 2 3 4 5; do K=${servers[n % 3]} follow "index-n$n" /search/index/current $((index + 1)); done
 copied() { for n in 1 2 3 4 5; do [ "$(events "index-n$n" .node.value | tail -n 1)" = "$1" ] || return 1; done; }
-published() { within $T_event copied "$1" || fail "not all nodes have version $1"; }
+published() { eventually copied "$1" || fail "not all nodes have version $1"; }
 
 step "steps 1 and 2: one of five is elected, the others wait"
 elect "n1 n2 n3 n4 n5"
@@ -63,7 +63,7 @@ put /search/index/2/part1 value="half, by $first"
 want 201
 # shellcheck disable=SC2086
 for n in $losers; do
-	event "$n" "$(T_expire 6)"
+	event "$n"
 	want 200 .action expire .node.key /search/leader .prevNode.value "$first"
 done
 elect "${losers% }"
@@ -94,7 +94,7 @@ second=$leader second_term=$term
 del "/search/leader?prevValue=$leader"
 want 200 .action compareAndDelete
 for n in $losers; do
-	event "$n" $T_event
+	event "$n"
 	want 200 .action compareAndDelete
 done
 elect "${losers% }"

@@ -34,20 +34,20 @@ func TestElection(t *testing.T) {
 	var run []*command
 	for i := range 3 {
 		run = append(run, ctl(t, g, "elect", "search", fmt.Sprint("n", i+1)))
-		soon(t, patience, func() bool {
+		soon(t, func() bool {
 			return candidates("search") == i+1
 		}, "%d are candidates; the last says %q", i+1, run[i].out)
 	}
-	soon(t, tEvent, func() bool {
+	soon(t, func() bool {
 		return strings.HasSuffix(run[0].out.String(), "\nn1\n")
 	}, "the first leads: %q", run[0].out)
 	require.Regexp(t, `^search/[0-9a-f]+\nn1\n$`, run[0].out.String())
 	listener := ctl(t, g, "elect", "--listen", "search")
-	listener.says("\nn1\n", patience)
+	listener.says("\nn1\n")
 	require.Empty(t, run[1].out.String()+run[2].out.String())
 	run[0].stop(syscall.SIGINT)
-	run[1].says("\nn2\n", tEvent)
-	listener.says("\nn2\n", tEvent)
+	run[1].says("\nn2\n")
+	listener.says("\nn2\n")
 	require.Empty(t, run[2].out.String())
 
 	// With the client, and sessions of 5 s.
@@ -62,23 +62,23 @@ func TestElection(t *testing.T) {
 				elected <- i
 			}
 		}()
-		soon(t, patience, func() bool { return candidates("go") == i+1 }, "%d are candidates", i+1)
+		soon(t, func() bool { return candidates("go") == i+1 }, "%d are candidates", i+1)
 	}
-	leads := func(who int, d time.Duration) {
+	leads := func(who int) {
 		t.Helper()
 		select {
 		case got := <-elected:
 			require.Equal(t, who, got)
-		case <-time.After(d):
-			t.Fatalf("%d does not become the leader within %v", who, d)
+		case <-time.After(patience):
+			t.Fatalf("%d does not become the leader", who)
 		}
 	}
-	leads(0, tEvent)
+	leads(0)
 	seen := concurrency.NewElection(session(t, g.Connect(), 5), "go").Observe(
 		within(t, time.Minute))
 	observe := func(want string) {
 		t.Helper()
-		for end := time.After(5 * time.Second); ; {
+		for end := time.After(patience); ; {
 			select {
 			case r := <-seen:
 				if len(r.Kvs) == 1 && string(r.Kvs[0].Value) == want {
@@ -105,7 +105,7 @@ func TestElection(t *testing.T) {
 	require.True(t, publish(0, "1"))
 	key, rev := e[0].Key(), e[0].Rev()
 	require.NoError(t, e[0].Resign(within(t, patience)))
-	leads(1, tEvent)
+	leads(1)
 	observe("n1")
 	r, err := c.Txn(within(t, patience)).If(clientv3.Compare(clientv3.CreateRevision(key), "=",
 		rev)).Then(clientv3.OpPut("search/index/current", "2'")).Commit()
@@ -113,7 +113,7 @@ func TestElection(t *testing.T) {
 	require.False(t, r.Succeeded)
 	require.True(t, publish(1, "2"))
 	s[1].Orphan() // as if the process had died
-	leads(2, tLease(5))
+	leads(2)
 	observe("n2")
 	require.False(t, publish(1, "3'"))
 	require.True(t, publish(2, "3"))
@@ -154,20 +154,27 @@ func version(value string) int {
 	return v
 }
 
-// faults kills and restarts a random member every few seconds, for the given number of rounds.
-func faults(g *process.Group, rounds int) {
+// faults kills and restarts a random member for the given number of rounds. Each round lasts
+// for two terms or more.
+func (x *terms) faults(g *process.Group, rounds int) {
+	ended := func() int64 {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		return int64(len(x.all))
+	}
+	r := random(0)
 	for range rounds {
-		time.Sleep(7 * time.Second)
-		m := g.Members[rand.IntN(3)]
+		process.AwaitMore(g.T, "terms", ended, 1)
+		m := g.Members[r.IntN(3)]
 		m.Kill()
-		time.Sleep(3 * time.Second)
+		process.AwaitMore(g.T, "terms", ended, 1)
 		m.Start()
 	}
 }
 
 // judge checks an election: tokens grow from term to term, terms do not overlap, a new leader
 // follows in time, and the published versions have no gap.
-func (x *terms) judge(t *testing.T, began, ended time.Time, gap time.Duration) {
+func (x *terms) judge(t *testing.T, began, ended time.Time) {
 	t.Helper()
 	slices.SortFunc(x.all, func(a, b term) int { return a.from.Compare(b.from) })
 	last := began
@@ -178,10 +185,10 @@ func (x *terms) judge(t *testing.T, began, ended time.Time, gap time.Duration) {
 			require.False(t, tm.from.Before(prev.to), "%d leads from %v on, and %d until %v", tm.who, tm.from,
 				prev.who, prev.to)
 		}
-		require.Less(t, tm.from.Sub(last), gap, "there is no leader since %v", last)
+		require.Less(t, tm.from.Sub(last), patience, "there is no leader since %v", last)
 		last = tm.to
 	}
-	require.Less(t, ended.Sub(last), gap, "there is no leader at the end")
+	require.Less(t, ended.Sub(last), patience, "there is no leader at the end")
 	slices.Sort(x.versions)
 	for i, v := range x.versions {
 		require.Equal(t, i+1, v, "versions: %v", x.versions)
@@ -217,6 +224,7 @@ func TestElectionDuringFaultsV2(t *testing.T) {
 	var done sync.WaitGroup
 	began := time.Now()
 	for i := range 5 {
+		dice := random(1 + i)
 		c, me := newV2(g, i), fmt.Sprint("n", i)
 		done.Go(func() {
 			for !over() {
@@ -238,7 +246,7 @@ func TestElectionDuringFaultsV2(t *testing.T) {
 					to: asked.Add(ttl * time.Second)}
 				at := a.Node.Modified
 				for n := range 8 {
-					time.Sleep(time.Duration(200+rand.IntN(200)) * time.Millisecond)
+					time.Sleep(time.Duration(200+dice.IntN(200)) * time.Millisecond)
 					asked = time.Now()
 					r, err := c.once("PUT", fmt.Sprintf("/search/leader?prevIndex=%d", at),
 						url.Values{"refresh": {"true"}, "ttl": {strconv.Itoa(ttl)}})
@@ -275,7 +283,7 @@ func TestElectionDuringFaultsV2(t *testing.T) {
 					if p.Status < 300 {
 						x.published(v + 1)
 					}
-					if n == 5 && rand.IntN(2) == 0 {
+					if n == 5 && dice.IntN(2) == 0 {
 						// The leader resigns. The next one may know before the response is here.
 						tm.to = time.Now()
 						_, _ = c.once("DELETE", fmt.Sprintf("/search/leader?prevIndex=%d", at), nil)
@@ -290,11 +298,11 @@ func TestElectionDuringFaultsV2(t *testing.T) {
 			}
 		})
 	}
-	faults(g, rounds())
+	x.faults(g, rounds())
 	ended := time.Now()
 	close(stop)
 	done.Wait()
-	x.judge(t, began, ended, tExpire(ttl)+tFail)
+	x.judge(t, began, ended)
 }
 
 // TestElectionDuringFaultsV3: the same with etcd's client of v3.
@@ -308,6 +316,7 @@ func TestElectionDuringFaultsV3(t *testing.T) {
 	var done sync.WaitGroup
 	began := time.Now()
 	for i := range 5 {
+		dice := random(1 + i)
 		c := g.Connect()
 		done.Go(func() {
 			for stop.Err() == nil {
@@ -329,30 +338,30 @@ func TestElectionDuringFaultsV3(t *testing.T) {
 					}
 				}()
 				if e.Campaign(campaign, fmt.Sprint("n", i)) == nil {
-					lead(stop, c, e, s, i, x)
+					lead(stop, c, e, s, i, x, dice)
 				}
 				leave()
 				_ = s.Close()
 			}
 		})
 	}
-	faults(g, rounds())
+	x.faults(g, rounds())
 	ended := time.Now()
 	cancel()
 	done.Wait()
-	x.judge(t, began, ended, tLeaseLed(ttl)+tFail)
+	x.judge(t, began, ended)
 }
 
 // lead runs one term: it publishes some versions, each on the condition that its key exists, and
 // then resigns or dies.
 func lead(stop context.Context, c *clientv3.Client, e *concurrency.Election, s *concurrency.Session,
-	who int, x *terms) {
+	who int, x *terms, dice *rand.Rand) {
 	tm := term{who: who, token: uint64(e.Rev()), from: time.Now()}
 	tm.to = tm.from
 	defer func() { x.add(tm) }()
 	mine := clientv3.Compare(clientv3.CreateRevision(e.Key()), "=", e.Rev())
 	for n := range 8 {
-		time.Sleep(time.Duration(200+rand.IntN(200)) * time.Millisecond)
+		time.Sleep(time.Duration(200+dice.IntN(200)) * time.Millisecond)
 		ctx, cancel := context.WithTimeout(stop, 3*time.Second)
 		cur, err := c.Get(ctx, "search/index/current")
 		if err == nil {
@@ -382,8 +391,8 @@ func lead(stop context.Context, c *clientv3.Client, e *concurrency.Election, s *
 			}
 		}
 		cancel()
-		if n == 5 && rand.IntN(2) == 0 {
-			if rand.IntN(2) == 0 {
+		if n == 5 && dice.IntN(2) == 0 {
+			if dice.IntN(2) == 0 {
 				s.Orphan()
 			} else {
 				ctx, cancel := context.WithTimeout(stop, 3*time.Second)

@@ -9,11 +9,11 @@ step "watch --recursive --forever tells of set and rm"
 "$binary" ctl watch --recursive --forever /conf >"$dir/a" 2>"$dir/a.err" &
 process[a]=$!
 watched() { [ "$(for m in m1 m2 m3; do curl -s "${client[$m]}/v2/stats/store" | jq .watchers; done | awk '{ s += $1 } END { print s }')" -ge 1 ]; }
-within 5000 watched || fail "the watcher does not watch: $(cat "$dir/a.err")"
+eventually watched || fail "the watcher does not watch: $(cat "$dir/a.err")"
 same "$(ctl set /conf/x 1)" 1 set
 ctl rm /conf/x >/dev/null || fail "rm"
 complete() { [ "$(wc -l <"$dir/a")" -ge 4 ]; }
-within $T_event complete || fail "the watcher has: $(cat "$dir/a")"
+eventually complete || fail "the watcher has: $(cat "$dir/a")"
 same "$(cat "$dir/a")" "$(printf '[set] /conf/x\n1\n[delete] /conf/x\nPrevNode.Value: 1')" "what it prints"
 end KILL a
 
@@ -24,10 +24,10 @@ echo "$ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE $ETCD_WATCH_MODIFIED_
 END
 chmod +x "$dir/script"
 none() { ! watched; }
-within 5000 none || fail "the first watcher is still there"
+eventually none || fail "the first watcher is still there"
 "$binary" ctl exec-watch --recursive /conf -- "$dir/script" >"$dir/b" 2>&1 &
 process[b]=$!
-within 5000 watched || fail "exec-watch does not watch: $(cat "$dir/b")"
+eventually watched || fail "exec-watch does not watch: $(cat "$dir/b")"
 : >"$dir/ran"
 want_lines=""
 for n in 1 2 3; do
@@ -35,5 +35,5 @@ for n in 1 2 3; do
 	want_lines+="set /conf/y $n $index"$'\n'
 done
 three() { [ "$(wc -l <"$dir/ran")" = 3 ]; }
-within 3000 three || fail "the program ran: $(cat "$dir/ran")"
+eventually three || fail "the program ran: $(cat "$dir/ran")"
 same "$(cat "$dir/ran")" "${want_lines%$'\n'}" "what the script saw"

@@ -22,13 +22,13 @@ race() {
 			[ -n "$value" ] && [ "$status" = 201 ] || exit
 			while sleep 2; do
 				put "$path?prevValue=$value$c" refresh=true ttl=5
-				echo "$status $(field .action) $(field .node.ttl)" >>"$dir/renewals"
+				echo "$status $(field .action) $(field ".node.ttl | . <= 5 and . >= 5 - $took")" >>"$dir/renewals"
 			done
 		) &
 		process[race-$c]=$!
 	done
 	all_have() { [ "$(find "$dir/race" -type f | wc -l)" = "$n" ]; }
-	within 30000 all_have || fail "not all have an answer"
+	eventually all_have || fail "not all have an answer"
 	same "$(cat "$dir"/race/* | awk '{ n[$1 "/" $2]++ } END { for (k in n) print n[k] "x" k }' | sort -n | tr '\n' ' ')" \
 		"1x201/null $((n - 1))x412/105 " "answers"
 	won=$(cat "$dir"/race/* | awk '$1 == 201 { print $4 }')
@@ -55,8 +55,8 @@ for c in $losers; do K=${servers[c % 3]} watch "$c" /lock/res $(($(refused_at "$
 
 step "step 3: the holder renews, and the losers stay silent"
 three() { [ "$(wc -l <"$dir/renewals")" -ge 3 ]; }
-within 20000 three || fail "renewals: $(cat "$dir/renewals")"
-same "$(sort -u "$dir/renewals")" "200 compareAndSwap 5" "answers to renewals"
+eventually three || fail "renewals: $(cat "$dir/renewals")"
+same "$(sort -u "$dir/renewals")" "200 compareAndSwap true" "answers to renewals"
 # shellcheck disable=SC2086
 silent $losers
 
@@ -65,7 +65,7 @@ end KILL "race-$holder"
 del "/lock/res?prevValue=client-$holder"
 want 200 .action compareAndDelete
 for c in $losers; do
-	event "$c" $T_event
+	event "$c"
 	want 200 .action compareAndDelete .prevNode.value "client-$holder"
 done
 value=client- race /lock/res "$losers"
@@ -80,7 +80,7 @@ waiters=$(cut -d' ' -f1-10 <<<"$rest")
 for c in $waiters; do K=${servers[c % 3]} watch "$c" /lock/res $((index + 1)); done
 end KILL "race-$holder"
 for c in $waiters; do
-	event "$c" "$(T_expire 5)"
+	event "$c"
 	want 200 .action expire .prevNode.value "client-$holder"
 done
 value=client- race /lock/res "$rest"
@@ -93,5 +93,5 @@ expired() {
 	put "/lock/res?prevValue=client-$holder" refresh=true ttl=5
 	[ "$status" = 404 ]
 }
-within "$(T_expire 5)" expired || fail "status $status: $body"
+eventually expired || fail "status $status: $body"
 want 404 .errorCode 100

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -61,7 +60,7 @@ func (g *guarded) round(token uint64, dies bool) bool {
 	if err != nil || convErr != nil {
 		g.t.Errorf("counter: %v %v", err, convErr)
 	}
-	time.Sleep(time.Duration(1+rand.IntN(5)) * time.Millisecond)
+	time.Sleep(time.Duration(1+token%5) * time.Millisecond)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.inside--
@@ -92,9 +91,9 @@ func underLoad(t *testing.T, g *process.Group, r *guarded,
 	client func(i int, dies func(round int) bool) (rounds int)) {
 	var done sync.WaitGroup
 	var total, ready atomic.Int64
-	doomed := map[int]int{}
+	doomed, dice := map[int]int{}, random(0)
 	for len(doomed) < 5 {
-		doomed[rand.IntN(20)] = 5 + rand.IntN(40)
+		doomed[dice.IntN(20)] = 5 + dice.IntN(40)
 	}
 	for i := range 20 {
 		done.Go(func() {
@@ -106,10 +105,12 @@ func underLoad(t *testing.T, g *process.Group, r *guarded,
 			total.Add(int64(n))
 		})
 	}
-	soon(t, 3*time.Minute, func() bool { return ready.Load() > 200 }, "a fifth of the rounds is done")
-	m := g.Members[rand.IntN(3)]
+	for range 20 { // a fifth of the rounds
+		process.AwaitMore(t, "rounds", ready.Load, 10)
+	}
+	m := g.Members[dice.IntN(3)]
 	m.Kill()
-	time.Sleep(time.Second)
+	process.AwaitMore(t, "rounds", ready.Load, 10)
 	m.Start()
 	done.Wait()
 	want := 0
@@ -315,7 +316,7 @@ func TestLockUnderLoadV2(t *testing.T) {
 func TestLockDuringFaults(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	const ttl = 15
+	const ttl = 120
 	a, b := session(t, g.Connect(), ttl), session(t, g.Connect(), ttl)
 	ma, mb := concurrency.NewMutex(a, "res"), concurrency.NewMutex(b, "res")
 	require.NoError(t, ma.Lock(within(t, patience)))
@@ -324,7 +325,7 @@ func TestLockDuringFaults(t *testing.T) {
 	defer cancel()
 	go func() { got <- mb.Lock(wait) }()
 	c := g.Connect()
-	soon(t, patience, func() bool {
+	soon(t, func() bool {
 		return len(get(t, c, "res/", clientv3.WithPrefix()).Kvs) == 2
 	}, "B waits")
 
@@ -344,7 +345,7 @@ func TestLockDuringFaults(t *testing.T) {
 	for range 2 {
 		lead := g.Leader()
 		lead.Kill()
-		soon(t, tFail, func() bool {
+		soon(t, func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			_, err := a.Client().KeepAliveOnce(ctx, a.Lease())
@@ -374,7 +375,7 @@ func TestLockDuringFaults(t *testing.T) {
 		r, err := c.Txn(ctx).If(ma.IsOwner()).Commit()
 		return err == nil && r.Succeeded
 	}
-	soon(t, patience, holdsSoon, "A holds it again, as its lease had time left")
+	soon(t, holdsSoon, "A holds it again, as its lease had time left")
 	for _, m := range g.Members {
 		r, err := g.Connect(m).Get(within(t, patience), "res/", clientv3.WithFirstCreate()...)
 		require.NoError(t, err)

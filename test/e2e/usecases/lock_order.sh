@@ -8,7 +8,7 @@ line() { curl -s "$K1/mutex/res?sorted=true&quorum=true" | jq -r '[.node.nodes[]
 
 step "step 1: five requests in order"
 for i in 1 2 3 4 5; do
-	K=${servers[i % 3]} post /mutex/res value="C$i" ttl=10
+	K=${servers[i % 3]} post /mutex/res value="C$i" ttl=$PATIENCE
 	want 201 .action create
 	key[C$i]=$(field .node.key)
 	[[ ${key[C$i]} =~ ^/mutex/res/[0-9]{20}$ ]] || fail "the key is ${key[C$i]}"
@@ -35,23 +35,28 @@ grants="C1"
 
 step "steps 3 and 4: each watches the one before it, and renewals wake nobody"
 for i in 2 3 4 5; do K=${servers[i % 3]} watch "C$i" "${key[C$((i - 1))]}" $((index + 1)); done
-sleep 4
+watching 4
+for i in 1 2 3 4; do
+	put "${key[C$i]}?prevValue=C$i" refresh=true ttl=10
+	want 200
+done
+watching 4
 silent C2 C3 C4 C5
 
 step "steps 5 and 6: the first releases, and wakes only the second"
 end KILL C1
 del "${key[C1]}?prevValue=C1"
 want 200 .action compareAndDelete
-event C2 $T_event
+event C2
 want 200 .action compareAndDelete .node.key "${key[C1]}"
-sleep 5
+watching 3
 silent C3 C4 C5
 same "$(line)" "C2 C3 C4 C5" "the line"
 grants+=" C2"
 
 step "step 7: a waiter dies, and only who stood behind it wakes and moves up"
 end KILL C4
-event C5 "$(T_expire 10)"
+event C5
 want 200 .action expire .node.key "${key[C4]}"
 silent C3
 K=${servers[2]} get "/mutex/res?sorted=true&quorum=true"
@@ -60,7 +65,7 @@ K=${servers[2]} watch C5 "${key[C3]}" $((index + 1))
 
 step "step 8: the holder dies, and the next has the lock"
 end KILL C2
-event C3 "$(T_expire 10)"
+event C3
 want 200 .action expire .node.key "${key[C2]}"
 silent C5
 same "$(line)" "C3 C5" "the line"
@@ -70,7 +75,7 @@ step "step 9: it releases, and the last has the lock"
 end KILL C3
 del "${key[C3]}?prevValue=C3"
 want 200
-event C5 $T_event
+event C5
 same "$(line)" "C5" "the line"
 same "$grants C5" "C1 C2 C3 C5" "grants"
 
@@ -79,7 +84,7 @@ post /mutex/res value=C6 ttl=10
 get "/mutex/res?sorted=true&quorum=true"
 del "${key[C5]}?prevValue=C5"
 watch C6 "${key[C5]}" $((index - 0))
-event C6 $T_event
+event C6
 want 200 .action compareAndDelete
 
 step "100 in line: each release wakes one"
@@ -93,13 +98,12 @@ get "/mutex/many?sorted=true&quorum=true"
 mapfile -t many < <(field '.node.nodes[].key')
 same "${#many[@]}" 100 "in line"
 for i in {1..99}; do K=${servers[i % 3]} watch "many$i" "${many[i - 1]}" $((index + 1)); done
-all_watch() { [ "$(for m in m1 m2 m3; do curl -s "${client[$m]}/v2/stats/store" | jq .watchers; done | awk '{ s += $1 } END { print s }')" = 99 ]; }
-within 10000 all_watch || fail "99 do not watch"
+watching 99
 woken() { find "$dir" -name 'many*.event' | wc -l; }
 for i in {1..10}; do
 	del "${many[i - 1]}"
 	want 200
-	event "many$i" $T_event
+	event "many$i"
 done
-sleep 1
+watching 89
 same "$(woken)" 10 "watchers that were woken"

@@ -26,7 +26,7 @@ func session(t testing.TB, c *clientv3.Client, ttl int) *concurrency.Session {
 	return s
 }
 
-// TestLockExcludes: two clients hold a lock for a second each, one after the other.
+// TestLockExcludes: two clients hold a lock, one after the other.
 func TestLockExcludes(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
@@ -34,6 +34,7 @@ func TestLockExcludes(t *testing.T) {
 	var mu sync.Mutex
 	var spans [][2]time.Time
 	var two sync.WaitGroup
+	seen := make(chan struct{}) // the test has seen both keys
 	for range 2 {
 		s := session(t, g.Connect(), 10)
 		two.Go(func() {
@@ -43,7 +44,7 @@ func TestLockExcludes(t *testing.T) {
 				return
 			}
 			from := time.Now()
-			time.Sleep(time.Second)
+			<-seen
 			mu.Lock()
 			spans = append(spans, [2]time.Time{from, time.Now()})
 			mu.Unlock()
@@ -52,7 +53,7 @@ func TestLockExcludes(t *testing.T) {
 			}
 		})
 	}
-	soon(t, patience, func() bool {
+	soon(t, func() bool {
 		return len(get(t, c, "/my-lock/", clientv3.WithPrefix()).Kvs) == 2
 	}, "two contend")
 	kvs := get(t, c, "/my-lock/", clientv3.WithPrefix()).Kvs
@@ -61,6 +62,7 @@ func TestLockExcludes(t *testing.T) {
 		require.Empty(t, kv.Value)
 	}
 	require.NotEqual(t, kvs[0].CreateRevision, kvs[1].CreateRevision)
+	close(seen)
 	two.Wait()
 	require.Len(t, spans, 2)
 	require.False(t, spans[1][0].Before(spans[0][1]), "both held the lock at the same time: %v", spans)
@@ -94,13 +96,13 @@ func TestLockOrder(t *testing.T) {
 			}
 			x.err <- err
 		}()
-		soon(t, patience, func() bool {
+		soon(t, func() bool {
 			return len(get(t, c, "line/", clientv3.WithPrefix()).Kvs) == i+1
 		}, "%d are in line", i+1)
 	}
 	line[5].leave()
 	require.ErrorIs(t, <-line[5].err, context.Canceled)
-	soon(t, tEvent, func() bool {
+	soon(t, func() bool {
 		return len(get(t, c, "line/", clientv3.WithPrefix()).Kvs) == 19
 	}, "who has left is out of line")
 	_, err := c.Revoke(within(t, patience), line[8].s.Lease())
@@ -116,7 +118,7 @@ func TestLockOrder(t *testing.T) {
 		select {
 		case who := <-granted:
 			require.Equal(t, i, who)
-		case <-time.After(5 * time.Second):
+		case <-time.After(patience):
 			t.Fatalf("%d does not get the lock", i)
 		}
 		if i == 3 {
@@ -136,31 +138,31 @@ func TestLockWithEtcdctl(t *testing.T) {
 	g := process.NewGroup(t, 3)
 	c := g.Connect()
 	a := ctl(t, g, "lock", "res")
-	soon(t, patience, func() bool {
+	soon(t, func() bool {
 		return strings.HasSuffix(a.out.String(), "\n\n")
 	}, "A holds: %q", a.out)
 	require.Regexp(t, `^res/[0-9a-f]+\n\n$`, a.out.String())
 	b := ctl(t, g, "lock", "res", "echo", "got it")
-	soon(t, patience, func() bool {
+	soon(t, func() bool {
 		return len(get(t, c, "res/", clientv3.WithPrefix()).Kvs) == 2
 	}, "B waits: A says %q, B %q", a.out, b.out)
 	require.Empty(t, b.out.String())
 	a.stop(syscall.SIGINT)
-	b.says("got it\n", tEvent)
+	b.says("got it\n")
 	<-b.end
 	env := run(t, g, "lock", "res", "--", "sh", "-c", "echo $ETCD_LOCK_KEY $ETCD_LOCK_REV")
 	require.Regexp(t, `^res/[0-9a-f]+ [1-9][0-9]*$`, env)
 
 	a = ctl(t, g, "lock", "--ttl", "5", "res")
-	soon(t, patience, func() bool {
+	soon(t, func() bool {
 		return strings.HasSuffix(a.out.String(), "\n\n")
 	}, "A holds: %q", a.out)
 	b = ctl(t, g, "lock", "res", "echo", "got it")
-	soon(t, patience, func() bool {
+	soon(t, func() bool {
 		return len(get(t, c, "res/", clientv3.WithPrefix()).Kvs) == 2
 	}, "B waits: A says %q, B %q", a.out, b.out)
 	a.stop(syscall.SIGKILL)
-	b.says("got it\n", tLease(5))
+	b.says("got it\n")
 }
 
 // TestLockOwner: only the owner of a lock can unlock it.

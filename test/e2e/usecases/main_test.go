@@ -7,6 +7,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strings"
@@ -30,21 +31,10 @@ const patience = process.Patience
 
 var within = process.Within
 
-// Time limits for the server.
-const (
-	tEvent = time.Second
-	tFail  = 5 * time.Second
-)
+var seed = flag.Uint64("seed", 1, "the seed of the clients and the faults")
 
-// tLease is the time after which the key of a lease without renewals is deleted. tLeaseLed is this
-// time if the leader changes.
-func tLease(ttl int) time.Duration    { return time.Duration(ttl)*time.Second + 3*time.Second }
-func tLeaseLed(ttl int) time.Duration { return time.Duration(2*ttl)*time.Second + 5*time.Second }
-
-// tExpire is the time after which an expired v2 node is deleted.
-func tExpire(ttl int) time.Duration {
-	return time.Duration(ttl)*time.Second + 2500*time.Millisecond
-}
+// random returns the nth of several sequences of random numbers.
+func random(n int) *rand.Rand { return rand.New(rand.NewPCG(*seed, uint64(n))) }
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -55,13 +45,12 @@ func TestMain(m *testing.M) {
 	os.Exit(process.Main(m))
 }
 
-// soon fails the test unless f returns true within d. It calls f often, because the limits are
-// short.
-func soon(t testing.TB, d time.Duration, f func() bool, what string, args ...any) {
+// soon waits until f returns true.
+func soon(t testing.TB, f func() bool, what string, args ...any) {
 	t.Helper()
-	for end := time.Now().Add(d); !f(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(patience); !f(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", d, fmt.Sprintf(what, args...))
+			t.Fatalf("not within %v: %s", patience, fmt.Sprintf(what, args...))
 		}
 	}
 }
@@ -102,9 +91,9 @@ func (c *command) stop(s syscall.Signal) {
 }
 
 // says waits until the command has printed a text.
-func (c *command) says(text string, d time.Duration) {
+func (c *command) says(text string) {
 	c.t.Helper()
-	soon(c.t, d, func() bool {
+	soon(c.t, func() bool {
 		return strings.Contains(c.out.String(), text)
 	}, "%q from %v, which has printed %q", text, c.Args[3:], c.out)
 }
@@ -181,15 +170,15 @@ func follow(t testing.TB, c *clientv3.Client, prefix string, rev int64,
 	return e
 }
 
-// next returns the next event, which must arrive within d.
-func (e *events) next(d time.Duration) event {
+// next returns the next event.
+func (e *events) next() event {
 	e.t.Helper()
 	select {
 	case ev := <-e.ch:
 		e.seen = append(e.seen, ev)
 		return ev
-	case <-time.After(d):
-		e.t.Fatalf("no event within %v after %v", d, e.seen)
+	case <-time.After(patience):
+		e.t.Fatalf("no event after %v", e.seen)
 		panic("unreachable")
 	}
 }

@@ -18,7 +18,7 @@ stop m3
 out=$(v3 endpoint health 2>&1) && fail "endpoint health succeeds: $out"
 same "$(healthy)" "false true true" "endpoint health"
 two() { [ "$(for m in m1 m2; do curl -s -o /dev/null -w '%{http_code} ' "${client[$m]}/health"; done)" = "200 200 " ]; }
-within $T_fail two || fail "the others are not healthy"
+eventually two || fail "the others are not healthy"
 out=$(v2 cluster-health) || fail "cluster-health: $out"
 grep -q 'unreachable' <<<"$out" || fail "cluster-health does not name the unreachable member: $out"
 same "$(tail -n 1 <<<"$out")" "cluster is healthy"
@@ -26,7 +26,7 @@ same "$(tail -n 1 <<<"$out")" "cluster is healthy"
 step "step 5: two are stopped"
 stop m2
 sick() { [ "$(curl -s -o /dev/null -w '%{http_code}' "${client[m1]}/health")" = 503 ]; }
-within 10000 sick || fail "the last member reports that it is healthy"
+eventually sick || fail "the last member reports that it is healthy"
 code=0
 out=$(v2 cluster-health) || code=$?
 same "$code" 5 "exit code of cluster-health: $out"

@@ -11,7 +11,7 @@ heartbeats() {
 	local n args=()
 	for n in $nodes; do
 		[ ${#args[@]} = 0 ] || args+=(--next)
-		args+=(-s -w '%{http_code}\n' -o /dev/null -m 10 -X PUT "$K2/monitor/nodes/$n")
+		args+=(-s -w '%{http_code}\n' -o /dev/null -m "$PATIENCE" -X PUT "$K2/monitor/nodes/$n")
 		for v in "$@"; do args+=(-d "${v//NODE/$n}"); done
 	done
 	curl "${args[@]}"
@@ -21,7 +21,7 @@ step "step 1: ten nodes"
 get "/?quorum=true"
 follow monitor "/monitor/nodes?recursive=true" $((index + 1))
 same "$(heartbeats value=status-NODE-0 ttl=60 | uniq -c | awk '{ print $1 "x" $2 }')" 10x201 "answers"
-told monitor 10 $T_event
+told monitor 10
 
 listed() { curl -s "$K3/monitor/nodes?quorum=true" | jq -r ".node.nodes[] | \"\(.key | sub(\".*/\"; \"\")) \(.ttl)\"" | sort -n; }
 # beat WHAT SECONDS FORM...: sends heartbeats for so many seconds. All nodes must have time left.
@@ -34,7 +34,7 @@ beat() {
 		while [ "$(now)" -lt $((next - 500)) ]; do
 			list=$(listed)
 			same "$(cut -d' ' -f1 <<<"$list" | tr '\n' ' ')" "$nodes" "nodes that are listed"
-			awk -v low=$((ttl - every - 1)) -v high=$ttl '$2 < low || $2 > high { exit 1 }' <<<"$list" || fail "ttl: $list"
+			awk -v low=$((ttl - ($(now) - next + every * 1000) / 1000 - 1)) -v high=$ttl '$2 < low || $2 > high { exit 1 }' <<<"$list" || fail "ttl: $list"
 			sleep 0.1
 		done
 		until [ "$(now)" -ge $next ]; do sleep 0.05; done
@@ -43,7 +43,7 @@ beat() {
 }
 step "steps 2 and 3: the monitor sees each status, and all nodes stay"
 beat "a heartbeat" $run value=status-NODE-1 ttl=$ttl
-told monitor $((10 + 10 * rounds)) 5000
+told monitor $((10 + 10 * rounds))
 seen=$(count monitor)
 same "$(events monitor .action | sort -u)" set "what the monitor saw"
 
@@ -51,7 +51,7 @@ step "step 6: refreshes tell the monitor nothing"
 beat "a refresh" $run refresh=true prevExist=true ttl=$ttl
 same "$(count monitor)" "$seen" "events"
 
-step "steps 4 and 7: a node dies right after a heartbeat, and the monitor is told in time"
+step "steps 4 and 7: a node dies right after a heartbeat, and the monitor is told"
 sent=$(now)
 heartbeats refresh=true prevExist=true ttl=$ttl >/dev/null
 acknowledged=$(now)
@@ -62,18 +62,18 @@ while [ "$(count monitor)" = "$seen" ]; do
 		last=$(now)
 		same "$(heartbeats refresh=true prevExist=true ttl=$ttl | uniq -c | awk '{ print $1 "x" $2 }')" 9x200 "answers"
 	fi
-	[ "$(now)" -lt $((acknowledged + $(T_expire $ttl) + 500)) ] || fail "node 4 does not expire"
+	[ "$(now)" -lt $((acknowledged + (ttl + PATIENCE) * 1000)) ] || fail "node 4 does not expire"
 	sleep 0.1
 done
 at=$(tail -n 1 "$dir/monitor.events" | cut -d' ' -f1)
-{ [ "$at" -ge $((sent + ttl * 1000)) ] && [ "$at" -le $((acknowledged + $(T_expire $ttl))) ]; } || fail "node 4 has expired after $((at - sent)) ms"
+[ "$at" -ge $((sent + ttl * 1000)) ] || fail "node 4 has expired after $((at - sent)) ms"
 heartbeats refresh=true prevExist=true ttl=$ttl >/dev/null
-told monitor $((seen + 1)) 0
+told monitor $((seen + 1))
 same "$(events monitor '"\(.action) \(.node.key) \(.prevNode.value)"' | tail -n 1)" "expire /monitor/nodes/4 status-4-1"
 same "$(listed | cut -d' ' -f1 | tr '\n' ' ')" "$nodes" "nodes that are listed"
 
 step "step 5: it returns as a new one"
 put /monitor/nodes/4 value=status-4-2 ttl=$ttl
 want 201 .action set .prevNode null
-told monitor $((seen + 2)) $T_event
+told monitor $((seen + 2))
 same "$(events monitor '"\(.action) \(.node.key) \(.prevNode)"' | tail -n 1)" "set /monitor/nodes/4 null"

@@ -18,7 +18,7 @@ import (
 func TestMonitorLeases(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	ttl, every := 6, 4*time.Second
+	ttl, every := 10, 4*time.Second
 	if *long {
 		ttl, every = 45, 30*time.Second
 	}
@@ -27,9 +27,9 @@ func TestMonitorLeases(t *testing.T) {
 	monitor := follow(t, g.Connect(), "monitor/", get(t, c, "none").Header.Revision+1,
 		clientv3.WithPrevKV())
 	put(t, c, "monitor/nodes/1", "ok", clientv3.WithLease(id))
-	monitor.next(tEvent)
+	monitor.next()
 	rev := put(t, c, "monitor/nodes/1", "busy", clientv3.WithLease(id))
-	monitor.next(tEvent)
+	monitor.next()
 	var last time.Time
 	for range 3 {
 		time.Sleep(every)
@@ -39,7 +39,7 @@ func TestMonitorLeases(t *testing.T) {
 	}
 	require.Empty(t, monitor.ch)
 	require.Equal(t, rev, get(t, c, "monitor/nodes/1").Header.Revision, "renewals do not change the revision")
-	e := monitor.next(tLease(ttl))
+	e := monitor.next()
 	require.Equal(t, []string{"DELETE monitor/nodes/1", "busy"},
 		[]string{e.String(), string(e.PrevKv.Value)})
 	require.GreaterOrEqual(t, e.at.Sub(last), time.Duration(ttl)*time.Second)

@@ -40,7 +40,7 @@ step "steps 1 and 2: 300 jobs for three workers"
 hire w1 "$K1"
 hire w2 "$K2"
 hire w3 "$K3"
-within 5000 shows "w1 w2 w3 " || fail "the table has $(table)"
+eventually shows "w1 w2 w3 " || fail "the table has $(table)"
 dispatch 300
 same "${done_by[w1]} ${done_by[w2]} ${done_by[w3]}" "100 100 100" "jobs"
 
@@ -48,13 +48,13 @@ step "step 3: one dies"
 end KILL w2
 dispatch 100
 same "${done_by[w2]:-0}" 0 "jobs of the dead"
-within "$(T_expire 5)" shows "w1 w3 " || fail "the table has $(table)"
+eventually shows "w1 w3 " || fail "the table has $(table)"
 dispatch 100
 same "${done_by[w1]} ${done_by[w3]}" "50 50" "jobs"
 
 step "step 4: one comes"
 hire w4 "$K2"
-within 5000 shows "w1 w3 w4 " || fail "the table has $(table)"
+eventually shows "w1 w3 w4 " || fail "the table has $(table)"
 dispatch 300
 same "${done_by[w1]} ${done_by[w3]} ${done_by[w4]}" "100 100 100" "jobs"
 same "$(events dispatcher | grep -c .)" 5 "events"
@@ -88,14 +88,14 @@ done
 K=$K1
 parts() { curl -s "$K/lb/parts?sorted=true&quorum=true" | jq -r '[.node.nodes[]?.value] | join(" ")'; }
 owned() { [ "$(parts | wc -w)" = 6 ]; }
-within 5000 owned || fail "the owners are $(parts)"
+eventually owned || fail "the owners are $(parts)"
 sleep 5
 same "$(count owners)" 6 "changes of ownership while all live"
 victim=$(parts | cut -d' ' -f1)
 end KILL "$victim"
 taken() { [ "$(parts | wc -w)" = 6 ] && [[ " $(parts) " != *" $victim "* ]]; }
 # The next owner looks for free partitions every half second.
-within "$(($(T_expire 4) + 1000))" taken || fail "the owners are $(parts), and $victim is dead"
+eventually taken || fail "the owners are $(parts), and $victim is dead"
 # A partition has no second owner before the first one has left.
 for p in {1..6}; do
 	events owners | awk -v k="/lb/parts/$p" '$2 == k { if ($1 == last) exit 1; last = $1 }' || fail "partition $p: $(events owners)"

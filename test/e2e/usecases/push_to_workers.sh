@@ -10,7 +10,7 @@ for w in $workers; do K=${servers[w % 3]} follow "cmd$w" "/push/cmd?recursive=tr
 for w in $workers; do K=${servers[w % 3]} follow "state$w" /push/state $((index + 1)); done
 follow console "/push/result?recursive=true" $((index + 1))
 all() { for w in $workers; do has_events "$1$w" "$2" || return 1; done; }
-everybody() { within $T_event all "$1" "$2" || fail "not every worker has $2 events of $1: $(wc -l "$dir/$1"*.events)"; }
+everybody() { eventually all "$1" "$2" || fail "not every worker has $2 events of $1: $(wc -l "$dir/$1"*.events)"; }
 
 n=0
 for campaign in 7 8 9; do
@@ -41,7 +41,7 @@ for campaign in 7 8 9; do
 	want 201
 	K=${servers[winner % 3]} del "/push/cmd/$digits"
 	want 200
-	told console $n $T_event
+	told console $n
 	same "$(events console | tail -n 1)" "set /push/result/$digits sent by worker-$winner"
 	everybody cmd $((n * 2))
 done

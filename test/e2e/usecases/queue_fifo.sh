@@ -8,7 +8,6 @@ servers=("$K1" "$K2" "$K3")
 # looks for the item before it posts it again.
 produce() {
 	local n=1 key at=$1
-	patience=5
 	K=${servers[at % 3]}
 	while [ $n -le "$2" ]; do
 		post "$3" value="$1-$n"
@@ -90,17 +89,17 @@ step "step 4: whoever waits at the empty queue is told of the next item"
 get "/queue/items?quorum=true"
 want 200 .node.nodes null
 K=$K2 watch empty "/queue/items?recursive=true" $((index + 1))
-sleep 0.5
+watching 1
 silent empty
 post /queue/items value=last
-event empty $T_event
+event empty
 want 200 .action create .node.value last
 
 step "step 5: the leader is killed while producers post"
 rm "$dir"/produced-* "$dir"/consumed-*
 lead=$(await_leader)
 (
-	sleep 0.4
+	eventually test -s "$dir/produced-1"
 	kill -KILL "${process[$lead]}"
 ) &
 rest=(25 /queue/more)
@@ -108,7 +107,7 @@ run produce 1 2 3
 ! kill -0 "${process[$lead]}" 2>/dev/null || fail "the producers were done before the leader was killed"
 { wait "${process[$lead]}"; } 2>/dev/null
 start "$lead"
-within 10000 led m1 m2 m3 || fail "$lead does not come back"
+eventually led m1 m2 m3 || fail "$lead does not come back"
 complete 75 /queue/more
 rest=(/queue/more)
 run consume 1 2 3 4 5

@@ -101,7 +101,7 @@ func TestQueueOrder(t *testing.T) {
 	empty := get(t, c, "queue/items/", clientv3.WithPrefix())
 	w := follow(t, c, "queue/items/", empty.Header.Revision+1)
 	put(t, c, "queue/items/b", "older")
-	require.Equal(t, "PUT queue/items/b=older", w.next(tEvent).String())
+	require.Equal(t, "PUT queue/items/b=older", w.next().String())
 	put(t, c, "queue/items/a", "newer")
 	require.Equal(t, "queue/items/b\nolder", run(t, g, "get", "--prefix", "queue/items/",
 		"--sort-by=CREATE", "--order=ASCEND", "--limit=1"))

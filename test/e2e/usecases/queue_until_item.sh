@@ -11,7 +11,7 @@ done
 get /queue/condition
 want 404 .errorCode 100 .cause /queue/condition
 K=$K2 watch condition /queue/condition $((index + 1))
-sleep 0.5
+watching 1
 silent condition
 
 step "step 2: the root task is posted and named"
@@ -20,7 +20,7 @@ want 201
 root=$(field .node.key)
 put /queue/condition value="$root"
 want 201
-event condition $T_event
+event condition
 want 200 .action set .node.value "$root"
 
 step "step 3: it runs first, then the others in order"

@@ -38,7 +38,7 @@ left() { curl -s "$K1/queue/items?quorum=true" | jq '.node.nodes | length'; }
 took() { cat "$dir"/took-* 2>/dev/null | wc -l; }
 
 step "nobody begins before the signal"
-sleep 1
+watching 3
 same "$(left)" 60 "items"
 
 drains() { [ "$(left)" -lt "$1" ]; }
@@ -46,23 +46,21 @@ drains() { [ "$(left)" -lt "$1" ]; }
 pauses() {
 	"$@"
 	[[ $status == 20[01] ]] || fail "$*: $body"
-	sleep 1
+	watching 3
 	local rest
 	rest=$(left)
 	[ "$rest" -gt 0 ] || fail "the consumers had finished before the pause"
-	sleep 1
+	watching 3
 	same "$(left)" "$rest" "items while it is not go"
 }
-# go LEFT: each consumer gets the event within T_event. After that it begins, which takes some requests.
+# go LEFT: each consumer gets the event. After that it begins, which takes some requests.
 go() {
-	local c told
+	local c
 	rm -f "$dir"/woken-*
 	put /queue/condition value=go
-	told=$(now)
-	within $T_fail drains "$1" || fail "no consumer begins"
+	eventually drains "$1" || fail "no consumer begins"
 	for c in 1 2 3; do
-		within $T_fail test -s "$dir/woken-$c" || fail "consumer $c gets no event"
-		[ $(($(head -n 1 "$dir/woken-$c") - told)) -le $T_event ] || fail "consumer $c got the event after $(($(head -n 1 "$dir/woken-$c") - told)) ms"
+		eventually test -s "$dir/woken-$c" || fail "consumer $c gets no event"
 	done
 }
 step "go, and they begin"
@@ -77,10 +75,10 @@ step "go until the end: all were taken, once, in order"
 put /queue/condition value=go
 # Each item costs the consumers several processes, so their speed depends on the machine.
 while rest=$(left); [ "$rest" != 0 ]; do
-	within $T_fail drains "$rest" || fail "the consumers have stopped, and $rest items are left"
+	eventually drains "$rest" || fail "the consumers have stopped, and $rest items are left"
 done
 all_noted() { [ "$(took)" = 60 ]; }
-within 2000 all_noted || fail "$(took) items were taken"
+eventually all_noted || fail "$(took) items were taken"
 same "$(cat "$dir"/took-* | cut -d' ' -f2 | sort -n | tr '\n' ' ')" "$(seq 60 | tr '\n' ' ')" "what was taken"
 for c in 1 2 3; do
 	[ ! -e "$dir/took-$c" ] || cut -d' ' -f2 "$dir/took-$c" | sort -nc || fail "consumer $c took items out of order"

@@ -57,7 +57,8 @@ done
 for t in 1 2 3 4; do wait "${process[task$t]}"; done
 get "/queue/condition?quorum=true"
 want 200 .node.value 4
-sleep 0.5
+eventually grep -qs "saw 4" "$dir/saw" || fail "the starter does not see the fourth task"
+watching 1
 [ ! -e "$dir/ran" ] || fail "the big task ran before the fifth small one: $(cat "$dir/ran")"
 
 step "steps 3 to 5: with the fifth it runs all, in order"
@@ -65,7 +66,7 @@ ready task5
 get "/queue/condition?quorum=true"
 want 200 .node.value 5
 ended() { ! kill -0 "${process[starter]}" 2>/dev/null; }
-within 5000 ended || fail "the starter still waits: $(cat "$dir/saw")"
+eventually ended || fail "the starter still waits: $(cat "$dir/saw")"
 same "$(cat "$dir/behind")" /queue/condition "the last in the listing"
 same "$(cat "$dir/ran")" "$(cat "$dir"/small-* | sort)"$'\n'big "what ran"
 same "$(tr '\n' ' ' <"$dir/saw")" "saw 1 saw 2 saw 3 saw 4 saw 5 " "what the starter saw"

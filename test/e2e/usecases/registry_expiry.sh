@@ -22,7 +22,7 @@ view() {
 }
 listing() { curl -s "$KP/services/web?recursive=true&sorted=true&quorum=true" | jq -r '.node.nodes[]?.key' | tr '\n' ' '; }
 agree() { [ "$(view)" = "$(listing)" ]; }
-same_view() { within $T_event agree || fail "the consumer sees \"$(view)\", there is \"$(listing)\""; }
+same_view() { eventually agree || fail "the consumer sees \"$(view)\", there is \"$(listing)\""; }
 
 step "steps 1 and 2: register through two members"
 K=$K1 register 1
@@ -35,13 +35,13 @@ K=$KP get "/services/web?recursive=true&sorted=true&quorum=true"
 want 200 '[.node.nodes[].key] | join(" ")' "/services/web/10.0.0.1:8080 /services/web/10.0.0.2:8080"
 listed=$(field '.node.nodes[].key')
 K=$KP follow consumer "/services/web?recursive=true" $((index + 1))
-sleep 0.3
-told consumer 0 0
+watching 1
+told consumer 0
 
 step "step 5: a third registers, and the consumer is told"
 K=$K3 register 3
 want 201
-told consumer 1 $T_event
+told consumer 1
 same "$(events consumer)" "set /services/web/10.0.0.3:8080 $(value 3)"
 same_view
 
@@ -58,7 +58,7 @@ while [ "$(now)" -lt $until ]; do
 	rest=$((beat + 2000 - $(now)))
 	[ $rest -le 0 ] || sleep "$((rest / 1000)).$(printf %03d $((rest % 1000)))"
 done
-told consumer 1 0
+told consumer 1
 
 step "step 7: the second stops, and only it expires"
 last=$(now)
@@ -66,7 +66,7 @@ heartbeat 2
 while ! has_events consumer 2; do
 	heartbeat 1
 	heartbeat 3
-	[ "$(now)" -lt $((last + $(T_expire 5))) ] || fail "10.0.0.2 has not expired in time"
+	[ "$(now)" -lt $((last + PATIENCE * 1000)) ] || fail "10.0.0.2 has not expired"
 	sleep 0.5
 done
 at=$(tail -n 1 "$dir/consumer.events" | cut -d' ' -f1)
@@ -83,7 +83,7 @@ heartbeat 2
 want 404 .errorCode 100
 register 2
 want 201 .action set
-told consumer 3 $T_event
+told consumer 3
 same "$(events consumer | tail -n 1)" "set /services/web/10.0.0.2:8080 $(value 2)"
 same_view
 
@@ -91,6 +91,6 @@ step "step 10: the third signs off"
 heartbeat 1
 del /services/web/10.0.0.3:8080
 want 200 .action delete
-told consumer 4 $T_event
+told consumer 4
 same "$(events consumer | tail -n 1)" "delete /services/web/10.0.0.3:8080 -"
 same_view

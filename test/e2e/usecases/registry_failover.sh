@@ -13,7 +13,7 @@ done
 follow consumer "/services/web?recursive=true" $((index + 1))
 # Each heartbeat is a line "milliseconds status".
 beating() {
-	patience=$((T_fail / 1000))
+	patience=5
 	while :; do
 		for i in 1 2 3; do
 			put "/services/web/$i" refresh=true ttl=10 prevExist=true
@@ -22,10 +22,11 @@ beating() {
 		sleep 0.5
 	done
 }
+touch "$dir/beats"
 beating &
 process[beating]=$!
-sleep 2
-[ "$(grep -c ' 200$' "$dir/beats")" -ge 3 ] || fail "heartbeats fail: $(cat "$dir/beats")"
+three() { [ "$(grep -c ' 200$' "$dir/beats")" -ge 3 ]; }
+eventually three || fail "heartbeats fail: $(cat "$dir/beats")"
 
 step "step 2: the leader is killed, and heartbeats go on"
 lead=$(await_leader)
@@ -33,19 +34,19 @@ kill9 "$lead"
 killed=$(now)
 beats_since() { awk -v t="$1" '$1 > t && $2 == 200' "$dir/beats" | wc -l; }
 six_since() { [ "$(beats_since "$1")" -ge 6 ]; }
-within $T_fail six_since "$killed" || fail "no heartbeat succeeds within $T_fail ms: $(tail -n 5 "$dir/beats")"
+eventually six_since "$killed" || fail "no heartbeat succeeds: $(tail -n 5 "$dir/beats")"
 
 step "step 3: the consumer goes on where it was and misses nothing"
 for n in 1 2 3 4 5; do
 	put /services/web/note value=$n
 	[[ $status == 20[01] ]] || fail "status $status: $body"
 done
-told consumer 5 $T_fail
+told consumer 5
 same "$(events consumer '.node.value' | tr '\n' ' ')" "1 2 3 4 5 "
-sleep 11
+eventually six_since $((killed + 11000)) || fail "heartbeats do not last for longer than the TTL"
 get "/services/web?quorum=true&sorted=true"
 want 200 '[.node.nodes[].value] | join(" ")' "1 2 3 5"
-told consumer 5 0
+told consumer 5
 end KILL beating
 
 step "step 4: the killed member has the same when it is back"
@@ -53,6 +54,6 @@ start "$lead"
 list() { curl -s "${client[$1]}/v2/keys/services?recursive=true&sorted=true" | jq -c 'del(.. | .ttl?)'; }
 other=$([ "$lead" = m1 ] && echo m2 || echo m1)
 caught_up() { [ "$(list "$lead")" = "$(list "$other")" ]; }
-within 5000 caught_up || fail "$lead lists $(list "$lead"), $other $(list "$other")"
+eventually caught_up || fail "$lead lists $(list "$lead"), $other $(list "$other")"
 health() { ETCDCTL_API=2 "$binary" ctl --endpoints "${client[$other]}" cluster-health; }
-within 5000 eval 'health | grep -qx "cluster is healthy"' || fail "$(health)"
+eventually eval 'health | grep -qx "cluster is healthy"' || fail "$(health)"

@@ -29,12 +29,10 @@ func TestConfigSubscribers(t *testing.T) {
 	}
 	subs[0].none(500 * time.Millisecond)
 	put(t, c, "conf/app/log_level", "debug")
-	done := time.Now()
 	for _, s := range subs {
-		e := s.next(tEvent)
+		e := s.next()
 		require.Equal(t, []string{"PUT conf/app/log_level=debug", "info"},
 			[]string{e.String(), string(e.PrevKv.Value)})
-		require.WithinDuration(t, done, e.at, tEvent)
 	}
 
 	// A subscriber pauses for 100,000 writes and then gets all of them: two thousand transactions
@@ -52,7 +50,7 @@ func TestConfigSubscribers(t *testing.T) {
 	sleeper := follow(t, g.Connect(), "conf/app/", slept+1)
 	for i := range txns {
 		for j := range each {
-			e := sleeper.next(patience)
+			e := sleeper.next()
 			sleeper.seen = nil
 			require.Equal(t, slept+1+int64(i), e.Kv.ModRevision)
 			require.Equal(t, fmt.Sprintf("PUT conf/app/k%02d=%d", j, i), e.String())

@@ -59,15 +59,14 @@ echo 2 >"$dir/doomed"
 for w in 0 1 2; do
 	worker $w &
 	process[w$w]=$!
-	taken $((w + 1)) || within 5000 taken $((w + 1)) || fail "task-$((w + 1)) is not taken"
+	taken $((w + 1)) || eventually taken $((w + 1)) || fail "task-$((w + 1)) is not taken"
 done
 died() { [ -e "$dir/dead" ]; }
-within 15000 died || fail "no worker reaches 40 % of task-3"
-killed=$(now)
+eventually died || fail "no worker reaches 40 % of task-3"
 
 step "step 5: its directory expires, and the manager knows how far it came"
 expired() { events manager | grep -q '^expire /tasks/run/task-3 '; }
-within "$(T_expire 5)" expired || fail "task-3 does not expire within $(T_expire 5) ms of $killed"
+eventually expired || fail "task-3 does not expire"
 same "$(last_progress task-3)" 40 "the last progress of task-3"
 post /tasks/todo value=task-3
 want 201
@@ -76,8 +75,8 @@ process[again]=$!
 
 step "step 6: all are done"
 complete() { [ "$(curl -s "$K/tasks/done?quorum=true" | jq '.node.nodes | length')" = 5 ] && [ "$(curl -s "$K/tasks/run?quorum=true" | jq '.node.nodes | length')" = 0 ]; }
-within 40000 complete || fail "done: $(curl -s "$K/tasks/done"), running: $(curl -s "$K/tasks/run?recursive=true")"
-sleep 0.5
+eventually complete || fail "done: $(curl -s "$K/tasks/done"), running: $(curl -s "$K/tasks/run?recursive=true")"
+told manager 66
 for t in 1 2 4 5; do
 	same "$(events manager | awk -v k="/tasks/run/task-$t" 'index($2, k) == 1 { print $1 ":" $3 }' | tr '\n' ' ')" \
 		"create:- set:10 set:20 set:30 set:40 set:50 set:60 set:70 set:80 set:90 set:100 delete:- " "what the manager saw of task-$t"

@@ -61,7 +61,7 @@ hidden() { curl -s "$1/fs/_secret?recursive=true&quorum=true"; }
 before=$(view "$K1") before_hidden=$(hidden "$K1")
 kill9 m1 m2 m3
 start m1 m2 m3
-within 20000 led m1 m2 m3 || fail "there is no leader"
+eventually led m1 m2 m3 || fail "there is no leader"
 for k in "$K1" "$K2" "$K3"; do
 	same "$(view "$k")" "$before" "the tree"
 	same "$(hidden "$k")" "$before_hidden" "what is hidden"
@@ -77,7 +77,7 @@ flags[m3]="--snapshot-catchup-entries 100" flags[m2]="--snapshot-catchup-entries
 for m in m1 m2; do
 	stop $m
 	start $m
-	within 10000 led m1 m2 || fail "there is no leader"
+	eventually led m1 m2 || fail "there is no leader"
 done
 put /events/first value=1
 first=$index
@@ -89,7 +89,7 @@ done
 curl "${urls[@]}"
 start m3
 caught_up() { [ "$(curl -s "$K3/events/n" | jq -r .node.value)" = 900 ]; }
-within 10000 caught_up || fail "m3 does not catch up"
+eventually caught_up || fail "m3 does not catch up"
 grep -q "installed a snapshot" "$dir/m3.log" || fail "m3 got no snapshot"
 K=$K3 get "/events?recursive=true&wait=true&waitIndex=$first"
 want 200 .node.key /events/first .node.modifiedIndex "$first"

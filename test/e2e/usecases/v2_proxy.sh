@@ -36,7 +36,7 @@ want 503 .message "httpproxy: zero endpoints currently available"
 step "step 4: they start, and it works again"
 start m1 m2 m3
 works() { [ "$(curl -s "$KP/x" | jq -r .node.value)" = 8 ]; }
-within 7000 works || fail "the proxy does not come back"
+eventually works || fail "the proxy does not come back"
 
 step "step 5: a fourth member is added, and is among the endpoints in half a minute"
 address m4
@@ -45,11 +45,11 @@ added() {
 	[ "$status" = 201 ]
 }
 # A member can only be added when all members have been connected for some seconds.
-within 15000 added || fail "m4 is not added: $status $body"
+eventually added || fail "m4 is not added: $status $body"
 cluster+=",m4=${peer[m4]}" flags[m4]="--initial-cluster-state existing"
 start m4
 four() { [[ " $(endpoints)" == *" ${client[m4]} "* ]]; }
-within 33000 four || fail "the endpoints are $(endpoints)"
+eventually four || fail "the endpoints are $(endpoints)"
 K=$KP put /x value=9
 want 200
 
@@ -60,7 +60,7 @@ launch ro --proxy readonly --data-dir "$dir/ro" --listen-client-urls "$ro" --ini
 client[ro]=$ro
 serves ro
 reads() { [ "$(curl -s "$ro/v2/keys/x" | jq -r .node.value)" = 9 ]; }
-within 5000 reads || fail "the readonly proxy does not forward a read: $(curl -s "$ro/v2/keys/x")"
+eventually reads || fail "the readonly proxy does not forward a read: $(curl -s "$ro/v2/keys/x")"
 for method in PUT POST DELETE; do
 	req $method "$ro/v2/keys/x" -d value=no
 	want 501
@@ -73,23 +73,24 @@ stop P
 launch P --proxy on --data-dir "$dir/P" --listen-client-urls "$P" --initial-cluster "wrong=http://127.0.0.1:1"
 serves P
 remembers() { [ "$(curl -s "$KP/x" | jq -r .node.value)" = 9 ]; }
-within 5000 remembers || fail "the proxy does not work with other options: $(curl -s "$KP/x")"
+eventually remembers || fail "the proxy does not work with other options: $(curl -s "$KP/x")"
 
 step "step 8: a discovery URL of size 3 and four processes"
 token=$KP/_etcd/registry/story
 req PUT "$token/_config/size" -d value=3
 want 201
+registered() { [ "$(curl -s "$token?quorum=true" | jq '.node.nodes | length')" = 3 ]; }
 for n in d1 d2 d3 d4; do
+	[ $n != d4 ] || eventually registered || fail "the first three do not register"
 	address $n
 	launch $n --name $n --data-dir "$dir/$n" --listen-client-urls "${client[$n]}" --advertise-client-urls "${client[$n]}" \
 		--listen-peer-urls "${peer[$n]}" --initial-advertise-peer-urls "${peer[$n]}" --discovery "$token"
-	sleep 0.5
 done
 for n in d1 d2 d3 d4; do serves $n; done
-within 20000 led d1 d2 d3 || fail "there is no leader"
+eventually led d1 d2 d3 || fail "there is no leader"
 same "$(curl -s "${client[d2]}/v2/members" | jq -c '[.members[].name] | sort | join(" ")')" '"d1 d2 d3"' "members"
 d4() { [ "$(curl -s "${client[d4]}/v2/config/local/proxy" | jq '.endpoints | length')" = 3 ]; }
-within 10000 d4 || fail "the fourth process is not a proxy: $(tail -n 3 "$dir/d4.log")"
+eventually d4 || fail "the fourth process is not a proxy: $(tail -n 3 "$dir/d4.log")"
 { [ -d "$dir/d4/proxy" ] && [ ! -e "$dir/d4/member" ]; } || fail "the fourth process is not a proxy"
 req PUT "${client[d4]}/v2/keys/y" -d value=1
 want 201

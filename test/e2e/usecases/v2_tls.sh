@@ -61,7 +61,7 @@ as() { # name, method, path, curl options...
 }
 allowed() { as ann PUT /app/x -d value=1 && [[ $status == 20[01] ]]; }
 for K in "$K1" "$K2" "$K3"; do
-	within $T_event allowed || fail "ann may not write /app/x at $K: $status $body"
+	eventually allowed || fail "ann may not write /app/x at $K: $status $body"
 	as ann PUT /other -d value=1
 	want 401 .errorCode 110
 	as client PUT /app/x -d value=1

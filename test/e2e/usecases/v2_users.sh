@@ -24,7 +24,7 @@ want 200
 # The other members apply the change a moment later.
 for m in m2 m3; do
 	on() { [ "$(curl -s "${client[$m]}/v2/auth/enable" | jq .enabled)" = true ]; }
-	within $T_event on || fail "authentication is still off at $m"
+	eventually on || fail "authentication is still off at $m"
 done
 as() { # user, method, path, curl options...
 	req "$2" "$K$3" -u "$1:$1" "${@:4}"

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	client "go.etcd.io/etcd/client/v2"
@@ -49,11 +50,14 @@ func within(d time.Duration) context.Context {
 	return ctx
 }
 
-func soon() context.Context { return within(10 * time.Second) }
+// patience is how long this program waits for what must happen.
+const patience = 45 * time.Second
+
+func soon() context.Context { return within(patience) }
 
 func connect(cfg client.Config, urls ...string) client.Client {
 	cfg.Endpoints = urls
-	cfg.HeaderTimeoutPerRequest = 5 * time.Second
+	cfg.HeaderTimeoutPerRequest = patience
 	c, err := client.New(cfg)
 	ok(err, "New")
 	return c
@@ -170,12 +174,11 @@ func watch(c client.Client, urls []string) {
 	w := k.Watcher("/go/w", &client.WatcherOptions{AfterIndex: r.Node.ModifiedIndex,
 		Recursive: true})
 	go func() {
-		time.Sleep(200 * time.Millisecond)
 		for i := range 20 {
 			_, _ = k.Set(soon(), "/go/w/"+strconv.Itoa(i), strconv.Itoa(i), nil)
 		}
-		_, _ = k.Set(soon(), "/go/w/short", "", &client.SetOptions{TTL: time.Second})
 		_, _ = k.Delete(soon(), "/go/w/0", nil)
+		_, _ = k.Set(soon(), "/go/w/short", "", &client.SetOptions{TTL: time.Second})
 	}()
 	last := r.Node.ModifiedIndex
 	for i := range 23 {
@@ -188,7 +191,7 @@ func watch(c client.Client, urls []string) {
 		switch {
 		case i < 20:
 			equal([]string{e.Action, e.Node.Value}, []string{"set", strconv.Itoa(i)}, "Next")
-		case i == 21:
+		case i == 20:
 			equal([]string{e.Action, e.PrevNode.Value}, []string{"delete", "0"}, "Next")
 		case i == 22:
 			equal([]string{e.Action, e.Node.Key}, []string{"expire", "/go/w/short"}, "Next")
@@ -229,10 +232,7 @@ func members(c client.Client, urls []string) {
 
 	// A member can only be added when all members have been connected for some seconds.
 	added, err := m.Add(soon(), "http://127.0.0.1:1")
-	for range 20 {
-		if err == nil {
-			break
-		}
+	for ctx := soon(); err != nil && ctx.Err() == nil; {
 		time.Sleep(500 * time.Millisecond)
 		added, err = m.Add(soon(), "http://127.0.0.1:1")
 	}
@@ -259,11 +259,15 @@ func members(c client.Client, urls []string) {
 // hosts records the hosts that get requests.
 type hosts struct {
 	*http.Transport
-	last string
+	last  string
+	syncs atomic.Int64 // requests for the list of members
 }
 
 func (h *hosts) RoundTrip(r *http.Request) (*http.Response, error) {
 	h.last = "http://" + r.URL.Host
+	if r.URL.Path == "/v2/members" {
+		h.syncs.Add(1)
+	}
 	return h.Transport.RoundTrip(r)
 }
 
@@ -286,7 +290,10 @@ func follow(_ client.Client, urls []string) {
 			panic(err)
 		}
 	})
-	time.Sleep(time.Second)
+	// The first round of AutoSync has ended when the second one begins.
+	for wait := soon(); seen.syncs.Load() < 2; time.Sleep(10 * time.Millisecond) {
+		ok(wait.Err(), "AutoSync")
+	}
 	lead, err := client.NewMembersAPI(c).Leader(soon())
 	ok(err, "Leader")
 	cancel()

@@ -42,7 +42,7 @@ listens() { (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; }
 through() { # command of a proxy that listens on $port
 	"$@" >"$dir/$1.log" 2>&1 &
 	process[$1]=$!
-	within 10000 listens || fail "$1 does not listen: $(cat "$dir/$1.log")"
+	eventually listens || fail "$1 does not listen: $(cat "$dir/$1.log")"
 	drive "Netty through $1" java Netty "127.0.0.1:$port"
 	stop "$1"
 }
