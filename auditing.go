@@ -4,7 +4,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 )
 
-func (c *AuditConfig) log() audit.Config {
+func auditConfig(c *AuditConfig) audit.Config {
 	return audit.Config{Path: c.File, Level: c.Level, MaxSize: c.MaxSize, MaxBackups: c.MaxBackups,
 		MaxAge: c.MaxAge, Compress: c.Compress}
 }
@@ -13,7 +13,7 @@ func (s *Server) openAudit() error {
 	if s.cfg.AuditLog.File == "" {
 		return nil
 	}
-	cfg := s.cfg.AuditLog.log()
+	cfg := auditConfig(&s.cfg.AuditLog)
 	cfg.Logger, cfg.Registry = s.log, s.registry
 	cfg.NoAuthors = !s.cfg.Inspect
 	log, err := audit.Open(cfg)

@@ -27,6 +27,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/buildinfo"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
@@ -89,7 +90,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.warnUnusedTLS(cfg.Logger)
+	cfg.settings().WarnUnusedTLS(cfg.Logger)
 	homes := cfg.dataDir().Homes()
 	fs, logFS := vfs.NewGradualAs(homes...), vfs.NewGradualAs(homes...)
 	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog, fs: fs, logFS: logFS,
@@ -133,7 +134,7 @@ func start(ctx context.Context, s *Server) (_ *Server, err error) {
 	}()
 	s.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(
 		collectors.ProcessCollectorOpts{}), buildMetric(buildinfo.Read()),
-		featureMetric(cfg))
+		config.FeatureMetric(cfg.settings()))
 	if cfg.MemoryLock {
 		if err = lockMemory(); err != nil {
 			return nil, err
@@ -250,7 +251,7 @@ func (s *Server) URL() string { return s.serving.listeners.clients[0].URL() }
 // OwnCertificate is the file of the certificate that the member has made itself for its clients, ""
 // if there is none.
 func (s *Server) OwnCertificate() string {
-	if s.tls.clients == nil || !s.cfg.ClientTLS.auto() {
+	if s.tls.clients == nil || !config.SelfSigns(&s.cfg.ClientTLS) {
 		return ""
 	}
 	return s.tls.clients.Cert()

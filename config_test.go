@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 // A program that embeds a member changes only what differs from the defaults.
@@ -21,7 +22,7 @@ func TestAdvertisedURLs(t *testing.T) {
 	require.NoError(t, c.Validate())
 	c.ListenClientURLs = parsed(t, "http://0.0.0.0:12379")
 	require.ErrorContains(t, c.Validate(), "--advertise-client-urls is required: clients cannot connect to http://0.0.0.0:12379")
-	c.Proxy.Mode = proxyOn
+	c.Proxy.Mode = config.ProxyOn
 	require.NoError(t, c.Validate())
 }
 
@@ -44,7 +45,7 @@ func TestIgnoredTLSSettingsAreLogged(t *testing.T) {
 	c.ClientTLS.ClientCertAuth = true
 	c.PeerTLS.CertFile = "peer.pem"
 	var b strings.Builder
-	c.warnUnusedTLS(slog.New(slog.NewTextHandler(&b, nil)))
+	c.settings().WarnUnusedTLS(slog.New(slog.NewTextHandler(&b, nil)))
 	require.Contains(t, b.String(), "scheme is http or unix while --client-cert-auth is enabled; "+
 		"ignoring client cert auth for this url\" client-url=http://localhost:2379")
 	require.Contains(t, b.String(), "scheme is http or unix while key and cert files are present; "+

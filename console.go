@@ -2,14 +2,6 @@ package cairn
 
 import "github.com/cairn-kv/cairn/console"
 
-// console returns the settings of the web console.
-func (c *Config) console() console.Config {
-	return console.Config{
-		Mode: c.Console, Name: c.ClusterName, Color: c.ClusterColor, V2: c.EnableV2,
-		Certificates: c.ClientTLS.ClientCertAuth,
-	}
-}
-
 // servesConsole reports whether the member has a web console. The console calls the JSON API.
 func (c *Config) servesConsole() bool { return c.Console != console.Off && c.EnableGateway }
 

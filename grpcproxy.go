@@ -138,7 +138,7 @@ type GRPCProxy struct {
 // StartGRPCProxy starts to forward the v3 API. The proxy uses those fields of cfg that say how it
 // serves clients: addresses, TLS, limits, logs. It succeeds even if no member is running.
 func StartGRPCProxy(cfg Config, to GRPCProxyConfig) (*GRPCProxy, error) {
-	if err := cmp.Or(cfg.checkTLS(), to.check()); err != nil {
+	if err := cmp.Or(cfg.settings().CheckTLS(), to.check()); err != nil {
 		return nil, err
 	}
 	ownLog, err := cfg.openOwnLog()

@@ -76,7 +76,7 @@ func (s *Server) web() (*web, error) {
 		clients.Handle(access.LimitsPath, w.gateway)
 	}
 	if s.cfg.servesConsole() {
-		ui, err := console.New(s.cfg.console())
+		ui, err := console.New(s.cfg.settings().ConsoleConfig())
 		if err != nil {
 			return nil, err
 		}

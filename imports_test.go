@@ -97,7 +97,7 @@ var floors = []struct {
 	},
 	{
 		name:    "programs",
-		folders: ". cairntest cmd examples/embed internal/cli/etcdutl internal/flags",
+		folders: ". cairntest cmd examples/embed internal/cli/etcdutl internal/config internal/flags",
 		imports: "helpers client internal/cli storage state parts internal/host services programs",
 		why:     "a program builds a member from its parts, or works on its files",
 	},

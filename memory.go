@@ -1,24 +1,13 @@
 package cairn
 
 import (
-	"fmt"
-
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
 const (
-	minMemoryLimit = 256 << 20
 	// unknownMemory stands for the memory of a machine that does not tell it.
 	unknownMemory = 4 << 30
 )
-
-func (c *Config) checkMemoryLimit() error {
-	if c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit {
-		return fmt.Errorf("--memory-limit is %d bytes, and a member needs at least 256MiB: "+
-			"write the size with a unit, such as 4GiB", c.MemoryLimit)
-	}
-	return nil
-}
 
 // memoryLimit returns how much memory the member may use.
 func (c *Config) memoryLimit() int64 {

@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/proxy"
 	"github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/bootstrap"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
@@ -44,7 +45,7 @@ func (c *Config) RunsProxy() (bool, error) {
 	case member:
 		return false, nil
 	}
-	return was || c.Proxy.Mode == proxyOn || c.Proxy.Mode == proxyReadOnly, nil
+	return was || c.Proxy.Mode == config.ProxyOn || c.Proxy.Mode == config.ProxyReadOnly, nil
 }
 
 // dataDir names the files of the data directory.
@@ -77,7 +78,7 @@ func StartProxy(ctx context.Context, cfg Config) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.warnUnusedTLS(cfg.Logger)
+	cfg.settings().WarnUnusedTLS(cfg.Logger)
 	p := &Proxy{cfg: cfg, log: cfg.Logger, ownLog: ownLog}
 	if err := p.start(ctx); err != nil {
 		if p.forward != nil {
@@ -130,7 +131,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		collectors.ProcessCollectorOpts{}))
 	o := p.cfg.Proxy
 	towards := p.tls.peers
-	if p.cfg.ClientTLS.dials() {
+	if dials(&p.cfg.ClientTLS) {
 		towards = p.tls.clients
 	}
 	tlsConfig := dialing(towards)
@@ -148,11 +149,11 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		TLS:          tlsConfig,
 		Refuse:       refuse,
 		MaxSendBytes: p.cfg.MaxRequestBytes + v3.OverheadBytes,
-		ReadOnly:     o.Mode == proxyReadOnly,
+		ReadOnly:     o.Mode == config.ProxyReadOnly,
 		Metrics:      grpcproxy.NewMetrics(registry),
 	})
 	p.forward, err = proxy.New(ctx, proxy.Config{
-		Peers: peers, File: file, Ask: p.ask, ReadOnly: o.Mode == proxyReadOnly,
+		Peers: peers, File: file, Ask: p.ask, ReadOnly: o.Mode == config.ProxyReadOnly,
 		Own:         append(serverurl.Strings(p.cfg.ListenClientURLs), p.listening()...),
 		FailureWait: o.FailureWait, RefreshInterval: o.RefreshInterval,
 		TLS: towards.Client, DialTimeout: o.DialTimeout, WriteTimeout: o.WriteTimeout,

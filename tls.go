@@ -7,14 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/tlsfiles"
 )
-
-// auto reports whether the member makes its own certificate.
-func (t *TLSConfig) auto() bool { return t.AutoTLS && t.CertFile == "" && t.KeyFile == "" }
 
 // tlsSources has the TLS files of a process. They are read again when they change.
 type tlsSources struct {
@@ -27,7 +25,7 @@ type tlsSources struct {
 func (c *Config) openTLS(log *slog.Logger, proxy bool) (s tlsSources, err error) {
 	serving := secure(slices.Concat(c.ListenClientURLs, c.ListenClientHTTPURLs,
 		c.ListenMetricsURLs))
-	if len(serving) > 0 || proxy && c.ClientTLS.dials() {
+	if len(serving) > 0 || proxy && dials(&c.ClientTLS) {
 		if s.clients, err = c.source(&c.ClientTLS, serving, "client", log); err != nil {
 			return s, fmt.Errorf("TLS for clients: %w", err)
 		}
@@ -45,7 +43,7 @@ func secure(us []url.URL) []url.URL {
 }
 
 // dials reports whether there are files for connections to other servers.
-func (t *TLSConfig) dials() bool {
+func dials(t *TLSConfig) bool {
 	return t.CertFile != "" || t.ClientCertFile != "" || t.TrustedCAFile != ""
 }
 
@@ -65,12 +63,12 @@ func (c *Config) source(t *TLSConfig, urls []url.URL, name string, log *slog.Log
 	o.CipherSuites, _ = tlsfiles.CipherSuites(c.CipherSuites)
 	if t == &c.PeerTLS {
 		o.CheckAddress = !t.SkipClientSANVerification
-		o.SkipVerify = t.auto()
+		o.SkipVerify = config.SelfSigns(t)
 		if t.TrustedCAFile == "" {
 			o.ServerName = c.Discovery.SRV // "" if it is not used (v2-http.md D-48)
 		}
 	}
-	if t.auto() && len(urls) > 0 {
+	if config.SelfSigns(t) && len(urls) > 0 {
 		dir := c.dataDir().Certificates(name)
 		if err := datadir.MakeDir(vfs.OS(), dir); err != nil {
 			return nil, err

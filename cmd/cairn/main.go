@@ -144,7 +144,7 @@ func member(args []string) int {
 
 // serve runs a member or a proxy until it ends or is told to stop. It returns the exit code.
 func serve(opts *flags.Options) int {
-	cfg := opts.Config
+	cfg := cairn.Config(opts.Config)
 	log, err := cfg.OpenLog()
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "cairn: failed to start: %v\n", err)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 // withoutEffect adds the options of etcd that tune what cairn does not have. Their values are only
@@ -64,7 +64,7 @@ func (t *table) refusedOptions() {
 		in("socket-options", "reuse-port")
 }
 
-func featureGates(c *cairn.Config) value {
+func featureGates(c *config.Config) value {
 	given := ""
 	return value{
 		kind: kindText,
@@ -120,7 +120,7 @@ func logger() value {
 }
 
 // requiredCA is how etcd 2 required certificates from clients or members (v2-http.md L-03).
-func requiredCA(c *cairn.TLSConfig) value {
+func requiredCA(c *config.TLSConfig) value {
 	v := text(new(""))
 	v.set = func(s string) error {
 		if s != "" {
@@ -151,7 +151,7 @@ var historicNames = []string{
 }
 
 // formerNames adds an option for each name that has a successor, or none.
-func (t *table) formerNames(c *cairn.Config) {
+func (t *table) formerNames(c *config.Config) {
 	t.effect = renamed
 	for _, o := range slices.Clone(t.options) {
 		for _, name := range o.former {

@@ -3,7 +3,7 @@
 // page and the sample file are made from it too.
 //
 // It knows names and texts. Whether the settings make sense together is decided by
-// cairn.Config.Validate.
+// config.Config.Validate.
 package flags
 
 import (
@@ -18,7 +18,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 //go:generate go test . -run TestGeneratedFiles -update
@@ -38,7 +38,7 @@ func (e *UsageError) Error() string { return e.Err.Error() }
 
 // Options are what Parse has read.
 type Options struct {
-	Config cairn.Config
+	Config config.Config
 	notes  []note
 }
 
@@ -123,7 +123,7 @@ type parser struct {
 }
 
 func newParser() *parser {
-	p := &parser{result: &Options{Config: cairn.DefaultConfig()}, given: map[string]bool{}}
+	p := &parser{result: &Options{Config: config.Default()}, given: map[string]bool{}}
 	p.options = newTable(&p.result.Config)
 	return p
 }
@@ -175,7 +175,7 @@ func (p *parser) note(level slog.Level, msg string, args ...any) {
 	}
 }
 
-// checkTogether applies etcd's rule for options that were given together. cairn.Config has no such
+// checkTogether applies etcd's rule for options that were given together. config.Config has no such
 // rule: there, the URLs that a member listens on are also those that it advertises.
 func (p *parser) checkTogether() error {
 	listens, advertises := p.given["listen-client-urls"], p.given["advertise-client-urls"]

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 func parse(args ...string) (*Options, error) { return Parse(args, nil, io.Discard) }
@@ -36,7 +36,7 @@ func (o *Options) logged() string {
 }
 
 func TestEveryOptionTakesItsDefault(t *testing.T) {
-	c := cairn.DefaultConfig()
+	c := config.Default()
 	seen := map[string]bool{}
 	for _, o := range newTable(&c) {
 		require.False(t, seen[o.name], "%s is there twice", o.name)
@@ -248,7 +248,7 @@ func TestOnlyHelpAllListsFlagsWithoutEffect(t *testing.T) {
 		return words
 	}
 	short, all := listed("--help"), listed("--help", "all")
-	c := cairn.DefaultConfig()
+	c := config.Default()
 	for _, o := range newTable(&c) {
 		require.True(t, all["--"+o.name], o.name)
 		require.Equal(t, o.effect == works, short["--"+o.name], o.name)
@@ -377,13 +377,13 @@ wings: 2
 	require.Len(t, o.Config.ListenClientURLs, 2)
 	require.Equal(t, 128, o.Config.MaxTxnOps, "flags are ignored beside a file")
 	require.Equal(t, []string{"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"}, o.Config.CipherSuites)
-	require.Equal(t, cairn.TLSConfig{
+	require.Equal(t, config.TLSConfig{
 		ClientCertAuth: true,
 		TrustedCAFile:  "ca.pem",
 		AllowedCNs:     []string{"x"},
 		ClientCertFile: "c.pem",
 	}, o.Config.ClientTLS)
-	require.Equal(t, cairn.TLSConfig{
+	require.Equal(t, config.TLSConfig{
 		CertFile:                  "p.pem",
 		KeyFile:                   "k.pem",
 		AutoTLS:                   true,
@@ -441,7 +441,7 @@ discovery-config:
 `), 0o600))
 	o, err := Parse([]string{"--config-file", name}, nil, io.Discard)
 	require.NoError(t, err)
-	require.Equal(t, cairn.DiscoveryConfig{
+	require.Equal(t, config.DiscoveryConfig{
 		Token:            "t",
 		Endpoints:        []string{"http://a:1", "http://b:2"},
 		DialTimeout:      2 * time.Second,
@@ -458,9 +458,9 @@ discovery-config:
 func TestFormerNameOfTrustedCAFile(t *testing.T) {
 	o, err := parse("--ca-file=a.pem", "--peer-trusted-ca-file=b.pem")
 	require.NoError(t, err)
-	required := cairn.TLSConfig{TrustedCAFile: "a.pem", ClientCertAuth: true}
+	required := config.TLSConfig{TrustedCAFile: "a.pem", ClientCertAuth: true}
 	require.Equal(t, required, o.Config.ClientTLS)
-	required = cairn.TLSConfig{TrustedCAFile: "b.pem"}
+	required = config.TLSConfig{TrustedCAFile: "b.pem"}
 	require.Equal(t, required, o.Config.PeerTLS)
 }
 

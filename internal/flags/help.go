@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 const helpHead = `Usage: cairn [flags]
@@ -21,7 +21,7 @@ Each flag is also an environment variable: --data-dir is ETCD_DATA_DIR. Set only
 
 // printHelp prints the options with an effect, and all others too if that is asked for.
 func printHelp(out io.Writer, all bool) {
-	c := cairn.DefaultConfig()
+	c := config.Default()
 	options := newTable(&c)
 	fmt.Fprint(out, helpHead)
 	group := ""

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/serverurl"
 )
 
@@ -117,7 +117,7 @@ type value struct {
 	set  func(string) error
 }
 
-// bound returns the value of a variable, usually a field of cairn.Config.
+// bound returns the value of a variable, usually a field of config.Config.
 func bound[T any](k kind, p *T, format func(T) string, parse func(string) (T, error)) value {
 	return value{
 		kind: k,
@@ -284,7 +284,7 @@ func joinedURLs(us []url.URL) string {
 
 // initialCluster remembers that the list was given as an empty one: a script whose variable is not
 // set must not start a cluster of its own.
-func initialCluster(c *cairn.Config) value {
+func initialCluster(c *config.Config) value {
 	v := text(&c.InitialCluster)
 	v.set = func(s string) error {
 		c.InitialCluster = s
@@ -296,7 +296,7 @@ func initialCluster(c *cairn.Config) value {
 
 // checkAlone reports what is wrong with a value when all other options have their defaults.
 func (o *option) checkAlone(v string) error {
-	c := cairn.DefaultConfig()
+	c := config.Default()
 	c.Discovery.URL = "http://localhost/token" // some options are for this way of discovery only
 	options := newTable(&c)
 	i := slices.IndexFunc(options, func(other *option) bool { return other.name == o.name })

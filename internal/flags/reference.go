@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 // The functions of this file write docs/guide/configuration.md and docs/guide/cairn.yaml.
@@ -38,7 +38,7 @@ A member reads its options from the command line, from environment variables, or
 
 // reference returns the page that explains all options.
 func reference() string {
-	c := cairn.DefaultConfig()
+	c := config.Default()
 	options := newTable(&c)
 	var b strings.Builder
 	b.WriteString(referenceHead)
@@ -95,7 +95,7 @@ const sampleHead = `# Configuration of a cairn member: all keys, with their defa
 
 // sampleFile returns a configuration file in which all options are comments.
 func sampleFile() string {
-	c := cairn.DefaultConfig()
+	c := config.Default()
 	options := withEffect(newTable(&c), works)
 	var b strings.Builder
 	b.WriteString(sampleHead)

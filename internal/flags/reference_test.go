@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 var update = flag.Bool("update", false, "write the generated files")
@@ -39,7 +39,7 @@ func TestSampleFile(t *testing.T) {
 		o, err := Parse([]string{"--config-file", file}, nil, io.Discard)
 		require.NoError(t, err)
 		require.Len(t, o.notes, 1, "every key is known")
-		want := cairn.DefaultConfig()
+		want := config.Default()
 		if keysSet {
 			want.AdvertiseClientURLs = want.ListenClientURLs
 		}

@@ -1,12 +1,12 @@
 package flags
 
 import (
-	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 // newTable returns all options, bound to the fields of a configuration. The values that the fields
 // have now are the defaults. Options with an effect come first, in the order of the help text.
-func newTable(c *cairn.Config) []*option {
+func newTable(c *config.Config) []*option {
 	t := &table{}
 	t.member(c)
 	t.cluster(c)
@@ -25,7 +25,7 @@ func newTable(c *cairn.Config) []*option {
 	return t.options
 }
 
-func (t *table) member(c *cairn.Config) {
+func (t *table) member(c *config.Config) {
 	t.group = "Member"
 	t.add("name", text(&c.Name),
 		"Name of this member. Each member of a cluster needs a name of its own.")
@@ -64,7 +64,7 @@ func (t *table) member(c *cairn.Config) {
 		"More host names that HTTP clients may use to reach this member. * allows all.")
 }
 
-func (t *table) cluster(c *cairn.Config) {
+func (t *table) cluster(c *config.Config) {
 	t.group = "Cluster"
 	t.add("initial-cluster", initialCluster(c),
 		"First members of the cluster, as name=url,name=url. If not set: only this member. "+
@@ -118,7 +118,7 @@ func (t *table) cluster(c *cairn.Config) {
 			"CompactHashCheck and SetMemberLocalAddr have an effect.")
 }
 
-func (t *table) space(c *cairn.Config) {
+func (t *table) space(c *config.Config) {
 	t.group = "Disk space and history"
 	t.add("quota-backend-bytes", number(&c.QuotaBackendBytes),
 		"Maximum size of the database in bytes. When it is reached, writes fail. "+
@@ -134,7 +134,7 @@ func (t *table) space(c *cairn.Config) {
 			"or a number of revisions (revision). 0 keeps all.")
 }
 
-func (t *table) limits(c *cairn.Config) {
+func (t *table) limits(c *config.Config) {
 	t.group = "Limits of requests and connections"
 	t.add("max-request-bytes", number(&c.MaxRequestBytes),
 		"Maximum size of a request in bytes.")
@@ -156,7 +156,7 @@ func (t *table) limits(c *cairn.Config) {
 		formerly("experimental-watch-progress-notify-interval")
 }
 
-func (t *table) users(c *cairn.Config) {
+func (t *table) users(c *config.Config) {
 	t.group = "Users and audit log"
 	t.add("auth-token", text(&c.AuthToken),
 		"Type of login tokens: simple, or jwt with options, such as "+
@@ -180,7 +180,7 @@ func (t *table) users(c *cairn.Config) {
 		"Compress rotated audit logs with gzip.")
 }
 
-func (t *table) clientTLS(c *cairn.TLSConfig) {
+func (t *table) clientTLS(c *config.TLSConfig) {
 	t.group = "TLS for clients"
 	t.add("cert-file", text(&c.CertFile),
 		"TLS certificate that clients see, as a PEM file.").
@@ -215,7 +215,7 @@ func (t *table) clientTLS(c *cairn.TLSConfig) {
 		in("client-transport-security", "auto-tls")
 }
 
-func (t *table) peerTLS(all *cairn.Config) {
+func (t *table) peerTLS(all *config.Config) {
 	c := &all.PeerTLS
 	t.group = "TLS between members"
 	t.add("peer-cert-file", text(&c.CertFile),
@@ -255,7 +255,7 @@ func (t *table) peerTLS(all *cairn.Config) {
 		in("peer-transport-security", "auto-tls")
 }
 
-func (t *table) allTLS(c *cairn.Config) {
+func (t *table) allTLS(c *config.Config) {
 	t.group = "TLS for clients and members"
 	t.add("tls-min-version", text(&c.TLSMinVersion),
 		"Lowest version of TLS to accept: TLS1.2 or TLS1.3.")
@@ -268,7 +268,7 @@ func (t *table) allTLS(c *cairn.Config) {
 		"Years until the certificates of --auto-tls and --peer-auto-tls expire.")
 }
 
-func (t *table) logs(c *cairn.Config) {
+func (t *table) logs(c *config.Config) {
 	t.group = "Logs, metrics and health checks"
 	t.add("log-level", text(&c.LogLevel),
 		"Lowest level of log lines to write: debug, info, warn, error, panic or fatal.")
@@ -318,7 +318,7 @@ func (t *table) logs(c *cairn.Config) {
 		"How many of a million calls are traced. Calls whose client traces them are always traced.")
 }
 
-func (t *table) discovery(c *cairn.DiscoveryConfig) {
+func (t *table) discovery(c *config.DiscoveryConfig) {
 	t.group = "Discovery of the first members"
 	t.add("discovery-srv", text(&c.SRV),
 		"DNS domain whose SRV records list the first members.")
@@ -373,7 +373,7 @@ func (t *table) discovery(c *cairn.DiscoveryConfig) {
 			"(proxy). If not set: proxy.").checkedAlone()
 }
 
-func (t *table) proxy(c *cairn.ProxyConfig) {
+func (t *table) proxy(c *config.ProxyConfig) {
 	t.group = "Proxy instead of a member"
 	t.add("proxy", text(&c.Mode),
 		"on: run no member, only forward requests to members. readonly: forward only reads. "+

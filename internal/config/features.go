@@ -1,4 +1,4 @@
-package cairn
+package config
 
 import (
 	"maps"
@@ -71,8 +71,8 @@ func (c *Config) SetFeatures(gates map[string]bool) (unknown string) {
 	return ""
 }
 
-// featureMetric tells which features are on.
-func featureMetric(c *Config) prometheus.Collector {
+// FeatureMetric tells which features are on.
+func FeatureMetric(c *Config) prometheus.Collector {
 	m := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "etcd_server_feature_enabled",
 		Help: "Whether a feature is on: 1, or off: 0."}, []string{"name", "stage"})
 	for name, f := range features {

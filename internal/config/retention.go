@@ -1,4 +1,4 @@
-package cairn
+package config
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/host"
 )
 
-// retention returns how much history automatic compaction keeps (server-config.md section 11).
-func (c *Config) retention() (host.Retention, error) {
+// Retention returns how much history automatic compaction keeps (server-config.md section 11).
+func (c *Config) Retention() (host.Retention, error) {
 	v := c.AutoCompactionRetention
 	bad := func(err error) (host.Retention, error) {
 		return host.Retention{}, fmt.Errorf("error parsing CompactionRetention: %w", err)

@@ -1,19 +1,17 @@
-package cairn
+// Package config has the settings of a member, their defaults and their checks. The fields are
+// public API: package cairn exports the types.
+package config
 
 import (
-	"fmt"
-	"io"
 	"log/slog"
-	"net"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/logging"
 )
 
-// Config describes a member. Begin with DefaultConfig and change the fields that differ.
+// Config describes a member. Begin with Default and change the fields that differ.
 // docs/guide/configuration.md explains the flags of the command line, which set the same fields.
 type Config struct {
 	// Name of the member. It is unique in the cluster.
@@ -330,15 +328,15 @@ type ProxyConfig struct {
 	ReadTimeout time.Duration
 }
 
-// DefaultConfig returns etcd's defaults: a cluster of one member, on localhost.
-func DefaultConfig() Config {
+// Default returns etcd's defaults: a cluster of one member, on localhost.
+func Default() Config {
 	return Config{
 		Name:                     "default",
 		ListenClientURLs:         []url.URL{{Scheme: "http", Host: "localhost:2379"}},
 		ListenPeerURLs:           []url.URL{{Scheme: "http", Host: "localhost:2380"}},
 		InitialAdvertisePeerURLs: []url.URL{{Scheme: "http", Host: "localhost:2380"}},
 		InitialClusterToken:      "etcd-cluster",
-		InitialClusterState:      clusterNew,
+		InitialClusterState:      ClusterNew,
 		Discovery: DiscoveryConfig{
 			DialTimeout:      2 * time.Second,
 			RequestTimeout:   5 * time.Second,
@@ -371,7 +369,7 @@ func DefaultConfig() Config {
 		MaxTxnOps:             128,
 		MaxRequestBytes:       1.5 * 1024 * 1024,
 		MaxConcurrentStreams:  100_000,
-		RPCServer:             rpcLean,
+		RPCServer:             RPCLean,
 		KeepaliveMinTime:      5 * time.Second,
 		KeepaliveInterval:     2 * time.Hour,
 		KeepaliveTimeout:      20 * time.Second,
@@ -405,7 +403,7 @@ func DefaultConfig() Config {
 		Metrics:               "basic",
 
 		Proxy: ProxyConfig{
-			Mode:            proxyOff,
+			Mode:            ProxyOff,
 			FailureWait:     5 * time.Second,
 			RefreshInterval: 30 * time.Second,
 			DialTimeout:     time.Second,
@@ -414,82 +412,15 @@ func DefaultConfig() Config {
 	}
 }
 
-const metricsExtensive = "extensive"
-
 const defaultQuota = 2 << 30
 
-// OpenLog opens the log that the Log fields describe, and sets Logger and LoggerLevel. A program
-// calls it to write lines of its own before Start, and closes the log after Stop.
-func (c *Config) OpenLog() (io.Closer, error) {
-	level, err := logging.ParseLevel(c.LogLevel)
-	if err != nil {
-		return nil, fmt.Errorf("--log-level: %w", err)
+// ConsoleConfig returns the settings of the web console.
+func (c *Config) ConsoleConfig() console.Config {
+	return console.Config{
+		Mode: c.Console, Name: c.ClusterName, Color: c.ClusterColor, V2: c.EnableV2,
+		Certificates: c.ClientTLS.ClientCertAuth,
 	}
-	cfg := logging.Config{
-		Level:   level,
-		Console: c.LogFormat == logFormatConsole,
-		Person:  c.LogFormat == "",
-		Outputs: c.LogOutputs,
-	}
-	if c.EnableLogRotation {
-		if cfg.Rotate, err = logging.ParseRotation(c.LogRotationConfigJSON); err != nil {
-			return nil, err
-		}
-	}
-	log, err := logging.Open(cfg)
-	if err != nil {
-		return nil, fmt.Errorf("--log-outputs: %w", err)
-	}
-	c.Logger = log.Logger
-	c.LoggerLevel = log.Level
-	return log, nil
 }
 
-// openOwnLog is OpenLog for a program that has not set Logger.
-func (c *Config) openOwnLog() (io.Closer, error) {
-	if c.Logger != nil {
-		return io.NopCloser(nil), nil
-	}
-	return c.OpenLog()
-}
-
-// Debug reports whether the log level is debug.
-func (c *Config) Debug() bool { return strings.EqualFold(c.LogLevel, "debug") }
-
-func (c *Config) electionTicks() int { return int(c.ElectionTimeout / c.HeartbeatInterval) }
-
-// minLeaseTTL returns the shortest TTL of a lease in seconds (v3-grpc.md section 13.1).
-func (c *Config) minLeaseTTL() int64 {
-	d := time.Duration(3*c.electionTicks()/2) * c.HeartbeatInterval
-	return int64((d + time.Second - 1) / time.Second)
-}
-
-// mirror returns the prefix of the v2 mirror that this member sets when it becomes the leader. nil
-// does not change the setting of the cluster.
-func (c *Config) mirror() *string {
-	if c.V2MirrorPrefix == nil {
-		return nil
-	}
-	return new(strings.TrimRight(*c.V2MirrorPrefix, "/"))
-}
-
-// localAddr returns the address from which the member connects to others. nil means any.
-func (c *Config) localAddr() net.Addr {
-	if !c.SetMemberLocalAddr {
-		return nil
-	}
-	for _, u := range c.InitialAdvertisePeerURLs {
-		if ip := net.ParseIP(u.Hostname()); ip != nil && !ip.IsLoopback() && !ip.IsUnspecified() {
-			return &net.TCPAddr{IP: ip}
-		}
-	}
-	return nil
-}
-
-// compareEvery returns the time between two comparisons of the members' data. 0 means never.
-func (c *Config) compareEvery() time.Duration {
-	if !c.CompactHashCheck {
-		return 0
-	}
-	return c.CompactHashCheckTime
-}
+// SelfSigns reports whether the member makes its own certificate.
+func SelfSigns(t *TLSConfig) bool { return t.AutoTLS && t.CertFile == "" && t.KeyFile == "" }

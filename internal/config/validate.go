@@ -1,4 +1,4 @@
-package cairn
+package config
 
 import (
 	"cmp"
@@ -23,18 +23,18 @@ import (
 
 // Valid values of some fields.
 const (
-	clusterNew      = "new"
-	clusterExisting = "existing"
+	ClusterNew      = "new"
+	ClusterExisting = "existing"
 
 	fallbackExit  = "exit"
 	fallbackProxy = "proxy"
 
-	proxyOff      = "off"
-	proxyOn       = "on"
-	proxyReadOnly = "readonly"
+	ProxyOff      = "off"
+	ProxyOn       = "on"
+	ProxyReadOnly = "readonly"
 
-	logFormatJSON    = "json"
-	logFormatConsole = "console"
+	LogFormatJSON    = "json"
+	LogFormatConsole = "console"
 )
 
 const (
@@ -54,8 +54,8 @@ func (c *Config) Validate() error {
 		c.QuotaBackendBytes = defaultQuota
 	}
 	c.WatchProgressInterval = max(c.WatchProgressInterval, minProgressInterval)
-	_, compaction := c.retention()
-	return cmp.Or(c.checkURLs(), c.checkElections(), c.checkFirstMembers(), c.checkTLS(),
+	_, compaction := c.Retention()
+	return cmp.Or(c.checkURLs(), c.checkElections(), c.checkFirstMembers(), c.CheckTLS(),
 		c.checkLimits(), c.checkProxy(), compaction, c.checkWebAccess(),
 		c.AuditLog.check(), c.Tracing.check(), c.checkLog())
 }
@@ -106,7 +106,7 @@ func (c *Config) checkURLs() error {
 			return fmt.Errorf("cannot bind both --listen-client-urls and --listen-client-http-urls on the same url %s", u.String())
 		}
 	}
-	if len(c.AdvertiseClientURLs) > 0 || c.Proxy.Mode != proxyOff {
+	if len(c.AdvertiseClientURLs) > 0 || c.Proxy.Mode != ProxyOff {
 		return nil
 	}
 	for _, u := range c.ListenClientURLs {
@@ -157,15 +157,15 @@ func (c *Config) checkElections() error {
 }
 
 func (c *Config) checkFirstMembers() error {
-	if c.InitialClusterState != clusterNew && c.InitialClusterState != clusterExisting {
+	if c.InitialClusterState != ClusterNew && c.InitialClusterState != ClusterExisting {
 		return fmt.Errorf("unexpected clusterState %q: new or existing is expected", c.InitialClusterState)
 	}
 	if err := c.checkMemoryLimit(); err != nil {
 		return err
 	}
-	if c.RPCServer != rpcLean && c.RPCServer != rpcStandard {
-		return fmt.Errorf("unexpected --rpc-server %q: %s or %s is expected", c.RPCServer, rpcLean,
-			rpcStandard)
+	if c.RPCServer != RPCLean && c.RPCServer != RPCStandard {
+		return fmt.Errorf("unexpected --rpc-server %q: %s or %s is expected", c.RPCServer, RPCLean,
+			RPCStandard)
 	}
 	if !slices.Contains([]string{datadir.Refuse, datadir.Again, datadir.Keep}, c.TakeOver) {
 		return fmt.Errorf("unexpected --take-over %q: %s or %s is expected", c.TakeOver,
@@ -197,7 +197,7 @@ func (c *Config) checkFirstMembers() error {
 	return nil
 }
 
-func (c *Config) checkTLS() error {
+func (c *Config) CheckTLS() error {
 	lowest, err := tlsfiles.Version(c.TLSMinVersion)
 	if err != nil {
 		return err
@@ -216,14 +216,14 @@ func (c *Config) checkTLS() error {
 	if len(suites) > 0 && lowest == tls.VersionTLS13 {
 		return errors.New("cipher suites cannot be configured when only TLS1.3 is enabled")
 	}
-	if c.ClientTLS.auto() || c.PeerTLS.auto() {
+	if SelfSigns(&c.ClientTLS) || SelfSigns(&c.PeerTLS) {
 		if err := positive("self-signed-cert-validity", c.SelfSignedCertValidity); err != nil {
 			return err
 		}
 	}
 	for _, l := range c.tlsListeners() {
 		noCertificate := l.tls.CertFile == "" || l.tls.KeyFile == ""
-		if serverurl.IsSecure(l.url) && noCertificate && !l.tls.auto() {
+		if serverurl.IsSecure(l.url) && noCertificate && !SelfSigns(l.tls) {
 			return fmt.Errorf("TLS key/cert (--%scert-file, --%skey-file) must be provided for %s url %s with HTTPS scheme",
 				l.prefix, l.prefix, l.kind, l.url.String())
 		}
@@ -252,8 +252,8 @@ func (c *Config) tlsListeners() (all []tlsListener) {
 	return all
 }
 
-// warnUnusedTLS writes a line for each URL without TLS whose TLS settings are ignored.
-func (c *Config) warnUnusedTLS(log *slog.Logger) {
+// WarnUnusedTLS writes a line for each URL without TLS whose TLS settings are ignored.
+func (c *Config) WarnUnusedTLS(log *slog.Logger) {
 	for _, l := range c.tlsListeners() {
 		switch {
 		case serverurl.IsSecure(l.url):
@@ -281,7 +281,7 @@ func (c *Config) checkLimits() error {
 
 func (c *Config) checkProxy() error {
 	p := &c.Proxy
-	if !slices.Contains([]string{proxyOff, proxyOn, proxyReadOnly}, p.Mode) {
+	if !slices.Contains([]string{ProxyOff, ProxyOn, ProxyReadOnly}, p.Mode) {
 		return fmt.Errorf("unexpected proxy mode %q: off, on or readonly is expected", p.Mode)
 	}
 	return cmp.Or(positiveMillis("proxy-failure-wait", p.FailureWait),
@@ -295,7 +295,7 @@ func (c *Config) checkWebAccess() error {
 			return fmt.Errorf("--cors: Invalid CORS origin: %s", origin)
 		}
 	}
-	if err := c.console().Check(); err != nil {
+	if err := c.ConsoleConfig().Check(); err != nil {
 		return err
 	}
 	if n := c.MetricsPrefixes; n < 0 || n > inspect.MostMetricsPrefixes {
@@ -338,7 +338,7 @@ func (c *Config) checkLog() error {
 	if _, err := logging.ParseLevel(c.LogLevel); err != nil {
 		return fmt.Errorf("--log-level: %w", err)
 	}
-	if !slices.Contains([]string{"", logFormatJSON, logFormatConsole}, c.LogFormat) {
+	if !slices.Contains([]string{"", LogFormatJSON, LogFormatConsole}, c.LogFormat) {
 		return fmt.Errorf("--log-format: unknown log format: %s, supported values json, console", c.LogFormat)
 	}
 	if len(c.LogOutputs) > 1 && slices.Contains(c.LogOutputs, logging.Default) {
@@ -365,6 +365,16 @@ func (c *Config) checkLog() error {
 
 // The values of Config.RPCServer.
 const (
-	rpcLean     = "lean"
-	rpcStandard = "standard"
+	RPCLean     = "lean"
+	RPCStandard = "standard"
 )
+
+const minMemoryLimit = 256 << 20
+
+func (c *Config) checkMemoryLimit() error {
+	if c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit {
+		return fmt.Errorf("--memory-limit is %d bytes, and a member needs at least 256MiB: "+
+			"write the size with a unit, such as 4GiB", c.MemoryLimit)
+	}
+	return nil
+}
