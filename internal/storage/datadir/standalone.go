@@ -55,7 +55,8 @@ func StandAlone(log *wal.Log, rec *wal.Recovered, applied *cluster.View) error {
 	}
 	switch {
 	case self == nil:
-		m := cluster.Member{ID: me, PeerURLs: []string{"http://localhost:2380"}}
+		// It gets its URL when the others are gone: one of them may have the same.
+		m := cluster.Member{ID: me, PeerURLs: []string{"http://new-member.invalid:2380"}}
 		err = add(raftpb.ConfChangeAddNode, me, m)
 	case self.IsLearner:
 		err = add(raftpb.ConfChangeAddNode, me, map[string]any{"id": me, "isPromote": true})
@@ -64,6 +65,10 @@ func StandAlone(log *wal.Log, rec *wal.Recovered, applied *cluster.View) error {
 		if m.ID != me && err == nil {
 			err = add(raftpb.ConfChangeRemoveNode, m.ID, nil)
 		}
+	}
+	if self == nil && err == nil {
+		err = add(raftpb.ConfChangeUpdateNode, me,
+			cluster.Member{ID: me, PeerURLs: []string{"http://localhost:2380"}})
 	}
 	if err != nil {
 		return err
