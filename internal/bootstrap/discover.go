@@ -68,6 +68,9 @@ type Discovery struct {
 	User string
 	// Password is the password of User.
 	Password string
+
+	// KeepaliveWait is not read. With it, config.DiscoveryConfig converts to this type.
+	KeepaliveWait time.Duration
 }
 
 // discover replaces InitialCluster and Token by the result of Discovery, if Discovery is used.

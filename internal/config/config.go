@@ -208,6 +208,15 @@ type Config struct {
 
 	// Proxy is for StartProxy.
 	Proxy ProxyConfig
+
+	// FeatureGates is a value of --feature-gates. Validate applies it.
+	//
+	// Deprecated: call SetFeatures.
+	FeatureGates string
+	// KeepEntries replaces SnapshotCatchupEntries, unless it is 0.
+	//
+	// Deprecated: set SnapshotCatchupEntries.
+	KeepEntries uint64
 }
 
 // DiscoveryConfig says where a member without data finds the first members of its cluster: in DNS
@@ -252,6 +261,11 @@ type DiscoveryConfig struct {
 	User string
 	// Password is the password of User.
 	Password string
+
+	// KeepaliveWait replaces KeepaliveTimeout, unless it is 0.
+	//
+	// Deprecated: set KeepaliveTimeout.
+	KeepaliveWait time.Duration
 }
 
 // TLSConfig names the files of TLS on one side of a member, and says which certificates it accepts.

@@ -1,8 +1,12 @@
 package config
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"math"
+	"strconv"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -69,6 +73,40 @@ func (c *Config) SetFeatures(gates map[string]bool) (unknown string) {
 		}
 	}
 	return ""
+}
+
+// ParseFeatures switches the feature gates of a value of --feature-gates.
+func (c *Config) ParseFeatures(s string) error {
+	on, err := parseGates(s)
+	if err != nil {
+		return err
+	}
+	if name := c.SetFeatures(on); name != "" {
+		return fmt.Errorf("unrecognized feature gate: %s", name)
+	}
+	return nil
+}
+
+func parseGates(s string) (map[string]bool, error) {
+	on := map[string]bool{}
+	for part := range strings.SplitSeq(s, ",") {
+		if part = strings.TrimSpace(part); part == "" {
+			continue
+		}
+		name, v, ok := strings.Cut(part, "=")
+		if !ok {
+			return nil, fmt.Errorf("missing bool value for %s", name)
+		}
+		b, err := strconv.ParseBool(v)
+		if err != nil {
+			return nil, fmt.Errorf("invalid value of %s=%s: true or false is expected", name, v)
+		}
+		on[name] = b
+	}
+	if on["LeaseCheckpointPersist"] && !on["LeaseCheckpoint"] && !on["AllAlpha"] {
+		return nil, errors.New("enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint")
+	}
+	return on, nil
 }
 
 // FeatureMetric tells which features are on.

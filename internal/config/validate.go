@@ -47,6 +47,9 @@ const (
 // and no connection. Start calls it. Its errors name flags, and many are those of etcd, which
 // scripts match.
 func (c *Config) Validate() error {
+	if err := c.applyDeprecated(); err != nil {
+		return err
+	}
 	if c.DataDir == "" {
 		c.DataDir = c.Name + ".etcd"
 	}

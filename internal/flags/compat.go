@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/config"
@@ -70,39 +68,13 @@ func featureGates(c *config.Config) value {
 		kind: kindText,
 		get:  func() string { return given },
 		set: func(s string) error {
-			on, err := parseGates(s)
-			if err != nil {
+			if err := c.ParseFeatures(s); err != nil {
 				return err
-			}
-			if name := c.SetFeatures(on); name != "" {
-				return fmt.Errorf("unrecognized feature gate: %s", name)
 			}
 			given = s
 			return nil
 		},
 	}
-}
-
-func parseGates(s string) (map[string]bool, error) {
-	on := map[string]bool{}
-	for part := range strings.SplitSeq(s, ",") {
-		if part = strings.TrimSpace(part); part == "" {
-			continue
-		}
-		name, v, ok := strings.Cut(part, "=")
-		if !ok {
-			return nil, fmt.Errorf("missing bool value for %s", name)
-		}
-		b, err := strconv.ParseBool(v)
-		if err != nil {
-			return nil, fmt.Errorf("invalid value of %s=%s: %w", name, v, errBoolean)
-		}
-		on[name] = b
-	}
-	if on["LeaseCheckpointPersist"] && !on["LeaseCheckpoint"] && !on["AllAlpha"] {
-		return nil, errors.New("enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint")
-	}
-	return on, nil
 }
 
 // logger is the option that chose between two loggers in etcd 3.4.
