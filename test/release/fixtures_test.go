@@ -36,7 +36,8 @@ func kinds(commit string) []string {
 func TestEachReleaseHasItsFixtures(t *testing.T) {
 	for _, commit := range Commits {
 		for _, kind := range kinds(commit) {
-			require.Contains(t, Fixtures(), commit+"/"+kind, "run: make fixtures COMMIT=%s", commit)
+			require.Contains(t, Fixtures(), commit+"/"+kind,
+				"run: make fixtures COMMIT=%s", commit)
 		}
 	}
 }
@@ -101,7 +102,8 @@ func serve(t *testing.T, cfg cairn.Config, use func(*caller)) {
 
 func compare(t *testing.T, fixture string, want, got answers) {
 	t.Helper()
-	if path.Base(fixture) == "taken-over-3.4" { // as in that etcd, a new client URL takes a v2 index
+	// As in that etcd, a new client URL takes a v2 index. Each start has one.
+	if path.Base(fixture) == "taken-over-3.4" {
 		want.add("v2 index", must(strconv.Atoi(strings.Trim(want["v2 index"], "[]")))(t)+1)
 	}
 	for _, question := range slices.Sorted(maps.Keys(want)) {
