@@ -26,7 +26,7 @@ check: lint
 .PHONY: e2e
 e2e:
 	GO=$(GO) test/e2e/run.sh
-# Everything that has to pass before a change lands, as root on Debian. More than an hour.
+# Everything that has to pass before a change lands, as root on Debian.
 ci:
 	.ci/run
 # Go, TypeScript and shell. It needs Node, and installs its other tools. "tools/lint.sh PART" runs one part.

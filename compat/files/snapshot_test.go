@@ -15,9 +15,7 @@ import (
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/compat/process"
@@ -224,9 +222,6 @@ func TestEtcdGoesOnWithUsers(t *testing.T) {
 	auth := pb.NewAuthClient(cairn)
 	_, err := auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: "root", Password: "secret",
 		Options: &authpb.UserAddOptions{}})
-	if status.Code(err) == codes.Unimplemented {
-		t.Skipf("cairn has no users yet, so none can be restored: %v", err)
-	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -153,6 +153,11 @@ func play(ctx context.Context, t *testing.T, s scenarios.TestScenario,
 		})
 	})
 	require.NoError(t, g.Wait())
+	operations := 0
+	for _, c := range clients.Reports() {
+		operations += len(c.KeyValue)
+	}
+	require.Greater(t, operations, 40, "the history is too short to show anything")
 	return slices.Concat(clients.Reports(), observers.Reports(), fromFailure)
 }
 

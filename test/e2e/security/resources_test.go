@@ -636,6 +636,9 @@ func TestAttacksOnMemory(t *testing.T) {
 		}
 	}
 	t.Logf("%d puts, p99 %v", len(all), percentile(all, 99))
+	if *strict {
+		require.Less(t, percentile(all, 99), 2*time.Second, "p99 of all puts")
+	}
 	p.recovers(p.inUse, 96, patience) // with the keys that the test has written
 	require.NotContains(t, p.Out.String(), "panic")
 }
