@@ -49,10 +49,11 @@ type Config struct {
 	// Discovery finds the first members if InitialCluster does not list them.
 	Discovery DiscoveryConfig
 	// ForceNewCluster removes all other members from the cluster and keeps all data. It is for
-	// one start after the majority of the members was lost. Start refuses it while a majority answers.
+	// one start after the majority of the members was lost. Start refuses it while a majority
+	// answers.
 	ForceNewCluster bool
-	// ForceNewClusterOnce ignores ForceNewCluster if the last start had it, too. Set it if the option
-	// comes from a place where it may be forgotten, such as a file.
+	// ForceNewClusterOnce ignores ForceNewCluster if the last start had it, too. Set it if the
+	// option comes from a place where it may be forgotten, such as a file.
 	ForceNewClusterOnce bool
 	// TakeOver says what to do if an etcd has run on its data after this member had taken them
 	// over: "keep" the data of this member, or use those of the etcd "again". If it is empty, Start
