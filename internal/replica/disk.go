@@ -20,7 +20,10 @@ const (
 )
 
 // Disk has the bytes of a file system. Total is 0 if it is not known.
-type Disk struct{ Free, Total uint64 }
+type Disk struct {
+	Free  uint64
+	Total uint64
+}
 
 func (d Disk) reserve() uint64 {
 	if d.Total == 0 {

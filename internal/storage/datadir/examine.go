@@ -91,13 +91,15 @@ const replayChunk = 256
 
 // withReplayed calls f with the state of m after these entries. m is open for reading and stays as
 // it is: the entries go to a copy in the directory scratch, which is gone afterwards.
+// The engine of m may be closed then.
 func (d *Databases) withReplayed(
 	m *machine.Machine, entries []*raftpb.Entry, scratch string, f func(*machine.Machine) error,
 ) (err error) {
 	if n := len(entries); n == 0 || entries[n-1].GetIndex() <= m.Applied() {
 		return f(m)
 	}
-	defer func() { err = errors.Join(err, d.fs.RemoveAll(scratch)) }()
+	source := m.Engine() // it has the linked tables open, so Windows would not delete them
+	defer func() { err = errors.Join(err, source.Close(), d.fs.RemoveAll(scratch)) }()
 	if err := cloneDatabase(d.fs, d.path(nameOf(m)), scratch); err != nil {
 		return err
 	}

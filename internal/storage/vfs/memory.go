@@ -245,7 +245,6 @@ func (m *Memory) Lock(name string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.find(name).handles--
 	m.locks[key] = struct{}{}
 	return &memLock{fs: m, key: key, f: f}, nil
 }
@@ -261,6 +260,7 @@ func (l *memLock) Close() error {
 	defer l.fs.begin()()
 	if l.f != nil {
 		delete(l.fs.locks, l.key)
+		l.f.(*memFile).n.handles--
 		l.f = nil
 	}
 	return nil
