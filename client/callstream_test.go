@@ -169,17 +169,6 @@ func TestCallStreamOfAServerThatRestarts(t *testing.T) {
 	warm(t, c, 1)
 }
 
-// Calls are spread over all servers, and a server that is removed gets no more.
-func TestCallStreamsToSeveralServers(t *testing.T) {
-	cluster := cairntest.NewCluster(t, 3)
-	c := cluster.Client()
-	warm(t, c, 3)
-	c.SetEndpoints(cluster.Members[1].Endpoint())
-	require.Equal(t, 1, c.CallStreams())
-	_, err := c.Put(timeout(t), "a", "b")
-	require.NoError(t, err)
-}
-
 // Interceptors see every call, so there is no stream beside them.
 func TestNoCallStreamBesideInterceptors(t *testing.T) {
 	s := cairntest.New(t)

@@ -29,7 +29,7 @@ func TestPausedHolders(t *testing.T) {
 		count := func(c *client.Client, pause func()) {
 			held, err := lock.Lock{Client: c, Name: "lock", TTL: time.Hour}.Acquire(soon(t))
 			require.NoError(t, err)
-			defer held.Release()
+			defer func() { _ = held.Release() }()
 			marks, err := c.GetValue(soon(t), "counter")
 			require.NoError(t, err)
 			pause()
@@ -52,12 +52,12 @@ func TestPausedHolders(t *testing.T) {
 				}, testtime.Patience, time.Millisecond)
 				other := s.Client()
 				count(other, func() {})
-				other.Close()
+				_ = other.Close()
 				w.Mend()
 				_, err := paused.Get(soon(t), "counter") // waits for the new connection
 				require.NoError(t, err)
 			})
-			paused.Close()
+			_ = paused.Close()
 		}
 		marks, err := awake.GetValue(soon(t), "counter")
 		require.NoError(t, err)

@@ -30,7 +30,7 @@ func TestRegistry(t *testing.T) {
 			require.Empty(t, addrs)
 			a, err := shop.Register(soon(t), registry.Instance{Addr: "a:1", Metadata: "x"})
 			require.NoError(t, err)
-			defer a.Close()
+			defer func() { _ = a.Close() }()
 		case 2:
 			require.Equal(t, []registry.Instance{{Addr: "a:1", Metadata: "x"}}, all)
 			b, err = shop.Register(soon(t), registry.Instance{Addr: "b:1"})

@@ -21,6 +21,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // answerAll gives the member a response for every request.
@@ -325,6 +326,7 @@ func TestAnswers(t *testing.T) {
 
 func TestProbe(t *testing.T) {
 	m := direct(t)
+	before := time.Now()
 	w := httptest.NewRecorder()
 	m.t.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/raft/probing", nil))
 	var got struct {
@@ -333,7 +335,7 @@ func TestProbe(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &got))
 	require.True(t, got.OK)
-	require.WithinDuration(t, time.Now(), got.Now, time.Second)
+	require.WithinRange(t, got.Now, before, time.Now())
 }
 
 func TestUndecidedVersion(t *testing.T) {
@@ -361,7 +363,7 @@ func (undecidedMember) Version() (string, string) { return "3.7.3", "" }
 func TestClient(t *testing.T) {
 	m := newTestMember(t, 1, nil)
 	m.answerAll()
-	c := NewClient(nil, nil, 5*time.Second)
+	c := NewClient(nil, nil, testtime.Patience)
 	t.Cleanup(c.Close)
 	ctx := context.Background()
 	id, members, err := c.Members(ctx, m.url)
@@ -437,7 +439,7 @@ func TestClientOfOthers(t *testing.T) {
 		_, _ = io.WriteString(w, "\xff?")
 	}))
 	defer srv.Close()
-	c := NewClient(nil, nil, 5*time.Second)
+	c := NewClient(nil, nil, testtime.Patience)
 	defer c.Close()
 	ctx := context.Background()
 	_, _, err := c.Members(ctx, srv.URL)

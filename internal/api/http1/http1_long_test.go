@@ -34,7 +34,7 @@ func TestAnswersAreThoseOfNetHTTP(t *testing.T) {
 	}
 	oc, err := net.Dial("tcp", other.Listener.Addr().String())
 	require.NoError(t, err)
-	defer oc.Close()
+	defer func() { _ = oc.Close() }()
 	or := bufio.NewReader(oc)
 	for _, pieces := range []int{1, 3, 1000000} {
 		c, in := r.dial()

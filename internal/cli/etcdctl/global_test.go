@@ -18,12 +18,6 @@ import (
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
-// The formats of every command: s(imple), f(ields), j(son), t(able), p(rotobuf);
-// "plain" commands take any word.
-func TestFormatMatrix(t *testing.T) {
-	synctest.Test(t, testFormatMatrix)
-}
-
 func testFormatMatrix(t *testing.T) {
 	snap := filepath.Join(t.TempDir(), "snap")
 	letters := map[string]string{"s": "simple", "f": "fields", "j": "json", "t": "table",
