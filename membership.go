@@ -95,7 +95,9 @@ func (c *Config) withReplacement(err error) error {
 	all := "If you restore all members, stop all old ones first."
 	if loss.OlderCopy() {
 		all = "If you have put all members back from copies, stop them, and delete the file " +
-			"member/progress of each."
+			"member/progress of each. If you have restored the cluster without member " +
+			loss.Witness.String() + ", that one has the outdated data: keep this member, and " +
+			"stop and replace that one."
 	}
 	return fmt.Errorf("%w.\nIt must not vote again, or acknowledged writes could be lost. "+
 		"Replace it while the other members run:\n\n"+

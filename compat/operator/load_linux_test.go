@@ -72,7 +72,8 @@ func (l *load) start(members []*process.Member) {
 			defer pace.Stop()
 			for i := 0; ctx.Err() == nil; i++ {
 				// A cluster takes 1000 limits. Writes fail because members come and go.
-				if kind := allWrites[i%len(allWrites)]; kind != limitWrite || l.limits.Add(1) < 700 {
+				kind := allWrites[i%len(allWrites)]
+				if kind != limitWrite || l.limits.Add(1) < 700 {
 					_ = l.write(ctx, m, kind)
 				}
 				<-pace.C

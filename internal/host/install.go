@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -48,6 +49,11 @@ func (h *Host) ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.
 	began := time.Now()
 	mc, err := datadir.ReceiveSnapshot(ctx, h.cfg.Stores, m.GetSnapshot(),
 		h.whileDiskHasRoom(image))
+	if cairn, known := h.transport.IsCairn(cluster.ID(m.GetFrom())); err == nil && known && !cairn {
+		if err = mc.ReceivedFromEtcd(); err != nil {
+			h.remove(mc)
+		}
+	}
 	if err != nil {
 		h.cfg.Logger.Warn("failed to receive a snapshot", "index", index, "error", err.Error())
 		h.removeUselessPartial()

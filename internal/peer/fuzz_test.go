@@ -134,7 +134,7 @@ func FuzzRequest(f *testing.F) {
 		m.t.Handler().ServeHTTP(w, r)
 		require.NotZero(t, w.Code)
 		require.NotContains(t, []int{http.StatusForbidden, http.StatusGone}, w.Code, "stops an etcd")
-		if w.Code == http.StatusMisdirectedRequest { // only for a message that must have this answer
+		if w.Code == http.StatusMisdirectedRequest { // only for a message that must get it
 			var got raftpb.Message
 			require.True(t, path == pathRaft || path == pathSnapshot || path == pathTransfer)
 			if path == pathRaft {

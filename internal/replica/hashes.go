@@ -148,6 +148,17 @@ func (r *Replica) accuse(v verdict, own machine.KVHash) {
 	}
 }
 
+// endAlarmsOfRemoved ends the CORRUPT alarms of members that were removed. They would stop the
+// writes of all members, although the wrong data have gone. A leader calls it.
+func (r *Replica) endAlarmsOfRemoved() {
+	for _, a := range r.view.Alarms {
+		if a.Type == pb.AlarmType_CORRUPT && r.view.Cluster.Removed(a.Member) {
+			r.proposeOwn(nil, r.leadTerm, wire.KindAlarm, &pb.AlarmRequest{
+				Action: pb.AlarmRequest_DEACTIVATE, MemberID: uint64(a.Member), Alarm: a.Type})
+		}
+	}
+}
+
 // mayRaiseCorrupt reports whether all members would follow the same rule after a CORRUPT alarm.
 func (r *Replica) mayRaiseCorrupt() bool { return r.view.BesideEtcd || !r.besideEtcd() }
 

@@ -22,7 +22,7 @@ func (r *Replica) publish(now time.Duration) {
 		return
 	}
 	if !known {
-		// A published member whose log has no entry of a leader counts as one that has lost its data.
+		// A published member whose log has no entry of a leader seems to have lost its data.
 		if r.view.Term <= machine.FoundingTerm {
 			return
 		}

@@ -272,6 +272,7 @@ func (r *Replica) tasks(now time.Duration) {
 	r.setMirror(now)
 	r.startRequests()
 	r.promoteCandidates()
+	r.endAlarmsOfRemoved()
 	r.compareCompactions(now)
 	r.compareDigestsOften(now)
 	r.comparePresent(now)
@@ -371,6 +372,9 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	r.deliver(r.shared.takeOwn())
 	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
 	r.check(r.node.Trim())
+	if len(e.Conf) > 0 && r.acts() {
+		r.endAlarmsOfRemoved()
+	}
 	if !r.open || len(e.Conf) > 0 {
 		r.publish(now)
 	}

@@ -18,7 +18,7 @@ const (
 	// AskHash asks a member for the hash of its keyspace at Rev, after the compaction at
 	// CompactRev. This member may be asked, too.
 	AskHash
-	// AskDigest asks another member for machine.View.Digest at Index. The reply has it in Hash.Hash.
+	// AskDigest asks another member for machine.View.Digest at Index. It comes in Hash.Hash.
 	AskDigest
 )
 

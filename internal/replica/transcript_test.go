@@ -401,7 +401,8 @@ func (a *actor) step() (busy bool) {
 	for _, q := range out.Ask {
 		if q.Kind == replica.AskDigest {
 			sum, err := s.actor(s.name(q.To)).machine.View().Digest(q.Index)
-			a.r.Replied(s.now, replica.Reply{Question: q, Err: err, Hash: machine.KVHash{Hash: sum}})
+			a.r.Replied(s.now, replica.Reply{Question: q, Err: err,
+				Hash: machine.KVHash{Hash: sum}})
 			continue
 		}
 		a.r.Replied(s.now, replica.Reply{Question: q, Version: "3.7.0",

@@ -44,8 +44,9 @@ func (p *Pages) health(w http.ResponseWriter, r *http.Request) {
 
 // unhealthyReason returns why the member is not healthy, "" if it is.
 func (p *Pages) unhealthyReason(ctx context.Context, excluded []string, serializable bool) string {
-	for _, alarm := range p.View().Alarms {
-		if slices.Contains(excluded, alarm.Type.String()) {
+	v := p.View()
+	for _, alarm := range v.Alarms {
+		if slices.Contains(excluded, alarm.Type.String()) || !v.Concerns(alarm, p.MemberID()) {
 			continue
 		}
 		switch alarm.Type {

@@ -39,8 +39,9 @@ func (p *Pages) readyz() []check {
 }
 
 func (p *Pages) notCorrupt(context.Context) error {
-	for _, alarm := range p.View().Alarms {
-		if alarm.Type == pb.AlarmType_CORRUPT {
+	v := p.View()
+	for _, alarm := range v.Alarms {
+		if alarm.Type == pb.AlarmType_CORRUPT && v.Concerns(alarm, p.MemberID()) {
 			return errors.New("alarm activated: CORRUPT")
 		}
 	}

@@ -53,6 +53,7 @@ type LogRead struct {
 func (q *LogRead) Do(log DiskLog) (err error) {
 	if q.after.Term, err = log.Term(q.after.Index); err == nil {
 		q.entries, err = log.Entries(q.after.Index+1, q.last, q.bytes)
+		q.entries = cluster.FromOldLog(q.entries)
 	}
 	return err
 }

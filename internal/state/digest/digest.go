@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Sum is a checksum of a sequence of values. The checksum of a set is the sum of those of its items.
+// Sum is a checksum of a sequence of values. That of a set is the sum of those of its items.
 type Sum uint64
 
 // Uint adds a number to the sequence.

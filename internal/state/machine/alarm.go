@@ -155,8 +155,13 @@ func corruptEverywhere(alarms []Alarm, members *cluster.View) bool {
 	return 2*named >= len(members.ConfState().GetVoters())
 }
 
-// Corrupt reports whether this member's data is known to be wrong while the cluster goes on.
+// Corrupt reports whether this member's data is known to be wrong, and that of a majority is not.
 func (v *View) Corrupt(id cluster.ID) bool {
 	return slices.Contains(v.Alarms, Alarm{id, pb.AlarmType_CORRUPT}) &&
-		!v.BesideEtcd && !corruptEverywhere(v.Alarms, v.Cluster)
+		!corruptEverywhere(v.Alarms, v.Cluster)
+}
+
+// Concerns reports whether an alarm limits what a member does.
+func (v *View) Concerns(a Alarm, id cluster.ID) bool {
+	return a.Type != pb.AlarmType_CORRUPT || a.Member == id || v.BesideEtcd || !v.Corrupt(a.Member)
 }

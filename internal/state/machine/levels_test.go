@@ -69,7 +69,9 @@ func v2Entry(method, path, value string) *wire.Command {
 	return &wire.Command{ID: 1, Kind: wire.KindV2, Body: q.Append(nil)}
 }
 
-func rangeEntry(body []byte) *wire.Command { return &wire.Command{Kind: wire.KindRange, Body: body} }
+func rangeEntry(body []byte) *wire.Command {
+	return &wire.Command{Kind: wire.KindRange, Body: body}
+}
 
 func TestUnknownCommandInARangeStops(t *testing.T) {
 	for name, c := range map[string]*wire.Command{
@@ -82,6 +84,7 @@ func TestUnknownCommandInARangeStops(t *testing.T) {
 		require.NoError(t, m.do(rangeEntry(nil)))
 		require.NoError(t, m.do(rangeEntry(wire.AppendString(nil, 1, "a key of a client"))))
 		require.NoError(t, m.do(rangeEntry(StartRequests(m.View().Cluster))))
+		require.False(t, Known(c), name)
 		var unknown *UnknownEntryError
 		require.ErrorAs(t, m.Replay(m.log(c)), &unknown, name)
 		require.Equal(t, m.applied+1, unknown.Index)
@@ -132,7 +135,12 @@ func TestCorruptMinorityStopsWritesOnlyBesideEtcd(t *testing.T) {
 		Action: pb.AlarmRequest_ACTIVATE, MemberID: 3, Alarm: pb.AlarmType_CORRUPT})))
 	require.NoError(t, m.do(put))
 
+	alarm := m.View().Alarms[0]
+	require.True(t, m.View().Concerns(alarm, 3))
+	require.False(t, m.View().Concerns(alarm, 1), "the others stay ready")
+
 	require.NoError(t, m.do(rangeEntry(BesideEtcd())))
+	require.True(t, m.View().Concerns(alarm, 1))
 	require.ErrorIs(t, m.do(put), wire.ErrCorrupt)
 	m = m.reopened()
 	require.ErrorIs(t, m.do(put), wire.ErrCorrupt)
@@ -141,6 +149,10 @@ func TestCorruptMinorityStopsWritesOnlyBesideEtcd(t *testing.T) {
 	require.NoError(t, m.do(rangeEntry(BesideEtcd())), "it comes too late")
 	require.NoError(t, m.do(put))
 	require.NoError(t, m.reopened().do(put))
+
+	m = newTrio(t)
+	require.NoError(t, m.ReceivedFromEtcd())
+	require.True(t, m.reopened().View().BesideEtcd)
 }
 
 // The name of an in-order key depends on the indexes that changes of the cluster have taken.

@@ -92,9 +92,6 @@ func (m *Machine) repeat(c *wire.Command, q *wire.V2Request, r *Result, eff *Eff
 		return nil
 	}
 	write, valid := Repeated(c, q)
-	if valid && write.Kind != wire.KindNone && !write.Kind.Known() {
-		return errUnknownCommand
-	}
 	w, ok := m.namedWrite(&write)
 	if !valid || !ok {
 		r.Err = wire.Malformed()

@@ -24,25 +24,67 @@ var errUnknownCommand = errors.New("machine: unknown command")
 // of all members, as it does on an etcd. StartRequests ends that.
 func BesideEtcd() []byte { return wire.AppendString(nil, 1, besideEtcdKey) }
 
+// ReceivedFromEtcd is for a database that an etcd has sent. That etcd has ignored BesideEtcd, which
+// the cairns have applied.
+func (m *Machine) ReceivedFromEtcd() error {
+	b := m.eng.NewBatch()
+	m.requests.NoteEtcd(b)
+	if err := m.eng.Commit(b); err != nil {
+		return err
+	}
+	m.publish()
+	return m.eng.Flush()
+}
+
+// Known reports whether this version can execute a command.
+func Known(c *wire.Command) bool {
+	switch c.Kind {
+	case wire.KindRange:
+		return knownRange(c.Body)
+	case wire.KindV2:
+		q, err := wire.ParseV2Request(c.Body)
+		return err != nil || knownRequest(c, &q)
+	}
+	return c.Kind.Known()
+}
+
+func knownRange(body []byte) bool {
+	key := ""
+	if q, ok := wire.ParseRangeRequest(body); ok {
+		key = string(q.Key)
+	}
+	return !wire.HasOwnField(body) &&
+		(!strings.HasPrefix(key, ownKeys) || key == startKey || key == besideEtcdKey)
+}
+
+func knownRequest(c *wire.Command, q *wire.V2Request) bool {
+	switch q.Path {
+	case LimitsRecord, MirrorRecord:
+		return true
+	case RepeatRecord:
+		write, err := wire.ParseCommand(wire.StringBytes(q.Val))
+		return err != nil || write.Kind == wire.KindNone || write.Kind.Known()
+	}
+	return c.Raw || !strings.HasPrefix(q.Path, ownPaths)
+}
+
 // rangeCommand executes a Range that carries no v2 request.
 func (m *Machine) rangeCommand(body []byte) error {
-	if wire.HasOwnField(body) {
+	if !knownRange(body) {
 		return errUnknownCommand
 	}
 	q, ok := wire.ParseRangeRequest(body)
 	if !ok {
 		return nil
 	}
-	switch key := string(q.Key); {
-	case key == startKey:
+	switch string(q.Key) {
+	case startKey:
 		// The members may have changed since the leader has seen that they run cairn.
 		if string(q.End) == memberList(m.config.View()) {
 			m.requests.Start(m.batch, m.kv.Rev())
 		}
-	case key == besideEtcdKey:
+	case besideEtcdKey:
 		m.requests.NoteEtcd(m.batch)
-	case strings.HasPrefix(key, ownKeys):
-		return errUnknownCommand
 	}
 	return nil
 }
@@ -52,12 +94,12 @@ func (m *Machine) v2Command(c *wire.Command, r *Result, eff *Effects) error {
 	switch q, err := wire.ParseV2Request(c.Body); {
 	case err != nil:
 		r.Err = wire.Malformed()
+	case !knownRequest(c, &q):
+		return errUnknownCommand
 	case q.Path == LimitsRecord:
 		r.Err = m.changeLimits(identity(c), &q)
 	case q.Path == RepeatRecord:
 		return m.repeat(c, &q, r, eff)
-	case q.Path != MirrorRecord && strings.HasPrefix(q.Path, ownPaths) && !c.Raw:
-		return errUnknownCommand
 	default:
 		m.v2(&q, r)
 	}

@@ -131,9 +131,12 @@ func (t *Table) On() bool { return t.on }
 func (t *Table) NoteEtcd(b engine.Batch) {
 	if !t.on {
 		t.etcd = true
-		b.Set(engine.Requests, etcdKey, []byte{1})
+		SetBesideEtcd(b)
 	}
 }
+
+// SetBesideEtcd is NoteEtcd for a database whose table is not open.
+func SetBesideEtcd(b engine.Batch) { b.Set(engine.Requests, etcdKey, []byte{1}) }
 
 // BesideEtcd reports whether NoteEtcd holds.
 func (t *Table) BesideEtcd() bool { return t.etcd }

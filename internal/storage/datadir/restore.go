@@ -180,7 +180,7 @@ type restore struct {
 // checkSpace returns an error if the disk of a directory has too little free space for the data in
 // a database file of this length.
 func checkSpace(fs vfs.FS, dir string, length int64) error {
-	need := uint64(length)*13/10 + wal.DefaultSegmentSize
+	need := uint64(length)*13/10 + uint64(vfs.Share(fs, dir, wal.DefaultSegmentSize))
 	at := dir
 	for {
 		u, err := fs.GetDiskUsage(at)

@@ -133,7 +133,7 @@ func checkKnown(log *wal.Recovered, applied uint64) error {
 		if e.GetType() != raftpb.EntryNormal || len(e.GetData()) == 0 {
 			continue
 		}
-		if c, err := wire.ParseCommand(e.GetData()); err != nil || !c.Kind.Known() {
+		if c, err := wire.ParseCommand(e.GetData()); err != nil || !machine.Known(&c) {
 			return &machine.UnknownEntryError{Index: e.GetIndex(), Kind: c.Kind}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/once"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -288,6 +289,11 @@ func (t *takeover) write(ctx context.Context) error {
 	}
 	if err == nil {
 		err = t.members(eng)
+	}
+	if err == nil { // the cairns beside this etcd have applied machine.BesideEtcd
+		b := eng.NewBatch()
+		once.SetBesideEtcd(b)
+		err = eng.Commit(b)
 	}
 	if err == nil {
 		err = eng.Flush()

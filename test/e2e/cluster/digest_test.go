@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -60,4 +61,29 @@ func TestAllReplicatedStateIsCompared(t *testing.T) {
 		ctl(bad, "member", "heal")
 		require.Empty(t, ctl(good, "alarm", "list"))
 	}
+}
+
+func TestOthersGoOnWithoutACorruptMember(t *testing.T) {
+	t.Parallel()
+	g := process.NewGroup(t, 3, "--strict-reconfig-check=false")
+	bad := g.Followers()[0]
+	good := g.Others(bad)[0]
+	id, c := g.Status(bad).Header.MemberId, g.Connect(good)
+	ctx := process.Within(t, process.Patience)
+	_, err := pb.NewMaintenanceClient(c.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{
+		Action: pb.AlarmRequest_ACTIVATE, MemberID: id, Alarm: pb.AlarmType_CORRUPT})
+	require.NoError(t, err)
+	g.Agree()
+	for _, probe := range []string{"/readyz", "/health"} {
+		code, body := v2(t, http.MethodGet, good.URL()+probe, "")
+		require.Equal(t, http.StatusOK, code, body)
+		_, body = v2(t, http.MethodGet, bad.URL()+probe, "")
+		require.Contains(t, body, "CORRUPT")
+	}
+	_, err = c.MemberRemove(ctx, id)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		_, err := c.Put(ctx, "k", "v")
+		return err == nil
+	}, process.Patience, 50*time.Millisecond, "the alarm outlasts its member")
 }
