@@ -100,8 +100,8 @@ func (d *Databases) readCurrent() (name string, prefixed bool, err error) {
 	name, prefixed = strings.CutPrefix(strings.TrimSpace(string(b)), currentPrefix)
 	known := name == firstDatabase || strings.HasPrefix(name, databasePrefix)
 	if !known || strings.ContainsAny(name, `/\`) {
-		return "", false,
-			fmt.Errorf("cairn: %s names %q, which is no database", d.path(currentFile), name)
+		return "", false, fmt.Errorf("cairn: %s names %q, which is no database: "+
+			"replace this member, or restore a backup", d.path(currentFile), name)
 	}
 	return name, prefixed, nil
 }

@@ -58,7 +58,7 @@ func readFormat(fs vfs.FS, dir string) (int, error) {
 	n, err := strconv.Atoi(strings.TrimSpace(line))
 	if err != nil || n < 2 {
 		return 0, fmt.Errorf("cairn: %s is damaged: %.20q is no format number. If no newer cairn "+
-			"has used the directory, delete this file", path, line)
+			"has used the directory, replace its content by %d", path, line, Format)
 	}
 	if n > Format {
 		return 0, fmt.Errorf("cairn: %s has format %d, and this cairn knows formats up to %d: "+
