@@ -91,15 +91,13 @@ const replayChunk = 256
 
 // withReplayed calls f with the state of m after these entries. m is open for reading and stays as
 // it is: the entries go to a copy in the directory scratch, which is gone afterwards.
-// The engine of m may be closed then.
 func (d *Databases) withReplayed(
 	m *machine.Machine, entries []*raftpb.Entry, scratch string, f func(*machine.Machine) error,
 ) (err error) {
 	if n := len(entries); n == 0 || entries[n-1].GetIndex() <= m.Applied() {
 		return f(m)
 	}
-	source := m.Engine() // it has the linked tables open, so Windows would not delete them
-	defer func() { err = errors.Join(err, source.Close(), d.fs.RemoveAll(scratch)) }()
+	defer func() { err = errors.Join(err, d.fs.RemoveAll(scratch)) }()
 	if err := cloneDatabase(d.fs, d.path(nameOf(m)), scratch); err != nil {
 		return err
 	}
@@ -119,7 +117,8 @@ func (d *Databases) withReplayed(
 	return f(m)
 }
 
-// cloneDatabase copies a database that nobody writes. Tables never change, so links will do.
+// cloneDatabase copies a database that nobody writes. It makes no links: Windows cannot delete a
+// link to an open table.
 func cloneDatabase(fs vfs.FS, from, to string) error {
 	names, err := fs.List(from)
 	if err != nil && !vfs.IsNotExist(err) {
@@ -128,7 +127,7 @@ func cloneDatabase(fs vfs.FS, from, to string) error {
 	err = MakeDir(fs, to)
 	for _, n := range names {
 		a, b := filepath.Join(from, n), filepath.Join(to, n)
-		if err == nil && n != lockFile && !isDir(fs, a) && (!isTable(n) || fs.Link(a, b) != nil) {
+		if err == nil && n != lockFile && !isDir(fs, a) {
 			err = vfs.Copy(fs, a, b)
 		}
 	}
