@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // TestScript has a shell script reserve a port, and shows that the port is free again after the
@@ -33,5 +35,5 @@ func TestScript(t *testing.T) {
 	require.Eventually(t, func() bool {
 		_, err := reserve(port)
 		return err == nil
-	}, 10*time.Second, 10*time.Millisecond)
+	}, testtime.Patience, 10*time.Millisecond)
 }
