@@ -73,6 +73,15 @@ func (d *Databases) read(name string, mayBeNew bool) (*machine.Machine, error) {
 // reopen gives a machine of examine, whose engine is closed, an engine that can write.
 func (d *Databases) reopen(m *machine.Machine, name string) (*machine.Machine, error) {
 	eng, err := d.engine(d.fs, d.path(name))
+	if err != nil && !errors.Is(err, pebble.ErrLocked) && m.Applied() == 0 {
+		// A damaged database without tables holds nothing, and the log has all entries.
+		names, listErr := d.fs.List(d.path(name))
+		if listErr == nil && !slices.ContainsFunc(names, isTable) {
+			if err = d.fs.RemoveAll(d.path(name)); err == nil {
+				eng, err = d.engine(d.fs, d.path(name))
+			}
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -51,13 +50,14 @@ func (d Dir) writeDatabase() (*pebble.Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	applied, err := machine.AppliedIndex(eng)
+	known, err := eng.KnowsAllTables()
 	if err := errors.Join(err, eng.Close()); err != nil {
 		return nil, err
 	}
 	if !d.HasLog() { // the command of etcdutl knows no --wal-dir
-		if names, _ := d.fs().List(path); applied == 0 && slices.ContainsFunc(names, isTable) {
-			return nil, fmt.Errorf("cairn: %s does not know its tables: run \"cairn verify\"", path)
+		if !known { // only the log can tell whether they are needed
+			return nil, fmt.Errorf("cairn: %s does not know its tables, after a crash or "+
+				"damage: start and stop the member once", path)
 		}
 		return pebble.Open(d.fs(), path, pebble.Options{})
 	}
