@@ -88,11 +88,17 @@ func withFigures(readme, figures string) (string, error) {
 // view is what the templates show.
 type view struct {
 	*report.Report
-	ClearGain       float64
-	Ahead, Others   []line
-	Missing, Failed []string // labels of rows
+	ClearGain float64
+	Ahead     []line
+	Others    []line
+	Missing   []string // labels of rows
+	Failed    []string
 
-	Puts, PutOne, Gets, Killed, Silent *report.Figure
+	Puts   *report.Figure
+	PutOne *report.Figure
+	Gets   *report.Figure
+	Killed *report.Figure
+	Silent *report.Figure
 }
 
 type line struct {

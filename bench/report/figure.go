@@ -2,8 +2,9 @@ package report
 
 // Figure has one metric of a row, for both servers.
 type Figure struct {
-	Metric      Metric
-	Etcd, Cairn Values
+	Metric Metric
+	Etcd   Values
+	Cairn  Values
 }
 
 // Figure returns nil unless both servers have a result.

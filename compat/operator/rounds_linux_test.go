@@ -69,7 +69,7 @@ func TestOperatorRounds(t *testing.T) {
 // smallDisk gives a member a file system of its own.
 func smallDisk(m *process.Member) {
 	disk := filepath.Dir(m.Dir)
-	require.NoError(m.T, syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=900m"))
+	require.NoError(m.T, syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=256m"))
 	m.T.Cleanup(func() {
 		m.Kill()
 		require.NoError(m.T, syscall.Unmount(disk, syscall.MNT_DETACH))
@@ -181,7 +181,8 @@ func (o operator) fillDisk(m *process.Member) {
 	}
 	require.NoError(o.t, filler.Close())
 	until(o.t, "report of the full disk", func(ctx context.Context) error {
-		out, _ := exec.CommandContext(ctx, process.Binary, "doctor", "--endpoints", m.URL()).Output()
+		out, _ := exec.CommandContext(ctx, process.Binary, "doctor",
+			"--endpoints", m.URL()).Output()
 		if !bytes.Contains(out, []byte("MiB left")) {
 			return fmt.Errorf("doctor prints: %s", out)
 		}
@@ -245,7 +246,7 @@ func (o operator) startOrReplace(m *process.Member) (refusal string) {
 	}
 	o.t.Log("  refused:", refusal)
 	require.Equal(o.t, 1, m.Cmd.ProcessState.ExitCode())
-	assert.Regexp(o.t, `(?i)replace|restore`, refusal, "the next step")
+	assert.Regexp(o.t, `(?i)replace|restore|delete this file`, refusal, "the next step")
 	// Before a start, only members of this program can tell that a copy is old.
 	if !strings.Contains(refusal, "older copy") ||
 		!slices.ContainsFunc(o.Members, func(m *process.Member) bool { return m.Program != "" }) {

@@ -133,7 +133,8 @@ func FuzzRequest(f *testing.F) {
 		w := httptest.NewRecorder()
 		m.t.Handler().ServeHTTP(w, r)
 		require.NotZero(t, w.Code)
-		require.NotContains(t, []int{http.StatusForbidden, http.StatusGone}, w.Code, "stops an etcd")
+		require.NotContains(t, []int{http.StatusForbidden, http.StatusGone}, w.Code,
+			"stops an etcd")
 		if w.Code == http.StatusMisdirectedRequest { // only for a message that must get it
 			var got raftpb.Message
 			require.True(t, path == pathRaft || path == pathSnapshot || path == pathTransfer)

@@ -39,7 +39,7 @@ func TestTheClientLeavesAFrozenMember(t *testing.T) {
 			_, err := c.Get(ctx, "a")
 			require.NoError(t, err, "the client does not leave the member")
 		}
-		// A call that went to the frozen member would wait for seconds, and these have one patience.
+		// A call to the frozen member would wait for seconds, and these have one patience.
 		ctx := within(t, patience)
 		for range 200 {
 			_, err := c.Get(ctx, "a")
