@@ -24,7 +24,7 @@ func (r *Replica) compareDigests(now time.Duration, done func(time.Duration, Rep
 	r.ask(now, q, able, func(now time.Duration, all []Reply) {
 		v := r.judge(own.Hash, all)
 		// A missing member may decide the tie later. That is no reason to stop all writes.
-		v.undecided = v.unclear && !(everybody && v.complete)
+		v.undecided = v.unclear && (!everybody || !v.complete)
 		done(now, own, v)
 	})
 }

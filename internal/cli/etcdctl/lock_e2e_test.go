@@ -37,7 +37,7 @@ func TestLockCommandDiesWithTheSession(t *testing.T) {
 	out, _, _, done := background(t, s, "lock", "l", "--ttl", "1", "--", "sh", "-c",
 		"trap 'echo bye; exit 3' TERM; echo up; while :; do sleep 0.05; done")
 	out.await(t, "up\n")
-	s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fake.LeaseID})
+	_, _ = s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fake.LeaseID})
 	require.Equal(t, 3, done())
 	out.await(t, "bye\n")
 }

@@ -24,7 +24,7 @@ func TestSecondProcessIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	e, err := pebble.Open(vfs.OS(), dir, small)
 	require.NoError(t, err)
-	defer e.Close()
+	defer func() { _ = e.Close() }()
 	self, err := os.Executable()
 	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), self, "-test.run=^TestSecondProcessIsRefused$",
