@@ -5,7 +5,9 @@ package cluster
 import (
 	"bytes"
 	"net/http"
+	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
@@ -39,7 +41,10 @@ func TestAllReplicatedStateIsCompared(t *testing.T) {
 		engine.AuthRoles, engine.Cluster} {
 		g.Agree()
 		bad.Stop()
-		eng, err := pebble.Open(vfs.OS(), filepath.Join(bad.Dir, "member", "db"), pebble.Options{})
+		current, err := os.ReadFile(filepath.Join(bad.Dir, "member", "current"))
+		require.NoError(t, err)
+		name := regexp.MustCompile(`db\S*`).FindString(string(current)) // a heal changes it
+		eng, err := pebble.Open(vfs.OS(), filepath.Join(bad.Dir, "member", name), pebble.Options{})
 		require.NoError(t, err)
 		b := eng.NewBatch()
 		require.NoError(t, eng.Scan(space, nil, nil, func(key, _ []byte) bool {
