@@ -6,14 +6,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/compat/process"
 )
 
 // An etcd refuses all writes during any CORRUPT alarm. So the cairns beside it must do the same.
 func TestCorruptAlarmBesideEtcd(t *testing.T) {
-	x := start(t, cairnProgram, etcdProgram, cairnProgram)
-	x.await("the cairns follow etcd's rule", func() bool {
-		return logged(x.members[0], "an etcd is a member")
-	})
+	x := begin(t, nil, func(process.Program) []string { return []string{"--log-level", "info"} },
+		cairnProgram, etcdProgram, cairnProgram)
+	require.True(t, logged(x.members[0], "an etcd is a member"))
 	alarm := func(action pb.AlarmRequest_AlarmAction) {
 		_, err := pb.NewMaintenanceClient(x.conns[1]).Alarm(x.ctx(),
 			&pb.AlarmRequest{Action: action, MemberID: x.ids[2], Alarm: pb.AlarmType_CORRUPT})

@@ -182,13 +182,14 @@ func TestIdle(t *testing.T) {
 	c, e := pair(t)
 	before, _ := c.t.ActiveSince(2)
 	etcdBefore := e.t.ActiveSince(1)
+	connected := time.Now() // the first dial may have come before the etcd knew this member
 	time.Sleep(7 * time.Second)
 	after, ok := c.t.ActiveSince(2)
 	if !ok || after != before || e.t.ActiveSince(1) != etcdBefore {
 		t.Fatal("the connection was lost")
 	}
 	if s := c.t.Peers()[0]; s.RoundTrip <= 0 || s.ClockDifference.Abs() > patience ||
-		s.LastError != nil {
+		s.LastErrorAt.After(connected) {
 		t.Fatalf("unexpected status of the peer: %+v", s)
 	}
 	if n := len(c.received()) + len(e.received()); n > 0 {
