@@ -73,8 +73,8 @@ func troubleOf(v doctor.Visit) string {
 }
 
 const (
-	statusWidth = 100
-	statusRow   = "%-*s  %-*s  %-8s  %-12s  %8s  %7s  "
+	statusWidth = 88 // without the column SERVER
+	statusRow   = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
 )
 
 func (a *app) statusLines(visits []doctor.Visit) view {
@@ -82,16 +82,18 @@ func (a *app) statusLines(visits []doctor.Visit) view {
 		simple: func(t *text) {
 			paint := terminal.Paint(a.Stdout)
 			name, endpoint, newest := len("MEMBER"), len("ENDPOINT"), uint64(0)
+			server := 12
 			for _, v := range visits {
 				endpoint = max(endpoint, len(address(v.Endpoint)))
 				if v.Report != nil {
 					name = max(name, len(v.Report.Name))
+					server = max(server, len(v.Report.Program()))
 					newest = max(newest, v.Report.Commit)
 				}
 			}
 			name, endpoint = min(name, 16), min(endpoint, 28)
-			head := fmt.Sprintf(statusRow, name, "MEMBER", endpoint, "ENDPOINT", "ROLE", "SERVER",
-				"DATA", "BEHIND")
+			head := fmt.Sprintf(statusRow, name, "MEMBER", endpoint, "ENDPOINT", "ROLE",
+				server, "SERVER", "DATA", "BEHIND")
 			t.line("%s", paint(terminal.Dim, head+"STATE"))
 			for _, v := range visits {
 				r, colour := v.Report, ""
@@ -112,8 +114,8 @@ func (a *app) statusLines(visits []doctor.Visit) view {
 				}
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
 					cut(address(v.Endpoint), endpoint), role,
-					r.Program(), data, fmt.Sprint(behind))
-				line += cut(state, max(10, statusWidth-len(line)))
+					server, r.Program(), data, fmt.Sprint(behind))
+				line += cut(state, max(10, statusWidth+server-len(line)))
 				if colour != "" {
 					line = paint(colour, line)
 				}
