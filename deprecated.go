@@ -4,8 +4,8 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/flags"
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
 )
 
 // BackupConfig says what Backup copies, and where to.

@@ -3,7 +3,7 @@ package cairn
 import (
 	"context"
 
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/datadir"
 )
 
 // Export says how to write the data of a stopped member for an etcd.

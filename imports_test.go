@@ -78,14 +78,14 @@ var floors = []struct {
 	},
 	{
 		name:    "parts",
-		folders: "internal/api/access internal/peer internal/storage/datadir internal/watch",
+		folders: "internal/api/access internal/peer internal/datadir internal/watch",
 		imports: "helpers storage state",
 		why:     "the parts of a member do not know each other, or who runs them",
 	},
 	{
 		name:    "drivers",
 		folders: "internal/host internal/sim",
-		imports: "storage state replica internal/requestid internal/storage/datadir " +
+		imports: "storage state replica internal/requestid internal/datadir " +
 			"internal/pace internal/watch internal/wire",
 		why: "the host and the simulator run the same replica",
 	},

@@ -24,9 +24,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/bootstrap"
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/serverurl"
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
 )
 
 // ErrProxyInstead is the error of Start if the cluster at the discovery URL has all its members

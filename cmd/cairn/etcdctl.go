@@ -8,7 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl2"
 	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 

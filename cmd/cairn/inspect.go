@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/cli/dev"
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/datadir"
 )
 
 // runTools runs the commands that are built with cobra.

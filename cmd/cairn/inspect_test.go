@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
+	"github.com/cairn-kv/cairn/internal/datadir"
 )
 
 func tool(args string) (code int, out, errs string) {

@@ -20,8 +20,8 @@ import (
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/ports"
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
 )
 
 // kinds returns the fixtures that a commit can write.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/bootstrap"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/serverurl"
-	"github.com/cairn-kv/cairn/internal/storage/datadir"
 )
 
 const (

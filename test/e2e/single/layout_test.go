@@ -106,7 +106,7 @@ func TestRootLeavesTheFilesToTheirOwner(t *testing.T) {
 	const user = 4321
 	p := process.NewMember(t, "default")
 	require.NoError(t, os.CopyFS(filepath.Join(p.Dir, "member"),
-		os.DirFS("../../../internal/storage/datadir/testdata/etcd-3.7")))
+		os.DirFS("../../../internal/datadir/testdata/etcd-3.7")))
 	for path := range hashTree(t, p.Dir) {
 		require.NoError(t, os.Chown(path, user, user))
 	}

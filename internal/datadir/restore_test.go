@@ -22,7 +22,7 @@ import (
 )
 
 // etcd34 was saved from an etcd 3.4 with 30 keys.
-const etcd34 = "../snapshot/testdata/etcd-3.4.db"
+const etcd34 = "../storage/snapshot/testdata/etcd-3.4.db"
 
 func newMembers(names ...string) (out []cluster.Member) {
 	for _, n := range names {

@@ -216,7 +216,7 @@ func TestTakeOverRefuses(t *testing.T) {
 			require.NoError(t, vfs.WriteFile(fs, path, b))
 		}, "its checksum is wrong"},
 		"an old log": {func(t *testing.T, fs *vfs.Memory) {
-			b, err := os.ReadFile("../wal/testdata/etcd-3.4/0000000000000000-0000000000000000.wal")
+			b, err := os.ReadFile("../storage/wal/testdata/etcd-3.4/0000000000000000-0000000000000000.wal")
 			require.NoError(t, err)
 			require.NoError(t, vfs.WriteFile(fs,
 				"/data/member/wal/0000000000000000-0000000000000000.wal", b))
