@@ -8,7 +8,7 @@ ROUNDS ?= 200
 .PHONY: build check ci lint test race cluster fuzz fuzz-long sim soak network robustness kubernetes bench golden \
 	golden-long generate picture clients usecases dist console
 # The commit and its date, for "cairn --version": the go command does not know them in a git worktree.
-BUILDINFO = github.com/cairn-kv/cairn/internal/buildinfo
+BUILDINFO = github.com/cairn-kv/cairn/internal/base/buildinfo
 STAMP = -X $(BUILDINFO).stampedCommit=$$(git describe --always --abbrev=12 --dirty --exclude='*' 2>/dev/null) \
 	-X $(BUILDINFO).stampedDate=$$(git show -s --format=%cs 2>/dev/null)
 build:
@@ -93,7 +93,7 @@ bench:
 	cd bench && $(GO) run .
 # The reference page and the sample file of the configuration, and the reference of metrics.
 generate:
-	$(GO) generate ./internal/flags
+	$(GO) generate ./internal/config/flags
 	$(GO) test . -run TestMetricsReference -rewrite-metrics
 # The web console: console/dist from console/src. It needs Node 20; nothing else does.
 console:

@@ -25,15 +25,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/api/tracing"
 	"github.com/cairn-kv/cairn/internal/api/v3"
-	"github.com/cairn-kv/cairn/internal/buildinfo"
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
-	"github.com/cairn-kv/cairn/internal/tracing"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 

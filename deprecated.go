@@ -4,8 +4,8 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
-	"github.com/cairn-kv/cairn/internal/flags"
 )
 
 // BackupConfig says what Backup copies, and where to.

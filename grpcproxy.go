@@ -23,7 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/grpcproxy"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/v3"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 // GRPCProxyConfig says to which cluster StartGRPCProxy forwards the v3 API, and what it changes in

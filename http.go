@@ -10,11 +10,11 @@ import (
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/v2"
 	"github.com/cairn-kv/cairn/internal/api/v3"
-	"github.com/cairn-kv/cairn/internal/buildinfo"
-	"github.com/cairn-kv/cairn/internal/doctor"
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 )
 
 // web has the handlers of all pages over HTTP/1.

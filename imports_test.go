@@ -30,17 +30,17 @@ var floors = []struct {
 }{
 	{
 		name: "helpers",
-		folders: "api console internal/buildinfo internal/callstream internal/clientsrv " +
-			"internal/doctor internal/logging internal/pace internal/ports internal/requestid " +
-			"internal/serverurl internal/terminal internal/tlsfiles internal/tracing " +
-			"internal/v2client internal/wire",
-		imports: "internal/logging internal/requestid internal/serverurl internal/terminal",
+		folders: "api console internal/base/buildinfo internal/wire/callstream internal/base/clientsrv " +
+			"internal/api/doctor internal/base/logging internal/base/pace internal/base/ports internal/wire/requestid " +
+			"internal/base/serverurl internal/base/terminal internal/base/tlsfiles internal/api/tracing " +
+			"internal/wire/v2client internal/wire",
+		imports: "internal/base/logging internal/wire/requestid internal/base/serverurl internal/base/terminal",
 		why:     "messages and helpers know nothing of a member",
 	},
 	{
 		name:    "library",
 		folders: "client examples",
-		imports: "client internal/callstream internal/requestid internal/v2client",
+		imports: "client internal/wire/callstream internal/wire/requestid internal/wire/v2client",
 		why:     "programs of users import the client alone",
 	},
 	{
@@ -52,13 +52,13 @@ var floors = []struct {
 	{
 		name:    "storage",
 		folders: "internal/storage internal/storage/engine",
-		imports: "storage internal/pace",
+		imports: "storage internal/base/pace",
 		why:     "storage keeps bytes and does not know what they mean",
 	},
 	{
 		name:    "state",
 		folders: "internal/state",
-		imports: "internal/requestid internal/storage/engine internal/wire",
+		imports: "internal/wire/requestid internal/storage/engine internal/wire",
 		never:   impure + " time",
 		why:     "the same log gives the same state on every member",
 	},
@@ -85,19 +85,19 @@ var floors = []struct {
 	{
 		name:    "drivers",
 		folders: "internal/host internal/sim",
-		imports: "storage state replica internal/requestid internal/datadir " +
-			"internal/pace internal/watch internal/wire",
+		imports: "storage state replica internal/wire/requestid internal/datadir " +
+			"internal/base/pace internal/watch internal/wire",
 		why: "the host and the simulator run the same replica",
 	},
 	{
 		name:    "services",
-		folders: "internal/api internal/bootstrap",
+		folders: "internal/api internal/peer/bootstrap",
 		imports: "helpers client storage state internal/api/access internal/watch",
 		why:     "they see a member through interfaces of their own, or as its clients do",
 	},
 	{
 		name:    "programs",
-		folders: ". cairntest cmd examples/embed internal/cli/etcdutl internal/config internal/flags",
+		folders: ". cairntest cmd examples/embed internal/cli/etcdutl internal/config internal/config/flags",
 		imports: "helpers client internal/cli storage state parts internal/host services programs",
 		why:     "a program builds a member from its parts, or works on its files",
 	},

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
-	"github.com/cairn-kv/cairn/internal/serverurl"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
 )
 
 const protocolHTTP1 = "http/1.1"

@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/cairn-kv/cairn/internal/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 )
 
 // peerRisks returns the ways in which a process that is not a member can read or change all data

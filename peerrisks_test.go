@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
-	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/test/certs"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/v2"
 	"github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
-	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
 )

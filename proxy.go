@@ -20,13 +20,13 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/grpcproxy"
 	"github.com/cairn-kv/cairn/internal/api/listener"
-	"github.com/cairn-kv/cairn/internal/api/proxy"
+	"github.com/cairn-kv/cairn/internal/api/v2proxy"
 	"github.com/cairn-kv/cairn/internal/api/v3"
-	"github.com/cairn-kv/cairn/internal/bootstrap"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer"
-	"github.com/cairn-kv/cairn/internal/serverurl"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 )
 
 // ErrProxyInstead is the error of Start if the cluster at the discovery URL has all its members
@@ -57,7 +57,7 @@ type Proxy struct {
 	log      *slog.Logger
 	ownLog   io.Closer
 	others   *peer.Client
-	forward  *proxy.Proxy      // the v2 API
+	forward  *v2proxy.Proxy    // the v2 API
 	v3       *grpcproxy.Proxy  // the v3 API
 	serving  *grpcproxy.Server // both
 	tls      tlsSources
@@ -113,7 +113,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 	}
 	files.LimitConnections(p.ls, nil, nil, p.log)
 	file := p.cfg.dataDir().ProxyCluster()
-	peers, err := proxy.Known(file)
+	peers, err := v2proxy.Known(file)
 	if err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		ReadOnly:     o.Mode == config.ProxyReadOnly,
 		Metrics:      grpcproxy.NewMetrics(registry),
 	})
-	p.forward, err = proxy.New(ctx, proxy.Config{
+	p.forward, err = v2proxy.New(ctx, v2proxy.Config{
 		Peers: peers, File: file, Ask: p.ask, ReadOnly: o.Mode == config.ProxyReadOnly,
 		Own:         append(serverurl.Strings(p.cfg.ListenClientURLs), p.listening()...),
 		FailureWait: o.FailureWait, RefreshInterval: o.RefreshInterval,

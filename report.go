@@ -5,10 +5,10 @@ import (
 
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
-	"github.com/cairn-kv/cairn/internal/buildinfo"
-	"github.com/cairn-kv/cairn/internal/doctor"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 

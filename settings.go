@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/host"
-	"github.com/cairn-kv/cairn/internal/logging"
 )
 
 // Config describes a member. Begin with DefaultConfig and change the fields that differ.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
-	"github.com/cairn-kv/cairn/internal/serverurl"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
 )
 
 // tlsSources has the TLS files of a process. They are read again when they change.

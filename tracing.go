@@ -3,7 +3,7 @@ package cairn
 import (
 	"context"
 
-	"github.com/cairn-kv/cairn/internal/tracing"
+	"github.com/cairn-kv/cairn/internal/api/tracing"
 )
 
 func (s *Server) openTracing(ctx context.Context) (err error) {

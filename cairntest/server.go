@@ -24,7 +24,7 @@ import (
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/callstream"
+	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
 
 // A client that makes many calls sends the short ones over one stream to each server, which costs

@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
-	"github.com/cairn-kv/cairn/internal/ports"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 

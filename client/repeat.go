@@ -13,7 +13,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/requestid"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 // writes gives each write of a client a request ID. If a write fails and nobody knows whether it

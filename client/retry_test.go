@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
-	"github.com/cairn-kv/cairn/internal/ports"
 )
 
 // failing makes the first n calls of a method fail and counts all of them.

@@ -131,7 +131,7 @@ func TestReportsInChinese(t *testing.T) {
 	texts, err := os.ReadFile("src/texts/server.ts")
 	require.NoError(t, err)
 	for path, code := range map[string]string{
-		"../internal/doctor/judge.go":     `Code(?::| =) *"([a-z-]+)"`,
+		"../internal/api/doctor/judge.go": `Code(?::| =) *"([a-z-]+)"`,
 		"../internal/api/inspect/past.go": `(?:happened\(now|tell\(|\{\{)[, ]*"([a-z-]+)"`,
 	} {
 		source, err := os.ReadFile(path)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
 var programs string // the folder with the built programs

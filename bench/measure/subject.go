@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/compat/process"
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
 // subject is the measured server. If it is the leader of a cluster, subject has all members.

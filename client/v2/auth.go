@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // PermissionType is a kind of access.

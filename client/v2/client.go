@@ -18,7 +18,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/version"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // CancelableTransport is a http.RoundTripper. CancelRequest is not called: requests end with their

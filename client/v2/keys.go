@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client/internal/ttl"
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // PrevExistType is a condition for a key.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/cairn-kv/cairn/internal/flags"
+	"github.com/cairn-kv/cairn/internal/config/flags"
 )
 
 const configUsage = `usage: cairn config check FILE

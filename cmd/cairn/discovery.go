@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/cairn-kv/cairn/internal/clientsrv"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/clientsrv"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 // checkWithin limits the time to check the certificate of an endpoint.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/cairn-kv/cairn/internal/pace"
+	"github.com/cairn-kv/cairn/internal/base/pace"
 )
 
 const (

@@ -22,8 +22,8 @@ import (
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
-	"github.com/cairn-kv/cairn/internal/flags"
 )
 
 func main() { os.Exit(run(os.Args)) }

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/migrate"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/cli/migratev2"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 const migrateUsage = `usage: cairn migrate-v2 [flags]
@@ -77,7 +77,7 @@ func migrateV2(args []string) int {
 	report, err := copyV2(files, v2client.Config{Endpoints: strings.Split(*from, ","),
 		DialTimeout: *timeout, HeaderTimeout: *timeout},
 		client.Config{Endpoints: strings.Split(*to, ","), DialTimeout: *timeout}, *user, *toUser,
-		migrate.Config{Dirs: dirs, Prefix: *prefix, Overwrite: *overwrite, DryRun: *dry})
+		migratev2.Config{Dirs: dirs, Prefix: *prefix, Overwrite: *overwrite, DryRun: *dry})
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "cairn migrate-v2: %v\n", err)
 		return 1
@@ -93,10 +93,10 @@ func migrateV2(args []string) int {
 }
 
 func copyV2(files tlsfiles.Files, from v2client.Config, to client.Config, user, toUser string,
-	cfg migrate.Config) (migrate.Report, error) {
+	cfg migratev2.Config) (migratev2.Report, error) {
 	tls, err := files.Config()
 	if err != nil {
-		return migrate.Report{}, err
+		return migratev2.Report{}, err
 	}
 	from.TLS = tls
 	if strings.HasPrefix(to.Endpoints[0], "https://") {
@@ -106,18 +106,18 @@ func copyV2(files tlsfiles.Files, from v2client.Config, to client.Config, user, 
 	to.Username, to.Password, _ = strings.Cut(toUser, ":")
 	source, err := v2client.New(from)
 	if err != nil {
-		return migrate.Report{}, err
+		return migratev2.Report{}, err
 	}
 	defer source.Close()
 	target, err := client.New(to)
 	if err != nil {
-		return migrate.Report{}, err
+		return migratev2.Report{}, err
 	}
 	defer target.Close()
 	cfg.From, cfg.To = source, bounded{target, from.HeaderTimeout}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	return migrate.Run(ctx, cfg)
+	return migratev2.Run(ctx, cfg)
 }
 
 // bounded is a client that limits the time of each request.

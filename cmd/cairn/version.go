@@ -7,7 +7,7 @@ import (
 	"runtime"
 
 	"github.com/cairn-kv/cairn"
-	"github.com/cairn-kv/cairn/internal/buildinfo"
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 )
 
 // printVersion prints the four lines of "etcd --version", which scripts read, and then cairn's own.

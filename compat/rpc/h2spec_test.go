@@ -21,7 +21,7 @@ import (
 	"github.com/summerwind/h2spec/spec"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/test/certs"
 )
 

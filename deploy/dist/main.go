@@ -170,7 +170,7 @@ func (r *release) build(t target) (string, error) {
 		return "", err
 	}
 	program := filepath.Join(dir, "cairn")
-	const stamp = " -X github.com/cairn-kv/cairn/internal/buildinfo.stamped"
+	const stamp = " -X github.com/cairn-kv/cairn/internal/base/buildinfo.stamped"
 	link := "-s -w -buildid=" + stamp + "Commit=" + r.commit + stamp + "Date=" +
 		r.time.Format(time.DateOnly)
 	if r.tagged {

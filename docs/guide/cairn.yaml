@@ -1,5 +1,5 @@
 # Configuration of a cairn member: all keys, with their defaults.
-# Generated from internal/flags/table.go by "make generate".
+# Generated from internal/config/flags/table.go by "make generate".
 #
 # To change an option, remove the # before its key. Then start the member with
 #   cairn --config-file cairn.yaml

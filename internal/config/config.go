@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/console"
-	"github.com/cairn-kv/cairn/internal/logging"
+	"github.com/cairn-kv/cairn/internal/base/logging"
 )
 
 // Config describes a member. Begin with Default and change the fields that differ.

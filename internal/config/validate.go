@@ -14,11 +14,11 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
+	"github.com/cairn-kv/cairn/internal/api/tracing"
+	"github.com/cairn-kv/cairn/internal/base/logging"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/datadir"
-	"github.com/cairn-kv/cairn/internal/logging"
-	"github.com/cairn-kv/cairn/internal/serverurl"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
-	"github.com/cairn-kv/cairn/internal/tracing"
 )
 
 // Valid values of some fields.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/pace"
+	"github.com/cairn-kv/cairn/internal/base/pace"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 

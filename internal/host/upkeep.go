@@ -3,7 +3,7 @@ package host
 import (
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/pace"
+	"github.com/cairn-kv/cairn/internal/base/pace"
 )
 
 // maxUpkeep limits the usual upkeep between two batches. After this time, no step begins.

@@ -26,7 +26,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/cairn-kv/cairn/internal/logging"
+	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )

@@ -29,10 +29,10 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
 )

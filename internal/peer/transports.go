@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
 )
 
 const (

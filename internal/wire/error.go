@@ -4,7 +4,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/requestid"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 // Error is an error that clients recognise by its message and its gRPC code. Both are part of the

@@ -47,7 +47,7 @@ eventually() {
 
 # --- members -----------------------------------------------------------------------------------------------------------
 
-. "$module/internal/ports/ports.sh"
+. "$module/internal/base/ports/ports.sh"
 
 unset ETCD_NAME http_proxy HTTP_PROXY all_proxy ALL_PROXY
 binary=${CAIRN_BIN:-$dir/cairn}

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
 // Binary is the server under test. Main sets it.

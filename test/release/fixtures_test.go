@@ -19,9 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
 	"github.com/cairn-kv/cairn/internal/datadir"
-	"github.com/cairn-kv/cairn/internal/ports"
 )
 
 // kinds returns the fixtures that a commit can write.

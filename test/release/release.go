@@ -45,7 +45,7 @@ func Build(commit string) (path string, err error) {
 		return "", err
 	}
 	built := filepath.Join(source, "built")
-	stamp := "-X github.com/cairn-kv/cairn/internal/buildinfo.stampedCommit=" + id
+	stamp := "-X github.com/cairn-kv/cairn/internal/base/buildinfo.stampedCommit=" + id
 	_, err = output(source, "go", "build", "-buildvcs=false", "-ldflags", "-s "+stamp,
 		"-o", built, "./cmd/cairn")
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
-	"github.com/cairn-kv/cairn/internal/logging"
+	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/logging"
+	"github.com/cairn-kv/cairn/internal/base/logging"
 )
 
 // Sites says which web pages may call the server, and under which host names the server answers. A

@@ -14,7 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/requestid"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 const ns = namespace("ns/")

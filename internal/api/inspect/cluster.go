@@ -6,7 +6,7 @@ import (
 	"time"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/doctor"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 )
 
 // reportQuestion asks a member for its report.

@@ -19,8 +19,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/logging"
-	"github.com/cairn-kv/cairn/internal/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/logging"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/ports"
-	"github.com/cairn-kv/cairn/internal/serverurl"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/testtime"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/callstream"
+	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
 
 // openCalls opens a call stream as the user ann, and waits until the server has accepted it.

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/rpc"
-	"github.com/cairn-kv/cairn/internal/callstream"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/callstream"
 )
 
 // raw is a request that is not decoded.

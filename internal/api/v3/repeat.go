@@ -6,7 +6,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"github.com/cairn-kv/cairn/internal/requestid"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 // repeatDesc describes the service with the writes of the service KV, and the same messages.

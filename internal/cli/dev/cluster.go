@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
 // stopWithin is how long members may take to stop before they are killed.

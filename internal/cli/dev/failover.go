@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/terminal"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/terminal"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
 // memberBrowse is `cairn browse`. See memberTop for its place.

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
-	"github.com/cairn-kv/cairn/internal/terminal"
 )
 
 const (

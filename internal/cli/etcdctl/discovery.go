@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/cairn-kv/cairn/internal/clientsrv"
+	"github.com/cairn-kv/cairn/internal/base/clientsrv"
 )
 
 // resolver looks up SRV records. Tests replace it.

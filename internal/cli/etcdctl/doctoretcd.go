@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/doctor"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 )
 
 // reportOfEtcd makes the report of a member that runs etcd, which has none, from its answers to

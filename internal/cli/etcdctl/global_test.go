@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/base/clientsrv"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
-	"github.com/cairn-kv/cairn/internal/clientsrv"
-	"github.com/cairn-kv/cairn/internal/ports"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 

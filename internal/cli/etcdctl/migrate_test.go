@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/doctor"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 )
 
 func TestObstaclesOfAMigration(t *testing.T) {

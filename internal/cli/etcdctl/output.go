@@ -11,8 +11,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
-	"github.com/cairn-kv/cairn/internal/terminal"
 )
 
 // format is a set of output formats.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/cairn-kv/cairn/internal/terminal"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
 // screen is what a command shows on the whole terminal. Only showScreen calls its methods.

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
-	"github.com/cairn-kv/cairn/internal/ports"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 

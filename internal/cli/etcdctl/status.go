@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
-	"github.com/cairn-kv/cairn/internal/doctor"
-	"github.com/cairn-kv/cairn/internal/terminal"
 )
 
 func (a *app) memberStatus() *cobra.Command {

@@ -3,7 +3,7 @@ package etcdctl
 import (
 	"crypto/tls"
 
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 // tlsFiles has the names of PEM files. An empty name means no file.

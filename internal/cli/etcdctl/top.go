@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/terminal"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
 const (

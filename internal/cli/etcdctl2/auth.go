@@ -3,7 +3,7 @@ package etcdctl2
 import (
 	"context"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // authCommand returns the command "auth enable" or "auth disable".

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clientsrv"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/cli/prompt"
-	"github.com/cairn-kv/cairn/internal/clientsrv"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // longestDial limits the time for opening a connection, even if the whole command may take longer.

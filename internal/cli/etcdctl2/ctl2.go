@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/clientsrv"
+	"github.com/cairn-kv/cairn/internal/base/clientsrv"
 )
 
 // Program is one run of the tool. Fields below Version that are not set take the values of the

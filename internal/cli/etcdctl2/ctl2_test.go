@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // Exit codes.

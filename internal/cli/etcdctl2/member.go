@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 const guide = "https://github.com/cairn-kv/cairn/blob/main/docs/guide/cluster.md"

@@ -3,7 +3,7 @@ package etcdctl2
 import (
 	"encoding/json"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // print prints the result of a request in the chosen format. An unknown format is not a failure,

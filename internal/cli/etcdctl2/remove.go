@@ -3,7 +3,7 @@ package etcdctl2
 import (
 	"context"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 func (a *app) remove(args []string, o v2client.DeleteOptions) error {

@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 func (a *app) onRole(

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // callAuth is call for the commands about users and roles. They print errors without "Error:", and

@@ -5,7 +5,7 @@ import (
 	"os"
 	"os/signal"
 
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // interruptible returns a context that ends when the user interrupts the program.

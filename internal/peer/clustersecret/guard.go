@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/cairn-kv/cairn/internal/logging"
+	"github.com/cairn-kv/cairn/internal/base/logging"
 )
 
 type contextKey struct{}

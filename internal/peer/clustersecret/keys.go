@@ -17,8 +17,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/logging"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/logging"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 const (

@@ -4,10 +4,10 @@ import (
 	"hash/crc32"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/requestid"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/once"
 	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 // RepeatRecord is the path of the v2 requests that carry a write which a client may send

@@ -15,8 +15,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/cairn-kv/cairn/internal/requestid"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 // Keep is how many outcomes a table keeps by default. Each one takes about 100 bytes of memory.

@@ -25,7 +25,7 @@ if [ -z "$binary" ]; then
 	(cd ../../.. && go build -o "$binary" ./cmd/cairn) || fail "the server does not build"
 fi
 
-. ../../../internal/ports/ports.sh
+. ../../../internal/base/ports/ports.sh
 . ../packages.sh
 free_port && addr=127.0.0.1:$port
 free_port && peer=127.0.0.1:$port

@@ -36,7 +36,7 @@ done
 openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out "$work/jwt.pem" 2>/dev/null
 openssl pkey -in "$work/jwt.pem" -pubout -out "$work/jwt.pub" 2>/dev/null
 
-. ../../../internal/ports/ports.sh
+. ../../../internal/base/ports/ports.sh
 ctl() { "$CAIRN_BIN" ctl --endpoints "https://$addr" --cacert "$work/ca.pem" --cert "$work/nobody.pem" --key "$work/nobody-key.pem" "$@"; }
 for tokens in simple "jwt,pub-key=$work/jwt.pub,priv-key=$work/jwt.pem,sign-method=PS256,ttl=5m"; do
 	free_port && addr=127.0.0.1:$port

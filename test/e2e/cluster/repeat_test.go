@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/requestid"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 	"github.com/cairn-kv/cairn/test/process"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
 func (p server) get(path string) (int, string) {

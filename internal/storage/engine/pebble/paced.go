@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/pace"
+	"github.com/cairn-kv/cairn/internal/base/pace"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
-	"github.com/cairn-kv/cairn/internal/serverurl"
 )
 
 // option is one row of the table. The flag, the ETCD_ variable, the key in the configuration file,

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/terminal"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
 // Outputs that are not files (server-config.md section 12).

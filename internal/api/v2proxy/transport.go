@@ -1,4 +1,4 @@
-package proxy
+package v2proxy
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 const (

@@ -1,4 +1,4 @@
-package migrate
+package migratev2
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // store is the source and the target: a v2 tree to read, and keys that transactions change.

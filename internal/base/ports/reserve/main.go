@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/ports"
+	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
 const inBackground = "CAIRN_RESERVE_IN_BACKGROUND"

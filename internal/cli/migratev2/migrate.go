@@ -1,7 +1,7 @@
-// Package migrate copies keys of the v2 API to keys of the v3 API, in the same cluster or in
+// Package migratev2 copies keys of the v2 API to keys of the v3 API, in the same cluster or in
 // another one. It does not change the v2 keys, and overwrites v3 keys only if Config.Overwrite is
 // set.
-package migrate
+package migratev2
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/v2client"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 const (

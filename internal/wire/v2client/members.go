@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 )
 
 // Member is one member of the cluster. A member without a name has not started yet.

@@ -18,7 +18,7 @@ import (
 
 const referenceHead = `# Configuration: all flags, variables and keys
 
-<!-- Generated from internal/flags/table.go by "make generate". Do not edit. -->
+<!-- Generated from internal/config/flags/table.go by "make generate". Do not edit. -->
 
 A member reads its options from the command line, from environment variables, or from a YAML file:
 
@@ -86,7 +86,7 @@ func markdown(help string) string {
 }
 
 const sampleHead = `# Configuration of a cairn member: all keys, with their defaults.
-# Generated from internal/flags/table.go by "make generate".
+# Generated from internal/config/flags/table.go by "make generate".
 #
 # To change an option, remove the # before its key. Then start the member with
 #   cairn --config-file cairn.yaml

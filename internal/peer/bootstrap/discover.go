@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/bootstrap/discovery"
-	"github.com/cairn-kv/cairn/internal/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap/discovery"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
-	"github.com/cairn-kv/cairn/internal/tlsfiles"
 )
 
 // ErrFull is returned if the cluster at a discovery URL has all its members already, and

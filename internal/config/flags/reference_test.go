@@ -20,7 +20,7 @@ func TestGeneratedFiles(t *testing.T) {
 		"configuration.md": reference(),
 		"cairn.yaml":       sampleFile(),
 	} {
-		path := filepath.Join("..", "..", "docs", "guide", name)
+		path := filepath.Join("..", "..", "..", "docs", "guide", name)
 		if *update {
 			require.NoError(t, os.WriteFile(path, []byte(want), 0o644))
 		}

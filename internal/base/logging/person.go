@@ -10,7 +10,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/cairn-kv/cairn/internal/terminal"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
 // personHandler writes short lines for a person at a terminal: the time, the message, and as many

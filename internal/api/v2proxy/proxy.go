@@ -1,9 +1,9 @@
-// Package proxy forwards the v2 HTTP API to the members of a cluster (v2-http.md section 16). It
+// Package v2proxy forwards the v2 HTTP API to the members of a cluster (v2-http.md section 16). It
 // learns the members from their peer ports, keeps the list up to date, and tries the next member
 // when one cannot be reached.
 //
 // It does not know what a request means, and stores no keys.
-package proxy
+package v2proxy
 
 import (
 	"bytes"
