@@ -47,11 +47,11 @@ test:
 	$(GO) test ./...
 # Every package is raced, but for these:
 #   internal/state/   starts no goroutine; the packages above it race its readers
-#   internal/sim      runs all members on one goroutine; only its live runs are raced
-NOT_RACED = -e /internal/state/ -e '/internal/sim$$'
+#   test/sim      runs all members on one goroutine; only its live runs are raced
+NOT_RACED = -e /internal/state/ -e '/test/sim$$'
 race:
 	$(GO) test -race -tags long -timeout 20m $$($(GO) list . ./client/... ./internal/... | grep -v $(NOT_RACED))
-	$(GO) test -race ./internal/sim -run TestLiveCluster -sim.live 20
+	$(GO) test -race ./test/sim -run TestLiveCluster -sim.live 20
 # Three members on this machine, until Ctrl-C.
 cluster: build
 	bin/cairn dev
@@ -65,10 +65,10 @@ long:
 	GO=$(GO) test/long.sh
 # The simulator on all processors: planted defects, harsh plans, live runs, and SEEDS seeds from SEED on.
 sim:
-	GO=$(GO) internal/sim/run.sh $(if $(SEEDS),-sim.seeds $(SEEDS)) $(if $(SEED),-sim.seed $(SEED))
+	GO=$(GO) test/sim/run.sh $(if $(SEEDS),-sim.seeds $(SEEDS)) $(if $(SEED),-sim.seed $(SEED))
 soak:
-	$(GO) test ./internal/sim -run TestLiveCluster -v -sim.live 1000 -sim.seed $$(date +%s)0000 -timeout 30m
-	$(GO) test ./internal/sim -run TestSeeds -v -sim.for $(SOAKTIME) -sim.seed $$(date +%s)0000 -timeout 0
+	$(GO) test ./test/sim -run TestLiveCluster -v -sim.live 1000 -sim.seed $$(date +%s)0000 -timeout 30m
+	$(GO) test ./test/sim -run TestSeeds -v -sim.for $(SOAKTIME) -sim.seed $$(date +%s)0000 -timeout 0
 network:
 	test/e2e/network/run.sh
 # The limits on real time: failovers, requests during attacks, v2 writes. It needs a quiet machine, and root on Linux.

@@ -50,6 +50,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/certs"
@@ -96,7 +97,7 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 		"h2"))
 	require.NoError(tb, err)
 
-	disk := vfs.NewMemory()
+	disk := vfstest.NewMemory()
 	require.NoError(tb, disk.MkdirAll("d", 0o700))
 	me := cluster.Member{PeerURLs: []string{"http://a:2380"}, Name: "a"}
 	me.ID = cluster.MemberID(me.PeerURLs, "test", 0)

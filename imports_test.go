@@ -84,7 +84,7 @@ var floors = []struct {
 	},
 	{
 		name:    "drivers",
-		folders: "internal/host internal/sim",
+		folders: "internal/host test/sim",
 		imports: "storage state replica internal/wire/requestid internal/datadir " +
 			"internal/base/pace internal/watch internal/wire",
 		why: "the host and the simulator run the same replica",

@@ -15,7 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -40,7 +40,7 @@ func (l *logText) String() string {
 func (l *logText) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
 // stuck makes a server accept calls and not answer them until the result is called.
-func stuck(s *fake.Server) (release func()) {
+func stuck(s *fakekv.Server) (release func()) {
 	free := make(chan struct{})
 	s.Hook = func(ctx context.Context, method string, _ any) error {
 		select {
@@ -61,9 +61,9 @@ func inUse(c *client.Client) (out []bool) {
 }
 
 func TestAStuckServerIsLeftOut(t *testing.T) {
-	for name, fail := range map[string]func(*fake.Server) func(){
+	for name, fail := range map[string]func(*fakekv.Server) func(){
 		"frozen": stuck,
-		"without a majority": func(s *fake.Server) func() {
+		"without a majority": func(s *fakekv.Server) func() {
 			var mu sync.Mutex
 			err := rpctypes.ErrGRPCTimeout
 			s.Hook = func(context.Context, string, any) error {
@@ -75,7 +75,7 @@ func TestAStuckServerIsLeftOut(t *testing.T) {
 		},
 	} {
 		test := func(t *testing.T) {
-			works, stands := fake.StartOn(t, memnet.Listen), fake.StartOn(t, memnet.Listen)
+			works, stands := fakekv.StartOn(t, memnet.Listen), fakekv.StartOn(t, memnet.Listen)
 			release := fail(stands)
 			defer release()
 			var reached atomic.Bool
@@ -113,7 +113,7 @@ func TestAStuckServerIsLeftOut(t *testing.T) {
 
 func TestNoServerIsLeftOutIfAllAreStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b := fake.StartOn(t, memnet.Listen), fake.StartOn(t, memnet.Listen)
+		a, b := fakekv.StartOn(t, memnet.Listen), fakekv.StartOn(t, memnet.Listen)
 		defer stuck(a)()
 		defer stuck(b)()
 		c := dial(t, a, func(cfg *client.Config) { cfg.Endpoints = append(cfg.Endpoints, b.Addr) })

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -170,7 +170,7 @@ func TestSyncTakesStartedVoters(t *testing.T) {
 func TestSyncKeepsEndpointsThatWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := startInMemory(t)
-		other := fake.StartOn(t, memnet.Listen)
+		other := fakekv.StartOn(t, memnet.Listen)
 		other.Other = true
 		nobody := ports.Free(t)
 		for _, announced := range []string{other.Addr, nobody} {

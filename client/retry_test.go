@@ -17,11 +17,11 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 // failing makes the first n calls of a method fail and counts all of them.
-func failing(s *fake.Server, method string, n int32, err error) *atomic.Int32 {
+func failing(s *fakekv.Server, method string, n int32, err error) *atomic.Int32 {
 	var count atomic.Int32
 	s.Hook = func(_ context.Context, m string, _ any) error {
 		if m == method && count.Add(1) <= n {
@@ -133,7 +133,7 @@ func TestNoCallIsRepeatedAfterClose(t *testing.T) {
 }
 
 func TestALearnerIsLeftForAnotherEndpoint(t *testing.T) {
-	learner, voter := fake.Start(t), fake.Start(t)
+	learner, voter := fakekv.Start(t), fakekv.Start(t)
 	learner.Hook = func(context.Context, string, any) error {
 		return rpctypes.ErrGRPCNotSupportedForLearner
 	}
@@ -161,7 +161,7 @@ func TestTheContextEndsACallWithItsOwnError(t *testing.T) {
 }
 
 func TestARefusedTokenIsRenewedOnceForAll(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.EnableAuth()
 	s.SetUser("u", "p")
 	s.Hook = func(_ context.Context, m string, _ any) error {
@@ -183,14 +183,14 @@ func TestARefusedTokenIsRenewedOnceForAll(t *testing.T) {
 }
 
 func TestAuthenticationInNew(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.EnableAuth()
 	s.SetUser("u", "p")
 	_, err := client.New(client.Config{Endpoints: []string{s.Addr}, Username: "u",
 		Password: "wrong"})
 	require.Equal(t, rpctypes.ErrAuthFailed, err)
 
-	off := fake.Start(t)
+	off := fakekv.Start(t)
 	c := dial(t, off, func(cfg *client.Config) { cfg.Username, cfg.Password = "u", "p" })
 	_, err = c.Get(timeout(t), "a")
 	require.NoError(t, err, "credentials do no harm on a server without auth")
@@ -226,7 +226,7 @@ func TestConfigErrors(t *testing.T) {
 }
 
 func TestRejectOldCluster(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	st, err := s.Status(context.Background(), nil)
 	require.NoError(t, err)
 	st.Version = "3.5.9"

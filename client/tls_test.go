@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 func serve(t *testing.T, network, addr string, opts ...grpc.ServerOption) net.Listener {
@@ -26,7 +26,7 @@ func serve(t *testing.T, network, addr string, opts ...grpc.ServerOption) net.Li
 	lis, err := net.Listen(network, addr)
 	require.NoError(t, err)
 	s := grpc.NewServer(opts...)
-	pb.RegisterKVServer(s, fake.Start(t))
+	pb.RegisterKVServer(s, fakekv.Start(t))
 	go s.Serve(lis)
 	t.Cleanup(s.Stop)
 	return lis

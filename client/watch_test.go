@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -28,20 +28,20 @@ const limit = testtime.Patience
 // tick is the pause between two looks at a condition.
 const tick = 5 * time.Millisecond
 
-func start(t *testing.T, edit ...func(*client.Config)) (*fake.Server, *client.Client) {
+func start(t *testing.T, edit ...func(*client.Config)) (*fakekv.Server, *client.Client) {
 	t.Helper()
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	return s, dial(t, s, edit...)
 }
 
 // startInMemory is start for tests in virtual time.
-func startInMemory(t *testing.T, edit ...func(*client.Config)) (*fake.Server, *client.Client) {
+func startInMemory(t *testing.T, edit ...func(*client.Config)) (*fakekv.Server, *client.Client) {
 	t.Helper()
-	s := fake.StartOn(t, memnet.Listen)
+	s := fakekv.StartOn(t, memnet.Listen)
 	return s, dial(t, s, edit...)
 }
 
-func dial(t *testing.T, s *fake.Server, edit ...func(*client.Config)) *client.Client {
+func dial(t *testing.T, s *fakekv.Server, edit ...func(*client.Config)) *client.Client {
 	t.Helper()
 	cfg := client.Config{Endpoints: []string{s.Addr}, DialTimeout: limit}
 	for _, e := range edit {
@@ -331,7 +331,7 @@ func TestCloseClosesWatches(t *testing.T) {
 }
 
 func TestWatchRenewsARefusedToken(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.EnableAuth()
 	s.SetUser("u", "p")
 	s.OnWatch = func(r *pb.WatchRequest) (*pb.WatchResponse, error) {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests that have the build tag long, and no others. Arguments go to "go test".
-# The simulator has its own script, internal/sim/run.sh.
+# The simulator has its own script, test/sim/run.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -16,15 +16,15 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/internal/base/ports"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 const limit = testtime.Patience
 
-func setup(t *testing.T) (*fake.Server, *client.Client) {
+func setup(t *testing.T) (*fakekv.Server, *client.Client) {
 	t.Helper()
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	c, err := client.NewFromURL(s.Addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { c.Close() })
@@ -45,7 +45,7 @@ func timeout(t *testing.T) context.Context {
 }
 
 // watching waits until n watches have been created on the server.
-func watching(t *testing.T, s *fake.Server) (wait func(n int)) {
+func watching(t *testing.T, s *fakekv.Server) (wait func(n int)) {
 	created := make(chan struct{}, 100)
 	s.OnWatch = func(r *pb.WatchRequest) (*pb.WatchResponse, error) {
 		if r.GetCreateRequest() != nil {
@@ -193,7 +193,7 @@ func TestLockSurvivesCompactionWhileWaiting(t *testing.T) {
 
 // lossy makes the server carry out the next transaction after a call of lose, but not answer it.
 // The server calls lost then.
-func lossy(s *fake.Server, lost func()) (lose func()) {
+func lossy(s *fakekv.Server, lost func()) (lose func()) {
 	var next atomic.Bool
 	s.Hook = func(ctx context.Context, m string, req any) error {
 		if m != "KV/Txn" || !next.Swap(false) {

@@ -15,7 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/lock"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/goroutines"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -106,7 +106,7 @@ func TestALostLock(t *testing.T) {
 func TestTheContextEndsBeforeTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var w wire.Wire
-		c := connect(t, fake.StartOn(t, memnet.Listen), &w)
+		c := connect(t, fakekv.StartOn(t, memnet.Listen), &w)
 		began := time.Now()
 		l := lock.Lock{Client: c, Name: "job", TTL: 5 * time.Second}
 		err := l.Do(soon(t), func(ctx context.Context, h *lock.Held) error {
@@ -141,7 +141,7 @@ func TestALockAndAMutexExcludeEachOther(t *testing.T) {
 // Without a connection, a caller waits 5 s for all that there is to tidy up.
 func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := fake.StartOn(t, memnet.Listen)
+		s := fakekv.StartOn(t, memnet.Listen)
 		other := connect(t, s, new(wire.Wire))
 		held, err := lock.Lock{Client: other, Name: "job"}.Acquire(soon(t))
 		require.NoError(t, err)
@@ -164,7 +164,7 @@ func TestAcquireReturnsSoonAfterItsContext(t *testing.T) {
 }
 
 // connect returns a client of a server in memory.
-func connect(t *testing.T, s *fake.Server, w *wire.Wire) *client.Client {
+func connect(t *testing.T, s *fakekv.Server, w *wire.Wire) *client.Client {
 	c, err := client.New(client.Config{Endpoints: []string{s.Addr},
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(w.Dial)}})
 	require.NoError(t, err)

@@ -10,13 +10,13 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/registry"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 func TestCloseWithoutAServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := fake.StartOn(t, memnet.Listen)
+		s := fakekv.StartOn(t, memnet.Listen)
 		c, err := client.New(client.Config{Endpoints: []string{s.Addr},
 			DialOptions: []grpc.DialOption{grpc.WithContextDialer(memnet.Dial)}})
 		require.NoError(t, err)

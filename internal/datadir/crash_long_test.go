@@ -13,14 +13,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 // After a crash at any moment there is either the whole member, or one that no start takes for a
 // member, and a second restore succeeds. After an error there is nothing.
 func TestRestoreIsAllOrNothing(t *testing.T) {
-	ops := []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove,
-		vfs.OpMkdir}
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename, vfstest.OpRemove,
+		vfstest.OpMkdir}
 	members := newMembers("a", "b")
 	for _, d := range []Dir{
 		{Path: "/data"},
@@ -56,11 +57,11 @@ func TestRestoreIsAllOrNothing(t *testing.T) {
 		for _, op := range ops {
 			for skip := 0; ; skip++ {
 				fs, _ := withBackup(t)
-				faults := vfs.NewFaults(fs, 1)
+				faults := vfstest.NewFaults(fs, 1)
 				// Pebble panics if it cannot sync its directory.
-				faults.Add(vfs.Rule{Op: vfs.OpSyncDir, Path: "member.tmp/db", Delay: 1})
+				faults.Add(vfstest.Rule{Op: vfstest.OpSyncDir, Path: "member.tmp/db", Delay: 1})
 				faults.Sleep(func(time.Duration) {})
-				faults.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
+				faults.Add(vfstest.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
 				d.FS = faults
 				if _, err := d.Restore(context.Background(), restoration(members...)); err == nil {
 					break
@@ -77,17 +78,17 @@ func TestRestoreIsAllOrNothing(t *testing.T) {
 
 // crashAtEach runs f, and returns what a crash at each of these operations would leave of the file
 // system.
-func crashAtEach(fs *vfs.Memory, ops []vfs.Op, f func(vfs.FS)) (crashed []*vfs.Memory) {
-	faults := vfs.NewFaults(fs, 1)
+func crashAtEach(fs *vfstest.Memory, ops []vfstest.Op, f func(vfs.FS)) (crashed []*vfstest.Memory) {
+	faults := vfstest.NewFaults(fs, 1)
 	for _, op := range ops {
-		faults.Add(vfs.Rule{Op: op, Delay: time.Nanosecond})
+		faults.Add(vfstest.Rule{Op: op, Delay: time.Nanosecond})
 	}
 	var mu sync.Mutex // the engine has goroutines of its own
 	faults.Sleep(func(time.Duration) {
 		mu.Lock()
 		defer mu.Unlock()
 		n := len(crashed)
-		crashed = append(crashed, fs.Crash(uint64(n), vfs.Loss{KeepPercent: n % 3 * 50}))
+		crashed = append(crashed, fs.Crash(uint64(n), vfstest.Loss{KeepPercent: n % 3 * 50}))
 	})
 	f(faults)
 	mu.Lock()
@@ -101,15 +102,15 @@ func TestExportIsAllOrNothing(t *testing.T) {
 	late := 0
 	for _, place := range places {
 		o := Export{To: "/back", WALDir: place, Version: "3.7", Log: smallLog.Log}
-		for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename,
-			vfs.OpMkdir} {
+		for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+			vfstest.OpMkdir} {
 			for skip := 0; ; skip++ {
 				d, fs := exportable(t)
-				faults := vfs.NewFaults(fs, 1)
+				faults := vfstest.NewFaults(fs, 1)
 				// Pebble panics if it cannot sync its directory.
-				faults.Add(vfs.Rule{Op: vfs.OpSyncDir, Path: "/replayed", Delay: 1})
+				faults.Add(vfstest.Rule{Op: vfstest.OpSyncDir, Path: "/replayed", Delay: 1})
 				faults.Sleep(func(time.Duration) {})
-				faults.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
+				faults.Add(vfstest.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
 				d.FS = faults
 				_, err := d.Export(t.Context(), o)
 				d.FS = fs
@@ -136,8 +137,8 @@ func TestExportIsAllOrNothing(t *testing.T) {
 // After a crash at any moment the same export can run again, also if it fails the next time, and
 // the member can start unless the export is complete.
 func TestInterruptedExport(t *testing.T) {
-	ops := []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove,
-		vfs.OpMkdir}
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename, vfstest.OpRemove,
+		vfstest.OpMkdir}
 	for _, place := range places {
 		o := Export{To: "/back", WALDir: place, Version: "3.7", Log: smallLog.Log}
 		d, fs := exportable(t)
@@ -160,8 +161,8 @@ func TestInterruptedExport(t *testing.T) {
 				_, err := d.Export(t.Context(), Export{To: "/other", Version: "3.7",
 					Log: smallLog.Log})
 				require.ErrorContains(t, err, "were exported to /back")
-				full := vfs.NewFaults(fs, 1)
-				full.Add(vfs.Rule{Op: vfs.OpCreate, Path: "/back", Err: errors.New("full")})
+				full := vfstest.NewFaults(fs, 1)
+				full.Add(vfstest.Rule{Op: vfstest.OpCreate, Path: "/back", Err: errors.New("full")})
 				d.FS = full
 				_, err = d.Export(t.Context(), o)
 				d.FS = fs
@@ -193,8 +194,8 @@ var places = []string{"", "/fast/etcd", "/back/member/wal", "/back/log"}
 // After a crash at any moment the next start has the whole data, and after an error the etcd's
 // files are as they were.
 func TestTakeOverIsAllOrNothing(t *testing.T) {
-	ops := []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove,
-		vfs.OpMkdir}
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename, vfstest.OpRemove,
+		vfstest.OpMkdir}
 	for _, d := range []Dir{{Path: "/data"}, {Path: "/data", WALPath: "/disk/wal"}} {
 		logDir := d.etcdLog()
 		fs := withEtcd(t, etcds[0], logDir)
@@ -216,7 +217,7 @@ func TestTakeOverIsAllOrNothing(t *testing.T) {
 				again++
 			}
 			require.Equal(t, 40, running(t, d).KV.Keys())
-			if i%3 != 1 { // a partial loss of vfs.Memory can take both names of a moved directory
+			if i%3 != 1 { // a partial loss of vfstest.Memory can take both names of a moved directory
 				keepsFiles(t, fs, before)
 			}
 		}
@@ -226,11 +227,11 @@ func TestTakeOverIsAllOrNothing(t *testing.T) {
 		for _, op := range ops {
 			for skip := 0; ; skip++ {
 				fs := withEtcd(t, etcds[0], logDir)
-				faults := vfs.NewFaults(fs, 1)
+				faults := vfstest.NewFaults(fs, 1)
 				// Pebble panics if it cannot sync its directory.
-				faults.Add(vfs.Rule{Op: vfs.OpSyncDir, Path: "cairn.tmp/db", Delay: 1})
+				faults.Add(vfstest.Rule{Op: vfstest.OpSyncDir, Path: "cairn.tmp/db", Delay: 1})
 				faults.Sleep(func(time.Duration) {})
-				faults.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
+				faults.Add(vfstest.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
 				d.FS = faults
 				_, err := takeOver(t, d, smallLog)
 				d.FS = fs
@@ -271,17 +272,17 @@ func TestMigrationSurvivesACrash(t *testing.T) {
 			before := contents(t, fs, "/")
 			delete(before, "/data/proxy/README.txt")
 			delete(before, "/data/cairn/origin.json")
-			faults := vfs.NewFaults(fs, 1)
+			faults := vfstest.NewFaults(fs, 1)
 			d.FS = faults
 			s, err := d.Examine(t.Context(), choosing(tc.choice))
 			require.NoError(t, err)
-			for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename,
-				vfs.OpRemove, vfs.OpMkdir} {
-				faults.Add(vfs.Rule{Op: op, Delay: 1})
+			for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+				vfstest.OpRemove, vfstest.OpMkdir} {
+				faults.Add(vfstest.Rule{Op: op, Delay: 1})
 			}
-			states := map[string]*vfs.Memory{}
+			states := map[string]*vfstest.Memory{}
 			crash := func(time.Duration) {
-				for _, left := range []*vfs.Memory{durable(fs), fs.Crash(0, vfs.Loss{})} {
+				for _, left := range []*vfstest.Memory{durable(fs), fs.Crash(0, vfstest.Loss{})} {
 					states[fmt.Sprint(treeHash(t, left))] = left
 				}
 			}
@@ -304,7 +305,7 @@ func TestMigrationSurvivesACrash(t *testing.T) {
 	}
 }
 
-// finishRename removes the old name if a crash of vfs.Memory has left both names of the member. A
+// finishRename removes the old name if a crash of vfstest.Memory has left both names of the member. A
 // real file system renames a directory atomically.
 func finishRename(t *testing.T, fs vfs.FS) {
 	if exists(fs, "/data/member/"+originFile) {

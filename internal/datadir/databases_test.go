@@ -16,11 +16,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 func databases(t *testing.T) *Databases {
-	d := Dir{FS: vfs.NewMemory(), Path: "data"}
+	d := Dir{FS: vfstest.NewMemory(), Path: "data"}
 	require.NoError(t, d.Create())
 	return d.Databases(machine.Config{}, 0)
 }
@@ -162,17 +163,17 @@ func TestHealAtTheSameIndex(t *testing.T) {
 
 // What could not be deleted is deleted by the next start.
 func TestRemovalIsTriedAgain(t *testing.T) {
-	faults := vfs.NewFaults(vfs.NewMemory(), 1)
+	faults := vfstest.NewFaults(vfstest.NewMemory(), 1)
 	dir := Dir{FS: faults, Path: "data"}
 	require.NoError(t, dir.Create())
 	d := dir.Databases(machine.Config{}, 0)
 	first, err := d.Open(0)
 	require.NoError(t, err)
 	// The rules are for what Remove does alone: the engine works beside it.
-	for path, op := range map[string]vfs.Op{"/" + currentFile: vfs.OpOpen, "/db-": vfs.OpRemove} {
+	for path, op := range map[string]vfstest.Op{"/" + currentFile: vfstest.OpOpen, "/db-": vfstest.OpRemove} {
 		m, err := d.Receive(context.Background(), 7, image(t, first, 7))
 		require.NoError(t, err)
-		faults.Add(vfs.Rule{Op: op, Path: path, Err: syscall.EIO})
+		faults.Add(vfstest.Rule{Op: op, Path: path, Err: syscall.EIO})
 		require.ErrorIs(t, d.Remove(m), syscall.EIO)
 		faults.Clear()
 		names, err := d.fs.List(d.dir.member())
@@ -190,16 +191,16 @@ func TestRemovalIsTriedAgain(t *testing.T) {
 
 // A start may fail, or be killed, when the data directory is there and its name is not durable yet.
 func TestDataDirectorySurvivesAPowerLossAfterASecondStart(t *testing.T) {
-	disk := vfs.NewMemory()
-	faults := vfs.NewFaults(disk, 1)
+	disk := vfstest.NewMemory()
+	faults := vfstest.NewFaults(disk, 1)
 	dir := Dir{FS: faults, Path: "var/data"}
-	faults.Add(vfs.Rule{Op: vfs.OpSyncDir, Err: syscall.EIO})
+	faults.Add(vfstest.Rule{Op: vfstest.OpSyncDir, Err: syscall.EIO})
 	require.Error(t, dir.Create())
 	require.NoError(t, disk.MkdirAll("var/data/member", vfs.DirMode))
 	faults.Clear()
 	require.NoError(t, dir.Create())
 	require.NoError(t, dir.CreateLog(1, 2, nil, wal.Options{}))
-	require.True(t, Dir{FS: disk.Crash(1, vfs.Loss{}), Path: "var/data"}.HasLog())
+	require.True(t, Dir{FS: disk.Crash(1, vfstest.Loss{}), Path: "var/data"}.HasLog())
 }
 
 // A database that cannot be opened must not cost the others, which may be all that is left.
@@ -225,7 +226,7 @@ func TestDamagedDatabaseRemovesNoOther(t *testing.T) {
 
 // What a flush has made durable is there after a power loss that follows the first start.
 func TestFirstDatabaseSurvivesAPowerLoss(t *testing.T) {
-	disk := vfs.NewMemory()
+	disk := vfstest.NewMemory()
 	dir := Dir{FS: disk, Path: "data"}
 	require.NoError(t, dir.Create())
 	me := cluster.Member{ID: 1, PeerURLs: []string{"http://a:1"}}
@@ -240,7 +241,7 @@ func TestFirstDatabaseSurvivesAPowerLoss(t *testing.T) {
 	require.NoError(t, log.Mark(wal.Mark{Index: 1, Term: 1, ConfState: conf}))
 	require.NoError(t, log.Release(1))
 
-	dir.FS = disk.Crash(1, vfs.Loss{})
+	dir.FS = disk.Crash(1, vfstest.Loss{})
 	_, rec, err = dir.OpenLog(wal.Options{})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, rec.Start.Index)

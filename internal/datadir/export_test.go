@@ -12,7 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -96,7 +96,7 @@ func TestExportRefuses(t *testing.T) {
 }
 
 // exportable returns a member that has taken over the data of an etcd.
-func exportable(t *testing.T) (Dir, *vfs.Memory) {
+func exportable(t *testing.T) (Dir, *vfstest.Memory) {
 	fs := withEtcd(t, etcds[1], "/data/member/wal")
 	d := Dir{FS: fs, Path: "/data"}
 	_, err := takeOver(t, d, smallLog)
@@ -119,8 +119,8 @@ func TestExportAtTheSameTime(t *testing.T) {
 		},
 	} {
 		d, fs := exportable(t)
-		faults := vfs.NewFaults(fs, 1)
-		faults.Add(vfs.Rule{Op: vfs.OpLock, Times: 1, Delay: 1})
+		faults := vfstest.NewFaults(fs, 1)
+		faults.Add(vfstest.Rule{Op: vfstest.OpLock, Times: 1, Delay: 1})
 		faults.Sleep(func(time.Duration) {
 			_, err := d.Export(t.Context(), to("/first"))
 			require.NoError(t, err)

@@ -6,16 +6,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 func TestAnUnreadableLogIsNoFirstStart(t *testing.T) {
-	fs := vfs.NewFaults(vfs.NewMemory(), 1)
+	fs := vfstest.NewFaults(vfstest.NewMemory(), 1)
 	d, o := Dir{FS: fs, Path: "data"}, wal.Options{SegmentSize: 4096}
 	require.False(t, d.HasLog())
 	require.NoError(t, d.CreateLog(1, 1, nil, o))
-	fs.Add(vfs.Rule{Op: vfs.OpList, Err: syscall.EIO})
+	fs.Add(vfstest.Rule{Op: vfstest.OpList, Err: syscall.EIO})
 	require.True(t, d.HasLog())
 	_, _, err := d.OpenLog(o)
 	require.ErrorIs(t, err, syscall.EIO)

@@ -8,13 +8,14 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 const peerProgressV1 = "cairn progress 1 3cc93087\n" +
 	`{"cluster":7,"others":[{"member":2,"term":3,"index":40}]}` + "\n"
 
 func TestPeerProgressFile(t *testing.T) {
-	d := Dir{FS: vfs.NewMemory(), Path: "/data"}
+	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
 	require.NoError(t, d.Create())
 	want := []cluster.Progress{{Member: 2, Term: 3, Index: 40}}
 	require.NoError(t, d.SavePeerProgress(7, want))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 const firstSegment = "/data/member/wal/0000000000000000-0000000000000000.wal"
@@ -26,7 +27,7 @@ func treeHash(t *testing.T, fs vfs.FS) (out []string) {
 }
 
 // usedMember has 33 keys in its database (entries up to 4), and three more in its log.
-func usedMember(t *testing.T) (Dir, *vfs.Memory) {
+func usedMember(t *testing.T) (Dir, *vfstest.Memory) {
 	fs, _ := withBackup(t)
 	d := Dir{FS: fs, Path: "/data"}
 	_, err := d.Restore(t.Context(), restoration(newMembers("a")...))
@@ -108,7 +109,7 @@ func TestARefusalChangesNothing(t *testing.T) {
 	withV2 := withEtcd(t, etcds[0], "/data/member/wal")
 	const all = "start export defrag migrate backup rescue"
 	for name, tc := range map[string]struct {
-		from     *vfs.Memory
+		from     *vfstest.Memory
 		change   func(*testing.T, Dir)
 		commands string
 		want     string // of the first command
@@ -179,7 +180,7 @@ func TestARefusalChangesNothing(t *testing.T) {
 		})
 	}
 	// The server has reasons of its own, such as the answers of other members.
-	for _, fs := range []*vfs.Memory{used, format1, withV2, vfs.NewMemory()} {
+	for _, fs := range []*vfstest.Memory{used, format1, withV2, vfstest.NewMemory()} {
 		before := treeHash(t, fs)
 		s, err := Dir{FS: fs, Path: "/data"}.Examine(t.Context(), smallLog)
 		require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/fuzz"
@@ -44,10 +45,10 @@ func restoration(members ...cluster.Member) Restoration {
 }
 
 // withBackup returns a file system that has the backup.
-func withBackup(t *testing.T) (*vfs.Memory, []byte) {
+func withBackup(t *testing.T) (*vfstest.Memory, []byte) {
 	b, err := os.ReadFile(etcd34)
 	require.NoError(t, err)
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	require.NoError(t, vfs.WriteFile(fs, "/backup.db", b))
 	require.NoError(t, vfs.SyncDir(fs, "/"))
 	return fs, b
@@ -154,7 +155,7 @@ func TestRestoreTellsOfTheOldCluster(t *testing.T) {
 		engine.Alarm:   "\x08\x07\x10\x01", // member 7 has raised NOSPACE
 		engine.Members: members[0].ID.String(),
 	} {
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		b := altered(t, space, map[string][]byte{key: []byte("{}")})
 		require.NoError(t, vfs.WriteFile(fs, "/backup.db", b))
 		r := restoration(members...)
@@ -178,13 +179,13 @@ func TestRestoreRefuses(t *testing.T) {
 	long := append(bytes.Clone(good[:len(good)-32]), make([]byte, 4096)...)
 	for name, tc := range map[string]struct {
 		data   []byte
-		change func(*vfs.Memory, *Dir, *Restoration)
+		change func(*vfstest.Memory, *Dir, *Restoration)
 		want   string
 	}{
-		"no file": {good, func(_ *vfs.Memory, _ *Dir, r *Restoration) {
+		"no file": {good, func(_ *vfstest.Memory, _ *Dir, r *Restoration) {
 			r.File = "/none"
 		}, "/none"},
-		"a directory": {good, func(_ *vfs.Memory, _ *Dir, r *Restoration) {
+		"a directory": {good, func(_ *vfstest.Memory, _ *Dir, r *Restoration) {
 			r.File = "/"
 		}, "/ is a directory"},
 		"flipped bit": {flipped, nil, "/backup.db: expected sha256 ["},
@@ -193,35 +194,35 @@ func TestRestoreRefuses(t *testing.T) {
 		"gzip":        {append([]byte("\x1f\x8b\x08"), good...), nil, "/backup.db: not a database file but a gzip file: unpack it first"},
 		"text":        {bytes.Repeat([]byte("text"), 1000), nil, "not a database file"},
 		"empty":       {nil, nil, "it has 0 bytes"},
-		"damaged page": {page, func(_ *vfs.Memory, _ *Dir, r *Restoration) {
+		"damaged page": {page, func(_ *vfstest.Memory, _ *Dir, r *Restoration) {
 			r.SkipSum = true
 		}, "/backup.db: database file is damaged: page 4"},
 		"damaged old record": {altered(t, engine.Key, map[string][]byte{
 			string(wire.AppendRevKey(nil, wire.Rev{Main: 2}, false)): []byte("junk")}),
-			func(_ *vfs.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
+			func(_ *vfstest.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
 			"/backup.db: database file is damaged: mvcc: record"},
 		"newer": {altered(t, engine.Meta, map[string][]byte{"storageVersion": []byte("3.9.0")}),
-			func(_ *vfs.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
+			func(_ *vfstest.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
 			"/backup.db: it was written by etcd 3.9.0, and this cairn reads files up to 3.8.0"},
-		"other data": {good, func(fs *vfs.Memory, d *Dir, _ *Restoration) {
+		"other data": {good, func(fs *vfstest.Memory, d *Dir, _ *Restoration) {
 			require.NoError(t, fs.MkdirAll("/data/member", vfs.DirMode))
 		}, `data-dir "/data" not empty or could not be read`},
-		"a file in the way": {good, func(_ *vfs.Memory, d *Dir, _ *Restoration) {
+		"a file in the way": {good, func(_ *vfstest.Memory, d *Dir, _ *Restoration) {
 			d.Path = "/backup.db"
 		},
 			`data-dir "/backup.db" not empty or could not be read`},
-		"another log": {good, func(fs *vfs.Memory, d *Dir, _ *Restoration) {
+		"another log": {good, func(fs *vfstest.Memory, d *Dir, _ *Restoration) {
 			d.WALPath = "/wal"
 			require.NoError(t, fs.MkdirAll("/wal", vfs.DirMode))
 		}, `wal-dir "/wal" exists`},
-		"another restore": {good, func(fs *vfs.Memory, d *Dir, _ *Restoration) {
+		"another restore": {good, func(fs *vfstest.Memory, d *Dir, _ *Restoration) {
 			require.NoError(t, fs.MkdirAll("/data/member.tmp", vfs.DirMode))
 			_, err := fs.Lock("/data/member.tmp/restore.lock")
 			require.NoError(t, err)
 		}, "another restore into /data is running"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fs := vfs.NewMemory()
+			fs := vfstest.NewMemory()
 			require.NoError(t, vfs.WriteFile(fs, "/backup.db", tc.data))
 			d, r := Dir{FS: fs, Path: "/data"}, restoration(newMembers("a")...)
 			if tc.change != nil {
@@ -234,7 +235,7 @@ func TestRestoreRefuses(t *testing.T) {
 		})
 	}
 	t.Run("changed but wanted", func(t *testing.T) {
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		require.NoError(t, vfs.WriteFile(fs, "/backup.db", long))
 		r := restoration(newMembers("a")...)
 		r.SkipSum = true
@@ -283,7 +284,7 @@ func FuzzRestore(f *testing.F) {
 			data[at] ^= changes[4]
 			data[at+1] ^= changes[5]
 		}
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		require.NoError(t, vfs.WriteFile(fs, "/backup.db", data))
 		d := Dir{FS: fs, Path: "/data"}
 		r := restoration(newMembers("a", "b")...)

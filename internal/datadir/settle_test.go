@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -34,7 +35,7 @@ func logPuts(t *testing.T, d Dir, keys ...string) {
 }
 
 // inFormat1 returns a member in cairn/, with 41 keys, beside its etcd, which has 40.
-func inFormat1(t *testing.T, walPath string) (Dir, *vfs.Memory) {
+func inFormat1(t *testing.T, walPath string) (Dir, *vfstest.Memory) {
 	d := Dir{Path: "/data", WALPath: walPath}
 	fs := withEtcd(t, etcds[1], d.etcdLog())
 	d.FS = fs
@@ -47,7 +48,7 @@ func inFormat1(t *testing.T, walPath string) (Dir, *vfs.Memory) {
 }
 
 // durable returns a copy of everything that was written.
-func durable(fs *vfs.Memory) *vfs.Memory { return fs.Crash(0, vfs.Loss{KeepPercent: 100}) }
+func durable(fs *vfstest.Memory) *vfstest.Memory { return fs.Crash(0, vfstest.Loss{KeepPercent: 100}) }
 
 // keepsFiles checks that the content of each file is still there, under any name.
 func keepsFiles(t *testing.T, fs vfs.FS, files map[string]string) {
@@ -138,7 +139,7 @@ func TestEtcdAndItsToolsDoNotLockOut(t *testing.T) {
 			require.Equal(t, 41, running(t, d).KV.Keys())
 		})
 	}
-	d := Dir{FS: vfs.NewMemory(), Path: "/data"}
+	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
 	etcdFails(t, d)
 	_, err := takeOver(t, d, smallLog)
 	require.NoError(t, err, "the first start of an etcd has failed")

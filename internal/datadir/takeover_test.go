@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire/v2store"
 	"github.com/cairn-kv/cairn/test/fuzz"
@@ -24,8 +25,8 @@ import (
 var etcds = []string{"testdata/etcd-3.4", "testdata/etcd-3.7"}
 
 // withEtcd returns a file system with the data directory /data of an etcd.
-func withEtcd(t testing.TB, from, logDir string) *vfs.Memory {
-	fs := vfs.NewMemory()
+func withEtcd(t testing.TB, from, logDir string) *vfstest.Memory {
+	fs := vfstest.NewMemory()
 	for part, to := range map[string]string{"snap": "/data/member/snap", "wal": logDir} {
 		require.NoError(t, MakeDir(fs, to))
 		files, err := os.ReadDir(filepath.Join(from, part))
@@ -199,23 +200,23 @@ func TestAnotherDirectoryNamedCairn(t *testing.T) {
 
 func TestTakeOverRefuses(t *testing.T) {
 	for name, tc := range map[string]struct {
-		change func(t *testing.T, fs *vfs.Memory)
+		change func(t *testing.T, fs *vfstest.Memory)
 		want   string
 	}{
-		"no log": {func(t *testing.T, fs *vfs.Memory) {
+		"no log": {func(t *testing.T, fs *vfstest.Memory) {
 			require.NoError(t, fs.RemoveAll("/data/member/wal"))
 		}, "there is no log"},
-		"no raft snapshot": {func(t *testing.T, fs *vfs.Memory) {
+		"no raft snapshot": {func(t *testing.T, fs *vfstest.Memory) {
 			require.NoError(t, fs.Remove("/data/member/snap/0000000000000002-0000000000000037.snap"))
 		}, "It has the members and the v2 keys"},
-		"a damaged raft snapshot": {func(t *testing.T, fs *vfs.Memory) {
+		"a damaged raft snapshot": {func(t *testing.T, fs *vfstest.Memory) {
 			path := "/data/member/snap/0000000000000002-0000000000000037.snap"
 			b, err := vfs.ReadFile(fs, path, 1<<20)
 			require.NoError(t, err)
 			b[1000] ^= 1
 			require.NoError(t, vfs.WriteFile(fs, path, b))
 		}, "its checksum is wrong"},
-		"an old log": {func(t *testing.T, fs *vfs.Memory) {
+		"an old log": {func(t *testing.T, fs *vfstest.Memory) {
 			b, err := os.ReadFile("../storage/wal/testdata/etcd-3.4/0000000000000000-0000000000000000.wal")
 			require.NoError(t, err)
 			require.NoError(t, vfs.WriteFile(fs,

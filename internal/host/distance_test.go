@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/internal/replica"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func (l *lan) delaySyncs(h *Host, d time.Duration) {
-	l.rigs[uint64(h.MemberID())].fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: d})
+	l.rigs[uint64(h.MemberID())].fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: d})
 }
 
 // While others write, the log of the member with the slowest disk is never idle.

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/replica"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -28,7 +28,7 @@ func TestBoundsAndStops(t *testing.T) {
 		require.ErrorIs(t, err, context.Canceled)
 
 		// The queue is full while the disk stalls: further writes are refused at once.
-		r.fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: 3 * time.Second, Times: 1})
+		r.fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 3 * time.Second, Times: 1})
 		go func() { _ = r.put("stall", "x") }()
 		time.Sleep(time.Millisecond)
 		value := string(make([]byte, 1<<19))
@@ -54,7 +54,7 @@ func TestBoundsAndStops(t *testing.T) {
 		view.Release()
 
 		done := make(chan error, 1)
-		r.fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: 3 * time.Second, Times: 1})
+		r.fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 3 * time.Second, Times: 1})
 		go func() { done <- r.put("late", "x") }()
 		time.Sleep(time.Millisecond)
 		require.NoError(t, r.h.Stop())

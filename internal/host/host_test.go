@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -35,8 +36,8 @@ const scanEvery = 500 * time.Millisecond
 // rig is a host over a disk in memory, in a bubble of its own time.
 type rig struct {
 	t    *testing.T
-	disk *vfs.Memory
-	fs   *vfs.Faults
+	disk *vfstest.Memory
+	fs   *vfstest.Faults
 	eng  *mem.Engine
 	// What the engine's Defragment returns.
 	defragmentErr error
@@ -70,7 +71,7 @@ func newRig(t *testing.T) *rig {
 // prepareRig makes the disk of the first of some members.
 func prepareRig(t *testing.T, names ...string) *rig {
 	t.Helper()
-	r := &rig{t: t, disk: vfs.NewMemory(), eng: mem.New()}
+	r := &rig{t: t, disk: vfstest.NewMemory(), eng: mem.New()}
 	var members []cluster.Member
 	for _, name := range names {
 		m := cluster.Member{PeerURLs: []string{"http://" + name + ":2380"}, Name: name}
@@ -93,7 +94,7 @@ func prepareRig(t *testing.T, names ...string) *rig {
 
 func (r *rig) start() {
 	r.t.Helper()
-	r.fs = vfs.NewFaults(r.disk, 1)
+	r.fs = vfstest.NewFaults(r.disk, 1)
 	log, rec, err := wal.Open(r.fs, "d/wal", wal.Options{SegmentSize: 1 << 20})
 	require.NoError(r.t, err)
 	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: 2}, rigEngine{r.eng, r})
@@ -111,7 +112,7 @@ func (r *rig) start() {
 // crash takes the power away: what was not synced is lost.
 func (r *rig) crash() {
 	r.t.Helper()
-	disk, eng := r.disk.Crash(1, vfs.Loss{}), r.eng.Crash()
+	disk, eng := r.disk.Crash(1, vfstest.Loss{}), r.eng.Crash()
 	_ = r.h.Stop()
 	r.disk, r.eng = disk, eng
 	r.start()
@@ -167,14 +168,14 @@ func TestOneSyncServesAllThatWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		defer func() { require.NoError(t, r.h.Stop()) }()
-		r.fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: 50 * time.Millisecond})
-		before, began := r.fs.Count(vfs.OpSync), time.Now()
+		r.fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 50 * time.Millisecond})
+		before, began := r.fs.Count(vfstest.OpSync), time.Now()
 		var wg sync.WaitGroup
 		for i := range 500 {
 			wg.Go(func() { require.NoError(t, r.put(fmt.Sprint(i), "v")) })
 		}
 		wg.Wait()
-		require.LessOrEqual(t, r.fs.Count(vfs.OpSync)-before, 3)
+		require.LessOrEqual(t, r.fs.Count(vfstest.OpSync)-before, 3)
 		require.Less(t, time.Since(began), 200*time.Millisecond)
 	})
 }
@@ -186,7 +187,7 @@ func TestStalledDisk(t *testing.T) {
 		r := newRig(t)
 		defer func() { require.NoError(t, r.h.Stop()) }()
 		require.NoError(t, r.put("k", "1"))
-		r.fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: time.Minute, Times: 1})
+		r.fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: time.Minute, Times: 1})
 		began := time.Now()
 		done := make(chan error, 1)
 		go func() { done <- r.put("k", "2") }()
@@ -202,14 +203,14 @@ func TestStalledDisk(t *testing.T) {
 
 func TestFailedLogStopsWritesAndReadsGoOn(t *testing.T) {
 	for name, c := range map[string]struct {
-		rule vfs.Rule
+		rule vfstest.Rule
 		want string
 	}{
-		"sync": {vfs.Rule{Op: vfs.OpSync, Path: "wal", Err: syscall.EIO},
+		"sync": {vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Err: syscall.EIO},
 			"the log cannot be written"},
-		"write": {vfs.Rule{Op: vfs.OpWrite, Path: "wal", Err: syscall.EIO, Partial: true},
+		"write": {vfstest.Rule{Op: vfstest.OpWrite, Path: "wal", Err: syscall.EIO, Partial: true},
 			"the log cannot be written"},
-		"full disk in a sync": {vfs.Rule{Op: vfs.OpSync, Path: "wal", Err: syscall.ENOSPC},
+		"full disk in a sync": {vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Err: syscall.ENOSPC},
 			"no space left"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -267,7 +268,7 @@ func TestFailedMemberAmongOthersIsCutOff(t *testing.T) {
 		waits := make(chan error, 1)
 		go func() { waits <- r.h.Read(t.Context()) }()
 		synctest.Wait()
-		r.fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: "wal", Err: syscall.ENOSPC})
+		r.fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: "wal", Err: syscall.ENOSPC})
 		hear(&raftpb.Message{Type: raftpb.MsgApp.Enum(), Index: new(uint64(3)),
 			LogTerm: new(uint64(1)), Commit: new(uint64(3)),
 			Entries: []*raftpb.Entry{{Index: new(uint64(4)), Term: new(uint64(2))}}})

@@ -22,7 +22,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -34,7 +34,7 @@ func TestReadBesideALearnerSeesWhatTheLearnerHasShown(t *testing.T) {
 	inCluster(t, "a", func(t *testing.T, l *lan, hs []*Host) {
 		m, err := hs[0].AddMember(t.Context(), []string{"http://b:2380"}, cluster.Learner)
 		require.NoError(t, err)
-		r := &rig{t: t, disk: vfs.NewMemory(), eng: mem.New()}
+		r := &rig{t: t, disk: vfstest.NewMemory(), eng: mem.New()}
 		require.NoError(t, r.disk.MkdirAll("d", 0o700))
 		id := wal.Metadata{NodeID: uint64(m.ID), ClusterID: 9}
 		log, err := wal.Create(r.disk, "d/wal", id, wal.Options{})
@@ -110,7 +110,7 @@ func TestRevokeOfAFormerLeaderIsDropped(t *testing.T) {
 		grantLease(t, hs[0], 7, 5)
 		time.Sleep(4600 * time.Millisecond)
 		disk := l.rigs[uint64(hs[0].MemberID())].fs
-		disk.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: 1800 * time.Millisecond, Times: 1})
+		disk.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 1800 * time.Millisecond, Times: 1})
 		go func() { putKey(t, hs[0], "k") }()
 		next := nextLeader(hs)
 		ttl, err := renew(t.Context(), next, 7)
@@ -125,7 +125,7 @@ func TestStopDuringARenewal(t *testing.T) {
 	inCluster(t, "a", func(t *testing.T, l *lan, hs []*Host) {
 		grantLease(t, hs[0], 7, 100)
 		time.Sleep(30 * time.Second) // a checkpoint: the next renewal goes through the log
-		l.rigs[uint64(hs[0].MemberID())].fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal",
+		l.rigs[uint64(hs[0].MemberID())].fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal",
 			Delay: 20 * time.Millisecond})
 		go func() { _, _ = renew(context.Background(), hs[0], 7) }()
 		time.Sleep(5 * time.Millisecond)

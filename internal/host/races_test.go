@@ -17,7 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -98,7 +98,7 @@ func TestRenewalSlowerThanTheLease(t *testing.T) {
 		grantLease(t, hs[0], 7, 2)
 		time.Sleep(500 * time.Millisecond)
 		for _, h := range hs[1:] {
-			l.rigs[uint64(h.MemberID())].fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal",
+			l.rigs[uint64(h.MemberID())].fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal",
 				Delay: 3 * time.Second, Times: 1})
 		}
 		ttl, err := renew(t.Context(), hs[0], 7)
@@ -171,7 +171,7 @@ func TestLeaderWhoseDiskHangsAtACommitIndex(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
 		putKey(t, hs[0], "k")
 		disk := l.rigs[uint64(hs[0].MemberID())].fs
-		disk.Add(vfs.Rule{Op: vfs.OpWrite, Path: "wal", Delay: 15 * time.Second, Times: 1})
+		disk.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: "wal", Delay: 15 * time.Second, Times: 1})
 		time.Sleep(4 * time.Second)
 		require.False(t, hs[0].IsLeader())
 		putKey(t, nextLeader(hs), "k")

@@ -8,20 +8,20 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 func headerOnly(rev string) string { return `{"header":` + at(header, rev) + "}\n" }
 
 func TestAuth(t *testing.T) {
-	root := func(s *fake.Server) { s.SetUser("root", "p") }
+	root := func(s *fakekv.Server) { s.SetUser("root", "p") }
 	try(t, []example{
 		{setup: root, args: "auth enable", want: result{out: "Authentication Enabled\n"}},
 		{args: "auth enable", want: result{err: "Error: etcdserver: root user does not exist\n",
 			code: 1}},
 		{args: "auth disable -w json", want: result{out: "Authentication Disabled\n"}},
 		{args: "auth status", want: result{out: "Authentication Status: false\nAuthRevision: 5\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.EnableAuth()
 		}, args: "auth status -w json", want: result{out: `{"header":` + at(header, "1") +
 			`,"enabled":true,"authRevision":5}` + "\n"}},
@@ -35,7 +35,7 @@ func TestAuth(t *testing.T) {
 			want: result{err: "Error: auth status command does not accept any arguments\n",
 				code: 128}},
 	})
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	root(s)
 	require.Equal(t, 0, run(t, s, "", "auth", "enable").code)
 	require.Equal(t, "root", s.Calls("Auth/RoleAdd")[0].Req.(*pb.AuthRoleAddRequest).Name)
@@ -44,7 +44,7 @@ func TestAuth(t *testing.T) {
 }
 
 func TestAuthEnableCreatesRoot(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	require.Equal(t, result{err: "Error: set ETCD_ROOT_PASSWORD to the password for the user root\n",
 		code: 128}, run(t, s, "", "auth", "enable", "--create-root"))
 	for range 2 { // the second call finds authentication enabled
@@ -57,9 +57,9 @@ func TestAuthEnableCreatesRoot(t *testing.T) {
 }
 
 func TestUser(t *testing.T) {
-	alice := func(s *fake.Server) { s.SetUser("alice", "p", "r1", "r2") }
-	bare := func(s *fake.Server) { s.SetUser("alice", "p") }
-	detailed := func(s *fake.Server) {
+	alice := func(s *fakekv.Server) { s.SetUser("alice", "p", "r1", "r2") }
+	bare := func(s *fakekv.Server) { s.SetUser("alice", "p") }
+	detailed := func(s *fakekv.Server) {
 		alice(s)
 		s.RoleAdd(context.Background(), &pb.AuthRoleAddRequest{Name: "r1"})
 		s.RoleGrantPermission(context.Background(), &pb.AuthRoleGrantPermissionRequest{Name: "r1",
@@ -156,7 +156,7 @@ func TestUserAddOnTheWire(t *testing.T) {
 		{[]string{"a:b", "--no-password"}, "a:b", "", true},
 		{[]string{"a:b", "--new-user-password", "c"}, "a:b", "c", false},
 	} {
-		s := fake.Start(t)
+		s := fakekv.Start(t)
 		require.Equal(t, 0, run(t, s, "", append([]string{"user", "add"}, tc.args...)...).code)
 		r := s.Calls("Auth/UserAdd")[0].Req.(*pb.AuthUserAddRequest)
 		require.Equal(t, tc.name, r.Name)
@@ -167,7 +167,7 @@ func TestUserAddOnTheWire(t *testing.T) {
 
 func TestRole(t *testing.T) {
 	ctx := context.Background()
-	perms := func(s *fake.Server) {
+	perms := func(s *fakekv.Server) {
 		s.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: "r1"})
 		for _, p := range []*authpb.Permission{
 			{Key: []byte("/a")},
@@ -178,7 +178,7 @@ func TestRole(t *testing.T) {
 			s.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: "r1", Perm: p})
 		}
 	}
-	root := func(s *fake.Server) { s.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: "root"}) }
+	root := func(s *fakekv.Server) { s.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: "root"}) }
 	try(t, []example{
 		{args: "role add r1", want: result{out: "Role r1 created\n"}},
 		{args: "role add r1 -w json", want: result{out: headerOnly("1")}},
@@ -194,7 +194,7 @@ func TestRole(t *testing.T) {
 		{setup: perms, args: "role list", want: result{out: "r1\n"}},
 		{setup: perms, args: "role list -w json", want: result{out: `{"header":` + at(header, "1") +
 			`,"roles":["r1"]}` + "\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			perms(s)
 			root(s)
 		}, args: "role list -w fields",
@@ -257,7 +257,7 @@ func TestRoleRanges(t *testing.T) {
 		{[]string{"", "e", "--from-key"}, "\x00", "\x00", ""},
 		{[]string{""}, "\x00", "", ""},
 	} {
-		s := fake.Start(t)
+		s := fakekv.Start(t)
 		got := run(t, s, "", append([]string{"role", "grant-permission", "r", "READwrite"},
 			tc.words...)...)
 		if tc.err != "" {

@@ -17,12 +17,12 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // checking returns a check without its command.
-func checking(t *testing.T, s *fake.Server) (*checkRun, *syncBuffer) {
+func checking(t *testing.T, s *fakekv.Server) (*checkRun, *syncBuffer) {
 	p, out, _ := program(t, s, "")
 	a := &app{Program: p}
 	cfg := client.Config{Endpoints: []string{s.Addr}, DialOptions: p.dialOptions}
@@ -40,7 +40,7 @@ func TestCheckPerfWritesAtItsRateAndCleansUp(t *testing.T) {
 }
 
 func testCheckPerfWritesAtItsRateAndCleansUp(t *testing.T) {
-	s := fake.StartOn(t, memnet.Listen)
+	s := fakekv.StartOn(t, memnet.Listen)
 	r, out := checking(t, s)
 	require.NoError(t, r.perf(context.Background(), perfLoad{rate: 100, clients: 5, seconds: 1}))
 	require.Regexp(t,
@@ -88,7 +88,7 @@ func TestCheckVerdicts(t *testing.T) {
 }
 
 func TestCheckRefusals(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Set("/etcdctl-check-perf/x=1")
 	require.Equal(t,
 		result{
@@ -107,7 +107,7 @@ func TestCheckRefusals(t *testing.T) {
 }
 
 func TestCheckDatascale(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	resident := 64
 	metrics := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/metrics" || resident == 0 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 func TestCheckAgainst(t *testing.T) {
@@ -18,7 +18,7 @@ func TestCheckAgainst(t *testing.T) {
 	for name, tc := range map[string]struct {
 		first, second []string
 		flags         []string
-		change        func(first, second *fake.Server)
+		change        func(first, second *fakekv.Server)
 		want          string // A and B are the endpoints
 		code          int
 	}{
@@ -44,7 +44,7 @@ func TestCheckAgainst(t *testing.T) {
 		},
 		"users": {
 			first: []string{"a=1"}, second: []string{"a=1"},
-			change: func(first, second *fake.Server) {
+			change: func(first, second *fakekv.Server) {
 				first.SetUser("ann", "x", "reader")
 				second.SetUser("ann", "x", "writer")
 				second.SetUser("bob", "x")
@@ -55,7 +55,7 @@ func TestCheckAgainst(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			first, second := fake.Start(t), fake.Start(t)
+			first, second := fakekv.Start(t), fakekv.Start(t)
 			second.Other = true
 			first.Set(tc.first...)
 			second.Set(tc.second...)

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
@@ -44,12 +44,12 @@ type result struct {
 }
 
 // run executes one command line against a fake server, without environment variables.
-func run(t *testing.T, s *fake.Server, stdin string, args ...string) result {
+func run(t *testing.T, s *fakekv.Server, stdin string, args ...string) result {
 	t.Helper()
 	return runEnv(t, s, nil, stdin, args...)
 }
 
-func runEnv(t *testing.T, s *fake.Server, env []string, stdin string, args ...string) result {
+func runEnv(t *testing.T, s *fakekv.Server, env []string, stdin string, args ...string) result {
 	t.Helper()
 	p, out, errs := program(t, s, stdin, args...)
 	p.Environ = append([]string{"PATH=" + os.Getenv("PATH")}, env...)
@@ -58,7 +58,7 @@ func runEnv(t *testing.T, s *fake.Server, env []string, stdin string, args ...st
 }
 
 func program(
-	t *testing.T, s *fake.Server, stdin string, args ...string,
+	t *testing.T, s *fakekv.Server, stdin string, args ...string,
 ) (*Program, *syncBuffer, *syncBuffer) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	t.Cleanup(cancel)
@@ -122,7 +122,7 @@ func (s *syncBuffer) await(t *testing.T, want string) {
 // example is one command line with its expected result.
 type example struct {
 	name  string
-	setup func(s *fake.Server)
+	setup func(s *fakekv.Server)
 	stdin string
 	args  string // split at blanks; '' is an empty word
 	want  result
@@ -147,7 +147,7 @@ func try(t *testing.T, list []example) {
 		}
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := fake.StartOn(t, memnet.Listen)
+				s := fakekv.StartOn(t, memnet.Listen)
 				if e.setup != nil {
 					e.setup(s)
 				}
@@ -157,7 +157,7 @@ func try(t *testing.T, list []example) {
 	}
 }
 
-func foobar(s *fake.Server) { s.Set("foo=bar") }
+func foobar(s *fakekv.Server) { s.Set("foo=bar") }
 
 func TestProcessModel(t *testing.T) {
 	for _, tc := range []struct {
@@ -204,7 +204,7 @@ func TestProcessModel(t *testing.T) {
 }
 
 func TestPrefixesSelectCommands(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Set("a=1", "a=2")
 	require.Equal(t, result{"compacted revision 3\n", "", 0}, run(t, s, "", "compact", "3"))
 	require.Equal(t, 0, run(t, s, "", "endpoint", "stat").code)

@@ -10,11 +10,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 // steady replaces the address and the durations, which differ in every run.
-func steady(s *fake.Server, r result) result {
+func steady(s *fakekv.Server, r result) result {
 	took := regexp.MustCompile(`([0-9.]+(m|µ|n)?s)\b`)
 	fix := func(text string) string {
 		return took.ReplaceAllString(strings.ReplaceAll(text, s.Addr, "EP"), "TOOK")
@@ -23,7 +23,7 @@ func steady(s *fake.Server, r result) result {
 }
 
 func TestEndpointStatus(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	statusJSON := `[{"Endpoint":"EP","Status":{"header":` + at(header, "1") +
 		`,"version":"3.7.1","dbSize":20480,"leader":10276657743932975437,"raftIndex":8,"raftTerm":2,"raftAppliedIndex":8,"dbSizeInUse":16384,"storageVersion":"3.7.0","dbSizeQuota":2147483648,"downgradeInfo":{}}}]` + "\n"
 	for args, want := range map[string]string{
@@ -74,7 +74,7 @@ func TestEndpointStatus(t *testing.T) {
 }
 
 func TestEndpointStatusOfAnUnusualMember(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.StatusResponse = &pb.StatusResponse{
 		Version: "3.6.0", Leader: 1, IsLearner: true, Errors: []string{"one", "two"},
 		DowngradeInfo: &pb.DowngradeInfo{Enabled: true, TargetVersion: "3.5"},
@@ -88,7 +88,7 @@ func TestEndpointStatusOfAnUnusualMember(t *testing.T) {
 }
 
 func TestEndpointFailures(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Hook = func(_ context.Context, m string, _ any) error { return rpctypes.ErrGRPCCorrupt }
 	for args, want := range map[string]result{
 		"endpoint status": {"",
@@ -113,7 +113,7 @@ func TestEndpointFailures(t *testing.T) {
 }
 
 func TestEndpointHealthLooksAtAlarms(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.SetAlarms(&pb.AlarmMember{MemberID: 1, Alarm: pb.AlarmType_NOSPACE},
 		&pb.AlarmMember{MemberID: 2, Alarm: pb.AlarmType_CORRUPT}, &pb.AlarmMember{Alarm: 9})
 	require.Equal(t,
@@ -139,7 +139,7 @@ func TestEndpointHealthLooksAtAlarms(t *testing.T) {
 }
 
 func TestClusterFlagTakesEveryClientURL(t *testing.T) {
-	a, b := fake.Start(t), fake.Start(t)
+	a, b := fakekv.Start(t), fakekv.Start(t)
 	a.SetMembers(
 		&pb.Member{ID: 1, Name: "m1", ClientURLs: []string{"http://" + a.Addr, "http://" + b.Addr}},
 		&pb.Member{ID: 2}, // not started

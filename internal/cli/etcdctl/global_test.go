@@ -14,7 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/clientsrv"
 	"github.com/cairn-kv/cairn/internal/base/ports"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -50,7 +50,7 @@ func testFormatMatrix(t *testing.T) {
 			stdin = "pw"
 		}
 		for letter, name := range letters {
-			s := fake.StartOn(t, memnet.Listen)
+			s := fakekv.StartOn(t, memnet.Listen)
 			s.Blob = make([]byte, 32)
 			leased(s)
 			s.SetUser("alice", "p", "r1")
@@ -72,7 +72,7 @@ func testFormatMatrix(t *testing.T) {
 }
 
 func TestEnvironment(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Set("foo=bar")
 	json := `{"header":` + at(header, "2") + `,"kvs":[` + kvJSON + `],"count":1}` + "\n"
 	for _, tc := range []struct {
@@ -184,7 +184,7 @@ func testCommandsEndInTime(t *testing.T) {
 }
 
 func TestCredentials(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.EnableAuth()
 	s.SetUser("u", "p:w")
 	s.SetUser("u:p", "w")

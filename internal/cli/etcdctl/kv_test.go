@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 const kvFields = `"Key" : "foo"
@@ -40,26 +40,26 @@ func TestGet(t *testing.T) {
 			want: result{out: `{"header":` + at(header, "2") + `,"count":1}` + "\n"}},
 		{args: "get foo", want: result{}},
 		{args: "get foo -w json", want: result{out: `{"header":` + at(header, "1") + "}\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.Set("a=1", "b=2", "c=3")
 		}, args: "get a c", want: result{out: "a\n1\nb\n2\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.Set("a=1", "b=2", "c=3")
 		}, args: "get b --from-key ", want: result{out: "b\n2\nc\n3\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.Set("a=1", "b=2", "c=3")
 		}, args: "get '' --prefix --limit 2", want: result{out: "a\n1\nb\n2\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.Set("a=1", "b=2", "c=3")
 		}, args: "get '' --prefix --order descend --sort-by modify --limit=1",
 			want: result{out: "c\n3\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.Set("a=1", "a=2")
 		}, args: "get a --rev 2", want: result{out: "a\n1\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.Set("a=1", "b=2", "c=3")
 		}, args: "get '' --prefix --min-mod-rev 3 --max-create-rev 3", want: result{out: "b\n2\n"}},
-		{setup: func(s *fake.Server) {
+		{setup: func(s *fakekv.Server) {
 			s.Set("a=1", "b=2", "c=3")
 		}, args: "get '' --prefix --stream -w json --keys-only",
 			want: result{out: `{"header":` + at(header, "4") +
@@ -98,7 +98,7 @@ func TestGet(t *testing.T) {
 }
 
 func TestGetOnTheWire(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	require.Equal(t, 0, run(t, s, "", "get", "k", "end", "ignored", "--consistency=s", "--sort-by",
 		"value").code)
 	r := s.Calls("KV/Range")[0].Req.(*pb.RangeRequest)
@@ -109,7 +109,7 @@ func TestGetOnTheWire(t *testing.T) {
 }
 
 func TestProtobufBytes(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	head := "0a1a08b298eaf1948386fccd0110cdd2918bd2b881cf8e0118022002"
 	require.Equal(t, head,
 		hex.EncodeToString([]byte(run(t, s, "", "put", "foo", "bar", "-w", "protobuf").out)))
@@ -159,7 +159,7 @@ func TestPut(t *testing.T) {
 }
 
 func TestPutTakesStdinToTheLastByte(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	require.Equal(t, "OK\n", run(t, s, "a\x00b\n\n", "put", "k").out)
 	require.Equal(t, "a\x00b\n\n", string(s.Calls("KV/Put")[0].Req.(*pb.PutRequest).Value))
 	require.Equal(t, "k\na\x00b\n\n\n", run(t, s, "", "get", "k").out)
@@ -168,7 +168,7 @@ func TestPutTakesStdinToTheLastByte(t *testing.T) {
 
 func TestDel(t *testing.T) {
 	warning := "Warning: Keys between \"a\" and \"c\" will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.\n"
-	abc := func(s *fake.Server) { s.Set("a=1", "b=2", "c=3") }
+	abc := func(s *fakekv.Server) { s.Set("a=1", "b=2", "c=3") }
 	try(t, []example{
 		{setup: foobar, args: "del foo", want: result{out: "1\n"}},
 		{args: "del foo", want: result{out: "0\n"}},
@@ -328,7 +328,7 @@ func FuzzParseTxnLines(f *testing.F) {
 }
 
 func TestCompaction(t *testing.T) {
-	two := func(s *fake.Server) { s.Set("a=1", "a=2") }
+	two := func(s *fakekv.Server) { s.Set("a=1", "a=2") }
 	try(t, []example{
 		{setup: two, args: "compaction 3 --physical", want: result{out: "compacted revision 3\n"}},
 		{setup: two, args: "compaction 3 -w json", want: result{out: "compacted revision 3\n"}},

@@ -7,15 +7,15 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 // leased grants the lease with the example id, and attaches k1 and k2.
-func leased(s *fake.Server) {
+func leased(s *fakekv.Server) {
 	ctx := context.Background()
-	s.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: fake.LeaseID, TTL: 60})
-	s.Put(ctx, &pb.PutRequest{Key: []byte("k1"), Lease: fake.LeaseID})
-	s.Put(ctx, &pb.PutRequest{Key: []byte("k2"), Lease: fake.LeaseID})
+	s.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: fakekv.LeaseID, TTL: 60})
+	s.Put(ctx, &pb.PutRequest{Key: []byte("k1"), Lease: fakekv.LeaseID})
+	s.Put(ctx, &pb.PutRequest{Key: []byte("k2"), Lease: fakekv.LeaseID})
 	s.LeaseTTL = 52
 }
 
@@ -101,13 +101,13 @@ func TestLease(t *testing.T) {
 }
 
 func TestLeaseKeepAliveEndsWithTheLease(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	leased(s)
 	p, out, _ := program(t, s, "", "lease", "keep-alive", "694d7550f0e4bb0c")
 	code := make(chan int)
 	go func() { code <- p.Run() }()
 	out.await(t, "keepalived with TTL(60)\n")
-	s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fake.LeaseID})
+	s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fakekv.LeaseID})
 	s.Stop() // a new stream renews at once
 	s.Restart(t)
 	require.Equal(t, 0, <-code)

@@ -10,12 +10,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
-func withLimits(t *testing.T) func(*fake.Server) {
-	return func(s *fake.Server) {
+func withLimits(t *testing.T) func(*fakekv.Server) {
+	return func(s *fakekv.Server) {
 		for _, line := range []string{"--for-user ann --reads-per-second 5 --read-burst 9",
 			"--prefix app/ --max-keys 10", "--prefix app/ --max-keys 10 --max-bytes 100"} {
 			// Not run: it would leave its cleanup to t, which is outside of virtual time.
@@ -77,7 +77,7 @@ func TestLimit(t *testing.T) {
 			code: 128}},
 	})
 	// The request must have only fields that the server accepts.
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	setup(s)
 	sent := s.Calls("/cairn.Limits/Set")
 	require.Equal(t, map[string]any{"kind": "prefix", "name": "YXBwLw==", "maxKeys": 10.,

@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 func TestLockRunsACommand(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	got := run(t, s, "", "lock", "l", "--", "sh", "-c",
 		`echo $ETCD_LOCK_KEY $ETCD_LOCK_REV $ETCD_LOCK_CREATE_REV; exit 7`)
 	require.Equal(t, result{"l/694d7550f0e4bb0c 2 2\n", "Error: exit status 7\n", 7}, got)
@@ -33,18 +33,18 @@ func TestLockRunsACommand(t *testing.T) {
 }
 
 func TestLockCommandDiesWithTheSession(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	out, _, _, done := background(t, s, "lock", "l", "--ttl", "1", "--", "sh", "-c",
 		"trap 'echo bye; exit 3' TERM; echo up; while :; do sleep 0.05; done")
 	out.await(t, "up\n")
-	_, _ = s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fake.LeaseID})
+	_, _ = s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fakekv.LeaseID})
 	require.Equal(t, 3, done())
 	out.await(t, "bye\n")
 }
 
 // The command has started another one, which must not go on when others have the lock.
 func TestAnInterruptReachesAllProcessesOfTheCommand(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	file := filepath.Join(t.TempDir(), "child")
 	out, _, interrupt, done := background(t, s, "lock", "l", "--", "sh", "-c", `
 		(trap 'sleep 0.3; echo ended; exit' TERM

@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 // background starts a command. interrupt sends a signal to it, and done returns its exit code.
 func background(
-	t *testing.T, s *fake.Server, args ...string,
+	t *testing.T, s *fakekv.Server, args ...string,
 ) (out, errs *syncBuffer, interrupt func(), done func() int) {
 	t.Helper()
 	p, out, errs := program(t, s, "", args...)
@@ -30,7 +30,7 @@ func background(
 
 func TestLockIsHeldUntilInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := fake.StartOn(t, memnet.Listen)
+		s := fakekv.StartOn(t, memnet.Listen)
 		out, errs, interrupt, done := background(t, s, "lock", "mylock")
 		out.await(t, "mylock/694d7550f0e4bb0c\n\n")
 		require.EqualValues(t, 10, s.Calls("Lease/LeaseGrant")[0].Req.(*pb.LeaseGrantRequest).TTL)
@@ -52,7 +52,7 @@ func TestLockIsHeldUntilInterrupted(t *testing.T) {
 }
 
 func TestLockJSON(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	out, _, interrupt, done := background(t, s, "lock", "l", "-w", "json")
 	out.await(t, `{"header":`+at(header, "2")+
 		`,"kvs":[{"key":"bC82OTRkNzU1MGYwZTRiYjBj","create_revision":2,"mod_revision":2,"version":1,"lease":7587849937688509196}],"count":1}`+"\n")
@@ -62,17 +62,17 @@ func TestLockJSON(t *testing.T) {
 
 func TestLockEndsWithItsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := fake.StartOn(t, memnet.Listen)
+		s := fakekv.StartOn(t, memnet.Listen)
 		out, errs, _, done := background(t, s, "lock", "l", "--ttl", "1")
 		out.await(t, "l/694d7550f0e4bb0c\n\n")
-		s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fake.LeaseID})
+		s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fakekv.LeaseID})
 		require.Equal(t, 1, done())
 		errs.await(t, "Error: session expired\n")
 	})
 }
 
 func TestElect(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	seen, _, stopWatching, doneWatching := background(t, s, "elect", "-l", "e")
 	out, _, interrupt, done := background(t, s, "elect", "e", "foo")
 	out.await(t, "\nfoo\n")

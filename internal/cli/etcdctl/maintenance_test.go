@@ -11,12 +11,12 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 func TestAlarm(t *testing.T) {
-	full := func(s *fake.Server) {
-		s.SetAlarms(&pb.AlarmMember{MemberID: fake.MemberID, Alarm: pb.AlarmType_NOSPACE})
+	full := func(s *fakekv.Server) {
+		s.SetAlarms(&pb.AlarmMember{MemberID: fakekv.MemberID, Alarm: pb.AlarmType_NOSPACE})
 	}
 	alarms := `"alarms":[{"memberID":10276657743932975437,"alarm":1}]}` + "\n"
 	try(t, []example{
@@ -43,7 +43,7 @@ func TestAlarm(t *testing.T) {
 }
 
 func TestMoveLeaderAndDowngrade(t *testing.T) {
-	follower := func(s *fake.Server) { s.StatusResponse = &pb.StatusResponse{Leader: 1} }
+	follower := func(s *fakekv.Server) { s.StatusResponse = &pb.StatusResponse{Leader: 1} }
 	head := `{"header":` + memberHead + `,"version":"3.7"}` + "\n"
 	try(t, []example{
 		{args: "move-leader c89feb932daef420",
@@ -69,13 +69,13 @@ func TestMoveLeaderAndDowngrade(t *testing.T) {
 		{args: "downgrade enable ''", want: result{err: "Error: target version not provided\n",
 			code: 128}},
 	})
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	follower(s)
 	require.Equal(t, result{err: fmt.Sprintf("Error: no leader endpoint given at [%s]\n", s.Addr),
 		code: 128},
 		run(t, s, "", "move-leader", "1"))
 
-	leader := fake.Start(t)
+	leader := fakekv.Start(t)
 	got := run(t, nil, "", "--endpoints", s.Addr+","+leader.Addr, "move-leader", "1")
 	require.Equal(t, 0, got.code, got.err)
 	require.Len(t, leader.Calls("Maintenance/MoveLeader"), 1)
@@ -83,7 +83,7 @@ func TestMoveLeaderAndDowngrade(t *testing.T) {
 }
 
 func TestSnapshotSave(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Blob, s.BlobVersion = make([]byte, 4*512+32), "3.7.0"
 	for i := range s.Blob {
 		s.Blob[i] = byte(i)

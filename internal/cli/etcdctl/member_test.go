@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -21,9 +21,9 @@ const (
 	hexTop = `{"header":{"cluster_id":"cdf818194e3a8c32","member_id":"8e9e05c52164694d","raft_term":2},`
 )
 
-func withLearner(s *fake.Server) {
+func withLearner(s *fakekv.Server) {
 	s.SetMembers(
-		&pb.Member{ID: fake.MemberID, Name: "m1", PeerURLs: []string{"http://localhost:2380",
+		&pb.Member{ID: fakekv.MemberID, Name: "m1", PeerURLs: []string{"http://localhost:2380",
 			"http://10.0.0.1:2380"}, ClientURLs: []string{"http://localhost:2379"}},
 		&pb.Member{ID: 0x1f, PeerURLs: []string{"http://localhost:3380"}, IsLearner: true},
 	)
@@ -131,7 +131,7 @@ ETCD_INITIAL_CLUSTER_STATE="existing"
 // For 5 s after the restart of a member, a cluster refuses new ones. The command waits for that,
 // and keeps the old member until the new one votes.
 func TestMemberReplaceWaitsAfterARestart(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.SetMembers(&pb.Member{ID: 0x1f, Name: "old", ClientURLs: []string{"http://" + s.Addr}})
 	var refusing atomic.Bool
 	refusing.Store(true)
@@ -173,12 +173,12 @@ func TestMemberReplaceRepeatsDroppedChanges(t *testing.T) {
 		"remove, timeout":    {"MemberRemove", timeout},
 	} {
 		test := func(t *testing.T) {
-			s := fake.StartOn(t, memnet.Listen)
+			s := fakekv.StartOn(t, memnet.Listen)
 			urls := []string{"http://" + s.Addr}
 			old := &pb.Member{ID: 0x1f, Name: "old", ClientURLs: urls}
 			s.SetMembers(old)
 			started := func(learner bool) *pb.Member {
-				return &pb.Member{ID: fake.AddedID, Name: "new", ClientURLs: urls,
+				return &pb.Member{ID: fakekv.AddedID, Name: "new", ClientURLs: urls,
 					IsLearner: learner}
 			}
 			var dropped, added, promoted atomic.Bool

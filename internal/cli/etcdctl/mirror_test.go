@@ -11,10 +11,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
-func connected(t *testing.T, s *fake.Server) *client.Client {
+func connected(t *testing.T, s *fakekv.Server) *client.Client {
 	t.Helper()
 	c, err := client.NewFromURL(s.Addr)
 	require.NoError(t, err)
@@ -25,10 +25,10 @@ func connected(t *testing.T, s *fake.Server) *client.Client {
 // settled copies and follows until the source ends the watch with a compaction. It returns the keys
 // at the destination.
 func settled(
-	t *testing.T, o mirrorOptions, src *fake.Server, before func(),
-) (string, *fake.Server) {
+	t *testing.T, o mirrorOptions, src *fakekv.Server, before func(),
+) (string, *fakekv.Server) {
 	t.Helper()
-	dst := fake.Start(t)
+	dst := fakekv.Start(t)
 	m := &mirror{src: connected(t, src), dst: connected(t, dst), opts: o}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -73,7 +73,7 @@ func TestMirrorPrefixes(t *testing.T) {
 		{"from a revision, in its place", mirrorOptions{prefix: "a/", rev: 4}, "a/2=new"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			src := fake.Start(t)
+			src := fakekv.Start(t)
 			src.Set("a/1=x", "b=y") // revisions 2 and 3
 			tc.o.maxTxnOps = 128
 			got, _ := settled(t, tc.o, src, func() {
@@ -85,12 +85,12 @@ func TestMirrorPrefixes(t *testing.T) {
 	}
 }
 
-func del(s *fake.Server, key string) {
+func del(s *fakekv.Server, key string) {
 	s.DeleteRange(context.Background(), &pb.DeleteRangeRequest{Key: []byte(key)})
 }
 
 func TestMirrorKeepsARevisionInOneTxn(t *testing.T) {
-	src := fake.Start(t)
+	src := fakekv.Start(t)
 	_, dst := settled(t, mirrorOptions{maxTxnOps: 2, rev: 2}, src, func() {
 		var ops []*pb.RequestOp
 		for _, k := range []string{"a", "b", "c"} {
@@ -110,7 +110,7 @@ func TestMirrorKeepsARevisionInOneTxn(t *testing.T) {
 }
 
 func TestMirrorPagesTheBaseCopy(t *testing.T) {
-	src := fake.Start(t)
+	src := fakekv.Start(t)
 	for i := range mirrorPage + 10 {
 		src.Set(fmt.Sprintf("k%05d=v", i))
 	}
@@ -123,7 +123,7 @@ func TestMirrorPagesTheBaseCopy(t *testing.T) {
 }
 
 func TestMirrorEndsWithTheError(t *testing.T) {
-	src, dst := fake.Start(t), fake.Start(t)
+	src, dst := fakekv.Start(t), fakekv.Start(t)
 	src.Set("a=1", "a=2", "a=3")
 	src.Compact(context.Background(), &pb.CompactionRequest{Revision: 4})
 	require.Equal(t, result{err: "Error: etcdserver: mvcc: required revision has been compacted\n",
@@ -144,7 +144,7 @@ func TestMirrorEndsWithTheError(t *testing.T) {
 }
 
 func TestMirrorReportsItsTotal(t *testing.T) {
-	src, dst := fake.Start(t), fake.Start(t)
+	src, dst := fakekv.Start(t), fakekv.Start(t)
 	src.Set("a=1", "b=2")
 	p, out, _ := program(t, src, "", "make-mirror", dst.Addr)
 	ctx, cancel := context.WithCancel(p.Context)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -23,7 +23,7 @@ func TestSnapshotKeep(t *testing.T) {
 }
 
 func testSnapshotKeep(t *testing.T) {
-	s := fake.StartOn(t, memnet.Listen)
+	s := fakekv.StartOn(t, memnet.Listen)
 	dead := ports.Free(t)
 	s.Blob = make([]byte, 2*512+32)
 	dir := t.TempDir()
@@ -75,7 +75,7 @@ func testSnapshotKeep(t *testing.T) {
 
 // With --every, the command goes on after a backup that fails, until it is stopped.
 func TestSnapshotKeepEvery(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Blob = make([]byte, 2*512+32)
 	p, out, errs := program(t, s, "", "snapshot", "keep", t.TempDir(), "--every", "1h")
 	var pauses []time.Duration

@@ -10,19 +10,19 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl/fake"
+	"github.com/cairn-kv/cairn/test/fakekv"
 )
 
 // history creates events at revisions 2 to 4. The server loses its leader when a watch has all of
 // them, so that the command ends.
-func history(s *fake.Server) {
+func history(s *fakekv.Server) {
 	s.Set("foo=bar", "foo=new")
 	s.DeleteRange(context.Background(), &pb.DeleteRangeRequest{Key: []byte("foo")})
 }
 
 // ending runs watch until want appears on stdout. Then the server loses its leader, and ending
 // returns the result of the command.
-func ending(t *testing.T, s *fake.Server, env []string, want string, args ...string) result {
+func ending(t *testing.T, s *fakekv.Server, env []string, want string, args ...string) result {
 	t.Helper()
 	p, out, errs := program(t, s, "", args...)
 	p.Environ = append(p.Environ, env...)
@@ -59,7 +59,7 @@ func TestWatchFormats(t *testing.T) {
 			"\"Type\" : DELETE\n\"Key\" : \"foo\"\n\"CreateRevision\" : 0\n\"ModRevision\" : 4\n\"Version\" : 0\n\"Value\" : \"\"\n\"Lease\" : 0\n",
 	} {
 		t.Run(args, func(t *testing.T) {
-			s := fake.Start(t)
+			s := fakekv.Start(t)
 			history(s)
 			got := ending(t, s, nil, want, example{args: args}.words()...)
 			after := ""
@@ -75,7 +75,7 @@ func TestWatchFormats(t *testing.T) {
 }
 
 func TestWatchProtobuf(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	history(s)
 	got := ending(t, s, nil, "foo", "watch", "foo", "--rev", "4", "-w", "protobuf")
 	require.Equal(t, 5, got.code)
@@ -84,7 +84,7 @@ func TestWatchProtobuf(t *testing.T) {
 }
 
 func TestWatchOfCompactedHistory(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	history(s)
 	s.Compact(context.Background(), &pb.CompactionRequest{Revision: 4})
 	require.Equal(t,
@@ -136,7 +136,7 @@ func TestWatchArguments(t *testing.T) {
 }
 
 func TestWatchKeyFromTheEnvironment(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	history(s)
 	got := ending(t, s, []string{"ETCDCTL_WATCH_KEY=f", "ETCDCTL_WATCH_RANGE_END=g"}, "DELETE\n",
 		"watch", "--rev", "4")
@@ -144,7 +144,7 @@ func TestWatchKeyFromTheEnvironment(t *testing.T) {
 }
 
 func TestWatchProgressAndInteractiveMode(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Set("foo=bar", "x=1")
 	p, out, errs := program(t, s, "", "watch", "-i")
 	in, feed := io.Pipe()
@@ -173,7 +173,7 @@ func TestWatchProgressAndInteractiveMode(t *testing.T) {
 
 // The lines and their output are those of etcdctl 3.7.3.
 func TestInteractiveWatchTakesItsKeyFromTheEnvironment(t *testing.T) {
-	s := fake.Start(t)
+	s := fakekv.Start(t)
 	s.Set("foo=bar")
 	for line, want := range map[string]string{
 		"watch --rev 2 -- echo x": "PUT\nfoo\nbar\nx\n",
@@ -213,7 +213,7 @@ func TestMistakesOnAnInteractiveLine(t *testing.T) {
 		{"ETCDCTL_WATCH_RANGE_END=z", "",
 			"Error: ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=\"z\"\n", 128},
 	} {
-		got := runEnv(t, fake.Start(t), []string{tc.env}, tc.line+"\n", "watch", "-i")
+		got := runEnv(t, fakekv.Start(t), []string{tc.env}, tc.line+"\n", "watch", "-i")
 		require.Equal(t, result{err: tc.err, code: tc.code}, got, tc.line)
 	}
 }

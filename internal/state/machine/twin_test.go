@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -34,7 +35,7 @@ func runTwins(t *testing.T, from, to, rounds int) {
 	total := map[string]int{}
 	for seed := from; seed < to; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := &twins{t: t, r: rand.New(rand.NewPCG(uint64(seed), 1)), fs: vfs.NewMemory(),
+			w := &twins{t: t, r: rand.New(rand.NewPCG(uint64(seed), 1)), fs: vfstest.NewMemory(),
 				count: total, answers: map[uint64]string{}}
 			w.run(rounds)
 		})
@@ -49,7 +50,7 @@ type twins struct {
 	log     []*raftpb.Entry
 	answers map[uint64]string
 	plain   *Machine
-	fs      *vfs.Memory
+	fs      *vfstest.Memory
 	eng     *pebble.Engine
 	m       *Machine
 	keys    int
@@ -58,7 +59,7 @@ type twins struct {
 
 func pick[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }
 
-func (w *twins) openEngine(fs *vfs.Memory) *pebble.Engine {
+func (w *twins) openEngine(fs *vfstest.Memory) *pebble.Engine {
 	e, err := pebble.Open(fs, "db", pebble.Options{MemTableSize: 64 << 10, CacheSize: 1 << 20})
 	require.NoError(w.t, err)
 	return e
@@ -308,7 +309,7 @@ func (w *twins) compare() {
 }
 
 // transfer sends the database as a stream. partial has the rest of an earlier transfer.
-func (w *twins) transfer(partial *vfs.Memory, resume []byte, cut bool) (next []byte) {
+func (w *twins) transfer(partial *vfstest.Memory, resume []byte, cut bool) (next []byte) {
 	var stream bytes.Buffer
 	v := w.eng.View()
 	require.NoError(w.t, snapshot.WriteState(context.Background(), &stream, v,
@@ -351,7 +352,7 @@ func (w *twins) run(rounds int) {
 	require.NoError(w.t, vfs.SyncDir(w.fs, "/"))
 	defer func() { _ = w.eng.Close() }()
 	w.open()
-	var partial *vfs.Memory
+	var partial *vfstest.Memory
 	var resume []byte
 	for range rounds {
 		for range 1 + w.r.IntN(10) {
@@ -364,14 +365,14 @@ func (w *twins) run(rounds int) {
 			fallthrough
 		case 1, 2:
 			w.count["power losses"]++
-			after := w.fs.Crash(w.r.Uint64(), vfs.Loss{KeepPercent: pick(w.r, 0, 50, 100)})
+			after := w.fs.Crash(w.r.Uint64(), vfstest.Loss{KeepPercent: pick(w.r, 0, 50, 100)})
 			require.NoError(w.t, w.eng.Close())
 			w.fs, w.eng = after, w.openEngine(after)
 			w.open()
 			w.catchUp()
 		case 3:
 			if resume == nil {
-				partial = vfs.NewMemory()
+				partial = vfstest.NewMemory()
 			}
 			resume = w.transfer(partial, resume, w.r.IntN(2) == 0)
 		case 4:

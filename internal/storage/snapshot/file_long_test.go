@@ -12,12 +12,13 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 func TestDamageIsBounded(t *testing.T) {
 	good, err := os.ReadFile(fixture)
 	require.NoError(t, err)
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	failed := 0
 	for at := 2 * 4096; at+8 < len(good)-32; at += 3 {
 		bad := bytes.Clone(good)

@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/test/fuzz"
 )
 
@@ -197,7 +198,7 @@ func FuzzFile(f *testing.F) {
 			h.Write(m[:56])
 			binary.LittleEndian.PutUint64(m[56:], h.Sum64())
 		}
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		require.NoError(t, vfs.WriteFile(fs, "/db", data))
 		file, err := snapshot.OpenFile(fs, "/db")
 		if err != nil {

@@ -1,6 +1,4 @@
-// Package vfs is the one door to the file system: the operating system's
-// (OS), one in memory that can crash (Memory), and one that fails on demand
-// (Faults).
+// Package vfs is the one door to the file system. Package vfstest has file systems for tests.
 //
 // It must never know what is in a file. The types are pebble's, so that the
 // log and the storage engine run on the same file system in every test.

@@ -13,17 +13,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 // each runs a test on the operating system and in memory.
 func each(t *testing.T, run func(t *testing.T, fs vfs.FS, dir string)) {
 	t.Run("os", func(t *testing.T) { run(t, vfs.OS(), t.TempDir()) })
 	t.Run("memory", func(t *testing.T) {
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		require.NoError(t, fs.MkdirAll("/d", vfs.DirMode))
 		run(t, fs, "/d")
 	})
-	t.Run("faults", func(t *testing.T) { run(t, vfs.NewFaults(vfs.OS(), 1), t.TempDir()) })
+	t.Run("faults", func(t *testing.T) { run(t, vfstest.NewFaults(vfs.OS(), 1), t.TempDir()) })
 }
 
 func TestFilesBehaveAlike(t *testing.T) {
@@ -162,12 +163,12 @@ func TestOSFilesAreForTheOwnerOnly(t *testing.T) {
 
 func TestFaultsFollowTheScript(t *testing.T) {
 	broken := errors.New("broken")
-	f := vfs.NewFaults(vfs.NewMemory(), 1)
+	f := vfstest.NewFaults(vfstest.NewMemory(), 1)
 	var slept time.Duration
 	f.Sleep(func(d time.Duration) { slept += d })
-	f.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Skip: 1, Times: 2, Err: broken})
-	f.Add(vfs.Rule{Op: vfs.OpSync, Delay: time.Second})
-	f.Add(vfs.Rule{Op: vfs.OpWrite, Path: "torn", Err: broken, Partial: true})
+	f.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Skip: 1, Times: 2, Err: broken})
+	f.Add(vfstest.Rule{Op: vfstest.OpSync, Delay: time.Second})
+	f.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: "torn", Err: broken, Partial: true})
 
 	file, err := f.Create("/wal", vfs.Unspecified)
 	require.NoError(t, err)
@@ -176,7 +177,7 @@ func TestFaultsFollowTheScript(t *testing.T) {
 	require.ErrorIs(t, file.SyncData(), broken)
 	require.NoError(t, file.Sync())
 	require.Equal(t, 2*time.Second, slept)
-	require.Equal(t, 4, f.Count(vfs.OpSync))
+	require.Equal(t, 4, f.Count(vfstest.OpSync))
 
 	torn, err := f.Create("/torn", vfs.Unspecified)
 	require.NoError(t, err)
@@ -202,30 +203,30 @@ func TestFaultsFollowTheScript(t *testing.T) {
 
 func TestEveryOperationCanFail(t *testing.T) {
 	broken := errors.New("broken")
-	inner := vfs.NewMemory()
+	inner := vfstest.NewMemory()
 	require.NoError(t, vfs.WriteFile(inner, "/f", []byte("x")))
-	ops := map[vfs.Op]func(fs *vfs.Faults) error{
-		vfs.OpCreate: func(fs *vfs.Faults) error {
+	ops := map[vfstest.Op]func(fs *vfstest.Faults) error{
+		vfstest.OpCreate: func(fs *vfstest.Faults) error {
 			_, err := fs.Create("/x", vfs.Unspecified)
 			return err
 		},
-		vfs.OpOpen:  func(fs *vfs.Faults) error { _, err := fs.Open("/f"); return err },
-		vfs.OpRead:  func(fs *vfs.Faults) error { _, err := vfs.ReadFile(fs, "/f", 9); return err },
-		vfs.OpWrite: func(fs *vfs.Faults) error { return vfs.WriteFile(fs, "/f", []byte("y")) },
-		vfs.OpSync:  func(fs *vfs.Faults) error { return vfs.WriteFile(fs, "/f", []byte("y")) },
-		vfs.OpSyncDir: func(fs *vfs.Faults) error {
+		vfstest.OpOpen:  func(fs *vfstest.Faults) error { _, err := fs.Open("/f"); return err },
+		vfstest.OpRead:  func(fs *vfstest.Faults) error { _, err := vfs.ReadFile(fs, "/f", 9); return err },
+		vfstest.OpWrite: func(fs *vfstest.Faults) error { return vfs.WriteFile(fs, "/f", []byte("y")) },
+		vfstest.OpSync:  func(fs *vfstest.Faults) error { return vfs.WriteFile(fs, "/f", []byte("y")) },
+		vfstest.OpSyncDir: func(fs *vfstest.Faults) error {
 			return vfs.SyncDir(fs, "/")
 		},
-		vfs.OpRename:   func(fs *vfs.Faults) error { return fs.Rename("/f", "/g") },
-		vfs.OpRemove:   func(fs *vfs.Faults) error { return fs.Remove("/f") },
-		vfs.OpMkdir:    func(fs *vfs.Faults) error { return fs.MkdirAll("/dir", vfs.DirMode) },
-		vfs.OpList:     func(fs *vfs.Faults) error { _, err := fs.List("/"); return err },
-		vfs.OpTruncate: func(fs *vfs.Faults) error { return vfs.Truncate(fs, "/f", 0) },
-		vfs.OpLock:     func(fs *vfs.Faults) error { _, err := fs.Lock("/l"); return err },
+		vfstest.OpRename:   func(fs *vfstest.Faults) error { return fs.Rename("/f", "/g") },
+		vfstest.OpRemove:   func(fs *vfstest.Faults) error { return fs.Remove("/f") },
+		vfstest.OpMkdir:    func(fs *vfstest.Faults) error { return fs.MkdirAll("/dir", vfs.DirMode) },
+		vfstest.OpList:     func(fs *vfstest.Faults) error { _, err := fs.List("/"); return err },
+		vfstest.OpTruncate: func(fs *vfstest.Faults) error { return vfs.Truncate(fs, "/f", 0) },
+		vfstest.OpLock:     func(fs *vfstest.Faults) error { _, err := fs.Lock("/l"); return err },
 	}
 	for op, run := range ops {
-		fs := vfs.NewFaults(inner, 1)
-		fs.Add(vfs.Rule{Op: op, Err: broken})
+		fs := vfstest.NewFaults(inner, 1)
+		fs.Add(vfstest.Rule{Op: op, Err: broken})
 		require.ErrorIs(t, run(fs), broken, op.String())
 	}
 }

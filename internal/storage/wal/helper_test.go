@@ -8,13 +8,14 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 var testMeta = Metadata{NodeID: 0x1234, ClusterID: 0xabcdef}
 
-func newFS(t *testing.T) *vfs.Memory {
+func newFS(t *testing.T) *vfstest.Memory {
 	t.Helper()
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	require.NoError(t, fs.MkdirAll("/m", vfs.DirMode))
 	require.NoError(t, vfs.SyncDir(fs, "/"))
 	return fs

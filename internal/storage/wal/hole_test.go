@@ -8,14 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 var smallSegments = Options{SegmentSize: 64 << 10}
 
 // tornLog has ten writes of three sectors each. The last one is torn. fifth is the offset of the
 // sector in which the fifth write begins.
-func tornLog(t *testing.T) (fs *vfs.Memory, fifth int64) {
+func tornLog(t *testing.T) (fs *vfstest.Memory, fifth int64) {
 	fs = newFS(t)
 	l := mustCreate(t, fs, smallSegments)
 	for i := uint64(1); i <= 10; i++ {
@@ -69,7 +69,7 @@ func TestPowerLossIsNoHole(t *testing.T) {
 			x.Data = []byte(strings.Repeat("x", rng.IntN(3*sectorSize)) + string(e.buf) + "end")
 		}
 		require.NoError(t, l.Append(hard(1, 1, 7), batch, false))
-		_, err := Load(fs.Crash(seed, vfs.Loss{KeepPercent: 70, TornPercent: 5}), "/m/wal")
+		_, err := Load(fs.Crash(seed, vfstest.Loss{KeepPercent: 70, TornPercent: 5}), "/m/wal")
 		require.NoError(t, err, "seed %d", seed)
 		require.NoError(t, l.Close())
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 // A crash interrupts the installation of a snapshot at index 23, behind its mark. The member
@@ -16,7 +16,7 @@ func TestMarkOfAnInterruptedInstallation(t *testing.T) {
 	for _, test := range []struct{ restart, snapshot bool }{
 		{false, false}, {true, false}, {false, true}, {true, true},
 	} {
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		require.NoError(t, fs.MkdirAll("d", 0o700))
 		l, err := Create(fs, "d/wal", Metadata{NodeID: 1, ClusterID: 2}, Options{SegmentSize: 4096})
 		require.NoError(t, err)

@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 var noting = Options{SegmentSize: 1024, NoteSize: true}
 
 // closedLog returns a log with n entries, its last segment, and the end of the records in it.
-func closedLog(t *testing.T, o Options, n uint64) (fs *vfs.Memory, path string, end int64) {
+func closedLog(t *testing.T, o Options, n uint64) (fs *vfstest.Memory, path string, end int64) {
 	fs = newFS(t)
 	l := mustCreate(t, fs, o)
 	for i := uint64(1); i <= n; i++ {
@@ -76,12 +77,12 @@ func TestBytesOfTheSizeNote(t *testing.T) {
 }
 
 func TestTheLogWaitsForSpace(t *testing.T) {
-	fs := vfs.NewFaults(newFS(t), 1)
+	fs := vfstest.NewFaults(newFS(t), 1)
 	l := mustCreate(t, fs, noting)
 	waits := 0
 	l.WaitForSpace(func() bool { waits++; return true })
-	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpCreate, vfs.OpRename} {
-		fs.Add(vfs.Rule{Op: op, Percent: 50, Partial: true, Err: syscall.ENOSPC})
+	for _, op := range []vfstest.Op{vfstest.OpWrite, vfstest.OpCreate, vfstest.OpRename} {
+		fs.Add(vfstest.Rule{Op: op, Percent: 50, Partial: true, Err: syscall.ENOSPC})
 	}
 	for i := uint64(1); i <= 300; i++ {
 		require.NoError(t, l.Append(nil, run(1, i, i), true))

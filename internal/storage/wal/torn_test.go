@@ -13,12 +13,13 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 const firstSegment = "/m/wal/0000000000000000-0000000000000000.wal"
 
 // place writes a segment of the given bytes into a fresh file system.
-func placeLog(t *testing.T, data []byte) *vfs.Memory {
+func placeLog(t *testing.T, data []byte) *vfstest.Memory {
 	t.Helper()
 	fs := newFS(t)
 	require.NoError(t, fs.MkdirAll("/m/wal", vfs.DirMode))
@@ -241,7 +242,7 @@ func TestPowerLoss(t *testing.T) {
 					require.NoError(t, l.Release(uint64(rng.IntN(len(log)+1))))
 				}
 			}
-			fs = fs.Crash(seed+rng.Uint64N(1000), vfs.Loss{KeepPercent: rng.IntN(100),
+			fs = fs.Crash(seed+rng.Uint64N(1000), vfstest.Loss{KeepPercent: rng.IntN(100),
 				TornPercent: rng.IntN(30)})
 			require.NoError(t, l.Close())
 			var rec *Recovered
@@ -269,7 +270,7 @@ func TestPowerLoss(t *testing.T) {
 // that the lost entries were synced: a start that cut them off would forget acknowledged writes and
 // votes.
 func TestHoleBetweenSyncedWrites(t *testing.T) {
-	write := func() (*vfs.Memory, []int64) {
+	write := func() (*vfstest.Memory, []int64) {
 		fs := newFS(t)
 		l := mustCreate(t, fs, Options{})
 		for i := uint64(1); i <= 2000; i++ {

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -124,7 +125,7 @@ func TestWhatOpenReturnsIsDurable(t *testing.T) {
 		require.NoError(t, l.Close())
 		l, rec := mustOpen(t, fs, o)
 		require.NoError(t, l.Close())
-		fs = fs.Crash(1, vfs.Loss{})
+		fs = fs.Crash(1, vfstest.Loss{})
 		l, again := mustOpen(t, fs, o)
 		require.Equal(t, show(t, rec.Entries), show(t, again.Entries))
 		require.Equal(t, rec.HardState.String(), again.HardState.String())
@@ -285,19 +286,19 @@ func TestWrongEntriesAreRefusedAndDoNoHarm(t *testing.T) {
 
 func TestFirstFailureIsFinal(t *testing.T) {
 	broken := errors.New("broken")
-	cases := map[string]vfs.Rule{
-		"write": {Op: vfs.OpWrite, Path: segmentSuffix, Err: broken, Times: 1},
-		"torn write": {Op: vfs.OpWrite, Path: segmentSuffix, Err: broken, Times: 1,
+	cases := map[string]vfstest.Rule{
+		"write": {Op: vfstest.OpWrite, Path: segmentSuffix, Err: broken, Times: 1},
+		"torn write": {Op: vfstest.OpWrite, Path: segmentSuffix, Err: broken, Times: 1,
 			Partial: true},
-		"sync":                  {Op: vfs.OpSync, Path: segmentSuffix, Err: broken, Times: 1},
-		"rename":                {Op: vfs.OpRename, Err: broken, Times: 1},
-		"sync directory":        {Op: vfs.OpSyncDir, Err: broken, Times: 1},
-		"sync of a new segment": {Op: vfs.OpSync, Path: tempSuffix, Err: broken, Times: 3},
+		"sync":                  {Op: vfstest.OpSync, Path: segmentSuffix, Err: broken, Times: 1},
+		"rename":                {Op: vfstest.OpRename, Err: broken, Times: 1},
+		"sync directory":        {Op: vfstest.OpSyncDir, Err: broken, Times: 1},
+		"sync of a new segment": {Op: vfstest.OpSync, Path: tempSuffix, Err: broken, Times: 3},
 	}
 	for name, rule := range cases {
 		t.Run(name, func(t *testing.T) {
 			mem := newFS(t)
-			faults := vfs.NewFaults(mem, 1)
+			faults := vfstest.NewFaults(mem, 1)
 			o := Options{SegmentSize: 1024}
 			l := mustCreate(t, faults, o)
 			require.NoError(t, l.Append(hard(1, 1, 0), run(1, 1, 3), true))
@@ -315,7 +316,7 @@ func TestFirstFailureIsFinal(t *testing.T) {
 			require.Equal(t, err, l.Mark(Mark{1, 1, nil}))
 			require.NoError(t, l.Close())
 			for seed := range uint64(10) {
-				l, rec := mustOpen(t, mem.Crash(seed, vfs.Loss{KeepPercent: 50, TornPercent: 30}),
+				l, rec := mustOpen(t, mem.Crash(seed, vfstest.Loss{KeepPercent: 50, TornPercent: 30}),
 					o)
 				require.GreaterOrEqual(t, uint64(len(rec.Entries)), acked)
 				show(t, rec.Entries)
@@ -326,7 +327,7 @@ func TestFirstFailureIsFinal(t *testing.T) {
 }
 
 func TestFullDiskGivesAClearError(t *testing.T) {
-	faults := vfs.NewFaults(newFS(t), 1)
+	faults := vfstest.NewFaults(newFS(t), 1)
 	o := Options{SegmentSize: 4096}
 	l := mustCreate(t, faults, o)
 	faults.Limit(6000)
@@ -347,7 +348,7 @@ func TestFullDiskGivesAClearError(t *testing.T) {
 }
 
 func TestSyncsAreOnePerAppend(t *testing.T) {
-	faults := vfs.NewFaults(newFS(t), 1)
+	faults := vfstest.NewFaults(newFS(t), 1)
 	var told int
 	var l *Log
 	l = mustCreate(t, faults, Options{SegmentSize: 1 << 20, OnSync: func(time.Duration) {
@@ -355,15 +356,15 @@ func TestSyncsAreOnePerAppend(t *testing.T) {
 		l.mu.Unlock()
 		told++
 	}})
-	syncs, writes := faults.Count(vfs.OpSync), faults.Count(vfs.OpWrite)
+	syncs, writes := faults.Count(vfstest.OpSync), faults.Count(vfstest.OpWrite)
 	require.NoError(t, l.Append(hard(1, 1, 0), run(1, 1, 100), true))
-	require.Equal(t, syncs+1, faults.Count(vfs.OpSync))
-	require.Equal(t, writes+1, faults.Count(vfs.OpWrite))
+	require.Equal(t, syncs+1, faults.Count(vfstest.OpSync))
+	require.Equal(t, writes+1, faults.Count(vfstest.OpWrite))
 	require.NoError(t, l.Append(hard(1, 1, 5), nil, false))
-	require.Equal(t, syncs+1, faults.Count(vfs.OpSync))
+	require.Equal(t, syncs+1, faults.Count(vfstest.OpSync))
 	require.NoError(t, l.Sync())
 	require.NoError(t, l.Sync())
-	require.Equal(t, syncs+2, faults.Count(vfs.OpSync))
+	require.Equal(t, syncs+2, faults.Count(vfstest.OpSync))
 	require.Equal(t, 2, told)
 	require.NoError(t, l.Close())
 }
@@ -371,11 +372,11 @@ func TestSyncsAreOnePerAppend(t *testing.T) {
 // A direct write waits for the disk. An alert on slow syncs has to see that.
 func TestSlowWriteCountsAsSlowSync(t *testing.T) {
 	const slow = 20 * time.Millisecond
-	faults := vfs.NewFaults(newFS(t), 1)
+	faults := vfstest.NewFaults(newFS(t), 1)
 	var took time.Duration
 	l := mustCreate(t, faults, Options{SegmentSize: 1 << 20,
 		OnSync: func(d time.Duration) { took = d }})
-	faults.Add(vfs.Rule{Op: vfs.OpWrite, Delay: slow})
+	faults.Add(vfstest.Rule{Op: vfstest.OpWrite, Delay: slow})
 	require.NoError(t, l.Append(hard(1, 1, 0), run(1, 1, 1), true))
 	require.GreaterOrEqual(t, took, slow)
 
@@ -405,17 +406,17 @@ func TestFirstEntriesComeWithTheLog(t *testing.T) {
 	first := Beginning{Mark: Mark{Index: 4, Term: 1, ConfState: conf}, Entries: run(1, 5, 7),
 		State: hard(1, 2, 6)}
 	steps, logs := 0, 0
-	for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir, vfs.OpRename,
-		vfs.OpOpen} {
+	for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+		vfstest.OpOpen} {
 		for skip := 0; ; skip++ {
 			disk := newFS(t)
-			fs := vfs.NewFaults(disk, 1)
-			fs.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: syscall.EIO})
+			fs := vfstest.NewFaults(disk, 1)
+			fs.Add(vfstest.Rule{Op: op, Skip: skip, Times: 1, Err: syscall.EIO})
 			l, err := CreateFrom(fs, "/m/wal", testMeta, first, Options{SegmentSize: 4096})
 			if err == nil {
 				require.NoError(t, l.Close())
 			}
-			after := disk.Crash(1, vfs.Loss{})
+			after := disk.Crash(1, vfstest.Loss{})
 			if exists(t, after) {
 				l, rec := mustOpen(t, after, Options{SegmentSize: 4096})
 				require.Equal(t, uint64(4), rec.Start.Index)

@@ -11,11 +11,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/enginetest"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 const dir = "db"
 
-type storedHarness struct{ disk *vfs.Memory }
+type storedHarness struct{ disk *vfstest.Memory }
 
 func (h *storedHarness) Open(t *testing.T) engine.Engine {
 	e, err := mem.Open(h.disk, dir)
@@ -29,13 +30,13 @@ func (h *storedHarness) Crash(t *testing.T, e engine.Engine, seed uint64) engine
 	if rng.IntN(2) == 0 {
 		require.NoError(t, m.FlushPart(rng.IntN(m.Unflushed()+2)))
 	}
-	h.disk = h.disk.Crash(seed, vfs.Loss{KeepPercent: rng.IntN(100), TornPercent: 20})
+	h.disk = h.disk.Crash(seed, vfstest.Loss{KeepPercent: rng.IntN(100), TornPercent: 20})
 	return h.Open(t)
 }
 
 func TestStoredConformance(t *testing.T) {
 	enginetest.Run(t, func(*testing.T) enginetest.Harness {
-		return &storedHarness{vfs.NewMemory()}
+		return &storedHarness{vfstest.NewMemory()}
 	})
 }
 
@@ -47,19 +48,19 @@ func put(t *testing.T, e *mem.Engine, key, value string) {
 
 // A flush that a crash or an error interrupts leaves the content of the one before.
 func TestFlushIsWholeOrNot(t *testing.T) {
-	ops := []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpRename, vfs.OpSyncDir}
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename, vfstest.OpSyncDir}
 	for _, op := range ops {
 		for seed := range uint64(10) {
-			disk := vfs.NewMemory()
-			faults := vfs.NewFaults(disk, seed)
+			disk := vfstest.NewMemory()
+			faults := vfstest.NewFaults(disk, seed)
 			e, err := mem.Open(faults, dir)
 			require.NoError(t, err)
 			put(t, e, "k", "old")
 			require.NoError(t, e.Flush())
 			put(t, e, "k", "new")
-			faults.Add(vfs.Rule{Op: op, Err: syscall.EIO, Partial: true})
+			faults.Add(vfstest.Rule{Op: op, Err: syscall.EIO, Partial: true})
 			require.ErrorIs(t, e.Flush(), syscall.EIO)
-			e, err = mem.Open(disk.Crash(seed, vfs.Loss{KeepPercent: 50, TornPercent: 20}), dir)
+			e, err = mem.Open(disk.Crash(seed, vfstest.Loss{KeepPercent: 50, TornPercent: 20}), dir)
 			require.NoError(t, err)
 			v, _, err := e.Get(engine.Key, []byte("k"))
 			require.NoError(t, err)
@@ -70,7 +71,7 @@ func TestFlushIsWholeOrNot(t *testing.T) {
 
 // A changed bit anywhere is noticed.
 func TestDamageIsNoticed(t *testing.T) {
-	disk := vfs.NewMemory()
+	disk := vfstest.NewMemory()
 	e, err := mem.Open(disk, dir)
 	require.NoError(t, err)
 	put(t, e, "k", "v")

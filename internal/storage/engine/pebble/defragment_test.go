@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -67,7 +68,7 @@ func TestDefragmentFreesDiskSpace(t *testing.T) {
 func TestDefragmentReportsAFullDisk(t *testing.T) {
 	for name, flushed := range map[string]bool{"a merge fails": true, "a flush fails": false} {
 		t.Run(name, func(t *testing.T) {
-			fs := vfs.NewFaults(vfs.NewMemory(), 1)
+			fs := vfstest.NewFaults(vfstest.NewMemory(), 1)
 			e, err := pebble.Open(fs, "/db", pebble.Options{})
 			require.NoError(t, err)
 			defer func() { require.NoError(t, e.Close()) }()
@@ -79,7 +80,7 @@ func TestDefragmentReportsAFullDisk(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 			defer cancel()
-			fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
+			fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
 			require.ErrorIs(t, e.Defragment(ctx), syscall.ENOSPC)
 			fs.Clear()
 			require.Eventually(t, func() bool { return e.Defragment(ctx) == nil },

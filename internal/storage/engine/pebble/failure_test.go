@@ -12,15 +12,16 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-func newFaults(t *testing.T) *vfs.Faults {
+func newFaults(t *testing.T) *vfstest.Faults {
 	t.Helper()
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	require.NoError(t, fs.MkdirAll("/db", vfs.DirMode))
 	require.NoError(t, vfs.SyncDir(fs, "/"))
-	return vfs.NewFaults(fs, 1)
+	return vfstest.NewFaults(fs, 1)
 }
 
 func put(e engine.Engine, key string) error {
@@ -43,7 +44,7 @@ func TestFullDiskFailsTheFlushAndCanBeSurvived(t *testing.T) {
 	require.NoError(t, put(e, "a"))
 	require.NoError(t, e.Flush())
 	require.NoError(t, put(e, "b"))
-	fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
+	fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
 	require.ErrorIs(t, e.Flush(), syscall.ENOSPC)
 	// Commits end too, before memory does.
 	for i := 0; err == nil; i++ {
@@ -67,7 +68,7 @@ func TestFullDiskFailsTheFlushAndCanBeSurvived(t *testing.T) {
 
 // An error of the disk at any moment of a start gives an error. It never makes the start hang.
 func TestOpenEndsWhateverFails(t *testing.T) {
-	for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpRename} {
+	for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename} {
 		for skip := range 20 {
 			fs := newFaults(t)
 			e, err := pebble.Open(fs, "/db", small)
@@ -75,7 +76,7 @@ func TestOpenEndsWhateverFails(t *testing.T) {
 			require.NoError(t, put(e, "a"))
 			require.NoError(t, e.Flush())
 			require.NoError(t, e.Close())
-			fs.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
+			fs.Add(vfstest.Rule{Op: op, Skip: skip, Times: 1, Err: errors.New("broken")})
 			e, err = pebble.Open(fs, "/db", small)
 			if err == nil {
 				_ = e.Close() // there may have been fewer calls, or an error that does no harm
@@ -99,7 +100,7 @@ func TestFailureToListTablesIsFinal(t *testing.T) {
 	require.NoError(t, put(e, "a"))
 	require.NoError(t, e.Flush())
 	require.NoError(t, put(e, "b"))
-	fs.Add(vfs.Rule{Op: vfs.OpSync, Path: "MANIFEST", Err: broken, Times: 1})
+	fs.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "MANIFEST", Err: broken, Times: 1})
 	require.ErrorContains(t, e.Flush(), "broken")
 	require.ErrorContains(t, e.Flush(), "broken", "although the disk is well again")
 	require.ErrorContains(t, put(e, "c"), "broken")
@@ -114,10 +115,10 @@ func TestFailureToListTablesIsFinal(t *testing.T) {
 
 func TestOpenFailsWithTheReason(t *testing.T) {
 	broken := errors.New("broken")
-	for _, op := range []vfs.Op{vfs.OpMkdir, vfs.OpLock, vfs.OpCreate, vfs.OpWrite, vfs.OpSync,
-		vfs.OpSyncDir, vfs.OpList} {
+	for _, op := range []vfstest.Op{vfstest.OpMkdir, vfstest.OpLock, vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync,
+		vfstest.OpSyncDir, vfstest.OpList} {
 		fs := newFaults(t)
-		fs.Add(vfs.Rule{Op: op, Err: broken})
+		fs.Add(vfstest.Rule{Op: op, Err: broken})
 		_, err := pebble.Open(fs, "/db", small)
 		require.ErrorContains(t, err, "broken", op.String())
 		require.ErrorContains(t, err, "/db", op.String())
@@ -129,7 +130,7 @@ func TestOpenFailsWithTheReason(t *testing.T) {
 }
 
 func TestDamagedTableGivesErrors(t *testing.T) {
-	mem := vfs.NewMemory()
+	mem := vfstest.NewMemory()
 	require.NoError(t, mem.MkdirAll("/db", vfs.DirMode))
 	e, err := pebble.Open(mem, "/db", small)
 	require.NoError(t, err)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 // Each round writes records, and deletes those of the round before, as Kubernetes does.
@@ -18,7 +18,7 @@ func TestDeletedRecordsFreeTheirSpace(t *testing.T) {
 		"near the quota": {4000, 100, 4400, 4400},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e, err := Open(vfs.NewMemory(), "/db",
+			e, err := Open(vfstest.NewMemory(), "/db",
 				Options{MemTableSize: 1 << 20, Quota: int64(c.quota) * recordSize})
 			require.NoError(t, err)
 			defer func() { require.NoError(t, e.Close()) }()

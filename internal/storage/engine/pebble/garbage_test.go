@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 func keys(lo, hi string) bounds { return bounds{[]byte(lo), []byte(hi)} }
@@ -100,7 +100,7 @@ func numbers(from, n int) (all []int) {
 }
 
 func TestDeletionsAreMergedAfterARestart(t *testing.T) {
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	e, err := Open(fs, "/db", Options{MemTableSize: 1 << 20})
 	require.NoError(t, err)
 	change(t, e, 0, 1000)

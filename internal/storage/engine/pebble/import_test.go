@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 // flakyFile fails at one write.
@@ -40,7 +41,7 @@ func (f *flakyFile) WriteAt(p []byte, at int64) (int, error) {
 func TestTableFile(t *testing.T) {
 	want := bytes.Repeat([]byte("12345"), tableWrite/2) // three writes
 	for good := range 4 {
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		f, err := fs.Create("/table", vfs.Unspecified)
 		require.NoError(t, err)
 		table := &tableFile{file: &flakyFile{f, good}}
@@ -76,7 +77,7 @@ func TestTableFileSyncsItsPieces(t *testing.T) {
 		false: {tableWrite, 2 * tableWrite, 2*tableWrite + 1},
 		true:  {tableWrite},
 	} {
-		f, err := vfs.NewMemory().Create("/table", vfs.Unspecified)
+		f, err := vfstest.NewMemory().Create("/table", vfs.Unspecified)
 		require.NoError(t, err)
 		file := &syncingFile{File: f, full: full}
 		table := &tableFile{file: file}

@@ -12,13 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 // A sync makes all bytes before it durable, and reports the error of an earlier write.
 func TestPacedFileLosesNothing(t *testing.T) {
 	want := bytes.Repeat([]byte("12345"), tableWrite/2) // three writes
 	for good := range 4 {
-		fs := vfs.NewMemory()
+		fs := vfstest.NewMemory()
 		f, err := newPacedFS(fs, func() uint64 { return 0 }).Create("/1.sst", vfs.Unspecified)
 		require.NoError(t, err)
 		table := f.(*pacedFile)
@@ -47,7 +48,7 @@ func TestMergesPauseOnlyForLightCommits(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var committed uint64
-			fs := newPacedFS(vfs.NewMemory(), func() uint64 { return committed })
+			fs := newPacedFS(vfstest.NewMemory(), func() uint64 { return committed })
 			f, err := fs.Create("/1.sst", vfs.Unspecified)
 			require.NoError(t, err)
 			began := time.Now()
@@ -66,7 +67,7 @@ func TestMergeOfSmallTablesPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tables, work = 10, 500 * time.Microsecond // too little for a pause of its own
 		var committed uint64
-		fs, began := newPacedFS(vfs.NewMemory(), func() uint64 { return committed }), time.Now()
+		fs, began := newPacedFS(vfstest.NewMemory(), func() uint64 { return committed }), time.Now()
 		committed++
 		for range tables {
 			f, err := fs.Create("/1.sst", vfs.Unspecified)

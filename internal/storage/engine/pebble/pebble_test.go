@@ -10,12 +10,13 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/enginetest"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 // small makes tables of a few kilobytes, so that a test sees many of them.
 var small = pebble.Options{CacheSize: 1 << 20, MemTableSize: 64 << 10}
 
-type harness struct{ fs *vfs.Memory }
+type harness struct{ fs *vfstest.Memory }
 
 func (h *harness) Open(t *testing.T) engine.Engine {
 	e, err := pebble.Open(h.fs, "/data/db", small)
@@ -25,14 +26,14 @@ func (h *harness) Open(t *testing.T) engine.Engine {
 }
 
 func (h *harness) Crash(t *testing.T, e engine.Engine, seed uint64) engine.Engine {
-	after := h.fs.Crash(seed, vfs.Loss{KeepPercent: int(seed%3) * 30, TornPercent: 20})
+	after := h.fs.Crash(seed, vfstest.Loss{KeepPercent: int(seed%3) * 30, TornPercent: 20})
 	require.NoError(t, e.Close())
 	h.fs = after
 	return h.Open(t)
 }
 
 func newHarness(t *testing.T) enginetest.Harness {
-	h := &harness{vfs.NewMemory()}
+	h := &harness{vfstest.NewMemory()}
 	require.NoError(t, h.fs.MkdirAll("/data", vfs.DirMode))
 	require.NoError(t, vfs.SyncDir(h.fs, "/"))
 	require.NoError(t, h.fs.MkdirAll("/data/db", vfs.DirMode))

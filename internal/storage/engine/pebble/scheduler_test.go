@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // openWithMergeDue opens a database with many overlapping tables, as a crash under load leaves it.
 func openWithMergeDue(t *testing.T) *Engine {
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	opts := pebbleOptions(fs, Options{}.withDefaults(), nil)
 	opts.DisableAutomaticCompactions = true
 	db, err := pebble.Open("/db", opts)
@@ -68,7 +68,7 @@ func TestMergesWaitForTheFirstChange(t *testing.T) {
 }
 
 func TestACancelledMergeIsForgotten(t *testing.T) {
-	e, err := Open(vfs.NewMemory(), "/db", Options{})
+	e, err := Open(vfstest.NewMemory(), "/db", Options{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, e.Close()) }()
 	require.NoError(t, e.db.Set([]byte{byte(engine.Meta), 'a'}, nil, pebble.NoSync))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 const seriesKeys = 1500 // for several tables
@@ -75,7 +75,7 @@ func TestFailedSeriesLeavesNoFiles(t *testing.T) {
 	e, err := pebble.Open(fs, "/db", small)
 	require.NoError(t, err)
 	defer e.Close()
-	fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: "temporary.000002", Err: syscall.ENOSPC})
+	fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: "temporary.000002", Err: syscall.ENOSPC})
 	commitSeries(t, e)
 	require.ErrorIs(t, e.Flush(), syscall.ENOSPC)
 	names, err := fs.List("/db")
@@ -90,14 +90,14 @@ func TestLargeSeriesOnAFullDisk(t *testing.T) {
 	seen := map[bool]bool{}
 	for free := int64(0); free < 500_000; free += 25_000 {
 		h := newHarness(t).(*harness)
-		fs := vfs.NewFaults(h.fs, 1)
+		fs := vfstest.NewFaults(h.fs, 1)
 		e, err := pebble.Open(fs, "/data/db", small)
 		require.NoError(t, err)
 		fs.Limit(free)
 		commitSeries(t, e)
 		flushed := e.Flush() == nil
 		seen[flushed] = true
-		h.fs = h.fs.Crash(0, vfs.Loss{})
+		h.fs = h.fs.Crash(0, vfstest.Loss{})
 		_ = e.Close()
 		if keys := count(t, h.Open(t)); flushed || keys > 3 {
 			require.Equal(t, 2*seriesKeys+4, keys, "%d bytes free", free)

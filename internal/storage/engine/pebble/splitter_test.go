@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 func TestNewRecordsGetTablesOfTheirOwn(t *testing.T) {
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	e, err := Open(fs, "/db", Options{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, e.Close()) }()

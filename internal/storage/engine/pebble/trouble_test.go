@@ -13,11 +13,12 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 // withBadBlock returns an engine with a damaged pair "k" in one space, and a sound one in others.
 func withBadBlock(t *testing.T, bad engine.Space, deleted bool) *Engine {
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	e, err := Open(fs, "db", Options{})
 	require.NoError(t, err)
 	b := e.NewBatch()
@@ -85,7 +86,7 @@ func TestCheckReadsDeletedPairs(t *testing.T) {
 func TestAnEngineWithAnOwnerOutlastsAFullDisk(t *testing.T) {
 	for _, file := range []string{".sst", "MANIFEST", "temporary"} {
 		t.Run(file, func(t *testing.T) {
-			fs := vfs.NewFaults(vfs.NewMemory(), 1)
+			fs := vfstest.NewFaults(vfstest.NewMemory(), 1)
 			e, err := Open(fs, "db", Options{MemTableSize: 256 << 10})
 			require.NoError(t, err)
 			var waited atomic.Bool
@@ -94,7 +95,7 @@ func TestAnEngineWithAnOwnerOutlastsAFullDisk(t *testing.T) {
 				fs.Clear()
 				return true
 			}})
-			fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: file, Err: syscall.ENOSPC, Partial: true})
+			fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: file, Err: syscall.ENOSPC, Partial: true})
 			const pairs = 10
 			for i := range pairs {
 				b := e.NewBatch()

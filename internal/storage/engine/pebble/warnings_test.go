@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 func TestWarningsAreRare(t *testing.T) {
@@ -56,13 +56,13 @@ func TestBlockedLogDoesNotBlockPebble(t *testing.T) {
 
 func TestFailedTableIsLogged(t *testing.T) {
 	var out strings.Builder
-	fs := vfs.NewFaults(vfs.NewMemory(), 1)
+	fs := vfstest.NewFaults(vfstest.NewMemory(), 1)
 	e, err := Open(fs, "/db", Options{Log: slog.New(slog.NewTextHandler(&out, nil))})
 	require.NoError(t, err)
 	b := e.NewBatch()
 	b.Set(engine.Key, []byte("a"), nil)
 	require.NoError(t, e.Commit(b))
-	fs.Add(vfs.Rule{Op: vfs.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
+	fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: ".sst", Err: syscall.ENOSPC})
 	require.ErrorIs(t, e.Flush(), syscall.ENOSPC)
 	require.NoError(t, e.Close())
 	require.Contains(t, out.String(), syscall.ENOSPC.Error())

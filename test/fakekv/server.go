@@ -1,8 +1,8 @@
-// Package fake is a small stand-in for a server of the v3 API, for the tests of
+// Package fakekv is a small stand-in for a server of the v3 API, for the tests of
 // the client and of etcdctl. It keeps one keyspace with its whole history in
 // memory, answers with fixed ids, so that outputs can be compared byte by byte,
 // and can be told to fail. It must never be used outside tests.
-package fake
+package fakekv
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package fake
+package fakekv
 
 import (
 	"context"

@@ -19,7 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -29,14 +29,14 @@ type hosted struct {
 	l    *live
 	m    *member
 	host *host.Host
-	slow *vfs.Faults // makes syncs of the log take time
+	slow *vfstest.Faults // makes syncs of the log take time
 	// ctx ends with the life. The host then stops aside, and nothing of it reaches the run.
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
 func (l *live) newHosted(m *member) process {
-	p := &hosted{l: l, m: m, slow: vfs.NewFaults(m.disk, 0)}
+	p := &hosted{l: l, m: m, slow: vfstest.NewFaults(m.disk, 0)}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	m.fs.FS = p.slow
 	return p
@@ -118,7 +118,7 @@ func (p *hosted) shutDown() error {
 	})
 }
 
-func (p *hosted) dropFiles() { p.m.disk = p.m.disk.Crash(0, vfs.Loss{KeepPercent: 100}) }
+func (p *hosted) dropFiles() { p.m.disk = p.m.disk.Crash(0, vfstest.Loss{KeepPercent: 100}) }
 
 func (p *hosted) ended() {
 	p.cancel()
@@ -293,7 +293,7 @@ func (p probe) Started(h *host.Host, shared *replica.Shared) {
 	m.truth().restored(m)
 	m.started(rec)
 	p.slow.Sleep(func(time.Duration) { p.await(p.ctx, m.afterDisk) })
-	p.slow.Add(vfs.Rule{Op: vfs.OpSync, Path: "wal", Delay: 1})
+	p.slow.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 1})
 }
 
 func (p probe) Decided(e replica.Event) {

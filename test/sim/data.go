@@ -8,6 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
@@ -18,7 +19,7 @@ const (
 
 // data is what a member has open in its data directory. Package datadir decides what is in use.
 type data struct {
-	fs        *vfs.Faults
+	fs        *vfstest.Faults
 	log       *wal.Log
 	databases *datadir.Databases
 	machine   *machine.Machine

@@ -1,4 +1,4 @@
-package vfs
+package vfstest
 
 import (
 	"fmt"
@@ -10,7 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
+	pebblevfs "github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // Op is a kind of operation that a Rule may hit.
@@ -74,7 +76,7 @@ type Rule struct {
 // Faults is a file system that fails by a script: the same rules, seed and
 // sequence of operations give the same failures. Any goroutine may use it.
 type Faults struct {
-	FS
+	vfs.FS
 
 	mu    sync.Mutex
 	rng   *rand.Rand
@@ -84,10 +86,10 @@ type Faults struct {
 	seen  [len(opNames)]int
 }
 
-var _ Truncater = (*Faults)(nil)
+var _ vfs.Truncater = (*Faults)(nil)
 
 // NewFaults wraps a file system; until a rule is added nothing fails.
-func NewFaults(fs FS, seed uint64) *Faults {
+func NewFaults(fs vfs.FS, seed uint64) *Faults {
 	return &Faults{FS: fs, rng: rand.New(rand.NewPCG(seed, 0x6661756c74)), left: -1,
 		sleep: time.Sleep}
 }
@@ -190,7 +192,7 @@ func (f *Faults) write(path string, n int) (int, error) {
 	return allowed, err
 }
 
-func (f *Faults) wrap(path string, dir bool, file File, err error) (File, error) {
+func (f *Faults) wrap(path string, dir bool, file vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +200,7 @@ func (f *Faults) wrap(path string, dir bool, file File, err error) (File, error)
 }
 
 // Create implements FS.
-func (f *Faults) Create(name string, c WriteCategory) (File, error) {
+func (f *Faults) Create(name string, c vfs.WriteCategory) (vfs.File, error) {
 	if err := f.check(OpCreate, name); err != nil {
 		return nil, err
 	}
@@ -207,7 +209,7 @@ func (f *Faults) Create(name string, c WriteCategory) (File, error) {
 }
 
 // Open implements FS.
-func (f *Faults) Open(name string, opts ...vfs.OpenOption) (File, error) {
+func (f *Faults) Open(name string, opts ...pebblevfs.OpenOption) (vfs.File, error) {
 	if err := f.check(OpOpen, name); err != nil {
 		return nil, err
 	}
@@ -216,7 +218,7 @@ func (f *Faults) Open(name string, opts ...vfs.OpenOption) (File, error) {
 }
 
 // OpenReadWrite implements FS.
-func (f *Faults) OpenReadWrite(name string, c WriteCategory, opts ...vfs.OpenOption) (File, error) {
+func (f *Faults) OpenReadWrite(name string, c vfs.WriteCategory, opts ...pebblevfs.OpenOption) (vfs.File, error) {
 	if err := f.check(OpOpen, name); err != nil {
 		return nil, err
 	}
@@ -225,7 +227,7 @@ func (f *Faults) OpenReadWrite(name string, c WriteCategory, opts ...vfs.OpenOpt
 }
 
 // OpenDir implements FS.
-func (f *Faults) OpenDir(name string) (File, error) {
+func (f *Faults) OpenDir(name string) (vfs.File, error) {
 	if err := f.check(OpOpen, name); err != nil {
 		return nil, err
 	}
@@ -266,7 +268,7 @@ func (f *Faults) Rename(oldname, newname string) error {
 }
 
 // ReuseForWrite implements FS.
-func (f *Faults) ReuseForWrite(oldname, newname string, c WriteCategory) (File, error) {
+func (f *Faults) ReuseForWrite(oldname, newname string, c vfs.WriteCategory) (vfs.File, error) {
 	if err := f.check(OpRename, newname); err != nil {
 		return nil, err
 	}
@@ -303,8 +305,8 @@ func (f *Faults) Truncate(name string, size int64) error {
 	if err := f.check(OpTruncate, name); err != nil {
 		return err
 	}
-	return Truncate(f.FS, name, size)
+	return vfs.Truncate(f.FS, name, size)
 }
 
 // Unwrap implements FS.
-func (f *Faults) Unwrap() FS { return f.FS }
+func (f *Faults) Unwrap() vfs.FS { return f.FS }

@@ -1,4 +1,4 @@
-package vfs
+package vfstest
 
 import (
 	"io"
@@ -7,7 +7,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
+	pebblevfs "github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // sector is the unit that a disk writes whole, or tears.
@@ -102,7 +104,7 @@ func (n *node) sync() {
 	clear(n.before)
 }
 
-func (n *node) info(name string) FileInfo {
+func (n *node) info(name string) vfs.FileInfo {
 	return memInfo{name: name, size: int64(len(n.data)), dir: n.dir, modified: n.modified}
 }
 
@@ -209,7 +211,7 @@ func (f *memFile) SyncData() error { return f.Sync() }
 // SyncTo promises nothing, so that nobody relies on it.
 func (f *memFile) SyncTo(int64) (fullSync bool, err error) { return false, nil }
 
-func (f *memFile) Stat() (FileInfo, error) {
+func (f *memFile) Stat() (vfs.FileInfo, error) {
 	n, end, err := f.use("stat")
 	if err != nil {
 		return nil, err
@@ -220,7 +222,7 @@ func (f *memFile) Stat() (FileInfo, error) {
 
 func (f *memFile) Prefetch(int64, int64) error    { return nil }
 func (f *memFile) Preallocate(int64, int64) error { return nil }
-func (f *memFile) Fd() uintptr                    { return vfs.InvalidFd }
+func (f *memFile) Fd() uintptr                    { return pebblevfs.InvalidFd }
 
 // memInfo implements FileInfo.
 type memInfo struct {
@@ -230,16 +232,16 @@ type memInfo struct {
 	modified int64
 }
 
-func (i memInfo) Name() string           { return i.name }
-func (i memInfo) Size() int64            { return i.size }
-func (i memInfo) IsDir() bool            { return i.dir }
-func (i memInfo) ModTime() time.Time     { return time.Unix(0, i.modified).UTC() }
-func (i memInfo) Sys() any               { return nil }
-func (i memInfo) DeviceID() vfs.DeviceID { return vfs.DeviceID{} }
+func (i memInfo) Name() string                 { return i.name }
+func (i memInfo) Size() int64                  { return i.size }
+func (i memInfo) IsDir() bool                  { return i.dir }
+func (i memInfo) ModTime() time.Time           { return time.Unix(0, i.modified).UTC() }
+func (i memInfo) Sys() any                     { return nil }
+func (i memInfo) DeviceID() pebblevfs.DeviceID { return pebblevfs.DeviceID{} }
 
 func (i memInfo) Mode() os.FileMode {
 	if i.dir {
-		return os.ModeDir | DirMode
+		return os.ModeDir | vfs.DirMode
 	}
-	return FileMode
+	return vfs.FileMode
 }

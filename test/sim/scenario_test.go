@@ -11,7 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -220,11 +220,11 @@ func TestCrashAtEveryStepOfAnInstallation(t *testing.T) {
 		s.settle()
 		s.checkEnd()
 	}
-	for _, op := range []vfs.Op{vfs.OpWrite, vfs.OpSync} {
+	for _, op := range []vfstest.Op{vfstest.OpWrite, vfstest.OpSync} {
 		for skip := range 4 {
 			s, m := prepare(uint64(skip))
 			m.fs.Sleep(func(time.Duration) { panic(crashed{m}) })
-			m.fs.Add(vfs.Rule{Op: op, Skip: skip, Times: 1, Delay: 1})
+			m.fs.Add(vfstest.Rule{Op: op, Skip: skip, Times: 1, Delay: 1})
 			s.until(time.Second, func() bool { return !m.up })
 			check(s)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
@@ -24,8 +25,8 @@ func (s *system) damageDisk() {
 	}
 	// The end of the log is whole: a torn write there would hide the loss of a sector with a length
 	// field (docs/format/wal.md, "What cairn cannot tell apart").
-	m.crashWith(vfs.Loss{})
-	copied := m.disk.Crash(0, vfs.Loss{})
+	m.crashWith(vfstest.Loss{})
+	copied := m.disk.Crash(0, vfstest.Loss{})
 	dir := datadir.Dir{FS: m.disk, Path: dataDir}
 	if !dir.HasLog() {
 		return
@@ -51,7 +52,7 @@ func (s *system) damageDisk() {
 const memberDir = dataDir + "/member"
 
 // databaseNames returns what the directory of the databases contains.
-func databaseNames(disk *vfs.Memory) []string {
+func databaseNames(disk *vfstest.Memory) []string {
 	names, err := disk.List(memberDir)
 	must(err)
 	return slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, "db") })

@@ -1,8 +1,10 @@
-package vfs
+package vfstest
+
+import "github.com/cairn-kv/cairn/internal/storage/vfs"
 
 // faultFile is an open file of a Faults.
 type faultFile struct {
-	File
+	vfs.File
 	fs   *Faults
 	path string
 	dir  bool

@@ -1,4 +1,4 @@
-package vfs_test
+package vfstest_test
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 func read(t *testing.T, fs vfs.FS, name string) string {
@@ -18,7 +19,7 @@ func read(t *testing.T, fs vfs.FS, name string) string {
 }
 
 func TestCrashKeepsExactlyWhatWasSynced(t *testing.T) {
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	require.NoError(t, vfs.WriteFile(fs, "/a", []byte("synced")))
 	require.NoError(t, vfs.SyncDir(fs, "/"))
 	f, err := fs.OpenReadWrite("/a", vfs.Unspecified)
@@ -26,27 +27,27 @@ func TestCrashKeepsExactlyWhatWasSynced(t *testing.T) {
 	_, err = f.WriteAt([]byte("SYNCED and more"), 0)
 	require.NoError(t, err)
 	require.NoError(t, vfs.WriteFile(fs, "/b", []byte("no name")))
-	after := fs.Crash(1, vfs.Loss{})
+	after := fs.Crash(1, vfstest.Loss{})
 	require.Equal(t, "synced", read(t, after, "/a"))
 	_, err = after.Stat("/b")
 	require.True(t, vfs.IsNotExist(err))
 	require.Equal(t, "SYNCED and more", read(t, fs, "/a"), "the file system itself goes on")
 	require.NoError(t, f.Sync())
-	require.Equal(t, "SYNCED and more", read(t, fs.Crash(1, vfs.Loss{}), "/a"))
+	require.Equal(t, "SYNCED and more", read(t, fs.Crash(1, vfstest.Loss{}), "/a"))
 	require.NoError(t, fs.Truncate("/a", 3))
-	require.Equal(t, "SYNCED and more", read(t, fs.Crash(1, vfs.Loss{}), "/a"))
+	require.Equal(t, "SYNCED and more", read(t, fs.Crash(1, vfstest.Loss{}), "/a"))
 	require.NoError(t, f.Sync())
-	require.Equal(t, "SYN", read(t, fs.Crash(1, vfs.Loss{}), "/a"))
+	require.Equal(t, "SYN", read(t, fs.Crash(1, vfstest.Loss{}), "/a"))
 }
 
 func TestCrashKeepsContentUnderAnUnsyncedName(t *testing.T) {
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	require.NoError(t, vfs.WriteFile(fs, "/tmp", []byte("content")))
 	require.NoError(t, vfs.SyncDir(fs, "/"))
 	require.NoError(t, fs.Rename("/tmp", "/final"))
 	old, renamed := 0, 0
 	for seed := range uint64(50) {
-		after := fs.Crash(seed, vfs.Loss{KeepPercent: 50})
+		after := fs.Crash(seed, vfstest.Loss{KeepPercent: 50})
 		list, err := after.List("/")
 		require.NoError(t, err)
 		require.NotEmpty(t, list, "a rename never loses both names")
@@ -65,7 +66,7 @@ func TestCrashKeepsContentUnderAnUnsyncedName(t *testing.T) {
 
 func TestCrashLosesSectorsAndTearsThem(t *testing.T) {
 	const sector = 512
-	fs := vfs.NewMemory()
+	fs := vfstest.NewMemory()
 	require.NoError(t, vfs.WriteFile(fs, "/f", bytes.Repeat([]byte("o"), 4*sector+100)))
 	require.NoError(t, vfs.SyncDir(fs, "/"))
 	f, err := fs.OpenReadWrite("/f", vfs.Unspecified)
@@ -74,8 +75,8 @@ func TestCrashLosesSectorsAndTearsThem(t *testing.T) {
 	require.NoError(t, err)
 	kinds := map[string]int{}
 	for seed := range uint64(200) {
-		got := read(t, fs.Crash(seed, vfs.Loss{KeepPercent: 60, TornPercent: 10}), "/f")
-		again := read(t, fs.Crash(seed, vfs.Loss{KeepPercent: 60, TornPercent: 10}), "/f")
+		got := read(t, fs.Crash(seed, vfstest.Loss{KeepPercent: 60, TornPercent: 10}), "/f")
+		again := read(t, fs.Crash(seed, vfstest.Loss{KeepPercent: 60, TornPercent: 10}), "/f")
 		require.Equal(t, got, again, "the same seed gives the same crash")
 		require.Equal(t, string(bytes.Repeat([]byte("o"), sector)), got[:sector],
 			"a sector that was not written")

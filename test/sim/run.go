@@ -110,9 +110,9 @@ func (f *Failed) Error() string {
 // Command returns the command that repeats the run. Add -sim.trace to print everything that
 // happens.
 func (f *Failed) Command() string {
-	c := fmt.Sprintf("go test ./internal/sim -run 'TestSeeds' -sim.seed %d -sim.seeds 1 -v", f.Seed)
+	c := fmt.Sprintf("go test ./test/sim -run 'TestSeeds' -sim.seed %d -sim.seeds 1 -v", f.Seed)
 	if f.Live {
-		c = fmt.Sprintf("go test ./internal/sim -run LiveCluster -sim.seed %d -sim.live 1 -count 50",
+		c = fmt.Sprintf("go test ./test/sim -run LiveCluster -sim.seed %d -sim.live 1 -count 50",
 			f.Seed)
 	}
 	if f.Members > 0 {

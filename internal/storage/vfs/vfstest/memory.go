@@ -1,4 +1,5 @@
-package vfs
+// Package vfstest has file systems for tests: Memory can crash, and Faults fails on demand.
+package vfstest
 
 import (
 	"errors"
@@ -10,7 +11,9 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
+	pebblevfs "github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // Memory is a file system in memory that remembers what was synced, so that a
@@ -25,8 +28,8 @@ type Memory struct {
 }
 
 var (
-	_ FS        = (*Memory)(nil)
-	_ Truncater = (*Memory)(nil)
+	_ vfs.FS        = (*Memory)(nil)
+	_ vfs.Truncater = (*Memory)(nil)
 )
 
 // NewMemory returns an empty file system.
@@ -79,12 +82,12 @@ func (m *Memory) begin() func() {
 }
 
 // Create implements FS.
-func (m *Memory) Create(name string, _ WriteCategory) (File, error) {
+func (m *Memory) Create(name string, _ vfs.WriteCategory) (vfs.File, error) {
 	defer m.begin()()
 	return m.create(name)
 }
 
-func (m *Memory) create(name string) (File, error) {
+func (m *Memory) create(name string) (vfs.File, error) {
 	dir, base, err := m.parent("create", name)
 	if err != nil {
 		return nil, err
@@ -97,7 +100,7 @@ func (m *Memory) create(name string) (File, error) {
 	return m.open(n, name, true), nil
 }
 
-func (m *Memory) open(n *node, name string, writable bool) File {
+func (m *Memory) open(n *node, name string, writable bool) vfs.File {
 	n.handles++
 	return &memFile{fs: m, n: n, name: path.Base(clean(name)), writable: writable}
 }
@@ -106,7 +109,7 @@ func (m *Memory) open(n *node, name string, writable bool) File {
 var ErrOpen = errors.New("it is open, or has an open file")
 
 // Open implements FS.
-func (m *Memory) Open(name string, _ ...vfs.OpenOption) (File, error) {
+func (m *Memory) Open(name string, _ ...pebblevfs.OpenOption) (vfs.File, error) {
 	defer m.begin()()
 	n := m.find(name)
 	if n == nil {
@@ -116,7 +119,7 @@ func (m *Memory) Open(name string, _ ...vfs.OpenOption) (File, error) {
 }
 
 // OpenReadWrite implements FS.
-func (m *Memory) OpenReadWrite(name string, _ WriteCategory, _ ...vfs.OpenOption) (File, error) {
+func (m *Memory) OpenReadWrite(name string, _ vfs.WriteCategory, _ ...pebblevfs.OpenOption) (vfs.File, error) {
 	defer m.begin()()
 	n := m.find(name)
 	if n == nil {
@@ -126,7 +129,7 @@ func (m *Memory) OpenReadWrite(name string, _ WriteCategory, _ ...vfs.OpenOption
 }
 
 // OpenDir implements FS.
-func (m *Memory) OpenDir(name string) (File, error) { return m.Open(name) }
+func (m *Memory) OpenDir(name string) (vfs.File, error) { return m.Open(name) }
 
 // Link implements FS.
 func (m *Memory) Link(oldname, newname string) error {
@@ -206,7 +209,7 @@ func (m *Memory) Rename(oldname, newname string) error {
 }
 
 // ReuseForWrite implements FS.
-func (m *Memory) ReuseForWrite(oldname, newname string, c WriteCategory) (File, error) {
+func (m *Memory) ReuseForWrite(oldname, newname string, c vfs.WriteCategory) (vfs.File, error) {
 	if err := m.Rename(oldname, newname); err != nil {
 		return nil, err
 	}
@@ -252,7 +255,7 @@ func (m *Memory) Lock(name string) (io.Closer, error) {
 type memLock struct {
 	fs  *Memory
 	key string
-	f   File
+	f   vfs.File
 }
 
 // Close gives the lock back; a second Close does nothing.
@@ -285,7 +288,7 @@ func (m *Memory) List(name string) ([]string, error) {
 }
 
 // Stat implements FS.
-func (m *Memory) Stat(name string) (FileInfo, error) {
+func (m *Memory) Stat(name string) (vfs.FileInfo, error) {
 	defer m.begin()()
 	n := m.find(name)
 	if n == nil {
@@ -319,9 +322,9 @@ func (*Memory) PathJoin(elem ...string) string { return path.Join(elem...) }
 func (*Memory) PathDir(name string) string { return path.Dir(name) }
 
 // GetDiskUsage implements FS.
-func (*Memory) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	return vfs.DiskUsage{}, vfs.ErrUnsupported
+func (*Memory) GetDiskUsage(string) (pebblevfs.DiskUsage, error) {
+	return pebblevfs.DiskUsage{}, pebblevfs.ErrUnsupported
 }
 
 // Unwrap implements FS.
-func (*Memory) Unwrap() FS { return nil }
+func (*Memory) Unwrap() vfs.FS { return nil }

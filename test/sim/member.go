@@ -11,7 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/watch"
 )
@@ -45,7 +45,7 @@ type member struct {
 	first []cluster.Member
 
 	// This state survives a crash.
-	disk     *vfs.Memory
+	disk     *vfstest.Memory
 	flushed  uint64 // the index up to which the database is durable
 	promised promises
 	// installing is the index of the snapshot that is being installed, 0 if there is none.
@@ -56,7 +56,7 @@ type member struct {
 	up         bool
 	tried      []*raftpb.Entry // applying them has failed; some may be in the database
 	wrong      bool            // its database may have a wrong record
-	copied     *vfs.Memory     // copy of the disk before its log was damaged; nil if it was not
+	copied     *vfstest.Memory // copy of the disk before its log was damaged; nil if it was not
 	// wallOffset is the error of the wall clock.
 	wallOffset time.Duration
 	space
@@ -100,7 +100,7 @@ type member struct {
 // newMember creates a member that has no disk yet.
 func (s *system) newMember(learner bool) *member {
 	n := len(s.members)
-	m := &member{s: s, w: s.w, n: n, disk: vfs.NewMemory()}
+	m := &member{s: s, w: s.w, n: n, disk: vfstest.NewMemory()}
 	m.id = cluster.Member{PeerURLs: []string{fmt.Sprintf("http://m%d:2380", n)},
 		Name: fmt.Sprintf("m%d", n), IsLearner: learner}
 	m.id.ID = cluster.MemberID(m.id.PeerURLs, "sim", 0)
@@ -113,7 +113,7 @@ func (s *system) newMember(learner bool) *member {
 func (m *member) newLife() {
 	m.life++
 	m.s.lives++
-	m.data = data{fs: vfs.NewFaults(m.disk, m.s.lives), received: map[uint64]*machine.Machine{}}
+	m.data = data{fs: vfstest.NewFaults(m.disk, m.s.lives), received: map[uint64]*machine.Machine{}}
 	m.process = m.s.newProcess(m)
 }
 
@@ -213,8 +213,8 @@ func (m *member) started(rec *wal.Recovered) {
 
 // disturbStart lets one of the first disk operations of a life fail or lose power.
 func (m *member) disturbStart() {
-	r := vfs.Rule{Op: pick(m.w, []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir, vfs.OpCreate,
-		vfs.OpRename, vfs.OpTruncate, vfs.OpOpen, vfs.OpRead, vfs.OpList, vfs.OpRemove}),
+	r := vfstest.Rule{Op: pick(m.w, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpCreate,
+		vfstest.OpRename, vfstest.OpTruncate, vfstest.OpOpen, vfstest.OpRead, vfstest.OpList, vfstest.OpRemove}),
 		Skip: m.w.rng.IntN(4), Times: 1}
 	if m.w.chance(50) {
 		r.Err = pick(m.w, []error{syscall.EIO, syscall.ENOSPC})
@@ -249,14 +249,14 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 
 // crash cuts the member's power. Data that was not synced may be lost, torn or complete.
 func (m *member) crash() {
-	loss := vfs.Loss{KeepPercent: m.w.rng.IntN(101), TornPercent: m.w.rng.IntN(40)}
+	loss := vfstest.Loss{KeepPercent: m.w.rng.IntN(101), TornPercent: m.w.rng.IntN(40)}
 	if m.w.chance(30) {
-		loss = vfs.Loss{}
+		loss = vfstest.Loss{}
 	}
 	m.crashWith(loss)
 }
 
-func (m *member) crashWith(loss vfs.Loss) {
+func (m *member) crashWith(loss vfstest.Loss) {
 	seed := m.w.rng.Uint64()
 	m.w.note("%v crashes: keeps %d%%, tears %d%%, %v", m, loss.KeepPercent, loss.TornPercent,
 		m.progress())
