@@ -94,7 +94,7 @@ bench:
 # The reference page and the sample file of the configuration, and the reference of metrics.
 generate:
 	$(GO) generate ./internal/config/flags
-	$(GO) test . -run TestMetricsReference -rewrite-metrics
+	$(GO) test ./internal/server -run TestMetricsReference -rewrite-metrics
 # The web console: console/dist from console/src. It needs Node 20; nothing else does.
 console:
 	cd console && npm ci --ignore-scripts --no-audit --no-fund && npm run build && npm test

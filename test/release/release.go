@@ -45,7 +45,9 @@ func Build(commit string) (path string, err error) {
 		return "", err
 	}
 	built := filepath.Join(source, "built")
-	stamp := "-X github.com/cairn-kv/cairn/internal/base/buildinfo.stampedCommit=" + id
+	// The path of the package depends on the commit. The linker ignores the other one.
+	const in = " -X github.com/cairn-kv/cairn/internal/"
+	stamp := in + "buildinfo.stampedCommit=" + id + in + "base/buildinfo.stampedCommit=" + id
 	_, err = output(source, "go", "build", "-buildvcs=false", "-ldflags", "-s "+stamp,
 		"-o", built, "./cmd/cairn")
 	if err != nil {

@@ -65,7 +65,7 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	if version, ok := strings.CutPrefix(kind, "taken-over-"); ok {
 		source := t.TempDir()
 		require.NoError(t, Extract("bc8fa494", source))
-		etcd := filepath.Join(source, "internal/datadir/testdata/etcd-"+version)
+		etcd := filepath.Join(source, "internal/storage/datadir/testdata/etcd-"+version)
 		require.NoError(t, os.CopyFS(filepath.Join(m.Dir, "member"), os.DirFS(etcd)))
 	}
 	m.Start()

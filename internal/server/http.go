@@ -1,0 +1,154 @@
+package server
+
+import (
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/cairn-kv/cairn/console"
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/api/gateway"
+	v2 "github.com/cairn-kv/cairn/internal/api/v2"
+	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/config"
+)
+
+// web has the handlers of all pages over HTTP/1.
+type web struct {
+	clients http.Handler
+	metrics http.Handler
+	keys    http.Handler     // /v2/keys; nil if the v2 API is off
+	gateway *gateway.Gateway // nil if the gateway is off
+}
+
+func (s *Server) web() (*web, error) {
+	debug := s.cfg.Debug()
+	allow := access.NewHTTP(s.host.View, access.HTTPConfig{
+		Users: s.users, V2: s.cfg.EnableV2, Certificates: s.cfg.ClientTLS.ClientCertAuth,
+		Audit: s.audit, Logger: s.log, Limited: s.calls.RefusedBy,
+	})
+	sites := newSites(&s.cfg, s.log)
+	pages := admin.New(s.host, admin.Config{
+		Version:  Version,
+		Cairn:    buildinfo.Read().Release(),
+		Registry: s.registry,
+		Pprof:    s.cfg.EnablePprof || debug,
+		Traces:   debug,
+		Logger:   s.log,
+	})
+	w := &web{}
+	clients, metrics := allow.NewMux(), allow.NewMux()
+	all := http.Handler(clients)
+	pages.Routes(clients)
+	pages.MetricsRoutes(metrics)
+	for _, mux := range []*access.Mux{clients, metrics} {
+		mux.Handle(doctor.Path, s.report())
+	}
+	var keys http.Handler // /v2/keys; nil if the v2 API is off
+	if s.cfg.EnableV2 {
+		all, keys = s.v2(clients, allow)
+		if s.cfg.LoggerLevel != nil {
+			clients.Handle(access.LogLevelPath, &admin.LogLevel{Level: s.cfg.LoggerLevel,
+				Logger: s.log})
+		}
+	}
+	if s.cfg.EnableGateway {
+		var err error
+		w.gateway, err = gateway.New(gateway.Config{
+			MaxMessageBytes: jsonBytes(s.cfg.MaxRequestBytes),
+			MaxTxnOps:       s.cfg.MaxTxnOps,
+			Memory:          s.bodies,
+			Trusted:         sites.Trusted,
+			AddressKey:      access.AddressKey,
+			CallKey:         access.CallKey,
+			Began:           s.rpc.CallBegan,
+			Ended:           s.rpc.CallEnded,
+		})
+		if err != nil {
+			return nil, err
+		}
+		clients.Handle("/v3/", w.gateway)
+		clients.Handle(access.InspectPath, w.gateway)
+		clients.Handle(access.LimitsPath, w.gateway)
+	}
+	if s.cfg.ServesConsole() {
+		ui, err := console.New(s.cfg.ConsoleConfig())
+		if err != nil {
+			return nil, err
+		}
+		clients.Handle(console.Path, ui)
+		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
+		all = console.Root(all)
+	}
+	w.clients, w.metrics = sites.Guard(s.readiness.Guard(s.bodies.Bodies(all, gateway.Streams))),
+		s.readiness.Guard(metrics)
+	if keys != nil {
+		w.keys = sites.Guard(s.readiness.Guard(keys))
+	}
+	return w, nil
+}
+
+// jsonBytes returns the largest size of a request as JSON. Base64 makes its bytes a third longer,
+// and JSON adds names and spaces.
+func jsonBytes(maxRequest int) int { return 2 * (maxRequest + v3.OverheadBytes) }
+
+// v2 returns a handler for the v2 API, which passes all other paths to next, and the handler of
+// /v2/keys alone.
+func (s *Server) v2(next http.Handler, allow *access.HTTP) (all, ofKeys http.Handler) {
+	id := s.host.ClusterID().String()
+	router := v2.NewRouter(allow, next)
+	keys := v2.NewKeys(s.host, s.host, allow, id)
+	keys.Register(s.registry)
+	// an escaped byte of a form takes three bytes
+	keys.MaxForm = 3 * int64(s.cfg.MaxRequestBytes+v3.OverheadBytes)
+	v2.NewAuth(s.host, s.host, allow, id).Routes(router)
+	ofKeys = router.Handle(access.KeysPath, keys)
+	router.Handle(access.KeysPath+"/", keys)
+	members := v2.NewMembers(s.host, s.host, id)
+	router.Handle(access.MembersPath, members)
+	router.Handle(access.MembersPath+"/", members)
+	router.Handle("/v2/machines", v2.Machines{Backend: s.host})
+	stats := v2.NewStats(s.host, s.host, s.appends, keys, s.cfg.Name, s.started)
+	for _, name := range []string{"self", "leader", "store"} {
+		router.Handle("/v2/stats/"+name, stats)
+	}
+	return router, ofKeys
+}
+
+// newSites returns the web pages that may call the server, and the host names that it answers under.
+func newSites(c *config.Config, log *slog.Logger) *access.Sites {
+	var own []string
+	for _, u := range slices.Concat(c.AdvertiseClientURLs, c.ListenClientURLs,
+		c.ListenClientHTTPURLs) {
+		own = append(own, u.Hostname())
+	}
+	return &access.Sites{CORS: c.CORS, HostWhitelist: c.HostWhitelist, Own: own, Logger: log}
+}
+
+// bcryptCost returns the configured cost, or the default if the configured cost is not valid for
+// bcrypt.
+func (s *Server) bcryptCost() int {
+	c := s.cfg.BcryptCost
+	if c < bcrypt.MinCost || c > bcrypt.MaxCost {
+		s.log.Warn("use default bcrypt cost instead of the invalid given cost", "min-cost", bcrypt.MinCost, "max-cost", bcrypt.MaxCost,
+			"default-cost", bcrypt.DefaultCost, "given-cost", c)
+		return bcrypt.DefaultCost
+	}
+	return c
+}
+
+// ConsoleURL is the address of the web console, "" if there is none.
+func (s *Server) ConsoleURL() string {
+	if !s.cfg.ServesConsole() {
+		return ""
+	}
+	if pages := s.serving.listeners.http; len(pages) > 0 {
+		return pages[0].URL() + console.Path
+	}
+	return s.URL() + console.Path
+}

@@ -1,0 +1,288 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/access/password"
+	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/listener"
+	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+// memberData is the log and the state of a member, both open.
+type memberData struct {
+	log       *wal.Log
+	recovered *wal.Recovered
+	machine   *machine.Machine
+	// first has the members that the options list. It is empty after the first start.
+	first []cluster.Member
+}
+
+func (d *memberData) close() {
+	if d.machine != nil {
+		_ = d.machine.Engine().Close()
+	}
+	_ = d.log.Close()
+}
+
+// open opens the data of the member, starts the host on it, and makes the gRPC server.
+func (s *Server) open(ctx context.Context) error {
+	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
+	passwords, err := password.New(password.Config{Cost: s.bcryptCost()})
+	if err != nil {
+		return err
+	}
+	metrics := host.NewMetrics(s.registry)
+	data, err := s.openData(ctx, metrics)
+	if err != nil {
+		return err
+	}
+	if err := s.startHost(data, metrics); err != nil {
+		data.close()
+		return err
+	}
+	s.users = newUsers(s.host, s.tokens, passwords)
+	s.readiness = admin.NewReadiness(s.host, s.peers, data.first)
+	if s.cfg.Inspect {
+		s.samples, s.owners = &access.Samples{}, &access.Owners{}
+	}
+	s.rpc = s.newRPC()
+	s.rpc.RegisterHealer(s)
+	s.inspect = s.newInspect()
+	s.rpc.Register(&inspectpb.Inspect_ServiceDesc, s.inspect)
+	if n := s.cfg.MetricsPrefixes; n > 0 {
+		s.registry.MustRegister(s.inspect.Metrics(n))
+	}
+	return nil
+}
+
+// openData opens the log and the database. At the first start it finds the cluster of the member,
+// and creates the log.
+func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberData, error) {
+	cfg, dir := &s.cfg, s.cfg.Dir()
+	start, err := s.examineData(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer start.Close()
+	first, begin := start.Log == nil, &bootstrap.Cluster{}
+	if first {
+		begin, err = bootstrap.Find(ctx, s.bootstrapOptions())
+	} else {
+		err = s.checkMembership(ctx, start.Log, start.Cluster)
+	}
+	if err == nil {
+		err = s.commitData(start)
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.warnOfReaders()
+	options := s.walOptions(metrics)
+	if first {
+		s.log.Info("starting local member", "local-member-id", begin.Me.ID.String(),
+			"cluster-id", begin.ID.String(), "name", cfg.Name, "joining", begin.Joining)
+		var members []cluster.Member
+		if !begin.Joining {
+			members = begin.Members
+		}
+		if err := dir.CreateLog(begin.Me.ID, begin.ID, members, options); err != nil {
+			return nil, err
+		}
+	} else if cfg.Discovery.URL != "" || cfg.Discovery.SRV != "" {
+		s.log.Warn("ignoring discovery options: the member already belongs to a cluster")
+	}
+	dir.FS = vfs.Direct(s.logFS)
+	log, recovered, err := dir.OpenLog(options)
+	if err != nil {
+		return nil, err
+	}
+	data := &memberData{log: log, recovered: recovered, first: begin.Members}
+	if r := recovered.Repaired; r != nil {
+		s.log.Warn("repaired a torn write at the end of the log", "repair", fmt.Sprint(*r))
+	}
+	dir.FS, dir.Logger, dir.QuotaBytes = s.fs, s.log, cfg.QuotaBackendBytes
+	s.databases = dir.Databases(machineConfig(cfg), s.files.Database)
+	if data.machine, err = start.Open(s.databases, recovered.Start.Index); err != nil {
+		data.close()
+		return nil, err
+	}
+	if err := s.forceNewCluster(data, first); err != nil {
+		data.close()
+		return nil, err
+	}
+	s.log.Info("opened data directory", "dir", cfg.DataDir, "applied-index", data.machine.Applied(),
+		"log-entries", len(recovered.Entries), "revision", data.machine.View().KV.Rev(),
+		"took", time.Since(s.started).String())
+	return data, nil
+}
+
+// walOptions returns options with which the log reports its writes and syncs.
+func (s *Server) walOptions(metrics *host.Metrics) wal.Options {
+	return wal.Options{
+		Background: true,
+		NoteSize:   true,
+		OnSync: func(d time.Duration) {
+			metrics.Fsync.Observe(d.Seconds())
+			if d > slowSync {
+				s.log.Warn("slow fdatasync", "took", d.String(),
+					"expected-duration", slowSync.String())
+			}
+			s.syncs.Add(d)
+		},
+		OnWrite: func(n int, d time.Duration) {
+			metrics.WALWrite.Observe(d.Seconds())
+			metrics.WALBytes.Add(float64(n))
+		},
+	}
+}
+
+// machineConfig returns the options of the replicated state.
+func machineConfig(c *config.Config) machine.Config {
+	return machine.Config{MinLeaseTTLSeconds: c.MinLeaseTTL(), MaxLearners: c.MaxLearners,
+		Keyspace: mvcc.Options{Memory: c.KeyspaceMemory(), Parallel: onAllProcessors}}
+}
+
+// onAllProcessors calls f for 0 to n-1, and waits for all calls.
+func onAllProcessors(n int, f func(int)) {
+	var calls errgroup.Group
+	calls.SetLimit(runtime.GOMAXPROCS(0))
+	for i := range n {
+		calls.Go(func() error {
+			f(i)
+			return nil
+		})
+	}
+	_ = calls.Wait() // no call fails
+}
+
+// bootstrapOptions returns what the first start needs to find the cluster of this member.
+func (s *Server) bootstrapOptions() bootstrap.Options {
+	return bootstrap.Options{
+		Name:                  s.cfg.Name,
+		PeerURLs:              s.cfg.InitialAdvertisePeerURLs,
+		Token:                 s.cfg.InitialClusterToken,
+		InitialCluster:        s.cfg.InitialCluster,
+		RequireInitialCluster: s.cfg.RequireInitialCluster,
+		Existing:              s.cfg.InitialClusterState == config.ClusterExisting,
+		Discovery:             bootstrap.Discovery(s.cfg.Discovery),
+		Version:               Version,
+		MinVersion:            minClusterVersion,
+		Peers:                 s.others,
+		Logger:                s.log,
+	}
+}
+
+// warnOfReaders logs a warning if other users of the computer may read the data directory.
+func (s *Server) warnOfReaders() {
+	fi, err := os.Stat(s.cfg.DataDir)
+	if err != nil || fi.Mode().Perm()&0o077 == 0 {
+		return
+	}
+	s.log.Warn("check file permission", "error", fmt.Sprintf("directory %q exist, but "+
+		"the permission is %q. The recommended permission is %q to prevent possible unprivileged access to the data",
+		s.cfg.DataDir, fi.Mode().String(), "-rwx------"))
+}
+
+// slowSync is how long a sync of the log may take before the log of the server has a warning.
+const slowSync = time.Second
+
+func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) {
+	cfg := &s.cfg
+	retention, err := cfg.Retention()
+	if err != nil {
+		return err
+	}
+	s.host, err = host.Start(host.Config{
+		MemberID:        cluster.ID(data.recovered.Metadata.NodeID),
+		ClusterID:       cluster.ID(data.recovered.Metadata.ClusterID),
+		Name:            cfg.Name,
+		ClientURLs:      serverurl.Strings(cfg.AdvertiseClientURLs),
+		Version:         Version,
+		Tick:            cfg.HeartbeatInterval,
+		ElectionTicks:   cfg.ElectionTicks(),
+		PreVote:         cfg.PreVote,
+		MaxRequestBytes: cfg.MaxRequestBytes,
+		QuotaBytes:      cfg.QuotaBackendBytes,
+		DataDir:         cfg.DataDir,
+		FS:              s.fs,
+		CheckEvery:      cfg.CorruptCheckTime,
+		CheckAtStart:    cfg.InitialCorruptCheckMaxBytes,
+		Retention:       retention,
+		CompareEvery:    cfg.CompareEvery(),
+		DowngradeEvery:  cfg.DowngradeCheckTime,
+		SlowApply:       cfg.WarningApplyDuration,
+		Mirror:          cfg.Mirror(),
+		Sessions:        s.tokens,
+		KeepEntries:     cfg.SnapshotCatchupEntries,
+		StrictChecks:    cfg.StrictReconfigCheck,
+		Machine:         data.machine,
+		Log:             data.log,
+		Recovered:       data.recovered,
+		Logger:          s.log,
+		Metrics:         metrics,
+		Connect:         s.connect,
+		Peers:           data.first,
+		Others:          s.others,
+		Stores:          s.databases,
+		Witnesses:       s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
+	})
+	return err
+}
+
+// connections has the limits of gRPC connections.
+func connections(c *config.Config) v3.Connections {
+	return v3.Connections{
+		MaxStreams:        c.MaxConcurrentStreams,
+		KeepaliveMinTime:  c.KeepaliveMinTime,
+		KeepaliveInterval: c.KeepaliveInterval,
+		KeepaliveTimeout:  c.KeepaliveTimeout,
+	}
+}
+
+func (s *Server) newRPC() *v3.Server {
+	cfg := &s.cfg
+	s.calls = v3.NewMetrics(s.registry, cfg.Metrics == config.MetricsExtensive)
+	return v3.New(s.host, v3.Config{
+		Version:          Version,
+		MaxRequestBytes:  cfg.MaxRequestBytes,
+		MaxTxnOps:        cfg.MaxTxnOps,
+		Connections:      connections(cfg),
+		QuotaBytes:       cfg.QuotaBackendBytes,
+		ProgressInterval: cfg.WatchProgressInterval,
+		ElectionTimeout:  cfg.ElectionTimeout,
+		Bodies:           s.bodies,
+		Waiting:          s.readiness.Reason,
+		SlowRequest:      cfg.WarningUnaryRequestDuration,
+		Users:            s.users,
+		Samples:          s.samples,
+		Owners:           s.owners,
+		ClientCertAuth:   cfg.ClientTLS.ClientCertAuth,
+		Traced:           s.tracer != nil,
+		Credentials:      listener.Credentials(),
+		Lean:             cfg.RPCServer == config.RPCLean,
+		Options:          []grpc.ServerOption{s.tracer.Option()},
+		Audit:            s.audit,
+		Logger:           s.log,
+		Metrics:          s.calls,
+	})
+}

@@ -1,0 +1,143 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/inspect"
+	v2 "github.com/cairn-kv/cairn/internal/api/v2"
+	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// minClusterVersion is the lowest version of a member in a cluster with this one. An etcd 3.4
+// crashes when it reads the log entries in which members publish their names, and again at every
+// start.
+const minClusterVersion = wire.OldestMember
+
+// connect makes the transport between the host and other members. host.Start calls it.
+func (s *Server) connect(h *host.Host) host.Transport {
+	s.peers = peer.New(peer.Config{
+		ID:                h.MemberID(),
+		ClusterID:         h.ClusterID(),
+		PeerURLs:          serverurl.Strings(s.cfg.InitialAdvertisePeerURLs),
+		Version:           Version,
+		MinClusterVersion: minClusterVersion,
+		Raft:              h,
+		Member:            peerService{h},
+		MaxRequestBytes:   int64(s.cfg.MaxRequestBytes),
+		TLS:               s.tls.peers.Client,
+		Keys:              s.keys,
+		DialTimeout:       time.Second + s.cfg.ElectionTimeout,
+		ReadTimeout:       s.cfg.RaftReadTimeout,
+		WriteTimeout:      s.cfg.RaftWriteTimeout,
+		LocalAddr:         s.cfg.LocalAddr(),
+		Logger:            s.log,
+		Metrics:           peer.NewMetrics(s.registry),
+	})
+	return s.peers
+}
+
+// peerService answers the requests of other members.
+type peerService struct{ host *host.Host }
+
+// Members implements peer.Member, as all methods below.
+func (p peerService) Members() []cluster.Member { return p.host.View().Cluster.Members() }
+
+func (p peerService) Version() (server, cluster string) {
+	return Version, p.host.View().Cluster.Version()
+}
+
+func (p peerService) Promote(ctx context.Context, id cluster.ID) ([]cluster.Member, error) {
+	if err := p.host.PromoteForPeer(ctx, id); err != nil {
+		return nil, err
+	}
+	return p.Members(), nil
+}
+
+func (p peerService) Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error) {
+	return p.host.RenewForPeer(ctx, ids)
+}
+
+// TimeToLive does not check permissions, because the member that the client is connected to has
+// checked them.
+func (p peerService) TimeToLive(
+	ctx context.Context, id int64, keys bool,
+) (*pb.LeaseTimeToLiveResponse, error) {
+	if !p.host.IsLeader() {
+		return nil, wire.ErrNotLeader
+	}
+	r, _, err := v3.LeaseTimeToLive(ctx, p.host, &pb.LeaseTimeToLiveRequest{ID: id, Keys: keys})
+	return r, err
+}
+
+func (p peerService) HashKV(
+	ctx context.Context, rev int64, compacted *int64,
+) (*pb.HashKVResponse, error) {
+	h, err := p.host.HashAfter(ctx, rev, compacted)
+	if err != nil {
+		return nil, err
+	}
+	return &pb.HashKVResponse{
+		Header:          &pb.ResponseHeader{Revision: p.host.KV().Rev()},
+		Hash:            h.Hash,
+		CompactRevision: h.CompactRev,
+		HashRevision:    h.Rev,
+	}, nil
+}
+
+// DowngradeEnabled reports whether the cluster still has to reach the version of a downgrade. An
+// etcd asks this before it joins. It wants to join a cluster of the next version if the answer is
+// yes, and one of its own version otherwise.
+func (p peerService) DowngradeEnabled(ctx context.Context) (bool, error) {
+	if err := p.host.Read(ctx); err != nil {
+		return false, err
+	}
+	v := p.host.View()
+	to := v.Downgrade.TargetVersion
+	return v.Downgrade.Enabled && wire.CompareVersions(v.Cluster.Version(), to) > 0, nil
+}
+
+// appends returns the statistics of the transport for the v2 API.
+func (s *Server) appends() v2.Appends {
+	a := s.peers.Appends()
+	out := v2.Appends{
+		Sent:      v2.Traffic(a.Sent),
+		Received:  v2.Traffic(a.Received),
+		Followers: map[cluster.ID]v2.Follower{},
+	}
+	for id, f := range a.Followers {
+		out.Followers[id] = v2.Follower{
+			Latency: v2.Latency{
+				Current:   f.Current,
+				Average:   f.Average,
+				Deviation: f.Deviation,
+				Minimum:   f.Minimum,
+				Maximum:   f.Maximum,
+			},
+			Counts: v2.Outcome{Fail: f.Fail, Success: f.Success},
+		}
+	}
+	return out
+}
+
+// peerHandler returns the pages of the peer port.
+func (s *Server) peerHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", s.peers.Handler())
+	mux.Handle("GET "+admin.ImagePath, admin.Image{Source: s.host})
+	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
+		func(index uint64) (uint32, error) { return s.host.View().Digest(index) }))
+	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
+	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
+	return access.PeerPages(s.audit, s.keys.Guard(mux, access.PeerPageForAnyone))
+}

@@ -1,0 +1,286 @@
+// Package server builds a member or a proxy from its parts. It is the only package that knows them
+// all.
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/api/access/token"
+	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/inspect"
+	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/api/tracing"
+	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Version is the etcd version whose behaviour the server shows.
+const Version = "3.7.3"
+
+// Server is a running member.
+type Server struct {
+	cfg         config.Config
+	log         *slog.Logger
+	ownLog      io.Closer // the log that Start has opened, if any
+	host        *host.Host
+	fs          *vfs.Gradual // of the databases
+	logFS       *vfs.Gradual // the log must not wait for their files
+	databases   *datadir.Databases
+	peers       *peer.Transport
+	others      *peer.Client
+	rpc         *v3.Server
+	inspect     *inspect.Server
+	clients     *listener.Listener // the first one for clients
+	calls       *v3.Metrics
+	registry    *prometheus.Registry
+	serving     *serving
+	peerServing *peerServing
+	tls         tlsSources
+	keys        *clustersecret.Keys // nil if the cluster has no secret
+	files       listener.OpenFiles
+	tokens      token.Provider
+	users       *access.Users
+	samples     *access.Samples  // of the latest calls; nil if none are kept
+	owners      *access.Owners   // of leases; nil if none are kept
+	bodies      *listener.Budget // memory of requests that are still arriving
+	readiness   *admin.Readiness
+	audit       *audit.Log      // nil if there is none
+	tracer      *tracing.Tracer // nil if calls are not traced
+	started     time.Time
+	syncs       host.Recent    // durations of the latest syncs of the log
+	quit        chan struct{}  // closed by Stop
+	background  sync.WaitGroup // goroutines that end when quit is closed
+	stopping    sync.Once
+	stopErr     error // what Stop returns
+}
+
+// Start opens or creates the data directory, and starts the member. It returns when clients are
+// served, or with the reason why they cannot be.
+func Start(ctx context.Context, cfg config.Config) (*Server, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	if err := cfg.Dir().CheckFormat(); err != nil { // logs and certificates may go there, too
+		return nil, err
+	}
+	ownLog, err := cfg.OpenOwnLog()
+	if err != nil {
+		return nil, err
+	}
+	cfg.WarnUnusedTLS(cfg.Logger)
+	homes := cfg.Dir().Homes()
+	fs, logFS := vfs.NewGradualAs(homes...), vfs.NewGradualAs(homes...)
+	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog, fs: fs, logFS: logFS,
+		registry: prometheus.NewRegistry(), started: time.Now()})
+	if err != nil {
+		fs.Close()
+		logFS.Close()
+		_ = ownLog.Close()
+		return nil, withReplacement(&cfg, err)
+	}
+	return s, nil
+}
+
+func start(ctx context.Context, s *Server) (_ *Server, err error) {
+	cfg := &s.cfg
+	s.log.Info("starting an etcd server", "version", Version, "cairn-version", buildinfo.Read().String(),
+		"go-version", runtime.Version(), "name", cfg.Name)
+	if err = s.openTokens(); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			s.tokens.Close()
+		}
+	}()
+	if err = s.openAudit(); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			_ = s.closeAudit()
+		}
+	}()
+	if err = s.openTracing(ctx); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			s.tracer.Close()
+		}
+	}()
+	s.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(
+		collectors.ProcessCollectorOpts{}), buildMetric(buildinfo.Read()),
+		config.FeatureMetric(cfg))
+	if cfg.MemoryLock {
+		if err = lockMemory(); err != nil {
+			return nil, err
+		}
+	}
+	// The addresses come first: a member that nobody can reach should not touch its data.
+	const databases = 2 // the one in use, and one that the member receives
+	if s.files, err = listener.DivideOpenFiles(databases); err != nil {
+		return nil, err
+	}
+	if s.tls, err = openTLS(cfg, s.log, false); err != nil {
+		return nil, err
+	}
+	if s.keys, err = clustersecret.Open(cfg.ClusterSecretFile, cfg.ClusterSecret,
+		s.log); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			s.keys.Close()
+		}
+	}()
+	s.warnOfPeerRisks()
+	clients, peers, err := s.listen()
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			listener.CloseAll(clients.all())
+		}
+	}()
+	s.clients = clients.clients[0]
+	s.files.LimitConnections(slices.Concat(clients.clients, clients.http), clients.metrics, peers,
+		s.log)
+	if len(cfg.AdvertiseClientURLs) == 0 {
+		cfg.AdvertiseClientURLs = reachable(cfg.ListenClientURLs, clients.clients)
+	}
+	s.bodies = listener.NewBudget(bodyBytes(cfg.MaxRequestBytes))
+	defer func() {
+		if err != nil {
+			s.bodies.Close()
+		}
+	}()
+	s.peerServing = servePeers(peers, s.keys, s.log)
+	defer func() {
+		if err != nil && s.others != nil {
+			s.others.Close()
+		}
+	}()
+	if err := s.open(ctx); err != nil {
+		return nil, errors.Join(err, s.peerServing.stop())
+	}
+	s.peerServing.setHandler(s.peerHandler())
+	if err := s.serve(clients); err != nil {
+		return nil, errors.Join(err, s.host.Stop(), s.peerServing.stop())
+	}
+	if err := s.readiness.Wait(ctx, s.log); err != nil {
+		s.serving.stop(s.rpc, 0) // there were no clients yet
+		err = cmp.Or(s.host.DataLoss(), err)
+		return nil, errors.Join(err, s.host.Stop(), s.peerServing.stop())
+	}
+	s.rpc.SetReady()
+	s.quit = make(chan struct{})
+	s.background.Go(s.awaitDeparture)
+	if cfg.Inspect {
+		s.background.Go(func() { s.inspect.Run(s.quit) })
+	}
+	s.noteAudit("start")
+	s.log.Info("ready to serve client requests")
+	return s, nil
+}
+
+// leastBodyBytes is the smallest limit for the memory of all requests that are still arriving.
+// bodyBytes returns a higher limit if the largest request needs it.
+const leastBodyBytes = 128 << 20
+
+func bodyBytes(maxRequest int) int64 {
+	return max(leastBodyBytes, 4*int64(maxRequest+v3.OverheadBytes))
+}
+
+// Stop ends the member: it hands leadership over, then it ends the calls of its clients and its
+// part in the cluster. All acknowledged writes are on disk when it returns. A second call waits for
+// the first and returns the same error.
+func (s *Server) Stop() error {
+	s.stopping.Do(func() { s.stopErr = s.stop() })
+	return s.stopErr
+}
+
+func (s *Server) stop() error {
+	close(s.quit)
+	s.host.HandOver()
+	s.serving.stop(s.rpc, s.host.RequestTimeout())
+	err := errors.Join(s.host.Stop(), s.peerServing.stop())
+	s.background.Wait()
+	s.fs.Close()
+	s.logFS.Close()
+	s.others.Close()
+	s.bodies.Close()
+	s.keys.Close()
+	s.tokens.Close()
+	s.tracer.Close()
+	s.noteAudit("stop")
+	err = errors.Join(err, s.closeAudit())
+	return errors.Join(err, s.ownLog.Close())
+}
+
+// Addrs are the addresses that clients are served on.
+func (s *Server) Addrs() []net.Addr { return s.serving.addrs() }
+
+// URL is the first of the addresses that clients are served on.
+func (s *Server) URL() string { return s.serving.listeners.clients[0].URL() }
+
+// OwnCertificate is the file of the certificate that the member has made itself for its clients, ""
+// if there is none.
+func (s *Server) OwnCertificate() string {
+	if s.tls.clients == nil || !config.SelfSigns(&s.cfg.ClientTLS) {
+		return ""
+	}
+	return s.tls.clients.Cert()
+}
+
+// awaitDeparture stops serving when the member is removed from its cluster, or has lost data.
+func (s *Server) awaitDeparture() {
+	select {
+	case <-s.host.Departed():
+		s.serving.end(withReplacement(&s.cfg, s.host.DataLoss()))
+	case <-s.quit:
+	}
+}
+
+// Done returns a channel that is closed when the server stops without a call of Stop. Err then
+// returns the reason.
+func (s *Server) Done() <-chan struct{} { return s.serving.done }
+
+// Err returns the reason why the server has stopped. It is nil for a member that was removed from
+// its cluster.
+func (s *Server) Err() error { return s.serving.err }
+
+// DataDir is the directory of the member's data.
+func (s *Server) DataDir() string { return s.cfg.DataDir }
+
+// buildMetric is a gauge that is always 1. Its labels say which cairn a member runs.
+func buildMetric(b buildinfo.Info) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cairn_build_info",
+		Help: "The version and the commit of cairn that the member runs. The value is always 1.",
+		ConstLabels: prometheus.Labels{"version": b.Release(), "commit": b.Commit,
+			"protocol": fmt.Sprint(wire.CurrentLevel)},
+	}, func() float64 { return 1 })
+}
