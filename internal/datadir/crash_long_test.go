@@ -20,7 +20,8 @@ import (
 // After a crash at any moment there is either the whole member, or one that no start takes for a
 // member, and a second restore succeeds. After an error there is nothing.
 func TestRestoreIsAllOrNothing(t *testing.T) {
-	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename, vfstest.OpRemove,
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+		vfstest.OpRemove,
 		vfstest.OpMkdir}
 	members := newMembers("a", "b")
 	for _, d := range []Dir{
@@ -102,7 +103,8 @@ func TestExportIsAllOrNothing(t *testing.T) {
 	late := 0
 	for _, place := range places {
 		o := Export{To: "/back", WALDir: place, Version: "3.7", Log: smallLog.Log}
-		for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+		for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir,
+			vfstest.OpRename,
 			vfstest.OpMkdir} {
 			for skip := 0; ; skip++ {
 				d, fs := exportable(t)
@@ -137,7 +139,8 @@ func TestExportIsAllOrNothing(t *testing.T) {
 // After a crash at any moment the same export can run again, also if it fails the next time, and
 // the member can start unless the export is complete.
 func TestInterruptedExport(t *testing.T) {
-	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename, vfstest.OpRemove,
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+		vfstest.OpRemove,
 		vfstest.OpMkdir}
 	for _, place := range places {
 		o := Export{To: "/back", WALDir: place, Version: "3.7", Log: smallLog.Log}
@@ -194,7 +197,8 @@ var places = []string{"", "/fast/etcd", "/back/member/wal", "/back/log"}
 // After a crash at any moment the next start has the whole data, and after an error the etcd's
 // files are as they were.
 func TestTakeOverIsAllOrNothing(t *testing.T) {
-	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename, vfstest.OpRemove,
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+		vfstest.OpRemove,
 		vfstest.OpMkdir}
 	for _, d := range []Dir{{Path: "/data"}, {Path: "/data", WALPath: "/disk/wal"}} {
 		logDir := d.etcdLog()
@@ -276,7 +280,8 @@ func TestMigrationSurvivesACrash(t *testing.T) {
 			d.FS = faults
 			s, err := d.Examine(t.Context(), choosing(tc.choice))
 			require.NoError(t, err)
-			for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+			for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpSync, vfstest.OpSyncDir,
+				vfstest.OpRename,
 				vfstest.OpRemove, vfstest.OpMkdir} {
 				faults.Add(vfstest.Rule{Op: op, Delay: 1})
 			}
@@ -305,8 +310,8 @@ func TestMigrationSurvivesACrash(t *testing.T) {
 	}
 }
 
-// finishRename removes the old name if a crash of vfstest.Memory has left both names of the member. A
-// real file system renames a directory atomically.
+// finishRename removes the old name if a crash of vfstest.Memory has left both names of the member.
+// A real file system renames a directory atomically.
 func finishRename(t *testing.T, fs vfs.FS) {
 	if exists(fs, "/data/member/"+originFile) {
 		require.NoError(t, fs.RemoveAll("/data/cairn"))

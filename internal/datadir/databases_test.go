@@ -170,7 +170,8 @@ func TestRemovalIsTriedAgain(t *testing.T) {
 	first, err := d.Open(0)
 	require.NoError(t, err)
 	// The rules are for what Remove does alone: the engine works beside it.
-	for path, op := range map[string]vfstest.Op{"/" + currentFile: vfstest.OpOpen, "/db-": vfstest.OpRemove} {
+	for path, op := range map[string]vfstest.Op{"/" + currentFile: vfstest.OpOpen,
+		"/db-": vfstest.OpRemove} {
 		m, err := d.Receive(context.Background(), 7, image(t, first, 7))
 		require.NoError(t, err)
 		faults.Add(vfstest.Rule{Op: op, Path: path, Err: syscall.EIO})

@@ -48,7 +48,10 @@ func inFormat1(t *testing.T, walPath string) (Dir, *vfstest.Memory) {
 }
 
 // durable returns a copy of everything that was written.
-func durable(fs *vfstest.Memory) *vfstest.Memory { return fs.Crash(0, vfstest.Loss{KeepPercent: 100}) }
+func durable(fs *vfstest.Memory) *vfstest.Memory {
+	return fs.Crash(0,
+		vfstest.Loss{KeepPercent: 100})
+}
 
 // keepsFiles checks that the content of each file is still there, under any name.
 func keepsFiles(t *testing.T, fs vfs.FS, files map[string]string) {

@@ -21,7 +21,8 @@ func TestCopyOfAMemberWithTheDefaultURLStandsAlone(t *testing.T) {
 	require.NoError(t, table.Found(batch, []cluster.Member{{ID: 1, PeerURLs: urls}}))
 	rec := &wal.Recovered{Metadata: wal.Metadata{NodeID: 2, ClusterID: 3},
 		HardState: &raftpb.HardState{Term: new(uint64(1))}}
-	log, err := wal.Create(vfstest.NewMemory(), "/wal", rec.Metadata, wal.Options{SegmentSize: 4096})
+	log, err := wal.Create(vfstest.NewMemory(), "/wal", rec.Metadata,
+		wal.Options{SegmentSize: 4096})
 	require.NoError(t, err)
 	require.NoError(t, StandAlone(log, rec, table.View()))
 	require.NoError(t, log.Close())

@@ -110,7 +110,8 @@ func TestRevokeOfAFormerLeaderIsDropped(t *testing.T) {
 		grantLease(t, hs[0], 7, 5)
 		time.Sleep(4600 * time.Millisecond)
 		disk := l.rigs[uint64(hs[0].MemberID())].fs
-		disk.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 1800 * time.Millisecond, Times: 1})
+		disk.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 1800 * time.Millisecond,
+			Times: 1})
 		go func() { putKey(t, hs[0], "k") }()
 		next := nextLeader(hs)
 		ttl, err := renew(t.Context(), next, 7)

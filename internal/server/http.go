@@ -120,7 +120,8 @@ func (s *Server) v2(next http.Handler, allow *access.HTTP) (all, ofKeys http.Han
 	return router, ofKeys
 }
 
-// newSites returns the web pages that may call the server, and the host names that it answers under.
+// newSites returns the web pages that may call the server, and the host names that it answers
+// under.
 func newSites(c *config.Config, log *slog.Logger) *access.Sites {
 	var own []string
 	for _, u := range slices.Concat(c.AdvertiseClientURLs, c.ListenClientURLs,

@@ -47,9 +47,10 @@ func dials(t *config.TLSConfig) bool {
 	return t.CertFile != "" || t.ClientCertFile != "" || t.TrustedCAFile != ""
 }
 
-// openSource opens the TLS files of one side. If the member makes its own certificate, that is valid
-// for the hosts of the URLs, and is stored in the directory with the given name.
-func openSource(c *config.Config, t *config.TLSConfig, urls []url.URL, name string, log *slog.Logger) (
+// openSource opens the TLS files of one side. If the member makes its own certificate, that is
+// valid for the hosts of the URLs, and is stored in the directory with the given name.
+func openSource(c *config.Config, t *config.TLSConfig, urls []url.URL, name string,
+	log *slog.Logger) (
 	*tlsfiles.Source, error) {
 	o := tlsfiles.Options{
 		Files:      tlsfiles.Files{Cert: t.CertFile, Key: t.KeyFile, CA: t.TrustedCAFile},

@@ -105,7 +105,8 @@ func (s *system) armCrash() {
 
 // crashAtWork cuts the member's power in the middle of one of its next disk operations.
 func (m *member) crashAtWork() {
-	op := pick(m.w, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename, vfstest.OpCreate, vfstest.OpSyncDir})
+	op := pick(m.w, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename,
+		vfstest.OpCreate, vfstest.OpSyncDir})
 	m.fs.Sleep(func(time.Duration) { panic(crashed{m}) })
 	m.fs.Add(vfstest.Rule{Op: op, Skip: m.w.rng.IntN(6), Times: 1, Delay: 1})
 	m.w.note("%v will lose power during a %v", m, op)
@@ -280,10 +281,12 @@ func (s *system) failDisk() {
 	if m == nil || m.retiring || m.failed {
 		return
 	}
-	op := pick(s.w, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync, vfstest.OpCreate, vfstest.OpRename, vfstest.OpSyncDir,
+	op := pick(s.w, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync, vfstest.OpCreate,
+		vfstest.OpRename, vfstest.OpSyncDir,
 		vfstest.OpOpen, vfstest.OpRead, vfstest.OpRemove, vfstest.OpMkdir})
 	err := pick(s.w, []error{syscall.EIO, syscall.ENOSPC})
-	m.fs.Add(vfstest.Rule{Op: op, Skip: s.w.rng.IntN(6), Times: 1, Err: err, Partial: s.w.chance(50)})
+	m.fs.Add(vfstest.Rule{Op: op, Skip: s.w.rng.IntN(6), Times: 1, Err: err,
+		Partial: s.w.chance(50)})
 	s.w.note("the disk of %v will fail a %v: %v", m, op, err)
 }
 

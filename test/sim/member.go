@@ -213,8 +213,10 @@ func (m *member) started(rec *wal.Recovered) {
 
 // disturbStart lets one of the first disk operations of a life fail or lose power.
 func (m *member) disturbStart() {
-	r := vfstest.Rule{Op: pick(m.w, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpCreate,
-		vfstest.OpRename, vfstest.OpTruncate, vfstest.OpOpen, vfstest.OpRead, vfstest.OpList, vfstest.OpRemove}),
+	r := vfstest.Rule{Op: pick(m.w, []vfstest.Op{vfstest.OpWrite, vfstest.OpSync, vfstest.OpSyncDir,
+		vfstest.OpCreate,
+		vfstest.OpRename, vfstest.OpTruncate, vfstest.OpOpen, vfstest.OpRead, vfstest.OpList,
+		vfstest.OpRemove}),
 		Skip: m.w.rng.IntN(4), Times: 1}
 	if m.w.chance(50) {
 		r.Err = pick(m.w, []error{syscall.EIO, syscall.ENOSPC})

@@ -210,16 +210,29 @@ func TestEveryOperationCanFail(t *testing.T) {
 			_, err := fs.Create("/x", vfs.Unspecified)
 			return err
 		},
-		vfstest.OpOpen:  func(fs *vfstest.Faults) error { _, err := fs.Open("/f"); return err },
-		vfstest.OpRead:  func(fs *vfstest.Faults) error { _, err := vfs.ReadFile(fs, "/f", 9); return err },
-		vfstest.OpWrite: func(fs *vfstest.Faults) error { return vfs.WriteFile(fs, "/f", []byte("y")) },
-		vfstest.OpSync:  func(fs *vfstest.Faults) error { return vfs.WriteFile(fs, "/f", []byte("y")) },
+		vfstest.OpOpen: func(fs *vfstest.Faults) error { _, err := fs.Open("/f"); return err },
+		vfstest.OpRead: func(fs *vfstest.Faults) error {
+			_,
+				err := vfs.ReadFile(fs, "/f", 9)
+			return err
+		},
+		vfstest.OpWrite: func(fs *vfstest.Faults) error {
+			return vfs.WriteFile(fs, "/f",
+				[]byte("y"))
+		},
+		vfstest.OpSync: func(fs *vfstest.Faults) error {
+			return vfs.WriteFile(fs, "/f",
+				[]byte("y"))
+		},
 		vfstest.OpSyncDir: func(fs *vfstest.Faults) error {
 			return vfs.SyncDir(fs, "/")
 		},
-		vfstest.OpRename:   func(fs *vfstest.Faults) error { return fs.Rename("/f", "/g") },
-		vfstest.OpRemove:   func(fs *vfstest.Faults) error { return fs.Remove("/f") },
-		vfstest.OpMkdir:    func(fs *vfstest.Faults) error { return fs.MkdirAll("/dir", vfs.DirMode) },
+		vfstest.OpRename: func(fs *vfstest.Faults) error { return fs.Rename("/f", "/g") },
+		vfstest.OpRemove: func(fs *vfstest.Faults) error { return fs.Remove("/f") },
+		vfstest.OpMkdir: func(fs *vfstest.Faults) error {
+			return fs.MkdirAll("/dir",
+				vfs.DirMode)
+		},
 		vfstest.OpList:     func(fs *vfstest.Faults) error { _, err := fs.List("/"); return err },
 		vfstest.OpTruncate: func(fs *vfstest.Faults) error { return vfs.Truncate(fs, "/f", 0) },
 		vfstest.OpLock:     func(fs *vfstest.Faults) error { _, err := fs.Lock("/l"); return err },

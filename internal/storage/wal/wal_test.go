@@ -316,7 +316,8 @@ func TestFirstFailureIsFinal(t *testing.T) {
 			require.Equal(t, err, l.Mark(Mark{1, 1, nil}))
 			require.NoError(t, l.Close())
 			for seed := range uint64(10) {
-				l, rec := mustOpen(t, mem.Crash(seed, vfstest.Loss{KeepPercent: 50, TornPercent: 30}),
+				l, rec := mustOpen(t,
+					mem.Crash(seed, vfstest.Loss{KeepPercent: 50, TornPercent: 30}),
 					o)
 				require.GreaterOrEqual(t, uint64(len(rec.Entries)), acked)
 				show(t, rec.Entries)
@@ -406,7 +407,8 @@ func TestFirstEntriesComeWithTheLog(t *testing.T) {
 	first := Beginning{Mark: Mark{Index: 4, Term: 1, ConfState: conf}, Entries: run(1, 5, 7),
 		State: hard(1, 2, 6)}
 	steps, logs := 0, 0
-	for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpSyncDir, vfstest.OpRename,
+	for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync,
+		vfstest.OpSyncDir, vfstest.OpRename,
 		vfstest.OpOpen} {
 		for skip := 0; ; skip++ {
 			disk := newFS(t)

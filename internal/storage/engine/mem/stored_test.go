@@ -48,7 +48,8 @@ func put(t *testing.T, e *mem.Engine, key, value string) {
 
 // A flush that a crash or an error interrupts leaves the content of the one before.
 func TestFlushIsWholeOrNot(t *testing.T) {
-	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename, vfstest.OpSyncDir}
+	ops := []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename,
+		vfstest.OpSyncDir}
 	for _, op := range ops {
 		for seed := range uint64(10) {
 			disk := vfstest.NewMemory()

@@ -68,7 +68,8 @@ func TestFullDiskFailsTheFlushAndCanBeSurvived(t *testing.T) {
 
 // An error of the disk at any moment of a start gives an error. It never makes the start hang.
 func TestOpenEndsWhateverFails(t *testing.T) {
-	for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync, vfstest.OpRename} {
+	for _, op := range []vfstest.Op{vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync,
+		vfstest.OpRename} {
 		for skip := range 20 {
 			fs := newFaults(t)
 			e, err := pebble.Open(fs, "/db", small)
@@ -115,7 +116,8 @@ func TestFailureToListTablesIsFinal(t *testing.T) {
 
 func TestOpenFailsWithTheReason(t *testing.T) {
 	broken := errors.New("broken")
-	for _, op := range []vfstest.Op{vfstest.OpMkdir, vfstest.OpLock, vfstest.OpCreate, vfstest.OpWrite, vfstest.OpSync,
+	for _, op := range []vfstest.Op{vfstest.OpMkdir, vfstest.OpLock, vfstest.OpCreate,
+		vfstest.OpWrite, vfstest.OpSync,
 		vfstest.OpSyncDir, vfstest.OpList} {
 		fs := newFaults(t)
 		fs.Add(vfstest.Rule{Op: op, Err: broken})

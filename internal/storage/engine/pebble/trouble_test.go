@@ -95,7 +95,8 @@ func TestAnEngineWithAnOwnerOutlastsAFullDisk(t *testing.T) {
 				fs.Clear()
 				return true
 			}})
-			fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: file, Err: syscall.ENOSPC, Partial: true})
+			fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: file, Err: syscall.ENOSPC,
+				Partial: true})
 			const pairs = 10
 			for i := range pairs {
 				b := e.NewBatch()

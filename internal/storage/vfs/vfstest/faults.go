@@ -218,7 +218,8 @@ func (f *Faults) Open(name string, opts ...pebblevfs.OpenOption) (vfs.File, erro
 }
 
 // OpenReadWrite implements FS.
-func (f *Faults) OpenReadWrite(name string, c vfs.WriteCategory, opts ...pebblevfs.OpenOption) (vfs.File, error) {
+func (f *Faults) OpenReadWrite(name string, c vfs.WriteCategory,
+	opts ...pebblevfs.OpenOption) (vfs.File, error) {
 	if err := f.check(OpOpen, name); err != nil {
 		return nil, err
 	}

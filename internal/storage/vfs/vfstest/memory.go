@@ -119,7 +119,8 @@ func (m *Memory) Open(name string, _ ...pebblevfs.OpenOption) (vfs.File, error) 
 }
 
 // OpenReadWrite implements FS.
-func (m *Memory) OpenReadWrite(name string, _ vfs.WriteCategory, _ ...pebblevfs.OpenOption) (vfs.File, error) {
+func (m *Memory) OpenReadWrite(name string, _ vfs.WriteCategory,
+	_ ...pebblevfs.OpenOption) (vfs.File, error) {
 	defer m.begin()()
 	n := m.find(name)
 	if n == nil {
