@@ -6,7 +6,6 @@ import (
 	"sort"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -39,7 +38,6 @@ type history struct {
 	streams int    // that are behind
 	pages   []page // the newest last
 	origin  any    // the database of the pages
-	writes  writeRate
 	// longReads is a semaphore. A read takes it after longRead changes, so that long reads leave
 	// processors for other requests.
 	longReads chan struct{}
@@ -56,9 +54,7 @@ type page struct {
 	changes []wire.Change
 	byKey   []keyAt // of all changes, sorted
 	bytes   int
-	large   bool      // the page only notes that revision from is too large for a page
-	began   time.Time // when the first reader came
-	rate    float64   // revisions that its readers may take in a second; 0 means any number
+	large   bool // the page only notes that revision from is too large for a page
 }
 
 // keyAt is the key of a change, and its position in the page.
@@ -76,15 +72,14 @@ func (h *history) count(more int) {
 	}
 }
 
-// read is like View.History. The watcher should not read more before due. fn must not wait
-// for a client.
+// read is like View.History. fn must not wait for a client.
 func (h *history) read(
 	v mvcc.View, r wire.Range, from, to int64, prev bool, fn func(wire.Change) bool,
-) (next int64, due time.Time, err error) {
+) (next int64, err error) {
 	var p page
 	if from <= to && v.ScansHistory(r) {
 		if p, err = h.page(v, r, from); err != nil {
-			return 0, due, err
+			return 0, err
 		}
 	}
 	h.inTurns(fn, func(fn func(wire.Change) bool) {
@@ -94,10 +89,7 @@ func (h *history) read(
 			next, err = v.History(r, from, to, catchUpRevs, prev, fn)
 		}
 	})
-	if p.rate > 0 {
-		due = p.began.Add(time.Duration(float64(next-p.from) / p.rate * float64(time.Second)))
-	}
-	return next, due, err
+	return next, err
 }
 
 // inTurns runs a read that calls fn. After longRead changes, the read waits for its turn.
@@ -151,10 +143,7 @@ func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error
 			return p, nil
 		}
 	}
-	if p.from = from; v.Rev()-from > farBehind {
-		p.began = time.Now()
-		p.rate = h.writes.forReaders(v.Rev(), p.began)
-	}
+	p.from = from
 	if err = p.fill(v, r); err != nil {
 		return page{}, err
 	}
@@ -202,64 +191,4 @@ func (p *page) fill(v mvcc.View, r wire.Range) error {
 	}
 	slices.SortFunc(p.byKey, func(a, b keyAt) int { return strings.Compare(a.key, b.key) })
 	return nil
-}
-
-// Streams that share pages slow down while writers keep the member busy. All readers of a page go
-// on at the same time, so they stay together. The rates are revisions in a second, for each
-// processor.
-const (
-	farBehind  = 50_000 // revisions; a watcher that is closer does not slow down
-	busyWrites = 2000   // the rate of writes from which the member is busy
-	leastReads = 5000   // the rate at which a stream may always read
-	// A stream may always read so much faster than clients write.
-	leastLead  = 1.25
-	rateWindow = 100 * time.Millisecond
-	// After maxYield, a watcher reads at full speed. Otherwise a compaction could overtake it.
-	maxYield = 30 * time.Second
-)
-
-// writeRate measures how fast the revision grows.
-type writeRate struct {
-	at        time.Time
-	rev       int64 // at that time
-	perSecond float64
-}
-
-// forReaders returns the rate at which streams may read, or 0 for any rate. rev is the newest
-// revision at the time now.
-func (w *writeRate) forReaders(rev int64, now time.Time) float64 {
-	if passed := now.Sub(w.at); passed >= rateWindow {
-		*w = writeRate{now, rev, float64(rev-w.rev) / passed.Seconds()}
-	}
-	processors := float64(runtime.GOMAXPROCS(0))
-	if w.perSecond < busyWrites*processors {
-		return 0
-	}
-	return max(leastLead*w.perSecond, leastReads*processors)
-}
-
-// rest is the pause of a watcher that is far behind.
-type rest struct {
-	until time.Time
-	first time.Time // when the first pause of the watcher began
-	from  int64     // its next revision at that time
-	to    int64     // the last revision that it needed at that time
-}
-
-// begin starts a pause only if the watcher gains. Since its first pause, it must have read an
-// eighth more revisions than were added to its target. So it catches up, also if its client or the
-// timers are slow.
-func (r *rest) begin(until time.Time, from, to int64) {
-	moved := to - r.to
-	if from-r.from >= moved+moved/8 && until.Sub(r.first) <= maxYield {
-		r.until = until
-	}
-}
-
-// left returns how long the pause goes on.
-func (r *rest) left() time.Duration {
-	if r == nil {
-		return 0
-	}
-	return max(time.Until(r.until), 0)
 }

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -21,7 +20,7 @@ func readAll(
 	t *testing.T, h *history, v mvcc.View, r wire.Range, from, to int64, prev bool,
 ) (out []wire.Change) {
 	for from <= to {
-		next, _, err := h.read(v, r, from, to, prev, func(c wire.Change) bool {
+		next, err := h.read(v, r, from, to, prev, func(c wire.Change) bool {
 			out = append(out, c)
 			return true
 		})
@@ -82,8 +81,7 @@ func TestLongReadsTakeTurns(t *testing.T) {
 	})
 }
 
-// A watcher rests only for the revisions that it has got, also if it takes a part of a page.
-func TestRestIsForWhatWasRead(t *testing.T) {
+func TestPageEndsNearWhatItsFirstReaderTakes(t *testing.T) {
 	k := newKeyspace(t)
 	k.tx(func(b engine.Batch) {
 		for i := range 4000 {
@@ -96,15 +94,10 @@ func TestRestIsForWhatWasRead(t *testing.T) {
 	_, err := h.page(v, wire.Prefix("other"), 2)
 	require.NoError(t, err)
 	p := &h.pages[0]
-	p.began, p.rate = time.Now(), 1000
-	var changes time.Duration
-	next, due, err := h.read(v, wire.Prefix("key"), 2, v.Rev(), false, func(wire.Change) bool {
-		changes++
-		return true
-	})
+	next, err := h.read(v, wire.Prefix("key"), 2, v.Rev(), false,
+		func(wire.Change) bool { return true })
 	require.NoError(t, err)
 	require.Less(t, next, p.next)
-	require.WithinDuration(t, p.began.Add(changes*time.Millisecond), due, 10)
 
 	// A page is not much larger than what its first reader takes.
 	h.pages = nil
@@ -167,20 +160,4 @@ func TestWatcherReadsTheHistoryOfARepair(t *testing.T) {
 	_, err := s.Round()
 	require.NoError(t, err)
 	require.Len(t, got.Events, 1)
-}
-
-func TestOnlyWatchersThatGainRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for read, rests := range map[int64]bool{700: false, 850: false, 900: true} {
-			r := rest{first: time.Now(), from: 10, to: 100_000}
-			r.begin(r.first.Add(maxYield), r.from+read, r.to+800)
-			require.Equal(t, rests, r.left() > 0, read)
-		}
-	})
-}
-
-func TestWatcherYieldsOnlyForAWhile(t *testing.T) {
-	r := rest{first: time.Now()}
-	r.begin(r.first.Add(maxYield+time.Second), 1000, 0)
-	require.Zero(t, r.left())
 }

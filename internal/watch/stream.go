@@ -118,7 +118,6 @@ type watcher struct {
 	since    int64 // Unix time at which it was created
 	shown    int64 // while behind: the revision up to which it was sent everything
 	large    int64 // while behind: size of the response for revision from, if it needs a claim
-	rest     *rest // while behind: nil until it has to wait for writers
 }
 
 // NewStream adds a stream to the hub. The caller must call Run, which removes it at its end.
@@ -189,11 +188,7 @@ func (s *Stream) Run(ctx context.Context) error {
 	var last time.Time
 	more := false
 	for {
-		var rested <-chan time.Time
-		if wait := s.shortestRest(); wait > 0 {
-			rested = time.After(wait)
-		}
-		if !more || rested != nil {
+		if !more || s.allAwaitMemory() {
 			select {
 			case <-ctx.Done():
 				return ctx.Err()
@@ -203,7 +198,6 @@ func (s *Stream) Run(ctx context.Context) error {
 				}
 				continue
 			case <-s.wake:
-			case <-rested:
 			}
 			// A stream with many responses in each round waits a moment, so that the next round
 			// handles more events at once.
@@ -232,28 +226,16 @@ func (s *Stream) Run(ctx context.Context) error {
 	}
 }
 
-// shortestRest returns how long all watchers that are behind go on resting.
-func (s *Stream) shortestRest() (shortest time.Duration) {
-	if !s.catchingUp {
-		return 0
-	}
+// allAwaitMemory reports whether no watcher that is behind can take a step. A claim then wakes the
+// stream.
+func (s *Stream) allAwaitMemory() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i, w := range s.behind {
-		if left := s.restOf(w); i == 0 || left < shortest {
-			shortest = left
-		}
-	}
-	return shortest
+	return !slices.ContainsFunc(s.behind, s.canStep)
 }
 
-// restOf returns how long a watcher that is behind takes no step. The caller holds mu.
-func (s *Stream) restOf(w *watcher) time.Duration {
-	if !w.dead && s.awaitsMemory(w) {
-		return time.Hour // the claim wakes the stream
-	}
-	return w.rest.left()
-}
+// canStep reports whether a watcher that is behind can take a step. The caller holds mu.
+func (s *Stream) canStep(w *watcher) bool { return w.dead || !s.awaitsMemory(w) }
 
 // Round sends everything that waits. more reports that some watchers are still behind. Run calls
 // it. The simulator calls it directly instead of Run.
@@ -434,7 +416,7 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 	var run []*watcher
 	s.behind = behind[:0]
 	for _, w := range behind {
-		if len(run) < catchUpPerRun && s.restOf(w) == 0 {
+		if len(run) < catchUpPerRun && s.canStep(w) {
 			run = append(run, w)
 		} else {
 			s.behind = append(s.behind, w)
@@ -452,7 +434,7 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 		s.mu.Lock()
 		w.shown = w.from - 1
 		if done {
-			w.behind, w.rest = false, nil
+			w.behind = false
 		} else {
 			s.behind = append(s.behind, w)
 		}
@@ -481,7 +463,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	to := min(rev, s.hub.lastChange(sb))
 	p := packer{fragment: s.fragmentSize(w)}
 	var stop wire.Rev // the change at which a large revision was interrupted
-	next, due, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior,
+	next, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior,
 		func(c wire.Change) bool {
 			if p.size >= largeResponse && c.Rev.Main == p.open.rev {
 				stop = c.Rev
@@ -514,12 +496,6 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 		next = rev + 1
 	}
 	w.from = max(next, w.from)
-	if !due.IsZero() {
-		if w.rest == nil {
-			w.rest = &rest{first: time.Now(), from: w.from, to: to}
-		}
-		w.rest.begin(due, w.from, to)
-	}
 	parts := p.end()
 	if n := len(parts); n > 0 && w.from > rev {
 		parts[n-1].rev = rev
