@@ -41,12 +41,10 @@ type Sabotage struct {
 
 const (
 	// responses to requests that wait to be sent; beyond it no more requests are read
-	maxControl    = 4096
-	mostWatchers  = 1_000_000
-	catchUpRevs   = 1000 // revisions that one step of catching up reads
-	catchUpPerRun = 128  // watchers that take such a step before the queue is read again
-	paceResponse  = 15 * time.Microsecond
-	maxPace       = 5 * time.Millisecond
+	maxControl   = 4096
+	mostWatchers = 1_000_000
+	paceResponse = 15 * time.Microsecond
+	maxPace      = 5 * time.Millisecond
 )
 
 // Stream is the watch stream of one client: its watchers, and the events that wait to be sent to
@@ -97,11 +95,6 @@ type Stream struct {
 	encodedHeader []byte
 }
 
-type entry struct {
-	sub *sub
-	ev  *Event
-}
-
 type watcher struct {
 	id       int64
 	sub      *sub
@@ -135,38 +128,6 @@ func (h *Hub) NewStream(cfg Config) *Stream {
 	s.delivered = h.rev
 	h.mu.Unlock()
 	return s
-}
-
-func (s *Stream) lagging() bool { return s.lagFrom != 0 }
-
-// push queues an event. If the queue is full, the stream lags from the event's revision on. The
-// caller holds the hub's mutex.
-func (s *Stream) push(to *sub, ev *Event) {
-	n := len(ev.change.KV) + len(ev.change.Prev) + ev.change.PrevEvicted
-	if len(s.queue) >= s.hub.entries || s.bytes+n > queueBytes {
-		s.lag(ev.change.Rev.Main)
-		return
-	}
-	s.queue = append(s.queue, entry{to, ev})
-	s.bytes += n
-}
-
-// lag removes the events of revision rev from the queue, and marks the stream as lagging from there
-// on. The caller holds the hub's mutex.
-func (s *Stream) lag(rev int64) {
-	s.lagFrom = rev
-	for n := len(s.queue); n > 0 && s.queue[n-1].ev.change.Rev.Main == rev; n-- {
-		s.queue[n-1] = entry{}
-		s.queue = s.queue[:n-1]
-	}
-}
-
-// settle records that all changes up to rev are published. The caller holds the hub's mutex.
-func (s *Stream) settle(rev int64) {
-	s.settled = rev
-	if len(s.queue) > 0 || s.lagging() {
-		s.signal()
-	}
 }
 
 func (s *Stream) signal() {
@@ -226,17 +187,6 @@ func (s *Stream) Run(ctx context.Context) error {
 	}
 }
 
-// allAwaitMemory reports whether no watcher that is behind can take a step. A claim then wakes the
-// stream.
-func (s *Stream) allAwaitMemory() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !slices.ContainsFunc(s.behind, s.canStep)
-}
-
-// canStep reports whether a watcher that is behind can take a step. The caller holds mu.
-func (s *Stream) canStep(w *watcher) bool { return w.dead || !s.awaitsMemory(w) }
-
 // Round sends everything that waits. more reports that some watchers are still behind. Run calls
 // it. The simulator calls it directly instead of Run.
 func (s *Stream) Round() (more bool, err error) {
@@ -282,29 +232,6 @@ func (s *Stream) Round() (more bool, err error) {
 	return more, s.cfg.Flush()
 }
 
-func (s *Stream) setCatchingUp(now bool) {
-	switch {
-	case now && !s.catchingUp:
-		s.hub.history.count(1)
-	case !now && s.catchingUp:
-		s.hub.history.count(-1)
-	}
-	s.catchingUp = now
-}
-
-// take takes over the queue. All changes up to revision rev were either queued or are in history
-// from revision lag on. The caller holds mu.
-func (s *Stream) take() (rev, lag int64, rewound bool) {
-	h := s.hub
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	s.taken, s.queue = s.queue, s.taken[:0]
-	s.bytes = 0
-	lag, s.lagFrom = s.lagFrom, 0
-	rewound, s.rewound = s.rewound, false
-	return s.settled, lag, rewound
-}
-
 // endWatchers ends all watchers as a compaction at rev would. Only this response makes all clients
 // read their keys again. The caller holds mu.
 func (s *Stream) endWatchers(rev int64) {
@@ -314,213 +241,6 @@ func (s *Stream) endWatchers(rev int64) {
 			s.control = append(s.control, s.compacted(id, rev, ""))
 		}
 	}
-}
-
-// setBack lets the watchers that were up to date read the changes from revision lag on from
-// history.
-func (s *Stream) setBack(lag, rev int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, w := range s.watchers {
-		if w.behind || w.dead {
-			continue
-		}
-		w.from = max(w.from, lag)
-		w.shown = w.from - 1
-		if w.from <= rev {
-			w.behind = true
-			s.behind = append(s.behind, w)
-		}
-	}
-}
-
-// deliver sends the events from the queue to the watchers that are up to date.
-func (s *Stream) deliver() error {
-	for i, e := range s.taken {
-		if s.pending[e.sub] == nil {
-			s.touched = append(s.touched, e.sub)
-		}
-		s.pending[e.sub] = append(s.pending[e.sub], e.ev)
-		s.taken[i] = entry{}
-	}
-	touched := s.touched
-	s.touched = s.touched[:0]
-	for _, sb := range touched {
-		evs := s.pending[sb]
-		delete(s.pending, sb)
-		if err := s.deliverTo(sb, evs); err != nil {
-			return err
-		}
-	}
-	clear(touched)
-	return nil
-}
-
-// deliverTo sends events to all watchers of a range. Watchers with the same options share the
-// encoded events.
-func (s *Stream) deliverTo(sb *sub, evs []*Event) error {
-	var shared [2][]payload
-	s.mu.Lock()
-	s.audience = s.audience[:0]
-	for _, w := range sb.watchers {
-		if !w.behind && !w.dead {
-			s.audience = append(s.audience, w)
-		}
-	}
-	s.mu.Unlock()
-	if slices.ContainsFunc(s.audience, func(w *watcher) bool { return w.prior }) {
-		if err := s.readEvicted(evs); err != nil {
-			return err
-		}
-	}
-	for _, w := range s.audience {
-		var parts []payload
-		if w.from <= evs[0].change.Rev.Main && !w.noPut && !w.noDelete && !w.fragment {
-			k := 0
-			if w.prior {
-				k = 1
-			}
-			if shared[k] == nil {
-				shared[k] = pack(evs, w.prior, 0)
-			}
-			parts = shared[k]
-		} else {
-			parts = pack(w.wanted(evs), w.prior, s.fragmentSize(w))
-		}
-		if err := s.send(w, parts); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// readEvicted replaces the events whose previous values are only on the disk by complete ones.
-func (s *Stream) readEvicted(evs []*Event) error {
-	for i, e := range evs {
-		if c := &e.change; c.PrevEvicted > 0 {
-			prev, err := s.hub.source.KV().Previous(c)
-			if err != nil {
-				return err
-			}
-			evs[i] = &Event{change: wire.Change{Rev: c.Rev, KV: c.KV, Prev: prev}}
-		}
-	}
-	return nil
-}
-
-// catchUp takes one step through history for watchers that are behind. A watcher that has read up
-// to rev is up to date, because the queue has all later changes.
-func (s *Stream) catchUp(rev int64) (more bool, err error) {
-	s.mu.Lock()
-	behind := s.behind
-	var run []*watcher
-	s.behind = behind[:0]
-	for _, w := range behind {
-		if len(run) < catchUpPerRun && s.canStep(w) {
-			run = append(run, w)
-		} else {
-			s.behind = append(s.behind, w)
-		}
-	}
-	s.mu.Unlock()
-	for _, w := range run {
-		done, err := s.catchUpOne(w, rev)
-		if err == nil {
-			err = s.cfg.Flush()
-		}
-		if err != nil {
-			return false, err
-		}
-		s.mu.Lock()
-		w.shown = w.from - 1
-		if done {
-			w.behind = false
-		} else {
-			s.behind = append(s.behind, w)
-		}
-		s.mu.Unlock()
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.behind) > 0, nil
-}
-
-func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
-	s.mu.Lock()
-	gone, sb := w.dead, w.sub
-	s.mu.Unlock()
-	if gone {
-		s.endClaim(w)
-		return true, nil
-	}
-	if w.large > 0 {
-		if err := s.sendLarge(w); err != nil {
-			return true, s.fail(w, err)
-		}
-		return w.from > rev, nil
-	}
-	// The range has no changes after revision to, so the watcher skips the later revisions.
-	to := min(rev, s.hub.lastChange(sb))
-	p := packer{fragment: s.fragmentSize(w)}
-	var stop wire.Rev // the change at which a large revision was interrupted
-	next, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior,
-		func(c wire.Change) bool {
-			if p.size >= largeResponse && c.Rev.Main == p.open.rev {
-				stop = c.Rev
-				return false
-			}
-			if w.wants(&c) {
-				p.add(c.Rev.Main, encodeEvent(&c, w.prior))
-			}
-			return true
-		})
-	if w.from < s.hub.source.KV().CompactRev() {
-		err = wire.ErrCompacted
-	}
-	switch {
-	case err != nil || stop.Main == 0:
-	case p.fragment > 0:
-		next, err = stop.Main+1, s.finishInFragments(w, &p, stop)
-	case w.from < stop.Main: // the earlier revisions do not wait for memory
-		_, err = s.catchUpOne(w, stop.Main-1)
-		return false, err
-	default:
-		if err = s.measure(w, p.size, stop); err == nil {
-			return false, nil
-		}
-	}
-	if err != nil {
-		return true, s.fail(w, err)
-	}
-	if next > to {
-		next = rev + 1
-	}
-	w.from = max(next, w.from)
-	parts := p.end()
-	if n := len(parts); n > 0 && w.from > rev {
-		parts[n-1].rev = rev
-	}
-	return w.from > rev, s.send(w, parts)
-}
-
-// fail ends a watcher whose step through history has failed. It returns the errors that end the
-// whole stream.
-func (s *Stream) fail(w *watcher, err error) error {
-	v := s.hub.source.KV()
-	compact, reason := v.CompactRev(), ""
-	switch {
-	case err == errTooLarge: // clients must read their keys again, and go on after this revision
-		compact, reason = w.from+1, err.Error()
-	case err == wire.ErrFutureRev: // as in endWatchers
-		compact = v.Rev()
-	case err != wire.ErrCompacted || w.from >= compact:
-		return err
-	}
-	s.mu.Lock()
-	w.dead = true
-	s.mu.Unlock()
-	s.responses++
-	return s.cfg.Send(s.compacted(w.id, compact, reason))
 }
 
 func (s *Stream) send(w *watcher, parts []payload) error {
@@ -537,69 +257,10 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 	return nil
 }
 
-func (s *Stream) tickIfDue(ticker *time.Ticker) error {
-	select {
-	case <-ticker.C:
-		return s.tick()
-	default:
-		return nil
-	}
-}
-
-// tick sends progress to the watchers that asked for it and have had no response since the last
-// tick.
-func (s *Stream) tick() error {
-	s.mu.Lock()
-	watchers := slices.Collect(maps.Values(s.watchers)) // the round confirms their creation
-	s.mu.Unlock()
-	if _, err := s.Round(); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	rev := s.delivered // later changes are still in the queue
-	var ids []int64
-	for _, w := range watchers {
-		if w.notify && !w.sent && w.reached(rev) {
-			ids = append(ids, w.id)
-		}
-		w.sent = false
-	}
-	if len(s.behind) > 0 {
-		s.signal()
-	}
-	s.mu.Unlock()
-	slices.Sort(ids)
-	for _, id := range ids {
-		if err := s.cfg.Send(s.response(rev, id, 0, payload{})); err != nil {
-			return err
-		}
-	}
-	return s.cfg.Flush()
-}
-
 func (s *Stream) settledRev() int64 {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	return s.settled
-}
-
-// reached reports whether the watcher has got everything up to rev, and may be told so. A watcher
-// that begins at a later revision may not.
-func (w *watcher) reached(rev int64) bool {
-	return !w.behind && !w.dead && w.from <= rev+1 && w.start <= rev
-}
-
-func (s *Stream) allSynced(rev int64) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, w := range s.watchers {
-		// A watcher that was created after the request counts, too. It may suppress the response,
-		// which a progress request allows.
-		if !w.reached(rev) {
-			return false
-		}
-	}
-	return len(s.watchers) > 0
 }
 
 func (s *Stream) fragmentSize(w *watcher) int {
@@ -607,17 +268,6 @@ func (s *Stream) fragmentSize(w *watcher) int {
 		return s.cfg.FragmentBytes
 	}
 	return 0
-}
-
-// wanted returns the events that the watcher must get.
-func (w *watcher) wanted(evs []*Event) []*Event {
-	out := make([]*Event, 0, len(evs))
-	for _, e := range evs {
-		if e.change.Rev.Main >= w.from && w.wants(&e.change) {
-			out = append(out, e)
-		}
-	}
-	return out
 }
 
 // wants reports whether a change passes the filters of the watcher.

@@ -1,0 +1,66 @@
+package watch
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+func (s *Stream) tickIfDue(ticker *time.Ticker) error {
+	select {
+	case <-ticker.C:
+		return s.tick()
+	default:
+		return nil
+	}
+}
+
+// tick sends progress to the watchers that asked for it and have had no response since the last
+// tick.
+func (s *Stream) tick() error {
+	s.mu.Lock()
+	watchers := slices.Collect(maps.Values(s.watchers)) // the round confirms their creation
+	s.mu.Unlock()
+	if _, err := s.Round(); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	rev := s.delivered // later changes are still in the queue
+	var ids []int64
+	for _, w := range watchers {
+		if w.notify && !w.sent && w.reached(rev) {
+			ids = append(ids, w.id)
+		}
+		w.sent = false
+	}
+	if len(s.behind) > 0 {
+		s.signal()
+	}
+	s.mu.Unlock()
+	slices.Sort(ids)
+	for _, id := range ids {
+		if err := s.cfg.Send(s.response(rev, id, 0, payload{})); err != nil {
+			return err
+		}
+	}
+	return s.cfg.Flush()
+}
+
+// reached reports whether the watcher has got everything up to rev, and may be told so. A watcher
+// that begins at a later revision may not.
+func (w *watcher) reached(rev int64) bool {
+	return !w.behind && !w.dead && w.from <= rev+1 && w.start <= rev
+}
+
+func (s *Stream) allSynced(rev int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, w := range s.watchers {
+		// A watcher that was created after the request counts, too. It may suppress the response,
+		// which a progress request allows.
+		if !w.reached(rev) {
+			return false
+		}
+	}
+	return len(s.watchers) > 0
+}

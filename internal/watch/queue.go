@@ -1,0 +1,142 @@
+package watch
+
+import (
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+type entry struct {
+	sub *sub
+	ev  *Event
+}
+
+func (s *Stream) lagging() bool { return s.lagFrom != 0 }
+
+// push queues an event. If the queue is full, the stream lags from the event's revision on. The
+// caller holds the hub's mutex.
+func (s *Stream) push(to *sub, ev *Event) {
+	n := len(ev.change.KV) + len(ev.change.Prev) + ev.change.PrevEvicted
+	if len(s.queue) >= s.hub.entries || s.bytes+n > queueBytes {
+		s.lag(ev.change.Rev.Main)
+		return
+	}
+	s.queue = append(s.queue, entry{to, ev})
+	s.bytes += n
+}
+
+// lag removes the events of revision rev from the queue, and marks the stream as lagging from there
+// on. The caller holds the hub's mutex.
+func (s *Stream) lag(rev int64) {
+	s.lagFrom = rev
+	for n := len(s.queue); n > 0 && s.queue[n-1].ev.change.Rev.Main == rev; n-- {
+		s.queue[n-1] = entry{}
+		s.queue = s.queue[:n-1]
+	}
+}
+
+// settle records that all changes up to rev are published. The caller holds the hub's mutex.
+func (s *Stream) settle(rev int64) {
+	s.settled = rev
+	if len(s.queue) > 0 || s.lagging() {
+		s.signal()
+	}
+}
+
+// take takes over the queue. All changes up to revision rev were either queued or are in history
+// from revision lag on. The caller holds mu.
+func (s *Stream) take() (rev, lag int64, rewound bool) {
+	h := s.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s.taken, s.queue = s.queue, s.taken[:0]
+	s.bytes = 0
+	lag, s.lagFrom = s.lagFrom, 0
+	rewound, s.rewound = s.rewound, false
+	return s.settled, lag, rewound
+}
+
+// deliver sends the events from the queue to the watchers that are up to date.
+func (s *Stream) deliver() error {
+	for i, e := range s.taken {
+		if s.pending[e.sub] == nil {
+			s.touched = append(s.touched, e.sub)
+		}
+		s.pending[e.sub] = append(s.pending[e.sub], e.ev)
+		s.taken[i] = entry{}
+	}
+	touched := s.touched
+	s.touched = s.touched[:0]
+	for _, sb := range touched {
+		evs := s.pending[sb]
+		delete(s.pending, sb)
+		if err := s.deliverTo(sb, evs); err != nil {
+			return err
+		}
+	}
+	clear(touched)
+	return nil
+}
+
+// deliverTo sends events to all watchers of a range. Watchers with the same options share the
+// encoded events.
+func (s *Stream) deliverTo(sb *sub, evs []*Event) error {
+	var shared [2][]payload
+	s.mu.Lock()
+	s.audience = s.audience[:0]
+	for _, w := range sb.watchers {
+		if !w.behind && !w.dead {
+			s.audience = append(s.audience, w)
+		}
+	}
+	s.mu.Unlock()
+	if slices.ContainsFunc(s.audience, func(w *watcher) bool { return w.prior }) {
+		if err := s.readEvicted(evs); err != nil {
+			return err
+		}
+	}
+	for _, w := range s.audience {
+		var parts []payload
+		if w.from <= evs[0].change.Rev.Main && !w.noPut && !w.noDelete && !w.fragment {
+			k := 0
+			if w.prior {
+				k = 1
+			}
+			if shared[k] == nil {
+				shared[k] = pack(evs, w.prior, 0)
+			}
+			parts = shared[k]
+		} else {
+			parts = pack(w.wanted(evs), w.prior, s.fragmentSize(w))
+		}
+		if err := s.send(w, parts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readEvicted replaces the events whose previous values are only on the disk by complete ones.
+func (s *Stream) readEvicted(evs []*Event) error {
+	for i, e := range evs {
+		if c := &e.change; c.PrevEvicted > 0 {
+			prev, err := s.hub.source.KV().Previous(c)
+			if err != nil {
+				return err
+			}
+			evs[i] = &Event{change: wire.Change{Rev: c.Rev, KV: c.KV, Prev: prev}}
+		}
+	}
+	return nil
+}
+
+// wanted returns the events that the watcher must get.
+func (w *watcher) wanted(evs []*Event) []*Event {
+	out := make([]*Event, 0, len(evs))
+	for _, e := range evs {
+		if e.change.Rev.Main >= w.from && w.wants(&e.change) {
+			out = append(out, e)
+		}
+	}
+	return out
+}
