@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/cli/cairnctl"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl2"
 	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
@@ -23,12 +24,16 @@ func runEtcdctl(name string, args []string, short ...string) int {
 		V2:           runEtcdctl2,
 		Offline:      runEtcdutl,
 		RemoveBackup: vfs.RemoveGradually,
+		Extend:       cairnctl.AddCommands,
 	}
 	if err := os.Unsetenv("ETCDCTL_API"); err != nil {
 		panic(err) // it has a name
 	}
 	return p.Run()
 }
+
+// ctlCommands returns the first words that runEtcdctl knows.
+func ctlCommands() []string { return (&etcdctl.Program{Extend: cairnctl.AddCommands}).Commands() }
 
 // runEtcdctl2 runs the command line of the v2 API.
 func runEtcdctl2(args []string, stdin io.Reader, stdout, stderr io.Writer) int {

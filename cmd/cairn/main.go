@@ -21,7 +21,6 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/cairn-kv/cairn"
-	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
@@ -47,8 +46,6 @@ func run(args []string) int {
 		return utl("cairn "+args[1], rest).Run()
 	case "restore":
 		return utl("cairn restore", rest).RunRestore()
-	case "doctor":
-		return etcdctl.Main(args[1:], os.Stdin, os.Stdout, os.Stderr)
 	case "backup":
 		return runEtcdctl("cairn backup", rest, "snapshot", "keep")
 	case "export":
@@ -90,7 +87,7 @@ func run(args []string) int {
 	case "top", "browse":
 		return runEtcdctl("cairn "+args[1], rest, "member", args[1])
 	}
-	if etcdctl.HasCommand(args[1]) { // "cairn put" is "cairn ctl put"
+	if slices.Contains(ctlCommands(), args[1]) { // "cairn put" is "cairn ctl put"
 		return runEtcdctl("cairn "+args[1], args[2:], args[1])
 	}
 	if !strings.HasPrefix(args[1], "-") {

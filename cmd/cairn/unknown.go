@@ -21,7 +21,7 @@ var commands = []string{
 func explainUnknown(word string, out io.Writer) {
 	fmt.Fprintf(out, "cairn: unknown command %q\n", word)
 	names := &cobra.Command{SuggestionsMinimumDistance: 2}
-	for _, n := range slices.Concat(etcdctl.Commands(), commands) {
+	for _, n := range slices.Concat(ctlCommands(), commands) {
 		names.AddCommand(&cobra.Command{Use: n, Run: func(*cobra.Command, []string) {}})
 	}
 	switch similar := names.SuggestionsFor(word); {

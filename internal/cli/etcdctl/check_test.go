@@ -25,7 +25,7 @@ import (
 func checking(t *testing.T, s *fakekv.Server) (*checkRun, *syncBuffer) {
 	p, out, _ := program(t, s, "")
 	a := &app{Program: p}
-	cfg := client.Config{Endpoints: []string{s.Addr}, DialOptions: p.dialOptions}
+	cfg := client.Config{Endpoints: []string{s.Addr}, DialOptions: p.DialOptions}
 	c, err := client.New(cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })

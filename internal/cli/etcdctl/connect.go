@@ -102,7 +102,7 @@ func (a *app) baseConfig(files tlsFiles, insecureTransport bool) (*client.Config
 		MaxCallRecvMsgSize:   g.maxRecvBytes,
 		TLS:                  tlsConfig,
 		Context:              a.Context,
-		DialOptions:          a.dialOptions,
+		DialOptions:          a.DialOptions,
 		Log:                  slog.New(slog.DiscardHandler), // stderr has what etcdctl prints
 		BackoffWaitBetween:   25 * time.Millisecond,
 	}, nil

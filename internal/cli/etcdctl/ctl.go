@@ -54,15 +54,11 @@ type Program struct {
 	Offline Tool
 	// RemoveBackup deletes an old backup. nil stands for os.Remove.
 	RemoveBackup func(path string) error
+	// Extend adds commands that etcd does not have.
+	Extend func(*Session)
 
-	sleep       func(context.Context, time.Duration) error // for tests
-	dialOptions []grpc.DialOption                          // for tests
-}
-
-// Main runs etcdctl with the given arguments and returns the exit code.
-func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	p := Program{Args: args, Stdin: stdin, Stdout: stdout, Stderr: stderr}
-	return p.Run()
+	Sleep       func(context.Context, time.Duration) error // for tests
+	DialOptions []grpc.DialOption                          // for tests
 }
 
 // app is the state of one run. Only one goroutine uses it, except for stdout and stderr.
@@ -92,8 +88,8 @@ func (p *Program) Run() int {
 	if p.Context == nil {
 		p.Context = context.Background()
 	}
-	if p.sleep == nil {
-		p.sleep = sleep
+	if p.Sleep == nil {
+		p.Sleep = sleep
 	}
 	p.Stdout, p.Stderr = guard(p.Stdout), guard(p.Stderr)
 	switch api := a.env("ETCDCTL_API"); {

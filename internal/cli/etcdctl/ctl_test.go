@@ -69,10 +69,10 @@ func program(
 	p := &Program{
 		Args: args, Stdin: strings.NewReader(stdin), Stdout: out, Stderr: errs,
 		Environ: []string{"PATH=" + os.Getenv("PATH")}, Context: ctx, Signals: make(chan os.Signal),
-		sleep: noSleep,
+		Sleep: noSleep,
 	}
 	if s != nil && memnet.Has(s.Addr) {
-		p.dialOptions = []grpc.DialOption{grpc.WithContextDialer(dialInMemory)}
+		p.DialOptions = []grpc.DialOption{grpc.WithContextDialer(dialInMemory)}
 	}
 	return p, out, errs
 }

@@ -53,7 +53,7 @@ func (o *delOptions) parse(ctx context.Context, a *app, args []string) (client.O
 		if !o.isRange {
 			fmt.Fprintf(a.Stderr,
 				"Warning: Keys between %q and %q will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.\n", args[0], args[1])
-			if err := a.sleep(ctx, delGrace); err != nil {
+			if err := a.Sleep(ctx, delGrace); err != nil {
 				return client.Op{}, err
 			}
 		}

@@ -23,7 +23,7 @@ func withLimits(t *testing.T) func(*fakekv.Server) {
 			p := Program{Args: strings.Fields("limit set --endpoints " + s.Addr + " " + line),
 				Stdout: out, Stderr: out, Environ: []string{}, Context: context.Background(),
 				Signals:     make(chan os.Signal),
-				dialOptions: []grpc.DialOption{grpc.WithContextDialer(memnet.Dial)}}
+				DialOptions: []grpc.DialOption{grpc.WithContextDialer(memnet.Dial)}}
 			require.Zero(t, p.Run(), out)
 		}
 	}

@@ -108,7 +108,7 @@ func (a *app) reportMirror(ctx context.Context, m *mirror) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for a.sleep(ctx, mirrorReport) == nil {
+		for a.Sleep(ctx, mirrorReport) == nil {
 			fmt.Fprintln(a.Stdout, m.total.Load())
 		}
 	}()

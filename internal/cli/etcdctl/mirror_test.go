@@ -150,7 +150,7 @@ func TestMirrorReportsItsTotal(t *testing.T) {
 	ctx, cancel := context.WithCancel(p.Context)
 	tick := make(chan struct{})
 	p.Context = ctx
-	p.sleep = func(ctx context.Context, d time.Duration) error {
+	p.Sleep = func(ctx context.Context, d time.Duration) error {
 		require.Equal(t, 30*time.Second, d)
 		select {
 		case <-tick:

@@ -2,7 +2,6 @@ package etcdctl
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -55,7 +54,7 @@ func (a *app) rootCommand() *cobra.Command {
 			a.compactionCommand(), a.watchCommand(), a.leaseCommand()}},
 		{groupMaintenance, []*cobra.Command{a.alarmCommand(), a.defragCommand(),
 			a.endpointCommand(), a.moveLeaderCommand(), a.memberCommand(), a.snapshotCommand(),
-			a.downgradeCommand(), a.upgradeCommand(), a.doctorCommand()}},
+			a.downgradeCommand()}},
 		{groupConcurrency, []*cobra.Command{a.lockCommand(), a.electCommand()}},
 		{groupAuth, []*cobra.Command{a.authCommand(), a.userCommand(), a.roleCommand(),
 			a.limitCommand()}},
@@ -67,19 +66,20 @@ func (a *app) rootCommand() *cobra.Command {
 			root.AddCommand(c)
 		}
 	}
+	a.root = root
+	if a.Extend != nil {
+		a.Extend(&Session{Program: a.Program, app: a})
+	}
 	return root
 }
 
 // Commands returns the names of all commands.
-func Commands() (names []string) {
-	for _, c := range (&app{Program: &Program{}}).rootCommand().Commands() {
+func (p *Program) Commands() (names []string) {
+	for _, c := range (&app{Program: p}).rootCommand().Commands() {
 		names = append(names, c.Name())
 	}
 	return names
 }
-
-// HasCommand reports whether etcdctl has a command with this name.
-func HasCommand(name string) bool { return slices.Contains(Commands(), name) }
 
 // SuccessorOf returns the command of v3 that does the work of a command of the v2 API, or "".
 func SuccessorOf(v2 string) string { return v2Commands[v2] }

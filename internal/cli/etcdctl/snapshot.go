@@ -16,7 +16,7 @@ import (
 
 func (a *app) snapshotCommand() *cobra.Command {
 	return group("snapshot", "Manages etcd node snapshots",
-		a.snapshotSave(), a.snapshotKeep(),
+		a.snapshotSave(),
 		a.snapshotOffline("status"), a.snapshotOffline("restore"))
 }
 

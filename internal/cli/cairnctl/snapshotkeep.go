@@ -1,4 +1,4 @@
-package etcdctl
+package cairnctl
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/snapshot"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 const (
@@ -48,16 +49,16 @@ oldest backups there. Without --every it does that once, for a timer of systemd
 or cron. It asks the first endpoint that answers.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return badArgs("name one directory for the backups")
+				return etcdctl.BadArgs("name one directory for the backups")
 			}
 			if b.keep < 1 {
-				return badArgs("--keep must be at least 1")
+				return etcdctl.BadArgs("--keep must be at least 1")
 			}
-			_, cfg, err := a.setup(cmd, plain)
+			cfg, err := a.Configure(cmd, etcdctl.TextOnly)
 			if err != nil {
 				return err
 			}
-			b.cfg, b.dir, b.answersIn = *cfg, args[0], a.flags.commandTimeout
+			b.cfg, b.dir, b.answersIn = *cfg, args[0], a.Timeout()
 			return b.run(cmd.Context())
 		},
 	}
@@ -79,7 +80,7 @@ func (b *backups) run(ctx context.Context) error {
 		if err != nil { // the next one may succeed
 			fmt.Fprintln(b.app.Stderr, "Error:", err)
 		}
-		if b.app.sleep(ctx, b.every) != nil {
+		if b.app.Sleep(ctx, b.every) != nil {
 			return nil
 		}
 	}
@@ -143,7 +144,7 @@ func (b *backups) save(ctx context.Context, endpoint, path string) error {
 	if status.Leader == 0 {
 		return errors.New("the member has no leader, so it may lack the latest changes")
 	}
-	_, err = b.app.saveSnapshot(ctx, one, path)
+	_, err = b.app.SaveSnapshot(ctx, one, path)
 	return err
 }
 

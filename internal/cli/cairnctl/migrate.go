@@ -1,4 +1,4 @@
-package etcdctl
+package cairnctl
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -39,9 +41,9 @@ func (a *app) migrateCommand() *cobra.Command {
 		Long:  migrateHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return badArgs("member migrate takes no arguments")
+				return etcdctl.BadArgs("member migrate takes no arguments")
 			}
-			_, cfg, err := a.setup(cmd, plain)
+			cfg, err := a.Configure(cmd, etcdctl.TextOnly)
 			if err != nil {
 				return err
 			}
@@ -85,7 +87,7 @@ func (m *migration) run() error {
 	m.say("Take a backup first, if you have none: etcdctl snapshot save backup.db\n")
 	for step, steps := 1, len(old); len(old) > 0; step++ {
 		next := old[:1]
-		if wire.CompareVersions(next[0].Report.Version, oldestBeside) < 0 {
+		if wire.CompareVersions(next[0].Report.Version, wire.OldestMember) < 0 {
 			next, steps = old, 1 // they cannot be in one cluster with cairn
 		}
 		title := fmt.Sprintf("Step %d of %d", step, steps)
@@ -263,7 +265,7 @@ func (m *migration) moveLeader(from doctor.Visit, all []doctor.Visit) {
 		if v.Report == nil || v.Report.Learner || v.Report.Member == from.Report.Member {
 			continue
 		}
-		to, err := memberID([]string{v.Report.Member})
+		to, err := strconv.ParseUint(v.Report.Member, 16, 64)
 		if err == nil {
 			err = m.at(from.Endpoint, func(ctx context.Context, c *client.Client) error {
 				_, err := c.MoveLeader(ctx, to)
@@ -279,12 +281,12 @@ func (m *migration) moveLeader(from doctor.Visit, all []doctor.Visit) {
 
 // at calls f with a client of one endpoint.
 func (m *migration) at(ep string, f func(context.Context, *client.Client) error) error {
-	c, err := m.app.connectTo(m.cfg, ep)
+	c, err := m.app.ConnectTo(m.cfg, ep)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	ctx, cancel := m.app.timed(m.cmd)
+	ctx, cancel := m.app.Timed(m.cmd)
 	defer cancel()
 	return f(ctx, c)
 }
@@ -298,7 +300,7 @@ func (m *migration) await(member string) error {
 				return nil
 			}
 		}
-		if err := m.app.sleep(m.cmd.Context(), m.poll); err != nil {
+		if err := m.app.Sleep(m.cmd.Context(), m.poll); err != nil {
 			return errors.New("stopped while waiting. Run the same command again to go on")
 		}
 	}
@@ -326,7 +328,7 @@ func (m *migration) sameData() error {
 		case late:
 			m.say("The comparison of the data has failed, and begins again: %v", err)
 		}
-		if err := m.app.sleep(m.cmd.Context(), m.poll); err != nil {
+		if err := m.app.Sleep(m.cmd.Context(), m.poll); err != nil {
 			return err
 		}
 	}
@@ -369,12 +371,12 @@ const hashWithin = 30 * time.Minute
 
 // hashes asks all endpoints at the same time. Otherwise a compaction could remove rev meanwhile.
 func (m *migration) hashes(eps []string, rev int64) ([]*client.HashKVResponse, error) {
-	ctx, cancel := context.WithTimeout(m.cmd.Context(), max(hashWithin, m.app.flags.commandTimeout))
+	ctx, cancel := context.WithTimeout(m.cmd.Context(), max(hashWithin, m.app.Timeout()))
 	defer cancel()
 	all := make([]*client.HashKVResponse, len(eps))
 	asking, ctx := errgroup.WithContext(ctx)
 	for i, ep := range eps {
-		c, err := m.app.connectTo(m.cfg, ep)
+		c, err := m.app.ConnectTo(m.cfg, ep)
 		asking.Go(func() error {
 			if err == nil {
 				defer c.Close()
@@ -390,26 +392,20 @@ func (m *migration) hashes(eps []string, rev int64) ([]*client.HashKVResponse, e
 // of them.
 func (m *migration) replaceAll(old []doctor.Visit) error {
 	if len(m.newcomers) < len(old) {
-		return badArgs("%d members run etcd: give --new for each of them", len(old))
+		return etcdctl.BadArgs("%d members run etcd: give --new for each of them", len(old))
 	}
 	for i, n := range m.newcomers[len(m.newcomers)-len(old):] {
 		name, urls, ok := strings.Cut(n, "=")
 		if !ok {
-			return badArgs("--new needs a name and a peer URL, such as m4=http://10.0.0.4:2380")
+			return etcdctl.BadArgs("--new needs a name and a peer URL, such as m4=http://10.0.0.4:2380")
 		}
-		id, err := memberID([]string{old[i].Report.Member})
+		id, err := strconv.ParseUint(old[i].Report.Member, 16, 64)
 		if err != nil {
 			return err
 		}
 		m.say("%s takes the place of %s. Start it with an empty data directory and these variables:",
 			name, old[i].Report.Name)
-		out, err := m.app.newOutput(simple)
-		if err != nil {
-			return err
-		}
-		r := replacement{app: m.app, cmd: m.cmd, cfg: m.cfg, out: out, old: id, name: name,
-			urls: urls}
-		if err := r.run(0, false); err != nil {
+		if err := m.app.ReplaceMember(m.cmd, m.cfg, id, name, urls); err != nil {
 			return err
 		}
 		m.say("Stop the etcd of %s. It has left the cluster.\n", old[i].Report.Name)

@@ -1,8 +1,9 @@
-package etcdctl
+package cairnctl
 
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 const (
@@ -34,7 +36,7 @@ written and watched most. On a terminal it is refreshed every 2 seconds: press ?
 the keys. It needs a server that runs cairn.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return badArgs("top takes one prefix")
+				return etcdctl.BadArgs("top takes one prefix")
 			}
 			return nil
 		},
@@ -44,16 +46,16 @@ the keys. It needs a server that runs cairn.`,
 				m.prefix = args[0]
 			}
 			if !m.sortBy(order) {
-				return badArgs("unknown order %q (%s)", order, strings.Join(topOrders(), ", "))
+				return etcdctl.BadArgs("unknown order %q (%s)", order, strings.Join(topOrders(), ", "))
 			}
-			out, c, err := a.session(cmd, simple|asJSON)
+			c, err := a.open(cmd, etcdctl.TextOrJSON)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
 			t := &top{topScreen: m, client: inspectpb.NewInspectClient(c.ActiveConnection())}
-			if !once && out.format == simple && terminal.Is(a.Stdin) && terminal.Is(a.Stdout) {
-				ctx, cancel := a.interruptible(cmd.Context())
+			if !once && !a.WantsJSON() && terminal.Is(a.Stdin) && terminal.Is(a.Stdout) {
+				ctx, cancel := a.Interruptible(cmd.Context())
 				defer cancel()
 				return showScreen(ctx, t, a.Stdin.(*os.File), a.Stdout.(*os.File))
 			}
@@ -63,7 +65,7 @@ the keys. It needs a server that runs cairn.`,
 			}
 			m.take(l)
 			m.height = 0 // there is no end of the screen
-			return out.print(view{
+			return a.print(view{
 				simple: func(t *text) { t.line("%s", strings.Join(m.lines(), "\n")) },
 				json: map[string]json.RawMessage{"cluster": asText(l.cluster),
 					"tree": asText(l.tree)},
@@ -73,7 +75,8 @@ the keys. It needs a server that runs cairn.`,
 	cmd.Flags().BoolVar(&once, "once", false, "print one look and exit")
 	cmd.Flags().StringVar(&order, "sort", order,
 		"order of the rows: "+strings.Join(topOrders(), ", "))
-	_ = cmd.RegisterFlagCompletionFunc("sort", words(topOrders()...))
+	_ = cmd.RegisterFlagCompletionFunc("sort",
+		cobra.FixedCompletions(topOrders(), cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
@@ -109,7 +112,7 @@ func (t *top) look(ctx context.Context, q *inspectpb.TreeRequest) look {
 		l.tree, l.err = t.client.Tree(ctx, q)
 	}
 	if status.Code(l.err) == codes.Unimplemented {
-		l.err = fail(exitFailure, "the server is an etcd, or an older cairn: top needs cairn")
+		l.err = errors.New("the server is an etcd, or an older cairn: top needs cairn")
 	}
 	return l
 }

@@ -1,4 +1,4 @@
-package etcdctl
+package cairnctl
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
@@ -23,9 +24,9 @@ func (a *app) memberStatus() *cobra.Command {
 one. The exit code is 1 if a member does not answer or cannot write.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return badArgs("member status takes no arguments")
+				return etcdctl.BadArgs("member status takes no arguments")
 			}
-			out, cfg, err := a.setup(cmd, simple|asJSON)
+			cfg, err := a.Configure(cmd, etcdctl.TextOrJSON)
 			if err != nil {
 				return err
 			}
@@ -33,11 +34,11 @@ one. The exit code is 1 if a member does not answer or cannot write.`,
 			slices.SortStableFunc(visits, func(v, w doctor.Visit) int {
 				return cmp.Compare(nameOf(v), nameOf(w))
 			})
-			if err := out.print(a.statusLines(visits)); err != nil {
+			if err := a.print(a.statusLines(visits)); err != nil {
 				return err
 			}
 			if slices.ContainsFunc(visits, hasTrouble) {
-				return &exitError{code: exitFailure, silent: true}
+				return etcdctl.ErrReported
 			}
 			return nil
 		},

@@ -1,4 +1,4 @@
-package etcdctl
+package cairnctl
 
 import (
 	"context"
@@ -38,9 +38,9 @@ func testSnapshotKeep(t *testing.T) {
 		}
 		return 0
 	}
-	b := &backups{app: &app{Program: p}, dir: dir, keep: 2, answersIn: time.Second,
+	b := &backups{app: newApp(p), dir: dir, keep: 2, answersIn: time.Second,
 		cfg: client.Config{Endpoints: []string{dead, s.Addr}, DialTimeout: time.Second,
-			DialOptions: p.dialOptions}}
+			DialOptions: p.DialOptions}}
 	left := "backup-20261230T000000Z.db.1.part"
 	future := "backup-20330101T000000Z.db" // the clock was wrong
 	for _, other := range []string{"backup-of-mine.db", "notes", left, future} {
@@ -79,7 +79,7 @@ func TestSnapshotKeepEvery(t *testing.T) {
 	s.Blob = make([]byte, 2*512+32)
 	p, out, errs := program(t, s, "", "snapshot", "keep", t.TempDir(), "--every", "1h")
 	var pauses []time.Duration
-	p.sleep = func(_ context.Context, d time.Duration) error {
+	p.Sleep = func(_ context.Context, d time.Duration) error {
 		if pauses = append(pauses, d); len(pauses) == 3 {
 			return context.Canceled
 		}

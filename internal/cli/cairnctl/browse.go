@@ -1,7 +1,8 @@
-package etcdctl
+package cairnctl
 
 import (
 	"context"
+	"errors"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 // memberBrowse is `cairn browse`. See memberTop for its place.
@@ -22,25 +24,25 @@ func (a *app) memberBrowse() *cobra.Command {
 It changes nothing. Press ? for the keys. It needs a server that runs cairn.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return badArgs("browse takes one prefix")
+				return etcdctl.BadArgs("browse takes one prefix")
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, c, err := a.session(cmd, plain)
+			c, err := a.open(cmd, etcdctl.TextOnly)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
 			if !terminal.Is(a.Stdin) || !terminal.Is(a.Stdout) {
-				return badArgs("browse needs a terminal; for scripts, there is: get --prefix")
+				return etcdctl.BadArgs("browse needs a terminal; for scripts, there is: get --prefix")
 			}
 			b := &browser{browseScreen: &browseScreen{}, client: c,
 				inspect: inspectpb.NewInspectClient(c.ActiveConnection())}
 			if len(args) > 0 {
 				b.prefix = args[0]
 			}
-			ctx, cancel := a.interruptible(cmd.Context())
+			ctx, cancel := a.Interruptible(cmd.Context())
 			defer cancel()
 			return showScreen(ctx, b, a.Stdin.(*os.File), a.Stdout.(*os.File))
 		},
@@ -75,7 +77,7 @@ func (b *browser) get(ctx context.Context, want browseWant) (got browseData) {
 	got.page, got.err = b.inspect.Keys(ctx, &inspectpb.KeysRequest{Key: []byte(key),
 		RangeEnd: []byte(end), Position: want.position, Limit: browseRows})
 	if status.Code(got.err) == codes.Unimplemented {
-		got.err = fail(exitFailure, "the server is an etcd, or an older cairn: browse needs cairn")
+		got.err = errors.New("the server is an etcd, or an older cairn: browse needs cairn")
 	}
 	if got.err != nil {
 		return got

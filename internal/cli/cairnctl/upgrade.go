@@ -1,4 +1,4 @@
-package etcdctl
+package cairnctl
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -18,15 +19,15 @@ that such members can join again. This command raises the version to that of
 the members. All members must run cairn, and answer.`
 
 func (a *app) upgradeCommand() *cobra.Command {
-	return group("upgrade", "Upgrade related commands", &cobra.Command{
+	return etcdctl.Group("upgrade", "Upgrade related commands", &cobra.Command{
 		Use:   "finish",
 		Short: "Raises the version of the cluster to that of its members",
 		Long:  finishHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return badArgs("upgrade finish takes no arguments")
+				return etcdctl.BadArgs("upgrade finish takes no arguments")
 			}
-			_, cfg, err := a.setup(cmd, plain)
+			cfg, err := a.Configure(cmd, etcdctl.TextOnly)
 			if err != nil {
 				return err
 			}
@@ -60,7 +61,7 @@ func (m *migration) finish() error {
 		return err
 	}
 	for range mostLooks {
-		if err := m.app.sleep(m.cmd.Context(), m.poll); err != nil {
+		if err := m.app.Sleep(m.cmd.Context(), m.poll); err != nil {
 			return err
 		}
 		if now, _, _ := doctor.OpenUpgrade(m.look()); now == want {

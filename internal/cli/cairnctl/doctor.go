@@ -1,4 +1,4 @@
-package etcdctl
+package cairnctl
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 // mostReport limits the size of a member's report, in bytes.
@@ -32,7 +33,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			"in one direction only, no leader, quotas, different versions, alarms, and certificates that\n" +
 			"expire soon. The exit code is 1 if a severe problem was found.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			out, cfg, err := a.setup(cmd, simple|asJSON)
+			cfg, err := a.Configure(cmd, etcdctl.TextOrJSON)
 			if err != nil {
 				return err
 			}
@@ -41,7 +42,7 @@ func (a *app) doctorCommand() *cobra.Command {
 				visits = append(visits, a.visitAll(cmd.Context(), cfg, unvisited(visits))...)
 			}
 			found := doctor.Judge(visits, time.Now())
-			if err := out.print(doctorView(visits, found)); err != nil {
+			if err := a.print(doctorView(visits, found)); err != nil {
 				return err
 			}
 			for _, f := range found {
@@ -60,7 +61,7 @@ func (a *app) visitAll(ctx context.Context, cfg *client.Config, endpoints []stri
 	out := make([]doctor.Visit, len(endpoints))
 	var wg sync.WaitGroup
 	for i, ep := range endpoints {
-		wg.Go(func() { out[i] = visit(ctx, cfg, ep, a.flags.commandTimeout) })
+		wg.Go(func() { out[i] = visit(ctx, cfg, ep, a.Timeout()) })
 	}
 	wg.Wait()
 	return out

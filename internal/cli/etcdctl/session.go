@@ -1,0 +1,97 @@
+package etcdctl
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+// Session is what the commands of another package get of one run. See Program.Extend.
+type Session struct {
+	*Program
+	app *app
+}
+
+// Formats is a set of values of --write-out.
+type Formats = format
+
+// The formats that an added command can have.
+const (
+	TextOnly   Formats = plain
+	TextOrJSON Formats = simple | asJSON
+)
+
+// ErrReported ends a command with exit code 1, and prints nothing.
+var ErrReported = silently(exitFailure)
+
+// BadArgs returns an error for wrong arguments or flag values.
+func BadArgs(format string, args ...any) error { return badArgs(format, args...) }
+
+// Group returns a command that only contains other commands.
+func Group(use, short string, cmds ...*cobra.Command) *cobra.Command {
+	return group(use, short, cmds...)
+}
+
+// Add adds commands below a command of etcdctl, or at the top if parent is empty.
+func (s *Session) Add(parent string, cmds ...*cobra.Command) {
+	to, _, _ := s.app.root.Find(strings.Fields(parent))
+	for _, c := range cmds {
+		if parent == "" {
+			c.GroupID = groupMaintenance
+		}
+		to.AddCommand(c)
+	}
+}
+
+// Configure returns the client's configuration from flags and variables, and checks --write-out.
+func (s *Session) Configure(cmd *cobra.Command, formats Formats) (*client.Config, error) {
+	_, cfg, err := s.app.setup(cmd, formats)
+	return cfg, err
+}
+
+// WantsJSON reports whether the user has chosen JSON. Call Configure first.
+func (s *Session) WantsJSON() bool { return s.app.flags.writeOut == "json" }
+
+// Connect creates a client. The caller closes it.
+func (s *Session) Connect(cfg client.Config) (*client.Client, error) { return s.app.connect(cfg) }
+
+// ConnectTo creates a client for a single endpoint.
+func (s *Session) ConnectTo(cfg *client.Config, endpoint string) (*client.Client, error) {
+	return s.app.connectTo(cfg, endpoint)
+}
+
+// Timeout returns the time limit of one short request.
+func (s *Session) Timeout() time.Duration { return s.app.flags.commandTimeout }
+
+// Timed returns a context that ends after Timeout.
+func (s *Session) Timed(cmd *cobra.Command) (context.Context, context.CancelFunc) {
+	return s.app.timed(cmd)
+}
+
+// Interruptible returns a context that ends when the user stops the command.
+func (s *Session) Interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
+	return s.app.interruptible(ctx)
+}
+
+// SaveSnapshot does the work of "snapshot save". It returns the server's storage version.
+func (s *Session) SaveSnapshot(
+	ctx context.Context, cfg client.Config, path string,
+) (string, error) {
+	return s.app.saveSnapshot(ctx, cfg, path)
+}
+
+// ReplaceMember does the work of "member replace".
+func (s *Session) ReplaceMember(
+	cmd *cobra.Command, cfg *client.Config, old uint64, name, peerURLs string,
+) error {
+	out, err := s.app.newOutput(simple)
+	if err != nil {
+		return err
+	}
+	r := replacement{app: s.app, cmd: cmd, cfg: cfg, out: out, old: old, name: name, urls: peerURLs}
+	return r.run(0, false)
+}
