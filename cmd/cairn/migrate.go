@@ -14,6 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/migratev2"
 	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
@@ -109,7 +110,7 @@ func copyV2(files tlsfiles.Files, from v2client.Config, to client.Config, user, 
 		return migratev2.Report{}, err
 	}
 	defer source.Close()
-	target, err := client.New(to)
+	target, err := etcdctl.Dial(to)
 	if err != nil {
 		return migratev2.Report{}, err
 	}
@@ -117,7 +118,8 @@ func copyV2(files tlsfiles.Files, from v2client.Config, to client.Config, user, 
 	cfg.From, cfg.To = source, bounded{target, from.HeaderTimeout}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	return migratev2.Run(ctx, cfg)
+	report, err := migratev2.Run(ctx, cfg)
+	return report, etcdctl.WithReason(target, err)
 }
 
 // bounded is a client that limits the time of each request.

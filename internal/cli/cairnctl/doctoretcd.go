@@ -7,6 +7,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 // reportOfEtcd makes the report of a member that runs etcd, which has none, from its answers to
@@ -16,14 +17,14 @@ func reportOfEtcd(
 ) (*doctor.Report, error) {
 	one := *cfg
 	one.Endpoints = []string{endpoint}
-	c, err := client.New(one)
+	c, err := etcdctl.Dial(one)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
 	status, err := c.Status(ctx, endpoint)
 	if err != nil {
-		return nil, err
+		return nil, etcdctl.WithReason(c, err)
 	}
 	list, err := c.MemberList(ctx)
 	if err != nil {

@@ -130,7 +130,7 @@ func (b *backups) removeParts() error {
 func (b *backups) save(ctx context.Context, endpoint, path string) error {
 	one := b.cfg
 	one.Endpoints = []string{endpoint}
-	c, err := client.New(one)
+	c, err := etcdctl.Dial(one)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (b *backups) save(ctx context.Context, endpoint, path string) error {
 	defer cancel()
 	status, err := c.Status(short, endpoint)
 	if err != nil {
-		return err
+		return etcdctl.WithReason(c, err)
 	}
 	if status.Leader == 0 {
 		return errors.New("the member has no leader, so it may lack the latest changes")

@@ -42,7 +42,7 @@ func (a *app) session(cmd *cobra.Command, formats format) (*output, *client.Clie
 
 // connect creates a client. If that fails, the exit code is 2.
 func (a *app) connect(cfg client.Config) (*client.Client, error) {
-	c, err := client.New(cfg)
+	c, err := Dial(cfg)
 	if err != nil {
 		return nil, withCode(exitBadConnection, err)
 	}

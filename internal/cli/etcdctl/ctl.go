@@ -121,11 +121,9 @@ func (a *app) report(err error) int {
 			return code
 		}
 	}
-	text := err.Error()
-	if errors.Is(err, context.DeadlineExceeded) && a.client != nil {
-		if cause := a.client.TransportError(); cause != "" && !strings.Contains(text, cause) {
-			text += ": " + cause
-		}
+	text := WithReason(a.client, err).Error()
+	if rest, ok := strings.CutPrefix(text, strings.Join(a.Short, " ")); ok && len(a.Short) > 1 {
+		text = a.Name + rest
 	}
 	if usage, ok := errors.AsType[*usageError](err); ok {
 		fmt.Fprint(a.Stderr, a.asCalled("Error: "+text+"\n"+usage.text))
@@ -141,7 +139,8 @@ func (a *app) asCalled(text string) string {
 		return text
 	}
 	full := strings.Join(append([]string{"etcdctl"}, a.Short...), " ")
-	return strings.NewReplacer(full+" ", a.Name+" ", `"`+full+`"`, `"`+a.Name+`"`).Replace(text)
+	return strings.NewReplacer(full+" ", a.Name+" ", full+"\n", a.Name+"\n",
+		`"`+full+`"`, `"`+a.Name+`"`, "etcdctl ", "cairn ctl ").Replace(text)
 }
 
 // env returns a variable, or "" if it is not set.
@@ -203,6 +202,20 @@ func (g *guarded) Write(p []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.w.Write(p)
+}
+
+// adaptHelp prepares the help of a command that the user has called by a name of its own. Such a
+// user may not know etcdctl, so the help shows how to reach a cluster.
+func (a *app) adaptHelp(cmd *cobra.Command) {
+	if len(a.Short) == 0 {
+		return
+	}
+	for _, name := range []string{"endpoints", "user", "cacert", "cert", "key"} {
+		a.root.PersistentFlags().Lookup(name).Hidden = false
+	}
+	if help := cmd.Flags().Lookup("help"); help != nil {
+		help.Usage = "help for " + cmd.CommandPath()
+	}
 }
 
 // helpText returns the help of a command, followed by the line that ends every help text.

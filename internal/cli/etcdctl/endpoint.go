@@ -55,6 +55,7 @@ func (a *app) each(
 		visit(one, ep, c, err)
 		cancel()
 		if c != nil {
+			a.warnUnreachable(c, ep)
 			c.Close()
 		}
 	}

@@ -36,7 +36,7 @@ func (a *app) endpointHealth(cluster *bool) *cobra.Command {
 			var probes sync.WaitGroup
 			for i, ep := range cfg.Endpoints {
 				probes.Go(func() {
-					list[i] = probe(cmd.Context(), *cfg, ep, a.flags.commandTimeout)
+					list[i] = a.probe(cmd.Context(), *cfg, ep, a.flags.commandTimeout)
 				})
 			}
 			probes.Wait()
@@ -69,15 +69,18 @@ func (a *app) endpointHealth(cluster *bool) *cobra.Command {
 
 // probe checks one endpoint. It sends a linearizable read, which needs the same majority as a
 // write, and then asks for alarms. A refused permission also shows that the cluster works.
-func probe(ctx context.Context, cfg client.Config, ep string, limit time.Duration) endpointHealth {
+func (a *app) probe(
+	ctx context.Context, cfg client.Config, ep string, limit time.Duration,
+) endpointHealth {
 	h := endpointHealth{Endpoint: ep}
 	cfg.Endpoints = []string{ep}
-	c, err := client.New(cfg)
+	c, err := Dial(cfg)
 	if err != nil {
 		h.Error = err.Error()
 		return h
 	}
 	defer c.Close()
+	defer a.warnUnreachable(c, ep)
 	began := time.Now()
 	getCtx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

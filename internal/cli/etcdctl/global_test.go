@@ -178,9 +178,8 @@ func testCommandsEndInTime(t *testing.T) {
 		err,
 		"Error: context deadline exceeded: ", "and the reason follows")
 	got := run(t, nil, "", "--endpoints", addr, "--command-timeout", "60ms", "endpoint", "health")
-	require.Equal(t,
-		addr+
-			" is unhealthy: failed to commit proposal: context deadline exceeded\nError: unhealthy cluster\n", got.err)
+	require.Contains(t, got.err, "\n"+addr+" is unhealthy: failed to commit proposal: "+
+		"context deadline exceeded\nError: unhealthy cluster\n")
 }
 
 func TestCredentials(t *testing.T) {

@@ -33,8 +33,12 @@ func (a *app) rootCommand() *cobra.Command {
 		RunE:          showHelp,
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.SetFlagErrorFunc(badFlag)
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		a.adaptHelp(cmd)
+		return badFlag(cmd, err)
+	})
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
+		a.adaptHelp(cmd)
 		fmt.Fprint(a.Stdout, a.asCalled(helpText(cmd)))
 	})
 	root.AddGroup(

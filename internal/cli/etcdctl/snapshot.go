@@ -98,7 +98,7 @@ func (a *app) snapshotSave() *cobra.Command {
 func (a *app) saveSnapshot(
 	ctx context.Context, cfg client.Config, path string,
 ) (version string, err error) {
-	c, err := client.New(cfg)
+	c, err := Dial(cfg)
 	if err != nil {
 		return "", err
 	}

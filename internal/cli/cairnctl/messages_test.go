@@ -1,0 +1,49 @@
+package cairnctl
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+)
+
+func TestEveryCommandSaysWhyItCannotConnect(t *testing.T) {
+	dir := t.TempDir()
+	for _, line := range []string{
+		"get k", "member list", "member top", "endpoint status", "endpoint health",
+		"endpoint hashkv", "defrag", "move-leader 1", "snapshot keep " + dir,
+		"snapshot save --command-timeout 1s " + dir + "/f",
+	} {
+		for _, user := range []string{"", " --user ann:secret"} {
+			synctest.Test(t, func(t *testing.T) {
+				words := strings.Fields(line + user)
+				p, _, stderr := program(t, nil, "", words[1:]...)
+				p.Short = words[:1]
+				p.DialOptions = []grpc.DialOption{grpc.WithContextDialer(dialInMemory)}
+				require.NotZero(t, p.Run(), words)
+				require.Contains(t, stderr.String(), "connection refused", words)
+			})
+		}
+	}
+}
+
+func TestHelpNamesWhatTheUserTyped(t *testing.T) {
+	for name, short := range map[string]string{
+		"cairn doctor": "doctor", "cairn backup": "snapshot keep", "cairn top": "member top",
+		"cairn status": "member status", "cairn migrate cluster": "member migrate",
+		"cairn put": "put", "cairn lease": "lease",
+	} {
+		for _, flag := range []string{"--help", "--unknown"} {
+			p, stdout, stderr := program(t, nil, "", flag)
+			p.Name, p.Short = name, strings.Fields(short)
+			p.Run()
+			help := stdout.String() + stderr.String()
+			require.Contains(t, help, "Usage:\n  "+name+" ")
+			require.Contains(t, help, "help for "+name+"\n")
+			require.Contains(t, help, "--endpoints strings")
+			require.NotContains(t, help, "etcdctl")
+		}
+	}
+}
