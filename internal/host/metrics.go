@@ -29,6 +29,7 @@ type Metrics struct {
 	WALBytes        prometheus.Gauge
 	Fsync           prometheus.Observer
 	BackendCommit   prometheus.Observer
+	Flush           prometheus.Observer
 	CompactPause    prometheus.Observer
 	CompactTotal    prometheus.Observer
 	CompactLast     prometheus.Gauge
@@ -94,7 +95,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		"How long a sync of the log takes, with the write before it.",
 		0.001, 14)
 	m.BackendCommit = histogram("etcd_disk_backend_commit_duration_seconds",
-		"How long it takes to make the database durable.", 0.001, 14)
+		"How long it takes to apply a batch of entries and to commit it to the database.",
+		0.001, 14)
+	m.Flush = histogram("cairn_database_flush_duration_seconds",
+		"How long it takes to make the database durable. No client waits for this.", 0.001, 14)
 	m.CompactPause = histogram("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds",
 		"How long one step of a compaction takes.", 1, 13)
 	m.CompactTotal = histogram("etcd_debugging_mvcc_db_compaction_total_duration_milliseconds",
@@ -204,7 +208,9 @@ func (m *Metrics) observe(h *Host) {
 		func() float64 {
 			return float64(h.hub.Stats().Pending)
 		})
-	m.reg.MustRegister(alarmCollector{h}, memberCollector{h}, versionCollector{h})
+	gauge("cairn_disk_full", "1 while this member refuses writes because a disk is full.",
+		func() float64 { return flag(h.DiskFull()) })
+	m.reg.MustRegister(alarmCollector{h}, memberCollector{h}, versionCollector{h}, diskCollector{h})
 	constant("etcd_server_version", "server_version", h.cfg.Version)
 	constant("etcd_server_go_version", "server_go_version", runtime.Version())
 	constant("etcd_server_id", "server_id", h.cfg.MemberID.String())
@@ -213,6 +219,7 @@ func (m *Metrics) observe(h *Host) {
 // observeApply tells how long it took to apply entries.
 func (h *Host) observeApply(entries []*raftpb.Entry, took time.Duration) {
 	h.cfg.Metrics.Apply.Observe(took.Seconds())
+	h.cfg.Metrics.BackendCommit.Observe(took.Seconds())
 	limit := cmp.Or(h.cfg.SlowApply, slowApply) * time.Duration(max(1, len(entries)/100))
 	if took <= limit {
 		return

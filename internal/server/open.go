@@ -51,6 +51,7 @@ func (s *Server) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.registry.MustRegister(certCollector(s.tls))
 	metrics := host.NewMetrics(s.registry)
 	data, err := s.openData(ctx, metrics)
 	if err != nil {

@@ -65,7 +65,7 @@ func FuzzFiles(f *testing.F) {
 				require.GreaterOrEqual(t, lists, began("X509 CRL"), "a list was ignored")
 			}
 		}
-		if roots, err := (Files{CA: name}).roots(); err == nil {
+		if roots, err := (Files{CA: name}).authorities(); err == nil {
 			all := x509.NewCertPool()
 			found := 0
 			for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
@@ -77,7 +77,7 @@ func FuzzFiles(f *testing.F) {
 				}
 			}
 			require.Positive(t, found)
-			require.True(t, roots.Equal(all))
+			require.True(t, pool(roots).Equal(all))
 			require.GreaterOrEqual(t, found, began("CERTIFICATE"), "a CA was ignored")
 		}
 		_, _ = Files{Cert: name, Key: name}.Config()

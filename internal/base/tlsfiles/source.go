@@ -76,6 +76,7 @@ type content struct {
 	client  *tls.Config
 	roots   *x509.CertPool // nil for the CAs of the system
 	revoked map[string]bool
+	loaded  Certificates
 }
 
 // Open reads the files. It returns an error if they or the options are not valid.
@@ -150,8 +151,12 @@ func (s *Source) load() (*content, error) {
 			return nil, err
 		}
 	}
-	if c.roots, err = o.roots(); err != nil {
+	if c.loaded.CAs, err = o.authorities(); err != nil {
 		return nil, err
+	}
+	c.roots, c.loaded.Own = pool(c.loaded.CAs), parseChain(pair)
+	if o.ClientCert != "" {
+		c.loaded.Client = parseChain(shown)
 	}
 	if o.CRL != "" {
 		if c.revoked, err = readCRL(o.CRL); err != nil {

@@ -33,7 +33,8 @@ func (f Files) Config() (*tls.Config, error) {
 			return &pair[0], nil
 		}
 	}
-	c.RootCAs, err = f.roots()
+	cas, err := f.authorities()
+	c.RootCAs = pool(cas)
 	return c, err
 }
 
@@ -53,9 +54,9 @@ func (f Files) pair() ([]tls.Certificate, error) {
 	return []tls.Certificate{pair}, nil
 }
 
-// roots returns the CAs in the file, or nil if no file is configured. One invalid CA makes the
-// whole file invalid.
-func (f Files) roots() (*x509.CertPool, error) {
+// authorities returns the CAs in the file, or nil if no file is configured. One invalid CA makes
+// the whole file invalid.
+func (f Files) authorities() (cas []*x509.Certificate, err error) {
 	if f.CA == "" {
 		return nil, nil
 	}
@@ -70,13 +71,12 @@ func (f Files) roots() (*x509.CertPool, error) {
 	if len(certs) == 0 {
 		return nil, fmt.Errorf("no certificate found in %s", f.CA)
 	}
-	pool := x509.NewCertPool()
 	for _, der := range certs {
 		cert, err := x509.ParseCertificate(der)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.CA, err)
 		}
-		pool.AddCert(cert)
+		cas = append(cas, cert)
 	}
-	return pool, nil
+	return cas, nil
 }

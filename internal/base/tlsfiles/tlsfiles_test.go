@@ -53,7 +53,7 @@ func TestFilesThatAreCutShort(t *testing.T) {
 	}{
 		{both(list, list+"2"), "X509 CRL", func() error { _, err := readCRL(name); return err }},
 		{both(ca.File, other.File), "CERTIFICATE", func() error {
-			_, err := (Files{CA: name}).roots()
+			_, err := (Files{CA: name}).authorities()
 			return err
 		}},
 	} {
@@ -71,6 +71,6 @@ func TestFilesThatAreCutShort(t *testing.T) {
 	}
 	require.Equal(t, 2, revoked())
 	write([]byte("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"))
-	_, err := Files{CA: name}.roots()
+	_, err := Files{CA: name}.authorities()
 	require.ErrorContains(t, err, name+": x509: ")
 }
