@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -51,6 +52,7 @@ func (r *release) image(t target, program string) error {
 		"org.opencontainers.image.created":  created,
 		"org.opencontainers.image.source":   "https://github.com/cairn-kv/cairn",
 		"org.opencontainers.image.licenses": "Apache-2.0",
+		"io.github.cairn-kv.etcd-tag":       r.etcdTag(),
 	}
 	config := o.json("application/vnd.oci.image.config.v1+json", map[string]any{
 		"created": created, "architecture": t.arch, "os": t.os,
@@ -75,11 +77,13 @@ func (r *release) image(t target, program string) error {
 	manifest.Platform = map[string]string{"architecture": t.arch, "os": t.os}
 	manifest.Annotations = map[string]string{"org.opencontainers.image.ref.name": imageTag(r.version),
 		"io.containerd.image.name": "docker.io/library/" + tag}
+	// The index has one tag: with two, "skopeo copy oci-archive:FILE" would refuse the file.
 	o.file("index.json", map[string]any{"schemaVersion": 2,
 		"mediaType": "application/vnd.oci.image.index.v1+json", "manifests": []any{manifest}})
 	o.file("oci-layout", map[string]string{"imageLayoutVersion": "1.0.0"})
-	o.file("manifest.json", []any{map[string]any{"Config": config.path(), "RepoTags": []string{tag},
-		"Layers": []string{content.path()}}})
+	o.file("manifest.json", []any{map[string]any{"Config": config.path(),
+		"RepoTags": []string{tag, "cairn:" + r.etcdTag()},
+		"Layers":   []string{content.path()}}})
 	if o.err != nil {
 		return o.err
 	}
@@ -92,6 +96,14 @@ func (r *release) image(t target, program string) error {
 
 // imageTag is the version without the "+" that tags must not have.
 func imageTag(version string) string { return strings.ReplaceAll(version, "+", "-") }
+
+// etcdTag is for tools that take the tag for the version of etcd, such as kubeadm. As a semantic
+// version it is above their own tag, such as 3.7.3-0, and it grows with each release. The word
+// "release" puts v0.1.0 above v0.1.0-rc.1.
+func (r *release) etcdTag() string {
+	number, pre, _ := strings.Cut(imageTag(r.version)[1:], "-")
+	return r.etcd + "-cairn." + number + "." + cmp.Or(pre, "release")
+}
 
 // ociLayout collects the files of an image layout.
 type ociLayout struct {

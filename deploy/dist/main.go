@@ -112,6 +112,8 @@ func (r *release) target(t target) error {
 // into this program.
 var versionConstant = regexp.MustCompile(`(?m)^const Version = "(.+)"$`)
 
+const versionFile = "internal/server/server.go"
+
 // describe asks git for the commit. Without a tag, the version is that of the go command: it sorts
 // by time, and below the first release.
 func describe(dir string) (*release, error) {
@@ -127,13 +129,13 @@ func describe(dir string) (*release, error) {
 	if err != nil {
 		return nil, fmt.Errorf("SOURCE_DATE_EPOCH: %w", err)
 	}
-	server, err := os.ReadFile("cairn.go")
+	server, err := os.ReadFile(versionFile)
 	if err != nil {
 		return nil, fmt.Errorf("run this in the root of the repository: %w", err)
 	}
 	etcd := versionConstant.FindSubmatch(server)
 	if etcd == nil {
-		return nil, fmt.Errorf("cairn.go has no line %s", versionConstant)
+		return nil, fmt.Errorf("%s has no line %s", versionFile, versionConstant)
 	}
 	r := &release{dir: dir, commit: commit, time: time.Unix(unix, 0).UTC(), etcd: string(etcd[1])}
 	tracked, err := git("ls-files", "-z")

@@ -33,13 +33,14 @@ trap 'podman rm -af -t 0 >/dev/null' EXIT
 trap 'echo "FAIL: line $LINENO" >&2; podman logs -l --tail 20' ERR
 set -E
 cd "$packages"
-version=$(podman load -q -i cairn-*-image-amd64.tar | sed 's/.*://')
+version=$(podman load -q -i cairn-*-image-amd64.tar | sed -n 's/.*:v/v/p')
+etcd_tag=$(podman inspect "cairn:$version" | jq -r '.[0].Labels["io.github.cairn-kv.etcd-tag"]')
 
 # printed GUIDE TEXT: prints the first block of commands with the text.
 printed() {
 	awk -v text="$2" '/^```/ { if (inside && index(block, text)) { printf "%s", block; found = 1; exit }
 		inside = !inside; block = ""; next } { block = block $0 "\n" } END { exit !found }' "$module/docs/guide/$1.md" |
-		sed "s/VERSION/$version/; s/REGISTRY/registry.test/"
+		sed "s/ETCD_TAG/$etcd_tag/; s/VERSION/$version/; s/REGISTRY/registry.test/"
 }
 
 soon() {
@@ -119,7 +120,7 @@ kubernetes() {
 		# shellcheck disable=SC2086
 		kubeadm init phase $phase --config /run/kubeadm.yaml
 	done
-	podman tag "cairn:$version" "registry.test/etcd:$version"
+	podman tag "cairn:$version" "registry.test/etcd:$etcd_tag"
 	mapfile -t args < <(pod etcd | jq -r '.spec.containers[0] | "--user=\(.securityContext.runAsUser)",
 		(.volumeMounts[].mountPath | "--volume=\(.):\(.)"), .image, .command[]')
 	podman run -d --name etcd --network host "${args[@]}"

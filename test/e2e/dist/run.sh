@@ -50,6 +50,9 @@ image=$(ls cairn-*-image-"$arch".tar)
 skopeo inspect "oci-archive:$image" | jq -e --arg a "$arch" '.Architecture == $a and .Os == "linux"' >/dev/null || fail "skopeo inspect"
 skopeo copy -q "oci-archive:$image" "oci:$dir/layout:cairn" || fail "the image is not valid OCI"
 skopeo copy -q "docker-archive:$image" "dir:$dir/docker" || fail "docker load would not read the image"
+tag=$(skopeo inspect "oci-archive:$image" | jq -r '.Labels["io.github.cairn-kv.etcd-tag"]')
+same "${tag%%-cairn.*}" "$("$binary" --version | sed -n 's/^etcd Version: //p')" "the tag for kubeadm begins with"
+skopeo inspect "docker-archive:$image:cairn:$tag" >/dev/null || fail "the image lacks the tag $tag"
 umoci unpack --image "$dir/layout:cairn" "$dir/bundle" >"$dir/umoci.log" 2>&1 || fail "$(cat "$dir/umoci.log")"
 jq -e '.process.user.uid == 1001 and (.process.args | join(" ")) == "/usr/local/bin/cairn"' "$dir/bundle/config.json" >/dev/null ||
 	fail "user or command of the image"
@@ -100,6 +103,18 @@ initial-cluster: default=$1" >> /etc/cairn/cairn.yaml
 	kill $member; wait $member
 	dpkg -i /cairn.deb # an upgrade keeps the changed configuration
 	grep -q "^initial-cluster: " /etc/cairn/cairn.yaml
+	# A systemd whose restart never ends, as without a majority, and a shorter wait for it.
+	mkdir -p /run/systemd/system /stubs
+	stub() { printf "#!/bin/sh\n%s\n" "$2" >"$1"; chmod +x "$1"; }
+	stub /stubs/systemctl "case \$* in *try-restart*) touch /restarted; sleep 90; touch /waited;; esac"
+	stub /stubs/timeout "shift; exec /usr/bin/timeout 5 \"\$@\""
+	PATH=/stubs:$PATH
+	stub /usr/sbin/policy-rc.d "exit 101"
+	dpkg -i /cairn.deb
+	test ! -e /restarted
+	rm /usr/sbin/policy-rc.d
+	dpkg -i /cairn.deb
+	test -e /restarted -a ! -e /waited
 	dpkg --purge cairn
 	test ! -e /etc/cairn/cairn.yaml
 	test -d /var/lib/cairn/member # the data stay
