@@ -127,7 +127,7 @@ func withPrograms(r *measure.Run, dir string, f func() error) (err error) {
 	if r.Etcd.Path == "" {
 		r.Etcd = etcd
 	}
-	if r.Plan.Etcdutl, err = process.BuildEtcdutl(filepath.Join(r.Dir, "bin")); err != nil {
+	if r.Plan.Etcdutl, err = process.Tool("etcdutl"); err != nil {
 		return err
 	}
 	if r.EtcdV2, _, err = process.V2Etcd(); err != nil {

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		v2Program, _, err = process.V2Etcd()
 	}
 	if err == nil {
-		etcdutl, err = process.BuildEtcdutl(dir)
+		etcdutl, err = process.Tool("etcdutl")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -118,7 +118,7 @@ func compareMembers(t *testing.T, cairn, etcd *grpc.ClientConn) {
 
 // TestToolsSayTheSame compares output and exit codes of cairn's etcdutl and etcd's.
 func TestToolsSayTheSame(t *testing.T) {
-	tool, err := process.BuildEtcdutl(t.TempDir())
+	tool, err := process.Tool("etcdutl")
 	if err != nil {
 		t.Fatal(err)
 	}

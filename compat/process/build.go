@@ -61,14 +61,25 @@ func BuildCairn(dir string) (Program, error) {
 	return p, build(filepath.Dir(root), p.Path, "./cmd/cairn")
 }
 
-// BuildEtcdutl compiles etcd's tool for backups into dir, and returns its path.
-func BuildEtcdutl(dir string) (path string, err error) {
+// Tool returns the path of etcd's etcdctl or etcdutl. Go links it once, into its build cache.
+func Tool(name string) (path string, err error) {
 	root, err := moduleDir()
 	if err != nil {
 		return "", err
 	}
-	path = filepath.Join(dir, "etcdutl")
-	return path, build(root, path, "go.etcd.io/etcd/etcdutl/v3")
+	for range 2 { // the run that links the program may print a temporary path
+		cmd := exec.Command("go", "tool", "-n", name)
+		cmd.Dir, cmd.Env, cmd.Stderr = root, append(os.Environ(), "GOWORK=off"), os.Stderr
+		out, err := cmd.Output()
+		if err != nil {
+			return "", fmt.Errorf("process: go tool %s: %w", name, err)
+		}
+		path = string(bytes.TrimSpace(out))
+		if _, err := os.Stat(path); err == nil {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("process: go tool has not kept %s", path)
 }
 
 // BuildOldEtcd compiles the etcd of the previous minor version into dir.
