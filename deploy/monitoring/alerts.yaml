@@ -20,6 +20,15 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: "The cluster works while a majority of its members is up. Start the member again. If its disk is lost, replace it with `cairn ctl member replace`."
 
+      - alert: CairnNoMetrics
+        expr: absent(etcd_server_has_leader{job=~".*etcd.*"})
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus gets metrics from no member"
+          description: "All members are down, or Prometheus does not find them. Check the members or their pods. The name of the job must contain `etcd`."
+
       - alert: CairnDatabaseNearlyFull
         expr: etcd_mvcc_db_total_size_in_bytes{job=~".*etcd.*"} / (etcd_server_quota_backend_bytes{job=~".*etcd.*"} > 0) > 0.8
         for: 10m
@@ -29,12 +38,56 @@ groups:
           summary: "The database of {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota"
           description: "Writes fail when it is full. Delete keys or old revisions (`etcdctl compaction`, then `etcdctl defrag`), or raise --quota-backend-bytes and restart the member."
 
-      - alert: CairnDataCorrupt
-        expr: etcd_server_healthcheck{job=~".*etcd.*",name="data_corruption"} == 0
+      - alert: CairnDatabaseFull
+        expr: etcd_debugging_server_alarms{job=~".*etcd.*",alarm_type="NOSPACE"} == 1
         labels:
           severity: critical
         annotations:
-          summary: "The data of a member differ from those of the others"
+          summary: "The database of member {{ $labels.server_id }} has reached its quota, so the cluster refuses writes"
+          description: "Delete keys or old revisions (`etcdctl compaction`, then `etcdctl defrag`), or raise --quota-backend-bytes. Then run `etcdctl alarm disarm`."
+
+      - alert: CairnDiskNearlyFull
+        expr: cairn_disk_available_bytes{job=~".*etcd.*"} / cairn_disk_size_bytes < 0.2
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Only {{ $value | humanizePercentage }} of the {{ $labels.disk }} disk of {{ $labels.instance }} is free"
+          description: "The member refuses writes when the disk is full. Delete the files of other programs, or enlarge the volume."
+
+      - alert: CairnDiskFull
+        expr: cairn_disk_full{job=~".*etcd.*"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A disk of {{ $labels.instance }} is full, so writes to it fail"
+          description: "`cairn doctor` names the directory. Free some space there, or enlarge the volume. The member then continues by itself."
+
+      # 14 days before the end, but only in the last fifth: some certificates are renewed each day.
+      - alert: CairnCertificateExpiresSoon
+        expr: (cairn_certificate_not_after_timestamp_seconds{job=~".*etcd.*"} - time() > 0) < clamp_max((cairn_certificate_not_after_timestamp_seconds - cairn_certificate_not_before_timestamp_seconds) / 5, 14 * 86400)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the file. The member reads it without a restart. Remove a CA that you no longer use from its file."
+
+      - alert: CairnCertificateExpired
+        expr: cairn_certificate_not_after_timestamp_seconds{job=~".*etcd.*"} <= time()
+        labels:
+          severity: critical
+        annotations:
+          summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} has expired"
+          description: "New connections that need this certificate fail. Replace the file. The member reads it without a restart."
+
+      - alert: CairnDataCorrupt
+        expr: etcd_debugging_server_alarms{job=~".*etcd.*",alarm_type="CORRUPT"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The data of member {{ $labels.server_id }} are damaged, or differ from those of the others"
           description: "`cairn doctor` names the member. `cairn ctl member heal` gives it the data of another one."
 
       - alert: CairnLeaderChangesOften
@@ -64,8 +117,9 @@ groups:
           summary: "A message from {{ $labels.instance }} to {{ $labels.To }} and back takes {{ $value | humanizeDuration }}"
           description: "Each write waits for a majority of the members. Check the network. If the members are far from each other, raise --heartbeat-interval and --election-timeout."
 
+      # A member keeps about a fifth of its files for the database and for other members.
       - alert: CairnFewFilesLeft
-        expr: process_open_fds{job=~".*etcd.*"} / process_max_fds{job=~".*etcd.*"} > 0.9
+        expr: process_open_fds{job=~".*etcd.*"} / process_max_fds{job=~".*etcd.*"} > 0.7
         for: 10m
         labels:
           severity: warning

@@ -1,0 +1,147 @@
+# shellcheck shell=bash disable=SC2154
+# For run.sh: one function for each alert, with its name. The function causes the problem in the running cluster, calls
+# "fires", and removes the cause. The functions run in the order of this file.
+
+# This one is first, because later ones change the leader, too.
+CairnLeaderChangesOften() {
+	for _ in 1 2 3; do
+		for m in m1 m2; do
+			eventually ctl $m --endpoints "${client[m1]},${client[m2]},${client[m3]}" move-leader "$(member_id $m)" >/dev/null 2>&1 ||
+				fail "$m does not become the leader"
+		done
+	done
+	fires
+}
+member_id() { ctl m1 member list | awk -F', ' -v name="$1" '$3 == name { print $1 }'; }
+
+# m3 runs only now and then, so its answers come late.
+CairnSlowNetwork() {
+	while kill -STOP "${process[m3]}" && sleep 0.7 && kill -CONT "${process[m3]}"; do sleep 0.05; done &
+	process[pauses]=$!
+	fires "To='$(member_id m3)'"
+	kill9 pauses
+	kill -CONT "${process[m3]}"
+}
+
+CairnSlowDisk() {
+	strace -fqq -o /dev/null -e trace=fsync,fdatasync,pwrite64 -e inject=fsync,fdatasync,pwrite64:delay_enter=200ms -p "${process[m3]}" &
+	process[strace]=$!
+	while sleep 0.5; do ctl m1 put greeting hello; done >/dev/null 2>&1 &
+	process[writes]=$!
+	fires "instance='${client[m3]#http://}'"
+	stop writes strace
+}
+
+# fill DISK MIB: leaves that much space free.
+fill() {
+	local size available
+	read -r size available < <(df -m --output=size,avail "$1" | tail -n 1)
+	fallocate -l "$((available - $2))MiB" "$1/other" || fail "cannot fill $1 ($size MiB)"
+}
+
+CairnDiskNearlyFull() {
+	for disk in data:m3 wal:log; do
+		fill "$dir/${disk#*:}" 180
+		fires "disk='${disk%:*}'"
+		same "$(query "ALERTS{alertname=~'CairnDisk.*'}")" 1 "alerts about disks:"
+		rm "$dir/${disk#*:}/other"
+		quiet
+	done
+}
+
+CairnDiskFull() {
+	fill "$dir/log" 100
+	fires
+	rm "$dir/log/other"
+	quiet
+}
+
+# certificate FROM UNTIL: replaces the certificate of m3. Only "openssl ca" takes a start in the past.
+certificate() (
+	cd "$dir" || exit 1
+	[ -e own.csr ] || openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout own-key.pem -subj /CN=m3 -out own.csr 2>/dev/null
+	: >issued
+	printf '%s\n' '[own]' database=issued serial=serial policy=names '[names]' commonName=supplied >ca.conf
+	openssl ca -batch -config ca.conf -name own -selfsign -rand_serial -md sha256 -notext -outdir . -keyfile own-key.pem -in own.csr \
+		-startdate "$(date -ud "$1" +%Y%m%d%H%M%SZ)" -enddate "$(date -ud "$2" +%Y%m%d%H%M%SZ)" -out new.pem 2>openssl.log ||
+		fail "$(cat openssl.log)"
+	mv new.pem own.pem
+)
+
+CairnCertificateExpiresSoon() {
+	certificate "-1 year" "+13 days"
+	fires "flag='peer-cert-file',subject='CN=m3'"
+	certificate "-1 year" "+15 days"
+	quiet
+}
+
+CairnCertificateExpired() {
+	certificate "-1 year" "-1 hour"
+	fires
+	certificate now "+1 year"
+	quiet
+}
+
+# The alert has to fire before the member closes connections.
+CairnFewFilesLeft() {
+	printf '#!/bin/sh\nexec prlimit --nofile=1024 "%s" "$@"\n' "$binary" >"$dir/limited"
+	chmod +x "$dir/limited"
+	binary=$dir/limited restart m3
+	writable
+	(
+		for _ in {1..750}; do
+			exec {connection}<>"/dev/tcp/127.0.0.1/${client[m3]##*:}"
+			printf 'GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n' >&"$connection"
+		done
+		exec sleep "$PATIENCE"
+	) &
+	process[connections]=$!
+	fires
+	kill9 connections
+}
+
+CairnDatabaseNearlyFull() {
+	for i in 1 2 3 4; do head -c 1000000 /dev/urandom | ctl m3 put "large/$i" >/dev/null || fail "put"; done
+	restart m3 --quota-backend-bytes 4700000
+	fires
+	restart m3
+}
+
+CairnDatabaseFull() {
+	restart m3 --quota-backend-bytes 1000
+	eventually over_quota || fail "m3 takes writes above its quota"
+	fires
+	restart m3
+	eventually ctl m1 alarm disarm >/dev/null
+	quiet
+}
+over_quota() { ctl m3 put greeting hello 2>&1 | grep -q "space exceeded"; }
+
+CairnDataCorrupt() {
+	req POST "${client[m1]}/v3/maintenance/alarm" \
+		-d "$(printf '{"action":"ACTIVATE","alarm":"CORRUPT","memberID":"%u"}' "0x$(member_id m3)")"
+	want 200
+	fires
+	eventually ctl m1 alarm disarm >/dev/null
+	quiet
+}
+
+CairnMemberDown() {
+	kill9 m3
+	fires
+	alert=CairnNoLeader quiet
+	start m3
+}
+
+CairnNoLeader() {
+	kill9 m2 m3
+	fires
+	start m2 m3
+}
+
+# In Kubernetes, the targets go away with the pods. This one is last, because they do not come back.
+CairnNoMetrics() {
+	sed -i 's/targets: .*/targets: []/' "$dir/config/prometheus.yaml"
+	kill -HUP "${process[prometheus]}"
+	fires
+}
