@@ -115,7 +115,11 @@ func (b *backup) copy() error {
 	if err := segments.copyTo(source); err != nil {
 		return err
 	}
-	log, rec, err := wal.Open(b.fs, source, wal.Options{})
+	copied := len(segments.files)
+	if err := segments.open(isSegment); err != nil { // the member may have begun another one
+		return err
+	}
+	log, rec, err := wal.Open(b.fs, source, wal.Options{Prefix: len(segments.files) > copied})
 	if err != nil {
 		return err
 	}

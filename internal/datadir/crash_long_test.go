@@ -221,7 +221,7 @@ func TestTakeOverIsAllOrNothing(t *testing.T) {
 				again++
 			}
 			require.Equal(t, 40, running(t, d).KV.Keys())
-			if i%3 != 1 { // a partial loss of vfstest.Memory can take both names of a moved directory
+			if i%3 != 1 { // a partial loss of the disk can take both names of a moved directory
 				keepsFiles(t, fs, before)
 			}
 		}

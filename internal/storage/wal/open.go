@@ -155,7 +155,7 @@ func (l *Log) open() (*Recovered, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := survey(l.fs, l.dir, segs, l.opts.Sabotage)
+	s, err := survey(l.fs, l.dir, segs, l.opts)
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +167,7 @@ func (l *Log) open() (*Recovered, error) {
 		if segs, err = listSegments(l.fs, l.dir); err != nil {
 			return nil, err
 		}
-		if s, err = survey(l.fs, l.dir, segs, l.opts.Sabotage); err != nil {
+		if s, err = survey(l.fs, l.dir, segs, l.opts); err != nil {
 			return nil, err
 		}
 		if s.torn != nil {
@@ -192,6 +192,9 @@ func (l *Log) open() (*Recovered, error) {
 	l.enc.crc = s.end.crc
 	l.last = rec.Start.Index + uint64(len(rec.Entries))
 	if err := l.openTail(s.end.noted); err != nil {
+		return nil, err
+	}
+	if err := l.completeCut(s.end); err != nil {
 		return nil, err
 	}
 	l.prep.start(l)

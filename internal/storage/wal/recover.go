@@ -21,7 +21,7 @@ type summary struct {
 	torn   *CorruptError // a torn write at its end, nil if there is none
 }
 
-func survey(fs vfs.FS, dir string, segs []segment, sabotage Sabotage) (*summary, error) {
+func survey(fs vfs.FS, dir string, segs []segment, o Options) (*summary, error) {
 	s := &summary{state: new(raftpb.HardState)}
 	known := false
 	end, tail, err := scanSegments(fs, dir, segs, func(r *Record) error {
@@ -65,7 +65,7 @@ func survey(fs vfs.FS, dir string, segs []segment, sabotage Sabotage) (*summary,
 	s.end = end
 	if len(segs) > 0 {
 		s.path = fs.PathJoin(dir, segs[len(segs)-1].name)
-		s.torn, err = judgeTail(fs, s.path, end, s.last, tail, sabotage)
+		s.torn, err = judgeTail(fs, s.path, end, s.last, tail, o)
 	}
 	return s, err
 }

@@ -131,7 +131,8 @@ func scanSegments(
 		}
 		s.name = seg.name
 		tail, err = s.all(visit)
-		end = position{segment: i, off: s.off, crc: s.crc, size: s.size, noted: s.noted}
+		end = position{segment: i, off: s.off, crc: s.crc, size: s.size, noted: s.noted,
+			previous: end.off}
 		if closeErr := s.close(); err == nil {
 			err = closeErr
 		}
@@ -153,6 +154,8 @@ type position struct {
 	crc     uint32
 	size    int64 // of the segment
 	noted   int64 // the size that its head names, 0 if none
+	// previous is the end of the records in the segment before.
+	previous int64
 }
 
 func (s *scanner) all(visit func(*Record) error) (*CorruptError, error) {

@@ -23,12 +23,21 @@ const sectorSize = 512
 // was safe. last is the index of the last good entry, damage what the scan has found wrong, if
 // anything.
 func judgeTail(
-	fs vfs.FS, path string, end position, last uint64, damage *CorruptError, sabotage Sabotage,
+	fs vfs.FS, path string, end position, last uint64, damage *CorruptError, o Options,
 ) (torn *CorruptError, err error) {
 	if err := judgeSize(fs, path, end, damage); err != nil {
 		return nil, err
 	}
 	if damage == nil {
+		switch found, err := hasTrailer(fs, path, end.off); {
+		case err != nil:
+			return nil, fmt.Errorf("wal: read %s: %w", path, err)
+		case found && o.Prefix:
+			return nil, nil
+		case found:
+			return nil, &CorruptError{File: path, Offset: end.off,
+				Reason: "the next segment is missing: put it back, or copy the log again"}
+		}
 		// Zeros end a log. Data behind them means that a write was torn, or that the log has a
 		// hole.
 		zero, err := zeroRest(fs, path, end.off)
@@ -45,7 +54,7 @@ func judgeTail(
 	if err != nil {
 		return nil, fmt.Errorf("wal: read %s: %w", path, err)
 	}
-	if syncedBehind(rest, last) && !sabotage.CutAtHole || !tornTail(rest, end.off, end.crc) {
+	if syncedBehind(rest, last) && !o.Sabotage.CutAtHole || !tornTail(rest, end.off, end.crc) {
 		return nil, damage
 	}
 	if proofAnywhere(rest, last) {

@@ -54,7 +54,7 @@ func read(fs vfs.FS, dir string, visit func(*Record) error) (*CorruptError, erro
 	if err != nil {
 		return nil, err
 	}
-	return judgeTail(fs, fs.PathJoin(dir, segs[len(segs)-1].name), end, last, tail, Sabotage{})
+	return judgeTail(fs, fs.PathJoin(dir, segs[len(segs)-1].name), end, last, tail, Options{})
 }
 
 // Load returns what Open would return for the log in dir. It takes no lock and changes nothing: it
@@ -67,7 +67,7 @@ func Load(fs vfs.FS, dir string) (*Recovered, error) {
 	if len(segs) == 0 {
 		return nil, fmt.Errorf("%w: %s", ErrNotFound, dir)
 	}
-	s, err := survey(fs, dir, segs, Sabotage{})
+	s, err := survey(fs, dir, segs, Options{})
 	if err != nil {
 		return nil, err
 	}

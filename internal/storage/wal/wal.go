@@ -47,9 +47,12 @@ type Options struct {
 	// SegmentSize is when a new segment is begun, in bytes
 	// (DefaultSegmentSize, or less on a small disk). It is also how much is allocated beforehand.
 	SegmentSize int64
-	// NoteSize makes each new segment name its size, so that Open notices a copy that was cut
-	// short. A log for an etcd must not have that, because an etcd shortens its segments.
+	// NoteSize makes each new segment name its size, and each full one that it has a successor. So
+	// Open notices a log that has lost its end. A log for an etcd must not have that, because an
+	// etcd shortens its segments.
 	NoteSize bool
+	// Prefix accepts a log whose newest segments are missing. The caller must not append to it.
+	Prefix bool
 	// Background lets a goroutine prepare the next segment. Without it the
 	// Append that needs one does.
 	Background bool

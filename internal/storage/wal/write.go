@@ -20,7 +20,7 @@ func (l *Log) short() bool {
 
 // begin prepares the buffer for a batch. In a segment that is full it puts the
 // head of the next one in front, which is then written together with the batch:
-// a cut costs one rename and one sync of the directory, nothing more.
+// a cut costs one rename, one sync of the directory, and the trailer.
 func (l *Log) begin() error {
 	l.enc.reset()
 	if l.off < l.opts.SegmentSize && (!l.short() || l.off < shortSegment) {
@@ -90,6 +90,9 @@ func (l *Log) cut(next *prepared) error {
 	}
 	if err == nil {
 		err = l.sync(func() error { return vfs.SyncDir(l.fs, l.dir) })
+	}
+	if err == nil && l.opts.NoteSize {
+		err = l.writeTrailer(l.file, l.off)
 	}
 	if err == nil {
 		next.file, err = l.fs.OpenReadWrite(path, vfs.Unspecified)
