@@ -75,8 +75,6 @@ func (m *cairnMember) Process(_ context.Context, msg *raftpb.Message) error {
 	return nil
 }
 
-func (m *cairnMember) ResumeAt() []byte { return nil }
-
 func (m *cairnMember) ProcessSnapshot(_ context.Context, msg *raftpb.Message,
 	image io.Reader) error {
 	b, err := io.ReadAll(image)

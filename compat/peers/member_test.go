@@ -115,8 +115,6 @@ func (f *follower) Process(ctx context.Context, m *raftpb.Message) error {
 	}
 }
 
-func (f *follower) ResumeAt() []byte { return nil }
-
 func (f *follower) ProcessSnapshot(context.Context, *raftpb.Message, io.Reader) error {
 	return errors.New("not expected")
 }

@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -29,7 +27,9 @@ const (
 	// There may be several databases for one index: a heal brings one, and a snapshot another one.
 	againSuffix  = "-again"
 	receivedFile = "received.tmp" // a snapshot that is being received
-	maxName      = 64             // bytes in the name of a database
+	// partialDatabase is the database that is being received.
+	partialDatabase = databasePrefix + "partial" + tmpSuffix
+	maxName         = 64 // bytes in the name of a database
 )
 
 // Databases are the databases in the directory of a member. One is in use. The others were made of
@@ -45,8 +45,7 @@ type Databases struct {
 	// openFiles bounds the files of a database that is open for reading.
 	openFiles int
 
-	partialOwner chan struct{}            // has a token while a goroutine uses the partial database
-	progress     atomic.Pointer[Progress] // nil if no transfer can resume
+	receiving chan struct{} // has a token while a goroutine uses the partial database
 }
 
 // OpenEngine opens the engine in a directory, and makes an empty one if there is none.
@@ -66,11 +65,11 @@ func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
 // DatabasesOn returns the databases of a member that uses another engine, as the simulator does.
 func (d Dir) DatabasesOn(open OpenEngine, cfg machine.Config) *Databases {
 	return &Databases{
-		dir:          d,
-		fs:           d.fs(),
-		machine:      cfg,
-		engine:       open,
-		partialOwner: make(chan struct{}, 1),
+		dir:       d,
+		fs:        d.fs(),
+		machine:   cfg,
+		engine:    open,
+		receiving: make(chan struct{}, 1),
 	}
 }
 
@@ -211,20 +210,15 @@ func (d *Databases) next(start uint64) (name string, interrupted bool, err error
 	return name, false, err
 }
 
-// removeAllBut deletes the databases that earlier runs have left behind, unless a transfer can
-// resume with one.
+// removeAllBut deletes the databases that earlier runs have left behind.
 func (d *Databases) removeAllBut(inUse string) error {
 	names, err := d.fs.List(d.dir.member())
 	if err != nil {
 		return err
 	}
-	keep := []string{inUse}
-	if d.readProgress() {
-		keep = append(keep, partialDatabase, progressFile)
-	}
 	for _, n := range names {
 		left := n == firstDatabase || strings.HasPrefix(n, databasePrefix) || n == receivedFile
-		if left && !slices.Contains(keep, n) {
+		if left && n != inUse {
 			if err := d.fs.RemoveAll(d.path(n)); err != nil {
 				return err
 			}
@@ -269,7 +263,7 @@ func (d *Databases) Receive(
 	if len(name) >= maxName {
 		return nil, errors.New("cairn: too many replaced databases are open: try again in a minute")
 	}
-	if err := d.receive(ctx, index, name, bufio.NewReader(r)); err != nil {
+	if err := d.receive(ctx, name, bufio.NewReader(r)); err != nil {
 		return nil, err
 	}
 	m, err := d.open(name)
@@ -283,18 +277,17 @@ func (d *Databases) Receive(
 	return m, nil
 }
 
-func (d *Databases) receive(ctx context.Context, index uint64, name string, r *bufio.Reader) error {
-	d.partialOwner <- struct{}{}
-	defer func() { <-d.partialOwner }()
-	stream, resumed, err := snapshot.IsStream(r)
-	if err == nil && !resumed {
-		err = d.removePartial()
-	}
+func (d *Databases) receive(ctx context.Context, name string, r *bufio.Reader) error {
+	d.receiving <- struct{}{}
+	defer func() { <-d.receiving }()
+	stream, err := snapshot.IsStream(r)
 	if err != nil {
 		return err
 	}
 	if stream {
-		return d.loadStream(ctx, index, r, name)
+		return d.complete(name, func(e engine.Engine) error {
+			return snapshot.LoadStream(ctx, r, e)
+		})
 	}
 	file := d.path(receivedFile)
 	err = d.save(file, r)
@@ -321,7 +314,27 @@ func (d *Databases) load(ctx context.Context, file, name string) error {
 		return err
 	}
 	defer f.Close()
-	return d.complete(d.fs, name, func(e engine.Engine) error { return f.Load(ctx, e, nil) })
+	return d.complete(name, func(e engine.Engine) error { return f.Load(ctx, e, nil) })
+}
+
+// complete fills the partial database, and gives it a name. After a crash, a database of that name
+// is there as a whole or not at all.
+func (d *Databases) complete(name string, fill func(engine.Engine) error) error {
+	partial := d.path(partialDatabase)
+	if err := d.fs.RemoveAll(partial); err != nil {
+		return err
+	}
+	eng, err := d.engine(d.fs, partial)
+	if err == nil {
+		err = errors.Join(fill(eng), eng.Close())
+	}
+	if err == nil {
+		err = d.fs.Rename(partial, d.path(name))
+	}
+	if err != nil {
+		return errors.Join(err, d.fs.RemoveAll(partial))
+	}
+	return vfs.SyncDir(d.fs, d.dir.member())
 }
 
 // Remove closes a database that is not in use, and deletes it. It waits for the readers of the

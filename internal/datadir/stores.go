@@ -20,14 +20,10 @@ type Stores interface {
 	Use(*machine.Machine) error
 	// Remove closes a database that is not in use, and deletes it. It waits for its readers.
 	Remove(*machine.Machine) error
-	// Progress tells what is left of a Receive that was interrupted: the partial database.
-	Progress() Progress
-	// RemovePartial deletes the partial database, unless Receive runs.
-	RemovePartial() error
 }
 
 // ReceiveSnapshot makes a database of both parts of a snapshot: the data in raft's message, and the
-// file that r holds. After an error it leaves at most the partial database behind.
+// file that r holds. After an error it leaves nothing behind.
 func ReceiveSnapshot(
 	ctx context.Context, s Stores, snap *raftpb.Snapshot, r io.Reader,
 ) (*machine.Machine, error) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -19,7 +18,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -217,57 +215,7 @@ func TestAReceivedDatabaseDoesNotFillTheDisk(t *testing.T) {
 	}
 }
 
-// interrupted has a partial database.
-type interrupted struct {
-	images
-	index   atomic.Uint64
-	removed atomic.Bool
-}
+// lateStores are the stores that a test gives to a running host.
+type lateStores struct{ Stores }
 
-func (s *interrupted) Progress() datadir.Progress {
-	return datadir.Progress{Index: s.index.Load(), Next: []byte("next")}
-}
-
-func (s *interrupted) RemovePartial() error { s.removed.Store(true); return nil }
-
-func TestAUselessPartialDatabaseIsRemoved(t *testing.T) {
-	for name, event := range map[string]func(t *testing.T, leader, h *Host){
-		"caught up": func(t *testing.T, leader, _ *Host) {
-			for range 20 {
-				putKey(t, leader, "k")
-			}
-		},
-		"no room": func(_ *testing.T, _, h *Host) { h.received.noRoomUntil.Store(math.MaxInt64) },
-	} {
-		inCluster(t, "a b c", func(t *testing.T, _ *lan, hs []*Host) {
-			h, stores := hs[1], &interrupted{}
-			stores.index.Store(hs[0].View().Applied + 20)
-			useStores(h, stores)
-			time.Sleep(time.Minute)
-			require.False(t, stores.removed.Load(), name)
-			event(t, hs[0], h)
-			time.Sleep(time.Minute)
-			require.True(t, stores.removed.Load(), name)
-		})
-	}
-}
-
-// lateStores are the stores that a test gives to a running host. The host asks for their progress
-// at any time.
-type lateStores struct {
-	Stores
-	given atomic.Bool
-}
-
-func (s *lateStores) Progress() datadir.Progress {
-	if !s.given.Load() {
-		return datadir.Progress{}
-	}
-	return s.Stores.Progress()
-}
-
-func useStores(h *Host, stores Stores) {
-	s := h.cfg.Stores.(*lateStores)
-	s.Stores = stores
-	s.given.Store(true)
-}
+func useStores(h *Host, stores Stores) { h.cfg.Stores.(*lateStores).Stores = stores }

@@ -35,7 +35,6 @@ func (h *Host) flusher() {
 			h.flush()
 		case <-h.flushes.measure:
 			h.removeRetired()
-			h.removeUselessPartial()
 			h.measure()
 			h.checkDisk()
 			h.pruneLog()

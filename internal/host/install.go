@@ -56,38 +56,12 @@ func (h *Host) ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.
 	}
 	if err != nil {
 		h.cfg.Logger.Warn("failed to receive a snapshot", "index", index, "error", err.Error())
-		h.removeUselessPartial()
 		return errors.Join(err, h.snapshotReceived(nil))
 	}
 	h.cfg.Logger.Info("received a snapshot",
 		"index", index, "from", fmt.Sprintf("%x", m.GetFrom()), "took", time.Since(began).String())
 	h.received.put(index, mc)
 	return h.snapshotReceived(m)
-}
-
-// ResumeAt returns the key below which this member has the records of an interrupted snapshot.
-func (h *Host) ResumeAt() []byte {
-	if h.cfg.Stores == nil {
-		return nil
-	}
-	return h.cfg.Stores.Progress().Next
-}
-
-// removeUselessPartial deletes the partial database if no transfer will resume it: the member has
-// caught up in another way, or it leads, or the rest does not fit. It does not wait.
-func (h *Host) removeUselessPartial() {
-	if h.ResumeAt() == nil {
-		return
-	}
-	caughtUp := h.View().Applied >= h.cfg.Stores.Progress().Index || h.Leader() == h.cfg.MemberID
-	if !caughtUp && !h.lacksRoom() {
-		return
-	}
-	h.life.spawn(func() {
-		if err := h.cfg.Stores.RemovePartial(); err != nil {
-			h.cfg.Logger.Warn("failed to delete a part of a snapshot", "error", err.Error())
-		}
-	})
 }
 
 // offerSnapshot asks the replica whether to receive a snapshot; m is nil for one that a heal

@@ -16,7 +16,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -194,10 +193,6 @@ func (s slowToFlush) Flush() error {
 type images struct{ from *Host }
 
 func (images) Use(*machine.Machine) error { return nil }
-
-func (images) Progress() datadir.Progress { return datadir.Progress{} }
-
-func (images) RemovePartial() error { return nil }
 
 func (images) Remove(mc *machine.Machine) error { return mc.Engine().Close() }
 

@@ -52,7 +52,7 @@ type roomReader struct {
 func (r *roomReader) Read(b []byte) (n int, err error) {
 	switch {
 	case r.read == 0:
-		r.stream, _, err = snapshot.IsStream(r.in)
+		r.stream, err = snapshot.IsStream(r.in)
 	case r.read >= r.checked+checkRoomEvery:
 		err = r.check()
 	}

@@ -30,8 +30,6 @@ const (
 	headerOrder = "X-Cairn-Order"
 	// headerCompacted is a header of cairn. The sender needs a hash with this compact revision.
 	headerCompacted = "X-Cairn-Compacted"
-	// headerResume is a header of cairn. The receiver of a transfer has the records below this key.
-	headerResume = "X-Cairn-Resume"
 )
 
 // Members send these texts when they refuse a connection.

@@ -220,8 +220,6 @@ func (m *testMember) await(n int) []*raftpb.Message {
 	return m.received()
 }
 
-func (m *testMember) ResumeAt() []byte { return []byte("next\x00") }
-
 func (m *testMember) ProcessSnapshot(
 	_ context.Context, msg *raftpb.Message, image io.Reader,
 ) error {

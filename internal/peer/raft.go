@@ -20,8 +20,6 @@ type Raft interface {
 	// ProcessSnapshot stores image, the database file that follows the MsgSnap m, and then passes m
 	// to raft.
 	ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.Reader) error
-	// ResumeAt returns snapshot.Form.Resume for the next snapshot that this member receives.
-	ResumeAt() []byte
 	// Removed reports whether id was a member and has been removed.
 	Removed(id cluster.ID) bool
 	// Unreachable reports that messages to id were dropped.

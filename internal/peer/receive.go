@@ -3,7 +3,6 @@ package peer
 import (
 	"bufio"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -115,7 +114,6 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		answerSnapshot(w, err)
 	case r.URL.Path == pathTransfer:
-		w.Header().Set(headerResume, hex.EncodeToString(t.cfg.Raft.ResumeAt()))
 		answerSnapshot(w, t.beginArrival(last, m, f.r))
 	default:
 		answerSnapshot(w, t.storeSnapshot(r.Context(), m, f.r))

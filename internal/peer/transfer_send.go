@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -67,7 +66,7 @@ func (p *peer) beginTransfer(
 		return id, form, nil
 	}
 	_, _ = rand.Read(id[:]) // never fails
-	status, header, err := p.insist(ctx, pathTransfer, message, id[:])
+	status, _, err := p.insist(ctx, pathTransfer, message, id[:])
 	switch {
 	case status == http.StatusNotFound:
 		return id, form, nil
@@ -76,10 +75,6 @@ func (p *peer) beginTransfer(
 		return id, form, err
 	}
 	form.Stream = true
-	if key, err := hex.DecodeString(header.Get(headerResume)); err == nil && len(key) > 0 {
-		p.log.Info("the member has a part of an earlier snapshot; sending only the rest")
-		form.Resume = key
-	}
 	return id, form, nil
 }
 

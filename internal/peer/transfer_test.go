@@ -221,8 +221,8 @@ func formFor(t *testing.T, f fault) snapshot.Form {
 
 func TestFileForAMemberWithoutTransfers(t *testing.T) { require.Zero(t, formFor(t, nil)) }
 
-func TestTheReceiverSaysWhereToResume(t *testing.T) {
-	require.Equal(t, snapshot.Form{Stream: true, Resume: []byte("next\x00")}, formFor(t, noFault))
+func TestStreamForAMemberWithTransfers(t *testing.T) {
+	require.Equal(t, snapshot.Form{Stream: true}, formFor(t, noFault))
 }
 
 func emptyImage(context.Context, io.Writer, snapshot.Form) error { return nil }

@@ -29,20 +29,15 @@ func (m *member) image(form snapshot.Form) *image {
 	return &image{m.machine.View().Applied, b.Bytes()}
 }
 
-func (img *image) kind() (stream, resumed bool) {
-	stream, resumed, err := snapshot.IsStream(bufio.NewReader(bytes.NewReader(img.file)))
+func (img *image) isStream() bool {
+	stream, err := snapshot.IsStream(bufio.NewReader(bytes.NewReader(img.file)))
 	must(err)
-	return stream, resumed
+	return stream
 }
 
-// formFor returns the form of a snapshot for another member. The receiver may crash or get another
-// snapshot before this one arrives, so the key to resume at can be wrong by then.
+// formFor returns the form of a snapshot for another member.
 func (m *member) formFor(to *member) snapshot.Form {
-	form := snapshot.Form{Stream: !m.etcd() && !to.etcd()}
-	if to.databases != nil {
-		form.Resume = to.databases.Progress().Next
-	}
-	return form
+	return snapshot.Form{Stream: !m.etcd() && !to.etcd()}
 }
 
 // sendImage sends a snapshot: the message and its database.
@@ -74,7 +69,7 @@ func (m *member) sendImage(msg *raftpb.Message, img *image) {
 	// No rule keeps a wrong database from being sent before it is found out.
 	if m.isSpoilt() || m.w.chance(m.s.plan.cutImages) {
 		m.w.note("the transfer of the snapshot breaks off")
-		if stream, _ := img.kind(); !stream || m.isSpoilt() {
+		if !img.isStream() || m.isSpoilt() {
 			m.later(m.w.span(took), report(false))
 			return
 		}
@@ -131,9 +126,6 @@ func (m *member) prepare(img *image, msg *raftpb.Message, done func(ok bool)) {
 		msg = nil
 	} else {
 		m.received[img.index] = mc
-		if _, resumed := img.kind(); resumed {
-			m.s.rep.Resumed++
-		}
 	}
 	m.mayCrash()
 	m.later(m.w.span(5*time.Millisecond), func() error {

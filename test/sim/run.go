@@ -51,7 +51,6 @@ type Counts struct {
 	Transfers    int // leadership transfers
 	LogReads     int // reads of old entries for members that were behind
 	Snapshots    int // installed snapshots
-	Resumed      int // snapshots that completed the partial database of an earlier one
 	Unused       int // snapshots that were received and discarded
 	Prepared     int // starts that completed the installation of a snapshot
 	Crashes      int // losses of power

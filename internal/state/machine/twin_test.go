@@ -3,10 +3,8 @@ package machine
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -308,39 +306,19 @@ func (w *twins) compare() {
 	}
 }
 
-// transfer sends the database as a stream. partial has the rest of an earlier transfer.
-func (w *twins) transfer(partial *vfstest.Memory, resume []byte, cut bool) (next []byte) {
+// transfer sends the database as a stream.
+func (w *twins) transfer() {
 	var stream bytes.Buffer
 	v := w.eng.View()
 	require.NoError(w.t, snapshot.WriteState(context.Background(), &stream, v,
-		snapshot.Form{Stream: true, Resume: resume}))
+		snapshot.Form{Stream: true}))
 	v.Release()
-	var r io.Reader = &stream
-	if cut {
-		r = io.LimitReader(r, w.r.Int64N(int64(stream.Len())))
-	}
-	e := w.openEngine(partial)
-	next = resume
-	err := snapshot.LoadStream(context.Background(), r, e, func(k []byte) error {
-		next = k
-		return nil
-	})
-	switch {
-	case err == nil:
-		w.count["transfers"]++
-		if resume != nil {
-			w.count["resumed transfers"]++
-		}
-		require.NoError(w.t, w.eng.Close())
-		w.fs, w.eng = partial, e
-		w.open()
-		return nil
-	case !errors.Is(err, snapshot.ErrInterrupted):
-		require.ErrorContains(w.t, err, "begins anew")
-		next = nil
-	}
-	require.NoError(w.t, e.Close())
-	return next
+	require.NoError(w.t, w.eng.Close())
+	w.fs = vfstest.NewMemory()
+	w.eng = w.openEngine(w.fs)
+	require.NoError(w.t, snapshot.LoadStream(context.Background(), &stream, w.eng))
+	w.count["transfers"]++
+	w.open()
 }
 
 func (w *twins) run(rounds int) {
@@ -352,8 +330,6 @@ func (w *twins) run(rounds int) {
 	require.NoError(w.t, vfs.SyncDir(w.fs, "/"))
 	defer func() { _ = w.eng.Close() }()
 	w.open()
-	var partial *vfstest.Memory
-	var resume []byte
 	for range rounds {
 		for range 1 + w.r.IntN(10) {
 			w.propose()
@@ -371,10 +347,7 @@ func (w *twins) run(rounds int) {
 			w.open()
 			w.catchUp()
 		case 3:
-			if resume == nil {
-				partial = vfstest.NewMemory()
-			}
-			resume = w.transfer(partial, resume, w.r.IntN(2) == 0)
+			w.transfer()
 		case 4:
 			if w.r.IntN(4) == 0 {
 				require.NoError(w.t, w.eng.Defragment(context.Background()))

@@ -20,13 +20,9 @@ import (
 // and the receiver needs no file. docs/format/peer.md has the bytes.
 
 const (
-	streamMagic  = "cairn pairs 1\n"
-	resumedMagic = "cairn pairs+1\n"
-	blockHead    = 8         // the size of the pairs, and the checksum
-	blockSize    = 256 << 10 // a block of this size gets no further pair
-	// partBytes is the size of the records that a receiver makes durable together. A crash loses
-	// one part at most.
-	partBytes = 256 << 20
+	streamMagic = "cairn pairs 1\n"
+	blockHead   = 8         // the size of the pairs, and the checksum
+	blockSize   = 256 << 10 // a block of this size gets no further pair
 )
 
 // streamSpaces are the spaces of the state, and the saved index. The receiver builds its index from
@@ -43,14 +39,13 @@ func nextSum(sum uint32, s engine.Space, pairs []byte) uint32 {
 
 // Form says what the receiver of a database can read.
 type Form struct {
-	Stream bool   // a stream of pairs, and no database file
-	Resume []byte // for a stream: the receiver has the records below this key; empty if it has none
+	Stream bool // a stream of pairs, and no database file
 }
 
 // WriteState writes all spaces of the state for another member.
 func WriteState(ctx context.Context, w io.Writer, v engine.View, form Form) error {
 	if form.Stream {
-		return writeStream(w, v, form.Resume)
+		return writeStream(w, v)
 	}
 	image, err := Plan(ctx, v, Options{All: true})
 	if err == nil {
@@ -59,22 +54,15 @@ func WriteState(ctx context.Context, w io.Writer, v engine.View, form Form) erro
 	return err
 }
 
-func writeStream(w io.Writer, v engine.View, resume []byte) (err error) {
+func writeStream(w io.Writer, v engine.View) (err error) {
 	out := streamWriter{w: w, block: make([]byte, blockHead)}
-	if len(resume) == 0 {
-		_, err = io.WriteString(w, streamMagic)
-	} else if _, err = io.WriteString(w, resumedMagic); err == nil {
-		err = out.writeSums(v, resume)
-	}
+	_, err = io.WriteString(w, streamMagic)
 	for _, s := range streamSpaces {
 		if err != nil {
 			break
 		}
 		err = out.section(s, func() error {
-			switch s {
-			case engine.Key:
-				return v.Scan(s, resume, nil, out.add)
-			case engine.Index:
+			if s == engine.Index {
 				_ = v.Scan(s, nil, nil, out.add) // the receiver can do without a saved index
 				return nil
 			}
@@ -125,19 +113,18 @@ func (out *streamWriter) endBlock() {
 	out.block = b[:blockHead]
 }
 
-// IsStream reports whether r begins with a stream, and whether that resumes an earlier one.
-func IsStream(r *bufio.Reader) (stream, resumed bool, err error) {
+// IsStream reports whether r begins with a stream.
+func IsStream(r *bufio.Reader) (bool, error) {
 	b, err := r.Peek(len(streamMagic))
 	if err == io.EOF {
 		err = nil
 	}
-	resumed = string(b) == resumedMagic
-	return resumed || string(b) == streamMagic, resumed, err
+	return string(b) == streamMagic, err
 }
 
 var errStream = errors.New("snapshot: the stream is damaged")
 
-// ErrInterrupted means that a stream was good as far as it came. A later one may resume it.
+// ErrInterrupted means that a stream was good as far as it came.
 var ErrInterrupted = errors.New("snapshot: the stream ends too early")
 
 // interruption returns ErrInterrupted with its cause, or nil without a cause.
@@ -148,19 +135,15 @@ func interruption(cause error) error {
 	return fmt.Errorf("%w: %w", ErrInterrupted, cause)
 }
 
-// LoadStream is like File.Load. It reads r to its end. e must be empty, unless the stream resumes
-// an earlier one. Now and then, LoadStream tells progress a key for Form.Resume.
-func LoadStream(
-	ctx context.Context, r io.Reader, e engine.Engine, progress func(next []byte) error,
-) error {
-	in := streamReader{ctx: ctx, r: r, part: partBytes}
-	return in.load(e, progress)
+// LoadStream is like File.Load. It reads r to its end. e must be empty.
+func LoadStream(ctx context.Context, r io.Reader, e engine.Engine) error {
+	in := streamReader{ctx: ctx, r: r}
+	return in.load(e)
 }
 
 type streamReader struct {
 	ctx   context.Context
 	r     io.Reader
-	part  int // partBytes, but less in tests
 	buf   []byte
 	pairs []byte // the rest of the block in buf
 	sum   uint32
@@ -169,21 +152,13 @@ type streamReader struct {
 	err   error // why next has failed
 }
 
-func (in *streamReader) load(e engine.Engine, progress func(next []byte) error) error {
+func (in *streamReader) load(e engine.Engine) error {
 	err := in.read(len(streamMagic))
-	switch {
-	case err != nil, string(in.buf) == streamMagic:
-	case string(in.buf) == resumedMagic:
-		err = in.keepListed(e)
-	default:
+	if err == nil && string(in.buf) != streamMagic {
 		err = errStream
 	}
 	for _, s := range streamSpaces {
-		switch {
-		case err != nil:
-		case s == engine.Key:
-			err = in.loadRecords(e, progress)
-		default:
+		if err == nil {
 			err = copyPairs(e, s, func(add func(key, value []byte) error) (err error) {
 				for err == nil && in.next(s) {
 					err = add(in.key, in.value)
@@ -199,29 +174,6 @@ func (in *streamReader) load(e engine.Engine, progress func(next []byte) error) 
 		return cmp.Or(interruption(err), errStream)
 	}
 	return e.Flush()
-}
-
-// loadRecords loads the space Key in parts. It keeps what has come before an interruption.
-func (in *streamReader) loadRecords(e engine.Engine, progress func(next []byte) error) (err error) {
-	for more := in.next(engine.Key); more && err == nil; {
-		var last []byte
-		err = copyPairs(e, engine.Key, func(add func(key, value []byte) error) error {
-			for size := 0; more && size < in.part; more = in.next(engine.Key) {
-				if err := add(in.key, in.value); err != nil {
-					return err
-				}
-				size, last = size+len(in.key)+len(in.value), append(last[:0], in.key...)
-			}
-			return nil
-		})
-		if err == nil {
-			err = e.Flush()
-		}
-		if err == nil {
-			err = progress(append(last, 0))
-		}
-	}
-	return cmp.Or(err, in.err)
 }
 
 // read sets buf to the next n bytes. The memory grows only as these bytes come.

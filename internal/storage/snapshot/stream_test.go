@@ -12,10 +12,14 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 )
 
-func streamOf(t testing.TB, e engine.Engine) []byte { return resumedStream(t, e, "") }
+func streamOf(t testing.TB, e engine.Engine) []byte {
+	var out bytes.Buffer
+	require.NoError(t, writeStream(&out, e.View()))
+	return out.Bytes()
+}
 
 func loadStream(t *testing.T, stream []byte, e engine.Engine) error {
-	return LoadStream(t.Context(), bytes.NewReader(stream), e, func([]byte) error { return nil })
+	return LoadStream(t.Context(), bytes.NewReader(stream), e)
 }
 
 // sampleStream has values of the given sizes in two spaces.
@@ -57,12 +61,12 @@ func TestDamagedStreamIsRefused(t *testing.T) {
 
 func FuzzStream(f *testing.F) {
 	f.Add(sampleStream(f, 0, 10))
-	f.Add(resumedStream(f, lettered(f, "bcd", 10), "d"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		_ = loadStream(t, b, lettered(t, "abc", 10))
+		_ = loadStream(t, b, mem.New())
 		// Behind the checksum of a block, which hides most input otherwise.
 		in := streamReader{ctx: t.Context(), r: new(bytes.Buffer), pairs: b}
-		_ = in.keepListed(lettered(t, "abc", 10))
+		for in.next(engine.Key) {
+		}
 	})
 }
 
@@ -81,7 +85,7 @@ func (v unreadable) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byt
 
 func TestOnlyTheSavedIndexMayBeUnreadable(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, writeStream(&out, unreadable{mem.New().View(), engine.Index}, nil))
+	require.NoError(t, writeStream(&out, unreadable{mem.New().View(), engine.Index}))
 	require.NoError(t, loadStream(t, out.Bytes(), mem.New()))
-	require.Error(t, writeStream(&out, unreadable{mem.New().View(), engine.Key}, nil))
+	require.Error(t, writeStream(&out, unreadable{mem.New().View(), engine.Key}))
 }

@@ -8,8 +8,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -101,18 +99,17 @@ func transferSpeed(t testing.TB, kind string) {
 	s.end()
 }
 
-// A member that has half of a snapshot gets only the rest, although a compaction has changed the
-// first half meanwhile.
-func TestTransferResumes(t *testing.T) {
+// A member that has half of a snapshot gets another one after an interruption.
+func TestTransferBeginsAnew(t *testing.T) {
 	t.Run("the leader is killed", func(t *testing.T) {
-		transferResumes(t, 0, func(lead, behind *process.Member) {
+		interruptTransfer(t, func(lead, behind *process.Member) {
 			lead.Kill()
 			behind.Signal(syscall.SIGCONT)
 			lead.Launch()
 		})
 	})
 	t.Run("the receiver restarts", func(t *testing.T) {
-		transferResumes(t, 0, func(lead, behind *process.Member) {
+		interruptTransfer(t, func(lead, behind *process.Member) {
 			lead.Signal(syscall.SIGSTOP) // or the transfer could end first
 			behind.Signal(syscall.SIGCONT)
 			behind.Stop()
@@ -121,20 +118,15 @@ func TestTransferResumes(t *testing.T) {
 		})
 	})
 	t.Run("the receiver is killed", func(t *testing.T) {
-		if *transferMB < 1000 {
-			t.Skip("a kill loses up to 256 MiB: this needs -transfer-mb 1000")
-		}
-		transferResumes(t, 256<<20, func(_, behind *process.Member) {
+		interruptTransfer(t, func(_, behind *process.Member) {
 			behind.Kill()
 			behind.Launch()
 		})
 	})
 }
 
-var receivedBytes = regexp.MustCompile(`"incoming-snapshot-size-bytes":(\d+)`)
-
-// transferResumes calls interrupt while the receiver is paused. That may cost it lost bytes.
-func transferResumes(t *testing.T, lost int64, interrupt func(lead, behind *process.Member)) {
+// interruptTransfer calls interrupt while the receiver is paused.
+func interruptTransfer(t *testing.T, interrupt func(lead, behind *process.Member)) {
 	s, lead, behind := farBehind(t, *transferMB, 10_000)
 	all := int64(*transferMB) * 1e6
 	partial := filepath.Join(behind.Dir, "member", "db-partial.tmp")
@@ -154,11 +146,6 @@ func transferResumes(t *testing.T, lost int64, interrupt func(lead, behind *proc
 	behind.Await()
 	s.end()
 
-	logged := receivedBytes.FindStringSubmatch(behind.Out.String())
-	require.NotNil(t, logged)
-	rest, err := strconv.ParseInt(logged[1], 10, 64)
-	require.NoError(t, err)
-	require.Less(t, rest, all*3/4+lost)
 	require.NoDirExists(t, partial)
 	logSnapshots(t, behind)
 }
