@@ -59,7 +59,7 @@ func (s *Store) buildFromSaved() (*part, error) {
 	if s.saved.rev < 1 {
 		return nil, errSavedIndex
 	}
-	saved, interrupted, err := findSections(s.eng, s.saved, s.opts.partChunks)
+	saved, err := findSections(s.eng, s.saved, s.opts.partChunks)
 	if err != nil {
 		return nil, err
 	}
@@ -70,11 +70,10 @@ func (s *Store) buildFromSaved() (*part, error) {
 	if len(saved.since(s.rev+1)) > 0 {
 		return nil, errSavedIndex // records are missing
 	}
-	sections := saved.byKey()
-	parts, errs := make([]*part, len(sections)), make([]error, len(sections))
+	parts, errs := make([]*part, len(saved)), make([]error, len(saved))
 	s.opts.Parallel(len(parts), func(i int) {
 		p := s.newPart()
-		parts[i], errs[i] = p, p.fill(s.eng, sections[i], runs)
+		parts[i], errs[i] = p, p.fill(s.eng, saved[i], runs)
 		if p.level = p.leaves; len(parts) > 1 {
 			p.rise()
 		}
@@ -87,7 +86,6 @@ func (s *Store) buildFromSaved() (*part, error) {
 		shifts[i] = all.add(p)
 	}
 	s.opts.Parallel(len(parts), func(i int) { parts[i].renumber(shifts[i]) })
-	s.saving = interrupted
 	return all, nil
 }
 

@@ -21,8 +21,7 @@ import (
 // useless, unless the journal has them.
 //
 // A save of a large index takes long. So each chunk has a stamp with its own revision, and a start
-// skips the records that the chunks have. If it can use the complete save, it also uses an
-// interrupted one, which then continues.
+// skips the records that the chunks have.
 
 // savedIndex describes a saved index.
 type savedIndex struct {
@@ -49,9 +48,8 @@ func (x *savedIndex) stampKey(chunk uint32) []byte { return append(x.key(chunk),
 // saving is a save that is under way.
 type saving struct {
 	savedIndex
-	next    string // the first key of the next chunk
-	cleared bool   // Save has deleted the unused chunks of an interrupted save
-	buf     []byte
+	next string // the first key of the next chunk
+	buf  []byte
 }
 
 // SaveDue reports whether Save has something to do: a start would have to read many records.
@@ -76,12 +74,9 @@ func (s *Store) Save(b engine.Batch, n int) (done bool) {
 	if s.saving == nil {
 		s.saving = &saving{savedIndex: savedIndex{generation: s.saved.generation + 1, rev: s.rev}}
 		s.unsaved, s.journal.gap = 0, false
+		b.DeleteRange(engine.Index, s.saving.key(0), pagesFrom(0)) // of an interrupted save
 	}
 	w := s.saving
-	if !w.cleared {
-		b.DeleteRange(engine.Index, w.key(w.chunks), pagesFrom(0))
-		w.cleared = true
-	}
 	w.buf = w.buf[:0]
 	done = s.index.peek().ascend(wire.Range{Lo: w.next}, false, func(it item) bool {
 		if len(w.buf) >= n*savedPerKey {

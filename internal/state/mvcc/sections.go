@@ -3,9 +3,6 @@ package mvcc
 import (
 	"cmp"
 	"encoding/binary"
-	"math"
-	"slices"
-	"sort"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -16,59 +13,31 @@ import (
 // index from each section.
 type section struct {
 	of   *savedIndex
-	from uint32     // the first chunk
-	to   uint32     // the chunk after the last one
-	keys wire.Range // the chunks may also have lower keys, which a newer section replaces
-	rev  int64      // the chunks have every version of their keys up to this revision
+	from uint32 // the first chunk
+	to   uint32 // the chunk after the last one
+	keys wire.Range
+	rev  int64 // the chunks have every version of their keys up to this revision
 }
 
-// sections is a list of sections in the order in which they were saved. So their revisions ascend.
-// Their keys ascend too, but begin again with the lowest key where an interrupted save begins.
+// sections is a list of sections in the order in which they were saved. So their revisions and
+// their keys ascend.
 type sections []section
 
 // maxSections bounds the number of sections of one save.
 const maxSections = 256
 
-// findSections returns the newest section for each key. It also returns the save that a stop has
-// interrupted, or nil. Each section has n chunks or more, except the last one of a save.
-func findSections(eng engine.Engine, complete savedIndex, n uint32) (sections, *saving, error) {
-	all, err := complete.divide(eng, n, "")
+// findSections returns the sections of a save. Each has n chunks or more, except the last one.
+func findSections(eng engine.Engine, complete savedIndex, n uint32) (sections, error) {
+	all, err := complete.divide(eng, n)
 	if err != nil {
-		return nil, nil, err
-	}
-	w := findInterrupted(eng, complete.generation+1)
-	if w != nil {
-		newer, err := w.divide(eng, n, w.next)
-		if err != nil {
-			return nil, nil, err
-		}
-		for !all[0].keys.Contains(w.next) {
-			all = all[1:]
-		}
-		all[0].keys.Lo = w.next
-		all = append(all, newer...)
+		return nil, err
 	}
 	for i, s := range all {
 		if s.keys.Empty() || s.rev < 1 || !plausible(s.rev) || i > 0 && s.rev < all[i-1].rev {
-			return nil, nil, errSavedIndex
+			return nil, errSavedIndex
 		}
 	}
-	return all, w, nil
-}
-
-// findInterrupted returns the state of an incomplete save before its last chunk, or nil. Nothing
-// tells at which key that chunk has ended, so the save writes it again.
-func findInterrupted(eng engine.Engine, generation uint64) *saving {
-	w := &saving{savedIndex: savedIndex{generation: generation}}
-	if w.rev = w.stamp(eng, 0); w.rev == 0 {
-		return nil
-	}
-	isLast := func(chunk int) bool { return w.stamp(eng, uint32(chunk)+1) == 0 }
-	w.chunks = uint32(sort.Search(math.MaxInt32, isLast))
-	if w.next = w.firstKey(eng, w.chunks); w.next == "" || w.chunks == 0 {
-		return nil
-	}
-	return w
+	return all, nil
 }
 
 // stamp returns the revision at which a chunk was saved, or 0 if that cannot be read.
@@ -89,10 +58,10 @@ func (x *savedIndex) firstKey(eng engine.Engine, chunk uint32) string {
 	return strings.Clone(r.fields.Key)
 }
 
-// divide returns the sections of one save. They cover the keys below end, or all if end is "".
-func (x *savedIndex) divide(eng engine.Engine, n uint32, end string) (sections, error) {
+// divide returns the sections of one save.
+func (x *savedIndex) divide(eng engine.Engine, n uint32) (sections, error) {
 	n = max(n, x.chunks/maxSections+1)
-	all := sections{{of: x, to: x.chunks, keys: wire.Range{Hi: end}, rev: x.rev}}
+	all := sections{{of: x, to: x.chunks, rev: x.rev}}
 	for at := uint64(n); at+1 < uint64(x.chunks); at += uint64(n) { // the last chunk may be empty
 		last := &all[len(all)-1]
 		next := *last
@@ -115,29 +84,16 @@ func (all sections) since(rev int64) sections {
 	return all
 }
 
-// contain reports whether a key is in the range of one of the sections.
+// contain reports whether one of the sections has a key. They must be the last ones of a save.
 func (all sections) contain(key string) bool {
-	if len(all) == 0 {
-		return false
-	}
-	r := wire.Range{Lo: all[0].keys.Lo, Hi: all[len(all)-1].keys.Hi}
-	if r.Empty() { // they have the end of one save, and the beginning of the next
-		return key >= r.Lo || key < r.Hi
-	}
-	return r.Contains(key)
-}
-
-// byKey returns the sections in the order of their keys.
-func (all sections) byKey() []section {
-	first := slices.IndexFunc(all, func(s section) bool { return s.keys.Lo == "" })
-	return slices.Concat(all[first:], all[:first])
+	return len(all) > 0 && key >= all[0].keys.Lo
 }
 
 // each calls fn for the items of a section in ascending order. fn may change the draft, except for
 // its key, and must not keep it.
 func (s *section) each(eng engine.Engine, fn func(*draft) bool) error {
 	var r chunkReader
-	chunks, end, begun := s.from, s.of.key(s.to), false
+	chunks, end := s.from, s.of.key(s.to)
 	if s.keys.Hi == "" {
 		end = s.of.key(sealChunk) // so that a chunk too many is noticed
 	}
@@ -148,7 +104,7 @@ func (s *section) each(eng engine.Engine, fn func(*draft) bool) error {
 		chunks++
 		for r.chunk, r.at = chunk, 0; r.left() > 0 && !r.bad; {
 			r.item()
-			if begun = begun || r.fields.Key >= s.keys.Lo; begun && !r.bad {
+			if !r.bad {
 				r.bad = !fn(&r.draft)
 			}
 		}

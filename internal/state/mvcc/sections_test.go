@@ -19,7 +19,7 @@ func (c *counted) saveChunks(n int) (done bool) {
 
 // sorted returns the number of keys for which a start needs records besides the saved index.
 func (c *counted) sorted() (keys int) {
-	saved, _, err := findSections(c, findSaved(c), 1)
+	saved, err := findSections(c, findSaved(c), 1)
 	require.NoError(c.t, err)
 	runs, err := c.store.readBehind(saved)
 	require.NoError(c.t, err)
@@ -43,31 +43,16 @@ func halfSaved(t testing.TB) *counted {
 
 func TestStartSkipsRecordsThatChunksHave(t *testing.T) {
 	c := halfSaved(t)
-	require.Equal(t, 50, c.sorted(), "all but the last chunk of the interrupted save count")
+	require.Equal(t, 100, c.sorted(), "an interrupted save does not count")
 	c.put(0, 100)
 	c.save()
 	require.Equal(t, 52, c.sorted(), "the later chunks have the new records")
-	c.saveChunks(11)
-	require.Equal(t, 32, c.sorted(), "both saves together")
 	require.Zero(t, c.open())
 	c.get(0, 100)
 	require.EqualValues(t, 300, c.store.stored)
 }
 
-func TestSaveEndsBetweenFrequentCrashes(t *testing.T) {
-	c := halfSaved(t)
-	for crashes := 0; !c.saveChunks(5); crashes++ {
-		require.Less(t, crashes, 10)
-		c.put(10*crashes, 10*crashes+1)
-		require.Zero(t, c.open())
-		require.True(t, c.store.SaveDue())
-	}
-	require.Less(t, len(c.pages()), 10)
-	require.Zero(t, c.open())
-	c.get(0, 100)
-}
-
-func TestNoSaveIsDueAfterAContinuedOne(t *testing.T) {
+func TestNoSaveIsDueAfterARepeatedOne(t *testing.T) {
 	c := halfSaved(t)
 	c.opts.SaveAfter = 50
 	c.open()
@@ -75,25 +60,10 @@ func TestNoSaveIsDueAfterAContinuedOne(t *testing.T) {
 	require.False(t, c.store.SaveDue())
 }
 
-// New chunks end at other keys than the old ones. Both together would leave keys out.
-func TestContinuedSaveDropsLaterChunks(t *testing.T) {
-	c := halfSaved(t)
-	c.commit(func(b engine.Batch) { b.Delete(engine.Index, c.store.saving.stampKey(16)) })
-	c.open()
-	require.EqualValues(t, 15, c.store.saving.chunks)
-	for range 10 {
-		c.put(30, 32)
-	}
-	c.saveChunks(2)
-	c.opts.partChunks = 100
-	require.Zero(t, c.open())
-	c.get(0, 100)
-}
-
 func TestStartWithOtherStamps(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
-		stamp []byte // of each chunk of the interrupted save
+		stamp []byte // of each chunk
 		reads int
 	}{
 		{"a build without stamps", nil, 0},
@@ -106,10 +76,9 @@ func TestStartWithOtherStamps(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			c := halfSaved(t)
 			c.commit(func(b engine.Batch) {
-				for n := range c.store.saving.chunks {
-					b.Delete(engine.Index, c.store.saved.stampKey(n))
-					if b.Delete(engine.Index, c.store.saving.stampKey(n)); tc.stamp != nil {
-						b.Set(engine.Index, c.store.saving.stampKey(n), tc.stamp)
+				for n := range c.store.saved.chunks {
+					if b.Delete(engine.Index, c.store.saved.stampKey(n)); tc.stamp != nil {
+						b.Set(engine.Index, c.store.saved.stampKey(n), tc.stamp)
 					}
 				}
 			})
