@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"cmp"
 	"encoding/binary"
 	"iter"
 	"math"
@@ -177,37 +176,6 @@ func (s *attachments) keys(lease int64, from string) iter.Seq[string] {
 			return true
 		})
 	}
-}
-
-// span returns the first and the last key of a lease, and the number of its keys. It reads only the
-// pages at both ends. The keys are valid until the set changes.
-func (s *attachments) span(lease int64) (first, last string, keys int) {
-	read := func(p *page) {
-		for at := 0; at < len(p.bytes); {
-			var a attachment
-			if a, at = p.read(at); a.lease == lease {
-				first, last, keys = cmp.Or(first, a.key), a.key, keys+1
-			}
-		}
-	}
-	// The last page may have only keys of later leases. So the one before it is read, too.
-	ends := [2]*page{&noPage, &noPage}
-	start, _, _ := s.find(attachment{lease: lease})
-	s.pages.Ascend(start, func(in slot) bool {
-		switch {
-		case in.bound.lease > lease:
-			return false
-		case keys == 0:
-			read(in.page)
-		default:
-			keys += ends[0].count
-			ends = [2]*page{ends[1], in.page}
-		}
-		return true
-	})
-	read(ends[0])
-	read(ends[1])
-	return first, last, keys
 }
 
 var noPage page

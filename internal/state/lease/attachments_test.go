@@ -52,12 +52,6 @@ func TestAttachmentsAgainstAMap(t *testing.T) {
 			}
 			slices.Sort(want)
 			require.Equal(t, want, slices.Collect(set.keys(from.lease, from.key)))
-
-			all := slices.Collect(set.keys(from.lease, ""))
-			first, last, n := set.span(from.lease)
-			if require.Len(t, all, n); n > 0 {
-				require.Equal(t, []string{all[0], all[n-1]}, []string{first, last})
-			}
 		}
 		set.pages.Scan(func(in slot) bool {
 			if len(in.bytes) > maxPage {

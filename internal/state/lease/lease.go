@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -109,14 +108,6 @@ func (t *Table) Attach(id int64, key string) {
 func (t *Table) Detach(id int64, key string) {
 	t.changed = true
 	t.keys.remove(attachment{id, key})
-}
-
-// Span returns the smallest range with all keys of a lease, and the number of these keys. It is
-// much faster than reading them. It also counts keys of large deletions that are still attached.
-// Without keys, the range has no meaning.
-func (t *Table) Span(id int64) (r wire.Range, keys int) {
-	first, last, keys := t.keys.span(id)
-	return wire.Range{Lo: strings.Clone(first), Hi: wire.One(last).Hi}, keys
 }
 
 // View returns the present table.

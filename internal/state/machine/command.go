@@ -241,15 +241,7 @@ func (m *Machine) leaseRevoke(id int64, eff *Effects) error {
 	if !ok {
 		return wire.ErrLeaseNotFound
 	}
-	switch r, keys := m.leases.Span(id); {
-	case keys == 0:
-	case !m.kv.Sweeping() && m.kv.Peek().Count(r) == keys:
-		// No other key lies between them. During a sweep, equal numbers would not prove that: Span
-		// also counts deleted keys then.
-		m.kv.Delete(m.batch, r)
-	default:
-		m.kv.DeleteKeys(m.batch, m.peekLeases().AllKeys(id))
-	}
+	m.kv.DeleteKeys(m.batch, m.peekLeases().AllKeys(id))
 	m.leases.Delete(m.batch, id)
 	eff.Leases = append(eff.Leases, LeaseEvent{l, LeaseRevoked})
 	return nil

@@ -135,12 +135,9 @@ func TestARevokeDeletesOnlyItsOwnKeys(t *testing.T) {
 
 	applyOne(t, m, wire.KindDeleteRange,
 		&pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("b")})
-	r, attached := m.leases.Span(1)
-	others := attached - m.View().KV.Count(r)
-	require.Positive(t, others)
+	require.True(t, m.kv.Sweeping())
+	const others = 300
 	put("c", others, 0)
-	r, attached = m.leases.Span(1)
-	require.Equal(t, attached, m.View().KV.Count(r))
 	applyOne(t, m, wire.KindLeaseRevoke, &pb.LeaseRevokeRequest{ID: 1})
 	require.Equal(t, others+1, m.View().KV.Keys())
 }
