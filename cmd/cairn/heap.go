@@ -65,7 +65,6 @@ const (
 	tuneInterval   = 500 * time.Millisecond
 
 	idleTicks        = 2        // intervals with few allocations until the process counts as idle
-	longWorkTicks    = 20       // intervals of work after which huge pages are worth their cost
 	idleBytes        = 2 << 20  // few allocations: at most this many bytes in one interval
 	minReturnedBytes = 24 << 20 // less free memory is kept
 	minNewBytes      = 16 << 20 // allocated since the last return; less cannot have freed much
@@ -103,27 +102,20 @@ func (t *heapTuner) setPercent() {
 	}
 }
 
-// managePages returns free memory while the process is idle, and makes huge pages while it is busy.
+// managePages returns free memory while the process is idle.
 func (t *heapTuner) managePages() {
 	ticker := time.NewTicker(tuneInterval)
 	defer ticker.Stop()
 	var idle idleDetector
-	var pages hugePages
 	for {
 		select {
 		case <-t.quit:
 			return
 		case <-ticker.C:
 		}
-		if !t.serving.Load() {
-			idle.busy = 0
-		}
 		if heap := readHeap(); idle.tick(heap.allocated, heap.resident-heap.live) {
 			runtime.GC() // the buffers in a sync.Pool survive one collection
 			debug.FreeOSMemory()
-		}
-		if idle.longWork() {
-			pages.collapse()
 		}
 	}
 }
@@ -159,7 +151,6 @@ func readHeap() heapSizes {
 // idleDetector finds the moments to return memory.
 type idleDetector struct {
 	ticks    int   // intervals with few allocations in a row
-	busy     int   // intervals with more allocations since the process was idle
 	last     int64 // bytes allocated at the last tick
 	returned int64 // bytes allocated when memory was returned last
 }
@@ -167,9 +158,9 @@ type idleDetector struct {
 // tick is called once in each interval. It reports whether to return memory now.
 func (d *idleDetector) tick(allocated, free int64) bool {
 	if allocated-d.last > idleBytes {
-		d.ticks, d.busy = 0, d.busy+1
-	} else if d.ticks++; d.ticks >= idleTicks {
-		d.busy = 0
+		d.ticks = 0
+	} else {
+		d.ticks++
 	}
 	d.last = allocated
 	if d.ticks < idleTicks || allocated-d.returned < minNewBytes || free < minReturnedBytes {
@@ -178,9 +169,6 @@ func (d *idleDetector) tick(allocated, free int64) bool {
 	d.returned = allocated
 	return true
 }
-
-// longWork reports whether the process is busy, and has been for a long time.
-func (d *idleDetector) longWork() bool { return d.ticks == 0 && d.busy >= longWorkTicks }
 
 // startPercent returns startGCPercent, or less if the heap would then exceed a limit that is not 0.
 func startPercent(live, limit int64) int {

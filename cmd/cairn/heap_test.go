@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -58,22 +56,6 @@ func TestRuntimeLimit(t *testing.T) {
 			t.Errorf("a container of %d MiB: %d MiB, want %d MiB", container, got, want)
 		}
 	}
-}
-
-func TestABurstIsNoLongWork(t *testing.T) {
-	var d idleDetector
-	after := func(ticks int, bytes int64) bool {
-		for range ticks {
-			d.tick(d.last+bytes, 0)
-		}
-		return d.longWork()
-	}
-	const much = 2 * idleBytes
-	require.False(t, after(longWorkTicks-1, much))
-	require.False(t, after(idleTicks-1, 0))
-	require.True(t, after(1, much), "a short pause does not end the work")
-	require.False(t, after(idleTicks, 0))
-	require.False(t, after(longWorkTicks-1, much))
 }
 
 func TestNextCollection(t *testing.T) {
