@@ -34,7 +34,6 @@ type peer struct {
 	message   atomic.Pointer[streamWriter]
 	pipeline  pipeline
 	expelled  atomic.Bool // Raft.Expelled was called
-	cut       atomic.Bool
 	announced atomic.Pointer[abilities]
 	used      atomic.Int64 // time of the last message to a remote, as Unix time in nanoseconds
 
@@ -48,7 +47,6 @@ func newPeer(t *Transport, id cluster.ID, temporary bool) *peer {
 		peerMetrics: t.cfg.Metrics.of(t.cfg.ID, id)}
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
 	p.pipeline.p = p
-	p.cut.Store(t.cuts[id])
 	return p
 }
 

@@ -38,9 +38,7 @@ func (b *prober) run() {
 	for {
 		select {
 		case <-tick.C:
-			if !b.p.cut.Load() {
-				b.probe()
-			}
+			b.probe()
 		case <-b.p.ctx.Done():
 			return
 		}

@@ -142,10 +142,6 @@ func (t *Transport) checkReceiver(w http.ResponseWriter, m *raftpb.Message) bool
 		reason, status = textRemoved, http.StatusForbidden
 	case m.GetTo() != uint64(t.cfg.ID):
 	default:
-		if p := t.peer(from); p != nil && p.cut.Load() {
-			http.Error(w, "paused", http.StatusInternalServerError)
-			return false
-		}
 		return true
 	}
 	t.problems.Warn("rejected Raft message", "reason", reason,

@@ -102,7 +102,7 @@ func (t *Transport) SendSnapshot(m *raftpb.Message, image Image, size int64) {
 		}
 		t.cfg.Raft.SnapshotSent(to, err)
 	}
-	if p == nil || p.cut.Load() {
+	if p == nil {
 		refuse(errNoPeer)
 		return
 	}

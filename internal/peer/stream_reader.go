@@ -132,7 +132,7 @@ func (in *streamReader) read(body io.Reader) error {
 			return err
 		}
 		p.peerMetrics.received(n)
-		if m == nil || p.cut.Load() {
+		if m == nil {
 			continue
 		}
 		if m.GetTo() != self || !travels(m) {

@@ -121,7 +121,6 @@ type Transport struct {
 
 	mu      sync.Mutex
 	stopped bool
-	cuts    map[cluster.ID]bool
 	wg      sync.WaitGroup // counts goroutines and running requests
 }
 
@@ -134,7 +133,7 @@ func New(cfg Config) *Transport {
 	}
 	log := cfg.Logger.With("logger", "peer", "local-member-id", cfg.ID.String())
 	t := &Transport{cfg: cfg, me: me, log: log, problems: logging.Repeated{Log: log},
-		cuts: map[cluster.ID]bool{}, sending: make(chan struct{}, maxSnapshots)}
+		sending: make(chan struct{}, maxSnapshots)}
 	t.serving.init(cfg.MaxRequestBytes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	common := transportsConfig{keys: cfg.Keys, tls: cfg.TLS, dial: cfg.DialTimeout,
@@ -255,7 +254,7 @@ func (t *Transport) Send(msgs []*raftpb.Message) {
 	n := 0
 	for _, m := range msgs {
 		p := peers[cluster.ID(m.GetTo())]
-		if p == nil || p.cut.Load() {
+		if p == nil {
 			continue
 		}
 		l := p.send(m)
@@ -338,17 +337,6 @@ func (t *Transport) Peers() []Status {
 		return 1
 	})
 	return out
-}
-
-// Pause starts or stops dropping all messages to and from a member. Connections stay open. It is
-// for tests.
-func (t *Transport) Pause(id cluster.ID, cut bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.cuts[id] = cut
-	if p := t.peer(id); p != nil {
-		p.cut.Store(cut)
-	}
 }
 
 // Stop ends all goroutines and running requests, and waits for them. Later requests are refused.

@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -171,41 +170,6 @@ func TestRestart(t *testing.T) {
 	}
 	require.Equal(t, []cluster.ID{2, 2}, a.down)
 	require.Error(t, a.t.Peers()[0].LastError)
-}
-
-// TestCutAndHeal drops everything between two of three members.
-func TestCutAndHeal(t *testing.T) {
-	a, b, c := newTestMember(t, 1, nil), newTestMember(t, 2, nil), newTestMember(t, 3, nil)
-	a.t.Stop()
-	a.start(func(c *Config) { c.Metrics = NewMetrics(prometheus.NewRegistry()) })
-	connect(t, a, b, c)
-	a.t.Pause(2, true)
-	a.t.Send([]*raftpb.Message{beat(1, 2, 1), beat(1, 3, 1)})
-	b.t.Send([]*raftpb.Message{beat(2, 1, 1)})
-	// A large marker follows the beat on its stream. When a has counted it, a is done with the
-	// beat. The marker is for another member, so a drops it even after the cut has healed.
-	const markerBytes = 64 << 10
-	marker := beat(2, 9, 1)
-	marker.Context = make([]byte, markerBytes)
-	stream := b.t.peer(1).message.Load()
-	require.True(t, stream.push(marker))
-	stream.signal()
-	c.await(1)
-	// Messages in requests and snapshots are dropped, too.
-	post(t, a, beat(2, 1, 1), http.StatusInternalServerError)
-	a.t.SendSnapshot(snapshotTo(2), emptyImage, 0)
-	a.eventually(func() bool { return len(a.sent) == 1 && a.sent[0] != nil })
-	received := a.t.peer(2).peerMetrics.receivedBytes
-	a.eventually(func() bool { return testutil.ToFloat64(received) > markerBytes })
-	require.Empty(t, a.received())
-	require.Empty(t, b.received())
-	a.t.Pause(2, false)
-	a.t.Send([]*raftpb.Message{beat(1, 2, 2)})
-	b.t.Send([]*raftpb.Message{beat(2, 1, 2)})
-	require.Equal(t, uint64(2), a.await(1)[0].GetTerm())
-	require.Equal(t, uint64(2), b.await(1)[0].GetTerm())
-	require.Empty(t, a.down)
-	require.Empty(t, a.unreachable)
 }
 
 func snapshotTo(to uint64) *raftpb.Message {

@@ -111,13 +111,6 @@ func AppendHeader(b []byte, num protowire.Number, h Header) []byte {
 	return AppendUint(b, 4, h.Term)
 }
 
-// HeaderSize is the size of AppendHeader for a small field number.
-func HeaderSize(h Header) int {
-	n := SizeUint(1, h.ClusterID) + SizeUint(2, h.MemberID) + SizeUint(3, uint64(h.Revision)) +
-		SizeUint(4, h.Term)
-	return 1 + protowire.SizeBytes(n)
-}
-
 // Builder encodes a frame. It copies small records into one buffer and refers to large ones.
 type Builder struct {
 	f          Frame

@@ -490,3 +490,6 @@ func TestEngineFailureIsPassedOn(t *testing.T) {
 	_, err := v.Range(&wire.RangeRequest{Key: []byte{0}, End: []byte{0}, Revision: v.Rev() - 20})
 	require.True(t, errors.Is(err, engine.ErrClosed), "%v", err)
 }
+
+// Wrote reports whether the open transaction has changed something.
+func (s *Store) Wrote() bool { return s.sub > 0 }

@@ -57,13 +57,6 @@ func (n subtree) seek(at int64, of func(weight) int64) Entry {
 	return ""
 }
 
-// EachBack calls fn for the live entries of r in descending order, until fn returns false.
-func (v View) EachBack(r wire.Range, fn func(Entry) bool) {
-	if !r.Empty() {
-		v.root.descend(r, func(it item) bool { return !it.live() || fn(Entry(it.kv)) })
-	}
-}
-
 // Version is one version of a key.
 type Version struct {
 	Rev wire.Rev

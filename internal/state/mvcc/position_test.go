@@ -80,3 +80,10 @@ func TestVersions(t *testing.T) {
 	require.False(t, more)
 	require.Empty(t, none)
 }
+
+// EachBack calls fn for the live entries of r in descending order, until fn returns false.
+func (v View) EachBack(r wire.Range, fn func(Entry) bool) {
+	if !r.Empty() {
+		v.root.descend(r, func(it item) bool { return !it.live() || fn(Entry(it.kv)) })
+	}
+}

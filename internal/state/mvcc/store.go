@@ -132,9 +132,6 @@ func (s *Store) Rev() int64 { return s.rev }
 // CompactRev returns the revision of the last compaction, or -1.
 func (s *Store) CompactRev() int64 { return s.compactRev }
 
-// Wrote reports whether the open transaction has changed something.
-func (s *Store) Wrote() bool { return s.sub > 0 }
-
 // Put writes a record in the open transaction.
 func (s *Store) Put(b engine.Batch, key, value []byte, lease int64) {
 	c := wire.Change{Rev: s.nextRev()}

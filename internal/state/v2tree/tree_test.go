@@ -443,3 +443,6 @@ func TestALargeDirectoryIsDeletedAsARange(t *testing.T) {
 	r.open()
 	require.Equal(t, len(neighbours)+2, r.View().Len())
 }
+
+// Timed reports whether any node has an expiration.
+func (v *View) Timed() bool { return v.deadlines.Len() > 0 }

@@ -51,9 +51,6 @@ func (t *Tree) View() *View {
 // Stats returns the counts since the tree was opened.
 func (t *Tree) Stats() Stats { return t.stats }
 
-// Timed reports whether any node has an expiration.
-func (v *View) Timed() bool { return v.deadlines.Len() > 0 }
-
 // Due reports whether a node must expire at the time now.
 func (v *View) Due(now int64) bool {
 	d, ok := v.deadlines.Min()

@@ -1,4 +1,4 @@
-// Package mem is an engine in memory, for tests and for the simulator.
+// Package mem is an engine in memory, for tests, the simulator and the checks of a take-over.
 //
 // It must never be more forgiving than an engine on disk: what was committed
 // and not flushed is lost by Crash, and a view that was released is dead.
