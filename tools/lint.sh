@@ -13,7 +13,7 @@ set -euo pipefail
 cd -P "$(dirname "$0")/.."
 
 base=${LINT_BASE:-bc8fa494}
-tags=e2e,long
+tags=e2e,long,sabotage
 vetted=(. bench compat compat/robustness compat/rpc docs/site)
 golangci_version=2.12.2
 shellcheck_version=0.11.0
@@ -109,7 +109,7 @@ go_runs() {
 			module=$(dirname "$file")
 			until [ -f "$module/go.mod" ]; do module=$(dirname "$module"); done
 			with=$tags
-			if grep -qE '^//go:build .*!(e2e|long)' "$file"; then with=none; fi
+			if grep -qE '^//go:build .*!(e2e|long|sabotage)' "$file"; then with=none; fi
 			echo "$module $with ./$(dirname "${file#"$module"/}")"
 		done
 	} | awk '!seen[$0]++ { all[$1 " " $2] = all[$1 " " $2] " " $3 }

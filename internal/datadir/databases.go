@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -110,7 +111,7 @@ func (d *Databases) Use(m *machine.Machine) error { return d.use(nameOf(m)) }
 
 func (d *Databases) use(name string) error {
 	err := d.replaceFile(currentFile, []byte(currentPrefix+name+"\n"))
-	if err != nil || d.dir.Sabotage.ForgetUse {
+	if err != nil || sabotage.On(d.dir.Sabotage.ForgetUse) {
 		return err
 	}
 	return vfs.SyncDir(d.fs, d.dir.member())
@@ -146,7 +147,7 @@ func (d *Databases) openExamined(start uint64, m *machine.Machine) (*machine.Mac
 			return nil, err
 		}
 	}
-	if d.dir.Sabotage.DeleteFirst {
+	if sabotage.On(d.dir.Sabotage.DeleteFirst) {
 		if err := d.removeAllBut(name); err != nil {
 			return nil, err
 		}
@@ -197,7 +198,7 @@ func (d *Databases) next(start uint64) (name string, interrupted bool, err error
 		return name, false, err
 	}
 	received := databaseName(start)
-	newer := name == firstDatabase || received > name || d.dir.Sabotage.UndoHeal
+	newer := name == firstDatabase || received > name || sabotage.On(d.dir.Sabotage.UndoHeal)
 	if !newer || received == name {
 		return name, false, nil
 	}

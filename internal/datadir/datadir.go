@@ -31,6 +31,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -186,14 +187,14 @@ func (d Dir) CreateLog(me, id cluster.ID, first []cluster.Member, o wal.Options)
 	}
 	meta := wal.Metadata{NodeID: uint64(me), ClusterID: uint64(id)}
 	var later wal.Beginning
-	if d.Sabotage.MembersLater {
+	if sabotage.On(d.Sabotage.MembersLater) {
 		begin, later = later, begin
 	}
 	log, err := wal.CreateFrom(d.fs(), d.WAL(), meta, begin, o)
 	if err != nil {
 		return err
 	}
-	if d.Sabotage.MembersLater {
+	if sabotage.On(d.Sabotage.MembersLater) {
 		err = log.Append(later.State, later.Entries, true)
 	}
 	return errors.Join(err, log.Close())

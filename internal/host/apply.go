@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -94,10 +95,10 @@ func (h *Host) apply(
 	}
 	h.countLeases(eff.Leases)
 	v := h.machine().View()
-	if !h.cfg.Sabotage.DropWatchEvents {
+	if !sabotage.On(h.cfg.Sabotage.DropWatchEvents) {
 		h.hub.Publish(v.KV.Rev(), eff.Changes)
 	}
-	if !h.cfg.Sabotage.DropTreeEvents {
+	if !sabotage.On(h.cfg.Sabotage.DropTreeEvents) {
 		h.paths.Publish(eff.Events)
 	}
 	h.cfg.Metrics.Events.Add(float64(wire.CountChanges(eff.Changes)))

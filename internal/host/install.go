@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -163,10 +164,10 @@ func (h *Host) replace(mc *machine.Machine) {
 	h.loopBox.put(replaced{v})
 	h.own(mc.Engine().Monitor())
 	h.compactions.reset(mc.Compacted())
-	if !h.cfg.Sabotage.NoJump {
+	if !sabotage.On(h.cfg.Sabotage.NoJump) {
 		h.hub.Jump(v.KV.Rev())
 	}
-	if !h.cfg.Sabotage.NoReset {
+	if !sabotage.On(h.cfg.Sabotage.NoReset) {
 		h.paths.Reset(v.Tree.Index)
 	}
 	h.effective.reach(v.Applied)

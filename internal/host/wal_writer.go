@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -88,7 +89,8 @@ func (h *Host) write(w *replica.Write) error {
 func (h *Host) step(s *replica.Step) error {
 	switch s.Kind {
 	case replica.StepAppend:
-		return h.log.wal.Append(s.HardState, s.Entries, s.Sync && !h.cfg.Sabotage.NoSync)
+		return h.log.wal.Append(s.HardState, s.Entries, s.Sync &&
+			!sabotage.On(h.cfg.Sabotage.NoSync))
 	case replica.StepMark:
 		return h.log.wal.Mark(wal.Mark(s.Mark))
 	case replica.StepInstall:

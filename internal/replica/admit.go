@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -32,7 +33,7 @@ func (s *Shared) Admit(
 ) ([]byte, error) {
 	limit, bad := s.maxRequest, &s.sabotage
 	if c.Kind == wire.KindV2 {
-		if id, found := peers.Etcd(); found && !bad.AdmitV2 {
+		if id, found := peers.Etcd(); found && !sabotage.On(bad.AdmitV2) {
 			if machine.IsRepeat(c) {
 				return nil, wire.ErrNoRepeats
 			}
@@ -44,7 +45,7 @@ func (s *Shared) Admit(
 		}
 		limit += machine.RepeatOverhead
 	}
-	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil && !bad.AdmitDiverging {
+	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil && !sabotage.On(bad.AdmitDiverging) {
 		return nil, err
 	}
 	_, _, mayBeEtcd := peers.WithoutLimits()
@@ -57,12 +58,12 @@ func (s *Shared) Admit(
 	}
 	n := wire.CommandSize(c)
 	switch {
-	case n > limit && !bad.AdmitLarge:
+	case n > limit && !sabotage.On(bad.AdmitLarge):
 		return nil, wire.ErrRequestTooLarge
-	case failed != nil && !bad.AdmitFailed:
+	case failed != nil && !sabotage.On(bad.AdmitFailed):
 		return nil, failed
 		// An older view would widen the gap.
-	case s.Committed() > m.View().Applied+s.applyGap && !bad.AdmitBehind:
+	case s.Committed() > m.View().Applied+s.applyGap && !sabotage.On(bad.AdmitBehind):
 		return nil, wire.ErrTooManyRequests
 	}
 	return wire.AppendCommand(make([]byte, 0, n), c), nil
@@ -73,7 +74,7 @@ func (s *Shared) Admit(
 
 // MaySetLimit refuses a new limit if a member may be an etcd.
 func (s *Shared) MaySetLimit(peers Abilities) error {
-	if id, silent, found := peers.WithoutLimits(); found && !(silent && s.sabotage.TrustSilent) {
+	if id, silent, found := peers.WithoutLimits(); found && !(silent && sabotage.On(s.sabotage.TrustSilent)) {
 		if silent {
 			return status.Errorf(codes.FailedPrecondition,
 				"cairn: member %s has not connected yet, and may be one that does not know limits",

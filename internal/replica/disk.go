@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -48,7 +49,7 @@ type diskSpace struct {
 // changed.
 func (s *space) MeasuredDisk(d Disk) (changed bool) {
 	s.spare.Store(d.Spare())
-	full := d.Spare() < 0 && !s.sabotage.IgnoreFullDisk
+	full := d.Spare() < 0 && !sabotage.On(s.sabotage.IgnoreFullDisk)
 	return s.diskFull.Swap(full) != full
 }
 

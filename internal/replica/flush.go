@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
@@ -27,7 +28,7 @@ func (r *Replica) askForFlush(now time.Duration) {
 	}
 	if r.indexSaved || r.unflushed >= r.cfg.FlushBytes || now-r.lastFlush >= r.cfg.FlushEvery {
 		r.underWay, r.unflushed, r.indexSaved = true, 0, false
-		if r.cfg.Sabotage.ForgetHistory {
+		if sabotage.On(r.cfg.Sabotage.ForgetHistory) {
 			r.Flushed(now, r.view)
 			return
 		}

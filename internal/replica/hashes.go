@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -98,7 +99,7 @@ func (r *Replica) judge(own machine.KVHash, others []Reply) verdict {
 			continue
 		}
 		n++
-		if own.Unsteady && !r.cfg.Sabotage.CompareUnsteady {
+		if own.Unsteady && !sabotage.On(r.cfg.Sabotage.CompareUnsteady) {
 			a.Hash.Hash = own.Hash
 		}
 		i := slices.IndexFunc(votes, func(x vote) bool { return x.hash == a.Hash.Hash })

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -127,7 +128,7 @@ func (h *Heal) afterSuccess(v *machine.View) HealStep {
 		if h.givenUp == nil {
 			return HealCompare
 		}
-		if h.cfg.Sabotage.HealRemovesInUse {
+		if sabotage.On(h.cfg.Sabotage.HealRemovesInUse) {
 			return HealRemove
 		}
 	case HealCompare:

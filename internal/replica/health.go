@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 )
 
 const (
@@ -154,7 +156,7 @@ func (r *Replica) written(now time.Duration) {
 
 // watchDisk gives up leadership when the log does not answer while those of other members do.
 func (r *Replica) watchDisk(now time.Duration) {
-	if r.stalled || len(r.writes) == 0 || r.cfg.Sabotage.StalledLeaders {
+	if r.stalled || len(r.writes) == 0 || sabotage.On(r.cfg.Sabotage.StalledLeaders) {
 		return
 	}
 	if w := r.writes[0]; w.lateSince == 0 || now-w.lateSince < stallTime {

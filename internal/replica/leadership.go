@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -107,7 +108,7 @@ func (r *Replica) termBegan(now time.Duration, term uint64) {
 	if term == r.leadTerm {
 		r.actingTerm = term
 		r.shared.withDeadlines(func(d *Deadlines) {
-			if r.cfg.Sabotage.ResetDeadlines {
+			if sabotage.On(r.cfg.Sabotage.ResetDeadlines) {
 				d.Reset(now, fullTime(r.view.Leases))
 			}
 			d.Lead(now)
@@ -116,7 +117,7 @@ func (r *Replica) termBegan(now time.Duration, term uint64) {
 		r.newTerm = true
 		r.leases.again = true
 	}
-	if r.cfg.Sabotage.ProposeTwice {
+	if sabotage.On(r.cfg.Sabotage.ProposeTwice) {
 		term++
 	}
 	r.appliedTerm = term
@@ -169,8 +170,8 @@ func (r *Replica) publishStatus() {
 	r.shared.committed.Store(r.node.Status().Commit)
 	bad := &r.cfg.Sabotage
 	r.shared.local.Store(r.node.KnowsAll() && (r.damage.halted == nil || r.acts()) ||
-		bad.LocalReads && r.leadTerm != 0 ||
-		bad.SoleReads && r.acts() && r.members.onlyVoter)
+		sabotage.On(bad.LocalReads) && r.leadTerm != 0 ||
+		sabotage.On(bad.SoleReads) && r.acts() && r.members.onlyVoter)
 }
 
 func (r *Replica) electionTimeout() time.Duration {

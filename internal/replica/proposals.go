@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -360,7 +361,7 @@ func (p *Proposals) takeOwn() []Answer {
 func (p *Proposals) NewTerm(term uint64, to []Answer) []Answer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.keepChanges {
+	if sabotage.On(p.keepChanges) {
 		for _, t := range p.changes {
 			t.term = 0
 		}
@@ -480,7 +481,7 @@ func (p *Proposals) open(t *Ticket, err error, to []Answer) []Answer {
 
 func (p *Proposals) forget(t *Ticket) {
 	delete(p.tickets, t.id)
-	if t.change != nil && !p.keepChanges {
+	if t.change != nil && !sabotage.On(p.keepChanges) {
 		p.changes = slices.DeleteFunc(p.changes, func(c *Ticket) bool { return c == t })
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -71,7 +72,7 @@ func (r *Replica) readsDone(now time.Duration, rounds []node.ReadsDone) {
 func (r *Replica) releaseReads() {
 	applied := r.view.Applied
 	r.endReads(nil, func(t *Ticket) bool {
-		return t.readIndex <= applied || r.cfg.Sabotage.StaleReads
+		return t.readIndex <= applied || sabotage.On(r.cfg.Sabotage.StaleReads)
 	})
 }
 

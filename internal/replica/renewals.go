@@ -6,6 +6,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -134,7 +135,7 @@ func (r *Replica) serveLease(now time.Duration, q *leaseRequest) step {
 	}
 	// A member that is alone renews a lease in its memory. Otherwise the other members have to know
 	// of the renewal before the holder does.
-	local := r.node.KnowsAll() || r.cfg.Sabotage.LocalRenewals
+	local := r.node.KnowsAll() || sabotage.On(r.cfg.Sabotage.LocalRenewals)
 	var x Renewal
 	var left time.Duration
 	r.shared.withDeadlines(func(d *Deadlines) {
@@ -192,7 +193,7 @@ func (r *Replica) renewed(now time.Duration, x *renewal) {
 		r.leases.fresh = append(x.requests, r.leases.fresh...) // the next leader decides
 		return
 	}
-	if r.cfg.Sabotage.TrustRenewals {
+	if sabotage.On(r.cfg.Sabotage.TrustRenewals) {
 		x.missing = nil
 	}
 	slices.Sort(x.missing)
@@ -202,7 +203,7 @@ func (r *Replica) renewed(now time.Duration, x *renewal) {
 		ending := false
 		if x.err == nil && !gone {
 			r.shared.withDeadlines(func(d *Deadlines) { ending = d.Ending(now, q.lease) })
-			ending = ending && !r.cfg.Sabotage.TrustRenewals
+			ending = ending && !sabotage.On(r.cfg.Sabotage.TrustRenewals)
 		}
 		switch {
 		case x.err != nil:
@@ -293,7 +294,7 @@ func (r *Replica) scanLeases(now time.Duration) {
 		d.BesideEtcd = besideEtcd
 		d.Pace(took)
 		revoke, checkpoints := d.Tick(now, r.view.Leases.CountAttached)
-		if r.cfg.Sabotage.RevokeTwice {
+		if sabotage.On(r.cfg.Sabotage.RevokeTwice) {
 			revoke, r.leases.revoked = append(revoke, r.leases.revoked...), revoke
 		}
 		var next *Ticket

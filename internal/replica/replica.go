@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -208,7 +209,7 @@ func (c *Config) node() node.Config {
 		Remembered:    c.Remembered,
 	}
 	n.AcceptOvertaken = c.Sabotage.AcceptOvertaken
-	if c.Sabotage.ReuseReadIDs {
+	if sabotage.On(c.Sabotage.ReuseReadIDs) {
 		n.FirstRead = 0
 	}
 	return n
@@ -315,7 +316,7 @@ func (r *Replica) runsCairn(id cluster.ID) bool { return id == r.cfg.ID || r.pee
 func (r *Replica) Receive(m *raftpb.Message) {
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgSnap, raftpb.MsgProp:
-		if !r.takesEntries(m) && !r.cfg.Sabotage.FailedTakesEntries {
+		if !r.takesEntries(m) && !sabotage.On(r.cfg.Sabotage.FailedTakesEntries) {
 			return
 		}
 	}
@@ -423,7 +424,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 	}
 	r.wrote = false
 	r.askForFlush(now)
-	r.pending.Measure = r.measured.due(now, r.view.Applied) && !r.cfg.Sabotage.MeasureOnce
+	r.pending.Measure = r.measured.due(now, r.view.Applied) && !sabotage.On(r.cfg.Sabotage.MeasureOnce)
 	r.otherWritesCommitted(now)
 	r.publishStatus()
 	r.silenceAfterLoss()
@@ -498,7 +499,7 @@ func (r *Replica) mayPropose() bool {
 func (r *Replica) propose() {
 	lead := r.node.Status().Leader
 	r.answers = r.shared.Propose(r.node, Route{
-		Etcd:     lead != 0 && !r.runsCairn(lead) && !r.cfg.Sabotage.RepeatBesideEtcd,
+		Etcd:     lead != 0 && !r.runsCairn(lead) && !sabotage.On(r.cfg.Sabotage.RepeatBesideEtcd),
 		Numbered: r.peer(lead).Level >= wire.Level1,
 		HoldV2:   r.holdsV2(),
 	}, r.answers[:0])
@@ -517,7 +518,7 @@ func (r *Replica) proposeOwn(t *Ticket, term uint64, kind wire.Kind, m proto.Mes
 }
 
 func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byte) bool {
-	if r.cfg.Sabotage.ForwardRevokes {
+	if sabotage.On(r.cfg.Sabotage.ForwardRevokes) {
 		term = 0
 	}
 	if kind.ChangesCluster() && r.besideLevel0() {
@@ -616,7 +617,7 @@ func (r *Replica) Failed(log bool, err error) {
 // Close answers every ticket with err, and those that come later. Other inputs still work.
 func (r *Replica) Close(err error) {
 	r.closed = err
-	if r.cfg.Sabotage.SilentStop {
+	if sabotage.On(r.cfg.Sabotage.SilentStop) {
 		return
 	}
 	r.deliver(r.shared.Close(err, nil))

@@ -1,6 +1,10 @@
 package replica
 
-import "go.etcd.io/raft/v3/raftpb"
+import (
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
+)
 
 // Sabotage breaks rules of this package on purpose, so that tests can show that the simulator
 // notices. Each switch is read where a decision is made, in the code that ships.
@@ -86,24 +90,25 @@ type Sabotage struct {
 // acksEarly reports whether a sabotage tells raft of a job before the job is durable.
 func (r *Replica) acksEarly(j *AppendJob) bool {
 	bad := &r.cfg.Sabotage
-	return (bad.AckBeforeSync || bad.FollowerAckBeforeSync && r.leadTerm == 0) && j.Snapshot == nil
+	return (sabotage.On(bad.AckBeforeSync) || sabotage.On(bad.FollowerAckBeforeSync) &&
+		r.leadTerm == 0) && j.Snapshot == nil
 }
 
 // sabotageConf returns the membership changes that raft gets: without a sabotage, conf itself.
 func (r *Replica) sabotageConf(conf []*raftpb.ConfChange) (out []*raftpb.ConfChange) {
 	switch bad := &r.cfg.Sabotage; {
-	case bad.ConfMissed:
+	case sabotage.On(bad.ConfMissed):
 		for _, cc := range conf {
 			if cc.GetType() != raftpb.ConfChangeRemoveNode {
 				out = append(out, cc)
 			}
 		}
-	case bad.ConfTwice:
+	case sabotage.On(bad.ConfTwice):
 		for i, cc := range conf {
 			out = append(append(out, cc), r.heldConf...)
 			r.heldConf = conf[i : i+1]
 		}
-	case bad.ConfDelayed:
+	case sabotage.On(bad.ConfDelayed):
 		if r.heldConf = append(r.heldConf, conf...); len(r.heldConf) >= 2 {
 			out, r.heldConf = r.heldConf, nil
 		}

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
@@ -32,7 +33,7 @@ func (r *Replica) OfferSnapshot(t *Ticket, m *raftpb.Message) {
 	switch {
 	case a.Err != nil:
 	case m != nil && m.GetSnapshot().GetMetadata().GetIndex() <= r.view.Applied &&
-		!r.cfg.Sabotage.RollBack:
+		!sabotage.On(r.cfg.Sabotage.RollBack):
 		r.Receive(m) // raft tells the sender how far this member is
 	case r.receiving || len(r.ready) == maxReady:
 		a.Err = ErrSnapshotBusy
@@ -50,7 +51,7 @@ func (r *Replica) SnapshotReceived(m *raftpb.Message) {
 		return
 	}
 	index := m.GetSnapshot().GetMetadata().GetIndex()
-	if r.cfg.Sabotage.RollBack && index < r.view.Applied {
+	if sabotage.On(r.cfg.Sabotage.RollBack) && index < r.view.Applied {
 		r.append(0, &AppendJob{Snapshot: m.GetSnapshot()})
 		return
 	}
@@ -62,7 +63,7 @@ func (r *Replica) SnapshotReceived(m *raftpb.Message) {
 // discardSnapshots lets go of the databases that raft will not ask for any more.
 func (r *Replica) discardSnapshots() {
 	r.ready = slices.DeleteFunc(r.ready, func(index uint64) bool {
-		if r.node.ExpectsSnapshot(index) || r.cfg.Sabotage.KeepSnapshots {
+		if r.node.ExpectsSnapshot(index) || sabotage.On(r.cfg.Sabotage.KeepSnapshots) {
 			return false
 		}
 		r.pending.Discard = append(r.pending.Discard, index)

@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
@@ -63,7 +64,7 @@ func (s *Shared) CheckSpace(cost int64, v *machine.View, measure func()) Room {
 // fits reports whether the database may grow by cost bytes. It compares the quota with the bytes in
 // use, not with the size of the files: the engine deletes obsolete files a little later.
 func (s *space) fits(cost int64) bool {
-	return s.quota <= 0 || s.inUse.Load()+cost < s.quota || s.sabotage.IgnoreQuota
+	return s.quota <= 0 || s.inUse.Load()+cost < s.quota || sabotage.On(s.sabotage.IgnoreQuota)
 }
 
 // noSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
@@ -72,7 +73,7 @@ func (s *space) fits(cost int64) bool {
 // have no space for a request of the largest size. Where requests may be large beside the quota, a
 // quarter of the quota is space enough.
 func (s *Shared) noSpaceAlarm(v *machine.View) *pb.AlarmRequest {
-	if s.fits(min(int64(s.maxRequest), s.quota/4)) && !s.sabotage.EagerAlarm ||
+	if s.fits(min(int64(s.maxRequest), s.quota/4)) && !sabotage.On(s.sabotage.EagerAlarm) ||
 		slices.Contains(v.Alarms, machine.Alarm{Member: s.id, Type: pb.AlarmType_NOSPACE}) {
 		return nil
 	}

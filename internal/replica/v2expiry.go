@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -19,7 +20,7 @@ type v2Expiry struct {
 // expireV2 proposes the next entry of an expiry, if this member leads.
 func (r *Replica) expireV2(x v2Expiry) {
 	if !r.acts() || r.failure() != nil || !r.view.Tree.Due(x.wall) || r.besideEtcd() ||
-		r.cfg.Sabotage.NoTreeSync {
+		sabotage.On(r.cfg.Sabotage.NoTreeSync) {
 		return
 	}
 	q := wire.V2Request{Method: wire.V2Sync, Time: r.view.Tree.DueUntil(x.wall, v2ExpiryKeys)}

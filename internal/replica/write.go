@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 )
 
 // Write is one write of the log, with the changes of the disk that belong to it. Next fills it.
@@ -39,14 +41,14 @@ func NewWrite(s WriteSabotage) Write { return Write{sabotage: s} }
 
 // damage leaves out of a step what the sabotage does not write.
 func (w *Write) damage(add *Step) {
-	if hs := add.HardState; hs != nil && w.sabotage.VoteNotSaved {
+	if hs := add.HardState; hs != nil && sabotage.On(w.sabotage.VoteNotSaved) {
 		add.HardState = &raftpb.HardState{Term: hs.Term, Vote: new(uint64(0)), Commit: hs.Commit}
 	}
-	if hs := add.HardState; hs != nil && w.sabotage.TermNotSaved {
+	if hs := add.HardState; hs != nil && sabotage.On(w.sabotage.TermNotSaved) {
 		w.first = cmp.Or(w.first, hs)
 		add.HardState = &raftpb.HardState{Term: w.first.Term, Vote: w.first.Vote, Commit: hs.Commit}
 	}
-	if w.sabotage.KeepConflicts {
+	if sabotage.On(w.sabotage.KeepConflicts) {
 		for _, e := range add.Entries {
 			if e.GetIndex() <= w.last {
 				add.Entries = add.Entries[1:]
@@ -100,7 +102,7 @@ func (w *Write) Next(jobs []*AppendJob) (left []*AppendJob) {
 		w.install(add)
 		return left
 	}
-	add.Sync = add.Sync && !w.sabotage.NoSync
+	add.Sync = add.Sync && !sabotage.On(w.sabotage.NoSync)
 	w.Steps = append(w.Steps, add)
 	if mark != nil {
 		w.Steps = append(w.Steps,
@@ -115,7 +117,7 @@ func (w *Write) Next(jobs []*AppendJob) (left []*AppendJob) {
 func (w *Write) install(add Step) {
 	m := w.Jobs[0].Snapshot.GetMetadata()
 	mark := Mark{Index: m.GetIndex(), Term: m.GetTerm(), ConfState: m.GetConfState()}
-	if !w.sabotage.NoMark {
+	if !sabotage.On(w.sabotage.NoMark) {
 		w.Steps = append(w.Steps, Step{Kind: StepMark, Mark: mark})
 	}
 	add.Sync = true

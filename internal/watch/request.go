@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -80,7 +81,7 @@ func (s *Stream) Create(c Create) {
 	w.start, w.from = c.StartRevision, c.StartRevision
 	if w.from == 0 {
 		w.from = rev + 1
-	} else if s.cfg.Sabotage.ResumeLate {
+	} else if sabotage.On(s.cfg.Sabotage.ResumeLate) {
 		w.from++
 	}
 	w.since, w.shown = time.Now().Unix(), w.from-1

@@ -327,9 +327,6 @@ func lagging(p *plan) {
 		faultNamed("power loss"), faultNamed("crash at work")}
 }
 
-// TestFirstSabotageIsNoticed is a sample. "make sim" tries all defects.
-func TestFirstSabotageIsNoticed(t *testing.T) { findSabotage(t, 0) }
-
 // findSabotage adds defect number i, and returns the seed with which the checks find it.
 func findSabotage(t *testing.T, i int) uint64 {
 	x := sabotages[i]

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -334,7 +335,7 @@ func (n *Node) receiveProposal(m *raftpb.Message) error {
 		}
 		return n.noteChange(n.raw.Step(m))
 	}
-	if n.proposalOrder.overtaken(m) && !n.cfg.AcceptOvertaken {
+	if n.proposalOrder.overtaken(m) && !sabotage.On(n.cfg.AcceptOvertaken) {
 		return nil // the peer proposes the commands again
 	}
 	if err := n.raw.Step(m); err != nil {

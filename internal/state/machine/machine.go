@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/digest"
@@ -265,7 +266,7 @@ func (m *Machine) commitBatch() error {
 	}
 	b := m.batch
 	m.batch = nil
-	if m.cfg.Sabotage.IndexBeforeEntry {
+	if sabotage.On(m.cfg.Sabotage.IndexBeforeEntry) {
 		first := m.eng.NewBatch()
 		SetApplied(first, m.applied, m.term)
 		if err := m.eng.Commit(first); err != nil {

@@ -4,6 +4,7 @@ import (
 	"hash/crc32"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/once"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -120,7 +121,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // remember refusals: clients do not rely on the refusal of a repeat.
 func (m *Machine) once(c *wire.Command, w *once.Write, r *Result, eff *Effects) error {
 	known, advice := m.requests.Judge(w, m.kv.Rev())
-	if m.cfg.Sabotage.RepeatWrites {
+	if sabotage.On(m.cfg.Sabotage.RepeatWrites) {
 		advice = once.Apply
 	}
 	switch advice {

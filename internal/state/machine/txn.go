@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -119,7 +120,7 @@ func (m *Machine) txn(t *wire.TxnRequest) (res *TxnResult, refused, err error) {
 		return nil, err, nil
 	}
 	res, err = m.execute(t, &p)
-	if m.cfg.Sabotage.RefuseUnread {
+	if sabotage.On(m.cfg.Sabotage.RefuseUnread) {
 		return res, err, nil
 	}
 	return res, nil, err

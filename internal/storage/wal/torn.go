@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -54,7 +55,8 @@ func judgeTail(
 	if err != nil {
 		return nil, fmt.Errorf("wal: read %s: %w", path, err)
 	}
-	if syncedBehind(rest, last) && !o.Sabotage.CutAtHole || !tornTail(rest, end.off, end.crc) {
+	if syncedBehind(rest, last) && !sabotage.On(o.Sabotage.CutAtHole) ||
+		!tornTail(rest, end.off, end.crc) {
 		return nil, damage
 	}
 	if proofAnywhere(rest, last) {
