@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -64,61 +63,6 @@ type Taken struct {
 	Applied  uint64 // last entry in the database
 	Later    int    // entries that the member still has to apply
 	Warnings []string
-}
-
-// origin is the content of originFile.
-type origin struct {
-	// Schema is the version of the etcd's database, as etcd names it.
-	Schema string `json:"schema"`
-	// Applied is the last entry whose effect is in the converted database.
-	Applied uint64 `json:"applied"`
-	// Change is the number of the last change of the etcd's database file. An etcd that starts on
-	// the file raises it, and so do tools.
-	Change uint64 `json:"change"`
-}
-
-// taken reports whether the member is in takenDir.
-func (d Dir) taken() bool {
-	return (d.home == "" || d.home == takenDir) &&
-		exists(d.fs(), filepath.Join(d.Path, takenDir, originFile))
-}
-
-// acceptChanges notes that the operator has chosen Keep for the etcd's data as they are now.
-func (e *Etcd) acceptChanges() error {
-	d := e.dir
-	o, err := readOrigin(d.fs(), d.member())
-	if err != nil {
-		return err
-	}
-	o.Applied, o.Change = e.applied(), e.db.Change()
-	return writeOrigin(d.fs(), d.member(), o)
-}
-
-func readOrigin(fs vfs.FS, dir string) (o origin, err error) {
-	path := filepath.Join(dir, originFile)
-	b, err := vfs.ReadFile(fs, path, maxOrigin)
-	if err != nil {
-		return o, err
-	}
-	if err := json.Unmarshal(b, &o); err != nil {
-		return o, fmt.Errorf("cairn: %s: %w", path, err)
-	}
-	return o, nil
-}
-
-func writeOrigin(fs vfs.FS, dir string, o origin) error {
-	b, err := json.Marshal(o)
-	if err != nil {
-		return err
-	}
-	tmp := filepath.Join(dir, originFile+tmpSuffix)
-	if err := vfs.WriteFile(fs, tmp, append(b, '\n')); err != nil {
-		return err
-	}
-	if err := fs.Rename(tmp, filepath.Join(dir, originFile)); err != nil {
-		return err
-	}
-	return vfs.SyncDir(fs, dir)
 }
 
 // takeover makes a member of the data of an etcd, with the same cluster, members, keys, leases and
@@ -406,42 +350,4 @@ func (t *takeover) writeLog() error {
 		return err
 	}
 	return log.Close()
-}
-
-// commit gives the directory its final name. Only then is there a member.
-func (t *takeover) commit() error {
-	if err := t.writeLog(); err != nil {
-		return err
-	}
-	o := origin{Schema: t.schema, Applied: t.state.applied, Change: t.etcd.db.Change()}
-	if err := writeOrigin(t.fs, t.tmp(), o); err != nil {
-		return err
-	}
-	if err := t.dir.guard(); err != nil {
-		return err
-	}
-	if err := t.dir.retire(); err != nil {
-		return err
-	}
-	if t.dir.WALPath != "" {
-		// A log in this place may belong to a member/ that the operator has moved away.
-		if err := moveAside(t.fs, t.outside(""), t.outside(oldSuffix)); err != nil {
-			return err
-		}
-		if err := rename(t.fs, t.outside(tmpSuffix), t.outside("")); err != nil {
-			return err
-		}
-	}
-	return rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, takenDir))
-}
-
-// outside is the directory of a log that is not in the data directory.
-func (t *takeover) outside(suffix string) string {
-	return filepath.Join(t.dir.WALPath, takenDir+suffix)
-}
-
-// retire moves a member in takenDir away, because the operator has chosen Again.
-func (d Dir) retire() error {
-	dir := filepath.Join(d.Path, takenDir)
-	return moveAside(d.fs(), dir, dir+oldSuffix)
 }

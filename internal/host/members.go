@@ -90,3 +90,9 @@ func (h *Host) changeMember(ctx context.Context, c replica.MemberChange) error {
 		// The next leader knows whether the learner is ready.
 	}
 }
+
+// MoveLeader hands leadership to a voter and waits until it leads.
+func (h *Host) MoveLeader(ctx context.Context, to cluster.ID) error {
+	_, err := h.request(ctx, func(r *replica.Replica, t *replica.Ticket) { r.MoveLeader(t, to) })
+	return err
+}

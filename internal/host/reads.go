@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -27,4 +28,22 @@ func (h *Host) Read(ctx context.Context) error {
 		h.release(t)
 	}
 	return err
+}
+
+var errNoEntry = errors.New("host: nobody can have been told of this entry yet")
+
+// AwaitApplied waits until an entry of the log has taken effect here, logins included. It is for an
+// index that a client got from another member, in a token. That entry is acknowledged, so it is
+// here after a linearizable read; if it is not, the index is forged and refused.
+func (h *Host) AwaitApplied(ctx context.Context, index uint64) error {
+	if h.effective.at.Load() >= index {
+		return nil
+	}
+	if err := h.Read(ctx); err != nil {
+		return err
+	}
+	if h.View().Applied < index {
+		return errNoEntry
+	}
+	return h.effective.await(ctx, h.life.stop, index)
 }

@@ -18,7 +18,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/node"
-	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -34,51 +33,6 @@ const (
 
 // ErrTermOver is the error for a command that belongs to a term in which this member leads no more.
 var ErrTermOver = errors.New("this member does not lead in that term any more")
-
-// Ticket is one caller's wait for the effect of a command or of a membership change. The caller
-// makes it. It may use it again after an answer with a result, but not after an error: the command
-// may still be in the queue then.
-type Ticket struct {
-	Owner    any           // the caller, which this package never looks at
-	Since    time.Duration // when the wait began
-	Deadline time.Duration // when it ends at the latest
-
-	id      uint64
-	command []byte             // nil for a membership change
-	change  *raftpb.ConfChange // nil for a command
-	// onlyIn is the term that this member has to lead in when it proposes the command; 0 for any
-	// term and any leader. What a leader decides may be wrong for the next one: it may have renewed
-	// the lease that this one wants to end.
-	onlyIn uint64
-	// term is the one that the command was proposed in, 0 while it waits to be proposed.
-	term uint64
-	// number is that of the proposal that has the command, 0 if it has none. See numbering.
-	number uint64
-	// once forbids to propose the command again: the leader of its term is an etcd, which may pass
-	// the command on to a later leader. See NoEtcd.
-	once bool
-	// over is set when the caller has been told that the outcome is open.
-	over bool
-	// readIndex is what a read waits for to be applied.
-	readIndex uint64
-	// own is what the replica itself waits for with the ticket, nil if a caller waits.
-	own any
-}
-
-// Answer ends a caller's wait.
-type Answer struct {
-	Ticket *Ticket
-	// Result is the effect. It points into the results that were given to Claim.
-	Result *machine.Result
-	// Err is set instead of Result if the outcome is open: the command may still take effect.
-	Err error
-
-	// Answers to Renew and TimeToLive.
-	Found   bool          // the lease exists
-	Seconds int64         // the TTL of a lease that was renewed; else 0 or wire.LeaseEnding
-	Left    time.Duration // how long the lease has left
-	Ask     cluster.ID    // this member leads: ask it; 0 if the answer is here
-}
 
 // Proposals are the commands and membership changes that wait to be proposed, and the tickets of
 // those that wait for their effect. Any goroutine may submit; the comments of the other methods

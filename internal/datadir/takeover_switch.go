@@ -1,0 +1,43 @@
+package datadir
+
+import (
+	"path/filepath"
+)
+
+// commit gives the directory its final name. Only then is there a member.
+func (t *takeover) commit() error {
+	if err := t.writeLog(); err != nil {
+		return err
+	}
+	o := origin{Schema: t.schema, Applied: t.state.applied, Change: t.etcd.db.Change()}
+	if err := writeOrigin(t.fs, t.tmp(), o); err != nil {
+		return err
+	}
+	if err := t.dir.guard(); err != nil {
+		return err
+	}
+	if err := t.dir.retire(); err != nil {
+		return err
+	}
+	if t.dir.WALPath != "" {
+		// A log in this place may belong to a member/ that the operator has moved away.
+		if err := moveAside(t.fs, t.outside(""), t.outside(oldSuffix)); err != nil {
+			return err
+		}
+		if err := rename(t.fs, t.outside(tmpSuffix), t.outside("")); err != nil {
+			return err
+		}
+	}
+	return rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, takenDir))
+}
+
+// outside is the directory of a log that is not in the data directory.
+func (t *takeover) outside(suffix string) string {
+	return filepath.Join(t.dir.WALPath, takenDir+suffix)
+}
+
+// retire moves a member in takenDir away, because the operator has chosen Again.
+func (d Dir) retire() error {
+	dir := filepath.Join(d.Path, takenDir)
+	return moveAside(d.fs(), dir, dir+oldSuffix)
+}

@@ -1,0 +1,152 @@
+package host
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Retention is how much history automatic compaction keeps.
+type Retention = replica.Retention
+
+// Config is what a host is started with. Start takes the machine, its engine and the log over and
+// closes them in Stop.
+type Config struct {
+	MemberID   cluster.ID
+	ClusterID  cluster.ID
+	Name       string
+	ClientURLs []string
+	Version    string // of the server, x.y.z
+
+	Tick          time.Duration // heartbeat interval
+	ElectionTicks int
+	PreVote       bool
+
+	// KeepEntries is how many applied entries stay in memory for slow members; 0 stands for the
+	// default.
+	KeepEntries uint64
+	// StrictChecks refuses membership changes that endanger the quorum (--strict-reconfig-check).
+	StrictChecks bool
+	// CheckEvery is the time between two comparisons of the members' present data; 0 stands for
+	// none (--corrupt-check-time).
+	CheckEvery time.Duration
+	// CheckAtStart is the largest database, in bytes, that is compared with those of the other
+	// members after a start.
+	CheckAtStart int64
+	// Retention is how much history automatic compaction keeps.
+	Retention Retention
+	// SlowApply is how long it may take to apply up to 100 entries before the log has a warning. 0
+	// stands for 100 ms.
+	SlowApply time.Duration
+	// CompareEvery is the time between two comparisons of the hashes that compactions leave behind;
+	// 0 stands for none (--compact-hash-check-time).
+	CompareEvery time.Duration
+	// DowngradeEvery is the time between two checks whether a downgrade is finished
+	// (--downgrade-check-time).
+	DowngradeEvery time.Duration
+	// Sessions receives logins and logouts in the order of the log. It may be nil.
+	Sessions Sessions
+	// Mirror is the prefix below which the keys of the v2 API are mirrored in the keyspace. ""
+	// stands for no mirror, nil for leaving it as it is.
+	Mirror *string
+
+	MaxRequestBytes int
+	QuotaBytes      int64 // 0 or below: no quota
+	// FlushBytes is how many bytes of applied entries make a flush of the database due; 0 stands
+	// for the default.
+	FlushBytes int64
+	DataDir    string
+	FS         vfs.FS
+
+	Machine   *machine.Machine
+	Log       *wal.Log
+	Recovered *wal.Recovered
+	Logger    *slog.Logger
+	Metrics   *Metrics
+
+	// Connect makes the transport to the other members; nil stands for none. Peers are the members
+	// that a joining member knows before its log contains any.
+	Connect func(*Host) Transport
+	Peers   []cluster.Member
+	Others  Others // nil if there can be none
+	Stores  Stores // nil if no snapshots can be received
+
+	Witnesses Witnesses
+
+	// Probe and Sabotage are for tests. Probe may be nil.
+	Probe    Probe
+	Sabotage Sabotage
+}
+
+// Transport carries messages to other members. peer.Transport is one.
+type Transport interface {
+	// Send never waits and does not keep the slice. What cannot be sent is dropped and reported
+	// through Unreachable.
+	Send([]*raftpb.Message)
+	// SendSnapshot sends a message and the database behind it in the background and reports through
+	// SnapshotSent.
+	SendSnapshot(m *raftpb.Message, image Image, size int64)
+	SetPeers([]cluster.Member)
+	// IsCairn reports whether a member runs cairn, and whether that is known yet: the member has to
+	// connect first.
+	IsCairn(cluster.ID) (is, known bool)
+	// Level returns the protocol level of a member that runs cairn.
+	Level(cluster.ID) wire.Level
+	// ActiveSince is since when a member is connected.
+	ActiveSince(cluster.ID) (time.Time, bool)
+	replica.Abilities
+	Stop()
+}
+
+// Sessions keeps tokens.
+type Sessions interface {
+	Login(user, token string)
+	Logout(user string) // all users if there is no name
+}
+
+// Others asks other members what only they can tell or do. peer.Client is one.
+type Others interface {
+	Renew(ctx context.Context, url string, leases []int64) (ttlSeconds []int64, err error)
+	TimeToLive(ctx context.Context, url string, lease int64,
+		keys bool) (*pb.LeaseTimeToLiveResponse, error)
+	Promote(ctx context.Context, url string, id cluster.ID) ([]cluster.Member, error)
+	Version(ctx context.Context, url string) (server, cluster string, err error)
+	HashKV(ctx context.Context, url string, of cluster.ID, rev int64,
+		compacted *int64) (*pb.HashKVResponse, error)
+	Digest(ctx context.Context, url string, of cluster.ID, index uint64) (uint32, error)
+}
+
+// nowhere is the transport of a member without others.
+type nowhere struct{}
+
+func (nowhere) Send([]*raftpb.Message) {}
+
+func (nowhere) SendSnapshot(*raftpb.Message, Image, int64) {}
+
+func (nowhere) SetPeers([]cluster.Member) {}
+
+func (nowhere) Etcd() (id cluster.ID, found bool) { return 0, false }
+
+func (nowhere) IsCairn(cluster.ID) (is, known bool) { return true, true }
+
+func (nowhere) Level(cluster.ID) wire.Level { return wire.CurrentLevel }
+
+func (nowhere) WithoutLimits() (id cluster.ID, silent, found bool) {
+	return 0, false, false
+}
+
+func (nowhere) ActiveSince(cluster.ID) (since time.Time, connected bool) {
+	return time.Time{}, false
+}
+
+func (nowhere) Stop() {}
