@@ -22,51 +22,18 @@ type Retention = replica.Retention
 // Config is what a host is started with. Start takes the machine, its engine and the log over and
 // closes them in Stop.
 type Config struct {
-	MemberID   cluster.ID
-	ClusterID  cluster.ID
-	Name       string
-	ClientURLs []string
-	Version    string // of the server, x.y.z
+	replica.Settings
+	MemberID  cluster.ID
+	ClusterID cluster.ID
 
-	Tick          time.Duration // heartbeat interval
-	ElectionTicks int
-	PreVote       bool
-
-	// KeepEntries is how many applied entries stay in memory for slow members; 0 stands for the
-	// default.
-	KeepEntries uint64
-	// StrictChecks refuses membership changes that endanger the quorum (--strict-reconfig-check).
-	StrictChecks bool
-	// CheckEvery is the time between two comparisons of the members' present data; 0 stands for
-	// none (--corrupt-check-time).
-	CheckEvery time.Duration
-	// CheckAtStart is the largest database, in bytes, that is compared with those of the other
-	// members after a start.
-	CheckAtStart int64
-	// Retention is how much history automatic compaction keeps.
-	Retention Retention
 	// SlowApply is how long it may take to apply up to 100 entries before the log has a warning. 0
 	// stands for 100 ms.
 	SlowApply time.Duration
-	// CompareEvery is the time between two comparisons of the hashes that compactions leave behind;
-	// 0 stands for none (--compact-hash-check-time).
-	CompareEvery time.Duration
-	// DowngradeEvery is the time between two checks whether a downgrade is finished
-	// (--downgrade-check-time).
-	DowngradeEvery time.Duration
 	// Sessions receives logins and logouts in the order of the log. It may be nil.
 	Sessions Sessions
-	// Mirror is the prefix below which the keys of the v2 API are mirrored in the keyspace. ""
-	// stands for no mirror, nil for leaving it as it is.
-	Mirror *string
 
-	MaxRequestBytes int
-	QuotaBytes      int64 // 0 or below: no quota
-	// FlushBytes is how many bytes of applied entries make a flush of the database due; 0 stands
-	// for the default.
-	FlushBytes int64
-	DataDir    string
-	FS         vfs.FS
+	DataDir string
+	FS      vfs.FS
 
 	Machine   *machine.Machine
 	Log       *wal.Log

@@ -145,33 +145,18 @@ func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
 	cfg := &h.cfg
 	flushBytes := vfs.Share(cfg.FS, cfg.Log.Dir(),
 		vfs.Share(cfg.FS, cfg.DataDir, replica.DefaultFlushBytes))
+	settings := cfg.Settings
+	settings.FlushBytes = cmp.Or(cfg.FlushBytes, flushBytes)
 	return replica.New(replica.Config{
+		Settings:       settings,
 		ID:             cfg.MemberID,
-		Tick:           cfg.Tick,
-		ElectionTicks:  cfg.ElectionTicks,
-		PreVote:        cfg.PreVote,
-		KeepEntries:    cfg.KeepEntries,
 		HardState:      rec.HardState,
 		Entries:        rec.Entries,
 		Remembered:     cfg.Witnesses.Remembered,
 		Start:          replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
 		View:           h.View(),
 		FirstID:        firstID(cfg.MemberID, h.start),
-		Name:           cfg.Name,
-		ClientURLs:     cfg.ClientURLs,
 		RequestTimeout: h.RequestTimeout(),
-		FlushBytes:     cmp.Or(cfg.FlushBytes, flushBytes),
-		Version:        cfg.Version,
-		Mirror:         cfg.Mirror,
-		DowngradeEvery: cfg.DowngradeEvery,
-		Retention:      cfg.Retention,
-		CompareEvery:   cfg.CompareEvery,
-		CheckEvery:     cfg.CheckEvery,
-		CheckAtStart:   cfg.CheckAtStart,
-		StrictChecks:   cfg.StrictChecks,
-
-		MaxRequestBytes: cfg.MaxRequestBytes,
-		QuotaBytes:      cfg.QuotaBytes,
 	})
 }
 

@@ -11,53 +11,24 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
-// Config is what a Replica starts with.
-type Config struct {
-	ID            cluster.ID
-	Tick          time.Duration // raft's tick, the heartbeat interval
-	ElectionTicks int
-	PreVote       bool
-	// KeepEntries is how many applied entries stay in memory for slow members; 0 stands for 5000.
-	KeepEntries uint64
-	// LargeBytes is the size of the database from which on a member that needs older entries gets
-	// them from the disk, and no snapshot; 0 stands for 128 MiB.
-	LargeBytes int64
+// Raft has the options of raft.
+type Raft = node.Settings
 
-	// HardState and Entries are what the log held. Start is the entry before the first one in
-	// Entries.
-	HardState *raftpb.HardState
-	Entries   []*raftpb.Entry
-	Start     Position
-	// Remembered is the progress of the other members, from an earlier Witness.
-	Remembered []cluster.Progress
-
-	// View is the state of the machine after the log was replayed up to Applied.
-	View *machine.View
-	// FirstID is where the IDs of this member's commands and reads begin. No other life of any
-	// member may use them.
-	FirstID uint64
+// Settings are the options of a member that the replica needs. The host passes them on.
+type Settings struct {
+	Raft
 	// Name and ClientURLs are what the member publishes of itself.
 	Name       string
 	ClientURLs []string
-
-	// MaxRequestBytes is the size of the largest command that Admit accepts.
-	MaxRequestBytes int
-	// ApplyGap replaces MaxApplyGap, unless it is 0.
-	ApplyGap uint64
-	// QuotaBytes bounds the bytes in use of the database; 0 or below stands for no quota.
-	QuotaBytes int64
-	// RequestTimeout bounds the wait for a command, a read or a renewal.
-	RequestTimeout time.Duration
-	// MaxAppends is the number of append jobs under way from which commands wait; 0 stands for 1.
-	// See mayPropose.
-	MaxAppends int
-	// FlushBytes is how many bytes of applied entries make a flush of the database due; 0 stands
-	// for 48 MiB. FlushEvery is after how long it is due for less; 0 stands for 20 s.
-	FlushBytes int64
-	FlushEvery time.Duration
-
 	// Version is the version of this server, x.y.z.
 	Version string
+	// MaxRequestBytes is the size of the largest command that Admit accepts.
+	MaxRequestBytes int
+	// QuotaBytes bounds the bytes in use of the database; 0 or below stands for no quota.
+	QuotaBytes int64
+	// FlushBytes is how many bytes of applied entries make a flush of the database due; 0 stands
+	// for 48 MiB.
+	FlushBytes int64
 	// Mirror is the prefix below which the leader has the keys of the v2 API mirrored in the
 	// keyspace; "" stands for no mirror, nil for leaving it as it is.
 	Mirror *string
@@ -76,25 +47,55 @@ type Config struct {
 	CheckAtStart int64
 	// StrictChecks refuses membership changes that endanger the quorum (--strict-reconfig-check).
 	StrictChecks bool
+}
+
+// Config is what a Replica starts with.
+type Config struct {
+	Settings
+	ID cluster.ID
+	// LargeBytes is the size of the database from which on a member that needs older entries gets
+	// them from the disk, and no snapshot; 0 stands for 128 MiB.
+	LargeBytes int64
+
+	// HardState and Entries are what the log held. Start is the entry before the first one in
+	// Entries.
+	HardState *raftpb.HardState
+	Entries   []*raftpb.Entry
+	Start     Position
+	// Remembered is the progress of the other members, from an earlier Witness.
+	Remembered []cluster.Progress
+
+	// View is the state of the machine after the log was replayed up to Applied.
+	View *machine.View
+	// FirstID is where the IDs of this member's commands and reads begin. No other life of any
+	// member may use them.
+	FirstID uint64
+
+	// ApplyGap replaces MaxApplyGap, unless it is 0.
+	ApplyGap uint64
+	// RequestTimeout bounds the wait for a command, a read or a renewal.
+	RequestTimeout time.Duration
+	// MaxAppends is the number of append jobs under way from which commands wait; 0 stands for 1.
+	// See mayPropose.
+	MaxAppends int
+	// FlushEvery is after how long a flush is due for less than FlushBytes; 0 means 20 s.
+	FlushEvery time.Duration
 
 	Sabotage Sabotage
 }
 
 func (c *Config) node() node.Config {
 	n := node.Config{
-		ID:            c.ID,
-		Tick:          c.Tick,
-		ElectionTicks: c.ElectionTicks,
-		PreVote:       c.PreVote,
-		FirstRead:     c.FirstID,
-		Life:          c.FirstID,
-		HardState:     c.HardState,
-		ConfState:     c.View.Cluster.ConfState(),
-		Start:         c.Start,
-		Entries:       c.Entries,
-		Applied:       c.View.Applied,
-		KeepEntries:   c.KeepEntries,
-		Remembered:    c.Remembered,
+		Settings:   c.Raft,
+		ID:         c.ID,
+		FirstRead:  c.FirstID,
+		Life:       c.FirstID,
+		HardState:  c.HardState,
+		ConfState:  c.View.Cluster.ConfState(),
+		Start:      c.Start,
+		Entries:    c.Entries,
+		Applied:    c.View.Applied,
+		Remembered: c.Remembered,
 	}
 	n.AcceptOvertaken = c.Sabotage.AcceptOvertaken
 	if sabotage.On(c.Sabotage.ReuseReadIDs) {

@@ -23,9 +23,10 @@ func twoMembers(t *testing.T) *Replica {
 	m, err := machine.Open(machine.Config{}, mem.New())
 	require.NoError(t, err)
 	require.NoError(t, m.Apply(entries, &machine.Effects{}))
-	r, err := New(Config{ID: 1, Tick: time.Second, ElectionTicks: 10, Entries: entries,
-		View: m.View(), HardState: &raftpb.HardState{Term: new(uint64(1)), Vote: new(uint64(0)),
-			Commit: new(uint64(2))}})
+	r, err := New(Config{ID: 1, Entries: entries, View: m.View(),
+		HardState: &raftpb.HardState{Term: new(uint64(1)), Vote: new(uint64(0)),
+			Commit: new(uint64(2))},
+		Settings: Settings{Raft: Raft{Tick: time.Second, ElectionTicks: 10}}})
 	require.NoError(t, err)
 	return r
 }

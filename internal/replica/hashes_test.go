@@ -18,7 +18,8 @@ import (
 func TestHashOfAReplacedDatabaseIsForgotten(t *testing.T) {
 	m, err := machine.Open(machine.Config{}, mem.New())
 	require.NoError(t, err)
-	r, err := New(Config{ID: 1, Tick: 1, ElectionTicks: 10, View: m.View()})
+	r, err := New(Config{ID: 1, View: m.View(),
+		Settings: Settings{Raft: Raft{Tick: 1, ElectionTicks: 10}}})
 	require.NoError(t, err)
 	r.Compacted(machine.KVHash{Hash: 7, Rev: 5})
 	r.Replaced(0, m.View())
@@ -28,7 +29,8 @@ func TestHashOfAReplacedDatabaseIsForgotten(t *testing.T) {
 func TestLongComparisonsDoNotFollowEachOther(t *testing.T) {
 	m, err := machine.Open(machine.Config{}, mem.New())
 	require.NoError(t, err)
-	r, err := New(Config{ID: 1, Tick: 1, ElectionTicks: 10, View: m.View(), CheckEvery: time.Hour})
+	r, err := New(Config{ID: 1, View: m.View(),
+		Settings: Settings{Raft: Raft{Tick: 1, ElectionTicks: 10}, CheckEvery: time.Hour}})
 	require.NoError(t, err)
 	r.open, r.members.alone = true, false
 	for _, compare := range []func(time.Duration){r.compareAtStart, r.comparePresent} {
@@ -72,7 +74,8 @@ func TestHashFromBeforeAHealAccusesNobody(t *testing.T) {
 	require.NoError(t, err)
 	alarmed := *m.View()
 	alarmed.Alarms = []machine.Alarm{{Member: 3, Type: pb.AlarmType_CORRUPT}}
-	r, err := New(Config{ID: 1, Tick: 1, ElectionTicks: 10, View: &alarmed})
+	r, err := New(Config{ID: 1, View: &alarmed,
+		Settings: Settings{Raft: Raft{Tick: 1, ElectionTicks: 10}}})
 	require.NoError(t, err)
 	compare := func(meanwhile func(*machine.View)) (v verdict) {
 		r.pending.Ask = nil

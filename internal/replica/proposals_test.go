@@ -17,9 +17,11 @@ import (
 // leader returns the only voter of a cluster, which leads.
 func leader(t *testing.T) *node.Node {
 	t.Helper()
-	n, err := node.New(node.Config{ID: 1, Tick: 100 * time.Millisecond, ElectionTicks: 10,
+	n, err := node.New(node.Config{ID: 1,
 		HardState: &raftpb.HardState{Term: new(uint64(3)), Vote: new(uint64(0)),
-			Commit: new(uint64(0))}, ConfState: &raftpb.ConfState{Voters: []uint64{1}}})
+			Commit: new(uint64(0))},
+		ConfState: &raftpb.ConfState{Voters: []uint64{1}},
+		Settings:  node.Settings{Tick: 100 * time.Millisecond, ElectionTicks: 10}})
 	require.NoError(t, err)
 	drain(t, n)
 	require.True(t, n.Status().IsLeader)
@@ -124,8 +126,8 @@ func TestOvertakenProposalWaitsForTheLoop(t *testing.T) {
 }
 
 func TestFollowerCutsLargeProposals(t *testing.T) {
-	n, err := node.New(node.Config{ID: 1, Tick: 100 * time.Millisecond, ElectionTicks: 10,
-		ConfState: &raftpb.ConfState{Voters: []uint64{1, 2}}})
+	n, err := node.New(node.Config{ID: 1, ConfState: &raftpb.ConfState{Voters: []uint64{1, 2}},
+		Settings: node.Settings{Tick: 100 * time.Millisecond, ElectionTicks: 10}})
 	require.NoError(t, err)
 	require.NoError(t, n.Receive(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(),
 		From: new(uint64(2)), Term: new(uint64(1))}))

@@ -9,7 +9,8 @@ import (
 )
 
 func TestQuotaAndItsAlarm(t *testing.T) {
-	s, v := newShared(&Config{ID: 7, QuotaBytes: 1000, MaxRequestBytes: 900}), &machine.View{}
+	s, v := newShared(&Config{ID: 7,
+		Settings: Settings{QuotaBytes: 1000, MaxRequestBytes: 900}}), &machine.View{}
 	s.Measured(700)
 	require.True(t, s.fits(299))
 	require.False(t, s.fits(300))
@@ -43,7 +44,7 @@ func TestEntriesMakeAMeasurementDue(t *testing.T) {
 }
 
 func TestCheckSpace(t *testing.T) {
-	s, v := newShared(&Config{ID: 7, QuotaBytes: 1000}), &machine.View{}
+	s, v := newShared(&Config{ID: 7, Settings: Settings{QuotaBytes: 1000}}), &machine.View{}
 	s.Measured(1000)
 	require.Zero(t, s.CheckSpace(0, v, nil))
 	room := s.CheckSpace(1, v, func() {})

@@ -153,13 +153,13 @@ func (s *stage) start(name string, entries []*raftpb.Entry) {
 	}
 	v := mc.View()
 	a := &actor{s: s, name: name, id: identity(name).ID, machine: mc, since: s.now}
-	a.r, err = replica.New(replica.Config{
-		ID: a.id, Tick: tick, ElectionTicks: 10, PreVote: true, HardState: hs, Entries: entries,
-		View: v, FirstID: uint64(len(s.members)+1) << 32, Name: name, Version: "3.7.0",
+	a.r, err = replica.New(replica.Config{ID: a.id, HardState: hs, Entries: entries, View: v,
+		FirstID:        uint64(len(s.members)+1) << 32,
 		RequestTimeout: timeout,
-		DowngradeEvery: 5 * time.Second, CheckAtStart: 1 << 20, StrictChecks: true,
-		Retention: s.keep, CheckEvery: s.check,
-	})
+		Settings: replica.Settings{Raft: replica.Raft{Tick: tick, ElectionTicks: 10, PreVote: true},
+			Name: name, Version: "3.7.0", DowngradeEvery: 5 * time.Second,
+			CheckAtStart: 1 << 20, StrictChecks: true, Retention: s.keep,
+			CheckEvery: s.check}})
 	require.NoError(s.t, err)
 	s.members = append(s.members, a)
 }

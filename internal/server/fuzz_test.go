@@ -45,6 +45,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -110,12 +111,14 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 	mach, err := machine.Open(machine.Config{MinLeaseTTLSeconds: cfg.MinLeaseTTL(), MaxLearners: 1},
 		m.eng)
 	require.NoError(tb, err)
-	s.host, err = host.Start(host.Config{MemberID: me.ID, ClusterID: 9, Name: "a",
-		ClientURLs: []string{"http://a:2379"}, Version: Version,
-		Tick: cfg.HeartbeatInterval, ElectionTicks: cfg.ElectionTicks(), PreVote: true,
-		MaxRequestBytes: cfg.MaxRequestBytes, DataDir: "d", FS: disk,
+	s.host, err = host.Start(host.Config{MemberID: me.ID, ClusterID: 9, DataDir: "d", FS: disk,
 		Machine: mach, Log: log, Recovered: rec, Logger: quietLog,
-		Metrics: host.NewMetrics(s.registry), Sessions: s.tokens, Connect: s.connect})
+		Metrics: host.NewMetrics(s.registry), Sessions: s.tokens,
+		Connect: s.connect,
+		Settings: replica.Settings{Raft: replica.Raft{Tick: cfg.HeartbeatInterval,
+			ElectionTicks: cfg.ElectionTicks(), PreVote: true}, Name: "a",
+			ClientURLs: []string{"http://a:2379"}, Version: Version,
+			MaxRequestBytes: cfg.MaxRequestBytes}})
 	require.NoError(tb, err)
 	passwords, err := password.New(password.Config{Cost: 4})
 	require.NoError(tb, err)

@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -214,38 +215,42 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		return err
 	}
 	s.host, err = host.Start(host.Config{
-		MemberID:        cluster.ID(data.recovered.Metadata.NodeID),
-		ClusterID:       cluster.ID(data.recovered.Metadata.ClusterID),
-		Name:            cfg.Name,
-		ClientURLs:      serverurl.Strings(cfg.AdvertiseClientURLs),
-		Version:         Version,
-		Tick:            cfg.HeartbeatInterval,
-		ElectionTicks:   cfg.ElectionTicks(),
-		PreVote:         cfg.PreVote,
-		MaxRequestBytes: cfg.MaxRequestBytes,
-		QuotaBytes:      cfg.QuotaBackendBytes,
-		DataDir:         cfg.DataDir,
-		FS:              s.fs,
-		CheckEvery:      cfg.CorruptCheckTime,
-		CheckAtStart:    cfg.InitialCorruptCheckMaxBytes,
-		Retention:       retention,
-		CompareEvery:    cfg.CompareEvery(),
-		DowngradeEvery:  cfg.DowngradeCheckTime,
-		SlowApply:       cfg.WarningApplyDuration,
-		Mirror:          cfg.Mirror(),
-		Sessions:        s.tokens,
-		KeepEntries:     cfg.SnapshotCatchupEntries,
-		StrictChecks:    cfg.StrictReconfigCheck,
-		Machine:         data.machine,
-		Log:             data.log,
-		Recovered:       data.recovered,
-		Logger:          s.log,
-		Metrics:         metrics,
-		Connect:         s.connect,
-		Peers:           data.first,
-		Others:          s.others,
-		Stores:          s.databases,
-		Witnesses:       s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
+		MemberID:  cluster.ID(data.recovered.Metadata.NodeID),
+		ClusterID: cluster.ID(data.recovered.Metadata.ClusterID),
+		DataDir:   cfg.DataDir,
+		FS:        s.fs,
+		SlowApply: cfg.WarningApplyDuration,
+		Sessions:  s.tokens,
+		Machine:   data.machine,
+		Log:       data.log,
+		Recovered: data.recovered,
+		Logger:    s.log,
+		Metrics:   metrics,
+		Connect:   s.connect,
+		Peers:     data.first,
+		Others:    s.others,
+		Stores:    s.databases,
+		Witnesses: s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
+		Settings: replica.Settings{
+			Raft: replica.Raft{
+				Tick:          cfg.HeartbeatInterval,
+				ElectionTicks: cfg.ElectionTicks(),
+				PreVote:       cfg.PreVote,
+				KeepEntries:   cfg.SnapshotCatchupEntries,
+			},
+			Name:            cfg.Name,
+			ClientURLs:      serverurl.Strings(cfg.AdvertiseClientURLs),
+			Version:         Version,
+			MaxRequestBytes: cfg.MaxRequestBytes,
+			QuotaBytes:      cfg.QuotaBackendBytes,
+			CheckEvery:      cfg.CorruptCheckTime,
+			CheckAtStart:    cfg.InitialCorruptCheckMaxBytes,
+			Retention:       retention,
+			CompareEvery:    cfg.CompareEvery(),
+			DowngradeEvery:  cfg.DowngradeCheckTime,
+			Mirror:          cfg.Mirror(),
+			StrictChecks:    cfg.StrictReconfigCheck,
+		},
 	})
 	return err
 }

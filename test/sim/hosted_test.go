@@ -84,14 +84,11 @@ func (p *hosted) spawn(f func()) error {
 func (p *hosted) start(rec *wal.Recovered) error {
 	m, c := p.m, p.m.config(rec)
 	link := &hostedLink{hosted: p, id: c.ID}
+	c.FlushBytes = c.FlushEvery.Milliseconds() // clients write some bytes in a millisecond
+	c.QuotaBytes = 0
 	_, err := host.Start(host.Config{
-		MemberID: c.ID, ClusterID: clusterID, Name: c.Name, Version: c.Version,
-		Tick: c.Tick, ElectionTicks: c.ElectionTicks, PreVote: c.PreVote,
-		KeepEntries: c.KeepEntries, StrictChecks: c.StrictChecks,
-		CheckEvery: c.CheckEvery, CheckAtStart: c.CheckAtStart, CompareEvery: c.CompareEvery,
-		DowngradeEvery: c.DowngradeEvery, MaxRequestBytes: c.MaxRequestBytes,
-		FlushBytes: c.FlushEvery.Milliseconds(), // clients write some bytes in a millisecond
-		DataDir:    dataDir, FS: m.fs, Machine: m.machine, Log: m.log, Recovered: rec,
+		MemberID: c.ID, ClusterID: clusterID, Settings: c.Settings,
+		DataDir: dataDir, FS: m.fs, Machine: m.machine, Log: m.log, Recovered: rec,
 		Logger:  slog.New(slog.DiscardHandler),
 		Metrics: host.NewMetrics(prometheus.NewRegistry()),
 		Connect: func(*host.Host) host.Transport { return link },

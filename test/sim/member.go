@@ -235,17 +235,35 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 		appends = 1000
 	}
 	return replica.Config{
-		ID: m.id.ID, Tick: tick, ElectionTicks: electionTicks, PreVote: p.preVote,
-		KeepEntries: p.keepEntries, LargeBytes: p.largeBytes,
-		HardState: rec.HardState, Entries: rec.Entries,
-		Start: replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
-		View:  v, FirstID: m.s.lives << 32, Name: m.id.Name, Version: serverVersion,
-		RequestTimeout: requestTimeout, MaxAppends: appends, FlushEvery: p.flushEvery,
-		CompareEvery: 5 * time.Second, CheckEvery: 20 * time.Second, CheckAtStart: 1 << 20,
-		StrictChecks:    p.strict,
-		DowngradeEvery:  5 * time.Second,
-		MaxRequestBytes: maxRequest, ApplyGap: p.applyGap, QuotaBytes: p.quota,
-		Sabotage: m.s.sabotage.Replica,
+		ID:             m.id.ID,
+		LargeBytes:     p.largeBytes,
+		HardState:      rec.HardState,
+		Entries:        rec.Entries,
+		Start:          replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
+		View:           v,
+		FirstID:        m.s.lives << 32,
+		RequestTimeout: requestTimeout,
+		MaxAppends:     appends,
+		FlushEvery:     p.flushEvery,
+		ApplyGap:       p.applyGap,
+		Sabotage:       m.s.sabotage.Replica,
+		Settings: replica.Settings{
+			Raft: replica.Raft{
+				Tick:          tick,
+				ElectionTicks: electionTicks,
+				PreVote:       p.preVote,
+				KeepEntries:   p.keepEntries,
+			},
+			Name:            m.id.Name,
+			Version:         serverVersion,
+			CompareEvery:    5 * time.Second,
+			CheckEvery:      20 * time.Second,
+			CheckAtStart:    1 << 20,
+			StrictChecks:    p.strict,
+			DowngradeEvery:  5 * time.Second,
+			MaxRequestBytes: maxRequest,
+			QuotaBytes:      p.quota,
+		},
 	}
 }
 

@@ -20,12 +20,20 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
-// Config holds what New needs.
-type Config struct {
-	ID            cluster.ID
+// Settings are the options of raft.
+type Settings struct {
 	Tick          time.Duration // raft's tick, the heartbeat interval
 	ElectionTicks int
 	PreVote       bool
+	// KeepEntries is the number of applied entries that stay in memory for slow peers (etcd's
+	// snapshot-catchup-entries); 0 means 5000.
+	KeepEntries uint64
+}
+
+// Config holds what New needs.
+type Config struct {
+	Settings
+	ID cluster.ID
 
 	// FirstRead is the first ID for reads. Every start of every member needs its own range of IDs:
 	// otherwise a late answer to an earlier process would look like an answer to this one.
@@ -43,10 +51,6 @@ type Config struct {
 	Applied   uint64
 	// Remembered is the progress of the other members, from an earlier Witness.
 	Remembered []cluster.Progress
-
-	// KeepEntries is the number of applied entries that stay in memory for slow peers (etcd's
-	// snapshot-catchup-entries); 0 means 5000.
-	KeepEntries uint64
 }
 
 // Position is the index and term of a log entry.

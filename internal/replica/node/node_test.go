@@ -38,8 +38,9 @@ func voters(ids ...uint64) *raftpb.ConfState { return &raftpb.ConfState{Voters: 
 
 func (m *member) start(id cluster.ID, cs *raftpb.ConfState) {
 	m.t.Helper()
-	n, err := New(Config{ID: id, Tick: tick, ElectionTicks: 10, PreVote: true, HardState: m.hard,
-		ConfState: cs, Entries: m.entries, Applied: m.last})
+	n, err := New(Config{ID: id, HardState: m.hard, ConfState: cs, Entries: m.entries,
+		Applied:  m.last,
+		Settings: Settings{Tick: tick, ElectionTicks: 10, PreVote: true}})
 	require.NoError(m.t, err)
 	m.node = n
 }
@@ -254,8 +255,9 @@ func TestProposeWithoutALeaderIsRefused(t *testing.T) {
 }
 
 func TestDatabaseAheadOfTheLogIsRefused(t *testing.T) {
-	_, err := New(Config{ID: 1, Tick: tick, ElectionTicks: 10, ConfState: voters(1), Applied: 9,
-		Entries: []*raftpb.Entry{{Index: new(uint64(1)), Term: new(uint64(1))}}})
+	_, err := New(Config{ID: 1, ConfState: voters(1), Applied: 9,
+		Entries:  []*raftpb.Entry{{Index: new(uint64(1)), Term: new(uint64(1))}},
+		Settings: Settings{Tick: tick, ElectionTicks: 10}})
 	require.ErrorContains(t, err, "ahead of the log")
 }
 
