@@ -71,7 +71,9 @@ type Transport interface {
 	Level(cluster.ID) wire.Level
 	// ActiveSince is since when a member is connected.
 	ActiveSince(cluster.ID) (time.Time, bool)
-	replica.Abilities
+	// Etcd and WithoutLimits return the fields of replica.Abilities. They never wait.
+	Etcd() (cluster.ID, bool)
+	WithoutLimits() (id cluster.ID, silent, found bool)
 	Stop()
 }
 

@@ -11,7 +11,7 @@ import (
 
 // SetLimit sets a limit. It refuses if a member may be an etcd.
 func (h *Host) SetLimit(ctx context.Context, who auth.Identity, r *limits.Rule) error {
-	if err := h.shared.MaySetLimit(h.transport); err != nil {
+	if err := h.shared.MaySetLimit(h.abilities()); err != nil {
 		return err
 	}
 	return h.changeLimits(ctx, who, wire.V2Put, string(r.Append(nil)))
@@ -24,6 +24,6 @@ func (h *Host) RemoveLimit(ctx context.Context, who auth.Identity, t *limits.Tar
 
 func (h *Host) changeLimits(ctx context.Context, who auth.Identity, method, value string) error {
 	q := wire.V2Request{Method: method, Path: machine.LimitsRecord, Val: value}
-	_, err := h.ProposeAs(ctx, who, wire.KindV2, q.Append(nil))
+	_, err := h.Propose(ctx, machine.Request{Kind: wire.KindV2, Body: q.Append(nil), Identity: who})
 	return err
 }

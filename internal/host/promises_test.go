@@ -43,7 +43,8 @@ func TestReadBesideALearnerSeesWhatTheLearnerHasShown(t *testing.T) {
 		release := holdApplier(hs[0])
 		go func() { time.Sleep(time.Second); release() }()
 		q := wire.V2Request{Method: wire.V2Put, Path: "/1/k", Val: "new"} // PUT /v2/keys/k
-		_, err = learner.Propose(t.Context(), wire.KindV2, q.Append(nil))
+		_, err = learner.Propose(t.Context(),
+			machine.Request{Kind: wire.KindV2, Body: q.Append(nil)})
 		require.NoError(t, errors.Join(err, hs[0].Read(t.Context())))
 		_, err = hs[0].Tree().Get("/k")
 		require.NoError(t, err, "acknowledged, and not in a linearizable read")
@@ -446,10 +447,13 @@ func TestAlarmOfAnotherMemberLeavesNoSpace(t *testing.T) {
 		alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE,
 			MemberID: uint64(hs[0].MemberID())}
 		propose(t, hs[1], wire.KindAlarm, alarm)
-		require.ErrorIs(t, hs[1].CheckSpace(t.Context(), 1), wire.ErrNoSpace)
+		put := machine.Request{Kind: wire.KindPut, Body: wire.AppendString(nil, 1, "k"), Cost: 1}
+		_, err := hs[1].Submit(t.Context(), put)
+		require.ErrorIs(t, err, wire.ErrNoSpace)
 		alarm.Action = pb.AlarmRequest_DEACTIVATE
 		propose(t, hs[0], wire.KindAlarm, alarm)
-		require.NoError(t, hs[1].CheckSpace(t.Context(), 1), "even if this member lags")
+		_, err = hs[1].Propose(t.Context(), put)
+		require.NoError(t, err, "even if this member lags")
 	})
 }
 

@@ -5,47 +5,56 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Propose puts a command into the log and waits for its effect. The error is the command's own
 // refusal, or tells that its outcome is not known.
-func (h *Host) Propose(ctx context.Context, kind wire.Kind, body []byte) (machine.Result, error) {
-	return h.ProposeAs(ctx, auth.Identity{}, kind, body)
-}
-
-// ProposeAs is Propose for a command of a user.
-func (h *Host) ProposeAs(
-	ctx context.Context, id auth.Identity, kind wire.Kind, body []byte,
-) (machine.Result, error) {
-	p, err := h.Submit(ctx, id, kind, body)
+func (h *Host) Propose(ctx context.Context, q machine.Request) (machine.Result, error) {
+	p, err := h.Submit(ctx, q)
 	if err != nil {
 		return machine.Result{}, err
 	}
 	return p.Wait()
 }
 
-// Submit is ProposeAs without the wait. An error means that the command has no effect.
-func (h *Host) Submit(
-	ctx context.Context, id auth.Identity, kind wire.Kind, body []byte,
-) (machine.Pending, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
+// Submit is Propose without the wait. An error means that the command has no effect.
+func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, error) {
+	a := replica.Attempt{Request: q, ID: h.shared.NextID()}
+	err := ctx.Err()
+	for err == nil {
+		a.Peers, a.Failed = h.abilities(), h.Failed()
+		t := h.ticket()
+		v := h.shared.Admit(&t.Ticket, &a, h.machine())
+		if v == (replica.Verdict{}) {
+			h.log.proposed.raise()
+			return t, nil
+		}
+		switch a.Done = v.Needs; v.Needs {
+		case replica.MeasureDisk:
+			h.checkDisk()
+		case replica.MeasureDatabase:
+			h.measure()
+		case replica.ReadAlarms:
+			err = h.Read(ctx)
+		default:
+			h.tellFull(ctx, v.Alarm)
+			err = v.Err
+		}
 	}
-	c := wire.Command{ID: h.shared.NextID(), Kind: kind, Body: body, User: id.User,
-		AuthRevision: id.Revision}
-	command, err := h.shared.Admit(&c, h.machine(), h.transport, h.Failed())
-	if err != nil {
-		return nil, err
+	return nil, err
+}
+
+func (h *Host) abilities() (a replica.Abilities) {
+	if id, silent, found := h.transport.WithoutLimits(); found {
+		a.WithoutLimits, a.Silent = id, silent
+		if id, found := h.transport.Etcd(); found { // no etcd knows limits
+			a.Etcd = id
+		}
 	}
-	t := h.ticket()
-	if err := h.shared.Submit(&t.Ticket, c.ID, command, 0); err != nil {
-		return nil, err
-	}
-	h.log.proposed.raise()
-	return t, nil
+	return a
 }
 
 // ProposeMessage is Propose for a message.
@@ -56,7 +65,7 @@ func (h *Host) ProposeMessage(
 	if err != nil {
 		return machine.Result{}, err
 	}
-	return h.Propose(ctx, kind, body)
+	return h.Propose(ctx, machine.Request{Kind: kind, Body: body})
 }
 
 // Notify implements machine.Pending.

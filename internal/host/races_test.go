@@ -18,7 +18,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
-	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -114,7 +113,7 @@ func TestBackupOfAFailedMember(t *testing.T) {
 		r := newRig(t)
 		defer func() { _ = r.h.Stop() }()
 		require.NoError(t, r.put("k", "v"))
-		_, err := r.h.Propose(t.Context(), wire.Kind(4242), nil)
+		_, err := r.h.Propose(t.Context(), machine.Request{Kind: 4242})
 		require.Error(t, err)
 		require.ErrorContains(t, r.h.Failed(), "has a kind that this version does not know (4242)")
 		records, state, err := r.h.Snapshot(t.Context())

@@ -20,25 +20,6 @@ type space struct {
 	telling atomic.Bool          // an alarm NOSPACE is being raised
 }
 
-// CheckSpace returns an error if the database may not grow by cost bytes. It does what
-// replica.Room says.
-func (h *Host) CheckSpace(ctx context.Context, cost int) error {
-	if h.shared.SpendDisk(int64(cost)) {
-		h.checkDisk()
-	}
-	switch room := h.shared.CheckSpace(int64(cost), h.View(), h.measure); {
-	case room.Full:
-		h.tellFull(ctx, room.Alarm)
-		return wire.ErrNoSpace
-	case room.Alarmed:
-		if err := h.Read(ctx); err != nil || !h.View().NoSpace() {
-			return err
-		}
-		return wire.ErrNoSpace
-	}
-	return nil
-}
-
 // tellFull proposes an alarm NOSPACE, unless it is nil or another one is on its way.
 func (h *Host) tellFull(ctx context.Context, alarm *pb.AlarmRequest) {
 	if alarm == nil || !h.space.telling.CompareAndSwap(false, true) {

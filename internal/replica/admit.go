@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -17,23 +18,73 @@ import (
 // refused.
 const MaxApplyGap = 5000
 
-// Abilities tells what the other members can do. Its methods never wait.
-type Abilities interface {
-	// Etcd returns a member that is an etcd, if there is one.
-	Etcd() (cluster.ID, bool)
-	// WithoutLimits returns a member that does not check quotas. If there is none, it returns a
-	// member that has not connected yet, with silent set: that one may be an etcd.
-	WithoutLimits() (id cluster.ID, silent, found bool)
+// Abilities tells what the other members cannot do. An ID of 0 means that there is no such member.
+type Abilities struct {
+	// Etcd is a member that is an etcd.
+	Etcd cluster.ID
+	// WithoutLimits is a member that does not check quotas. With Silent, it has only not connected
+	// yet, and may be an etcd.
+	WithoutLimits cluster.ID
+	Silent        bool
 }
 
-// Admit decides whether this member takes a caller's command, and encodes it for Submit. m is the
-// machine in use. failed is why the member cannot write, or nil: the replica may not know it yet.
-func (s *Shared) Admit(
+// Check is work that Admit needs from its caller. Admit asks for each at most once, in this order.
+type Check int
+
+const (
+	// MeasureDisk asks for a call of MeasuredDisk.
+	MeasureDisk Check = iota + 1
+	// MeasureDatabase asks for a call of Measured.
+	MeasureDatabase
+	// ReadAlarms asks for a linearizable read.
+	ReadAlarms
+)
+
+// Attempt is a request, and what the caller of Admit knows now.
+type Attempt struct {
+	machine.Request
+	ID     uint64 // from NextID
+	Peers  Abilities
+	Failed error // why the member cannot write, or nil: the replica may not know it yet
+	Done   Check // the last one that Admit has asked for
+}
+
+// Verdict is the result of Admit. The zero value means that the command is in the queue.
+type Verdict struct {
+	// Needs is not 0 if Admit cannot decide yet. Do the check, and call Admit again.
+	Needs Check
+	// Err refuses the request. Propose Alarm then, unless it is nil.
+	Err   error
+	Alarm *pb.AlarmRequest
+}
+
+// Admit decides whether this member takes a request, and queues its command. t is nil if nobody
+// waits for the effect. m is the machine in use.
+func (s *Shared) Admit(t *Ticket, a *Attempt, m *machine.Machine) Verdict {
+	v := m.View()
+	if verdict := s.checkSpace(int64(a.Cost), v, a.Done); verdict != (Verdict{}) {
+		return verdict
+	}
+	kind, body, err := v.Carry(a.Kind, a.Body, a.Repeat)
+	if err != nil {
+		return Verdict{Err: err}
+	}
+	c := wire.Command{ID: a.ID, Kind: kind, Body: body, User: a.Identity.User,
+		AuthRevision: a.Identity.Revision}
+	command, err := s.encode(&c, m, a.Peers, a.Failed)
+	if err == nil {
+		err = s.Submit(t, a.ID, command, 0)
+	}
+	return Verdict{Err: err}
+}
+
+// encode returns the bytes of a command, or the reason why it must not reach the log.
+func (s *Shared) encode(
 	c *wire.Command, m *machine.Machine, peers Abilities, failed error,
 ) ([]byte, error) {
 	limit, bad := s.maxRequest, &s.sabotage
 	if c.Kind == wire.KindV2 {
-		if id, found := peers.Etcd(); found && !sabotage.On(bad.AdmitV2) {
+		if id := peers.Etcd; id != 0 && !sabotage.On(bad.AdmitV2) {
 			if machine.IsRepeat(c) {
 				return nil, wire.ErrNoRepeats
 			}
@@ -45,11 +96,11 @@ func (s *Shared) Admit(
 		}
 		limit += machine.RepeatOverhead
 	}
-	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil && !sabotage.On(bad.AdmitDiverging) {
+	if err := wouldDiverge(m.View(), peers, c.Kind, c.Body); err != nil &&
+		!sabotage.On(bad.AdmitDiverging) {
 		return nil, err
 	}
-	_, _, mayBeEtcd := peers.WithoutLimits()
-	if (mayBeEtcd || s.besideLevel0.Load()) && len(c.Body) <= limit {
+	if (peers.WithoutLimits != 0 || s.besideLevel0.Load()) && len(c.Body) <= limit {
 		body, err := wire.Normalize(c.Kind, c.Body)
 		if err != nil {
 			return nil, err
@@ -74,7 +125,8 @@ func (s *Shared) Admit(
 
 // MaySetLimit refuses a new limit if a member may be an etcd.
 func (s *Shared) MaySetLimit(peers Abilities) error {
-	if id, silent, found := peers.WithoutLimits(); found && !(silent && sabotage.On(s.sabotage.TrustSilent)) {
+	id, silent := peers.WithoutLimits, peers.Silent
+	if id != 0 && !(silent && sabotage.On(s.sabotage.TrustSilent)) {
 		if silent {
 			return status.Errorf(codes.FailedPrecondition,
 				"cairn: member %s has not connected yet, and may be one that does not know limits",
@@ -95,8 +147,8 @@ func wouldDiverge(v *machine.View, peers Abilities, kind wire.Kind, body []byte)
 	if !set.Quotas() {
 		return nil
 	}
-	id, silent, found := peers.WithoutLimits()
-	if !found || silent {
+	id := peers.WithoutLimits
+	if id == 0 || peers.Silent {
 		return nil
 	}
 	var err error

@@ -56,9 +56,9 @@ func (s *space) MeasuredDisk(d Disk) (changed bool) {
 // DiskFull reports whether a disk is below its reserve.
 func (s *diskSpace) DiskFull() bool { return s.diskFull.Load() }
 
-// SpendDisk counts a write of cost bytes, for the log and the database. If it returns true, call
-// MeasuredDisk before CheckSpace: a small disk can fill up between two regular measurements.
-func (s *diskSpace) SpendDisk(cost int64) (measure bool) {
+// spendDisk counts a write of cost bytes, for the log and the database. It reports whether to
+// measure now: a small disk can fill up between two regular measurements.
+func (s *diskSpace) spendDisk(cost int64) (measure bool) {
 	return cost > 0 && s.spare.Add(-2*cost) < 0
 }
 

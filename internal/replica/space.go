@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
@@ -33,32 +34,24 @@ func (s *space) Measured(inUse int64) { s.inUse.Store(inUse) }
 // InUse is what Measured was told last.
 func (s *space) InUse() int64 { return s.inUse.Load() }
 
-// Room is the answer of CheckSpace. The zero value lets the write pass.
-type Room struct {
-	// Full means that the write does not fit. Refuse it, and propose Alarm unless it is nil.
-	Full  bool
-	Alarm *pb.AlarmRequest
-	// Alarmed means that a member has the alarm NOSPACE. The view may be old: make a linearizable
-	// read, and refuse the write if the alarm is still there.
-	Alarmed bool
-}
-
-// CheckSpace decides about a write that lets the database grow by cost bytes. measure has to call
-// Measured.
-func (s *Shared) CheckSpace(cost int64, v *machine.View, measure func()) Room {
-	if cost == 0 {
-		return Room{}
+// checkSpace decides about a write that lets the database grow by cost bytes.
+func (s *Shared) checkSpace(cost int64, v *machine.View, done Check) Verdict {
+	switch fits := s.fits(cost); {
+	case cost == 0:
+	case done < MeasureDisk && s.spendDisk(cost):
+		return Verdict{Needs: MeasureDisk}
+	case s.DiskFull():
+		return Verdict{Err: wire.ErrNoSpace}
+	case !fits && done < MeasureDatabase: // space may have become free since the last look
+		return Verdict{Needs: MeasureDatabase}
+	case !fits:
+		return Verdict{Err: wire.ErrNoSpace, Alarm: s.noSpaceAlarm(v)}
+	case v.NoSpace() && done < ReadAlarms: // the view may be old
+		return Verdict{Needs: ReadAlarms}
+	case v.NoSpace():
+		return Verdict{Err: wire.ErrNoSpace}
 	}
-	if s.DiskFull() {
-		return Room{Full: true}
-	}
-	if !s.fits(cost) {
-		measure() // space may have become free since the last look
-		if !s.fits(cost) {
-			return Room{Full: true, Alarm: s.noSpaceAlarm(v)}
-		}
-	}
-	return Room{Alarmed: v.NoSpace()}
+	return Verdict{}
 }
 
 // fits reports whether the database may grow by cost bytes. It compares the quota with the bytes in

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func TestQuotaAndItsAlarm(t *testing.T) {
@@ -27,11 +28,10 @@ func TestTheDiskKeepsAReserve(t *testing.T) {
 	for total, reserve := range map[uint64]uint64{1 << 40: 128 << 20, 128 << 20: 16 << 20} {
 		require.True(t, s.MeasuredDisk(Disk{reserve - 1, total}))
 		require.False(t, s.MeasuredDisk(Disk{0, total}), "it was full before")
-		require.Equal(t, Room{Full: true}, s.CheckSpace(1, v, nil), "without an alarm")
+		require.Equal(t, Verdict{Err: wire.ErrNoSpace}, s.checkSpace(1, v, MeasureDisk), "no alarm")
 		require.True(t, s.MeasuredDisk(Disk{reserve + 100, total}))
-		require.Zero(t, s.CheckSpace(1, v, nil))
-		require.False(t, s.SpendDisk(50))
-		require.True(t, s.SpendDisk(1))
+		require.Zero(t, s.checkSpace(50, v, 0))
+		require.Equal(t, Verdict{Needs: MeasureDisk}, s.checkSpace(1, v, 0))
 	}
 }
 
@@ -46,10 +46,13 @@ func TestEntriesMakeAMeasurementDue(t *testing.T) {
 func TestCheckSpace(t *testing.T) {
 	s, v := newShared(&Config{ID: 7, Settings: Settings{QuotaBytes: 1000}}), &machine.View{}
 	s.Measured(1000)
-	require.Zero(t, s.CheckSpace(0, v, nil))
-	room := s.CheckSpace(1, v, func() {})
-	require.True(t, room.Full)
-	require.Zero(t, s.CheckSpace(1, v, func() { s.Measured(0) }), "space has become free")
-	v.Alarms = []machine.Alarm{{Member: 8, Type: room.Alarm.Alarm}}
-	require.Equal(t, Room{Alarmed: true}, s.CheckSpace(1, v, nil), "the alarm of any member counts")
+	require.Zero(t, s.checkSpace(0, v, 0))
+	require.Equal(t, Verdict{Needs: MeasureDatabase}, s.checkSpace(1, v, MeasureDisk))
+	full := s.checkSpace(1, v, MeasureDatabase)
+	require.Equal(t, wire.ErrNoSpace, full.Err)
+	s.Measured(0)
+	require.Zero(t, s.checkSpace(1, v, MeasureDatabase), "space has become free")
+	v.Alarms = []machine.Alarm{{Member: 8, Type: full.Alarm.Alarm}} // that of any member counts
+	require.Equal(t, Verdict{Needs: ReadAlarms}, s.checkSpace(1, v, MeasureDisk))
+	require.Equal(t, Verdict{Err: wire.ErrNoSpace}, s.checkSpace(1, v, ReadAlarms))
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -49,21 +50,29 @@ func (m *member) measureDatabase() {
 }
 
 // admit asks the replica whether it takes a command, and checks the answer.
-func (m *member) admit(c *wire.Command) ([]byte, error) {
-	var failed error
+func (m *member) admit(t *replica.Ticket, c *wire.Command, checked replica.Check) replica.Verdict {
+	a := replica.Attempt{ID: c.ID, Peers: m.abilities(), Done: checked, Request: machine.Request{
+		Kind: c.Kind, Body: c.Body,
+		Identity: auth.Identity{User: c.User, Revision: c.AuthRevision}}}
 	if m.failed {
-		failed = errFailed
+		a.Failed = errFailed
 	}
-	command, err := m.shared.Admit(c, m.machine, m, failed)
-	switch harm := m.harm(c); {
+	if len(putKeys(c)) > 0 {
+		a.Cost = len(c.Body)
+	}
+	v := m.shared.Admit(t, &a, m.machine)
+	if v.Needs != 0 || !m.checkSpace(int64(a.Cost), v) {
+		return v
+	}
+	switch harm, err := m.harm(c), v.Err; {
 	case err == nil && harm != "":
 		fail("admission", "%v admits a command of kind %v, but %s", m, c.Kind, harm)
-	case err != nil && harm == "":
+	case err != nil && harm == "" && !m.stopping:
 		fail("admission", "%v refuses a harmless command of kind %v: %v", m, c.Kind, err)
 	case err != nil:
 		m.s.rep.Refused++
 	}
-	return command, err
+	return v
 }
 
 // harm says why a command must not reach the log through this member, or returns "".
@@ -114,27 +123,22 @@ func putKeys(c *wire.Command) (keys [][]byte) {
 	return keys
 }
 
-// checkSpace asks the replica whether a command fits, and proposes the alarm that the replica
-// wants. It checks both answers, unless the disk has changed a moment ago.
-func (m *member) checkSpace(c *wire.Command) replica.Room {
-	var cost int64
-	if len(putKeys(c)) > 0 {
-		cost = int64(len(c.Body))
-	}
+// checkSpace checks what a verdict says about space, unless the disk has changed a moment ago. It
+// proposes the alarm that the replica wants, and reports whether the command fits.
+func (m *member) checkSpace(cost int64, got replica.Verdict) bool {
 	quota, v := m.s.plan.quota, m.machine.View()
 	known := m.diskSince == 0 || m.w.now-max(m.diskSince, m.resumed) > noticeDisk
 	room := func(n int64) bool { return !m.diskFull && (quota == 0 || m.inUse+n < quota) }
-	got := m.shared.CheckSpace(cost, v, m.measureDatabase)
-	fits, alarm := !got.Full, got.Alarm
-	if known && fits != (cost == 0 || room(cost)) {
+	fits, alarm := got.Err != wire.ErrNoSpace, got.Alarm
+	if known && fits != (cost == 0 || room(cost) && !v.NoSpace()) {
 		fail("space", "%v: %d bytes fit: %v; quota %d, %+v", m, cost, fits, quota, m.space)
 	}
 	if fits {
-		return got
+		return true
 	}
 	m.s.rep.NoSpace++
 	raised := slices.Contains(v.Alarms, machine.Alarm{Member: m.id.ID, Type: pb.AlarmType_NOSPACE})
-	due := !raised && !m.diskFull && !room(maxRequest) && !room(quota/4)
+	due := !raised && !m.diskFull && !room(cost) && !room(maxRequest) && !room(quota/4)
 	if known && due != (alarm != nil) {
 		fail("space", "%v proposes the alarm %v; quota %d, %+v", m, alarm, quota, m.space)
 	}
@@ -142,12 +146,12 @@ func (m *member) checkSpace(c *wire.Command) replica.Room {
 		m.s.rep.SpaceAlarms++
 		m.propose(wire.KindAlarm, alarm, nil)
 	}
-	return got
+	return false
 }
 
 // maySetLimit asks the replica whether a limit may be set, and checks the answer.
 func (m *member) maySetLimit() bool {
-	err := m.shared.MaySetLimit(m)
+	err := m.shared.MaySetLimit(m.abilities())
 	if _, _, doubt := m.WithoutLimits(); doubt != (err != nil) {
 		fail("admission", "%v answers %v to a new limit; there may be an etcd: %v", m, err, doubt)
 	}
@@ -164,10 +168,16 @@ func (m *member) other(is func(*member) bool) (cluster.ID, bool) {
 	return 0, false
 }
 
-// Etcd implements replica.Abilities.
+func (m *member) abilities() (a replica.Abilities) {
+	a.Etcd, _ = m.Etcd()
+	a.WithoutLimits, a.Silent, _ = m.WithoutLimits()
+	return a
+}
+
+// Etcd is that of host.Transport.
 func (m *member) Etcd() (cluster.ID, bool) { return m.other((*member).etcd) }
 
-// WithoutLimits implements replica.Abilities. A member is silent until its first start.
+// WithoutLimits is that of host.Transport. A member is silent until its first start.
 func (m *member) WithoutLimits() (id cluster.ID, silent, found bool) {
 	if id, found = m.Etcd(); found {
 		return id, false, true

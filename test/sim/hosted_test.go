@@ -130,7 +130,7 @@ func (p *hosted) submit(
 	synctest.Wait()
 	id := p.m.shared.NextID() + 1 // nothing else runs, so the command gets the next ID
 	_ = p.spawn(func() {
-		pending, err := p.host.Submit(p.ctx, who, kind, body)
+		pending, err := p.host.Submit(p.ctx, machine.Request{Kind: kind, Body: body, Identity: who})
 		if err != nil {
 			p.onDriver(func() { p.m.refuse(err, done) })
 			return

@@ -52,20 +52,7 @@ func (m simulated) submit(
 ) uint64 {
 	c := wire.Command{ID: m.shared.NextID(), Kind: kind, Body: body, User: id.User,
 		AuthRevision: id.Revision}
-	switch room := m.checkSpace(&c); {
-	case room.Full:
-		m.refuse(wire.ErrNoSpace, done)
-	case room.Alarmed:
-		m.read(func(v *machine.View) {
-			if v.NoSpace() {
-				m.refuse(wire.ErrNoSpace, done)
-			} else {
-				m.later(0, func() error { m.enqueue(&c, done); return m.pump() })
-			}
-		})
-	default:
-		m.enqueue(&c, done)
-	}
+	m.enqueue(&c, 0, done)
 	return c.ID
 }
 
@@ -80,12 +67,7 @@ func (m *member) refuse(err error, done func(machine.Result)) {
 }
 
 // enqueue hands a command to the replica, if the replica admits it.
-func (m simulated) enqueue(c *wire.Command, done func(machine.Result)) {
-	command, err := m.admit(c)
-	if err != nil {
-		m.refuse(err, done)
-		return
-	}
+func (m simulated) enqueue(c *wire.Command, checked replica.Check, done func(machine.Result)) {
 	var t *replica.Ticket
 	if done != nil {
 		t = m.ticket(func(a replica.Answer) {
@@ -94,11 +76,23 @@ func (m simulated) enqueue(c *wire.Command, done func(machine.Result)) {
 			}
 		})
 	}
-	if err := m.shared.Submit(t, c.ID, command, 0); err != nil {
-		delete(m.tickets, t)
-		if !m.failed && !m.stopping {
-			must(err)
-		}
+	v := m.admit(t, c, checked)
+	if v == (replica.Verdict{}) {
+		return
+	}
+	delete(m.tickets, t)
+	switch v.Needs {
+	case replica.MeasureDisk: // only the regular measurement looks at the simulated disk
+		m.enqueue(c, v.Needs, done)
+	case replica.MeasureDatabase:
+		m.measureDatabase()
+		m.enqueue(c, v.Needs, done)
+	case replica.ReadAlarms:
+		m.read(func(*machine.View) {
+			m.later(0, func() error { m.enqueue(c, v.Needs, done); return m.pump() })
+		})
+	default:
+		m.refuse(v.Err, done)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Auth serves /v2/auth: the users and roles of the v2 API (v2-http.md section 13). Package access
@@ -22,7 +21,7 @@ type Auth struct {
 
 // Proposer puts a command into the log and waits for its result.
 type Proposer interface {
-	Propose(ctx context.Context, kind wire.Kind, body []byte) (machine.Result, error)
+	Propose(ctx context.Context, q machine.Request) (machine.Result, error)
 }
 
 // NewAuth returns the handlers.

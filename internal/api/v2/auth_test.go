@@ -25,10 +25,10 @@ import (
 // writer is a member that accepts commands.
 type writer struct{ *apitest.Member }
 
-func (b writer) Propose(_ context.Context, k wire.Kind, body []byte) (machine.Result, error) {
+func (b writer) Propose(_ context.Context, q machine.Request) (machine.Result, error) {
 	b.Index++
 	eff := new(machine.Effects)
-	data := wire.AppendCommand(nil, &wire.Command{ID: b.Index, Kind: k, Body: body})
+	data := wire.AppendCommand(nil, &wire.Command{ID: b.Index, Kind: q.Kind, Body: q.Body})
 	require.NoError(b.T, b.Machine.Apply([]*raftpb.Entry{{Index: &b.Index, Term: new(uint64(1)),
 		Data: data}}, eff))
 	return eff.Results[0], eff.Results[0].Err
@@ -36,8 +36,6 @@ func (b writer) Propose(_ context.Context, k wire.Kind, body []byte) (machine.Re
 
 func (b writer) Paths() *watch.Paths { return nil }
 func (b writer) Term() uint64        { return 1 }
-
-func (b writer) CheckSpace(context.Context, int) error { return nil }
 
 // rights serves the routes that check permissions.
 type rights struct {

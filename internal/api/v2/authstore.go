@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -26,7 +27,7 @@ func (a *Auth) fresh(ctx context.Context) (*access.V2Users, error) {
 }
 
 func (a *Auth) propose(ctx context.Context, q wire.V2Request) error {
-	_, err := a.log.Propose(ctx, wire.KindV2, q.Append(nil))
+	_, err := a.log.Propose(ctx, machine.Request{Kind: wire.KindV2, Body: q.Append(nil)})
 	return err
 }
 

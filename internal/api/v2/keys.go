@@ -23,12 +23,10 @@ import (
 // Log is the part of the member that /v2/keys needs besides its state.
 type Log interface {
 	// Propose puts a command into the log and waits for its effect.
-	Propose(ctx context.Context, kind wire.Kind, body []byte) (machine.Result, error)
+	Propose(ctx context.Context, q machine.Request) (machine.Result, error)
 	Paths() *watch.Paths
 	// Term returns the present term of raft.
 	Term() uint64
-	// CheckSpace returns an error if the database may not grow by cost bytes.
-	CheckSpace(ctx context.Context, cost int) error
 }
 
 // Keys serves /v2/keys.
@@ -226,11 +224,8 @@ func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest) err
 	if q.method != http.MethodDelete && v2tree.ParentBytes(q.path) > maxParentBytes {
 		return &refusal{codeInvalidForm, "cairn: the key is too deep: use fewer directories"}
 	}
-	if err := k.checkSpace(r.Context(), &c); err != nil {
-		return failure(err)
-	}
-	res, err := k.log.Propose(r.Context(), wire.KindV2,
-		c.Append(make([]byte, 0, 64+len(c.Path)+len(c.Val))))
+	res, err := k.log.Propose(r.Context(), machine.Request{Kind: wire.KindV2, Cost: growth(&c),
+		Body: c.Append(make([]byte, 0, 64+len(c.Path)+len(c.Val)))})
 	if err != nil {
 		return failure(err)
 	}
@@ -257,13 +252,13 @@ const maxParentBytes = 1 << 20
 // and value.
 const nodeCost = 256
 
-// checkSpace rejects a change that does not fit into the database. Deletes, and changes of a time
-// to live, always pass.
-func (k *Keys) checkSpace(ctx context.Context, c *wire.V2Request) error {
+// growth returns the bytes that a change adds to the database. Deletes, and changes of a time to
+// live, always fit.
+func growth(c *wire.V2Request) int {
 	if c.Method == wire.V2Delete || c.Refresh {
-		return nil
+		return 0
 	}
-	return k.log.CheckSpace(ctx, nodeCost+len(c.Path)+len(c.Val)+int(v2tree.ParentBytes(c.Path)))
+	return nodeCost + len(c.Path) + len(c.Val) + int(v2tree.ParentBytes(c.Path))
 }
 
 // failure converts an error of the log to an error of /v2/keys. Only its text is kept.

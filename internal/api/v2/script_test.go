@@ -63,15 +63,18 @@ func (k *keeper) Read(context.Context) error {
 	return k.ReadErr
 }
 
-func (k *keeper) Propose(_ context.Context, kind wire.Kind, body []byte) (machine.Result, error) {
+func (k *keeper) Propose(_ context.Context, q machine.Request) (machine.Result, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if q.Cost > k.room {
+		return machine.Result{}, wire.ErrNoSpace
+	}
 	if k.fail != nil {
 		return machine.Result{}, k.fail
 	}
 	k.Index++
 	eff := new(machine.Effects)
-	data := wire.AppendCommand(nil, &wire.Command{ID: k.Index, Kind: kind, Body: body})
+	data := wire.AppendCommand(nil, &wire.Command{ID: k.Index, Kind: q.Kind, Body: q.Body})
 	require.NoError(k.T, k.Machine.Apply([]*raftpb.Entry{{Index: new(k.Index), Term: new(uint64(1)),
 		Data: data}}, eff))
 	k.view = k.Machine.View()
@@ -79,13 +82,6 @@ func (k *keeper) Propose(_ context.Context, kind wire.Kind, body []byte) (machin
 	k.paths.Publish(eff.Events)
 	k.mu.Lock()
 	return eff.Results[0], eff.Results[0].Err
-}
-
-func (k *keeper) CheckSpace(_ context.Context, cost int) error {
-	if cost > k.room {
-		return wire.ErrNoSpace
-	}
-	return nil
 }
 
 func (k *keeper) Paths() *watch.Paths    { return k.paths }
@@ -166,7 +162,8 @@ func (s *v2site) send(method, target, contentType, body string) *httptest.Respon
 func (s *v2site) tick(d time.Duration) {
 	s.now = s.now.Add(d)
 	q := wire.V2Request{Method: wire.V2Sync, Time: s.now.UnixNano()}
-	_, err := s.b.Propose(context.Background(), wire.KindV2, q.Append(nil))
+	_, err := s.b.Propose(context.Background(),
+		machine.Request{Kind: wire.KindV2, Body: q.Append(nil)})
 	require.NoError(s.t, err)
 }
 

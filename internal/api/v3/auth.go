@@ -26,7 +26,7 @@ type authServer struct {
 // caller is an administrator.
 func (s *authServer) change(ctx context.Context, kind wire.Kind, q proto.Message) (
 	*pb.ResponseHeader, error) {
-	res, err := s.proposeMessage(ctx, kind, q)
+	res, err := s.propose(ctx, kind, q, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (s *service) login(
 		if err != nil {
 			return nil, err
 		}
-		res, err := s.await(s.Submit(ctx, auth.Identity{}, wire.KindAuthenticate, body))
+		res, err := s.await(s.Submit(ctx, machine.Request{Kind: wire.KindAuthenticate, Body: body}))
 		switch {
 		case err != nil:
 			return nil, err

@@ -21,12 +21,12 @@ type Membership interface {
 	RemoveMember(ctx context.Context, id cluster.ID) error
 	UpdateMember(ctx context.Context, id cluster.ID, peerURLs []string) error
 	PromoteMember(ctx context.Context, id cluster.ID) error
-	MoveLeader(ctx context.Context, to cluster.ID) error
 }
 
 type clusterServer struct {
 	pb.UnimplementedClusterServer
 	*service
+	Membership
 }
 
 // clusterHeader returns a header without a revision.

@@ -215,7 +215,7 @@ var errSeen = errors.New("seen")
 // the goroutine of the caller.
 func (r *concurrency) watchRange(ctx context.Context, q *pb.RangeRequest, from int64,
 	seen func(*pb.WatchResponse) (bool, error)) error {
-	w := r.Hub().NewStream(watch.Config{
+	w := r.history.Hub().NewStream(watch.Config{
 		ClusterID: uint64(r.ClusterID()), MemberID: uint64(r.MemberID()),
 		Term:             func() uint64 { return r.View().Term },
 		ProgressInterval: r.cfg.ProgressInterval,

@@ -89,6 +89,6 @@ func (s *maintenanceServer) setDowngrade(
 	ctx context.Context,
 	q *membershippb.DowngradeInfoSetRequest,
 ) error {
-	_, err := s.proposeMessage(ctx, wire.KindDowngradeInfoSet, q)
+	_, err := s.propose(ctx, wire.KindDowngradeInfoSet, q, 0)
 	return err
 }

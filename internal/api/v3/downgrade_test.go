@@ -11,7 +11,7 @@ import (
 
 func TestNoDowngradeBelowTheOldestMember(t *testing.T) {
 	m := newMember(t)
-	s := &maintenanceServer{service: newTestServer(t, m, nil).interceptor.service}
+	s := &maintenanceServer{Maintenance: m, service: newTestServer(t, m, nil).interceptor.service}
 	check := func(from, to string) error {
 		m.must(t, wire.KindClusterVersionSet, &membershippb.ClusterVersionSetRequest{Ver: from})
 		_, err := s.downgradeTarget(t.Context(), to)

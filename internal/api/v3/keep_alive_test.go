@@ -92,7 +92,7 @@ func TestRenewalsOfAStreamShareCommits(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &renewer{member: m, t: t, ctx: t.Context(), leases: leases, end: tc.end,
 					failure: tc.failure, ending: tc.ending}
-				server := leaseServer{service: &service{Backend: r, access: s.access}}
+				server := leaseServer{Leases: r, service: &service{Member: r, access: s.access}}
 				began := time.Now()
 				require.Equal(t, tc.want, server.keepAlive(r))
 				require.Equal(t, tc.answered, r.answered)

@@ -106,11 +106,11 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
-	if err := s.CheckSpace(ctx, putCost+len(p.Key)+len(p.Value)); err != nil {
-		return nil, err
+	w, err := s.write(ctx, wire.KindPut, body, putCost+len(p.Key)+len(p.Value))
+	if err == nil {
+		s.cfg.Metrics.countPut(&p)
 	}
-	s.cfg.Metrics.countPut(&p)
-	return s.write(ctx, wire.KindPut, body)
+	return w, err
 }
 
 // mayPut returns an error if the caller may not do a put. It allocates nothing for a put without
@@ -150,7 +150,7 @@ func (s *kvServer) deleteRange(ctx context.Context, body []byte) (any, error) {
 		return nil, err
 	}
 	s.cfg.Metrics.deletes.Inc()
-	return s.write(ctx, wire.KindDeleteRange, body)
+	return s.write(ctx, wire.KindDeleteRange, body, 0)
 }
 
 func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
@@ -190,10 +190,7 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 	if keptBytes(s.View().KV, t) > maxKeptBytes {
 		return nil, errKeepsTooMuch
 	}
-	if err := s.CheckSpace(ctx, txnCost(t)); err != nil {
-		return nil, err
-	}
-	return s.write(ctx, wire.KindTxn, body)
+	return s.write(ctx, wire.KindTxn, body, txnCost(t))
 }
 
 // readTxn answers a transaction without writes from a view. It does not use the log.
@@ -237,11 +234,11 @@ func (s *kvServer) compact(ctx context.Context, body []byte) (*wire.Frame, error
 	if proto.Unmarshal(body, &q) != nil {
 		return nil, wire.Malformed()
 	}
-	res, err := s.propose(ctx, wire.KindCompaction, body)
+	res, err := s.propose(ctx, wire.KindCompaction, &q, 0)
 	if q.Physical && res.CompactRev > 0 {
 		// The client waits for the storage even if the compaction is rejected: it may have been
 		// requested before.
-		if werr := s.AwaitCompaction(ctx, res.CompactRev); err == nil {
+		if werr := s.history.AwaitCompaction(ctx, res.CompactRev); err == nil {
 			err = werr
 		}
 	}

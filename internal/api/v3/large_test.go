@@ -127,7 +127,7 @@ func TestStreamSortedByValueReservesMemory(t *testing.T) {
 
 // The reservation for a list of records is not enough for their response.
 func TestReservationGrowsToTheResponse(t *testing.T) {
-	s := &service{Backend: newMember(t), responses: newResponseBudget(0)}
+	s := &service{Member: newMember(t), responses: newResponseBudget(0)}
 	_, reserved, err := s.readView(t.Context(), func(_ *machine.View, kv mvcc.View) (int64, error) {
 		a := kv.Allowance()
 		if a.Needed = 2 << 20; a.Needed > a.Bytes {

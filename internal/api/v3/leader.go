@@ -17,7 +17,7 @@ type leaderWatch struct {
 
 const leaderlessLooks = 3
 
-func newLeaderWatch(b Backend, every time.Duration) *leaderWatch {
+func newLeaderWatch(b Member, every time.Duration) *leaderWatch {
 	l := &leaderWatch{calls: newCalls(), quit: make(chan struct{}), done: make(chan struct{})}
 	go func() {
 		defer close(l.done)

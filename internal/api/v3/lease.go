@@ -18,6 +18,7 @@ import (
 type leaseServer struct {
 	pb.UnimplementedLeaseServer
 	*service
+	Leases
 }
 
 func (s *leaseServer) LeaseGrant(
@@ -27,15 +28,12 @@ func (s *leaseServer) LeaseGrant(
 	if err := s.allow(ctx, access.Writes, (*access.Cost).WriteLease); err != nil {
 		return nil, err
 	}
-	if err := s.CheckSpace(ctx, leaseCost); err != nil {
-		return nil, err
-	}
 	picked := q.ID == 0
 	for {
 		if picked {
 			q.ID = s.NewLeaseID()
 		}
-		res, err := s.proposeMessage(ctx, wire.KindLeaseGrant, q)
+		res, err := s.propose(ctx, wire.KindLeaseGrant, q, leaseCost)
 		if err == wire.ErrLeaseExist && picked {
 			continue
 		}
@@ -66,7 +64,7 @@ func (s *leaseServer) LeaseRevoke(
 	}); err != nil {
 		return nil, err
 	}
-	res, err := s.proposeMessage(ctx, wire.KindLeaseRevoke, q)
+	res, err := s.propose(ctx, wire.KindLeaseRevoke, q, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +75,7 @@ func (s *leaseServer) LeaseTimeToLive(
 	ctx context.Context,
 	q *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, error) {
-	r, v, err := LeaseTimeToLive(ctx, s.Backend, q)
+	r, v, err := LeaseTimeToLive(ctx, s, q)
 	if err == nil && v.Auth.Enabled && q.Keys {
 		var id auth.Identity
 		if id, err = s.access.Identify(ctx); err == nil {
@@ -90,10 +88,16 @@ func (s *leaseServer) LeaseTimeToLive(
 	return r, nil
 }
 
+// LeaseReader is what LeaseTimeToLive needs.
+type LeaseReader interface {
+	Member
+	Remaining(ctx context.Context, id int64) (left time.Duration, known bool, err error)
+}
+
 // LeaseTimeToLive returns the time to live of a lease without a check of permissions. It also
 // returns the state that the response comes from, so that the caller can check them.
 func LeaseTimeToLive(
-	ctx context.Context, b Backend, q *pb.LeaseTimeToLiveRequest,
+	ctx context.Context, b LeaseReader, q *pb.LeaseTimeToLiveRequest,
 ) (*pb.LeaseTimeToLiveResponse, *machine.View, error) {
 	if err := b.Read(ctx); err != nil {
 		return nil, nil, err

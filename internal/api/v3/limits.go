@@ -19,7 +19,10 @@ import (
 
 // limitsServer sets, removes and lists limits. Etcd has no such service. Rules are
 // google.protobuf.Struct messages with the fields of limits.Rule; names are encoded in base64.
-type limitsServer struct{ *service }
+type limitsServer struct {
+	*service
+	Limits
+}
 
 func limitsDesc() *grpc.ServiceDesc {
 	return &grpc.ServiceDesc{

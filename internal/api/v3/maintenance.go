@@ -24,6 +24,7 @@ import (
 type maintenanceServer struct {
 	pb.UnimplementedMaintenanceServer
 	*service
+	Maintenance
 	backups atomic.Int64 // running calls of Snapshot
 }
 
@@ -65,7 +66,7 @@ func (s *maintenanceServer) Alarm(
 	ctx context.Context,
 	q *pb.AlarmRequest,
 ) (*pb.AlarmResponse, error) {
-	res, err := s.proposeMessage(ctx, wire.KindAlarm, q)
+	res, err := s.propose(ctx, wire.KindAlarm, q, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +84,7 @@ func (s *maintenanceServer) Defragment(
 	_ *pb.DefragmentRequest,
 ) (*pb.DefragmentResponse, error) {
 	began := time.Now()
-	if err := s.Backend.Defragment(ctx); err != nil {
+	if err := s.Maintenance.Defragment(ctx); err != nil {
 		return nil, err
 	}
 	s.cfg.Metrics.defrag.Observe(time.Since(began).Seconds())
@@ -107,13 +108,13 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func (s *maintenanceServer) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
 	began := time.Now()
 	defer func() { s.cfg.Metrics.hash.Observe(time.Since(began).Seconds()) }()
-	records, _, err := s.service.Snapshot(ctx)
+	records, _, err := s.Maintenance.Snapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer records.Release()
 	var sum uint32
-	err = s.service.Scan(ctx, records, func(paced engine.View) (err error) {
+	err = s.Maintenance.Scan(ctx, records, func(paced engine.View) (err error) {
 		sum, err = hashDatabase(paced)
 		return err
 	})
@@ -151,7 +152,7 @@ func (s *maintenanceServer) HashKV(
 ) (*pb.HashKVResponse, error) {
 	began := time.Now()
 	defer func() { s.cfg.Metrics.hashRev.Observe(time.Since(began).Seconds()) }()
-	h, err := s.service.HashKV(ctx, q.Revision)
+	h, err := s.Maintenance.HashKV(ctx, q.Revision)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +186,7 @@ func (s *maintenanceServer) Snapshot(
 	}
 	began := time.Now()
 	defer func() { s.cfg.Metrics.snapshot.Observe(time.Since(began).Seconds()) }()
-	records, state, err := s.service.Snapshot(st.Context())
+	records, state, err := s.Maintenance.Snapshot(st.Context())
 	if err != nil {
 		return err
 	}
@@ -230,7 +231,7 @@ func (s *maintenanceServer) MoveLeader(
 	if m.ID == s.Leader() {
 		return &pb.MoveLeaderResponse{}, nil
 	}
-	if err := s.service.MoveLeader(ctx, m.ID); err != nil {
+	if err := s.Maintenance.MoveLeader(ctx, m.ID); err != nil {
 		return nil, err
 	}
 	return &pb.MoveLeaderResponse{}, nil

@@ -116,8 +116,7 @@ func (b *member) View() *machine.View {
 	return v
 }
 
-func (b *member) Read(ctx context.Context) error        { return ctx.Err() }
-func (b *member) CheckSpace(context.Context, int) error { return nil }
+func (b *member) Read(ctx context.Context) error { return ctx.Err() }
 
 func (b *member) MemberID() cluster.ID          { return 0xa1 }
 func (b *member) ClusterID() cluster.ID         { return 0xc1 }
@@ -226,9 +225,12 @@ func permission(key, end string) *authpb.Permission {
 	return &authpb.Permission{PermType: authpb.READWRITE, Key: []byte(key), RangeEnd: []byte(end)}
 }
 
-func (b *member) Submit(ctx context.Context, id auth.Identity, kind wire.Kind, body []byte) (
-	machine.Pending, error) {
-	res, err := b.ProposeAs(ctx, id, kind, body)
+func (b *member) Submit(ctx context.Context, q machine.Request) (machine.Pending, error) {
+	kind, body, err := b.View().Carry(q.Kind, q.Body, q.Repeat)
+	if err != nil {
+		return nil, err
+	}
+	res, err := b.ProposeAs(ctx, q.Identity, kind, body)
 	return applied{res, err}, nil
 }
 

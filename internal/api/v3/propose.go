@@ -10,22 +10,21 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// submit puts a caller's command into the log. The caller's permission is checked when the command
-// is applied.
-func (c *service) submit(
-	ctx context.Context, kind wire.Kind, body []byte,
-) (machine.Pending, error) {
-	id, err := c.access.Identify(ctx)
-	if err != nil {
-		return nil, err
+// propose puts a caller's command into the log, and waits for its result. The caller's permission
+// is checked when the command is applied. cost is that of a machine.Request.
+func (c *service) propose(ctx context.Context, kind wire.Kind, m proto.Message, cost int) (
+	_ machine.Result, err error) {
+	q := machine.Request{Kind: kind, Cost: cost}
+	if q.Body, err = proto.Marshal(m); err != nil {
+		return machine.Result{}, err
 	}
-	if kind, body, err = c.View().Carry(kind, body, ctx.Value(repeated{}) != nil); err != nil {
-		return nil, err
+	if q.Identity, err = c.access.Identify(ctx); err != nil {
+		return machine.Result{}, err
 	}
-	return c.Submit(ctx, id, kind, body)
+	return c.await(c.Submit(ctx, q))
 }
 
-// await waits for the result of what submit has returned.
+// await waits for the result of what Submit has returned.
 func (c *service) await(p machine.Pending, err error) (machine.Result, error) {
 	if err != nil {
 		return machine.Result{}, err
@@ -33,21 +32,6 @@ func (c *service) await(p machine.Pending, err error) (machine.Result, error) {
 	res, err := p.Wait()
 	c.cfg.Metrics.RefusedBy(err)
 	return res, err
-}
-
-// propose is submit and await.
-func (c *service) propose(ctx context.Context, kind wire.Kind, body []byte) (machine.Result,
-	error) {
-	return c.await(c.submit(ctx, kind, body))
-}
-
-func (c *service) proposeMessage(ctx context.Context, kind wire.Kind, m proto.Message) (
-	machine.Result, error) {
-	body, err := proto.Marshal(m)
-	if err != nil {
-		return machine.Result{}, err
-	}
-	return c.propose(ctx, kind, body)
 }
 
 // mayRead returns an error if the caller may not read the range.

@@ -2,7 +2,7 @@
 // into commands, reads views, and sends responses that refer to the memory of the database.
 //
 // It never changes state itself, and does not know how commands are replicated: it sees the
-// member through Backend.
+// member through the interfaces in backend.go.
 package v3
 
 import (
@@ -20,61 +20,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
-	"github.com/cairn-kv/cairn/internal/state/auth"
-	"github.com/cairn-kv/cairn/internal/state/cluster"
-	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
-	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
-
-// Backend is the member behind the API.
-type Backend interface {
-	// View returns the state after the last applied batch.
-	View() *machine.View
-	// Read waits until the view holds everything acknowledged before the call.
-	Read(ctx context.Context) error
-	// Submit puts a command into the log. An error means that it has no effect.
-	Submit(ctx context.Context, id auth.Identity, kind wire.Kind, body []byte) (machine.Pending,
-		error)
-	// SetLimit and RemoveLimit change the limits of users and prefixes.
-	SetLimit(ctx context.Context, who auth.Identity, r *limits.Rule) error
-	RemoveLimit(ctx context.Context, who auth.Identity, t *limits.Target) error
-	// CheckSpace returns an error if the database may not grow by cost bytes.
-	CheckSpace(ctx context.Context, cost int) error
-
-	MemberID() cluster.ID
-	ClusterID() cluster.ID
-	Leader() cluster.ID // 0 if none is known
-	IsLeader() bool
-	Committed() uint64
-	Size() engine.Sizes
-	RequestTimeout() time.Duration
-
-	Hub() *watch.Hub
-	NewLeaseID() int64
-	RenewAtOnce(id int64) (ttlSeconds int64, ok bool)
-	// Renew returns a TTL for each lease, or 0, or wire.LeaseEnding.
-	Renew(ctx context.Context, ids []int64) (ttlSeconds []int64, err error)
-	Left(ids []int64) []time.Duration
-	Remaining(ctx context.Context, id int64) (left time.Duration, known bool, err error)
-
-	// Snapshot returns the content of the engine and the state that belongs to it.
-	Snapshot(ctx context.Context) (engine.View, *machine.View, error)
-	// Scan calls read with a view for a long scan of the records. It limits and paces such scans,
-	// and ends them with the context.
-	Scan(ctx context.Context, records engine.View, read func(engine.View) error) error
-	// HashKV returns the hash of the keyspace at a revision; 0 stands for the present revision.
-	HashKV(ctx context.Context, rev int64) (machine.KVHash, error)
-	AwaitCompaction(ctx context.Context, rev int64) error
-	// Defragment returns unused space to the file system. It returns when that is done or the
-	// context ends.
-	Defragment(ctx context.Context) error
-
-	Membership
-}
 
 // Bodies is the memory that large requests share. Take waits for n bytes until the context ends.
 type Bodies interface {
@@ -174,7 +123,8 @@ type Server struct {
 func New(b Backend, cfg Config) *Server {
 	s := &Server{health: health.NewServer(), leads: newLeaderWatch(b, cfg.ElectionTimeout)}
 	c := &service{
-		Backend:     b,
+		Member:      b,
+		history:     b,
 		cfg:         cfg,
 		pinnedViews: &pinnedViews{newest: func() mvcc.View { return b.View().KV }},
 		responses:   newResponseBudget(cfg.AnswerBytes),
@@ -188,11 +138,11 @@ func New(b Backend, cfg Config) *Server {
 	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls()}
 	s.transport = newTransport(&cfg, s.interceptor)
 	s.RegisterService(kvDesc(), &kvServer{c})
-	lease := &leaseServer{service: c}
+	lease := &leaseServer{service: c, Leases: b}
 	s.RegisterService(leaseDesc(), lease)
 	step := *c
 	step.unlimited = true
-	steps := concurrency{service: c, kv: &kvServer{&step}, lease: &leaseServer{service: &step}}
+	steps := concurrency{service: c, kv: &kvServer{&step}, lease: &leaseServer{service: &step, Leases: b}}
 	s.RegisterService(lockDesc(), &lockServer{steps})
 	s.RegisterService(electionDesc(), &electionServer{steps})
 	s.RegisterService(watchDesc(), &watchServer{c})
@@ -200,9 +150,9 @@ func New(b Backend, cfg Config) *Server {
 	if !cfg.Traced { // a trace needs a call of gRPC
 		s.RegisterService(callStreamDesc(), newCallStreams(s.interceptor, &kvServer{c}))
 	}
-	s.RegisterService(limitsDesc(), &limitsServer{service: c})
-	pb.RegisterMaintenanceServer(s, &maintenanceServer{service: c})
-	pb.RegisterClusterServer(s, &clusterServer{service: c})
+	s.RegisterService(limitsDesc(), &limitsServer{c, b})
+	pb.RegisterMaintenanceServer(s, &maintenanceServer{service: c, Maintenance: b})
+	pb.RegisterClusterServer(s, &clusterServer{service: c, Membership: b})
 	pb.RegisterAuthServer(s, &authServer{service: c})
 	grpc_health_v1.RegisterHealthServer(s, s.health)
 	if cfg.Waiting != nil && cfg.Waiting() != "" {
@@ -272,7 +222,8 @@ func (s *Server) Shutdown(ctx context.Context) {
 
 // service has what all services share.
 type service struct {
-	Backend
+	Member
+	history     History
 	cfg         Config
 	access      *access.GRPC
 	pinnedViews *pinnedViews
@@ -293,9 +244,9 @@ func (c *service) header(v *machine.View, rev int64) wire.Header {
 
 // message returns the header for services that answer with messages. rev 0 stands for the present
 // revision.
-func (c *service) message(rev int64) *pb.ResponseHeader { return message(c.Backend, rev) }
+func (c *service) message(rev int64) *pb.ResponseHeader { return message(c.Member, rev) }
 
-func message(b Backend, rev int64) *pb.ResponseHeader {
+func message(b Member, rev int64) *pb.ResponseHeader {
 	v := b.View()
 	if rev == 0 {
 		rev = v.KV.Rev()

@@ -40,7 +40,7 @@ func (b *backup) SendMsg(any) error {
 
 func newBackup(t *testing.T) (*backup, *maintenanceServer) {
 	b := &backup{member: newMember(t), t: t}
-	return b, &maintenanceServer{service: &service{Backend: b,
+	return b, &maintenanceServer{Maintenance: b, service: &service{Member: b,
 		cfg: Config{Metrics: NewMetrics(prometheus.NewRegistry(), false)}}}
 }
 

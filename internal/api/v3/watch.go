@@ -36,7 +36,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 	if _, gateway := access.Source(ctx); gateway {
 		maxResponse = maxGatewayEvents
 	}
-	w := s.Hub().NewStream(watch.Config{
+	w := s.history.Hub().NewStream(watch.Config{
 		ClusterID: uint64(s.ClusterID()), MemberID: uint64(s.MemberID()),
 		Term: func() uint64 { return s.View().Term },
 		// so that streams do not all send at the same time

@@ -43,8 +43,13 @@ type pendingWrite struct {
 }
 
 // write is the end of each writeHandler.
-func (s *service) write(ctx context.Context, kind wire.Kind, body []byte) (any, error) {
-	p, err := s.submit(ctx, kind, body)
+func (s *service) write(ctx context.Context, kind wire.Kind, body []byte, cost int) (any, error) {
+	id, err := s.access.Identify(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.Submit(ctx, machine.Request{Kind: kind, Body: body, Identity: id, Cost: cost,
+		Repeat: ctx.Value(repeated{}) != nil})
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package machine
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
@@ -162,6 +163,17 @@ func (h KVHashes) At(rev int64, compacted *int64) (KVHash, bool) {
 		}
 	}
 	return KVHash{}, false
+}
+
+// Request is a command that a caller wants in the log.
+type Request struct {
+	Kind     wire.Kind
+	Body     []byte
+	Identity auth.Identity
+	// Cost is the number of bytes by which the database may grow. With 0, a full member takes it.
+	Cost int
+	// Repeat means that the client has sent this write before.
+	Repeat bool
 }
 
 // Pending is the Result of a command that is on its way through the log.
