@@ -18,6 +18,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -202,14 +203,15 @@ func TestAReceivedDatabaseDoesNotFillTheDisk(t *testing.T) {
 	for start, left := range map[string]int{"cairn pairs 1\n": 310 << 20, "a file": 660 << 20} {
 		synctest.Test(t, func(t *testing.T) {
 			disk := &fillingDisk{free: 1 << 30}
-			h := &Host{cfg: Config{FS: disk}, start: time.Now(), life: newLifecycle()}
+			h := &Host{cfg: Config{FS: disk}, start: time.Now(), life: newLifecycle(),
+				shared: new(replica.Shared)}
 			r := h.whileDiskHasRoom(io.MultiReader(bytes.NewBufferString(start), disk))
 			time.Sleep(time.Minute)
 			_, err := io.CopyN(io.Discard, r, 1<<30)
 			require.ErrorIs(t, err, errNoRoom)
 			require.InDelta(t, left, disk.free, checkRoomEvery)
 			require.ErrorIs(t, h.refuseWithoutRoom(t.Context()), errNoRoom)
-			time.Sleep(noRoomPause * time.Minute)
+			time.Sleep(4 * time.Minute)
 			require.NoError(t, h.refuseWithoutRoom(t.Context()))
 		})
 	}

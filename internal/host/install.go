@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -29,8 +28,6 @@ type Stores = datadir.Stores
 type received struct {
 	mu    sync.Mutex
 	ready map[uint64]*machine.Machine
-
-	noRoomUntil atomic.Int64 // on the clock of the host; see refuseWithoutRoom
 }
 
 // ProcessSnapshot takes a snapshot from a peer: the message and the database file behind it. The

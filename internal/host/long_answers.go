@@ -5,8 +5,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/replica"
-	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -20,10 +18,8 @@ var errAnswerDamaged = status.Error(codes.DataLoss, "cairn: this request was exe
 
 // longAnswer is the answer to a write whose records are not read yet.
 type longAnswer struct {
-	ticket  *replica.Ticket
-	result  machine.Result
+	replica.LongAnswer
 	records engine.View // so that no compaction removes a record of the answer
-	moment  mvcc.Moment // when the answer began to hold the memory of the keyspace
 }
 
 // answerShort is answer for the applier. It returns the long answers, which need their records.
@@ -33,7 +29,8 @@ func (h *Host) answerShort(all []replica.Answer) (long []*longAnswer) {
 		if a.Result == nil || a.Result.Postponed == nil {
 			short = append(short, a)
 		} else {
-			long = append(long, &longAnswer{ticket: a.Ticket, result: *a.Result})
+			long = append(long, &longAnswer{
+				LongAnswer: replica.LongAnswer{Ticket: a.Ticket, Result: *a.Result}})
 		}
 	}
 	answer(short)
@@ -44,7 +41,7 @@ func (h *Host) answerShort(all []replica.Answer) (long []*longAnswer) {
 // answerLong gives long answers from the applier to answerReader.
 func (h *Host) answerLong(long []*longAnswer) {
 	for _, a := range long {
-		a.records, a.moment = h.machine().Engine().View(), h.KV().Moment()
+		a.records, a.Moment = h.machine().Engine().View(), h.KV().Moment()
 		h.longAnswers <- a
 	}
 }
@@ -53,7 +50,7 @@ func (h *Host) answerLong(long []*longAnswer) {
 // time, which bounds the memory. It ends after the applier.
 func (h *Host) answerReader() {
 	for a := range h.longAnswers {
-		end := replica.Answer{Ticket: a.ticket, Result: &a.result}
+		end := replica.Answer{Ticket: a.Ticket, Result: &a.Result}
 		if end.Err = h.readRecords(a); end.Err != nil {
 			end.Result = nil
 		}
@@ -65,20 +62,16 @@ func (h *Host) answerReader() {
 // effect.
 func (h *Host) readRecords(a *longAnswer) error {
 	defer a.records.Release()
-	for first := true; a.result.Postponed != nil; first = false {
-		switch {
-		case h.life.ctx.Err() != nil:
+	for a.Result.Postponed != nil {
+		if h.life.ctx.Err() != nil {
 			return wire.ErrStopped
-		case h.now() >= a.ticket.Deadline: // a txn can ask for hours of reads
-			return wire.ErrTimeout
-		case !first && a.result.Postponed.KeepsIndex() && a.moment.Outdated(h.KV()):
-			// The answer holds too much old memory. The first read runs in any case, because a
-			// large deletion itself frees that much.
-			return wire.ErrAnswerUnreadable
 		}
-		if err := a.result.ReadNext(a.records); err != nil {
+		if err := a.MayRead(h.now(), h.KV()); err != nil {
+			return err
+		}
+		if err := a.Result.ReadNext(a.records); err != nil {
 			h.cfg.Logger.Warn("the answer to a write cannot be read",
-				"revision", a.result.Rev, "error", err.Error())
+				"revision", a.Result.Rev, "error", err.Error())
 			if engine.IsDamage(err) {
 				return errAnswerDamaged
 			}

@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -100,8 +101,9 @@ func TestOnlyTheFirstReadUsesAnOutdatedState(t *testing.T) {
 			eff := machine.Effects{Postpone: true}
 			require.NoError(t, m.Apply([]*raftpb.Entry{{Index: new(uint64(1)),
 				Term: new(uint64(1)), Data: wire.AppendCommand(nil, c)}}, &eff))
-			require.Equal(t, want, hs[0].readRecords(&longAnswer{ticket: &hs[0].ticket().Ticket,
-				result: eff.Results[0], records: m.Engine().View(), moment: m.View().KV.Moment()}))
+			require.Equal(t, want, hs[0].readRecords(&longAnswer{records: m.Engine().View(),
+				LongAnswer: replica.LongAnswer{Ticket: &hs[0].ticket().Ticket,
+					Result: eff.Results[0], Moment: m.View().KV.Moment()}}))
 		}
 	})
 }

@@ -68,9 +68,5 @@ func (h *Host) HandOver() {
 		h.cfg.Logger.Warn("leadership was not taken over in time", "error", err.Error())
 		return
 	}
-	if _, found := h.transport.Etcd(); found {
-		// An etcd passes each write to the leader once, and perhaps does not know the next leader
-		// yet. This member passes on what still comes.
-		time.Sleep(2 * h.cfg.Tick)
-	}
+	time.Sleep(h.cfg.Linger(h.abilities()))
 }

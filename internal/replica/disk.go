@@ -36,9 +36,6 @@ func (d Disk) reserve() uint64 {
 // Spare returns the free bytes beyond the reserve. It is negative if the disk counts as full.
 func (d Disk) Spare() int64 { return int64(min(d.Free, math.MaxInt64)) - int64(d.reserve()) }
 
-// ReceiveReserve is the number of free bytes below which a member stops receiving a database.
-func (d Disk) ReceiveReserve() uint64 { return d.reserve() * 5 / 2 }
-
 // diskSpace is the part of Shared that knows how full the disks are.
 type diskSpace struct {
 	diskFull atomic.Bool

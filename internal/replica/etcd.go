@@ -165,3 +165,13 @@ func isV2(command []byte) bool {
 	c, err := wire.ParseCommand(command)
 	return err == nil && c.Kind == wire.KindV2 && !c.Raw
 }
+
+// Linger is how long a member that has handed its leadership over waits before it stops. An etcd
+// passes each write to the leader once, and perhaps does not know the next leader yet. This member
+// passes on what still comes.
+func (s *Settings) Linger(peers Abilities) time.Duration {
+	if peers.Etcd == 0 {
+		return 0
+	}
+	return 2 * s.Tick
+}

@@ -16,6 +16,7 @@ type Shared struct {
 	*Proposals
 	space
 	oldLog
+	receiving
 	id        cluster.ID
 	applyGap  uint64
 	status    atomic.Pointer[Status]
