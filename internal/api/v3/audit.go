@@ -256,30 +256,31 @@ func (c *service) describeBody(r *audit.Record, b []byte) {
 			r.Leases = some(id)
 		}
 	case access.LockMethod, access.CampaignMethod:
-		d := decoder{bytes: byteFields{1: &name}, ints: intFields{2: &lease}}
-		if d.decode(b) {
+		d := wire.Decoder{Bytes: wire.ByteFields{1: &name}, Ints: wire.IntFields{2: &lease}}
+		if d.Decode(b) {
 			r.Touch("claim", "", name, nil)
 			r.Leases = some(lease)
 		}
 	case access.UnlockMethod:
-		d := decoder{bytes: byteFields{1: &key}}
-		if d.decode(b) {
+		d := wire.Decoder{Bytes: wire.ByteFields{1: &key}}
+		if d.Decode(b) {
 			r.Touch("delete", "", key, nil)
 		}
 	case access.LeaderMethod, access.ObserveMethod:
-		if name, err := electionName(b); err == nil {
+		d := wire.Decoder{Bytes: wire.ByteFields{1: &name}}
+		if d.Decode(b) {
 			r.Touch("claims", "", name, nil)
 		}
 	case access.ProclaimMethod, access.ResignMethod:
-		var k leaderKey
-		d := decoder{sub: map[protowire.Number]func([]byte) bool{1: k.parse}}
-		if d.decode(b) {
+		leader := wire.Decoder{Bytes: wire.ByteFields{2: &key}, Ints: wire.IntFields{4: &lease}}
+		d := wire.Decoder{Sub: map[protowire.Number]func([]byte) bool{1: leader.Decode}}
+		if d.Decode(b) {
 			op := "put"
 			if r.Method == access.ResignMethod {
 				op = "delete"
 			}
-			r.Touch(op, "", k.key, nil)
-			r.Leases = some(k.lease)
+			r.Touch(op, "", key, nil)
+			r.Leases = some(lease)
 		}
 	}
 }
@@ -333,8 +334,8 @@ func revisionOf(resp any) int64 {
 	case *wire.Frame:
 		h, _ := head(a)
 		var rev int64
-		d := decoder{ints: intFields{3: &rev}}
-		d.decode(h)
+		d := wire.Decoder{Ints: wire.IntFields{3: &rev}}
+		d.Decode(h)
 		return rev
 	case interface{ GetHeader() *pb.ResponseHeader }:
 		return a.GetHeader().GetRevision()

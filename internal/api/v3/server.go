@@ -138,13 +138,8 @@ func New(b Backend, cfg Config) *Server {
 	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls()}
 	s.transport = newTransport(&cfg, s.interceptor)
 	s.RegisterService(kvDesc(), &kvServer{c})
-	lease := &leaseServer{service: c, Leases: b}
-	s.RegisterService(leaseDesc(), lease)
-	step := *c
-	step.unlimited = true
-	steps := concurrency{service: c, kv: &kvServer{&step}, lease: &leaseServer{service: &step, Leases: b}}
-	s.RegisterService(lockDesc(), &lockServer{steps})
-	s.RegisterService(electionDesc(), &electionServer{steps})
+	s.RegisterService(leaseDesc(), &leaseServer{service: c, Leases: b})
+	registerLocks(s, c, b)
 	s.RegisterService(watchDesc(), &watchServer{c})
 	s.RegisterService(repeatDesc(), &kvServer{c})
 	if !cfg.Traced { // a trace needs a call of gRPC

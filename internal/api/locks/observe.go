@@ -1,28 +1,25 @@
-package v3
+package locks
 
 import (
 	"context"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
 )
 
-// observe sends the present leader, and then each new leader and value, until the call ends.
-func (s *electionServer) observe(st grpc.ServerStream) error {
-	req := new(raw)
-	if err := st.RecvMsg(req); err != nil {
-		return err
-	}
-	name, err := electionName(req.b)
+// Observe sends the present leader, and then each new leader and value, until the call ends.
+func (s *Service) Observe(st grpc.ServerStream, body []byte) error {
+	name, err := electionName(body)
 	if err != nil {
 		return err
 	}
-	if err := s.chargeRead(st.Context(), name); err != nil {
+	if err := s.ChargeRead(st.Context(), name); err != nil {
 		return err
 	}
-	o := &observer{electionServer: s, st: st, name: name}
+	o := &observer{Service: s, st: st, name: name}
 	for {
 		if c := access.CallOf(st.Context()); c != nil {
 			c.NextRequest() // the token may have expired since the last leader
@@ -35,7 +32,7 @@ func (s *electionServer) observe(st grpc.ServerStream) error {
 
 // observer is one call of observe.
 type observer struct {
-	*electionServer
+	*Service
 	st   grpc.ServerStream
 	name []byte
 	last int64 // mod revision of the value that was sent last
@@ -44,7 +41,7 @@ type observer struct {
 // followLeader waits for a leader, and sends its values until its key is deleted. It also returns
 // after a compaction: the caller then reads the key again.
 func (o *observer) followLeader(ctx context.Context) error {
-	got, err := o.get(ctx, first(o.name))
+	got, err := o.Get(ctx, first(o.name))
 	if err != nil {
 		return err
 	}
@@ -54,7 +51,7 @@ func (o *observer) followLeader(ctx context.Context) error {
 		leader = got.Kvs[0]
 	} else {
 		// The first key that is created belongs to the leader. Its later values follow below.
-		err = o.watchRange(ctx, below(o.name), h.Revision+1, func(resp *pb.WatchResponse) (bool,
+		err = o.WatchRange(ctx, below(o.name), h.Revision+1, func(resp *pb.WatchResponse) (bool,
 			error) {
 			for _, ev := range resp.Events {
 				if ev.Type != deleted {
@@ -72,7 +69,7 @@ func (o *observer) followLeader(ctx context.Context) error {
 	if err := o.send(h, leader); err != nil {
 		return err
 	}
-	return o.watchRange(
+	return o.WatchRange(
 		ctx,
 		&pb.RangeRequest{Key: leader.Key},
 		h.Revision+1,

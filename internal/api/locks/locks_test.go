@@ -1,47 +1,17 @@
-package v3
+package locks
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
-
-// The decoder accepts the same messages as protobuf, and reads the same values. A PutRequest has
-// fields of both types.
-func FuzzDecoder(f *testing.F) {
-	whole, err := proto.Marshal(&pb.PutRequest{Key: []byte("k"), Value: []byte("v"), Lease: -1,
-		PrevKv: true})
-	require.NoError(f, err)
-	f.Add(whole)
-	f.Add(append(whole, whole...))
-	f.Add(whole[:len(whole)-1])
-	f.Add([]byte{0x08, 1, 0x1a, 1, 'x'}) // each field has the type of the other one
-	f.Add([]byte{0x0b, 0x0c, 0x13})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		var q pb.PutRequest
-		want := proto.Unmarshal(b, &q)
-		var key, value []byte
-		var lease int64
-		d := decoder{bytes: byteFields{1: &key, 2: &value}, ints: intFields{3: &lease}}
-		got := d.decode(b)
-		if got != (want == nil) {
-			t.Fatalf("decoded: %t, protobuf says %v", got, want)
-		}
-		if got && (!bytes.Equal(key, q.Key) || !bytes.Equal(value, q.Value) || lease != q.Lease) {
-			t.Fatalf("%q %q %d, protobuf has %v", key, value, lease, &q)
-		}
-	})
-}
 
 func TestLeaderFieldsMerge(t *testing.T) {
 	sub := func(b []byte) []byte {

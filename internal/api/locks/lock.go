@@ -1,4 +1,4 @@
-package v3
+package locks
 
 import (
 	"context"
@@ -6,9 +6,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/grpc"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -16,31 +14,18 @@ const deleted = mvccpb.DELETE
 
 var errSessionExpired = errors.New("mutex: session is expired")
 
-type lockServer struct{ concurrency }
-
-func lockDesc() *grpc.ServiceDesc {
-	return &grpc.ServiceDesc{
-		ServiceName: "v3lockpb.Lock",
-		HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{
-			unary(access.LockMethod, func(s any) rawHandler { return s.(*lockServer).lock }),
-			unary(access.UnlockMethod, func(s any) rawHandler { return s.(*lockServer).unlock }),
-		},
-	}
-}
-
-// lock answers when the client holds the lock, with the key that stands for it.
-func (s *lockServer) lock(ctx context.Context, body []byte) (*wire.Frame, error) {
+// Lock answers when the client holds the lock, with the key that stands for it.
+func (s *Service) Lock(ctx context.Context, body []byte) (*wire.Frame, error) {
 	var name []byte
 	var lease int64
-	d := decoder{bytes: byteFields{1: &name}, ints: intFields{2: &lease}}
-	if !d.decode(body) {
+	d := wire.Decoder{Bytes: wire.ByteFields{1: &name}, Ints: wire.IntFields{2: &lease}}
+	if !d.Decode(body) {
 		return nil, wire.Malformed()
 	}
-	if err := s.chargeWrite(ctx, string(name)+"/"); err != nil {
+	if err := s.ChargeWrite(ctx, string(name)+"/"); err != nil {
 		return nil, err
 	}
-	lease, err := s.session(ctx, lease)
+	lease, err := s.Session(ctx, lease)
 	if err != nil {
 		return nil, stripCode(err)
 	}
@@ -52,10 +37,10 @@ func (s *lockServer) lock(ctx context.Context, body []byte) (*wire.Frame, error)
 	return reply(h, key)
 }
 
-func (s *lockServer) acquire(ctx context.Context, name, key []byte, lease int64) (
+func (s *Service) acquire(ctx context.Context, name, key []byte, lease int64) (
 	*pb.ResponseHeader, error) {
 	owner := getOp(first(name))
-	txn, err := s.txn(ctx, &pb.TxnRequest{
+	txn, err := s.Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{unchanged(key, 0)},
 		Success: []*pb.RequestOp{putOp(key, nil, lease), owner},
 		Failure: []*pb.RequestOp{getOp(&pb.RangeRequest{Key: key}), owner},
@@ -80,7 +65,7 @@ func (s *lockServer) acquire(ctx context.Context, name, key []byte, lease int64)
 	err = s.awaitTurn(ctx, name, mine)
 	var own *pb.RangeResponse
 	if err == nil {
-		own, err = s.get(ctx, &pb.RangeRequest{Key: key})
+		own, err = s.Get(ctx, &pb.RangeRequest{Key: key})
 	}
 	if err == nil {
 		err = ctx.Err()
@@ -95,16 +80,16 @@ func (s *lockServer) acquire(ctx context.Context, name, key []byte, lease int64)
 	return own.Header, nil
 }
 
-func (s *lockServer) unlock(ctx context.Context, body []byte) (*wire.Frame, error) {
+func (s *Service) Unlock(ctx context.Context, body []byte) (*wire.Frame, error) {
 	var key []byte
-	d := decoder{bytes: byteFields{1: &key}}
-	if !d.decode(body) {
+	d := wire.Decoder{Bytes: wire.ByteFields{1: &key}}
+	if !d.Decode(body) {
 		return nil, wire.Malformed()
 	}
-	if err := s.chargeRelease(ctx, key); err != nil {
+	if err := s.ChargeRelease(ctx, key); err != nil {
 		return nil, err
 	}
-	h, err := s.remove(ctx, key)
+	h, err := s.Remove(ctx, key)
 	if err != nil {
 		return nil, stripCode(err)
 	}

@@ -1,4 +1,4 @@
-package v3
+package locks
 
 import (
 	"bytes"
@@ -7,11 +7,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -20,31 +18,6 @@ var (
 	errNobodyElected = errors.New("election: no leader")
 	errNoLeaderField = errors.New(`"leader" field must be provided`)
 )
-
-type electionServer struct{ concurrency }
-
-func electionDesc() *grpc.ServiceDesc {
-	return &grpc.ServiceDesc{ServiceName: "v3electionpb.Election", HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{
-			unary(access.CampaignMethod, func(s any) rawHandler {
-				return s.(*electionServer).campaign
-			}),
-			unary(access.ProclaimMethod, func(s any) rawHandler {
-				return s.(*electionServer).proclaim
-			}),
-			unary(access.LeaderMethod, func(s any) rawHandler {
-				return s.(*electionServer).leader
-			}),
-			unary(access.ResignMethod, func(s any) rawHandler {
-				return s.(*electionServer).resign
-			}),
-		},
-		Streams: []grpc.StreamDesc{{StreamName: "Observe", ServerStreams: true,
-			Handler: func(s any, st grpc.ServerStream) error {
-				return s.(*electionServer).observe(st)
-			}}},
-	}
-}
 
 // leaderKey is the key of an election's leader. It has the name of the election, and the revision
 // since when the leader leads.
@@ -56,8 +29,9 @@ type leaderKey struct {
 }
 
 func (k *leaderKey) parse(b []byte) bool {
-	d := decoder{bytes: byteFields{1: &k.name, 2: &k.key}, ints: intFields{3: &k.rev, 4: &k.lease}}
-	return d.decode(b)
+	d := wire.Decoder{Bytes: wire.ByteFields{1: &k.name, 2: &k.key},
+		Ints: wire.IntFields{3: &k.rev, 4: &k.lease}}
+	return d.Decode(b)
 }
 
 func (k *leaderKey) bytes() []byte {
@@ -72,19 +46,20 @@ func (k *leaderKey) bytes() []byte {
 	return wire.AppendUint(b, 4, uint64(k.lease))
 }
 
-// campaign answers when the caller has become the leader.
-func (s *electionServer) campaign(ctx context.Context, body []byte) (*wire.Frame, error) {
+// Campaign answers when the caller has become the leader.
+func (s *Service) Campaign(ctx context.Context, body []byte) (*wire.Frame, error) {
 	var me leaderKey
 	var value []byte
-	d := decoder{bytes: byteFields{1: &me.name, 3: &value}, ints: intFields{2: &me.lease}}
-	if !d.decode(body) {
+	d := wire.Decoder{Bytes: wire.ByteFields{1: &me.name, 3: &value},
+		Ints: wire.IntFields{2: &me.lease}}
+	if !d.Decode(body) {
 		return nil, wire.Malformed()
 	}
-	if err := s.chargeWrite(ctx, string(me.name)+"/"); err != nil {
+	if err := s.ChargeWrite(ctx, string(me.name)+"/"); err != nil {
 		return nil, err
 	}
 	var err error
-	if me.lease, err = s.session(ctx, me.lease); err != nil {
+	if me.lease, err = s.Session(ctx, me.lease); err != nil {
 		return nil, stripCode(err)
 	}
 	me.key = claim(me.name, me.lease)
@@ -95,9 +70,9 @@ func (s *electionServer) campaign(ctx context.Context, body []byte) (*wire.Frame
 	return reply(h, me.bytes())
 }
 
-func (s *electionServer) elect(ctx context.Context, me *leaderKey, value []byte) (
+func (s *Service) elect(ctx context.Context, me *leaderKey, value []byte) (
 	*pb.ResponseHeader, error) {
-	txn, err := s.txn(ctx, &pb.TxnRequest{
+	txn, err := s.Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{unchanged(me.key, 0)},
 		Success: []*pb.RequestOp{putOp(me.key, value, me.lease)},
 		Failure: []*pb.RequestOp{getOp(&pb.RangeRequest{Key: me.key})},
@@ -126,7 +101,7 @@ func (s *electionServer) elect(ctx context.Context, me *leaderKey, value []byte)
 		}
 		return nil, err
 	}
-	own, err := s.get(ctx, &pb.RangeRequest{Key: me.key, KeysOnly: true})
+	own, err := s.Get(ctx, &pb.RangeRequest{Key: me.key, KeysOnly: true})
 	if err != nil {
 		return nil, err
 	}
@@ -137,9 +112,9 @@ func (s *electionServer) elect(ctx context.Context, me *leaderKey, value []byte)
 }
 
 // update writes a new value to the leader's key if the caller still leads.
-func (s *electionServer) update(ctx context.Context, who *leaderKey, value []byte) (
+func (s *Service) update(ctx context.Context, who *leaderKey, value []byte) (
 	*pb.ResponseHeader, error) {
-	txn, err := s.txn(ctx, &pb.TxnRequest{
+	txn, err := s.Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{unchanged(who.key, who.rev)},
 		Success: []*pb.RequestOp{putOp(who.key, value, who.lease)},
 	})
@@ -155,10 +130,11 @@ func (s *electionServer) update(ctx context.Context, who *leaderKey, value []byt
 // leaderField reads a request with a leader's key as field 1 and a value as field 2.
 func leaderField(body []byte) (who leaderKey, value []byte, err error) {
 	found := false
-	d := decoder{bytes: byteFields{2: &value}, sub: map[protowire.Number]func([]byte) bool{
-		1: func(b []byte) bool { found = true; return who.parse(b) }}}
+	d := wire.Decoder{Bytes: wire.ByteFields{2: &value},
+		Sub: map[protowire.Number]func([]byte) bool{
+			1: func(b []byte) bool { found = true; return who.parse(b) }}}
 	switch {
-	case !d.decode(body):
+	case !d.Decode(body):
 		err = wire.Malformed()
 	case !found:
 		err = stripCode(errNoLeaderField)
@@ -166,16 +142,16 @@ func leaderField(body []byte) (who leaderKey, value []byte, err error) {
 	return who, value, err
 }
 
-func (s *electionServer) proclaim(ctx context.Context, body []byte) (*wire.Frame, error) {
+func (s *Service) Proclaim(ctx context.Context, body []byte) (*wire.Frame, error) {
 	who, value, err := leaderField(body)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.chargeWrite(ctx, string(who.key)); err != nil {
+	if err := s.ChargeWrite(ctx, string(who.key)); err != nil {
 		return nil, err
 	}
 	// Every call of this service without a lease gets a new lease.
-	if who.lease, err = s.session(ctx, who.lease); err != nil {
+	if who.lease, err = s.Session(ctx, who.lease); err != nil {
 		return nil, stripCode(err)
 	}
 	h, err := s.update(ctx, &who, value)
@@ -185,16 +161,16 @@ func (s *electionServer) proclaim(ctx context.Context, body []byte) (*wire.Frame
 	return reply(h, nil)
 }
 
-// resign also succeeds if the caller does not lead.
-func (s *electionServer) resign(ctx context.Context, body []byte) (*wire.Frame, error) {
+// Resign also succeeds if the caller does not lead.
+func (s *Service) Resign(ctx context.Context, body []byte) (*wire.Frame, error) {
 	who, _, err := leaderField(body)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.chargeRelease(ctx, who.key); err != nil {
+	if err := s.ChargeRelease(ctx, who.key); err != nil {
 		return nil, err
 	}
-	txn, err := s.txn(
+	txn, err := s.Txn(
 		ctx,
 		&pb.TxnRequest{
 			Compare: []*pb.Compare{unchanged(who.key, who.rev)},
@@ -208,22 +184,22 @@ func (s *electionServer) resign(ctx context.Context, body []byte) (*wire.Frame, 
 }
 
 func electionName(body []byte) (name []byte, err error) {
-	d := decoder{bytes: byteFields{1: &name}}
-	if !d.decode(body) {
+	d := wire.Decoder{Bytes: wire.ByteFields{1: &name}}
+	if !d.Decode(body) {
 		return nil, wire.Malformed()
 	}
 	return name, nil
 }
 
-func (s *electionServer) leader(ctx context.Context, body []byte) (*wire.Frame, error) {
+func (s *Service) Leader(ctx context.Context, body []byte) (*wire.Frame, error) {
 	name, err := electionName(body)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.chargeRead(ctx, name); err != nil {
+	if err := s.ChargeRead(ctx, name); err != nil {
 		return nil, err
 	}
-	got, err := s.get(ctx, first(name))
+	got, err := s.Get(ctx, first(name))
 	if err != nil {
 		return nil, stripCode(err)
 	}
