@@ -69,6 +69,9 @@ func (s *Server) closeAudit() error {
 	if s.audit == nil {
 		return nil
 	}
+	if s.serves {
+		s.noteAudit("stop")
+	}
 	return s.audit.Close()
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/host"
-	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -47,7 +46,6 @@ func (d *memberData) close() {
 
 // open opens the data of the member, starts the host on it, and makes the gRPC server.
 func (s *Server) open(ctx context.Context) error {
-	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
 	passwords, err := password.New(password.Config{Cost: s.bcryptCost()})
 	if err != nil {
 		return err

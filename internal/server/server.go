@@ -5,9 +5,7 @@ package server
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"runtime"
@@ -31,6 +29,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -43,7 +42,7 @@ const Version = "3.7.3"
 type Server struct {
 	cfg         config.Config
 	log         *slog.Logger
-	ownLog      io.Closer // the log that Start has opened, if any
+	closers     closers
 	host        *host.Host
 	fs          *vfs.Gradual // of the databases
 	logFS       *vfs.Gradual // the log must not wait for their files
@@ -72,8 +71,7 @@ type Server struct {
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
 	background  sync.WaitGroup // goroutines that end when quit is closed
-	stopping    sync.Once
-	stopErr     error // what Stop returns
+	serves      bool           // the start has succeeded
 }
 
 // Start opens or creates the data directory, and starts the member. It returns when clients are
@@ -91,81 +89,60 @@ func Start(ctx context.Context, cfg config.Config) (*Server, error) {
 	}
 	cfg.WarnUnusedTLS(cfg.Logger)
 	homes := cfg.Dir().Homes()
-	fs, logFS := vfs.NewGradualAs(homes...), vfs.NewGradualAs(homes...)
-	s, err := start(ctx, &Server{cfg: cfg, log: cfg.Logger, ownLog: ownLog, fs: fs, logFS: logFS,
-		registry: prometheus.NewRegistry(), started: time.Now()})
-	if err != nil {
-		fs.Close()
-		logFS.Close()
-		_ = ownLog.Close()
-		return nil, withReplacement(&cfg, err)
+	s := &Server{cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(), started: time.Now(),
+		fs: vfs.NewGradualAs(homes...), logFS: vfs.NewGradualAs(homes...)}
+	s.closers.pushErr(ownLog.Close)
+	s.closers.push(s.fs.Close)
+	s.closers.push(s.logFS.Close)
+	if err := s.start(ctx); err != nil {
+		return nil, withReplacement(&cfg, s.closers.fail(err))
 	}
 	return s, nil
 }
 
-func start(ctx context.Context, s *Server) (_ *Server, err error) {
+func (s *Server) start(ctx context.Context) (err error) {
 	cfg := &s.cfg
 	s.log.Info("starting an etcd server", "version", Version, "cairn-version", buildinfo.Read().String(),
 		"go-version", runtime.Version(), "name", cfg.Name)
 	if err = s.openTokens(); err != nil {
-		return nil, err
+		return err
 	}
-	defer func() {
-		if err != nil {
-			s.tokens.Close()
-		}
-	}()
+	s.closers.push(s.tokens.Close)
 	if err = s.openAudit(); err != nil {
-		return nil, err
+		return err
 	}
-	defer func() {
-		if err != nil {
-			_ = s.closeAudit()
-		}
-	}()
+	s.closers.pushErr(s.closeAudit)
 	if err = s.openTracing(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	defer func() {
-		if err != nil {
-			s.tracer.Close()
-		}
-	}()
+	s.closers.push(s.tracer.Close)
 	s.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(
 		collectors.ProcessCollectorOpts{}), buildMetric(buildinfo.Read()),
 		config.FeatureMetric(cfg))
 	if cfg.MemoryLock {
 		if err = lockMemory(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	// The addresses come first: a member that nobody can reach should not touch its data.
 	const databases = 2 // the one in use, and one that the member receives
 	if s.files, err = listener.DivideOpenFiles(databases); err != nil {
-		return nil, err
+		return err
 	}
 	if s.tls, err = openTLS(cfg, s.log, false); err != nil {
-		return nil, err
+		return err
 	}
 	if s.keys, err = clustersecret.Open(cfg.ClusterSecretFile, cfg.ClusterSecret,
 		s.log); err != nil {
-		return nil, err
+		return err
 	}
-	defer func() {
-		if err != nil {
-			s.keys.Close()
-		}
-	}()
+	s.closers.push(s.keys.Close)
 	s.warnOfPeerRisks()
 	clients, peers, err := s.listen()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer func() {
-		if err != nil {
-			listener.CloseAll(clients.all())
-		}
-	}()
+	s.closers.push(func() { listener.CloseAll(clients.all()) })
 	s.clients = clients.clients[0]
 	s.files.LimitConnections(slices.Concat(clients.clients, clients.http), clients.metrics, peers,
 		s.log)
@@ -173,38 +150,37 @@ func start(ctx context.Context, s *Server) (_ *Server, err error) {
 		cfg.AdvertiseClientURLs = reachable(cfg.ListenClientURLs, clients.clients)
 	}
 	s.bodies = listener.NewBudget(bodyBytes(cfg.MaxRequestBytes))
-	defer func() {
-		if err != nil {
-			s.bodies.Close()
-		}
-	}()
+	s.closers.push(s.bodies.Close)
+	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
+	s.closers.push(s.others.Close)
+	s.closers.push(s.background.Wait)
 	s.peerServing = servePeers(peers, s.keys, s.log)
-	defer func() {
-		if err != nil && s.others != nil {
-			s.others.Close()
-		}
-	}()
+	s.closers.pushErr(s.peerServing.stop)
 	if err := s.open(ctx); err != nil {
-		return nil, errors.Join(err, s.peerServing.stop())
+		return err
 	}
+	s.closers.pushErr(s.host.Stop)
 	s.peerServing.setHandler(s.peerHandler())
 	if err := s.serve(clients); err != nil {
-		return nil, errors.Join(err, s.host.Stop(), s.peerServing.stop())
+		return err
 	}
+	var grace time.Duration // for the calls of clients; there are none before the member is ready
+	s.closers.push(func() { s.serving.stop(s.rpc, grace) })
 	if err := s.readiness.Wait(ctx, s.log); err != nil {
-		s.serving.stop(s.rpc, 0) // there were no clients yet
-		err = cmp.Or(s.host.DataLoss(), err)
-		return nil, errors.Join(err, s.host.Stop(), s.peerServing.stop())
+		return cmp.Or(s.host.DataLoss(), err)
 	}
+	s.serves, grace = true, s.host.RequestTimeout()
+	s.closers.push(s.host.HandOver)
 	s.rpc.SetReady()
 	s.quit = make(chan struct{})
+	s.closers.push(func() { close(s.quit) })
 	s.background.Go(s.awaitDeparture)
 	if cfg.Inspect {
 		s.background.Go(func() { s.inspect.Run(s.quit) })
 	}
 	s.noteAudit("start")
 	s.log.Info("ready to serve client requests")
-	return s, nil
+	return nil
 }
 
 // leastBodyBytes is the smallest limit for the memory of all requests that are still arriving.
@@ -218,28 +194,7 @@ func bodyBytes(maxRequest int) int64 {
 // Stop ends the member: it hands leadership over, then it ends the calls of its clients and its
 // part in the cluster. All acknowledged writes are on disk when it returns. A second call waits for
 // the first and returns the same error.
-func (s *Server) Stop() error {
-	s.stopping.Do(func() { s.stopErr = s.stop() })
-	return s.stopErr
-}
-
-func (s *Server) stop() error {
-	close(s.quit)
-	s.host.HandOver()
-	s.serving.stop(s.rpc, s.host.RequestTimeout())
-	err := errors.Join(s.host.Stop(), s.peerServing.stop())
-	s.background.Wait()
-	s.fs.Close()
-	s.logFS.Close()
-	s.others.Close()
-	s.bodies.Close()
-	s.keys.Close()
-	s.tokens.Close()
-	s.tracer.Close()
-	s.noteAudit("stop")
-	err = errors.Join(err, s.closeAudit())
-	return errors.Join(err, s.ownLog.Close())
-}
+func (s *Server) Stop() error { return s.closers.close() }
 
 // Addrs are the addresses that clients are served on.
 func (s *Server) Addrs() []net.Addr { return s.serving.addrs() }
