@@ -1,10 +1,3 @@
-// Package replica holds every decision of one member: what it proposes and proposes again, which
-// reads it may answer, when leases end, when its disk costs it leadership. It is given inputs and
-// the time, and hands back work. The running server (package host) and the simulator (package sim)
-// carry the work out.
-//
-// It never starts a goroutine, waits, reads a clock, draws a random number, or opens a file or a
-// socket.
 package replica
 
 import (

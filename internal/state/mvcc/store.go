@@ -1,9 +1,3 @@
-// Package mvcc is the keyspace with its history. An index in memory has the newest record of every
-// key. All records are in the engine, under their revisions. Views show both at one moment and
-// never change. If the memory is not enough, the index evicts the values that were written first.
-//
-// The package does not know clients, clocks, the log, or when leases end. It only puts, deletes and
-// compacts.
 package mvcc
 
 import (
