@@ -117,7 +117,17 @@ function result<T>(line: string): T {
 
 /** follow is stream over a WebSocket. It is for long streams: a browser has only 6 other connections for all its tabs. */
 export function follow<T>(method: string, body: object, signal: AbortSignal, take: (part: T) => void): Promise<void> {
-  const url = new URL(`../cairn/v1/inspect/${method}`, location.href.split("#")[0]);
+  return socket(`cairn/v1/inspect/${method}`, body, signal, take);
+}
+
+/** socket is follow for any path. take may send further requests. */
+export function socket<T>(
+  path: string,
+  body: object,
+  signal: AbortSignal,
+  take: (part: T, send: (body: object) => void) => void,
+): Promise<void> {
+  const url = new URL(`../${path}`, location.href.split("#")[0]);
   url.protocol = url.protocol.replace("http", "ws");
   return new Promise((ended, failed) => {
     // A browser can set no header here. The server takes the token as the name of a protocol.
@@ -129,7 +139,7 @@ export function follow<T>(method: string, body: object, signal: AbortSignal, tak
     ws.onclose = () => ended();
     ws.onmessage = (e) => {
       try {
-        take(result<T>(e.data));
+        take(result<T>(e.data), (more) => ws.readyState === WebSocket.OPEN && ws.send(JSON.stringify(more)));
       } catch (error) {
         failed(error);
         ws.close();

@@ -4,6 +4,7 @@ import { build } from "esbuild";
 const media = { matches: false, addEventListener() {} };
 Object.assign(globalThis, {
   localStorage: { getItem: () => null, setItem() {} },
+  sessionStorage: { getItem: () => null },
   matchMedia: () => media,
   document: { documentElement: { dataset: {} } },
   location: { hash: "" },

@@ -11,7 +11,7 @@ import { t } from "../texts/texts.ts";
 import { KeyPanel } from "../value/panel.tsx";
 import { KeyPages, type Node, Tree } from "./keylist.ts";
 import { NewKey } from "./newkey.tsx";
-import { SubtreeJob, subtreeActions } from "./subtree.tsx";
+import { deletedOf, SubtreeJob, subtreeActions } from "./subtree.tsx";
 import { V2Keys } from "./v2.tsx";
 
 const refreshEvery = 3000;
@@ -271,5 +271,10 @@ const Nothing = ({ prefix }: { prefix: Bytes }) => (
         {t.noKeys} <code>cairn ctl put greeting hello</code>
       </>
     )}
+    <p>
+      <button type="button" class="link" onClick={() => (deletedOf.value = prefix)}>
+        {t.deletedKeys}
+      </button>
+    </p>
   </Empty>
 );

@@ -12,16 +12,21 @@ import { change } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { KeyValue, KeysPage, RangeAnswer, Row, WatchersPage } from "../types.ts";
 import { download } from "../value/view.tsx";
-import { steps } from "./steps.ts";
+import { DeletedKeys } from "./deleted.tsx";
+import { readExport } from "./exportfile.ts";
+import { inSteps, unmade } from "./steps.ts";
 
 type Job = "delete" | "copy" | "rename";
 const job = signal<{ kind: Job; prefix: Bytes; keys: number } | undefined>(undefined);
+/** The prefix whose deleted keys are shown. */
+export const deletedOf = signal<Bytes | undefined>(undefined);
 
 export function subtreeActions(prefix: Bytes, keys: number): Action[] {
   const start = (kind: Job) => () => (job.value = { kind, prefix, keys });
   if (keys === 0) return editing.value ? [{ name: t.importKeys, run: importKeys }] : [];
   return [
     { name: t.exportKeys, run: () => exportKeys(prefix).catch(tellError) },
+    { name: t.deletedKeys, run: () => (deletedOf.value = prefix) },
     ...(editing.value
       ? [
           { name: t.importKeys, run: importKeys },
@@ -74,12 +79,9 @@ function importKeys(): void {
   input.type = "file";
   input.onchange = async () => {
     try {
-      const text = (await input.files?.[0]?.text()) ?? "";
-      const kvs = text
-        .split("\n")
-        .filter(Boolean)
-        .map((line) => JSON.parse(line) as KeyValue);
-      if (kvs.length === 0 || kvs.some((kv) => typeof kv.key !== "string")) throw new Error(t.notAnExport);
+      const file = input.files?.[0];
+      if (!file) return;
+      const kvs = readExport(new Uint8Array(await file.arrayBuffer()));
       if (!(await ask(t.importQ(count(kvs.length)), t.importText, t.importKeys))) return;
       const left = await inSteps(
         kvs,
@@ -94,41 +96,12 @@ function importKeys(): void {
   input.click();
 }
 
-const unmade = (key: string) => ({ key, target: "MOD", result: "EQUAL", mod_revision: "0" });
 const still = (r: Row | KeyValue) => ({ key: r.key, target: "MOD", result: "EQUAL", mod_revision: r.mod_revision });
-
-/** inSteps changes items in transactions, and returns those that others have changed meanwhile. */
-async function inSteps<T extends { key: string; value?: string }>(
-  items: T[],
-  success: (item: T) => object[],
-  compare: (item: T) => object[],
-  moved = (_: number) => true,
-): Promise<T[]> {
-  const left: T[] = [];
-  const step = async (part: T[]): Promise<void> => {
-    const a = await call<{ succeeded?: boolean }>("v3/kv/txn", {
-      compare: part.flatMap(compare),
-      success: part.flatMap(success),
-    });
-    if (a.succeeded) return;
-    if (part.length === 1) left.push(part[0]);
-    else {
-      // One of them has changed. The halves find it.
-      await step(part.slice(0, part.length / 2));
-      await step(part.slice(part.length / 2));
-    }
-  };
-  let done = 0;
-  for (const part of steps(items, (item) => JSON.stringify([compare(item), success(item)]).length)) {
-    await step(part);
-    done += part.length;
-    if (!moved(done)) return [...left, ...items.slice(done)];
-  }
-  return left;
-}
 
 /** SubtreeJob shows what will happen, and then the progress. */
 export function SubtreeJob() {
+  if (deletedOf.value !== undefined)
+    return <DeletedKeys prefix={deletedOf.value} onClose={() => (deletedOf.value = undefined)} />;
   const j = job.value;
   return j ? <Work key={`${j.kind} ${j.prefix}`} {...j} /> : null;
 }

@@ -248,11 +248,27 @@ export const en = {
   importText: "Keys that exist already stay as they are.",
   importedBut: (n: string, left: string) => `${n} keys imported. ${left} exist already and stay.`,
   notAnExport: "This file is not an export of keys.",
+  badExportLine: (line: number) => `Line ${line} is not JSON with key and value in base64. Nothing was imported.`,
   jobTitle: (verb: string, prefix: string) => `${verb}: ${prefix}`,
   newPrefix: "New prefix",
   otherPrefixNeeded: "Type another prefix. It must not be inside of the old one.",
   deleteKeysText: "Keys that somebody changes now stay. Export them first if you may need them.",
   keysStayed: (n: string) => `${n} keys stay: somebody has changed them, or their new names exist.`,
+
+  // deleted keys
+  deletedKeys: "Deleted keys",
+  noDeletedKeys: "The history has no deleted key with this prefix.",
+  deletedSince: "Deleted since",
+  revisionAndKeys: (revision: string, n: string) => `revision ${revision} (${n} ${n === "1" ? "key" : "keys"})`,
+  deletedAt: "Deleted at revision",
+  itsLeaseEnded: "stays deleted: its lease has ended",
+  comeBack: (n: string) => `Keys that come back with their last value: ${n}. No existing key is changed.`,
+  stayDeleted: (n: string) => `Keys that stay deleted: ${n}.`,
+  moreDeleted: (n: string) => `This list covers only the last ${n} deleted keys. The command line has no limit:`,
+  bringBack: "Bring back",
+  bringBackNeedsEditing: "Editing must be on to bring keys back.",
+  broughtBack: (n: string) => `Keys brought back: ${n}.`,
+  notBack: (n: string) => `Left alone: ${n}, because the key exists again or its lease has ended.`,
 
   // prefixes
   prefix: "Prefix",

@@ -248,11 +248,27 @@ export const zh: Texts = {
   importText: "已存在的键保持不变。",
   importedBut: (count, left) => `已导入 ${count} 个键；${left} 个键已存在，保持不变。`,
   notAnExport: "该文件不是导出的键。",
+  badExportLine: (line) => `第 ${line} 行不是键和值均为 base64 的 JSON。未导入任何内容。`,
   jobTitle: (verb, prefix) => `${verb}：${prefix}`,
   newPrefix: "新前缀",
   otherPrefixNeeded: "请输入另一个前缀，不能与原前缀互相包含。",
   deleteKeysText: "此刻被他人修改的键会保留。如有需要，请先导出。",
   keysStayed: (count) => `${count} 个键保持不变：已被他人修改，或新键名已存在。`,
+
+  // 已删除的键
+  deletedKeys: "已删除的键",
+  noDeletedKeys: "历史中没有此前缀下已删除的键。",
+  deletedSince: "删除不早于",
+  revisionAndKeys: (revision, count) => `修订版本 ${revision}（${count} 个键）`,
+  deletedAt: "删除时的修订版本",
+  itsLeaseEnded: "不会找回：租约已结束",
+  comeBack: (count) => `将找回 ${count} 个键及其最后的值。现有的键保持不变。`,
+  stayDeleted: (count) => `${count} 个键不会找回。`,
+  moreDeleted: (count) => `此列表只涵盖最后删除的 ${count} 个键。命令行没有此限制：`,
+  bringBack: "找回",
+  bringBackNeedsEditing: "开启编辑后才能找回。",
+  broughtBack: (count) => `已找回 ${count} 个键。`,
+  notBack: (count) => `${count} 个键未处理：键已重新存在，或租约已结束。`,
 
   // 前缀
   prefix: "前缀",

@@ -100,7 +100,7 @@ function Value({ k, changed, close }: { k: Key; changed: () => void; close: () =
   const actions: Action[] = [
     { name: t.copyKey, run: () => copy(show(k.key)) },
     ...(text ? [{ name: t.copyValue, run: () => copy(toText(k.value)!) }] : []),
-    { name: t.copyCommand, run: () => copy(`cairn ctl get ${shellQuote(k.key)}`) },
+    { name: t.copyCommand, run: () => copy(`cairn ctl get -- ${shellQuote(k.key)}`) },
     { name: t.download, run: () => download([toArray(k.value)], "value.bin") },
     ...(maySee
       ? [
@@ -131,7 +131,7 @@ function Value({ k, changed, close }: { k: Key; changed: () => void; close: () =
           </button>
         )}
         <button type="button" hidden data-key="c" onClick={() => copy(show(k.key))} />
-        <button type="button" hidden data-key="C" onClick={() => copy(`cairn ctl get ${shellQuote(k.key)}`)} />
+        <button type="button" hidden data-key="C" onClick={() => copy(`cairn ctl get -- ${shellQuote(k.key)}`)} />
         <Menu label={t.more} actions={actions} />
       </div>
       {own === "kubernetes" && format === "kubernetes" && <p class="quiet">{t.decoded}</p>}

@@ -51,6 +51,6 @@ address m4 && address m5
 export FILES=$dir SERVER="$binary ${secure[*]} $usual" SPARE="${peer[m4]} ${client[m4]} ${peer[m5]} ${client[m5]}"
 
 step "the console in a browser"
-for file in ${TESTS:-members pages subtree users console failure}; do # one after the other: they share the cluster
+for file in ${TESTS:-members pages subtree users console deleted failure}; do # one after the other: they share the cluster
 	node --test --test-reporter=spec "$file.test.mjs" || fail "the console has errors"
 done

@@ -1,0 +1,117 @@
+// Finds the deleted keys of a prefix in the history that compaction has left, and brings them back.
+import { CallError, call, type Int64, num, socket } from "../api.ts";
+import { type Bytes, fromBase64, range } from "../bytes.ts";
+import type { KeyValue, RangeAnswer } from "../types.ts";
+import { inSteps, steps, unmade } from "./steps.ts";
+
+export interface Deleted {
+  key: string; // base64
+  revision: number; // of its last deletion
+  size: number; // of the value before that
+  excerpt: Bytes;
+  lease: Int64;
+  expired?: boolean; // its lease has ended, so it stays deleted
+}
+
+export interface Deletions {
+  keys: Deleted[]; // the newest deletion first
+  compacted: number;
+  omitted: number; // the newest revision whose deletions did not all fit, or 0
+}
+
+export const maxDeleted = 10_000;
+const excerptChars = 80; // of base64
+const askEvery = 100; // milliseconds
+
+interface WatchAnswer {
+  header: { revision: Int64 };
+  created?: boolean;
+  canceled?: boolean;
+  cancel_reason?: string;
+  compact_revision?: Int64;
+  events?: { kv: KeyValue; prev_kv?: KeyValue }[];
+}
+
+/** replay watches the deletions after a revision, until the member says that it has sent all. */
+async function replay(prefix: Bytes, compacted: number, signal: AbortSignal): Promise<Deletions> {
+  const now = await call<RangeAnswer>("v3/kv/range", { ...range(prefix), count_only: true }, signal);
+  if (num(now.header.revision) <= compacted) return { keys: [], compacted, omitted: 0 };
+  const keys = new Map<string, Deleted>(); // the oldest first
+  const oldest = keys.values();
+  const stop = new AbortController();
+  let omitted = 0;
+  let timer = 0;
+  let last = undefined as WatchAnswer | undefined;
+  const take = (a: WatchAnswer, send: (body: object) => void) => {
+    if (a.canceled || !(a.created || a.events)) {
+      last ??= a;
+      stop.abort();
+    } else if (a.created) {
+      // A member ignores this question while the watch is behind.
+      timer = window.setInterval(() => send({ progress_request: {} }), askEvery);
+    }
+    for (const { kv, prev_kv: old } of a.events ?? []) {
+      keys.delete(kv.key);
+      if (!old) continue; // a compaction has just removed it
+      const size = fromBase64(old.value).length;
+      const excerpt = fromBase64(old.value?.slice(0, excerptChars));
+      keys.set(kv.key, { key: kv.key, revision: num(kv.mod_revision), size, excerpt, lease: old.lease });
+      const drop = keys.size > maxDeleted && oldest.next().value;
+      if (drop) {
+        keys.delete(drop.key);
+        omitted = drop.revision;
+      }
+    }
+  };
+  const options = { start_revision: String(compacted + 1), filters: ["NOPUT"], prev_kv: true, fragment: true };
+  const request = { create_request: { ...range(prefix), ...options } };
+  await socket("v3/watch", request, AbortSignal.any([signal, stop.signal]), take).finally(() => clearInterval(timer));
+  if (!last) throw new CallError("the member does not answer", 14);
+  if (num(last.compact_revision) > compacted) return replay(prefix, num(last.compact_revision), signal);
+  if (last.canceled) throw new CallError(last.cancel_reason ?? "", 2);
+  return { keys: [...keys.values()].sort((a, b) => b.revision - a.revision), compacted, omitted };
+}
+
+async function readAll(requests: object[], signal?: AbortSignal): Promise<(KeyValue | undefined)[]> {
+  const success = requests.map((r) => ({ request_range: r }));
+  const a = await call<{ responses: { response_range: RangeAnswer }[] }>("v3/kv/txn", { success }, signal);
+  return a.responses.map((r) => r.response_range.kvs?.[0]);
+}
+
+async function markExpired(keys: Deleted[], signal?: AbortSignal): Promise<Deleted[]> {
+  const ended = new Set<Int64>();
+  const ask = async (ID: Int64) => {
+    if (ID && num((await call<{ TTL: Int64 }>("v3/lease/timetolive", { ID }, signal)).TTL) < 0) ended.add(ID);
+  };
+  await Promise.all([...new Set(keys.map((k) => k.lease))].map(ask));
+  return keys.map((k) => ({ ...k, expired: ended.has(k.lease) }));
+}
+
+/** findDeleted returns the keys that were deleted and do not exist now. */
+export async function findDeleted(prefix: Bytes, signal: AbortSignal): Promise<Deletions> {
+  const found = await replay(prefix, 0, signal);
+  const keys: Deleted[] = [];
+  for (const part of steps(found.keys, (k) => k.key.length)) {
+    const requests = part.map(({ key }) => ({ key, keys_only: true }));
+    const now = await readAll(requests, signal);
+    const missing = part.filter((_, i) => !now[i]);
+    keys.push(...(await markExpired(missing, signal)));
+  }
+  return { ...found, keys };
+}
+
+/** bringBack writes the last value of each key, unless it exists again. It gives the count of each step. */
+export async function* bringBack(keys: Deleted[]): AsyncGenerator<number> {
+  for (const part of steps(keys, (k) => k.key.length + k.size)) {
+    const alive = (await markExpired(part)).filter((k) => !k.expired);
+    if (alive.length === 0) continue;
+    const old = await readAll(alive.map(({ key, revision }) => ({ key, revision: String(revision - 1) })));
+    const kvs = old.filter((kv) => kv !== undefined);
+    const left = await inSteps(
+      kvs,
+      ({ key, value, lease }) => [{ request_put: { key, value, lease } }],
+      ({ key }) => [unmade(key)],
+    );
+    yield kvs.length - left.length;
+  }
+}

@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { load } from "./load.mjs";
+
+const { readExport } = await load("pages/exportfile.ts");
+const pairs = [
+  { key: "YQ==", value: "AP8=" },
+  { key: "Yg==", value: "" },
+];
+const [a, b] = pairs.map((p) => JSON.stringify(p));
+
+test("an export is read as editors save it", () => {
+  const windows = `\ufeff${a}\r\n${b}\r\n\r\n`;
+  const utf16 = () => Buffer.from(windows, "utf16le");
+  for (const file of [`${a}\n${b}`, `${a}\n \n${b}\n${a}\n`, windows, utf16(), utf16().swap16()]) {
+    assert.deepEqual(readExport(Buffer.from(file)), pairs);
+  }
+});
+
+test("a wrong line is named", () => {
+  for (const line of ["null", "{", '{"key":""}', '{"key":"a b"}', '{"key":"YQ==","value":1}', '{"error":"x"}']) {
+    assert.throws(() => readExport(Buffer.from(`${a}\r\n${line}`)), /Line 2 /);
+  }
+  assert.throws(() => readExport(Buffer.from("\n")), /not an export/);
+});
