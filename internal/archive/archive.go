@@ -1,0 +1,109 @@
+// Package archive keeps the raft log of a cluster, and a snapshot now and then, in a store of
+// objects (docs/format/archive.md). The Shipper writes them. The Reader loads a snapshot and
+// replays the log up to a moment: restore, standby, verify, undo and history are uses of it.
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+)
+
+// Archive is a store with timelines.
+type Archive struct {
+	URL   string // for messages
+	Store objects.Store
+	Keys  Keys
+	// Only is the name of the timeline that Find has to choose. It may be empty.
+	Only string
+}
+
+const (
+	stampLayout = "20060102T150405Z"
+	perFolder   = 1000 // log objects
+)
+
+var timelinePattern = regexp.MustCompile(`^\d{8}T\d{6}Z-[0-9a-f]{1,16}$`)
+
+// IsTimeline reports whether a folder has the name of a timeline.
+func IsTimeline(name string) bool { return timelinePattern.MatchString(name) }
+
+// SplitURL splits "URL/TIMELINE". The timeline is empty if the URL names none.
+func SplitURL(url string) (archive, timeline string) {
+	dir, name := filepath.Split(strings.TrimRight(url, "/"))
+	switch {
+	case !IsTimeline(name):
+		return url, ""
+	case dir == "":
+		return ".", name
+	}
+	return dir, name
+}
+
+// URLOf returns the URL of a timeline or an object.
+func (a *Archive) URLOf(name string) string { return strings.TrimRight(a.URL, "/") + "/" + name }
+
+func stamp(t time.Time) string { return t.UTC().Format(stampLayout) }
+
+func belongsTo(timeline string, id cluster.ID) bool {
+	return strings.HasSuffix(timeline, "-"+id.String())
+}
+
+func logFolder(timeline string, number uint64) string {
+	return fmt.Sprintf("%s/log/%06d", timeline, number/perFolder)
+}
+
+func logName(timeline string, number uint64) string {
+	return fmt.Sprintf("%s/%09d", logFolder(timeline, number), number)
+}
+
+func doneName(base string) string { return base + "/done" }
+
+func partName(base string, n int) string { return fmt.Sprintf("%s/part-%06d", base, n) }
+
+// ObjectError reports an object that is missing or unusable. The store itself works.
+type ObjectError struct {
+	URL string
+	Err error
+}
+
+func (e *ObjectError) Error() string { return e.URL + ": " + e.Err.Error() }
+func (e *ObjectError) Unwrap() error { return e.Err }
+
+func (a *Archive) fault(name string, err error) error { return &ObjectError{a.URLOf(name), err} }
+
+func isFault(err error) bool {
+	_, ok := errors.AsType[*ObjectError](err)
+	return ok
+}
+
+func damaged(format string, args ...any) error {
+	return fmt.Errorf("the object is damaged: "+format, args...)
+}
+
+func (a *Archive) get(ctx context.Context, name string) ([]byte, error) {
+	data, err := a.Store.Get(ctx, name)
+	if errors.Is(err, objects.ErrNotFound) {
+		return nil, a.fault(name, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", a.URLOf(name), err)
+	}
+	return data, nil
+}
+
+// sleep waits, unless the context ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}

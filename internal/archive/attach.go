@@ -1,0 +1,122 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+// tailSearch bounds the entries in which a new timeline looks for its first command.
+const tailSearch = 256
+
+// attach finds the newest timeline that the log of this member continues. If there is none, a
+// leader begins one.
+func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ error) {
+	if !s.probed {
+		if err := objects.Probe(ctx, s.Archive.Store); err != nil {
+			return false, err
+		}
+		s.probed = true
+	}
+	names, err := s.Archive.names(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, name := range slices.Backward(names) {
+		if !belongsTo(name, s.Member.ClusterID()) || name == s.broken {
+			continue
+		}
+		h, err := s.openEnd(ctx, name)
+		if err != nil {
+			return false, err
+		}
+		if h == nil {
+			continue
+		}
+		if h.Last > s.Member.View().Applied { // another log, or a newer leader of this one
+			if !leads {
+				return false, nil
+			}
+			if err := s.Member.Read(ctx); err != nil {
+				return false, err
+			}
+		}
+		if fits, err := s.fits(ctx, h); err != nil {
+			return false, err
+		} else if fits {
+			s.head.Store(h)
+			return true, nil
+		}
+	}
+	if !leads {
+		return false, nil
+	}
+	if err := s.Member.Read(ctx); err != nil || !s.Member.IsLeader() {
+		return false, err
+	}
+	err = s.begin(ctx)
+	return err == nil, err
+}
+
+// openEnd returns the header of the last object of a timeline, or nil if no object can follow it.
+func (s *Shipper) openEnd(ctx context.Context, timeline string) (*header, error) {
+	last, found, err := s.Archive.lastNumber(ctx, timeline)
+	if !found {
+		return nil, err
+	}
+	o, err := s.Archive.readLog(ctx, timeline, last)
+	if isFault(err) {
+		s.Logger.Warn("cannot continue a timeline of the archive", "error", err.Error())
+		return nil, nil
+	}
+	if err != nil || o.End > 0 {
+		return nil, err
+	}
+	return new(o.header), nil
+}
+
+// fits reports whether the log of this member has the tail of an object.
+func (s *Shipper) fits(ctx context.Context, h *header) (bool, error) {
+	if h.Tail.From == 0 || h.Last > s.Member.View().Applied {
+		return false, nil
+	}
+	own, err := s.tailOf(ctx, h.Tail.From, h.Last)
+	if errors.Is(err, wal.ErrGone) {
+		return false, nil
+	}
+	return own.From == h.Tail.From && bytes.Equal(own.Sum, h.Tail.Sum), err
+}
+
+func (s *Shipper) tailOf(ctx context.Context, first, last uint64) (t tail, _ error) {
+	for first <= last {
+		entries, err := s.Member.Entries(ctx, first, last, objectBytes)
+		if err != nil {
+			return tail{}, err
+		}
+		t, first = t.after(entries), first+uint64(len(entries))
+	}
+	return t, nil
+}
+
+// begin creates the first object of a timeline. It has no entries.
+func (s *Shipper) begin(ctx context.Context) (err error) {
+	m := s.moments.note(s.Member)
+	h := header{Format: Format, Timeline: stamp(m.Time) + "-" + s.Member.ClusterID().String(),
+		Written: m.Time, First: m.Index + 1, Last: m.Index, Moments: []Moment{m}}
+	for back := uint64(0); h.Tail.From == 0 && back < min(m.Index, tailSearch); back++ {
+		if h.Tail, err = s.tailOf(ctx, m.Index-back, m.Index); errors.Is(err, wal.ErrGone) {
+			break
+		} else if err != nil {
+			return err
+		}
+	}
+	if err := s.create(ctx, &logObject{header: h}); err != nil {
+		return err
+	}
+	s.Logger.Info("began a timeline of the archive", "timeline", s.Archive.URLOf(h.Timeline))
+	return nil
+}

@@ -1,0 +1,257 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// readerMemory is the budget for keys and values. Values beyond it stay on the disk.
+const readerMemory = 64 << 20
+
+// Progress is told how many bytes of a step are done: "download", "load" or "replay".
+type Progress func(step string, done, total int64)
+
+// Options says where a Reader works. All fields may be empty.
+type Options struct {
+	// Dir gets a temporary directory with the base and the database. The default is os.TempDir.
+	Dir string
+	// Engine gets the state, in place of a temporary database. It must be empty, and stays open.
+	Engine   engine.Engine
+	Progress Progress
+	// Warn is told of errors that the reader works around.
+	Warn func(error)
+}
+
+// Reader has the state of a cluster at one moment of a timeline, and moves it forward.
+type Reader struct {
+	archive  *Archive
+	timeline *Timeline
+	options  Options
+	dir      string
+	engine   engine.Engine
+	machine  *machine.Machine
+	settings Settings
+	time     time.Time
+	object   *logObject // the last one that was read; some of its entries may be left
+	next     uint64     // number of the one behind it
+	logBytes int64      // of the base
+}
+
+// Open returns a reader with the state at a moment. If the timeline begins later, the reader has
+// its first state; Find refuses such a moment.
+func (a *Archive) Open(ctx context.Context, t *Timeline, at At, o Options) (*Reader, error) {
+	n := 1
+	for n < len(t.Bases) && at.compare(t.Bases[n].Moment) >= 0 {
+		n++
+	}
+	r, err := a.openBase(ctx, t, t.Bases[:n], o)
+	if err != nil || at.compare(t.From()) < 0 {
+		return r, err
+	}
+	if err := r.Advance(ctx, at, nil); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+// openBase returns a reader at the last of the bases that is not damaged.
+func (a *Archive) openBase(
+	ctx context.Context, t *Timeline, bases []*Base, o Options,
+) (*Reader, error) {
+	if o.Progress == nil {
+		o.Progress = func(string, int64, int64) {}
+	}
+	if o.Warn == nil {
+		o.Warn = func(error) {}
+	}
+	dir, err := os.MkdirTemp(o.Dir, "cairn-archive-")
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{archive: a, timeline: t, options: o, dir: dir, engine: o.Engine}
+	path := filepath.Join(dir, "base")
+	for i, b := range slices.Backward(bases) {
+		if err = a.download(ctx, b, path, o.Progress); isFault(err) && i > 0 {
+			o.Warn(fmt.Errorf("%w. The base before it takes its place", err))
+			continue
+		}
+		if err == nil {
+			err = r.load(ctx, b, path)
+		}
+		break
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+func (r *Reader) load(ctx context.Context, b *Base, path string) error {
+	if r.engine == nil {
+		eng, err := pebble.Open(vfs.OS(), filepath.Join(r.dir, "db"), pebble.Options{})
+		if err != nil {
+			return err
+		}
+		r.engine = eng
+	}
+	file, err := snapshot.OpenFile(vfs.OS(), path)
+	if err != nil {
+		return r.archive.fault(b.Name, err)
+	}
+	var told int64
+	if err = machine.CheckVersion(file.Engine()); err == nil {
+		err = file.Load(ctx, r.engine, func(engine.Space, []byte, []byte) bool {
+			if done := file.Done(); done != told {
+				told = done
+				r.options.Progress("load", min(done, file.Size()), file.Size())
+			}
+			return true
+		})
+	}
+	if err = cmp.Or(err, file.Close(), os.Remove(path)); err == nil {
+		err = r.openMachine(b.Settings)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", r.archive.URLOf(b.Name), err)
+	}
+	r.time, r.next, r.logBytes = b.Moment.Time, b.Log, b.LogBytes
+	if m := r.Moment(); m != b.Moment {
+		return r.archive.fault(b.Name, damaged("it has %v in place of %v", m, b.Moment))
+	}
+	return tidy(r.machine)
+}
+
+func (r *Reader) openMachine(s Settings) error {
+	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: s.MinLeaseTTLSeconds,
+		MaxLearners: s.MaxLearners, Keyspace: mvcc.Options{Memory: readerMemory}}, r.engine)
+	if err == nil {
+		r.machine, r.settings = m, s
+	}
+	return err
+}
+
+// View returns the state. It is valid until the next call of Advance or Close.
+func (r *Reader) View() *machine.View { return r.machine.View() }
+
+// Machine returns the machine with the state, for a caller that has given an Engine.
+func (r *Reader) Machine() *machine.Machine { return r.machine }
+
+// Moment returns where the reader is. The time is up to a second after the last write.
+func (r *Reader) Moment() Moment { return momentOf(r.View(), r.time) }
+
+// Close deletes the temporary files.
+func (r *Reader) Close() (err error) {
+	if r.options.Engine == nil && r.engine != nil {
+		err = r.engine.Close()
+	}
+	return errors.Join(err, os.RemoveAll(r.dir))
+}
+
+// Advance replays the log up to a later state. It calls each, if that is not nil, for each entry
+// that changes keys. After an error the reader can only be closed.
+func (r *Reader) Advance(ctx context.Context, to At, each func(Write) error) error {
+	err := r.advance(ctx, to, each)
+	switch {
+	case isFault(err):
+		return fmt.Errorf("%w\nThe last good moment is %v%s", err, r.Moment(), r.goodAgain())
+	case err == nil && (to.Revision > 0 || to.Entry > 0) && to.compare(r.Moment()) != 0:
+		return fmt.Errorf("the archive does not have %v. The nearest moment is %v", to, r.Moment())
+	}
+	return err
+}
+
+func (r *Reader) goodAgain() string {
+	for _, b := range r.timeline.Bases {
+		if b.Log > r.next {
+			return fmt.Sprint(". The next one is ", b.Moment)
+		}
+	}
+	return ""
+}
+
+func (r *Reader) advance(ctx context.Context, to At, each func(Write) error) error {
+	if arrived, err := r.apply(ctx, to, each); arrived || err != nil {
+		return err
+	}
+	t := r.timeline
+	for o, err := range r.archive.logObjects(ctx, t.Name, r.next, t.last) {
+		if err == nil {
+			err = r.take(o)
+		}
+		if err != nil {
+			return err
+		}
+		if arrived, err := r.apply(ctx, to, each); arrived || err != nil {
+			return err
+		}
+		r.options.Progress("replay", o.Bytes-r.logBytes, t.head.Bytes-r.logBytes)
+	}
+	return nil
+}
+
+// take makes the next log object the present one.
+func (r *Reader) take(o *logObject) error {
+	applied := r.machine.Applied()
+	if o.First > applied+1 || r.object != nil && o.First != r.object.Last+1 {
+		return r.archive.fault(logName(o.Timeline, o.Number),
+			damaged("its first entry, %d, does not continue the log", o.First))
+	}
+	r.object, r.next = o, o.Number+1
+	if o.Settings != r.settings && o.Last > applied {
+		return r.openMachine(o.Settings)
+	}
+	return nil
+}
+
+// apply replays what is left of the present object, but not beyond a state.
+func (r *Reader) apply(ctx context.Context, to At, each func(Write) error) (arrived bool, _ error) {
+	o := cmp.Or(r.object, &logObject{})
+	for _, m := range o.Moments {
+		if m.Index < r.machine.Applied() {
+			continue
+		}
+		if !to.Time.IsZero() && m.Time.After(to.Time) {
+			return true, nil
+		}
+		for last := min(m.Index, o.Last); r.machine.Applied() < last; r.time = m.Time {
+			applied := r.machine.Applied()
+			n := min(last-applied, to.room(r.Moment()), replayChunk)
+			if n == 0 || ctx.Err() != nil {
+				return true, ctx.Err()
+			}
+			if err := Replay(r.machine, o.entries[applied+1-o.First:][:n], m.Time,
+				each); err != nil {
+				if _, ok := errors.AsType[*machine.UnknownEntryError](err); ok {
+					err = r.needsWriter("this cairn does not know one of its commands")
+				}
+				return false, err
+			}
+		}
+		if v := r.View(); v.Applied == m.Index && v.KV.Rev() != m.Revision {
+			return false, r.needsWriter(fmt.Sprintf("the cluster had %v, but the replay gives "+
+				"revision %d", m, v.KV.Rev()))
+		}
+		if m.Time.After(r.time) {
+			r.time = m.Time
+		}
+	}
+	return to.room(r.Moment()) == 0, nil
+}
+
+func (r *Reader) needsWriter(why string) error {
+	return fmt.Errorf("%s: %s. Use the version that wrote it: cairn %s",
+		r.archive.URLOf(logName(r.object.Timeline, r.object.Number)), why, r.object.Version)
+}

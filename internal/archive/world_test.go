@@ -1,0 +1,301 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+var errDown = errors.New("the store is down")
+
+// memStore is a store in memory.
+type memStore struct {
+	mu      sync.Mutex
+	objects map[string][]byte
+	// around, if set, decides whether and when a call takes effect.
+	around atomic.Pointer[func(name string, call func() error) error]
+}
+
+func (s *memStore) do(name string, call func() error) error {
+	locked := func() error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return call()
+	}
+	if around := s.around.Load(); around != nil {
+		return (*around)(name, locked)
+	}
+	return locked()
+}
+
+// refuse lets the calls fail whose names have a text.
+func (s *memStore) refuse(text string) {
+	s.around.Store(new(func(name string, call func() error) error {
+		if strings.Contains(name, text) {
+			return errDown
+		}
+		return call()
+	}))
+}
+
+func (s *memStore) Create(_ context.Context, name string, data []byte) error {
+	return s.do(name, func() error {
+		if s.objects[name] != nil {
+			return objects.ErrExists
+		}
+		s.objects[name] = data
+		return nil
+	})
+}
+
+func (s *memStore) Get(_ context.Context, name string) ([]byte, error) {
+	var data []byte
+	if err := s.do(name, func() error {
+		if data = s.objects[name]; data == nil {
+			return objects.ErrNotFound
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	return data, nil
+}
+
+func (s *memStore) List(_ context.Context, folder string) (items []objects.Item, _ error) {
+	sizes, prefix := map[string]int{}, strings.TrimPrefix(folder+"/", "/")
+	if err := s.do(folder, func() error {
+		for name, data := range s.objects {
+			if rest, ok := strings.CutPrefix(name, prefix); ok {
+				first, _, _ := strings.Cut(rest, "/")
+				sizes[first] = len(data)
+			}
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		items = append(items, objects.Item{Name: name, Size: int64(sizes[name])})
+	}
+	return items, nil
+}
+
+func (s *memStore) Delete(_ context.Context, name string) error {
+	return s.do(name, func() error {
+		delete(s.objects, name)
+		return nil
+	})
+}
+
+// world has an archive, and members that ship to it.
+type world struct {
+	testing.TB
+	*Archive
+	store *memStore
+	every time.Duration
+	keep  time.Duration
+	ids   uint64
+}
+
+func newWorld(t testing.TB) *world {
+	store := &memStore{objects: map[string][]byte{}}
+	return &world{TB: t, Archive: &Archive{URL: "mem", Store: store}, store: store,
+		every: time.Second, keep: 7 * day}
+}
+
+// raftLog has the committed entries of a cluster. Its lock also guards its members.
+type raftLog struct {
+	sync.Mutex
+	entries []*raftpb.Entry
+}
+
+func (l *raftLog) clone() *raftLog { return &raftLog{entries: slices.Clone(l.entries)} }
+
+type member struct {
+	*Shipper
+	w        *world
+	id       cluster.ID
+	log      *raftLog
+	machine  *machine.Machine
+	settings Settings
+	leads    atomic.Bool
+	gone     atomic.Uint64 // the member has no entries up to this one
+}
+
+func (w *world) newMember(log *raftLog, minTTL int64) *member {
+	state, err := machine.Open(machine.Config{MinLeaseTTLSeconds: minTTL}, mem.New())
+	require.NoError(w, err)
+	m := &member{w: w, id: 0xc1, log: log, machine: state, settings: Settings{minTTL, 1}}
+	require.NoError(w, m.Read(w.Context()))
+	return m
+}
+
+// leader starts a new cluster, which has the revision 2.
+func (w *world) leader() *member {
+	m := w.newMember(&raftLog{}, 2)
+	m.put("first")
+	return m.start(true)
+}
+
+func (m *member) start(leads bool) *member {
+	m.leads.Store(leads)
+	m.Shipper = Start(Config{Archive: new(*m.w.Archive), Member: m, Every: m.w.every,
+		Keep: m.w.keep, Version: "v9", Settings: m.settings, Logger: slog.New(slog.DiscardHandler)})
+	m.w.Cleanup(m.Stop)
+	return m
+}
+
+func (m *member) ClusterID() cluster.ID { return m.id }
+func (m *member) IsLeader() bool        { return m.leads.Load() }
+func (m *member) View() *machine.View   { return m.machine.View() }
+
+func (m *member) Read(context.Context) error {
+	m.log.Lock()
+	defer m.log.Unlock()
+	return m.machine.Replay(m.log.entries[m.machine.Applied():])
+}
+
+// Entries returns few entries at once, so that objects end between two moments.
+func (m *member) Entries(_ context.Context, first, last uint64, _ int) ([]*raftpb.Entry, error) {
+	m.log.Lock()
+	defer m.log.Unlock()
+	if first <= m.gone.Load() {
+		return nil, wal.ErrGone
+	}
+	return m.log.entries[first-1 : min(last, first+2+(last-first)/2)], nil
+}
+
+func (m *member) WriteState(ctx context.Context, begin func(*machine.View), w io.Writer) error {
+	m.log.Lock()
+	records, v := m.machine.Engine().View(), m.View()
+	m.log.Unlock()
+	defer records.Release()
+	begin(v)
+	return snapshot.WriteState(ctx, w, records, snapshot.Form{})
+}
+
+func (m *member) commit(data []byte) {
+	m.log.Lock()
+	m.log.entries = append(m.log.entries, &raftpb.Entry{Term: new(uint64(2)),
+		Index: new(uint64(len(m.log.entries) + 1)), Data: data})
+	m.log.Unlock()
+	require.NoError(m.w, m.Read(m.w.Context()))
+}
+
+func (m *member) command(kind wire.Kind, request proto.Message) {
+	m.w.ids++
+	c, err := wire.MessageCommand(m.w.ids, kind, request)
+	require.NoError(m.w, err)
+	c.User = "alice"
+	m.commit(wire.AppendCommand(nil, c))
+}
+
+func (m *member) put(key string) {
+	m.command(wire.KindPut, &pb.PutRequest{Key: []byte(key), Value: fmt.Append(nil, m.w.ids)})
+}
+
+// work puts a key in the middle of each of n intervals.
+func (m *member) work(n int) {
+	for range n {
+		pass(m.w.every / 2)
+		m.put(fmt.Sprint("key", m.w.ids))
+		pass(m.w.every / 2)
+	}
+}
+
+func (m *member) fingerprint() fingerprint {
+	f, err := (&Reader{machine: m.machine, engine: m.machine.Engine()}).fingerprint()
+	require.NoError(m.w, err)
+	return f
+}
+
+// pass lets virtual time pass, and waits for the work that is due.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+func (w *world) timelines() []*Timeline {
+	all, err := w.Timelines(w.Context())
+	require.NoError(w, err)
+	return all
+}
+
+func (w *world) read(at At) (*Reader, error) {
+	t, err := w.Find(w.Context(), at)
+	if err != nil {
+		return nil, err
+	}
+	r, err := w.Open(w.Context(), t, at, Options{Engine: mem.New()})
+	if err == nil {
+		w.Cleanup(func() { require.NoError(w, r.Close()) })
+	}
+	return r, err
+}
+
+func (w *world) mustRead(at At) *Reader {
+	r, err := w.read(at)
+	require.NoError(w, err)
+	return r
+}
+
+func (w *world) refusal(at At) string {
+	_, err := w.read(at)
+	require.Error(w, err)
+	return err.Error()
+}
+
+func (w *world) requireState(m *member, r *Reader) {
+	got, err := r.fingerprint()
+	require.NoError(w, err)
+	require.Equal(w, m.fingerprint(), got)
+}
+
+func newKey(t testing.TB) string {
+	key, err := NewKey()
+	require.NoError(t, err)
+	return key
+}
+
+func keysOf(t testing.TB, text string) Keys {
+	file := filepath.Join(t.TempDir(), "archive.key")
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	keys, err := ReadKeys(file)
+	require.NoError(t, err)
+	return keys
+}
+
+// virtual runs a test in virtual time, which begins on 2000-01-01. The archive outlives it.
+func virtual(t *testing.T, test func(*testing.T, *world)) (w *world) {
+	synctest.Test(t, func(t *testing.T) {
+		w = newWorld(t)
+		test(t, w)
+	})
+	w.TB = t
+	return w
+}

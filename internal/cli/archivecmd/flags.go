@@ -1,0 +1,110 @@
+package archivecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
+)
+
+// Flags name an archive, as the flags of a member do.
+type Flags struct {
+	URL     string
+	KeyFile string
+}
+
+// Add defines --archive and --archive-key-file.
+func (f *Flags) Add(set *pflag.FlagSet) {
+	set.StringVar(&f.URL, "archive", os.Getenv("ETCD_ARCHIVE"),
+		"directory or s3://BUCKET/PREFIX of the archive (ETCD_ARCHIVE)")
+	f.AddKey(set)
+}
+
+// AddKey defines only --archive-key-file.
+func (f *Flags) AddKey(set *pflag.FlagSet) {
+	set.StringVar(&f.KeyFile, "archive-key-file", os.Getenv("ETCD_ARCHIVE_KEY_FILE"),
+		"file with the keys of the archive, or none (ETCD_ARCHIVE_KEY_FILE)")
+}
+
+// Open opens the archive for the rest of the process. Its URL may end with a timeline.
+func (f *Flags) Open() (*archive.Archive, error) {
+	if f.URL == "" {
+		return nil, errors.New("name the archive with --archive or ETCD_ARCHIVE")
+	}
+	keys, err := archive.ReadKeys(cmp.Or(f.KeyFile, archive.NoKey))
+	if err != nil {
+		return nil, err
+	}
+	url, timeline := archive.SplitURL(f.URL)
+	store, _, err := byurl.Open(url)
+	if err != nil {
+		return nil, err
+	}
+	return &archive.Archive{URL: url, Store: store, Keys: keys, Only: timeline}, nil
+}
+
+// ReaderOptions returns options with which a reader shows warnings, and the progress of long work.
+// Call end before other output.
+func ReaderOptions(w io.Writer) (_ archive.Options, end func()) {
+	line := NewStatusLine(w, 10*time.Second)
+	var warned time.Time
+	return archive.Options{
+		Progress: func(step string, done, total int64) {
+			line.Set("%s: %s of %s", step, layout.Size(done), layout.Size(total))
+		},
+		Warn: func(err error) {
+			if time.Since(warned) >= time.Minute { // a standby tries again each second
+				warned = time.Now()
+				line.Clear()
+				_, _ = fmt.Fprintln(w, "Warning:", err)
+			}
+		},
+	}, line.Clear
+}
+
+// StatusLine shows a text that changes: on a terminal in one place, in a log now and then.
+type StatusLine struct {
+	w        io.Writer
+	terminal bool
+	every    time.Duration
+	last     time.Time
+	shown    bool
+}
+
+// NewStatusLine takes the time between two lines in a log.
+func NewStatusLine(w io.Writer, every time.Duration) *StatusLine {
+	l := &StatusLine{w: w, terminal: terminal.Is(w), every: every, last: time.Now()}
+	if l.terminal {
+		l.every = 300 * time.Millisecond
+	}
+	return l
+}
+
+// Set shows a text, unless the last one is too young.
+func (l *StatusLine) Set(format string, args ...any) {
+	if time.Since(l.last) < l.every {
+		return
+	}
+	l.Clear()
+	if l.last, l.shown = time.Now(), l.terminal; !l.terminal {
+		format += "\n"
+	}
+	_, _ = fmt.Fprintf(l.w, format, args...)
+}
+
+// Clear removes the text from a terminal.
+func (l *StatusLine) Clear() {
+	if l.shown {
+		l.shown = false
+		_, _ = fmt.Fprint(l.w, "\r\x1b[K")
+	}
+}

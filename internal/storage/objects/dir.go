@@ -1,0 +1,112 @@
+package objects
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// tempPrefix begins the name of a file at the top that is not an object yet.
+const tempPrefix = ".tmp-"
+
+type dir struct {
+	root  string
+	fs    vfs.FS // gives new files to the owner of the directory
+	swept sync.Once
+}
+
+// Dir returns the store in a directory, whose file system must have hard links. The first Create
+// makes the directory.
+func Dir(root string) Store { return &dir{root: root, fs: vfs.OSAs(root)} }
+
+func (d *dir) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }
+
+func (d *dir) Create(_ context.Context, name string, data []byte) error {
+	d.swept.Do(d.sweep)
+	file, temp := d.path(name), d.path(tempPrefix+rand.Text())
+	if err := d.makeDir(filepath.Dir(file)); err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(temp) }()
+	if err := vfs.WriteFile(d.fs, temp, data); err != nil {
+		return err
+	}
+	if err := os.Link(temp, file); errors.Is(err, fs.ErrExist) {
+		return ErrExists
+	} else if err != nil {
+		return err
+	}
+	return vfs.SyncDir(d.fs, filepath.Dir(file))
+}
+
+// makeDir makes a directory and its parents durably.
+func (d *dir) makeDir(dir string) error {
+	parent := filepath.Dir(dir)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := d.makeDir(parent); err != nil {
+		return err
+	}
+	if err := d.fs.MkdirAll(dir, vfs.DirMode); err != nil {
+		return err
+	}
+	return vfs.SyncDir(d.fs, parent)
+}
+
+// sweep deletes the files that crashes have left. Younger ones may be those of another process.
+func (d *dir) sweep() {
+	files, _ := os.ReadDir(d.root)
+	for _, f := range files {
+		if info, err := f.Info(); err == nil && strings.HasPrefix(f.Name(), tempPrefix) &&
+			time.Since(info.ModTime()) > 24*time.Hour {
+			_ = os.Remove(d.path(f.Name()))
+		}
+	}
+}
+
+func (d *dir) Get(_ context.Context, name string) ([]byte, error) {
+	data, err := os.ReadFile(d.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, ErrNotFound
+	}
+	return data, err
+}
+
+func (d *dir) List(_ context.Context, folder string) (items []Item, _ error) {
+	files, err := os.ReadDir(d.path(folder))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, f := range files {
+		switch info, err := f.Info(); {
+		case errors.Is(err, fs.ErrNotExist), strings.HasPrefix(f.Name(), tempPrefix):
+		case err != nil:
+			return nil, err
+		case f.IsDir():
+			items = append(items, Item{Name: f.Name()})
+		default:
+			items = append(items, Item{f.Name(), info.Size()})
+		}
+	}
+	return items, nil
+}
+
+func (d *dir) Delete(_ context.Context, name string) error {
+	if err := os.Remove(d.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for name = path.Dir(name); name != "." && os.Remove(d.path(name)) == nil; {
+		name = path.Dir(name) // the folder was empty
+	}
+	return nil
+}
