@@ -79,11 +79,11 @@ var bareMux = regexp.MustCompile(`http\.(NewServeMux|ServeMux\{|HandleFunc|Handl
 func TestAllPagesAreServedThroughMux(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
 	allowed := map[string]bool{
-		"heal.go":                      true, // the peer port: PeerPages is in front of it
+		"internal/server/peers.go":     true, // the peer port: PeerPages is in front of it
 		"internal/api/access/pages.go": true, // Mux
 		// Proxies forward requests to members, which check them.
-		"proxy.go":                         true,
-		"grpcproxy.go":                     true,
+		"internal/server/v2proxy.go":       true,
+		"internal/server/grpcproxy.go":     true,
 		"internal/api/grpcproxy/server.go": true,
 	}
 	for _, pattern := range []string{"*.go", "internal/*.go", "internal/*/*.go",
