@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs the tests that have the build tag e2e, and no others. Arguments go to "go test".
 # The folders network and usecases need more tools, and have their own run.sh.
+# "make promises" runs test/release.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 go=${GO:-go}
@@ -11,7 +12,7 @@ test_files() {
 }
 files=() packages=()
 while read -r file; do
-	case $file in */test/e2e/network/* | */test/e2e/usecases/*) continue ;; esac
+	case $file in */test/e2e/network/* | */test/e2e/usecases/* | */test/release/*) continue ;; esac
 	files+=("$file")
 	packages+=("${file%/*}")
 done < <(comm -13 <(test_files) <(test_files -tags e2e))
