@@ -19,6 +19,12 @@ type Fetch func(ctx context.Context, url string) (index uint64, image io.ReadClo
 // WriteImage writes the present state as snapshot.WriteState does. index is told before the first
 // byte is written.
 func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer, stream bool) error {
+	return h.writeState(ctx, func(v *machine.View) { index(v.Applied) }, w, stream)
+}
+
+func (h *Host) writeState(
+	ctx context.Context, begin func(*machine.View), w io.Writer, stream bool,
+) error {
 	records, v, err := h.Snapshot(ctx)
 	if err != nil {
 		return err
@@ -28,7 +34,7 @@ func (h *Host) WriteImage(ctx context.Context, index func(uint64), w io.Writer, 
 		return wire.ErrCorrupt
 	}
 	paced, w := h.pacedFor(records, w)
-	index(v.Applied)
+	begin(v)
 	return snapshot.WriteState(ctx, w, paced, snapshot.Form{Stream: stream})
 }
 

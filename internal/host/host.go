@@ -10,6 +10,7 @@
 //     and compacts in between.
 //   - answerReader reads the records of long answers to writes, so that the applier can go on.
 //   - flusher makes the database durable and measures the free space.
+//   - indexOldLog reads the old log once, for the archive.
 //   - progressSaver stores how far the other members have come.
 //   - Questions to other members, and databases that are closed, have a goroutine each.
 package host
@@ -73,6 +74,8 @@ type Host struct {
 	hearings sync.Map // *hearing by cluster.ID, for each other member
 	saved    savedProgress
 	dataLoss atomic.Pointer[cluster.DataLossError]
+
+	oldLogIndexed chan struct{} // closed by indexOldLog
 }
 
 // ErrStopping is what Start and waiting calls return while the host stops.
@@ -95,6 +98,7 @@ func Start(cfg Config) (*Host, error) {
 		longAnswers: make(chan *longAnswer, maxLongAnswers),
 	}
 	h.state.Store(cfg.Machine)
+	h.oldLogIndexed = make(chan struct{})
 	h.cfg.Machine, h.cfg.Recovered = nil, nil // they are large, and the host outlives them
 	h.tenure.Store(newLeaderTenure())
 	h.tickets.New = newTicket
@@ -136,6 +140,7 @@ func Start(cfg Config) (*Host, error) {
 	h.life.spawn(h.applier)
 	h.life.spawn(h.answerReader)
 	h.life.spawn(h.flusher)
+	h.life.spawn(h.indexOldLog)
 	h.log.start(h.walWriter)
 	return h, nil
 }

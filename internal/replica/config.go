@@ -47,6 +47,8 @@ type Settings struct {
 	CheckAtStart int64
 	// StrictChecks refuses membership changes that endanger the quorum (--strict-reconfig-check).
 	StrictChecks bool
+	// Archived keeps old log for the archive (--archive).
+	Archived bool
 }
 
 // Config is what a Replica starts with.

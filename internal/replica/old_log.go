@@ -12,10 +12,14 @@ const (
 	// Each member of a cluster keeps one byte of old log for oldLogPart bytes of its database. Any
 	// of them may lead when another one comes back.
 	oldLogPart = 8
+	// archivedLog bridges an outage of the archive. Each member keeps it, so that followers need
+	// not know what was shipped.
+	archivedLog = 1 << 30
 )
 
 // oldLog is the part of Shared that knows who needs old entries.
 type oldLog struct {
+	archived   bool
 	catchingUp atomic.Bool
 	heals      atomic.Int32
 }
@@ -29,7 +33,17 @@ func (s *Shared) HoldLog() (release func()) {
 // OldLogBytes returns how much of the log to keep beyond the part that a start needs.
 func (s *Shared) OldLogBytes(v *machine.View) int64 {
 	switch {
-	case s.DiskFull() || len(v.Cluster.Members()) < 2:
+	case s.DiskFull():
+		return 0
+	case s.archived:
+		return max(s.oldLogForMembers(v), archivedLog)
+	}
+	return s.oldLogForMembers(v)
+}
+
+func (s *Shared) oldLogForMembers(v *machine.View) int64 {
+	switch {
+	case len(v.Cluster.Members()) < 2:
 		return 0
 	case s.catchingUp.Load() || s.heals.Load() > 0:
 		return s.InUse() + largeDatabase // beyond that, another snapshot is cheaper

@@ -35,6 +35,7 @@ func newShared(cfg *Config) *Shared {
 	s := &Shared{Proposals: NewProposals(), deadlines: NewDeadlines()}
 	s.status.Store(&Status{})
 	s.lastID.Store(cfg.FirstID)
+	s.archived = cfg.Archived
 	s.id, s.quota, s.maxRequest = cfg.ID, cfg.QuotaBytes, cfg.MaxRequestBytes
 	s.applyGap, s.sabotage = cmp.Or(cfg.ApplyGap, MaxApplyGap), cfg.Sabotage
 	return s

@@ -1,0 +1,63 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// This file has what the shipper of the archive needs of a member.
+
+// indexOldLog keeps the old log of the last run, which may not be in the archive yet.
+func (h *Host) indexOldLog() {
+	defer close(h.oldLogIndexed)
+	if h.cfg.Archived {
+		h.log.wal.IndexOld(h.life.ctx)
+	}
+}
+
+// Entries implements archive.Member.
+func (h *Host) Entries(
+	ctx context.Context, first, last uint64, maxBytes int,
+) ([]*raftpb.Entry, error) {
+	// The database of a heal can be ahead of the log, whose end may not be committed then.
+	v := h.View()
+	if term, err := h.log.wal.Term(v.Applied); err != nil || term != v.Term {
+		return nil, fmt.Errorf("host: the log does not have the applied entry %d", v.Applied)
+	}
+	entries, err := h.log.wal.Entries(first, last, maxBytes)
+	if err == nil {
+		return entries, nil
+	}
+	select {
+	case <-h.oldLogIndexed:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	entries, err = h.log.wal.Entries(first, last, maxBytes)
+	if _, damaged := errors.AsType[*wal.CorruptError](err); damaged || vfs.IsNotExist(err) ||
+		errors.Is(err, io.EOF) {
+		err = fmt.Errorf("%w: %w", wal.ErrGone, err)
+	}
+	return entries, err
+}
+
+// WriteState implements archive.Member. A member with the CORRUPT alarm refuses, even if no other
+// member is better: retention would replace the good bases.
+func (h *Host) WriteState(ctx context.Context, begin func(*machine.View), w io.Writer) error {
+	alarm := machine.Alarm{Member: h.cfg.MemberID, Type: pb.AlarmType_CORRUPT}
+	if slices.Contains(h.View().Alarms, alarm) {
+		return wire.ErrCorrupt
+	}
+	return h.writeState(ctx, begin, w, false)
+}
