@@ -28,6 +28,8 @@ type Restoration struct {
 	// File is a database file: a snapshot of etcd or cairn, or a copy of etcd's member/snap/db.
 	// It may also be the data directory of a stopped cairn, whose log may be damaged or lost.
 	File string
+	// Replay, if set, takes the place of File.
+	Replay Replay
 	// WALDir is the --wal-dir of the member if File is a data directory.
 	WALDir string
 	// SkipSum accepts a file with a wrong checksum, or without one.
@@ -68,7 +70,9 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	}
 	s := &restore{Restoration: r, dir: d, fs: d.fs()}
 	run := s.fromFile
-	if isDir(s.fs, r.File) {
+	if r.Replay != nil {
+		run = s.fromReplay
+	} else if isDir(s.fs, r.File) {
 		run = s.fromMember
 	}
 	err := run(ctx)
@@ -118,7 +122,12 @@ func (r *restore) fromFile(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return r.write(ctx)
+	return r.write(func(eng engine.Engine) error {
+		if err := r.load(ctx, eng); err != nil {
+			return err
+		}
+		return r.found(eng)
+	})
 }
 
 func (r *restore) fromMember(ctx context.Context) error {
@@ -244,17 +253,13 @@ func (r *restore) removeFiles() error {
 }
 
 // write makes the database and the log.
-func (r *restore) write(ctx context.Context) error {
+func (r *restore) write(fill func(engine.Engine) error) error {
 	eng, err := pebble.Open(r.fs, filepath.Join(r.dir.unfinished(), firstDatabase),
 		pebble.Options{})
 	if err != nil {
 		return err
 	}
-	err = r.load(ctx, eng)
-	if err == nil {
-		err = r.found(eng)
-	}
-	if err == nil {
+	if err = fill(eng); err == nil {
 		err = eng.Flush()
 	}
 	if err = errors.Join(err, eng.Close()); err != nil {
@@ -326,11 +331,15 @@ func (r *restore) found(eng engine.Engine) error {
 	if err = cmp.Or(r.records.err, err); err != nil {
 		return fmt.Errorf("%s: %w: %w", r.File, snapshot.ErrDamaged, err)
 	}
+	r.result.Keys = r.records.keys.Live()
+	return r.giveToCluster(m)
+}
+
+func (r *restore) giveToCluster(m *machine.Machine) error {
 	if err := m.Found(r.Members, r.Raise); err != nil {
 		return err
 	}
 	v := m.View()
-	r.result.Keys = r.records.keys.Live()
 	r.result.Revision = v.KV.Rev()
 	r.result.Leases = v.Leases.Len()
 	r.result.Alarms = v.Alarms
