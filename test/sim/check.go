@@ -212,13 +212,18 @@ func (s *system) checkReplay() {
 	must(err)
 	var eff machine.Effects
 	entries := s.truth.entries()
-	for len(entries) > 0 {
+	var base []byte
+	for baseAt := uint64(s.w.rng.IntN(len(entries))); len(entries) > 0; {
 		n := min(len(entries), 1+s.w.rng.IntN(50))
+		if base == nil && fresh.Applied()+uint64(n) > baseAt {
+			base = baseOf(eng)
+		}
 		must(fresh.Apply(entries[:n], &eff))
 		eff.Reset()
 		entries = entries[n:]
 	}
 	compactAll(fresh)
+	s.checkArchive(base, eng)
 	want := dump(eng)
 	for _, m := range s.present() {
 		compactAll(m.machine)

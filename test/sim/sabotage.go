@@ -23,6 +23,9 @@ type Sabotage struct {
 	// nothing.
 	LyingDisk bool
 
+	// BackupAsBase replays the log on a base that lacks the request IDs, as a backup does.
+	BackupAsBase bool
+
 	// Blind turns off the check of what a disk holds after a crash, so that other checks have to
 	// find the defect.
 	Blind bool

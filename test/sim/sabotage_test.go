@@ -31,6 +31,7 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{AckBeforeSync: true}, Blind: true}},
 	{"followers report jobs before they are durable", answering, 15,
 		Sabotage{Replica: replica.Sabotage{FollowerAckBeforeSync: true}, Blind: true}},
+	{"a base of the archive lacks the request IDs", nil, 1, Sabotage{BackupAsBase: true}},
 	{"syncs do nothing", nil, 1,
 		Sabotage{Write: replica.WriteSabotage{NoSync: true}, Blind: true}},
 	{"the log is released too early", nil, 1,
