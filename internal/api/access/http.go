@@ -183,7 +183,9 @@ func forwarded(r *http.Request) bool {
 // FromOtherSite reports whether a browser sends a request for a page of another site.
 func FromOtherSite(r *http.Request) bool {
 	switch r.Header.Get("Sec-Fetch-Site") {
-	case "", "same-origin", "none":
+	case "same-origin": // no page can set this header, and a proxy may have replaced Host
+		return false
+	case "", "none":
 	default:
 		return true
 	}

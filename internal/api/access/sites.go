@@ -14,11 +14,12 @@ import (
 
 // Sites says which web pages may call the server, and under which host names the server answers. A
 // browser sends the requests of every page that its user visits, from inside the user's network. So
-// without options only pages and names of the server itself are accepted.
+// without options a browser is served only for pages and names of the server itself.
 type Sites struct {
 	// CORS lists the sites whose pages may call. "*" accepts all.
 	CORS []string
-	// HostWhitelist lists more host names of the server. "*" accepts all.
+	// HostWhitelist lists more host names of the server. "*" accepts all. If there is a list, it
+	// holds for programs, too.
 	HostWhitelist []string
 	// Own are the host names of the URLs that the server listens on and advertises.
 	Own    []string
@@ -36,9 +37,7 @@ func (s *Sites) Guard(next http.Handler) http.Handler {
 		r = withCurrentPrefix(r)
 		origin := r.Header.Get("Origin")
 		switch host := hostName(r.Host); {
-		// With TLS, the certificate proves the name.
-		case r.TLS == nil && !s.isOwn(host) &&
-			(len(s.HostWhitelist) > 0 || !slices.Contains(monitored, r.URL.Path)):
+		case !s.answersUnder(host, r):
 			log.Warn("rejecting HTTP request from untrusted host",
 				"host", logging.Shown(host), "remote-addr", r.RemoteAddr)
 			http.Error(w, misdirected(host), http.StatusMisdirectedRequest)
@@ -66,7 +65,48 @@ func reads(r *http.Request) bool {
 		r.Method == http.MethodOptions
 }
 
-// isOwn reports whether the server answers under a host name. It accepts every IP address: the name
+// answersUnder reports whether a request may use a host name.
+func (s *Sites) answersUnder(host string, r *http.Request) bool {
+	if r.TLS != nil || s.isOwn(host) { // with TLS, the certificate proves the name
+		return true
+	}
+	if _, unix := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr); unix &&
+		!fromBrowser(r) {
+		return true
+	}
+	switch {
+	case len(s.HostWhitelist) > 0:
+		return false
+	case slices.Contains(monitored, r.URL.Path) || isPrivate(host):
+		return true
+	case !reads(r): // a browser sends Origin with these methods
+		return len(r.Header["Origin"]) == 0
+	}
+	// A read that says nothing of its sender is served only under a name that no site can have.
+	return !fromBrowser(r) && (r.UserAgent() != "" || !strings.Contains(host, "."))
+}
+
+// fromBrowser reports whether a request has a sign of a browser. A page can avoid most of them. It
+// can also change Accept-Language, but cannot remove it. The fetch of Node.js sends that header,
+// too, but with Sec-Fetch-Mode, which no browser sends without Sec-Fetch-Site.
+func fromBrowser(r *http.Request) bool {
+	has := func(name string) bool { return len(r.Header[name]) > 0 }
+	return has("Origin") || has("Referer") || has("Sec-Fetch-Site") ||
+		has("Accept-Language") && !has("Sec-Fetch-Mode") ||
+		strings.HasPrefix(r.UserAgent(), "Mozilla/")
+}
+
+// privateDomains have no names that somebody outside of the network can register.
+var privateDomains = []string{".svc", ".svc.cluster.local", ".internal", ".localhost"}
+
+func isPrivate(host string) bool {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	return slices.ContainsFunc(privateDomains, func(d string) bool {
+		return strings.HasSuffix(host, d)
+	})
+}
+
+// isOwn reports whether a host name is one of the server's. It accepts every IP address: the name
 // of an attacker's site, which leads here only for a moment (DNS rebinding), is never an address.
 func (s *Sites) isOwn(host string) bool {
 	if host == "" || strings.EqualFold(host, "localhost") || holds(s.Own, host) {
@@ -136,8 +176,9 @@ func misdirected(host string) string {
 	return fmt.Sprintf(`The host name %q is not on this server's list.
 
 A page in a browser can reach a server of its user's network under a name of its own (DNS rebinding, CVE-2018-5702).
-Without TLS the server therefore answers only under its IP addresses, localhost, the names in --advertise-client-urls
-and those that it is given. If clients or a proxy use this name, start the server with
+Without TLS the server therefore answers browsers only under its IP addresses, localhost, the names in --advertise-client-urls
+and those that it is given. If it is given any, the same holds for programs.
+If clients or a proxy use this name, start the server with
 
 	--host-whitelist=%q
 

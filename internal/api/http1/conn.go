@@ -36,6 +36,8 @@ type conn struct {
 	body bytes.Reader
 	w    answer
 
+	agent [1]string // User-Agent of the last request
+
 	watched bool // a goroutine watches whether the client closes the connection
 	left    chan struct{}
 	early   []byte // the bytes that the watching goroutine has read
@@ -50,7 +52,8 @@ const firstBuffer = 512
 func newConn(s *Server, nc net.Conn, read []byte) *conn {
 	c := &conn{Conn: nc, s: s, buf: make([]byte, 0, max(firstBuffer, len(read)))}
 	c.buf = append(c.buf, read...)
-	c.ctx, c.cancel = context.WithCancel(s.ctx)
+	c.ctx, c.cancel = context.WithCancel(
+		context.WithValue(s.ctx, http.LocalAddrContextKey, nc.LocalAddr()))
 	c.req = (&http.Request{Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		RemoteAddr: nc.RemoteAddr().String(), URL: &c.url,
 		Header: http.Header{}}).WithContext(c.ctx)
@@ -155,6 +158,12 @@ func (c *conn) answer() bool {
 	}
 	if h.authorization != nil {
 		r.Header["Authorization"] = []string{string(h.authorization)}
+	}
+	if h.userAgent != nil {
+		if c.agent[0] != string(h.userAgent) {
+			c.agent[0] = string(h.userAgent)
+		}
+		r.Header["User-Agent"] = c.agent[:]
 	}
 	r.ContentLength = int64(h.length)
 	if r.Body = http.NoBody; h.length > 0 {

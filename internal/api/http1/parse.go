@@ -12,6 +12,7 @@ type head struct {
 	host          []byte
 	contentType   []byte
 	authorization []byte
+	userAgent     []byte
 	length        int // length of the body
 	size          int // length of the head
 }
@@ -135,7 +136,7 @@ func plainPath(p []byte) bool {
 // header reads one header. The headers that it ignores do not change the response.
 func (h *head) header(line []byte) bool {
 	name, value, ok := bytes.Cut(line, []byte(":"))
-	if !ok || len(name) == 0 || len(name) > len("accept-language") {
+	if !ok || len(name) == 0 || len(name) > len("accept-encoding") {
 		return false
 	}
 	for _, c := range value {
@@ -144,7 +145,7 @@ func (h *head) header(line []byte) bool {
 		}
 	}
 	value = bytes.Trim(value, " \t")
-	var lower [len("accept-language")]byte
+	var lower [len("accept-encoding")]byte
 	for i, c := range name {
 		if 'A' <= c && c <= 'Z' {
 			c += 'a' - 'A'
@@ -180,7 +181,12 @@ func (h *head) header(line []byte) bool {
 		h.authorization = value
 	case "connection":
 		return strings.EqualFold(string(value), "keep-alive")
-	case "user-agent", "accept", "accept-encoding", "accept-language", "cache-control", "pragma":
+	case "user-agent":
+		if h.userAgent != nil || len(value) == 0 {
+			return false
+		}
+		h.userAgent = value
+	case "accept", "accept-encoding", "cache-control", "pragma":
 	default:
 		return false
 	}
