@@ -17,7 +17,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/grpcproxy"
@@ -168,12 +167,13 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 	if err != nil {
 		return err
 	}
-	o := clientOptions(own.clients, p.log, protocolHTTP1, "h2")
+	o := clientOptions(own.clients, p.log, "h2", protocolHTTP1)
 	clients, err := listener.Listen(cfg.ListenClientURLs, o)
 	if err != nil {
 		return err
 	}
 	p.ls = clients
+	o = clientOptions(own.clients, p.log, protocolHTTP1)
 	metrics, err := listener.Listen(cfg.ListenMetricsURLs, o)
 	if err != nil {
 		return err
@@ -223,8 +223,8 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 func newGRPCProxy(c *config.Config, to grpcproxy.Config) *grpcproxy.Proxy {
 	to.Logger = c.Logger
 	to.MaxRecvBytes = cmp.Or(to.MaxRecvBytes, math.MaxInt32)
-	to.Options = append(connections(c).Options(), grpc.Creds(listener.Credentials()),
-		grpc.MaxRecvMsgSize(to.MaxSendBytes+v3.OverheadBytes), grpc.MaxSendMsgSize(math.MaxInt32))
+	to.Server = connections(c).RPC(to.MaxSendBytes + v3.OverheadBytes)
+	to.Server.Credentials = listener.Credentials()
 	return grpcproxy.New(to)
 }
 

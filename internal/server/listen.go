@@ -21,9 +21,8 @@ func (s *Server) listen() (clients clientListeners, peers []*listener.Listener, 
 		}
 	}()
 	cfg := &s.cfg
-	// A client that supports both protocols gets HTTP/1, because HTTP/2 is only for gRPC.
-	o := clientOptions(s.tls.clients, s.log, protocolHTTP1, "h2")
-	o.Unacknowledged = cfg.KeepaliveTimeout
+	// A proxy that offers both protocols needs HTTP/2 for gRPC.
+	o := clientOptions(s.tls.clients, s.log, "h2", protocolHTTP1)
 	if clients.clients, err = listener.Listen(cfg.ListenClientURLs, o); err != nil {
 		return clients, nil, err
 	}

@@ -83,13 +83,13 @@ func (s *Server) serve(ls clientListeners) error {
 	return nil
 }
 
-// serveClients serves the connections of one address: gRPC, and pages over HTTP/1. keys, if it is
+// serveClients serves the connections of one address: gRPC and pages. keys, if it is
 // set, serves plain requests to /v2/keys.
 func (s *Server) serveClients(
 	l *listener.Listener, pages *listener.HTTPServer, keys http.Handler, traffic string,
 ) {
 	sv, p := s.serving, l.Protocols()
-	p.Bodies = s.bodies
+	p.Bodies, p.Pages = s.bodies, pages
 	p.Ready = s.readiness.WaitIsOver()
 	p.OnlyHTTP = traffic == "http"
 	if keys != nil {
@@ -118,6 +118,7 @@ func (s *Server) serveClients(
 		s.log.Info("serving client traffic securely", "traffic", traffic, "address", address)
 	}
 	sv.run(func() error { return s.rpc.Serve(p.GRPC()) })
+	sv.run(func() error { return s.rpc.ServeMixed(p.Mixed()) })
 	sv.run(func() error { return pages.Serve(p.HTTP()) })
 	sv.run(p.Run)
 }

@@ -84,7 +84,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 	p.others = peer.NewClient(p.tls.peers.Client, nil, bootstrap.AskWithin)
 	urls := slices.Concat(p.cfg.ListenClientURLs, p.cfg.ListenClientHTTPURLs)
 	if p.ls, err = listener.Listen(urls, clientOptions(p.tls.clients, p.log,
-		protocolHTTP1, "h2")); err != nil {
+		"h2", protocolHTTP1)); err != nil {
 		return err
 	}
 	files, err := listener.DivideOpenFiles(0)

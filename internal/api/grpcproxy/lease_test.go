@@ -40,7 +40,10 @@ func (m *leaseMember) LeaseKeepAlive(st pb.Lease_LeaseKeepAliveServer) error {
 	}
 }
 
-func listen(t *testing.T, s *grpc.Server) string {
+func listen(t *testing.T, s interface {
+	Serve(net.Listener) error
+	Stop()
+}) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go func() { _ = s.Serve(l) }()
@@ -52,6 +55,8 @@ func listen(t *testing.T, s *grpc.Server) string {
 func start(t *testing.T, cfg Config) (*Proxy, *grpc.ClientConn) {
 	cfg.MaxSendBytes, cfg.MaxRecvBytes = 1<<20, 1<<20
 	cfg.Metrics, cfg.Logger = NewMetrics(prometheus.NewRegistry()), slog.New(slog.DiscardHandler)
+	cfg.Server.MaxMessageBytes, cfg.Server.MaxHeaderBytes = 4<<20, 32<<10
+	cfg.Server.HandshakeTimeout = testtime.Patience
 	p := New(cfg)
 	conn, err := grpc.NewClient(listen(t, p.Server),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))

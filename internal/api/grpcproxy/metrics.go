@@ -53,9 +53,9 @@ func (m *Metrics) started(name string) (done func(error)) {
 		service, method, _ = strings.Cut(name[1:], "/")
 	}
 	switch {
-	case bidirectional[name]:
+	case streams[name].ClientStreams:
 		kind = "bidi_stream"
-	case streams[name]:
+	case streams[name].ServerStreams:
 		kind = "server_stream"
 	}
 	m.start.WithLabelValues(kind, service, method).Inc()

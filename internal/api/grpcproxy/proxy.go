@@ -18,11 +18,14 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
 
 // attempts limits how often a call is sent if members fail. It is a low number, because clients try
@@ -69,13 +72,13 @@ type Config struct {
 	Logger  *slog.Logger
 	// LogCalls logs each call.
 	LogCalls bool
-	// Options configure the gRPC server.
-	Options []grpc.ServerOption
+	// Server has the credentials and the limits of the gRPC server.
+	Server rpc.Config
 }
 
 // Proxy is a gRPC server. SetEndpoints tells it the members. Close ends it.
 type Proxy struct {
-	*grpc.Server
+	*rpc.Server
 	cfg       Config
 	namespace namespace
 	ctx       context.Context
@@ -95,11 +98,8 @@ func New(cfg Config) *Proxy {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.watches = newWatches(p)
 	p.leases = &leases{p: p, streams: map[string]*renewals{}}
-	p.Server = grpc.NewServer(append([]grpc.ServerOption{
-		grpc.ForceServerCodecV2(codec{}),
-		grpc.UnknownServiceHandler(p.serve),
-		grpc.WaitForHandlers(true),
-	}, cfg.Options...)...)
+	cfg.Server.Codec, cfg.Server.Unknown = codec{}, p.serve
+	p.Server = rpc.NewServer(cfg.Server)
 	return p
 }
 
@@ -176,7 +176,7 @@ func (p *Proxy) serve(_ any, st grpc.ServerStream) error {
 	began := time.Now()
 	ctx, cancel := context.WithCancel(st.Context())
 	defer cancel()
-	unlimited := streams[name] || bidirectional[name]
+	unlimited := streams[name].ServerStreams
 	if unlimited {
 		defer context.AfterFunc(p.ctx, cancel)()
 	}
@@ -224,25 +224,25 @@ func (p *Proxy) call(ctx context.Context, name string, st grpc.ServerStream) err
 		return err
 	}
 	awaitMember(ctx, c.ActiveConnection())
-	if streams[name] {
+	if streams[name].ServerStreams {
 		return p.forwardStream(ctx, c, name, req, st)
 	}
 	return p.forwardUnary(ctx, c, name, req, st)
 }
 
-// streams has the methods with one request and many responses.
-var streams = map[string]bool{
-	pb.KV_RangeStream_FullMethodName:       true,
-	pb.Maintenance_Snapshot_FullMethodName: true,
-	access.ObserveMethod:                   true,
-	access.HealthWatchMethod:               true,
-}
-
-// bidirectional has the methods with many requests.
-var bidirectional = map[string]bool{
-	pb.Watch_Watch_FullMethodName:          true,
-	pb.Lease_LeaseKeepAlive_FullMethodName: true,
-}
+// streams has the methods with many responses.
+var streams = func() map[string]grpc.StreamDesc {
+	// etcd's API module does not describe elections.
+	all := map[string]grpc.StreamDesc{access.ObserveMethod: {ServerStreams: true}}
+	for _, d := range []*grpc.ServiceDesc{&pb.KV_ServiceDesc, &pb.Watch_ServiceDesc,
+		&pb.Lease_ServiceDesc, &pb.Cluster_ServiceDesc, &pb.Maintenance_ServiceDesc,
+		&pb.Auth_ServiceDesc, &grpc_health_v1.Health_ServiceDesc, &inspectpb.Inspect_ServiceDesc} {
+		for _, s := range d.Streams {
+			all["/"+d.ServiceName+"/"+s.StreamName] = s
+		}
+	}
+	return all
+}()
 
 // isHealthy returns why the cluster does not answer, or nil.
 func (p *Proxy) isHealthy(ctx context.Context) error {

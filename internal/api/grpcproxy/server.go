@@ -68,7 +68,8 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	s.run(func() error { return cfg.Proxy.Serve(s.gateway.Listener()) })
 	for _, l := range cfg.Listeners {
 		p := l.Protocols()
-		p.Bodies, p.Ready = s.bodies, ready
+		p.Bodies, p.Ready, p.Pages = s.bodies, ready, s.web
+		s.run(func() error { return cfg.Proxy.Serve(p.Mixed()) })
 		s.run(func() error { return cfg.Proxy.Serve(p.GRPC()) })
 		s.run(func() error { return s.web.Serve(p.HTTP()) })
 		s.run(p.Run)

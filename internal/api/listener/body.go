@@ -2,6 +2,7 @@ package listener
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"sync"
@@ -10,7 +11,23 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 )
 
-// Bodies limits the memory of the bodies of HTTP/1 requests. A body counts until the request is
+const (
+	// The time of messages of up to smallMessage bytes is not limited.
+	smallMessage = 64
+	// perByte is the memory that a byte of a body takes: as it came, in a growing buffer, and in
+	// the decoded message.
+	perByte = 3
+	// A body takes no part of the budget until it needs more than smallBody bytes.
+	smallBody = (perByte + 1) * smallRequest
+	// usualBody is the size that a large body without a length is assumed to have.
+	usualBody = 4 << 20
+	// silentWithin is how many seconds a client may pause within a body while nobody waits.
+	silentWithin = 30
+)
+
+var errSlow = errors.New("the body of the request has taken too long to arrive")
+
+// Bodies limits the memory of the bodies of HTTP requests. A body counts until the request is
 // answered. streams reports which requests have no limit in time: each of their messages counts
 // until it has been read, see Done.
 func (b *Budget) Bodies(next http.Handler, streams func(*http.Request) bool) http.Handler {
@@ -19,19 +36,22 @@ func (b *Budget) Bodies(next http.Handler, streams func(*http.Request) bool) htt
 			next.ServeHTTP(w, r)
 			return
 		}
-		ctx, cancel := context.WithCancel(r.Context())
-		defer cancel()
 		body := &Body{
 			ReadCloser: r.Body,
 			budget:     b,
 			rc:         http.NewResponseController(w),
-			tick:       b.tick.Load(),
-			ended:      ctx.Done(),
-			cancel:     cancel,
 			stream:     streams(r),
-			client:     address.Client(r.RemoteAddr),
+			length:     r.ContentLength,
+			claim:      claim{client: address.Client(r.RemoteAddr)},
+			last:       b.tick.Load(),
 		}
-		body.last = body.tick
+		if body.length < 0 {
+			body.length = usualBody
+		}
+		if body.link, _ = r.Context().Value(linkKey{}).(*frames); body.link != nil {
+			body.linkBytes = body.link.pageBytes.Load()
+		}
+		body.ctx, body.cancel = context.WithCancel(r.Context())
 		b.join(body)
 		defer body.end()
 		r.Body = body
@@ -39,96 +59,87 @@ func (b *Budget) Bodies(next http.Handler, streams func(*http.Request) bool) htt
 	})
 }
 
-// The time of messages of up to smallMessage bytes is not limited.
-const smallMessage = 64
-
-// perByte is the memory that a byte of a body takes: as it came, in a growing buffer, and in the
-// decoded message.
-const perByte = 3
-
-// Body is the body of a request over HTTP/1.
+// Body is the body of an HTTP request.
 type Body struct {
 	io.ReadCloser
 	budget *Budget
 	rc     *http.ResponseController
-	ended  <-chan struct{}
-	cancel func() // closes ended
-	stream bool   // the body has several messages, and the client may wait between them
-	client string // name of the client, see package address
+	ctx    context.Context // ends with the request
+	cancel func()
+	stream bool    // the body has several messages, and the client may wait between them
+	length int64   // that the client has announced
+	link   *frames // the HTTP/2 connection that the body shares with others, or nil
+	claim  claim
 
-	mu    sync.Mutex
-	held  int64
-	got   int64 // bytes of the present message
-	tick  int64 // time at which the message began
-	last  int64 // time of the last read
-	turn  bool  // this body continues although the budget is full
-	waits int64 // time since which it waits for memory; 0 if it does not wait
-	over  bool  // the body is complete, or the request is answered
-	slow  bool
+	mu        sync.Mutex
+	needed    int64 // memory of the present message
+	reserved  int64 // for it
+	got       int64 // its bytes
+	began     int64 // time at which it got its memory
+	last      int64 // time of the last progress
+	linkBytes int64 // link.pageBytes at the last sweep
+	besides   int64 // bytes that the link has carried since began
+	reading   bool  // the server waits for the client
+	slow      bool
 }
 
 func (b *Body) Read(p []byte) (int, error) {
-	if err := b.await(0); err != nil {
-		return 0, err
-	}
-	n, err := b.ReadCloser.Read(p)
-	b.budget.Add(perByte * int64(n))
+	b.mu.Lock()
+	b.reading, b.last = true, b.budget.tick.Load()
+	b.mu.Unlock()
+	n, err := b.ReadCloser.Read(p[:min(len(p), smallRequest)])
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.last = b.budget.tick.Load()
-	if b.got == 0 && b.stream {
-		b.tick = b.last
-	}
+	b.reading = false
 	b.got += int64(n)
-	b.held += perByte * int64(n)
-	if err != nil {
-		b.over = true
-		if b.slow {
-			err = errSlow
-		}
+	if err != nil && b.slow {
+		return n, errSlow
+	}
+	if ended := b.need(perByte*int64(n), false); ended != nil {
+		return n, ended
 	}
 	return n, err
 }
 
-// await takes n bytes. If the body has more than smallHold, it waits for them.
-func (b *Body) await(n int64) error {
-	b.mu.Lock()
-	goes := b.held+n <= smallHold || b.turn
-	b.mu.Unlock()
-	if goes {
-		b.budget.Add(n)
+// need waits for n more bytes, and releases b.mu meanwhile. As soon as a body is large, it reserves
+// the memory for all of it.
+func (b *Body) need(n int64, arrived bool) error {
+	if b.needed += n; b.needed <= max(smallBody, b.reserved) {
 		return nil
 	}
-	if b.budget.try(n) {
-		return nil
+	more := b.needed - b.reserved
+	if arrived = arrived || b.reserved > 0; !arrived {
+		most := b.budget.perConnection()
+		more = min(max(more, perByte*min(b.length, most)), most)
 	}
 	before := b.budget.tick.Load()
-	b.mu.Lock()
-	b.waits = before + 1
 	b.mu.Unlock()
-	turn, err := b.budget.await(b.ended, n)
+	err := b.budget.await(b.ctx, &b.claim, more, arrived)
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.waits = 0
-	if err != nil && b.slow {
-		err = errSlow
+	if b.reserved == 0 {
+		b.began, b.besides = before, 0
 	}
-	b.turn = b.turn || turn
-	b.last = b.budget.tick.Load()
-	b.tick += b.last - before
+	b.began += b.budget.tick.Load() - before // the client could not send in the meantime
+	b.reserved += more
+	if err != nil || b.ctx.Err() != nil { // the reader of a stream may outlive its request
+		b.release()
+	}
 	return err
+}
+
+func (b *Body) release() {
+	if b.reserved > 0 {
+		b.budget.release(&b.claim)
+	}
+	b.needed, b.reserved, b.got = 0, 0, 0
 }
 
 // Take waits for n more bytes, for data that is made from the body. They count until the request
 // is answered.
 func (b *Body) Take(n int64) error {
-	err := b.await(n)
-	if err == nil {
-		b.mu.Lock()
-		b.held += n
-		b.mu.Unlock()
-	}
-	return err
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.need(n, true)
 }
 
 // Rest returns the rest of the body for a caller that discards it. It no longer counts, and has
@@ -140,20 +151,10 @@ func (b *Body) Rest() io.Reader {
 
 // Done reports that a message of a stream has been read.
 func (b *Body) Done() {
-	if !b.stream {
-		return
-	}
-	b.mu.Lock()
-	n, turn := b.held, b.turn
-	b.held, b.got, b.turn = 0, 0, false
-	b.mu.Unlock()
-	b.give(n, turn)
-}
-
-func (b *Body) give(n int64, turn bool) {
-	b.budget.Add(-n)
-	if turn {
-		b.budget.endTurn()
+	if b.stream {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.release()
 	}
 }
 
@@ -161,45 +162,31 @@ func (b *Body) give(n int64, turn bool) {
 func (b *Body) end() {
 	b.budget.leave(b)
 	b.mu.Lock()
-	n, turn := b.held, b.turn
-	b.held, b.turn, b.over = 0, false, true
-	b.mu.Unlock()
-	b.give(n, turn)
+	defer b.mu.Unlock()
+	b.cancel()
+	b.release()
 }
 
-// overdue implements holder.
-func (b *Body) overdue(tick int64, short bool) bool {
+// sweep implements holder. It interrupts the reader of the body.
+func (b *Body) sweep(tick int64, waiting int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case b.over, b.stream && b.got <= smallMessage: // it may be a line break between two messages
-		return false
-	case b.waits != 0:
-		return tick-b.waits > memoryWithin
+	if b.link != nil {
+		if n := b.link.pageBytes.Load(); n > b.linkBytes {
+			b.besides = min(b.besides+n-b.linkBytes, b.budget.size/perByte)
+			b.linkBytes, b.last = n, tick
+		}
 	}
-	return late(tick-b.tick, b.got) || short && b.got > 0 && tick-b.last > stalledWithin
-}
-
-// load implements holder.
-func (b *Body) load(tick int64) (client string, bytes int64, waits bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.waits != 0 {
-		tick = b.waits - 1 // the client cannot send while it waits
+	// A few bytes may be a line break between two messages.
+	if !b.reading || b.ctx.Err() != nil || b.stream && b.got <= smallMessage {
+		return
 	}
-	if !b.over && !(b.stream && b.got <= smallMessage) && tick-b.tick > stalledWithin {
-		bytes = b.held
-	}
-	return b.client, bytes, b.waits != 0
-}
-
-// abort interrupts the reader of the body.
-func (b *Body) abort() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.over {
+	if silent := tick - b.last; silent > silentWithin ||
+		waiting > 0 && b.reserved > 0 && tooSlow(max(b.got, b.besides), tick-b.began, silent) {
 		b.slow = true
-		b.cancel()
-		_ = b.rc.SetReadDeadline(time.Unix(1, 0))
+		_ = b.rc.SetReadDeadline(longAgo)
 	}
 }
+
+// longAgo is a deadline that has passed.
+var longAgo = time.Unix(1, 0)

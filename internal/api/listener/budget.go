@@ -1,8 +1,8 @@
 package listener
 
 import (
+	"container/list"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -11,66 +11,62 @@ import (
 )
 
 const (
-	// The body of a request must arrive within bodyWithin seconds, plus one second for each
-	// bodyRate bytes.
-	bodyWithin = 10
-	bodyRate   = 64 << 10
-	// While other clients wait for memory, a client may pause for up to stalledWithin seconds
-	// within a body.
-	stalledWithin = 2
-	// After memoryWithin seconds of waiting for memory, a client is told to try again. It keeps
-	// the memory of the data that it has sent, so the wait must end.
-	memoryWithin = 20
-	sweepEvery   = time.Second
-	// A client is greedy if its unfinished requests hold more than this part of the budget.
-	greedy = 8
+	// A request of up to smallRequest bytes takes no part of the budget, so it never waits for the
+	// requests of other clients.
+	smallRequest = 64 << 10
+	// While others wait for its memory, a request must arrive within bodyWithin seconds, plus one
+	// second for each bodyRate bytes. Its client may pause for stalledWithin seconds.
+	bodyWithin    = 10
+	bodyRate      = 64 << 10
+	stalledWithin = 5
+	sweepEvery    = time.Second
 )
 
-var (
-	errEnded = errors.New("listener: the connection has ended")
-	errSlow  = errors.New("the body of the request has taken too long to arrive")
-)
-
-// Budget limits the memory of requests that are still arriving, over all APIs. A client whose
-// request does not fit waits. One client at a time continues without memory, so that its request
-// ends and releases memory.
+// Budget limits the memory of large requests, over all APIs. A request reserves its whole size
+// before it may arrive, and waits until that is possible. So each request that has memory can end.
 type Budget struct {
-	size int64
-	used atomic.Int64
-	tick atomic.Int64 // seconds since the budget was made
+	size       int64
+	tick       atomic.Int64 // seconds since the budget was made
+	unreserved unreserved
 
-	waiting atomic.Int64 // number of waiting clients
+	mu        sync.Mutex
+	used      int64
+	clients   map[string]int64 // the parts of used
+	arriving  list.List        // claims that wait, of requests that have yet to arrive
+	arrived   list.List        // the same for requests that are in memory; they go first
+	overdrawn *claim           // the one claim that may exceed the budget, or nil
+	holders   map[holder]struct{}
 
-	mu      sync.Mutex
-	holders map[holder]struct{}
-	freed   chan struct{} // closed when there is memory again; nil if no client waits
-
-	turn chan struct{} // holds a token while a client continues although the budget is full
 	quit chan struct{}
 	wg   sync.WaitGroup
 }
 
-// holder is a client that may hold memory of the budget.
+// holder is a connection or a request that may hold memory.
 type holder interface {
-	// overdue reports whether the client was too slow. short is true while other clients wait for
-	// memory.
-	overdue(tick int64, short bool) bool
-	// load returns the client, the memory of its request if that has been arriving for a while, and
-	// whether the request waits for memory.
-	load(tick int64) (client string, bytes int64, waits bool)
-	abort()
+	// sweep ends requests that are too slow. waiting is the number of all claims that wait.
+	sweep(tick int64, waiting int)
 }
 
-// NewBudget makes a budget of size bytes. Close ends it.
+// claim is the part of the budget that one request has, or waits for. Budget.mu guards it.
+type claim struct {
+	client  string
+	held    int64
+	wanted  int64
+	place   *list.Element // nil unless the claim waits
+	granted func()        // ends the wait; it must not block
+}
+
+// NewBudget makes a budget of size bytes, which must be enough for four requests of the largest
+// size. Close ends it.
 func NewBudget(size int64) *Budget {
 	b := &Budget{
 		size:    size,
+		clients: map[string]int64{},
 		holders: map[holder]struct{}{},
-		turn:    make(chan struct{}, 1),
 		quit:    make(chan struct{}),
 	}
-	b.wg.Add(1)
-	go b.run()
+	b.unreserved.limit = min(4*size, mostUnreserved)
+	b.wg.Go(b.run)
 	return b
 }
 
@@ -80,9 +76,10 @@ func (b *Budget) Close() {
 	b.wg.Wait()
 }
 
-// run interrupts clients that are too slow.
+// perConnection is the part of the budget that the arriving requests of one connection may have.
+func (b *Budget) perConnection() int64 { return b.size / 4 }
+
 func (b *Budget) run() {
-	defer b.wg.Done()
 	t := time.NewTicker(sweepEvery)
 	defer t.Stop()
 	for {
@@ -99,51 +96,11 @@ func (b *Budget) sweep() {
 	tick := b.tick.Add(1)
 	b.mu.Lock()
 	all := slices.Collect(maps.Keys(b.holders)) // in any order
+	waiting := b.arriving.Len() + b.arrived.Len()
 	b.mu.Unlock()
-	for _, h := range all { // without the lock: a holder calls Add while it holds its own lock
-		if h.overdue(tick, b.waiting.Load() > 0) {
-			h.abort()
-		}
+	for _, h := range all { // without the lock: holders take their own lock first
+		h.sweep(tick, waiting)
 	}
-	if b.full() {
-		for _, h := range b.greediest(all, tick) {
-			h.abort()
-		}
-	}
-}
-
-// greediest returns the unfinished requests of the client that holds the most memory, if others
-// wait for some.
-func (b *Budget) greediest(all []holder, tick int64) (unfinished []holder) {
-	type share struct {
-		bytes   int64
-		waiting int64
-		of      []holder
-	}
-	shares, most := map[string]*share{}, &share{}
-	for _, h := range all {
-		client, n, waits := h.load(tick)
-		s := shares[client]
-		if s == nil {
-			s = &share{}
-			shares[client] = s
-		}
-		if waits {
-			s.waiting++
-		}
-		if n > 0 {
-			s.bytes += n
-			s.of = append(s.of, h)
-		}
-		if s.bytes > most.bytes {
-			most = s
-		}
-	}
-	if b.waiting.Load() <= most.waiting || most.bytes < b.size/greedy {
-		// the client is in nobody's way but its own, or complete requests take the memory
-		return nil
-	}
-	return most.of
 }
 
 func (b *Budget) join(h holder) {
@@ -158,79 +115,108 @@ func (b *Budget) leave(h holder) {
 	b.mu.Unlock()
 }
 
-// Add takes n bytes, or releases them if n is negative. It never waits: clients that read more
-// data call await first.
-func (b *Budget) Add(n int64) {
-	if used := b.used.Add(n); n > 0 || used >= b.size || b.waiting.Load() == 0 {
-		return
-	}
+// ask adds n bytes to a claim. If it returns false, the claim waits until granted is called.
+func (b *Budget) ask(c *claim, n int64, arrived bool, granted func()) bool {
 	b.mu.Lock()
-	if b.freed != nil {
-		close(b.freed)
-		b.freed = nil
+	defer b.mu.Unlock()
+	c.wanted, c.granted = n, granted
+	queue := &b.arriving
+	if arrived {
+		queue = &b.arrived
 	}
-	b.mu.Unlock()
+	if (queue.Len()+b.arrived.Len() == 0 || b.overdrawn == c) && b.grant(c, arrived) {
+		return true
+	}
+	c.place = queue.PushBack(c)
+	return false
 }
 
-func (b *Budget) full() bool { return b.used.Load() >= b.size }
-
-// try takes n bytes unless the budget is full. The last request may exceed the budget.
-func (b *Budget) try(n int64) bool {
-	for {
-		used := b.used.Load()
-		if used >= b.size {
+// grant gives a claim what it wants, if that fits. Requests that have arrived may hold all memory
+// and need more, so one of them at a time may exceed the budget.
+func (b *Budget) grant(c *claim, arrived bool) bool {
+	if b.used+c.wanted > b.size && b.overdrawn != c {
+		if !arrived || b.overdrawn != nil {
 			return false
 		}
-		if b.used.CompareAndSwap(used, used+n) {
-			return true
-		}
+		b.overdrawn = c
+	}
+	b.used += c.wanted
+	b.clients[c.client] += c.wanted
+	c.held += c.wanted
+	return true
+}
+
+// release ends the wait of a claim, and passes its memory on. The claim may be used again.
+func (b *Budget) release(c *claim) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.dequeue(c)
+	b.used -= c.held
+	if b.clients[c.client] -= c.held; b.clients[c.client] == 0 {
+		delete(b.clients, c.client)
+	}
+	if c.held = 0; b.overdrawn == c {
+		b.overdrawn = nil
+	}
+	for next := b.next(); next != nil && b.grant(next, b.arrived.Len() > 0); next = b.next() {
+		b.dequeue(next)
+		next.granted()
 	}
 }
 
-// await waits for memory and takes n bytes of it. If turn is true, the client continues although
-// the budget is full, and has to call endTurn.
-func (b *Budget) await(ended <-chan struct{}, n int64) (turn bool, err error) {
-	b.waiting.Add(1)
-	defer b.waiting.Add(-1)
-	for {
-		b.mu.Lock()
-		if b.try(n) {
-			b.mu.Unlock()
-			return false, nil
-		}
-		if b.freed == nil {
-			b.freed = make(chan struct{})
-		}
-		freed := b.freed
-		b.mu.Unlock()
-		select {
-		case <-freed:
-		case b.turn <- struct{}{}:
-			b.Add(n)
-			return true, nil
-		case <-ended:
-			return false, errEnded
-		}
+func (b *Budget) dequeue(c *claim) {
+	if c.place != nil {
+		b.arriving.Remove(c.place) // a list ignores the elements of another one
+		b.arrived.Remove(c.place)
+		c.place = nil
 	}
 }
 
-func (b *Budget) endTurn() { <-b.turn }
+// next returns the claim whose turn it is, or nil. Of the requests that have yet to arrive, it is
+// the oldest one of the client with the least memory.
+func (b *Budget) next() (next *claim) {
+	if e := b.arrived.Front(); e != nil {
+		return e.Value.(*claim)
+	}
+	for e := b.arriving.Front(); e != nil; e = e.Next() {
+		c := e.Value.(*claim)
+		if next == nil || c.client != next.client && b.clients[c.client] < b.clients[next.client] {
+			next = c
+		}
+	}
+	return next
+}
 
-// late reports whether a body has taken too long. n bytes of it have arrived within age seconds.
-func late(age, n int64) bool { return age > bodyWithin+n/bodyRate }
+// await is ask with a wait. After an error, the claim is released.
+func (b *Budget) await(ctx context.Context, c *claim, n int64, arrived bool) error {
+	granted := make(chan struct{})
+	if b.ask(c, n, arrived, func() { close(granted) }) {
+		return nil
+	}
+	select {
+	case <-granted:
+		return nil
+	case <-ctx.Done():
+		b.release(c)
+		return context.Cause(ctx)
+	}
+}
 
-// Take waits for n bytes until the context ends, and returns the function that releases them.
+// tooSlow reports whether a request must give its memory to those who wait. Its client has sent n
+// bytes within age seconds, and nothing in the last silent seconds.
+func tooSlow(n, age, silent int64) bool {
+	return age > bodyWithin+n/bodyRate || silent > stalledWithin
+}
+
+// Take waits for n bytes for a request that has arrived, until the context ends. It returns the
+// function that releases them.
 func (b *Budget) Take(ctx context.Context, n int64) (release func(), err error) {
-	turn := false
-	if !b.try(n) {
-		if turn, err = b.await(ctx.Done(), n); err != nil {
-			return nil, context.Cause(ctx)
-		}
+	if n <= smallRequest {
+		return func() {}, nil
 	}
-	return func() {
-		b.Add(-n)
-		if turn {
-			b.endTurn()
-		}
-	}, nil
+	c := new(claim)
+	if err := b.await(ctx, c, n, true); err != nil {
+		return nil, err
+	}
+	return func() { b.release(c) }, nil
 }

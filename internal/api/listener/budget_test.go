@@ -1,82 +1,124 @@
 package listener
 
 import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/test/testtime"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
-// request is a holder whose request has been arriving for a while.
-type request struct {
-	client  string
-	bytes   int64
-	waits   bool
-	aborted atomic.Bool
-}
-
-func (r *request) overdue(int64, bool) bool         { return false }
-func (r *request) load(int64) (string, int64, bool) { return r.client, r.bytes, r.waits }
-func (r *request) abort()                           { r.aborted.Store(true) }
-
-// TestTheGreediestClientGivesWay: a client that holds most of the memory with requests that do not
-// end makes room for others. It does not for itself.
-func TestTheGreediestClientGivesWay(t *testing.T) {
+func TestOrderOfClaims(t *testing.T) {
 	b := NewBudget(100)
 	defer b.Close()
-	greedy := []*request{{client: "a", bytes: 30}, {client: "a", bytes: 31}}
-	modest := []*request{{client: "b", bytes: 39}, {client: "a", bytes: 0}}
-	for _, r := range append(greedy, modest...) {
-		b.join(r)
-		b.Add(r.bytes)
+	var order []string
+	ask := func(client string, arrived, atOnce bool) *claim {
+		c := &claim{client: client}
+		require.Equal(t, atOnce, b.ask(c, 50, arrived, func() { order = append(order, client) }))
+		return c
 	}
-	b.turn <- struct{}{} // another request goes on although the budget is full
-	ended := make(chan struct{})
-	wait := func() {
-		done := make(chan error, 1)
-		go func() {
-			_, err := b.await(ended, 1)
-			done <- err
-		}()
-		t.Cleanup(func() { <-done })
-		require.Eventually(t, func() bool { return b.waiting.Load() > 0 }, testtime.Patience,
-			time.Millisecond)
+	first, second := ask("greedy", false, true), ask("greedy", false, true)
+	third, modest := ask("greedy", false, false), ask("modest", false, false)
+	overdrawn, arrived := ask("arrived", true, true), ask("arrived", true, false)
+	require.True(t, b.ask(overdrawn, 1, true, nil), "it must be able to end")
+	for _, c := range []*claim{overdrawn, arrived, first, modest, second, third} {
+		b.release(c)
 	}
-	defer close(ended)
-	b.sweep()
-	require.False(t, greedy[0].aborted.Load(), "nobody waits")
-	own := &request{client: "a", waits: true}
-	b.join(own)
-	wait()
-	b.sweep()
-	require.False(t, greedy[0].aborted.Load(), "only the client itself waits")
-	b.leave(own)
-	b.sweep()
-	for _, r := range greedy {
-		require.True(t, r.aborted.Load())
-	}
-	for _, r := range modest {
-		require.False(t, r.aborted.Load())
+	require.Equal(t, []string{"arrived", "modest", "greedy"}, order)
+	require.Zero(t, b.used)
+	require.Empty(t, b.clients)
+}
+
+func TestTakeEndsWithItsContext(t *testing.T) {
+	b := NewBudget(1 << 20)
+	defer b.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	release, err := b.Take(ctx, 2<<20)
+	require.NoError(t, err)
+	_, err = b.Take(ctx, 1<<20)
+	require.ErrorIs(t, err, context.Canceled)
+	_, err = b.Take(ctx, smallRequest)
+	require.NoError(t, err)
+	release()
+	require.Zero(t, b.used)
+}
+
+// poster starts a server with 4 MiB for bodies. It calls large for each large body that it has
+// read.
+func poster(t *testing.T, large func()) func(body io.Reader) int {
+	b := NewBudget(4 << 20)
+	t.Cleanup(b.Close)
+	s := memnet.HTTPServer(t, b.Bodies(http.HandlerFunc(func(w http.ResponseWriter,
+		r *http.Request) {
+		if n, err := io.Copy(io.Discard, r.Body); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		} else if n > smallRequest {
+			large()
+		}
+	}), func(*http.Request) bool { return false }))
+	return func(body io.Reader) int {
+		r, err := s.Client().Post(s.URL, "", body)
+		if err != nil {
+			return 0
+		}
+		_ = r.Body.Close()
+		return r.StatusCode
 	}
 }
 
-// TestWaitingIsNotSlow: a client that waits for memory cannot send. Its connection does not count
-// as greedy for that time.
-func TestWaitingIsNotSlow(t *testing.T) {
-	f := &frames{conn: &Conn{share: "a"}, waits: 1}
-	b := f.bodies.add(1)
-	b.got, b.size = 100<<10, 200<<10
-	_, n, waits := f.load(100)
-	require.Zero(t, n)
-	require.True(t, waits)
-	body := &Body{client: "a", held: 100 << 10, got: 100 << 10, waits: 1}
-	_, n, waits = body.load(100)
-	require.Zero(t, n)
-	require.True(t, waits)
-	watch := &Body{client: "a", held: 3, got: 1, stream: true} // a line break behind a request
-	_, n, _ = watch.load(100)
-	require.Zero(t, n)
+func text(n int) io.Reader { return strings.NewReader(strings.Repeat("x", n)) }
+
+// Large bodies wait as long as it takes, and small ones pass them.
+func TestBodiesWaitForMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var read atomic.Int64
+		var all sync.WaitGroup
+		leave := make(chan struct{})
+		post := poster(t, func() { read.Add(1); <-leave })
+		for range 20 {
+			all.Go(func() { assert.Equal(t, 200, post(text(300<<10))) })
+		}
+		time.Sleep(5 * time.Minute)
+		assert.EqualValues(t, 4, read.Load())
+		assert.Equal(t, 200, post(text(smallRequest)))
+		close(leave)
+		all.Wait()
+	})
+}
+
+// hesitation is a reader that ends after a time.
+type hesitation time.Duration
+
+func (h hesitation) Read([]byte) (int, error) {
+	time.Sleep(time.Duration(h))
+	return 0, io.EOF
+}
+
+func TestBodiesMayPauseUntilOthersWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		post := poster(t, func() {})
+		paused := func(d time.Duration) int {
+			return post(io.MultiReader(text(200<<10), hesitation(d), text(1)))
+		}
+		assert.Equal(t, 200, paused(25*time.Second))
+		assert.NotEqual(t, 200, paused(time.Minute))
+		for range 4 {
+			go paused(25 * time.Second)
+		}
+		synctest.Wait()
+		began := time.Now()
+		assert.Equal(t, 200, post(text(300<<10)))
+		assert.InDelta(t, stalledWithin+1, time.Since(began).Seconds(), 1)
+		time.Sleep(time.Minute)
+	})
 }

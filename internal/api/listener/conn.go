@@ -20,7 +20,12 @@ type Conn struct {
 	state  tls.ConnectionState // zero without TLS
 	head   []byte              // bytes that Peek has read, and Read returns next
 	addr   *Address
-	frames *frames // nil unless the connection speaks HTTP/2
+	logs   *logs
+	broken atomic.Bool // a read or a write has failed
+
+	frames atomic.Pointer[frames] // nil unless the connection speaks HTTP/2
+	mixed  bool                   // the client has offered HTTP/1.1 in the TLS handshake
+	pages  *HTTPServer            // serves the HTTP/2 streams that are not gRPC; may be nil
 
 	busy    atomic.Int32 // number of requests that are being answered
 	active  atomic.Int64 // time of the last read, in nanoseconds since epoch
@@ -36,7 +41,7 @@ func now() int64 { return int64(time.Since(epoch)) }
 // NewConn makes a Conn from a socket. The kernel ends the connection when the client has
 // acknowledged nothing for the given time. 0 stands for the setting of the kernel.
 func NewConn(socket net.Conn, unacknowledged time.Duration) (*Conn, error) {
-	c := &Conn{Conn: socket, socket: socket, share: shareOf(socket.RemoteAddr())}
+	c := &Conn{Conn: socket, socket: socket, share: shareOf(socket.RemoteAddr()), logs: noLogs}
 	c.addr = &Address{Addr: socket.RemoteAddr(), conn: c}
 	c.active.Store(now())
 	return c, c.setUnacknowledged(unacknowledged)
@@ -68,6 +73,7 @@ func (c *Conn) Peek(n int) ([]byte, error) {
 		m, err := c.Conn.Read(b)
 		c.head = append(c.head, b[:m]...)
 		if m == 0 && err != nil {
+			c.failed(err)
 			return c.head, err
 		}
 	}
@@ -87,7 +93,7 @@ func (c *Conn) Taken() []byte {
 
 // Secure performs the TLS handshake. After that, the connection is encrypted.
 func (c *Conn) Secure(cfg *tls.Config, within time.Duration) error {
-	below := &Conn{Conn: c.socket, socket: c.socket, head: c.head, addr: c.addr}
+	below := &Conn{Conn: c.socket, socket: c.socket, head: c.head, addr: c.addr, logs: noLogs}
 	s := tls.Server(below, cfg)
 	if err := c.SetDeadline(time.Now().Add(within)); err != nil {
 		return err
@@ -124,13 +130,13 @@ func (c *Conn) ConnectionState() tls.ConnectionState { return c.state }
 func (c *Conn) RemoteAddr() net.Addr { return c.addr }
 
 func (c *Conn) Read(p []byte) (int, error) {
-	if f := c.frames; f != nil {
-		if err := f.await(); err != nil {
-			f.end()
-			return 0, err
-		}
+	if f := c.frames.Load(); f != nil {
+		return f.read(p)
 	}
-	n, err := 0, error(nil)
+	return c.read(p)
+}
+
+func (c *Conn) read(p []byte) (n int, err error) {
 	if len(c.head) > 0 {
 		n = copy(p, c.head)
 		if c.head = c.head[n:]; len(c.head) == 0 {
@@ -142,45 +148,23 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if n > 0 {
 		c.active.Store(now())
 	}
-	if c.frames == nil {
-		return n, err
-	}
-	if n > 0 {
-		if bad := c.frames.scan(p[:n]); bad != nil {
-			c.frames.end()
-			_ = c.Close()
-			return 0, bad
-		}
-	}
 	if err != nil {
-		c.frames.end()
+		c.failed(err)
 	}
 	return n, err
 }
 
-func (c *Conn) Write(p []byte) (int, error) {
-	if f := c.frames; f != nil {
-		f.writing.Lock()
-		defer f.writing.Unlock()
-		f.wrote(p)
+func (c *Conn) Write(p []byte) (n int, err error) {
+	if f := c.frames.Load(); f == nil {
+		n, err = c.Conn.Write(p)
+	} else if err = f.write(p); err == nil {
+		n = len(p)
 	}
-	return c.Conn.Write(p)
-}
-
-// giveWay ends the connection because another client needs its place. An HTTP/2 client is told
-// first, so that it sends its next request on a new connection.
-func (c *Conn) giveWay() {
-	if f := c.frames; f != nil && f.goAway() {
-		select {
-		case <-f.ended:
-		case <-time.After(leaveWithin):
-		}
+	if err != nil {
+		c.failed(err)
 	}
-	_ = c.Close()
+	return n, err
 }
-
-// leaveWithin is the time that an HTTP/2 client has to close a connection after that.
-const leaveWithin = time.Second
 
 // WriteBuffers writes several buffers with as few system calls as possible.
 func (c *Conn) WriteBuffers(b *net.Buffers) (int64, error) { return b.WriteTo(c.Conn) }
@@ -192,16 +176,6 @@ func (c *Conn) CloseWrite() error {
 		return half.CloseWrite()
 	}
 	return nil
-}
-
-// Close closes the connection and calls the functions that were given to OnEnd.
-func (c *Conn) Close() error {
-	defer c.addr.end()
-	c.mu.Lock()
-	c.closed = true
-	conn := c.Conn
-	c.mu.Unlock()
-	return conn.Close()
 }
 
 // SetDeadline sets the time limit of reads and writes.
@@ -254,8 +228,10 @@ type Address struct {
 	then  map[*func()]struct{}
 }
 
-// Abort ends the connection.
-func (a *Address) Abort() { _ = a.conn.Close() }
+// Abort ends the connection of a client that does not read its answers.
+func (a *Address) Abort() {
+	a.conn.CloseFor("the client reads large answers too slowly, and others wait for the memory")
+}
 
 // Busy adds to the number of open streams.
 func (a *Address) Busy(more int) { a.conn.Busy(more) }

@@ -26,6 +26,9 @@ type HTTPServer struct {
 	http.Server
 	mu     sync.Mutex
 	silent map[net.Conn]struct{} // connections without a request so far
+
+	stopping bool
+	streams  sync.WaitGroup // requests over HTTP/2
 }
 
 // NewHTTPServer makes a server that logs its errors as warnings.
@@ -73,11 +76,13 @@ func withoutEmptyTLS(next http.Handler) http.Handler {
 // Stop waits for the requests under way until the context ends, and closes all connections.
 func (s *HTTPServer) Stop(ctx context.Context) {
 	s.mu.Lock()
+	s.stopping = true
 	for c := range s.silent {
 		_ = c.Close()
 	}
 	s.mu.Unlock()
 	_ = s.Shutdown(ctx)
+	s.awaitStreams(ctx)
 	_ = s.Close()
 }
 

@@ -7,7 +7,6 @@
 package listener
 
 import (
-	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -19,7 +18,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 )
 
@@ -27,7 +25,8 @@ const (
 	// handshakeWithin limits the time of a TLS handshake.
 	handshakeWithin = 10 * time.Second
 	// unacknowledgedWithin is how long a client may acknowledge none of the data that it was sent.
-	// It is long: a client that writes to a slow disk reads nothing meanwhile.
+	// It is long: a client that writes to a slow disk reads nothing meanwhile, and a proxy such as
+	// nginx stops reading when its own client does.
 	unacknowledgedWithin = 5 * time.Minute
 	// handshakeRecord is the first byte of a TLS connection.
 	handshakeRecord = 0x16
@@ -44,12 +43,9 @@ type Options struct {
 	// Authenticate, if it is set, runs on each new connection after the TLS handshake, and returns
 	// the connection to continue with.
 	Authenticate func(net.Conn) (net.Conn, error)
-	// Unacknowledged is how long an HTTP/2 client may acknowledge none of the data that it was
-	// sent. 0 stands for the limit of all other clients.
-	Unacknowledged time.Duration
 	// Endpoint is the name of the address in log lines: "client" or "peer".
 	Endpoint string
-	// Logger receives the reasons for which connections are rejected.
+	// Logger receives the reasons for which connections are rejected or closed.
 	Logger *slog.Logger
 }
 
@@ -62,7 +58,7 @@ type Listener struct {
 	tls    *tls.Config // nil if connections are never secured
 	places *Places     // nil for any number of connections
 
-	rejected logging.Repeated // about connections that were not secured
+	logs *logs
 
 	mu      sync.Mutex
 	pending map[*Conn]struct{} // connections that are not secured yet
@@ -100,14 +96,14 @@ func Listen(urls []url.URL, o Options) ([]*Listener, error) {
 				opts:     o,
 				tls:      o.PlainTLS,
 				pending:  map[*Conn]struct{}{},
-				rejected: logging.Repeated{Log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler))},
+				logs:     newLogs(o.Logger),
 			}
 			bound[network+addr] = l
 			out = append(out, l)
 		}
 		if serverurl.IsSecure(u) {
 			l.secure = true
-			l.tls = o.TLS
+			l.tls = noteProtocols(o.TLS)
 		} else {
 			l.plain = true
 		}
@@ -207,6 +203,7 @@ func (l *Listener) accept(route func(*Conn) (serve func(), err error)) error {
 			_ = socket.Close()
 			continue
 		}
+		c.logs = l.logs
 		go l.admit(c, route)
 	}
 }
@@ -214,6 +211,7 @@ func (l *Listener) accept(route func(*Conn) (serve func(), err error)) error {
 // admit waits for a place for a connection, secures it and serves it.
 func (l *Listener) admit(c *Conn, route func(*Conn) (serve func(), err error)) {
 	if l.places != nil && !l.places.Enter(c) {
+		l.logRejected(c, errNoPlace)
 		_ = c.Close()
 		l.end(c)
 		return
@@ -224,7 +222,9 @@ func (l *Listener) admit(c *Conn, route func(*Conn) (serve func(), err error)) {
 	}
 	var serve func()
 	if err == nil {
-		serve, err = route(c)
+		if serve, err = route(c); err != nil && !c.broken.Load() {
+			l.logRejected(c, err)
+		}
 	}
 	if err != nil {
 		c.Dismiss()
@@ -264,13 +264,13 @@ func (l *Listener) Close() error {
 	return l.Listener.Close()
 }
 
-// logRejected logs why a connection was not secured.
+// logRejected logs why a connection is not served.
 func (l *Listener) logRejected(c *Conn, err error) {
 	l.mu.Lock()
 	closed := l.closed
 	l.mu.Unlock()
 	if !closed {
-		l.rejected.Warn("rejected connection on "+l.opts.Endpoint+" endpoint",
+		l.logs.rejected.Warn("rejected connection on "+l.opts.Endpoint+" endpoint",
 			"remote-addr", c.RemoteAddr().String(), "error", err.Error())
 	}
 }

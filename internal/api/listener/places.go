@@ -1,10 +1,13 @@
 package listener
 
 import (
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
 	"time"
+
+	"golang.org/x/net/http2"
 
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 )
@@ -21,6 +24,8 @@ const (
 	lookEvery     = 100 * time.Millisecond
 	sayEvery      = 10 * time.Second
 )
+
+var errNoPlace = errors.New("the server has reached its limit of connections (ulimit -n)")
 
 // Places limits the number of connections. While there are free places, every client gets as many
 // as it wants. When all are taken, connections without a request are closed for new ones, and the
@@ -92,7 +97,7 @@ func (p *Places) Enter(c *Conn) bool {
 	defer c.addr.OnEnd(func() { close(gone) })()
 	for {
 		if victim := p.victim(w); victim != nil {
-			go victim.giveWay()
+			go victim.end(http2.ErrCodeNo, errNoPlace.Error())
 		}
 		select {
 		case in := <-w.in:
@@ -204,7 +209,7 @@ func (p *Places) victim(w *waiter) *Conn {
 	for c := range p.conns {
 		since := c.active.Load()
 		within := idleWithin
-		if c.frames != nil {
+		if c.frames.Load() != nil {
 			within = idleHTTP2Within
 		}
 		if c.busy.Load() == 0 && !c.leaving && at-since > int64(within) &&

@@ -21,14 +21,16 @@ const (
 	queueLength = 128
 )
 
-// Protocols divides the connections of a Listener by their first bytes: HTTP/2 is for gRPC, and the
-// rest is HTTP/1. Both servers accept their connections from here.
+// Protocols divides the connections of a Listener by their first bytes: HTTP/2 is for the gRPC
+// server, and the rest is HTTP/1. Both servers accept their connections from here.
 type Protocols struct {
 	// Bodies limits the memory of gRPC requests that are still arriving.
 	Bodies *Budget
 	// Ready delays gRPC connections until it is closed: a client that gets no answer yet tries
 	// another member.
 	Ready <-chan struct{}
+	// Pages, if it is set, answers the HTTP/2 streams that are not gRPC.
+	Pages *HTTPServer
 	// OnlyHTTP refuses gRPC.
 	OnlyHTTP bool
 	// HTTP1, if it is set, serves the HTTP/1 connections instead of the server that accepts from
@@ -37,17 +39,23 @@ type Protocols struct {
 
 	listener *Listener
 	grpc     *queue
+	mixed    *queue
 	http     *queue
 }
 
 // Protocols returns the protocols of a listener. The caller may set the exported fields, starts the
 // servers, and then calls Run.
 func (l *Listener) Protocols() *Protocols {
-	return &Protocols{listener: l, grpc: newQueue(l.Addr()), http: newQueue(l.Addr())}
+	return &Protocols{listener: l, grpc: newQueue(l.Addr()), mixed: newQueue(l.Addr()),
+		http: newQueue(l.Addr())}
 }
 
 // GRPC is where the gRPC server accepts its connections.
 func (p *Protocols) GRPC() net.Listener { return p.grpc }
+
+// Mixed has the HTTP/2 connections of clients that also speak HTTP/1.1: browsers, curl, proxies. It
+// needs a server that serves pages beside gRPC. Without Pages, it has no connections.
+func (p *Protocols) Mixed() net.Listener { return p.mixed }
 
 // HTTP is where the HTTP/1 server accepts its connections.
 func (p *Protocols) HTTP() net.Listener { return p.http }
@@ -58,6 +66,7 @@ func (p *Protocols) AddHTTP(c *Conn) { p.http.add(c) }
 // Run accepts connections until the listener is closed.
 func (p *Protocols) Run() error {
 	defer p.grpc.Close()
+	defer p.mixed.Close()
 	defer p.http.Close()
 	return p.listener.accept(p.route)
 }
@@ -92,8 +101,9 @@ func (p *Protocols) routeGRPC(c *Conn) (serve func(), err error) {
 	if err := awaitSettings(c); err != nil {
 		return nil, err
 	}
-	if err := c.HTTP2(p.Bodies, p.listener.opts.Unacknowledged); err != nil {
-		return nil, err
+	c.HTTP2(p.Bodies)
+	if c.pages = p.Pages; c.mixed && c.pages != nil {
+		return func() { p.mixed.add(c) }, nil // probes must not wait until the member is ready
 	}
 	return func() {
 		<-p.Ready
@@ -108,8 +118,7 @@ func awaitSettings(c *Conn) error {
 	if err != nil {
 		return err
 	}
-	head := b[len(preface):]
-	length := int(head[0])<<16 | int(head[1])<<8 | int(head[2])
+	length := frameLength(b[len(preface):])
 	if length > mostSettingsBytes {
 		return errors.New("cairn: the first frame is no settings frame")
 	}

@@ -4,7 +4,6 @@ import (
 	"net"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
@@ -27,8 +26,8 @@ func TestTheKernelNoticesTheEnd(t *testing.T) {
 	require.Equal(t, 7000, timeout())
 	b := NewBudget(1)
 	defer b.Close()
-	require.NoError(t, c.HTTP2(b, 3*time.Second))
-	require.Equal(t, 3000, timeout())
+	c.HTTP2(b)
+	require.Equal(t, 7000, timeout(), "behind a proxy, HTTP/2 clients may stop reading, too")
 	require.NoError(t, raw.Control(func(fd uintptr) {
 		on, err := syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
 		require.NoError(t, err)

@@ -11,35 +11,47 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
+
+	"github.com/cairn-kv/cairn/internal/api/listener"
 )
 
 // conn is the connection of a client.
 type conn struct {
 	server *Server
 	socket net.Conn
+	guard  guarded // the socket, or nil
+	slack  int     // bytes that the guard may let a stream send beyond its window
+	secure bool    // the connection uses TLS
 
 	// mu guards the fields below, and the streams. The reader holds it unless it waits for the
 	// socket. Nobody holds it during a read or a write.
-	mu        sync.Mutex
-	request   requestHeaders
-	streams   map[uint32]*stream // that are open
-	lastID    uint32             // of the newest stream
-	maxID     uint32             // newer streams are refused, because the server stops
-	called    bool               // a worker is on its way
-	waiting   streamList         // calls whose handlers have not started
-	resumable readyQueue         // calls whose Later or next request is ready, also after a reset
-	busy      int                // running handlers, also those of streams that were reset
-	received  int                // bytes of DATA since the last WINDOW_UPDATE of the connection
-	heard     time.Time          // end of the last read
-	greeted   bool               // the first settings of the client have come
-	widened   bool               // settings have changed the windows since the last read
+	mu         sync.Mutex
+	request    requestHeaders
+	streams    map[uint32]*stream // that are open
+	lastID     uint32             // of the newest stream
+	maxID      uint32             // newer streams are refused, because the server stops
+	called     bool               // a worker is on its way
+	waiting    streamList         // calls whose handlers have not started
+	resumable  readyQueue         // calls whose Later or next request is ready, also after a reset
+	busy       int                // running handlers, also those of streams that were reset
+	received   int                // bytes of DATA since the last WINDOW_UPDATE of the connection
+	heard      time.Time          // end of the last read
+	greeted    bool               // the first settings of the client have come
+	widened    bool               // settings have changed the windows since the last read
+	pages      int                // HTTP requests whose handlers run
+	building   chan struct{}      // see maxBuilding; nil before the first page
+	trailersOf uint32             // the stream whose trailers are arriving, or 0
 	output
 	lifetime
 }
 
 func newConn(s *Server, socket net.Conn) *conn {
 	c := &conn{server: s, socket: socket, streams: map[uint32]*stream{}, maxID: math.MaxUint32}
+	if c.guard, _ = socket.(guarded); c.guard != nil {
+		c.slack = listener.StreamWindow - firstWindow
+	}
 	c.output.init()
 	return c
 }
@@ -57,6 +69,7 @@ func (c *conn) serve(ctx context.Context) {
 			return
 		}
 		client.AuthInfo = info
+		_, c.secure = info.(credentials.TLSInfo)
 	}
 	c.mu.Lock()
 	c.request.init(peer.NewContext(ctx, client), cfg.MaxHeaderBytes)
@@ -71,6 +84,15 @@ func (c *conn) serve(ctx context.Context) {
 }
 
 func (c *conn) closeSocket() { _ = c.socket.Close() }
+
+// closeFor closes the connection. The listener tells the client and the log why.
+func (c *conn) closeFor(reason string) {
+	if c.guard != nil {
+		c.guard.CloseFor(reason)
+	} else {
+		c.closeSocket()
+	}
+}
 
 // Read implements io.Reader for the frames. All frames of the last read are handled when it is
 // called, so it starts their work.
@@ -162,10 +184,16 @@ func (c *conn) handle(frame http2.Frame) error {
 	}
 	switch f := frame.(type) {
 	case *http2.HeadersFrame:
-		if h.StreamID%2 == 0 || h.StreamID <= c.lastID || f.Priority.StreamDep == h.StreamID {
+		switch s := c.streams[h.StreamID]; {
+		case h.StreamID%2 == 0 || f.Priority.StreamDep == h.StreamID:
+			return errProtocol
+		case h.StreamID > c.lastID:
+			c.lastID, c.trailersOf = h.StreamID, 0
+		case c.building != nil && f.StreamEnded() && (s == nil || s.page != nil):
+			c.trailersOf = h.StreamID
+		default:
 			return errProtocol // a gRPC client sends no trailers
 		}
-		c.lastID = h.StreamID
 		c.request.begin(f.StreamEnded())
 		return c.headers(f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.ContinuationFrame:
@@ -201,6 +229,12 @@ func (c *conn) headers(part []byte, last bool) error {
 	if err := r.decode(part, last); err != nil || !last {
 		return err
 	}
+	if c.trailersOf != 0 { // they only end the body
+		if s := c.streams[c.trailersOf]; s != nil {
+			s.deliver(nil, true)
+		}
+		return nil
+	}
 	if len(c.streams) >= int(c.server.cfg.MaxStreams) || c.lastID > c.maxID {
 		r.reset = http2.ErrCodeRefusedStream
 	}
@@ -209,6 +243,9 @@ func (c *conn) headers(part []byte, last bool) error {
 	}
 	s := newStream(c, c.lastID)
 	c.streams[s.id] = s
+	if c.guard != nil && !r.isCall() && c.openPage(s) {
+		return nil
+	}
 	if refusal := r.open(s, c.heard); refusal != nil {
 		s.finish(refusal)
 	} else {
@@ -226,7 +263,7 @@ func (c *conn) data(f *http2.DataFrame) {
 	case s == nil: // the frame was on its way when the server closed the stream
 	case s.clientDone:
 		c.resetStream(s, http2.ErrCodeStreamClosed)
-	case int(f.Length) > s.inWindow:
+	case int(f.Length) > s.inWindow+c.slack:
 		c.resetStream(s, http2.ErrCodeFlowControl)
 	default:
 		s.inWindow -= len(f.Data())

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -105,7 +104,8 @@ func with(t *testing.T, kind string, test func(*fixture)) {
 			f.server = standardServer(cfg)
 		}
 		f.server.RegisterService(f.service(), nil)
-		go func() { _ = f.server.Serve(f.listener) }()
+		server, l := f.server, f.listener // a test may replace them
+		go func() { _ = server.Serve(l) }()
 		t.Cleanup(func() {
 			f.server.Stop()
 			pause(time.Minute)
@@ -119,12 +119,7 @@ func with(t *testing.T, kind string, test func(*fixture)) {
 }
 
 func standardServer(c Config) *grpc.Server {
-	return grpc.NewServer(grpc.ForceServerCodecV2(c.Codec), grpc.MaxRecvMsgSize(c.MaxMessageBytes),
-		LimitGzip(),
-		grpc.MaxHeaderListSize(c.MaxHeaderBytes), grpc.MaxConcurrentStreams(c.MaxStreams),
-		grpc.ConnectionTimeout(c.HandshakeTimeout), grpc.StaticStreamWindowSize(firstWindow),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: c.MinPingInterval}),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: c.PingAfter, Timeout: c.PingTimeout}))
+	return grpc.NewServer(append(c.StandardOptions(), grpc.StaticStreamWindowSize(firstWindow))...)
 }
 
 // pause lets virtual time pass, and waits until nothing happens any more.

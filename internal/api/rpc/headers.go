@@ -176,7 +176,7 @@ func (r *requestHeaders) open(s *stream, now time.Time) *status.Status {
 	if r.timed {
 		s.call.deadline = now.Add(timeout)
 	}
-	s.method = s.conn.server.methods[r.path]
+	s.method = s.conn.server.find(r.path)
 	switch {
 	case r.timed && !ok:
 		return refuse(http.StatusBadRequest, codes.Internal, "malformed grpc-timeout: %q",

@@ -62,13 +62,10 @@ func (c *conn) ping(f *http2.PingFrame) error {
 		}
 		return nil
 	}
-	interval := c.server.cfg.MinPingInterval
-	if len(c.streams) == 0 {
-		interval = idlePingInterval
-	}
 	c.acknowledge()
 	c.ackDue, c.ackData = true, f.Data
-	early := c.heard.Sub(c.lastPing) < interval
+	// With TLS, etcd accepts pings at any rate. The listener ends floods.
+	early := !c.secure && c.heard.Sub(c.lastPing) < c.server.cfg.MinPingInterval
 	c.lastPing = c.heard
 	if c.answered {
 		// gRPC clients ping after each answer, to measure the bandwidth. A busy connection saves a
@@ -103,7 +100,7 @@ func (c *conn) checkSilence() {
 	cfg := &c.server.cfg
 	switch left := cfg.PingAfter - time.Since(c.heard); {
 	case c.heard.Before(c.pinged):
-		c.interrupt()
+		c.closing.Go(func() { c.closeFor("no answer to a ping (--grpc-keepalive-timeout)") })
 	case left > 0:
 		c.silence.Reset(left)
 	default:

@@ -18,7 +18,8 @@ func TestPingsOfTheClient(t *testing.T) {
 		{"in time", func(r *rawClient) { r.open("Deaf"); pause(5 * time.Second) }, ""},
 		{"after answers", func(r *rawClient) { r.call("Echo") }, ""},
 		{"early", func(r *rawClient) { r.open("Deaf") }, "ENHANCE_YOUR_CALMtoo_many_pings"},
-		{"without calls", func(*rawClient) { pause(time.Minute) }, "ENHANCE_YOUR_CALMtoo_many_pings"},
+		{"without calls", func(*rawClient) { pause(5 * time.Second) }, ""},
+		{"early without calls", func(*rawClient) {}, "ENHANCE_YOUR_CALMtoo_many_pings"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withBoth(t, func(f *fixture) {

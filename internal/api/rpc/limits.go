@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/api/listener"
 )
 
 // Sizes that HTTP/2 and gRPC define, in bytes.
@@ -20,9 +22,12 @@ const (
 const (
 	// readBuffer is the size of one read.
 	readBuffer = 16 << 10
-	// connWindow is how many bytes may be on their way to the server. It holds no memory: the
-	// windows of the streams bound that.
-	connWindow = 16 << 20
+	// connWindow is how many bytes may be on their way to the server.
+	connWindow = listener.ConnectionWindow
+	// maxBuilding is the number of GET requests that may build and send a response at once.
+	maxBuilding = 32
+	// ownPages is the number of HTTP requests that a connection may have in spite of maxPages.
+	ownPages = 100
 	// maxAhead is the largest window of a stream that sends many messages.
 	maxAhead = 512 << 10
 	// maxSettings is the number of values in a SETTINGS frame.
@@ -50,8 +55,6 @@ const (
 	maxEarlyPings = 2
 	// ackWithin is how long the acknowledgement of a ping may wait for an answer.
 	ackWithin = 50 * time.Millisecond
-	// idlePingInterval is the time between the pings of a client without calls.
-	idlePingInterval = 2 * time.Hour
 	// drainWithin is how long a stopping server waits for calls that are on their way.
 	drainWithin = 5 * time.Second
 	// leaveWithin is how long a client has to read the last frames and to close the connection.
@@ -60,6 +63,8 @@ const (
 
 // Limits of the whole server.
 const (
+	// maxPages is the number of HTTP requests over HTTP/2.
+	maxPages = 10_000
 	// maxIdleWorkers is the number of goroutines that wait for calls.
 	maxIdleWorkers = 1024
 	// Compressed requests may give inflateBurst bytes at once, and inflateRate more each second.

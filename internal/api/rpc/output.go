@@ -144,7 +144,7 @@ func (s *stream) takeTurn() {
 		return // new settings have closed the window
 	}
 	s.beginData(n)
-	if s.queued >= maxQueued && s.queued-n < maxQueued {
+	if s.queued >= maxQueued && s.queued-n < maxQueued || s.page != nil {
 		s.changed.Broadcast()
 	}
 	s.queued -= n

@@ -29,8 +29,22 @@ func (s *stream) encodeHeader() {
 	s.conn.encodeMetadata(s.header)
 }
 
-// writeStatus appends the trailers to the output, and closes the stream.
+// writeStatus appends the end of the answer to the output, and closes the stream.
 func (s *stream) writeStatus() {
+	c := s.conn
+	if s.page != nil {
+		c.beginFrame(http2.FrameData, http2.FlagDataEndStream, s.id, 0)
+	} else {
+		s.writeTrailers()
+	}
+	if s.clientDone {
+		c.closeStream(s)
+	} else {
+		c.resetStream(s, http2.ErrCodeNo)
+	}
+}
+
+func (s *stream) writeTrailers() {
 	c := s.conn
 	if len(s.header) > 0 {
 		s.writeHeader()
@@ -44,11 +58,6 @@ func (s *stream) writeStatus() {
 	}
 	c.encodeMetadata(s.trailer)
 	c.writeFields(s.id, http2.FlagHeadersEndStream)
-	if s.clientDone {
-		c.closeStream(s)
-	} else {
-		c.resetStream(s, http2.ErrCodeNo)
-	}
 }
 
 // encodeError encodes as much of the text and the details as the client accepts. With more, the

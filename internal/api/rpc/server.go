@@ -7,6 +7,7 @@
 //
 // The connections come from package listener, which has done the TLS handshake. It also limits
 // floods of frames, slow requests and their memory, for this server and for grpc-go's alike.
+// Streams that are not gRPC go to the HTTP handler of the listener (page.go).
 //
 // The server accepts compressed requests, but compresses no answers. It has no stats.Handler.
 // docs/decisions/0019 has the reasons and the measurements.
@@ -17,6 +18,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -32,6 +34,7 @@ type Config struct {
 	Credentials credentials.TransportCredentials // tell who the client is; may be nil
 	Unary       grpc.UnaryServerInterceptor      // may be nil
 	Stream      grpc.StreamServerInterceptor     // may be nil
+	Unknown     grpc.StreamHandler               // serves all other methods; may be nil
 
 	MaxMessageBytes int    // of a request
 	MaxHeaderBytes  uint32 // of the decoded headers of a call
@@ -51,6 +54,7 @@ type Server struct {
 	workers  workers
 	readers  sync.WaitGroup // one for each connection
 	inflater inflater
+	pages    atomic.Int64 // see maxPages
 
 	mu        sync.Mutex // guards the fields below
 	stopped   bool
@@ -99,6 +103,16 @@ func (s *Server) RegisterService(d *grpc.ServiceDesc, service any) {
 
 // GetServiceInfo returns the services by name. The caller must not change the map.
 func (s *Server) GetServiceInfo() map[string]grpc.ServiceInfo { return s.services }
+
+// find returns the method with a path, or nil.
+func (s *Server) find(path string) *method {
+	m := s.methods[path]
+	if m != nil || s.cfg.Unknown == nil || strings.LastIndexByte(path, '/') < 1 || path[0] != '/' {
+		return m
+	}
+	return &method{stream: s.cfg.Unknown,
+		info: grpc.StreamServerInfo{FullMethod: path, IsClientStream: true, IsServerStream: true}}
+}
 
 // unknown returns the status for a path without a method, in the words of grpc-go.
 func (s *Server) unknown(path string) *status.Status {
@@ -164,7 +178,7 @@ func (s *Server) GracefulStop() {
 
 // Stop closes all connections, which ends the contexts of their calls. It does not wait for the
 // handlers.
-func (s *Server) Stop() { s.stop((*conn).closeSocket) }
+func (s *Server) Stop() { s.stop(func(c *conn) { c.closeFor("the server stops") }) }
 
 func (s *Server) stop(end func(*conn)) {
 	var ending sync.WaitGroup

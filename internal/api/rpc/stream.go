@@ -20,6 +20,7 @@ type stream struct {
 	conn   *conn
 	id     uint32
 	method *method
+	page   *page // instead of a method
 	call   callContext
 	later  Later // what the handler has returned, or nil
 
@@ -174,6 +175,10 @@ func (s *stream) fail(err error) error {
 func (s *stream) deliver(b []byte, last bool) {
 	s.clientDone = last
 	if s.result != nil {
+		return
+	}
+	if s.page != nil {
+		s.page.deliver(b, last)
 		return
 	}
 	if have := len(s.in) + len(b); have > cap(s.in) {

@@ -2,6 +2,7 @@ package v3
 
 import (
 	"net"
+	"sync"
 
 	"google.golang.org/grpc"
 
@@ -17,35 +18,63 @@ type transport interface {
 	Stop()
 }
 
+// RPC returns the limits for a gRPC server.
+func (c Connections) RPC(maxMessageBytes int) rpc.Config {
+	cfg := rpc.Config{
+		MaxMessageBytes:  maxMessageBytes,
+		MaxHeaderBytes:   maxHeaderBytes,
+		MaxStreams:       c.MaxStreams,
+		HandshakeTimeout: handshakeTimeout,
+		MinPingInterval:  max(0, c.KeepaliveMinTime),
+	}
+	if c.pings() {
+		cfg.PingAfter, cfg.PingTimeout = c.KeepaliveInterval, c.KeepaliveTimeout
+	}
+	return cfg
+}
+
 // newTransport gives both kinds of server the same interceptor, codec and limits.
 func newTransport(cfg *Config, g *interceptor) transport {
-	limits := cfg.Connections
+	c := cfg.Connections.RPC(cfg.MaxRequestBytes + OverheadBytes)
+	c.Codec, c.Credentials = codec{cfg.Metrics}, cfg.Credentials
+	c.Unary, c.Stream = g.unary, g.stream
 	if cfg.Lean && !cfg.Traced {
-		lean := rpc.Config{
-			Codec:            codec{cfg.Metrics},
-			Credentials:      cfg.Credentials,
-			Unary:            g.unaryLater,
-			Stream:           g.stream,
-			MaxMessageBytes:  cfg.MaxRequestBytes + OverheadBytes,
-			MaxHeaderBytes:   maxHeaderBytes,
-			MaxStreams:       limits.MaxStreams,
-			HandshakeTimeout: handshakeTimeout,
-			MinPingInterval:  max(0, limits.KeepaliveMinTime),
-		}
-		if limits.pings() {
-			lean.PingAfter, lean.PingTimeout = limits.KeepaliveInterval, limits.KeepaliveTimeout
-		}
-		return rpc.NewServer(lean)
+		c.Unary = g.unaryLater
+		return rpc.NewServer(c)
 	}
-	opts := append(limits.Options(),
-		grpc.ForceServerCodecV2(codec{cfg.Metrics}),
-		grpc.Creds(cfg.Credentials),
-		grpc.UnaryInterceptor(g.unary),
-		grpc.StreamInterceptor(g.stream),
-		grpc.MaxRecvMsgSize(cfg.MaxRequestBytes+OverheadBytes),
-		grpc.MaxSendMsgSize(maxSendBytes),
-		grpc.NumStreamWorkers(streamWorkers),
-		grpc.WriteBufferSize(writeBytes),
-	)
-	return grpc.NewServer(append(opts, cfg.Options...)...)
+	opts := append(c.StandardOptions(), grpc.NumStreamWorkers(streamWorkers),
+		grpc.WriteBufferSize(writeBytes))
+	return standard{grpc.NewServer(append(opts, cfg.Options...)...), rpc.NewServer(c)}
+}
+
+// standard is grpc-go's server. It cannot serve pages, so a server of package rpc takes the
+// connections that may ask for some.
+type standard struct {
+	*grpc.Server
+	mixed *rpc.Server
+}
+
+func (s standard) RegisterService(d *grpc.ServiceDesc, service any) {
+	s.Server.RegisterService(d, service)
+	s.mixed.RegisterService(d, service)
+}
+
+func (s standard) GracefulStop() {
+	var mixed sync.WaitGroup
+	mixed.Go(s.mixed.GracefulStop)
+	s.Server.GracefulStop()
+	mixed.Wait()
+}
+
+func (s standard) Stop() {
+	s.mixed.Stop()
+	s.Server.Stop()
+}
+
+// ServeMixed is Serve for connections that may carry other HTTP requests beside gRPC.
+func (s *Server) ServeMixed(l net.Listener) error {
+	if t, ok := s.transport.(standard); ok {
+		return t.mixed.Serve(l)
+	}
+	return s.Serve(l)
 }

@@ -227,6 +227,14 @@ func (p *prey) ask(method string, b []byte) error {
 	return wait(func() bool { return h.refs.Load() >= 1 })
 }
 
+// refused waits until the server has ended n streams.
+func (h *h2) refused(n int64) error {
+	if wait(func() bool { return h.refs.Load() >= n }) != nil {
+		return fmt.Errorf("only %d streams are refused, not %d", h.refs.Load(), n)
+	}
+	return nil
+}
+
 // closed waits until the server has closed the connection.
 func (h *h2) closed() error {
 	select {
@@ -400,7 +408,7 @@ func raids() []raid {
 					return nil
 				}
 			}
-			return errors.New("they are all kept")
+			return h.refused(450)
 		}},
 		{"whole messages that the server cannot handle yet", usual, func(p *prey) error {
 			h := p.h2()
@@ -410,12 +418,21 @@ func raids() []raid {
 					return nil
 				}
 			}
-			return errors.New("they are all kept")
+			return h.refused(450)
 		}},
-		{"one message that does not end", usual, func(p *prey) error {
-			h := p.h2()
-			_ = errors.Join(h.begin(1, rangeCall, false), h.body(1, 1000, make([]byte, 500)))
-			return h.closed()
+		{"messages that take all memory and do not use it", usual, func(p *prey) error {
+			for range 4 {
+				h := p.h2()
+				for i := range 16 {
+					_ = errors.Join(h.begin(1+2*i, rangeCall, false), h.body(1+2*i, 2<<20-5, nil))
+				}
+				_ = h.begin(99, rangeCall, true) // its answer shows that the others have arrived
+				if err := h.refused(1); err != nil {
+					return err
+				}
+			}
+			_, err := p.root.Put(process.Within(p.t, patience), "work", strings.Repeat("x", 1<<20))
+			return err
 		}},
 		{"streams without a message", usual, func(p *prey) error {
 			h := p.h2()
@@ -424,7 +441,7 @@ func raids() []raid {
 					return nil
 				}
 			}
-			return h.closed()
+			return h.refused(20_000 - 16_384)
 		}},
 		{"paths without a slash", usual, func(p *prey) error {
 			h := p.h2()

@@ -1,0 +1,87 @@
+package listener
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"runtime/debug"
+	"slices"
+)
+
+// linkKey is the key of the *frames in the context of a request over HTTP/2.
+type linkKey struct{}
+
+// noteProtocols returns a configuration that notes which clients offer HTTP/1.1.
+func noteProtocols(cfg *tls.Config) *tls.Config {
+	if cfg == nil {
+		return nil
+	}
+	next := cfg.GetConfigForClient
+	cfg = cfg.Clone()
+	cfg.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if a, ok := hello.Conn.RemoteAddr().(*Address); ok {
+			a.conn.mixed = slices.Contains(hello.SupportedProtos, "http/1.1")
+		}
+		if next == nil {
+			return nil, nil
+		}
+		return next(hello)
+	}
+	return cfg
+}
+
+// Page returns the handler for an HTTP/2 stream that is no call of gRPC, or nil if there is none.
+// The server of package rpc calls it. The handler panics only with http.ErrAbortHandler.
+func (c *Conn) Page(stream uint32) http.Handler {
+	f, s := c.frames.Load(), c.pages
+	if s == nil {
+		return nil
+	}
+	f.beginPage(stream)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !s.beginStream() {
+			http.Error(w, "the server is stopping", http.StatusServiceUnavailable)
+			return
+		}
+		defer s.streams.Done()
+		c.Busy(1)
+		defer c.Busy(-1)
+		defer func() {
+			if p := recover(); p != nil {
+				if p != http.ErrAbortHandler {
+					s.ErrorLog.Printf("http2: panic serving %v: %v\n%s", c.addr, p, debug.Stack())
+				}
+				panic(http.ErrAbortHandler)
+			}
+		}()
+		ctx := context.WithValue(r.Context(), http.LocalAddrContextKey, c.LocalAddr())
+		ctx = context.WithValue(ctx, http.ServerContextKey, &s.Server)
+		r = r.WithContext(context.WithValue(ctx, linkKey{}, f))
+		r.TLS = &c.state
+		s.Handler.ServeHTTP(w, r)
+	})
+}
+
+// beginStream counts a request over HTTP/2, unless the server stops.
+func (s *HTTPServer) beginStream() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.stopping {
+		s.streams.Add(1)
+	}
+	return !s.stopping
+}
+
+// awaitStreams waits for the requests over HTTP/2 until the context ends. After that they end with
+// their connections, which belong to the gRPC server.
+func (s *HTTPServer) awaitStreams(ctx context.Context) {
+	done := make(chan struct{})
+	go func() {
+		s.streams.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
