@@ -10,7 +10,8 @@ nameOverride: ""
 fullnameOverride: ""
 # The end of all names in the DNS of the Kubernetes cluster.
 clusterDomain: cluster.local
-# More names under which clients use HTTP without TLS, such as that of an ingress.
+# Names under which browsers open the console without TLS, such as that of an ingress. If there are
+# any, programs must use one of them or a name of the services.
 extraHostNames: []
 # For all objects.
 commonLabels: {}

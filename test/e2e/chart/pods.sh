@@ -111,11 +111,11 @@ out=$(container 0 "$(object CronJob .spec.jobTemplate.spec.template.spec)" 2>&1)
 [ "$(find "$dir/backups" -name 'backup-*.db' | wc -l)" = 1 ] || fail "no backup: $out"
 
 step "HTTP works under the names of the services"
-status_under() { curl -s -o /dev/null -w '%{http_code}' -H "Host: $1" http://my-cairn:2379/v3/auth/status -d '{}'; }
+status_under() { curl -s -o /dev/null -w '%{http_code}' -H "Host: $1" "${@:2}" http://my-cairn:2379/v3/auth/status -d '{}'; }
 for name in "${service[@]}" "$domain" my-cairn-headless my-cairn-0.my-cairn-headless; do
 	same "$(status_under "$name")" 200 "$name"
 done
-same "$(status_under other.example)" 421 "another name"
+same "$(status_under other.example -H "Origin: http://other.example")" 421 "a browser under another name"
 
 step "a pod with a lost volume names the command that replaces it"
 stop pod2

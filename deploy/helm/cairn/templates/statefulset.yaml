@@ -131,9 +131,11 @@ spec:
               value: {{ include "cairn.clientScheme" . }}://0.0.0.0:{{ $ports.client }}
             - name: ETCD_ADVERTISE_CLIENT_URLS
               value: {{ include "cairn.clientScheme" . }}://$(MY_POD_NAME).{{ include "cairn.domain" . }}:{{ $ports.client }}
+            {{- if .Values.extraHostNames }}
             # A default: a flag, or a variable from any source, replaces it.
             - name: CAIRN_DEFAULT_ETCD_HOST_WHITELIST
               value: {{ include "cairn.hostNames" . | quote }}
+            {{- end }}
             - name: ETCD_LISTEN_PEER_URLS
               value: {{ include "cairn.peerScheme" . }}://0.0.0.0:{{ $ports.peer }}
             - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
