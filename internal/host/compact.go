@@ -84,6 +84,7 @@ type compactor struct {
 	hashed  chan compactHashed
 	result  *machine.KVHash
 	steps   bool
+	held    bool // the first step waits for watchers
 	began   time.Time
 	removed int
 	wg      sync.WaitGroup
@@ -95,7 +96,10 @@ type compactHashed struct {
 }
 
 // due reports whether a step waits to be taken.
-func (c *compactor) due() bool { return c.steps }
+func (c *compactor) due() bool { return c.steps && !c.held }
+
+// waits reports whether run must be called again later, although no step is due.
+func (c *compactor) waits() bool { return c.steps && c.held }
 
 // run does the next bit of work, if there is any.
 func (c *compactor) run() error {
@@ -111,6 +115,12 @@ func (c *compactor) run() error {
 	}
 	if !c.steps {
 		return nil
+	}
+	if c.held {
+		_, rev, _ := c.of.Compaction()
+		if c.held = h.hub.Holds(rev); c.held {
+			return nil
+		}
 	}
 	began := time.Now()
 	removed, done, err := h.machine().CompactStep(compactStep)
@@ -139,6 +149,7 @@ func (c *compactor) run() error {
 
 func (c *compactor) begin() {
 	c.of, c.began, c.removed = c.host.machine(), time.Now(), 0
+	c.held = true
 	hash := c.of.CompactionHash(c.host.paced)
 	if c.hashing, c.steps = hash != nil, hash == nil; c.hashing {
 		c.wg.Go(func() {

@@ -59,7 +59,9 @@ func (u *upkeep) run(applying time.Duration) error {
 			return err
 		}
 	}
-	if busy {
+	if u.compact.waits() && !u.due() {
+		u.pause = time.After(pace.MaxPause)
+	} else if busy {
 		if pause := u.pacer.Pause(began); pause > 0 {
 			u.pause = time.After(pause)
 		}

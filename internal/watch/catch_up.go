@@ -12,18 +12,19 @@ const (
 )
 
 // setBack lets the watchers that were up to date read the changes from revision lag on from
-// history.
+// history, if their ranges have any.
 func (s *Stream) setBack(lag, rev int64) {
+	s.holding = true
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range s.watchers {
-		if w.behind || w.dead {
+		if w.behind || w.dead || s.hub.lastChange(w.sub) < lag {
 			continue
 		}
 		w.from = max(w.from, lag)
 		w.shown = w.from - 1
 		if w.from <= rev {
-			w.behind = true
+			w.behind, w.setBack = true, true
 			s.behind = append(s.behind, w)
 		}
 	}
@@ -84,27 +85,32 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	to := min(rev, s.hub.lastChange(sb))
 	p := packer{fragment: s.fragmentSize(w)}
 	var stop wire.Rev // the change at which a large revision was interrupted
-	next, err := s.hub.history.read(s.hub.source.KV(), sb.r, w.from, to, w.prior,
+	size := 0
+	next, err := s.hub.history.read(s.viewFor(w), sb.r, w.from, to, w.prior,
 		func(c wire.Change) bool {
-			if p.size >= largeResponse && c.Rev.Main == p.open.rev {
-				stop = c.Rev
-				return false
+			if !w.wants(&c) {
+				return true
 			}
-			if w.wants(&c) {
+			if size += eventSize(&c, w.prior); size <= s.largeResponse {
 				p.add(c.Rev.Main, encodeEvent(&c, w.prior))
+				return true
 			}
-			return true
+			if p.size == 0 || c.Rev.Main == p.open.rev { // else the step ends between two revisions
+				stop = c.Rev
+			}
+			return false
 		})
-	if w.from < s.hub.source.KV().CompactRev() {
+	if w.from < s.viewFor(w).CompactRev() {
 		err = wire.ErrCompacted
 	}
 	switch {
 	case err != nil || stop.Main == 0:
-	case p.fragment > 0:
-		next, err = stop.Main+1, s.finishInFragments(w, &p, stop)
 	case w.from < stop.Main: // the earlier revisions do not wait for memory
 		_, err = s.catchUpOne(w, stop.Main-1)
 		return false, err
+	case p.fragment > 0:
+		p = packer{}
+		next, err = stop.Main+1, s.sendFragments(w)
 	default:
 		if err = s.measure(w, p.size, stop); err == nil {
 			return false, nil

@@ -41,10 +41,14 @@ type history struct {
 	// longReads is a semaphore. A read takes it after longRead changes, so that long reads leave
 	// processors for other requests.
 	longReads chan struct{}
+	// shortReads is the semaphore of all other reads. Each one holds records and their blocks.
+	shortReads chan struct{}
 }
 
 func newHistory() *history {
-	return &history{longReads: make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1))}
+	n := runtime.GOMAXPROCS(0)
+	return &history{longReads: make(chan struct{}, max(n/2, 1)),
+		shortReads: make(chan struct{}, n)}
 }
 
 // page has all changes from revision from on, and before next.
@@ -95,14 +99,18 @@ func (h *history) read(
 // inTurns runs a read that calls fn. After longRead changes, the read waits for its turn.
 func (h *history) inTurns(fn func(wire.Change) bool, read func(fn func(wire.Change) bool)) {
 	changes := 0
+	h.shortReads <- struct{}{}
 	read(func(c wire.Change) bool {
 		if changes++; changes == longRead {
+			<-h.shortReads
 			h.longReads <- struct{}{}
 		}
 		return fn(c)
 	})
 	if changes >= longRead {
 		<-h.longReads
+	} else {
+		<-h.shortReads
 	}
 }
 
@@ -150,8 +158,9 @@ func (h *history) page(v mvcc.View, r wire.Range, from int64) (p page, err error
 	if p.next == from && from <= v.Rev() { // so that other streams do not try it again
 		p = page{from: from, next: from + 1, large: true}
 	}
+	kept := int(min(sharedBytes, v.MaxAnswer()/4))
 	for i, sum := len(h.pages)-1, p.bytes; i >= 0; i-- {
-		if sum += h.pages[i].bytes; sum > sharedBytes || len(h.pages)-i == sharedPages {
+		if sum += h.pages[i].bytes; sum > kept || len(h.pages)-i == sharedPages {
 			h.pages = slices.Delete(h.pages, 0, i+1)
 			break
 		}

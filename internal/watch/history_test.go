@@ -64,7 +64,8 @@ func TestLongReadsTakeTurns(t *testing.T) {
 				k.store.Put(b, fmt.Append(nil, i), nil, 0)
 			}
 		})
-		h := &history{longReads: make(chan struct{}, 1)}
+		h := newHistory()
+		h.longReads = make(chan struct{}, 1)
 		h.longReads <- struct{}{} // another stream
 		require.Len(t, readAll(t, h, k.KV(), wire.Prefix("1"), 2, 2, false), 7495, "a short read")
 		var done atomic.Bool

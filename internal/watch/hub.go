@@ -23,8 +23,7 @@ type Source interface {
 }
 
 const (
-	queueEntries = 4096     // changes in the queue of one stream
-	queueBytes   = 16 << 20 // size of the records in the queue of one stream
+	queueEntries = 4096 // changes in the queue of one stream
 	// A revision with more than bigRevision changes is not queued. Streams read it from history.
 	// The value must be below queueEntries.
 	bigRevision = 2048

@@ -11,10 +11,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// largeResponse is how many bytes of events a stream reads from history without a reservation. One
-// revision can have far more: a deletion with the previous values is as large as the database.
-const largeResponse = 4 << 20
-
 var errTooLarge = errors.New("cairn: the events of one revision do not fit into the memory of " +
 	"this member: watch with fragment or without prev_kv, or raise --memory-limit")
 
@@ -111,7 +107,7 @@ func (s *Stream) sendLarge(w *watcher) error {
 		return true
 	})
 	// The response is small if a compaction has removed the previous values meanwhile.
-	if p.open.holder != nil && (err != nil || p.size < largeResponse) {
+	if p.open.holder != nil && (err != nil || p.size < s.largeResponse) {
 		p.open.holder.Sent(0, true)
 		p.open.holder = nil
 	}
@@ -122,34 +118,49 @@ func (s *Stream) sendLarge(w *watcher) error {
 	return s.send(w, p.end())
 }
 
-// finishInFragments sends the fragments as they fill. The last ones stay in p. Other watchers of
-// the stream wait, because clients expect no other response between fragments.
-func (s *Stream) finishInFragments(w *watcher, p *packer, from wire.Rev) error {
-	for more := true; more; {
-		if err := s.send(w, p.takeParts()); err != nil {
-			return err
+// sendFragments sends the next revision of w, with memory for one fragment at a time. Other
+// watchers of the stream wait, because clients expect no other response between fragments.
+func (s *Stream) sendFragments(w *watcher) (err error) {
+	if s.claim != nil { // its memory could be what the fragments wait for
+		s.endClaim(s.claim.watcher)
+	}
+	for from, more := (wire.Rev{Main: w.from}), true; more && err == nil; {
+		var p packer
+		if s.cfg.Reserve != nil && s.cfg.FragmentBytes > s.largeResponse {
+			if p.open.holder, err = s.cfg.Reserve(s.ctx, int64(s.cfg.FragmentBytes)); err != nil {
+				return err
+			}
 		}
 		more = false
-		before := p.size
-		if err := s.readRest(w, from, func(c wire.Change) bool {
-			if from, more = c.Rev, p.size-before >= largeResponse; !more {
+		err = s.readRest(w, from, func(c wire.Change) bool {
+			from, more = c.Rev, p.size > 0 && p.size+eventSize(&c, w.prior) >= s.cfg.FragmentBytes
+			if !more {
 				p.add(c.Rev.Main, encodeEvent(&c, w.prior))
 			}
 			return !more
-		}); err != nil {
+		})
+		if err != nil || p.size == 0 {
+			if p.open.holder != nil {
+				p.open.holder.Sent(0, true)
+			}
 			return err
 		}
+		parts := p.end()
+		if more {
+			parts[0].flags = flagFragment
+		}
+		err = s.send(w, parts)
 	}
-	return nil
+	return err
 }
 
 // readRest calls fn for the changes of one revision that w wants, from the change at from on.
 func (s *Stream) readRest(w *watcher, from wire.Rev, fn func(wire.Change) bool) (err error) {
 	wanted := func(c wire.Change) bool { return !w.wants(&c) || fn(c) }
 	s.hub.history.inTurns(wanted, func(fn func(wire.Change) bool) {
-		err = s.hub.source.KV().RestOfRevision(w.sub.r, from, w.prior, fn)
+		err = s.viewFor(w).RestOfRevision(w.sub.r, from, w.prior, fn)
 	})
-	if from.Main < s.hub.source.KV().CompactRev() {
+	if from.Main < s.viewFor(w).CompactRev() {
 		return wire.ErrCompacted
 	}
 	return err

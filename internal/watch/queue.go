@@ -17,7 +17,7 @@ func (s *Stream) lagging() bool { return s.lagFrom != 0 }
 // caller holds the hub's mutex.
 func (s *Stream) push(to *sub, ev *Event) {
 	n := len(ev.change.KV) + len(ev.change.Prev) + ev.change.PrevEvicted
-	if len(s.queue) >= s.hub.entries || s.bytes+n > queueBytes {
+	if len(s.queue) >= s.hub.entries || s.bytes+n > s.queueBytes {
 		s.lag(ev.change.Rev.Main)
 		return
 	}
@@ -29,6 +29,7 @@ func (s *Stream) push(to *sub, ev *Event) {
 // on. The caller holds the hub's mutex.
 func (s *Stream) lag(rev int64) {
 	s.lagFrom = rev
+	s.hold.begin(rev)
 	for n := len(s.queue); n > 0 && s.queue[n-1].ev.change.Rev.Main == rev; n-- {
 		s.queue[n-1] = entry{}
 		s.queue = s.queue[:n-1]

@@ -27,6 +27,7 @@ const (
 	ReasonEmptyRange  = "mvcc: watcher range is empty"
 	ReasonDuplicateID = "mvcc: duplicate watch ID provided on the WatchStream"
 	ReasonTooMany     = "cairn: too many watchers on the WatchStream"
+	ReasonNoMemory    = "cairn: no memory for more watchers: cancel some, or raise --memory-limit"
 	progressID        = -1
 	refusedID         = -1
 )
@@ -51,6 +52,9 @@ func (s *Stream) Create(c Create) {
 	}
 	if c.Refused == "" && len(s.watchers) >= cmp.Or(s.cfg.MaxWatchers, mostWatchers) {
 		c.Refused = ReasonTooMany
+	}
+	if c.Refused == "" && !s.charge(c.Range) {
+		c.Refused = ReasonNoMemory
 	}
 	if c.Refused != "" {
 		s.control = append(s.control, s.refusal(s.settledRev(), c.Refused))
@@ -103,6 +107,7 @@ func (s *Stream) Cancel(id int64) {
 	delete(s.watchers, w.id)
 	w.dead = true
 	sb := w.sub
+	s.refund(watcherBytes(sb.r))
 	sb.watchers = slices.DeleteFunc(sb.watchers, func(x *watcher) bool { return x == w })
 	if len(sb.watchers) == 0 {
 		delete(s.subs, sb.r)
@@ -141,6 +146,7 @@ func (s *Stream) close() {
 		h.unsubscribe(sb)
 	}
 	s.subs = nil
+	s.refund(s.charged)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.streams, s)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -29,7 +30,9 @@ type Config struct {
 	Reserve func(ctx context.Context, bytes int64) (wire.Holder, error)
 	// MaxResponse lowers the limit for one revision from history without fragments, unless it is 0.
 	MaxResponse int64
-	Label       any // Info has it; the package does not read it
+	Memory      memory.Limit // sets the sizes of the queue, and of a step through history
+	Quota       *Quota       // shared by streams; nil for no limit
+	Label       any          // Info has it; the package does not read it
 	Sabotage    Sabotage
 }
 
@@ -53,8 +56,13 @@ const (
 //
 // A goroutine that needs both locks takes mu before the hub's mutex. Publish takes only the hub's.
 type Stream struct {
-	hub *Hub
-	cfg Config
+	hub        *Hub
+	cfg        Config
+	queueBytes int // bounds the records in the queue
+	// largeResponse is how many bytes of events the stream reads from history without a
+	// reservation. One revision can have far more: a deletion with the previous values is as large
+	// as the database.
+	largeResponse int
 
 	// Guarded by the hub's mutex.
 	queue   []entry
@@ -62,6 +70,7 @@ type Stream struct {
 	lagFrom int64 // first revision that did not fit the queue, 0 if the queue is complete
 	settled int64 // revision up to which all changes were published
 	rewound bool  // the revision has gone back, so the next round ends all watchers
+	hold    hold
 	wake    chan struct{}
 
 	mu       sync.Mutex
@@ -72,6 +81,7 @@ type Stream struct {
 	behind   []*watcher // watchers that read from history
 	arriving []*watcher // watchers in behind whose created response is not sent yet
 	nextID   int64
+	charged  int64         // to the quota
 	control  []*wire.Frame // responses to requests that wait to be sent
 	progress bool          // the client has asked for progress
 	// While delivering is set, Round sends changes. delivered is the revision up to which it has
@@ -82,6 +92,7 @@ type Stream struct {
 	// Only Run uses the fields from here on.
 	ctx        context.Context // ends with Run
 	claim      *claim          // nil if no watcher waits for memory
+	holding    bool            // it has set watchers back, and has not ended the hold
 	catchingUp bool            // the hub's history counts this stream
 	taken      []entry
 	audience   []*watcher
@@ -106,6 +117,7 @@ type watcher struct {
 	start    int64 // the requested first revision; no earlier progress is sent
 	from     int64 // first revision that the watcher still needs
 	behind   bool  // the watcher reads from history, beginning with from
+	setBack  bool  // it was up to date before it fell behind
 	dead     bool  // ended by a compaction; its ID stays in use until the client cancels it
 	sent     bool  // events were sent since the last periodic progress
 	since    int64 // Unix time at which it was created
@@ -118,6 +130,7 @@ func (h *Hub) NewStream(cfg Config) *Stream {
 	s := &Stream{hub: h, cfg: cfg, wake: make(chan struct{}, 1), watchers: map[int64]*watcher{},
 		subs:    map[wire.Range]*sub{},
 		pending: map[*sub][]*Event{}}
+	s.queueBytes, s.largeResponse = int(cfg.Memory.WatchQueue()), int(cfg.Memory.Page())
 	if cfg.Flush == nil {
 		s.cfg.Flush = func() error { return nil }
 	}
@@ -220,6 +233,9 @@ func (s *Stream) Round() (more bool, err error) {
 		return false, err
 	}
 	s.setCatchingUp(more)
+	if s.holding {
+		s.endHold()
+	}
 	clear(s.last.Bufs) // an idle stream must not hold events
 	s.mu.Lock()
 	s.delivering, s.delivered = false, rev

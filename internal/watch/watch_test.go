@@ -338,6 +338,10 @@ func testJumpIsReadFromHistory(t *testing.T) {
 	k.unseen(func(b engine.Batch) { k.store.Put(b, []byte("a"), []byte("8"), 0) })
 	k.unseen(func(b engine.Batch) { k.store.Put(b, []byte("a"), []byte("9"), 0) })
 	k.unseen(func(b engine.Batch) { require.NoError(t, k.store.Compact(b, 9)) })
+	k.unseen(func(b engine.Batch) {
+		_, _, err := k.store.Step(b, 100)
+		require.NoError(t, err)
+	})
 	k.hub.Jump(9)
 	for range 2 {
 		require.EqualValues(t, 9, c.next().CompactRevision)

@@ -85,6 +85,7 @@ func (s *Store) Step(b engine.Batch, n int) (removed int, done bool, err error) 
 	c := &s.physical[0]
 	if !c.begun {
 		c.begun = true
+		s.removing.Store(c.to)
 		c.byKey = c.records*itemsPerRecord > int64(s.index.root.live)
 		// The previous compaction has kept a tombstone at exactly its revision. It can go now.
 		c.revision = revisionKey(max(c.from, 0))

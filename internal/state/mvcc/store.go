@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -24,6 +25,9 @@ type Store struct {
 	records    arena
 	rev        int64 // revision of the last transaction that changed something
 	compactRev int64 // reads below it are refused; -1 before the first compaction
+	// removing is the revision of the last compaction that may have removed records. Views share
+	// it.
+	removing   *atomic.Int64
 	finished   int64 // the last compaction whose records are removed
 	physical   []compaction
 	made       int64 // records written since the last compaction; after a start, all records
@@ -105,9 +109,11 @@ func (o Options) Open(eng engine.Engine, leases Leases) (*Store, error) {
 		o.Parallel = inOrder
 	}
 	s := &Store{eng: eng, opts: o, id: new(byte), compactRev: -1, finished: -1}
+	s.removing = new(atomic.Int64)
 	if err := s.load(leases); err != nil {
 		return nil, err
 	}
+	s.removing.Store(s.compactRev)
 	return s, nil
 }
 
@@ -281,7 +287,7 @@ func (s *Store) View() View {
 		panic("mvcc: a view was asked for inside a transaction")
 	}
 	return View{root: s.index.freeze(), rev: s.rev, compactRev: s.compactRev, eng: s.eng,
-		store: s.id, memory: s.memory()}
+		removing: s.removing, store: s.id, memory: s.memory()}
 }
 
 func (s *Store) load(leases Leases) error {

@@ -1,6 +1,8 @@
 package mvcc
 
 import (
+	"sync/atomic"
+
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -12,6 +14,7 @@ type View struct {
 	root       subtree
 	rev        int64
 	compactRev int64
+	removing   *atomic.Int64 // Store.removing
 	eng        source
 	store      *byte // Store.id
 	memory     Memory
@@ -47,6 +50,13 @@ func (v View) Rev() int64 { return v.rev }
 
 // CompactRev returns the revision of the last compaction, or -1.
 func (v View) CompactRev() int64 { return v.compactRev }
+
+// WithUnremoved returns the view without the compactions that have not begun to remove records.
+// That differs between members, so the state must not depend on it.
+func (v View) WithUnremoved() View {
+	v.compactRev = v.removing.Load()
+	return v
+}
 
 // Keys returns the number of live keys.
 func (v View) Keys() int { return v.root.live }

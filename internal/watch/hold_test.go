@@ -1,0 +1,68 @@
+package watch
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// deletedAndCompacted returns a client with watchers of "big/" and "idle". Its stream has not run
+// since a large deletion, two puts and a compaction. It goes on when the gate is closed.
+func deletedAndCompacted(t *testing.T) (*keyspace, *client) {
+	k := newKeyspace(t)
+	for i := range 100 {
+		k.put(fmt.Sprint("big/", i), "old")
+	}
+	c := k.connect(Config{})
+	c.stream.Create(Create{Range: wire.Prefix("big/"), PrevKV: true})
+	require.True(t, c.next().Created)
+	c.gate = make(chan struct{})
+	c.stream.Create(Create{Range: wire.One("idle")})
+	synctest.Wait()
+	k.delete(wire.Prefix("big/"))
+	k.put("big/new", "")
+	k.put("other", "")
+	k.tx(func(b engine.Batch) { require.NoError(t, k.store.Compact(b, k.store.Rev())) })
+	require.True(t, k.hub.Holds(k.store.Rev()))
+	return k, c
+}
+
+func TestCompactionWaitsForWatchersThatWereUpToDate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, c := deletedAndCompacted(t)
+		close(c.gate)
+		require.True(t, c.next().Created)
+		events := c.next().Events
+		require.Len(t, events, 101)
+		require.Equal(t, "old", string(events[99].PrevKv.Value))
+		c.nothing()
+		require.False(t, k.hub.Holds(k.store.Rev()))
+
+		c.stream.Create(Create{Range: wire.Prefix("big/"), StartRevision: 2})
+		require.True(t, c.next().Created)
+		require.Equal(t, k.store.Rev(), c.next().CompactRevision, "for a new watcher")
+	})
+}
+
+func TestStalledStreamLosesOnlyWatchersWithChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, c := deletedAndCompacted(t)
+		time.Sleep(holdTime)
+		require.False(t, k.hub.Holds(k.store.Rev()))
+		b := k.eng.NewBatch()
+		_, _, err := k.store.Step(b, 10)
+		require.NoError(t, err)
+		require.NoError(t, k.eng.Commit(b))
+		close(c.gate)
+		require.True(t, c.next().Created)
+		require.Equal(t, k.store.Rev(), c.next().CompactRevision)
+		k.put("idle", "")
+		require.Len(t, c.next().Events, 1)
+	})
+}

@@ -1,0 +1,49 @@
+package watch
+
+import (
+	"sync/atomic"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+const (
+	perWatcher = 500 // bytes without its range; an estimate
+	// A stream can always have watchers of freeBytes, whatever other streams have.
+	freeBytes = 64 << 10
+	// Watchers of more than longWatcher bytes are refused when 1/longShare of the quota is in use.
+	longWatcher = 8 << 10
+	longShare   = 8
+)
+
+// Quota bounds the memory of the watchers of many streams.
+type Quota struct {
+	Bytes int64
+	used  atomic.Int64
+}
+
+func watcherBytes(r wire.Range) int64 { return perWatcher + int64(len(r.Lo)+len(r.Hi)) }
+
+// charge counts a new watcher, unless it does not fit. The caller holds mu.
+func (s *Stream) charge(r wire.Range) bool {
+	q, n := s.cfg.Quota, watcherBytes(r)
+	if q == nil {
+		return true
+	}
+	limit := q.Bytes
+	if n > longWatcher {
+		limit /= longShare
+	}
+	if s.charged += n; q.used.Add(n) > limit && s.charged > freeBytes {
+		s.refund(n)
+		return false
+	}
+	return true
+}
+
+// refund returns bytes to the quota. The caller holds mu.
+func (s *Stream) refund(n int64) {
+	if q := s.cfg.Quota; q != nil {
+		s.charged -= n
+		q.used.Add(-n)
+	}
+}
