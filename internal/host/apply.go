@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -82,16 +84,57 @@ func (h *Host) apply(
 	job *replica.ApplyJob, eff *machine.Effects, answers []replica.Answer,
 ) (_ []replica.Answer, broken bool) {
 	defer eff.Reset() // the change of a large deletion would keep the whole old index
-	began := time.Now()
-	if err := h.machine().Apply(job.Entries, eff); h.haltAt(err) {
-		return answers, false
-	} else if err != nil {
-		h.fail(false, engineError(err))
-		return answers, true
+	var report replica.Report
+	for entries := job.Entries; ; eff.Reset() {
+		began := time.Now()
+		n, err := h.machine().ApplyPart(entries, eff)
+		if err != nil {
+			answer(answers) // of the earlier parts
+			if broken = !h.haltAt(err); broken {
+				h.fail(false, engineError(err))
+			}
+			return answers, broken
+		}
+		h.observeApply(entries[:n], time.Since(began))
+		report.View = h.publish(entries[:n], eff)
+		report.Conf = append(report.Conf, eff.Conf...)
+		report.Leases = append(report.Leases, eff.Leases...)
+		report.NewTerm = max(report.NewTerm, eff.NewTerm)
+		answers = h.shared.Claim(eff.Results, report.View.Applied, answers)
+		if entries = entries[n:]; len(entries) == 0 {
+			break
+		}
+		answers = h.answerEarly(answers)
 	}
-	h.observeApply(job.Entries, time.Since(began))
+	// The replica is told before the callers: a caller may ask at once for the lease that it was
+	// granted.
+	h.loopBox.add(applied{job, report})
+	long := h.answerShort(answers)
+	h.rounds.roundSoon()
+	h.answerLong(long)
+	return answers, false
+}
+
+// answerEarly answers writes of keys before the end of their job, because their results hold
+// records. It returns the other answers, with copies of their results.
+func (h *Host) answerEarly(all []replica.Answer) (later []replica.Answer) {
+	var now []replica.Answer
+	for _, a := range all {
+		if r := a.Result; r.Postponed != nil || r.Txn != nil || r.PrevKVs != nil || r.Prev != "" {
+			now = append(now, a)
+		} else {
+			a.Result = new(*r)
+			later = append(later, a)
+		}
+	}
+	h.answerLong(h.answerShort(now))
+	return later
+}
+
+// publish shows what applied entries have changed, and returns the state after them.
+func (h *Host) publish(entries []*raftpb.Entry, eff *machine.Effects) *machine.View {
 	if h.cfg.Probe != nil {
-		h.cfg.Probe.Applied(job.Entries, eff)
+		h.cfg.Probe.Applied(entries, eff)
 	}
 	h.countLeases(eff.Leases)
 	v := h.machine().View()
@@ -104,16 +147,7 @@ func (h *Host) apply(
 	h.cfg.Metrics.Events.Add(float64(wire.CountChanges(eff.Changes)))
 	h.tellSessions(eff.Sessions)
 	h.effective.reach(v.Applied)
-	answers = h.shared.Claim(eff.Results, v.Applied, answers)
-	// The replica is told before the callers: a caller may ask at once for the lease that it was
-	// granted.
-	h.loopBox.add(applied{job, replica.Report{View: v, Conf: eff.Conf, Leases: eff.Leases,
-		NewTerm: eff.NewTerm}})
-	eff.Leases = nil // the replica keeps them
-	long := h.answerShort(answers)
-	h.rounds.roundSoon()
-	h.answerLong(long)
-	return answers, false
+	return v
 }
 
 func (h *Host) tellSessions(all machine.Sessions) {

@@ -21,7 +21,7 @@ const (
 // than the memory holds. It must not stop every member, and again at each start. So it takes effect
 // without its answer.
 type answers struct {
-	limit    int64 // for one answer, and for kept
+	limit    int64 // for one answer
 	postpone bool  // Effects.Postpone
 	kept     int64 // bytes that the postponed reads of earlier commands keep
 
@@ -46,6 +46,9 @@ func (a *answers) endCommand(r *Result) {
 	*a = answers{limit: a.limit, postpone: a.postpone, kept: a.kept}
 }
 
+// full reports whether the postponed reads keep so much that the batch must end.
+func (a *answers) full() bool { return a.kept > a.limit/4 }
+
 // later postpones a read that keeps some bytes of the index.
 func (a *answers) later(read postponedRead, keeps int64) {
 	if a.postponed == nil {
@@ -53,7 +56,7 @@ func (a *answers) later(read postponedRead, keeps int64) {
 	}
 	p := a.postponed
 	p.reads, p.kept = append(p.reads, read), p.kept+keeps
-	a.lastLater, a.omitted = true, a.kept+p.kept > a.limit
+	a.lastLater, a.omitted = true, p.kept > a.limit
 }
 
 // prevGoesTo names the place for the previous record of the put that a txn has just executed.

@@ -111,7 +111,7 @@ func TestOnlyLongReadsKeepTheIndex(t *testing.T) {
 	}
 }
 
-// The txns of a batch share the bound. One whose answer is omitted takes nothing from the others.
+// A batch ends when its txns keep much. No answer is omitted because of other txns.
 func TestPostponedReadsKeepBoundedMemory(t *testing.T) {
 	const most = minAnswerBytes / keptPerRead
 	m, eff := withEvictedKeys(t), Effects{Postpone: true}
@@ -123,8 +123,11 @@ func TestPostponedReadsKeepBoundedMemory(t *testing.T) {
 		entries = append(entries, &raftpb.Entry{Index: new(m.Applied() + uint64(1+i)),
 			Term: new(uint64(1)), Data: wire.AppendCommand(nil, c)})
 	}
-	require.NoError(t, m.Apply(entries, &eff))
-	for i, omitted := range []bool{true, false, true, false} {
+	n, err := m.ApplyPart(entries, &eff)
+	require.NoError(t, err)
+	require.Equal(t, 2, n)
+	require.NoError(t, m.Apply(entries[n:], &eff))
+	for i, omitted := range []bool{true, false, false, false} {
 		require.Equal(t, omitted, eff.Results[i].Omitted, i)
 		require.Equal(t, omitted, eff.Results[i].Postponed == nil, i)
 	}

@@ -47,6 +47,9 @@ const minMoves = 16
 // much, and the engine refuses a batch above engine.MaxBatchBytes.
 const commitBytes = 4 << 20
 
+// partBytes is the size of the written records after which ApplyPart returns.
+const partBytes = 2 * commitBytes
+
 // Config must be the same on all members of a cluster, except for Keyspace.
 type Config struct {
 	MinLeaseTTLSeconds int64
@@ -214,9 +217,21 @@ func (m *Machine) existing(leases lease.View, kv mvcc.View) lease.View {
 // engine has failed or that an entry is unknown (UnknownEntryError). The machine must not be used
 // after an error.
 func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
-	fresh := m.applied == 0
+	for {
+		n, err := m.ApplyPart(entries, eff)
+		if entries = entries[n:]; err != nil || len(entries) == 0 {
+			return err
+		}
+	}
+}
+
+// ApplyPart is Apply for the first n entries. It ends when their effects hold much memory: a short
+// entry can write or read many values. The caller passes the effects on, and calls it again.
+func (m *Machine) ApplyPart(entries []*raftpb.Entry, eff *Effects) (n int, err error) {
+	fresh, written := m.applied == 0, 0
 	m.answers.beginBatch(m.View().KV.Memory().Budget, eff.Postpone)
-	for _, e := range entries {
+	for ; n < len(entries) && written < partBytes && !m.answers.full(); n++ {
+		e := entries[n]
 		if e.GetIndex() <= m.applied {
 			continue
 		}
@@ -228,13 +243,14 @@ func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 			fresh = false
 		}
 		if err := m.entry(e, eff); err != nil {
-			return err
+			return n, err
 		}
 		m.applied, m.term = e.GetIndex(), e.GetTerm()
 		m.recordDigest()
 		if m.batch.Bytes() >= commitBytes {
+			written += m.batch.Bytes()
 			if err := m.commitBatch(); err != nil {
-				return err
+				return n, err
 			}
 		}
 	}
@@ -246,16 +262,23 @@ func (m *Machine) Apply(entries []*raftpb.Entry, eff *Effects) error {
 	}
 	eff.Events = append(eff.Events, m.tree.TakeEvents()...)
 	if err := m.commitBatch(); err != nil {
-		return err
+		return n, err
 	}
 	m.kv.FreeMemory(minMoves + 3*len(changes))
 	m.publish()
-	return nil
+	return n, nil
 }
 
 // Replay is Apply for entries whose results nobody needs. It leaves out the long reads.
 func (m *Machine) Replay(entries []*raftpb.Entry) error {
-	return m.Apply(entries, &Effects{Postpone: true})
+	for len(entries) > 0 {
+		n, err := m.ApplyPart(entries, &Effects{Postpone: true})
+		if err != nil {
+			return err
+		}
+		entries = entries[n:]
+	}
+	return nil
 }
 
 // commitBatch commits the open batch. The batch also contains the applied index, so that changes
