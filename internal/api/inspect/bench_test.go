@@ -50,7 +50,7 @@ func BenchmarkMillionKeys(b *testing.B) {
 	})
 	b.Run("search", func(b *testing.B) {
 		q := &inspectpb.SearchRequest{Text: "not there", Values: true}
-		find, err := matcher(q)
+		find, err := matcher(b.Context(), q)
 		require.NoError(b, err)
 		for b.Loop() {
 			x := &search{t.keyspace, q, find, func(*inspectpb.SearchBatch) error { return nil }}

@@ -7,6 +7,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // reportQuestion asks a member for its report.
@@ -42,6 +43,11 @@ func (s *Server) Cluster(
 	}
 	r := s.report(ctx)
 	v := s.member.View()
+	keys := v.KV.Keys()
+	if !root {
+		readable, _ := v.Auth.Ranges(who, false) // none after an error
+		keys = newKeyspace(v, readable, wire.Range{}).keys
+	}
 	return &inspectpb.ClusterReport{
 		Name:        s.cfg.Name,
 		Color:       s.cfg.Color,
@@ -53,7 +59,7 @@ func (s *Server) Cluster(
 		Happenings:  r.Happenings,
 		Revision:    v.KV.Rev(),
 		Compacted:   max(0, v.KV.CompactRev()),
-		Keys:        int64(v.KV.Keys()),
+		Keys:        int64(keys),
 		Leases:      int64(v.Leases.Len()),
 		AuthEnabled: v.Auth.Enabled,
 		CanEdit:     s.cfg.CanEdit,

@@ -61,7 +61,8 @@ type change struct {
 
 func changeOf(c *wire.Change, time int64) change {
 	f := c.KV.Fields()
-	return change{revision: c.Rev.Main, time: time, key: f.Key, size: len(f.Value),
+	key := strings.Clone(f.Key) // the record may be large
+	return change{revision: c.Rev.Main, time: time, key: key, size: len(f.Value),
 		lease: f.LeaseID, deleted: c.Deleted(), created: f.CreateRevision == c.Rev.Main}
 }
 
@@ -116,7 +117,6 @@ func (f *feed) Published(rev int64, changes []wire.Change) {
 			return
 		}
 		c := changeOf(&changes[i], now)
-		c.key = strings.Clone(c.key) // the record may be large
 		f.changes = append(f.changes, c)
 		if f.bytes += len(c.key); len(f.changes) >= 2*feedChanges || f.bytes > feedBytes {
 			f.shorten()
@@ -225,14 +225,17 @@ func (e *events) check(ctx context.Context) error {
 // batch merges all changes that the client has not got.
 func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 	b := &inspectpb.EventBatch{}
-	var last []change // at most twice as many as the batch may have
+	var last []change // the newest ones, with batchNames bytes of keys
+	names := 0
 	add := func(c *change) {
 		if !slices.ContainsFunc(e.keys, func(p parts) bool { return p.has(c.key) }) {
 			return
 		}
 		b.Count++
-		if last = append(last, *c); len(last) == 2*newest {
-			last = append(last[:0], last[newest:]...)
+		last, names = append(last, *c), names+len(c.key)
+		for len(last) > newest || len(last) > 1 && names > batchNames {
+			names -= len(last[0].key)
+			last[0], last = change{}, last[1:]
 		}
 	}
 	for {
@@ -265,7 +268,7 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 		e.next = next
 	}
 	b.Revision = e.next - 1
-	for _, c := range last[max(0, len(last)-newest):] {
+	for _, c := range last {
 		b.Changes = append(b.Changes, &inspectpb.Change{Time: c.time, Revision: c.revision,
 			Key: []byte(c.key), Deleted: c.deleted, Created: c.created, Size: int64(c.size),
 			Lease: c.lease})

@@ -14,6 +14,8 @@ const (
 	mostVersions  = 100
 	// maxValues bounds the values in one answer, in bytes. Later versions have none.
 	maxValues = 4 << 20
+	// versionsAtOnce bounds the values that are read together.
+	versionsAtOnce = 4
 )
 
 // authorsQuestion asks a member who has made changes of a key through it.
@@ -49,27 +51,29 @@ func (s *Server) History(
 	if before <= 0 {
 		before = math.MaxInt64
 	}
-	all, more, err := k.kv.Versions(string(q.Key), before,
-		atMost(q.Limit, usualVersions, mostVersions))
-	if err != nil {
-		return nil, err
-	}
-	page := &inspectpb.HistoryPage{Compacted: max(0, k.kv.CompactRev()), More: more}
+	page := &inspectpb.HistoryPage{Compacted: max(0, k.kv.CompactRev()), More: true}
 	ask := &authorsOf{Key: q.Key, Deleted: map[int64]bool{}}
 	size := 0
-	for _, v := range all {
-		f := v.KV.Fields()
-		one := &inspectpb.Version{Revision: v.Rev.Main, Time: s.moments.at(v.Rev.Main),
-			Deleted: v.KV.IsTombstone(), Size: int64(len(f.Value)), Lease: f.LeaseID,
-			Version: f.Version}
-		if size += len(f.Value); q.Values && size <= maxValues {
-			one.Value = []byte(f.Value)
+	for left := atMost(q.Limit, usualVersions, mostVersions); left > 0 && page.More; {
+		some, more, err := k.kv.Versions(string(q.Key), before, min(left, versionsAtOnce))
+		if err != nil {
+			return nil, err
 		}
-		ask.Deleted[one.Revision] = one.Deleted
-		page.Versions = append(page.Versions, one)
+		page.More, left = more, left-len(some)
+		for _, v := range some {
+			f := v.KV.Fields()
+			one := &inspectpb.Version{Revision: v.Rev.Main, Time: s.moments.at(v.Rev.Main),
+				Deleted: v.KV.IsTombstone(), Size: int64(len(f.Value)), Lease: f.LeaseID,
+				Version: f.Version}
+			if size += len(f.Value); q.Values && size <= maxValues {
+				one.Value = []byte(f.Value)
+			}
+			ask.Deleted[one.Revision], before = one.Deleted, one.Revision
+			page.Versions = append(page.Versions, one)
+		}
 	}
 	who, root, err := s.caller(ctx)
-	if err != nil || len(all) == 0 || !root && who.User == "" {
+	if err != nil || len(page.Versions) == 0 || !root && who.User == "" {
 		return page, err
 	}
 	authors := map[int64]audit.Author{}

@@ -2,7 +2,9 @@ package inspect
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -33,7 +35,7 @@ const (
 // cost as much as one. It counts for one question at a time.
 type counted struct {
 	mu      sync.Mutex
-	answers map[string]countedRates // by the question
+	answers map[[sha256.Size]byte]countedRates // by the hash of the question
 }
 
 type countedRates struct {
@@ -46,16 +48,17 @@ func (c *counted) of(q *ratesOf, count func(*ratesOf) *rates) (*rates, error) {
 	if err != nil {
 		return nil, err
 	}
+	key := sha256.Sum256(text)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if a, ok := c.answers[string(text)]; ok && time.Since(a.made) < keepRates {
+	if a, ok := c.answers[key]; ok && time.Since(a.made) < keepRates {
 		return a.rates, nil
 	}
 	if c.answers == nil || len(c.answers) >= mostRates {
-		c.answers = map[string]countedRates{}
+		c.answers = map[[sha256.Size]byte]countedRates{}
 	}
 	a := countedRates{count(q), time.Now()}
-	c.answers[string(text)] = a
+	c.answers[key] = a
 	return a.rates, nil
 }
 
@@ -231,6 +234,13 @@ func (s *Server) rates(q *ratesOf) *rates {
 
 // all is how much a row is used in any way.
 func (u *usage) all() float64 { return u.Reads.Sum + u.Writes.Sum + float64(u.Watchers) }
+
+// keepUser removes the names of all other users.
+func (u *usage) keepUser(name string) {
+	other := func(user string, _ float64) bool { return user != name }
+	maps.DeleteFunc(u.Reads.Users, other)
+	maps.DeleteFunc(u.Writes.Users, other)
+}
 
 func (u *usage) join(o *usage) {
 	u.Reads.join(&o.Reads)

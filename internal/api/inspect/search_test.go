@@ -45,7 +45,7 @@ func TestSearch(t *testing.T) {
 		m.Command(wire.KindPut, &pb.PutRequest{Key: []byte(key), Value: []byte(value)})
 	}
 	search := func(q *inspectpb.SearchRequest) (names []string, last *inspectpb.SearchBatch) {
-		find, err := matcher(q)
+		find, err := matcher(t.Context(), q)
 		require.NoError(t, err)
 		x := &search{newKeyspace(m.View(), []wire.Range{{}}, wire.Range{}), q, find,
 			func(b *inspectpb.SearchBatch) error {
@@ -75,7 +75,7 @@ func TestSearch(t *testing.T) {
 
 	for _, q := range []*inspectpb.SearchRequest{{}, {Text: "(", Regexp: true},
 		{Text: strings.Repeat("a", maxPattern+1)}} {
-		_, err := matcher(q)
+		_, err := matcher(t.Context(), q)
 		require.Error(t, err)
 	}
 }
@@ -93,7 +93,7 @@ func TestSearchFindsAKeyWhoseValueIsCompacted(t *testing.T) {
 	store.End()
 	store.FreeMemory(10)
 	q := &inspectpb.SearchRequest{Text: "key"}
-	find, err := matcher(q)
+	find, err := matcher(t.Context(), q)
 	require.NoError(t, err)
 	x := &search{keyspace: &keyspace{kv: store.View()}, q: q, find: find}
 	hit, err := x.look(x.kv.Get("key"))

@@ -127,6 +127,10 @@ func (s *Server) Tree(ctx context.Context, q *inspectpb.TreeRequest) (*inspectpb
 	if err != nil {
 		return nil, err
 	}
+	who, root, err := s.caller(ctx)
+	if err != nil {
+		return nil, err
+	}
 	t := &tree{k, cmp.Or(string(q.Separator), string(separator))}
 	n := atMost(q.Limit, usualRows, mostRows)
 	page := &inspectpb.TreePage{Revision: k.kv.Rev()}
@@ -156,6 +160,9 @@ func (s *Server) Tree(ctx context.Context, q *inspectpb.TreeRequest) (*inspectpb
 		page.SizesSince = past.at.Unix()
 	}
 	for _, c := range append(pointers(rows), &total) {
+		if !root {
+			c.use.keepUser(who.User)
+		}
 		if known {
 			c.compare(t, &past)
 		} else {
