@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/base/logging"
 )
 
 // check is a part of a probe. Its name must not change: probes exclude checks by name.
@@ -66,13 +67,15 @@ func (p *Pages) probe(mux *access.Mux, kind string, checks []check) {
 
 // run runs the checks that are not excluded. If one fails, the answer lists all of them.
 func (p *Pages) run(kind string, checks []check) http.HandlerFunc {
+	unknown := &logging.Repeated{Log: p.cfg.Logger}
 	return func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		excluded := q["exclude"]
 		for _, name := range excluded {
 			if !slices.ContainsFunc(checks, func(c check) bool { return c.name == name }) {
-				p.cfg.Logger.Warn("some health checks cannot be excluded", "path", r.URL.Path, "missing-health-check",
-					name)
+				unknown.Warn("some health checks cannot be excluded", "path", r.URL.Path,
+					"missing-health-check", logging.Shown(name))
+				break
 			}
 		}
 		var lines strings.Builder

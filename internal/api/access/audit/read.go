@@ -120,7 +120,7 @@ func (r *reader) piece(b []byte) {
 
 func (r *reader) line(text []byte) {
 	q := r.q
-	if q.User != "" && !strings.ContainsAny(q.User, `"\`) &&
+	if q.User != "" && !strings.ContainsFunc(q.User, isEscaped) &&
 		!bytes.Contains(text, []byte(q.User)) {
 		return // decoding takes much longer
 	}

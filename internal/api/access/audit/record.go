@@ -3,10 +3,13 @@ package audit
 import (
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -231,5 +234,24 @@ func encode(v any) []byte {
 	if err := e.Encode(v); err != nil {
 		panic(err) // strings and numbers have a JSON form
 	}
-	return []byte(b.String())
+	return escapeUnprintable(b.String())
 }
+
+// escapeUnprintable escapes the characters that JSON allows, but that control a terminal or change
+// the order of a text.
+func escapeUnprintable(text string) []byte {
+	out := make([]byte, 0, len(text))
+	for _, r := range text {
+		if r < unicode.MaxASCII || unicode.IsGraphic(r) {
+			out = utf8.AppendRune(out, r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
+		}
+	}
+	return out
+}
+
+// isEscaped reports whether a line has another text for a character.
+func isEscaped(r rune) bool { return r == '"' || r == '\\' || !unicode.IsGraphic(r) }
