@@ -75,12 +75,14 @@ func (t *heapTuner) stop() {
 	t.wg.Wait()
 }
 
-// setPercent keeps the percentage of the garbage collector right for the size of the heap. It does
-// nothing else, because a late change lets the heap grow by the percentage of a smaller one.
+// setPercent keeps the garbage collector right for the size of the heap. It does nothing else,
+// because a late change lets the heap grow by the percentage of a smaller one.
 func (t *heapTuner) setPercent() {
 	ticker := time.NewTicker(tuneInterval)
 	defer ticker.Stop()
 	current := maxGCPercent
+	ceiling := debug.SetMemoryLimit(-1) // of the container
+	soft, follows := ceiling, t.limit != 0 && os.Getenv("GOMEMLIMIT") == ""
 	collected := nextCollection()
 	for {
 		select {
@@ -90,7 +92,13 @@ func (t *heapTuner) setPercent() {
 		case <-collected:
 			collected = nextCollection()
 		}
-		live := readHeap().live
+		heap := readHeap()
+		live := heap.live
+		if want := min(ceiling, softLimit(heap, t.limit)); follows &&
+			(want < soft-soft/32 || want-want/32 > soft) {
+			debug.SetMemoryLimit(want)
+			soft = want
+		}
 		want := gcPercent(live)
 		if !t.serving.Load() {
 			want = max(want, startPercent(live, t.limit))
@@ -133,6 +141,7 @@ type heapSizes struct {
 	live      int64 // in use at the end of the last collection
 	allocated int64 // since the process started
 	resident  int64 // in memory, whether in use or free
+	stacks    int64
 }
 
 func readHeap() heapSizes {
@@ -142,10 +151,12 @@ func readHeap() heapSizes {
 		{Name: "/memory/classes/heap/objects:bytes"},
 		{Name: "/memory/classes/heap/unused:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/memory/classes/heap/stacks:bytes"},
 	}
 	metrics.Read(sample)
 	bytes := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
-	return heapSizes{live: bytes(0), allocated: bytes(1), resident: bytes(2) + bytes(3) + bytes(4)}
+	return heapSizes{live: bytes(0), allocated: bytes(1), resident: bytes(2) + bytes(3) + bytes(4),
+		stacks: bytes(5)}
 }
 
 // idleDetector finds the moments to return memory.
@@ -168,6 +179,13 @@ func (d *idleDetector) tick(allocated, free int64) bool {
 	}
 	d.returned = allocated
 	return true
+}
+
+// softLimit returns the memory that Go may use with --memory-limit. It leaves room above a heap
+// that does not fit, or the member would do little else than collect garbage.
+func softLimit(heap heapSizes, limit int64) int64 {
+	const runtimeBytes = 24 << 20
+	return max(runtimeLimit(uint64(limit)), heap.live+heap.live/4+heap.stacks+runtimeBytes)
 }
 
 // startPercent returns startGCPercent, or less if the heap would then exceed a limit that is not 0.

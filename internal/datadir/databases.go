@@ -57,7 +57,8 @@ type OpenEngine func(fs vfs.FS, dir string) (engine.Engine, error)
 func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
 	all := d.DatabasesOn(func(fs vfs.FS, dir string) (engine.Engine, error) {
 		return pebble.Open(fs, dir,
-			pebble.Options{OpenFiles: openFiles, Quota: d.QuotaBytes, Log: d.Logger})
+			pebble.Options{OpenFiles: openFiles, Quota: d.QuotaBytes, Log: d.Logger,
+				CacheSize: d.Memory.EngineBuffer(), MemTableSize: d.Memory.EngineBuffer()})
 	}, cfg)
 	all.openFiles = openFiles
 	return all

@@ -31,6 +31,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -49,6 +50,8 @@ type Dir struct {
 	Logger *slog.Logger
 	// QuotaBytes tells the databases when to free space sooner: see pebble.Options.Quota.
 	QuotaBytes int64
+	// Memory sets the sizes of the buffers of the databases.
+	Memory memory.Limit
 	// Sabotage is for tests.
 	Sabotage Sabotage
 

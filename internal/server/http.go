@@ -67,6 +67,8 @@ func (s *Server) web() (*web, error) {
 			AddressKey:      access.AddressKey,
 			CallKey:         access.CallKey,
 			Began:           s.rpc.CallBegan,
+			Written:         s.rpc.ResponseWritten,
+			CheckToken:      s.users.CheckToken,
 			Ended:           s.rpc.CallEnded,
 		})
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/host"
@@ -121,6 +122,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 		s.log.Warn("repaired a torn write at the end of the log", "repair", fmt.Sprint(*r))
 	}
 	dir.FS, dir.Logger, dir.QuotaBytes = s.fs, s.log, cfg.QuotaBackendBytes
+	dir.Memory = memory.Limit(cfg.Memory())
 	s.databases = dir.Databases(machineConfig(cfg), s.files.Database)
 	if data.machine, err = start.Open(s.databases, recovered.Start.Index); err != nil {
 		data.close()
@@ -235,6 +237,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 				ElectionTicks: cfg.ElectionTicks(),
 				PreVote:       cfg.PreVote,
 				KeepEntries:   cfg.SnapshotCatchupEntries,
+				Memory:        memory.Limit(cfg.Memory()),
 			},
 			Name:            cfg.Name,
 			ClientURLs:      serverurl.Strings(cfg.AdvertiseClientURLs),
@@ -274,6 +277,7 @@ func (s *Server) newRPC() *v3.Server {
 		QuotaBytes:       cfg.QuotaBackendBytes,
 		ProgressInterval: cfg.WatchProgressInterval,
 		ElectionTimeout:  cfg.ElectionTimeout,
+		Memory:           memory.Limit(cfg.Memory()),
 		Bodies:           s.bodies,
 		Waiting:          s.readiness.Reason,
 		SlowRequest:      cfg.WarningUnaryRequestDuration,

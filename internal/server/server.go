@@ -25,6 +25,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/tracing"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
@@ -149,7 +150,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	if len(cfg.AdvertiseClientURLs) == 0 {
 		cfg.AdvertiseClientURLs = reachable(cfg.ListenClientURLs, clients.clients)
 	}
-	s.bodies = listener.NewBudget(bodyBytes(cfg.MaxRequestBytes))
+	s.bodies = listener.NewBudget(bodyBytesWithin(memory.Limit(cfg.Memory()), cfg.MaxRequestBytes))
 	s.closers.push(s.bodies.Close)
 	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
 	s.closers.push(s.others.Close)
@@ -183,12 +184,12 @@ func (s *Server) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// leastBodyBytes is the smallest limit for the memory of all requests that are still arriving.
-// bodyBytes returns a higher limit if the largest request needs it.
-const leastBodyBytes = 128 << 20
+// bodyBytes is bodyBytesWithin for a server without a memory limit, such as a proxy.
+func bodyBytes(maxRequest int) int64 { return bodyBytesWithin(0, maxRequest) }
 
-func bodyBytes(maxRequest int) int64 {
-	return max(leastBodyBytes, 4*int64(maxRequest+v3.OverheadBytes))
+// bodyBytesWithin returns the memory of all requests that are still arriving.
+func bodyBytesWithin(limit memory.Limit, maxRequest int) int64 {
+	return max(limit.Requests(), 4*int64(maxRequest+v3.OverheadBytes))
 }
 
 // Stop ends the member: it hands leadership over, then it ends the calls of its clients and its

@@ -302,11 +302,3 @@ func SizeString(num protowire.Number, s string) int {
 	}
 	return protowire.SizeTag(num) + protowire.SizeBytes(len(s))
 }
-
-// CountFields returns the number of fields in a message. It stops counting at most+1.
-func CountFields(b []byte, most int) (n int) {
-	for r := (fieldReader{b: b}); n <= most && r.next(); {
-		n++
-	}
-	return n
-}

@@ -65,6 +65,18 @@ func (u *Users) FromToken(ctx context.Context, text string) (auth.Identity, erro
 	return id, nil
 }
 
+// CheckToken returns an error if authentication is on, and the token names no user.
+func (u *Users) CheckToken(ctx context.Context, text string) error {
+	if !u.view().Enabled {
+		return nil
+	}
+	if text == "" {
+		return wire.ErrUserEmpty
+	}
+	_, err := u.FromToken(ctx, text)
+	return err
+}
+
 // awaitLogin is how long a call waits for its login to be applied on this member.
 const awaitLogin = 5 * time.Second
 

@@ -50,6 +50,16 @@ func (h *HTTP) Page(path string, page http.Handler) http.Handler {
 	return h.recorded(methods, checked)
 }
 
+// Routes lists the pages for clients as "METHOD PATH", in any order. The method may be "*".
+func Routes() (all []string) {
+	for path, methods := range pages {
+		for _, m := range methods {
+			all = append(all, m.name+" "+path)
+		}
+	}
+	return all
+}
+
 // permits reports whether the caller has a permission. If not, it answers the request.
 func (h *HTTP) permits(w http.ResponseWriter, r *http.Request, p Permission) bool {
 	switch p {

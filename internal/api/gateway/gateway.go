@@ -36,15 +36,19 @@ type Config struct {
 	Memory Memory
 	// MaxTxnOps bounds the operations of a transaction; 0 stands for 128.
 	MaxTxnOps int
+	// CheckToken returns an error if a caller with this token may do nothing. The gateway asks
+	// before it reads a large message. It may be nil.
+	CheckToken func(ctx context.Context, token string) error
 	// Trusted reports whether a request may open a WebSocket; nil allows all.
 	Trusted func(*http.Request) bool
 	// AddressKey is the metadata key for the address of the HTTP client. The last value of the
 	// key counts. If the key is empty, calls have no address.
 	AddressKey string
-	// CallKey is the metadata key for the name of a unary call over HTTP. Began is called before
-	// the call, and Ended when its response has been sent.
+	// CallKey is the metadata key for the name of a call over HTTP. Began is called before the
+	// call, Written after each response of a stream, and Ended when all has been sent.
 	CallKey string
 	Began   func(call string)
+	Written func(call string)
 	Ended   func(call string)
 }
 
@@ -57,6 +61,8 @@ const (
 	defaultMessageBytes = 4 << 20
 	defaultTxnOps       = 128
 	pipeBytes           = 256 << 10
+	streamWindow        = 128 << 10
+	connWindow          = 16 << 20
 )
 
 // Gateway is the handler of the paths below /v3/ and /cairn/v1/inspect/ of one member.
@@ -98,6 +104,10 @@ func New(cfg Config) (*Gateway, error) {
 			grpc.MaxCallSendMsgSize(math.MaxInt32)),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(),
+		// A window that grows would let each stream buffer megabytes.
+		grpc.WithStaticStreamWindowSize(streamWindow),
+		grpc.WithStaticConnWindowSize(connWindow),
+		grpc.WithStreamInterceptor(g.reportWrites),
 	)
 	if err != nil {
 		return nil, err
@@ -159,7 +169,7 @@ var traceHeaders = []string{"traceparent", "tracestate"}
 // callName is the key of a call's name in the context of its request.
 type callName struct{}
 
-// named returns the request of a unary call with a name. Call ended when the response has been
+// named returns the request of a call with a name. Call ended when the response has been
 // sent.
 func (g *Gateway) named(r *http.Request) (_ *http.Request, ended func()) {
 	if g.cfg.Ended == nil {
@@ -169,6 +179,32 @@ func (g *Gateway) named(r *http.Request) (_ *http.Request, ended func()) {
 	g.cfg.Began(name)
 	return r.WithContext(context.WithValue(r.Context(), callName{}, name)),
 		func() { g.cfg.Ended(name) }
+}
+
+// reportWrites lets a stream call Config.Written.
+func (g *Gateway) reportWrites(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn,
+	method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	st, err := open(ctx, desc, conn, method, opts...)
+	name, _ := ctx.Value(callName{}).(string)
+	if err != nil || name == "" || g.cfg.Written == nil {
+		return st, err
+	}
+	return &reportingStream{ClientStream: st, written: func() { g.cfg.Written(name) }}, nil
+}
+
+// reportingStream knows that a response is written when the gateway asks for the next one.
+type reportingStream struct {
+	grpc.ClientStream
+	written func()
+	begun   bool
+}
+
+func (s *reportingStream) RecvMsg(m any) error {
+	if s.begun {
+		s.written()
+	}
+	s.begun = true
+	return s.ClientStream.RecvMsg(m)
 }
 
 // Listener returns the listener on which the gRPC server accepts the gateway's calls.
@@ -251,21 +287,20 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		// support that, responses start when the request has ended.
 		_ = http.NewResponseController(w).EnableFullDuplex()
 	}
-	if r.URL.Path == watchPath {
-		r.Body = &openBody{r.Body, end}
-	}
+	body := r.Body
+	g.wrapBody(r, end)
+	r, ended := g.named(r)
+	defer ended()
 	if streams[r.URL.Path] {
 		g.mux.ServeHTTP(w, r)
 		return
 	}
-	r, ended := g.named(r)
-	defer ended()
 	g.mux.ServeHTTP(&hurried{ResponseWriter: w}, r)
-	discardBody(w, r)
+	discardBody(w, body)
 }
 
 const (
-	largeAnswer = 1 << 20
+	largeAnswer = 64 << 10
 	graceToRead = 30 * time.Second
 	minRate     = 256 << 10 // bytes per second
 )
@@ -299,10 +334,9 @@ const (
 
 // discardBody reads the rest of the body, within limits. If the server closed the connection
 // while the client still sends, the client would see a reset connection instead of the response.
-func discardBody(w http.ResponseWriter, r *http.Request) {
+func discardBody(w http.ResponseWriter, body io.Reader) {
 	// If the writer has no deadlines, the number of bytes is the only limit.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(passOverWithin))
-	body := io.Reader(r.Body)
 	if b, ok := body.(interface{ Rest() io.Reader }); ok {
 		body = b.Rest()
 	}

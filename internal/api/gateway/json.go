@@ -1,12 +1,14 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -35,7 +37,7 @@ type counted interface {
 
 // countedBody returns the counted body behind a reader, or nil if there is none.
 func countedBody(r io.Reader) counted {
-	if b, ok := r.(*openBody); ok {
+	if b, ok := r.(*requestBody); ok {
 		r = b.ReadCloser
 	}
 	c, _ := r.(counted)
@@ -45,7 +47,11 @@ func countedBody(r io.Reader) counted {
 // NewDecoder returns a decoder of the messages in r, each at most limit bytes long. It estimates
 // the memory of a message before it decodes it: three bytes of JSON may need a hundred.
 func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
-	l := &limited{r: r}
+	l := &limited{r: r, limit: m.limit}
+	call, _ := r.(*requestBody)
+	if call != nil {
+		l.check = call.checkCaller
+	}
 	dec, body := json.NewDecoder(l), countedBody(r)
 	read := func(v any) error {
 		var text json.RawMessage
@@ -55,11 +61,18 @@ func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
 		if body != nil {
 			defer body.Done()
 		}
-		objects, longest := survey(text)
-		if _, txn := v.(*etcdserverpb.TxnRequest); txn && longest > m.txnOps {
-			return wire.ErrTooManyOps
+		if len(text) > maxUncounted { // a stream must not keep the large buffer
+			ahead, _ := io.ReadAll(dec.Buffered()) // it is in memory
+			l.ahead, dec = append(ahead, l.ahead...), json.NewDecoder(l)
 		}
-		if n := int64(objects)*perObject + int64(len(text)); body != nil && n > maxUncounted {
+		values, longest := survey(text)
+		switch _, txn := v.(*etcdserverpb.TxnRequest); {
+		case txn && (longest > m.txnOps || values > max(int(m.limit/perTxnValue), 32*m.txnOps)):
+			return wire.ErrTooManyOps
+		case !txn && values > maxValues:
+			return fmt.Errorf("a message of this kind has at most %d values", maxValues)
+		}
+		if n := int64(values)*perValue + int64(len(text)); body != nil && n > maxUncounted {
 			if err := body.Take(n); err != nil {
 				return err
 			}
@@ -78,22 +91,26 @@ func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
 		if l.left <= 0 {
 			err = fmt.Errorf("a message is larger than %d bytes", m.limit)
 		}
-		if b, ok := r.(*openBody); ok {
-			b.end(status.Error(codes.InvalidArgument, err.Error()))
+		if call != nil && call.open {
+			call.end(status.Error(codes.InvalidArgument, err.Error()))
 		}
 		return err
 	})
 }
 
 const (
-	perObject = 256 // memory that a JSON object takes as a message, roughly
+	perValue = 256 // memory that a JSON value takes in a message, roughly
+	// maxValues bounds the values of all messages but transactions. None needs more than a few
+	// dozen. A transaction may have one value for perTxnValue bytes of the largest message.
+	maxValues   = 2000
+	perTxnValue = 16
 	// Messages of up to maxUncounted bytes are not counted.
 	maxUncounted = 64 << 10
 )
 
-// survey returns the number of objects in a JSON text, and the number of elements in its longest
+// survey returns the number of values in a JSON text, and the number of elements in its longest
 // array.
-func survey(text []byte) (objects, longest int) {
+func survey(text []byte) (values, longest int) {
 	var open []int // for each open array the number of its commas, for each open object -1
 	quoted := false
 	for i := 0; i < len(text); i++ {
@@ -111,11 +128,13 @@ func survey(text []byte) (objects, longest int) {
 		case '"':
 			quoted = true
 		case '{':
-			objects++
+			values++
 			open = append(open, -1)
 		case '[':
+			values++
 			open = append(open, 0)
 		case ',':
+			values++
 			if n := len(open) - 1; n >= 0 && open[n] >= 0 {
 				open[n]++
 				longest = max(longest, open[n]+1)
@@ -124,21 +143,41 @@ func survey(text []byte) (objects, longest int) {
 			open = open[:max(0, len(open)-1)]
 		}
 	}
-	return objects, longest
+	return values, longest
 }
 
-// openBody is the request body of a watch, which continues after the client has finished sending.
-// If the body is invalid, the call ends: the gateway would no longer notice a client that leaves.
-type openBody struct {
+// requestBody is a body with what the decoder needs of its call.
+type requestBody struct {
 	io.ReadCloser
 	end context.CancelCauseFunc
+	// open is set for a watch, which continues after the client has finished sending. If its body
+	// is invalid, the call ends: the gateway would no longer notice a client that leaves.
+	open bool
+	// checkCaller ends the call if its caller may send no large message.
+	checkCaller func() error
+}
+
+// wrapBody makes the body of r a requestBody. end ends the context of r.
+func (g *Gateway) wrapBody(r *http.Request, end context.CancelCauseFunc) {
+	r.Body = &requestBody{r.Body, end, r.URL.Path == watchPath, func() error {
+		if g.cfg.CheckToken == nil {
+			return nil
+		}
+		token := cmp.Or(r.Header.Get("Grpc-Metadata-Token"), r.Header.Get("Authorization"),
+			r.Header.Get("Grpc-Metadata-Authorization"))
+		err := g.cfg.CheckToken(r.Context(), strings.TrimPrefix(token, "Bearer "))
+		if err != nil {
+			end(err)
+		}
+		return err
+	}}
 }
 
 // reason returns the error of a call. If an invalid body has ended the call, it returns the error
 // of the body. The server then sees either a canceled call or the end of the requests, so its own
 // error says nothing.
 func reason(ctx context.Context, err error) error {
-	if cause := context.Cause(ctx); status.Code(cause) == codes.InvalidArgument {
+	if cause := context.Cause(ctx); cause != nil && status.Code(cause) != codes.Unknown {
 		return cause
 	}
 	return err
@@ -174,16 +213,29 @@ var errTooLong = errors.New("message too long")
 
 // limited returns an error after left bytes of r.
 type limited struct {
-	r    io.Reader
-	left int64
+	r     io.Reader
+	left  int64
+	limit int64        // left at the start of a message
+	ahead []byte       // comes before r
+	check func() error // called when a message turns out to be large; may be nil
 }
 
-func (l *limited) Read(p []byte) (int, error) {
+func (l *limited) Read(p []byte) (n int, err error) {
 	if l.left <= 0 {
 		return 0, errTooLong
 	}
-	n, err := l.r.Read(p[:min(int64(len(p)), l.left)])
-	l.left -= int64(n)
+	if p = p[:min(int64(len(p)), l.left)]; len(l.ahead) > 0 {
+		n = copy(p, l.ahead)
+		l.ahead = l.ahead[n:]
+	} else {
+		n, err = l.r.Read(p)
+	}
+	wasSmall := l.limit-l.left <= maxUncounted
+	if l.left -= int64(n); wasSmall && l.limit-l.left > maxUncounted && l.check != nil {
+		if err := l.check(); err != nil {
+			return 0, err
+		}
+	}
 	return n, err
 }
 

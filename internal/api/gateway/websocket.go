@@ -44,9 +44,7 @@ func (g *Gateway) bridge(w http.ResponseWriter, r *http.Request) {
 	inner := r.Clone(ctx)
 	inner.Method = http.MethodPost
 	inner.Body = body
-	if r.URL.Path == watchPath {
-		inner.Body = &openBody{body, end}
-	}
+	g.wrapBody(inner, end)
 	inner.ContentLength = -1
 	inner.Header = bridged(r, protocols)
 	out := &frames{ws: ws, header: http.Header{}}
@@ -56,10 +54,7 @@ func (g *Gateway) bridge(w http.ResponseWriter, r *http.Request) {
 		defer cancel()
 		g.receive(ctx, ws, lines, !streams[r.URL.Path])
 	}()
-	ended := func() {}
-	if !streams[r.URL.Path] {
-		inner, ended = g.named(inner)
-	}
+	inner, ended := g.named(inner)
 	g.mux.ServeHTTP(out, inner)
 	out.end()
 	ended()
@@ -98,6 +93,8 @@ const (
 	// A frame must arrive within frameWithin, plus one second for each frameRate bytes.
 	frameWithin = 10 * time.Second
 	frameRate   = 64 << 10
+	// A client must read a frame of more than largeFrame bytes in time.
+	largeFrame = 1 << 20
 )
 
 // frame reads one frame. For a long frame it takes memory, which done releases.
@@ -186,7 +183,7 @@ func (f *frames) Write(p []byte) (int, error) {
 			line = f.partial.Bytes()
 		}
 		f.send(line)
-		f.partial.Reset()
+		f.partial = bytes.Buffer{} // a stream must not keep a large buffer
 		p = p[i+1:]
 	}
 	if f.err != nil {
@@ -202,7 +199,7 @@ func (f *frames) send(line []byte) {
 	if len(line) == 0 || f.err != nil {
 		return
 	}
-	if len(line) > largeAnswer { // other clients wait for its memory
+	if len(line) > largeFrame { // other clients wait for its memory
 		if f.err = f.ws.SetWriteDeadline(readBy(len(line))); f.err != nil {
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 )
@@ -26,6 +27,44 @@ func appendString(b []byte, s string) []byte {
 	}
 	b = append(b, '"')
 	b = append(b, s...)
+	return append(b, '"')
+}
+
+// sink sends the parts of a long response. A nil sink keeps the response in one part.
+type sink struct {
+	write func([]byte) error
+	err   error // of write
+}
+
+// A part is sent when it has passFrom bytes.
+const passFrom = 64 << 10
+
+// pass sends b if it is long enough, and returns the buffer for what follows.
+func (s *sink) pass(b []byte) []byte {
+	if s == nil || len(b) < passFrom {
+		return b
+	}
+	if s.err == nil {
+		s.err = s.write(b)
+	}
+	return b[:0]
+}
+
+// appendValue is appendString for a text that may be long: a byte can take six in JSON.
+func appendValue(b []byte, s string, out *sink) []byte {
+	if len(s) <= passFrom {
+		return appendString(b, s)
+	}
+	b = append(b, '"')
+	var quoted []byte
+	for s != "" {
+		n := min(len(s), passFrom/4)
+		for i := 1; i < utf8.UTFMax && n < len(s) && !utf8.RuneStart(s[n]); i++ {
+			n++
+		}
+		quoted, s = appendString(quoted[:0], s[:n]), s[n:]
+		b = out.pass(append(b, quoted[1:len(quoted)-1]...))
+	}
 	return append(b, '"')
 }
 
@@ -56,8 +95,8 @@ func (o *object) end() []byte {
 
 // appendNode appends a node. now is the time to which its time to live refers. children, if it is
 // not nil, appends the nodes of a directory, and reports whether there are any.
-func appendNode(b []byte, n *v2tree.Node, value bool, now int64, children func([]byte) ([]byte,
-	bool)) []byte {
+func appendNode(b []byte, n *v2tree.Node, value bool, now int64, out *sink,
+	children func([]byte) ([]byte, bool)) []byte {
 	o := object{b: b}
 	if n.Path != "/" {
 		o.field("key")
@@ -65,7 +104,7 @@ func appendNode(b []byte, n *v2tree.Node, value bool, now int64, children func([
 	}
 	if value && !n.Dir {
 		o.field("value")
-		o.b = appendString(o.b, n.Value)
+		o.b = appendValue(o.b, n.Value, out)
 	}
 	if n.Dir {
 		o.field("dir")
@@ -117,7 +156,7 @@ func secondsUntil(at, now int64) int64 {
 
 // appendEvent appends an event in the form that the writer and all watchers get. Times to live
 // refer to the time of the event (W-11), or to now if that is unknown.
-func appendEvent(b []byte, e *v2tree.Event, now int64) []byte {
+func appendEvent(b []byte, e *v2tree.Event, now int64, out *sink) []byte {
 	if e.Time != 0 {
 		now = e.Time
 	}
@@ -127,10 +166,10 @@ func appendEvent(b []byte, e *v2tree.Event, now int64) []byte {
 	o.b = append(o.b, e.Action.String()...)
 	o.b = append(o.b, '"')
 	o.field("node")
-	o.b = appendNode(o.b, e.Node, !e.Action.Removes(), now, nil)
+	o.b = appendNode(o.b, e.Node, !e.Action.Removes(), now, out, nil)
 	if e.Prev != nil {
 		o.field("prevNode")
-		o.b = appendNode(o.b, e.Prev, true, now, nil)
+		o.b = appendNode(o.b, e.Prev, true, now, out, nil)
 	}
 	return append(o.end(), '\n')
 }
@@ -141,22 +180,18 @@ type listing struct {
 	v         *v2tree.View
 	recursive bool
 	now       int64
-	pass      func([]byte) error // sends a part; nil for a response in one part
-	err       error              // error of pass
+	out       sink
 }
-
-// A part is sent when it has passFrom bytes.
-const passFrom = 64 << 10
 
 // appendGet appends the last part of the response.
 func (l *listing) appendGet(b []byte, n *v2tree.Node) []byte {
 	b = append(b, `{"action":"get","node":`...)
 	if n.Dir {
-		b = appendNode(b, n, true, l.now, func(b []byte) ([]byte, bool) {
+		b = appendNode(b, n, true, l.now, &l.out, func(b []byte) ([]byte, bool) {
 			return l.appendChildren(b, n.Path)
 		})
 	} else {
-		b = appendNode(b, n, true, l.now, nil)
+		b = appendNode(b, n, true, l.now, &l.out, nil)
 	}
 	return append(b, '}', '\n')
 }
@@ -173,12 +208,8 @@ func (l *listing) appendChildren(b []byte, dir string) (_ []byte, some bool) {
 		if l.recursive && n.Dir {
 			inner = func(b []byte) ([]byte, bool) { return l.appendChildren(b, n.Path) }
 		}
-		b = appendNode(b, n, true, l.now, inner)
-		if len(b) >= passFrom && l.pass != nil && l.err == nil {
-			l.err = l.pass(b)
-			b = b[:0]
-		}
-		return l.err == nil
+		b = l.out.pass(appendNode(b, n, true, l.now, &l.out, inner))
+		return l.out.err == nil
 	})
 	return b, some
 }

@@ -57,15 +57,35 @@ type encodedEvent struct {
 // time to live and its time is unknown.
 func (k *Keys) event(e *v2tree.Event) []byte {
 	if e.Time == 0 && (e.Node.Expires != 0 || e.Prev != nil && e.Prev.Expires != 0) {
-		return appendEvent(nil, e, k.now().UnixNano())
+		return appendEvent(nil, e, k.now().UnixNano(), nil)
 	}
 	slot := &k.recent[e.Index%recentEvents]
 	if x := slot.Load(); x != nil && x.event == e {
 		return x.json
 	}
-	x := &encodedEvent{e, appendEvent(nil, e, 0)}
+	x := &encodedEvent{e, appendEvent(nil, e, 0, nil)}
 	slot.Store(x)
 	return x.json
+}
+
+// sinkFor returns a sink if an event has long values, and otherwise nil.
+func sinkFor(w io.Writer, e *v2tree.Event) *sink {
+	if len(e.Node.Value) <= passFrom && (e.Prev == nil || len(e.Prev.Value) <= passFrom) {
+		return nil
+	}
+	return &sink{write: func(b []byte) error {
+		_, err := w.Write(b)
+		return err
+	}}
+}
+
+// writeEvent sends an event to a watcher.
+func (k *Keys) writeEvent(w io.Writer, e *v2tree.Event) (err error) {
+	if out := sinkFor(w, e); out != nil {
+		return out.write(appendEvent(nil, e, k.now().UnixNano(), out))
+	}
+	_, err = w.Write(k.event(e))
+	return err
 }
 
 // NewKeys returns the handler.
@@ -88,17 +108,18 @@ const etcdForm = 10 << 20
 
 func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Etcd-Cluster-Id", k.id)
-	switch most := min(cmp.Or(k.MaxForm, defaultForm), etcdForm); {
-	case r.ContentLength > most:
+	most := min(cmp.Or(k.MaxForm, defaultForm), etcdForm)
+	if err := k.checkForm(r, most); err != nil {
 		rest := io.Reader(r.Body)
 		if b, ok := r.Body.(interface{ Rest() io.Reader }); ok {
 			rest = b.Rest() // the rest takes no memory
 		}
 		// many clients read the response only when they have sent everything
 		_, _ = io.CopyN(io.Discard, rest, most+1)
-		keyError(w, badForm(&http.MaxBytesError{Limit: most}))
+		keyError(w, err)
 		return
-	case r.ContentLength < 0:
+	}
+	if r.ContentLength < 0 {
 		r.Body = http.MaxBytesReader(w, r.Body, most)
 	}
 	q, err := parseKeyRequest(r, k.now)
@@ -129,6 +150,28 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if end(err); err != nil {
 		keyError(w, err)
 	}
+}
+
+// smallForm is the size of the largest form that is read before its sender is checked.
+const smallForm = 64 << 10
+
+// checkForm checks the size and the sender of a form that is not read yet.
+func (k *Keys) checkForm(r *http.Request, most int64) error {
+	if r.ContentLength > most {
+		return badForm(&http.MaxBytesError{Limit: most})
+	}
+	small := 0 <= r.ContentLength && r.ContentLength <= smallForm
+	if small || r.Method != http.MethodPut && r.Method != http.MethodPost {
+		return nil
+	}
+	path := strings.TrimPrefix(r.URL.Path, access.KeysPath)
+	least := keyRequest{method: r.Method, path: v2tree.Clean(path)}
+	// With Waits, this check does not count for the rate.
+	if err := k.auth.AllowKey(r, &access.KeyRequest{Path: path, Write: true, Waits: true,
+		Mirrored: least.mirrorNeeds}); err != nil {
+		return unauthorized(err)
+	}
+	return nil
 }
 
 // mirrorNeeds returns the permissions that a write needs in the v3 API, where the mirror repeats
@@ -178,16 +221,17 @@ func (k *Keys) get(w http.ResponseWriter, r *http.Request, q *keyRequest) error 
 		return err
 	}
 	passed := false
-	l := listing{v: v, recursive: q.recursive, now: k.now().UnixNano(), pass: func(b []byte) error {
+	l := listing{v: v, recursive: q.recursive, now: k.now().UnixNano()}
+	l.out.write = func(b []byte) error {
 		if !passed {
 			passed = true
 			k.head(w, v.Index)
 		}
 		_, err := w.Write(b)
 		return err
-	}}
+	}
 	b := l.appendGet(make([]byte, 0, 256), n)
-	if l.err != nil {
+	if l.out.err != nil {
 		return nil // the client has left
 	}
 	if !passed {
@@ -231,14 +275,14 @@ func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest) err
 	}
 	e := res.Event
 	k.head(w, e.Index)
+	if e.Action == v2tree.Create || e.Action == v2tree.Set && e.Prev == nil {
+		w.WriteHeader(http.StatusCreated)
+	}
 	b := make([]byte, 0, 256)
 	if q.noValue && e.Action != v2tree.Delete && e.Action != v2tree.CompareAndDelete {
 		b = append(append(append(b, `{"action":"`...), e.Action.String()...), "\"}\n"...)
 	} else {
-		b = appendEvent(b, e, k.now().UnixNano())
-	}
-	if e.Action == v2tree.Create || e.Action == v2tree.Set && e.Prev == nil {
-		w.WriteHeader(http.StatusCreated)
+		b = appendEvent(b, e, k.now().UnixNano(), sinkFor(w, e))
 	}
 	_, _ = w.Write(b)
 	return nil
@@ -297,7 +341,7 @@ func (k *Keys) watch(w http.ResponseWriter, r *http.Request, q *keyRequest) {
 		}
 		if e != nil { // the event has happened already
 			k.head(w, v.Index)
-			_, _ = w.Write(k.event(e))
+			_ = k.writeEvent(w, e)
 			return
 		}
 	}
@@ -326,7 +370,7 @@ func (k *Keys) watch(w http.ResponseWriter, r *http.Request, q *keyRequest) {
 			return // the client starts a new watch
 		}
 		for _, e := range events {
-			if _, err := w.Write(k.event(e)); err != nil || !q.stream {
+			if err := k.writeEvent(w, e); err != nil || !q.stream {
 				return
 			}
 		}

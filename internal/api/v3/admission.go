@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
@@ -22,9 +23,8 @@ const (
 	smallRequest = 4 << 10
 	// Requests that take up to maxUncounted bytes take no part of the memory that requests share.
 	maxUncounted = 64 << 10
-	// maxLockBytes bounds the size of the large requests for locks and elections that are being
-	// handled. They may wait for days, so they must not take the memory that requests share.
-	maxLockBytes = 32 << 20
+	// A decoded request takes decodedFactor times its size, with its command for the log.
+	decodedFactor = 3
 )
 
 // waitsForLock reports whether a unary call may wait for as long as its client does.
@@ -32,23 +32,43 @@ func waitsForLock(method string) bool {
 	return method == access.LockMethod || method == access.CampaignMethod
 }
 
+// requestSize returns the size of a request as it came.
+func requestSize(req any) int {
+	switch r := req.(type) {
+	case *raw:
+		return len(r.b)
+	case proto.Message:
+		return proto.Size(r)
+	}
+	return 0
+}
+
+// takeToWait counts a large request whose call may last for days. It must not take the memory that
+// requests share.
+func (g *interceptor) takeToWait(n int64) (release func(), err error) {
+	limit := max(g.cfg.Memory.WaitingRequests(), int64(g.cfg.MaxRequestBytes+OverheadBytes))
+	if g.waitingBytes.Add(n) > limit {
+		g.waitingBytes.Add(-n)
+		return nil, wire.ErrTooManyRequests
+	}
+	return func() { g.waitingBytes.Add(-n) }, nil
+}
+
 // takeMemory waits for the memory that a large request needs, and returns the function that
 // releases it. The function is nil if the request needs no part of the shared memory.
-func (g *interceptor) takeMemory(ctx context.Context, method string, body []byte) (release func(),
+func (g *interceptor) takeMemory(ctx context.Context, method string, req any) (release func(),
 	err error) {
-	n := int64(len(body))
-	if method == pb.KV_Txn_FullMethodName {
-		n += wire.TxnBytes(body, g.cfg.MaxTxnOps)
+	n := int64(requestSize(req))
+	if r, ok := req.(*raw); !ok {
+		n *= decodedFactor
+	} else if method == pb.KV_Txn_FullMethodName {
+		n += wire.TxnBytes(r.b, g.cfg.MaxTxnOps)
 	}
 	switch {
 	case n <= maxUncounted:
 		return nil, nil
 	case waitsForLock(method):
-		if g.lockBytes.Add(n) > maxLockBytes {
-			g.lockBytes.Add(-n)
-			return nil, wire.ErrTooManyRequests
-		}
-		return func() { g.lockBytes.Add(-n) }, nil
+		return g.takeToWait(n)
 	case g.cfg.Bodies == nil:
 		return nil, nil
 	}
@@ -147,6 +167,9 @@ func (g *interceptor) checkCaller(ctx context.Context, m *methodMetrics, req any
 	permission := m.endpoint.Permission
 	switch q := req.(type) {
 	case *raw:
+		if len(q.b) > maxUncounted && permission == access.Keys {
+			permission = access.AnyUser // before the handler decodes the request to find its keys
+		}
 	case *pb.AlarmRequest:
 		if q.Action == pb.AlarmRequest_GET {
 			permission = access.Methods[access.ListAlarms].Permission

@@ -20,9 +20,6 @@ import (
 )
 
 const (
-	// maxStreamCalls is the number of calls of one stream that are handled at the same time. The
-	// server reads no more until it has sent answers.
-	maxStreamCalls = 1024
 	// maxCallStreams bounds the streams of one connection. So a connection cannot have more calls
 	// on them than it could make with gRPC. A client has two streams while it changes its token.
 	maxCallStreams = 4
@@ -43,7 +40,9 @@ type streamMethod struct {
 	handle grpc.UnaryHandler
 }
 
-func newCallStreams(i *interceptor, kv *kvServer) *callStreams {
+func newCallStreams(i *interceptor, s service) *callStreams {
+	s.streamed = true
+	kv := &kvServer{&s}
 	method := func(name string, h rawHandler) streamMethod {
 		return streamMethod{&grpc.UnaryServerInfo{Server: kv, FullMethod: name}, h.unary}
 	}
@@ -77,7 +76,10 @@ func (c *callStreams) serve(st grpc.ServerStream) error {
 		return wire.ErrTooManyRequests
 	}
 	defer leave()
-	places := min(maxStreamCalls, cmp.Or(c.interceptor.cfg.Connections.MaxStreams, maxStreamCalls))
+	// The server reads no more calls until it has sent answers.
+	cfg := &c.interceptor.cfg
+	places := min(uint32(cfg.Memory.StreamCalls()),
+		cmp.Or(cfg.Connections.MaxStreams, math.MaxUint32))
 	// The context of st ends when the server stops. That of the calls must not.
 	ends := st.Context().Done()
 	st = st.(*countedStream).ServerStream

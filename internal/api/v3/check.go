@@ -84,12 +84,12 @@ func checkOps(t *wire.TxnRequest, maxOps int) error {
 	return nil
 }
 
-// maxKeptBytes bounds the values that a transaction writes again for ignore_value. Every member
-// needs memory for them. With the default limits, only nested transactions can have more.
-const maxKeptBytes = 256 << 20
-
-var errKeepsTooMuch = status.Errorf(codes.InvalidArgument, "cairn: the puts with ignore_value "+
-	"have more than %d MiB of values: split this transaction", maxKeptBytes>>20)
+// keepsTooMuch refuses a transaction that writes too many values again. Every member needs memory
+// for them.
+func keepsTooMuch(limit int64) error {
+	return status.Errorf(codes.InvalidArgument, "cairn: the puts with ignore_value "+
+		"have more than %d MiB of values: split this transaction", limit>>20)
+}
 
 // keptBytes returns the present size of the values that the puts with ignore_value keep.
 func keptBytes(v mvcc.View, t *wire.TxnRequest) int64 {

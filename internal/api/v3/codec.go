@@ -5,7 +5,9 @@ import (
 	"sync/atomic"
 
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -101,6 +103,27 @@ func (s *frameSource) Next() mem.BufferSlice {
 // that in memory. No such message needs more than a dozen fields, except for the URLs of members.
 const maxFields = 1000
 
+// fieldsLeft subtracts the fields of a message from left, with those of the messages and lists in
+// it. It stops below 0.
+func fieldsLeft(b []byte, of protoreflect.MessageDescriptor, left int) int {
+	for ; len(b) > 0 && left >= 0; left-- {
+		number, kind, n := protowire.ConsumeField(b)
+		if n < 0 {
+			break // the decoder stops here, too
+		}
+		if f := of.Fields().ByNumber(number); f != nil && kind == protowire.BytesType {
+			_, _, tag := protowire.ConsumeTag(b)
+			if inner, _ := protowire.ConsumeBytes(b[tag:]); f.IsPacked() {
+				left -= len(inner)
+			} else if f.Message() != nil {
+				left = fieldsLeft(inner, f.Message(), left-1) + 1
+			}
+		}
+		b = b[n:]
+	}
+	return left
+}
+
 // codec leaves frames and raw requests as they are. Everything else is protobuf.
 type codec struct{ metrics *Metrics }
 
@@ -165,7 +188,8 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	case proto.Message:
 		buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
 		defer buf.Free()
-		if buf.Len() > maxFields && wire.CountFields(buf.ReadOnlyData(), maxFields) > maxFields {
+		if buf.Len() > maxFields &&
+			fieldsLeft(buf.ReadOnlyData(), m.ProtoReflect().Descriptor(), maxFields) < 0 {
 			return fmt.Errorf("v3: a message of this kind has at most %d fields", maxFields)
 		}
 		return proto.Unmarshal(buf.ReadOnlyData(), m)

@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
@@ -26,10 +26,10 @@ type interceptor struct {
 	// lock.
 	open *calls
 	// busy is the number of unary calls that are being handled.
-	busy atomic.Int64
-	// lockBytes is the size of the large requests for locks and elections that are being handled.
-	lockBytes atomic.Int64
-	anonymous streamCounts // streams of callers without a user
+	busy         atomic.Int64
+	waitingBytes atomic.Int64  // see takeToWait
+	listings     chan struct{} // has an element for each running call of list
+	anonymous    streamCounts  // streams of callers without a user
 }
 
 // unaryLater is unary for a server that takes an rpc.Later.
@@ -43,8 +43,8 @@ func (g *interceptor) unaryLater(ctx context.Context, req any, info *grpc.UnaryS
 
 func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo,
 	handler grpc.UnaryHandler) (any, error) {
-	if r, ok := req.(*raw); ok && len(r.b) > smallRequest {
-		release, err := g.takeMemory(ctx, info.FullMethod, r.b)
+	if requestSize(req) > smallRequest {
+		release, err := g.takeMemory(ctx, info.FullMethod, req)
 		if err != nil {
 			return nil, err
 		}
@@ -96,6 +96,8 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 	if err == nil {
 		if waitsForLock(info.FullMethod) {
 			resp, err = g.callThatWaits(ctx, req, handler)
+		} else if isListing(info.FullMethod, req) {
+			resp, err = g.list(ctx, req, handler)
 		} else {
 			resp, err = handler(ctx, req)
 		}
@@ -147,13 +149,7 @@ const slowRequest = 300 * time.Millisecond
 func (g *interceptor) warnOfSlowCall(ctx context.Context, req any, method string, began time.Time,
 	took time.Duration) {
 	from, _ := access.Source(ctx)
-	size := 0
-	switch r := req.(type) {
-	case *raw:
-		size = len(r.b)
-	case proto.Message:
-		size = proto.Size(r)
-	}
+	size := requestSize(req)
 	g.cfg.Logger.Warn("request stats", "start time", began.UTC().Format(time.RFC3339Nano),
 		"time spent", took.String(), "remote", from, "response type", method, "request size", size)
 }
@@ -184,8 +180,10 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 			counted := &countedStream{ServerStream: st, m: m, ctx: ctx, audited: a}
 			if info.IsClientStream {
 				counted.call = call
+			} else if info.FullMethod != pb.KV_RangeStream_FullMethodName {
+				counted.waits = g
 			}
-			return handler(srv, counted)
+			return g.serveStream(srv, counted, handler)
 		})
 	}
 	if a != nil {
@@ -238,6 +236,7 @@ type countedStream struct {
 	ctx     context.Context
 	call    *access.Call // nil if the client sends only one request
 	audited *audited     // nil without an audit log, and after the first message
+	waits   *interceptor // set if the call keeps its only request, and has no limit in time
 }
 
 func (s *countedStream) Context() context.Context { return s.ctx }
@@ -270,6 +269,13 @@ func (s *countedStream) RecvMsg(m any) error {
 		if s.audited != nil {
 			s.audited.first(m)
 			s.audited = nil
+		}
+		if s.waits != nil && requestSize(m) > maxUncounted {
+			release, err := s.waits.takeToWait(int64(requestSize(m)))
+			if err != nil {
+				return err
+			}
+			context.AfterFunc(s.ctx, release)
 		}
 	}
 	return err

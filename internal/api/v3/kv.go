@@ -68,7 +68,12 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 		if res, read, err = s.pinnedViews.read(kv, &q); err != mvcc.ErrAllowance {
 			s.cfg.Metrics.readRanges.observe(time.Since(began), err)
 		}
-		return resultSize(&res), err
+		if err != nil {
+			return 0, err
+		}
+		var f footprint
+		f.addRange(&res)
+		return s.sizeOf(ctx, f)
 	}, func() { res = mvcc.Result{} })
 	if err != nil {
 		return nil, err
@@ -106,7 +111,8 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
-	w, err := s.write(ctx, wire.KindPut, body, putCost+len(p.Key)+len(p.Value))
+	w, err := s.write(ctx, wire.KindPut, body, putCost+len(p.Key)+len(p.Value),
+		s.expectedPrevious(p.PrevKV || p.IgnoreValue, p.Key, nil))
 	if err == nil {
 		s.cfg.Metrics.countPut(&p)
 	}
@@ -150,7 +156,7 @@ func (s *kvServer) deleteRange(ctx context.Context, body []byte) (any, error) {
 		return nil, err
 	}
 	s.cfg.Metrics.deletes.Inc()
-	return s.write(ctx, wire.KindDeleteRange, body, 0)
+	return s.write(ctx, wire.KindDeleteRange, body, 0, s.expectedPrevious(d.PrevKV, d.Key, d.End))
 }
 
 func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
@@ -187,10 +193,11 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
-	if keptBytes(s.View().KV, t) > maxKeptBytes {
-		return nil, errKeepsTooMuch
+	kept := keptBytes(s.View().KV, t)
+	if limit := max(s.cfg.Memory.KeptValues(), int64(s.cfg.MaxRequestBytes)); kept > limit {
+		return nil, keepsTooMuch(limit)
 	}
-	return s.write(ctx, wire.KindTxn, body, txnCost(t))
+	return s.write(ctx, wire.KindTxn, body, txnCost(t), kept+s.expectedTxn(t))
 }
 
 // readTxn answers a transaction without writes from a view. It does not use the log.
@@ -220,7 +227,9 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 		if res, err = machine.ReadTxn(kv, t); err != nil {
 			return 0, err
 		}
-		return txnSize(res), nil
+		var f footprint
+		f.addTxn(res)
+		return s.sizeOf(ctx, f)
 	}, func() { res = nil })
 	if err != nil {
 		return nil, err

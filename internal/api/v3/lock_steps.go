@@ -118,7 +118,7 @@ func call(ctx context.Context, h rawHandler, q, a proto.Message) error {
 	if err != nil {
 		return err
 	}
-	f, err := h(ctx, body)
+	f, err := h(asStep(ctx), body)
 	if err != nil {
 		return err
 	}
@@ -152,6 +152,7 @@ func (r *lockSteps) WatchRange(ctx context.Context, q *pb.RangeRequest, from int
 		ClusterID: uint64(r.ClusterID()), MemberID: uint64(r.MemberID()),
 		Term:             func() uint64 { return r.View().Term },
 		ProgressInterval: r.cfg.ProgressInterval,
+		Memory:           r.cfg.Memory,
 		Send: func(f *wire.Frame) error {
 			var resp pb.WatchResponse
 			if err := proto.Unmarshal(bytes.Join(f.Bufs, nil), &resp); err != nil {

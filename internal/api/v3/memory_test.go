@@ -27,7 +27,7 @@ func (b *sharedBodies) Take(_ context.Context, n int64) (release func(), err err
 func TestWaitingForALockHoldsNoSharedMemory(t *testing.T) {
 	shared := &sharedBodies{}
 	s := newTestServer(t, newMember(t), func(cfg *Config) { cfg.Bodies = shared })
-	const size = 1 << 20
+	const size, maxLockBytes = 1 << 20, 32 << 20
 	req := &raw{
 		protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType),
 			strings.Repeat("n", size)),

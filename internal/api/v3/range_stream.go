@@ -72,11 +72,18 @@ const firstChunk = 10
 // chunks reads all chunks from one view, so that writes in the meantime do not matter.
 func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeRequest,
 	h wire.Header) error {
+	free, err := s.reserveList(st.Context(), kv, q)
+	if err != nil {
+		return err
+	}
+	if free != nil {
+		defer free()
+	}
 	pages, err := s.pager(st.Context(), kv, q)
 	if err != nil {
 		return err
 	}
-	held := holdPages(kv, pages, s.pinnedViews.newest)
+	held := holdPages(kv, pages, s.pinnedViews.newest, free)
 	defer held.release()
 	for limit := firstChunk; ; {
 		res, last, err := held.next(limit)
@@ -84,20 +91,58 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 			return err
 		}
 		if last {
-			return st.SendMsg(wrapRange(rangeFrame(h, &res)))
+			return s.sendChunk(st, rangeFrame(h, &res))
 		}
 		res.Count, res.More = 0, false
 		f := rangeFrame(wire.Header{}, &res)
-		if err := st.SendMsg(wrapRange(f)); err != nil {
+		if err := s.sendChunk(st, f); err != nil {
 			return err
 		}
-		switch half := s.cfg.MaxRequestBytes / 2; {
+		switch half := min(s.cfg.MaxRequestBytes, int(s.cfg.Memory.Page())) / 2; {
 		case f.Size < half:
 			limit = min(2*limit, 1<<24)
 		case f.Size > 2*half:
 			limit = max(1, limit/2)
 		}
 	}
+}
+
+// sendChunk sends a chunk. It waits for memory only if long records make the chunk large.
+func (s *service) sendChunk(st grpc.ServerStream, f *wire.Frame) (err error) {
+	var reserved *reservation
+	if n := int64(f.Size); n > 2*s.cfg.Memory.Page() {
+		if reserved, err = s.responses.reserve(st.Context(), n); err != nil {
+			return err
+		}
+	}
+	if err := st.SendMsg(wrapRange(withReservation(f, reserved))); err != nil {
+		return reserved.fail(err)
+	}
+	return nil
+}
+
+func isSorted(q *wire.RangeRequest) bool {
+	return q.Target != wire.SortByKey || q.Order == wire.SortDescend
+}
+
+// reserveList waits for the memory of the list that pagesOfAll keeps. free may be called several
+// times. It is nil for a stream without a long list.
+func (s *service) reserveList(ctx context.Context, kv mvcc.View, q *wire.RangeRequest) (
+	free func(), err error) {
+	if !isSorted(q) && (q.Revision <= 0 || q.Revision >= kv.Rev()) {
+		return nil, nil
+	}
+	n := int64(kv.Count(wire.ParseRange(q.Key, q.End)))
+	if q.Limit > 0 {
+		n = min(n, q.Limit)
+	}
+	if n = min(n*decodedRecord, s.cfg.Memory.Responses()); n <= 2*s.cfg.Memory.Page() {
+		return nil, nil
+	}
+	if err := s.lists.Acquire(ctx, n); err != nil {
+		return nil, status.FromContextError(err).Err()
+	}
+	return sync.OnceFunc(func() { s.lists.Release(n) }), nil
 }
 
 // pager returns a function that reads the next n records of the range. The last page has the
@@ -116,7 +161,7 @@ func (s *kvServer) pager(
 			kv, old = pinned, false
 		}
 	}
-	if old || q.Target != wire.SortByKey || q.Order == wire.SortDescend {
+	if old || isSorted(q) {
 		return s.pagesOfAll(ctx, kv, q)
 	}
 	page, left, count := *q, q.Limit, int64(-1)
@@ -125,7 +170,7 @@ func (s *kvServer) pager(
 		if q.Limit > 0 {
 			page.Limit = min(page.Limit, left)
 		}
-		res, err := pageOf(kv, &page)
+		res, err := pageOf(kv, &page, s.cfg.Memory.Page())
 		if err != nil {
 			return res, false, err
 		}
@@ -142,11 +187,8 @@ func (s *kvServer) pager(
 	}, nil
 }
 
-// pageBytes bounds what one page of a stream reads from the disk.
-const pageBytes = 4 << 20
-
-// pageOf reads a page. It lowers the limit until the page is small enough.
-func pageOf(kv mvcc.View, q *wire.RangeRequest) (mvcc.Result, error) {
+// pageOf reads a page. It lowers the limit until the page needs at most pageBytes from the disk.
+func pageOf(kv mvcc.View, q *wire.RangeRequest, pageBytes int64) (mvcc.Result, error) {
 	for ; q.Limit > 1; q.Limit /= 2 {
 		if res, err := kv.Within(&mvcc.Allowance{Bytes: pageBytes}).Range(q); !mvcc.Exceeds(err) {
 			return res, err
@@ -160,12 +202,12 @@ func pageOf(kv mvcc.View, q *wire.RangeRequest) (mvcc.Result, error) {
 // many values are only on the disk, it reads these page by page.
 func (s *service) pagesOfAll(ctx context.Context, kv mvcc.View, q *wire.RangeRequest) (
 	pageFunc, error) {
-	all, err := kv.Within(&mvcc.Allowance{Bytes: smallResponse}).Range(q)
+	all, err := kv.Within(&mvcc.Allowance{Bytes: s.smallResponse()}).Range(q)
 	later := mvcc.Exceeds(err)
 	if later {
 		all, err = s.keysOf(ctx, kv, *q)
 	}
-	rev := q.Revision
+	rev, pageBytes := q.Revision, int(s.cfg.Memory.Page())
 	if rev <= 0 {
 		rev = kv.Rev()
 	}
@@ -210,24 +252,29 @@ func (s *service) keysOf(ctx context.Context, kv mvcc.View, q wire.RangeRequest)
 type pageFunc func(n int) (res mvcc.Result, last bool, err error)
 
 // heldPages has the only reference to the view of a stream. It drops the view if the client has
-// stopped reading, and the view holds much memory that is otherwise free.
+// stopped reading, and the view holds much memory that is otherwise free, or a long list.
 type heldPages struct {
 	mu    sync.Mutex
 	view  mvcc.View
 	pages pageFunc // nil after the view is dropped
 	timer *time.Timer
+	read  time.Time // when the last page was read
 }
 
 var errStalled = status.Error(codes.Aborted, "cairn: the client did not read this stream for "+
 	graceToRead.String()+", and the member needs its memory: begin again")
 
-func holdPages(v mvcc.View, pages pageFunc, newest func() mvcc.View) *heldPages {
+func holdPages(v mvcc.View, pages pageFunc, newest func() mvcc.View, freeList func()) *heldPages {
 	h := &heldPages{view: v, pages: pages}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.timer = time.AfterFunc(graceToRead, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
+		if freeList != nil && !time.Now().Before(h.read.Add(graceToRead)) {
+			h.pages = nil
+			freeList()
+		}
 		if h.pages == nil || h.view.Outdated(newest()) {
 			h.view, h.pages = mvcc.View{}, nil
 		} else {
@@ -244,6 +291,7 @@ func (h *heldPages) next(n int) (mvcc.Result, bool, error) {
 		return mvcc.Result{}, false, errStalled
 	}
 	h.timer.Reset(graceToRead)
+	defer func() { h.read = time.Now() }()
 	return h.pages(n)
 }
 

@@ -37,9 +37,10 @@ func TestPagesOfEvictedValues(t *testing.T) {
 		s := &service{Member: newMember(t)}
 		pages, err := s.pagesOfAll(t.Context(), newest(), &q)
 		require.NoError(t, err)
-		held := holdPages(newest(), pages, newest)
+		held := holdPages(newest(), pages, newest, nil)
+		const pageBytes = 4 << 20
 		defer held.release()
-		res, err := pageOf(newest(), new(q))
+		res, err := pageOf(newest(), new(q), pageBytes)
 		require.NoError(t, err)
 		require.True(t, res.More)
 		pins := &pinnedViews{newest: newest}

@@ -13,17 +13,13 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
-	// defaultResponseBytes bounds the memory of large responses that are on their way to clients.
-	// Records of 16 KiB and more count only if they come from the disk. Others are not copied.
-	defaultResponseBytes = 256 << 20
-	// Responses of up to smallResponse bytes are sent without a reservation.
-	smallResponse = 1 << 20
 	// jsonFactor is the memory that a response needs while the gateway translates it, as a multiple
 	// of its size: the message as it came, the decoded message, and the text in a growing buffer.
 	jsonFactor = 5
@@ -50,7 +46,7 @@ type responseBudget struct {
 	reservations map[*reservation]struct{}
 	waiters      map[*waiter]struct{} // one for each call of reserve
 	// gatewayCalls has the reservations of each call of the gateway, by the call's name.
-	gatewayCalls map[string][]*reservation
+	gatewayCalls map[string]*gatewayCall
 }
 
 // waiter is a call that waits for a reservation.
@@ -63,14 +59,14 @@ type waiter struct {
 
 func newResponseBudget(size int64) *responseBudget {
 	if size <= 0 {
-		size = defaultResponseBytes
+		size = memory.Limit(0).Responses()
 	}
 	return &responseBudget{
 		sem:          semaphore.NewWeighted(size),
 		size:         size,
 		reservations: map[*reservation]struct{}{},
 		waiters:      map[*waiter]struct{}{},
-		gatewayCalls: map[string][]*reservation{},
+		gatewayCalls: map[string]*gatewayCall{},
 	}
 }
 
@@ -143,14 +139,13 @@ func (b *responseBudget) reserveToBuild(ctx context.Context, n int64) (*reservat
 // reserveForWatch reserves memory for one response of a watch stream. end ends the stream.
 func (b *responseBudget) reserveForWatch(ctx context.Context, n int64, end func()) (
 	wire.Holder, error) {
-	r, err := b.reserveToBuild(ctx, n)
+	r, err := b.reserveToBuild(asStep(ctx), n)
 	if err != nil {
 		return nil, err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// A watch through the gateway has no limit in time, and no connection of its own.
-	r.whole = false
+	// A watch through the gateway has no connection of its own.
 	if r.abort == nil {
 		r.abort = func() { end(); r.release() }
 	}
@@ -177,9 +172,8 @@ func (b *responseBudget) newReservation(ctx context.Context, n int64, warned boo
 	b.mu.Lock()
 	b.reservations[r] = struct{}{}
 	// If the gateway's call has ended already, gRPC drops the response and frees its buffers.
-	if rs, open := b.gatewayCalls[call]; open {
-		r.whole = true
-		b.gatewayCalls[call] = append(rs, r)
+	if c := b.gatewayCalls[call]; c != nil && ctx.Value(step{}) == nil {
+		c.keep(r, 1)
 	}
 	b.mu.Unlock()
 	if r.conn == nil {
@@ -214,26 +208,6 @@ type connection interface {
 	OnEnd(func()) (forget func())
 	// Busy adds to the number of calls on the connection that have no limit in time.
 	Busy(more int)
-}
-
-// CallBegan is called by the gateway before each call.
-func (s *Server) CallBegan(call string) {
-	b := s.interceptor.responses
-	b.mu.Lock()
-	b.gatewayCalls[call] = nil
-	b.mu.Unlock()
-}
-
-// CallEnded is called by the gateway when it has sent the response to a call.
-func (s *Server) CallEnded(call string) {
-	b := s.interceptor.responses
-	b.mu.Lock()
-	rs := b.gatewayCalls[call]
-	delete(b.gatewayCalls, call)
-	b.mu.Unlock()
-	for _, r := range rs {
-		r.release()
-	}
 }
 
 // endSlowClients ends the responses of clients that read less than minRate.
@@ -309,6 +283,16 @@ func (r *reservation) release() {
 	}
 }
 
+// covers reports whether there is a reservation, and it is enough for a response of n bytes.
+func (r *reservation) covers(ctx context.Context, n int64) bool {
+	if r == nil {
+		return false
+	}
+	r.budget.mu.Lock()
+	defer r.budget.mu.Unlock()
+	return r.left >= r.budget.cost(ctx, n)
+}
+
 // fail releases the reservation of a response that turns out to be an error, and returns the error.
 func (r *reservation) fail(err error) error {
 	if r != nil {
@@ -317,53 +301,10 @@ func (r *reservation) fail(err error) error {
 	return err
 }
 
-// slotBytes is the size of a record's reference in the list of a response's records.
-const slotBytes = 16
-
-// recordsSize estimates the memory that records take in a response, without the memory of the
-// database that the response refers to.
-func recordsSize(kvs []wire.KV) (n int64) {
-	for _, kv := range kvs {
-		n += slotBytes
-		if len(kv) < wire.ByReference {
-			n += int64(len(kv)) + perRecord
-		}
-	}
-	return n
-}
-
-func resultSize(res *mvcc.Result) int64 {
-	if res.Strip == mvcc.StripValueAndLease { // only keys and numbers are copied
-		n := int64(0)
-		for _, kv := range res.KVs {
-			n += slotBytes + int64(kv.StrippedSize()) + perRecord
-		}
-		return n
-	}
-	return recordsSize(res.KVs)
-}
-
-func txnSize(t *machine.TxnResult) (n int64) {
-	for i := range t.Ops {
-		op := &t.Ops[i]
-		n += recordsSize(op.PrevKVs.Records())
-		if op.Range != nil {
-			n += resultSize(op.Range)
-		}
-		if op.Txn != nil {
-			n += txnSize(op.Txn)
-		}
-		if len(op.Prev) < wire.ByReference {
-			n += int64(len(op.Prev))
-		}
-	}
-	return n
-}
-
 // reserve waits until there is memory for a response of n bytes. Small responses need no
 // reservation.
 func (s *service) reserve(ctx context.Context, n int64) (*reservation, error) {
-	if n <= smallResponse {
+	if n <= s.smallResponse() {
 		return nil, nil
 	}
 	return s.responses.reserve(ctx, n)
@@ -372,10 +313,26 @@ func (s *service) reserve(ctx context.Context, n int64) (*reservation, error) {
 // withReservation returns the frame, which releases the reservation as it is sent.
 func withReservation(f *wire.Frame, r *reservation) *wire.Frame {
 	if r != nil {
+		f = reporting(f)
 		f.Holder = r
 		r.beginSending(f.Size)
 	}
 	return f
+}
+
+// reporting returns an equal frame that reports to its holder up to its last byte. gRPC tells only
+// when it has sent a chunk, and long records are in no chunks.
+func reporting(f *wire.Frame) *wire.Frame {
+	if f.Size < wire.ByReference { // a chunk would take more memory than the frame
+		return f
+	}
+	n := len(f.Chunks)
+	for n > 0 && f.Chunks[n-1] == nil {
+		n--
+	}
+	rest := (&wire.Frame{Bufs: f.Bufs[n:]}).WithChunks()
+	return &wire.Frame{Bufs: append(f.Bufs[:n:n], rest.Bufs...), Size: f.Size,
+		Chunks: append(f.Chunks[:n:n], rest.Chunks...)}
 }
 
 // beginSending is called when the client can begin to read a response that holds n bytes.
@@ -395,8 +352,8 @@ const maxStaleReads = 3
 func (s *service) readView(ctx context.Context,
 	read func(v *machine.View, kv mvcc.View) (int64, error), drop func(),
 ) (v *machine.View, reserved *reservation, err error) {
-	disk := &mvcc.Allowance{Bytes: smallResponse}
-	enough := int64(smallResponse) // a larger response needs another reservation
+	disk := &mvcc.Allowance{Bytes: s.smallResponse()}
+	enough := disk.Bytes // a larger response needs another reservation
 	for stale := 0; ; {
 		v, disk.Needed = s.View(), 0
 		n, err := read(v, v.KV.Within(disk))

@@ -175,7 +175,7 @@ func TestReservationsOfTheGateway(t *testing.T) {
 		interceptor: &interceptor{service: &service{responses: newResponseBudget(10 << 20)}},
 	}
 	r := s.interceptor.responses
-	ctx := peer.NewContext(context.Background(), &peer.Peer{Addr: memory{}})
+	ctx := peer.NewContext(context.Background(), &peer.Peer{Addr: pipeAddr{}})
 	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(access.CallKey, "forged", access.CallKey,
 		"7"))
 	s.CallBegan("7")
@@ -207,7 +207,7 @@ func TestReservationsOfTheGateway(t *testing.T) {
 	require.Equal(t, "1.2.3.4:5", from)
 }
 
-type memory struct{}
+type pipeAddr struct{}
 
-func (memory) Network() string { return "bufconn" }
-func (memory) String() string  { return "bufconn" }
+func (pipeAddr) Network() string { return "bufconn" }
+func (pipeAddr) String() string  { return "bufconn" }

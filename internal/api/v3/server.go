@@ -6,11 +6,13 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health"
@@ -20,8 +22,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -36,7 +40,8 @@ type Config struct {
 	MaxRequestBytes int
 	MaxTxnOps       int
 	QuotaBytes      int64
-	AnswerBytes     int64 // memory for large responses; 0 stands for 256 MiB
+	Memory          memory.Limit
+	AnswerBytes     int64 // replaces Memory.Responses, unless it is 0
 	Bodies          Bodies
 	// Waiting returns what the member waits for before it can serve, and "" if it serves. nil
 	// stands for a member that serves.
@@ -127,7 +132,9 @@ func New(b Backend, cfg Config) *Server {
 		history:     b,
 		cfg:         cfg,
 		pinnedViews: &pinnedViews{newest: func() mvcc.View { return b.View().KV }},
-		responses:   newResponseBudget(cfg.AnswerBytes),
+		responses:   newResponseBudget(cmp.Or(cfg.AnswerBytes, cfg.Memory.Responses())),
+		lists:       semaphore.NewWeighted(cfg.Memory.Responses()),
+		watchers:    &watch.Quota{Bytes: cfg.Memory.Watchers()},
 		access: &access.GRPC{
 			State:        b,
 			Users:        cfg.Users,
@@ -135,7 +142,8 @@ func New(b Backend, cfg Config) *Server {
 			Audited:      cfg.Audit != nil,
 		},
 	}
-	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls()}
+	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls(),
+		listings: make(chan struct{}, cfg.Memory.Listings())}
 	s.transport = newTransport(&cfg, s.interceptor)
 	s.RegisterService(kvDesc(), &kvServer{c})
 	s.RegisterService(leaseDesc(), &leaseServer{service: c, Leases: b})
@@ -143,7 +151,7 @@ func New(b Backend, cfg Config) *Server {
 	s.RegisterService(watchDesc(), &watchServer{c})
 	s.RegisterService(repeatDesc(), &kvServer{c})
 	if !cfg.Traced { // a trace needs a call of gRPC
-		s.RegisterService(callStreamDesc(), newCallStreams(s.interceptor, &kvServer{c}))
+		s.RegisterService(callStreamDesc(), newCallStreams(s.interceptor, *c))
 	}
 	s.RegisterService(limitsDesc(), &limitsServer{c, b})
 	pb.RegisterMaintenanceServer(s, &maintenanceServer{service: c, Maintenance: b})
@@ -223,6 +231,9 @@ type service struct {
 	access      *access.GRPC
 	pinnedViews *pinnedViews
 	responses   *responseBudget
+	lists       *semaphore.Weighted // bytes of the lists that streams of ranges keep
+	watchers    *watch.Quota
+	streamed    bool // the calls come over a stream of calls
 	// unlimited is set for the steps of calls that have been charged as a whole: the steps are
 	// not charged again.
 	unlimited bool

@@ -19,8 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// maxGatewayEvents bounds a watch response through the gateway, which translates it after the
-// reservation has ended. The queue of a stream has the same size.
+// maxGatewayEvents bounds a watch response through the gateway.
 const maxGatewayEvents = 16 << 20
 
 type watchServer struct{ *service }
@@ -32,9 +31,9 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 	defer cancel()
 	out := &watchSender{st: st, metrics: s.cfg.Metrics, bundles: rpc.TakesBundles(st)}
 	interval := s.cfg.ProgressInterval
-	var maxResponse int64
+	maxResponse, limit := int64(0), s.cfg.Memory
 	if _, gateway := access.Source(ctx); gateway {
-		maxResponse = maxGatewayEvents
+		maxResponse, limit = maxGatewayEvents, limit/jsonFactor
 	}
 	w := s.history.Hub().NewStream(watch.Config{
 		ClusterID: uint64(s.ClusterID()), MemberID: uint64(s.MemberID()),
@@ -45,6 +44,8 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		Label:            s.access.CallerOf(ctx),
 		Send:             out.send, Flush: out.flush,
 		MaxResponse: maxResponse,
+		Memory:      limit,
+		Quota:       s.watchers,
 		Reserve: func(ctx context.Context, n int64) (wire.Holder, error) {
 			return s.responses.reserveForWatch(ctx, n, cancel)
 		},
@@ -80,7 +81,7 @@ type watchSender struct {
 const maxBundled = 4 << 10
 
 func (w *watchSender) send(f *wire.Frame) error {
-	if w.bundles && f.Size <= maxBundled {
+	if w.bundles && f.Size <= maxBundled && f.Holder == nil {
 		if full := w.bundle.Add(f.Bufs); full {
 			return w.flush()
 		}
@@ -88,9 +89,7 @@ func (w *watchSender) send(f *wire.Frame) error {
 	}
 	f.Bufs[0] = bytes.Clone(f.Bufs[0]) // gRPC keeps it
 	reserved, _ := f.Holder.(*reservation)
-	if reserved != nil {
-		f = withReservation(f.WithChunks(), reserved)
-	}
+	f = withReservation(f, reserved)
 	if err := w.flush(); err != nil {
 		return reserved.fail(err)
 	}

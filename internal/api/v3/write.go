@@ -36,24 +36,33 @@ func waiting(h writeHandler) rawHandler {
 type pendingWrite struct {
 	machine.Pending
 	*service
-	ctx   context.Context
-	kind  wire.Kind
-	began time.Time // only of a txn
-	call  unaryCall // set by the interceptor
+	ctx      context.Context
+	kind     wire.Kind
+	began    time.Time    // only of a txn
+	reserved *reservation // for the expected response; nil if that is small
+	call     unaryCall    // set by the interceptor
 }
 
-// write is the end of each writeHandler.
-func (s *service) write(ctx context.Context, kind wire.Kind, body []byte, cost int) (any, error) {
+// write is the end of each writeHandler. expected is the size of the stored values that the write
+// will read. It waits for that memory first: afterwards it would wait with the values in memory.
+func (s *service) write(ctx context.Context, kind wire.Kind, body []byte, cost int,
+	expected int64) (any, error) {
 	id, err := s.access.Identify(ctx)
 	if err != nil {
 		return nil, err
 	}
+	var reserved *reservation
+	if expected > s.smallResponse() {
+		if reserved, err = s.responses.reserveToBuild(ctx, expected); err != nil {
+			return nil, err
+		}
+	}
 	p, err := s.Submit(ctx, machine.Request{Kind: kind, Body: body, Identity: id, Cost: cost,
 		Repeat: ctx.Value(repeated{}) != nil})
 	if err != nil {
-		return nil, err
+		return nil, reserved.fail(err)
 	}
-	w := &pendingWrite{Pending: p, service: s, ctx: ctx, kind: kind}
+	w := &pendingWrite{Pending: p, service: s, ctx: ctx, kind: kind, reserved: reserved}
 	if kind == wire.KindTxn {
 		w.began = time.Now()
 	}
@@ -69,18 +78,24 @@ func (w *pendingWrite) response() (*wire.Frame, error) {
 		w.cfg.Metrics.writeTxns.observe(time.Since(w.began), err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, w.reserved.fail(err)
 	}
-	if res.Omitted {
-		return nil, errOmitted
+	var f footprint
+	f.addRecord(res.Prev)
+	f.addRange(res.PrevKVs)
+	f.addTxn(res.Txn)
+	size, err := w.sizeOf(w.ctx, f)
+	if res.Omitted || err != nil {
+		return nil, w.reserved.fail(errOmitted)
 	}
-	size := res.Loaded + recordsSize(res.PrevKVs.Records())
-	if res.Txn != nil {
-		size += txnSize(res.Txn)
-	}
-	reserved, err := w.reserve(w.ctx, size)
-	if err != nil {
-		return nil, err
+	// The records of the response may be in the database no longer.
+	size = max(size, res.Loaded, f.referenced)
+	reserved := w.reserved
+	if size <= w.smallResponse() || !reserved.covers(w.ctx, size/2) { // the estimate was wrong
+		_ = reserved.fail(nil)
+		if reserved, err = w.reserve(w.ctx, size); err != nil {
+			return nil, err
+		}
 	}
 	return withReservation(w.frame(&res), reserved), nil
 }

@@ -27,9 +27,6 @@ const (
 	// Entries count as lost after maxPatience election timeouts at the latest.
 	maxPatience = 16
 
-	// maxUnapplied is the memory of entries from which on a member that catches up takes no more.
-	// Other members take twice as much.
-	maxUnapplied = 128 << 20
 	// entryOverhead is about the memory that an entry needs beside its data, in bytes.
 	entryOverhead = 128
 )
@@ -253,7 +250,7 @@ func (n *Node) patience(c *catchUp) time.Duration {
 // mustDropEntries reports whether a message brings entries while too many others wait for the
 // applier. The leader sends dropped entries again.
 func (n *Node) mustDropEntries(m *raftpb.Message) bool {
-	count, limit := uint64(len(m.Entries)), maxUnapplied
+	count, limit := uint64(len(m.Entries)), int(n.cfg.Memory.UnappliedEntries())
 	if m.GetIndex()+count > m.GetCommit() {
 		limit *= 2 // a write may wait for these entries
 	}

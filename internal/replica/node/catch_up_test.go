@@ -136,7 +136,7 @@ func TestASnapshotReplacesEntriesThatAreGone(t *testing.T) {
 func TestAFollowerBoundsTheEntriesThatItHasNotApplied(t *testing.T) {
 	m := &member{t: t}
 	m.start(1, voters(1, 2))
-	n, data := m.node, make([]byte, maxUnapplied/4)
+	n, data := m.node, make([]byte, m.node.cfg.Memory.UnappliedEntries()/4)
 	var jobs []*ApplyJob
 	takes := func(term, index, commit uint64) bool {
 		before, _ := n.log.Term(index - 1)

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
@@ -28,6 +29,8 @@ type Settings struct {
 	// KeepEntries is the number of applied entries that stay in memory for slow peers (etcd's
 	// snapshot-catchup-entries); 0 means 5000.
 	KeepEntries uint64
+	// Memory bounds the bytes of the entries in memory.
+	Memory memory.Limit
 }
 
 // Config holds what New needs.
@@ -70,7 +73,6 @@ const (
 	maxApplyBytes     = 16 << 20
 	readRetry         = 500 * time.Millisecond
 	trimEvery         = 1000
-	maxKeptBytes      = 64 << 20 // bytes of applied entries in memory
 	keepBehindApplied = 5000
 )
 
@@ -488,7 +490,7 @@ func (n *Node) Trim() error {
 	if n.applied >= keep+n.trimmed+min(trimEvery, n.cfg.KeepEntries) {
 		to = n.applied - keep
 	}
-	if n.keptBytes > maxKeptBytes {
+	if int64(n.keptBytes) > n.cfg.Memory.AppliedEntries() {
 		to = max(to, n.trimmed+(n.applied-n.trimmed)/2)
 	}
 	return n.trimTo(to)
