@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
@@ -34,8 +35,7 @@ type Server struct {
 	peerScheme string // http:// or https://
 	advertised string // advertised peer URL
 	initial    string // --initial-cluster
-	cmd        *exec.Cmd
-	exited     chan struct{}
+	run        child.Process
 }
 
 // Advertised is the peer URL that both servers advertise, whatever ports they use. Their member and
@@ -141,32 +141,17 @@ func (s *Server) DataDir() string { return filepath.Join(s.Dir, "data") }
 func (s *Server) LogFile() string { return filepath.Join(s.Dir, "log.txt") }
 
 // Spawn starts the process, and does not wait until it serves.
-func (s *Server) Spawn() error {
-	log, err := os.OpenFile(s.LogFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
+func (s *Server) Spawn() (err error) {
 	args := append([]string{
 		"--name", s.name, "--data-dir", s.DataDir(),
 		"--listen-client-urls", "http://" + s.Addr, "--advertise-client-urls", "http://127.0.0.1:2379",
 		"--listen-peer-urls", s.peerScheme + s.peer, "--initial-advertise-peer-urls", s.advertised,
 		"--initial-cluster", s.initial, "--log-level", "warn",
 	}, s.Args...)
-	s.cmd = exec.Command(s.Program.Path, args...)
-	s.cmd.Stdout, s.cmd.Stderr = log, log
-	// If the parent is killed, the kernel kills the server as well.
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	s.cmd.Env = append(os.Environ(), "ETCD_UNSUPPORTED_ARCH=")
-	if err := s.cmd.Start(); err != nil {
-		return err
-	}
-	s.exited = make(chan struct{})
-	go func(cmd *exec.Cmd, exited chan struct{}) {
-		_ = cmd.Wait()
-		close(exited)
-	}(s.cmd, s.exited)
-	return nil
+	cmd := exec.Command(s.Program.Path, args...)
+	cmd.Env = append(os.Environ(), "ETCD_UNSUPPORTED_ARCH=")
+	s.run, err = child.StartLogged(cmd, s.LogFile())
+	return err
 }
 
 // Start starts the process, and waits until it answers a linearizable read. If it does not, the
@@ -188,7 +173,7 @@ func (s *Server) WaitReady(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case <-s.exited:
+		case <-s.run.Ended:
 			return fmt.Errorf("process: %s ended before it served:\n%s", s.Program.Kind, s.LogTail())
 		case <-ctx.Done():
 			return fmt.Errorf("process: %s does not serve: %w\n%s", s.Program.Kind, ctx.Err(), s.LogTail())
@@ -253,32 +238,22 @@ func (s *Server) Dial(opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 }
 
 // Pid returns the process ID.
-func (s *Server) Pid() int { return s.cmd.Process.Pid }
+func (s *Server) Pid() int { return s.run.Cmd.Process.Pid }
 
 // Exited returns a channel that is closed when the process has ended.
-func (s *Server) Exited() <-chan struct{} { return s.exited }
+func (s *Server) Exited() <-chan struct{} { return s.run.Ended }
 
 // Kill kills the process, and waits until it has ended.
-func (s *Server) Kill() error { return s.end(syscall.SIGKILL) }
+func (s *Server) Kill() error {
+	s.run.Kill()
+	return nil
+}
 
 // Stop ends the process with SIGTERM, and kills it after a minute.
 func (s *Server) Stop() error {
-	if s.cmd == nil {
-		return nil
-	}
-	timer := time.AfterFunc(time.Minute, func() { _ = s.cmd.Process.Kill() })
-	defer timer.Stop()
-	return s.end(syscall.SIGTERM)
-}
-
-func (s *Server) end(sig syscall.Signal) error {
-	if s.cmd == nil {
-		return nil
-	}
-	if err := s.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	<-s.exited
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	s.run.Terminate(ctx)
 	return nil
 }
 
@@ -293,15 +268,15 @@ func (s *Server) LogTail() string {
 }
 
 // Dump makes the process write the stacks of its goroutines into its log, and end.
-func (s *Server) Dump() { _ = s.cmd.Process.Signal(syscall.SIGQUIT) }
+func (s *Server) Dump() { _ = s.run.Cmd.Process.Signal(syscall.SIGQUIT) }
 
 // Pause stops the process with SIGSTOP, so that it uses no processor time while another one is
 // measured.
-func (s *Server) Pause() error { return s.cmd.Process.Signal(syscall.SIGSTOP) }
+func (s *Server) Pause() error { return s.run.Cmd.Process.Signal(syscall.SIGSTOP) }
 
 // Resume continues a paused process. It does nothing if the process has ended.
 func (s *Server) Resume() error {
-	if err := s.cmd.Process.Signal(syscall.SIGCONT); err != nil &&
+	if err := s.run.Cmd.Process.Signal(syscall.SIGCONT); err != nil &&
 		!errors.Is(err, os.ErrProcessDone) {
 		return err
 	}

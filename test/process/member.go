@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/internal/cli/dev"
+	"github.com/cairn-kv/cairn/internal/base/child"
 )
 
 // Place is a network other than the test's own, such as a network namespace: it calls f where
@@ -47,18 +47,17 @@ func (p Place) Dial(ctx context.Context, addr string) (conn net.Conn, err error)
 type Member struct {
 	T       testing.TB
 	Name    string
-	Program string        // path of another program than Binary, such as an earlier release
-	Dir     string        // data directory
-	Client  string        // address for clients
-	Peer    string        // address for other members
-	TLS     *tls.Config   // for clients of this member; nil if it serves them over plain text
-	PeerTLS bool          // this member serves other members over TLS
-	Place   Place         // network that the process runs in
-	Flags   []string      // added to the command line at each start
-	Under   []string      // command that runs the binary, such as nice; usually empty
-	Cmd     *exec.Cmd     // the latest process
-	Out     *Output       // what the latest process has printed
-	Ended   chan struct{} // closed when the latest process has ended
+	Program string      // path of another program than Binary, such as an earlier release
+	Dir     string      // data directory
+	Client  string      // address for clients
+	Peer    string      // address for other members
+	TLS     *tls.Config // for clients of this member; nil if it serves them over plain text
+	PeerTLS bool        // this member serves other members over TLS
+	Place   Place       // network that the process runs in
+	Flags   []string    // added to the command line at each start
+	Under   []string    // command that runs the binary, such as nice; usually empty
+	Out     *Output     // what the latest process has printed
+	child.Process
 }
 
 // NewMember returns a member on free ports of this machine. It starts nothing.
@@ -111,18 +110,14 @@ func (m *Member) Launch(flags ...string) {
 	args = slices.Concat(args, m.Flags, flags)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = m.Out, m.Out
-	cmd.SysProcAttr = dev.DieWithParent()
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(strings.ToLower(v), "=")
 		return strings.HasSuffix(name, "_proxy")
 	})
-	require.NoError(m.T, m.Place.do(cmd.Start))
-	ended := make(chan struct{})
-	m.Cmd, m.Ended = cmd, ended
-	go func() {
-		_ = cmd.Wait()
-		close(ended)
-	}()
+	require.NoError(m.T, m.Place.do(func() error {
+		m.Process, err = child.Start(cmd)
+		return err
+	}))
 }
 
 // Await waits until the member serves.
@@ -178,15 +173,6 @@ func (m *Member) Alive() {
 
 // Signal sends a signal to the process.
 func (m *Member) Signal(s syscall.Signal) { require.NoError(m.T, m.Cmd.Process.Signal(s)) }
-
-// Kill ends the process as a crash does: it has no chance to do anything more.
-func (m *Member) Kill() {
-	if m.Cmd == nil {
-		return
-	}
-	_ = m.Cmd.Process.Kill()
-	<-m.Ended
-}
 
 // Stop ends the process as an operator does. The process must end without an error.
 func (m *Member) Stop() {

@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/cli/dev"
+	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -120,7 +120,7 @@ func (s *survey) startGRPCProxy() (url string) {
 	cmd := exec.CommandContext(s.t.Context(), process.Binary, "grpc-proxy", "start",
 		"--endpoints", s.group.Members[0].URL(), "--listen-addr", addr,
 		"--advertise-client-url", addr)
-	cmd.Dir, cmd.SysProcAttr = s.t.TempDir(), dev.DieWithParent()
+	cmd.Dir, cmd.SysProcAttr = s.t.TempDir(), child.DieWithParent()
 	require.NoError(s.t, cmd.Start())
 	s.t.Cleanup(func() { _ = cmd.Wait() })
 	c := connect(s.t, "http://"+addr)

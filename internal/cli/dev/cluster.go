@@ -10,9 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
+	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/internal/base/ports"
 )
 
@@ -31,8 +32,7 @@ type Member struct {
 	Client string // address for clients
 	Log    string // file that the process prints to
 	peer   string
-	cmd    *exec.Cmd
-	ended  chan struct{} // closed when the process has ended
+	child.Process
 }
 
 // firstAddr is where clients look for a server if they are not told an address. The first member
@@ -65,7 +65,8 @@ func Start(program string, n int, flags ...string) (*Cluster, error) {
 			"--listen-client-urls", "http://" + m.Client, "--advertise-client-urls", "http://" + m.Client,
 			"--listen-peer-urls", "http://" + m.peer, "--initial-advertise-peer-urls", "http://" + m.peer,
 			"--initial-cluster", strings.Join(initial, ",")}
-		if err := m.start(program, append(args, flags...)); err != nil {
+		cmd := exec.Command(program, append(args, flags...)...)
+		if m.Process, err = child.StartLogged(cmd, m.Log); err != nil {
 			return c, err
 		}
 	}
@@ -79,47 +80,6 @@ func clientAddr(first bool) (string, error) {
 		}
 	}
 	return ports.Addr()
-}
-
-func (m *Member) start(program string, args []string) error {
-	log, err := os.Create(m.Log)
-	if err != nil {
-		return err
-	}
-	defer log.Close() // the process has a copy
-	m.cmd = exec.Command(program, args...)
-	m.cmd.Stdout, m.cmd.Stderr = log, log
-	m.cmd.SysProcAttr = DieWithParent()
-	if err := m.cmd.Start(); err != nil {
-		return err
-	}
-	m.ended = make(chan struct{})
-	go func() {
-		_ = m.cmd.Wait()
-		close(m.ended)
-	}()
-	return nil
-}
-
-// Running reports whether the process has not ended yet.
-func (m *Member) Running() bool {
-	if m.ended == nil {
-		return false
-	}
-	select {
-	case <-m.ended:
-		return false
-	default:
-		return true
-	}
-}
-
-// Kill ends the process as a crash does.
-func (m *Member) Kill() {
-	if m.ended != nil {
-		_ = m.cmd.Process.Kill() // it may have ended already
-		<-m.ended
-	}
 }
 
 // AwaitReady waits until all members serve clients. It returns an error if one of them has ended.
@@ -158,7 +118,7 @@ func (c *Cluster) Ended() <-chan *Member {
 	first := make(chan *Member, len(c.Members))
 	for _, m := range c.Members {
 		go func() {
-			<-m.ended
+			<-m.Ended
 			first <- m
 		}()
 	}
@@ -175,22 +135,12 @@ func (c *Cluster) Endpoints() (addrs []string) {
 
 // Stop ends all members and deletes their data and logs.
 func (c *Cluster) Stop() error {
+	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
+	defer cancel()
+	var stops sync.WaitGroup
 	for _, m := range c.Members {
-		if m.Running() {
-			_ = m.cmd.Process.Signal(syscall.SIGTERM) // it may have ended in the meantime
-		}
+		stops.Go(func() { m.Terminate(ctx) })
 	}
-	deadline := time.After(stopWithin)
-	for _, m := range c.Members {
-		if m.ended == nil {
-			continue
-		}
-		select {
-		case <-m.ended:
-		case <-deadline:
-			deadline = time.After(0) // for the others, too
-			m.Kill()
-		}
-	}
+	stops.Wait()
 	return os.RemoveAll(c.Dir)
 }

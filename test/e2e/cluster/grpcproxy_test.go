@@ -21,7 +21,7 @@ import (
 	"go.etcd.io/etcd/client/v3/concurrency"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/cli/dev"
+	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -40,7 +40,7 @@ func startProxy(t *testing.T, command string, members []*process.Member, flags .
 		args = append(args, "--advertise-client-url", addr)
 	}
 	cmd, out := exec.Command(process.Binary, args...), &process.Output{}
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, dev.DieWithParent()
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, child.DieWithParent()
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
