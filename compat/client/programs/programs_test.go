@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,45 +14,62 @@ import (
 
 	"github.com/cairn-kv/cairn/cairntest"
 
-	ours "github.com/cairn-kv/cairn/compat/client/programs/cairn"
 	theirs "github.com/cairn-kv/cairn/compat/client/programs/etcd"
 	"github.com/cairn-kv/cairn/compat/process"
 )
 
 const limit = time.Minute
 
-func TestTheCopiesDifferOnlyInTheImports(t *testing.T) {
+// mainFile runs the program that its arguments name.
+const mainFile = `package main
+
+import ("context"; "log"; "os")
+
+func main() {
+	if err := All[os.Args[1]](context.Background(), os.Args[2], os.Stdout); err != nil {
+		log.Fatal(err)
+	}
+}`
+
+// buildWithOurClient returns a command that has all programs, with the import paths of cairn.
+func buildWithOurClient(t *testing.T) string {
 	files, err := filepath.Glob("etcd/*.go")
 	require.NoError(t, err)
-	require.NotEmpty(t, files)
-	for _, name := range files {
-		a, b := lines(t, name), lines(t, "cairn/"+filepath.Base(name))
-		require.Equal(t, a, b, "run go generate in compat/client/programs/etcd")
+	dir := t.TempDir()
+	program := filepath.Join(dir, "programs")
+	args := []string{"build", "-o", program}
+	add := func(name, text string) {
+		args = append(args, filepath.Join(dir, name))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-}
-
-// lines returns a file without imports of clients, comments of generators and empty lines.
-func lines(t *testing.T, name string) []string {
-	text, err := os.ReadFile(name)
-	require.NoError(t, err)
-	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool {
-		return line == "" || strings.Contains(line, "cairn/client") ||
-			strings.Contains(line, "etcd/client/v3") || strings.HasPrefix(line, "//go:generate") ||
-			strings.HasPrefix(line, "// Code generated")
-	})
+	add("main.go", mainFile)
+	change := strings.NewReplacer("package programs", "package main",
+		`"go.etcd.io/etcd/client/v3`, `"github.com/cairn-kv/cairn/client`)
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		require.NoError(t, err)
+		add(filepath.Base(name), change.Replace(string(text)))
+	}
+	out, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return program
 }
 
 // Each program sees the same with both clients.
 func TestPrograms(t *testing.T) {
-	compare(t, func(t *testing.T) string { return cairntest.New(t).Endpoint() })
+	ours := buildWithOurClient(t)
+	t.Run("cairn", func(t *testing.T) {
+		compare(t, ours, func(t *testing.T) string { return cairntest.New(t).Endpoint() })
+	})
+	t.Run("etcd", func(t *testing.T) { compareOnEtcd(t, ours) })
 }
 
 // The servers of etcd are servers for both clients, too.
-func TestProgramsOnEtcd(t *testing.T) {
+func compareOnEtcd(t *testing.T, ours string) {
 	bin := t.TempDir()
 	program, _, err := process.Build(bin)
 	require.NoError(t, err)
-	compare(t, func(t *testing.T) string {
+	compare(t, ours, func(t *testing.T) string {
 		s, err := process.New(program, t.TempDir())
 		require.NoError(t, err)
 		s.Args = []string{"--advertise-client-urls", "http://" + s.Addr} // for Client.Sync
@@ -65,14 +82,16 @@ func TestProgramsOnEtcd(t *testing.T) {
 	})
 }
 
-func compare(t *testing.T, start func(t *testing.T) (endpoint string)) {
+func compare(t *testing.T, ours string, start func(t *testing.T) (endpoint string)) {
 	for name := range theirs.All {
 		t.Run(name, func(t *testing.T) {
 			var a, b bytes.Buffer
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
 			errA := theirs.All[name](ctx, start(t), &a)
-			errB := ours.All[name](ctx, start(t), &b)
+			cmd := exec.CommandContext(ctx, ours, name, start(t))
+			cmd.Stdout, cmd.Stderr = &b, t.Output()
+			errB := cmd.Run()
 			require.NoError(t, errA, "etcd's client")
 			require.NoError(t, errB, "cairn's client\n%s", b.String())
 			require.Equal(t, a.String(), b.String())

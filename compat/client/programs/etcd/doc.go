@@ -1,10 +1,8 @@
-// Package programs has ordinary programs that use etcd's client. The package beside it has the same
-// programs with cairn's client: only the import paths differ.
+// Package programs has ordinary programs that use etcd's client. The tests also build them
+// with cairn's client: they change only the import paths.
 //
 // Each program writes what it sees to out. It uses the keys below its own prefix.
 package programs
-
-//go:generate go run ../copy.go
 
 import (
 	"context"
