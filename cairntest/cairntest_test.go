@@ -1,7 +1,6 @@
 package cairntest_test
 
 import (
-	"context"
 	"net"
 	"testing"
 	"time"
@@ -18,11 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
 
-func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
+var soon = testtime.Context
 
 func TestAServerKeepsItsDataAndAddress(t *testing.T) {
 	s := cairntest.New(t)

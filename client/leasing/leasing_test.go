@@ -19,11 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
 
-func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
+var soon = testtime.Context
 
 func newKV(t *testing.T, s *cairntest.Server) client.KV {
 	kv, done, err := leasing.NewKV(s.Client(), "leases/")

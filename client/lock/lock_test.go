@@ -15,8 +15,8 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/lock"
+	"github.com/cairn-kv/cairn/test/examples"
 	"github.com/cairn-kv/cairn/test/fakekv"
-	"github.com/cairn-kv/cairn/test/goroutines"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/wire"
@@ -25,17 +25,9 @@ import (
 // endpoint is the address of a server for the examples.
 var endpoint string
 
-func TestMain(m *testing.M) {
-	server, stop := cairntest.Start()
-	endpoint = server.Endpoint()
-	goroutines.Main(m, stop)
-}
+func TestMain(m *testing.M) { examples.Main(m, &endpoint) }
 
-func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	t.Cleanup(cancel)
-	return ctx
-}
+var soon = testtime.Context
 
 func TestDoIsExclusive(t *testing.T) {
 	t.Parallel()
