@@ -18,6 +18,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/version"
 
+	"github.com/cairn-kv/cairn/internal/base/clientsrv"
 	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
@@ -249,28 +250,11 @@ type srv struct{}
 func NewSRVDiscover() Discoverer { return srv{} }
 
 func (srv) Discover(domain, serviceName string) (urls []string, err error) {
-	suffix := ""
-	if serviceName != "" {
-		suffix = "-" + serviceName
+	found, err := clientsrv.Lookup(context.Background(), net.DefaultResolver, domain, serviceName)
+	for _, e := range found {
+		host, port, _ := net.SplitHostPort(e.Addr)
+		e.Addr = net.JoinHostPort(host+".", port) // etcd's client returns absolute names
+		urls = append(urls, e.URL())
 	}
-	for _, kind := range []struct {
-		service string
-		scheme  string
-	}{
-		{"etcd-client-ssl", "https"}, {"etcd-client", "http"},
-	} {
-		_, records, lookupErr := net.LookupSRV(kind.service+suffix, "tcp", domain)
-		if lookupErr != nil {
-			err = lookupErr
-			continue
-		}
-		for _, r := range records {
-			host := net.JoinHostPort(r.Target, fmt.Sprint(r.Port))
-			urls = append(urls, kind.scheme+"://"+host)
-		}
-	}
-	if len(urls) > 0 {
-		return slices.Compact(urls), nil
-	}
-	return nil, err
+	return slices.Compact(urls), err
 }
