@@ -27,7 +27,7 @@ func (e *Election) observe(ctx context.Context, out chan<- *client.GetResponse) 
 			leader = resp.Kvs[0]
 			if leader.ModRevision > seen {
 				seen = leader.ModRevision
-				if !tell(ctx, out, resp) {
+				if !tell(ctx, out, &client.GetResponse{Header: resp.Header, Kvs: resp.Kvs[:1]}) {
 					return
 				}
 			}

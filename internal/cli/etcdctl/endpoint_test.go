@@ -37,7 +37,6 @@ func TestEndpointStatus(t *testing.T) {
 "Leader" : 10276657743932975437
 "IsLearner" : false
 "RaftIndex" : 8
-"RaftTerm" : 2
 "RaftAppliedIndex" : 8
 "Errors" : []
 "Endpoint" : "EP"

@@ -154,7 +154,11 @@ func (a *app) getCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			out, c, err := a.session(cmd, kvFormats)
+			formats := kvFormats
+			if o.valueOnly {
+				formats |= table // it gets the error below
+			}
+			out, c, err := a.session(cmd, formats)
 			if err != nil {
 				return err
 			}

@@ -10,7 +10,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-const leaseFormats = simple | fields | asJSON
+// As protobuf, etcd's tool prints only the header of a response, and "lease revoke" fails.
+const leaseFormats = simple | fields | asJSON | protobuf
 
 func (a *app) leaseCommand() *cobra.Command {
 	return group("lease", "Lease related commands",
@@ -58,7 +59,8 @@ func (a *app) leaseGrant() *cobra.Command {
 					t.leaseID("ID", int64(resp.ID))
 					t.field("TTL", resp.TTL)
 				},
-				json: resp,
+				json:  resp,
+				proto: resp.ResponseHeader,
 			})
 		},
 	}
@@ -76,7 +78,7 @@ func (a *app) leaseRevoke() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			out, c, err := a.session(cmd, leaseFormats)
+			out, c, err := a.session(cmd, leaseFormats&^protobuf)
 			if err != nil {
 				return err
 			}
@@ -154,7 +156,8 @@ func timeToLiveView(resp *client.LeaseTimeToLiveResponse, keys bool) view {
 				t.quoted("Key", string(k))
 			}
 		},
-		json: resp,
+		json:  resp,
+		proto: resp.ResponseHeader,
 	}
 }
 
@@ -199,7 +202,8 @@ func (a *app) leaseList() *cobra.Command {
 						t.leaseID("ID", int64(l.ID))
 					}
 				},
-				json: resp,
+				json:  resp,
+				proto: resp.ResponseHeader,
 			})
 		},
 	}
@@ -261,6 +265,7 @@ func keepAliveView(resp *client.LeaseKeepAliveResponse) view {
 			t.leaseID("ID", int64(resp.ID))
 			t.field("TTL", resp.TTL)
 		},
-		json: resp,
+		json:  resp,
+		proto: resp.ResponseHeader,
 	}
 }

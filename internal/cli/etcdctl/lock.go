@@ -37,7 +37,11 @@ SIGTERM, and SIGKILL after 10 seconds.`,
 			if len(args) == 0 {
 				return badArgs("lock takes a lock name argument and an optional command to execute")
 			}
-			out, c, err := a.session(cmd, kvFormats)
+			formats := kvFormats
+			if len(args) > 1 {
+				formats |= table // only the command prints
+			}
+			out, c, err := a.session(cmd, formats)
 			if err != nil {
 				return err
 			}

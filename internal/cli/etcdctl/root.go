@@ -74,7 +74,17 @@ func (a *app) rootCommand() *cobra.Command {
 	if a.Extend != nil {
 		a.Extend(&Session{Program: a.Program, app: a})
 	}
+	for path, aliases := range abbreviations {
+		if c, _, err := root.Find(strings.Fields(path)); err == nil {
+			c.Aliases = append(c.Aliases, aliases...)
+		}
+	}
 	return root
+}
+
+// abbreviations work with etcd's tool. The commands that cairn adds would make them ambiguous.
+var abbreviations = map[string][]string{
+	"user": {"u"}, "downgrade": {"do"}, "member remove": {"r", "re"}, "snapshot save": {"s"},
 }
 
 // Commands returns the names of all commands.

@@ -11,7 +11,6 @@ func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Prints the version of etcdctl",
-		Args:  cobra.NoArgs,
 		Run: func(*cobra.Command, []string) {
 			fmt.Fprintln(a.Stdout, "etcdctl version:", Version)
 			fmt.Fprintln(a.Stdout, "API version:", APIVersion)

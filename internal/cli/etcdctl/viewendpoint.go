@@ -48,7 +48,6 @@ func statusView(list []endpointStatus) view {
 				t.field("Leader", st.Leader)
 				t.field("IsLearner", st.IsLearner)
 				t.field("RaftIndex", st.RaftIndex)
-				t.field("RaftTerm", st.RaftTerm)
 				t.field("RaftAppliedIndex", st.RaftAppliedIndex)
 				t.field("Errors", st.Errors)
 				t.quoted("Endpoint", s.Endpoint)

@@ -51,7 +51,7 @@ type File struct {
 func OpenFile(fs vfs.FS, path string) (*File, error) {
 	f, err := fs.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("snapshot: %w", err)
+		return nil, err
 	}
 	file := &File{path: path, f: f}
 	if err := file.open(); err != nil {
