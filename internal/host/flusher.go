@@ -49,7 +49,7 @@ func (h *Host) flush() {
 		h.cfg.Logger.Warn("failed to flush the database", "error", err.Error())
 		v = nil
 	} else {
-		h.cfg.Metrics.BackendCommit.Observe(time.Since(began).Seconds())
+		h.cfg.Metrics.Flush.Observe(time.Since(began).Seconds())
 	}
 	h.loopBox.put(flushed{v})
 }
