@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 const (
@@ -81,7 +83,7 @@ func (c *Cache[T]) follow(first chan<- error) {
 				first = nil
 			}
 		}
-		_ = sleep(c.ctx, followRetry)
+		_ = clock.Sleep(c.ctx, followRetry)
 		// The next loop gives all keys, and no deletions before.
 		building = (&sorted[T]{}).edit()
 	}
@@ -114,12 +116,12 @@ func (c *Cache[T]) publish(e *edit[T], rev int64) {
 
 // stayConfirmed asks for the revision when nothing has changed for a while, so that Age is small.
 func (c *Cache[T]) stayConfirmed() {
-	for sleep(c.ctx, askWhenIdle) == nil {
+	for clock.Sleep(c.ctx, askWhenIdle) == nil {
 		if c.Age() < askWhenIdle {
 			continue
 		}
 		_ = c.t.Client.RequestProgress(c.ctx) // the answer comes to the watch of follow
-		if sleep(c.ctx, progressTimeout) == nil && c.Age() >= askWhenIdle {
+		if clock.Sleep(c.ctx, progressTimeout) == nil && c.Age() >= askWhenIdle {
 			c.confirmByRead()
 		}
 	}

@@ -22,6 +22,8 @@ import (
 	"google.golang.org/grpc/resolver/manual"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // Client is one logical connection to a cluster. It owns its gRPC channel, its
@@ -337,7 +339,7 @@ func (c *Client) isIn(ctx context.Context, cluster uint64, ep string) bool {
 
 func (c *Client) autoSync() {
 	failed := false
-	for sleep(c.ctx, c.cfg.AutoSyncInterval) == nil {
+	for clock.Sleep(c.ctx, c.cfg.AutoSyncInterval) == nil {
 		ctx, cancel := context.WithTimeout(c.ctx, autoSyncTimeout)
 		err := c.Sync(ctx)
 		cancel()

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // followRetry is the longest pause after a list that could not be read.
@@ -47,7 +49,7 @@ func (c *Client) follow(ctx context.Context, prefix string) iter.Seq2[step, erro
 			if time.Since(began) > 2*followRetry {
 				pause = defaultBackoff
 			}
-			if sleep(ctx, jitter(pause, defaultBackoffJitter)) != nil {
+			if clock.Sleep(ctx, jitter(pause, defaultBackoffJitter)) != nil {
 				yield(step{}, ctx.Err())
 				return
 			}

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/codes"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // A server can be connected and yet not work: its process is frozen, its disk hangs, or it cannot
@@ -297,7 +299,7 @@ func (s *servers) probe(ctx context.Context, suspect *server) {
 	others := make(chan bool, 1)
 	go func() { others <- s.anyOther(ctx, suspect) }()
 	err := s.ask(ctx, suspect)
-	for err != nil && sleep(ctx, probeTimeout/10) == nil { // an election may be under way
+	for err != nil && clock.Sleep(ctx, probeTimeout/10) == nil { // an election may be under way
 		err = s.ask(ctx, suspect)
 	}
 	cancel()

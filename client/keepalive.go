@@ -8,6 +8,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // How keep-alive works. One goroutine (run) owns a bidirectional stream for all
@@ -154,7 +156,7 @@ func (l *lessor) run() {
 // waitClosedStream waits before the next attempt, and then closes the channels of leases that have
 // expired.
 func (l *lessor) waitClosedStream(pause time.Duration) {
-	_ = sleep(l.ctx, pause) // ctx is looked at by the caller
+	_ = clock.Sleep(l.ctx, pause) // ctx is looked at by the caller
 	l.takeDue(time.Now(), false)
 }
 

@@ -9,6 +9,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // LeaseID names a lease. People write it in lower-case hex.
@@ -192,7 +194,7 @@ func (l *lessor) KeepAliveOnce(ctx context.Context, id LeaseID) (*LeaseKeepAlive
 			return nil, ContextError(ctx, err)
 		}
 		wait := min(defaultBackoff<<min(attempt, 10), maxBackoff)
-		if sleep(ctx, wait) != nil {
+		if clock.Sleep(ctx, wait) != nil {
 			return nil, ContextError(ctx, err)
 		}
 	}

@@ -10,6 +10,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // A long list comes in pages. Their size follows the size of the values, so that a page of small
@@ -72,9 +74,9 @@ func (c *Client) pages(ctx context.Context, what string, op Op) iter.Seq2[*KeyVa
 			switch {
 			case err == nil:
 			case op.serializable && pinned && errors.Is(err, rpctypes.ErrFutureRev) &&
-				sleep(ctx, defaultBackoff) == nil:
+				clock.Sleep(ctx, defaultBackoff) == nil:
 				continue // this member lags behind the one that has answered before
-			case op.rev > 0 && RateLimited(err) && sleep(ctx, ratePause) == nil:
+			case op.rev > 0 && RateLimited(err) && clock.Sleep(ctx, ratePause) == nil:
 				continue // otherwise a long list would never come to its end
 			default:
 				yield(nil, c.explain(err, what))

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // The client repeats failed calls by these rules:
@@ -228,7 +230,7 @@ func (c *Client) backoff(ctx context.Context, attempt, quorum int) error {
 		return nil
 	}
 	d := c.cfg.BackoffWaitBetween << min(attempt/quorum-1, 10)
-	return sleep(ctx, jitter(min(d, max(maxBackoff, c.cfg.BackoffWaitBetween)),
+	return clock.Sleep(ctx, jitter(min(d, max(maxBackoff, c.cfg.BackoffWaitBetween)),
 		c.cfg.BackoffJitterFraction))
 }
 
@@ -270,16 +272,4 @@ func (c *Client) TransportError() string {
 // jitter spreads d evenly by the given share to both sides.
 func jitter(d time.Duration, share float64) time.Duration {
 	return time.Duration(float64(d) * (1 + share*(2*rand.Float64()-1)))
-}
-
-// sleep waits for d or for the end of ctx, whose error it returns.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // Table gives the keys below a prefix as values of type T. Strings and []byte are stored as they
@@ -172,7 +174,7 @@ func (t Table[T]) Update(
 			return t.Client.explain(err, what)
 		}
 		kvs = r.Responses[0].GetResponseRange().GetKvs()
-		if sleep(ctx, rand.N(pause)) != nil {
+		if clock.Sleep(ctx, rand.N(pause)) != nil {
 			return fmt.Errorf("%s: %w", what, ctx.Err())
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // watchConn is one gRPC stream of a watchStream. Its goroutines end when its
@@ -73,7 +75,7 @@ func (ws *watchStream) report(ctx context.Context, ev watchEvent) bool {
 func (ws *watchStream) serve(
 	ctx context.Context, c *watchConn, wait time.Duration, renew bool,
 ) error {
-	if sleep(ctx, wait) != nil {
+	if clock.Sleep(ctx, wait) != nil {
 		return nil
 	}
 	if renew {

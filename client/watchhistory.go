@@ -2,6 +2,8 @@ package client
 
 import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // A cluster that was restored from a backup may begin again at a lower revision than its clients
@@ -69,7 +71,7 @@ func (ws *watchStream) ask() {
 				ws.report(c.ctx, watchEvent{conn: c, now: r.Header})
 				return
 			}
-			if isHalt(c.ctx, err) && !RateLimited(err) || sleep(c.ctx, followRetry) != nil {
+			if isHalt(c.ctx, err) && !RateLimited(err) || clock.Sleep(c.ctx, followRetry) != nil {
 				return
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/internal/session"
 	"github.com/cairn-kv/cairn/client/lock"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 const retry = time.Second // pause after an attempt that has failed
@@ -45,7 +46,7 @@ func (e Election) Run(
 		case ctx.Err() == nil && !e.transient(err):
 			return fmt.Errorf("election %q: %w", e.Name, err)
 		}
-		if err := e.pause(ctx); err != nil {
+		if err := clock.Sleep(ctx, retry); err != nil {
 			return err
 		}
 	}
@@ -94,7 +95,7 @@ func (e Election) Leaders(ctx context.Context) iter.Seq2[string, error] {
 				return
 			}
 			if err != nil {
-				_ = e.pause(ctx)
+				_ = clock.Sleep(ctx, retry)
 			}
 		}
 	}
@@ -109,13 +110,4 @@ func (e Election) awaitChange(ctx context.Context, rev int64) error {
 		return err
 	}
 	return ctx.Err()
-}
-
-func (e Election) pause(ctx context.Context) error {
-	select {
-	case <-time.After(retry):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -42,7 +43,7 @@ func TestOnlyTheCallerLimitsAHash(t *testing.T) {
 			t.Cleanup(c.Close)
 			return c
 		}
-		c := restart(timeout, func(ctx context.Context) { sleep(ctx, 2*timeout) })
+		c := restart(timeout, func(ctx context.Context) { _ = clock.Sleep(ctx, 2*timeout) })
 		h, err := c.HashKV(t.Context(), m.url, testCluster, 5, new(int64(-1)))
 		require.NoError(t, err)
 		require.NoError(t, <-ended)
@@ -53,7 +54,7 @@ func TestOnlyTheCallerLimitsAHash(t *testing.T) {
 		defer cancel()
 		c = restart(time.Minute, func(own context.Context) {
 			cancel()
-			sleep(own, 10*time.Second)
+			_ = clock.Sleep(own, 10*time.Second)
 		})
 		_, err = c.HashKV(ctx, m.url, testCluster, 5, new(int64(-1)))
 		require.ErrorIs(t, err, context.Canceled)

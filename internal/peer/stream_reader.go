@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -34,7 +34,7 @@ func newStreamReader(p *peer, kind streamKind) *streamReader { return &streamRea
 func (in *streamReader) run() {
 	p := in.p
 	for attempt := 0; p.ctx.Err() == nil; attempt++ {
-		if !sleep(p.ctx, retryDelays[min(attempt, len(retryDelays)-1)]) {
+		if clock.Sleep(p.ctx, retryDelays[min(attempt, len(retryDelays)-1)]) != nil {
 			return
 		}
 		began := time.Now()
@@ -150,20 +150,5 @@ func (in *streamReader) read(body io.Reader) error {
 					"error", err.Error())
 			}
 		}
-	}
-}
-
-// sleep waits for d. It returns false if the context has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

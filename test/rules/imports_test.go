@@ -15,6 +15,7 @@ import (
 
 // impure are the packages that bring waiting, chance or the world outside.
 const impure = "context log log/slog math/rand math/rand/v2 net net/http os " +
+	module + "/internal/base/clock " +
 	"github.com/prometheus/client_golang/prometheus"
 
 // layers lists the folders from the top down. A package imports only its own layer and those below.

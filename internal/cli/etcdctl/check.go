@@ -19,6 +19,7 @@ import (
 	"github.com/vbauerster/mpb/v8/decor"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 const (
@@ -85,18 +86,18 @@ func (a *app) beginCheck(cmd *cobra.Command, o *checkFlags) (*checkRun, error) {
 	}
 	ctx, cancel := a.timed(cmd)
 	defer cancel()
-	resp, err := c.Get(ctx, o.prefix, client.WithPrefix(), client.WithLimit(1),
-		client.WithKeysOnly())
+	resp, err := c.Get(ctx, o.prefix, client.WithPrefix(), client.WithLimit(1))
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
 	if len(resp.Kvs) > 0 {
 		c.Close()
-		return nil,
-			fail(exitInvalidInput,
-				"prefix %q has keys. Delete with 'etcdctl del --prefix %s' first", o.prefix,
-				o.prefix)
+		del := "etcdctl del --prefix " + o.prefix
+		if cmd.Name() == "perf" { // etcd's two checks differ in this
+			del = "'" + del + "'"
+		}
+		return nil, fail(exitInvalidInput, "prefix %q has keys. Delete with %s first", o.prefix, del)
 	}
 	return &checkRun{a: a, flags: o, cfg: *cfg, writes: c}, nil
 }
@@ -168,7 +169,7 @@ func (r *checkRun) write(
 				if rate > 0 {
 					due := began.Add(time.Duration(float64(i) / float64(rate) * float64(
 						time.Second)))
-					if sleep(ctx, time.Until(due)) != nil {
+					if clock.Sleep(ctx, time.Until(due)) != nil {
 						return
 					}
 				}

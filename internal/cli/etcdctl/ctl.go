@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // The versions that the tool prints.
@@ -89,7 +90,7 @@ func (p *Program) Run() int {
 		p.Context = context.Background()
 	}
 	if p.Sleep == nil {
-		p.Sleep = sleep
+		p.Sleep = clock.Sleep
 	}
 	p.Stdout, p.Stderr = guard(p.Stdout), guard(p.Stderr)
 	switch api := a.env("ETCDCTL_API"); {
@@ -172,17 +173,6 @@ func (a *app) interruptible(ctx context.Context) (context.Context, context.Cance
 		}
 	}()
 	return ctx, cancel
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // guarded is a writer for several goroutines. The bytes of one Write stay together.

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clientsrv"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // Program is one run of the tool. Fields below Version that are not set take the values of the
@@ -83,7 +84,7 @@ func (p *Program) Run() int {
 		p.Resolver = net.DefaultResolver
 	}
 	if p.sleep == nil {
-		p.sleep = sleep
+		p.sleep = clock.Sleep
 	}
 	a := &app{Program: p}
 	return a.report(a.dispatch(a.rootCommand(), p.Args))
@@ -114,16 +115,5 @@ func (a *app) timed() (ctx context.Context, done func()) {
 	return ctx, func() {
 		cancel()
 		a.used += time.Since(begin)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

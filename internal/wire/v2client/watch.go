@@ -7,13 +7,16 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // WatchOptions has the options of a watch.
 type WatchOptions struct {
 	// AfterIndex is the index after which changes are reported. 0 means all changes from now on.
 	AfterIndex uint64
-	Recursive  bool // also changes below the key
+	FromIndex  uint64 // the first index to report, if AfterIndex is 0
+	Recursive  bool   // also changes below the key
 }
 
 // Watcher waits for changes of a key. Only one goroutine may use it.
@@ -26,7 +29,7 @@ type Watcher struct {
 
 // Watch returns a watcher. It sends no request yet.
 func (c *Client) Watch(key string, o WatchOptions) *Watcher {
-	w := &Watcher{client: c, path: c.keyPath(key), recursive: o.Recursive}
+	w := &Watcher{client: c, path: c.keyPath(key), recursive: o.Recursive, next: o.FromIndex}
 	if o.AfterIndex > 0 {
 		w.next = o.AfterIndex + 1
 	}
@@ -48,7 +51,7 @@ func (w *Watcher) Next(ctx context.Context) (*Result, error) {
 				"recursive": {strconv.FormatBool(w.recursive)},
 			}})
 		if errors.Is(err, ErrEmptyBody) {
-			if err := sleep(ctx, minWatchTime-time.Since(asked)); err != nil {
+			if err := clock.Sleep(ctx, minWatchTime-time.Since(asked)); err != nil {
 				return nil, err
 			}
 			continue
@@ -58,16 +61,5 @@ func (w *Watcher) Next(ctx context.Context) (*Result, error) {
 		}
 		w.next = res.Node.ModifiedIndex + 1
 		return res, nil
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
