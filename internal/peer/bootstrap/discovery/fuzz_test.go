@@ -53,6 +53,7 @@ func FuzzToken(f *testing.F) {
 		{size, some, made, nodes, nodes}, {size, nodes, nodes}, {`404 {"errorCode":100}`},
 		{`500 {"errorCode":300,"message":"x"}`},
 		{size, some, `412 {"errorCode":105}`}, {`200 {"node":{"value":"1"}}`, some, some, made, some},
+		{size, `200 {"node":{"nodes":[null]}}`},
 		{`<html>`}, {`200 {"node":null}`}, {size, `200 {"node":{"nodes":[{"value":"=,=&="}]}}`}} {
 		f.Add(strings.Join(s, "\n"))
 	}
@@ -63,8 +64,8 @@ func FuzzToken(f *testing.F) {
 			k := &talker{answers: strings.Split(text, "\n"), done: cancel}
 			token := &Token{URL: "http://h/v2/keys/t",
 				Logger: slog.New(slog.NewTextHandler(io.Discard, nil))}
-			r := &registering{Token: token, http: &http.Client{Transport: k}, base: token.URL,
-				id: id, urls: "me=http://me:1"}
+			r := &registering{Token: token, id: id, urls: "me=http://me:1"}
+			require.NoError(t, r.connect(k))
 			given := len(k.answers)
 			s, err := r.try(ctx)
 			cancel()

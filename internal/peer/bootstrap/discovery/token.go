@@ -3,19 +3,20 @@ package discovery
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
 // More errors of a discovery URL.
@@ -70,7 +71,6 @@ func (t *Token) run(ctx context.Context, r *registering) (string, error) {
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return "", fmt.Errorf("discovery: %q is not a discovery URL: expected http://HOST:PORT/v2/keys/PATH", t.URL)
 	}
-	r.base = strings.TrimSuffix(t.URL, "/")
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
 	if t.Proxy != "" {
@@ -84,7 +84,9 @@ func (t *Token) run(ctx context.Context, r *registering) (string, error) {
 		}
 		transport.Proxy = http.ProxyURL(through)
 	}
-	r.http = &http.Client{Transport: transport}
+	if err := r.connect(transport); err != nil {
+		return "", err
+	}
 	pause := t.Pause
 	if pause == nil {
 		pause = doubling
@@ -103,12 +105,7 @@ func (t *Token) run(ctx context.Context, r *registering) (string, error) {
 }
 
 func doubling(ctx context.Context, n int) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(time.Second << min(n, mostDoublings)):
-		return nil
-	}
+	return clock.Sleep(ctx, time.Second<<min(n, mostDoublings))
 }
 
 // transientError is an error of a request that may succeed if it is sent again.
@@ -119,8 +116,7 @@ func (e *transientError) Unwrap() error { return e.error }
 // registering is one use of a Token: by a member that registers, or by a process that only reads.
 type registering struct {
 	*Token
-	http *http.Client
-	base string
+	keys *v2client.Client
 	id   string // ID of the member; "" if the process only reads
 	urls string
 	mine bool // this member has registered
@@ -161,7 +157,9 @@ func (r *registering) try(ctx context.Context) (string, error) {
 	}
 }
 
-func (r *registering) own(n node) bool { return n.name() == r.id }
+type node = *v2client.Node
+
+func (r *registering) own(n node) bool { return path.Base(n.Key) == r.id }
 
 // register adds this member, and waits until the server that answers has applied the change.
 func (r *registering) register(ctx context.Context, members []node, size int) error {
@@ -174,15 +172,13 @@ func (r *registering) register(ctx context.Context, members []node, size int) er
 	case len(members) >= size:
 		return ErrFull
 	}
-	body := url.Values{"value": {r.urls}}.Encode()
-	a, err := r.request(ctx, http.MethodPut, "/"+r.id+"?prevExist=false", body, requestWithin)
-	switch {
-	case err != nil:
-		return err
-	case a.ErrorCode == codeNodeExist:
+	limited, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+	a, err := r.keys.Set(limited, r.id, r.urls, v2client.SetOptions{PrevExist: v2client.Absent})
+	if code(err) == codeNodeExist {
 		return fmt.Errorf("%w: member %s has registered before", ErrDuplicate, r.id)
-	case a.ErrorCode != 0:
-		return a.err()
+	} else if err != nil {
+		return r.failure(err)
 	}
 	r.mine = true
 	return r.await(ctx, "/"+r.id, a.Node.CreatedIndex)
@@ -190,14 +186,11 @@ func (r *registering) register(ctx context.Context, members []node, size int) er
 
 // size returns the number of members that the cluster needs.
 func (r *registering) size(ctx context.Context) (int, error) {
-	a, err := r.request(ctx, http.MethodGet, "/_config/size", "", requestWithin)
-	switch {
-	case err != nil:
-		return 0, err
-	case a.ErrorCode == codeKeyNotFound:
+	a, err := r.get(ctx, "_config/size")
+	if code(err) == codeKeyNotFound {
 		return 0, ErrSizeNotFound
-	case a.ErrorCode != 0:
-		return 0, a.err()
+	} else if err != nil {
+		return 0, r.failure(err)
 	}
 	n, err := strconv.ParseUint(a.Node.Value, 10, 32)
 	if err != nil || n == 0 || n > mostMembers {
@@ -209,31 +202,27 @@ func (r *registering) size(ctx context.Context) (int, error) {
 // members returns the registered members, in the order in which they registered, and the index of
 // this state.
 func (r *registering) members(ctx context.Context) ([]node, uint64, error) {
-	a, err := r.request(ctx, http.MethodGet, "", "", requestWithin)
+	a, err := r.get(ctx, "")
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, r.failure(err)
 	}
-	if a.ErrorCode != 0 {
-		return nil, 0, a.err()
-	}
-	out := slices.DeleteFunc(a.Node.Nodes, func(n node) bool { return n.name() == "_config" })
+	out := slices.DeleteFunc(a.Node.Nodes, func(n node) bool {
+		return n == nil || path.Base(n.Key) == "_config"
+	})
 	slices.SortFunc(out, func(a, b node) int { return cmp.Compare(a.CreatedIndex, b.CreatedIndex) })
-	return out, a.index, nil
+	return out, a.Index, nil
 }
 
 // await waits for a change at or after the index. It may also return without a change.
-func (r *registering) await(ctx context.Context, path string, index uint64) error {
-	a, err := r.request(ctx, http.MethodGet, fmt.Sprintf("%s?recursive=true&wait=true&waitIndex=%d", path, index), "",
-		waitWithin)
-	switch {
-	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil:
-		return nil // no change for a while
-	case err != nil:
-		return err
-	case a.ErrorCode != 0 && a.ErrorCode != codeCleared:
-		return a.err()
+func (r *registering) await(ctx context.Context, key string, index uint64) error {
+	limited, cancel := context.WithTimeout(ctx, waitWithin)
+	defer cancel()
+	w := r.keys.Watch(key, v2client.WatchOptions{FromIndex: index, Recursive: true})
+	_, err := w.Next(limited)
+	if err == nil || code(err) == codeCleared || limited.Err() != nil && ctx.Err() == nil {
+		return nil
 	}
-	return nil
+	return r.failure(err)
 }
 
 // joined returns the registered members as one list.
@@ -248,14 +237,16 @@ func joined(members []node) (string, error) {
 			name, u, ok := strings.Cut(pair, "=")
 			parsed, err := url.Parse(u)
 			if !ok || name == "" || err != nil || parsed.Host == "" {
-				return "", fmt.Errorf("%w: member %s has registered as %q", ErrInvalidURL, m.name(), m.Value)
+				return "", fmt.Errorf("%w: member %s has registered as %q", ErrInvalidURL,
+					path.Base(m.Key), m.Value)
 			}
 			first = name
 			parts = append(parts, pair)
 		}
 		switch {
 		case first == "":
-			return "", fmt.Errorf("%w: member %s has registered as %q", ErrInvalidURL, m.name(), m.Value)
+			return "", fmt.Errorf("%w: member %s has registered as %q", ErrInvalidURL,
+				path.Base(m.Key), m.Value)
 		case names[first]:
 			return "", fmt.Errorf("%w: %q", ErrDuplicateName, first)
 		}
@@ -264,64 +255,49 @@ func joined(members []node) (string, error) {
 	return strings.Join(parts, ","), nil
 }
 
-// node is a node of the v2 API.
-type node struct {
-	Key          string `json:"key"`
-	Value        string `json:"value"`
-	Nodes        []node `json:"nodes"`
-	CreatedIndex uint64 `json:"createdIndex"`
-}
-
-func (n node) name() string { return n.Key[strings.LastIndexByte(n.Key, '/')+1:] }
-
-// answer is a response of the v2 API: a node, or an error.
-type answer struct {
-	Node      *node  `json:"node"`
-	ErrorCode int    `json:"errorCode"`
-	Message   string `json:"message"`
-	Cause     string `json:"cause"`
-	index     uint64
-}
-
-func (a *answer) err() error {
-	err := fmt.Errorf("discovery: the service answers %d: %s (%s)", a.ErrorCode, a.Message, a.Cause)
-	if a.ErrorCode >= codeRaft {
-		return &transientError{err}
+// connect makes the client. The directory of the token is the root of its keys.
+func (r *registering) connect(transport http.RoundTripper) error {
+	c, err := v2client.New(v2client.Config{Endpoints: []string{r.URL},
+		Transport: bounded{&http.Client{Transport: transport}}})
+	if err == nil {
+		r.keys = c.Below("")
 	}
 	return err
 }
 
-// request sends a request to the service. The response has a node or an error code.
-func (r *registering) request(ctx context.Context, method, path, body string,
-	within time.Duration) (*answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, method, r.base+path, strings.NewReader(body))
-	if err != nil {
-		return nil, fmt.Errorf("discovery: %w", err)
+// bounded limits the size of responses. Its client sends the user and the password of a URL.
+type bounded struct{ client *http.Client }
+
+func (b bounded) RoundTrip(q *http.Request) (*http.Response, error) {
+	resp, err := b.client.Do(q)
+	if err == nil {
+		resp.Body = http.MaxBytesReader(nil, resp.Body, mostAnswer)
 	}
-	if body != "" {
-		q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	return resp, err
+}
+
+// code returns the error code of the v2 API, or 0.
+func code(err error) int {
+	if e, ok := errors.AsType[*v2client.Error](err); ok {
+		return e.Code
 	}
-	resp, err := r.http.Do(q)
-	if err != nil {
-		return nil, &transientError{fmt.Errorf("discovery: %w", err)}
-	}
-	defer func() { _ = resp.Body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, mostAnswer))
+	return 0
+}
+
+// failure decides whether a failed request is worth another attempt.
+func (r *registering) failure(err error) error {
+	e, refused := errors.AsType[*v2client.Error](err)
 	switch {
-	case err != nil:
-		return nil, &transientError{fmt.Errorf("discovery: %w", err)}
-	case len(b) == 0 && resp.StatusCode < http.StatusBadRequest:
-		return nil, &transientError{fmt.Errorf("discovery: an empty answer: %w", io.ErrUnexpectedEOF)}
+	case errors.Is(err, v2client.ErrInvalidJSON) || refused && e.Code == 0:
+		return fmt.Errorf("%w: %s gives no response of the v2 API", ErrBadEndpoint, r.URL)
+	case refused && e.Code < codeRaft:
+		return fmt.Errorf("discovery: the service answers %w", err)
 	}
-	a := &answer{}
-	if err := json.Unmarshal(b, a); err != nil || a.Node == nil && a.ErrorCode == 0 {
-		if resp.StatusCode >= http.StatusInternalServerError {
-			return nil, &transientError{fmt.Errorf("discovery: the service answers %s", resp.Status)}
-		}
-		return nil, fmt.Errorf("%w: %s answers %s, which is not a response of the v2 API", ErrBadEndpoint, r.base, resp.Status)
-	}
-	a.index, _ = strconv.ParseUint(resp.Header.Get("X-Etcd-Index"), 10, 64)
-	return a, nil
+	return &transientError{fmt.Errorf("discovery: %w", err)}
+}
+
+func (r *registering) get(ctx context.Context, key string) (*v2client.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+	return r.keys.Get(ctx, key, v2client.GetOptions{})
 }
