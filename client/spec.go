@@ -1,15 +1,17 @@
 package client
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 // ConfigSpec is a configuration as users write it, in flags or in a file. NewClientConfig makes a
@@ -104,7 +106,7 @@ func (s *SecureConfig) config() (*tls.Config, error) {
 	}
 	if s.Cert != "" {
 		read := func() (*tls.Certificate, error) {
-			pair, err := tls.LoadX509KeyPair(s.Cert, s.Key)
+			pair, err := tlsfiles.LoadPair(s.Cert, s.Key)
 			return &pair, err
 		}
 		if _, err := read(); err != nil {
@@ -115,11 +117,12 @@ func (s *SecureConfig) config() (*tls.Config, error) {
 		}
 	}
 	if s.Cacert != "" {
-		pem, err := os.ReadFile(s.Cacert)
+		pem, err := tlsfiles.ReadPEM(s.Cacert)
 		if err != nil {
 			return nil, err
 		}
 		cfg.RootCAs = x509.NewCertPool()
+		pem = bytes.ReplaceAll(pem, []byte(" TRUSTED CERTIFICATE-"), []byte(" CERTIFICATE-"))
 		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, errors.New("etcdclient: no certificate in " + s.Cacert)
 		}

@@ -1,15 +1,14 @@
 package server
 
 import (
-	"bytes"
-	"encoding/pem"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 // peerRisks returns the ways in which a process that is not a member can read or change all data
@@ -49,26 +48,12 @@ func isLocal(u url.URL) bool {
 	return !serverurl.IsTCP(u) || u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// sameAuthority reports whether two files have a certificate in common.
+// sameAuthority reports whether two files have a certificate in common. A file that cannot be read
+// has none.
 func sameAuthority(a, b string) bool {
-	theirs := certificatesOf(b)
-	return slices.ContainsFunc(certificatesOf(a), func(c []byte) bool {
-		return slices.ContainsFunc(theirs, func(o []byte) bool { return bytes.Equal(c, o) })
+	ours, _ := tlsfiles.ReadCertificates(a)
+	theirs, _ := tlsfiles.ReadCertificates(b)
+	return slices.ContainsFunc(ours, func(c *x509.Certificate) bool {
+		return slices.ContainsFunc(theirs, c.Equal)
 	})
-}
-
-// certificatesOf returns the certificates in a file. It returns none if the file cannot be read:
-// openTLS has reported that error.
-func certificatesOf(file string) (out [][]byte) {
-	rest, err := os.ReadFile(file)
-	if err != nil {
-		return nil
-	}
-	for {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			return out
-		}
-		out = append(out, block.Bytes)
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 // mostLogLevelBytes limits the body of a request.
@@ -45,8 +46,8 @@ func logLevel(name string) (slog.Level, bool) {
 // ServeHTTP implements http.Handler.
 func (l *LogLevel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var q struct{ Level string }
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, mostLogLevelBytes)).Decode(
-		&q); err != nil {
+	body := textfile.NewReader(http.MaxBytesReader(w, r.Body, mostLogLevelBytes))
+	if err := json.NewDecoder(body).Decode(&q); err != nil {
 		access.WriteError(w, http.StatusBadRequest, "Invalid json body")
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 // mostAuth bounds the body of a request, in bytes.
@@ -121,7 +122,7 @@ func (a *Auth) listRoles(w http.ResponseWriter, r *http.Request) {
 
 // readBody decodes the JSON of a request.
 func readBody(w http.ResponseWriter, r *http.Request, to any) bool {
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, mostAuth)).Decode(to)
+	err := json.NewDecoder(textfile.NewReader(http.MaxBytesReader(w, r.Body, mostAuth))).Decode(to)
 	if err != nil {
 		message(w, http.StatusBadRequest, "Invalid JSON in request body.")
 	}

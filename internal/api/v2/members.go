@@ -14,6 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -196,7 +197,7 @@ func peerURLs(w http.ResponseWriter, r *http.Request) ([]string, bool) {
 		PeerURLs []string `json:"peerURLs"`
 	}
 	if err == nil {
-		err = json.Unmarshal(b, &body)
+		err = json.Unmarshal(textfile.Decode(b), &body)
 	}
 	var urls []string
 	if err == nil {

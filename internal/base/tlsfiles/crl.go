@@ -40,7 +40,7 @@ func readCRL(name string) (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	lists, err := blocks(b, "X509 CRL")
+	lists, err := blocks(cleanPEM(b), "X509 CRL")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

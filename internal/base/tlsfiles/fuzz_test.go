@@ -38,6 +38,7 @@ func FuzzFiles(f *testing.F) {
 	name := filepath.Join(dir, "file")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		require.NoError(t, os.WriteFile(name, b, 0o600))
+		b = cleanPEM(b)
 		began := func(kind string) int {
 			return bytes.Count(append([]byte("\n"), b...), []byte("\n-----BEGIN "+kind+"-----"))
 		}
@@ -69,9 +70,9 @@ func FuzzFiles(f *testing.F) {
 			all := x509.NewCertPool()
 			found := 0
 			for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
-				if block.Type == "CERTIFICATE" {
+				cert, err := x509.ParseCertificate(block.Bytes)
+				if err == nil || block.Type == "CERTIFICATE" {
 					found++
-					cert, err := x509.ParseCertificate(block.Bytes)
 					require.NoError(t, err)
 					all.AddCert(cert)
 				}

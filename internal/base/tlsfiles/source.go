@@ -170,6 +170,14 @@ func (s *Source) load() (*content, error) {
 	c.client.ServerName = o.ServerName
 	c.client.InsecureSkipVerify = o.SkipVerify
 	c.client.Certificates = shown
+	if len(shown) > 0 {
+		// Go would hold back a certificate of an unknown issuer, and so hide the cause.
+		c.client.GetClientCertificate = func(
+			*tls.CertificateRequestInfo,
+		) (*tls.Certificate, error) {
+			return &shown[0], nil
+		}
+	}
 	c.client.VerifyConnection = func(cs tls.ConnectionState) error { return s.judge(c, &cs) }
 
 	c.server = base.Clone()
@@ -200,7 +208,8 @@ func (s *Source) judge(c *content, cs *tls.ConnectionState) error {
 		return nil
 	}
 	if len(cs.VerifiedChains) == 0 {
-		return errors.New("certificate authentication failed: the certificate was not verified")
+		return errors.New(
+			"client certificate authentication failed: the certificate was not verified")
 	}
 	leaf := cs.VerifiedChains[0][0]
 	if slices.Contains(o.AllowedCNs, leaf.Subject.CommonName) {
@@ -211,7 +220,7 @@ func (s *Source) judge(c *content, cs *tls.ConnectionState) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("certificate authentication failed: %q is not an allowed name",
+	return fmt.Errorf("client certificate authentication failed: %q is not an allowed name",
 		leaf.Subject.CommonName)
 }
 

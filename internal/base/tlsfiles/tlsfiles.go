@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 )
 
 // Files has the names of PEM files. An empty name means no file.
@@ -47,7 +46,7 @@ func (f Files) pair() ([]tls.Certificate, error) {
 	if f.Cert == "" {
 		return nil, nil
 	}
-	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	pair, err := LoadPair(f.Cert, f.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -60,23 +59,5 @@ func (f Files) authorities() (cas []*x509.Certificate, err error) {
 	if f.CA == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(f.CA)
-	if err != nil {
-		return nil, err
-	}
-	certs, err := blocks(b, "CERTIFICATE")
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", f.CA, err)
-	}
-	if len(certs) == 0 {
-		return nil, fmt.Errorf("no certificate found in %s", f.CA)
-	}
-	for _, der := range certs {
-		cert, err := x509.ParseCertificate(der)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", f.CA, err)
-		}
-		cas = append(cas, cert)
-	}
-	return cas, nil
+	return ReadCertificates(f.CA)
 }

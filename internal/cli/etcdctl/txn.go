@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 func (a *app) txnCommand() *cobra.Command {
@@ -57,7 +58,7 @@ all of them hold, and those for when not.
 
 // readTxn reads the three sections of a transaction. The end of the input ends all sections.
 func (a *app) readTxn(ctx context.Context, interactive bool) (client.Op, error) {
-	in := bufio.NewReader(a.Stdin)
+	in := bufio.NewReader(textfile.NewReader(a.Stdin))
 	section := func(prompt string, each func(line string) error) error {
 		if interactive {
 			fmt.Fprintln(a.Stdout, prompt)

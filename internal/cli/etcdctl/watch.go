@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 func (a *app) watchCommand() *cobra.Command {
@@ -133,7 +134,7 @@ type inputLine struct {
 // readLines reads stdin until it ends. A blocked read may continue after the command. It ends with
 // the process.
 func (a *app) readLines(ctx context.Context, lines chan<- inputLine) {
-	r := bufio.NewReader(a.Stdin)
+	r := bufio.NewReader(textfile.NewReader(a.Stdin))
 	for {
 		text, err := r.ReadString('\n')
 		if err == nil || strings.TrimSpace(text) != "" {

@@ -3,6 +3,7 @@
 package prompt
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,8 @@ import (
 	"strings"
 
 	"golang.org/x/term"
+
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 const longest = 64 << 10 // maximum length of a line, in bytes
@@ -38,16 +41,29 @@ func Line(r io.Reader) (string, error) {
 	for {
 		n, err := r.Read(b[:])
 		if n > 0 {
-			if b[0] == '\n' {
-				return string(line), nil
+			line = append(line, b[0])
+			if text, ok := cutLineEnd(line); ok {
+				return string(textfile.Decode(text)), nil
 			}
-			if len(line) == longest {
+			if len(line) > longest {
 				return "", fmt.Errorf("a line of the input has more than %d bytes", longest)
 			}
-			line = append(line, b[0])
 		}
 		if err != nil {
-			return string(line), err
+			return string(textfile.Decode(line)), err
 		}
 	}
+}
+
+// cutLineEnd removes the line end, in the encoding that a byte order mark names.
+func cutLineEnd(line []byte) (text []byte, found bool) {
+	end := "\n"
+	switch string(line[:min(2, len(line))]) {
+	case "\xff\xfe":
+		end = "\n\x00"
+	case "\xfe\xff":
+		end = "\x00\n"
+	}
+	text, found = bytes.CutSuffix(line, []byte(end))
+	return text, found && len(line)%len(end) == 0
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 const (
@@ -65,10 +67,10 @@ type Set struct {
 // never contain a part of a secret.
 func Parse(text string) (set Set, err error) {
 	n := 0
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(string(textfile.Decode([]byte(text)))) {
 		line, _, _ = strings.Cut(line, "#")
 		for _, word := range strings.FieldsFunc(line, func(r rune) bool {
-			return strings.ContainsRune(" \t\r\n,", r)
+			return strings.ContainsRune(" \t\r\n,\ufeff", r)
 		}) {
 			n++
 			if word == unprotected {

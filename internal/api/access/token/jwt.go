@@ -1,8 +1,10 @@
 package token
 
 import (
+	"cmp"
 	"context"
 	"crypto"
+	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -45,15 +48,25 @@ func newJWT(opts map[string]string, log *slog.Logger) (*signed, error) {
 	if s.method == nil || s.method == jwt.SigningMethodNone {
 		return fail("sign-method=%q is unknown: use RS, PS, ES or HS with 256, 384 or 512, or EdDSA", opts["sign-method"])
 	}
-	if t, ok := opts["ttl"]; ok {
+	if t := opts["ttl"]; t != "" {
 		d, err := time.ParseDuration(t)
-		if err != nil || d <= 0 {
+		if err != nil {
 			return fail("ttl=%q is not a duration", t)
+		}
+		if d <= 0 {
+			log.Warn("each JWT expires at once: set a ttl above 0", "ttl", t)
 		}
 		s.ttl = d
 	}
 	if err := s.load(opts["priv-key"], opts["pub-key"]); err != nil {
 		return fail("%w", err)
+	}
+	if m, ok := s.method.(*jwt.SigningMethodECDSA); ok {
+		if curve := s.public.(*ecdsa.PublicKey).Params(); curve.BitSize != m.CurveBits {
+			log.Warn("each login will fail: the curve of the JWT key does not fit the sign-method",
+				"file", cmp.Or(opts["priv-key"], opts["pub-key"]), "curve", curve.Name,
+				"sign-method", m.Name, "needs", fmt.Sprintf("P-%d", m.CurveBits))
+		}
 	}
 	s.parser = jwt.NewParser(jwt.WithValidMethods([]string{s.method.Alg()}),
 		jwt.WithExpirationRequired(), jwt.WithStrictDecoding())
@@ -80,29 +93,29 @@ func (s *signed) load(private, public string) error {
 		return nil
 	}
 	if private != "" {
-		pem, err := os.ReadFile(private)
+		pem, err := tlsfiles.ReadKey(private)
 		if err != nil {
 			return err
 		}
 		key, err := parsePrivate(s.method, pem)
 		if err != nil {
-			return fmt.Errorf("%s: %w", private, err)
+			return fmt.Errorf("%s is no private key for %s: %w", private, s.method.Alg(), err)
 		}
 		s.private, s.public = key, key.Public()
 	}
 	if public == "" {
 		return nil
 	}
-	pem, err := os.ReadFile(public)
+	pem, err := tlsfiles.ReadKey(public)
 	if err != nil {
 		return err
 	}
 	key, err := parsePublic(s.method, pem)
 	if err != nil {
-		return fmt.Errorf("%s: %w", public, err)
+		return fmt.Errorf("%s is no public key for %s: %w", public, s.method.Alg(), err)
 	}
 	if own, ok := s.public.(interface{ Equal(crypto.PublicKey) bool }); ok && !own.Equal(key) {
-		return errors.New("priv-key and pub-key do not belong together")
+		return fmt.Errorf("priv-key and pub-key do not belong together: %s, %s", private, public)
 	}
 	s.public = key
 	return nil

@@ -219,7 +219,7 @@ func TestOptions(t *testing.T) {
 		"jwt,sign-method=EdDSA", "jwt,sign-method=HS256,pub-key=" + public,
 		"jwt,sign-method=EdDSA,priv-key=/does/not/exist", "jwt,sign-method=RS256,priv-key=" + private, "jwt,sign-method=EdDSA,priv-key=" + private +
 			",ttl=x",
-		"jwt,sign-method=EdDSA,priv-key=" + private + ",ttl=0s", "jwt,sign-method=EdDSA,sign-method=EdDSA,priv-key=" + private,
+		"jwt,sign-method=EdDSA,priv-key=" + private + ",ttl=5", "jwt,sign-method=EdDSA,sign-method=EdDSA,priv-key=" + private,
 		"jwt,sign-method=EdDSA,priv-key=" + private + ",pub-key=" + otherPublic, "simple,x"} {
 		_, err := New(Config{Options: bad, Logger: quiet()})
 		require.ErrorIs(t, err, errOptions, bad)
