@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -59,11 +60,24 @@ func CreateFrom(fs vfs.FS, dir string, meta Metadata, first Beginning, o Options
 		return nil, err
 	}
 	tmp := strings.TrimRight(dir, "/") + tempSuffix
+	if isVolume(fs, dir) {
+		tmp = fs.PathJoin(dir, unfinishedDir)
+	}
 	if err := create(fs, dir, tmp, meta, first, o); err != nil {
 		return nil, fmt.Errorf("wal: create %s: %w", dir, errors.Join(err, fs.RemoveAll(tmp)))
 	}
 	l, _, err := Open(fs, dir, o)
 	return l, err
+}
+
+// unfinishedDir is where the first segment is written in a directory that cannot be replaced.
+const unfinishedDir = "unfinished"
+
+// isVolume reports whether dir is the root of a new file system.
+func isVolume(fs vfs.FS, dir string) bool {
+	names, _ := fs.List(dir)
+	names = slices.DeleteFunc(names, func(n string) bool { return n == unfinishedDir })
+	return slices.Equal(names, []string{"lost+found"})
 }
 
 func create(
@@ -112,6 +126,13 @@ func create(
 	}
 	if err := vfs.SyncDir(fs, tmp); err != nil {
 		return err
+	}
+	if tmp == fs.PathJoin(dir, unfinishedDir) {
+		name := segmentName(0, 0)
+		if err := fs.Rename(fs.PathJoin(tmp, name), fs.PathJoin(dir, name)); err != nil {
+			return err
+		}
+		return errors.Join(vfs.SyncDir(fs, dir), fs.Remove(tmp))
 	}
 	// An empty directory may be there already; nothing else may.
 	if _, err := fs.Stat(dir); err == nil {
