@@ -167,6 +167,15 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 			"runs, or give another --initial-cluster-token.")
 	}
 	if !own {
+		for _, m := range first.Members {
+			a.logLine("added member", map[string]any{
+				"cluster-id":            first.ID.String(),
+				"local-member-id":       "0", // as in etcd, where no member runs yet
+				"added-peer-id":         m.ID.String(),
+				"added-peer-peer-urls":  m.PeerURLs,
+				"added-peer-is-learner": false,
+			})
+		}
 		a.logLine("restored snapshot", fields)
 		return nil
 	}

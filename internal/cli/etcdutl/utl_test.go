@@ -127,6 +127,7 @@ func TestRestoreOfAMember(t *testing.T) {
 	require.Zero(t, got.code)
 	require.Empty(t, got.out)
 	require.Contains(t, got.errs, "\tinfo\trestoring snapshot\t{")
+	require.Contains(t, got.errs, "\tinfo\tadded member\t{")
 	require.Contains(t, got.errs, "\tinfo\trestored snapshot\t{")
 }
 
