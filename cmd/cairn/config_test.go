@@ -18,7 +18,8 @@ func TestConfigCheck(t *testing.T) {
 		{"name: [", file, 1},
 		{"snapshot-count: many", "snapshot-count", 1},
 		{"heartbeat-interval: 900", "election-timeout", 1},
-		{"nmae: a", "nmae", 0},
+		{"nmae: a", "nmae", 1},
+		{"Max-Txn-Ops: 0", "each transaction", 0},
 	} {
 		require.NoError(t, os.WriteFile(file, []byte(c.text), 0o600))
 		var out, errs strings.Builder

@@ -118,7 +118,7 @@ func verify(args []string) int {
 
 // member reads the options of a server and runs it. It returns the exit code.
 func member(args []string) int {
-	opts, err := flags.Parse(args, os.Environ(), os.Stdout)
+	opts, err := readOptions(args)
 	var usage *flags.UsageError
 	switch {
 	case errors.Is(err, flags.ErrHelp):
@@ -127,13 +127,14 @@ func member(args []string) int {
 		printVersion(os.Stdout)
 		return 0
 	case errors.As(err, &usage):
+		logFatal(cairn.Config(opts.Config), "failed to verify flags", err)
 		fmt.Fprintf(os.Stderr, "cairn: %v\nRun 'cairn --help' for the flags.\n", err)
 		return 2
 	case err == nil:
 		err = opts.Config.Validate()
 	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "cairn: failed to verify flags: %v\n", err)
+		reportFailure(cairn.Config(opts.Config), "failed to verify flags", err)
 		return 1
 	}
 	return serve(opts)
@@ -144,7 +145,7 @@ func serve(opts *flags.Options) int {
 	cfg := cairn.Config(opts.Config)
 	log, err := cfg.OpenLog()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "cairn: failed to start: %v\n", err)
+		reportFailure(cfg, "failed to start", err)
 		return 1
 	}
 	defer log.Close()
@@ -163,7 +164,7 @@ func serve(opts *flags.Options) int {
 		return 0 // the operator stopped the member before it could serve: nothing has failed
 	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "cairn: failed to start: %v\n", err)
+		reportFailure(cfg, "failed to start", err)
 		return 1
 	}
 	serving.Store(true)
@@ -174,7 +175,7 @@ func serve(opts *flags.Options) int {
 	case <-ctx.Done():
 	case <-s.Done():
 		if err := s.Err(); err != nil {
-			fmt.Fprintf(os.Stderr, "cairn: serving ended: %v\n", err)
+			reportFailure(cfg, "serving ended", err)
 			code = 1
 		} else {
 			fmt.Fprintln(os.Stderr, "cairn: the member has been permanently removed from the cluster; its data directory is of no use to it any more")

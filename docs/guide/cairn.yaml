@@ -83,8 +83,9 @@
 # start only.
 #force-new-cluster: false
 
-# Only if an etcd has run on its data after this member took them over. keep: go on with the data of
-# this member. again: use those of the etcd.
+# Only if there are two versions of the data after a take-over: an etcd has run on its data, or the
+# directory member/ was replaced. keep: go on with the data that this member has served. again: use
+# those of the etcd, or those in the new member/.
 #take-over: ""
 
 # Refuse to add or remove a member if that could cost the cluster its majority.
@@ -128,8 +129,8 @@
 # Disk space and history
 # ----------------------
 
-# Maximum size of the database in bytes. When it is reached, writes fail. 0 means 2 GiB, a negative
-# number no limit.
+# Maximum size of the database, in bytes or with a unit such as 8GiB. When it is reached, writes
+# fail. 0 means 2 GiB, a negative number no limit.
 #quota-backend-bytes: 2147483648
 
 # Memory that the member plans with, such as 8GiB. Values that do not fit are read from the disk. 0
@@ -140,8 +141,8 @@
 # revision: all except the newest ones.
 #auto-compaction-mode: periodic
 
-# Which revisions to keep: those of the last hours, or of a duration such as 30m (periodic), or a
-# number of revisions (revision). 0 keeps all.
+# Which revisions to keep: those of the last hours, or of a duration such as 30m or 7d (periodic),
+# or a number of revisions (revision). 0 keeps all.
 #auto-compaction-retention: "0"
 
 
@@ -319,7 +320,7 @@ peer-transport-security:
 # maxage days, 0 for all. localtime is for the names of old files, compress for gzip.
 #log-rotation-config-json: '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}'
 
-# Log library of etcd. Only zap is accepted.
+# Log library of etcd: zap or capnslog. If it is set, the log is json on a terminal, too.
 #logger: zap
 
 # Log a warning when a request takes longer than this.

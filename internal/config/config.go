@@ -55,9 +55,9 @@ type Config struct {
 	// ForceNewClusterOnce ignores ForceNewCluster if the last start had it, too. Set it if the
 	// option comes from a place where it may be forgotten, such as a file.
 	ForceNewClusterOnce bool
-	// TakeOver says what to do if an etcd has run on its data after this member had taken them
-	// over: "keep" the data of this member, or use those of the etcd "again". If it is empty, Start
-	// returns an error.
+	// TakeOver says what to do if there are two versions of the data after a take-over, because an
+	// etcd has run on its data or member/ was replaced: "keep" the data that this member has
+	// served, or use the other ones "again". If it is empty, Start returns an error.
 	TakeOver string
 	// StrictReconfigCheck rejects changes of members that would cost the cluster its majority.
 	StrictReconfigCheck bool
@@ -218,6 +218,8 @@ type Config struct {
 	//
 	// Deprecated: set SnapshotCatchupEntries.
 	KeepEntries uint64
+
+	replaced []string // a warning for each value that Validate has replaced
 }
 
 // DiscoveryConfig says where a member without data finds the first members of its cluster: in DNS

@@ -84,8 +84,15 @@ func (c *Config) ParseFeatures(s string) error {
 	if name := c.SetFeatures(on); name != "" {
 		return fmt.Errorf("unrecognized feature gate: %s", name)
 	}
+	if on["LeaseCheckpointPersist"] && !on["LeaseCheckpoint"] && !on["AllAlpha"] {
+		return ErrGateMissing
+	}
 	return nil
 }
+
+// ErrGateMissing is an error of ParseFeatures that one more gate repairs.
+var ErrGateMissing = errors.New(
+	"enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint")
 
 func parseGates(s string) (map[string]bool, error) {
 	on := map[string]bool{}
@@ -97,14 +104,11 @@ func parseGates(s string) (map[string]bool, error) {
 		if !ok {
 			return nil, fmt.Errorf("missing bool value for %s", name)
 		}
-		b, err := strconv.ParseBool(v)
+		b, err := strconv.ParseBool(strings.TrimSpace(v))
 		if err != nil {
 			return nil, fmt.Errorf("invalid value of %s=%s: true or false is expected", name, v)
 		}
-		on[name] = b
-	}
-	if on["LeaseCheckpointPersist"] && !on["LeaseCheckpoint"] && !on["AllAlpha"] {
-		return nil, errors.New("enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint")
+		on[strings.TrimSpace(name)] = b
 	}
 	return on, nil
 }

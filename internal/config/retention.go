@@ -1,9 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/host"
@@ -11,37 +14,35 @@ import (
 
 // Retention returns how much history automatic compaction keeps (server-config.md section 11).
 func (c *Config) Retention() (host.Retention, error) {
-	v := c.AutoCompactionRetention
-	bad := func(err error) (host.Retention, error) {
-		return host.Retention{}, fmt.Errorf("error parsing CompactionRetention: %w", err)
-	}
+	v := cmp.Or(c.AutoCompactionRetention, "0")
 	switch c.AutoCompactionMode {
 	case "":
 		return host.Retention{}, errors.New("undefined auto-compaction-mode")
 	case "periodic":
-		if h, err := strconv.Atoi(v); err == nil {
-			if h < 0 {
-				return bad(fmt.Errorf("%d is negative", h))
-			}
-			return host.Retention{Period: time.Duration(h) * time.Hour}, nil
+		if days, err := strconv.ParseUint(strings.TrimSuffix(v, "d"), 10, 16); err == nil &&
+			strings.HasSuffix(v, "d") {
+			return host.Retention{Period: time.Duration(days) * 24 * time.Hour}, nil
 		}
-		d, err := time.ParseDuration(v)
-		if err == nil && d < 0 {
-			err = fmt.Errorf("%v is negative", d)
-		}
-		if err != nil {
-			return bad(err)
-		}
-		return host.Retention{Period: d}, nil
+		d, err := parseRetention(v, time.Hour)
+		return host.Retention{Period: d}, err
 	case "revision":
-		n, err := strconv.ParseInt(v, 10, 64)
-		if err == nil && n < 0 {
-			err = fmt.Errorf("%d is negative", n)
-		}
-		if err != nil {
-			return bad(err)
-		}
-		return host.Retention{Revisions: n}, nil
+		n, err := parseRetention(v, 1)
+		return host.Retention{Revisions: int64(n)}, err
 	}
 	return host.Retention{}, fmt.Errorf("unknown auto-compaction-mode %q", c.AutoCompactionMode)
+}
+
+// parseRetention reads a number of units, or a duration. etcd takes both in each mode.
+func parseRetention(v string, unit time.Duration) (time.Duration, error) {
+	if n, err := strconv.ParseInt(v, 10, 64); err == nil {
+		if n < 0 {
+			return 0, fmt.Errorf("error parsing CompactionRetention: %d is negative", n)
+		}
+		return min(time.Duration(n), math.MaxInt64/unit) * unit, nil
+	}
+	d, err := time.ParseDuration(v)
+	if err != nil {
+		return 0, fmt.Errorf("error parsing CompactionRetention: %w", err)
+	}
+	return max(d, 0), nil
 }

@@ -50,13 +50,7 @@ func (c *Config) Validate() error {
 	if err := c.applyDeprecated(); err != nil {
 		return err
 	}
-	if c.DataDir == "" {
-		c.DataDir = c.Name + ".etcd"
-	}
-	if c.QuotaBackendBytes == 0 {
-		c.QuotaBackendBytes = defaultQuota
-	}
-	c.WatchProgressInterval = max(c.WatchProgressInterval, minProgressInterval)
+	c.adjust()
 	_, compaction := c.Retention()
 	return cmp.Or(c.checkURLs(), c.checkElections(), c.checkFirstMembers(), c.CheckTLS(),
 		c.checkLimits(), c.checkProxy(), compaction, c.checkWebAccess(),
@@ -67,16 +61,6 @@ func (c *Config) Validate() error {
 func positive[T int | time.Duration](flag string, v T) error {
 	if v <= 0 {
 		return fmt.Errorf("--%s must be >0 (set to %v)", flag, v)
-	}
-	return nil
-}
-
-// minRaftTimeout is longer than an idle stream between members is silent.
-const minRaftTimeout = 2 * time.Second
-
-func atLeast(flag string, v, least time.Duration) error {
-	if v < least {
-		return fmt.Errorf("--%s must be at least %v (set to %v)", flag, least, v)
 	}
 	return nil
 }
@@ -187,11 +171,6 @@ func (c *Config) checkFirstMembers() error {
 	switch {
 	case ways > 1:
 		return errors.New("multiple discovery or bootstrap flags are set. Choose one of --initial-cluster, --discovery, --discovery-srv and --discovery-endpoints")
-	// Without any discovery the option means nothing. The sample file of etcd has it.
-	case d.Fallback == fallbackProxy && d.URL == "" && d.SRV+d.Token != "":
-		return errors.New("--discovery-fallback=proxy is for --discovery: no other kind of discovery can turn a member into a proxy")
-	case d.Proxy != "" && d.URL == "":
-		return errors.New("--discovery-proxy is for --discovery, which is not set")
 	case (d.Token == "") != (len(d.Endpoints) == 0):
 		return errors.New("both --discovery-token and --discovery-endpoints must be set")
 	case slices.Contains(d.Endpoints, ""):
@@ -271,15 +250,12 @@ func (c *Config) WarnUnusedTLS(log *slog.Logger) {
 }
 
 func (c *Config) checkLimits() error {
-	if c.MaxRequestBytes > maxRequestBytes {
-		return fmt.Errorf("--max-request-bytes must be at most %d (set to %d)", maxRequestBytes, c.MaxRequestBytes)
+	if c.MaxTxnOps < 0 {
+		return positive("max-txn-ops", c.MaxTxnOps)
 	}
-	return cmp.Or(positive("max-txn-ops", c.MaxTxnOps), positive("max-request-bytes",
-		c.MaxRequestBytes), positive("compact-hash-check-time", c.CompactHashCheckTime),
-		positive("downgrade-check-time", c.DowngradeCheckTime),
-		positive("auth-token-ttl", c.AuthTokenTTL),
-		atLeast("raft-read-timeout", c.RaftReadTimeout, minRaftTimeout),
-		atLeast("raft-write-timeout", c.RaftWriteTimeout, minRaftTimeout))
+	return cmp.Or(positive("max-request-bytes", c.MaxRequestBytes),
+		positive("compact-hash-check-time", c.CompactHashCheckTime),
+		positive("auth-token-ttl", c.AuthTokenTTL))
 }
 
 func (c *Config) checkProxy() error {
@@ -287,8 +263,7 @@ func (c *Config) checkProxy() error {
 	if !slices.Contains([]string{ProxyOff, ProxyOn, ProxyReadOnly}, p.Mode) {
 		return fmt.Errorf("unexpected proxy mode %q: off, on or readonly is expected", p.Mode)
 	}
-	return cmp.Or(positiveMillis("proxy-failure-wait", p.FailureWait),
-		positiveMillis("proxy-refresh-interval", p.RefreshInterval))
+	return nil
 }
 
 // checkWebAccess checks the settings for web pages and for the v2 API.
@@ -331,9 +306,6 @@ func (c *TracingConfig) check() error {
 		return fmt.Errorf("--distributed-tracing-sampling-rate must be from 0 to %d (set to %d)",
 			tracing.MostSamples, c.SamplingRate)
 	}
-	if _, _, err := net.SplitHostPort(c.Address); err != nil {
-		return fmt.Errorf("--distributed-tracing-address must be host:port (%w)", err)
-	}
 	return nil
 }
 
@@ -355,11 +327,11 @@ func (c *Config) checkLog() error {
 	}
 	files := 0
 	for _, o := range c.LogOutputs {
-		if logging.IsFile(o) {
+		if logging.IsFile(o) || o == logging.Journal { // as etcd counts
 			files++
 		}
 	}
-	if files != 1 {
+	if files > 1 || files == 0 && len(c.LogOutputs) < 2 {
 		return errors.New("--log-outputs requires a single file path when --log-rotate-config-json is defined")
 	}
 	_, err := logging.ParseRotation(c.LogRotationConfigJSON)

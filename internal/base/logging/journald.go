@@ -31,6 +31,8 @@ func (journald) Write(p []byte) (int, error) {
 func priority(line []byte) journal.Priority {
 	start := line[:min(len(line), 100)]
 	switch {
+	case bytes.Contains(start, []byte(`"level":"fatal"`)):
+		return journal.PriCrit
 	case bytes.Contains(start, []byte(`"level":"error"`)):
 		return journal.PriErr
 	case bytes.Contains(start, []byte(`"level":"warn"`)):

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -22,6 +24,9 @@ const (
 	Stdout  = "stdout"
 	Journal = "systemd/journal"
 )
+
+// LevelFatal is for the reason why the process ends.
+const LevelFatal = slog.LevelError + 4
 
 // IsFile reports whether an output is the name of a file.
 func IsFile(output string) bool {
@@ -80,6 +85,15 @@ func (l *Log) open(name string, rotate *Rotation) (io.Writer, error) {
 	case Journal:
 		return openJournal(), nil
 	}
+	if u, err := url.Parse(name); err == nil && u.Scheme == "file" && u.Path != "" &&
+		(u.Host == "" || u.Host == "localhost") {
+		name = u.Path
+	}
+	if rotate != nil {
+		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+			return nil, err
+		}
+	}
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
@@ -124,7 +138,7 @@ func ParseLevel(name string) (slog.Level, error) {
 		return slog.LevelDebug, nil
 	case "info", "":
 		return slog.LevelInfo, nil
-	case "warn":
+	case "warn", "warning":
 		return slog.LevelWarn, nil
 	case "error", "dpanic", "panic", "fatal":
 		return slog.LevelError, nil
@@ -138,6 +152,9 @@ func zapNames(_ []string, a slog.Attr) slog.Attr {
 	case slog.TimeKey:
 		return slog.String("ts", a.Value.Time().UTC().Format("2006-01-02T15:04:05.000000Z0700"))
 	case slog.LevelKey:
+		if a.Value.Any() == LevelFatal {
+			return slog.String("level", "fatal")
+		}
 		return slog.String("level", strings.ToLower(a.Value.String()))
 	}
 	if a.Value.Kind() == slog.KindDuration {

@@ -30,6 +30,12 @@ func newPersonHandler(out io.Writer, level slog.Leveler) *personHandler {
 		width: max(terminal.Width(out), 60), paint: terminal.Paint(out)}
 }
 
+// ForPerson reports whether a log writes short lines to a terminal.
+func ForPerson(log *slog.Logger) bool {
+	_, ok := log.Handler().(*personHandler)
+	return ok
+}
+
 // Enabled implements slog.Handler, as all methods below.
 func (h *personHandler) Enabled(_ context.Context, l slog.Level) bool {
 	return l >= h.level.Level()
@@ -64,8 +70,8 @@ func (h *personHandler) Handle(_ context.Context, r slog.Record) error {
 	}
 	if room := h.width - utf8.RuneCountInString(at+r.Message) - 4; colour == "" &&
 		utf8.RuneCountInString(fields) > room {
-		short := []rune(fields)[:max(room, 0)]
-		fields = string(short[:max(strings.LastIndexByte(string(short), ' '), 0)])
+		short := string([]rune(fields)[:max(room, 0)])
+		fields = short[:max(strings.LastIndexByte(short, ' '), 0)]
 	}
 	message := r.Message
 	if colour != "" {

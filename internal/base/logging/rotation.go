@@ -23,7 +23,7 @@ type Rotation struct {
 	Compress   bool `json:"compress"`   // with gzip
 }
 
-// ParseRotation reads JSON.
+// ParseRotation reads JSON. A negative number counts as 0.
 func ParseRotation(s string) (*Rotation, error) {
 	r := &Rotation{}
 	err := json.Unmarshal([]byte(s), r)
@@ -33,9 +33,7 @@ func ParseRotation(s string) (*Rotation, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid log rotation config: %w", err)
 	}
-	if min(r.MaxSize, r.MaxAge, r.MaxBackups) < 0 {
-		return nil, errors.New("invalid log rotation config: maxsize, maxage and maxbackups must not be negative")
-	}
+	r.MaxSize, r.MaxAge, r.MaxBackups = max(r.MaxSize, 0), max(r.MaxAge, 0), max(r.MaxBackups, 0)
 	return r, nil
 }
 

@@ -14,7 +14,13 @@ import (
 )
 
 // Parse reads a list of URLs that are separated by commas. It removes duplicates.
-func Parse(s string) ([]url.URL, error) {
+func Parse(s string) ([]url.URL, error) { return parse(s, true) }
+
+// ParseAdvertised is Parse for URLs that a member only passes on to clients. Like etcd, it does not
+// check ports and names of sockets.
+func ParseAdvertised(s string) ([]url.URL, error) { return parse(s, false) }
+
+func parse(s string, strict bool) ([]url.URL, error) {
 	var out []url.URL
 	for _, part := range strings.Split(s, ",") {
 		u, err := url.Parse(strings.TrimSpace(part))
@@ -26,13 +32,13 @@ func Parse(s string) ([]url.URL, error) {
 			if u.Path != "" {
 				return nil, fmt.Errorf("URL must not contain a path: %s", part)
 			}
-			if _, port, err := net.SplitHostPort(u.Host); err != nil || port == "" {
+			if _, port, err := net.SplitHostPort(u.Host); err != nil || strict && port == "" {
 				return nil, fmt.Errorf("URL address does not have the form \"host:port\": %s", part)
-			} else if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			} else if _, err := strconv.ParseUint(port, 10, 16); strict && err != nil {
 				return nil, fmt.Errorf("URL port must be at most 65535: %s", part)
 			}
 		case "unix", "unixs":
-			if u.Host+u.Path == "" {
+			if strict && u.Host+u.Path == "" {
 				return nil, fmt.Errorf("URL has no socket name: %s", part)
 			}
 		default:

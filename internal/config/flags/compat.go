@@ -1,10 +1,12 @@
 package flags
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/config"
@@ -16,76 +18,70 @@ func (t *table) withoutEffect() {
 	t.group = ""
 	t.effect = ignored
 	add := func(name string, v value) *option { return t.add(name, v, "") }
-	add("snapshot-count", number(new(10000)))
-	add("max-snapshots", number(new(5)))
-	add("max-wals", number(new(5)))
+	add("snapshot-count", unsigned(new(10000)))
+	add("max-snapshots", unsigned(new(5))).
+		warning = "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8."
+	add("max-wals", unsigned(new(5)))
 	add("initial-election-tick-advance", boolean(new(true)))
 	add("backend-batch-interval", duration(new(time.Duration)))
 	add("backend-batch-limit", number(new(0)))
-	add("backend-bbolt-freelist-type", text(new("map")))
-	add("bootstrap-defrag-threshold-megabytes", number(new(0))).
+	add("backend-bbolt-freelist-type", text(new("map"))).
+		formerly("experimental-backend-bbolt-freelist-type")
+	add("bootstrap-defrag-threshold-megabytes", unsigned(new(0))).
 		formerly("experimental-bootstrap-defrag-threshold-megabytes")
 	add("compaction-batch-limit", number(new(1000))).
 		formerly("experimental-compaction-batch-limit")
 	add("compaction-sleep-interval", duration(new(10*time.Millisecond))).
 		formerly("experimental-compaction-sleep-interval")
-	add("v2-deprecation", text(new("")))
+	add("v2-deprecation", text(new(""))).
+		warning = "--v2-deprecation is deprecated and scheduled for removal in v3.8. " +
+		"The default value is enforced, ignoring user input."
 	add("socket-reuse-address", boolean(new(false))).
 		in("socket-options", "reuse-address")
+	add("socket-reuse-port", boolean(new(false))).
+		in("socket-options", "reuse-port").
+		warning = "--socket-reuse-port has no effect: two members must not share an address"
+	add("unsafe-no-fsync", boolean(new(false))).
+		warning = "--unsafe-no-fsync has no effect: a write is on disk before it is acknowledged"
+	add("log-package-levels", text(new(""))).
+		warning = "--log-package-levels is deprecated and has no effect: use --log-level"
+	add("experimental-enable-v2v3", text(new(""))).
+		warning = "--experimental-enable-v2v3 has no effect: the v2 API does not show keys of v3. " +
+		"--v2-mirror-prefix shows keys of v2 to v3 clients"
 }
 
-// refusal is the error for a value that asks for something that cairn does not do. It is reported
-// with the name of the option only, because no other value would be better.
-type refusal struct{ why string }
-
-func (r refusal) Error() string { return "not supported: " + r.why }
-
-// refusedOptions adds the options of etcd that may only be false. Their help is the reason.
-func (t *table) refusedOptions() {
-	t.effect = refused
-	add := func(name, why string) *option {
-		v := boolean(new(false))
-		parse := v.set
-		v.set = func(s string) error {
-			if err := parse(s); err != nil {
-				return err
-			}
-			if v.get() == "true" {
-				return refusal{why}
-			}
-			return nil
-		}
-		return t.add(name, v, why)
-	}
-	add("unsafe-no-fsync", "a write is always on disk before it is acknowledged")
-	add("socket-reuse-port", "two members on one address would share its clients").
-		in("socket-options", "reuse-port")
-}
-
+// featureGates adds up the gates of several flags.
 func featureGates(c *config.Config) value {
 	given := ""
 	return value{
 		kind: kindText,
 		get:  func() string { return given },
 		set: func(s string) error {
-			if err := c.ParseFeatures(s); err != nil {
+			given += "," + s
+			if err := c.ParseFeatures(given); !errors.Is(err, config.ErrGateMissing) {
 				return err
 			}
-			given = s
 			return nil
 		},
 	}
 }
 
-// logger is the option that chose between two loggers in etcd 3.4.
-func logger() value {
-	chosen := "zap"
-	return bound(kindText, &chosen, same, func(s string) (string, error) {
-		switch s {
-		case "zap":
+// proxyMode also takes false, which is what tools for YAML make of off.
+func proxyMode(p *string) value {
+	return bound(kindText, p, same, func(s string) (string, error) {
+		if strings.EqualFold(s, "false") || strings.EqualFold(s, "no") {
+			return config.ProxyOff, nil
+		}
+		return s, nil
+	})
+}
+
+// logger is the option that chose between two loggers in etcd 3.4. Who sets it expects etcd's log.
+func logger(c *config.Config) value {
+	return bound(kindText, new("zap"), same, func(s string) (string, error) {
+		if s == "zap" || s == "capnslog" {
+			c.LogFormat = cmp.Or(c.LogFormat, config.LogFormatJSON)
 			return s, nil
-		case "", "capnslog":
-			return s, errors.New("--logger=capnslog is removed in v3.5: zap is expected")
 		}
 		return s, fmt.Errorf("unknown logger option %q: zap is expected", s)
 	})
@@ -102,6 +98,38 @@ func requiredCA(c *config.TLSConfig) value {
 		return nil
 	}
 	return v
+}
+
+// onSwitch is a boolean that calls f when it is set.
+func onSwitch(f func(on bool)) value {
+	on := false
+	v := boolean(&on)
+	parse := v.set
+	v.set = func(s string) error {
+		err := parse(s)
+		if err == nil {
+			f(on)
+		}
+		return err
+	}
+	return v
+}
+
+// deprecation returns the warning of etcd 3.6 for a former name, or one like it.
+func deprecation(o *option) string {
+	if !strings.HasPrefix(o.name, "experimental-") {
+		return fmt.Sprintf("--%s is deprecated. Use '--%s' instead.", o.name, o.successor)
+	}
+	v := "v"
+	if strings.Contains(o.name, "compact-hash") || strings.Contains(o.name, "tracing") {
+		v = ""
+	}
+	use := o.successor
+	if formerGates[o.name] != "" {
+		use += "=true"
+	}
+	return fmt.Sprintf("--%s is deprecated in %s3.6 and will be decommissioned in %s3.7. "+
+		"Use '--%s' instead.", o.name, v, v, use)
 }
 
 // formerGates are options of etcd 3.5 and 3.6 that are feature gates now.
@@ -138,17 +166,17 @@ func (t *table) formerNames(c *config.Config) {
 		successor = "peer-trusted-ca-file with --peer-client-cert-auth"
 	for _, name := range slices.Sorted(maps.Keys(formerGates)) {
 		gate := formerGates[name]
-		v := boolean(new(false))
-		parse := v.set
-		v.set = func(s string) error {
-			if err := parse(s); err != nil {
-				return err
-			}
-			c.SetFeatures(map[string]bool{gate: v.get() == "true"})
-			return nil
-		}
+		v := onSwitch(func(on bool) { c.SetFeatures(map[string]bool{gate: on}) })
 		t.add(name, v, "").successor = "feature-gates=" + gate
 	}
+	debug := t.add("debug", onSwitch(func(on bool) {
+		if on {
+			c.LogLevel = "debug"
+		}
+	}), "")
+	debug.successor, debug.flagOnly = "log-level=debug", true
+	output := t.add("log-output", list(&c.LogOutputs), "")
+	output.successor, output.flagOnly = "log-outputs", true
 	t.effect = historic
 	for _, name := range historicNames {
 		v := text(new(""))

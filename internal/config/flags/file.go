@@ -1,6 +1,7 @@
 package flags
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 // readFile reads all options from a YAML file (server-config.md section 5).
@@ -20,40 +23,56 @@ func (p *parser) readFile(name string) error {
 	if err != nil {
 		return err
 	}
-	var keys map[string]any
-	if err := yaml.Unmarshal(b, &keys); err != nil {
+	var root yaml.Node
+	if err := yaml.Unmarshal(textfile.Decode(b), &root); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	p.note(slog.LevelInfo, "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided", "path", name)
-	if err := p.readKeys(nil, keys); err != nil {
+	if err = p.readKeys(nil, &root); err == nil {
+		err = p.findEarlierData(&root)
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }
 
-// readKeys reads the keys of a section, or of the whole file if there is no section.
-func (p *parser) readKeys(section []string, keys map[string]any) error {
+// readKeys reads the keys of a section, or of the whole file if there is no section. As in etcd,
+// the last of equal keys counts, and then they are read in sorted order.
+func (p *parser) readKeys(section []string, n *yaml.Node) error {
+	keys, seen := map[string]*yaml.Node{}, map[string]bool{}
+	first := p.file.eachKey(n, func(k string, v *yaml.Node) {
+		if seen[strings.ToLower(k)] {
+			p.note(slog.LevelWarn, "the configuration file has a key more than once", "key", k)
+		}
+		keys[k], seen[strings.ToLower(k)] = v, true
+	})
+	// It goes on after an error, because later keys may say where the error is logged.
 	for _, k := range slices.Sorted(maps.Keys(keys)) {
-		path := append(slices.Clip(section), k)
-		if o := p.optionAt(path); o != nil {
-			if err := p.readKey(o, k, keys[k]); err != nil {
-				return err
-			}
-			continue
-		}
-		if !p.isSection(path) {
+		path := append(slices.Clip(section), strings.ToLower(k))
+		var err error
+		switch o := p.optionAt(path); {
+		case o != nil:
+			err = p.readKey(o, path, keys[k])
+		case !p.isSection(path):
 			p.note(slog.LevelWarn, "unrecognized key in the configuration file", "key", k)
-			continue
+			p.result.Unread = append(p.result.Unread, k)
+		default:
+			if err = p.readKeys(path, keys[k]); errors.Is(err, errNoKeys) {
+				err = fmt.Errorf("%s holds keys of its own", k)
+			} else if err != nil {
+				err = fmt.Errorf("%s: %w", k, err)
+			}
 		}
-		inner, isMap := keys[k].(map[string]any)
-		if keys[k] != nil && !isMap {
-			return fmt.Errorf("%s holds keys of its own", k)
-		}
-		if err := p.readKeys(path, inner); err != nil {
-			return fmt.Errorf("%s: %w", k, err)
-		}
+		first = cmp.Or(first, err)
 	}
-	return nil
+	return first
+}
+
+// crlSections are the only places where etcd reads revocation lists from a file, under CRLFile.
+var crlSections = map[string]string{
+	"clienttlsinfo": "client-crl-file",
+	"peertlsinfo":   "peer-crl-file",
 }
 
 // optionAt returns the option with a path. At the top, the names of flags are paths too.
@@ -63,14 +82,18 @@ func (p *parser) optionAt(path []string) *option {
 			return o
 		}
 	}
-	if name := flagOfTLS(path); name != "" {
-		for _, o := range p.options {
-			if o.name == name {
-				return o
-			}
-		}
+	if len(path) == 2 && path[1] == "crlfile" {
+		return p.option(crlSections[path[0]])
 	}
-	return nil
+	return p.option(flagOfTLS(path))
+}
+
+// etcdIgnores reports whether etcd does not read one of its options at this path.
+func etcdIgnores(o *option, path []string) bool {
+	return crlSections[path[0]] == "" && (!slices.Equal(o.path, path) || slices.Contains([]string{
+		"client-crl-file", "peer-crl-file", "ca-file", "peer-ca-file",
+		"raft-read-timeout", "raft-write-timeout",
+	}, o.name))
 }
 
 // flagOfTLS returns the name of the flag that a key in a section of TLS may stand for. These
@@ -93,17 +116,32 @@ func flagOfTLS(path []string) string {
 }
 
 func (p *parser) isSection(path []string) bool {
+	if len(path) == 1 && crlSections[path[0]] != "" {
+		return true
+	}
 	return slices.ContainsFunc(p.options, func(o *option) bool {
 		return len(o.path) > len(path) && slices.Equal(o.path[:len(path)], path)
 	})
 }
 
-func (p *parser) readKey(o *option, k string, v any) error {
-	s, err := asText(v)
-	if err != nil {
+func (p *parser) readKey(o *option, path []string, n *yaml.Node) error {
+	k := path[len(path)-1]
+	isText := o.kind == kindText || o.kind == kindList || o.kind == kindURLs
+	items, err := p.file.appendItems(nil, n, o.typed || !isText)
+	if err != nil && o.effect != historic && !o.flagOnly {
 		return fmt.Errorf("%s: %w", k, err)
 	}
-	if s == "" { // as if it were not there
+	s := joined(items)
+	// An empty value is as if it were not there. But an empty token gives other IDs in etcd.
+	if len(items) == 0 || s == "" && o.name != "initial-cluster-token" {
+		return nil
+	}
+	if etcdIgnores(o, path) {
+		p.note(slog.LevelWarn, "etcd ignores this key, and cairn obeys it: remove it if the member "+
+			"must work like an etcd with this file", "key", strings.Join(path, "."))
+	}
+	if o.setItems != nil && cmp.Or(n.Alias, n).Kind == yaml.SequenceNode {
+		o.setItems(items)
 		return nil
 	}
 	if o.kind == kindDuration {
@@ -112,40 +150,5 @@ func (p *parser) readKey(o *option, k string, v any) error {
 			s = time.Duration(n).String()
 		}
 	}
-	err = p.set(o, s)
-	if r, ok := errors.AsType[refusal](err); ok {
-		return fmt.Errorf("%s is %w", k, r)
-	}
-	if err != nil {
-		return fmt.Errorf("invalid value %q for %s: %w", s, k, err)
-	}
-	return nil
-}
-
-// asText returns a value as a flag would have it. The items of a list are joined by commas.
-func asText(v any) (string, error) {
-	switch v := v.(type) {
-	case nil:
-		return "", nil
-	case []any:
-		items := make([]string, len(v))
-		for i := range v {
-			item, err := asText(v[i])
-			if err != nil {
-				return "", err
-			}
-			items[i] = item
-		}
-		return strings.Join(items, ","), nil
-	case map[string]any:
-		if len(v) == 0 {
-			return "", nil
-		}
-		return "", errors.New("a single value is expected")
-	case float64: // a whole number may be written with an exponent
-		if n := int64(v); float64(n) == v {
-			return strconv.FormatInt(n, 10), nil
-		}
-	}
-	return fmt.Sprint(v), nil
+	return p.setFrom(k, o, s)
 }

@@ -39,7 +39,18 @@ func (e *UsageError) Error() string { return e.Err.Error() }
 // Options are what Parse has read.
 type Options struct {
 	Config config.Config
+	// Unread lists the keys of the file that are unknown, or were ignored for their value.
+	Unread []string
 	notes  []note
+}
+
+// Settings returns the value of each option that has an effect, by the name of its flag.
+func (o *Options) Settings() map[string]string {
+	all := map[string]string{}
+	for _, option := range withEffect(newTable(&o.Config), works) {
+		all[option.name] = option.get()
+	}
+	return all
 }
 
 // note is a line for the log, which is opened after the options are read.
@@ -61,7 +72,8 @@ func (o *Options) Log(log *slog.Logger) {
 const secretVariable = "CAIRN_CLUSTER_SECRET"
 
 // Parse reads the options of a member. If a configuration file is named, it is the only source:
-// flags and variables are ignored. Help goes to out.
+// flags and variables are ignored. Help goes to out. With an error, it returns the options that it
+// has read, because they say where the error is logged.
 func Parse(args, environ []string, out io.Writer) (*Options, error) {
 	p := newParser()
 	fs := flag.NewFlagSet("cairn", flag.ContinueOnError)
@@ -72,15 +84,15 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 	if err := fs.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			printHelp(out, fs.Arg(0) == "all")
-			return nil, ErrHelp
+			return p.result, ErrHelp
 		}
-		return nil, &UsageError{err}
+		return p.result, &UsageError{err}
 	}
 	if fs.NArg() > 0 {
-		return nil, fmt.Errorf("%q is not a valid flag", fs.Arg(0))
+		return p.result, fmt.Errorf("%q is not a valid flag", fs.Arg(0))
 	}
 	if *version {
-		return nil, ErrVersion
+		return p.result, ErrVersion
 	}
 	env := variables(environ)
 	if *file == "" {
@@ -97,13 +109,13 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 		}
 		forcedByFlag = false
 	} else {
-		err = cmp.Or(p.refused, p.readVariables(env), p.readDefaults(environ))
+		err = cmp.Or(p.readVariables(env), p.readDefaults(environ))
 	}
 	if err == nil {
-		err = p.checkTogether()
+		err = p.combine(*file != "")
 	}
 	if err != nil {
-		return nil, err
+		return p.result, err
 	}
 	p.result.Config.ForceNewClusterOnce = p.result.Config.ForceNewCluster && !forcedByFlag
 	for _, e := range environ {
@@ -119,29 +131,31 @@ type parser struct {
 	result  *Options
 	options []*option
 	given   map[string]bool // current names of the options that were given
-	refused error           // the first flag that asks for something unsupported
+	named   map[string]bool // the names under which they were given
+	file    document
 }
 
 func newParser() *parser {
 	p := &parser{result: &Options{Config: config.Default()}, given: map[string]bool{}}
+	p.named = map[string]bool{}
 	p.options = newTable(&p.result.Config)
 	return p
 }
 
-// define adds a flag for each option. An unsupported one is an error only if no configuration file
-// takes the place of the flags.
+// option returns the option with a name, or nil.
+func (p *parser) option(name string) *option {
+	for _, o := range p.options {
+		if o.name == name {
+			return o
+		}
+	}
+	return nil
+}
+
+// define adds a flag for each option.
 func (p *parser) define(fs *flag.FlagSet) {
 	for _, o := range p.options {
-		set := func(v string) error {
-			err := p.set(o, v)
-			if r, ok := errors.AsType[refusal](err); ok {
-				if p.refused == nil {
-					p.refused = fmt.Errorf("--%s is %w", o.name, r)
-				}
-				return nil
-			}
-			return err
-		}
+		set := func(v string) error { return p.set(o, v) }
 		if o.kind == kindBoolean {
 			fs.BoolFunc(o.name, "", set)
 		} else {
@@ -154,17 +168,50 @@ func (p *parser) define(fs *flag.FlagSet) {
 func (p *parser) set(o *option, v string) error {
 	switch o.effect {
 	case renamed:
-		p.note(slog.LevelWarn, "this option has a new name", "option", o.name, "new-name", o.successor)
+		p.note(slog.LevelWarn, "this option has a new name", "option", o.name, "new-name", o.successor,
+			"detail", deprecation(o))
+		if p.named[o.successor] {
+			return nil // the current name wins
+		}
 	case historic:
 		p.note(slog.LevelWarn, "flag is no longer supported - ignoring", "flag-name", o.name)
 	}
-	p.given[o.canonical()] = true
+	p.given[o.canonical()], p.named[o.name] = true, true
 	if o.alone {
 		if err := o.checkAlone(v); err != nil {
 			return err
 		}
 	}
-	return o.value.set(v)
+	if err := o.set(v); err != nil {
+		return err
+	}
+	if o.warning != "" && o.get() != "false" {
+		p.note(slog.LevelWarn, o.warning)
+	}
+	if o.name == "logger" && v != "zap" {
+		p.note(slog.LevelWarn, "--logger=capnslog is removed in v3.5: the log has the format of zap")
+	}
+	return nil
+}
+
+// setFrom is set for a variable or a key. There, a former name never stops etcd 3.7.
+func (p *parser) setFrom(source string, o *option, v string) error {
+	if o.flagOnly {
+		p.note(slog.LevelWarn, "this option of etcd 3.4 works only as a flag", "option", source,
+			"new-name", o.successor)
+		return nil
+	}
+	err := p.set(o, v)
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("invalid value %q for %s: %w", v, source, err)
+	if o.effect != renamed {
+		return err
+	}
+	p.result.Unread = append(p.result.Unread, source)
+	p.note(slog.LevelWarn, "ignoring an option with a former name", "error", err.Error())
+	return nil
 }
 
 // note keeps a line for the log. A line that is there already is not repeated.
@@ -173,16 +220,6 @@ func (p *parser) note(level slog.Level, msg string, args ...any) {
 	if !slices.ContainsFunc(p.result.notes, func(o note) bool { return reflect.DeepEqual(o, n) }) {
 		p.result.notes = append(p.result.notes, n)
 	}
-}
-
-// checkTogether applies etcd's rule for options that were given together. config.Config has no such
-// rule: there, the URLs that a member listens on are also those that it advertises.
-func (p *parser) checkTogether() error {
-	listens, advertises := p.given["listen-client-urls"], p.given["advertise-client-urls"]
-	if listens && !advertises && p.result.Config.Proxy.Mode == "off" {
-		return errors.New("--advertise-client-urls is required when --listen-client-urls is set explicitly")
-	}
-	return nil
 }
 
 // variables returns the environment's ETCD_ variables. An empty one counts as not set.
@@ -200,6 +237,7 @@ func variables(environ []string) map[string]string {
 var otherVariables = []string{"ETCD_UNSUPPORTED_ARCH", "ETCD_VERIFY"}
 
 func (p *parser) readVariables(env map[string]string) error {
+	var first error // later variables may say where it is logged
 	for _, o := range p.options {
 		k := o.variable()
 		v, ok := env[k]
@@ -207,15 +245,11 @@ func (p *parser) readVariables(env map[string]string) error {
 			continue
 		}
 		delete(env, k)
-		if p.given[o.canonical()] {
-			return fmt.Errorf("conflicting environment variable %q is shadowed by corresponding command-line flag (either unset environment variable or disable flag)", k)
-		}
-		err := p.set(o, v)
-		if r, ok := errors.AsType[refusal](err); ok {
-			return fmt.Errorf("%s is %w", k, r)
-		}
-		if err != nil {
-			return fmt.Errorf("invalid value %q for %s: %w", v, k, err)
+		if !p.named[o.name] {
+			first = cmp.Or(first, p.setFrom(k, o, v))
+		} else if first == nil {
+			first = fmt.Errorf("conflicting environment variable %q is shadowed by corresponding "+
+				"command-line flag (either unset environment variable or disable flag)", k)
 		}
 	}
 	var unknown []string
@@ -228,7 +262,7 @@ func (p *parser) readVariables(env map[string]string) error {
 	for _, k := range unknown {
 		p.note(slog.LevelWarn, "unrecognized environment variable", "environment-variable", k)
 	}
-	return nil
+	return first
 }
 
 // defaultPrefix begins a variable that only changes the default of an option, such as
@@ -247,7 +281,7 @@ func (p *parser) readDefaults(environ []string) error {
 			if err := p.set(o, v); err != nil {
 				return fmt.Errorf("invalid value %q for %s: %w", v, k, err)
 			}
-			delete(p.given, o.canonical()) // a default does not count for checkTogether
+			delete(p.given, o.canonical()) // a default does not count for combine
 		}
 	}
 	return nil

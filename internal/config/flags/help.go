@@ -11,7 +11,12 @@ import (
 
 const helpHead = `Usage: cairn [flags]
 
-Starts a server: the only one, or a member of a cluster. 'cairn help' lists the other commands.
+Starts a server: the only one, or a member of a cluster. Other common commands:
+
+  cairn put KEY VALUE    write a key
+  cairn get KEY          read a key
+  cairn status           show the members of a cluster
+  cairn help             list all commands
 
 Each flag is also an environment variable: --data-dir is ETCD_DATA_DIR. Set only one of the two.
 
@@ -42,10 +47,6 @@ func printHelp(out io.Writer, all bool) {
 	}
 	fmt.Fprintln(out, "\nFlags of etcd that are accepted and have no effect:")
 	fmt.Fprint(out, wrap(names(withEffect(options, ignored)), "  "))
-	fmt.Fprintln(out, "\nFlags of etcd that are not supported:")
-	for _, o := range withEffect(options, refused) {
-		fmt.Fprintf(out, "  --%s: %s\n", o.name, o.help)
-	}
 	fmt.Fprintln(out, "\nFormer names of flags, accepted with a warning:")
 	for _, o := range withEffect(options, renamed) {
 		fmt.Fprintf(out, "  --%s\n        Now --%s.\n", o.name, o.successor)

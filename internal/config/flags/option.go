@@ -3,7 +3,9 @@ package flags
 import (
 	"cmp"
 	"errors"
+	"math"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +37,12 @@ type option struct {
 	// alone means that a wrong value is reported as soon as it is read, as in etcd: for a flag, the
 	// program then ends with 2 and not with 1.
 	alone bool
+	// typed means that the file may have a number or a boolean, although the kind is text.
+	typed bool
+	// flagOnly means that the variable and the key are ignored, as by etcd since 3.5.
+	flagOnly bool
+	// warning is logged if the option is set, unless it is false.
+	warning string
 }
 
 // effect says what an option does.
@@ -43,7 +51,6 @@ type effect int
 const (
 	works    effect = iota
 	ignored         // accepted for scripts that are written for etcd; changes nothing
-	refused         // accepts nothing but its default; help is the reason
 	renamed         // a former name of another option
 	historic        // of etcd's first versions; ignored with a warning
 )
@@ -81,6 +88,11 @@ func (o *option) checkedAlone() *option {
 	return o
 }
 
+func (o *option) typedInFile() *option {
+	o.typed = true
+	return o
+}
+
 // table collects the options.
 type table struct {
 	options []*option
@@ -115,6 +127,8 @@ type value struct {
 	kind kind
 	get  func() string // "" if the setting is empty
 	set  func(string) error
+	// setItems takes a list of the file whose items may have commas. It is nil for most options.
+	setItems func([]string)
 }
 
 // bound returns the value of a variable, usually a field of config.Config.
@@ -189,6 +203,34 @@ func number[T int | int64](p *T) value {
 	})
 }
 
+// unsigned is a number that has 64 bits without a sign in etcd. People write the largest one for
+// "no limit".
+func unsigned(p *int) value {
+	v := number(p)
+	parse := v.set
+	v.set = func(s string) error {
+		if n, err := strconv.ParseUint(s, 0, 64); err == nil && n > math.MaxInt {
+			s = strconv.Itoa(math.MaxInt)
+		}
+		return parse(s)
+	}
+	return v
+}
+
+// numberOrSize is a number of etcd that may also have a unit, as the sizes of cairn do.
+func numberOrSize(p *int64) value {
+	v := number(p)
+	parse := v.set
+	v.set = func(s string) error {
+		err := parse(s)
+		if err != nil && strings.HasSuffix(s, "B") && !strings.Contains(s, ",") {
+			return size(p).set(s)
+		}
+		return err
+	}
+	return v
+}
+
 // count is a whole number that is not negative.
 func count[T uint32 | uint64](p *T, bits int) value {
 	format := func(n T) string { return strconv.FormatUint(uint64(n), 10) }
@@ -238,17 +280,24 @@ func shortDuration(d time.Duration) string {
 	return s
 }
 
-// list drops empty items.
+// list drops empty and repeated items.
 func list(p *[]string) value {
 	return bound(kindList, p, joined, func(s string) ([]string, error) {
 		var items []string
 		for item := range strings.SplitSeq(s, ",") {
-			if item = strings.TrimSpace(item); item != "" {
+			if item = strings.TrimSpace(item); item != "" && !slices.Contains(items, item) {
 				items = append(items, item)
 			}
 		}
 		return items, nil
 	})
+}
+
+// commonNames is a list whose items may have commas in the file, such as "Example, Inc".
+func commonNames(p *[]string) value {
+	v := list(p)
+	v.setItems = func(items []string) { *p = items }
+	return v
 }
 
 func joined(items []string) string { return strings.Join(items, ",") }
@@ -263,14 +312,41 @@ func endpoints(p *[]string) value {
 	})
 }
 
-func urls(p *[]url.URL) value { return bound(kindURLs, p, joinedURLs, serverurl.Parse) }
+// urlsWith keeps the URLs that it has if the value is empty, as etcd does.
+func urlsWith(p *[]url.URL, parse func(string) ([]url.URL, error)) value {
+	return bound(kindURLs, p, joinedURLs, func(s string) ([]url.URL, error) {
+		if s == "" {
+			return *p, nil
+		}
+		return parse(s)
+	})
+}
+
+var emptyPort = regexp.MustCompile(`(https?://[^,]*:)\s*(,|$)`)
+
+// parseListenURLs lets the system choose a port that is empty.
+func parseListenURLs(s string) ([]url.URL, error) {
+	return serverurl.Parse(emptyPort.ReplaceAllString(s, "${1}0${2}"))
+}
+
+func urls(p *[]url.URL) value { return urlsWith(p, parseListenURLs) }
+
+func peerURLs(p *[]url.URL) value { return urlsWith(p, serverurl.Parse) }
+
+func clientURLs(p *[]url.URL) value {
+	return urlsWith(p, func(s string) ([]url.URL, error) {
+		us, err := serverurl.ParseAdvertised(s)
+		slices.SortFunc(us, byText)
+		return us, err
+	})
+}
 
 func optionalURLs(p *[]url.URL) value {
 	return bound(kindURLs, p, joinedURLs, func(s string) ([]url.URL, error) {
 		if s == "" {
 			return nil, nil
 		}
-		return serverurl.Parse(s)
+		return parseListenURLs(s)
 	})
 }
 
@@ -297,7 +373,6 @@ func initialCluster(c *config.Config) value {
 // checkAlone reports what is wrong with a value when all other options have their defaults.
 func (o *option) checkAlone(v string) error {
 	c := config.Default()
-	c.Discovery.URL = "http://localhost/token" // some options are for this way of discovery only
 	options := newTable(&c)
 	i := slices.IndexFunc(options, func(other *option) bool { return other.name == o.name })
 	if err := options[i].set(v); err != nil {

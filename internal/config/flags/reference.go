@@ -32,6 +32,8 @@ A member reads its options from the command line, from environment variables, or
 - With a configuration file, all other flags and variables are ignored, except CAIRN_CLUSTER_SECRET.
 - The [sample file](cairn.yaml) has all keys with their defaults. A duration in the file is a text such
   as 10m or, as in the files of etcd, a number of nanoseconds. Check a file with ` + "`cairn config check FILE`" + `.
+- Keys match in any letter case. Of a repeated key, the last one counts. A text stays as it is written. A boolean can also be
+  yes, no, on or off. An unknown key is a warning at a start, and an error for the check.
 - The exit code is 2 if the command line cannot be read, and 1 for any other error at the start.
 - Programs that embed a member set the same options as fields of ` + "`cairn.Config`" + `.
 `
@@ -62,11 +64,6 @@ func reference() string {
 		"cairn accepts these options and ignores them. Most of them tune parts of etcd that cairn does not have.\n\n")
 	for _, o := range withEffect(options, ignored) {
 		fmt.Fprintf(&b, "- `--%s`\n", o.name)
-	}
-	b.WriteString("\n## Options of etcd that are not supported\n\n" +
-		"A member does not start if one of them is true.\n\n| option | reason |\n| --- | --- |\n")
-	for _, o := range withEffect(options, refused) {
-		fmt.Fprintf(&b, "| `--%s` | %s |\n", o.name, o.help)
 	}
 	b.WriteString("\n## Former names\n\n" +
 		"These names still work. The log has a warning with the new name.\n\n| former name | new name |\n| --- | --- |\n")

@@ -38,10 +38,12 @@ func TestSampleFile(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		o, err := Parse([]string{"--config-file", file}, nil, io.Discard)
 		require.NoError(t, err)
-		require.Len(t, o.notes, 1, "every key is known")
+		require.Empty(t, o.Unread, "every key is known")
+		require.NotContains(t, o.logged(), "new name")
 		want := config.Default()
 		if keysSet {
 			want.AdvertiseClientURLs = want.ListenClientURLs
+			want.LogFormat = config.LogFormatJSON // because logger is set
 		}
 		require.Equal(t, want, o.Config)
 	}

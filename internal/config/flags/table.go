@@ -20,7 +20,6 @@ func newTable(c *config.Config) []*option {
 	t.discovery(&c.Discovery)
 	t.proxy(&c.Proxy)
 	t.withoutEffect()
-	t.refusedOptions()
 	t.formerNames(c)
 	return t.options
 }
@@ -40,7 +39,7 @@ func (t *table) member(c *config.Config) {
 		"Addresses to listen on for clients.")
 	t.add("listen-client-http-urls", optionalURLs(&c.ListenClientHTTPURLs),
 		"Separate addresses for HTTP clients. --listen-client-urls then serves gRPC only.")
-	t.add("advertise-client-urls", urls(&c.AdvertiseClientURLs),
+	t.add("advertise-client-urls", clientURLs(&c.AdvertiseClientURLs),
 		"URLs under which clients reach this member. Required if --listen-client-urls is set.").
 		defaultsTo(joinedURLs(c.ListenClientURLs))
 	t.add("enable-v2", boolean(&c.EnableV2),
@@ -52,7 +51,7 @@ func (t *table) member(c *config.Config) {
 		"Serve the v3 API as JSON over HTTP.")
 	t.add("console", text(&c.Console),
 		"Serve the web console at /ui/. read-only leaves out all editing. "+
-			"The console needs --enable-grpc-gateway.")
+			"The console needs --enable-grpc-gateway.").typedInFile()
 	t.add("cluster-name", text(&c.ClusterName),
 		"Name of the cluster that the web console shows, such as prod-eu.")
 	t.add("cluster-color", text(&c.ClusterColor),
@@ -75,7 +74,7 @@ func (t *table) cluster(c *config.Config) {
 		"Name of the cluster. Members with different tokens cannot form a cluster together.")
 	t.add("listen-peer-urls", urls(&c.ListenPeerURLs),
 		"Addresses to listen on for other members.")
-	t.add("initial-advertise-peer-urls", urls(&c.InitialAdvertisePeerURLs),
+	t.add("initial-advertise-peer-urls", peerURLs(&c.InitialAdvertisePeerURLs),
 		"URLs under which other members reach this member. Used by the first start only.")
 	t.add("cluster-secret-file", text(&c.ClusterSecretFile),
 		"File with the secret that all members share; 'cairn secret new' makes one. Without a "+
@@ -84,8 +83,9 @@ func (t *table) cluster(c *config.Config) {
 		"Recover after most members are lost: remove all other members and keep all data. "+
 			"Use it for one start only.")
 	t.add("take-over", text(&c.TakeOver),
-		"Only if an etcd has run on its data after this member took them over. keep: go on with the "+
-			"data of this member. again: use those of the etcd.")
+		"Only if there are two versions of the data after a take-over: an etcd has run on its data, "+
+			"or the directory member/ was replaced. keep: go on with the data that this member has "+
+			"served. again: use those of the etcd, or those in the new member/.")
 	t.add("strict-reconfig-check", boolean(&c.StrictReconfigCheck),
 		"Refuse to add or remove a member if that could cost the cluster its majority.")
 	t.add("max-learners", number(&c.MaxLearners),
@@ -101,7 +101,7 @@ func (t *table) cluster(c *config.Config) {
 		"Close a connection from another member if it brings nothing for this time.")
 	t.add("raft-write-timeout", duration(&c.RaftWriteTimeout),
 		"Close a connection to another member if it takes nothing for this time.")
-	t.add("snapshot-catchup-entries", count(&c.SnapshotCatchupEntries, 63),
+	t.add("snapshot-catchup-entries", count(&c.SnapshotCatchupEntries, 64),
 		"Number of log entries to keep in memory for members that are behind.").
 		formerly("experimental-snapshot-catchup-entries", "experimental-snapshot-catch-up-entries")
 	t.add("compact-hash-check-time", duration(&c.CompactHashCheckTime),
@@ -120,9 +120,9 @@ func (t *table) cluster(c *config.Config) {
 
 func (t *table) space(c *config.Config) {
 	t.group = "Disk space and history"
-	t.add("quota-backend-bytes", number(&c.QuotaBackendBytes),
-		"Maximum size of the database in bytes. When it is reached, writes fail. "+
-			"0 means 2 GiB, a negative number no limit.")
+	t.add("quota-backend-bytes", numberOrSize(&c.QuotaBackendBytes),
+		"Maximum size of the database, in bytes or with a unit such as 8GiB. When it is reached, "+
+			"writes fail. 0 means 2 GiB, a negative number no limit.")
 	t.add("memory-limit", size(&c.MemoryLimit),
 		"Memory that the member plans with, such as 8GiB. Values that do not fit are read from the disk. "+
 			"0 means the limit of the container (cgroup), or else half of the machine's memory.")
@@ -130,15 +130,15 @@ func (t *table) space(c *config.Config) {
 		"Which old revisions of keys to delete automatically. periodic: all that are older than a "+
 			"time. revision: all except the newest ones.")
 	t.add("auto-compaction-retention", text(&c.AutoCompactionRetention),
-		"Which revisions to keep: those of the last hours, or of a duration such as 30m (periodic), "+
-			"or a number of revisions (revision). 0 keeps all.")
+		"Which revisions to keep: those of the last hours, or of a duration such as 30m or 7d "+
+			"(periodic), or a number of revisions (revision). 0 keeps all.").typedInFile()
 }
 
 func (t *table) limits(c *config.Config) {
 	t.group = "Limits of requests and connections"
-	t.add("max-request-bytes", number(&c.MaxRequestBytes),
+	t.add("max-request-bytes", unsigned(&c.MaxRequestBytes),
 		"Maximum size of a request in bytes.")
-	t.add("max-txn-ops", number(&c.MaxTxnOps),
+	t.add("max-txn-ops", unsigned(&c.MaxTxnOps),
 		"Maximum number of operations in a transaction.")
 	t.add("max-concurrent-streams", count(&c.MaxConcurrentStreams, 32),
 		"Maximum number of concurrent gRPC streams on a connection.")
@@ -161,9 +161,9 @@ func (t *table) users(c *config.Config) {
 	t.add("auth-token", text(&c.AuthToken),
 		"Type of login tokens: simple, or jwt with options, such as "+
 			"jwt,pub-key=a.pub,priv-key=a.pem,sign-method=RS256,ttl=10m.")
-	t.add("auth-token-ttl", number(&c.AuthTokenTTL),
+	t.add("auth-token-ttl", unsigned(&c.AuthTokenTTL),
 		"Seconds after its last use until a simple token expires.")
-	t.add("bcrypt-cost", number(&c.BcryptCost),
+	t.add("bcrypt-cost", unsigned(&c.BcryptCost),
 		"Cost of hashing a password with bcrypt, from 4 to 31. Each step doubles the time.")
 	t.add("audit-log", text(&c.AuditLog.File),
 		"File that records who did what. If not set: no audit log.")
@@ -195,7 +195,7 @@ func (t *table) clientTLS(c *config.TLSConfig) {
 		"CA certificates for client certificates. If set, clients must show a certificate from one "+
 			"of these CAs.").
 		in("client-transport-security", "trusted-ca-file")
-	t.add("client-cert-allowed-cn", list(&c.AllowedCNs),
+	t.add("client-cert-allowed-cn", commonNames(&c.AllowedCNs),
 		"Accept only client certificates whose common name (CN) is in this list.").
 		in("client-transport-security", "allowed-cn")
 	t.add("client-cert-allowed-hostname", list(&c.AllowedHostnames),
@@ -231,7 +231,7 @@ func (t *table) peerTLS(all *config.Config) {
 		"CA certificates for the certificates of members. If set, other members must show a "+
 			"certificate from one of these CAs.").
 		in("peer-transport-security", "trusted-ca-file")
-	t.add("peer-cert-allowed-cn", list(&c.AllowedCNs),
+	t.add("peer-cert-allowed-cn", commonNames(&c.AllowedCNs),
 		"Accept only members whose certificate has a common name (CN) in this list.").
 		in("peer-transport-security", "allowed-cn")
 	t.add("peer-cert-allowed-hostname", list(&c.AllowedHostnames),
@@ -264,7 +264,7 @@ func (t *table) allTLS(c *config.Config) {
 	t.add("cipher-suites", list(&c.CipherSuites),
 		"Cipher suites of TLS 1.2, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, separated by commas. "+
 			"If not set: all that are secure.")
-	t.add("self-signed-cert-validity", number(&c.SelfSignedCertValidity),
+	t.add("self-signed-cert-validity", unsigned(&c.SelfSignedCertValidity),
 		"Years until the certificates of --auto-tls and --peer-auto-tls expire.")
 }
 
@@ -282,8 +282,8 @@ func (t *table) logs(c *config.Config) {
 	t.add("log-rotation-config-json", text(&c.LogRotationConfigJSON),
 		"When to rotate the log file (maxsize, in MiB) and which old files to keep: maxbackups files, "+
 			"maxage days, 0 for all. localtime is for the names of old files, compress for gzip.")
-	t.add("logger", logger(),
-		"Log library of etcd. Only zap is accepted.")
+	t.add("logger", logger(c),
+		"Log library of etcd: zap or capnslog. If it is set, the log is json on a terminal, too.")
 	t.add("warning-unary-request-duration", duration(&c.WarningUnaryRequestDuration),
 		"Log a warning when a request takes longer than this.").
 		formerly("experimental-warning-unary-request-duration")
@@ -375,7 +375,7 @@ func (t *table) discovery(c *config.DiscoveryConfig) {
 
 func (t *table) proxy(c *config.ProxyConfig) {
 	t.group = "Proxy instead of a member"
-	t.add("proxy", text(&c.Mode),
+	t.add("proxy", proxyMode(&c.Mode),
 		"on: run no member, only forward requests to members. readonly: forward only reads. "+
 			"off: run a member.").checkedAlone()
 	t.add("proxy-failure-wait", milliseconds(&c.FailureWait),

@@ -159,7 +159,10 @@ func parseMembers(list string) (map[string][]string, error) {
 	members := map[string][]string{}
 	for _, part := range strings.Split(list, ",") {
 		name, u, ok := strings.Cut(strings.TrimSpace(part), "=")
-		if !ok || name == "" {
+		if !ok && name == "" {
+			continue // templates leave a comma at the end
+		}
+		if !ok { // the name is empty for a member that has not started yet
 			return nil, fmt.Errorf("--initial-cluster has %q, which is not name=url", part)
 		}
 		parsed, err := serverurl.Parse(u)

@@ -35,7 +35,6 @@ func TestServersThatCannotStart(t *testing.T) {
 		{"--data-dir=new --peer-cert-file=file", 1, "TLS for members: KeyFile and CertFile must both be present[key: , cert: file]"},
 		{"--data-dir=new --peer-trusted-ca-file=file", 1, "TLS for members: no certificate found in file"},
 		{"--data-dir=new --listen-metrics-urls=https://127.0.0.1:0 --cert-file=file --key-file=file", 1, "TLS for clients: tls: failed to find any PEM data"},
-		{"--data-dir=new --peer-cert-allowed-cn=a --peer-cert-allowed-hostname=b", 1, "mutually exclusive"},
 		{"--data-dir=new --listen-client-urls=unix://file", 1, "file exists and is not a socket"},
 		{"--data-dir=new --listen-client-urls=http://192.0.2.1:1", 1, "cannot listen on http://192.0.2.1:1"},
 		{"--data-dir=new --listen-client-urls=unix:///nowhere/socket", 1, "cannot listen on unix:///nowhere/socket"},
@@ -52,6 +51,7 @@ func TestServersThatCannotStart(t *testing.T) {
 		require.Error(t, err, c.args)
 		require.Equal(t, c.code, cmd.ProcessState.ExitCode(), "%s: %s", c.args, out)
 		require.Contains(t, string(out), c.want, c.args)
+		require.Contains(t, string(out), `"level":"fatal"`, c.args)
 		fi, err := os.Stat(filepath.Join(dir, "file"))
 		require.NoError(t, err)
 		require.True(t, fi.Mode().IsRegular(), c.args)

@@ -1,0 +1,90 @@
+package flags
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func checkFile(t *testing.T, text string) (*Options, error) {
+	name := filepath.Join(t.TempDir(), "cairn.yaml")
+	require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+	return check([]string{"--config-file", name}, nil)
+}
+
+// compat/options has the files that etcd reads. It refuses or ignores these.
+func TestValuesOfAFile(t *testing.T) {
+	for line, want := range map[string]string{
+		"name: 010":                      "010",
+		"name: 1.10":                     "1.10",
+		"name: no":                       "no",
+		"proxy: false":                   "off",
+		"proxy: on":                      "on",
+		"console: False":                 "false",
+		"auto-compaction-retention: 1e3": "1000",
+		"quota-backend-bytes: 8GiB":      "8589934592",
+	} {
+		o, err := checkFile(t, line)
+		require.NoError(t, err, line)
+		key, _, _ := strings.Cut(line, ":")
+		require.Equal(t, want, o.Settings()[key], line)
+	}
+	for _, endless := range []string{"name: &a [*a]", "&a {<<: *a}"} {
+		_, err := checkFile(t, endless)
+		require.ErrorContains(t, err, "too many aliases")
+	}
+}
+
+func TestWarningsOfAFile(t *testing.T) {
+	for text, want := range map[string]string{
+		"name: a\nName: b": "more than once",
+		"peer-transport-security: {peer-key-file: k}": "etcd ignores this key",
+		"socket-options: {reuse-port: true}":          "has no effect",
+		"max-snapshots: 1":                            "--max-snapshots is deprecated in 3.6",
+		"debug: true":                                 "only as a flag",
+	} {
+		o, err := checkFile(t, text)
+		require.NoError(t, err, text)
+		require.Contains(t, o.logged(), want)
+	}
+}
+
+func TestFlagsOfEtcd34(t *testing.T) {
+	o, err := check(strings.Fields("--debug --log-package-levels etcdmain=DEBUG --log-output stdout "+
+		"--logger capnslog --experimental-enable-v2v3 /v2 "+
+		"--experimental-backend-bbolt-freelist-type map"), nil)
+	require.NoError(t, err)
+	require.True(t, o.Config.Debug())
+	require.Equal(t, []string{"stdout"}, o.Config.LogOutputs)
+	require.Equal(t, "json", o.Config.LogFormat)
+}
+
+func TestDataOfAMisreadFileAreFound(t *testing.T) {
+	member := func(dir string) {
+		for _, f := range []string{"db/CURRENT", "wal/0000000000000000-0000000000000000.wal"} {
+			f = filepath.Join(dir, "member", f)
+			require.NoError(t, os.MkdirAll(filepath.Dir(f), 0o700))
+			require.NoError(t, os.WriteFile(f, nil, 0o600))
+		}
+	}
+	for _, c := range [][3]string{
+		{"name: 01", "01.etcd", "1.etcd"},
+		{"Data-Dir: d", "d", "default.etcd"},
+		{"data-dir: 2024-01-02", "2024-01-02", "2024-01-02 00:00:00 +0000 UTC"},
+	} {
+		t.Chdir(t.TempDir())
+		text, written, earlier := c[0], c[1], c[2]
+		for _, want := range []string{written, earlier} {
+			o, err := checkFile(t, text)
+			require.NoError(t, err)
+			require.Equal(t, want, o.Config.DataDir)
+			member(earlier)
+		}
+		member(written)
+		_, err := checkFile(t, text)
+		require.ErrorContains(t, err, "have data")
+	}
+}

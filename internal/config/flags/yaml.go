@@ -1,0 +1,119 @@
+package flags
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// document reads YAML nodes by the rules of etcd's parser, which has YAML 1.1.
+type document struct {
+	visited int // in bytes
+}
+
+const (
+	// mostVisited bounds the work for aliases, which can repeat a node any number of times.
+	mostVisited = 4 << 20
+	nodeBytes   = 256
+)
+
+// visit returns the node that n stands for.
+func (d *document) visit(n *yaml.Node) (*yaml.Node, error) {
+	switch n.Kind {
+	case yaml.AliasNode:
+		n = n.Alias
+	case yaml.DocumentNode:
+		n = n.Content[0]
+	}
+	if d.visited += nodeBytes + len(n.Value); d.visited > mostVisited {
+		return nil, errors.New("the file is too large, or has too many aliases")
+	}
+	return n, nil
+}
+
+func isNull(n *yaml.Node) bool { return n.IsZero() || n.ShortTag() == "!!null" }
+
+var errNoKeys = errors.New("cannot unmarshal the value: keys are expected, as in \"name: value\"")
+
+// eachKey calls f for the keys of a mapping in their order, with those that "<<" merges into it.
+func (d *document) eachKey(n *yaml.Node, f func(key string, value *yaml.Node)) error {
+	n, err := d.visit(n)
+	if err != nil || isNull(n) {
+		return err
+	}
+	if n.Kind != yaml.MappingNode {
+		return errNoKeys
+	}
+	for pair := range slices.Chunk(n.Content, 2) {
+		key, err := d.visit(pair[0])
+		if err != nil {
+			return err
+		}
+		if key.ShortTag() != "!!merge" {
+			f(key.Value, pair[1])
+			continue
+		}
+		merged := pair[1:]
+		if pair[1].Kind == yaml.SequenceNode {
+			merged = pair[1].Content
+		}
+		for _, m := range slices.Backward(merged) { // the first one wins
+			if err := d.eachKey(m, f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// appendItems appends the text of a value, or of each item of a list. The text stays as it is
+// written, unless typed is set.
+func (d *document) appendItems(items []string, n *yaml.Node, typed bool) ([]string, error) {
+	n, err := d.visit(n)
+	switch {
+	case err != nil || isNull(n):
+		return items, err
+	case n.Kind == yaml.MappingNode && len(n.Content) > 0:
+		return nil, errors.New("a single value is expected")
+	case n.Kind == yaml.ScalarNode && typed:
+		return append(items, typedText(n)), nil
+	case n.Kind == yaml.ScalarNode:
+		var s string
+		err := n.Decode(&s)
+		return append(items, s), err
+	}
+	for _, item := range n.Content {
+		if items, err = d.appendItems(items, item, typed); err != nil {
+			return nil, err
+		}
+	}
+	return items, nil
+}
+
+// typedText returns a number or a boolean as a flag would have it.
+func typedText(n *yaml.Node) string {
+	switch strings.ToLower(n.Value) {
+	case "y", "yes", "on":
+		return "true"
+	case "n", "no", "off":
+		return "false"
+	}
+	return decodedText(n)
+}
+
+// decodedText returns the value that YAML 1.2 gives a scalar.
+func decodedText(n *yaml.Node) string {
+	var v any
+	if n.Decode(&v) != nil {
+		return n.Value
+	}
+	if f, ok := v.(float64); ok && f == math.Trunc(f) { // a whole number with an exponent
+		return strconv.FormatFloat(f, 'f', -1, 64)
+	}
+	return fmt.Sprint(v)
+}
