@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -88,7 +87,7 @@ func Start(ctx context.Context, cfg config.Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.WarnUnusedTLS(cfg.Logger)
+	cfg.Warn(cfg.Logger)
 	homes := cfg.Dir().Homes()
 	s := &Server{cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(), started: time.Now(),
 		fs: vfs.NewGradualAs(homes...), logFS: vfs.NewGradualAs(homes...)}
@@ -103,8 +102,7 @@ func Start(ctx context.Context, cfg config.Config) (*Server, error) {
 
 func (s *Server) start(ctx context.Context) (err error) {
 	cfg := &s.cfg
-	s.log.Info("starting an etcd server", "version", Version, "cairn-version", buildinfo.Read().String(),
-		"go-version", runtime.Version(), "name", cfg.Name)
+	s.logStart()
 	if err = s.openTokens(); err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func StartProxy(ctx context.Context, cfg config.Config) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.WarnUnusedTLS(cfg.Logger)
+	cfg.Warn(cfg.Logger)
 	p := &Proxy{cfg: cfg, log: cfg.Logger, ownLog: ownLog}
 	if err := p.start(ctx); err != nil {
 		if p.forward != nil {

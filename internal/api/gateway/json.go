@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -52,7 +53,7 @@ func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
 	if call != nil {
 		l.check = call.checkCaller
 	}
-	dec, body := json.NewDecoder(l), countedBody(r)
+	dec, body := json.NewDecoder(textfile.NewReader(l)), countedBody(r)
 	read := func(v any) error {
 		var text json.RawMessage
 		if err := dec.Decode(&text); err != nil {
@@ -63,7 +64,7 @@ func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
 		}
 		if len(text) > maxUncounted { // a stream must not keep the large buffer
 			ahead, _ := io.ReadAll(dec.Buffered()) // it is in memory
-			l.ahead, dec = append(ahead, l.ahead...), json.NewDecoder(l)
+			l.ahead, dec = append(ahead, l.ahead...), json.NewDecoder(textfile.NewReader(l))
 		}
 		values, longest := survey(text)
 		switch _, txn := v.(*etcdserverpb.TxnRequest); {
