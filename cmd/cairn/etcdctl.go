@@ -33,7 +33,7 @@ func runEtcdctl(name string, args []string, short ...string) int {
 }
 
 // ctlCommands returns the first words that runEtcdctl knows.
-func ctlCommands() []string { return (&etcdctl.Program{Extend: cairnctl.AddCommands}).Commands() }
+func ctlCommands() []string { return cairnctl.Commands() }
 
 // runEtcdctl2 runs the command line of the v2 API.
 func runEtcdctl2(args []string, stdin io.Reader, stdout, stderr io.Writer) int {

@@ -1,6 +1,6 @@
 // Package cairnctl has the commands that ask a cluster and that etcd's tools do not have: status,
-// doctor, the terminal screens, backups and the move from etcd. They hang in the command tree of
-// package etcdctl, so they share its flags, variables and exit codes.
+// doctor, the terminal screens, backups, undo, dumps and the move from etcd. They hang in the
+// command tree of package etcdctl, so they share its flags, variables and exit codes.
 package cairnctl
 
 import (
@@ -23,6 +23,15 @@ func AddCommands(s *etcdctl.Session) {
 	s.Add("", a.upgradeCommand(), a.doctorCommand())
 	s.Add("member", a.memberStatus(), a.memberTop(), a.memberBrowse(), a.migrateCommand())
 	s.Add("snapshot", a.snapshotKeep())
+	// These exist only as "cairn NAME". In etcdctl, "lo" must remain short for "lock".
+	if len(s.Short) > 0 {
+		s.Add("", a.undoCommand(), a.historyCommand(), a.dumpCommand(), a.loadCommand())
+	}
+}
+
+// Commands returns the commands of both packages that work as "cairn NAME".
+func Commands() []string {
+	return (&etcdctl.Program{Short: []string{"NAME"}, Extend: AddCommands}).Commands()
 }
 
 // open creates a client for all endpoints. The caller closes it.

@@ -15,6 +15,7 @@ func TestEveryCommandSaysWhyItCannotConnect(t *testing.T) {
 		"get k", "member list", "member top", "endpoint status", "endpoint health",
 		"endpoint hashkv", "defrag", "move-leader 1", "snapshot keep " + dir,
 		"snapshot save --command-timeout 1s " + dir + "/f",
+		"undo a --at rev:1", "history a", "dump a", "load -",
 	} {
 		for _, user := range []string{"", " --user ann:secret"} {
 			synctest.Test(t, func(t *testing.T) {
@@ -33,7 +34,7 @@ func TestHelpNamesWhatTheUserTyped(t *testing.T) {
 	for name, short := range map[string]string{
 		"cairn doctor": "doctor", "cairn backup": "snapshot keep", "cairn top": "member top",
 		"cairn status": "member status", "cairn migrate cluster": "member migrate",
-		"cairn put": "put", "cairn lease": "lease",
+		"cairn put": "put", "cairn lease": "lease", "cairn undo": "undo",
 	} {
 		for _, flag := range []string{"--help", "--unknown"} {
 			p, stdout, stderr := program(t, nil, "", flag)

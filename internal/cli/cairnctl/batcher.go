@@ -1,0 +1,118 @@
+package cairnctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+// A txn of this size fits the default limits of a member. A larger write is sent alone.
+const (
+	txnOps   = 128
+	txnBytes = 512 << 10
+)
+
+// outcome counts what has become of the writes of a plan.
+type outcome struct {
+	written   int64
+	conflicts int64 // the key was not as the plan has seen it
+	expired   int64 // the lease has ended
+}
+
+// batcher sends writes in order, in as few txns as the member accepts.
+type batcher struct {
+	outcome
+	kv      client.KV
+	guarded bool
+	maxOps  int
+	pending []write
+	bytes   int
+}
+
+func (b *batcher) add(ctx context.Context, w write) error {
+	if len(b.pending) >= b.maxOps || b.bytes+w.size() > txnBytes {
+		if err := b.flush(ctx); err != nil {
+			return err
+		}
+	}
+	b.pending, b.bytes = append(b.pending, w), b.bytes+w.size()
+	return nil
+}
+
+func (b *batcher) flush(ctx context.Context) error {
+	writes := b.pending
+	b.pending, b.bytes = nil, 0
+	return b.send(ctx, writes)
+}
+
+func (b *batcher) send(ctx context.Context, writes []write) error {
+	n := len(writes)
+	if n == 0 {
+		return nil
+	}
+	resp, err := b.kv.Do(ctx, b.txn(writes))
+	expired := errors.Is(err, rpctypes.ErrLeaseNotFound)
+	tooMany := errors.Is(err, rpctypes.ErrTooManyOps)
+	switch {
+	case err == nil && resp.Txn().Succeeded:
+		b.written += int64(n)
+	case err == nil:
+		rest := unchanged(writes, resp.Txn())
+		b.conflicts += int64(n - len(rest))
+		return b.send(ctx, rest)
+	case n > 1 && (expired || tooMany || tooLarge(err) || errors.Is(err, rpctypes.ErrDuplicateKey)):
+		if tooMany {
+			b.maxOps = n / 2
+		}
+		if err := b.send(ctx, writes[:n/2]); err != nil {
+			return err
+		}
+		return b.send(ctx, writes[n/2:])
+	case expired:
+		b.expired++
+	default:
+		return fmt.Errorf("write %s from %q on: %w", counted(int64(n), "key"), writes[0].Key, err)
+	}
+	return nil
+}
+
+// txn returns a txn that does all writes or none. If several fail, it reads which keys differ.
+func (b *batcher) txn(writes []write) client.Op {
+	var compares []client.Cmp
+	var ops, reads []client.Op
+	for _, w := range writes {
+		ops = append(ops, w.op())
+		if b.guarded {
+			compares = append(compares, client.Compare(client.ModRevision(w.Key), "=", w.Seen))
+			if len(writes) > 1 {
+				reads = append(reads, client.OpGet(w.Key, client.WithKeysOnly()))
+			}
+		}
+	}
+	return client.OpTxn(compares, ops, reads)
+}
+
+// unchanged returns the writes of a failed txn that were not the cause.
+func unchanged(writes []write, failed *client.TxnResponse) (rest []write) {
+	for i, r := range failed.Responses {
+		now := int64(0)
+		if kvs := r.GetResponseRange().GetKvs(); len(kvs) > 0 {
+			now = kvs[0].ModRevision
+		}
+		if now == writes[i].Seen {
+			rest = append(rest, writes[i])
+		}
+	}
+	return rest
+}
+
+// tooLarge reports whether the member, or gRPC before it, has refused the size of a request.
+func tooLarge(err error) bool {
+	return errors.Is(err, rpctypes.ErrRequestTooLarge) ||
+		err != nil && strings.Contains(err.Error(), "message larger than max")
+}

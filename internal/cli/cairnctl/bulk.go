@@ -1,0 +1,130 @@
+package cairnctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// withCluster runs work that may take any number of requests. Its context ends when the user stops
+// the command.
+func (a *app) withCluster(
+	cmd *cobra.Command, formats etcdctl.Formats, work func(context.Context, *client.Client) error,
+) error {
+	cfg, err := a.Configure(cmd, formats)
+	if err != nil {
+		return err
+	}
+	cfg.MaxCallSendMsgSize = cmp.Or(cfg.MaxCallSendMsgSize, math.MaxInt32) // the member decides
+	c, err := a.Connect(*cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	c.KV = pacedKV{c.KV, a}
+	ctx, stop := a.Interruptible(cmd.Context())
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal ends the process
+	return work(ctx, c)
+}
+
+// pacedKV makes each call of Do a paced one.
+type pacedKV struct {
+	client.KV
+	app *app
+}
+
+const (
+	rateLimitPause   = 200 * time.Millisecond
+	rateLimitRetries = 1500 // a txn of 128 writes uses up two minutes of the lowest rate
+)
+
+func (kv pacedKV) Do(ctx context.Context, op client.Op) (client.OpResponse, error) {
+	return paced(ctx, kv.app, func(ctx context.Context) (client.OpResponse, error) {
+		return kv.KV.Do(ctx, op)
+	})
+}
+
+// paced gives a request its own time limit, and waits when it meets a rate limit.
+func paced[T any](ctx context.Context, a *app, call func(context.Context) (T, error)) (T, error) {
+	for try := 0; ; try++ {
+		one, cancel := context.WithTimeout(ctx, a.Timeout())
+		resp, err := call(one)
+		cancel()
+		if !client.RateLimited(err) || try == rateLimitRetries {
+			return resp, err
+		}
+		if err := a.Sleep(ctx, rateLimitPause); err != nil {
+			return resp, err
+		}
+	}
+}
+
+// keysOf returns the keys that a get reads.
+func keysOf(get client.Op) wire.Range { return wire.ParseRange(get.KeyBytes(), get.RangeBytes()) }
+
+// checkRead checks that the user can read some keys at a revision, which may be 0. It returns the
+// current revision.
+func checkRead(
+	ctx context.Context, c *client.Client, key string, rev int64, opts ...client.OpOption,
+) (int64, error) {
+	opts = append(opts, client.WithRev(rev), client.WithKeysOnly(), client.WithLimit(1))
+	resp, err := c.Do(ctx, client.OpGet(key, opts...))
+	switch {
+	case err == nil:
+		return resp.Get().Header.Revision, nil
+	case errors.Is(err, rpctypes.ErrCompacted):
+		return 0, fmt.Errorf("compaction has removed revision %d from the cluster (%w). "+
+			"`cairn history` shows what is left. Only an archive or a backup has more", rev, err)
+	case errors.Is(err, rpctypes.ErrFutureRev):
+		return 0, fmt.Errorf("the cluster has not reached revision %d (%w). "+
+			"`cairn history` shows its revisions", rev, err)
+	case errors.Is(err, rpctypes.ErrPermissionDenied):
+		return 0, fmt.Errorf("%w: this user may not read all of %q. "+
+			"Name a prefix that its roles cover", err, key)
+	case errors.Is(err, rpctypes.ErrUserEmpty):
+		return 0, fmt.Errorf("%w: give --user", err)
+	}
+	return 0, err
+}
+
+// counted returns a number with its noun, such as "1,200 keys".
+func counted(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return humanize.Comma(n) + " " + noun
+}
+
+// say prints a line of the result.
+func (a *app) say(format string, args ...any) { _, _ = fmt.Fprintf(a.Stdout, format+"\n", args...) }
+
+// note prints a line that must stay out of a pipe.
+func (a *app) note(format string, args ...any) {
+	_, _ = fmt.Fprintf(a.Stderr, format+"\n", args...)
+}
+
+// progress shows on stderr how far long work has come. Short work prints nothing.
+type progress struct {
+	line   *archivecmd.StatusLine
+	format string // with one %s for the number
+}
+
+func (a *app) newProgress(format string) *progress {
+	return &progress{archivecmd.NewStatusLine(a.Stderr, 10*time.Second), format}
+}
+
+func (p *progress) set(n int64) { p.line.Set(p.format, humanize.Comma(n)) }
+func (p *progress) clear()      { p.line.Clear() }

@@ -1,0 +1,127 @@
+package cairnctl
+
+import (
+	"bytes"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
+)
+
+func dumpOf(pairs ...string) string {
+	var b []byte
+	for pair := range slices.Chunk(pairs, 2) {
+		b = appendRecord(b, []byte(pair[0]), []byte(pair[1]))
+	}
+	return string(b)
+}
+
+func TestDumpAndLoadBeyondTheLimitsOfATxn(t *testing.T) {
+	m := startMember(t)
+	var pairs []string
+	for i := range 256 {
+		value := strings.Repeat(string([]byte{byte(i)}), i)
+		if i > 0 && i <= 21 { // in the first page of a read
+			value = strings.Repeat(value, planMemory/20/i)
+		}
+		pairs = append(pairs, string([]byte{byte(i)}), value)
+	}
+	file := dumpOf(pairs...)
+	stdout, _ := m.run(0, file, "load -")
+	require.Equal(t, "Loaded 256 keys.\n", stdout)
+	rev := strings.TrimPrefix(m.put(0), "rev:")
+	m.ok("del '' --prefix")
+	stdout, _ = m.run(0, "", "dump '' --rev "+rev)
+	require.True(t, file == stdout)
+	require.Contains(t, m.ok("undo '' --yes --at rev:"+rev), "... 236 more")
+	stdout, _ = m.run(0, "", "dump ''")
+	require.True(t, file == stdout)
+
+	m.tap = onOutput(func(string) { _, _ = m.Compact(t.Context(), mustRevision(m)) })
+	stdout, stderr := m.run(1, "", "dump '' --rev "+rev)
+	require.Contains(t, stderr, "The dump is incomplete")
+	require.True(t, strings.HasSuffix(stdout, "}\n"+incompleteDump))
+}
+
+func mustRevision(m *member) int64 {
+	rev, err := checkRead(m.t.Context(), m.Client, "any", 0)
+	require.NoError(m.t, err)
+	return rev
+}
+
+func TestLoadKeepsExistingKeysAndChecksFirst(t *testing.T) {
+	m := startMember(t)
+	m.put(m.grant(), "a", "old", "b", "")
+	file := m.ok("get '' --prefix -w json")
+	m.ok("del b")
+	m.put(0, "a", "new")
+	for bad, want := range map[string]string{
+		file + "{": "line 2: the file ends in the middle",
+		file + dumpOf("c", strings.Repeat("x", 400_000)): `the value of "c" has 400 kB`,
+		file + dumpOf("c", strings.Repeat("x", 900_000)): `the value of "c" has 900 kB`,
+		"\n": "has no keys",
+	} {
+		_, stderr := m.run(1, bad, "load - --overwrite")
+		require.Contains(t, stderr, want)
+		require.Equal(t, map[string]string{"a": "new"}, m.all())
+	}
+	stdout, stderr := m.run(0, file, "load -")
+	require.Contains(t, stdout, "Loaded 1 key.\nLeft alone: 1 existing key")
+	require.Contains(t, stderr, "2 keys had a lease")
+	require.Equal(t, map[string]string{"a": "new", "b": ""}, m.all())
+	m.run(0, file+dumpOf("b", "twice"), "load - --overwrite")
+	require.Equal(t, map[string]string{"a": "old", "b": "twice"}, m.all())
+}
+
+func rewrite(in io.Reader) (string, error) {
+	var b []byte
+	_, err := readDump(in, func(key, value []byte) error {
+		b = appendRecord(b, key, value)
+		return nil
+	})
+	return string(b), err
+}
+
+func TestDumpsAsPeopleSaveThem(t *testing.T) {
+	want := dumpOf("a", "\x00\xff", "b", "")
+	windows := strings.ReplaceAll(want+"\n", "\n", "\r\n")
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
+	require.NoError(t, err)
+	const list = `[{"value": "AP8=", "key": "YQ==", "version": "1"},` + "\n" + `{"key": "Yg=="}]`
+	for _, file := range []string{strings.TrimSpace(want), "\ufeff" + windows, utf16, list,
+		`{"header":{}} {"header":{"revision":3},"kvs":` + list + `,"count":2}`} {
+		got, err := rewrite(strings.NewReader(file))
+		require.NoError(t, err, file)
+		require.Equal(t, want, got)
+	}
+	for line, message := range map[string]string{
+		`{"key":"app/color"}`:          `the key "app/color" is not base64`,
+		`{"key":"YQ==","value":1}`:     "the value is not a string",
+		`{"key":"YQ==","vale":"YQ=="}`: `unknown field "vale"`,
+		`{"value":"YQ=="}`:             "the key is missing",
+		`{"kvs":[{"key":"YQ=="}`:       "the file ends in the middle",
+		"app/color\nblue\n":            "invalid character 'a'",
+		incompleteDump:                 "the program that wrote the file has failed",
+	} {
+		_, err := rewrite(strings.NewReader(want + line))
+		require.ErrorContains(t, err, "line 3: "+message)
+	}
+}
+
+func FuzzReadDump(f *testing.F) {
+	f.Add([]byte(dumpOf("a", "b", "c", "")))
+	f.Add([]byte(`{"header":{},"kvs":[{"key":"YQ==","lease":7}],"more":true}`))
+	f.Fuzz(func(t *testing.T, file []byte) {
+		whole, err := rewrite(bytes.NewReader(file))
+		pieces, errOfPieces := rewrite(iotest.OneByteReader(bytes.NewReader(file)))
+		require.Equal(t, whole, pieces)
+		require.Equal(t, err == nil, errOfPieces == nil)
+		again, err := rewrite(strings.NewReader(whole))
+		require.NoError(t, err)
+		require.Equal(t, whole, again)
+	})
+}
