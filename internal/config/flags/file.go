@@ -24,8 +24,9 @@ func (p *parser) readFile(name string) error {
 		return err
 	}
 	var root yaml.Node
-	if err := yaml.Unmarshal(textfile.Decode(b), &root); err != nil {
-		return fmt.Errorf("%s: %w", name, err)
+	b = textfile.Decode(b)
+	if err := yaml.Unmarshal(b, &root); err != nil {
+		return fmt.Errorf("%s: %w%s", name, err, syntaxHint(string(b)))
 	}
 	p.note(slog.LevelInfo, "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided", "path", name)
 	if err = p.readKeys(nil, &root); err == nil {

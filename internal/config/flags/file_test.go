@@ -32,9 +32,15 @@ func TestValuesOfAFile(t *testing.T) {
 		key, _, _ := strings.Cut(line, ":")
 		require.Equal(t, want, o.Settings()[key], line)
 	}
-	for _, endless := range []string{"name: &a [*a]", "&a {<<: *a}"} {
-		_, err := checkFile(t, endless)
-		require.ErrorContains(t, err, "too many aliases")
+	for text, want := range map[string]string{
+		"name: &a [*a]":      "too many aliases",
+		"&a {<<: *a}":        "too many aliases",
+		"a:\n\tb: c":         "line 2 begins with a tab",
+		"a:\u00a0b\nc: d":    "line 1 has a no-break space",
+		"```yaml\na: b\n```": "line 1 is a fence",
+	} {
+		_, err := checkFile(t, text)
+		require.ErrorContains(t, err, want)
 	}
 }
 

@@ -117,3 +117,22 @@ func decodedText(n *yaml.Node) string {
 	}
 	return fmt.Sprint(v)
 }
+
+// syntaxHint names a likely cause of a syntax error: what a copy from a web page leaves in a file.
+func syntaxHint(text string) string {
+	for i, line := range strings.Split(text, "\n") {
+		var hint string
+		switch line = strings.TrimLeft(line, " "); {
+		case strings.HasPrefix(line, "\t"):
+			hint = "begins with a tab: use spaces"
+		case strings.HasPrefix(line, "```"):
+			hint = "is a fence of Markdown: remove it"
+		case strings.Contains(line, "\u00a0") && !strings.HasPrefix(line, "#"):
+			hint = "has a no-break space: use a normal one"
+		default:
+			continue
+		}
+		return fmt.Sprintf(" (line %d %s)", i+1, hint)
+	}
+	return ""
+}
