@@ -166,20 +166,26 @@ func TestSlowClientLosesOnlyItsStream(t *testing.T) {
 	require.Equal(t, codes.Internal, status.Code(st.RecvMsg(new(pb.RangeResponse))))
 }
 
-func TestClientWithMoreUnreadRangesLosesItsConnection(t *testing.T) {
+func TestClientWithMoreUnreadRangesLosesAllOfThem(t *testing.T) {
 	f := newRangeFixture(t)
 	check := f.otherStream()
 	f.begun(f.ask(t.Context()))
+	waiting := func(n int) {
+		f.eventually(func() bool {
+			f.budget.mu.Lock()
+			defer f.budget.mu.Unlock()
+			return len(f.budget.waiters) == n
+		})
+	}
 	second := f.ask(t.Context())
-	f.eventually(func() bool {
-		f.budget.mu.Lock()
-		defer f.budget.mu.Unlock()
-		return len(f.budget.waiters) == 1
-	})
+	waiting(1)
+	third := f.ask(t.Context())
+	waiting(2)
 	f.budget.endSlowClients(time.Now().Add(graceToRead))
 	f.begun(second)
 	f.budget.endSlowClients(time.Now().Add(graceToRead))
-	require.Equal(t, codes.Unavailable, status.Code(check()))
+	require.Equal(t, codes.Unavailable, status.Code(third.RecvMsg(new(pb.RangeResponse))))
+	require.NoError(t, check())
 	f.eventually(f.budget.free)
 }
 

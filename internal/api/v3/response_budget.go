@@ -52,8 +52,9 @@ type responseBudget struct {
 // waiter is a call that waits for a reservation.
 type waiter struct {
 	conn connection // nil for the gateway
-	// warned is set if conn has lost a stream meanwhile. If this call is slow as well, conn ends.
-	// Otherwise each waiting call of a stalled client would hold up all others for graceToRead.
+	fail context.CancelCauseFunc
+	// warned is set if conn has lost a stream meanwhile. If this call is slow as well, all warned
+	// calls of conn fail. Otherwise each of them would hold up all others for graceToRead.
 	warned bool
 }
 
@@ -108,17 +109,22 @@ func (b *responseBudget) tryReserve(ctx context.Context, n int64) *reservation {
 // reserve waits until there is memory for a response of n bytes.
 func (b *responseBudget) reserve(ctx context.Context, n int64) (*reservation, error) {
 	n = b.cost(ctx, n)
-	w := &waiter{conn: connectionOf(ctx)}
+	waiting, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	w := &waiter{conn: connectionOf(ctx), fail: fail}
 	b.mu.Lock()
 	b.waiters[w] = struct{}{}
 	b.mu.Unlock()
 	reserved := make(chan struct{})
 	go b.watchSlowClients(reserved)
-	err := b.sem.Acquire(ctx, n)
+	err := b.sem.Acquire(waiting, n)
 	close(reserved)
 	b.mu.Lock()
 	delete(b.waiters, w)
 	b.mu.Unlock()
+	if err != nil && context.Cause(waiting) == errSlowClient {
+		return nil, errSlowClient
+	}
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
@@ -180,8 +186,13 @@ func (b *responseBudget) newReservation(ctx context.Context, n int64, warned boo
 		return r
 	}
 	abort := r.conn.Abort
-	if c := rpc.CallOf(ctx); c != nil && !warned {
-		abort = func() { c.Abort(errSlowClient) }
+	if c := rpc.CallOf(ctx); c != nil {
+		abort = func() {
+			if warned {
+				b.failWarned(r.conn)
+			}
+			c.Abort(errSlowClient)
+		}
 	}
 	// When a connection ends, grpc-go does not free the buffers that it has not sent.
 	stop := r.conn.OnEnd(r.release)
@@ -189,6 +200,17 @@ func (b *responseBudget) newReservation(ctx context.Context, n int64, warned boo
 	defer b.mu.Unlock()
 	r.abort, r.stopWatching = abort, stop
 	return r
+}
+
+// failWarned ends the wait of the warned calls of a connection.
+func (b *responseBudget) failWarned(conn connection) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for w := range b.waiters { // in any order
+		if w.conn == conn && w.warned {
+			w.fail(errSlowClient)
+		}
+	}
 }
 
 // connectionOf returns the connection of a call, or nil if it has none of its own.

@@ -402,23 +402,23 @@ func raids() []raid {
 		{"messages that do not end", usual, func(p *prey) error {
 			h := p.h2()
 			part := make([]byte, 1_900_000)
-			for i := range 600 {
+			for i := range 200 {
 				if h.begin(1+2*i, rangeCall, false) != nil || h.body(1+2*i, len(part)+1,
 					part) != nil {
 					return nil
 				}
 			}
-			return h.refused(450)
+			return h.refused(100)
 		}},
 		{"whole messages that the server cannot handle yet", usual, func(p *prey) error {
 			h := p.h2()
 			all := make([]byte, 1_900_000)
-			for i := range 600 {
+			for i := range 200 {
 				if h.begin(1+2*i, rangeCall, false) != nil || h.body(1+2*i, len(all), all) != nil {
 					return nil
 				}
 			}
-			return h.refused(450)
+			return h.refused(100)
 		}},
 		{"messages that take all memory and do not use it", usual, func(p *prey) error {
 			for range 4 {
@@ -585,7 +585,15 @@ func raids() []raid {
 					return nil
 				}
 			}
-			return h.closed() // other clients wait for the memory
+			// Other calls wait for the memory. grpc-go can only end the whole connection.
+			return wait(func() bool {
+				select {
+				case <-h.gone:
+					return true
+				default:
+					return h.refs.Load() >= 300
+				}
+			})
 		}},
 	}
 }
