@@ -115,7 +115,7 @@ func (f *frames) read(p []byte) (int, error) {
 			c.explain(http2.ErrCodeEnhanceYourCalm, bad.Error())
 			// With unread bytes, the kernel would reset the connection before the client knows why.
 			_ = c.SetReadDeadline(time.Now().Add(leaveWithin))
-			_, _ = io.CopyN(io.Discard, c.Conn, ConnectionWindow/4)
+			_, _ = io.CopyN(io.Discard, c.Conn, 2*dismissBytes)
 			return 0, bad
 		}
 		if taken < n {

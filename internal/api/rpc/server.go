@@ -9,7 +9,7 @@
 // floods of frames, slow requests and their memory, for this server and for grpc-go's alike.
 // Streams that are not gRPC go to the HTTP handler of the listener (page.go).
 //
-// The server accepts compressed requests, but compresses no answers. It has no stats.Handler.
+// The server accepts compressed requests, but compresses no answers.
 // docs/decisions/0019 has the reasons and the measurements.
 package rpc
 

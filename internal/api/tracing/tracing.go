@@ -15,6 +15,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 	"go.opentelemetry.io/otel/sdk/trace"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/stats"
 
 	"github.com/cairn-kv/cairn/internal/base/logging"
 )
@@ -66,12 +67,19 @@ func (t *Tracer) Option() grpc.ServerOption {
 	if t == nil {
 		return grpc.EmptyServerOption{}
 	}
-	return grpc.StatsHandler(otelgrpc.NewServerHandler(
+	h := otelgrpc.NewServerHandler(
 		otelgrpc.WithTracerProvider(t.provider),
 		otelgrpc.WithMeterProvider(noop.NewMeterProvider()),
 		otelgrpc.WithPropagators(propagation.NewCompositeTextMapPropagator(
 			propagation.TraceContext{}, propagation.Baggage{})),
-	))
+	)
+	return option{grpc.StatsHandler(h), h}
+}
+
+// option is also a stats.Handler, for a server that takes no options of grpc-go.
+type option struct {
+	grpc.ServerOption
+	stats.Handler
 }
 
 // Close sends the traces that are left. It gives up after two seconds.

@@ -17,11 +17,9 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/keepalive"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
-	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -80,29 +78,9 @@ type Connections struct {
 // pings reports whether the operator has set the times for the server's pings.
 func (c Connections) pings() bool { return c.KeepaliveInterval > 0 && c.KeepaliveTimeout > 0 }
 
-// Options returns the limits for a gRPC server.
-func (c Connections) Options() []grpc.ServerOption {
-	opts := []grpc.ServerOption{
-		grpc.ConnectionTimeout(handshakeTimeout),
-		grpc.MaxConcurrentStreams(c.MaxStreams),
-		grpc.MaxHeaderListSize(maxHeaderBytes),
-		rpc.LimitGzip(),
-	}
-	if c.KeepaliveMinTime > 0 {
-		opts = append(opts, grpc.KeepaliveEnforcementPolicy(
-			keepalive.EnforcementPolicy{MinTime: c.KeepaliveMinTime}))
-	}
-	if c.pings() {
-		opts = append(opts, grpc.KeepaliveParams(keepalive.ServerParameters{
-			Time: c.KeepaliveInterval, Timeout: c.KeepaliveTimeout}))
-	}
-	return opts
-}
-
 const (
 	// A message may be OverheadBytes larger than the largest request.
 	OverheadBytes = 512 << 10
-	maxSendBytes  = 1<<31 - 1
 	// maxHeaderBytes bounds the headers of a call. Each field counts 32 bytes more than its name
 	// and value, because one byte on the wire can make a field.
 	maxHeaderBytes = 32 << 10

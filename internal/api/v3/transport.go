@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/stats"
 
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
@@ -44,6 +45,11 @@ func newTransport(cfg *Config, g *interceptor) transport {
 	}
 	opts := append(c.StandardOptions(), grpc.NumStreamWorkers(streamWorkers),
 		grpc.WriteBufferSize(writeBytes))
+	for _, o := range cfg.Options {
+		if h, ok := o.(stats.Handler); ok {
+			c = c.WithStats(h)
+		}
+	}
 	return standard{grpc.NewServer(append(opts, cfg.Options...)...), rpc.NewServer(c)}
 }
 

@@ -1,0 +1,39 @@
+//go:build e2e
+
+package single
+
+import (
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/net/http2"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+func TestClientAndLogLearnWhyAConnectionEnds(t *testing.T) {
+	t.Parallel()
+	m := process.NewMember(t, "a")
+	m.Start("--initial-cluster", "a="+m.PeerURL())
+	c, err := net.Dial("tcp", m.Client)
+	require.NoError(t, err)
+	defer func() { _ = c.Close() }()
+	require.NoError(t, c.SetDeadline(time.Now().Add(process.Patience)))
+	_, err = io.WriteString(c, http2.ClientPreface)
+	require.NoError(t, err)
+	frames := http2.NewFramer(c, c)
+	require.NoError(t, frames.WriteSettings())
+	for range 4 {
+		require.NoError(t, frames.WritePing(false, [8]byte{}))
+	}
+	got, err := io.ReadAll(c)
+	require.NoError(t, err)
+	require.Contains(t, string(got), "too_many_pings")
+	require.Eventually(t, func() bool {
+		return strings.Contains(m.Out.String(), "ENHANCE_YOUR_CALM too_many_pings")
+	}, process.Patience, 10*time.Millisecond)
+}
