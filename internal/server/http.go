@@ -18,7 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/config"
 )
 
-// web has the handlers of all pages over HTTP/1.
+// web has the handlers of all pages.
 type web struct {
 	clients http.Handler
 	metrics http.Handler
