@@ -48,12 +48,12 @@ func countedBody(r io.Reader) counted {
 // NewDecoder returns a decoder of the messages in r, each at most limit bytes long. It estimates
 // the memory of a message before it decodes it: three bytes of JSON may need a hundred.
 func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
-	l := &limited{r: r, limit: m.limit}
+	l := &limited{r: textfile.NewReader(r), limit: m.limit}
 	call, _ := r.(*requestBody)
 	if call != nil {
 		l.check = call.checkCaller
 	}
-	dec, body := json.NewDecoder(textfile.NewReader(l)), countedBody(r)
+	dec, body := json.NewDecoder(l), countedBody(r)
 	read := func(v any) error {
 		var text json.RawMessage
 		if err := dec.Decode(&text); err != nil {
@@ -64,7 +64,7 @@ func (m *marshaler) NewDecoder(r io.Reader) runtime.Decoder {
 		}
 		if len(text) > maxUncounted { // a stream must not keep the large buffer
 			ahead, _ := io.ReadAll(dec.Buffered()) // it is in memory
-			l.ahead, dec = append(ahead, l.ahead...), json.NewDecoder(textfile.NewReader(l))
+			l.ahead, dec = append(ahead, l.ahead...), json.NewDecoder(l)
 		}
 		values, longest := survey(text)
 		switch _, txn := v.(*etcdserverpb.TxnRequest); {
