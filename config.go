@@ -15,6 +15,7 @@ type Config config.Config
 
 // The parts of a Config.
 type (
+	ArchiveConfig   = config.ArchiveConfig
 	AuditConfig     = config.AuditConfig
 	DiscoveryConfig = config.DiscoveryConfig
 	ProxyConfig     = config.ProxyConfig

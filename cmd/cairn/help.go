@@ -25,7 +25,8 @@ Look after a cluster
   cairn top              show which prefixes are large, grow, or are used most
   cairn doctor           find problems, and what to do about them
   cairn backup DIR       save a snapshot in a directory, and delete the oldest ones there
-  cairn restore FILE     make the data directory of a new member from a snapshot
+  cairn restore FILE     make the data directory of a new member from a snapshot, or from any second of an archive
+  cairn archive          key, status, verify and promote for the archive
 
 Move from etcd
   cairn migrate cluster  lead a running etcd cluster to cairn, step by step

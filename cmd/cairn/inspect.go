@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/dev"
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
@@ -20,11 +21,11 @@ func runTools(args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	root.AddCommand(inspectCommand(), gatewayCommand(), grpcProxyCommand(),
+	root.AddCommand(inspectCommand(), gatewayCommand(), grpcProxyCommand(), archivecmd.Command(),
 		dev.Command(callAgain(os.Args[0])))
 	for _, name := range commands {
 		switch name {
-		case "dev", "inspect", "gateway", "grpc-proxy":
+		case "dev", "inspect", "archive", "gateway", "grpc-proxy":
 		case "completion", "help": // cobra has these
 		default: // only for completion: function run starts these
 			root.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})

@@ -52,8 +52,8 @@ func run(args []string) int {
 		return export(rest, os.Stdout, os.Stderr)
 	case "verify":
 		return verify(rest)
-	case "dev", "inspect", "gateway", "grpc-proxy", "completion", cobra.ShellCompRequestCmd,
-		cobra.ShellCompNoDescRequestCmd:
+	case "dev", "inspect", "archive", "gateway", "grpc-proxy", "completion",
+		cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd:
 		return runTools(args[1:], os.Stdout, os.Stderr)
 	case "migrate":
 		if len(rest) > 0 && rest[0] == "cluster" {

@@ -14,7 +14,7 @@ import (
 var commands = []string{
 	"dev", "status", "top", "browse", "start", "ctl", "ctl2", "utl", "doctor", "backup", "restore",
 	"export", "verify", "inspect", "secret", "gateway", "grpc-proxy", "migrate", "migrate-v2",
-	"config", "completion", "version", "help",
+	"archive", "config", "completion", "version", "help",
 }
 
 // explainUnknown helps a person whose first word is neither a command nor a flag.

@@ -146,6 +146,23 @@
 #auto-compaction-retention: "0"
 
 
+# Archive
+# -------
+
+# Copy each write to s3://BUCKET/PREFIX, or to a directory that all members share, so that cairn
+# restore can restore any second. S3 takes the usual AWS_ variables.
+#archive: ""
+
+# File of cairn archive key that encrypts the archive, or none. Required with --archive.
+#archive-key-file: ""
+
+# How far back a restore can go, such as 30d or 12h.
+#archive-keep: 7d
+
+# Time between two uploads, at most 30s.
+#archive-every: 1000000000 # 1s
+
+
 # Limits of requests and connections
 # ----------------------------------
 

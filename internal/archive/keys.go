@@ -11,6 +11,8 @@ import (
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 // NoKey in place of a key file turns encryption off.
@@ -54,7 +56,7 @@ func ReadKeys(file string) (Keys, error) {
 		return Keys{}, fmt.Errorf("--archive-key-file: %w", err)
 	}
 	// The error of the parser may quote a secret.
-	if all, err := age.ParseIdentities(bytes.NewReader(text)); err == nil {
+	if all, err := age.ParseIdentities(textfile.NewReader(bytes.NewReader(text))); err == nil {
 		switch first := all[0].(type) {
 		case *age.X25519Identity:
 			return Keys{file, first.Recipient(), all}, nil

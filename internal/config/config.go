@@ -163,6 +163,8 @@ type Config struct {
 	BcryptCost int
 	// AuditLog configures the log of all calls.
 	AuditLog AuditConfig
+	// Archive configures the archive.
+	Archive ArchiveConfig
 	// Tracing configures traces of gRPC calls.
 	Tracing TracingConfig
 
@@ -400,6 +402,7 @@ func Default() Config {
 		AuthToken:    "simple",
 		AuthTokenTTL: 300,
 		BcryptCost:   10,
+		Archive:      ArchiveConfig{Keep: 7 * 24 * time.Hour, Every: time.Second},
 		AuditLog: AuditConfig{
 			Level:      "writes",
 			MaxSize:    100,

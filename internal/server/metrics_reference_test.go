@@ -41,6 +41,7 @@ func TestMetricsReference(t *testing.T) {
 	cfg.ListenClientURLs, cfg.ListenPeerURLs = anyPort, anyPort
 	cfg.Metrics, cfg.MetricsPrefixes = config.MetricsExtensive, 1
 	cfg.AuditLog.File = filepath.Join(t.TempDir(), "audit.log")
+	cfg.Archive.URL, cfg.Archive.KeyFile = t.TempDir(), "none"
 	s, err := Start(t.Context(), cfg)
 	require.NoError(t, err)
 	rows := metricRows(t, s.registry)

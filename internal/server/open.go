@@ -251,6 +251,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 			DowngradeEvery:  cfg.DowngradeCheckTime,
 			Mirror:          cfg.Mirror(),
 			StrictChecks:    cfg.StrictReconfigCheck,
+			Archived:        cfg.Archive.URL != "",
 		},
 	})
 	return err

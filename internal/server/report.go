@@ -59,6 +59,7 @@ func (s *Server) ownReport() doctor.Report {
 		Quota:     max(0, s.cfg.QuotaBackendBytes),
 		Sync:      doctor.Sync{Count: n, P99: p99.Seconds(), Longest: longest.Seconds()},
 		PeerRisks: s.peerRisks(),
+		Archive:   s.archiveReport(),
 		Uptime:    time.Since(s.started).Seconds(),
 		Watchers:  int64(s.host.Hub().Stats().Watchers),
 		CertEnds:  s.certificateEnds(),

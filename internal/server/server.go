@@ -23,6 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/tracing"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/config"
@@ -65,8 +66,9 @@ type Server struct {
 	owners      *access.Owners   // of leases; nil if none are kept
 	bodies      *listener.Budget // memory of requests that are still arriving
 	readiness   *admin.Readiness
-	audit       *audit.Log      // nil if there is none
-	tracer      *tracing.Tracer // nil if calls are not traced
+	shipper     *archive.Shipper // nil without --archive
+	audit       *audit.Log       // nil if there is none
+	tracer      *tracing.Tracer  // nil if calls are not traced
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
@@ -136,6 +138,10 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.closers.push(s.keys.Close)
+	archived, err := s.openArchive()
+	if err != nil {
+		return err
+	}
 	s.warnOfPeerRisks()
 	clients, peers, err := s.listen()
 	if err != nil {
@@ -159,6 +165,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.closers.pushErr(s.host.Stop)
+	s.startShipper(archived)
 	s.peerServing.setHandler(s.peerHandler())
 	if err := s.serve(clients); err != nil {
 		return err

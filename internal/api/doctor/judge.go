@@ -61,6 +61,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.versions()
 	j.upgrade()
 	j.alarms()
+	j.archive()
 	for _, v := range visits {
 		if v.Report != nil {
 			j.member(v.Report)

@@ -65,6 +65,8 @@ type Report struct {
 	// CertEnds is when the first certificate of the member expires; zero without TLS.
 	CertEnds time.Time `json:"certificateEnds,omitzero"`
 
+	Archive *Archive `json:"archive,omitempty"` // nil without --archive
+
 	// PeerRisks are ways to take the member's data through its peer port.
 	PeerRisks []string `json:"peerRisks,omitempty"`
 

@@ -32,8 +32,8 @@ func say(cmd *cobra.Command, format string, args ...any) {
 	_, _ = fmt.Fprintf(cmd.OutOrStdout(), format+"\n", args...)
 }
 
-// Command returns "cairn archive". readConfig returns the archive in a configuration file.
-func Command(readConfig func(file string) (Flags, error)) *cobra.Command {
+// Command returns "cairn archive".
+func Command() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "archive",
 		Short: "Looks after the archive, from which \"cairn restore\" restores any second",
@@ -53,15 +53,8 @@ func Command(readConfig func(file string) (Flags, error)) *cobra.Command {
 		file := c.Flags().String("config-file", "", "take archive and key from this file of a member")
 		c.RunE = func(cmd *cobra.Command, args []string) error {
 			if *file != "" {
-				configured, err := readConfig(*file)
-				if err != nil {
+				if _, err := ApplyConfig(cmd.Flags(), *file); err != nil {
 					return err
-				}
-				if !cmd.Flags().Changed("archive") {
-					f.URL = configured.URL
-				}
-				if !cmd.Flags().Changed("archive-key-file") {
-					f.KeyFile = configured.KeyFile
 				}
 			}
 			f.URL = cmp.Or(append(args, f.URL)...)

@@ -26,11 +26,6 @@ type Flags struct {
 func (f *Flags) Add(set *pflag.FlagSet) {
 	set.StringVar(&f.URL, "archive", os.Getenv("ETCD_ARCHIVE"),
 		"directory or s3://BUCKET/PREFIX of the archive (ETCD_ARCHIVE)")
-	f.AddKey(set)
-}
-
-// AddKey defines only --archive-key-file.
-func (f *Flags) AddKey(set *pflag.FlagSet) {
 	set.StringVar(&f.KeyFile, "archive-key-file", os.Getenv("ETCD_ARCHIVE_KEY_FILE"),
 		"file with the keys of the archive, or none (ETCD_ARCHIVE_KEY_FILE)")
 }

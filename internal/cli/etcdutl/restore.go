@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -26,6 +28,7 @@ const (
 
 // restoreFlags has the flags of a restore.
 type restoreFlags struct {
+	ownFlags
 	name          string
 	dataDir       string
 	walDir        string
@@ -61,7 +64,12 @@ when its log is damaged or lost. That directory stays as it is.
 
 The new member begins a new cluster. For a cluster of several members, restore the same
 file for each of them, with the same --initial-cluster and its own --name.`,
-		RunE: a.do(func(cmd *cobra.Command, args []string) error {
+		RunE: a.do(func(cmd *cobra.Command, args []string) (err error) {
+			if own {
+				if args, err = r.complete(cmd, args); err != nil {
+					return &exitError{exitBadArgs, err}
+				}
+			}
 			if len(args) != 1 && own {
 				return &exitError{exitBadArgs,
 					errors.New("name one file: cairn restore backup.db --data-dir restored")}
@@ -102,6 +110,9 @@ file for each of them, with the same --initial-cluster and its own --name.`,
 	f.BoolVar(&r.ifEmpty, "if-empty", false, "do nothing if the data directory has a member already: "+
 		"a container or a unit may run this command before each start")
 	f.Uint64("initial-memory-map-size", 0, "has no effect: nothing is mapped")
+	if own {
+		r.add(c)
+	}
 	_ = c.MarkFlagDirname("data-dir")
 	_ = c.MarkFlagDirname("wal-dir")
 	return c
@@ -131,7 +142,13 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		a.logLine("restoring snapshot", fields)
 	}
 	var bar *layout.Bar
-	done, err := dir.Restore(ctx, datadir.Restoration{
+	restore := dir.Restore
+	if r.fromArchive() {
+		restore = func(ctx context.Context, to datadir.Restoration) (*datadir.Restored, error) {
+			return r.archive.Run(ctx, dir, to)
+		}
+	}
+	done, err := restore(ctx, datadir.Restoration{
 		File:    file,
 		WALDir:  r.fromWALDir,
 		SkipSum: r.skipSum,
@@ -179,9 +196,13 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		a.logLine("restored snapshot", fields)
 		return nil
 	}
-	fmt.Fprintf(a.Stdout, "Restored revision %d, number of keys: %d. ", done.Revision, done.Keys)
-	if len(first.Members) > 1 {
-		fmt.Fprint(a.Stdout, "Restore the same file for each other member too. ")
+	if r.fromArchive() {
+		fmt.Fprint(a.Stdout, r.summary(done, len(first.Members) > 1))
+	} else {
+		fmt.Fprintf(a.Stdout, "Restored revision %d, number of keys: %d. ", done.Revision, done.Keys)
+		if len(first.Members) > 1 {
+			fmt.Fprint(a.Stdout, "Restore the same file for each other member too. ")
+		}
 	}
 	fmt.Fprintf(a.Stdout, "Start this member:\n%s\n", a.startCommand(r, urls))
 	return nil
@@ -192,12 +213,25 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 func (a *app) startCommand(r *restoreFlags, peers []url.URL) string {
 	words := []string{cmp.Or(a.Server, "cairn")}
 	add := func(flag, value string) { words = append(words, "--"+flag, quote(value)) }
+	if r.configFile != "" {
+		add("config-file", r.configFile)
+		return strings.Join(words, " ")
+	}
 	if r.name != defaultName {
 		add("name", r.name)
 	}
 	add("data-dir", cmp.Or(r.dataDir, r.name+".etcd"))
 	if r.walDir != "" {
 		add("wal-dir", r.walDir)
+	}
+	if from := &r.archive; r.fromArchive() && *from.Bump > 0 { // else it is a copy
+		location, _ := archive.SplitURL(from.URL)
+		for _, o := range [][3]string{{"ETCD_ARCHIVE", "archive", location},
+			{"ETCD_ARCHIVE_KEY_FILE", "archive-key-file", cmp.Or(from.KeyFile, archive.NoKey)}} {
+			if os.Getenv(o[0]) == "" { // a member refuses a flag beside its variable
+				add(o[1], o[2])
+			}
+		}
 	}
 	if r.peerURLs == defaultPeerURL {
 		return strings.Join(words, " ")

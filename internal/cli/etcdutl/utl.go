@@ -1,6 +1,6 @@
 // Package etcdutl implements etcd's tool for the files of stopped members, with the same commands,
-// flags, output formats and exit codes. It opens no network connection. What it does to files is in
-// package datadir.
+// flags, output formats and exit codes. What it does to files is in package datadir. Only
+// "cairn restore" of an archive uses the network, through package archivecmd.
 package etcdutl
 
 import (

@@ -11,6 +11,7 @@ func newTable(c *config.Config) []*option {
 	t.member(c)
 	t.cluster(c)
 	t.space(c)
+	t.archive(&c.Archive)
 	t.limits(c)
 	t.users(c)
 	t.clientTLS(&c.ClientTLS)

@@ -3,10 +3,12 @@ package byurl
 import (
 	"context"
 	"crypto/rand"
+	"encoding/pem"
 	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -101,6 +103,22 @@ func TestCredentialsOfARole(t *testing.T) {
 	defer role.Close()
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", role.URL)
 	require.NoError(t, objects.Probe(t.Context(), open(t, fakes3.URL)))
+}
+
+func TestAPrivateAuthority(t *testing.T) {
+	fakes3.Start(t, 0)
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	t.Setenv("AWS_ENDPOINT_URL", server.URL)
+	_, err := open(t, fakes3.URL).Get(t.Context(), "x")
+	require.ErrorContains(t, err, "certificate")
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	require.NoError(t, os.WriteFile(file,
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}),
+		0o600))
+	t.Setenv("AWS_CA_BUNDLE", file)
+	_, err = open(t, fakes3.URL).Get(t.Context(), "x")
+	require.ErrorIs(t, err, objects.ErrNotFound)
 }
 
 func TestWrongURLs(t *testing.T) {

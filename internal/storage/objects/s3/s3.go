@@ -46,6 +46,11 @@ func Open(at objects.Location) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	if secure {
+		if transport.TLSClientConfig.RootCAs, err = roots(); err != nil {
+			return nil, err
+		}
+	}
 	transport.MaxIdleConnsPerHost, transport.ResponseHeaderTimeout = 64, 15*time.Second
 	creds, err := findCredentials(transport)
 	if err != nil {

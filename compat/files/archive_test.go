@@ -1,0 +1,51 @@
+package files
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+	"github.com/klauspost/compress/zstd"
+	"github.com/stretchr/testify/require"
+)
+
+// The recipe in docs/format/archive.md needs no code of cairn.
+func TestEtcdServesABaseOfTheArchive(t *testing.T) {
+	dir, archive := t.TempDir(), t.TempDir()
+	key := filepath.Join(t.TempDir(), "archive.key")
+	cairn(t, "archive", "key", key)
+	s, c := start(t, cairnProgram, dir)
+	fill(t, c)
+	require.NoError(t, s.Stop())
+	t.Setenv("ETCD_ARCHIVE", archive)
+	t.Setenv("ETCD_ARCHIVE_KEY_FILE", key)
+	_, c = start(t, cairnProgram, dir)
+	var done []string
+	require.Eventually(t, func() bool {
+		done, _ = filepath.Glob(archive + "/*/base/*/done")
+		return len(done) > 0
+	}, time.Minute, 20*time.Millisecond)
+
+	read := func(name string) io.Reader {
+		b, err := os.ReadFile(name)
+		require.NoError(t, err)
+		return bytes.NewReader(b)
+	}
+	identities, err := age.ParseIdentities(read(key))
+	require.NoError(t, err)
+	compressed, err := age.Decrypt(read(filepath.Dir(done[0])+"/part-000000"), identities...)
+	require.NoError(t, err)
+	z, err := zstd.NewReader(compressed)
+	require.NoError(t, err)
+	defer z.Close()
+	base, err := io.ReadAll(z)
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	require.NoError(t, os.WriteFile(file, base, 0o600))
+	_, etcd := start(t, etcdProgram, restored(t, file))
+	compareKeys(t, c, etcd)
+}

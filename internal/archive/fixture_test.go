@@ -1,0 +1,39 @@
+package archive
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+)
+
+// testdata/make.sh has written these archives, and the hashes of their servers.
+func TestStoredArchivesStayReadable(t *testing.T) {
+	require.DirExists(t, fmt.Sprint("testdata/format", Format))
+	files, err := filepath.Glob("testdata/*/key.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		w, dir := newWorld(t), filepath.Dir(file)
+		w.Store = objects.Dir(dir)
+		w.Keys, err = ReadKeys(file)
+		require.NoError(t, err)
+		timeline := w.timelines()[0]
+		require.EqualValues(t, 5+revisionGap, timeline.End)
+		var revisions []int64
+		require.NoError(t, w.Verify(t.Context(), timeline, true, Options{}, func(s Span) {
+			revisions = append(revisions, s.From.Revision, s.To.Revision)
+		}))
+		require.Equal(t, []int64{1, 4, 4, 5}, revisions)
+		require.True(t, w.mustRead(At{Revision: 3}).View().KV.Has("app/deleted"))
+		got, err := w.mustRead(At{}).fingerprint()
+		require.NoError(t, err)
+		want, err := os.ReadFile(filepath.Join(dir, "hashkv.json"))
+		require.NoError(t, err)
+		require.Contains(t, string(want), fmt.Sprintf(`"hash":%d,`, got.keys))
+	}
+}

@@ -1,0 +1,112 @@
+package etcdutl
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/datadir"
+)
+
+// This file has what only "cairn restore" can do.
+
+const archiveHelp = `
+
+With --at or --follow, name an archive: a directory or s3://BUCKET/PREFIX. The new revision is
+1,000,000,000 above the highest one in the archive, and the history is compacted, so that
+watchers read again. For a copy with its history, add --bump-revision 0.
+
+  cairn restore s3://backups/prod --at "2030-12-17 09:41:00" --archive-key-file archive.key
+  cairn restore --config-file /etc/cairn/cairn.yaml --at latest`
+
+// ownFlags are the flags that etcdutl does not have.
+type ownFlags struct {
+	configFile string
+	at         string
+	archive    archivecmd.Restore
+}
+
+func (r *ownFlags) add(c *cobra.Command) {
+	c.Use = "restore <file or archive> --data-dir <output dir> [flags]"
+	c.Long += archiveHelp
+	f := c.Flags()
+	f.StringVar(&r.configFile, "config-file", "",
+		"configuration file of the new member, for all flags that are not given")
+	f.StringVar(&r.at, "at", "",
+		"moment in the archive: latest, a time (UTC), 10m (ago), rev:N or entry:N")
+	f.BoolVar(&r.archive.Follow, "follow", false,
+		"be a standby: replay the archive as it grows, until \"cairn archive promote\"")
+	r.archive.Add(f)
+}
+
+func (r *ownFlags) fromArchive() bool { return r.at != "" || r.archive.Follow }
+
+// complete reads the configuration file, and checks the flags for an archive. It returns the
+// arguments, with the archive if a flag names it.
+func (r *restoreFlags) complete(cmd *cobra.Command, args []string) (_ []string, err error) {
+	if r.configFile != "" {
+		c, err := archivecmd.ApplyConfig(cmd.Flags(), r.configFile)
+		if err != nil {
+			return nil, err
+		}
+		if d := c.Discovery; r.cluster == "" && d.URL+d.SRV+d.Token != "" {
+			return nil, errors.New("a restore cannot use discovery: add --initial-cluster")
+		}
+	}
+	from := &r.archive
+	if len(args) == 0 && (from.URL != "" || r.fromArchive()) {
+		args = []string{from.URL}
+	}
+	if len(args) != 1 {
+		return args, nil
+	}
+	switch info, err := os.Stat(args[0]); {
+	case !r.fromArchive() && archivecmd.IsArchive(args[0]):
+		return nil, fmt.Errorf("%s is an archive: add --at with latest, a time or rev:N", args[0])
+	case !r.fromArchive():
+		return args, nil
+	case err == nil && !info.IsDir():
+		return nil, fmt.Errorf("%s is a file: --at and --follow are for an archive", args[0])
+	case r.at != "" && from.Follow:
+		return nil, errors.New("--follow ends at \"cairn archive promote\": leave out --at")
+	}
+	if from.At, err = archive.ParseAt(cmp.Or(r.at, "latest"), time.Now()); err != nil {
+		return nil, fmt.Errorf("--at: %w", err)
+	}
+	if cmd.Flags().Changed("bump-revision") {
+		from.Bump = &r.bump
+	}
+	from.URL, from.Stderr, r.markCompacted = args[0], cmd.ErrOrStderr(), r.bump > 0
+	return args, nil
+}
+
+// summary describes a restore from an archive. others tells that the cluster has more members.
+func (r *restoreFlags) summary(done *datadir.Restored, others bool) string {
+	from := &r.archive
+	text := fmt.Sprintf("Restored %s UTC, revision %s, %s keys.",
+		archivecmd.Time(from.Moment.Time), humanize.Comma(from.Moment.Revision),
+		humanize.Comma(int64(done.Keys)))
+	if *from.Bump > 0 {
+		text += fmt.Sprintf(" The new revision is %s.", humanize.Comma(done.Revision))
+	}
+	if !others || from.Follow {
+		return text + "\n"
+	}
+	own, rest := "--name, --data-dir and --initial-advertise-peer-urls", ""
+	if r.configFile != "" {
+		own = "--config-file"
+	} else {
+		rest = fmt.Sprintf(" --archive-key-file %s --initial-cluster %s --initial-cluster-token %s",
+			quote(cmp.Or(from.KeyFile, archive.NoKey)), quote(r.cluster), quote(r.token))
+	}
+	return fmt.Sprintf("%s\nRestore each other member with this command, and add its own %s:\n"+
+		"  cairn restore %s --at entry:%d --bump-revision %d%s\n",
+		text, own, quote(from.TimelineURL), from.Moment.Index, *from.Bump, rest)
+}

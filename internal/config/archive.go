@@ -1,0 +1,38 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+)
+
+// ArchiveConfig configures the archive, from which "cairn restore" restores any second. All members
+// need the same one.
+type ArchiveConfig struct {
+	// URL is a directory that all members share, or s3://BUCKET/PREFIX. If empty: no archive.
+	URL string
+	// KeyFile is a file of "cairn archive key", or "none" for no encryption. It is required.
+	KeyFile string
+	// Keep is how far back a restore can go.
+	Keep time.Duration
+	// Every is the time between two uploads of the log.
+	Every time.Duration
+}
+
+func (c *ArchiveConfig) check() error {
+	switch _, err := objects.Parse(c.URL); {
+	case c.URL == "":
+	case err != nil:
+		return fmt.Errorf("--archive: %w", err)
+	case c.KeyFile == "":
+		return errors.New("--archive needs --archive-key-file, because the archive has all data " +
+			"and login tokens: run \"cairn archive key FILE\", or say \"none\" for no encryption")
+	case c.Every < time.Millisecond || c.Every > 30*time.Second: // it is late after a minute
+		return fmt.Errorf("--archive-every must be from 1ms to 30s (set to %v)", c.Every)
+	case c.Keep < time.Second:
+		return fmt.Errorf("--archive-keep must be at least 1s, such as 7d (set to %v)", c.Keep)
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/fakes3"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+var (
+	archiveRounds = flag.Int("archive.rounds", 3, "rounds of TestArchiveRounds")
+	archiveSeed   = flag.Uint64("archive.seed", 1, "seed of TestArchiveRounds")
+	s3Port        = flag.Int("s3.port", 0, "port of an S3 server on 127.0.0.1, for the fake one")
+)
+
+// ledger is the model of a cluster with one writer. Its write n makes the revision n+2.
+type ledger struct {
+	mu     sync.Mutex
+	writes []ledgerWrite // the acknowledged ones
+}
+
+type ledgerWrite struct {
+	put     string
+	deleted string
+	sent    time.Time
+}
+
+func (l *ledger) revision() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return int64(len(l.writes)) + 1
+}
+
+// write repeats each write until it gets an answer. A counter lets it take effect only once.
+func (l *ledger) write(ctx context.Context, c *clientv3.Client, random *rand.Rand) {
+	pace := time.NewTicker(5 * time.Millisecond)
+	defer pace.Stop()
+	for n := 0; ; n++ {
+		key := random.IntN(200)
+		w := ledgerWrite{fmt.Sprint(key), fmt.Sprint((key + 1 + random.IntN(199)) % 200),
+			time.Now()}
+		for range pace.C {
+			attempt, cancel := context.WithTimeout(ctx, time.Second)
+			_, err := c.Txn(attempt).If(clientv3.Compare(clientv3.Version("count"), "=", n)).Then(
+				clientv3.OpPut("count", ""), clientv3.OpPut(w.put, fmt.Sprint(n)),
+				clientv3.OpDelete(w.deleted)).Commit()
+			if n%100 == 99 {
+				_, _ = c.Compact(attempt, int64(n))
+			}
+			if cancel(); ctx.Err() != nil {
+				return
+			}
+			if err == nil {
+				break
+			}
+		}
+		l.mu.Lock()
+		l.writes = append(l.writes, w)
+		l.mu.Unlock()
+	}
+}
+
+// at returns the keys at a revision, and when the writer first sent that revision.
+func (l *ledger) at(revision int64) (keys map[string]string, sent time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	keys = map[string]string{}
+	for n, w := range l.writes[:revision-1] {
+		keys["count"], keys[w.put] = fmt.Sprint("@", n+2), fmt.Sprint(n, "@", n+2)
+		delete(keys, w.deleted)
+		sent = w.sent
+	}
+	return keys, sent
+}
+
+// check restores a member, compares its keys with the model, and returns its revision.
+func (l *ledger) check(a *archived, m *process.Member, at string) int64 {
+	t := a.t
+	a.run(append([]string{"restore", "--at", at, "--bump-revision", "0"}, identity(m)...)...)
+	m.Start()
+	c := m.Connect()
+	r, err := c.Get(within(t, patience), "", clientv3.WithPrefix())
+	require.NoError(t, err)
+	require.NoError(t, c.Close())
+	m.Kill()
+	require.NoError(t, os.RemoveAll(m.Dir))
+	got := map[string]string{}
+	for _, kv := range r.Kvs {
+		got[string(kv.Key)] = fmt.Sprint(string(kv.Value), "@", kv.ModRevision)
+	}
+	want, _ := l.at(r.Header.Revision)
+	require.Equal(t, want, got, "at %s", at)
+	return r.Header.Revision
+}
+
+// Each round kills the leader, all members or the store under writes. Then it restores a random
+// revision, and a random time of this round.
+func TestArchiveRounds(t *testing.T) {
+	var down atomic.Bool
+	var refusals atomic.Int64
+	fakes3.Start(t, *s3Port).Admit(func(*http.Request) bool {
+		return !down.Load() || refusals.Add(1) == 0
+	})
+	a, random := newArchive(t, fakes3.URL), rand.New(rand.NewPCG(*archiveSeed, 1))
+	g := process.NewGroup(t, 3, a.memberFlags("--heartbeat-interval=30", "--election-timeout=300")...)
+	a.await(1, 1)
+	var model ledger
+	var writer sync.WaitGroup
+	c, restored := g.Connect(), process.NewMember(t, "restored")
+	t.Cleanup(writer.Wait)
+	writer.Go(func() { model.write(t.Context(), c, rand.New(rand.NewPCG(*archiveSeed, 2))) })
+	writes := func() { process.AwaitMore(t, "writes", model.revision, 5+random.Int64N(30)) }
+	kill := func(members ...*process.Member) {
+		for _, m := range members {
+			m.Kill()
+		}
+		if len(members) == 1 {
+			writes()
+		}
+		for _, m := range members {
+			m.Launch()
+		}
+		for _, m := range members {
+			m.Await()
+		}
+	}
+	for round := range *archiveRounds {
+		shipped := a.await(model.revision(), 1)[0].To
+		writes()
+		if round%3 == 2 {
+			down.Store(true)
+			process.AwaitMore(t, "refusals", refusals.Load, 3)
+			writes()
+		}
+		switch round % 9 {
+		case 0, 3, 5, 6:
+			kill(g.Leader())
+		case 1, 4, 7, 8:
+			kill(g.Members...)
+		}
+		down.Store(false)
+		writes()
+		all := a.await(model.revision(), 1)
+		require.Len(t, all, 1, "a gap in round %d", round)
+		end := all[0].To
+		writes() // the model has all that the archive has had
+
+		revision := 1 + random.Int64N(end.Revision)
+		require.Equal(t, revision, model.check(a, restored, fmt.Sprint("rev:", revision)))
+		at := shipped.Time.Add(time.Duration(random.Int64N(int64(end.Time.Sub(shipped.Time)))))
+		revision = model.check(a, restored, at.Format(time.RFC3339Nano))
+		_, sent := model.at(revision)
+		require.True(t, sent.Before(at), "the state at %v has a write from %v", at, sent)
+		require.GreaterOrEqual(t, revision, shipped.Revision)
+	}
+	t.Log(a.run("archive", "verify", "--all"))
+}
