@@ -12,6 +12,14 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `警报 ${v.alarm}：数据库已满`,
     "删除键并压缩历史，整理数据库后解除警报；或调大 --quota-backend-bytes。",
   ],
+  "archive-late": (v) =>
+    v.seconds
+      ? [`归档落后 ${v.seconds} 秒：${v.error}`, "请检查存储及其凭据；Leader 会自动追上。"]
+      : ["是 Leader，但没有配置 --archive，因此没有成员写入归档", "给所有成员配置相同的 --archive。"],
+  "archive-shared": (v) => [
+    `另一个集群也在写入归档，或备用集群已被提升：见时间线 ${v.timeline}`,
+    "请确保客户端只使用其中一个集群，并给每个集群配置各自的 --archive。",
+  ],
   behind: (v) => [`落后 Leader ${v.entries} 条日志`, "可能正在追赶；如果差距继续扩大，说明该成员太慢。"],
   "cannot-write": (v) => [`无法写入：${v.error}`, "排除原因后重启该成员。"],
   "certificate-ends": (v) => [
