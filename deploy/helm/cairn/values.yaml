@@ -251,6 +251,32 @@ startFromSnapshot:
   existingClaim: ""
   snapshotFilename: ""
 
+# Copies each write to an archive, from which you can restore any second. Only cairn has this.
+archive:
+  # s3://BUCKET/PREFIX, or /archive with existingClaim.
+  url: ""
+  keep: 7d
+  every: 1s
+  encrypt: true
+  # A secret with the file of "cairn archive key". Keep a copy outside of Kubernetes.
+  existingSecret: ""
+  keyFilename: archive.key
+  # A secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION or AWS_ENDPOINT_URL. For a
+  # role, use serviceAccount.annotations.
+  credentialsSecret: ""
+  # All pods mount it at /archive. On several nodes, it needs the access mode ReadWriteMany.
+  existingClaim: ""
+
+# Begins the cluster with an archive. Key, credentials and claim are those above.
+startFromArchive:
+  # It may end with a timeline.
+  url: ""
+  # As --at and --bump-revision of "cairn restore". Several members need both.
+  at: ""
+  bumpRevision: ""
+  # A standby: the members start after "cairn archive promote".
+  follow: false
+
 serviceAccount:
   create: true
   name: ""

@@ -59,7 +59,8 @@ container() {
 		"\(.name)=\(.value // (if .valueFrom.secretKeyRef then $secret else $name end))" |
 		gsub("[$][(]MY_POD_NAME[)]"; $name) | gsub("[$][(]ETCD_ROOT_PASSWORD[)]"; $secret) |
 		sub("/bitnami/etcd"; $volume)' <<<"$2")
-	mapfile -t words < <(jq -r '.containers[0] | (.command + (.args // []))[1:][]' <<<"$2")
+	mapfile -t words < <(jq -r --arg name "$name" --arg volume "$dir/pod$1" '.containers[0] | (.command + (.args // []))[1:][] |
+		gsub("[$][(]MY_POD_NAME[)]"; $name) | sub("/bitnami/etcd"; $volume)' <<<"$2")
 	exec nsenter --net="/run/netns/pod$1" env -i "${vars[@]}" "$binary" "${words[@]}"
 }
 pod() {
@@ -177,3 +178,20 @@ apply replicaCount=1,remainingMembers=1
 stop pod0 pod1 pod2
 pods 0
 has_data 0
+
+step "a new installation begins with the archive of the old one"
+archive=archive.url=$dir/archive,archive.existingClaim=shared,archive.encrypt=false
+apply "$archive"
+stop pod0
+pods 0
+eventually compgen -G "$dir/archive/*/base/*/done" >/dev/null || fail "no base: $(tail "$dir/pod0.log")"
+uninstall pod0
+rm -r "$dir"/pod? "$dir"/api/persistentvolumeclaims.*
+archive+=,replicaCount=3,startFromArchive.url=$dir/archive,startFromArchive.at=latest
+helm_refuses "$archive" bumpRevision
+apply "$archive,startFromArchive.bumpRevision=1000000000"
+for i in 0 1 2; do
+	out=$(container $i "$(object StatefulSet '.spec.template.spec | {containers: .initContainers}')" 2>&1) || fail "$out"
+done
+pods 0 1 2
+has_data 0 1 2

@@ -46,6 +46,16 @@ restore=startFromSnapshot.enabled=true,startFromSnapshot.existingClaim=c,startFr
 claims() { "$HELM" template my "$chart" --set "$restore" "$@" 2>"$dir/helm.log" | grep -c 'claimName: c$'; }
 same "$(claims) $(claims --is-upgrade)" "1 0" "claims at the installation and at an upgrade"
 
+step "the archive needs a key, and a standby outlasts an upgrade"
+"$HELM" template my "$chart" --set archive.url=s3://bucket,archive.encrypt=null 2>&1 | grep -q "cairn archive key" ||
+	fail "an archive without a key"
+render archive=null startFromArchive=null >/dev/null # the reused values of an earlier chart
+standby=archive.url=s3://bucket,archive.existingSecret=key,archive.credentialsSecret=aws,startFromArchive.url=s3://bucket
+"$HELM" template my "$chart" --is-upgrade --set "$standby,startFromArchive.follow=true" | yq -c . >"$dir/objects"
+same "$(object StatefulSet | jq -c '.spec.template.spec | [.volumes[].secret.secretName, .initContainers[0].command[4],
+	((.initContainers + .containers)[] | .envFrom[0].secretRef.name, .volumeMounts[1].mountPath)]')" \
+	'["key","--follow","aws","/certs/archive","aws","/certs/archive"]' "the pod of a standby"
+
 if need iproute2 python3 && unshare --map-root-user --net --mount true; then
 	CAIRN_BIN=$binary HELM=$HELM "$module/test/e2e/chart/pods.sh" || fail "the pods"
 else

@@ -126,6 +126,18 @@ CairnDataCorrupt() {
 	quiet
 }
 
+# First the leader has no archive. Then it has one that it cannot write.
+CairnArchiveLate() {
+	: >"$dir/archive"
+	restart m3 --archive "$dir/archive" --archive-key-file none
+	fires
+	eventually ctl m1 --endpoints "${client[m1]},${client[m2]},${client[m3]}" move-leader "$(member_id m3)" >/dev/null 2>&1
+	fires "instance='${client[m3]#http://}'"
+	rm "$dir/archive"
+	quiet
+	restart m3
+}
+
 CairnMemberDown() {
 	kill9 m3
 	fires

@@ -75,12 +75,14 @@ spec:
       {{- end }}
       {{- /* Only an installation restores. The next upgrade of the release removes this container. */}}
       {{- $restores := and .Values.startFromSnapshot.enabled .Release.IsInstall }}
-      {{- if or .Values.initContainers $restores }}
+      {{- /* A standby must outlast upgrades, or its members would start empty. */}}
+      {{- $replays := and (.Values.startFromArchive).url (eq .Values.initialClusterState "new") }}
+      {{- if or .Values.initContainers $restores $replays }}
       initContainers:
         {{- with .Values.initContainers }}
         {{- tpl (toYaml .) $ | nindent 8 }}
         {{- end }}
-        {{- if $restores }}
+        {{- if or $restores $replays }}
         - name: restore
           image: {{ include "cairn.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -90,10 +92,19 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+          {{- with (.Values.archive).credentialsSecret }}
+          envFrom:
+            - secretRef:
+                name: {{ . }}
+          {{- end }}
           command:
             - cairn
             - restore
+            {{- if $replays }}
+            {{- include "cairn.archiveSource" . | nindent 12 }}
+            {{- else }}
             - /snapshot/{{ required "startFromSnapshot needs snapshotFilename" .Values.startFromSnapshot.snapshotFilename }}
+            {{- end }}
             - --if-empty
             - --data-dir=/bitnami/etcd/data
             - --name=$(MY_POD_NAME)
@@ -103,9 +114,13 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /bitnami/etcd
+            {{- if $replays }}
+            {{- include "cairn.archiveMounts" . | nindent 12 }}
+            {{- else }}
             - name: snapshot
               mountPath: /snapshot
               readOnly: true
+            {{- end }}
         {{- end }}
       {{- end }}
       containers:
@@ -157,6 +172,19 @@ spec:
             {{- with .Values.autoCompactionRetention }}
             - name: ETCD_AUTO_COMPACTION_RETENTION
               value: {{ . | quote }}
+            {{- end }}
+            {{- if (.Values.archive).url }}
+            {{- if not (or (hasPrefix "s3://" .Values.archive.url) .Values.archive.existingClaim .Values.extraVolumeMounts) }}
+            {{- fail "archive.url must be s3://BUCKET/PREFIX, or /archive with archive.existingClaim" }}
+            {{- end }}
+            - name: ETCD_ARCHIVE
+              value: {{ .Values.archive.url | quote }}
+            - name: ETCD_ARCHIVE_KEY_FILE
+              value: {{ include "cairn.archiveKey" . }}
+            - name: ETCD_ARCHIVE_KEEP
+              value: {{ .Values.archive.keep | default "7d" | quote }}
+            - name: ETCD_ARCHIVE_EVERY
+              value: {{ .Values.archive.every | default "1s" | quote }}
             {{- end }}
             {{- with .Values.maxProcs }}
             - name: GOMAXPROCS
@@ -212,8 +240,12 @@ spec:
             {{- with .Values.extraEnvVars }}
             {{- tpl (toYaml .) $ | nindent 12 }}
             {{- end }}
-          {{- if or .Values.extraEnvVarsCM .Values.extraEnvVarsSecret }}
+          {{- if or .Values.extraEnvVarsCM .Values.extraEnvVarsSecret (.Values.archive).credentialsSecret }}
           envFrom:
+            {{- with (.Values.archive).credentialsSecret }}
+            - secretRef:
+                name: {{ . }}
+            {{- end }}
             {{- with .Values.extraEnvVarsCM }}
             - configMapRef:
                 name: {{ . }}
@@ -256,6 +288,7 @@ spec:
             - name: data
               mountPath: /bitnami/etcd
             {{- include "cairn.secretMounts" . | nindent 12 }}
+            {{- include "cairn.archiveMounts" . | nindent 12 }}
             {{- with .Values.extraVolumeMounts }}
             {{- tpl (toYaml .) $ | nindent 12 }}
             {{- end }}
@@ -273,6 +306,7 @@ spec:
             claimName: {{ required "startFromSnapshot needs existingClaim" .Values.startFromSnapshot.existingClaim }}
         {{- end }}
         {{- include "cairn.secretVolumes" . | nindent 8 }}
+        {{- include "cairn.archiveVolumes" . | nindent 8 }}
         {{- with .Values.extraVolumes }}
         {{- tpl (toYaml .) $ | nindent 8 }}
         {{- end }}

@@ -1,0 +1,58 @@
+{{/* The key of the archive, for members and for a restore. */}}
+{{- define "cairn.archiveKey" -}}
+{{- with .Values.archive -}}
+{{- if eq (toString .encrypt) "false" -}}
+none
+{{- else if .existingSecret -}}
+/certs/archive/{{ .keyFilename | default "archive.key" }}
+{{- else -}}
+{{- fail "the archive needs archive.existingSecret. Run \"cairn archive key archive.key\", keep a copy outside of Kubernetes, and run \"kubectl create secret generic NAME --from-file archive.key\"" -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "cairn.archiveMounts" -}}
+{{- if (.Values.archive).existingSecret }}
+- name: archive-key
+  mountPath: /certs/archive
+  readOnly: true
+{{- end }}
+{{- if (.Values.archive).existingClaim }}
+- name: archive
+  mountPath: /archive
+{{- end }}
+{{- end -}}
+
+{{- define "cairn.archiveVolumes" -}}
+{{- with (.Values.archive).existingSecret }}
+- name: archive-key
+  secret:
+    secretName: {{ . }}
+{{- end }}
+{{- with (.Values.archive).existingClaim }}
+- name: archive
+  persistentVolumeClaim:
+    claimName: {{ . }}
+{{- end }}
+{{- end -}}
+
+{{/* The arguments of "cairn restore" that name the archive and the moment. */}}
+{{- define "cairn.archiveSource" -}}
+{{- if .Values.startFromSnapshot.enabled }}
+{{- fail "choose one of startFromSnapshot and startFromArchive" }}
+{{- end }}
+{{- with .Values.startFromArchive }}
+- {{ .url | quote }}
+- --archive-key-file={{ include "cairn.archiveKey" $ }}
+{{- if .follow }}
+- --follow
+{{- else }}
+- {{ printf "--at=%s" (required "startFromArchive needs at, or follow=true" .at) | quote }}
+{{- end }}
+{{- if ne (toString .bumpRevision) "" }}
+- --bump-revision={{ int64 .bumpRevision }}
+{{- else if and (not .follow) (gt (int $.Values.replicaCount) 1) }}
+{{- fail "all members must restore the same state: set startFromArchive.url to URL/TIMELINE, at to a time or rev:N, and bumpRevision to 1000000000" }}
+{{- end }}
+{{- end }}
+{{- end -}}
