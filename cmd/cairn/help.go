@@ -20,6 +20,12 @@ Read and write
   cairn ctl              all commands for keys, leases, locks, members and users. The same as etcdctl
   cairn ctl2             the same for the v2 API
 
+Undo and copy
+  cairn history KEY      list the changes of a key; with --prefix, of all keys that begin with KEY
+  cairn undo PREFIX      bring back deleted keys, after a preview
+  cairn dump PREFIX      write keys to standard output
+  cairn load FILE        write the keys of such a file into the cluster
+
 Look after a cluster
   cairn status           one line for each member
   cairn top              show which prefixes are large, grow, or are used most

@@ -9,8 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
 // incompleteDump ends a dump that has failed, so that no reader takes it for a whole one.
@@ -36,8 +35,7 @@ type dumpInfo struct {
 // of records, or range responses. It holds one record at a time, because a response is one line of
 // any length. An error names the line.
 func readDump(in io.Reader, each func(key, value []byte) error) (dumpInfo, error) {
-	// PowerShell's ">" writes UTF-16 with a byte order mark.
-	r := &dumpReader{in: transform.NewReader(in, unicode.BOMOverride(transform.Nop)), each: each}
+	r := &dumpReader{in: textfile.NewReader(in), each: each}
 	r.json = json.NewDecoder(r)
 	for {
 		first, err := r.json.Token()
