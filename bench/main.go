@@ -51,6 +51,9 @@ func run() error {
 		"measure all rounds of cairn, delete its data, then measure etcd: for a small disk")
 	zeros := flag.Bool("compressible", false, "load values that are 31/32 zeros: see large.sh")
 	apart := flag.Duration("round-trip", 0, "add this time to each round trip between members")
+	rate := flag.Int("archive-rate", 0, "puts a second for the delay; 20,000 if not given")
+	puts := flag.Int("archive-puts", 0, "puts in a replayed log; 500,000 if not given")
+	objects := flag.Int("archive-objects", 0, "log objects in a distant store; 86,400 if not given")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		return fmt.Errorf("bench: %q is not a flag", flag.Arg(0))
@@ -70,6 +73,9 @@ func run() error {
 	plan.Rounds = cmp.Or(*rounds, plan.Rounds)
 	plan.Keys, plan.ValueSize = cmp.Or(*keys, plan.Keys), max(*size, plan.ValueSize)
 	plan.Compressible, plan.RoundTrip = *zeros, *apart
+	plan.ArchiveRate = cmp.Or(*rate, plan.ArchiveRate)
+	plan.ArchivePuts = cmp.Or(*puts, plan.ArchivePuts)
+	plan.ArchiveObjects = cmp.Or(*objects, plan.ArchiveObjects)
 	begin := time.Now()
 	r := &measure.Run{Plan: plan, Alone: *alone, InTurn: *inTurn, Profiles: *profiles,
 		Want: wanted,
@@ -119,6 +125,13 @@ func withPrograms(r *measure.Run, dir string, f func() error) (err error) {
 		return err
 	}
 	defer os.RemoveAll(r.Dir)
+	debug.SetGCPercent(400) // the client shares the processors
+	if !r.NeedsEtcd() {
+		if r.Cairn, err = process.BuildCairn(filepath.Join(r.Dir, "bin")); err != nil {
+			return err
+		}
+		return f()
+	}
 	etcd, cairn, err := process.Build(filepath.Join(r.Dir, "bin"))
 	if err != nil {
 		return err
@@ -133,7 +146,6 @@ func withPrograms(r *measure.Run, dir string, f func() error) (err error) {
 	if r.EtcdV2, _, err = process.V2Etcd(); err != nil {
 		return err
 	}
-	debug.SetGCPercent(400) // the client shares the processors
 	return f()
 }
 

@@ -33,6 +33,10 @@ type Plan struct {
 	Polls   int   // v2 clients that watch a directory
 	Polled  int   // changes of that directory
 
+	ArchiveRate    int // puts a second while the delay of the archive is measured
+	ArchivePuts    int // in a log that is replayed
+	ArchiveObjects int // log objects that are read from a distant store
+
 	Compressible bool          // 31/32 of each loaded value are zeros
 	RoundTrip    time.Duration // added between members
 
@@ -50,6 +54,7 @@ func Full() Plan {
 		Watchers: 1000, WatchConns: 10, Events: 2000, OwnKeys: 10_000, OwnEvents: 100_000,
 		Writers: 50,
 		V2Conns: []int{1, 64, 256}, Polls: 1000, Polled: 1000,
+		ArchiveRate: 20_000, ArchivePuts: 500_000, ArchiveObjects: 86_400,
 	}
 }
 
@@ -69,6 +74,7 @@ func Quick() Plan {
 	p.Warm, p.Run, p.Settle, p.Slow = 500*time.Millisecond, 2*time.Second, time.Second, time.Second
 	p.Keys, p.Crowd = 200_000, 200_000
 	p.Events, p.OwnEvents, p.Polled = 1000, 50_000, 200
+	p.ArchivePuts, p.ArchiveObjects = 100_000, 1000
 	return p
 }
 
@@ -82,5 +88,6 @@ func Tiny() Plan {
 		ValueSize: valueSize, Crowd: 400, Nodes: 20,
 		Watchers: 20, WatchConns: 4, Events: 50, OwnKeys: 40, OwnEvents: 400, Writers: 5,
 		V2Conns: []int{1, 4}, Polls: 20, Polled: 20,
+		ArchiveRate: 500, ArchivePuts: 500, ArchiveObjects: 20,
 	}
 }

@@ -62,6 +62,7 @@ func scenes(p *Plan) []*scene {
 		distantScene(),
 		v2Scene(p),
 		kubernetesScene(p),
+		archiveScene(p),
 		large(p),
 		{prepare: loadLarge, rows: []row{
 			{work: fmt.Sprintf("catch up: a member with %d keys has missed %d puts", p.Keys, p.Space),

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -45,6 +46,8 @@ func (r *Run) Do(ctx context.Context) (*report.Report, error) {
 		case sc == nil:
 		case ctx.Err() != nil:
 			return r.out, errors.Join(err, ctx.Err())
+		case sc.standalone:
+			err = errors.Join(err, r.playStandalone(ctx, sc))
 		case sc.members > 0:
 			err = errors.Join(err, r.rounds(ctx, sc))
 		default:
@@ -64,6 +67,13 @@ func (r *Run) Works() (works []string) {
 		}
 	}
 	return works
+}
+
+// NeedsEtcd reports whether a selected row can use an etcd or its tools.
+func (r *Run) NeedsEtcd() bool {
+	return slices.ContainsFunc(scenes(&r.Plan), func(sc *scene) bool {
+		return !sc.standalone && sc.selected(r.Want) != nil
+	})
 }
 
 // pair has etcd and cairn, or one of them.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,12 +56,16 @@ func TestEveryRow(t *testing.T) {
 	var works []string
 	for _, row := range rep.Rows {
 		works = append(works, row.Work)
-		if len(row.Etcd) != 1 || len(row.Cairn) != 1 {
+		etcds := 1
+		if strings.HasPrefix(row.Work, "archive: ") {
+			etcds = 0
+		}
+		if len(row.Etcd) != etcds || len(row.Cairn) != 1 {
 			t.Errorf("%s: %d samples of etcd, %d of cairn", row.Work, len(row.Etcd), len(row.Cairn))
 			continue
 		}
 		for _, target := range row.Targets {
-			samples := []report.Sample{row.Etcd[0], row.Cairn[0]}
+			samples := slices.Concat(row.Etcd, row.Cairn)
 			if target.Metric == report.Rate { // see newMember
 				samples = row.Cairn
 			}

@@ -28,7 +28,8 @@ type scene struct {
 	v2      bool   // the servers have the v2 API
 	secure  bool   // the servers also have a URL with TLS
 
-	roundTrip time.Duration // between members, in the place of that of the plan
+	standalone bool          // the rows start their own servers, and measure only cairn
+	roundTrip  time.Duration // between members, in the place of that of the plan
 }
 
 // selected returns the scene with the rows for which want returns true, or nil if there are none.

@@ -27,10 +27,17 @@ const (
 	Memory     Metric = "resident"
 	Growth     Metric = "resident, growth"
 	Size       Metric = "size"
+
+	Delay       Metric = "delay, p99"
+	MaxDelay    Metric = "delay, longest"
+	OfBackup    Metric = "times that of a backup"
+	MemberGrew  Metric = "peak of the member, times that before"
+	RestoreGrew Metric = "peak of a restore, times that before"
 )
 
 var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
-	CPUPerOp, Extra, Kept, CPU, Memory, Growth, Size}
+	CPUPerOp, Extra, Kept, CPU, Memory, Growth, Size,
+	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew}
 
 func (m Metric) unit() string {
 	switch m {
@@ -40,7 +47,7 @@ func (m Metric) unit() string {
 		return "bytes/s"
 	case Failed:
 		return "calls"
-	case Kept, Slowed:
+	case Kept, Slowed, OfBackup, MemberGrew, RestoreGrew:
 		return "ratio"
 	case Memory, Growth, Size:
 		return "bytes"
