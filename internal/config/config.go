@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/base/logging"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 )
 
 // Config describes a member. Begin with Default and change the fields that differ.
@@ -226,52 +227,7 @@ type Config struct {
 
 // DiscoveryConfig says where a member without data finds the first members of its cluster: in DNS
 // (SRV), at a URL of the v2 discovery protocol (URL), or in another cluster (Token and Endpoints).
-type DiscoveryConfig struct {
-	// SRV is a DNS domain whose SRV records list the members.
-	SRV string
-	// SRVName is a suffix of the service name in these records.
-	SRVName string
-
-	// URL is that of a token in the v2 API of another cluster.
-	URL string
-	// Proxy is an HTTP proxy for requests to URL.
-	Proxy string
-	// Fallback says what happens if the cluster of URL already has all its members: with "exit" the
-	// start fails, otherwise Start returns ErrProxyInstead.
-	Fallback string
-
-	// Token is a token in the v3 API of another cluster.
-	Token string
-	// Endpoints are those of the other cluster.
-	Endpoints []string
-	// DialTimeout limits the time to connect to an endpoint.
-	DialTimeout time.Duration
-	// RequestTimeout limits the time of one request.
-	RequestTimeout time.Duration
-	// KeepaliveTime is the time between two pings to an endpoint.
-	KeepaliveTime time.Duration
-	// KeepaliveTimeout limits the time until a ping is answered.
-	KeepaliveTimeout time.Duration
-	// Insecure connects without TLS, unless Cert or CACert is set.
-	Insecure bool
-	// SkipVerify accepts any certificate of an endpoint.
-	SkipVerify bool
-	// Cert is the file of the certificate that the member shows to the endpoints.
-	Cert string
-	// Key is the file of the private key of Cert.
-	Key string
-	// CACert is the file of the CA certificate that the endpoints are checked against.
-	CACert string
-	// User is a user of the other cluster, as "name" or "name:password".
-	User string
-	// Password is the password of User.
-	Password string
-
-	// KeepaliveWait replaces KeepaliveTimeout, unless it is 0.
-	//
-	// Deprecated: set KeepaliveTimeout.
-	KeepaliveWait time.Duration
-}
+type DiscoveryConfig = bootstrap.Discovery
 
 // TLSConfig names the files of TLS on one side of a member, and says which certificates it accepts.
 type TLSConfig struct {

@@ -186,7 +186,7 @@ func (s *Server) bootstrapOptions() bootstrap.Options {
 		InitialCluster:        s.cfg.InitialCluster,
 		RequireInitialCluster: s.cfg.RequireInitialCluster,
 		Existing:              s.cfg.InitialClusterState == config.ClusterExisting,
-		Discovery:             bootstrap.Discovery(s.cfg.Discovery),
+		Discovery:             s.cfg.Discovery,
 		Version:               Version,
 		MinVersion:            minClusterVersion,
 		Peers:                 s.others,

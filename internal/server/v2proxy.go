@@ -101,7 +101,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		p.log.Info("using the peer list of the previous run; ignoring --initial-cluster and discovery options", "file", file, "peer-urls", peers)
 	} else if peers, err = bootstrap.FindPeers(ctx, bootstrap.Options{
 		InitialCluster: p.cfg.InitialCluster,
-		Discovery:      bootstrap.Discovery(p.cfg.Discovery),
+		Discovery:      p.cfg.Discovery,
 		Logger:         p.log,
 	}); err != nil {
 		return err

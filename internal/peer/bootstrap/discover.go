@@ -39,7 +39,7 @@ type Discovery struct {
 	// Proxy is an HTTP proxy for requests to URL.
 	Proxy string
 	// Fallback says what happens if the cluster of URL already has all its members: with
-	// "exit", discovery returns an error, otherwise ErrFull.
+	// "exit", discovery returns an error, otherwise ErrFull, which is cairn.ErrProxyInstead.
 	Fallback string
 
 	// Token is a token in the v3 API of another cluster.
@@ -69,7 +69,9 @@ type Discovery struct {
 	// Password is the password of User.
 	Password string
 
-	// KeepaliveWait is not read. With it, config.DiscoveryConfig converts to this type.
+	// KeepaliveWait replaces KeepaliveTimeout, unless it is 0.
+	//
+	// Deprecated: set KeepaliveTimeout.
 	KeepaliveWait time.Duration
 }
 
