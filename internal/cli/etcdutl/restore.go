@@ -109,7 +109,7 @@ file for each of them, with the same --initial-cluster and its own --name.`,
 		"compact all history up to the new revision (required with --bump-revision)")
 	f.BoolVar(&r.ifEmpty, "if-empty", false, "do nothing if the data directory has a member already: "+
 		"a container or a unit may run this command before each start")
-	f.Uint64("initial-memory-map-size", 0, "has no effect: nothing is mapped")
+	f.Uint64("initial-memory-map-size", 10<<30, "has no effect: nothing is mapped")
 	if own {
 		r.add(c)
 	}
