@@ -37,6 +37,8 @@ type flow struct {
 	large   lane // uses the Budget
 
 	narrow     bool
+	coupled    bool  // see coupled.go
+	admitted   int64 // time at which a message has last got memory
 	loose      int64 // memory of the streams that the Budget has not reserved
 	progress   int64 // bytes of messages that had memory, so far
 	progressed int64 // time of the last ones
@@ -73,7 +75,7 @@ func (f *flow) recount(s *stream) {
 		n += perStream
 	}
 	if s.claim == nil || s.reserved == 0 {
-		n += s.got
+		n += max(s.got, s.borrowed)
 	}
 	f.loose += n - s.loose
 	s.loose = n
@@ -133,7 +135,7 @@ func (f *frames) endMessage(s *stream) {
 		s.claim = nil
 	}
 	l.reserved -= s.reserved
-	s.got, s.size, s.reserved = 0, 0, 0
+	s.got, s.size, s.reserved, s.borrowed = 0, 0, 0, 0
 }
 
 // answered is called when the server has sent something on a stream: it reads the messages.
@@ -180,12 +182,17 @@ func (f *frames) dropAll() {
 func (f *frames) settle() {
 	for f.small.queue.Len() > 0 {
 		s := f.small.queue.Front().Value.(*stream)
-		if f.small.reserved+s.size > smallBytes {
+		if f.small.reserved+s.size <= smallBytes {
+			f.admit(s, s.size)
+		} else if !f.borrow(s) {
 			break
 		}
-		f.admit(s, s.size)
 	}
-	for f.large.queue.Len() > 0 && !f.asks() && f.askFor(f.large.queue.Front().Value.(*stream)) {
+	for f.large.queue.Len() > 0 {
+		s := f.large.queue.Front().Value.(*stream)
+		if (f.asks() || !f.askFor(s)) && !f.borrow(s) {
+			break
+		}
 	}
 	f.report()
 	if f.queued() > mostQueued {
@@ -206,7 +213,7 @@ func (f *flow) asks() bool {
 func (f *frames) askFor(s *stream) bool {
 	most := f.budget.perConnection()
 	n := min(s.size, most) // the server refuses a larger message
-	if f.large.reserved+n > most {
+	if f.large.reserved+n > most && !f.coupled {
 		return false
 	}
 	c := &claim{client: f.conn.share}
@@ -233,6 +240,7 @@ func (f *frames) admit(s *stream, n int64) {
 	l.reserved += n
 	s.queued, s.reserved = nil, n
 	s.began, s.before = f.budget.tick.Load(), f.progress
+	f.admitted = s.began
 	f.recount(s)
 	f.openWindow(s)
 }

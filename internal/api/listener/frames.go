@@ -91,6 +91,7 @@ func (c *Conn) HTTP2(b *Budget) {
 		framesLeft: frameBudget,
 		renewed:    now(),
 	}
+	f.coupled = c.mixed // only a proxy offers HTTP/1.1 and then sends gRPC
 	c.frames.Store(f)
 	b.join(f)
 	c.addr.OnEnd(func() {

@@ -67,7 +67,7 @@ func (f *frames) holdsTooMuch() bool {
 // connection share one link, so the bytes of all of them count.
 func (f *frames) blocks(s *stream, tick int64) bool {
 	if s.reserved == 0 {
-		return false
+		return s.queued != nil && f.laneOf(s).reserved > 0 && f.stuck(tick) > bodyWithin
 	}
 	silent := tick - max(f.progressed, s.began)
 	if f.othersWait && s.claim != nil {
@@ -87,6 +87,8 @@ func (f *frames) sweep(tick int64, waiting int) {
 		f.restoreSettings()
 	}
 	f.othersWait = waiting > 1 || waiting == 1 && !f.asks()
+	f.coupled = f.coupled || f.stuck(tick) > coupledAfter
+	f.settle()
 	f.due = f.holdsTooMuch()
 	if f.othersWait && f.large.reserved > 0 || f.queued() > 0 {
 		for _, s := range f.streams.all() { // in any order
@@ -128,10 +130,10 @@ func (f *frames) wasWoken() bool {
 func (f *frames) shed() {
 	f.due, f.overdue = false, 0
 	all, tick := f.streams.all(), f.budget.tick.Load()
-	for _, s := range all { // in any order
-		if f.blocks(s, tick) {
-			f.reset(s, "its request arrives too slowly, and others wait for the memory")
-		}
+	blocking := slices.DeleteFunc(slices.Collect(maps.Values(all)), // in any order
+		func(s *stream) bool { return !f.blocks(s, tick) })
+	for _, s := range blocking {
+		f.reset(s, "memory is short, and the requests of the connection arrive too slowly")
 	}
 	if f.report(); !f.holdsTooMuch() {
 		return

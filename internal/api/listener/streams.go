@@ -18,7 +18,8 @@ type stream struct {
 	size     int64         // with its head; 0 until that has arrived
 	queued   *list.Element // its place while it waits for memory
 	reserved int64         // its memory
-	claim    *claim        // nil for a small message
+	claim    *claim        // nil unless that memory is from the Budget
+	borrowed int64         // that memory, if it is from borrow
 	began    int64         // time at which it got the memory
 	before   int64         // flow.progress at that time
 }
