@@ -56,7 +56,7 @@ func ReadKeys(file string) (Keys, error) {
 		return Keys{}, fmt.Errorf("--archive-key-file: %w", err)
 	}
 	// The error of the parser may quote a secret.
-	if all, err := age.ParseIdentities(textfile.NewReader(bytes.NewReader(text))); err == nil {
+	if all, err := age.ParseIdentities(bytes.NewReader(trimLines(text))); err == nil {
 		switch first := all[0].(type) {
 		case *age.X25519Identity:
 			return Keys{file, first.Recipient(), all}, nil
@@ -65,6 +65,14 @@ func ReadKeys(file string) (Keys, error) {
 		}
 	}
 	return Keys{}, fmt.Errorf("--archive-key-file: %s is not a file of \"cairn archive key\"", file)
+}
+
+// trimLines removes what editors add to a key file.
+func trimLines(text []byte) (out []byte) {
+	for line := range bytes.Lines(textfile.Decode(text)) {
+		out = append(append(out, bytes.TrimSpace(line)...), '\n')
+	}
+	return out
 }
 
 // encoders run no goroutines. Only wrong options make NewWriter fail.

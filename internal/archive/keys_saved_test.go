@@ -1,0 +1,21 @@
+package archive
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"filippo.io/age"
+	"github.com/stretchr/testify/require"
+)
+
+func TestKeyFileOfAnEditor(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "key")
+	text := "\ufeff# a comment\r\n" + key.String() + " \r\n\r\n"
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	keys, err := ReadKeys(file)
+	require.NoError(t, err)
+	require.Equal(t, key.Recipient(), keys.first)
+}
