@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -83,8 +84,9 @@ func (t *heapTuner) setPercent() {
 	current := maxGCPercent
 	ceiling := debug.SetMemoryLimit(-1) // of the container
 	soft, follows := ceiling, t.limit != 0 && os.Getenv("GOMEMLIMIT") == ""
+	var recent [4]int64 // results of softLimit; a short peak must not raise the limit
 	collected := nextCollection()
-	for {
+	for i := 0; ; i++ {
 		select {
 		case <-t.quit:
 			return
@@ -94,7 +96,8 @@ func (t *heapTuner) setPercent() {
 		}
 		heap := readHeap()
 		live := heap.live
-		if want := min(ceiling, softLimit(heap, t.limit)); follows &&
+		recent[i%len(recent)] = softLimit(heap, t.limit)
+		if want := min(ceiling, slices.Min(recent[:min(i+1, len(recent))])); follows &&
 			(want < soft-soft/32 || want-want/32 > soft) {
 			debug.SetMemoryLimit(want)
 			soft = want

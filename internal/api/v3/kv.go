@@ -224,6 +224,9 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 				return 0, err
 			}
 		}
+		if err := allowLists(kv, t); err != nil {
+			return 0, err
+		}
 		if res, err = machine.ReadTxn(kv, t); err != nil {
 			return 0, err
 		}

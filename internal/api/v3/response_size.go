@@ -75,6 +75,24 @@ func (s *service) sizeOf(ctx context.Context, f footprint) (int64, error) {
 	return n, nil
 }
 
+// allowLists returns mvcc.ErrAllowance if the lists of a transaction without writes exceed the
+// allowance of kv together. A range counts only a list that is long by itself.
+func allowLists(kv mvcc.View, t *wire.TxnRequest) error {
+	keys := 0
+	for _, branch := range [][]wire.Op{t.Success, t.Failure} {
+		for i := range branch {
+			if q := branch[i].Range; len(q.End) > 0 {
+				keys += kv.Visits(q)
+			}
+		}
+	}
+	if a, n := kv.Allowance(), mvcc.ListBytes(keys); n > a.Bytes {
+		a.Needed = n
+		return mvcc.ErrAllowance
+	}
+	return nil
+}
+
 // expectedRange estimates the size of a range in the response to a write that has not run yet.
 func (s *service) expectedRange(q *wire.RangeRequest) int64 {
 	kv, largest := s.View().KV, int64(s.cfg.MaxRequestBytes)

@@ -18,6 +18,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/wire/callstream"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
 // loadTable has the most expensive known inputs of each endpoint.
@@ -159,7 +160,10 @@ func (t *loadTable) writes() {
 	for method, q := range map[string]proto.Message{access.RepeatPutMethod: put,
 		access.RepeatDeleteMethod: &pb.DeleteRangeRequest{Key: t.long},
 		access.RepeatTxnMethod:    nested} {
-		t.rpc(method, "").add("large", q, outcome{may: "request ID"})
+		t.rpc(method, "").encoded("large", func() []byte {
+			id := requestid.ID{Client: 1, Number: uint64(len(method)), Since: 1}
+			return id.Append(encodeWith(proto.Marshal, q)())
+		}, nil, outcome{may: "not known any more"})
 	}
 	t.rpc(pb.KV_Compact_FullMethodName, "/v3/kv/compaction").padded(
 		outcome{may: "compacted", spoils: true})
