@@ -38,6 +38,7 @@ const (
 type feed struct {
 	joining sync.Mutex // guards readers, and the connection to the hub
 	readers int
+	reading sync.Mutex // held for one step through history, which holds long records
 
 	mu      sync.Mutex // taken while the hub is locked
 	from    int64      // the first revision whose changes are all here
@@ -248,6 +249,7 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 			e.next = max(e.next, to+1)
 			break
 		}
+		e.s.feed.reading.Lock()
 		kv, added := e.s.member.View().KV, int64(0)
 		next, err := kv.History(wire.Range{}, e.next, to, revisionsAtOnce, false,
 			func(old wire.Change) bool {
@@ -257,6 +259,7 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 				added = c.revision
 				return true
 			})
+		e.s.feed.reading.Unlock()
 		if compacted := e.s.member.View().KV.CompactRev(); e.next < compacted {
 			b.Compacted = true
 			e.next = max(added+1, compacted) // do not add the same changes again

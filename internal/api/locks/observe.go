@@ -66,12 +66,13 @@ func (o *observer) followLeader(ctx context.Context) error {
 			return err
 		}
 	}
+	key := leader.Key // the value must not stay in memory while the client reads its copy
 	if err := o.send(h, leader); err != nil {
 		return err
 	}
 	return o.WatchRange(
 		ctx,
-		&pb.RangeRequest{Key: leader.Key},
+		&pb.RangeRequest{Key: key},
 		h.Revision+1,
 		func(resp *pb.WatchResponse) (bool, error) {
 			for _, ev := range resp.Events {

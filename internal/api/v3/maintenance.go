@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -167,12 +168,17 @@ func (s *maintenanceServer) HashKV(
 const snapshotChunk = 32 << 10
 
 // maxBackups bounds the running calls of Snapshot. Each has large buffers, reads the whole
-// database, and keeps deleted records on the disk.
-const maxBackups = 16
+// database, and keeps deleted records on the disk. Each needs limitPerBackup of the memory limit.
+const (
+	maxBackups     = 16
+	limitPerBackup = 128 << 20
+)
 
-var errTooManyBackups = status.Errorf(codes.ResourceExhausted,
-	"cairn: this member already sends %d snapshots: try again later, or use another member",
-	maxBackups)
+func tooManyBackups(limit int) error {
+	return status.Errorf(codes.ResourceExhausted,
+		"cairn: this member already sends %d snapshots: try again later, or use another member",
+		limit)
+}
 
 // Snapshot streams the state as an etcd database file, followed by its SHA-256. Other calls
 // continue in the meantime.
@@ -181,8 +187,9 @@ func (s *maintenanceServer) Snapshot(
 	st pb.Maintenance_SnapshotServer,
 ) error {
 	defer s.backups.Add(-1)
-	if s.backups.Add(1) > maxBackups {
-		return errTooManyBackups
+	limit := cmp.Or(int(min(s.cfg.Memory/limitPerBackup, maxBackups)), maxBackups)
+	if int(s.backups.Add(1)) > limit {
+		return tooManyBackups(limit)
 	}
 	began := time.Now()
 	defer func() { s.cfg.Metrics.snapshot.Observe(time.Since(began).Seconds()) }()

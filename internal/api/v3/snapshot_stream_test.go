@@ -69,7 +69,7 @@ func TestRunningBackupsAreBounded(t *testing.T) {
 	b, s := newBackup(t)
 	for range 2 {
 		nested := &nestedBackup{backup: b, server: s}
-		require.ErrorIs(t, s.Snapshot(nil, nested), errTooManyBackups)
+		require.ErrorIs(t, s.Snapshot(nil, nested), tooManyBackups(maxBackups))
 		require.Equal(t, maxBackups, nested.depth)
 	}
 }

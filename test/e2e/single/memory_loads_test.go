@@ -258,7 +258,7 @@ func (t *loadTable) administration() {
 	t.rpc(access.RemoveLimitMethod, access.LimitsPath+"remove").padded(
 		outcome{must: "too long|larger"})
 	t.rpc(access.ListLimitsMethod, access.LimitsPath+"list").padded(outcome{may: "larger"})
-	t.rpc(access.HealMethod, "").padded(outcome{must: "cairn: "})
+	t.rpc(access.HealMethod, "").padded(outcome{must: "no other member|heal"})
 	t.rpc(access.HealthCheckMethod, "").padded(outcome{anonymous: true})
 	t.rpc(access.HealthListMethod, "").padded(outcome{anonymous: true})
 	t.rpc(access.HealthWatchMethod, "").padded(
