@@ -74,6 +74,7 @@ type Body struct {
 	mu        sync.Mutex
 	needed    int64 // memory of the present message
 	reserved  int64 // for it
+	borrowed  int64 // the part of reserved that is from lend
 	got       int64 // its bytes
 	began     int64 // time at which it got its memory
 	last      int64 // time of the last progress
@@ -111,6 +112,10 @@ func (b *Body) need(n int64, arrived bool) error {
 	if arrived = arrived || b.reserved > 0; !arrived {
 		most := b.budget.perConnection()
 		more = min(max(more, perByte*min(b.length, most)), most)
+		if b.link != nil && b.ctx.Err() == nil && b.budget.lend(more) {
+			b.reserved, b.borrowed, b.began, b.besides = more, more, b.budget.tick.Load(), 0
+			return nil
+		}
 	}
 	before := b.budget.tick.Load()
 	b.mu.Unlock()
@@ -130,8 +135,9 @@ func (b *Body) need(n int64, arrived bool) error {
 func (b *Body) release() {
 	if b.reserved > 0 {
 		b.budget.release(&b.claim)
+		b.budget.unreserved.bytes.Add(-b.borrowed)
 	}
-	b.needed, b.reserved, b.got = 0, 0, 0
+	b.needed, b.reserved, b.borrowed, b.got = 0, 0, 0, 0
 }
 
 // Take waits for n more bytes, for data that is made from the body. They count until the request

@@ -15,14 +15,29 @@ func (f *flow) stuck(tick int64) int64 {
 	return tick - max(f.progressed, f.admitted)
 }
 
+// canLend keeps a quarter of the memory free for new streams.
+func (u *unreserved) canLend(n int64) bool { return u.bytes.Load()+n <= u.limit-u.limit/4 }
+
+// lend is borrow for a body over HTTP/2. It takes n bytes only if the body would have to wait.
+func (b *Budget) lend(n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	waits := b.used+n > b.size || b.arriving.Len()+b.arrived.Len() > 0
+	if !waits || !b.unreserved.canLend(n) {
+		return false
+	}
+	b.unreserved.bytes.Add(n)
+	return true
+}
+
 // borrow lets a message of a coupled stream arrive in the unreserved memory, and reports whether it
-// fits. A quarter of that memory stays free for new streams.
+// fits.
 func (f *frames) borrow(s *stream) bool {
 	if !f.coupled {
 		return false
 	}
-	n, u := min(s.size, f.budget.perConnection()), &f.budget.unreserved
-	if f.report(); u.bytes.Load()+n > u.limit-u.limit/4 {
+	n := min(s.size, f.budget.perConnection())
+	if f.report(); !f.budget.unreserved.canLend(n) {
 		return false
 	}
 	if s.claim != nil {
