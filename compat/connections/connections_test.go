@@ -186,7 +186,8 @@ func (r route) pages(t *testing.T) {
 	value := strings.Repeat("abcd", 100_000)
 	text(ask("POST", "/v3/kv/put", json, `{"key":"YQ==","value":"`+value+`"}`))
 	expect(value)
-	call := ask("POST", pb.KV_Range_FullMethodName, "application/grpc", "\x00\x00\x00\x00\x03\n\x01a")
+	call := ask("POST", pb.KV_Range_FullMethodName, "application/grpc",
+		"\x00\x00\x00\x00\x03\n\x01a")
 	require.Greater(t, len(text(call)), 300_000)
 	require.Equal(t, "0", call.Trailer.Get("Grpc-Status"))
 	if *long {

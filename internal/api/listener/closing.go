@@ -76,7 +76,8 @@ func (c *Conn) CloseFor(reason string) {
 func (c *Conn) Close() error {
 	defer c.addr.end()
 	if c.frames.Load() != nil && !c.broken.Load() { // grpc-go does not tell its reason
-		c.explain(http2.ErrCodeNo, "the server stops, a frame is malformed, or a ping got no answer")
+		c.explain(http2.ErrCodeNo,
+			"the server stops, a frame is malformed, or a ping got no answer")
 	}
 	c.mu.Lock()
 	c.closed = true
