@@ -5,11 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -17,6 +21,7 @@ import (
 // archivedKeys returns the keys that the prefix had, from the archive.
 func (u *undo) archivedKeys(ctx context.Context) keyStream {
 	return func(yield func(*client.KeyValue, error) bool) {
+		defer outliveClosedPipe()()
 		r, err := u.openReader(ctx)
 		if err != nil {
 			yield(nil, withoutArchive(err))
@@ -74,6 +79,9 @@ func (h *history) fromArchive(ctx context.Context) error {
 			h.note("%s has no base yet, so its changes are missing.", a.URLOf(t.Name))
 		}
 	}
+	if file, ok := errors.AsType[*os.PathError](failed); ok && file.Err == syscall.EPIPE {
+		return etcdctl.ErrReported // nobody reads the output any more
+	}
 	if failed != nil {
 		return withoutArchive(errors.Join(h.flush(), failed)) // what was read is still true
 	}
@@ -96,6 +104,7 @@ func (h *history) replay(
 	if h.limit == 0 && terminal.Is(h.Stdout) {
 		options.Progress = nil // it would overwrite the lines
 	}
+	defer outliveClosedPipe()()
 	r, err := a.Open(ctx, t, h.since, options)
 	if err != nil {
 		return err
@@ -117,6 +126,14 @@ func (h *history) replay(
 		return nil
 	})
 	return errors.Join(err, r.Close())
+}
+
+// outliveClosedPipe turns SIGPIPE into an error of the write. Otherwise "| head" would end the
+// process before a reader deletes its temporary files, which have all data without encryption.
+func outliveClosedPipe() (stop func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGPIPE)
+	return func() { signal.Stop(signals) }
 }
 
 func keyValueOf(kv wire.KV) *client.KeyValue {
