@@ -98,12 +98,3 @@ func (a *Archive) get(ctx context.Context, name string) ([]byte, error) {
 	}
 	return data, nil
 }
-
-// sleep waits, unless the context ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}

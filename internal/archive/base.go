@@ -11,6 +11,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -106,7 +107,7 @@ func (a *Archive) createOwn(ctx context.Context, name string, data []byte) error
 		if err == nil || errors.Is(err, objects.ErrExists) {
 			return nil
 		}
-		if attempt == partAttempts || sleep(ctx, time.Duration(attempt)*time.Second) != nil {
+		if attempt == partAttempts || clock.Sleep(ctx, time.Duration(attempt)*time.Second) != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
@@ -40,8 +41,11 @@ type growth struct {
 func longer(pause time.Duration) time.Duration { return min(2*pause+time.Second, longestPause) }
 
 func (k *keeper) run(ctx context.Context) {
-	for pause := time.Duration(0); sleep(ctx, pause) == nil && k.awaitShipment(ctx) == nil; {
+	for pause := time.Duration(0); clock.Sleep(ctx, pause) == nil && k.awaitShipment(ctx) == nil; {
 		err := k.round(ctx)
+		if k.logFails() {
+			err = nil // the shipper reports the outage, and the work must go on right after it
+		}
 		if pause = longer(pause); err == nil {
 			pause = 0
 		} else if ctx.Err() == nil {
@@ -54,6 +58,12 @@ func (k *keeper) run(ctx context.Context) {
 			}
 		})
 	}
+}
+
+func (k *keeper) logFails() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.health.logErr != nil
 }
 
 func (k *keeper) awaitShipment(ctx context.Context) error {
@@ -77,6 +87,9 @@ func (k *keeper) round(ctx context.Context) error {
 			return err
 		}
 		k.surveyed, k.pause = time.Now(), min(longer(k.pause), k.Keep)
+	}
+	if k.logFails() {
+		return nil
 	}
 	if b := k.newest; b != nil && now().Sub(b.Moment.Time).Abs() < min(day, k.Keep) &&
 		h.Bytes-b.LogBytes <= max(b.Size, baseAfter) {

@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -131,7 +132,7 @@ func Start(c Config) *Shipper {
 	s := &Shipper{Config: c, shipped: make(signal, 1), hurry: make(signal, 1), cancel: cancel}
 	s.running.Go(func() { s.run(ctx) })
 	s.running.Go(func() {
-		for sleep(ctx, time.Second) == nil {
+		for clock.Sleep(ctx, time.Second) == nil {
 			s.moments.note(s.Member)
 		}
 	})
@@ -150,7 +151,7 @@ func (s *Shipper) run(ctx context.Context) {
 			s.lead(ctx)
 			_ = s.shipRest(ctx) // the next leader reports errors
 		}
-		_ = sleep(ctx, max(s.Every, time.Second)/10)
+		_ = clock.Sleep(ctx, max(s.Every, time.Second)/10)
 	}
 	// A follower does this, too. When all members stop at once, leadership passes between them.
 	if err := s.shipRest(context.WithoutCancel(ctx)); err != nil {

@@ -141,7 +141,7 @@ func TestTheShipperCatchesUpAfterAnOutage(t *testing.T) {
 		require.Equal(t, Status{Delay: 70 * time.Second, Err: errDown}, m.Status())
 		w.store.around.Store(nil)
 		m.work(1)
-		require.Zero(t, m.Status().Delay)
+		require.Zero(t, m.Status())
 		require.Len(t, w.timelines(), 1)
 		require.EqualValues(t, 2+44, w.mustRead(second(44)).Moment().Revision)
 		m.put("just before the stop")

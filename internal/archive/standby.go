@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -51,7 +52,7 @@ func (r *Reader) Follow(ctx context.Context, tell func(Moment)) (revision int64,
 		if err != nil && ctx.Err() == nil {
 			r.options.Warn(err)
 		}
-		if err := sleep(ctx, followEvery); err != nil {
+		if err := clock.Sleep(ctx, followEvery); err != nil {
 			return 0, err
 		}
 	}
