@@ -3,6 +3,8 @@ package fakes3
 
 import (
 	"fmt"
+	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -37,8 +39,10 @@ func Start(t testing.TB, port int) *Server {
 	require.NoError(t, backend.CreateBucket(bucket))
 	s, handler := &Server{}, gofakes3.New(backend).Server()
 	if port != 0 {
-		handler = httputil.NewSingleHostReverseProxy(
+		proxy := httputil.NewSingleHostReverseProxy(
 			&url.URL{Scheme: "http", Host: fmt.Sprint("127.0.0.1:", port)})
+		proxy.ErrorLog = log.New(io.Discard, "", 0) // a reader cancels what it has asked ahead
+		handler = proxy
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if admit := s.admit.Load(); admit != nil && !(*admit)(r) {

@@ -37,6 +37,6 @@ step "the four calls of a store"
 go test -count 1 ./internal/storage/objects/byurl -run TestS3 -s3.port "$s3" || fail "see above"
 
 step "rounds of kills and restores"
-CAIRN_BIN=$binary go test -count 1 -tags e2e -timeout 60m ./test/e2e/cluster -run TestArchiveRounds -s3.port "$s3" \
+CAIRN_BIN=$binary go test -v -count 1 -tags e2e -timeout 60m ./test/e2e/cluster -run TestArchiveRounds -s3.port "$s3" \
 	-archive.rounds "${ROUNDS:-100}" -archive.seed "${SEED:-1}" || fail "see above"
 echo "$script: 2 passed, 0 failed"

@@ -166,6 +166,7 @@ func TestArchiveRounds(t *testing.T) {
 		_, sent := model.at(revision)
 		require.True(t, sent.Before(at), "the state at %v has a write from %v", at, sent)
 		require.GreaterOrEqual(t, revision, shipped.Revision)
+		t.Logf("round %d has passed", round+1)
 	}
 	t.Log(a.run("archive", "verify", "--all"))
 }

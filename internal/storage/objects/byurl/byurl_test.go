@@ -61,8 +61,9 @@ func conform(t *testing.T, s objects.Store) {
 	_, err := s.Get(ctx, "x/b/1")
 	require.ErrorIs(t, err, objects.ErrNotFound)
 
-	for round := range 5 {
-		name, errs := fmt.Sprint("race/", round), make([]error, 6)
+	// Three members race. SeaweedFS lets the losers wait for seconds, one after the other.
+	for round := range 2 {
+		name, errs := fmt.Sprint("race/", round), make([]error, 3)
 		var racing sync.WaitGroup
 		for i := range errs {
 			racing.Go(func() { errs[i] = s.Create(ctx, name, []byte{byte(i)}) })
