@@ -33,7 +33,7 @@ func judgeTail(
 		switch found, err := hasTrailer(fs, path, end.off); {
 		case err != nil:
 			return nil, fmt.Errorf("wal: read %s: %w", path, err)
-		case found && o.Prefix:
+		case found && (o.Prefix || hasGrown(fs, path)):
 			return nil, nil
 		case found:
 			return nil, &CorruptError{File: path, Offset: end.off,

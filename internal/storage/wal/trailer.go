@@ -13,16 +13,12 @@ import (
 // records sees it, even if it is torn. 1 is its version.
 const trailer = "\x00\x00\x00\x00\x00\x00\x00\x00cairn has next 1"
 
-// writeTrailer may be called only when the name of the successor is durable.
+// writeTrailer may be called only when the name of the successor is durable. The caller syncs.
 func (l *Log) writeTrailer(f vfs.File, at int64) error {
-	err := vfs.Retry(l.wait, func() error {
+	return vfs.Retry(l.wait, func() error {
 		_, err := f.WriteAt([]byte(trailer), at)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return f.Sync()
 }
 
 func hasTrailer(fs vfs.FS, path string, at int64) (bool, error) {
@@ -37,6 +33,13 @@ func hasTrailer(fs vfs.FS, path string, at int64) (bool, error) {
 	return string(b) == trailer, errors.Join(err, f.Close())
 }
 
+// hasGrown reports whether a running member has begun a segment after the one that a reader took
+// for the last.
+func hasGrown(fs vfs.FS, path string) bool {
+	segs, _ := listSegments(fs, fs.PathDir(path))
+	return len(segs) > 0 && segs[len(segs)-1].name > fs.PathBase(path)
+}
+
 // completeCut gives the segment before the last one its trailer. A crash may have interrupted the
 // cut, or an older release has made it.
 func (l *Log) completeCut(end position) error {
@@ -44,9 +47,16 @@ func (l *Log) completeCut(end position) error {
 		return nil
 	}
 	path := l.path(l.segments[end.segment-1].name)
+	found, err := hasTrailer(l.fs, path, end.previous)
+	if err != nil {
+		return fmt.Errorf("wal: read %s: %w", path, err)
+	}
 	f, err := l.fs.OpenReadWrite(path, vfs.Unspecified)
 	if err == nil {
-		err = errors.Join(l.writeTrailer(f, end.previous), f.Close())
+		if !found {
+			err = l.writeTrailer(f, end.previous)
+		}
+		err = errors.Join(err, f.Sync(), f.Close())
 	}
 	if err != nil && !vfs.IsNoSpace(err) { // a member with a full disk still serves reads
 		return fmt.Errorf("wal: write %s: %w", path, err)

@@ -55,3 +55,16 @@ func TestATornTrailerIsWrittenAgain(t *testing.T) {
 		require.Equal(t, whole, now)
 	}
 }
+
+func TestAReaderAcceptsACutBesideIt(t *testing.T) {
+	fs := newFS(t)
+	l := mustCreate(t, fs, noting)
+	require.NoError(t, l.Append(nil, run(1, 1, 30), true))
+	require.NoError(t, Read(fs, "/m/wal", func(*Record) error {
+		if len(l.segments) > 1 {
+			return nil
+		}
+		return l.Append(nil, run(1, 31, 31), true)
+	}))
+	require.NoError(t, l.Close())
+}

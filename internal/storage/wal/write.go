@@ -92,7 +92,9 @@ func (l *Log) cut(next *prepared) error {
 		err = l.sync(func() error { return vfs.SyncDir(l.fs, l.dir) })
 	}
 	if err == nil && l.opts.NoteSize {
-		err = l.writeTrailer(l.file, l.off)
+		if err = l.writeTrailer(l.file, l.off); err == nil {
+			err = l.sync(l.file.Sync)
+		}
 	}
 	if err == nil {
 		next.file, err = l.fs.OpenReadWrite(path, vfs.Unspecified)
@@ -159,8 +161,9 @@ func (l *Log) sync(sync func() error) error {
 	return err
 }
 
-// maxSyncs is the number of syncs in a call that begins a segment: two files and their directory.
-const maxSyncs = 3
+// maxSyncs is the number of syncs in a call that begins a segment: two files, their directory,
+// and the trailer.
+const maxSyncs = 4
 
 // unlockAndReport unlocks the log, and then tells OnSync of the syncs of this call.
 func (l *Log) unlockAndReport() {
