@@ -32,6 +32,7 @@ func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, 
 			h.log.proposed.raise()
 			return t, nil
 		}
+		h.release(t) // the replica has not kept it
 		switch a.Done = v.Needs; v.Needs {
 		case replica.MeasureDisk:
 			h.checkDisk()

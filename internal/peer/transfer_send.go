@@ -66,7 +66,7 @@ func (p *peer) beginTransfer(
 		return id, form, nil
 	}
 	_, _ = rand.Read(id[:]) // never fails
-	status, _, err := p.insist(ctx, pathTransfer, message, id[:])
+	status, err := p.insist(ctx, pathTransfer, message, id[:])
 	switch {
 	case status == http.StatusNotFound:
 		return id, form, nil
@@ -135,7 +135,7 @@ func (p *peer) abort(id transferID) {
 }
 
 func (p *peer) sendPiece(ctx context.Context, head pieceHead, data []byte) error {
-	status, _, err := p.insist(ctx, pathPiece, head.encode(), data)
+	status, err := p.insist(ctx, pathPiece, head.encode(), data)
 	if status == http.StatusNoContent {
 		return errStored
 	}
@@ -145,25 +145,25 @@ func (p *peer) sendPiece(ctx context.Context, head pieceHead, data []byte) error
 // insist sends a request until the receiver takes or refuses it, or resumeWithin has passed.
 func (p *peer) insist(
 	ctx context.Context, path string, prefix, data []byte,
-) (status int, _ http.Header, _ error) {
+) (status int, _ error) {
 	for began, first := time.Now(), true; ; first = false {
 		body := &lentReader{parts: net.Buffers{prefix, data}}
-		status, header, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
+		status, _, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
 		body.takeBack()
 		broken := status == 0 || status == http.StatusRequestTimeout ||
 			status >= http.StatusBadGateway
 		switch {
 		case path == pathTransfer && errors.Is(err, syscall.ECONNREFUSED):
-			return status, nil, err // the member is down, and raft notices when it is back
+			return status, err // the member is down, and raft notices when it is back
 		case !broken || ctx.Err() != nil || time.Since(began) > p.t.resumeWithin():
-			return status, header, err
+			return status, err
 		case first:
 			p.log.Warn("a snapshot was interrupted; trying to resume", "error", err.Error())
 		}
 		select {
 		case <-time.After(repeatAfter):
 		case <-ctx.Done():
-			return 0, nil, context.Cause(ctx)
+			return 0, context.Cause(ctx)
 		}
 	}
 }

@@ -177,5 +177,3 @@ func (s *attachments) keys(lease int64, from string) iter.Seq[string] {
 		})
 	}
 }
-
-var noPage page

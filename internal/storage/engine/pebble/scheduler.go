@@ -12,6 +12,9 @@ import (
 // Until then, a member needs all processors to build its index. And pebble.Open would wait for a
 // merge that it has begun.
 //
+// Pebble's own scheduler cannot replace it: that one can panic when Close cancels a defragmentation
+// (see offerPermit). Without the cancellation, Close would wait for a full disk.
+//
 // There is one permit. It goes from each merge to the next one. A merge that only deletes whole
 // tables needs none.
 type scheduler struct {
