@@ -17,6 +17,7 @@
 //		r.Applied(now, job, report) // for each job that the machine has applied
 //		r.Read(ticket)              // or another request: Renew, MoveLeader, ...
 //		if now >= r.NextTick() {
+//			r.RefreshView(view)
 //			r.Tick(now, wall)
 //		}
 //		if err := r.Work(now, &out); err != nil {
@@ -56,14 +57,15 @@
 // The owner must keep these:
 //
 //   - now never goes back.
-//   - It reports each job once, and in order. It reports an append job only when that is durable.
+//   - It reports each job once and in order, until the log fails. It reports an append job only
+//     when that is durable.
 //   - It queues the report of an apply job before it wakes the callers of that job.
 //
 // The replica keeps these:
 //
 //   - It starts no goroutine, never waits, and uses no clock, file or socket. Only raft draws
 //     random numbers, for its election timeouts.
-//   - Each ticket gets exactly one answer, at the latest from [Replica.Close].
+//   - Each accepted ticket gets exactly one answer, at the latest from [Replica.Close].
 //   - It proposes a command again only if the first proposal can never take effect.
 //   - What a leader decides, such as the end of a lease, is proposed only in that leader's term.
 //   - It answers a read only when every write that was acknowledged before is applied here.
