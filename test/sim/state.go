@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -120,14 +121,17 @@ func hashRecords(h uint64, r *mvcc.Result) uint64 {
 // compacts at its own pace.
 var finishedCompact = "finishedCompactRev"
 
+// besideEtcd is the key that machine.ReceivedFromEtcd sets.
+const besideEtcd = "\xffe"
+
 // stateHash returns a hash of a member's state that does not depend on the progress of compactions.
-func stateHash(eng engine.Engine, v *machine.View) uint64 {
+func stateHash(eng engine.Engine, v *machine.View, without ...string) uint64 {
 	e := eng.View()
 	defer e.Release()
 	h := uint64(14695981039346656037)
 	for _, s := range engine.Spaces[1:] {
 		must(e.Scan(s, nil, nil, func(k, value []byte) bool {
-			if string(k) != finishedCompact {
+			if string(k) != finishedCompact && !slices.Contains(without, string(k)) {
 				h = hashStrings(h, string(k), string(value))
 			}
 			return true

@@ -166,7 +166,12 @@ func (t *truth) compare(m *member, wholeState bool) {
 	if !wholeState || m.isSpoilt() {
 		return
 	}
-	if h := stateHash(m.machine.Engine(), m.machine.View()); h != k.state {
+	h := stateHash(m.machine.Engine(), m.machine.View())
+	if h != k.state && m.s.plan.etcd {
+		// A snapshot from the etcd can tell a member of it before the log does.
+		h = stateHash(m.machine.Engine(), m.machine.View(), besideEtcd)
+	}
+	if h != k.state {
 		if int(at) == len(t.known) {
 			fail("state", "%v: the state at index %d is wrong: %s", m, at,
 				difference(m.machine.Engine(), t.eng))
