@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
@@ -39,7 +40,10 @@ func BenchmarkMillionKeys(b *testing.B) {
 	save := func(v engine.View, w io.Writer) {
 		image, err := snapshot.Plan(b.Context(), v, snapshot.Options{})
 		require.NoError(b, err)
-		_, err = image.WriteWithSum(w)
+		sum := sha256.New()
+		_, err = image.WriteTo(io.MultiWriter(w, sum))
+		require.NoError(b, err)
+		_, err = w.Write(sum.Sum(nil))
 		require.NoError(b, err)
 	}
 	r := restoration(newMembers("a")...)

@@ -158,28 +158,28 @@ func (s *pipeline) post(m *raftpb.Message) (int, error) {
 func (p *peer) post(
 	ctx context.Context, way *transports, path, contentType string, body io.Reader,
 ) error {
-	_, _, err := p.exchange(ctx, way, path, contentType, body)
+	_, err := p.exchange(ctx, way, path, contentType, body)
 	return err
 }
 
 // exchange is post that also returns the status of the response, or 0 if none has arrived.
 func (p *peer) exchange(
 	ctx context.Context, way *transports, path, contentType string, body io.Reader,
-) (status int, _ http.Header, err error) {
+) (status int, err error) {
 	u, contactCount := p.addrs.pick(), p.status.contactCount()
 	if u == nil {
-		return 0, nil, errors.New("peer: no address is known")
+		return 0, errors.New("peer: no address is known")
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, at(u, path), body)
 	if err != nil {
-		return 0, nil, err
+		return 0, err
 	}
 	req.Header = p.t.me.head.Clone()
 	req.Header.Set("Content-Type", contentType)
 	resp, err := way.RoundTrip(req)
 	if err != nil {
 		p.connectFailed(u, errors.Is(err, syscall.ECONNREFUSED), contactCount)
-		return 0, nil, err
+		return 0, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxHeaderBytes))
@@ -188,7 +188,7 @@ func (p *peer) exchange(
 	case err != nil:
 		status = 0
 	case status == http.StatusNoContent || status == http.StatusAccepted && path == pathPiece:
-		return status, resp.Header, nil
+		return status, nil
 	case bytes.Contains(text, []byte(textMismatch)):
 		// Another member listens at this address now. An etcd says so with 403.
 		err = errOtherMember
@@ -201,5 +201,5 @@ func (p *peer) exchange(
 		err = fmt.Errorf("peer: unexpected status %s: %.200q", resp.Status, bytes.TrimSpace(text))
 	}
 	p.connectFailed(u, false, contactCount)
-	return status, resp.Header, err
+	return status, err
 }

@@ -148,7 +148,7 @@ func (p *peer) insist(
 ) (status int, _ error) {
 	for began, first := time.Now(), true; ; first = false {
 		body := &lentReader{parts: net.Buffers{prefix, data}}
-		status, _, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
+		status, err := p.exchange(ctx, p.t.pieces, path, typeBytes, body)
 		body.takeBack()
 		broken := status == 0 || status == http.StatusRequestTimeout ||
 			status >= http.StatusBadGateway

@@ -53,7 +53,7 @@ func write(t *testing.T, im *snapshot.Image, sum bool) string {
 	want := im.Size()
 	var n int64
 	if sum {
-		n, err = im.WriteWithSum(f)
+		n, err = writeWithSum(im, f)
 		want += snapshot.SumSize
 	} else {
 		n, err = im.WriteTo(f)
@@ -400,4 +400,16 @@ func TestBoltDeletesFromTheLastLeaf(t *testing.T) {
 		require.NoError(t, db.Close())
 		v.Release()
 	}
+}
+
+// writeWithSum writes the pages and behind them their SHA-256, the form of a
+// file that is kept.
+func writeWithSum(im *snapshot.Image, w io.Writer) (int64, error) {
+	sum := sha256.New()
+	n, err := im.WriteTo(io.MultiWriter(w, sum))
+	if err != nil {
+		return n, err
+	}
+	m, err := w.Write(sum.Sum(nil))
+	return n + int64(m), err
 }

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"bufio"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -27,18 +26,6 @@ func (im *Image) WriteTo(w io.Writer) (int64, error) {
 		err = errMoved
 	}
 	return out.written - int64(out.w.Buffered()), err
-}
-
-// WriteWithSum writes the pages and behind them their SHA-256, the form of a
-// file that is kept.
-func (im *Image) WriteWithSum(w io.Writer) (int64, error) {
-	sum := sha256.New()
-	n, err := im.WriteTo(io.MultiWriter(w, sum))
-	if err != nil {
-		return n, err
-	}
-	m, err := w.Write(sum.Sum(nil))
-	return n + int64(m), err
 }
 
 // pageWriter makes runs of pages in one buffer, one after the other.
