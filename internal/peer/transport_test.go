@@ -179,20 +179,6 @@ func snapshotTo(to uint64) *raftpb.Message {
 			Metadata: &raftpb.SnapshotMetadata{Index: new(uint64(12)), Term: new(uint64(4))}}}
 }
 
-// post sends a message in a request, as member 2.
-func post(t *testing.T, to *testMember, m *raftpb.Message, want int) {
-	t.Helper()
-	req, err := http.NewRequest(http.MethodPost, to.url+"/raft", strings.NewReader(message(m)))
-	require.NoError(t, err)
-	req.Header = http.Header{headerVersion: {"3.7.3"}, headerMinVersion: {"3.0.0"},
-		headerCluster: {"c1"},
-		headerFrom:    {"2"}}
-	resp, err := http.DefaultTransport.RoundTrip(req)
-	require.NoError(t, err)
-	_ = resp.Body.Close()
-	require.Equal(t, want, resp.StatusCode)
-}
-
 // TestRemoved: a member learns that it was removed, from its streams and from its requests.
 func TestRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -91,16 +91,6 @@ func (p *packer) endPart(f flags) {
 	p.parts, p.open = append(p.parts, p.open), payload{}
 }
 
-// takeParts removes and returns the complete parts. The open response must get no later revision.
-func (p *packer) takeParts() []payload {
-	parts := p.parts
-	for i := p.first; i < len(parts); i++ {
-		parts[i].rev = p.open.rev
-	}
-	p.parts, p.first = nil, 0
-	return parts
-}
-
 // end completes the open response, and returns all responses.
 func (p *packer) end() []payload {
 	if rev := p.open.rev; p.size > 0 {
