@@ -15,6 +15,7 @@ func TestDeprecatedFieldsSetTheirSuccessors(t *testing.T) {
 	require.Equal(t, time.Minute, c.Discovery.KeepaliveTimeout)
 	require.True(t, c.CompactHashCheck)
 
+	//lint:ignore SA1019 the deprecated field is the subject
 	c.KeepEntries, c.Discovery.KeepaliveWait = 7, time.Hour
 	c.FeatureGates = "CompactHashCheck=false"
 	require.NoError(t, c.Validate())
