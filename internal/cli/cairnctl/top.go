@@ -20,8 +20,9 @@ import (
 )
 
 const (
-	screenEvery = 2 * time.Second
-	topWithin   = 5 * time.Second // for one look
+	screenEvery  = 2 * time.Second
+	topWithin    = 5 * time.Second // for one look
+	mostDescents = 16              // levels that the first look goes down
 )
 
 // memberTop is `cairn top`. It is no command of its own here: then etcdctl would suggest it for
@@ -33,7 +34,8 @@ func (a *app) memberTop() *cobra.Command {
 		Short: "Shows which prefixes are large, grow, or are used most",
 		Long: `Shows the members of a cluster, and which prefixes are large, grow, or are read,
 written and watched most. On a terminal it is refreshed every 2 seconds: press ? for
-the keys. It needs a server that runs cairn.`,
+the keys. Without a prefix, it opens the first level at which the keys branch.
+It needs a server that runs cairn.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return etcdctl.BadArgs("top takes one prefix")
@@ -53,13 +55,15 @@ the keys. It needs a server that runs cairn.`,
 				return err
 			}
 			defer c.Close()
+			// Scripts get the level that they ask for.
+			m.descend = len(args) == 0 && !a.WantsJSON()
 			t := &top{topScreen: m, client: inspectpb.NewInspectClient(c.ActiveConnection())}
 			if !once && !a.WantsJSON() && terminal.Is(a.Stdin) && terminal.Is(a.Stdout) {
 				ctx, cancel := a.Interruptible(cmd.Context())
 				defer cancel()
 				return showScreen(ctx, t, a.Stdin.(*os.File), a.Stdout.(*os.File))
 			}
-			l := t.look(cmd.Context(), m.question(1000))
+			l := t.look(cmd.Context(), m.question(1000), m.descend)
 			if l.err != nil {
 				return l.err
 			}
@@ -104,12 +108,22 @@ type look struct {
 	at       time.Time
 }
 
-func (t *top) look(ctx context.Context, q *inspectpb.TreeRequest) look {
+// look asks the member. With descend, it goes down to the first level at which the keys branch.
+func (t *top) look(ctx context.Context, q *inspectpb.TreeRequest, descend bool) look {
 	ctx, cancel := context.WithTimeout(ctx, topWithin)
 	defer cancel()
 	l := look{question: q, at: time.Now()}
 	if l.cluster, l.err = t.client.Cluster(ctx, &inspectpb.ClusterRequest{}); l.err == nil {
 		l.tree, l.err = t.client.Tree(ctx, q)
+	}
+	for i := 0; descend && l.err == nil && i < mostDescents; i++ {
+		below := onlyBranch(l.tree)
+		if below == nil {
+			break
+		}
+		l.question = proto.CloneOf(q)
+		l.question.Prefix = below.Name
+		l.tree, l.err = t.client.Tree(ctx, l.question)
 	}
 	if status.Code(l.err) == codes.Unimplemented {
 		l.err = errors.New("the server is an etcd, or an older cairn: top needs cairn")
@@ -117,11 +131,38 @@ func (t *top) look(ctx context.Context, q *inspectpb.TreeRequest) look {
 	return l
 }
 
+// onlyBranch returns the only prefix of a level, or nil. Single keys beside it, such as
+// compact_rev_key of Kubernetes, do not count while they have at most a tenth of the size and use.
+func onlyBranch(page *inspectpb.TreePage) (only *inspectpb.Child) {
+	for _, c := range page.Children {
+		if c.IsKey {
+			continue
+		}
+		if only != nil {
+			return nil
+		}
+		only = c
+	}
+	if page.Rest != nil || len(page.Next) > 0 {
+		return nil
+	}
+	if len(page.Children) == 1 {
+		return only
+	}
+	for _, c := range topColumns[1:] {
+		all := c.value(page.Total)
+		if c.order != inspectpb.Order_GROWTH && c.value(only) < 0.9*all {
+			return nil
+		}
+	}
+	return only
+}
+
 // ask implements screen.
 func (t *top) ask() func(ctx context.Context) func() {
-	q := t.question(0)
+	q, descend := t.question(0), t.descend
 	return func(ctx context.Context) func() {
-		l := t.look(ctx, q)
+		l := t.look(ctx, q, descend)
 		return func() { t.take(l) }
 	}
 }

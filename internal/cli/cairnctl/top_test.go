@@ -35,11 +35,12 @@ func topLook(q *inspectpb.TreeRequest) look {
 }
 
 func TestTopScreen(t *testing.T) {
-	m := &topScreen{prefix: "registry/", width: 80, height: 10}
+	m := &topScreen{prefix: "registry/", width: 80, height: 11}
 	require.True(t, m.sortBy("writes"))
 	require.Contains(t, strings.Join(m.lines(), "\n"), "waiting for the answer")
 	m.take(topLook(m.question(0)))
-	want := ` prod-eu  Works. One thing to do soon (d)  m1 leads · m2 +12 · m3 does not answ…
+	want := ` prod-eu  Works. One thing to do soon (d)                              14:02:31
+ m1 leads · m2 +12 · m3 does not answer
  1,180,002 keys   598 MB   writes 2,720/s   reads 0/s           below registry/
  PREFIX             KEYS     SIZE    GROWTH  WRITES/s   READS/s WATCHERS
 >events/         640,114   141 MB    +38 MB     2,410         0        3 ######

@@ -21,7 +21,9 @@ import (
 // and no terminal.
 type topScreen struct {
 	prefix   string
-	order    int // index in topColumns
+	descend  bool // the next look chooses the prefix
+	scrolled int  // lines of the findings above the screen
+	order    int  // index in topColumns
 	selected int
 	paused   bool
 	panel    string // "d" for the findings, "?" for the keys, "" for the rows
@@ -81,6 +83,9 @@ func (m *topScreen) question(limit int32) *inspectpb.TreeRequest {
 
 // take shows what a look has found. After an error, the old rows stay.
 func (m *topScreen) take(l look) {
+	if m.descend {
+		m.prefix, m.descend = string(l.question.Prefix), l.err != nil
+	}
 	if string(l.question.Prefix) != m.prefix {
 		return
 	}
@@ -100,8 +105,16 @@ func (m *topScreen) press(key string) (again bool) {
 		m.order = int(key[0] - '1')
 		return true
 	case "j", "\x1b[B":
+		if m.panel == "d" {
+			m.scrolled++
+			break
+		}
 		m.selected = min(m.selected+1, max(0, len(rows)-1))
 	case "k", "\x1b[A":
+		if m.panel == "d" {
+			m.scrolled = max(0, m.scrolled-1)
+			break
+		}
 		m.selected = max(0, m.selected-1)
 	case "p":
 		m.paused = !m.paused
@@ -109,7 +122,7 @@ func (m *topScreen) press(key string) (again bool) {
 		if m.panel == key {
 			key = ""
 		}
-		m.panel = key
+		m.panel, m.scrolled = key, 0
 	case "\x1b":
 		m.panel = ""
 	case "\r", "\n", "\x1b[C":
@@ -128,7 +141,7 @@ func (m *topScreen) press(key string) (again bool) {
 }
 
 func (m *topScreen) open(prefix string) {
-	m.prefix, m.selected, m.last.tree = prefix, 0, nil
+	m.prefix, m.selected, m.last.tree, m.descend = prefix, 0, nil, false
 }
 
 func (m *topScreen) resize(width, height int, colours bool) {
@@ -138,7 +151,7 @@ func (m *topScreen) resize(width, height int, colours bool) {
 func (m *topScreen) still() bool { return m.paused }
 
 const topKeys = `1 to 6              sort by the name, size, growth, writes, reads, watchers
-j k, arrows         select a row
+j k, arrows         select a row, or scroll the findings
 Enter, Backspace    open the prefix, one level up
 d                   what is wrong with the cluster, and what to do
 p                   pause
@@ -153,13 +166,15 @@ func (m *topScreen) lines() []string {
 		if s, ok := status.FromError(m.last.err); ok {
 			text = s.Message()
 		}
-		out = append(out, m.paint(terminal.Red, fit(" No answer: "+shown(text), m.width)))
+		for _, line := range wrap(" No answer: ", shown(text), m.width) {
+			out = append(out, m.paint(terminal.Red, line))
+		}
 	}
 	switch {
 	case m.panel == "?":
 		out = append(out, strings.Split(topKeys, "\n")...)
 	case m.panel == "d":
-		out = append(out, m.findings()...)
+		out = append(out, m.scroll(m.findings(), m.height-len(out)-1)...)
 	case m.last.tree == nil:
 		if m.last.err == nil {
 			out = append(out, " waiting for the answer of the member ...")
@@ -239,18 +254,43 @@ func (m *topScreen) head() []string {
 	if m.paused {
 		state = "paused"
 	}
-	first = spread(first, strings.Join(members, " · ")+"  "+state, m.width)
+	all := strings.Join(members, " · ")
+	out := []string{spread(first, all+"  "+state, m.width)}
+	if runewidth.StringWidth(first+"  "+all+"  "+state) >= m.width {
+		first = fit(first, m.width-len(state)-3)
+		out = append([]string{spread(first, state, m.width)}, wrap(" ", all, m.width)...)
+	}
 	if colour != "" {
-		first = m.paint(colour, first)
+		out[0] = m.paint(colour, out[0])
 	}
 	where := "all keys"
 	if m.prefix != "" {
 		where = "below " + shown(m.prefix)
 	}
 	total := m.last.tree.GetTotal()
-	return []string{first, spread(fmt.Sprintf(" %s keys   %s   writes %s/s   reads %s/s",
-		grouped(total.GetKeys()), layout.Size(total.GetBytes()), rateText(total.GetWrites()),
-		rateText(total.GetReads())), where, m.width)}
+	keys := grouped(total.GetKeys()) + " keys"
+	if total.GetKeys() == 1 {
+		keys = "1 key"
+	}
+	sums := fmt.Sprintf(" %s   %s   writes %s/s   reads %s/s", keys, layout.Size(total.GetBytes()),
+		rateText(total.GetWrites()), rateText(total.GetReads()))
+	if runewidth.StringWidth(sums+"  "+where) >= m.width {
+		return append(out, fit(sums, m.width-1), fit(" "+where, m.width-1))
+	}
+	return append(out, spread(sums, where, m.width))
+}
+
+// scroll returns the lines that the user has scrolled to, if more than most do not fit.
+func (m *topScreen) scroll(lines []string, most int) []string {
+	if most <= 0 {
+		return lines
+	}
+	m.scrolled = max(0, min(m.scrolled, len(lines)-most))
+	lines = lines[m.scrolled:]
+	if len(lines) > most && most > 1 {
+		return append(lines[:most-1], m.paint(terminal.Dim, " … j shows more"))
+	}
+	return lines
 }
 
 func (m *topScreen) findings() (out []string) {
@@ -259,10 +299,10 @@ func (m *topScreen) findings() (out []string) {
 		if f.Severe {
 			sign = " ! "
 		}
-		out = append(out, fit(sign+shown(f.Where)+": "+shown(f.What), m.width),
-			fit("     "+shown(f.Advice), m.width))
+		out = append(out, wrap(sign, shown(f.Where)+": "+shown(f.What), m.width)...)
+		out = append(out, wrap("     ", shown(f.Advice), m.width)...)
 		for _, c := range f.Commands {
-			out = append(out, fit("     $ "+shown(c), m.width))
+			out = append(out, wrap("     $ ", shown(c), m.width)...)
 		}
 	}
 	if len(out) == 0 && m.last.cluster != nil {
@@ -390,6 +430,25 @@ func shown(s string) string {
 
 // fit cuts a text that has more than width columns.
 func fit(s string, width int) string { return runewidth.Truncate(s, width, "…") }
+
+// wrap breaks a text into lines, between words if it can. The first line begins with lead, and the
+// others with as many spaces. The last column stays free: showScreen erases it.
+func wrap(lead, text string, width int) (out []string) {
+	for text != "" {
+		line := runewidth.Truncate(text, width-len(lead)-1, "")
+		if line == "" { // not even one character fits
+			line = text
+		}
+		if len(line) < len(text) {
+			if i := strings.LastIndexByte(text[:len(line)+1], ' '); i > 0 {
+				line = text[:i]
+			}
+		}
+		out = append(out, lead+line)
+		lead, text = strings.Repeat(" ", len(lead)), strings.TrimLeft(text[len(line):], " ")
+	}
+	return out
+}
 
 // spread puts one text at the begin of a line and one at its end.
 func spread(left, right string, width int) string {
