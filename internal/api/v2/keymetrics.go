@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 )
 
@@ -47,6 +48,7 @@ type keyMetrics struct {
 	received *prometheus.CounterVec
 	failed   *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
+	charted  latency.Set
 }
 
 func newKeyMetrics() *keyMetrics {
@@ -66,19 +68,28 @@ func newKeyMetrics() *keyMetrics {
 
 // begun counts a request, and returns the function that counts its end. Watches are not counted.
 func (m *keyMetrics) begun(method string, quorum bool) func(error) {
+	charted := m.charted.Writes
+	if method == http.MethodGet || method == http.MethodHead {
+		charted = m.charted.Reads
+	}
 	if method == http.MethodGet && quorum {
 		method = "QGET"
 	}
 	m.received.WithLabelValues(method).Inc()
 	began := time.Now()
 	return func(err error) {
+		took := time.Since(began)
+		charted.Add(took)
 		if err != nil {
 			m.failed.WithLabelValues(method, strconv.Itoa(keyStatus(err))).Inc()
 			return
 		}
-		m.seconds.WithLabelValues(method).Observe(time.Since(began).Seconds())
+		m.seconds.WithLabelValues(method).Observe(took.Seconds())
 	}
 }
+
+// Chart also counts reads and writes for the console. Call it before the first request.
+func (k *Keys) Chart(to latency.Set) { k.metrics.charted = to }
 
 // Register registers the metrics of the keys.
 func (k *Keys) Register(reg prometheus.Registerer) {

@@ -130,7 +130,7 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 	}
 	m.handled(status.Code(err)).Inc()
 	took := time.Since(c.began)
-	if m.took[0] != nil {
+	if m.took.ok != nil {
 		m.took.observe(took, err)
 	}
 	if m.handling != nil {

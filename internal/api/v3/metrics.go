@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -75,20 +77,25 @@ type methodMetrics struct {
 }
 
 // outcomes has the durations of failed calls, and those of successful calls.
-type outcomes [2]prometheus.Observer
+type outcomes struct {
+	failed  prometheus.Observer
+	ok      prometheus.Observer
+	charted *latency.Histogram // gets both; may be nil
+}
 
 func outcomesOf(v *prometheus.HistogramVec, labels ...string) outcomes {
 	return outcomes{
-		v.WithLabelValues(append(labels, "false")...),
-		v.WithLabelValues(append(labels, "true")...),
+		failed: v.WithLabelValues(append(labels, "false")...),
+		ok:     v.WithLabelValues(append(labels, "true")...),
 	}
 }
 
 func (o *outcomes) observe(took time.Duration, err error) {
+	o.charted.Add(took)
 	if err != nil {
-		o[0].Observe(took.Seconds())
+		o.failed.Observe(took.Seconds())
 	} else {
-		o[1].Observe(took.Seconds())
+		o.ok.Observe(took.Seconds())
 	}
 }
 
@@ -198,6 +205,14 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 	return m
 }
 
+// chart also counts the reads and writes of keys for the console.
+func (m *Metrics) chart(to latency.Set) {
+	m.readTxns.charted, m.writeTxns.charted = to.Reads, to.Writes
+	m.method(pb.KV_Range_FullMethodName).took.charted = to.Reads
+	m.method(pb.KV_Put_FullMethodName).took.charted = to.Writes
+	m.method(pb.KV_DeleteRange_FullMethodName).took.charted = to.Writes
+}
+
 // RefusedBy counts an error if a limit was exceeded.
 func (m *Metrics) RefusedBy(err error) {
 	if err == nil {
@@ -235,7 +250,7 @@ func (m *Metrics) countPut(p *wire.PutRequest) {
 	m.putBytes.Add(float64(len(p.Key) + len(p.Value)))
 }
 
-func (m *Metrics) describe(s transport) {
+func (m *Metrics) describe(s transport, charted latency.Set) {
 	m.methods = map[string]*methodMetrics{}
 	for service, info := range s.GetServiceInfo() {
 		for _, mi := range info.Methods {
@@ -243,6 +258,7 @@ func (m *Metrics) describe(s transport) {
 		}
 	}
 	m.unknown = m.make("unary", "unknown", "unknown")
+	m.chart(charted)
 }
 
 func kindOf(mi grpc.MethodInfo) string {

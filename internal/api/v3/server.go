@@ -20,6 +20,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -52,6 +53,7 @@ type Config struct {
 
 	Users          *access.Users
 	Samples        *access.Samples // nil keeps none
+	Latencies      latency.Set     // of reads and writes
 	Owners         *access.Owners  // of leases; nil keeps none
 	ClientCertAuth bool            // a verified certificate names a user
 
@@ -139,14 +141,14 @@ func New(b Backend, cfg Config) *Server {
 	if cfg.Waiting != nil && cfg.Waiting() != "" {
 		s.health.SetServingStatus("", grpc_health_v1.HealthCheckResponse_NOT_SERVING)
 	}
-	cfg.Metrics.describe(s)
+	cfg.Metrics.describe(s, cfg.Latencies)
 	return s
 }
 
 // Register adds a service of another package. Its calls pass the same checks as all others.
 func (s *Server) Register(d *grpc.ServiceDesc, srv any) {
 	s.RegisterService(d, srv)
-	s.interceptor.cfg.Metrics.describe(s)
+	s.interceptor.cfg.Metrics.describe(s, s.interceptor.cfg.Latencies)
 }
 
 // Access finds out who calls, for services that are added.
