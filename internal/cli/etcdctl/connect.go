@@ -46,7 +46,7 @@ func (a *app) connect(cfg client.Config) (*client.Client, error) {
 	if err != nil {
 		return nil, withCode(exitBadConnection, err)
 	}
-	a.client = c
+	a.use(c)
 	return c, nil
 }
 

@@ -243,6 +243,7 @@ func (a *app) leaseKeepAlive() *cobra.Command {
 					return err
 				}
 			}
+			a.warnUnconnected(c)
 			if out.format == simple {
 				return out.print(view{simple: func(t *text) {
 					t.line("lease %016x expired or revoked.", int64(id))

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
@@ -58,5 +60,46 @@ func addReason(err error, reason string) error {
 func (a *app) warnUnreachable(c *client.Client, endpoint string) {
 	if reason := c.TransportError(); reason != "" {
 		a.logLine("warn", "cannot connect", "endpoint", endpoint, "error", reason)
+	}
+}
+
+// use makes c the client of the command. Commands such as watch and lock wait for a server without
+// a limit. They tell why they wait, once a short command would have failed.
+func (a *app) use(c *client.Client) {
+	a.client = c
+	ctx, cancel := context.WithTimeout(c.Ctx(), a.flags.commandTimeout+time.Second)
+	go func() { // ends with the client at the latest
+		defer cancel()
+		conn := c.ActiveConnection()
+		for s := conn.GetState(); s != connectivity.Ready; s = conn.GetState() {
+			if !conn.WaitForStateChange(ctx, s) {
+				a.warnUnconnected(c)
+				return
+			}
+		}
+	}()
+}
+
+// warnUnconnected logs the reason if c tries in vain to connect.
+func (a *app) warnUnconnected(c *client.Client) {
+	conn, reason := c.ActiveConnection(), "no answer"
+	switch conn.GetState() {
+	case connectivity.Connecting:
+	case connectivity.TransientFailure:
+		// gRPC tells the reason only to a call. This one fails before it is sent.
+		ctx, cancel := context.WithTimeout(c.Ctx(), time.Second)
+		defer cancel()
+		_, err := conn.NewStream(ctx, &grpc.StreamDesc{}, "/etcdserverpb.Maintenance/Status",
+			grpc.WaitForReady(false))
+		if err == nil {
+			return
+		}
+		reason = status.Convert(err).Message()
+	default:
+		return
+	}
+	if c.Ctx().Err() == nil {
+		a.logLine("warn", "cannot connect", "endpoint", strings.Join(c.Endpoints(), ","),
+			"error", reason)
 	}
 }

@@ -102,7 +102,7 @@ func (a *app) saveSnapshot(
 	if err != nil {
 		return "", err
 	}
-	a.client = c
+	a.use(c)
 	defer c.Close()
 	version, err = snapshot.Save(ctx, c, path, func(f *os.File, r *client.SnapshotResponse) (int64,
 		error) {
