@@ -131,11 +131,19 @@ func TestReportsInChinese(t *testing.T) {
 	texts, err := os.ReadFile("src/texts/server.ts")
 	require.NoError(t, err)
 	for path, code := range map[string]string{
-		"../internal/api/doctor/judge.go": `Code(?::| =) *"([a-z-]+)"`,
+		"../internal/api/doctor/*.go":     `Code(?::| =) *"([a-z-]+)"`,
 		"../internal/api/inspect/past.go": `(?:happened\(now|tell\(|\{\{)[, ]*"([a-z-]+)"`,
 	} {
-		source, err := os.ReadFile(path)
+		files, err := filepath.Glob(path)
 		require.NoError(t, err)
+		var source []byte
+		for _, file := range files {
+			if filepath.Base(file) != "access.go" { // its findings are for the command line
+				text, err := os.ReadFile(file)
+				require.NoError(t, err)
+				source = append(source, text...)
+			}
+		}
 		codes := regexp.MustCompile(code).FindAllStringSubmatch(string(source), -1)
 		require.Greater(t, len(codes), 6, path)
 		for _, m := range codes {

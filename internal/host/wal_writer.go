@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -21,7 +22,8 @@ type logWriter struct {
 	jobs      *mailbox[*replica.AppendJob]
 	proposed  signal // commands wait; the replica proposes them after the present write
 	running   sync.WaitGroup
-	abandoned atomic.Bool // the goroutine has ended before it has written everything
+	abandoned atomic.Bool  // the goroutine has ended before it has written everything
+	began     atomic.Int64 // of the append under way, as the time since the start; else 0
 }
 
 func newLogWriter(l *wal.Log) logWriter {
@@ -89,6 +91,8 @@ func (h *Host) write(w *replica.Write) error {
 func (h *Host) step(s *replica.Step) error {
 	switch s.Kind {
 	case replica.StepAppend:
+		h.log.began.Store(int64(time.Since(h.start)))
+		defer h.log.began.Store(0)
 		return h.log.wal.Append(s.HardState, s.Entries, s.Sync &&
 			!sabotage.On(h.cfg.Sabotage.NoSync))
 	case replica.StepMark:
@@ -98,6 +102,14 @@ func (h *Host) step(s *replica.Step) error {
 	default:
 		return h.log.wal.Release(s.Mark.Index)
 	}
+}
+
+// LogWaiting is how long the present write of the log has taken so far, 0 if there is none.
+func (h *Host) LogWaiting() time.Duration {
+	if began := h.log.began.Load(); began != 0 {
+		return time.Since(h.start) - time.Duration(began)
+	}
+	return 0
 }
 
 func logError(err error) error {

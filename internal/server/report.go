@@ -1,6 +1,9 @@
 package server
 
 import (
+	"bytes"
+	"crypto/x509"
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/console"
@@ -47,6 +50,54 @@ func (s *Server) certificateEnds() (first time.Time) {
 	return first
 }
 
+// certificatesOf returns the end of each file of a port. prefix begins the names of its flags.
+func certificatesOf(prefix string, files *tlsfiles.Source) (out []doctor.Certificate) {
+	if files == nil {
+		return nil
+	}
+	byEnd := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	add := func(flag string, c *x509.Certificate) {
+		out = append(out, doctor.Certificate{Flag: prefix + flag, Ends: c.NotAfter, CA: c.IsCA})
+	}
+	all := files.Certificates()
+	if len(all.Own) > 0 {
+		add("cert-file", slices.MinFunc(all.Own, byEnd))
+	}
+	if len(all.Client) > 0 {
+		add("client-cert-file", slices.MinFunc(all.Client, byEnd))
+	}
+	// A file may still have CAs that nobody needs. The member's own issuer counts, else the newest.
+	needed := slices.DeleteFunc(slices.Clone(all.CAs), func(ca *x509.Certificate) bool {
+		return !slices.ContainsFunc(all.Own, func(c *x509.Certificate) bool {
+			return bytes.Equal(c.RawIssuer, ca.RawSubject)
+		})
+	})
+	if len(needed) == 0 {
+		needed = all.CAs
+	}
+	if len(needed) > 0 {
+		add("trusted-ca-file", slices.MaxFunc(needed, byEnd))
+	}
+	return out
+}
+
+// keyOverhead is a generous estimate of the bytes that the database adds to a key and its value.
+const keyOverhead = 100
+
+func (s *Server) historyReport() *doctor.History {
+	v := s.host.View()
+	if int64(v.Tree.Len()) > v.KV.Rev() {
+		return nil // most data are v2 keys, whose size is not known
+	}
+	keep, _ := s.cfg.Retention() // the start has checked it
+	return &doctor.History{
+		Revision:  v.KV.Rev(),
+		Compacted: max(0, v.KV.CompactRev()),
+		Live:      v.KV.Bytes(wire.Range{}) + keyOverhead*int64(v.KV.Keys()),
+		Automatic: keep.Period > 0 || keep.Revisions > 0,
+	}
+}
+
 // ownReport returns the part of the report for "cairn doctor" that does not come from the host.
 func (s *Server) ownReport() doctor.Report {
 	n, p99, longest := s.syncs.Last()
@@ -64,6 +115,11 @@ func (s *Server) ownReport() doctor.Report {
 		Watchers:  int64(s.host.Hub().Stats().Watchers),
 		CertEnds:  s.certificateEnds(),
 	}
+	r.Sync.Waiting = s.host.LogWaiting().Seconds()
+	r.Heartbeat = s.cfg.HeartbeatInterval.Seconds()
+	r.Certificates = append(certificatesOf("--", s.tls.clients),
+		certificatesOf("--peer-", s.tls.peers)...)
+	r.History = s.historyReport()
 	if s.clients != nil {
 		r.Clients = int64(s.clients.Connections())
 	}

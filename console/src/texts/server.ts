@@ -5,12 +5,21 @@ import type { Finding, Happening } from "../types.ts";
 
 type Values = Record<string, string>;
 
+const history = (v: Values) => (v.history ? `，其中 ${v.history} % 是历史版本` : "");
+const makeRoom = (v: Values) =>
+  v.history
+    ? "请压缩历史并整理数据库；压缩之前的修改将无法撤销。设置或缩短 --auto-compaction-retention，成员就会自动压缩。"
+    : "请调大 --quota-backend-bytes 并重启所有成员；或者删除键，再压缩历史并整理数据库。";
+
 const findings: Record<string, (v: Values) => [what: string, advice: string]> = {
   alarm: (v) => [`警报 ${v.alarm}`, "排除原因后解除警报。"],
-  "alarm-corrupt": (v) => [`警报 ${v.alarm}：数据不一致`, "用其他成员的数据修复该成员。"],
+  "alarm-corrupt": (v) => [
+    `警报 ${v.alarm}：数据损坏或不一致`,
+    v.alone ? "没有其他成员保存这些数据：请检查磁盘，并从备份恢复。" : "请检查磁盘，并用其他成员的数据修复该成员。",
+  ],
   "alarm-nospace": (v) => [
-    `警报 ${v.alarm}：数据库已满`,
-    "删除键并压缩历史，整理数据库后解除警报；或调大 --quota-backend-bytes。",
+    `警报 NOSPACE 阻止了所有写入：数据库已用配额的 ${v.percent} %${history(v)}`,
+    v.cause === "ended" ? "空间已经足够：请解除警报。" : `${makeRoom(v)}然后运行 cairn alarm disarm。`,
   ],
   "archive-late": (v) =>
     v.seconds
@@ -23,32 +32,49 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   behind: (v) => [`落后 Leader ${v.entries} 条日志`, "可能正在追赶；如果差距继续扩大，说明该成员太慢。"],
   "cannot-write": (v) => [`无法写入：${v.error}`, "排除原因后重启该成员。"],
   "certificate-ends": (v) => [
-    `证书将于 ${v.date} 到期（剩余 ${v.days} 天）`,
-    "请更换证书；成员会自动读取新文件，无需重启。",
+    (v.ca ? "CA 证书" : "证书") +
+      (v.expired ? `已于 ${v.date} 过期` : `将于 ${v.date} 到期（剩余 ${v.days} 天）`) +
+      (v.flags ? `：${v.flags}` : ""),
+    v.ca
+      ? "请为成员和客户端更换 CA：见 docs/guide/tls.md。"
+      : "请续期（cairn cluster renew DIR，或使用自己的 CA）并替换文件；成员会自动读取新文件，无需重启。",
   ],
   clock: (v) => [`时钟与本机相差 ${v.difference}`, "请用 NTP 同步时钟。"],
   clocks: (v) => [`${v.one} 与 ${v.other} 的时钟相差 ${v.difference}`, "请用 NTP 同步时钟。"],
   "disk-full": (v) => [`磁盘仅剩 ${v.mebibytes} MiB`, "请清理空间：磁盘将满时，该成员会拒绝写入。"],
+  "disk-hangs": (v) => [
+    `磁盘没有响应：一次写入已等待 ${v.seconds} 秒`,
+    "请检查存储卷、文件系统是否被冻结，以及内核日志。磁盘恢复后，成员会自动继续。",
+  ],
   "even-voters": (v) => [`有 ${v.count} 个投票成员，容错能力与 ${v.fewer} 个相同`, "建议使用奇数个投票成员。"],
   "far-member": (v) => [
     `到 ${v.peer} 的往返时间为 ${v.milliseconds} 毫秒`,
-    "把 --heartbeat-interval 设为约等于往返时间，--election-timeout 设为其十倍。",
+    "把 --heartbeat-interval 设为略大于往返时间，--election-timeout 设为其十倍。",
   ],
   learner: () => ["是 Learner，没有投票权", "追上数据后，可升级为投票成员。"],
   "no-answer": (v) => [`没有响应：${v.error}`, "请检查进程是否在运行，以及网络是否可达。"],
-  "no-leader": () => ["没有 Leader", "请检查它无法连接哪些成员；没有多数派就没有 Leader。"],
+  "no-compaction": (v) => [`数据库从未压缩过${history(v)}`, makeRoom(v)],
+  "no-leader": (v) =>
+    v.missing
+      ? [
+          `已失去多数派，这些成员没有响应：${v.missing}`,
+          "请启动它们，或修复网络。只有确定它们永久丢失时，才按 docs/guide/cluster.md 使用 --force-new-cluster。",
+        ]
+      : ["没有 Leader", "可能正在选主，请十秒后再看。如果持续存在，该成员的日志会说明它无法连接谁。"],
   "not-applied": (v) => [`还有 ${v.entries} 条已提交的日志尚未执行`, "请检查处理器或磁盘是否过载。"],
-  "not-connected": (v) => [`未连接到 ${v.peer}（${v.error}）`, "请检查该成员是否在运行，以及成员间的 URL 是否正确。"],
+  "not-connected": (v) => [`未连接到 ${v.peer}（${v.error}）`, "请检查两个方向的路由和防火墙，以及成员间的 URL。"],
   "not-started": () => ["已添加，但从未启动", "请启动或移除它。有投票权的成员即使没有启动，也计入多数派。"],
   "one-way-network": (v) => [
-    `无法连接 ${v.peer}，但对方可以连接它：网络只有单向可用（${v.error}）`,
-    "请检查两者之间的路由和防火墙。",
+    `与 ${v.peer} 之间的网络只有单向可用（${v.error}）`,
+    "请在防火墙中放行成员间端口，并确认成员在其成员间 URL 上监听。",
   ],
   "open-peer-port": (v) => [`成员间端口没有保护：${v.risk}`, "给所有成员配置相同的 --cluster-secret-file。"],
-  quota: (v) => [
-    `数据库已用配额的 ${v.percent} %`,
-    "压缩历史（--auto-compaction-retention），或调大 --quota-backend-bytes。",
+  "other-cluster": (v) => [`与 ${v.peer} 属于不同的集群`, "请替换错误的成员：见报错手册中的 cluster ID mismatch。"],
+  "peer-certificate": (v) => [
+    `未连接到 ${v.peer}：成员间证书被拒绝（${v.error}）`,
+    "--peer-cert-file 必须有效、包含该成员的地址，并由其他成员信任的 CA 签发。请替换错误的文件，无需重启。",
   ],
+  quota: (v) => [`数据库已用配额的 ${v.percent} %${history(v)}`, makeRoom(v)],
   "several-clusters": (v) => [`这些地址属于 ${v.count} 个不同的集群`, "请检查 --endpoints。"],
   "several-leaders": (v) => [`各成员报告的 Leader 不同：${v.leaders}`, "可能正在选主；如果持续存在，说明网络已分区。"],
   "several-versions": (v) => [`各成员的版本不同：${v.versions}`, "请完成升级；在此之前，新功能不可用。"],
@@ -58,13 +84,14 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   ],
   "slow-disk": (v) => [
     `磁盘很慢：最近一分钟的 ${v.count} 次同步中，1 % 超过 ${v.milliseconds} 毫秒，最长 ${v.longest} 毫秒`,
-    "把日志放到单独的磁盘（--wal-dir），或换用更快的磁盘。",
+    "请减少该磁盘上的其他负载；或者停止成员，把日志（member/wal）移到更快的磁盘，再用 --wal-dir 启动。",
   ],
   "two-voters": () => ["只有两个投票成员：任何一个故障都会使集群无法写入", "请添加第三个成员。"],
   "uneasy-disk": (v) => [
     `磁盘不够快：1 % 的同步超过 ${v.milliseconds} 毫秒`,
     "存放日志的磁盘，同步时间应低于 10 毫秒。",
   ],
+  "wrong-secret": (v) => [`未连接到 ${v.peer}：集群密钥不一致`, "给所有成员配置相同的 --cluster-secret-file。"],
 };
 
 export function finding(f: Finding): { what: string; advice?: string } {

@@ -19,7 +19,7 @@ func healthy() []Visit {
 		r := &Report{Member: m.ID, Name: m.Name, Cluster: "c", Version: "3.7.3",
 			ClusterVersion: "3.7.0", Now: now, Leader: "1", IsLeader: m.ID == "1",
 			Term: 2, Commit: 100, Applied: 100, DiskFree: 100 << 30, InUse: 10, Quota: 1000,
-			Sync: Sync{100, 0.002, 0.004}, Members: members}
+			Sync: Sync{Count: 100, P99: 0.002, Longest: 0.004}, Members: members}
 		for _, p := range members {
 			if p.ID != m.ID {
 				r.Peers = append(r.Peers, Peer{ID: p.ID, Active: true, RoundTrip: 0.001})
@@ -53,7 +53,7 @@ func TestFindings(t *testing.T) {
 		{"far", func(v []Visit) {
 			v[1].Report.Peers[0].RoundTrip = 0.2
 		}, "has a round trip time of 200 ms to member a (1)", false},
-		{"clock", func(v []Visit) { v[1].ClockLag = 3 * time.Second }, "the clocks of member a (1) and member b (2) differ by 3s", false},
+		{"clock", func(v []Visit) { v[1].ClockLag = 3 * time.Second }, "member b (2): its clock is 3s behind that of member a (1)", false},
 		{"disk", func(v []Visit) { v[0].Report.Sync.P99 = 0.3 }, "its disk is slow", true},
 		{"uneasy disk", func(v []Visit) {
 			v[0].Report.Sync.P99 = 0.03
@@ -83,14 +83,14 @@ func TestFindings(t *testing.T) {
 			v[1].Report.PeerRisks = []string{"whoever reaches it"}
 		}, "member b (2): whoever reaches it", false},
 		{"unstarted", func(v []Visit) {
-			v[0].Report.Members[2].Name = ""
+			v[0].Report.Members = append(v[0].Report.Members, Member{ID: "4", Learner: true})
 		}, "has never been started", false},
 		{"certificate", func(v []Visit) {
 			v[0].CertEnds = now.Add(24 * time.Hour)
 		}, "its certificate ends on 2026-11-22", false},
 		{"ended certificate", func(v []Visit) {
 			v[0].CertEnds = now.Add(-time.Hour)
-		}, "its certificate ends on", true},
+		}, "its certificate has expired on", true},
 		{"two clusters", func(v []Visit) { v[0].Report.Cluster = "d" }, "belong to 2 different clusters", true},
 	} {
 		v := healthy()

@@ -63,9 +63,12 @@ type Report struct {
 	Clients  int64   `json:"clients,omitempty"`  // open connections
 	Watchers int64   `json:"watchers,omitempty"` // of the v3 API
 	// CertEnds is when the first certificate of the member expires; zero without TLS.
-	CertEnds time.Time `json:"certificateEnds,omitzero"`
+	CertEnds     time.Time     `json:"certificateEnds,omitzero"`
+	Certificates []Certificate `json:"certificates,omitempty"`
 
-	Archive *Archive `json:"archive,omitempty"` // nil without --archive
+	Heartbeat float64  `json:"heartbeatSeconds,omitempty"`
+	History   *History `json:"history,omitempty"` // nil if not known
+	Archive   *Archive `json:"archive,omitempty"` // nil without --archive
 
 	// PeerRisks are ways to take the member's data through its peer port.
 	PeerRisks []string `json:"peerRisks,omitempty"`
@@ -91,6 +94,7 @@ type Sync struct {
 	Count   int     `json:"count"`
 	P99     float64 `json:"p99Seconds"`
 	Longest float64 `json:"longestSeconds"`
+	Waiting float64 `json:"waitingSeconds,omitempty"` // for the write that is under way
 }
 
 // Member is one member in the member list of the log.
@@ -114,7 +118,7 @@ type Peer struct {
 // Visit is one request for a report, and its result.
 type Visit struct {
 	Endpoint string
-	Member   string  // ID of the member, if it is known without a response
+	Member   string  // ID of the member, if another member has asked it at its peer port
 	Report   *Report // nil if there was no response
 	Err      error   // reason for that
 	// ClockLag is how far the member's clock is behind the clock of this computer. The error is at
@@ -123,3 +127,5 @@ type Visit struct {
 	Took     time.Duration
 	CertEnds time.Time // expiration of the endpoint's certificate; zero without TLS
 }
+
+func (v Visit) byPeer() bool { return v.Member != "" }

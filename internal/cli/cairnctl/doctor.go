@@ -31,7 +31,7 @@ func (a *app) doctorCommand() *cobra.Command {
 		Short: "Finds problems of the members and of the network between them",
 		Long: "Asks all members for a report and lists the problems: clocks, slow disks, networks that work\n" +
 			"in one direction only, no leader, quotas, different versions, alarms, and certificates that\n" +
-			"expire soon. The exit code is 1 if a severe problem was found.",
+			"expire soon. The exit code is 1 if a severe problem was found, or a report is missing.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := a.Configure(cmd, etcdctl.TextOrJSON)
 			if err != nil {
@@ -41,7 +41,8 @@ func (a *app) doctorCommand() *cobra.Command {
 			if !alone {
 				visits = append(visits, a.visitAll(cmd.Context(), cfg, unvisited(visits))...)
 			}
-			found := doctor.Judge(visits, time.Now())
+			found := doctor.Merge(doctor.Judge(visits, time.Now()))
+			a.completeCommands(cmd, visits, found)
 			if err := a.print(doctorView(visits, found)); err != nil {
 				return err
 			}
@@ -49,6 +50,9 @@ func (a *app) doctorCommand() *cobra.Command {
 				if f.Severe {
 					return errors.New("a severe problem was found")
 				}
+			}
+			if slices.ContainsFunc(visits, func(v doctor.Visit) bool { return v.Report == nil }) {
+				return errors.New("not all members could be examined")
 			}
 			return nil
 		},
@@ -126,13 +130,7 @@ func visit(
 	v := doctor.Visit{Endpoint: endpoint}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	base := endpoint
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
-		if cfg.TLS != nil {
-			base = "https://" + endpoint
-		}
-	}
+	base, dial := route(cfg, endpoint)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(base, "/")+
 		doctor.Path, nil)
 	if err != nil {
@@ -143,12 +141,12 @@ func visit(
 	if req.URL.Scheme == "https" || cfg.TLS == nil {
 		identify(req, cfg)
 	}
-	transport := &http.Transport{TLSClientConfig: cfg.TLS}
+	transport := &http.Transport{TLSClientConfig: cfg.TLS, DialContext: dial}
 	defer transport.CloseIdleConnections()
 	began := time.Now()
 	resp, err := (&http.Client{Transport: transport}).Do(req)
 	if err != nil {
-		v.Err = err
+		v.Err = behind(ctx, err, transport, req.URL)
 		return v
 	}
 	defer resp.Body.Close()
@@ -157,7 +155,14 @@ func visit(
 		v.CertEnds = resp.TLS.PeerCertificates[0].NotAfter
 	}
 	if resp.StatusCode == http.StatusUnauthorized {
-		v.Err = errors.New("the member answers only users: give --user, or check the password")
+		v.Err = doctor.ErrNoUser
+		if req.Header.Get("Authorization") != "" {
+			v.Err = doctor.ErrWrongUser
+		}
+		return v
+	}
+	if resp.StatusCode == http.StatusTooManyRequests {
+		v.Err = fmt.Errorf("%w, after too many wrong passwords: wait 5 s", doctor.ErrWrongUser)
 		return v
 	}
 	if resp.StatusCode == http.StatusNotFound {
@@ -166,6 +171,7 @@ func visit(
 	}
 	if resp.StatusCode != http.StatusOK {
 		v.Err = fmt.Errorf("the endpoint answers %s: is it a cairn server?", resp.Status)
+		v.Err = behind(ctx, v.Err, transport, req.URL)
 		return v
 	}
 	b, err := io.ReadAll(io.LimitReader(resp.Body, mostReport))
@@ -197,7 +203,7 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 			for _, v := range visits {
 				r := v.Report
 				if r == nil {
-					t.line("%s: no answer", v.Endpoint)
+					t.line("%s: no report", v.Endpoint)
 					continue
 				}
 				line := fmt.Sprintf("%s: %s (%s), %s, %s, term %d, applied %d",
@@ -216,6 +222,9 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 				}
 				t.line("%s  %s: %s", how, f.Where, f.What)
 				t.line("        %s", f.Advice)
+				for _, command := range f.Commands {
+					t.line("          %s", command)
+				}
 			}
 			if len(found) == 0 {
 				t.line("nothing is wrong")

@@ -2,8 +2,6 @@ package cairnctl
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,11 +56,10 @@ func nameOf(v doctor.Visit) string {
 // troubleOf says what is wrong with a member, or "".
 func troubleOf(v doctor.Visit) string {
 	switch r := v.Report; {
-	case errors.Is(v.Err, context.DeadlineExceeded):
-		return "no answer in time"
 	case r == nil:
-		text := v.Err.Error()
-		return text[strings.LastIndex(text, ": ")+1:]
+		return doctor.Reason(v.Err)
+	case r.DiskFull:
+		return "disk full"
 	case r.Failure != "":
 		return r.Failure
 	case len(r.Alarms) > 0:
@@ -73,10 +70,7 @@ func troubleOf(v doctor.Visit) string {
 	return ""
 }
 
-const (
-	statusWidth = 88 // without the column SERVER
-	statusRow   = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
-)
+const statusRow = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
 
 func (a *app) statusLines(visits []doctor.Visit) view {
 	return view{
@@ -116,7 +110,7 @@ func (a *app) statusLines(visits []doctor.Visit) view {
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
 					cut(address(v.Endpoint), endpoint), role,
 					server, r.Program(), data, fmt.Sprint(behind))
-				line += cut(state, max(10, statusWidth+server-len(line)))
+				line += state
 				if colour != "" {
 					line = paint(colour, line)
 				}

@@ -1,0 +1,134 @@
+package doctor
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// Errors of a visit to a member that runs, and refuses the visitor.
+var (
+	ErrNoUser    = errors.New("the member answers only users: give --user")
+	ErrWrongUser = errors.New("the member refuses this user or password")
+	ErrNeedsTLS  = errors.New("the member serves https, not http")
+)
+
+// Reason is the error of a visit without the endpoint, which the reader knows.
+func Reason(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "no answer in time"
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		err = e.Err
+	}
+	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "dial" {
+		err = e.Err
+	}
+	text := strings.TrimPrefix(fmt.Sprint(err), "connect: ")
+	return strings.TrimPrefix(text, "tls: failed to verify certificate: ")
+}
+
+func containsAny(text string, parts ...string) bool {
+	return slices.ContainsFunc(parts, func(p string) bool { return strings.Contains(text, p) })
+}
+
+// visited returns the ID of the member at an endpoint, or "".
+func (j *judge) visited(v Visit) string {
+	if v.byPeer() {
+		return v.Member
+	}
+	address := func(u string) string {
+		if _, rest, ok := strings.Cut(u, "://"); ok {
+			u = rest
+		}
+		return strings.Replace(strings.TrimSuffix(u, "/"), "localhost:", "127.0.0.1:", 1)
+	}
+	for _, m := range j.members {
+		for _, u := range m.URLs {
+			if address(u) == address(v.Endpoint) {
+				return m.ID
+			}
+		}
+	}
+	return ""
+}
+
+// access finds members that run, and that this computer cannot talk to.
+func (j *judge) access() {
+	for _, v := range j.visits {
+		if f, ok := j.refusal(v); ok {
+			if f.Member = j.visited(v); f.Member == "" {
+				f.Where = v.Endpoint
+			}
+			if f.Code == "certificate-ends" {
+				j.expired[f.Member] = true
+			}
+			j.add(f)
+		}
+	}
+}
+
+// refusal explains a failed visit, if the error shows that the member runs. A finding that the
+// options of the visitor can cause is not severe.
+func (j *judge) refusal(v Visit) (f Finding, ok bool) {
+	if v.Report != nil {
+		return f, false
+	}
+	invalid, outdated := errors.AsType[x509.CertificateInvalidError](v.Err)
+	outdated = outdated && invalid.Reason == x509.Expired
+	reason := Reason(v.Err)
+	f = Finding{What: reason, Values: values{"error": reason}}
+	switch {
+	case outdated && invalid.Cert.NotAfter.Before(j.now):
+		return j.ending(Certificate{Ends: invalid.Cert.NotAfter, CA: invalid.Cert.IsCA}), true
+	case v.byPeer():
+		return f, false // the connections between the members tell more
+	case outdated:
+		f.Code = "certificate-early"
+		f.What = "its certificate is not valid before " + invalid.Cert.NotBefore.String()
+		f.Advice = "check the clock of this computer. If it is right, make a new certificate " +
+			"on a computer with the right time"
+	case errors.Is(v.Err, ErrNoUser), containsAny(reason, "user name is empty"):
+		f.Code = "needs-user"
+		f.Advice = "run this command again with --user NAME; any user will do"
+	case errors.Is(v.Err, ErrWrongUser), containsAny(reason, "invalid user ID or password"):
+		f.Code = "wrong-user"
+		f.What = ErrWrongUser.Error()
+		f.Advice = "correct --user and the password; after five wrong ones, wait 5 s. " +
+			"root can set a password with `cairn user passwd NAME`"
+	case errors.Is(v.Err, ErrNeedsTLS):
+		f.Code = "wrong-scheme"
+		f.Advice = "write https:// in --endpoints, and name the CA of the cluster with --cacert"
+	case containsAny(reason, "HTTP response to HTTPS client", "not look like a TLS handshake"):
+		f.Code = "wrong-scheme"
+		f.What = "the member serves http, not https"
+		f.Advice = "write http:// in --endpoints, and leave out --cacert, --cert and --key"
+	case errors.As(v.Err, new(x509.HostnameError)):
+		f.Code = "certificate-name"
+		f.What = "its certificate is for another address: " + reason
+		f.Advice = "use a name of the certificate in --endpoints, or give the member a " +
+			"--cert-file that has this address"
+	case containsAny(reason, "x509: "):
+		f.Code = "wrong-ca"
+		f.What = "this computer does not trust its certificate: " + reason
+		f.Advice = "name the CA of the cluster with --cacert"
+		if slices.ContainsFunc(j.visits, func(o Visit) bool { return !o.CertEnds.IsZero() }) {
+			f.Severe = true
+			f.Advice = "replace its --cert-file and --key-file by a pair from the CA of the " +
+				"other members"
+		}
+	case containsAny(reason, "remote error: tls: "):
+		f.Code = "client-certificate"
+		f.What = "wants a valid certificate of this client: " + reason
+		f.Advice = "give --cert and --key a certificate that has not expired, from the CA in " +
+			"the member's --trusted-ca-file"
+	default:
+		return f, false
+	}
+	return f, true
+}

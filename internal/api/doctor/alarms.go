@@ -1,0 +1,59 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+)
+
+const disarm = "cairn alarm disarm"
+
+// raised returns the alarms of the newest reports. A member that is behind may have ended ones.
+func (j *judge) raised() (alarms []string) {
+	for _, r := range j.reports {
+		if !slices.ContainsFunc(j.reports, func(o *Report) bool { return o.Applied > r.Applied }) {
+			alarms = append(alarms, r.Alarms...)
+		}
+	}
+	slices.Sort(alarms)
+	return slices.Compact(alarms)
+}
+
+func isNoSpace(alarm string) bool { return strings.HasPrefix(alarm, "NOSPACE") }
+
+// alarms reports all alarms but NOSPACE, which belongs to space.
+func (j *judge) alarms() {
+	for _, a := range slices.DeleteFunc(j.raised(), isNoSpace) {
+		f := Finding{
+			Code:     "alarm",
+			Severe:   true,
+			What:     "alarm " + a,
+			Advice:   "remove the cause, then end the alarm",
+			Values:   values{"alarm": a},
+			Commands: []string{disarm},
+		}
+		if kind, member, _ := strings.Cut(a, Alarm("", "")); kind == "CORRUPT" {
+			j.corrupt(&f, member)
+		}
+		j.add(f)
+	}
+}
+
+func (j *judge) corrupt(f *Finding, member string) {
+	f.Code = "alarm-corrupt"
+	if !slices.ContainsFunc(j.members, func(m Member) bool { return m.ID == member }) {
+		f.What += ", which is not in the cluster"
+		f.Advice = "compare the members with `cairn endpoint hashkv --cluster`. Heal those " +
+			"that differ from the one that you trust, then run `" + disarm + "`"
+		f.Commands = nil
+		return
+	}
+	f.Member, j.hindered[member] = member, true
+	f.What = "its data are damaged, or differ from those of the others: " + f.What
+	f.Advice = "check its disk, and heal it: that copies the data of another member"
+	f.Commands = []string{"cairn member heal --endpoints " + Quote(j.endpoint(member))}
+	if len(j.members) == 1 {
+		f.Advice = "no other member has the data: check the disk, and restore a backup " +
+			"(docs/guide/restore.md)"
+		f.Commands, f.Values["alone"] = nil, "true"
+	}
+}

@@ -1,0 +1,75 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// cutOff breaks all connections of the member c.
+func cutOff(v []Visit, reason string) {
+	for _, visit := range v {
+		for i, p := range visit.Report.Peers {
+			if p.ID == "3" || visit.Report.Member == "3" {
+				visit.Report.Peers[i] = Peer{ID: p.ID, LastError: reason}
+			}
+		}
+	}
+	v[2].Report.Leader = ""
+}
+
+// inConsole is cutOff, as a member sees it that asks the others at their peer ports.
+func inConsole(reason string) func([]Visit) {
+	return func(v []Visit) {
+		cutOff(v, reason)
+		v[0].Member, v[1].Member = "1", "2"
+		v[2] = Visit{Endpoint: "c", Member: "3", Err: errors.New(reason)}
+	}
+}
+
+// TestDoctor in test/e2e/network has the cases with one failure and the command line.
+func TestEachCauseGivesOneFinding(t *testing.T) {
+	for want, change := range map[string]func(v []Visit){
+		"[no-answer:3]":        inConsole("connection refused"),
+		"[peer-certificate:3]": inConsole("x509: certificate signed by unknown authority"),
+		"[other-cluster:3]":    inConsole("cluster ID mismatch"),
+		"[disk-full:1 not-connected:3]": func(v []Visit) {
+			cutOff(v, "timeout")
+			v[0].Report.DiskFull, v[0].Report.DiskSize = true, 1
+		},
+		"[not-connected:3]": func(v []Visit) { // it has missed the end of an alarm
+			cutOff(v, "timeout")
+			v[0].Report.Applied, v[1].Report.Applied = 90_000, 90_000
+			v[2].Report.Alarms = []string{Alarm("NOSPACE", "1")}
+		},
+		"[no-leader:]": func(v []Visit) {
+			v[0].Report.Leader, v[1].Report.Leader, v[2].Report.Leader = "", "", ""
+		},
+		"[far-member:3]": func(v []Visit) {
+			v[0].Report.Peers[1].RoundTrip, v[1].Report.Peers[1].RoundTrip = 0.2, 0.2
+			v[2].Report.Peers[0].RoundTrip = 0.2
+		},
+		"[]": func(v []Visit) { // after the advice for a far member
+			v[0].Report.Peers[1].RoundTrip, v[0].Report.Heartbeat = 0.2, 0.25
+		},
+		"[alarm-corrupt:2]": func(v []Visit) {
+			v[0].Report.Alarms = []string{Alarm("CORRUPT", "2")}
+			v[1].Report.Failure, v[1].Report.Leader, v[1].Report.Commit = "damaged", "", 90_000
+		},
+	} {
+		v := healthy()
+		change(v)
+		var got []string
+		for _, f := range Merge(Judge(append(v, v[0]), now)) {
+			got = append(got, f.Code+":"+f.Member)
+		}
+		require.Equal(t, want, fmt.Sprint(got))
+	}
+}
+
+func TestQuote(t *testing.T) {
+	require.Equal(t, "https://a:1", Quote("https://a:1"))
+	require.Equal(t, `'ann'\''s $files'`, Quote("ann's $files"))
+}

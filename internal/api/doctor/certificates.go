@@ -1,0 +1,71 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Certificate tells when a file of a member stops working.
+type Certificate struct {
+	Flag string    `json:"flag"` // that names the file
+	Ends time.Time `json:"ends"`
+	CA   bool      `json:"ca,omitempty"`
+}
+
+// certificates finds the first certificate of each member that ends soon.
+func (j *judge) certificates() {
+	for _, v := range j.visits {
+		r := v.Report
+		if r == nil {
+			continue
+		}
+		// An etcd, an older release and a proxy in front of the member name no files.
+		all := slices.Concat(r.Certificates, []Certificate{{Ends: r.CertEnds}, {Ends: v.CertEnds}})
+		all = slices.DeleteFunc(all, func(c Certificate) bool {
+			return c.Ends.IsZero() || c.Ends.Sub(j.now) >= certLimit
+		})
+		if len(all) == 0 {
+			continue
+		}
+		first := slices.MinFunc(all, func(a, b Certificate) int { return a.Ends.Compare(b.Ends) })
+		var flags []string
+		for _, c := range all {
+			if c.Flag != "" && c.CA == first.CA && c.Ends.Sub(first.Ends) < time.Hour {
+				flags = append(flags, c.Flag)
+			}
+		}
+		first.Flag = strings.Join(flags, ", ")
+		f := j.ending(first)
+		f.Member = r.Member
+		j.expired[r.Member] = f.Severe
+		j.add(f)
+	}
+}
+
+func (j *judge) ending(c Certificate) Finding {
+	left, date := c.Ends.Sub(j.now), c.Ends.Format(time.DateOnly)
+	f := Finding{
+		Code:   "certificate-ends",
+		Severe: left < 0,
+		What:   "its certificate",
+		Advice: "renew it (`cairn cluster renew DIR`, or with your own CA), and replace the " +
+			"files; the member reads them without a restart",
+		Values: values{"date": date, "days": fmt.Sprint(int(left.Hours() / 24)), "flags": c.Flag},
+	}
+	if c.CA {
+		f.What, f.Values["ca"] = "the certificate of its CA", "true"
+		f.Advice = "replace the CA, for members and for clients: see \"Renew certificates\" in " +
+			"docs/guide/tls.md"
+	}
+	if f.Severe {
+		f.What, f.Values["expired"] = f.What+" has expired on "+date, "true"
+	} else {
+		f.What += " ends on " + date
+	}
+	if c.Flag != "" {
+		f.What += " (" + c.Flag + ")"
+	}
+	return f
+}

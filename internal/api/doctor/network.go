@@ -1,0 +1,181 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// fault is what is wrong with a link. If its two ends disagree, the higher one tells more.
+type fault int
+
+const (
+	sound fault = iota
+	far
+	oneWay
+	unreachable
+	badCertificate
+	otherSecret
+	otherCluster
+)
+
+// faultOf reads the error of a connection. Reports have only its text.
+func faultOf(text string) fault {
+	switch {
+	case containsAny(text, "cluster ID mismatch"):
+		return otherCluster
+	case containsAny(text, "cluster secret"):
+		return otherSecret
+	case containsAny(text, "x509: ", "tls: ", "certificate"):
+		return badCertificate
+	}
+	return unreachable
+}
+
+// link is the connection between two members, as the end that knows more reports it.
+type link struct {
+	Peer
+	from  string
+	fault fault
+}
+
+func (l link) has(id string) bool { return l.from == id || l.ID == id }
+
+// badLinks returns at most one link for each two members.
+func (j *judge) badLinks() (out []link) {
+	var all []link
+	for _, r := range j.reports {
+		for _, p := range r.Peers {
+			l := link{Peer: p, from: r.Member}
+			if !p.Active {
+				l.fault = faultOf(p.LastError)
+			} else if p.RoundTrip > cmp.Or(r.Heartbeat, roundTrip) {
+				l.fault = far
+			}
+			all = append(all, l)
+		}
+	}
+	slices.SortFunc(all, func(a, b link) int {
+		return cmp.Or(cmp.Compare(b.fault, a.fault),
+			// The end that refuses a certificate knows why.
+			strings.Count(b.LastError, "x509: ")-strings.Count(a.LastError, "x509: "),
+			cmp.Compare(j.plain(a.from), j.plain(b.from)),
+			cmp.Compare(j.plain(a.ID), j.plain(b.ID)))
+	})
+	for i, l := range all {
+		back := slices.IndexFunc(all, func(o link) bool { return o.from == l.ID && o.ID == l.from })
+		if l.fault == sound || j.down[l.ID] || back >= 0 && back < i {
+			continue
+		}
+		if l.fault == unreachable && back >= 0 && all[back].Active {
+			l.fault = oneWay
+		}
+		out = append(out, l)
+	}
+	return out
+}
+
+// network gives one finding for all links that have the same fault.
+func (j *judge) network() {
+	var groups [otherCluster + 1][]link
+	for _, l := range j.badLinks() {
+		groups[l.fault] = append(groups[l.fault], l)
+	}
+	for _, links := range slices.Backward(groups[:]) {
+		for _, l := range links {
+			if l.fault != far {
+				j.hindered[l.from], j.hindered[l.ID] = true, true
+			}
+		}
+		links = slices.DeleteFunc(links, func(l link) bool {
+			return l.fault == badCertificate && (j.expired[l.from] || j.expired[l.ID])
+		})
+		if len(links) > 0 {
+			j.add(j.aboutLinks(links))
+		}
+	}
+}
+
+// ends returns the member that all links have, and names their other ends. Without such a member,
+// it names both ends of each link.
+func (j *judge) ends(links []link, name func(string) string) (common, others string) {
+	for _, id := range []string{links[0].ID, links[0].from} {
+		if !slices.ContainsFunc(links, func(l link) bool { return !l.has(id) }) {
+			common = id
+		}
+	}
+	var names []string
+	for _, l := range links {
+		switch common {
+		case l.from:
+			names = append(names, name(l.ID))
+		case l.ID:
+			names = append(names, name(l.from))
+		default:
+			names = append(names, j.plain(l.from)+" → "+j.plain(l.ID))
+		}
+	}
+	return common, strings.Join(names, ", ")
+}
+
+func (j *judge) aboutLinks(links []link) Finding {
+	first := links[0]
+	member, others := j.ends(links, j.name)
+	_, plain := j.ends(links, j.plain)
+	reason := cmp.Or(first.LastError, "no connection yet")
+	f := Finding{Severe: true, Member: member, What: "is not connected to " + others,
+		Values: values{"peer": plain, "error": reason}}
+	if member == "" {
+		f.What = "members are not connected (" + others + ")"
+	}
+	switch first.fault {
+	case otherCluster:
+		f.Code = "other-cluster"
+		f.What += ": they belong to different clusters"
+		f.Advice = `replace the wrong member: see "cluster ID mismatch" in docs/guide/errors.md`
+	case otherSecret:
+		f.Code = "wrong-secret"
+		f.What += ": the cluster secrets differ"
+		f.Advice = "give all members the same --cluster-secret-file; a member reads a changed " +
+			"file without a restart"
+	case badCertificate:
+		f.Code = "peer-certificate"
+		f.What += ": a peer certificate is refused"
+		f.Advice = "each --peer-cert-file must be valid, have the address of its member, and " +
+			"come from a CA in the --peer-trusted-ca-file of the others. Replace the wrong " +
+			"file; that needs no restart"
+	case oneWay:
+		f.Code = "one-way-network"
+		switch member {
+		case first.from:
+			f.What = "cannot reach " + others + ", which can reach it"
+		case first.ID:
+			f.What = "cannot be reached by " + others + ", although it reaches them"
+		}
+		f.What += ": the network works in one direction only"
+		f.Advice = "open the peer port in the firewalls on this way. Check that the member at " +
+			"its end listens at its peer URL (`cairn member list`)"
+	case far:
+		longest := slices.MaxFunc(links, func(a, b link) int {
+			return cmp.Compare(a.RoundTrip, b.RoundTrip)
+		})
+		ms := fmt.Sprintf("%.0f", longest.RoundTrip*1000)
+		f.Code = "far-member"
+		f.Severe, f.Values = false, values{"peer": plain, "milliseconds": ms}
+		f.What = fmt.Sprintf("has a round trip time of %s ms to %s", ms, others)
+		if member == "" {
+			f.What = fmt.Sprintf("round trips take up to %s ms (%s)", ms, others)
+		}
+		f.Advice = "on all members, set --heartbeat-interval a little above the round trip " +
+			"time, and --election-timeout to ten times that"
+		return f
+	default:
+		f.Code = "not-connected"
+		f.What += ": the network between them fails"
+		f.Advice = "check routes and firewalls in both directions, and the peer URLs in " +
+			"`cairn member list`"
+	}
+	f.What += fmt.Sprintf(" (%s to %s: %s)", j.plain(first.from), j.plain(first.ID), reason)
+	return f
+}

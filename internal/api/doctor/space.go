@@ -1,0 +1,127 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+const (
+	// alarmLimit is the least part of the quota at which a member raises NOSPACE.
+	alarmLimit = 0.75
+	// historyLimit is the size from which on a history needs compaction, or a quarter of the quota.
+	historyLimit = 512 << 20
+
+	defragment = "cairn defrag --cluster --command-timeout 1h"
+)
+
+// History tells what a compaction would free.
+type History struct {
+	Revision  int64 `json:"revision"`
+	Compacted int64 `json:"compacted"`
+	Live      int64 `json:"liveBytes"` // what the present keys need, without compression
+	Automatic bool  `json:"automatic"` // the member has --auto-compaction-retention
+}
+
+// filled is the part of the quota that is used.
+func (r *Report) filled() float64 {
+	switch {
+	case r.Quota <= 0:
+		return 0
+	case r.Server == Etcd: // its free pages count, too
+		return float64(r.Size) / float64(r.Quota)
+	}
+	return float64(r.InUse) / float64(r.Quota)
+}
+
+// oldBytes is a low estimate of the size of the history.
+func (r *Report) oldBytes() int64 {
+	if r.History == nil {
+		return 0
+	}
+	return max(0, r.InUse-r.History.Live)
+}
+
+// space gives at most one finding, because all members have the same keys.
+func (j *judge) space() {
+	if len(j.reports) == 0 {
+		return
+	}
+	r := slices.MaxFunc(j.reports, func(a, b *Report) int {
+		return cmp.Compare(a.filled(), b.filled())
+	})
+	percent := fmt.Sprint(int(100 * r.filled()))
+	f := Finding{
+		What: fmt.Sprintf("the database uses %s %% of the quota", percent),
+		Values: values{"percent": percent, "used": fmt.Sprint(r.InUse),
+			"quota": fmt.Sprint(r.Quota)},
+	}
+	alarms := j.raised()
+	switch i := slices.IndexFunc(alarms, isNoSpace); {
+	case i >= 0:
+		j.noSpace(f, r, alarms[i])
+		return
+	case r.filled() > quotaLimit:
+		f.Code = "quota"
+	case r.oldBytes() > max(r.InUse/2, min(historyLimit, cmp.Or(r.Quota/4, historyLimit))) &&
+		r.History.Compacted == 0 && !r.History.Automatic:
+		f.Code = "no-compaction"
+		f.What = "the database has never been compacted"
+	default:
+		return
+	}
+	makeRoom(&f, r)
+	j.add(f)
+}
+
+func (j *judge) noSpace(f Finding, fullest *Report, alarm string) {
+	f.Code = "alarm-nospace"
+	f.Severe, f.Values["alarm"] = true, alarm
+	// An etcd before 3.6 does not tell its quota.
+	unknown := slices.ContainsFunc(j.reports, func(r *Report) bool {
+		return r.Server == Etcd && r.Quota == 0
+	})
+	if unknown {
+		f.What = "the database has reached the quota"
+	}
+	f.What = "alarm NOSPACE stops all writes: " + f.What
+	switch {
+	case unknown || fullest.filled() >= alarmLimit:
+		makeRoom(&f, fullest)
+		f.Advice += ". Then run `" + disarm + "`"
+		if f.Commands != nil {
+			f.Commands = append(f.Commands, disarm)
+		}
+	case slices.ContainsFunc(j.found, func(f Finding) bool {
+		return f.Code == "disk-full" && f.Severe
+	}):
+		return // an older release raises the alarm for a full disk
+	default:
+		f.Advice, f.Values["cause"] = "there is space again: end the alarm", "ended"
+		f.Commands = []string{disarm}
+	}
+	j.add(f)
+}
+
+// makeRoom adds what fills a database, and what helps.
+func makeRoom(f *Finding, r *Report) {
+	if r.oldBytes() <= r.InUse/4 {
+		f.Advice = "restart all members with a larger --quota-backend-bytes. Or delete keys " +
+			"(`cairn top` shows the large prefixes), compact and defragment"
+		return
+	}
+	old := fmt.Sprint(100 * r.oldBytes() / r.InUse)
+	f.Values["cause"], f.Values["history"] = "history", old
+	f.What += ", and " + old + " % of it is history"
+	f.Advice = "compact and defragment; `cairn undo` cannot go back before a compaction. "
+	if r.History.Automatic {
+		f.Advice += "Shorten --auto-compaction-retention, or raise --quota-backend-bytes"
+	} else {
+		f.Advice += "With --auto-compaction-retention 1h, the members compact by themselves"
+	}
+	if h := r.History; h.Revision > h.Compacted {
+		f.Commands = []string{
+			fmt.Sprintf("cairn compaction %d --physical --command-timeout 1h", h.Revision)}
+	}
+	f.Commands = append(f.Commands, defragment)
+}
