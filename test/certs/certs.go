@@ -46,8 +46,8 @@ func (p Pair) TLS(t testing.TB) tls.Certificate {
 	return c
 }
 
-// NewCA makes a CA in a temporary directory of the test.
-func NewCA(t testing.TB, name string) *CA {
+// NewCA makes a CA in a temporary directory of the test. change is as for Issue.
+func NewCA(t testing.TB, name string, change ...func(*x509.Certificate)) *CA {
 	ca := &CA{dir: t.TempDir()}
 	var err error
 	ca.key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -56,6 +56,9 @@ func NewCA(t testing.TB, name string) *CA {
 		Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour),
 		NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign}
+	for _, f := range change {
+		f(template)
+	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &ca.key.PublicKey, ca.key)
 	require.NoError(t, err)
 	ca.cert, err = x509.ParseCertificate(der)

@@ -6,40 +6,15 @@ import (
 	"bytes"
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/test/damage"
 	"github.com/cairn-kv/cairn/test/process"
 )
-
-// spoil changes a byte of a value in the database of a stopped member.
-func spoil(t *testing.T, m *process.Member, value string) {
-	t.Helper()
-	eng, err := pebble.Open(vfs.OS(), filepath.Join(m.Dir, "member", "db"), pebble.Options{})
-	require.NoError(t, err)
-	b := eng.NewBatch()
-	require.NoError(t, eng.Scan(engine.Key, nil, nil, func(k, v []byte) bool {
-		at := bytes.Index(v, []byte(value))
-		if at < 0 {
-			return true
-		}
-		v = bytes.Clone(v)
-		v[at]++
-		b.Set(engine.Key, k, v)
-		return false
-	}))
-	require.Equal(t, 1, b.Len(), "the database has the value")
-	require.NoError(t, eng.Commit(b))
-	require.NoError(t, eng.Flush())
-	require.NoError(t, eng.Close())
-}
 
 // A member whose data differs is reported by an alarm, and answers no requests. The others
 // continue. The member then replaces its data by that of another member, on command, and serves
@@ -57,7 +32,7 @@ func TestCorruptMemberIsNamedAndHeals(t *testing.T) {
 	id := g.Status(bad).Header.MemberId
 	g.Agree()
 	bad.Stop()
-	spoil(t, bad, "value-77-")
+	damage.Value(t, bad, "value-77-")
 	bad.Start()
 	wc := g.Connect(well...)
 	require.Eventually(t, func() bool {
@@ -111,7 +86,7 @@ func TestCorruptionIsFoundByCompaction(t *testing.T) {
 	bad := g.Followers()[0]
 	id := g.Status(bad).Header.MemberId
 	bad.Stop()
-	spoil(t, bad, "value-7-")
+	damage.Value(t, bad, "value-7-")
 	lead := g.Leader()
 	bad.Launch()
 	bad.Await()

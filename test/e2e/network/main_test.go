@@ -60,7 +60,7 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	if unable = whyNot(); unable != "" {
-		os.Exit(m.Run())
+		os.Exit(process.Main(m))
 	}
 	interrupted := make(chan os.Signal, 1)
 	signal.Notify(interrupted, syscall.SIGINT, syscall.SIGTERM)
