@@ -64,6 +64,7 @@ func printed(t *testing.T) string {
 	var all strings.Builder
 	for _, err := range []error{
 		syscall.ECONNREFUSED, syscall.EADDRINUSE, context.DeadlineExceeded, handshakeWithoutTLS(t),
+		&tls.CertificateVerificationError{},
 	} {
 		all.WriteString(err.Error() + "\n")
 	}

@@ -12,7 +12,10 @@ test_files() {
 }
 files=() packages=()
 while read -r file; do
-	case $file in */test/e2e/network/* | */test/e2e/usecases/* | */test/release/*) continue ;; esac
+	case $file in
+	*/test/e2e/network/doctor_test.go) ;; # its cheap rows need no tools
+	*/test/e2e/network/* | */test/e2e/usecases/* | */test/release/*) continue ;;
+	esac
 	files+=("$file")
 	packages+=("${file%/*}")
 done < <(comm -13 <(test_files) <(test_files -tags e2e))
