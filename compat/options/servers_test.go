@@ -44,7 +44,7 @@ var serving = []input{
 	line(baseFlags + "--peer-crl-file none --peer-client-cert-file none --cert-file none " +
 		"--peer-cert-allowed-cn a --peer-cert-allowed-hostname b --bcrypt-cost 99 " +
 		"--listen-metrics-urls= --snapshot-catchup-entries 1000"),
-	line(baseFlags + "--auto-tls --client-cert-auth --listen-client-urls https://CLIENT"),
+	line(baseFlags + "--auto-tls --listen-client-urls https://CLIENT"),
 	file("\ufeff" + baseFile + "Data-Dir: 2024-01-02\r\ninitial-cluster-token: 2024-01-02\r\n" +
 		"pre-vote: no\nsocket-options: {reuse-address: true, reuse-port: true}\n" +
 		"experimental-initial-corrupt-check: true\n\n"),
@@ -163,8 +163,7 @@ func TestServers(t *testing.T) {
 		members, err := process.NewCluster(cairn, t.TempDir(), 2)
 		require.NoError(t, err)
 		members[0].Program = etcd
-		process.Secure(members, "--peer-auto-tls", "--peer-client-cert-auth",
-			"--peer-trusted-ca-file=none")
+		process.Secure(members, "--peer-auto-tls")
 		third := ",=https://" + ports.Free(t)
 		for _, m := range members {
 			m.Args = append(m.Args, "--initial-cluster", m.Initial()+third)

@@ -89,4 +89,17 @@ func (c *Config) Warn(log *slog.Logger) {
 		}
 	}
 	c.WarnUnusedTLS(log)
+	warnOfAutoTLS(log, &c.ClientTLS, "client", "--")
+	warnOfAutoTLS(log, &c.PeerTLS, "member", "--peer-")
+}
+
+// warnOfAutoTLS is for a side with a self-signed certificate. There, etcd checks no certificates
+// of others. cairn does: its users rely on that, so an upgrade would open their ports.
+func warnOfAutoTLS(log *slog.Logger, t *TLSConfig, who, prefix string) {
+	if SelfSigns(t) && (t.ClientCertAuth || t.TrustedCAFile != "" ||
+		len(t.AllowedCNs)+len(t.AllowedHostnames) > 0) {
+		log.Warn(fmt.Sprintf("each %s needs a trusted certificate, although etcd asks for none "+
+			"with %[2]sauto-tls: to accept all, remove %[2]sclient-cert-auth, "+
+			"%[2]strusted-ca-file and the allowed names", who, prefix))
+	}
 }

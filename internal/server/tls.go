@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -53,9 +52,6 @@ func dials(t *config.TLSConfig) bool {
 func openSource(c *config.Config, t *config.TLSConfig, urls []url.URL, name string,
 	log *slog.Logger) (
 	*tlsfiles.Source, error) {
-	if config.SelfSigns(t) {
-		dropUnmetDemands(c, t, name, log)
-	}
 	o := tlsfiles.Options{
 		Files:      tlsfiles.Files{Cert: t.CertFile, Key: t.KeyFile, CA: t.TrustedCAFile},
 		ClientCert: t.ClientCertFile, ClientKey: t.ClientKeyFile, CRL: t.CRLFile,
@@ -93,36 +89,15 @@ func openSource(c *config.Config, t *config.TLSConfig, urls []url.URL, name stri
 	if err == nil || t != &c.PeerTLS || len(urls) > 0 {
 		return s, err
 	}
-	// etcd does not look at these options if no peer URL has TLS.
+	// etcd does not look at these options if no peer URL has TLS. The process may still dial one.
+	o.DialError = err
 	if o.CRL = ""; o.Cert == "" {
 		o.ClientCert, o.ClientKey, o.AllowedCNs, o.AllowedHostnames = "", "", nil, nil
 	}
 	s, still := tlsfiles.Open(o)
 	if still == nil {
-		log.Warn("ignoring invalid TLS options, because no peer URL has TLS", "error", err.Error())
+		log.Warn("invalid TLS options: connections to members with TLS will fail",
+			"error", err.Error())
 	}
 	return s, still
-}
-
-// dropUnmetDemands is for a side with a self-signed certificate. There, etcd checks no certificates
-// of others. cairn goes on checking if others can have a certificate that passes.
-func dropUnmetDemands(c *config.Config, t *config.TLSConfig, name string, log *slog.Logger) {
-	flag := "--auto-tls"
-	canPass := t.TrustedCAFile != "" || len(t.AllowedCNs)+len(t.AllowedHostnames) > 0
-	if !canPass && !t.ClientCertAuth {
-		return
-	}
-	if t == &c.PeerTLS {
-		flag = "--peer-auto-tls"
-		own := filepath.Join(c.Dir().Certificates(name), "cert.pem")
-		canPass = t.ClientCertFile != "" || sameAuthority(t.TrustedCAFile, own)
-	}
-	if canPass {
-		log.Warn("each " + name + " needs a certificate, although etcd asks for none with " + flag +
-			": remove the trusted CAs and allowed names to accept all")
-		return
-	}
-	log.Warn("no " + name + " needs a certificate: with " + flag + ", client-cert-auth, the " +
-		"trusted CAs and the allowed names are ignored, as in etcd")
-	t.ClientCertAuth, t.TrustedCAFile, t.AllowedCNs, t.AllowedHostnames = false, "", nil, nil
 }

@@ -42,6 +42,7 @@ type Options struct {
 
 	ServerName string // name that servers' certificates must have, instead of the host in the URL
 	SkipVerify bool   // dial without checking certificates
+	DialError  error  // if it is set, each dialed connection fails with it
 
 	Logger *slog.Logger // nil for none
 }
@@ -178,7 +179,15 @@ func (s *Source) load() (*content, error) {
 			return &shown[0], nil
 		}
 	}
-	c.client.VerifyConnection = func(cs tls.ConnectionState) error { return s.judge(c, &cs) }
+	c.client.VerifyConnection = func(cs tls.ConnectionState) error {
+		switch {
+		case o.DialError != nil:
+			return o.DialError
+		case o.SkipVerify: // the names of such a certificate prove nothing
+			return c.checkRevoked(&cs)
+		}
+		return s.judge(c, &cs)
+	}
 
 	c.server = base.Clone()
 	c.server.Certificates = pair
@@ -187,25 +196,29 @@ func (s *Source) load() (*content, error) {
 	if o.CA != "" || o.RequireClient || o.named() {
 		c.server.ClientAuth, c.server.ClientCAs = tls.RequireAndVerifyClientCert, c.roots
 	}
-	c.server.VerifyConnection = c.client.VerifyConnection
+	c.server.VerifyConnection = func(cs tls.ConnectionState) error { return s.judge(c, &cs) }
 	return c, nil
 }
 
 func (o *Options) named() bool { return len(o.AllowedCNs) > 0 || len(o.AllowedHostnames) > 0 }
+
+func (c *content) checkRevoked(cs *tls.ConnectionState) error {
+	for _, cert := range cs.PeerCertificates {
+		if c.revoked[cert.SerialNumber.String()] {
+			return fmt.Errorf("the certificate with serial number %x is revoked", cert.SerialNumber)
+		}
+	}
+	return nil
+}
 
 // judge checks the certificate of the other side. Go has already verified its chain.
 func (s *Source) judge(c *content, cs *tls.ConnectionState) error {
 	if len(cs.PeerCertificates) == 0 {
 		return nil
 	}
-	for _, cert := range cs.PeerCertificates {
-		if c.revoked[cert.SerialNumber.String()] {
-			return fmt.Errorf("the certificate with serial number %x is revoked", cert.SerialNumber)
-		}
-	}
 	o := &s.opts
-	if !o.named() {
-		return nil
+	if err := c.checkRevoked(cs); err != nil || !o.named() {
+		return err
 	}
 	if len(cs.VerifiedChains) == 0 {
 		return errors.New(
