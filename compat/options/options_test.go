@@ -2,6 +2,7 @@ package options
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -98,6 +99,24 @@ func compare(t *testing.T, in input) (all []difference) {
 		}
 	}
 	return all
+}
+
+// TestOptions compares only the settings that both servers report.
+func TestEachFlagIsComparedOrHasNoEffect(t *testing.T) {
+	page, err := os.ReadFile("../../docs/compatibility.md")
+	require.NoError(t, err)
+	_, table, _ := strings.Cut(string(page), "## Flags without an effect")
+	table, _, _ = strings.Cut(table, "\n## ")
+	etcd, err := readByEtcd(line("--log-level error"))
+	require.NoError(t, err)
+	cairn, err := readByCairn(input{})
+	require.NoError(t, err)
+	newEtcdConfig().flags.VisitAll(func(f *flag.Flag) {
+		_, ofEtcd := etcd[f.Name]
+		_, ofCairn := cairn[f.Name]
+		assert.True(t, ofEtcd && ofCairn || oneOf(f.Name, "version", "config-file") ||
+			strings.Contains(table, "`--"+f.Name+"`"), f.Name)
+	})
 }
 
 // Both servers have the same settings, or both refuse, or the page about compatibility says why

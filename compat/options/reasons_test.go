@@ -22,10 +22,19 @@ var reasons = []reason{
 		return d.name == "max-concurrent-streams" && d.etcd == "4294967295" && d.cairn == "100000"
 	}},
 	{"`--raft-read-timeout`", func(d difference) bool {
-		return strings.HasPrefix(d.option, "raft-") && (d.file != "" || d.value == "3s")
+		return strings.HasPrefix(d.option, "raft-") && (d.file != "" || d.value == "3s") &&
+			(d.name != cairnRefuses || d.value == "1d")
 	}},
 	{"`--discovery-fallback`", func(d difference) bool {
-		return d.option == "discovery-fallback" && (d.file != "" || d.value == "proxy")
+		return d.option == "discovery-fallback" && (d.file != "" || d.value == "proxy") &&
+			(d.name != cairnRefuses || !oneOf(d.value, "", "exit", "proxy"))
+	}},
+	{"a key above `<<`", func(d difference) bool {
+		return strings.HasPrefix(d.file, "name: a\n<<") && strings.HasPrefix(d.cairn, "a") &&
+			oneOf(d.name, "name", "initial-cluster")
+	}},
+	{"an item of `allowed-cn` with commas", func(d difference) bool {
+		return d.etcd == "Example, Inc" && d.cairn == "Example,Inc,Example, Inc"
 	}},
 	{"`--max-request-bytes`", func(d difference) bool {
 		return d.name == "max-request-bytes" && d.cairn == "1073741824"

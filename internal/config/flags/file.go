@@ -32,6 +32,10 @@ func (p *parser) readFile(name string) error {
 	if err = p.readKeys(nil, &root); err == nil {
 		err = p.findEarlierData(&root)
 	}
+	for _, k := range p.file.disputed {
+		p.note(slog.LevelWarn, "cairn takes this key, and etcd that of the \"<<\" below it: "+
+			"move \"<<\" up, or remove the key", "key", k)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -143,6 +147,9 @@ func (p *parser) readKey(o *option, path []string, n *yaml.Node) error {
 	}
 	if o.setItems != nil && cmp.Or(n.Alias, n).Kind == yaml.SequenceNode {
 		o.setItems(items)
+		if strings.Count(s, ",") >= len(items) {
+			p.note(slog.LevelWarn, "a name with commas also allows each of its parts", "key", k)
+		}
 		return nil
 	}
 	if o.kind == kindDuration {

@@ -58,6 +58,32 @@ func TestWarningsOfAFile(t *testing.T) {
 	}
 }
 
+func TestRestrictionsOfAFileKeepTheirMeaning(t *testing.T) {
+	const head = "client-transport-security: &tls {trusted-ca-file: clients.pem}\n" +
+		"peer-transport-security: "
+	for text, disputed := range map[string]bool{
+		"{trusted-ca-file: peers.pem, <<: *tls}": true,
+		"{<<: *tls, trusted-ca-file: peers.pem}": false,
+	} {
+		o, err := checkFile(t, head+text)
+		require.NoError(t, err)
+		require.Equal(t, "peers.pem", o.Config.PeerTLS.TrustedCAFile)
+		require.Equal(t, disputed, strings.Contains(o.logged(), "cairn takes this key"))
+		require.NotContains(t, o.logged(), "more than once")
+	}
+	o, err := checkFile(t, head+`{allowed-cn: [" a", "", "b,c"]}`)
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "b", "c", "b,c"}, o.Config.PeerTLS.AllowedCNs)
+	require.Contains(t, o.logged(), "each of its parts")
+}
+
+func TestAGateWinsOverItsFormerName(t *testing.T) {
+	o, err := check([]string{"--feature-gates=CompactHashCheck=true"},
+		[]string{"ETCD_EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED=false"})
+	require.NoError(t, err)
+	require.True(t, o.Config.CompactHashCheck)
+}
+
 func TestFlagsOfEtcd34(t *testing.T) {
 	o, err := check(strings.Fields("--debug --log-package-levels etcdmain=DEBUG --log-output stdout "+
 		"--logger capnslog --experimental-enable-v2v3 /v2 "+

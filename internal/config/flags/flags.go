@@ -185,6 +185,9 @@ func (p *parser) set(o *option, v string) error {
 	if err := o.set(v); err != nil {
 		return err
 	}
+	if formerGates[o.name] != "" { // the current name wins, so its gates are set again
+		return p.option("feature-gates").set("")
+	}
 	if o.warning != "" && o.get() != "false" {
 		p.note(slog.LevelWarn, o.warning)
 	}

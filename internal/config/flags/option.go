@@ -293,10 +293,18 @@ func list(p *[]string) value {
 	})
 }
 
-// commonNames is a list whose items may have commas in the file, such as "Example, Inc".
+// commonNames is a list whose items may have commas in the file, such as "Example, Inc". The
+// parts of such an item count, too, as they did in earlier releases.
 func commonNames(p *[]string) value {
 	v := list(p)
-	v.setItems = func(items []string) { *p = items }
+	v.setItems = func(items []string) {
+		_ = v.set(joined(items)) // each text is a valid list
+		for _, item := range items {
+			if strings.Contains(item, ",") {
+				*p = append(*p, item)
+			}
+		}
+	}
 	return v
 }
 

@@ -3,6 +3,7 @@ package flags
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -13,7 +14,8 @@ import (
 
 // document reads YAML nodes by the rules of etcd's parser, which has YAML 1.1.
 type document struct {
-	visited int // in bytes
+	visited  int      // in bytes
+	disputed []string // written keys that a later "<<" replaces in etcd
 }
 
 const (
@@ -40,7 +42,7 @@ func isNull(n *yaml.Node) bool { return n.IsZero() || n.ShortTag() == "!!null" }
 
 var errNoKeys = errors.New("cannot unmarshal the value: keys are expected, as in \"name: value\"")
 
-// eachKey calls f for the keys of a mapping in their order, with those that "<<" merges into it.
+// eachKey calls f for the keys of a mapping in their order, and then for those that "<<" adds.
 func (d *document) eachKey(n *yaml.Node, f func(key string, value *yaml.Node)) error {
 	n, err := d.visit(n)
 	if err != nil || isNull(n) {
@@ -49,23 +51,33 @@ func (d *document) eachKey(n *yaml.Node, f func(key string, value *yaml.Node)) e
 	if n.Kind != yaml.MappingNode {
 		return errNoKeys
 	}
+	var merged []*yaml.Node
+	taken := map[string]bool{} // by the mapping itself, or by an earlier one of merged
+	var above map[string]bool  // the keys above "<<"
 	for pair := range slices.Chunk(n.Content, 2) {
-		key, err := d.visit(pair[0])
-		if err != nil {
+		switch key, err := d.visit(pair[0]); {
+		case err != nil:
 			return err
-		}
-		if key.ShortTag() != "!!merge" {
+		case key.ShortTag() != "!!merge":
+			taken[strings.ToLower(key.Value)] = true
 			f(key.Value, pair[1])
-			continue
+		case pair[1].Kind == yaml.SequenceNode:
+			merged, above = slices.Concat(pair[1].Content, merged), maps.Clone(taken)
+		default:
+			merged, above = slices.Concat(pair[1:], merged), maps.Clone(taken)
 		}
-		merged := pair[1:]
-		if pair[1].Kind == yaml.SequenceNode {
-			merged = pair[1].Content
-		}
-		for _, m := range slices.Backward(merged) { // the first one wins
-			if err := d.eachKey(m, f); err != nil {
-				return err
+	}
+	for _, m := range merged {
+		before := maps.Clone(taken)
+		if err := d.eachKey(m, func(key string, value *yaml.Node) {
+			if k := strings.ToLower(key); above[k] {
+				d.disputed = append(d.disputed, key)
+			} else if !before[k] {
+				taken[k] = true
+				f(key, value)
 			}
+		}); err != nil {
+			return err
 		}
 	}
 	return nil
