@@ -52,6 +52,7 @@ type claim struct {
 	client  string
 	held    int64
 	wanted  int64
+	arrived bool          // place is in Budget.arrived
 	place   *list.Element // nil unless the claim waits
 	granted func()        // ends the wait; it must not block
 }
@@ -127,7 +128,9 @@ func (b *Budget) ask(c *claim, n int64, arrived bool, granted func()) bool {
 	if (queue.Len()+b.arrived.Len() == 0 || b.overdrawn == c) && b.grant(c, arrived) {
 		return true
 	}
-	c.place = queue.PushBack(c)
+	if c.place, c.arrived = queue.PushBack(c), arrived; arrived {
+		b.unreserved.arrived.Add(n)
+	}
 	return false
 }
 
@@ -165,11 +168,15 @@ func (b *Budget) release(c *claim) {
 }
 
 func (b *Budget) dequeue(c *claim) {
-	if c.place != nil {
-		b.arriving.Remove(c.place) // a list ignores the elements of another one
+	switch {
+	case c.place == nil:
+	case c.arrived:
 		b.arrived.Remove(c.place)
-		c.place = nil
+		b.unreserved.arrived.Add(-c.wanted)
+	default:
+		b.arriving.Remove(c.place)
 	}
+	c.place = nil
 }
 
 // next returns the claim whose turn it is, or nil. Of the requests that have yet to arrive, it is

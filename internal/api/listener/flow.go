@@ -49,6 +49,7 @@ type flow struct {
 type lane struct {
 	queue    list.List // streams that wait for memory
 	reserved int64
+	borrowed int64 // the part of reserved that is from borrow
 }
 
 func (f *flow) laneOf(s *stream) *lane {
@@ -135,6 +136,7 @@ func (f *frames) endMessage(s *stream) {
 		s.claim = nil
 	}
 	l.reserved -= s.reserved
+	l.borrowed -= s.borrowed
 	s.got, s.size, s.reserved, s.borrowed = 0, 0, 0, 0
 }
 
@@ -211,9 +213,8 @@ func (f *flow) asks() bool {
 
 // askFor asks the Budget for the memory of a large message, and reports whether it has got it.
 func (f *frames) askFor(s *stream) bool {
-	most := f.budget.perConnection()
-	n := min(s.size, most) // the server refuses a larger message
-	if f.large.reserved+n > most && !f.coupled {
+	n := min(s.size, f.budget.perConnection()) // the server refuses a larger message
+	if f.large.reserved-f.large.borrowed+n > f.share() {
 		return false
 	}
 	c := &claim{client: f.conn.share}

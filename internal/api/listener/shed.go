@@ -25,6 +25,8 @@ type unreserved struct {
 	limit int64
 	bytes atomic.Int64
 	crowd atomic.Int64 // connections with more than smallHold bytes; only they count
+	// arrived is what complete requests wait for in the Budget. They are in memory meanwhile.
+	arrived atomic.Int64
 }
 
 func (u *unreserved) getsShort() bool { return u.bytes.Load() > u.limit/16 }

@@ -42,6 +42,7 @@ type conn struct {
 	widened    bool               // settings have changed the windows since the last read
 	pages      int                // HTTP requests whose handlers run
 	building   chan struct{}      // see maxBuilding; nil before the first page
+	probing    chan struct{}      // the same for probes
 	trailersOf uint32             // the stream whose trailers are arriving, or 0
 	output
 	lifetime

@@ -32,10 +32,10 @@ type page struct {
 
 	// These fields belong to the handler.
 	header   http.Header
-	status   int         // 0 until WriteHeader
-	fields   http.Header // header at that time; nil when it is sent
-	buf      []byte      // of the response; less than a frame
-	building bool        // the page has a place in conn.building
+	status   int           // 0 until WriteHeader
+	fields   http.Header   // header at that time; nil when it is sent
+	buf      []byte        // of the response; less than a frame
+	building chan struct{} // conn.building or conn.probing, while the page has a place there
 
 	// conn.mu guards the fields below.
 	missing      int64 // bytes of the body; negative without a length
@@ -59,7 +59,7 @@ func (c *conn) openPage(s *stream) bool {
 		return false
 	}
 	if c.building == nil {
-		c.building = make(chan struct{}, maxBuilding)
+		c.building, c.probing = make(chan struct{}, maxBuilding), make(chan struct{}, maxBuilding)
 	}
 	s.clientDone, s.call.values = c.request.endStream, &sharedValues{Context: c.request.peer}
 	r := c.request.httpRequest()
@@ -149,9 +149,13 @@ func (p *page) run() {
 		c.callWorker()
 	}()
 	if p.request.Method == http.MethodGet {
+		places := c.building
+		if isProbe(p.request.URL.Path) {
+			places = c.probing
+		}
 		select {
-		case c.building <- struct{}{}:
-			p.building = true
+		case places <- struct{}{}:
+			p.building = places
 		case <-s.call.Done():
 			return
 		}
@@ -160,10 +164,17 @@ func (p *page) run() {
 	complete = p.end() == nil
 }
 
+// isProbe reports whether monitoring asks for a page. It must not wait for the slow users of a
+// proxy that shares its connection.
+func isProbe(path string) bool {
+	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return slices.Contains([]string{"health", "livez", "readyz", "version", "metrics"}, first)
+}
+
 func (p *page) stopBuilding() {
-	if p.building {
-		p.building = false
-		<-p.stream.conn.building
+	if p.building != nil {
+		<-p.building
+		p.building = nil
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -96,6 +97,25 @@ func TestPagesThatWaitEndWithTheirClient(t *testing.T) {
 		}
 		pause(0)
 		require.Zero(f, f.server.(*Server).pages.Load())
+	})
+}
+
+func TestProbesPassSlowPages(t *testing.T) {
+	with(t, lean, func(f *fixture) {
+		c := f.pages(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/slow" {
+				_, _ = w.Write(make([]byte, maxFrameBytes))
+				<-r.Context().Done()
+			}
+		})
+		c.Timeout = time.Minute
+		began := time.Now()
+		for _, path := range append(slices.Repeat([]string{"slow"}, maxBuilding), "readyz/x") {
+			r, err := c.Get("http://h/" + path)
+			require.NoError(f, err)
+			defer func() { _ = r.Body.Close() }()
+		}
+		require.Zero(f, time.Since(began))
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -403,9 +402,9 @@ func raids() []raid {
 			h := p.h2()
 			part := make([]byte, 1_900_000)
 			for i := range 200 {
-				if h.begin(1+2*i, rangeCall, false) != nil || h.body(1+2*i, len(part)+1,
-					part) != nil {
-					return nil
+				if err := errors.Join(h.begin(1+2*i, rangeCall, false),
+					h.body(1+2*i, len(part)+1, part)); err != nil {
+					return err
 				}
 			}
 			return h.refused(100)
@@ -414,8 +413,9 @@ func raids() []raid {
 			h := p.h2()
 			all := make([]byte, 1_900_000)
 			for i := range 200 {
-				if h.begin(1+2*i, rangeCall, false) != nil || h.body(1+2*i, len(all), all) != nil {
-					return nil
+				if err := errors.Join(h.begin(1+2*i, rangeCall, false),
+					h.body(1+2*i, len(all), all)); err != nil {
+					return err
 				}
 			}
 			return h.refused(100)
@@ -437,8 +437,8 @@ func raids() []raid {
 		{"streams without a message", usual, func(p *prey) error {
 			h := p.h2()
 			for i := range 20_000 {
-				if h.begin(1+2*i, rangeCall, false) != nil {
-					return nil
+				if err := h.begin(1+2*i, rangeCall, false); err != nil {
+					return err
 				}
 			}
 			return h.refused(20_000 - 16_384)
@@ -484,16 +484,17 @@ func raids() []raid {
 		}},
 		{"txns of a million comparisons as JSON", usual, func(p *prey) error {
 			body := `{"compare":[{}` + strings.Repeat(",{}", 900_000) + `]}`
+			login, err := p.root.Authenticate(process.Within(p.t, patience), "root", rootPassword)
+			if err != nil {
+				return err
+			}
 			return many(10, func() error {
-				r, err := http.Post(p.URL()+"/v3/kv/txn", "application/json",
-					strings.NewReader(body))
-				if err != nil {
-					return err
-				}
-				defer r.Body.Close()
-				b, err := io.ReadAll(r.Body)
-				if !strings.Contains(string(b), "too many operations in txn request") {
-					return fmt.Errorf("%d %s %w", r.StatusCode, b, err)
+				for token, want := range map[string]string{"": "user name is empty",
+					login.Token: "too many operations in txn request"} {
+					a := (&house{Member: p.Member}).ask(p.t, token, "POST", "/v3/kv/txn", body)
+					if !strings.Contains(a.body, want) {
+						return fmt.Errorf("%d %s", a.status, a.body)
+					}
 				}
 				return nil
 			})
@@ -589,7 +590,7 @@ func raids() []raid {
 			return wait(func() bool {
 				select {
 				case <-h.gone:
-					return true
+					return os.Getenv("ETCD_RPC_SERVER") == "standard"
 				default:
 					return h.refs.Load() >= 300
 				}
