@@ -1,25 +1,32 @@
 package watch
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// holdTime bounds a hold, because the client of a stream may have stopped reading.
-const holdTime = 10 * time.Second
+const (
+	// holdTime ends the hold of a stream without progress: its client may have stopped reading.
+	holdTime = 10 * time.Second
+	// longestHold ends that of a stream that never catches up.
+	longestHold = 2 * time.Minute
+)
 
 // hold delays compactions for a stream whose changes did not fit into its queue. Otherwise a large
 // deletion and a compaction would cancel watchers whose clients have read everything.
 type hold struct {
 	from  int64 // first revision that was not queued; 0 for no hold
-	until time.Time
+	began time.Time
+	moved time.Time // of the last progress
 }
 
 func (h *hold) begin(rev int64) {
 	if h.from == 0 {
-		*h = hold{rev, time.Now().Add(holdTime)}
+		*h = hold{rev, time.Now(), time.Now()}
 	}
 }
 
@@ -29,11 +36,31 @@ func (h *Hub) Holds(rev int64) bool {
 	defer h.mu.Unlock()
 	for s := range h.streams {
 		// The events of rev itself need the previous values.
-		if from := s.hold.from; from != 0 && from <= rev && time.Now().Before(s.hold.until) {
+		if from := s.hold.from; from != 0 && from <= rev && s.holdLasts() {
 			return true
 		}
 	}
 	return false
+}
+
+// holdLasts needs the hub's mutex.
+func (s *Stream) holdLasts() bool {
+	return time.Since(s.hold.began) < longestHold &&
+		(s.reserving.Load() > 0 || time.Since(s.hold.moved) < holdTime)
+}
+
+func (s *Stream) renewHold() {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.hold.moved = time.Now()
+}
+
+// reserve waits for memory. The hold lasts meanwhile, because the client is not the cause.
+func (s *Stream) reserve(ctx context.Context, size int64) (wire.Holder, error) {
+	s.reserving.Add(1)
+	defer s.reserving.Add(-1)
+	defer s.renewHold()
+	return s.cfg.Reserve(ctx, size)
 }
 
 // endHold ends the hold if all watchers that were set back are up to date again.

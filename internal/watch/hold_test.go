@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -14,12 +15,12 @@ import (
 
 // deletedAndCompacted returns a client with watchers of "big/" and "idle". Its stream has not run
 // since a large deletion, two puts and a compaction. It goes on when the gate is closed.
-func deletedAndCompacted(t *testing.T) (*keyspace, *client) {
+func deletedAndCompacted(t *testing.T, cfg Config) (*keyspace, *client) {
 	k := newKeyspace(t)
 	for i := range 100 {
 		k.put(fmt.Sprint("big/", i), "old")
 	}
-	c := k.connect(Config{})
+	c := k.connect(cfg)
 	c.stream.Create(Create{Range: wire.Prefix("big/"), PrevKV: true})
 	require.True(t, c.next().Created)
 	c.gate = make(chan struct{})
@@ -35,7 +36,7 @@ func deletedAndCompacted(t *testing.T) (*keyspace, *client) {
 
 func TestCompactionWaitsForWatchersThatWereUpToDate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, c := deletedAndCompacted(t)
+		k, c := deletedAndCompacted(t, Config{})
 		close(c.gate)
 		require.True(t, c.next().Created)
 		events := c.next().Events
@@ -50,9 +51,37 @@ func TestCompactionWaitsForWatchersThatWereUpToDate(t *testing.T) {
 	})
 }
 
+func TestHoldLastsWhileTheStreamWaitsForMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, c := deletedAndCompacted(t, Config{Memory: 256 << 10,
+			Reserve: func(ctx context.Context, _ int64) (wire.Holder, error) {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}})
+		close(c.gate)
+		time.Sleep(longestHold - time.Second)
+		require.True(t, k.hub.Holds(k.store.Rev()))
+		time.Sleep(time.Second)
+		require.False(t, k.hub.Holds(k.store.Rev()))
+	})
+}
+
+func TestHoldLastsWhileTheClientReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, c := deletedAndCompacted(t, Config{Memory: 256 << 10})
+		c.gate <- struct{}{} // "idle" is created
+		time.Sleep(holdTime - time.Second)
+		c.gate <- struct{}{} // the deletion
+		time.Sleep(holdTime - time.Second)
+		require.True(t, k.hub.Holds(k.store.Rev()))
+		time.Sleep(time.Second)
+		require.False(t, k.hub.Holds(k.store.Rev()))
+	})
+}
+
 func TestStalledStreamLosesOnlyWatchersWithChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, c := deletedAndCompacted(t)
+		k, c := deletedAndCompacted(t, Config{})
 		time.Sleep(holdTime)
 		require.False(t, k.hub.Holds(k.store.Rev()))
 		b := k.eng.NewBatch()

@@ -37,7 +37,7 @@ func (s *Stream) beginClaim(w *watcher, size int64) {
 	s.claim = c
 	go func() {
 		defer close(c.memory)
-		holder, err := s.cfg.Reserve(ctx, size)
+		holder, err := s.reserve(ctx, size)
 		if err != nil {
 			return // the watcher or the stream has ended
 		}
@@ -127,7 +127,7 @@ func (s *Stream) sendFragments(w *watcher) (err error) {
 	for from, more := (wire.Rev{Main: w.from}), true; more && err == nil; {
 		var p packer
 		if s.cfg.Reserve != nil && s.cfg.FragmentBytes > s.largeResponse {
-			if p.open.holder, err = s.cfg.Reserve(s.ctx, int64(s.cfg.FragmentBytes)); err != nil {
+			if p.open.holder, err = s.reserve(s.ctx, int64(s.cfg.FragmentBytes)); err != nil {
 				return err
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -63,6 +64,7 @@ type Stream struct {
 	// reservation. One revision can have far more: a deletion with the previous values is as large
 	// as the database.
 	largeResponse int
+	reserving     atomic.Int32 // calls of reserve
 
 	// Guarded by the hub's mutex.
 	queue   []entry
@@ -265,6 +267,9 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 		s.responses++
 		if err := s.cfg.Send(s.response(p.rev, w.id, p.flags, p)); err != nil {
 			return err
+		}
+		if s.holding {
+			s.renewHold()
 		}
 		if p.holder != nil {
 			clear(s.last.Bufs) // the next watcher may wait for this memory
