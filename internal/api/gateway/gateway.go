@@ -45,9 +45,10 @@ type Config struct {
 	// key counts. If the key is empty, calls have no address.
 	AddressKey string
 	// CallKey is the metadata key for the name of a call over HTTP. Began is called before the
-	// call, Written after each response of a stream, and Ended when all has been sent.
+	// call, Written after each response of a stream, and Ended when all has been sent. abort ends
+	// a call whose client does not read.
 	CallKey string
-	Began   func(call string)
+	Began   func(call string, abort func())
 	Written func(call string)
 	Ended   func(call string)
 }
@@ -169,16 +170,22 @@ var traceHeaders = []string{"traceparent", "tracestate"}
 // callName is the key of a call's name in the context of its request.
 type callName struct{}
 
+// graceAfterAbort is the time that the client of an aborted call has for its last response.
+const graceAfterAbort = 5 * time.Second
+
 // named returns the request of a call with a name. Call ended when the response has been
-// sent.
-func (g *Gateway) named(r *http.Request) (_ *http.Request, ended func()) {
+// sent. Until then, interrupt may be called: it must make writes fail.
+func (g *Gateway) named(r *http.Request, interrupt func()) (_ *http.Request, ended func()) {
 	if g.cfg.Ended == nil {
 		return r, func() {}
 	}
 	name := strconv.FormatUint(g.calls.Add(1), 36)
-	g.cfg.Began(name)
-	return r.WithContext(context.WithValue(r.Context(), callName{}, name)),
-		func() { g.cfg.Ended(name) }
+	var once sync.Once
+	g.cfg.Began(name, func() { time.AfterFunc(graceAfterAbort, func() { once.Do(interrupt) }) })
+	return r.WithContext(context.WithValue(r.Context(), callName{}, name)), func() {
+		once.Do(func() {}) // the connection may serve another request now
+		g.cfg.Ended(name)
+	}
 }
 
 // reportWrites lets a stream call Config.Written.
@@ -289,7 +296,8 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	body := r.Body
 	g.wrapBody(r, end)
-	r, ended := g.named(r)
+	r, ended := g.named(r,
+		func() { _ = http.NewResponseController(w).SetWriteDeadline(time.Now()) })
 	defer ended()
 	if streams[r.URL.Path] {
 		g.mux.ServeHTTP(w, r)

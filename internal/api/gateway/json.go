@@ -161,17 +161,22 @@ type requestBody struct {
 // wrapBody makes the body of r a requestBody. end ends the context of r.
 func (g *Gateway) wrapBody(r *http.Request, end context.CancelCauseFunc) {
 	r.Body = &requestBody{r.Body, end, r.URL.Path == watchPath, func() error {
-		if g.cfg.CheckToken == nil {
-			return nil
-		}
-		token := cmp.Or(r.Header.Get("Grpc-Metadata-Token"), r.Header.Get("Authorization"),
-			r.Header.Get("Grpc-Metadata-Authorization"))
-		err := g.cfg.CheckToken(r.Context(), strings.TrimPrefix(token, "Bearer "))
+		err := g.checkCaller(r)
 		if err != nil {
 			end(err)
 		}
 		return err
 	}}
+}
+
+// checkCaller returns an error if the caller may send no large message.
+func (g *Gateway) checkCaller(r *http.Request) error {
+	if g.cfg.CheckToken == nil {
+		return nil
+	}
+	token := cmp.Or(r.Header.Get("Grpc-Metadata-Token"), r.Header.Get("Authorization"),
+		r.Header.Get("Grpc-Metadata-Authorization"))
+	return g.cfg.CheckToken(r.Context(), strings.TrimPrefix(token, "Bearer "))
 }
 
 // reason returns the error of a call. If an invalid body has ended the call, it returns the error

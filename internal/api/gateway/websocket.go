@@ -47,14 +47,17 @@ func (g *Gateway) bridge(w http.ResponseWriter, r *http.Request) {
 	g.wrapBody(inner, end)
 	inner.ContentLength = -1
 	inner.Header = bridged(r, protocols)
-	out := &frames{ws: ws, header: http.Header{}}
+	unanswered, answered := context.WithCancel(ctx)
+	defer answered()
+	out := &frames{ws: ws, header: http.Header{}, answered: answered}
+	call := inner.Clone(ctx) // the handler may change inner
 	read := make(chan struct{})
 	go func() {
 		defer close(read)
-		defer cancel()
-		g.receive(ctx, ws, lines, !streams[r.URL.Path])
+		end(g.receive(unanswered, call, ws, lines))
+		_ = lines.Close()
 	}()
-	inner, ended := g.named(inner)
+	inner, ended := g.named(inner, func() { _ = ws.Close() })
 	g.mux.ServeHTTP(out, inner)
 	out.end()
 	ended()
@@ -67,15 +70,16 @@ func (g *Gateway) bridge(w http.ResponseWriter, r *http.Request) {
 }
 
 // receive turns frames into a body until the connection ends. For a call with one request, the
-// first message ends the body: otherwise the response would wait until the client leaves.
-func (g *Gateway) receive(ctx context.Context, ws *websocket.Conn, body *io.PipeWriter,
-	single bool) {
+// first message ends the body: otherwise the response would wait until the client leaves. The
+// request of a short call keeps its memory until unanswered ends.
+func (g *Gateway) receive(unanswered context.Context, call *http.Request, ws *websocket.Conn,
+	body *io.PipeWriter) error {
+	single := !streams[call.URL.Path]
 	for sent := false; ; {
-		kind, line, done, err := g.frame(ctx, ws)
+		kind, line, done, err := g.frame(call, ws)
 		if err != nil {
 			done()
-			_ = body.CloseWithError(io.EOF)
-			return
+			return err
 		}
 		if (kind == websocket.TextMessage || kind == websocket.BinaryMessage) && !(sent && single) {
 			// The call has ended if this fails. The frames that follow lead to the end of the
@@ -83,7 +87,10 @@ func (g *Gateway) receive(ctx context.Context, ws *websocket.Conn, body *io.Pipe
 			if _, err := body.Write(append(line, '\n')); err == nil && single {
 				_ = body.Close()
 			}
-			sent = true
+			if sent = true; !Streams(call) {
+				context.AfterFunc(unanswered, done)
+				continue
+			}
 		}
 		done()
 	}
@@ -97,9 +104,10 @@ const (
 	largeFrame = 1 << 20
 )
 
-// frame reads one frame. For a long frame it takes memory, which done releases.
+// frame reads one frame. For a long frame it checks the caller and takes memory, which done
+// releases.
 func (g *Gateway) frame(
-	ctx context.Context,
+	call *http.Request,
 	ws *websocket.Conn,
 ) (kind int, text []byte, done func(), err error) {
 	done = func() {}
@@ -121,7 +129,11 @@ func (g *Gateway) frame(
 			return kind, text, done, ws.SetReadDeadline(time.Time{})
 		}
 		if len(text) == frameRate && g.cfg.Memory != nil {
-			if done, err = g.cfg.Memory.Take(ctx,
+			if err := g.checkCaller(call); err != nil {
+				_, _ = io.Copy(io.Discard, r) // or the client sees a reset instead of the reason
+				return 0, nil, done, err
+			}
+			if done, err = g.cfg.Memory.Take(call.Context(),
 				perByte*int64(g.cfg.MaxMessageBytes)); err != nil {
 				return 0, nil, func() {}, err
 			}
@@ -157,8 +169,9 @@ func bridged(r *http.Request, protocols string) http.Header {
 
 // frames is a response writer that sends each line as a frame.
 type frames struct {
-	ws     *websocket.Conn
-	header http.Header
+	ws       *websocket.Conn
+	header   http.Header
+	answered func() // is called before each write
 	// the last line, if it is incomplete; at most as long as the largest response
 	partial bytes.Buffer
 	err     error
@@ -170,6 +183,7 @@ func (f *frames) Header() http.Header { return f.header }
 func (f *frames) WriteHeader(int) {}
 
 func (f *frames) Write(p []byte) (int, error) {
+	f.answered()
 	n := len(p)
 	for f.err == nil {
 		i := bytes.IndexByte(p, '\n')

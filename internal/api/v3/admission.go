@@ -67,6 +67,8 @@ func (g *interceptor) takeMemory(ctx context.Context, method string, req any) (r
 	switch {
 	case n <= maxUncounted:
 		return nil, nil
+	case g.View().Auth.Enabled && g.checkCaller(ctx, g.cfg.Metrics.method(method), req) != nil:
+		return nil, nil // begin refuses the call, without a wait for memory
 	case waitsForLock(method):
 		return g.takeToWait(n)
 	case g.cfg.Bodies == nil:

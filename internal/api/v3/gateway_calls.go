@@ -16,6 +16,7 @@ import (
 type gatewayCall struct {
 	written int // responses of a stream
 	kept    []keptResponse
+	abort   func()
 }
 
 type keptResponse struct {
@@ -33,11 +34,12 @@ type step struct{}
 // asStep returns a context whose reservations do not last until the end of a call of the gateway.
 func asStep(ctx context.Context) context.Context { return context.WithValue(ctx, step{}, true) }
 
-// CallBegan is called by the gateway before each call.
-func (s *Server) CallBegan(call string) {
+// CallBegan is called by the gateway before each call. abort ends the call even if its client
+// reads nothing.
+func (s *Server) CallBegan(call string, abort func()) {
 	b := s.interceptor.responses
 	b.mu.Lock()
-	b.gatewayCalls[call] = &gatewayCall{}
+	b.gatewayCalls[call] = &gatewayCall{abort: abort}
 	b.mu.Unlock()
 }
 

@@ -1,7 +1,6 @@
 package v3
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -187,7 +186,7 @@ func (s *maintenanceServer) Snapshot(
 	st pb.Maintenance_SnapshotServer,
 ) error {
 	defer s.backups.Add(-1)
-	limit := cmp.Or(int(min(s.cfg.Memory/limitPerBackup, maxBackups)), maxBackups)
+	limit := int(s.cfg.Memory.Count(limitPerBackup, maxBackups))
 	if int(s.backups.Add(1)) > limit {
 		return tooManyBackups(limit)
 	}

@@ -30,6 +30,11 @@ const (
 	graceToRead        = 10 * time.Second
 	minRate            = 256 << 10
 	slowClientInterval = time.Second
+
+	// mediumResponse is enough for one value of the usual largest size.
+	mediumResponse = 2 << 20
+	// The spare memory is one part in sparePart of the budget, and comes on top of it.
+	sparePart = 4
 )
 
 // errSlowClient has the code of a lost connection, after which clients resume their watches.
@@ -41,6 +46,9 @@ var errSlowClient = status.Error(codes.Unavailable,
 type responseBudget struct {
 	sem  *semaphore.Weighted
 	size int64
+	// spare is for medium responses while sem is in use, so that they do not wait for the slow
+	// reader of a large one.
+	spare *semaphore.Weighted
 
 	mu           sync.Mutex
 	reservations map[*reservation]struct{}
@@ -65,6 +73,7 @@ func newResponseBudget(size int64) *responseBudget {
 	return &responseBudget{
 		sem:          semaphore.NewWeighted(size),
 		size:         size,
+		spare:        semaphore.NewWeighted(size / sparePart),
 		reservations: map[*reservation]struct{}{},
 		waiters:      map[*waiter]struct{}{},
 		gatewayCalls: map[string]*gatewayCall{},
@@ -75,6 +84,7 @@ func newResponseBudget(size int64) *responseBudget {
 // response. Through the JSON gateway it is released as a whole when the HTTP request ends.
 type reservation struct {
 	budget *responseBudget
+	pool   *semaphore.Weighted // sem or spare of the budget
 	left   int64
 	beyond int64      // bytes of the response beyond left, which are sent before anything is free
 	sent   int64      // bytes sent since the last check for slow clients
@@ -103,11 +113,43 @@ func (b *responseBudget) tryReserve(ctx context.Context, n int64) *reservation {
 	if !b.sem.TryAcquire(n) {
 		return nil
 	}
-	return b.newReservation(ctx, n, false)
+	return b.newReservation(ctx, b.sem, n, false)
 }
 
 // reserve waits until there is memory for a response of n bytes.
 func (b *responseBudget) reserve(ctx context.Context, n int64) (*reservation, error) {
+	if r := b.tryReserve(ctx, n); r != nil {
+		return r, nil
+	}
+	return b.await(ctx, n, n <= mediumResponse)
+}
+
+// acquire takes n bytes, and returns their pool. A medium response takes the pool that is free
+// first.
+func (b *responseBudget) acquire(ctx context.Context, n int64, medium bool) (*semaphore.Weighted,
+	error) {
+	if !medium || n > b.size/sparePart {
+		return b.sem, b.sem.Acquire(ctx, n)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	spare := make(chan error, 1)
+	go func() {
+		spare <- b.spare.Acquire(ctx, n)
+		cancel()
+	}()
+	err := b.sem.Acquire(ctx, n)
+	cancel()
+	if <-spare != nil {
+		return b.sem, err
+	}
+	if err == nil {
+		b.sem.Release(n)
+	}
+	return b.spare, nil
+}
+
+// await waits for a reservation, and ends slow responses meanwhile.
+func (b *responseBudget) await(ctx context.Context, n int64, medium bool) (*reservation, error) {
 	n = b.cost(ctx, n)
 	waiting, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -117,7 +159,7 @@ func (b *responseBudget) reserve(ctx context.Context, n int64) (*reservation, er
 	b.mu.Unlock()
 	reserved := make(chan struct{})
 	go b.watchSlowClients(reserved)
-	err := b.sem.Acquire(waiting, n)
+	pool, err := b.acquire(waiting, n, medium)
 	close(reserved)
 	b.mu.Lock()
 	delete(b.waiters, w)
@@ -128,7 +170,7 @@ func (b *responseBudget) reserve(ctx context.Context, n int64) (*reservation, er
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
-	return b.newReservation(ctx, n, w.warned), nil
+	return b.newReservation(ctx, pool, n, w.warned), nil
 }
 
 // reserveToBuild is reserve for a response that may take long to build.
@@ -145,14 +187,18 @@ func (b *responseBudget) reserveToBuild(ctx context.Context, n int64) (*reservat
 // reserveForWatch reserves memory for one response of a watch stream. end ends the stream.
 func (b *responseBudget) reserveForWatch(ctx context.Context, n int64, end func()) (
 	wire.Holder, error) {
-	r, err := b.reserveToBuild(asStep(ctx), n)
+	r, err := b.await(asStep(ctx), n, false) // a watch has no deadline
 	if err != nil {
 		return nil, err
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	// A watch through the gateway has no connection of its own.
-	if r.abort == nil {
+	r.building = true
+	// A watch through the gateway has no connection of its own. The gateway has the memory until
+	// its write ends.
+	if c := b.gatewayCalls[access.GatewayCall(ctx)]; c != nil {
+		r.abort = func() { end(); c.abort() }
+	} else if r.abort == nil {
 		r.abort = func() { end(); r.release() }
 	}
 	return r, nil
@@ -172,9 +218,10 @@ func (b *responseBudget) watchSlowClients(reserved <-chan struct{}) {
 	}
 }
 
-func (b *responseBudget) newReservation(ctx context.Context, n int64, warned bool) *reservation {
+func (b *responseBudget) newReservation(ctx context.Context, pool *semaphore.Weighted, n int64,
+	warned bool) *reservation {
 	call := access.GatewayCall(ctx)
-	r := &reservation{budget: b, left: n, since: time.Now(), conn: connectionOf(ctx)}
+	r := &reservation{budget: b, pool: pool, left: n, since: time.Now(), conn: connectionOf(ctx)}
 	b.mu.Lock()
 	b.reservations[r] = struct{}{}
 	// If the gateway's call has ended already, gRPC drops the response and frees its buffers.
@@ -284,7 +331,7 @@ func (r *reservation) Sent(n int, last bool) {
 		stop()
 	}
 	if free > 0 {
-		b.sem.Release(free)
+		r.pool.Release(free)
 	}
 }
 
@@ -301,7 +348,7 @@ func (r *reservation) release() {
 		stop()
 	}
 	if free > 0 {
-		b.sem.Release(free)
+		r.pool.Release(free)
 	}
 }
 

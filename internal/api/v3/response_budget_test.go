@@ -178,7 +178,7 @@ func TestReservationsOfTheGateway(t *testing.T) {
 	ctx := peer.NewContext(context.Background(), &peer.Peer{Addr: pipeAddr{}})
 	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(access.CallKey, "forged", access.CallKey,
 		"7"))
-	s.CallBegan("7")
+	s.CallBegan("7", nil)
 	h, err := r.reserve(ctx, 2<<20)
 	require.NoError(t, err)
 	require.Nil(t, r.tryReserve(ctx, 1), "the memory counts five times")

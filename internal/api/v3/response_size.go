@@ -14,6 +14,8 @@ const (
 	slotBytes = 16
 	// decodedRecord is how much longer a record counts if it is decoded, as in the gateway.
 	decodedRecord = 128
+	// usualKey is the assumed length of a key: the index has no sum of keys without their values.
+	usualKey = 256
 )
 
 // smallResponse returns the size up to which a response needs no reservation.
@@ -101,6 +103,8 @@ func (s *service) expectedRange(q *wire.RangeRequest) int64 {
 		return 0
 	case q.Revision > 0 && len(q.End) == 0: // the index has only the present sizes
 		return largest
+	case q.Revision > 0 && q.Limit > 0:
+		return min(q.Limit, s.responses.size/largest+1) * largest
 	case q.Revision > 0:
 		return s.responses.size
 	case len(q.End) == 0:
@@ -110,6 +114,9 @@ func (s *service) expectedRange(q *wire.RangeRequest) int64 {
 	keys, size := int64(kv.Count(r)), kv.Bytes(r)
 	if 0 < q.Limit && q.Limit < keys {
 		keys, size = q.Limit, min(size, q.Limit*largest)
+	}
+	if q.KeysOnly && q.Target != wire.SortByValue {
+		size = min(size, keys*usualKey)
 	}
 	return size + keys*decodedRecord
 }

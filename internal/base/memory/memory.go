@@ -13,6 +13,10 @@ func (l Limit) part(divisor, most int64) int64 {
 	return min(int64(l)/divisor, most)
 }
 
+// Count returns how many things may run at once if each needs so many bytes of the limit. It is at
+// least 1: the limit of a container can be very small.
+func (l Limit) Count(each, most int64) int64 { return max(1, l.part(each, most)) }
+
 // unbounded is the largest size of a budget that grows with any limit.
 const unbounded = math.MaxInt64 / 16
 
@@ -32,13 +36,13 @@ func (l Limit) LargestResponse() int64 { return 3 * l.part(8, unbounded) }
 func (l Limit) SmallResponse() int64 { return l.part(1024, 1<<20) }
 
 // StreamCalls is the number of calls that one stream of calls runs at once.
-func (l Limit) StreamCalls() int64 { return l.part(4<<20, 1024) }
+func (l Limit) StreamCalls() int64 { return l.Count(4<<20, 1024) }
 
 // SmallStreamResponse is SmallResponse for these calls.
 func (l Limit) SmallStreamResponse() int64 { return l.part(16<<10, 1<<20) }
 
 // Listings is the number of lists, such as those of leases or users, that are built at once.
-func (l Limit) Listings() int64 { return l.part(64<<20, 64) }
+func (l Limit) Listings() int64 { return l.Count(64<<20, 64) }
 
 // Page is what one stream reads from the database without a part of Responses.
 func (l Limit) Page() int64 { return l.part(512, 4<<20) }
