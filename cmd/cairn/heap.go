@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/cairn-kv/cairn/internal/base/malloc"
 )
 
 // tuneRuntime changes settings of the whole process: the number of processors and the garbage
@@ -23,7 +25,11 @@ func tuneRuntime(serving *atomic.Bool, memoryLimit int64) (stop func()) {
 		// busy, a request still finds one, and the kernel runs it soon. See docs/decisions/0005.
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 	}
-	if group, err := memlimit.FromCgroup(); err == nil && os.Getenv("GOMEMLIMIT") == "" {
+	group, err := memlimit.FromCgroup()
+	if err == nil || memoryLimit != 0 {
+		malloc.ReturnLargeBlocks()
+	}
+	if err == nil && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(runtimeLimit(group))
 	}
 	if os.Getenv("GOGC") != "" {

@@ -35,6 +35,16 @@ func PeerPages(log *audit.Log, next http.Handler) http.Handler {
 	})
 }
 
+// OpenPeerPages lists the paths of the peer port that are not only for members, in any order.
+func OpenPeerPages() (paths []string) {
+	for path, page := range peerPages {
+		if page.Permission == Anyone {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 // PeerPageForAnyone reports whether the peer port answers a request of a sender that has not proved
 // to be a member.
 func PeerPageForAnyone(r *http.Request) bool {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // keyRequest is a parsed request for /v2/keys (v2-http.md section 3).
@@ -164,7 +165,7 @@ func readParams(r *http.Request) (params, error) {
 	if err != nil {
 		return nil, badForm(err)
 	}
-	p, form := make(params, 0, 8), string(b)
+	p, form := make(params, 0, 8), wire.BytesString(b)
 	if plainParams(form) {
 		p = parseParams(p, form)
 	} else {

@@ -1,6 +1,8 @@
 package v2tree
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -74,6 +76,7 @@ func (e *Event) Matches(path string, recursive bool) bool {
 }
 
 func (e *Event) append(b []byte) []byte {
+	b = slices.Grow(b, e.Node.size()+e.Prev.size()+fieldBytes)
 	b = wire.AppendUint(b, 1, uint64(e.Action))
 	for i, n := range []*Node{e.Node, e.Prev} {
 		if n == nil {

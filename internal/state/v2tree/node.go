@@ -3,6 +3,7 @@ package v2tree
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -31,8 +32,20 @@ func expiration(nanos int64) int64 {
 	return nanos
 }
 
+// fieldBytes is enough for the tags and numbers of a node, or of an event.
+const fieldBytes = 48
+
+// size returns an upper bound for a node within an encoded event.
+func (n *Node) size() int {
+	if n == nil {
+		return 0
+	}
+	return len(n.Path) + len(n.Value) + fieldBytes
+}
+
 // append encodes a node without its path (docs/format/v2.md).
 func (n *Node) append(b []byte) []byte {
+	b = slices.Grow(b, len(n.Value)+fieldBytes)
 	if n.Dir {
 		b = wire.AppendUint(b, 1, 1)
 	}

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -43,9 +44,9 @@ const (
 
 // load is a request that all callers send at once.
 type load struct {
-	endpoint string // a key of access.Methods, or one of access.Routes
+	endpoint string // from access.Methods, access.Routes or access.OpenPeerPages
 	name     string
-	request  string // "METHOD URL" for HTTP, "" for gRPC
+	request  string // "METHOD URL" for HTTP, "WEBSOCKET URL", "PEER URL", or "" for gRPC
 	body     func() []byte
 	outcome
 }
@@ -67,8 +68,12 @@ func TestEveryEndpointHasALoad(t *testing.T) {
 		have = append(have, l.endpoint)
 	}
 	slices.Sort(have)
-	require.ElementsMatch(t, slices.AppendSeq(access.Routes(), maps.Keys(access.Methods)),
-		slices.Compact(have), "add the worst input of the endpoint to memory_loads_test.go")
+	want := slices.AppendSeq(access.Routes(), maps.Keys(access.Methods))
+	for _, path := range access.OpenPeerPages() {
+		want = append(want, "PEER "+path)
+	}
+	require.ElementsMatch(t, want, slices.Compact(have),
+		"add the worst input of the endpoint to memory_loads_test.go")
 }
 
 // The member has more values than its memory holds. The loads run one after the other, so each one
@@ -114,6 +119,8 @@ func (l load) run(t *testing.T, m *process.Member) {
 	call := l.callHTTP
 	if l.request == "" {
 		call = l.callGRPC
+	} else if strings.HasPrefix(l.request, "WEBSOCKET ") {
+		call = l.callWebSocket
 	}
 	var callers errgroup.Group
 	for range loadCallers {
@@ -181,11 +188,15 @@ func (l load) callGRPC(ctx context.Context, m *process.Member, token string, bod
 
 func (l load) callHTTP(ctx context.Context, m *process.Member, token string, body []byte) error {
 	method, url, _ := strings.Cut(l.request, " ")
+	server := m.URL()
+	if method == "PEER" {
+		method, server = http.MethodGet, m.PeerURL()
+	}
 	var parts []io.Reader
 	for range 1 + l.repeat {
 		parts = append(parts, bytes.NewReader(body))
 	}
-	r, err := http.NewRequestWithContext(ctx, method, m.URL()+url, io.MultiReader(parts...))
+	r, err := http.NewRequestWithContext(ctx, method, server+url, io.MultiReader(parts...))
 	if err != nil {
 		return err
 	}
@@ -216,6 +227,37 @@ func (l load) callHTTP(ctx context.Context, m *process.Member, token string, bod
 		_, err = io.Copy(io.Discard, text)
 	}
 	return err
+}
+
+func (l load) callWebSocket(ctx context.Context, m *process.Member, token string,
+	body []byte) error {
+	ws, _, err := new(websocket.Dialer).DialContext(ctx,
+		"ws://"+m.Client+strings.Fields(l.request)[1], http.Header{"Authorization": {token}})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = ws.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = ws.Close() })()
+	for range 1 + l.repeat {
+		_ = ws.WriteMessage(websocket.TextMessage, body) // the response has the error
+	}
+	time.Sleep(slowStart)
+	for sum := 0; sum < max(1, l.read); {
+		_, frame, err := ws.NextReader()
+		if err != nil {
+			return err
+		}
+		text := bufio.NewReader(frame)
+		if start, _ := text.Peek(300); bytes.HasPrefix(start, []byte(`{"error"`)) {
+			return fmt.Errorf("%s", start)
+		}
+		n, err := io.Copy(io.Discard, text)
+		if err != nil {
+			return err
+		}
+		sum += int(n)
+	}
+	return nil
 }
 
 // The data of fillForLoads.

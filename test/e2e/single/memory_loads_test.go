@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -55,7 +56,16 @@ func (r rpcRows) encoded(name string, binary, text func() []byte, o outcome) {
 	if o.always = false; r.path != "" {
 		r.table.all = append(r.table.all, load{r.method, name + " JSON", "POST " + r.path, text, o})
 	}
+	if overWebSocket.MatchString(r.path) {
+		r.table.all = append(r.table.all,
+			load{r.method, name + " WebSocket", "WEBSOCKET " + r.path, text, o})
+	}
 }
+
+// All paths share the code for WebSockets. These are the streams, and the calls with the largest
+// requests and responses.
+var overWebSocket = regexp.MustCompile(
+	`/(watch|keepalive|snapshot|observe|search|events|range|put|txn|campaign)$`)
 
 func encodeWith(encode func(proto.Message) ([]byte, error), q proto.Message) func() []byte {
 	return func() []byte {
@@ -360,7 +370,7 @@ func (t *loadTable) pages() {
 		"GET /v2/members/", "GET /v2/auth/users", "GET /v2/auth/roles", "GET /v2/auth/enable",
 		"GET /v2/machines", "HEAD /v2/machines", "GET /health", "GET /livez", "GET /readyz",
 		"GET /version", "* /metrics", "GET /ui/", "HEAD /ui/", "GET /debug/vars",
-		"GET /cairn/report"} {
+		"GET /cairn/report", "PEER /members", "PEER /version", "PEER /raft/probing"} {
 		add(route, query, none, outcome{})
 	}
 	refused := outcome{must: "^4"}
