@@ -74,8 +74,9 @@ groups:
           summary: "The certificate {{ $labels.subject }} in --{{ $labels.flag }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Replace the file. The member reads it without a restart. Remove a CA that you no longer use from its file."
 
+      # A bundle may keep CAs that nobody uses, so it counts when all of them have expired.
       - alert: CairnCertificateExpired
-        expr: cairn_certificate_not_after_timestamp_seconds{job=~".*etcd.*"} <= time()
+        expr: cairn_certificate_not_after_timestamp_seconds{job=~".*etcd.*"} <= time() unless ignoring (subject, serial) cairn_certificate_not_after_timestamp_seconds{flag=~".*ca-file"} > time()
         labels:
           severity: critical
         annotations:

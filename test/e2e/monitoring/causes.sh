@@ -78,7 +78,12 @@ CairnCertificateExpiresSoon() {
 CairnCertificateExpired() {
 	certificate "-1 year" "-1 hour"
 	fires
+	cp "$dir/own.pem" "$dir/cas.pem"
 	certificate now "+1 year"
+	quiet
+	restart m3 --peer-trusted-ca-file "$dir/cas.pem"
+	fires "flag='peer-trusted-ca-file'"
+	cat "$dir/own.pem" >>"$dir/cas.pem"
 	quiet
 }
 
