@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"os"
+	"strings"
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/cli/cairnctl"
@@ -21,8 +22,8 @@ func runEtcdctl(name string, args []string, short ...string) int {
 		Short:        short,
 		Args:         args,
 		Environ:      os.Environ(),
-		V2:           runEtcdctl2,
-		Offline:      runEtcdutl,
+		V2:           etcdctl2As(name),
+		Offline:      etcdutlAs(strings.TrimSuffix(name, " snapshot")),
 		RemoveBackup: vfs.RemoveGradually,
 		Extend:       cairnctl.AddCommands,
 	}
@@ -35,19 +36,26 @@ func runEtcdctl(name string, args []string, short ...string) int {
 // ctlCommands returns the first words that runEtcdctl knows.
 func ctlCommands() []string { return cairnctl.Commands() }
 
-// runEtcdctl2 runs the command line of the v2 API.
-func runEtcdctl2(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	p := etcdctl2.Program{Args: args, Version: cairn.Version, Stdin: stdin, Stdout: stdout,
-		Stderr: stderr, Backup: func(b etcdctl2.Backup) error {
-			from := datadir.Dir{Path: b.DataDir, WALPath: b.WALDir}
-			return datadir.Backup(from, datadir.Dir{Path: b.BackupDir, WALPath: b.BackupWALDir})
-		}}
-	return p.Run()
+// etcdctl2As returns the command line of the v2 API. name is for its help.
+func etcdctl2As(name string) etcdctl.Tool {
+	if name == "cairn etcdctl" {
+		name = "" // it prints exactly the help of etcd's tool
+	}
+	return func(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+		p := etcdctl2.Program{Name: name, Args: args, Version: cairn.Version, Stdin: stdin,
+			Stdout: stdout, Stderr: stderr, Backup: func(b etcdctl2.Backup) error {
+				from := datadir.Dir{Path: b.DataDir, WALPath: b.WALDir}
+				return datadir.Backup(from, datadir.Dir{Path: b.BackupDir, WALPath: b.BackupWALDir})
+			}}
+		return p.Run()
+	}
 }
 
-// runEtcdutl runs the tool for the files of stopped members.
-func runEtcdutl(args []string, _ io.Reader, stdout, stderr io.Writer) int {
-	return etcdutl.Program{Args: args, Stdout: stdout, Stderr: stderr}.Run()
+// etcdutlAs returns the tool for the files of stopped members. name is for its help.
+func etcdutlAs(name string) etcdctl.Tool {
+	return func(args []string, _ io.Reader, stdout, stderr io.Writer) int {
+		return etcdutl.Program{Name: name, Args: args, Stdout: stdout, Stderr: stderr}.Run()
+	}
 }
 
 // utl returns the same tool as a command of cairn.

@@ -32,7 +32,7 @@ func run(args []string) int {
 	case "etcdctl":
 		return runEtcdctl("", args[1:])
 	case "etcdutl":
-		return runEtcdutl(args[1:], os.Stdin, os.Stdout, os.Stderr)
+		return etcdutlAs("")(args[1:], os.Stdin, os.Stdout, os.Stderr)
 	}
 	if len(args) == 1 {
 		return member(nil)
@@ -41,7 +41,7 @@ func run(args []string) int {
 	case "ctl", "etcdctl":
 		return runEtcdctl("cairn "+args[1], rest)
 	case "ctl2":
-		return runEtcdctl2(rest, os.Stdin, os.Stdout, os.Stderr)
+		return etcdctl2As("cairn ctl2")(rest, os.Stdin, os.Stdout, os.Stderr)
 	case "utl", "etcdutl":
 		return utl("cairn "+args[1], rest).Run()
 	case "restore":

@@ -26,6 +26,7 @@ import (
 // Program is one run of the tool. Fields below Version that are not set take the values of the
 // process.
 type Program struct {
+	Name    string   // name of the command in help texts; "etcdctl" if empty
 	Args    []string // without the program's name
 	Version string   // version that --version prints
 

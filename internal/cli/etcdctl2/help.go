@@ -1,6 +1,7 @@
 package etcdctl2
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -39,7 +40,8 @@ func (a *app) usage(c *command, err error) error {
 func (a *app) helpOn(g *command, words []string) error {
 	for _, w := range words {
 		if w == "help" || w == "h" {
-			a.say("NAME:\n   etcdctl help - %s\n\nUSAGE:\n   etcdctl help [command]", helpShort)
+			a.say(a.asCalled("NAME:\n   etcdctl help - %s\n\nUSAGE:\n   etcdctl help [command]"),
+				helpShort)
 			return nil
 		}
 		c := g.find(w)
@@ -51,6 +53,11 @@ func (a *app) helpOn(g *command, words []string) error {
 		}
 	}
 	return a.help(g)
+}
+
+// asCalled replaces etcdctl in a help text by the name that the user has typed.
+func (a *app) asCalled(text string) string {
+	return strings.ReplaceAll(text, "etcdctl ", cmp.Or(a.Name, "etcdctl")+" ")
 }
 
 const helpShort = "Shows a list of commands or help for one command"
@@ -93,7 +100,7 @@ func (a *app) help(c *command) error {
 			table(&b, 3, rows(c.options))
 		}
 	}
-	_, err := fmt.Fprint(a.Stdout, b.String())
+	_, err := fmt.Fprint(a.Stdout, a.asCalled(b.String()))
 	return err
 }
 

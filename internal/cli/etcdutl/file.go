@@ -88,7 +88,7 @@ func (a *app) hashCommand() *cobra.Command {
 		Short: "Prints the hash of the keys in a database file",
 		Long: `Prints the hash of the keys in a database file, the hashed revision, and the last compacted one.
 
-"etcdctl endpoint hashkv" prints the same hash for a member with the same data.`,
+"` + a.ctl() + ` endpoint hashkv" prints the same hash for a member with the same data.`,
 		Args: cobra.ExactArgs(1),
 		RunE: a.do(func(cmd *cobra.Command, args []string) error {
 			if err := a.checkFormat(); err != nil {
@@ -124,4 +124,12 @@ func (a *app) hashCommand() *cobra.Command {
 	}
 	c.Flags().Int64Var(&rev, "rev", 0, "highest revision to hash; 0 means the last one")
 	return c
+}
+
+// ctl returns the name of the client for help texts. Who types "cairn" may have no etcdctl.
+func (a *app) ctl() string {
+	if a.Name == "" {
+		return "etcdctl"
+	}
+	return "cairn ctl"
 }

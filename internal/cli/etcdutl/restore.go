@@ -55,7 +55,7 @@ func (a *app) restoreCommand(own bool) *cobra.Command {
 		Short: "Makes the data directory of a new member from a snapshot",
 		Long: `Makes the data directory of a new member from a snapshot.
 
-The file is a snapshot of etcd 3.4 to 3.7 or of cairn, made with "etcdctl snapshot save".
+The file is a snapshot of etcd 3.4 to 3.7 or of cairn, from "` + a.ctl() + ` snapshot save".
 It can also be a copy of the file member/snap/db of a stopped etcd: then add
 --skip-hash-check.
 
@@ -176,8 +176,8 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprintln(a.Stderr, note)
 	}
 	for _, al := range done.Alarms {
-		fmt.Fprintf(a.Stderr, "The backup has the alarm %v. Writes fail until \"etcdctl alarm disarm\".\n",
-			al.Type)
+		fmt.Fprintf(a.Stderr, "The backup has the alarm %v. Writes fail until \"%s alarm disarm\".\n",
+			al.Type, a.ctl())
 	}
 	if done.SameIDs {
 		fmt.Fprintln(a.Stderr, "The new cluster has the IDs of the old one. Make sure that no old member "+
