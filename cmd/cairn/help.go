@@ -10,6 +10,7 @@ const helpText = `cairn is a distributed key-value store. Every client of etcd w
 Start a server
   cairn                  the only one, or a member of a cluster: 'cairn --help' lists the flags
   cairn dev              a cluster of three members on this machine, for development
+  cairn cluster new DIR  write all files of a cluster with TLS and users; also init, add, client and renew
 
 Read and write
   cairn put KEY VALUE    write a key

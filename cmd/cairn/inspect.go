@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/cairnctl"
 	"github.com/cairn-kv/cairn/internal/cli/dev"
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
@@ -22,10 +23,10 @@ func runTools(args []string, stdout, stderr io.Writer) int {
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.AddCommand(inspectCommand(), gatewayCommand(), grpcProxyCommand(), archivecmd.Command(),
-		dev.Command(callAgain(os.Args[0])))
+		cairnctl.ClusterCommand(), dev.Command(callAgain(os.Args[0])))
 	for _, name := range commands {
 		switch name {
-		case "dev", "inspect", "archive", "gateway", "grpc-proxy":
+		case "dev", "inspect", "archive", "cluster", "gateway", "grpc-proxy":
 		case "completion", "help": // cobra has these
 		default: // only for completion: function run starts these
 			root.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})

@@ -52,7 +52,7 @@ func run(args []string) int {
 		return export(rest, os.Stdout, os.Stderr)
 	case "verify":
 		return verify(rest)
-	case "dev", "inspect", "archive", "gateway", "grpc-proxy", "completion",
+	case "dev", "inspect", "archive", "cluster", "gateway", "grpc-proxy", "completion",
 		cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd:
 		return runTools(args[1:], os.Stdout, os.Stderr)
 	case "migrate":

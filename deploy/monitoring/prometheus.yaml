@@ -14,3 +14,4 @@ scrape_configs:
     # For members with TLS:
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/ca.crt}
+    # If they ask for a certificate, add cert_file and key_file: "cairn cluster client" makes them.

@@ -31,6 +31,9 @@ var ErrReported = silently(exitFailure)
 // BadArgs returns an error for wrong arguments or flag values.
 func BadArgs(format string, args ...any) error { return badArgs(format, args...) }
 
+// AutoPromote makes the leader promote the learner that a call adds, once it has caught up.
+func AutoPromote(ctx context.Context) context.Context { return autoPromote(ctx) }
+
 // Group returns a command that only contains other commands.
 func Group(use, short string, cmds ...*cobra.Command) *cobra.Command {
 	return group(use, short, cmds...)

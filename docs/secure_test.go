@@ -1,0 +1,189 @@
+//go:build e2e
+
+package docs
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// machines plays each machine by a folder. test/e2e/dist/guides.sh uses the package and systemd.
+const machines = `
+set -e
+top=$PWD
+on() { host=${1#root@}; root=$top/${host%%:*}; mkdir -p "$root/etc/cairn"; }
+moved() { sed -E "s,/(etc|var/lib)/cairn,$root&,g; s,/usr/bin/,," "$@"; }
+scp() { on "${!#}"; cp "${@:1:$#-1}" "$root/etc/cairn"; }
+ssh() ( on "$1"; unset ${!ETCDCTL_*}; eval "$(moved <<<"$2")" )
+chown() { ls "${@:2}"; }
+unit() { exec $(moved "$UNITS/$1.service" | sed -n s/^ExecStart=//p); }
+systemctl() {
+  case ${!#} in
+  cairn) moved -i cairn.yaml backup.env; unit cairn >"$root/log" 2>&1 & ;;
+  cairn-backup) set -a; . "$root/etc/cairn/backup.env"; unit cairn-backup ;;
+  esac
+}
+[ ! -e prod ] || . prod/admin.env
+`
+
+// shellIn returns a function that runs commands in dir. What they start ends with the test.
+func shellIn(t *testing.T, dir string) func(script string) string {
+	process.NoteSources()
+	units, err := filepath.Abs("../deploy/systemd")
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(process.Binary, filepath.Join(dir, "cairn")))
+	return func(script string) string {
+		t.Helper()
+		ctx := process.Within(t, process.Patience)
+		cmd := exec.CommandContext(ctx, "bash", "-c", machines+script)
+		cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "UNITS=" + units}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		out, err := cmd.CombinedOutput()
+		t.Cleanup(func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
+		require.NoError(t, err, "%s\n%s", script, out)
+		return string(out)
+	}
+}
+
+func TestCommandsOfTheSecureGuide(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	sh := shellIn(t, dir)
+	port, err := ports.Block(2)
+	require.NoError(t, err)
+	var steps []string
+	for _, b := range readBlocks(t, "guide/secure.md") {
+		text := regexp.MustCompile(`--member \S+`).ReplaceAllString(b.text, fmt.Sprint("$0:", port))
+		steps = append(steps, strings.ReplaceAll(text, "10.0.0.", "127.0.0."))
+	}
+	require.Contains(t, sh(steps[0]), regexp.MustCompile(`'.*'`).FindString(steps[1]))
+	sh(steps[1])
+	require.Contains(t, sh("! cairn cluster client prod shop --prefix a"), "authentication is off")
+	for _, step := range steps[2 : len(steps)-1] {
+		sh(step)
+	}
+	sh(`until cairn member list | grep -q 'm4.*false'; do kill -0 $PPID; sleep 0.1; done
+		cairn cluster init prod
+		cairn status
+		ls 127.0.0.1/var/lib/cairn-backup/backup-*.db
+		cairn cluster new other --member m1=127.0.0.1`)
+	require.Contains(t, sh("cd prod/clients/shop; ! cairn put k v --cert client.crt --key client.key"),
+		"permission denied")
+
+	as := func(pair, ca string) *tls.Config {
+		f := tlsfiles.Files{CA: filepath.Join(dir, "prod/ca", ca+".crt")}
+		if pair != "" {
+			f.Cert, f.Key = filepath.Join(dir, pair+".crt"), filepath.Join(dir, pair+".key")
+		}
+		c, err := f.Config()
+		require.NoError(t, err)
+		return c
+	}
+	url := func(member, port int) string { return fmt.Sprintf("https://127.0.0.%d:%d", member, port) }
+	shop, peer := as("prod/clients/shop/client", "ca"), as("prod/m1/peer", "peer-ca")
+	require.Nil(t, servedCertificate(url(1, port), as("", "ca")))
+	require.Nil(t, servedCertificate(url(1, port), as("other/clients/root/client", "ca")))
+	require.Nil(t, servedCertificate(url(1, port+1), as("prod/clients/root/client", "peer-ca")))
+
+	var load errgroup.Group
+	var calls [4]atomic.Int64
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	for i := range calls {
+		load.Go(func() error { return writeUntil(ctx, url(i+1, port), shop, &calls[i]) })
+	}
+	served := func() (all [][]byte) {
+		for i := range calls {
+			process.AwaitMore(t, "calls", calls[i].Load, 5)
+			all = append(all, servedCertificate(url(i+1, port), shop),
+				servedCertificate(url(i+1, port+1), peer))
+		}
+		return all
+	}
+	before := served()
+	require.Contains(t, sh(steps[len(steps)-1]), "/m4/*.crt root@127.0.0.4:/etc/cairn/")
+	for i, after := range served() {
+		require.NotNil(t, before[i])
+		require.NotNil(t, after)
+		require.NotEqual(t, before[i], after)
+	}
+	stop()
+	require.NoError(t, load.Wait())
+}
+
+// servedCertificate uses a new connection. It returns nil if the server refuses it.
+func servedCertificate(url string, c *tls.Config) []byte {
+	transport := &http.Transport{TLSClientConfig: c, DisableKeepAlives: true}
+	client := http.Client{Transport: transport, Timeout: process.Patience}
+	resp, err := client.Get(url + "/version")
+	if err != nil {
+		return nil
+	}
+	_ = resp.Body.Close()
+	return resp.TLS.PeerCertificates[0].Raw
+}
+
+// writeUntil writes with etcd's client, and makes a new handshake after each write.
+func writeUntil(ctx context.Context, url string, config *tls.Config, calls *atomic.Int64) error {
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{url}, TLS: config})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	patient, cancel := context.WithTimeout(context.Background(), process.Patience)
+	defer cancel()
+	for ; ctx.Err() == nil; calls.Add(1) {
+		if _, e := c.Put(patient, "app/load", "v"); e != nil {
+			err = e
+		}
+		if servedCertificate(url, config) == nil {
+			err = fmt.Errorf("%s has refused a connection", url)
+		}
+	}
+	return err
+}
+
+func TestALocalClusterStartsAsPrinted(t *testing.T) {
+	t.Parallel()
+	sh := shellIn(t, t.TempDir())
+	port, err := ports.Block(2)
+	require.NoError(t, err)
+	out := sh(fmt.Sprintf(`cairn cluster new "it's \$a #dir" --local --member 010=localhost:%d >steps
+		eval "$(sed -n '/--config-file/s/$/ >log 2>\&1 \&/; /^  /p' steps)"
+		cairn auth status`, port))
+	require.Contains(t, out, "Authentication Status: true")
+}
+
+func TestHelpNamesTheTypedCommand(t *testing.T) {
+	t.Parallel()
+	sh := shellIn(t, t.TempDir())
+	listed := regexp.MustCompile(`(?m)^  cairn((?: [a-z][\w-]*)+)`)
+	more := "\n  cairn ctl2 user add\n  cairn utl hashkv"
+	// One line of the list has only one space before its description.
+	all := listed.FindAllString(strings.ReplaceAll(sh("cairn help"), "start ", "start  ")+more, -1)
+	require.Greater(t, len(all), 30)
+	for _, command := range all {
+		command = strings.TrimSpace(command)
+		help := sh(command + " --help")
+		require.Regexp(t, `(?i)usage(:| of)\s+`+command, help)
+		require.NotRegexp(t, "(?m)(^ *|[\"`'])etcd[cu]tl ", help, command)
+	}
+}

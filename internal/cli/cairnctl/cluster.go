@@ -1,0 +1,189 @@
+package cairnctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/signal"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+)
+
+// clusterSetup is one run of "cairn cluster".
+type clusterSetup struct {
+	text
+	dir      clusterdir.Dir
+	members  []string
+	prefixes []string
+}
+
+// ClusterCommand returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
+// says how to connect, so that it cannot change another cluster.
+func ClusterCommand() *cobra.Command {
+	s := &clusterSetup{dir: clusterdir.Dir{Now: time.Now().UTC()}}
+	create := s.command("new DIR --member NAME=HOST ...", 1, s.create,
+		"Write the certificates and the configuration of a new cluster")
+	create.Example = "  cairn cluster new prod --member m1=10.0.0.1 --member m2=10.0.0.2 " +
+		"--member m3=10.0.0.3"
+	create.Flags().BoolVar(&s.dir.Local, "local", false,
+		"run all members on this machine from DIR, without the Debian package")
+	users := s.command("init DIR", 1, s.initUsers,
+		"Turn on authentication, after the first start of the members")
+	add := s.command("add DIR --member NAME=HOST", 1, s.add,
+		"Add a member to the running cluster, and write its files")
+	client := s.command("client DIR NAME", 2, s.client, "Write a certificate for the user NAME")
+	client.Flags().StringArrayVar(&s.prefixes, "prefix", nil,
+		"also create the user, who may read and write the keys with this `prefix`; repeatable")
+	renew := s.command("renew DIR", 1, s.renew, "Renew all certificates, and keep their keys")
+	for _, c := range []*cobra.Command{create, add} {
+		c.Flags().StringSliceVar(&s.members, "member", nil,
+			"a member, as `NAME=HOST[:PORT]`. Clients use PORT (2379), and members the next port")
+	}
+	for _, c := range []*cobra.Command{create, add, client, renew} {
+		c.Flags().IntVar(&s.dir.Days, "days", 365, "lifetime of the certificates")
+	}
+	return etcdctl.Group("cluster", "Set up a cluster with TLS and users",
+		create, users, add, client, renew)
+}
+
+func (s *clusterSetup) command(
+	use string, arguments int, run func(context.Context, []string) error, short string,
+) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short}
+	cmd.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) != arguments {
+			return fmt.Errorf("usage: %s", c.UseLine())
+		}
+		if c.Name() != "new" {
+			if err := s.dir.Open(args[0]); err != nil {
+				return err
+			}
+		}
+		// An interrupted command removes its files.
+		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		err := run(ctx, args)
+		_, printed := s.WriteTo(c.OutOrStdout())
+		return errors.Join(err, printed)
+	}
+	return cmd
+}
+
+func (s *clusterSetup) create(_ context.Context, args []string) (err error) {
+	if len(s.members) == 0 {
+		return errors.New("name each member: --member m1=10.0.0.1 --member m2=10.0.0.2 ...")
+	}
+	members := make([]clusterdir.Member, len(s.members))
+	for i, text := range s.members {
+		if members[i], err = clusterdir.ParseMember(text); err != nil {
+			return err
+		}
+	}
+	if err := s.dir.Create(args[0], members); err != nil {
+		return err
+	}
+	s.line("Wrote %s. Keep it private, and back it up: only it has the keys of the CAs.", s.word())
+	s.tellExpiry()
+	if len(members) < 3 {
+		s.line("Warning: a cluster needs three members to survive the loss of one.")
+	}
+	s.tellStart(members...)
+	s.line("\nThen turn on authentication, and use the cluster:")
+	s.line("  cairn cluster init %s", s.word())
+	s.line("  . %s", s.word(clusterdir.AdminSettings))
+	s.line("  cairn status")
+	return nil
+}
+
+func (s *clusterSetup) client(ctx context.Context, args []string) error {
+	name := args[1]
+	endpoints, err := s.dir.Endpoints()
+	if err != nil {
+		return err
+	}
+	if slices.Contains(s.prefixes, "") { // often a shell variable that is not set
+		return errors.New("--prefix is empty: name the keys of this user, such as app/")
+	}
+	var commit func() error
+	if len(s.prefixes) > 0 {
+		commit = func() error { return s.grant(ctx, name) }
+	}
+	if err := s.dir.AddClient(name, commit); err != nil {
+		return err
+	}
+	s.tellExpiry()
+	if commit == nil {
+		s.line("No user was created: --prefix does that, or \"cairn user add %s --no-password\".", name)
+		s.line("Until \"cairn cluster init\" has run, each certificate allows everything.")
+	}
+	s.line("\nCopy %s to the client. In that folder, it connects with:",
+		filepath.Dir(s.dir.ClientFiles(name).Cert))
+	s.line("  --endpoints %s --cacert ca.crt --cert client.crt --key client.key",
+		layout.ShellWord(strings.Join(endpoints, ",")))
+	return nil
+}
+
+func (s *clusterSetup) renew(context.Context, []string) error {
+	names, err := s.dir.Renew()
+	if err != nil {
+		return err
+	}
+	s.tellExpiry()
+	if !s.dir.Local {
+		s.line("\nCopy them to the members, which need no restart:")
+	}
+	for _, name := range names {
+		folder, file := path.Dir(name), path.Base(name)
+		if m, ok := s.dir.Member(folder); ok && file == "server.crt" && !s.dir.Local {
+			s.tellCopy(m, "*.crt")
+		}
+		if user := path.Base(folder); file == "client.crt" && user != clusterdir.Admin {
+			s.line("Copy %s/*.crt to the client %s.", s.word(folder), user)
+		}
+	}
+	return nil
+}
+
+// word returns a path in the directory for a shell.
+func (s *clusterSetup) word(names ...string) string {
+	return layout.ShellWord(s.dir.Path(names...))
+}
+
+func (s *clusterSetup) tellExpiry() {
+	s.line("The new certificates expire on %s. Before that day, run: cairn cluster renew %s",
+		s.dir.Expiry().Format(time.DateOnly), s.word())
+}
+
+func (s *clusterSetup) tellStart(members ...clusterdir.Member) {
+	if s.dir.Local {
+		s.line("\nStart each new member in its own terminal:")
+		for _, m := range members {
+			s.line("  cairn --config-file %s", s.word(m.Name, "cairn.yaml"))
+		}
+		return
+	}
+	s.line("\nInstall the Debian package on each new machine. Copy its files, and start it:")
+	for _, m := range members {
+		s.tellCopy(m, "*")
+		s.line("  ssh root@%s 'cd %s && chown cairn: *.crt *.key *.secret && "+
+			"systemctl enable --now --no-block cairn'", m.Host, clusterdir.ConfigDir)
+	}
+}
+
+func (s *clusterSetup) tellCopy(m clusterdir.Member, pattern string) {
+	// scp wants an IPv6 address in brackets, too.
+	target := "root@" + net.JoinHostPort(m.Host, clusterdir.ConfigDir+"/")
+	s.line("  scp %s/%s %s", s.word(m.Name), pattern, layout.ShellWord(target))
+}

@@ -1,0 +1,174 @@
+package cairnctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+)
+
+// setupWithin is long enough for members that are just starting.
+const setupWithin = 30 * time.Second
+
+// asAdmin calls f with a connection to the cluster of the directory.
+func (s *clusterSetup) asAdmin(
+	ctx context.Context, f func(context.Context, *client.Client) error,
+) (err error) {
+	cfg := client.Config{Log: slog.New(slog.DiscardHandler)}
+	if cfg.Endpoints, err = s.dir.Endpoints(); err != nil {
+		return err
+	}
+	if cfg.TLS, err = s.dir.ClientFiles(clusterdir.Admin).Config(); err != nil {
+		return err
+	}
+	c, err := etcdctl.Dial(cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	ctx, cancel := context.WithTimeout(ctx, setupWithin)
+	defer cancel()
+	if err = f(ctx, c); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("%w\nStart all members, and run the command again. "+
+			"To find the cause: . %s && cairn doctor",
+			etcdctl.WithReason(c, err), s.word(clusterdir.AdminSettings))
+	}
+	return err
+}
+
+// ensureUser gives a role to a user, and creates the two if they are missing.
+func ensureUser(ctx context.Context, c *client.Client, user, role string) error {
+	_, err := c.UserAddWithOptions(ctx, user, "", &client.UserAddOptions{NoPassword: true})
+	if err != nil && !errors.Is(err, rpctypes.ErrUserAlreadyExist) {
+		return err
+	}
+	if _, err = c.RoleAdd(ctx, role); err != nil && !errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
+		return err
+	}
+	_, err = c.UserGrantRole(ctx, user, role)
+	return err
+}
+
+func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
+	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
+		for _, user := range []string{clusterdir.Admin, clusterdir.BackupUser} {
+			if err := ensureUser(ctx, c, user, "root"); err != nil {
+				return err
+			}
+		}
+		if _, err := c.AuthEnable(ctx); err != nil {
+			return err
+		}
+		s.line("Authentication is on. The users %s and %s log in with their certificates.",
+			clusterdir.Admin, clusterdir.BackupUser)
+		return nil
+	})
+}
+
+// grant lets a user read and write the prefixes. The role has a name of its own, because a role
+// with the user's name may exist, and belong to others.
+func (s *clusterSetup) grant(ctx context.Context, user string) error {
+	role := "client-" + user
+	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
+		status, err := c.AuthStatus(ctx)
+		if err != nil {
+			return err
+		}
+		if !status.Enabled {
+			return fmt.Errorf("authentication is off, so the certificate would allow everything. "+
+				"First run: cairn cluster init %s", s.word())
+		}
+		if err := ensureUser(ctx, c, user, role); err != nil {
+			return err
+		}
+		for _, p := range s.prefixes {
+			if _, err := c.RoleGrantPermission(ctx, role, p, client.GetPrefixRangeEnd(p),
+				client.PermissionType(client.PermReadWrite)); err != nil {
+				return err
+			}
+			s.line("The role %s lets the user %s read and write the prefix %q.", role, user, p)
+		}
+		return nil
+	})
+}
+
+func (s *clusterSetup) add(ctx context.Context, _ []string) error {
+	if len(s.members) != 1 {
+		return errors.New("add one member at a time: --member NAME=HOST")
+	}
+	m, err := clusterdir.ParseMember(s.members[0])
+	if err != nil {
+		return err
+	}
+	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
+		list, err := c.MemberList(ctx)
+		if err != nil {
+			return err
+		}
+		others, err := membersBeside(m, list.Members)
+		if err != nil {
+			return err
+		}
+		var commit func() error
+		if len(others) == len(list.Members) {
+			commit = func() error { return addLearner(ctx, c, m.PeerURL()) }
+		}
+		if err := s.dir.AddMember(m, others, commit); err != nil {
+			return err
+		}
+		s.line("Added %s. It votes as soon as it has all data.", m.Name)
+		s.tellExpiry()
+		s.tellStart(m)
+		s.line("\nThen give your clients the endpoint %s, and read your settings again:", m.ClientURL())
+		s.line("  . %s", s.word(clusterdir.AdminSettings))
+		return s.dir.SetEndpoints(append(others, m))
+	})
+}
+
+// membersBeside leaves out m if an earlier try, or "member replace", has added it already.
+func membersBeside(m clusterdir.Member, all []*pb.Member) (others []clusterdir.Member, _ error) {
+	for _, listed := range all {
+		if len(listed.ClientURLs) == 0 {
+			if slices.Equal(listed.PeerURLs, []string{m.PeerURL()}) {
+				continue
+			}
+			return nil, fmt.Errorf("the member at %s has not started yet: start it, or run "+
+				"\"cairn member remove %x\"", strings.Join(listed.PeerURLs, ","), listed.ID)
+		}
+		if listed.Name == m.Name {
+			return nil, fmt.Errorf("%s is a member already: choose another name. If it is lost, "+
+				"first run \"cairn member remove %x\"", m.Name, listed.ID)
+		}
+		o, err := clusterdir.ParseMember(listed.Name + "=" +
+			strings.TrimPrefix(listed.ClientURLs[0], "https://"))
+		if err != nil {
+			return nil, err
+		}
+		o.PeerURLs = listed.PeerURLs
+		others = append(others, o)
+	}
+	return others, nil
+}
+
+// addLearner waits while the cluster does not count a member that has just started.
+func addLearner(ctx context.Context, c *client.Client, url string) error {
+	for {
+		_, err := c.MemberAddAsLearner(etcdctl.AutoPromote(ctx), []string{url})
+		early := errors.Is(err, rpctypes.ErrUnhealthy) ||
+			errors.Is(err, rpctypes.ErrTooManyLearners)
+		if !early || clock.Sleep(ctx, 300*time.Millisecond) != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,164 @@
+// Package clusterdir keeps the directory of "cairn cluster": the CAs of a cluster, and a folder
+// for each member and each client. It asks no cluster.
+//
+// There are two CAs, so that no certificate of a client opens a peer port, whatever its name.
+package clusterdir
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+)
+
+const (
+	// ConfigDir is where the Debian package expects the files of a member.
+	ConfigDir = "/etc/cairn"
+	// AdminSettings is the file with the variables for an administrator's shell.
+	AdminSettings = "admin.env"
+	// Admin and BackupUser are the users that have certificates from the start.
+	Admin, BackupUser = "root", "cairn-backup"
+
+	caFolder      = "ca"
+	clientsFolder = "clients"
+	secretFile    = "cluster.secret"
+	localMark     = "local" // an empty file in caFolder
+)
+
+// Dir is such a directory. Set Now and Days, then call Create or Open.
+type Dir struct {
+	Now   time.Time
+	Days  int  // lifetime of certificates
+	Local bool // members run from their folders, without the package
+
+	root     string
+	clientCA tls.Certificate // for both ends of the client port
+	peerCA   tls.Certificate
+}
+
+// Path returns the absolute path of a file in the directory.
+func (d *Dir) Path(names ...string) string { return filepath.Join(d.root, filepath.Join(names...)) }
+
+func (d *Dir) locate(path string) (err error) {
+	if d.Days < 1 || d.Days > MaxDays {
+		return fmt.Errorf("--days must be from 1 to %d", MaxDays)
+	}
+	if path == "" {
+		return errors.New("the name of the directory is empty")
+	}
+	d.root, err = filepath.Abs(path)
+	return err
+}
+
+// Create writes all files of a new cluster.
+func (d *Dir) Create(path string, members []Member) error {
+	if err := d.locate(path); err != nil {
+		return err
+	}
+	for i, m := range members {
+		if err := m.checkBeside(members[:i], d.Local); err != nil {
+			return err
+		}
+	}
+	secret := fmt.Appendln(nil, clustersecret.New())
+	out := files{d.Path(caFolder, secretFile): secret, d.Path(AdminSettings): d.adminEnv(members)}
+	if d.Local {
+		out[d.Path(caFolder, localMark)] = nil
+	}
+	if err := errors.Join(checkFree(d.root),
+		d.issue(out, d.Path(caFolder, "ca"), authority("cairn CA"), &d.clientCA),
+		d.issue(out, d.Path(caFolder, "peer-ca"), authority("cairn peer CA"), &d.peerCA),
+	); err != nil {
+		return err
+	}
+	for _, m := range members {
+		if err := d.member(out, m, secret, d.config(m, members, "new")); err != nil {
+			return err
+		}
+	}
+	if err := d.client(out, Admin); err != nil {
+		return err
+	}
+	return out.create(nil)
+}
+
+// Open reads the CAs of an existing directory.
+func (d *Dir) Open(path string) error {
+	if err := d.locate(path); err != nil {
+		return err
+	}
+	load := func(name string) (tls.Certificate, error) {
+		return tlsfiles.LoadPair(d.Path(caFolder, name+".crt"), d.Path(caFolder, name+".key"))
+	}
+	_, err := os.Stat(d.Path(caFolder, localMark))
+	d.Local = err == nil
+	if d.clientCA, err = load("ca"); err == nil {
+		d.peerCA, err = load("peer-ca")
+	}
+	if err != nil {
+		return fmt.Errorf(`%w. Name the directory that "cairn cluster new" has written`, err)
+	}
+	return nil
+}
+
+// AddMember writes the folder of a member that joins the others. It stays only if commit succeeds.
+func (d *Dir) AddMember(m Member, others []Member, commit func() error) error {
+	if err := m.checkBeside(others, d.Local); err != nil {
+		return err
+	}
+	secret, err := os.ReadFile(d.Path(caFolder, secretFile))
+	all, out := append([]Member{m}, others...), files{}
+	if err := errors.Join(err, checkFree(d.Path(m.Name)),
+		d.member(out, m, secret, d.config(m, all, "existing"))); err != nil {
+		return err
+	}
+	return out.create(commit)
+}
+
+// AddClient writes the folder of a client. It stays only if commit succeeds, or is nil.
+func (d *Dir) AddClient(name string, commit func() error) error {
+	if err := checkName(name, BackupUser); err != nil {
+		return err
+	}
+	out := files{}
+	if err := errors.Join(checkFree(d.Path(clientsFolder, name)), d.client(out, name)); err != nil {
+		return err
+	}
+	return out.create(commit)
+}
+
+// ClientFiles returns the files with which a client connects.
+func (d *Dir) ClientFiles(name string) tlsfiles.Files {
+	path := d.Path(clientsFolder, name, "client")
+	return tlsfiles.Files{Cert: path + ".crt", Key: path + ".key",
+		CA: d.Path(clientsFolder, name, "ca.crt")}
+}
+
+func (d *Dir) client(out files, name string) error {
+	out[d.ClientFiles(name).CA] = encode(d.clientCA.Leaf)
+	return d.issue(out, d.Path(clientsFolder, name, "client"),
+		leaf(name, x509.ExtKeyUsageClientAuth), &d.clientCA)
+}
+
+func (d *Dir) member(out files, m Member, secret, config []byte) error {
+	const accepts, dials = x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
+	out[d.Path(m.Name, "cairn.yaml")] = config
+	out[d.Path(m.Name, "backup.env")] = d.backupEnv(m)
+	out[d.Path(m.Name, secretFile)] = secret
+	out[d.Path(m.Name, "ca.crt")] = encode(d.clientCA.Leaf)
+	out[d.Path(m.Name, "peer-ca.crt")] = encode(d.peerCA.Leaf)
+	// The local names are for tunnels and for "cairn gateway".
+	server := withHosts(leaf(m.Name, accepts), m.Host, "localhost", "127.0.0.1", "::1")
+	peer := withHosts(leaf(m.Name, accepts, dials), m.Host)
+	return cmp.Or(
+		d.issue(out, d.Path(m.Name, "server"), server, &d.clientCA),
+		d.issue(out, d.Path(m.Name, "peer"), peer, &d.peerCA),
+		d.issue(out, d.Path(m.Name, "backup"), leaf(BackupUser, dials), &d.clientCA))
+}

@@ -1,0 +1,130 @@
+package clusterdir
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+)
+
+// installed returns the path of a file on the member's machine.
+func (d *Dir) installed(m Member, file string) string {
+	if d.Local {
+		return d.Path(m.Name, file)
+	}
+	return ConfigDir + "/" + file
+}
+
+// config returns cairn.yaml. YAML understands the quoted strings of Go.
+func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
+	line := func(format string, args ...any) { text = fmt.Appendf(text, format+"\n", args...) }
+	security := func(side, pair, ca string) {
+		line("\n%s-transport-security:", side)
+		line("  cert-file: %q", d.installed(m, pair+".crt"))
+		line("  key-file: %q", d.installed(m, pair+".key"))
+		line("  trusted-ca-file: %q", d.installed(m, ca))
+		line("  client-cert-auth: true")
+	}
+	var peers []string
+	for _, o := range all {
+		if o.PeerURLs == nil {
+			o.PeerURLs = []string{o.PeerURL()}
+		}
+		for _, url := range o.PeerURLs {
+			peers = append(peers, o.Name+"="+url)
+		}
+	}
+	slices.Sort(peers)
+	data := "/var/lib/cairn"
+	if d.Local {
+		data = d.Path(m.Name, "data")
+	}
+	line("# All options, with explanations: /usr/share/doc/cairn/examples/cairn.yaml")
+	line("name: %q", m.Name)
+	line("data-dir: %q", data)
+	line("auto-compaction-retention: 1h")
+	line("\nlisten-client-urls: %q", m.listening().ClientURL())
+	line("advertise-client-urls: %q", m.ClientURL())
+	line("listen-peer-urls: %q", m.listening().PeerURL())
+	line("cluster-secret-file: %q", d.installed(m, secretFile))
+	line("\n# Only the first start and a restore use these.")
+	line("initial-advertise-peer-urls: %q", m.PeerURL())
+	line("initial-cluster: %q", strings.Join(peers, ","))
+	line("initial-cluster-state: %s", state)
+	line("initial-cluster-token: cairn-%.8x", d.peerCA.Leaf.SubjectKeyId)
+	security("client", "server", "ca.crt")
+	security("peer", "peer", "peer-ca.crt")
+	line("  # Only members have this CA and the secret. They may connect from any address.")
+	line("  skip-client-san-verification: true")
+	return text
+}
+
+func variables(prefix, endpoints, ca, cert, key string) (text []byte) {
+	for _, v := range [][2]string{
+		{"ENDPOINTS", endpoints}, {"CACERT", ca}, {"CERT", cert}, {"KEY", key},
+	} {
+		text = fmt.Appendf(text, "%sETCDCTL_%s=%s\n", prefix, v[0], layout.ShellWord(v[1]))
+	}
+	return text
+}
+
+func (d *Dir) backupEnv(m Member) []byte {
+	return variables("", m.ClientURL(), d.installed(m, "ca.crt"), d.installed(m, "backup.crt"),
+		d.installed(m, "backup.key"))
+}
+
+func (d *Dir) adminEnv(members []Member) []byte {
+	f := d.ClientFiles(Admin)
+	return variables("export ", clientURLs(members), f.CA, f.Cert, f.Key)
+}
+
+func clientURLs(members []Member) string {
+	var urls []string
+	for _, m := range members {
+		urls = append(urls, m.ClientURL())
+	}
+	return strings.Join(urls, ",")
+}
+
+const endpointsAre = "export ETCDCTL_ENDPOINTS="
+
+var endpointsLine = regexp.MustCompile(`(?m)^` + endpointsAre + `(\S+)`)
+
+// Endpoints returns those in the administrator's settings.
+func (d *Dir) Endpoints() ([]string, error) {
+	text, err := os.ReadFile(d.Path(AdminSettings))
+	if err != nil {
+		return nil, err
+	}
+	found := endpointsLine.FindSubmatch(text)
+	if found == nil {
+		return nil, fmt.Errorf("%s needs a line %sURL,URL", d.Path(AdminSettings), endpointsAre)
+	}
+	return strings.Split(strings.Trim(string(found[1]), `'"`), ","), nil
+}
+
+// SetEndpoints changes them, and keeps all other lines.
+func (d *Dir) SetEndpoints(members []Member) error {
+	text, err := os.ReadFile(d.Path(AdminSettings))
+	if err != nil {
+		return err
+	}
+	line := []byte(endpointsAre + layout.ShellWord(clientURLs(members)))
+	return files{d.Path(AdminSettings): endpointsLine.ReplaceAllLiteral(text, line)}.replace()
+}
+
+var advertised = regexp.MustCompile(`(?m)^advertise-client-urls: *["']?https://([^"',\s]+)`)
+
+// Member returns the member that a folder is for, if any.
+func (d *Dir) Member(folder string) (Member, bool) {
+	text, _ := os.ReadFile(d.Path(folder, "cairn.yaml")) // other folders have no such file
+	found := advertised.FindSubmatch(text)
+	if found == nil {
+		return Member{}, false
+	}
+	m, err := ParseMember(folder + "=" + string(found[1]))
+	return m, err == nil
+}
