@@ -5,7 +5,7 @@
 #   make dist PLATFORMS=linux/amd64
 #   micromamba create -y -p TOOLS -c conda-forge podman runc kubernetes-{server,node,client,helm}
 #   mmdebstrap --variant=apt --include=systemd-sysv,dbus,etcd-server,etcd-client bookworm debian.tar
-#   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [package] [unit] [kubernetes]
+#   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [package] [unit] [secure] [kubernetes]
 set -euo pipefail
 [ $$ = 1 ] || exec unshare --net --mount --pid --kill-child --mount-proc "$0" "$@"
 module=$(realpath "$(dirname "$0")/../../..")
@@ -70,7 +70,9 @@ package() {
 	boot
 	printed install 'systemctl stop etcd' | on_debian
 	printed install 'systemctl enable' | on_debian
+	printed restore cairn-backup.timer | on_debian
 	on_debian <<-'EOF'
+		test "$(stat -c %a /etc/cairn/backup.env)" = 600
 		test "$(etcdctl get old --print-value-only)" = data
 		before=$(systemctl show -P MainPID cairn)
 		dpkg -i cairn_*.deb
@@ -93,6 +95,7 @@ unit() {
 		systemctl stop etcd
 	EOF
 	printed member useradd | on_debian
+	on_debian <<<'cp deploy/systemd/cairn-backup.* /etc/systemd/system/'
 	printed restore cairn-backup.timer | on_debian
 	on_debian <<-'EOF'
 		cairn utl snapshot status /var/lib/cairn-backup/backup-*.db
@@ -102,6 +105,70 @@ unit() {
 	EOF
 	soon podman exec debian sh -c 'cairn get new | grep data'
 }
+
+# Each machine is a container that has its address as its name. They share this script's network.
+ssh() { podman exec -i "${1#root@}" bash -ec "$2"; }
+scp() {
+	local to=${!#}
+	tar -c --transform 's,.*/,,' "${@:1:$#-1}" | ssh "${to%:*}" "tar -x --overwrite -C ${to#*:}"
+}
+# each 'NUMBERS' COMMANDS runs the commands on these machines.
+each() { for n in $1; do ssh "10.0.0.$n" "$2" </dev/null; done; }
+voters() { [ "$(cairn member list | grep -c ' started.*false')" = "$1" ]; }
+color_is() { [ "$(cairn get app/color --print-value-only)" = "$1" ]; }
+
+secure() (
+	podman image exists debian || podman import -q "$debian" debian
+	dpkg -x cairn_*_amd64.deb /run/admin
+	PATH=/run/admin/usr/bin:$PATH
+	mkdir /run/archive
+	for i in 1 2 3 4; do
+		ip address add "10.0.0.$i/32" dev lo
+		podman run -d --name "10.0.0.$i" --network host --cap-add SYS_ADMIN -v "$packages:/src:ro" \
+			-v /run/archive:/var/lib/cairn-archive debian /sbin/init systemd.mask=etcd.service
+		soon each "$i" 'systemctl is-active basic.target'
+		each "$i" 'apt-get -qq install -y /src/cairn_*_amd64.deb >/dev/null'
+	done
+	cd /run/admin
+	set -x
+	for step in 'cluster new' 'for i' 'cluster init' cairn-backup 'cluster client' 'cluster add' 'cluster renew'; do
+		commands=$(printed secure "$step")
+		eval "$commands" </dev/null
+	done
+	soon voters 4
+	soon cairn doctor
+
+	# The steps of "Most members are lost".
+	each '1 2 3 4' 'systemctl stop cairn'
+	each 1 'cairn verify --data-dir /var/lib/cairn
+		echo "force-new-cluster: true" >>/etc/cairn/cairn.yaml; systemctl start cairn
+		sed -i /^force-new-cluster/d /etc/cairn/cairn.yaml; systemctl restart cairn'
+	rm -r prod/m[234]
+	each 4 'rm -r /var/lib/cairn/*'
+	eval "$(printed secure 'cluster add')" </dev/null
+	soon voters 2
+	color_is blue
+
+	# A restore of a backup, and then of the archive.
+	cairn put app/color red
+	each 1 'cat /var/lib/cairn-backup/backup-*.db' >backup.db
+	cairn archive key archive.key
+	for i in 1 4; do scp backup.db archive.key "10.0.0.$i:/"; done
+	each '1 4' "systemctl stop cairn
+		sed -i '/^initial-cluster:/c $(grep ^initial-cluster: prod/m4/cairn.yaml)' /etc/cairn/cairn.yaml
+		mv archive.key /etc/cairn; chown cairn: /etc/cairn/archive.key /var/lib/cairn-archive
+		printf 'archive: /var/lib/cairn-archive\narchive-key-file: /etc/cairn/archive.key\n' >>/etc/cairn/cairn.yaml"
+	each '1 4' "$(printed restore cairn-old)"
+	soon color_is blue
+	soon compgen -G '/run/archive/*/base/*/done'
+	cairn put app/color green
+	soon sh -c 'cairn history app/ --prefix --values --archive /run/archive --archive-key-file archive.key | grep green'
+	each '1 4' 'systemctl stop cairn'
+	each '1 4' "$(printed restore cairn-old | sed 's/backup.db/--at latest/; s/restored/again/')"
+	soon color_is green
+	each 4 'systemctl start cairn-backup'
+	for i in 1 2 3 4; do ip address del "10.0.0.$i/32" dev lo; done
+)
 
 # pod NAME prints the pod of a manifest of kubeadm as JSON.
 pod() { kubectl patch --local -p '{}' -o json -f "/etc/kubernetes/manifests/$1.yaml"; }
@@ -145,7 +212,7 @@ kubernetes() {
 	kill $!
 }
 
-[ $# != 0 ] || set -- image package unit kubernetes
+[ $# != 0 ] || set -- image package unit secure kubernetes
 for part; do
 	$part
 	podman rm -af -t 0
