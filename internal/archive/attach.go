@@ -31,6 +31,10 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 			continue
 		}
 		h, err := s.openEnd(ctx, name)
+		if isFault(err) { // readers look for unreadable newer writes only in later timelines
+			s.Logger.Warn("cannot continue a timeline of the archive", "error", err.Error())
+			break
+		}
 		if err != nil {
 			return false, err
 		}
@@ -69,10 +73,6 @@ func (s *Shipper) openEnd(ctx context.Context, timeline string) (*header, error)
 		return nil, err
 	}
 	o, err := s.Archive.readLog(ctx, timeline, last)
-	if isFault(err) {
-		s.Logger.Warn("cannot continue a timeline of the archive", "error", err.Error())
-		return nil, nil
-	}
 	if err != nil || o.End > 0 {
 		return nil, err
 	}

@@ -261,11 +261,10 @@ func TestAStandbyMovesToANewTimeline(t *testing.T) {
 		m := w.leader()
 		m.work(1)
 		_, wait := w.follow()
-		m.Stop()
-		next := w.leader()
+		m.leaveGap()
 		_, err := wait()
 		var moved *MovedError
 		require.ErrorAs(t, err, &moved)
-		require.Equal(t, next.head.Load().Timeline, moved.To.Name)
+		require.Equal(t, m.head.Load().Timeline, moved.To.Name)
 	})
 }

@@ -59,8 +59,7 @@ func (k *keeper) shorten(ctx context.Context, t *Timeline) error {
 		before(t.unusable, stamp(kept[0].Moment.Time))), log)
 }
 
-// cut deletes bases, and then the log objects below a number. So each base that is left has its
-// log.
+// cut deletes bases, and then the log objects below a number. So no base loses its log.
 func (a *Archive) cut(ctx context.Context, t *Timeline, bases []string, below uint64) error {
 	for _, name := range bases {
 		if err := a.deleteBase(ctx, name); err != nil {

@@ -53,9 +53,8 @@ type Config struct {
 }
 
 // Shipper writes the archive while its member leads. Nothing in the member waits for it. Safety
-// does
-// not depend on leadership: all members have the same committed entries, and of two shippers only
-// one can create an object.
+// does not depend on leadership: all members have the same committed entries, and of two shippers
+// only one can create an object.
 type Shipper struct {
 	Config
 	moments moments

@@ -212,7 +212,9 @@ func TestACopyOfTheClusterGetsItsOwnTimeline(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		m := w.leader()
 		m.work(2)
-		other := w.newMember(m.log.clone(), 2).start(true)
+		other := w.newMember(m.log.clone(), 2)
+		m.work(1)
+		other.start(true)
 		for range 30 {
 			other.put("other")
 			m.work(1)

@@ -75,14 +75,17 @@ func (r *Reader) explainSilence(ctx context.Context, silent time.Duration) error
 			}
 		case !t.Restorable() || !t.To.Time.After(r.time):
 		case next != nil && next.End > 0: // the other standbys have finished there
-		case t.End > 0 || silent >= silence:
+		case t.End > 0 || silent >= silence && t.succeeds(r.Moment()):
 			next = t
+		case silent >= silence:
+			err = fmt.Errorf("the standby keeps its data: %s is newer, but does not continue them. "+
+				"To follow it, start again with that URL", r.archive.URLOf(t.Name))
 		}
 	}
 	if next != nil {
 		return &MovedError{next}
 	}
-	return nil
+	return err
 }
 
 // Promote ends the latest timeline, so that its standbys finish. Without force, it refuses if the

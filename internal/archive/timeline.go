@@ -207,18 +207,36 @@ func (a *Archive) Find(ctx context.Context, at At) (*Timeline, error) {
 			a.describe(found))
 	}
 	t := found[0]
-	if err := firstFault(all[slices.Index(all, t)+1:]); err != nil && at.compare(t.To) > 0 {
+	if err := a.passedOver(t, all); err != nil && at.compare(t.To) > 0 {
 		return nil, fmt.Errorf("%w\nThat timeline may be newer. To do without it, use this URL:%s",
 			err, a.describe(found))
 	}
 	return t, nil
 }
 
+// passedOver returns an error if a timeline that cannot be restored may have later writes than t.
+func (a *Archive) passedOver(t *Timeline, all []*Timeline) error {
+	later := all[slices.Index(all, t)+1:]
+	err := firstFault(later)
+	for _, l := range later {
+		if err == nil && !l.Restorable() && l.To.Time.After(t.To.Time) {
+			err = fmt.Errorf("%s goes up to %v, but has no base yet", a.URLOf(l.Name), l.To)
+		}
+	}
+	return err
+}
+
+// succeeds reports whether the timeline takes over from one that ends at a moment, as after a gap
+// or a restore. That of an emptied cluster does not, nor that of a copy which ran beside it.
+func (t *Timeline) succeeds(end Moment) bool {
+	return t.From().Revision >= end.Revision && !t.From().Time.Before(end.Time)
+}
+
 // has reports whether a user can mean this timeline. newest is the one with the newest moment.
 func (t *Timeline) has(at At, newest *Timeline) bool {
-	if at == (At{}) { // two clusters may write side by side
-		return t == newest ||
-			t.To.Time.After(newest.From().Time) && newest.To.Time.Sub(t.To.Time) < silence
+	if at == (At{}) { // a copy that began later and has stopped is no candidate
+		return t == newest || !newest.succeeds(t.To) &&
+			(t.Name < newest.Name || newest.To.Time.Sub(t.To.Time) < silence)
 	}
 	to := t.To
 	if t == newest { // an idle cluster writes seldom
@@ -239,7 +257,8 @@ func firstFault(all []*Timeline) error {
 func (a *Archive) describe(all []*Timeline) string {
 	var b strings.Builder
 	for _, t := range all {
-		fmt.Fprintf(&b, "\n  %s\n    from %v\n    to   %v", a.URLOf(t.Name), t.From(), t.To)
+		fmt.Fprintf(&b, "\n  %s\n    from %v\n    to   %v, keys: %d", a.URLOf(t.Name), t.From(),
+			t.To, t.To.Keys)
 	}
 	return b.String()
 }
