@@ -179,8 +179,12 @@ func decodeLog(plain []byte) (*logObject, error) {
 }
 
 func (a *Archive) createLog(ctx context.Context, o *logObject) error {
-	var sealed bytes.Buffer
-	if err := a.Keys.seal(&sealed, o.encode); err != nil {
+	size := 4 << 10 // to grow the buffer would cost as much as to encrypt it
+	for _, e := range o.entries {
+		size += len(e.Data) + len(e.Data)/256 + 4
+	}
+	sealed := bytes.NewBuffer(make([]byte, 0, size))
+	if err := a.Keys.seal(sealed, o.encode); err != nil {
 		return err
 	}
 	return a.Store.Create(ctx, logName(o.Timeline, o.Number), sealed.Bytes())

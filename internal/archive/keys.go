@@ -144,7 +144,7 @@ func (k Keys) decrypt(in *bufio.Reader) (io.Reader, error) {
 
 // open returns the content of a small object.
 func (k Keys) open(sealed []byte) ([]byte, error) {
-	plain := bytes.NewBuffer(make([]byte, 0, 2*len(sealed)))
+	plain := bytes.NewBuffer(make([]byte, 0, len(sealed)*3/2))
 	err := k.unseal(plain, bytes.NewReader(sealed), maxPlain)
 	if err != nil && !errors.Is(err, ErrKey) {
 		err = damaged("%w", err)

@@ -11,17 +11,15 @@ import (
 )
 
 const (
-	replayChunk = 4096 // entries
-	tidyStep    = 4096 // keys
+	replayChunk = 16384 // entries; after each chunk, the index copies the nodes that it changes
+	tidyStep    = 4096  // keys
 )
 
 // Write is an entry of the log that has changed keys.
 type Write struct {
 	Time     time.Time // up to a second after the write
-	Index    uint64
 	Revision int64
-	User     string    // empty without authentication
-	Kind     wire.Kind // such as wire.KindLeaseRevoke
+	User     string // empty without authentication
 	// Changes has one change for each key. It is valid only during the call that gets the Write.
 	Changes iter.Seq[wire.Change]
 }
@@ -30,13 +28,26 @@ type Write struct {
 // does between entries. each may be nil.
 func Replay(m *machine.Machine, entries []*raftpb.Entry, at time.Time,
 	each func(Write) error) error {
-	eff := machine.Effects{Postpone: true, Results: make([]machine.Result, 0, len(entries))}
-	if err := m.Apply(entries, &eff); err != nil {
-		return err
+	for len(entries) > 0 { // in parts, because a short entry can write or read many values
+		eff := machine.Effects{Postpone: true, Results: make([]machine.Result, 0, len(entries))}
+		n, err := m.ApplyPart(entries, &eff)
+		if err == nil && each != nil {
+			err = tellWrites(entries[:n], &eff, at, each)
+		}
+		if err != nil {
+			return err
+		}
+		entries = entries[n:]
 	}
+	return tidy(m)
+}
+
+func tellWrites(
+	entries []*raftpb.Entry, eff *machine.Effects, at time.Time, each func(Write) error,
+) error {
 	results, changes := eff.Results, eff.Changes
 	for _, e := range entries {
-		if each == nil || e.GetType() == raftpb.EntryNormal && len(e.Data) == 0 { // has no result
+		if e.GetType() == raftpb.EntryNormal && len(e.Data) == 0 { // has no result
 			continue
 		}
 		result, n := &results[0], 0
@@ -45,15 +56,13 @@ func Replay(m *machine.Machine, entries []*raftpb.Entry, at time.Time,
 		}
 		if n > 0 {
 			c, _ := wire.ParseCommand(e.Data) // Apply has parsed it before
-			err := each(Write{at, e.GetIndex(), result.Rev, c.User, result.Kind,
-				byKey(changes[:n])})
-			if err != nil {
+			if err := each(Write{at, result.Rev, c.User, byKey(changes[:n])}); err != nil {
 				return err
 			}
 		}
 		results, changes = results[1:], changes[n:]
 	}
-	return tidy(m)
+	return nil
 }
 
 // byKey spells out large deletions.
