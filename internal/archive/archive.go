@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,6 +55,12 @@ func stamp(t time.Time) string { return t.UTC().Format(stampLayout) }
 
 func belongsTo(timeline string, id cluster.ID) bool {
 	return strings.HasSuffix(timeline, "-"+id.String())
+}
+
+// Knows reports whether a cluster has a timeline in the archive.
+func (a *Archive) Knows(ctx context.Context, id cluster.ID) (bool, error) {
+	names, err := a.names(ctx)
+	return slices.ContainsFunc(names, func(name string) bool { return belongsTo(name, id) }), err
 }
 
 func logFolder(timeline string, number uint64) string {

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -33,6 +34,14 @@ func (c *ArchiveConfig) check() error {
 		return fmt.Errorf("--archive-every must be from 1ms to 30s (set to %v)", c.Every)
 	case c.Keep < time.Second:
 		return fmt.Errorf("--archive-keep must be at least 1s, such as 7d (set to %v)", c.Keep)
+	}
+	return CheckArchiveKeyFile(c.KeyFile)
+}
+
+// CheckArchiveKeyFile refuses a key in place of a file name, before a message or the log shows it.
+func CheckArchiveKeyFile(name string) error {
+	if strings.Contains(name, "AGE-SECRET-KEY-") {
+		return errors.New("--archive-key-file takes the name of a file, not the key itself")
 	}
 	return nil
 }

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
 )
 
@@ -22,6 +25,10 @@ func (s *Server) openArchive() (*archive.Archive, error) {
 	if url, timeline := archive.SplitURL(c.URL); timeline != "" {
 		return nil, fmt.Errorf("--archive names a timeline, which only readers do: use %s", url)
 	}
+	if at, _ := objects.Parse(c.URL); at.Bucket == "" && isInside(at.Path, s.cfg.DataDir) {
+		return nil, errors.New("--archive is inside --data-dir, and would be lost with it: " +
+			"name a directory on another disk")
+	}
 	keys, err := archive.ReadKeys(c.KeyFile)
 	if err != nil {
 		return nil, err
@@ -32,6 +39,13 @@ func (s *Server) openArchive() (*archive.Archive, error) {
 	}
 	s.closers.push(release)
 	return &archive.Archive{URL: c.URL, Store: store, Keys: keys}, nil
+}
+
+func isInside(path, dir string) bool {
+	path, _ = filepath.Abs(path)
+	dir, _ = filepath.Abs(dir)
+	rel, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rel)
 }
 
 // readyHost leads only when it has published itself. Its log then has a command that tells it from

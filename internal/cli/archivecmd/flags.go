@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -13,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
 )
 
@@ -35,6 +38,12 @@ func (f *Flags) Open() (*archive.Archive, error) {
 	if f.URL == "" {
 		return nil, errors.New("name the archive with --archive or ETCD_ARCHIVE")
 	}
+	if err := config.CheckArchiveKeyFile(f.KeyFile); err != nil {
+		return nil, err
+	}
+	// SIGPIPE becomes an error of the write. Otherwise "| head" would end the process before a
+	// reader deletes its temporary files, which have all data without encryption.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	keys, err := archive.ReadKeys(cmp.Or(f.KeyFile, archive.NoKey))
 	if err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"syscall"
 
 	"github.com/cairn-kv/cairn/client"
@@ -14,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -21,7 +21,6 @@ import (
 // archivedKeys returns the keys that the prefix had, from the archive.
 func (u *undo) archivedKeys(ctx context.Context) keyStream {
 	return func(yield func(*client.KeyValue, error) bool) {
-		defer outliveClosedPipe()()
 		r, err := u.openReader(ctx)
 		if err != nil {
 			yield(nil, withoutArchive(err))
@@ -46,6 +45,9 @@ func (u *undo) openReader(ctx context.Context) (*archive.Reader, error) {
 		return nil, err
 	}
 	t, err := a.Find(ctx, u.at)
+	if err == nil && a.Only == "" {
+		err = u.checkCluster(ctx, a, t)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +106,6 @@ func (h *history) replay(
 	if h.limit == 0 && terminal.Is(h.Stdout) {
 		options.Progress = nil // it would overwrite the lines
 	}
-	defer outliveClosedPipe()()
 	r, err := a.Open(ctx, t, h.since, options)
 	if err != nil {
 		return err
@@ -128,12 +129,18 @@ func (h *history) replay(
 	return errors.Join(err, r.Close())
 }
 
-// outliveClosedPipe turns SIGPIPE into an error of the write. Otherwise "| head" would end the
-// process before a reader deletes its temporary files, which have all data without encryption.
-func outliveClosedPipe() (stop func()) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGPIPE)
-	return func() { signal.Stop(signals) }
+// checkCluster refuses the archive of another cluster, which a forgotten variable may name.
+func (u *undo) checkCluster(ctx context.Context, a *archive.Archive, t *archive.Timeline) error {
+	resp, err := u.plan.client.Do(ctx, client.OpGet(u.prefix+"\x00", client.WithCountOnly()))
+	if err != nil {
+		return err
+	}
+	id := cluster.ID(resp.Get().Header.GetClusterId())
+	if known, err := a.Knows(ctx, id); err != nil || known {
+		return err
+	}
+	return fmt.Errorf("the cluster %v has never written to this archive: check --endpoints. "+
+		"To take the keys of another cluster, add --archive %s", id, a.URLOf(t.Name))
 }
 
 func keyValueOf(kv wire.KV) *client.KeyValue {

@@ -147,6 +147,13 @@ func (a *app) load(
 	if p.count == 0 { // in a pipe, this is how a failed dump looks
 		return fmt.Errorf("%s has no keys", name)
 	}
+	if !file.values {
+		const noValues = "%s has no values, as after \"get --keys-only\""
+		if overwrite {
+			return nothingWritten(fmt.Errorf(noValues+": make it with \"cairn dump\"", name))
+		}
+		a.note("Warning: "+noValues+".", name)
+	}
 	done, err := p.run(ctx)
 	if err != nil {
 		return err

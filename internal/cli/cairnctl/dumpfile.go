@@ -29,6 +29,7 @@ func appendRecord(b, key, value []byte) []byte {
 type dumpInfo struct {
 	leased int64 // keys with a lease
 	more   bool  // a range response has left keys out
+	values bool  // a record has the field "value"
 }
 
 // readDump calls each for the keys of a file. The file is a sequence of JSON values: records, lists
@@ -122,6 +123,7 @@ func (r *dumpReader) object(top bool) error {
 			key, err = r.base64(name)
 		case name == "value":
 			value, err = r.base64(name)
+			r.values = true
 		case name == "kvs" && top:
 			if token, err = r.json.Token(); err == nil && token != nil {
 				err = r.list(token)

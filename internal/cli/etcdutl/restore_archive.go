@@ -95,6 +95,8 @@ func (r *restoreFlags) summary(done *datadir.Restored, others bool) string {
 		humanize.Comma(int64(done.Keys)))
 	if *from.Bump > 0 {
 		text += fmt.Sprintf(" The new revision is %s.", humanize.Comma(done.Revision))
+	} else {
+		text += " This is a copy: its members must not have the archive in their settings."
 	}
 	if !others || from.Follow {
 		return text + "\n"

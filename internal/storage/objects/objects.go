@@ -66,8 +66,8 @@ func Parse(url string) (Location, error) {
 		return Location{Path: url}, nil
 	case scheme == "file" && rest != "":
 		return Location{Path: rest}, nil
-	case scheme == "s3" && strings.ContainsAny(bucket, ":@"):
-		return Location{}, errors.New("s3:// takes only a bucket and a prefix: set " +
+	case strings.ContainsAny(bucket, ":@"): // the message must not repeat a secret
+		return Location{}, errors.New("name only s3://BUCKET/PREFIX: set " +
 			"AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the rest")
 	case scheme == "s3" && bucket != "":
 		return Location{Bucket: bucket, Path: strings.Trim(prefix, "/")}, nil

@@ -123,7 +123,8 @@ func TestAPrivateAuthority(t *testing.T) {
 }
 
 func TestWrongURLs(t *testing.T) {
-	for _, url := range []string{"", "s3://", "s3:/bucket", "gs://bucket", "s3://id:hush@bucket"} {
+	for _, url := range []string{"", "s3://", "s3:/bucket", "gs://bucket", "s3://id:hush@bucket",
+		"https://id:hush@host/bucket"} {
 		_, err := objects.Parse(url)
 		require.ErrorContains(t, err, "s3://")
 		require.NotContains(t, err.Error(), "hush")
