@@ -17,11 +17,13 @@ step "SeaweedFS starts"
 # Bucket and credentials are those of test/fakes3.
 echo '{"identities": [{"name": "test", "actions": ["Admin", "Read", "Write", "List"],
 	"credentials": [{"accessKey": "test", "secretKey": "test-secret"}]}]}' >"$dir/s3.json"
-listen=()
+listen=() sockets=()
 for flag in {master,volume,filer,s3}.{port.grpc,port}; do
 	free_port
 	listen+=("-$flag=$port")
+	sockets+=("/tmp/seaweedfs-${flag%%.*}-grpc-$port.sock") # no flag moves them
 done
+trap 'finish; rm -f "${sockets[@]}"' EXIT
 s3=$port
 "$WEED" -logtostderr server -dir="$dir" -ip=127.0.0.1 -ip.bind=127.0.0.1 "${listen[@]}" -master.telemetry=false \
 	-master.volumeSizeLimitMB=64 -volume.max=32 -filer.localSocket="$dir/filer.sock" \

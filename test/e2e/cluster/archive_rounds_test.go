@@ -16,6 +16,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 
 	"github.com/cairn-kv/cairn/test/fakes3"
 	"github.com/cairn-kv/cairn/test/process"
@@ -31,6 +33,7 @@ var (
 type ledger struct {
 	mu     sync.Mutex
 	writes []ledgerWrite // the acknowledged ones
+	paused atomic.Bool
 }
 
 type ledgerWrite struct {
@@ -50,6 +53,9 @@ func (l *ledger) write(ctx context.Context, c *clientv3.Client, random *rand.Ran
 	pace := time.NewTicker(5 * time.Millisecond)
 	defer pace.Stop()
 	for n := 0; ; n++ {
+		for l.paused.Load() && ctx.Err() == nil {
+			<-pace.C
+		}
 		key := random.IntN(200)
 		w := ledgerWrite{fmt.Sprint(key), fmt.Sprint((key + 1 + random.IntN(199)) % 200),
 			time.Now()}
@@ -108,19 +114,31 @@ func (l *ledger) check(a *archived, m *process.Member, at string) int64 {
 }
 
 // Each round kills the leader, all members or the store under writes. Then it restores a random
-// revision, and a random time of this round.
+// revision, and a random time of this round. Bases come often, so that a round does not replay all
+// rounds before it. The store refuses to delete them until the end.
 func TestArchiveRounds(t *testing.T) {
-	var down atomic.Bool
+	var down, deletes atomic.Bool
 	var refusals atomic.Int64
-	fakes3.Start(t, *s3Port).Admit(func(*http.Request) bool {
+	fakes3.Start(t, *s3Port).Admit(func(r *http.Request) bool {
+		if r.Method == http.MethodDelete {
+			return deletes.Load()
+		}
 		return !down.Load() || refusals.Add(1) == 0
 	})
 	a, random := newArchive(t, fakes3.URL), rand.New(rand.NewPCG(*archiveSeed, 1))
-	g := process.NewGroup(t, 3, a.memberFlags("--heartbeat-interval=30", "--election-timeout=300")...)
+	g := process.NewGroup(t, 3, a.memberFlags("--heartbeat-interval=30", "--election-timeout=300",
+		"--archive-keep=20s")...)
 	a.await(1, 1)
 	var model ledger
 	var writer sync.WaitGroup
-	c, restored := g.Connect(), process.NewMember(t, "restored")
+	restored := process.NewMember(t, "restored")
+	c := g.Members[0].Connect(func(c *clientv3.Config) {
+		c.Endpoints = append(c.Endpoints, g.Members[1].URL(), g.Members[2].URL())
+		const redial = 50 * time.Millisecond // gRPC would wait seconds after each kill
+		c.DialOptions = append(c.DialOptions, grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: redial, Multiplier: 1, MaxDelay: redial},
+			MinConnectTimeout: patience}))
+	})
 	t.Cleanup(writer.Wait)
 	writer.Go(func() { model.write(t.Context(), c, rand.New(rand.NewPCG(*archiveSeed, 2))) })
 	writes := func() { process.AwaitMore(t, "writes", model.revision, 5+random.Int64N(30)) }
@@ -139,7 +157,8 @@ func TestArchiveRounds(t *testing.T) {
 		}
 	}
 	for round := range *archiveRounds {
-		shipped := a.await(model.revision(), 1)[0].To
+		began, shipped := time.Now(), a.await(model.revision(), 1)[0].To
+		model.paused.Store(false)
 		writes()
 		if round%3 == 2 {
 			down.Store(true)
@@ -158,6 +177,8 @@ func TestArchiveRounds(t *testing.T) {
 		require.Len(t, all, 1, "a gap in round %d", round)
 		end := all[0].To
 		writes() // the model has all that the archive has had
+		model.paused.Store(true)
+		faults := time.Since(began)
 
 		revision := 1 + random.Int64N(end.Revision)
 		require.Equal(t, revision, model.check(a, restored, fmt.Sprint("rev:", revision)))
@@ -166,7 +187,21 @@ func TestArchiveRounds(t *testing.T) {
 		_, sent := model.at(revision)
 		require.True(t, sent.Before(at), "the state at %v has a write from %v", at, sent)
 		require.GreaterOrEqual(t, revision, shipped.Revision)
-		t.Logf("round %d has passed", round+1)
+		t.Logf("round %d has passed in %.1f s, of which the faults took %.1f s", round+1,
+			time.Since(began).Seconds(), faults.Seconds())
 	}
 	t.Log(a.run("archive", "verify", "--all"))
+
+	if bases := a.await(1, 1)[0].Bases; len(bases) > 2 {
+		deletes.Store(true)
+		require.Eventually(t, func() bool {
+			return a.await(1, 1)[0].From().Time.After(bases[len(bases)-3].Moment.Time)
+		}, patience, time.Second, "retention")
+		a.await(model.revision(), 1)
+		for _, m := range g.Members {
+			m.Kill()
+		}
+		require.Equal(t, model.revision(), model.check(a, restored, "latest"))
+		t.Log(a.run("archive", "verify"))
+	}
 }
