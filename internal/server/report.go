@@ -57,7 +57,7 @@ func certificatesOf(prefix string, files *tlsfiles.Source) (out []doctor.Certifi
 	}
 	byEnd := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 	add := func(flag string, c *x509.Certificate) {
-		out = append(out, doctor.Certificate{Flag: prefix + flag, Ends: c.NotAfter, CA: c.IsCA})
+		out = append(out, doctor.CertificateOf(prefix+flag, c))
 	}
 	all := files.Certificates()
 	if len(all.Own) > 0 {

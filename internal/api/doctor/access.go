@@ -85,7 +85,7 @@ func (j *judge) refusal(v Visit) (f Finding, ok bool) {
 	f = Finding{What: reason, Values: values{"error": reason}}
 	switch {
 	case outdated && invalid.Cert.NotAfter.Before(j.now):
-		return j.ending(Certificate{Ends: invalid.Cert.NotAfter, CA: invalid.Cert.IsCA}), true
+		return j.ending(CertificateOf("", invalid.Cert)), true
 	case v.byPeer():
 		return f, false // the connections between the members tell more
 	case outdated:

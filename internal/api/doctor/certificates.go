@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,12 @@ type Certificate struct {
 	Flag string    `json:"flag"` // that names the file
 	Ends time.Time `json:"ends"`
 	CA   bool      `json:"ca,omitempty"`
+}
+
+// CertificateOf describes a certificate. One with addresses is that of a member, even if it may
+// sign others: OpenSSL allows that to each self-signed certificate.
+func CertificateOf(flag string, c *x509.Certificate) Certificate {
+	return Certificate{flag, c.NotAfter, c.IsCA && len(c.DNSNames)+len(c.IPAddresses) == 0}
 }
 
 // certificates finds the first certificate of each member that ends soon.

@@ -61,6 +61,17 @@ func TestDoctor(t *testing.T) {
 	}
 }
 
+// The text for people has the commands, too. A Unix socket is an endpoint like any other.
+func TestDoctorPrintsCommands(t *testing.T) {
+	t.Parallel()
+	p := &patient{t: t, endpoints: "unix://" + filepath.Join(t.TempDir(), "s")}
+	m := p.plan(1)
+	m.Start("--initial-cluster", p.Initial(), "--listen-client-urls", m.URL()+","+p.endpoints)
+	p.do("member", "add", "b", "--learner", "--peer-urls", "http://"+process.FreeAddr(t))
+	out, err := p.cairn("doctor")
+	require.Regexp(t, `(?m)^ +cairn member remove \w+ --endpoints unix:`, out, "%v", err)
+}
+
 // patient is a cluster, and the way in which its operator reaches it.
 type patient struct {
 	*process.Group
