@@ -23,7 +23,7 @@ var reasons = []reason{
 	}},
 	{"`--raft-read-timeout`", func(d difference) bool {
 		return strings.HasPrefix(d.option, "raft-") && (d.file != "" || d.value == "3s") &&
-			(d.name != cairnRefuses || d.value == "1d")
+			(d.name != cairnRefuses || oneOf(d.value, "1d", "6e10")) // these are no durations
 	}},
 	{"`--discovery-fallback`", func(d difference) bool {
 		return d.option == "discovery-fallback" && (d.file != "" || d.value == "proxy") &&
