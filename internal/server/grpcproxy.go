@@ -2,16 +2,13 @@ package server
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -128,11 +125,10 @@ func clientName(cfg *tls.Config) (string, error) {
 
 // GRPCProxy is a process that forwards the v3 API to the members of a cluster.
 type GRPCProxy struct {
-	log      *slog.Logger
-	ownLog   io.Closer
-	serving  *grpcproxy.Server
-	ls       []*listener.Listener
-	stopping sync.Once
+	log     *slog.Logger
+	serving *grpcproxy.Server
+	ls      []*listener.Listener
+	closers closers
 }
 
 // StartGRPCProxy starts to forward the v3 API. The proxy uses those fields of cfg that say how it
@@ -145,11 +141,11 @@ func StartGRPCProxy(cfg config.Config, to GRPCProxyConfig) (*GRPCProxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &GRPCProxy{log: cfg.Logger, ownLog: ownLog}
+	p := &GRPCProxy{log: cfg.Logger}
+	p.closers.pushErr(ownLog.Close)
+	p.closers.push(func() { listener.CloseAll(p.ls) })
 	if err := p.start(cfg, to); err != nil {
-		listener.CloseAll(p.ls)
-		_ = ownLog.Close()
-		return nil, err
+		return nil, p.closers.fail(err)
 	}
 	return p, nil
 }
@@ -201,6 +197,7 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 		Metrics:          grpcproxy.NewMetrics(registry),
 		LogCalls:         to.LogCalls,
 	})
+	p.closers.push(func() { stopForwarding(forward, p.serving) })
 	mux := http.NewServeMux()
 	forward.Pages(mux, promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	if cfg.EnablePprof {
@@ -210,7 +207,6 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 		p.serving, err = serveProxy(&cfg, forward, clients, metrics, mux)
 	}
 	if err != nil {
-		forward.Close(context.Background())
 		return err
 	}
 	for _, l := range p.ls {
@@ -268,12 +264,4 @@ func (p *GRPCProxy) Done() <-chan struct{} { return p.serving.Done() }
 func (p *GRPCProxy) Err() error { return p.serving.Err() }
 
 // Stop ends the proxy. A second call has no effect.
-func (p *GRPCProxy) Stop() error {
-	p.stopping.Do(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), proxyStopWithin)
-		defer cancel()
-		p.serving.Stop(ctx)
-		_ = p.ownLog.Close()
-	})
-	return nil
-}
+func (p *GRPCProxy) Stop() error { return p.closers.close() }

@@ -3,12 +3,10 @@ package server
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,16 +31,15 @@ var ErrProxyInstead = bootstrap.ErrFull
 
 // Proxy is a process that forwards the v2 and the v3 API to the members of a cluster.
 type Proxy struct {
-	cfg      config.Config
-	log      *slog.Logger
-	ownLog   io.Closer
-	others   *peer.Client
-	forward  *v2proxy.Proxy    // the v2 API
-	v3       *grpcproxy.Proxy  // the v3 API
-	serving  *grpcproxy.Server // both
-	tls      tlsSources
-	ls       []*listener.Listener
-	stopping sync.Once
+	cfg     config.Config
+	log     *slog.Logger
+	others  *peer.Client
+	forward *v2proxy.Proxy    // the v2 API
+	v3      *grpcproxy.Proxy  // the v3 API
+	serving *grpcproxy.Server // both
+	tls     tlsSources
+	ls      []*listener.Listener
+	closers closers
 }
 
 // StartProxy finds the members, and starts to forward requests to them. It succeeds even if no
@@ -59,20 +56,11 @@ func StartProxy(ctx context.Context, cfg config.Config) (*Proxy, error) {
 		return nil, err
 	}
 	cfg.Warn(cfg.Logger)
-	p := &Proxy{cfg: cfg, log: cfg.Logger, ownLog: ownLog}
+	p := &Proxy{cfg: cfg, log: cfg.Logger}
+	p.closers.pushErr(ownLog.Close)
+	p.closers.push(func() { listener.CloseAll(p.ls) })
 	if err := p.start(ctx); err != nil {
-		if p.forward != nil {
-			p.forward.Close()
-		}
-		if p.v3 != nil {
-			p.v3.Close(context.Background())
-		}
-		if p.others != nil {
-			p.others.Close()
-		}
-		listener.CloseAll(p.ls)
-		_ = ownLog.Close()
-		return nil, err
+		return nil, p.closers.fail(err)
 	}
 	return p, nil
 }
@@ -82,6 +70,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		return err
 	}
 	p.others = peer.NewClient(p.tls.peers.Client, nil, bootstrap.AskWithin)
+	p.closers.push(p.others.Close)
 	urls := slices.Concat(p.cfg.ListenClientURLs, p.cfg.ListenClientHTTPURLs)
 	if p.ls, err = listener.Listen(urls, clientOptions(p.tls.clients, p.log,
 		"h2", protocolHTTP1)); err != nil {
@@ -132,6 +121,12 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		ReadOnly:     o.Mode == config.ProxyReadOnly,
 		Metrics:      grpcproxy.NewMetrics(registry),
 	})
+	p.closers.push(func() {
+		if p.forward != nil { // it serves requests until stopForwarding returns
+			p.forward.Close()
+		}
+	})
+	p.closers.push(func() { stopForwarding(p.v3, p.serving) })
 	p.forward, err = v2proxy.New(ctx, v2proxy.Config{
 		Peers: peers, File: file, Ask: p.ask, ReadOnly: o.Mode == config.ProxyReadOnly,
 		Own:         append(serverurl.Strings(p.cfg.ListenClientURLs), p.listening()...),
@@ -202,16 +197,15 @@ func (p *Proxy) Err() error { return p.serving.Err() }
 const proxyStopWithin = time.Second
 
 // Stop ends the proxy. A second call has no effect.
-func (p *Proxy) Stop() error {
-	p.stopping.Do(p.stop)
-	return nil
-}
+func (p *Proxy) Stop() error { return p.closers.close() }
 
-func (p *Proxy) stop() {
+// stopForwarding closes a proxy of the v3 API. serving is nil if the start has failed before.
+func stopForwarding(p *grpcproxy.Proxy, serving *grpcproxy.Server) {
 	ctx, cancel := context.WithTimeout(context.Background(), proxyStopWithin)
 	defer cancel()
-	p.serving.Stop(ctx)
-	p.forward.Close()
-	p.others.Close()
-	_ = p.ownLog.Close()
+	if serving == nil {
+		p.Close(ctx)
+	} else {
+		serving.Stop(ctx)
+	}
 }
