@@ -97,7 +97,8 @@
 # Time between heartbeats of the leader, in milliseconds.
 #heartbeat-interval: 100
 
-# Time without a heartbeat after which a follower starts an election, in milliseconds.
+# Time without a heartbeat after which a follower starts an election, in milliseconds. If it is not
+# set, a majority may replace a silent leader earlier.
 #election-timeout: 1000
 
 # Before an election, ask the other members whether this member can win it.

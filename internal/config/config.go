@@ -69,7 +69,11 @@ type Config struct {
 	// HeartbeatInterval is the time between two heartbeats of the leader.
 	HeartbeatInterval time.Duration
 	// ElectionTimeout is how long a follower waits for the leader before it starts an election.
+	// With the default value, a majority may replace a silent leader earlier.
 	ElectionTimeout time.Duration
+	// FixedElectionTimeout makes a follower wait for the whole ElectionTimeout, even if that has
+	// its default value. The option --election-timeout sets it.
+	FixedElectionTimeout bool
 	// PreVote asks the other members whether an election can be won before it starts.
 	PreVote bool
 	// SnapshotCatchupEntries is the number of applied log entries kept in memory for slow members.

@@ -111,3 +111,8 @@ func (c *Config) ServesConsole() bool { return c.Console != console.Off && c.Ena
 
 // MetricsExtensive is the value of Metrics that adds histograms of calls.
 const MetricsExtensive = "extensive"
+
+// SuspectsEarly reports whether a follower may suspect its leader before the election timeout.
+func SuspectsEarly(c *Config) bool {
+	return !c.FixedElectionTimeout && c.ElectionTimeout == Default().ElectionTimeout
+}

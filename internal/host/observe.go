@@ -18,6 +18,9 @@ func (h *Host) observe(e replica.Event) {
 			m.LeaderChanges.Inc()
 		}
 		log.Info("leader changed", "logger", "raft", "leader", e.Leader.String(), "term", e.Term)
+	case *replica.LeaderSuspected:
+		log.Info("the leader is silent: asking the other members for an election", "logger", "raft",
+			"leader", e.Leader.String(), "silence", e.Silence.String())
 	case *replica.TransferStarted:
 		log.Info("leadership is handed over", "to", e.To.String(), "why", e.Why)
 	case *replica.LogStalled:

@@ -20,6 +20,11 @@ type (
 		Term   uint64
 		New    bool // false if there is no leader, or the same one as before
 	}
+	// LeaderSuspected tells that this member asks for an early election.
+	LeaderSuspected struct {
+		Leader  cluster.ID
+		Silence time.Duration
+	}
 	// LeaderActs tells that this member leads and has applied everything from before its term.
 	LeaderActs struct{ Term uint64 }
 	// TransferStarted tells that leadership is to be handed over.
@@ -103,6 +108,11 @@ func (e *LeaderChanged) String() string {
 	type plain LeaderChanged
 	return describe("LeaderChanged", plain(*e))
 }
+func (e *LeaderSuspected) String() string {
+	type plain LeaderSuspected
+	return describe("LeaderSuspected", plain(*e))
+}
+
 func (e *LeaderActs) String() string {
 	type plain LeaderActs
 	return describe("LeaderActs", plain(*e))

@@ -102,6 +102,14 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 	r.publish(now)
 }
 
+// watchLeader suspects a silent leader. Beside an etcd, an election makes calls fail, so the
+// election timeout decides.
+func (r *Replica) watchLeader(now time.Duration) {
+	if silence := r.node.WatchLeader(now, !r.leaderIsEtcd && !r.besideEtcd()); silence > 0 {
+		r.event(&LeaderSuspected{Leader: r.leader, Silence: silence})
+	}
+}
+
 // termBegan tells that the first entry of a term is applied, and with it all that earlier terms
 // committed.
 func (r *Replica) termBegan(now time.Duration, term uint64) {

@@ -313,6 +313,7 @@ func (r *Replica) Replaced(now time.Duration, v *machine.View) {
 // Work moves all work that is due into out, which it empties first. An error means that raft has
 // refused its own work: call Failed.
 func (r *Replica) Work(now time.Duration, out *Output) error {
+	r.watchLeader(now)
 	if r.newTerm {
 		r.tasks(now) // at once: a new cluster has no version before
 	}
@@ -371,7 +372,8 @@ func (r *Replica) drain(now time.Duration) (again bool) {
 	default:
 		r.append(now, j)
 	}
-	return len(d.Reads) > 0 || len(d.Notices) > 0 // a request for a read index may follow
+	// A request for a read index may follow.
+	return len(d.Reads) > 0 || len(d.Notices) > 0 || r.node.HasWork()
 }
 
 // append hands a job to the log, with the commit index that the log does not know yet.

@@ -236,6 +236,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 				Tick:          cfg.HeartbeatInterval,
 				ElectionTicks: cfg.ElectionTicks(),
 				PreVote:       cfg.PreVote,
+				SuspectEarly:  config.SuspectsEarly(&s.cfg),
 				KeepEntries:   cfg.SnapshotCatchupEntries,
 				Memory:        memory.Limit(cfg.Memory()),
 			},

@@ -108,6 +108,9 @@ func (m *member) afterDisk(f func() error) {
 	if m.w.chance(1) {
 		d = m.w.between(10*time.Millisecond, 200*time.Millisecond)
 	}
+	if slow := m.s.plan.slowDisk; slow > 0 {
+		d += m.w.span(slow)
+	}
 	var done func() error
 	done = func() error {
 		if wait := m.stallUntil - m.w.now; wait > 0 {

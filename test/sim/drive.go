@@ -153,6 +153,8 @@ func (m *member) observe(e replica.Event) {
 			m.s.rep.Elections++
 			clear(m.asked)
 		}
+	case *replica.LeaderSuspected:
+		m.s.rep.Suspicions++
 	case *replica.LeaderActs:
 		m.actingTerm, m.acted = e.Term, m.w.now
 		for id, at := range m.ends {

@@ -252,6 +252,7 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 				Tick:          tick,
 				ElectionTicks: electionTicks,
 				PreVote:       p.preVote,
+				SuspectEarly:  p.suspectEarly,
 				KeepEntries:   p.keepEntries,
 			},
 			Name:            m.id.Name,

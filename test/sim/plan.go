@@ -24,8 +24,10 @@ type plan struct {
 	segmentSize    int64         // size of a log segment in bytes
 	flushEvery     time.Duration
 	preVote        bool
-	slowApply      float64 // percentage of apply jobs that take long
-	skew           float64 // largest error of the clocks' speed; 0.01 is one percent
+	suspectEarly   bool
+	slowDisk       time.Duration // additional time of each operation of a log, at most
+	slowApply      float64       // percentage of apply jobs that take long
+	skew           float64       // largest error of the clocks' speed; 0.01 is one percent
 	membership     bool
 	etcd           bool   // one member handles proposals of others as etcd does
 	etcdMember     int    // the number of that member
@@ -78,6 +80,7 @@ func newPlan(seed uint64, members int) plan {
 		p.voters = pick(w, []int{1, 1, 3, 3, 3, 3, 5, 5})
 	}
 	p.preVote = !w.chance(15)
+	p.suspectEarly = seed%4 != 3
 	if w.chance(40) {
 		p.slowApply = pick(w, []float64{1, 3, 15})
 	}

@@ -47,6 +47,7 @@ type Counts struct {
 	Again        int // commands that were proposed again
 	Kept         int // proposals of other members that waited for a leader
 	Elections    int
+	Suspicions   int // of silent leaders, before the election timeout
 	Conf         int // membership changes
 	Transfers    int // leadership transfers
 	LogReads     int // reads of old entries for members that were behind

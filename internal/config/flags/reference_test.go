@@ -43,6 +43,7 @@ func TestSampleFile(t *testing.T) {
 		want := config.Default()
 		if keysSet {
 			want.AdvertiseClientURLs = want.ListenClientURLs
+			want.FixedElectionTimeout = true
 			want.LogFormat = config.LogFormatJSON // because logger is set
 		}
 		require.Equal(t, want, o.Config)

@@ -95,7 +95,8 @@ func (t *table) cluster(c *config.Config) {
 	t.add("heartbeat-interval", milliseconds(&c.HeartbeatInterval),
 		"Time between heartbeats of the leader, in milliseconds.")
 	t.add("election-timeout", milliseconds(&c.ElectionTimeout),
-		"Time without a heartbeat after which a follower starts an election, in milliseconds.")
+		"Time without a heartbeat after which a follower starts an election, in milliseconds. "+
+			"If it is not set, a majority may replace a silent leader earlier.")
 	t.add("pre-vote", boolean(&c.PreVote),
 		"Before an election, ask the other members whether this member can win it.")
 	t.add("raft-read-timeout", duration(&c.RaftReadTimeout),

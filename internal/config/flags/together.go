@@ -26,6 +26,7 @@ func (p *parser) combine(fromFile bool) error {
 	if err := defaults.ParseFeatures(p.option("feature-gates").get()); err != nil {
 		return err
 	}
+	c.FixedElectionTimeout = p.given["election-timeout"]
 	if fromFile {
 		c.SelfSignedCertValidity = cmp.Or(c.SelfSignedCertValidity, defaults.SelfSignedCertValidity)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // earlyElection is an election that does not wait for the election timeout, because the leader's
-// process has ended or the leader has stepped down.
+// process has ended, or the leader is silent or has stepped down.
 type earlyElection struct {
 	next  time.Duration
 	until time.Duration
@@ -26,6 +26,7 @@ const electionStep = 40 * time.Millisecond
 // the leader, this member calls an election at once. A false report does no harm: members that
 // still hear from the leader refuse their votes.
 func (n *Node) Down(id cluster.ID) {
+	n.suspicion.forget(uint64(id))
 	if uint64(id) != n.raw.BasicStatus().Lead || id == n.cfg.ID || !n.votes() {
 		return
 	}
@@ -60,6 +61,21 @@ func (n *Node) noteRival(request *raftpb.Message) {
 	}
 }
 
+// outranks reports whether this member and the sender of a pre-vote both campaign early, and this
+// one should win: it has the longer log, or else the lower ID. If a message takes longer than
+// electionStep, both would get their pre-votes and then split the votes.
+func (n *Node) outranks(request *raftpb.Message) bool {
+	s := n.raw.BasicStatus()
+	if s.RaftState != raft.StatePreCandidate || n.now >= n.earlyElection.until ||
+		request.GetTerm() != s.GetTerm()+1 || n.stalled || n.lacksCommitted() {
+		return false
+	}
+	l := n.logState()
+	own := Position{Index: l.LastIndex, Term: l.LastTerm}
+	other := Position{Index: request.GetIndex(), Term: request.GetLogTerm()}
+	return other.before(own) || other == own && s.ID < request.GetFrom()
+}
+
 // planElection plans an early election after the given time. The voters other than the given member
 // take turns.
 func (n *Node) planElection(other cluster.ID, after time.Duration) {
@@ -91,7 +107,7 @@ func (n *Node) campaignEarly() {
 	e.next = n.now + turn
 	if e.term != n.Term() {
 		// An election has begun, and another one would end it. It needs a round trip and two syncs.
-		e.next, e.term = e.next+turn, n.Term()
+		e.next, e.term = e.next+3*turn, n.Term()
 		return
 	}
 	_ = n.raw.Campaign()

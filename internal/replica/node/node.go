@@ -26,6 +26,8 @@ type Settings struct {
 	Tick          time.Duration // raft's tick, the heartbeat interval
 	ElectionTicks int
 	PreVote       bool
+	// SuspectEarly lets a majority replace a silent leader before the election timeout.
+	SuspectEarly bool
 	// KeepEntries is the number of applied entries that stay in memory for slow peers (etcd's
 	// snapshot-catchup-entries); 0 means 5000.
 	KeepEntries uint64
@@ -87,6 +89,7 @@ type Node struct {
 	now       time.Duration
 	nextTick  time.Duration
 	lead      uint64
+	reported  uint64 // the leader of the last notice
 	appended  uint64 // last index that is durable on this member
 	applied   uint64
 	applying  int             // number of apply jobs that were handed out and not reported yet
@@ -109,6 +112,7 @@ type Node struct {
 
 	quorumContact  quorumContact
 	earlyElection  earlyElection
+	suspicion      suspicion
 	removedLeader  removedLeader
 	unsyncedCommit unsyncedCommit
 	confChangeGate confChangeGate
@@ -122,6 +126,7 @@ type Node struct {
 	readID        uint64
 	readSent      time.Duration
 	readDelayed   bool // the read waits until canAnswerReads holds
+	readAgain     bool // the last Drain has asked raft again
 
 	halted  bool // see SetHalted
 	stalled bool // the disk fails to write the log in time
@@ -198,6 +203,7 @@ func (n *Node) votes() bool { return slices.Contains(n.conf.GetVoters(), uint64(
 func (n *Node) Tick(now time.Duration) {
 	n.now = now
 	n.noteProgress()
+	n.noteLateTick(now - n.nextTick)
 	// The node does not make up for ticks that it missed in a pause: they would only start
 	// elections.
 	if missed := now - n.nextTick; missed > n.cfg.Tick*time.Duration(n.cfg.ElectionTicks) {
@@ -222,10 +228,14 @@ func (n *Node) Tick(now time.Duration) {
 
 // NextTick returns the time at which the caller has to call Tick.
 func (n *Node) NextTick() time.Duration {
+	next := n.nextTick
 	if n.earlyElection.until > n.now {
-		return min(n.nextTick, n.earlyElection.next)
+		next = min(next, n.earlyElection.next)
 	}
-	return n.nextTick
+	if n.suspicion.due != 0 {
+		next = min(next, n.suspicion.due)
+	}
+	return next
 }
 
 // Term returns the present term. A proposal made now belongs to it.
@@ -280,6 +290,7 @@ func (n *Node) Receive(m *raftpb.Message) error {
 	if n.unsafe(m) {
 		return nil
 	}
+	n.suspicion.noteMessage(m)
 	switch m.GetType() {
 	// The peer has received a message from this member and has answered it.
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
@@ -300,6 +311,10 @@ func (n *Node) Receive(m *raftpb.Message) error {
 		}
 		if m.GetTerm() >= n.Term() {
 			n.takeOver, n.takeOverUntil = m, n.now+n.electionTimeout()/2
+		}
+	case raftpb.MsgPreVote:
+		if n.outranks(m) {
+			return n.raw.Campaign() // the sender may have ignored the last request
 		}
 	case raftpb.MsgVote:
 		// Raft does not answer a candidate of an earlier term. Suppose that two members campaign

@@ -69,8 +69,12 @@ type Notice struct {
 	Term   uint64
 }
 
+// HasWork reports whether the last Drain has caused more work.
+func (n *Node) HasWork() bool { return n.readAgain }
+
 // Drain moves all work that is ready into out. It empties out first.
 func (n *Node) Drain(out *Output) {
+	n.readAgain = false
 	clear(out.Send) // a message keeps all entries that raft had in memory with it
 	*out = Output{Send: out.Send[:0], Reads: out.Reads[:0], Notices: out.Notices[:0]}
 	if len(n.readsInFlight) == 0 && len(n.readsNext) > 0 {
@@ -83,6 +87,7 @@ func (n *Node) Drain(out *Output) {
 	if n.raw.HasReady() {
 		n.take(n.raw.Ready(), out)
 	}
+	n.reportLeader(out)
 	n.hide(out)
 	out.Snapshots, n.snapshots = n.snapshots, nil
 	out.LogReads, n.logReads = n.logReads, nil
@@ -101,10 +106,9 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 	}
 	if rd.SoftState != nil && rd.SoftState.Lead != n.lead {
 		n.lead = rd.SoftState.Lead
-		out.Notices = append(out.Notices, Notice{Leader: cluster.ID(n.lead),
-			Term: n.raw.BasicStatus().GetTerm()})
 		if n.lead != raft.None && len(n.readsInFlight) > 0 {
 			n.sendRead() // the member that was asked may be down
+			n.readAgain = true
 		}
 	}
 	for _, rs := range rd.ReadStates {

@@ -1,0 +1,117 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// suspicious starts a cluster with the default timeouts, and lets its members measure the delays.
+func suspicious(t *testing.T, seed uint64, tunes ...func(*plan)) *system {
+	p := faultlessPlan(3)
+	p.suspectEarly = true
+	for _, tune := range tunes {
+		tune(&p)
+	}
+	s := scenario(t, seed, p)
+	s.run(6*time.Second + s.w.span(tick))
+	return s
+}
+
+func fixedTimeout(p *plan) { p.suspectEarly = false }
+
+func distant(p *plan) {
+	p.link = quality{minDelay: 30 * time.Millisecond, maxDelay: 70 * time.Millisecond}
+}
+
+// silenceLeader stops the leader, and returns the time until the next write is acknowledged.
+func (s *system) silenceLeader(t *testing.T) time.Duration {
+	began, through := s.w.now, s.follower(t)
+	revision := s.truth.machine.View().KV.Rev()
+	s.leader().pause(time.Minute)
+	s.put(t, through, "k")
+	require.Equal(t, revision+1, s.truth.machine.View().KV.Rev())
+	return s.w.now - began
+}
+
+func TestASilentLeaderIsReplacedEarly(t *testing.T) {
+	median := func(tunes ...func(*plan)) time.Duration {
+		var took []time.Duration
+		for seed := range uint64(7) {
+			took = append(took, suspicious(t, seed, tunes...).silenceLeader(t))
+		}
+		slices.Sort(took)
+		t.Log(took)
+		return took[3]
+	}
+	require.Less(t, median(), 400*time.Millisecond)
+	require.Less(t, median(func(p *plan) { p.voters = 5 }), 400*time.Millisecond)
+	require.Less(t, median(distant), median(distant, fixedTimeout)*2/3)
+}
+
+func TestSomeClustersWaitForTheElectionTimeout(t *testing.T) {
+	for name, tune := range map[string]func(*plan){
+		"the timeout is set":  fixedTimeout,
+		"no pre-vote":         func(p *plan) { p.preVote = false },
+		"an etcd is a member": (*plan).besideEtcd,
+	} {
+		for seed := range uint64(3) {
+			s := suspicious(t, seed, tune)
+			elections := s.rep.Elections
+			s.leader().pause(700 * time.Millisecond)
+			s.run(2 * time.Second)
+			require.Zero(t, s.rep.Suspicions, name)
+			require.Equal(t, elections, s.rep.Elections, name)
+		}
+	}
+}
+
+func TestASuspicionOfAMinorityDoesNotShow(t *testing.T) {
+	s := suspicious(t, 1)
+	leader, m, elections := s.leader(), s.follower(t), s.rep.Elections
+	between := func(a, b *member) bool { return a == leader && b == m }
+	changed := func() bool { return m.lead != leader.id.ID }
+	s.cut("one link", 700*time.Millisecond, between)
+	require.False(t, s.until(2*time.Second, changed))
+	require.Equal(t, 1, s.rep.Suspicions)
+	require.Equal(t, elections, s.rep.Elections)
+	s.put(t, m, "k")
+
+	s = suspicious(t, 1)
+	leader, m = s.leader(), s.follower(t)
+	s.cut("one link", time.Minute, between)
+	require.True(t, s.until(1200*time.Millisecond, changed), "a lasting silence has to show")
+}
+
+func TestAPauseOfAllMembersIsNoSilence(t *testing.T) {
+	for _, pause := range []time.Duration{280 * time.Millisecond, 600 * time.Millisecond,
+		3 * time.Second} {
+		s := suspicious(t, 1)
+		s.leader().pause(pause + 50*time.Millisecond)
+		for _, m := range s.members {
+			m.pause(pause)
+		}
+		s.run(pause + time.Second)
+		require.Zero(t, s.rep.Suspicions, pause)
+	}
+}
+
+// electionsAfterAPause stops the leader for less than an election timeout.
+func (s *system) electionsAfterAPause() int {
+	before := s.rep.Elections
+	s.leader().pause(700 * time.Millisecond)
+	s.run(3 * time.Second)
+	return s.rep.Elections - before
+}
+
+func TestAFalseSuspicionMakesMembersPatient(t *testing.T) {
+	for _, voters := range []int{3, 5} {
+		s := suspicious(t, 1, func(p *plan) { p.voters = voters })
+		require.Equal(t, 1, s.electionsAfterAPause())
+		for range 3 {
+			require.Zero(t, s.electionsAfterAPause())
+		}
+	}
+}
