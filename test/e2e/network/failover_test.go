@@ -49,7 +49,7 @@ func TestLeaderIsKilled(t *testing.T) {
 }
 
 // If the leader's machine disappears without closing its connections, the others notice it after
-// the election timeout.
+// the election timeout at the latest.
 func TestLeadersMachineGoes(t *testing.T) {
 	parallel(t)
 	for _, c := range configurations {
@@ -148,14 +148,14 @@ func TestRollingRestart(t *testing.T) {
 // If the network loses and delays packets, requests take longer, but nothing else goes wrong.
 func TestNetworkIsBad(t *testing.T) {
 	parallel(t)
-	for _, how := range [][]string{{"delay", "20ms", "10ms"}, {"delay", "5ms", "loss", "3%"}} {
-		t.Run(how[len(how)-2], func(t *testing.T) {
+	for name, how := range map[string]badLink{
+		"delay": {delay: 40 * time.Millisecond, jitter: 20 * time.Millisecond},
+		"loss":  {delay: 10 * time.Millisecond, loss: 0.06},
+	} {
+		t.Run(name, func(t *testing.T) {
 			parallel(t)
-			if unable == "" && !canNetem(how...) {
-				t.Skip("SKIP: the kernel has no netem")
-			}
 			s := newScene(t)
-			s.lab.netem(s.Members, how...)
+			s.lab.degrade(s.Members, how)
 			s.load = startLoad(s, among)
 			from := s.now()
 			for range 5 {

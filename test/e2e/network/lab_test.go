@@ -109,20 +109,6 @@ func (l *lab) plug(m *process.Member) {
 	l.ip("-n", l.router, "link", "set", port(m), "up")
 }
 
-// netem adds delay or loss to every link, as the arguments of tc's netem say.
-func (l *lab) netem(ms []*process.Member, how ...string) {
-	for _, m := range ms {
-		for _, end := range [][2]string{{l.router, port(m)}, {l.name + m.Name, "eth0"}} {
-			out, err := netem(end[0], end[1], how...)
-			require.NoError(l.t, err, "%s", out)
-		}
-	}
-}
-
-func netem(namespace, device string, how ...string) (out []byte, err error) {
-	return qdisc(namespace, device, "netem", how...)
-}
-
 func qdisc(namespace, device, kind string, how ...string) (out []byte, err error) {
 	return exec.Command("tc", append([]string{"-n", namespace, "qdisc", "replace", "dev", device,
 		"root", kind}, how...)...).CombinedOutput()
@@ -135,17 +121,6 @@ func (l *lab) limit(m *process.Member, rate int64) {
 	if err != nil {
 		l.t.Skipf("SKIP: the kernel cannot limit a link: %s", out)
 	}
-}
-
-// canNetem reports whether the kernel supports these arguments of netem.
-func canNetem(how ...string) bool {
-	name := fmt.Sprint(prefix, "try", labs.Add(1))
-	if exec.Command("ip", "netns", "add", name).Run() != nil {
-		return false
-	}
-	defer exec.Command("ip", "netns", "del", name).Run()
-	_, err := netem(name, "lo", how...)
-	return err == nil
 }
 
 func (l *lab) ip(args ...string) {

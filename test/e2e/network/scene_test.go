@@ -24,7 +24,7 @@ const (
 	electionTimeout = time.Second // etcd's default
 )
 
-// quick has the documented settings for short failovers.
+// quick has a short, fixed election timeout.
 var quick = []string{"--heartbeat-interval", "100", "--election-timeout", "500"}
 
 // scene is a cluster of three members in a lab.
