@@ -20,7 +20,8 @@ const (
 	lastRun    = "results/publish.json"
 )
 
-// publishRun measures, keeps the run, and writes the pages. A run with an error changes no page.
+// publishRun measures, keeps the run, and writes the pages. They name the rows that have failed.
+// A run that is interrupted changes no page.
 func publishRun(ctx context.Context, r *measure.Run, dir string) error {
 	command, err := publishCommand()
 	if err != nil {
@@ -52,14 +53,17 @@ func publishRun(ctx context.Context, r *measure.Run, dir string) error {
 		if err := print(rep, false, lastRun); err != nil {
 			return errors.Join(failed, err)
 		}
-		if failed != nil {
+		if ctx.Err() != nil || len(rep.Rows) == 0 {
 			return fmt.Errorf("%w\nbench: no page has changed. To publish the measured rows: "+
-				"cp %s run.json && go run . -render", failed, lastRun)
+				"cp %s run.json && go run . -render", errors.Join(failed, ctx.Err()), lastRun)
 		}
 		if err := os.Rename(lastRun, filepath.Join(repository, publish.RunFile)); err != nil {
 			return err
 		}
-		return publish.Write(repository)
+		if err := publish.Write(repository); err != nil || failed == nil {
+			return errors.Join(failed, err)
+		}
+		return fmt.Errorf("%w\nbench: the pages are written, without the failed rows", failed)
 	})
 }
 

@@ -12,8 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	cairn "github.com/cairn-kv/cairn/client"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	cairn "github.com/cairn-kv/cairn/client"
 )
 
 // The clients that are compared.

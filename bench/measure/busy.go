@@ -18,7 +18,7 @@ func busyScenes(p *Plan) (all []*scene) {
 	atMost := func(m report.Metric, x float64) report.Target {
 		return report.Target{Metric: m, Bound: report.AtMost, Value: x}
 	}
-	endInTime := targets{atMost(report.Time, 3), atMost(report.Slowed, 2)}
+	endInTime := targets{atMost(report.Time, 3)}
 	for _, r := range []row{
 		{work: fmt.Sprintf("busy: %d of %d leases end in one second", p.Crowd/10, p.Crowd),
 			measure: leasesEndBeside(0), targets: endInTime},

@@ -31,8 +31,14 @@ func (s *subject) closedLoop(ctx context.Context, clients, connections int,
 // It first runs for a while without measuring.
 func (s *subject) loop(ctx context.Context, clients int, client func(ctx context.Context, i int) (
 	call, error)) (report.Sample, error) {
-	limit := s.plan.Warm + s.plan.Run + time.Minute
-	if s.until != nil {
+	return s.plan.loop(ctx, s.CPU, s.until, clients, client)
+}
+
+// loop is subject.loop for any servers.
+func (p *Plan) loop(ctx context.Context, cpu func() (time.Duration, error), until <-chan struct{},
+	clients int, client func(ctx context.Context, i int) (call, error)) (report.Sample, error) {
+	limit := p.Warm + p.Run + time.Minute
+	if until != nil {
 		limit += watchLimit
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -56,20 +62,20 @@ func (s *subject) loop(ctx context.Context, clients int, client func(ctx context
 			return err
 		})
 	}()
-	time.Sleep(s.plan.Warm)
+	time.Sleep(p.Warm)
 	h := new(histogram)
 	var err error
-	before, cpuErr := s.CPU()
+	before, cpuErr := cpu()
 	begin := time.Now()
 	into.Store(h)
-	time.Sleep(s.plan.Run)
-	if s.until != nil {
-		<-s.until
+	time.Sleep(p.Run)
+	if until != nil {
+		<-until
 	}
 	took := time.Since(begin)
 	n := h.count.Load()
 	into.Store(new(histogram))
-	after, err := s.CPU()
+	after, err := cpu()
 	stop.Store(true)
 	for _, e := range []error{<-ended, cpuErr, err} {
 		if e != nil {

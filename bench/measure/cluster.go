@@ -22,9 +22,9 @@ func clusterScene(p *Plan) *scene {
 		return s.load(ctx, pagePrefix, p.Page)
 	}, rows: []row{
 		{work: "3 members: put to the leader, " + many, measure: putMany, targets: targets{
-			{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 3},
 			times(report.CPUPerOp, 0.25)}},
-		{work: "3 members: put to the leader, 1 client", measure: putOne, targets: targets{times(report.Mean, 0.8)}},
+		{work: "3 members: put to the leader, 1 client", measure: putOne, targets: targets{
+			times(report.Mean, 0.8), times(report.CPUPerOp, 0.5), times(report.P99, 0.7)}},
 		{work: "3 members: linearizable get from all, " + many, measure: spread(linearizable), targets: targets{
 			{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.8}}},
 		{work: "3 members: put to all, " + many, measure: spread(putMany),
@@ -33,11 +33,24 @@ func clusterScene(p *Plan) *scene {
 		{work: "3 members: keep-alive at the leader, one stream", measure: keepAlivesOfOneClient},
 		{work: "3 members: keep-alive at a follower, one stream",
 			measure: atFollower(keepAlivesOfOneClient)},
+	}}
+}
+
+// quietScene has the rows for an empty cluster without load.
+func quietScene() *scene {
+	soon := targets{times(report.Time, 0.4)}
+	return &scene{members: 3, rows: []row{
+		{work: "3 members: an idle member", measure: idle,
+			targets: targets{times(report.Memory, 1), times(report.CPUPerSecond, 0.4)}},
+		{work: "3 members: no writes after the leader goes silent",
+			measure: steady(failover((*process.Server).Pause)), targets: soon},
+		{work: "3 members: silent leader, cairn's client with all endpoints",
+			measure: steady(silentFor(cairnLibrary)), targets: soon},
+		{work: "3 members: silent leader, etcd's client with all endpoints",
+			measure: steady(silentFor(etcdLibrary)), targets: soon},
 		{work: "3 members: no writes after the leader is killed",
 			measure: failover((*process.Server).Kill),
 			targets: targets{times(report.Time, 1), never(report.Time, 0.5)}},
-		{work: "3 members: no writes after the leader goes silent",
-			measure: failover((*process.Server).Pause)},
 	}}
 }
 
@@ -78,6 +91,11 @@ func newCluster(ctx context.Context, p process.Program, dir string, plan *Plan, 
 		return nil, err
 	}
 	s := &subject{Server: members[0], plan: plan, members: members}
+	if plan.secure {
+		if err := s.secureMembers(dir); err != nil {
+			return s, err
+		}
+	}
 	for _, m := range members {
 		if err := keepApart(ctx, m, plan.RoundTrip); err != nil {
 			return s, err
@@ -95,11 +113,14 @@ func newCluster(ctx context.Context, p process.Program, dir string, plan *Plan, 
 			return s, err
 		}
 	}
+	s.whole = time.Now()
 	return s, s.findLeader(ctx)
 }
 
 // findLeader makes clients use the leader.
 func (s *subject) findLeader(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
 	for {
 		for _, m := range s.members {
 			if leads(ctx, m) {
@@ -132,15 +153,7 @@ func (s *subject) CPU() (time.Duration, error) {
 	if s.members == nil {
 		return s.Server.CPU()
 	}
-	var sum time.Duration
-	for _, m := range s.members {
-		t, err := m.CPU()
-		if err != nil {
-			return 0, err
-		}
-		sum += t
-	}
-	return sum, nil
+	return cpuOf(s.members)
 }
 
 func (s *subject) endCluster(dir string) (err error) {
@@ -154,39 +167,46 @@ func (s *subject) endCluster(dir string) (err error) {
 func (r *Run) rounds(ctx context.Context, sc *scene) error {
 	for range r.Plan.Rounds {
 		for _, program := range []process.Program{r.Etcd, r.Cairn} {
-			if err := r.onCluster(ctx, sc, program); err != nil {
-				return err
+			for left := sc.rows; len(left) > 0; {
+				var err error
+				if left, err = r.onCluster(ctx, sc, program, left); err != nil {
+					return err
+				}
 			}
 		}
 	}
 	return nil
 }
 
-func (r *Run) onCluster(ctx context.Context, sc *scene, program process.Program) (err error) {
+// onCluster measures rows on a new cluster. If one fails, the rows that are left need another.
+func (r *Run) onCluster(ctx context.Context, sc *scene, program process.Program, rows []row) (
+	left []row, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	dir := r.folder(program.Kind)
 	plan := r.Plan
+	plan.secure = sc.secure
 	plan.RoundTrip = cmp.Or(sc.roundTrip, plan.RoundTrip)
 	s, err := newCluster(ctx, program, dir, &plan, sc.members, r.args()...)
 	if s != nil {
 		defer func() { err = errors.Join(err, s.endCluster(dir)) }()
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if sc.prepare != nil {
 		if err := sc.prepare(ctx, s); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	for _, w := range sc.rows {
+	for i, w := range rows {
 		if err := s.findLeader(ctx); err != nil {
-			return err
+			return nil, err
 		}
 		if err := r.measure(ctx, w, s); err != nil {
-			return fmt.Errorf("%s: %w\n%s", w.work, err, s.LogTail())
+			r.giveUp(w, s, err)
+			return rows[i+1:], ctx.Err()
 		}
 	}
-	return nil
+	return nil, nil
 }

@@ -53,6 +53,18 @@ func failover(fail func(*process.Server) error) measurement {
 	}
 }
 
+// steady delays a failover of cairn, whose members do not suspect a leader early in their first
+// seconds. The pause of the failover itself is a part of that time.
+func steady(f measurement) measurement {
+	return func(ctx context.Context, s *subject) (report.Sample, error) {
+		if s.Program.Kind == process.Cairn {
+			time.Sleep(s.plan.Steady - s.plan.Settle - time.Since(s.whole))
+		}
+		defer func() { s.whole = time.Now() }()
+		return f(ctx, s)
+	}
+}
+
 // firstSuccess starts attempts at a fixed rate, and returns the time at which one has succeeded.
 // No attempt waits for another one: a put that went to the old leader can hang until its timeout.
 func firstSuccess(ctx context.Context, attempt func(context.Context) bool) (time.Time, error) {

@@ -95,7 +95,7 @@ func keysExpire(ctx context.Context, s *subject) (report.Sample, error) {
 	if err := s.grantAndLoad(ctx, keysPerLease, end); err != nil {
 		return nil, err
 	}
-	time.Sleep(time.Until(end) - 2*time.Second - s.plan.Settle - s.plan.Warm)
+	time.Sleep(time.Until(end) - 2*time.Second - s.plan.Settle)
 	return disturbed(func(
 		ctx context.Context, _ *subject, c *grpc.ClientConn, into report.Sample,
 	) error {

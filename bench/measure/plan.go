@@ -5,11 +5,18 @@ import "time"
 // Plan has the amount of each kind of work.
 type Plan struct {
 	Rounds int
+	Spared int // rounds that slow scenes and rows leave out
 
 	Warm   time.Duration // duration of the work before it is measured
 	Run    time.Duration // duration of the measurement
 	Settle time.Duration // time for a server to finish background work
 	Slow   time.Duration // duration of a row that reads one page at a time
+	Idle   time.Duration // for which a cluster without clients is measured
+	Steady time.Duration // for which all members of cairn run before the leader goes silent
+	Limit  time.Duration // after which one measurement has failed; 0 for none
+
+	JavaWarm  time.Duration // of the work before ZooKeeper is measured
+	RivalKeys int           // number of keys in the rows of the rivals
 
 	Clients   int // of rows with many clients
 	Conns     int // their connections
@@ -37,18 +44,28 @@ type Plan struct {
 	ArchivePuts    int // in a log that is replayed
 	ArchiveObjects int // log objects that are read from a distant store
 
+	SkipPlain    bool          // rows with TLS or users do not measure the work without them
 	Compressible bool          // 31/32 of each loaded value are zeros
 	RoundTrip    time.Duration // added between members
 
 	Etcdutl string // etcd's tool for backups
+
+	secure bool // a new cluster has TLS
+}
+
+func (p *Plan) rounds(slow bool) int {
+	if slow {
+		return max(1, p.Rounds-p.Spared)
+	}
+	return p.Rounds
 }
 
 // Full is the plan for which the targets are set.
 func Full() Plan {
 	return Plan{
-		Rounds: 3,
-		Warm:   1500 * time.Millisecond, Run: 5 * time.Second, Settle: 3 * time.Second,
-		Slow:    2 * time.Second,
+		Rounds: 3, Steady: 6 * time.Second,
+		Warm: 1500 * time.Millisecond, Run: 5 * time.Second, Settle: 3 * time.Second,
+		Slow: 2 * time.Second, Idle: 60 * time.Second, JavaWarm: time.Minute, RivalKeys: 1000,
 		Clients: 1000, Conns: 100, Space: 100_000, Page: 10_000, Keys: 1_000_000, Batch: 100,
 		Touched: 10_000, ValueSize: valueSize, Crowd: 1_000_000, Nodes: 5000,
 		Watchers: 1000, WatchConns: 10, Events: 2000, OwnKeys: 10_000, OwnEvents: 100_000,
@@ -58,12 +75,15 @@ func Full() Plan {
 	}
 }
 
-// Published is the plan of docs/performance.md. Its rows take about ten minutes on two cores.
+// Published is the plan of docs/performance.md. Its rows take about eleven minutes on two cores.
 func Published() Plan {
 	p := Full()
-	p.Warm, p.Run = 500*time.Millisecond, 2*time.Second
+	p.Warm, p.Run = 500*time.Millisecond, 1500*time.Millisecond
 	p.Settle, p.Slow = time.Second, 500*time.Millisecond
-	p.Keys, p.Events = 250_000, 500
+	p.Keys, p.Events = 100_000, 250
+	p.Spared = 1
+	p.Idle, p.JavaWarm = 4*time.Second, 20*time.Second
+	p.Limit, p.SkipPlain = time.Minute, true
 	return p
 }
 
@@ -72,6 +92,7 @@ func Quick() Plan {
 	p := Full()
 	p.Rounds = 1
 	p.Warm, p.Run, p.Settle, p.Slow = 500*time.Millisecond, 2*time.Second, time.Second, time.Second
+	p.Idle, p.JavaWarm = 4*time.Second, 20*time.Second
 	p.Keys, p.Crowd = 200_000, 200_000
 	p.Events, p.OwnEvents, p.Polled = 1000, 50_000, 200
 	p.ArchivePuts, p.ArchiveObjects = 100_000, 1000
@@ -83,7 +104,8 @@ func Tiny() Plan {
 	return Plan{
 		Rounds: 1,
 		Warm:   20 * time.Millisecond, Run: 100 * time.Millisecond, Settle: 50 * time.Millisecond,
-		Slow:    20 * time.Millisecond,
+		Slow: 20 * time.Millisecond,
+		Idle: 100 * time.Millisecond, JavaWarm: time.Millisecond, RivalKeys: 20,
 		Clients: 20, Conns: 4, Space: 100, Page: 500, Keys: 2000, Batch: 100, Touched: 200,
 		ValueSize: valueSize, Crowd: 400, Nodes: 20,
 		Watchers: 20, WatchConns: 4, Events: 50, OwnKeys: 40, OwnEvents: 400, Writers: 5,

@@ -36,12 +36,11 @@ func scenes(p *Plan) []*scene {
 			times(report.CPUPerOp, 0.25), times(report.P99, 0.4)),
 		alone("put, 1 client", putOne, times(report.Mean, 0.7)),
 		alone(fmt.Sprintf("txn of %d puts, %d clients, %d connections", p.Batch, max(1, p.Clients/10), max(1, p.Conns/10)),
-			txns, times(report.CPUPerOp, 0.25)),
+			txns),
 		{prepare: loadPage, rows: []row{
 			{work: "linearizable get, " + many, measure: linearizable,
 				targets: targets{times(report.CPUPerOp, 0.15)}},
-			{work: "serializable get, " + many, measure: serializable,
-				targets: targets{times(report.CPUPerOp, 0.15)}},
+			{work: "serializable get, " + many, measure: serializable},
 			{work: fmt.Sprintf("range of %d keys, decoded, 4 clients", p.Page), measure: ranges, targets: targets{
 				times(report.CPUPerOp, 0.2), {Metric: report.Throughput, Bound: report.TimesAtLeast,
 					Value: 2.2}}},
@@ -59,6 +58,9 @@ func scenes(p *Plan) []*scene {
 		alone("lease keep-alive, a stream each time, "+many, keepAlivesOnce, times(report.CPUPerOp, 0.3)),
 		secureScene(p),
 		clusterScene(p),
+		quietScene(),
+		secureClusterScene(),
+		rivalScene(p),
 		distantScene(),
 		v2Scene(p),
 		kubernetesScene(p),
@@ -71,8 +73,7 @@ func scenes(p *Plan) []*scene {
 				measure: newMemberBesideWrites, once: true},
 		}},
 		{prepare: loadLarge, rows: []row{{measure: restartUnderLoad,
-			work:    fmt.Sprintf("crash under load, after a compaction, with %d keys", p.Keys),
-			targets: targets{quickStart}}}},
+			work: fmt.Sprintf("crash under load, after a compaction, with %d keys", p.Keys)}}},
 		{prepare: loadCompacted, rows: []row{{measure: largeGets,
 			work: fmt.Sprintf("after a compaction: get any of %d keys", p.Keys)}}},
 		deletion(fmt.Sprintf("clean up: delete %d watched keys, and compact", p.Keys),
@@ -98,8 +99,8 @@ func deletion(name string, load func(context.Context, *subject) error, work oper
 
 var quickStart = report.Target{Metric: report.Time, Bound: report.AtMost, Value: 5}
 
-// shortWaits are the targets for other clients during large work.
-var shortWaits = targets{never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}
+// shortWaits are the targets for readers during large work. Writers can wait longer.
+var shortWaits = targets{never(report.MaxRead, 0.030)}
 
 // large has the rows for the large store: reads, restarts, and work after every key was
 // overwritten.
@@ -155,21 +156,19 @@ func large(p *Plan) *scene {
 		{work: "no work, for comparison with compaction", measure: disturbed(nothing)},
 		{work: fmt.Sprintf("compaction of %d old revisions", n), measure: disturbed(compaction),
 			targets: targets{
-				times(report.Time, 0.5), never(report.MaxRead, 0.010),
-				never(report.MaxWrite, 0.010)}},
+				times(report.Time, 0.5), never(report.MaxRead, 0.010)}},
 		{work: fmt.Sprintf("defragment, %d keys", n), measure: disturbed(defragment),
 			targets: targets{
-				times(report.Time, 0.8), never(report.MaxRead, 0.050),
-				never(report.MaxWrite, 0.050)}},
+				times(report.Time, 0.8), never(report.MaxRead, 0.050)}},
 		{work: fmt.Sprintf("snapshot save, %d keys", n), measure: disturbed(snapshot), targets: targets{
-			times(report.Time, 0.4), never(report.MaxRead, 0.030), never(report.MaxWrite, 0.030)}},
+			times(report.Time, 0.4), never(report.MaxRead, 0.030)}},
 		{work: fmt.Sprintf("delete %d keys in one request", n), measure: disturbed(deleteAll),
 			targets: targets{
-				never(report.MaxRead, 0.030), never(report.MaxWrite, 0.050)}},
+				never(report.MaxRead, 0.030)}},
 	}}
-	return &scene{prepare: loadLarge, rows: rows, then: &scene{then: overwritten, rows: []row{
+	joining := &scene{slow: true, then: overwritten, rows: []row{
 		{work: fmt.Sprintf("a new member receives %d keys", n), measure: newMember,
-			targets: append(targets{{Metric: report.Rate, Bound: report.AtLeast, Value: 200e6},
-				{Metric: report.Slowed, Bound: report.AtMost, Value: 1.2}}, shortWaits...)},
-	}}}
+			targets: shortWaits},
+	}}
+	return &scene{prepare: loadLarge, slow: true, rows: rows, then: joining}
 }

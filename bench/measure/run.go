@@ -28,24 +28,31 @@ type Run struct {
 	Want     func(work string) bool
 	Log      func(format string, args ...any)
 
-	rows map[string]*report.Row
-	out  *report.Report
-	next int // number of the next folder
+	rows   map[string]*report.Row
+	out    *report.Report
+	failed map[string]error // by work
+	next   int              // number of the next folder
 }
 
-// Do measures all selected rows. An error ends only its scene, and the other results stay.
+// Do measures all selected rows. An error ends only its row, or the scene that cannot start.
 func (r *Run) Do(ctx context.Context) (*report.Report, error) {
+	return r.do(ctx, scenes(&r.Plan))
+}
+
+func (r *Run) do(ctx context.Context, all []*scene) (*report.Report, error) {
 	m, err := report.ThisMachine(r.Dir)
 	r.out = &report.Report{Machine: m, Rounds: r.Plan.Rounds, Keys: r.Plan.Keys}
-	r.rows = map[string]*report.Row{}
+	r.rows, r.failed = map[string]*report.Row{}, map[string]error{}
 	if err != nil {
 		return r.out, err
 	}
-	for _, sc := range scenes(&r.Plan) {
+	for _, sc := range all {
 		switch sc = sc.selected(r.Want); {
 		case sc == nil:
 		case ctx.Err() != nil:
 			return r.out, errors.Join(err, ctx.Err())
+		case sc.rivals:
+			err = errors.Join(err, r.playRivals(ctx, sc))
 		case sc.standalone:
 			err = errors.Join(err, r.playStandalone(ctx, sc))
 		case sc.members > 0:
@@ -53,6 +60,9 @@ func (r *Run) Do(ctx context.Context) (*report.Report, error) {
 		default:
 			err = errors.Join(err, r.play(ctx, sc))
 		}
+	}
+	for _, row := range r.out.Rows {
+		err = errors.Join(err, r.failed[row.Work])
 	}
 	return r.out, err
 }
@@ -72,7 +82,7 @@ func (r *Run) Works() (works []string) {
 // NeedsEtcd reports whether a selected row can use an etcd or its tools.
 func (r *Run) NeedsEtcd() bool {
 	return slices.ContainsFunc(scenes(&r.Plan), func(sc *scene) bool {
-		return !sc.standalone && sc.selected(r.Want) != nil
+		return !sc.standalone && !sc.rivals && sc.selected(r.Want) != nil
 	})
 }
 
@@ -161,7 +171,7 @@ func (r *Run) act(ctx context.Context, sc *scene, p pair) error {
 			return err
 		}
 	}
-	for round := range r.Plan.Rounds {
+	for round := range r.Plan.rounds(sc.slow || sc.copies) {
 		if err := r.round(ctx, sc, p, round); err != nil {
 			return err
 		}
@@ -196,7 +206,10 @@ func (r *Run) round(ctx context.Context, sc *scene, p pair, round int) (err erro
 		}
 		for _, s := range p {
 			if err := r.measure(ctx, w, s); err != nil {
-				return fmt.Errorf("%s: %w\n%s", w.work, err, s.LogTail())
+				r.giveUp(w, s, err)
+			}
+			if ctx.Err() != nil {
+				return ctx.Err()
 			}
 		}
 	}
@@ -220,13 +233,22 @@ func (r *Run) copy(ctx context.Context, s *subject) (*subject, error) {
 	return c, c.Pause()
 }
 
-func (r *Run) measure(ctx context.Context, w row, s *subject) error {
+// rowOf returns the results of a row.
+func (r *Run) rowOf(w row) *report.Row {
 	out := r.rows[w.work]
 	if out == nil {
 		out = &report.Row{Work: w.work, Targets: w.targets}
 		r.rows[w.work] = out
 		r.out.Rows = append(r.out.Rows, out)
 	}
+	return out
+}
+
+func (r *Run) measure(ctx context.Context, w row, s *subject) error {
+	if r.failed[w.work] != nil {
+		return nil
+	}
+	out := r.rowOf(w)
 	var sample report.Sample
 	begin := time.Now()
 	err := s.awake(func() (err error) {
@@ -237,7 +259,9 @@ func (r *Run) measure(ctx context.Context, w row, s *subject) error {
 				profiled <- s.profile(ctx, r.Profiles, w.work)
 			}
 		}()
-		sample, err = w.measure(ctx, s)
+		sample, err = r.guarded(ctx, func(ctx context.Context) (report.Sample, error) {
+			return w.measure(ctx, s)
+		})
 		if e := <-profiled; e != nil {
 			r.Log("no profile of %s: %v", w.work, e) // a restart ends the profile
 		}
@@ -263,8 +287,5 @@ func (s *subject) awake(f func() error) error {
 	if err := s.Resume(); err != nil {
 		return err
 	}
-	if err := f(); err != nil {
-		return err
-	}
-	return s.Pause()
+	return errors.Join(f(), s.Pause())
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/compat/process"
 )
 
@@ -47,7 +46,7 @@ func TestEveryRow(t *testing.T) {
 		Plan: plan, Log: t.Logf, Want: func(string) bool {
 			return true
 		}}
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
 	defer cancel()
 	rep, err := r.Do(ctx)
 	if err != nil {
@@ -60,16 +59,17 @@ func TestEveryRow(t *testing.T) {
 		if strings.HasPrefix(row.Work, "archive: ") {
 			etcds = 0
 		}
+		if strings.HasPrefix(row.Work, "rivals: ") {
+			if etcds = 0; len(row.Rivals) != 2 {
+				t.Errorf("%s: the rivals are %v", row.Work, row.Rivals)
+			}
+		}
 		if len(row.Etcd) != etcds || len(row.Cairn) != 1 {
 			t.Errorf("%s: %d samples of etcd, %d of cairn", row.Work, len(row.Etcd), len(row.Cairn))
 			continue
 		}
 		for _, target := range row.Targets {
-			samples := slices.Concat(row.Etcd, row.Cairn)
-			if target.Metric == report.Rate { // see newMember
-				samples = row.Cairn
-			}
-			for _, s := range samples {
+			for _, s := range slices.Concat(row.Etcd, row.Cairn) {
 				if _, ok := s[target.Metric]; !ok {
 					t.Errorf("%s: no %s", row.Work, target.Metric)
 				}

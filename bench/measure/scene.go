@@ -15,7 +15,9 @@ type row struct {
 	work    string
 	targets []report.Target
 	measure measurement
-	once    bool // only in the first round, because the work cannot be repeated
+	onStore storeMeasurement // in the place of measure, in the scene of the rivals
+	slow    bool             // see Plan.Spared; only with onStore
+	once    bool             // only in the first round, because the work cannot be repeated
 }
 
 // scene is a pair of servers, and the rows that are measured on them.
@@ -28,6 +30,8 @@ type scene struct {
 	v2      bool   // the servers have the v2 API
 	secure  bool   // the servers also have a URL with TLS
 
+	slow       bool          // see Plan.Spared; scenes with copies are always slow
+	rivals     bool          // the rows compare cairn with ZooKeeper and Consul
 	standalone bool          // the rows start their own servers, and measure only cairn
 	roundTrip  time.Duration // between members, in the place of that of the plan
 }

@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"math/big"
 	"net"
@@ -59,6 +60,13 @@ type way struct {
 // work uses a larger store. The sample also has the cost of the other way.
 func beside(work measurement, w way) measurement {
 	return func(ctx context.Context, s *subject) (report.Sample, error) {
+		if s.plan.SkipPlain {
+			if err := w.begin(ctx, s); err != nil {
+				return nil, err
+			}
+			got, err := work(ctx, s)
+			return got, errors.Join(err, w.end(ctx, s))
+		}
 		var samples [3]report.Sample
 		for i, change := range []func(ctx context.Context, s *subject) error{nil, w.begin, w.end} {
 			if change != nil {
@@ -182,7 +190,7 @@ func addUsers(ctx context.Context, s *subject) error {
 			}
 		}
 		if _, err := a.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: userRole,
-			Perm: &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: []byte("a"),
+			Perm: &authpb.Permission{PermType: authpb.Permission_READWRITE, Key: []byte("/"),
 				RangeEnd: []byte("zz")}}); err != nil {
 			return err
 		}
@@ -211,8 +219,9 @@ func certify(dir string) (flags []string, trust *tls.Config, err error) {
 		NotAfter: time.Now().Add(24 * time.Hour), IsCA: true,
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
-		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		IPAddresses:           []net.IP{net.IPv4(127, 0, 0, 1)}}
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth,
+			x509.ExtKeyUsageClientAuth},
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
 	der, err := x509.CreateCertificate(rand.Reader, cert, cert, &key.PublicKey, key)
 	if err != nil {
 		return nil, nil, err

@@ -19,7 +19,8 @@ type subject struct {
 	*process.Server
 	plan    *Plan
 	members []*process.Server
-	spread  bool // clients connect to all members, and not only to the leader
+	whole   time.Time // since when all members run
+	spread  bool      // clients connect to all members, and not only to the leader
 
 	until <-chan struct{} // if not nil, loop measures at least until it is closed
 

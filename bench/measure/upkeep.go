@@ -25,7 +25,7 @@ type operation func(ctx context.Context, s *subject, c *grpc.ClientConn, into re
 // meantime.
 func disturbed(work operation) measurement {
 	return func(ctx context.Context, s *subject) (sample report.Sample, err error) {
-		s.settle()
+		time.Sleep(s.plan.Settle - s.plan.Warm) // the warm-up is the rest of the pause
 		cs, err := s.dial(ctx, 1)
 		if err != nil {
 			return nil, err

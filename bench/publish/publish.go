@@ -93,6 +93,7 @@ type view struct {
 	Others    []line
 	Missing   []string // labels of rows
 	Failed    []string
+	Rivals    []rivalTable
 
 	Puts   *report.Figure
 	PutOne *report.Figure
@@ -111,6 +112,7 @@ func viewOf(run *report.Report) view {
 	first := func(r row) *report.Figure { return r.figure(run, r.metrics[0]) }
 	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), PutOne: first(putOne),
 		Gets: first(gets), Killed: first(killed), Silent: first(silent)}
+	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
 	for _, r := range rows {
 		if first(r) == nil {
 			v.Missing = append(v.Missing, r.label)

@@ -3,6 +3,7 @@ package publish
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestPagesShowTheKeptRun(t *testing.T) {
 // Each row selects one work of the plan, and the pages stay short when a run has all of them.
 func TestPagesOfACompleteRun(t *testing.T) {
 	run := &report.Report{}
-	for _, r := range rows {
+	for _, r := range slices.Concat(rows, rivalRows) {
 		works := (&measure.Run{Plan: measure.Published(), Want: r.work.MatchString}).Works()
 		if len(works) != 1 {
 			t.Fatalf("%s selects %q", r.work, works)
@@ -37,7 +38,9 @@ func TestPagesOfACompleteRun(t *testing.T) {
 			sample[m] = 123456
 		}
 		rounds := []report.Sample{sample, sample}
-		run.Rows = append(run.Rows, &report.Row{Work: works[0], Etcd: rounds, Cairn: rounds})
+		run.Rows = append(run.Rows, &report.Row{Work: works[0], Etcd: rounds, Cairn: rounds,
+			Rivals: []report.Rival{{Name: report.ZooKeeper, Samples: rounds},
+				{Name: report.Consul, Samples: rounds}}})
 	}
 	pages, err := render(root, run)
 	if err != nil {
@@ -62,7 +65,8 @@ func TestOnlyClearGainsCountAsAhead(t *testing.T) {
 	}
 	rest, found := pages[page], false
 	for _, next := range []string{"| 100/s | 300/s | 3.0 |", "## Where cairn gains little",
-		"| 1.00 s | 2.00 s | 0.50 |", "| 2.5, ranges overlap |", "(etcd 0, cairn 4)",
+		"| 1.00 s | 2.00 s | 0.50, **cairn loses** |", "| 2.5, ranges overlap |",
+		"(etcd 0, cairn 4)",
 		"lacks these rows:\n\n- put, 1 client\n"} {
 		if _, rest, found = strings.Cut(rest, next); !found {
 			t.Fatalf("%q is not at its place in:\n%s", next, pages[page])

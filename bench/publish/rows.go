@@ -42,8 +42,18 @@ var rows = []row{
 		report.Throughput),
 	show("3 members: put to the leader, 1000 c", "3 members: put, 1000 clients",
 		report.Throughput, report.CPUPerOp),
-	show("3 members: put to the leader, 1 c", "3 members: put, 1 client", report.Throughput),
+	show("3 members: put to the leader, 1 c", "3 members: put, 1 client",
+		report.Throughput, report.P99, report.CPUPerOp),
+	show("3 members with TLS and users: kubernetes, 16 c",
+		"3 members, TLS and users: requests as in Kubernetes, 16 clients",
+		report.Throughput, report.CPUPerOp),
+	show("3 members: an idle", "an idle member of 3",
+		report.CPUPerSecond, report.Memory, report.Private),
 	killed, silent,
+	show("3 members: silent leader, cairn's", "silent leader: cairn's Go client with all endpoints",
+		report.Time, report.MaxWrite),
+	show("3 members: silent leader, etcd's", "silent leader: etcd's Go client with all endpoints",
+		report.Time, report.MaxWrite),
 	show("5 ms apart", "3 members, 5 ms apart: 1 client renews many leases at the leader",
 		report.Throughput),
 	show("memory with .* after load", "large store: memory", report.Memory),
@@ -64,7 +74,8 @@ var rows = []row{
 
 // Shows reports whether the page has figures of this work.
 func Shows(work string) bool {
-	return slices.ContainsFunc(rows, func(r row) bool { return r.work.MatchString(work) })
+	return slices.ContainsFunc(slices.Concat(rows, rivalRows),
+		func(r row) bool { return r.work.MatchString(work) })
 }
 
 // figure returns nil if the run lacks it.

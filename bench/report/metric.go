@@ -28,6 +28,9 @@ const (
 	Growth     Metric = "resident, growth"
 	Size       Metric = "size"
 
+	CPUPerSecond Metric = "CPU in a second"
+	Private      Metric = "resident without files"
+
 	Delay       Metric = "delay, p99"
 	MaxDelay    Metric = "delay, longest"
 	OfBackup    Metric = "times that of a backup"
@@ -36,7 +39,7 @@ const (
 )
 
 var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
-	CPUPerOp, Extra, Kept, CPU, Memory, Growth, Size,
+	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew}
 
 func (m Metric) unit() string {
@@ -49,7 +52,7 @@ func (m Metric) unit() string {
 		return "calls"
 	case Kept, Slowed, OfBackup, MemberGrew, RestoreGrew:
 		return "ratio"
-	case Memory, Growth, Size:
+	case Memory, Private, Growth, Size:
 		return "bytes"
 	}
 	return "s"

@@ -17,6 +17,7 @@ type Row struct {
 	Targets []Target `json:"targets"`
 	Etcd    []Sample `json:"etcd"`
 	Cairn   []Sample `json:"cairn"`
+	Rivals  []Rival  `json:"rivals,omitempty"`
 }
 
 // Source says what a published run has measured.

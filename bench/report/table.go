@@ -58,7 +58,7 @@ func (r *Report) head() string {
 }
 
 func (r *Report) lines() (lines [][]string) {
-	for _, row := range r.Rows {
+	for _, row := range r.pairs() {
 		name := row.Work
 		for _, m := range metrics {
 			etcd, cairn := valuesOf(row.Etcd, m), valuesOf(row.Cairn, m)
