@@ -13,6 +13,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/malloc"
 )
 
@@ -85,8 +86,6 @@ func (t *heapTuner) stop() {
 // setPercent keeps the garbage collector right for the size of the heap. It does nothing else,
 // because a late change lets the heap grow by the percentage of a smaller one.
 func (t *heapTuner) setPercent() {
-	ticker := time.NewTicker(tuneInterval)
-	defer ticker.Stop()
 	current := maxGCPercent
 	ceiling := debug.SetMemoryLimit(-1) // of the container
 	soft, follows := ceiling, t.limit != 0 && os.Getenv("GOMEMLIMIT") == ""
@@ -96,7 +95,7 @@ func (t *heapTuner) setPercent() {
 		select {
 		case <-t.quit:
 			return
-		case <-ticker.C:
+		case <-time.After(clock.UntilNext(tuneInterval)):
 		case <-collected:
 			collected = nextCollection()
 		}
@@ -121,14 +120,12 @@ func (t *heapTuner) setPercent() {
 
 // managePages returns free memory while the process is idle.
 func (t *heapTuner) managePages() {
-	ticker := time.NewTicker(tuneInterval)
-	defer ticker.Stop()
 	var idle idleDetector
 	for {
 		select {
 		case <-t.quit:
 			return
-		case <-ticker.C:
+		case <-time.After(clock.UntilNext(tuneInterval)):
 		}
 		if heap := readHeap(); idle.tick(heap.allocated, heap.resident-heap.live) {
 			runtime.GC() // the buffers in a sync.Pool survive one collection

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
@@ -88,7 +89,7 @@ func (h *Host) hear(m cluster.Member, g *hearing) {
 		case <-h.life.stop:
 			return
 		case <-g.wake:
-		case <-time.After(pause):
+		case <-time.After(clock.UntilNext(pause)):
 		}
 	}
 }
@@ -121,12 +122,13 @@ func (h *Host) awaitWitness(ctx context.Context, id cluster.ID) error {
 // progressSaver stores what the replica remembers of other members, until the host stops.
 func (h *Host) progressSaver() {
 	sameTerm := func(a, b cluster.Progress) bool { return a.Member == b.Member && a.Term == b.Term }
-	for last := -saveEvery; h.pause(h.life.ctx, hearEvery) == nil; {
+	for last := -saveEvery; h.pause(h.life.ctx, clock.UntilNext(hearEvery)) == nil; {
 		w, err := h.Witness(h.life.ctx)
 		if err != nil {
 			return
 		}
-		if h.now()-last >= saveEvery || !slices.EqualFunc(w.Others, h.saved.progress, sameTerm) {
+		due := (h.now() - last).Round(hearEvery) >= saveEvery
+		if due || !slices.EqualFunc(w.Others, h.saved.progress, sameTerm) {
 			last = h.now()
 			h.saveProgress(w.Others)
 		}

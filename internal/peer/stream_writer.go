@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // streamKind is the kind of a stream.
@@ -173,7 +175,7 @@ func (l *streamWriter) run(head string) {
 	// An idle stream gets a heartbeat, so that the peer receives something at least every third of
 	// its timeout. This is not known: the peer may have the default.
 	timeout := min(l.p.t.cfg.ReadTimeout, defaultTimeout)
-	tick := time.NewTicker(timeout / 6)
+	tick := time.NewTimer(clock.UntilNext(timeout / 6))
 	defer tick.Stop()
 	var batch []*raftpb.Message
 	err := l.extend()
@@ -194,6 +196,7 @@ func (l *streamWriter) run(head string) {
 		case <-l.wake:
 			continue
 		case <-tick.C:
+			tick.Reset(clock.UntilNext(timeout / 6))
 			if idle {
 				l.w.heartbeat()
 				err = l.flush()

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 const (
@@ -81,13 +83,11 @@ func (b *Budget) Close() {
 func (b *Budget) perConnection() int64 { return b.size / 4 }
 
 func (b *Budget) run() {
-	t := time.NewTicker(sweepEvery)
-	defer t.Stop()
 	for {
 		select {
 		case <-b.quit:
 			return
-		case <-t.C:
+		case <-time.After(clock.UntilNext(sweepEvery)):
 			b.sweep()
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -21,14 +22,12 @@ func newLeaderWatch(b Member, every time.Duration) *leaderWatch {
 	l := &leaderWatch{calls: newCalls(), quit: make(chan struct{}), done: make(chan struct{})}
 	go func() {
 		defer close(l.done)
-		ticker := time.NewTicker(every)
-		defer ticker.Stop()
 		without := 0
 		for {
 			select {
 			case <-l.quit:
 				return
-			case <-ticker.C:
+			case <-time.After(clock.UntilNext(every)):
 			}
 			if b.Leader() != 0 {
 				without = 0

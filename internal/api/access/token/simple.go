@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -55,13 +56,11 @@ func newSimple(cfg Config) *simple {
 		stop:   make(chan struct{}),
 	}
 	s.wg.Go(func() {
-		t := time.NewTicker(sweepEvery)
-		defer t.Stop()
 		for {
 			select {
 			case <-s.stop:
 				return
-			case <-t.C:
+			case <-time.After(clock.UntilNext(sweepEvery)):
 				s.sweep()
 			}
 		}
