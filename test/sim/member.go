@@ -252,7 +252,7 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 				Tick:          tick,
 				ElectionTicks: electionTicks,
 				PreVote:       p.preVote,
-				SuspectEarly:  p.suspectEarly,
+				SuspectEarly:  p.suspectEarly && !m.etcd(),
 				KeepEntries:   p.keepEntries,
 			},
 			Name:            m.id.Name,

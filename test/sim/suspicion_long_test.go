@@ -7,10 +7,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func TestPatienceEnds(t *testing.T) {
@@ -41,10 +37,7 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 		}
 		starve()
 		for s.w.now < 30*time.Minute {
-			m := pick(s.w, s.members)
-			require.NoError(t, s.do(t, m, func(done func(machine.Result)) {
-				m.propose(wire.KindPut, &pb.PutRequest{Key: []byte("k")}, done)
-			}).Err)
+			s.mustPut(t, pick(s.w, s.members))
 			s.run(s.w.span(4 * time.Second))
 		}
 		require.Equal(t, elections, s.rep.Elections)

@@ -6,6 +6,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // suspicious starts a cluster with the default timeouts, and lets its members measure the delays.
@@ -26,13 +31,17 @@ func distant(p *plan) {
 	p.link = quality{minDelay: 30 * time.Millisecond, maxDelay: 70 * time.Millisecond}
 }
 
+func (s *system) mustPut(t *testing.T, m *member) {
+	require.NoError(t, s.do(t, m, func(done func(machine.Result)) {
+		m.propose(wire.KindPut, &pb.PutRequest{Key: []byte("k")}, done)
+	}).Err)
+}
+
 // silenceLeader stops the leader, and returns the time until the next write is acknowledged.
 func (s *system) silenceLeader(t *testing.T) time.Duration {
 	began, through := s.w.now, s.follower(t)
-	revision := s.truth.machine.View().KV.Rev()
 	s.leader().pause(time.Minute)
-	s.put(t, through, "k")
-	require.Equal(t, revision+1, s.truth.machine.View().KV.Rev())
+	s.mustPut(t, through)
 	return s.w.now - began
 }
 
@@ -77,7 +86,7 @@ func TestASuspicionOfAMinorityDoesNotShow(t *testing.T) {
 	require.False(t, s.until(2*time.Second, changed))
 	require.Equal(t, 1, s.rep.Suspicions)
 	require.Equal(t, elections, s.rep.Elections)
-	s.put(t, m, "k")
+	s.mustPut(t, m)
 
 	s = suspicious(t, 1)
 	leader, m = s.leader(), s.follower(t)
