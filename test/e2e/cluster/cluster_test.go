@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"syscall"
@@ -172,8 +173,9 @@ func TestWatcherOutlivesASnapshot(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--snapshot-catchup-entries", "50")
 	behind := g.Followers()[0]
-	w := g.Connect(behind).Watch(within(t, 2*patience), "k", clientv3.WithPrefix(),
-		clientv3.WithCreatedNotify())
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	w := g.Connect(behind).Watch(ctx, "k", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 	require.True(t, (<-w).Created)
 	c := g.Connect(g.Others(behind)...)
 	const n = 2500
@@ -185,6 +187,7 @@ func TestWatcherOutlivesASnapshot(t *testing.T) {
 		require.NoError(t, err)
 	}
 	behind.Signal(syscall.SIGCONT)
+	defer time.AfterFunc(patience, cancel).Stop()
 	seen := 0
 	for r := range w {
 		require.NoError(t, r.Err())

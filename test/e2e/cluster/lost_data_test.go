@@ -103,7 +103,7 @@ func TestWipedMemberEndsWithTheCommandThatReplacesIt(t *testing.T) {
 	}
 
 	complete.Start()
-	printed := regexp.MustCompile(`ctl --endpoints OTHER-MEMBER .*`).FindString(lost.Out.String())
+	printed := regexp.MustCompile(`(?m)^ +cairn (ctl .*)`).FindStringSubmatch(lost.Out.String())[1]
 	replace := exec.CommandContext(process.Within(t, 2*process.Patience), process.Binary,
 		strings.Fields(strings.Replace(printed, "OTHER-MEMBER", complete.URL(), 1))...)
 	out := &process.Output{}

@@ -166,8 +166,9 @@ func TestNoSecretGetsOut(t *testing.T) {
 	must(err)
 	_, err = c.Put(ctx, "binary\xff", value)
 	must(err)
-	session, err := concurrency.NewSession(c)
+	session, err := concurrency.NewSession(c, concurrency.WithTTL(3600))
 	must(err)
+	session.Orphan() // its renewals would use up the lines that the log has for refused calls
 	election := concurrency.NewElection(session, "election-key")
 	must(election.Campaign(ctx, value))
 	must(election.Proclaim(ctx, value))
