@@ -24,9 +24,9 @@ func testFormatMatrix(t *testing.T) {
 		"p": "protobuf"}
 	for args, have := range map[string]string{
 		"get k": "sfjp", "put k v": "sfjp", "del k": "sfjp", "txn": "sfjp",
-		"lease grant 60": "sfj", "lease revoke 694d7550f0e4bb0c": "sfj",
-		"lease timetolive 1": "sfj",
-		"lease list":         "sfj", "lease keep-alive 1": "sfj",
+		"lease grant 60": "sfjp", "lease revoke 694d7550f0e4bb0c": "sfj",
+		"lease timetolive 1": "sfjp",
+		"lease list":         "sfjp", "lease keep-alive 1": "sfjp",
 		"member list": "sfjtp", "member add m --peer-urls http://h:1": "sjp",
 		"member remove 8e9e05c52164694d":                        "sjp",
 		"member update 8e9e05c52164694d --peer-urls http://h:1": "sjp",
