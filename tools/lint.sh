@@ -139,7 +139,7 @@ lint_go() {
 		GOOS='' GOBIN=$cache/golangci-lint-$golangci_version/bin \
 			go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$golangci_version
 	# Findings in the cache have paths, so each working tree needs its own.
-	GOLANGCI_LINT_CACHE=$(git rev-parse --absolute-git-dir)/golangci-lint
+	GOLANGCI_LINT_CACHE=$cache/golangci-cache-$(cksum <<<"$root" | cut -d " " -f 1)
 	export GOLANGCI_LINT_CACHE
 	local module with packages old only failed=0
 	go_runs >"$work/runs"

@@ -1,3 +1,5 @@
+//go:build long
+
 package endpoints_test
 
 import (

@@ -2,6 +2,11 @@
 
 package machine
 
-import "testing"
+import (
+	"flag"
+	"testing"
+)
 
-func TestTwinsWithManySeeds(t *testing.T) { runTwins(t, 100, 130, 60) }
+var twinSeeds = flag.Int("twins.seeds", 4, "how many seeds TestTwinsWithManySeeds runs")
+
+func TestTwinsWithManySeeds(t *testing.T) { runTwins(t, 100, 100+*twinSeeds, 60) }

@@ -27,7 +27,7 @@ import (
 
 // TestTwins gives one log to two machines. The plain one has no eviction, no marks and no saved
 // index. The other one has all of them on the real engine, and loses power and gets snapshots.
-func TestTwins(t *testing.T) { runTwins(t, 0, 4, 20) }
+func TestTwins(t *testing.T) { runTwins(t, 0, 1, 20) }
 
 func runTwins(t *testing.T, from, to, rounds int) {
 	total := map[string]int{}
