@@ -66,6 +66,9 @@ type leadership struct {
 	transfers   []transfer
 	newTerm     bool // the tasks of a leader have not run in this term
 	promoting   bool // a promotion by the leader itself is under way
+	// graceFrom is when the election timeout for a suspected leader ends. An early election must
+	// not shorten the time in which the holders of leases can find another member.
+	graceFrom time.Duration
 }
 
 // members is what the table of members says of this one.
@@ -106,6 +109,7 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 // election timeout decides.
 func (r *Replica) watchLeader(now time.Duration) {
 	if silence := r.node.WatchLeader(now, !r.leaderIsEtcd && !r.besideEtcd()); silence > 0 {
+		r.graceFrom = now - silence + r.electionTimeout()
 		r.event(&LeaderSuspected{Leader: r.leader, Silence: silence})
 	}
 }
@@ -119,7 +123,7 @@ func (r *Replica) termBegan(now time.Duration, term uint64) {
 			if sabotage.On(r.cfg.Sabotage.ResetDeadlines) {
 				d.Reset(now, fullTime(r.view.Leases))
 			}
-			d.Lead(now)
+			d.Lead(max(now, r.graceFrom))
 		})
 		r.event(&LeaderActs{Term: term})
 		r.newTerm = true

@@ -20,6 +20,7 @@ type leading struct {
 	actingTerm uint64
 	led        time.Duration            // when it last began to lead
 	acted      time.Duration            // when it last became the acting leader
+	graceFrom  time.Duration            // when the election timeout for a suspect ends
 	resumed    time.Duration            // when the last pause ended
 	heard      map[uint64]time.Duration // when each member last answered
 	conf       *raftpb.ConfState        // the configuration that raft was last told
@@ -155,10 +156,11 @@ func (m *member) observe(e replica.Event) {
 		}
 	case *replica.LeaderSuspected:
 		m.s.rep.Suspicions++
+		m.graceFrom = m.w.now + m.takes(electionTicks*tick-e.Silence)
 	case *replica.LeaderActs:
 		m.actingTerm, m.acted = e.Term, m.w.now
 		for id, at := range m.ends {
-			m.ends[id] = max(at, m.w.now+time.Second)
+			m.ends[id] = max(at, max(m.w.now, m.graceFrom)+time.Second)
 		}
 	case *replica.LeaseExpired:
 		m.asked[e.ID] = true

@@ -9,14 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPatienceEnds(t *testing.T) {
+func TestPatienceEndsAndGrows(t *testing.T) {
 	if !inShard(0) {
 		return
 	}
 	s := suspicious(t, 1)
 	require.Equal(t, 1, s.electionsAfterAPause())
-	s.run(16 * time.Minute)
+	s.run(21 * time.Minute)
 	require.Equal(t, 1, s.electionsAfterAPause())
+	s.run(21 * time.Minute)
+	require.Zero(t, s.electionsAfterAPause())
 }
 
 // The disks are slow, and members often wait for a processor. Most waits are short, a few take

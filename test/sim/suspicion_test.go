@@ -124,3 +124,16 @@ func TestAFalseSuspicionMakesMembersPatient(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEarlyElectionKeepsTheGraceOfLeases(t *testing.T) {
+	s := suspicious(t, 1)
+	s.do(t, s.leader(), func(done func(machine.Result)) {
+		s.leader().propose(wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 7, TTL: 2}, done)
+	})
+	s.run(1800 * time.Millisecond)
+	lease, silent := s.truth.leases.now[7], s.w.now
+	s.silenceLeader(t)
+	require.True(t, s.until(3*time.Second, func() bool { return lease.ended > 0 }))
+	require.Positive(t, s.rep.Suspicions)
+	require.Greater(t, lease.ended-silent, 1400*time.Millisecond)
+}

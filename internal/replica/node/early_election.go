@@ -15,7 +15,8 @@ import (
 type earlyElection struct {
 	next  time.Duration
 	until time.Duration
-	term  uint64 // an election in a later term delays next
+	term  uint64   // an election in a later term delays next
+	last  Position // of the log, as this member's last pre-vote has told it
 }
 
 // electionStep is the time between the early elections of two members. Members start in the order
@@ -70,8 +71,7 @@ func (n *Node) outranks(request *raftpb.Message) bool {
 		request.GetTerm() != s.GetTerm()+1 || n.stalled || n.lacksCommitted() {
 		return false
 	}
-	l := n.logState()
-	own := Position{Index: l.LastIndex, Term: l.LastTerm}
+	own := n.earlyElection.last
 	other := Position{Index: request.GetIndex(), Term: request.GetLogTerm()}
 	return other.before(own) || other == own && s.ID < request.GetFrom()
 }

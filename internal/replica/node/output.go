@@ -140,6 +140,9 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 			switch m.GetType() {
 			case raftpb.MsgSnap:
 				n.fellBehind(m.GetTo())
+			case raftpb.MsgPreVote:
+				n.earlyElection.last = Position{Index: m.GetIndex(), Term: m.GetLogTerm()}
+				out.Send = append(out.Send, m)
 			case raftpb.MsgVote:
 				requests = append(requests, m)
 			case raftpb.MsgApp:

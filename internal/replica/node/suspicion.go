@@ -16,6 +16,7 @@ const (
 	warmUp         = 5  // election timeouts in which a member only measures
 	shortestWindow = 5 * time.Minute
 	mostDoublings  = 8 // of the window
+	forgiveAfter   = 7 * 24 * time.Hour
 )
 
 // suspicion is what a follower knows of the silence of its leader. A suspicion starts only a
@@ -41,12 +42,16 @@ type gaps struct {
 	longest   time.Duration
 	before    time.Duration
 	began     time.Duration
-	doublings int // a false suspicion adds one, and the end of a window removes one
+	mistaken  time.Duration // when the last false suspicion has ended
+	doublings int           // of the window, one for each false suspicion
 }
 
 func (g *gaps) age(now time.Duration) {
+	if now-g.mistaken >= forgiveAfter {
+		g.doublings = 0
+	}
 	if now-g.began >= shortestWindow<<g.doublings {
-		*g = gaps{before: g.longest, began: now, doublings: max(g.doublings-1, 0)}
+		g.longest, g.before, g.began = 0, g.longest, now
 	}
 }
 
@@ -99,7 +104,8 @@ func (n *Node) measureGaps(now time.Duration) {
 	s.gaps.age(now)
 	if s.returned {
 		if s.suspect != 0 && n.noteGap(now-s.silentSince) {
-			s.gaps.began, s.gaps.doublings = now, min(s.gaps.doublings+1, mostDoublings)
+			s.gaps.began, s.gaps.mistaken = now, now
+			s.gaps.doublings = min(s.gaps.doublings+1, mostDoublings)
 		}
 		s.suspect, s.returned = 0, false
 	}

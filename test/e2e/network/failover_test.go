@@ -100,8 +100,22 @@ func TestLeaderIsStopped(t *testing.T) {
 	s.end()
 }
 
-func TestFollowerIsStopped(t *testing.T) {
+// On a busy machine, members are patient. So this test needs a quiet one.
+func TestASilentLeaderIsReplacedEarly(t *testing.T) {
+	if !*strict {
+		t.Skip("it runs with -strict")
+	}
 	s := newScene(t)
+	time.Sleep(6 * time.Second) // the members measure the delays
+	lead := s.Leader()
+	s.lab.unplug(lead)
+	measured(t, "silent leader: writes resume", 700*time.Millisecond, s.resumed(s.Others(lead)...))
+	require.EqualValues(t, 2, s.logged("the leader is silent"))
+	s.end()
+}
+
+func TestFollowerIsStopped(t *testing.T) {
+	s := newScene(t, steady)
 	s.load = startLoad(s, among)
 	s.load.goesOn()
 	lead := s.Leader()

@@ -39,7 +39,7 @@ func TestLeaderIsCutOff(t *testing.T) {
 }
 
 func TestFollowerIsCutOff(t *testing.T) {
-	s := newScene(t)
+	s := newScene(t, steady)
 	s.load = startLoad(s, among)
 	s.load.goesOn()
 	lead := s.Leader()
@@ -62,7 +62,7 @@ func TestFollowerIsCutOff(t *testing.T) {
 // If two members cannot reach each other, but both reach the third one, the cluster works without
 // an election.
 func TestTwoMembersLoseTheirConnection(t *testing.T) {
-	s := newScene(t)
+	s := newScene(t, steady)
 	s.load = startLoad(s, among)
 	s.load.goesOn()
 	lead := s.Leader()

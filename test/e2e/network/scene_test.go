@@ -27,6 +27,9 @@ const (
 // quick has a short, fixed election timeout.
 var quick = []string{"--heartbeat-interval", "100", "--election-timeout", "500"}
 
+// steady is for tests that require the same leader, also on a busy machine.
+const steady = "--election-timeout=1000"
+
 // scene is a cluster of three members in a lab.
 type scene struct {
 	*process.Group

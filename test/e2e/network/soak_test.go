@@ -29,7 +29,7 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 		t.Cleanup(func() { _ = busy.Wait() })
 	}
 	link := badLink{delay: 50 * time.Millisecond, jitter: 20 * time.Millisecond}
-	both := []*scene{stage(t, everything), stage(t, everything, "--election-timeout=1000")}
+	both := []*scene{stage(t, everything), stage(t, everything, steady)}
 	var first, elections [2]uint64
 	for i, s := range both {
 		s.lab.degrade(s.Members, link)
@@ -55,8 +55,6 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 			s.Members[0].Flags, elections[i], s.logged("leadership is handed over"),
 			s.logged("the leader is silent"), median)
 		require.Greater(t, median, link.delay, "the network is not slow")
-		// A leader with a slow disk hands over on purpose.
-		elections[i] -= min(elections[i], s.logged("leadership is handed over"))
 	}
 	for _, s := range both {
 		s.end()
