@@ -65,7 +65,7 @@ func TestCatchUpBySnapshot(t *testing.T) {
 
 // manyKeysBehind returns a cluster with a member that is down, and lacks catchUpKeys keys.
 func manyKeysBehind(t testing.TB) (s *scene, lead, behind *process.Member) {
-	s = newScene(t, "--snapshot-catchup-entries", "500")
+	s = newScene(t, steady, "--snapshot-catchup-entries", "500")
 	lead = s.Leader()
 	behind = s.Others(lead)[0]
 	behind.Kill()
