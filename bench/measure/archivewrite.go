@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/bench/report"
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
 )
 
@@ -109,8 +109,9 @@ func (a *site) observe(ctx context.Context, last *atomic.Int64) ([]sighting, err
 }
 
 // putAtRate sends puts at the rate of the plan. It returns those that have succeeded, by revision.
+// It uses cairn's client: with a call of gRPC for each put, a small machine misses the rate.
 func (s *subject) putAtRate(ctx context.Context, d time.Duration) ([]sighting, error) {
-	cs, err := s.dial(ctx, max(1, s.plan.Conns/10))
+	c, err := client.New(client.Config{Endpoints: []string{s.Addr}})
 	if err != nil {
 		return nil, err
 	}
@@ -120,15 +121,15 @@ func (s *subject) putAtRate(ctx context.Context, d time.Duration) ([]sighting, e
 	begin := time.Now()
 	for i := range answers {
 		clients.Go(func() {
-			kv, r := pb.NewKVClient(cs[i%len(cs)]), newRand(i)
+			r := newRand(i)
 			for {
 				due := time.Duration(sent.Add(1)) * time.Second / time.Duration(s.plan.ArchiveRate)
 				if time.Sleep(due - time.Since(begin)); time.Since(begin) > d {
 					return
 				}
 				one, cancel := context.WithTimeout(ctx, time.Second) // its leader may be dead
-				resp, err := kv.Put(one, &pb.PutRequest{Key: key("put", r.IntN(s.plan.Space)),
-					Value: randomValue(valueSize, r)})
+				resp, err := c.Put(one, string(key("put", r.IntN(s.plan.Space))),
+					string(randomValue(valueSize, r)))
 				if cancel(); err == nil {
 					answers[i] = append(answers[i], sighting{resp.Header.Revision, time.Now()})
 				}
@@ -141,7 +142,7 @@ func (s *subject) putAtRate(ctx context.Context, d time.Duration) ([]sighting, e
 	if len(all) == 0 {
 		err = errors.New("measure: no put has succeeded")
 	}
-	return all, errors.Join(err, cs.close())
+	return all, errors.Join(err, c.Close())
 }
 
 // writeBase compares the longest write during a base with that during a backup.
