@@ -119,7 +119,7 @@ func (a *Archive) download(ctx context.Context, b *Base, path string, tell Progr
 	if err != nil {
 		return err
 	}
-	parts := a.prefetch(ctx, func(yield func(string, int64) bool) {
+	parts := a.prefetch(ctx, aheadParts, func(yield func(string, int64) bool) {
 		for n := range b.Parts {
 			if !yield(partName(b.Name, n), partBytes) {
 				return

@@ -13,7 +13,8 @@ import (
 // The bounds of the objects that are fetched before a reader needs them.
 const (
 	aheadObjects = 64
-	aheadBytes   = 64 << 20
+	aheadLog     = objectBytes // a replay is slower than a download
+	aheadParts   = 4 * partBytes
 )
 
 // prefetcher gets objects in parallel, and hands them out in order.
@@ -34,7 +35,9 @@ type fetched struct {
 }
 
 // prefetch takes names with their expected sizes.
-func (a *Archive) prefetch(ctx context.Context, names iter.Seq2[string, int64]) *prefetcher {
+func (a *Archive) prefetch(
+	ctx context.Context, aheadBytes int64, names iter.Seq2[string, int64],
+) *prefetcher {
 	p := &prefetcher{queue: make(chan *fetched, aheadObjects),
 		memory: semaphore.NewWeighted(aheadBytes)}
 	p.ctx, p.cancel = context.WithCancel(ctx)
@@ -104,7 +107,7 @@ func (a *Archive) logObjects(
 			return
 		}
 		ctx, cancel := context.WithCancel(ctx)
-		p := a.prefetch(ctx, a.logSizes(ctx, timeline, first, last))
+		p := a.prefetch(ctx, aheadLog, a.logSizes(ctx, timeline, first, last))
 		defer p.close()
 		defer cancel()
 		decoded := make(chan *logObject)

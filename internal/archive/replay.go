@@ -34,12 +34,15 @@ func Replay(m *machine.Machine, entries []*raftpb.Entry, at time.Time,
 		if err == nil && each != nil {
 			err = tellWrites(entries[:n], &eff, at, each)
 		}
+		if err == nil {
+			err = tidy(m)
+		}
 		if err != nil {
 			return err
 		}
 		entries = entries[n:]
 	}
-	return tidy(m)
+	return nil
 }
 
 func tellWrites(
