@@ -32,7 +32,11 @@ func (a *app) snapshotOffline(name string) *cobra.Command {
 				return fmt.Errorf("snapshot %s works on files: use \"etcdutl snapshot %s\"", name,
 					name)
 			}
-			fmt.Fprintf(a.Stderr, "Deprecated: Use `etcdutl snapshot %s` instead.\n\n", name)
+			tool := "etcdutl"
+			if a.Name != "" {
+				tool = "cairn utl"
+			}
+			fmt.Fprintf(a.Stderr, "Deprecated: Use `%s snapshot %s` instead.\n\n", tool, name)
 			args = append([]string{"snapshot", name}, a.withoutGlobals(args)...)
 			if code := a.Offline(args, a.Stdin, a.Stdout, a.Stderr); code != 0 {
 				return silently(code)
