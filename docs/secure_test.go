@@ -83,10 +83,13 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	sh(`until cairn member list | grep -q 'm4.*false'; do kill -0 $PPID; sleep 0.1; done
 		cairn cluster init prod
 		cairn status
-		ls 127.0.0.1/var/lib/cairn-backup/backup-*.db
 		cairn cluster new other --member m1=127.0.0.1`)
 	require.Contains(t, sh("cd prod/clients/shop; ! cairn put k v --cert client.crt --key client.key"),
 		"permission denied")
+	// A restore by root leaves the files to the owner of the directory.
+	require.Empty(t, sh(`mkdir data; [ $UID != 0 ] || command chown 4321 data
+		cairn restore 127.0.0.1/var/lib/cairn-backup/backup-*.db --data-dir data >/dev/null
+		find data ! -uid $(stat -c %u data)`))
 
 	as := func(pair, ca string) *tls.Config {
 		f := tlsfiles.Files{CA: filepath.Join(dir, "prod/ca", ca+".crt")}
@@ -176,7 +179,8 @@ func TestHelpNamesTheTypedCommand(t *testing.T) {
 	t.Parallel()
 	sh := shellIn(t, t.TempDir())
 	listed := regexp.MustCompile(`(?m)^  cairn((?: [a-z][\w-]*)+)`)
-	more := "\n  cairn ctl2 user add\n  cairn utl hashkv"
+	more := "\n  cairn ctl2 user add\n  cairn utl hashkv\n  cairn snapshot restore" +
+		"\n  cairn ctl snapshot status"
 	// One line of the list has only one space before its description.
 	all := listed.FindAllString(strings.ReplaceAll(sh("cairn help"), "start ", "start  ")+more, -1)
 	require.Greater(t, len(all), 30)

@@ -172,6 +172,11 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 	if err != nil {
 		return err
 	}
+	if own { // root often restores into the empty directory of a service, which may be a link
+		if err := datadir.SameOwner(dir.Path, dir.Path+"/", dir.WALPath); err != nil {
+			done.Notes = append(done.Notes, "Give the files to the member's user: "+err.Error())
+		}
+	}
 	for _, note := range done.Notes {
 		fmt.Fprintln(a.Stderr, note)
 	}
