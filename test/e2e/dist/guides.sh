@@ -82,7 +82,7 @@ package() {
 		systemctl restart cairn
 		test "$(etcdctl get old --print-value-only)" = data
 		apt purge cairn
-		test "$(systemctl is-active cairn)" = inactive -a -d /var/lib/cairn/cairn
+		test "$(systemctl is-active cairn)" = inactive -a -d /var/lib/cairn/member
 	EOF
 }
 
