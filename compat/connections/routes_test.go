@@ -48,8 +48,6 @@ func startRoutes(t *testing.T) (all []route) {
 		require.NoError(t, err)
 		secure := ports.Free(t)
 		s.Args = append(s.Args, "--listen-client-urls", "http://"+s.Addr+",https://"+secure)
-		// A write times out after two election timeouts and 5 s. A burst may need longer.
-		s.Args = append(s.Args, "--heartbeat-interval", "100", "--election-timeout", "50000")
 		if server != "etcd" {
 			s.Program, s.Args = cairn, append(s.Args, "--rpc-server", server)
 		}
