@@ -135,7 +135,7 @@ func keyOf(name string) []string {
 
 // needs has the option without which another one is refused or has no effect.
 var needs = map[string][2]string{
-	"listen-client-urls":                {"advertise-client-urls", "http://localhost:2379"},
+	"listen-client-urls":                {"advertise-client-urls", "http://127.0.0.1:2379"},
 	"listen-peer-urls":                  {"name", "a"},
 	"initial-advertise-peer-urls":       {"name", "a"},
 	"discovery-srv-name":                {"discovery-srv", "a"},

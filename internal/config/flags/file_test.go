@@ -84,6 +84,13 @@ func TestAGateWinsOverItsFormerName(t *testing.T) {
 	require.True(t, o.Config.CompactHashCheck)
 }
 
+func TestAWrittenClientURLStays(t *testing.T) {
+	o, err := checkFile(t,
+		"listen-client-urls: http://0.0.0.0:2379\nadvertise-client-urls: "+defaultClientURL)
+	require.NoError(t, err)
+	require.Equal(t, defaultClientURL, o.Settings()["advertise-client-urls"])
+}
+
 func TestFlagsOfEtcd34(t *testing.T) {
 	o, err := check(strings.Fields("--debug --log-package-levels etcdmain=DEBUG --log-output stdout "+
 		"--logger capnslog --experimental-enable-v2v3 /v2 "+

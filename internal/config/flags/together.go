@@ -46,8 +46,9 @@ func (p *parser) combine(fromFile bool) error {
 		if len(c.AdvertiseClientURLs) == 0 {
 			c.AdvertiseClientURLs = defaults.ListenClientURLs
 			p.note(slog.LevelWarn, "advertise-client-urls is not set: clients may get a wrong URL")
+			// A written URL stays: clients reach the published port of a container at localhost.
+			p.advertiseDefaultHost(c.AdvertiseClientURLs, c.ListenClientURLs, defaultClientURL)
 		}
-		p.advertiseDefaultHost(c.AdvertiseClientURLs, c.ListenClientURLs, defaultClientURL)
 	}
 	// The list of the first members must still have the URL of this one.
 	listed := strings.Contains(c.InitialCluster, "//localhost:2380") ||
