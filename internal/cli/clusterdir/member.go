@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // Member is the name and the address of a member.
@@ -20,14 +21,15 @@ type Member struct {
 }
 
 var (
-	// A name becomes a folder and a common name, which has at most 64 characters.
-	validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_.@-]{0,63}$`)
+	// A name becomes a folder and a common name, which has at most 64 characters. checkName
+	// counts them: a count in the expression would cost each process 2.5 MB.
+	validName = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN_.@-]*$`)
 	// The last label has a letter, so that a mistyped IP address is no host name.
 	validHost = regexp.MustCompile(`^(\w[\w-]{0,62}\.)*(\w[\w-]*)?[a-z][\w-]*$`)
 )
 
 func checkName(name string, reserved ...string) error {
-	if !validName.MatchString(name) {
+	if !validName.MatchString(name) || utf8.RuneCountInString(name) > 64 {
 		return fmt.Errorf("invalid name %q: use up to 64 letters, digits and _.@-, "+
 			"and begin with a letter or digit", name)
 	}
