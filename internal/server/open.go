@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
@@ -52,6 +53,9 @@ func (s *Server) open(ctx context.Context) error {
 		return err
 	}
 	s.registry.MustRegister(certCollector(s.tls))
+	if s.cfg.Inspect {
+		s.latencies = latency.NewSet()
+	}
 	metrics := host.NewMetrics(s.registry)
 	data, err := s.openData(ctx, metrics)
 	if err != nil {
@@ -150,6 +154,7 @@ func (s *Server) walOptions(metrics *host.Metrics) wal.Options {
 					"expected-duration", slowSync.String())
 			}
 			s.syncs.Add(d)
+			s.latencies.Syncs.Add(d)
 		},
 		OnWrite: func(n int, d time.Duration) {
 			metrics.WALWrite.Observe(d.Seconds())
@@ -285,6 +290,7 @@ func (s *Server) newRPC() *v3.Server {
 		SlowRequest:      cfg.WarningUnaryRequestDuration,
 		Users:            s.users,
 		Samples:          s.samples,
+		Latencies:        s.latencies,
 		Owners:           s.owners,
 		ClientCertAuth:   cfg.ClientTLS.ClientCertAuth,
 		Traced:           s.tracer != nil,

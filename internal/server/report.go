@@ -33,6 +33,9 @@ func (s *Server) newInspect() *inspect.Server {
 		Name:    s.cfg.ClusterName,
 		Color:   s.cfg.ClusterColor,
 		CanEdit: s.cfg.Console != console.ReadOnly,
+
+		Latencies: s.latencies,
+		Size:      func() int64 { return s.host.Size().Total },
 	})
 }
 

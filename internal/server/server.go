@@ -25,6 +25,7 @@ import (
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -63,6 +64,7 @@ type Server struct {
 	tokens      token.Provider
 	users       *access.Users
 	samples     *access.Samples  // of the latest calls; nil if none are kept
+	latencies   latency.Set      // for the charts of the console
 	owners      *access.Owners   // of leases; nil if none are kept
 	bodies      *listener.Budget // memory of requests that are still arriving
 	readiness   *admin.Readiness

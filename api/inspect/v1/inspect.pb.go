@@ -87,6 +87,7 @@ func (Order) EnumDescriptor() ([]byte, []int) {
 
 type ClusterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Timelines     bool                   `protobuf:"varint,1,opt,name=timelines,proto3" json:"timelines,omitempty"` // the answer also has the figures for charts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -121,6 +122,13 @@ func (*ClusterRequest) Descriptor() ([]byte, []int) {
 	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{0}
 }
 
+func (x *ClusterRequest) GetTimelines() bool {
+	if x != nil {
+		return x.Timelines
+	}
+	return false
+}
+
 type ClusterReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`             // of the cluster, for people (--cluster-name)
@@ -139,6 +147,7 @@ type ClusterReport struct {
 	CanEdit       bool                   `protobuf:"varint,14,opt,name=can_edit,json=canEdit,proto3" json:"can_edit,omitempty"`             // false: members run with --console=read-only
 	User          string                 `protobuf:"bytes,15,opt,name=user,proto3" json:"user,omitempty"`                                   // who called; empty without a user
 	Root          bool                   `protobuf:"varint,16,opt,name=root,proto3" json:"root,omitempty"`                                  // the caller has the role root, or users are off
+	Timelines     []*Timeline            `protobuf:"bytes,17,rep,name=timelines,proto3" json:"timelines,omitempty"`                         // on request; of the members that answer and record one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -283,6 +292,13 @@ func (x *ClusterReport) GetRoot() bool {
 		return x.Root
 	}
 	return false
+}
+
+func (x *ClusterReport) GetTimelines() []*Timeline {
+	if x != nil {
+		return x.Timelines
+	}
+	return nil
 }
 
 type Member struct {
@@ -574,6 +590,108 @@ func (x *Series) GetDbSize() []float64 {
 	return nil
 }
 
+// Timeline is the last hour of a member in steps of 10 seconds, the newest last. All lists have the same
+// length. Steps in which the member did not run are missing. A percentile is 0 if nothing was measured.
+type Timeline struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`                              // ID
+	Ends          []int64                `protobuf:"varint,2,rep,packed,name=ends,proto3" json:"ends,omitempty"`                          // Unix time, by the clock of the member that answers the call
+	Reads         []float32              `protobuf:"fixed32,3,rep,packed,name=reads,proto3" json:"reads,omitempty"`                       // requests a second
+	Writes        []float32              `protobuf:"fixed32,4,rep,packed,name=writes,proto3" json:"writes,omitempty"`                     // requests a second
+	ReadP99       []float32              `protobuf:"fixed32,5,rep,packed,name=read_p99,json=readP99,proto3" json:"read_p99,omitempty"`    // seconds
+	WriteP99      []float32              `protobuf:"fixed32,6,rep,packed,name=write_p99,json=writeP99,proto3" json:"write_p99,omitempty"` // seconds
+	SyncP99       []float32              `protobuf:"fixed32,7,rep,packed,name=sync_p99,json=syncP99,proto3" json:"sync_p99,omitempty"`    // seconds
+	DbSize        []int64                `protobuf:"varint,8,rep,packed,name=db_size,json=dbSize,proto3" json:"db_size,omitempty"`        // bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Timeline) Reset() {
+	*x = Timeline{}
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Timeline) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Timeline) ProtoMessage() {}
+
+func (x *Timeline) ProtoReflect() protoreflect.Message {
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Timeline.ProtoReflect.Descriptor instead.
+func (*Timeline) Descriptor() ([]byte, []int) {
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Timeline) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *Timeline) GetEnds() []int64 {
+	if x != nil {
+		return x.Ends
+	}
+	return nil
+}
+
+func (x *Timeline) GetReads() []float32 {
+	if x != nil {
+		return x.Reads
+	}
+	return nil
+}
+
+func (x *Timeline) GetWrites() []float32 {
+	if x != nil {
+		return x.Writes
+	}
+	return nil
+}
+
+func (x *Timeline) GetReadP99() []float32 {
+	if x != nil {
+		return x.ReadP99
+	}
+	return nil
+}
+
+func (x *Timeline) GetWriteP99() []float32 {
+	if x != nil {
+		return x.WriteP99
+	}
+	return nil
+}
+
+func (x *Timeline) GetSyncP99() []float32 {
+	if x != nil {
+		return x.SyncP99
+	}
+	return nil
+}
+
+func (x *Timeline) GetDbSize() []int64 {
+	if x != nil {
+		return x.DbSize
+	}
+	return nil
+}
+
 // Finding is one problem, or a condition that will become one.
 type Finding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -590,7 +708,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -602,7 +720,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -615,7 +733,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{4}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Finding) GetCode() string {
@@ -681,7 +799,7 @@ type Happening struct {
 
 func (x *Happening) Reset() {
 	*x = Happening{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -693,7 +811,7 @@ func (x *Happening) String() string {
 func (*Happening) ProtoMessage() {}
 
 func (x *Happening) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -706,7 +824,7 @@ func (x *Happening) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Happening.ProtoReflect.Descriptor instead.
 func (*Happening) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{5}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Happening) GetTime() int64 {
@@ -759,7 +877,7 @@ type TreeRequest struct {
 
 func (x *TreeRequest) Reset() {
 	*x = TreeRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -771,7 +889,7 @@ func (x *TreeRequest) String() string {
 func (*TreeRequest) ProtoMessage() {}
 
 func (x *TreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -784,7 +902,7 @@ func (x *TreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRequest.ProtoReflect.Descriptor instead.
 func (*TreeRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{6}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TreeRequest) GetPrefix() []byte {
@@ -852,7 +970,7 @@ type TreePage struct {
 
 func (x *TreePage) Reset() {
 	*x = TreePage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -864,7 +982,7 @@ func (x *TreePage) String() string {
 func (*TreePage) ProtoMessage() {}
 
 func (x *TreePage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -877,7 +995,7 @@ func (x *TreePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreePage.ProtoReflect.Descriptor instead.
 func (*TreePage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{7}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TreePage) GetChildren() []*Child {
@@ -953,7 +1071,7 @@ type Child struct {
 
 func (x *Child) Reset() {
 	*x = Child{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -965,7 +1083,7 @@ func (x *Child) String() string {
 func (*Child) ProtoMessage() {}
 
 func (x *Child) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -978,7 +1096,7 @@ func (x *Child) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Child.ProtoReflect.Descriptor instead.
 func (*Child) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{8}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Child) GetName() []byte {
@@ -1055,7 +1173,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1067,7 +1185,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1080,7 +1198,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{9}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Rate) GetPerSecond() float64 {
@@ -1118,7 +1236,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1248,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1261,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{10}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KeysRequest) GetKey() []byte {
@@ -1201,7 +1319,7 @@ type KeysPage struct {
 
 func (x *KeysPage) Reset() {
 	*x = KeysPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1331,7 @@ func (x *KeysPage) String() string {
 func (*KeysPage) ProtoMessage() {}
 
 func (x *KeysPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1344,7 @@ func (x *KeysPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysPage.ProtoReflect.Descriptor instead.
 func (*KeysPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{11}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *KeysPage) GetRows() []*Row {
@@ -1278,7 +1396,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1290,7 +1408,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1303,7 +1421,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{12}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Row) GetKey() []byte {
@@ -1362,7 +1480,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1374,7 +1492,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1387,7 +1505,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{13}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SearchRequest) GetKey() []byte {
@@ -1445,7 +1563,7 @@ type SearchBatch struct {
 
 func (x *SearchBatch) Reset() {
 	*x = SearchBatch{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1575,7 @@ func (x *SearchBatch) String() string {
 func (*SearchBatch) ProtoMessage() {}
 
 func (x *SearchBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1588,7 @@ func (x *SearchBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchBatch.ProtoReflect.Descriptor instead.
 func (*SearchBatch) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{14}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SearchBatch) GetHits() []*Hit {
@@ -1519,7 +1637,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1531,7 +1649,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1544,7 +1662,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{15}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Hit) GetRow() *Row {
@@ -1580,7 +1698,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1710,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1723,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{16}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HistoryRequest) GetKey() []byte {
@@ -1647,7 +1765,7 @@ type HistoryPage struct {
 
 func (x *HistoryPage) Reset() {
 	*x = HistoryPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1659,7 +1777,7 @@ func (x *HistoryPage) String() string {
 func (*HistoryPage) ProtoMessage() {}
 
 func (x *HistoryPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1672,7 +1790,7 @@ func (x *HistoryPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryPage.ProtoReflect.Descriptor instead.
 func (*HistoryPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{17}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *HistoryPage) GetVersions() []*Version {
@@ -1714,7 +1832,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1726,7 +1844,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1739,7 +1857,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{18}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Version) GetRevision() int64 {
@@ -1823,7 +1941,7 @@ type WatchersRequest struct {
 
 func (x *WatchersRequest) Reset() {
 	*x = WatchersRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1835,7 +1953,7 @@ func (x *WatchersRequest) String() string {
 func (*WatchersRequest) ProtoMessage() {}
 
 func (x *WatchersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1848,7 +1966,7 @@ func (x *WatchersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchersRequest.ProtoReflect.Descriptor instead.
 func (*WatchersRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{19}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *WatchersRequest) GetKey() []byte {
@@ -1883,7 +2001,7 @@ type WatchersPage struct {
 
 func (x *WatchersPage) Reset() {
 	*x = WatchersPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1895,7 +2013,7 @@ func (x *WatchersPage) String() string {
 func (*WatchersPage) ProtoMessage() {}
 
 func (x *WatchersPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1908,7 +2026,7 @@ func (x *WatchersPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchersPage.ProtoReflect.Descriptor instead.
 func (*WatchersPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{20}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WatchersPage) GetWatchers() []*Watcher {
@@ -1948,7 +2066,7 @@ type Watcher struct {
 
 func (x *Watcher) Reset() {
 	*x = Watcher{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2078,7 @@ func (x *Watcher) String() string {
 func (*Watcher) ProtoMessage() {}
 
 func (x *Watcher) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2091,7 @@ func (x *Watcher) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watcher.ProtoReflect.Descriptor instead.
 func (*Watcher) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Watcher) GetMember() string {
@@ -2044,7 +2162,7 @@ type LeasesRequest struct {
 
 func (x *LeasesRequest) Reset() {
 	*x = LeasesRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +2174,7 @@ func (x *LeasesRequest) String() string {
 func (*LeasesRequest) ProtoMessage() {}
 
 func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2069,7 +2187,7 @@ func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesRequest.ProtoReflect.Descriptor instead.
 func (*LeasesRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{22}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LeasesRequest) GetId() int64 {
@@ -2110,7 +2228,7 @@ type LeasesPage struct {
 
 func (x *LeasesPage) Reset() {
 	*x = LeasesPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2122,7 +2240,7 @@ func (x *LeasesPage) String() string {
 func (*LeasesPage) ProtoMessage() {}
 
 func (x *LeasesPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2135,7 +2253,7 @@ func (x *LeasesPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesPage.ProtoReflect.Descriptor instead.
 func (*LeasesPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{23}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LeasesPage) GetLeases() []*Lease {
@@ -2166,7 +2284,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2178,7 +2296,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2191,7 +2309,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Lease) GetId() int64 {
@@ -2246,7 +2364,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2376,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2389,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{25}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *EventsRequest) GetRanges() []*Interval {
@@ -2298,7 +2416,7 @@ type Interval struct {
 
 func (x *Interval) Reset() {
 	*x = Interval{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2310,7 +2428,7 @@ func (x *Interval) String() string {
 func (*Interval) ProtoMessage() {}
 
 func (x *Interval) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2323,7 +2441,7 @@ func (x *Interval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Interval.ProtoReflect.Descriptor instead.
 func (*Interval) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{26}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Interval) GetKey() []byte {
@@ -2352,7 +2470,7 @@ type EventBatch struct {
 
 func (x *EventBatch) Reset() {
 	*x = EventBatch{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2364,7 +2482,7 @@ func (x *EventBatch) String() string {
 func (*EventBatch) ProtoMessage() {}
 
 func (x *EventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2377,7 +2495,7 @@ func (x *EventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventBatch.ProtoReflect.Descriptor instead.
 func (*EventBatch) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{27}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *EventBatch) GetChanges() []*Change {
@@ -2423,7 +2541,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2553,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2566,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{28}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Change) GetTime() int64 {
@@ -2513,7 +2631,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2525,7 +2643,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2538,7 +2656,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{29}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AccessRequest) GetUser() string {
@@ -2590,7 +2708,7 @@ type AccessAnswer struct {
 
 func (x *AccessAnswer) Reset() {
 	*x = AccessAnswer{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2602,7 +2720,7 @@ func (x *AccessAnswer) String() string {
 func (*AccessAnswer) ProtoMessage() {}
 
 func (x *AccessAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2615,7 +2733,7 @@ func (x *AccessAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessAnswer.ProtoReflect.Descriptor instead.
 func (*AccessAnswer) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{30}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AccessAnswer) GetAllowed() bool {
@@ -2670,7 +2788,7 @@ type UserGrant struct {
 
 func (x *UserGrant) Reset() {
 	*x = UserGrant{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2682,7 +2800,7 @@ func (x *UserGrant) String() string {
 func (*UserGrant) ProtoMessage() {}
 
 func (x *UserGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2695,7 +2813,7 @@ func (x *UserGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGrant.ProtoReflect.Descriptor instead.
 func (*UserGrant) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{31}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UserGrant) GetUser() string {
@@ -2724,7 +2842,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2854,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2867,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{32}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Grant) GetRole() string {
@@ -2795,7 +2913,7 @@ type AuditRequest struct {
 
 func (x *AuditRequest) Reset() {
 	*x = AuditRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2807,7 +2925,7 @@ func (x *AuditRequest) String() string {
 func (*AuditRequest) ProtoMessage() {}
 
 func (x *AuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2820,7 +2938,7 @@ func (x *AuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRequest.ProtoReflect.Descriptor instead.
 func (*AuditRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{33}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *AuditRequest) GetKey() []byte {
@@ -2884,7 +3002,7 @@ type AuditPage struct {
 
 func (x *AuditPage) Reset() {
 	*x = AuditPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2896,7 +3014,7 @@ func (x *AuditPage) String() string {
 func (*AuditPage) ProtoMessage() {}
 
 func (x *AuditPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2909,7 +3027,7 @@ func (x *AuditPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditPage.ProtoReflect.Descriptor instead.
 func (*AuditPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{34}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AuditPage) GetLines() []string {
@@ -2944,8 +3062,9 @@ var File_api_inspect_v1_inspect_proto protoreflect.FileDescriptor
 
 const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\n" +
-	"\x1capi/inspect/v1/inspect.proto\x12\x10cairn.inspect.v1\"\x10\n" +
-	"\x0eClusterRequest\"\xef\x03\n" +
+	"\x1capi/inspect/v1/inspect.proto\x12\x10cairn.inspect.v1\".\n" +
+	"\x0eClusterRequest\x12\x1c\n" +
+	"\ttimelines\x18\x01 \x01(\bR\ttimelines\"\xa9\x04\n" +
 	"\rClusterReport\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05color\x18\x02 \x01(\tR\x05color\x12\x0e\n" +
@@ -2965,7 +3084,8 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\fauth_enabled\x18\r \x01(\bR\vauthEnabled\x12\x19\n" +
 	"\bcan_edit\x18\x0e \x01(\bR\acanEdit\x12\x12\n" +
 	"\x04user\x18\x0f \x01(\tR\x04user\x12\x12\n" +
-	"\x04root\x18\x10 \x01(\bR\x04root\"\xe3\x04\n" +
+	"\x04root\x18\x10 \x01(\bR\x04root\x128\n" +
+	"\ttimelines\x18\x11 \x03(\v2\x1a.cairn.inspect.v1.TimelineR\ttimelines\"\xe3\x04\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -2997,7 +3117,16 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x06writes\x18\x02 \x03(\x01R\x06writes\x12\x14\n" +
 	"\x05reads\x18\x03 \x03(\x01R\x05reads\x12\x19\n" +
 	"\bsync_p99\x18\x04 \x03(\x01R\asyncP99\x12\x17\n" +
-	"\adb_size\x18\x05 \x03(\x01R\x06dbSize\"\x8d\x02\n" +
+	"\adb_size\x18\x05 \x03(\x01R\x06dbSize\"\xd0\x01\n" +
+	"\bTimeline\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\tR\x06member\x12\x12\n" +
+	"\x04ends\x18\x02 \x03(\x03R\x04ends\x12\x14\n" +
+	"\x05reads\x18\x03 \x03(\x02R\x05reads\x12\x16\n" +
+	"\x06writes\x18\x04 \x03(\x02R\x06writes\x12\x19\n" +
+	"\bread_p99\x18\x05 \x03(\x02R\areadP99\x12\x1b\n" +
+	"\twrite_p99\x18\x06 \x03(\x02R\bwriteP99\x12\x19\n" +
+	"\bsync_p99\x18\a \x03(\x02R\asyncP99\x12\x17\n" +
+	"\adb_size\x18\b \x03(\x03R\x06dbSize\"\x8d\x02\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06severe\x18\x02 \x01(\bR\x06severe\x12\x14\n" +
@@ -3234,98 +3363,100 @@ func file_api_inspect_v1_inspect_proto_rawDescGZIP() []byte {
 }
 
 var file_api_inspect_v1_inspect_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_api_inspect_v1_inspect_proto_goTypes = []any{
 	(Order)(0),              // 0: cairn.inspect.v1.Order
 	(*ClusterRequest)(nil),  // 1: cairn.inspect.v1.ClusterRequest
 	(*ClusterReport)(nil),   // 2: cairn.inspect.v1.ClusterReport
 	(*Member)(nil),          // 3: cairn.inspect.v1.Member
 	(*Series)(nil),          // 4: cairn.inspect.v1.Series
-	(*Finding)(nil),         // 5: cairn.inspect.v1.Finding
-	(*Happening)(nil),       // 6: cairn.inspect.v1.Happening
-	(*TreeRequest)(nil),     // 7: cairn.inspect.v1.TreeRequest
-	(*TreePage)(nil),        // 8: cairn.inspect.v1.TreePage
-	(*Child)(nil),           // 9: cairn.inspect.v1.Child
-	(*Rate)(nil),            // 10: cairn.inspect.v1.Rate
-	(*KeysRequest)(nil),     // 11: cairn.inspect.v1.KeysRequest
-	(*KeysPage)(nil),        // 12: cairn.inspect.v1.KeysPage
-	(*Row)(nil),             // 13: cairn.inspect.v1.Row
-	(*SearchRequest)(nil),   // 14: cairn.inspect.v1.SearchRequest
-	(*SearchBatch)(nil),     // 15: cairn.inspect.v1.SearchBatch
-	(*Hit)(nil),             // 16: cairn.inspect.v1.Hit
-	(*HistoryRequest)(nil),  // 17: cairn.inspect.v1.HistoryRequest
-	(*HistoryPage)(nil),     // 18: cairn.inspect.v1.HistoryPage
-	(*Version)(nil),         // 19: cairn.inspect.v1.Version
-	(*WatchersRequest)(nil), // 20: cairn.inspect.v1.WatchersRequest
-	(*WatchersPage)(nil),    // 21: cairn.inspect.v1.WatchersPage
-	(*Watcher)(nil),         // 22: cairn.inspect.v1.Watcher
-	(*LeasesRequest)(nil),   // 23: cairn.inspect.v1.LeasesRequest
-	(*LeasesPage)(nil),      // 24: cairn.inspect.v1.LeasesPage
-	(*Lease)(nil),           // 25: cairn.inspect.v1.Lease
-	(*EventsRequest)(nil),   // 26: cairn.inspect.v1.EventsRequest
-	(*Interval)(nil),        // 27: cairn.inspect.v1.Interval
-	(*EventBatch)(nil),      // 28: cairn.inspect.v1.EventBatch
-	(*Change)(nil),          // 29: cairn.inspect.v1.Change
-	(*AccessRequest)(nil),   // 30: cairn.inspect.v1.AccessRequest
-	(*AccessAnswer)(nil),    // 31: cairn.inspect.v1.AccessAnswer
-	(*UserGrant)(nil),       // 32: cairn.inspect.v1.UserGrant
-	(*Grant)(nil),           // 33: cairn.inspect.v1.Grant
-	(*AuditRequest)(nil),    // 34: cairn.inspect.v1.AuditRequest
-	(*AuditPage)(nil),       // 35: cairn.inspect.v1.AuditPage
-	nil,                     // 36: cairn.inspect.v1.Finding.ValuesEntry
-	nil,                     // 37: cairn.inspect.v1.Happening.ValuesEntry
+	(*Timeline)(nil),        // 5: cairn.inspect.v1.Timeline
+	(*Finding)(nil),         // 6: cairn.inspect.v1.Finding
+	(*Happening)(nil),       // 7: cairn.inspect.v1.Happening
+	(*TreeRequest)(nil),     // 8: cairn.inspect.v1.TreeRequest
+	(*TreePage)(nil),        // 9: cairn.inspect.v1.TreePage
+	(*Child)(nil),           // 10: cairn.inspect.v1.Child
+	(*Rate)(nil),            // 11: cairn.inspect.v1.Rate
+	(*KeysRequest)(nil),     // 12: cairn.inspect.v1.KeysRequest
+	(*KeysPage)(nil),        // 13: cairn.inspect.v1.KeysPage
+	(*Row)(nil),             // 14: cairn.inspect.v1.Row
+	(*SearchRequest)(nil),   // 15: cairn.inspect.v1.SearchRequest
+	(*SearchBatch)(nil),     // 16: cairn.inspect.v1.SearchBatch
+	(*Hit)(nil),             // 17: cairn.inspect.v1.Hit
+	(*HistoryRequest)(nil),  // 18: cairn.inspect.v1.HistoryRequest
+	(*HistoryPage)(nil),     // 19: cairn.inspect.v1.HistoryPage
+	(*Version)(nil),         // 20: cairn.inspect.v1.Version
+	(*WatchersRequest)(nil), // 21: cairn.inspect.v1.WatchersRequest
+	(*WatchersPage)(nil),    // 22: cairn.inspect.v1.WatchersPage
+	(*Watcher)(nil),         // 23: cairn.inspect.v1.Watcher
+	(*LeasesRequest)(nil),   // 24: cairn.inspect.v1.LeasesRequest
+	(*LeasesPage)(nil),      // 25: cairn.inspect.v1.LeasesPage
+	(*Lease)(nil),           // 26: cairn.inspect.v1.Lease
+	(*EventsRequest)(nil),   // 27: cairn.inspect.v1.EventsRequest
+	(*Interval)(nil),        // 28: cairn.inspect.v1.Interval
+	(*EventBatch)(nil),      // 29: cairn.inspect.v1.EventBatch
+	(*Change)(nil),          // 30: cairn.inspect.v1.Change
+	(*AccessRequest)(nil),   // 31: cairn.inspect.v1.AccessRequest
+	(*AccessAnswer)(nil),    // 32: cairn.inspect.v1.AccessAnswer
+	(*UserGrant)(nil),       // 33: cairn.inspect.v1.UserGrant
+	(*Grant)(nil),           // 34: cairn.inspect.v1.Grant
+	(*AuditRequest)(nil),    // 35: cairn.inspect.v1.AuditRequest
+	(*AuditPage)(nil),       // 36: cairn.inspect.v1.AuditPage
+	nil,                     // 37: cairn.inspect.v1.Finding.ValuesEntry
+	nil,                     // 38: cairn.inspect.v1.Happening.ValuesEntry
 }
 var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
 	3,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
-	5,  // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
-	6,  // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
-	4,  // 3: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
-	36, // 4: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
-	37, // 5: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
-	0,  // 6: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
-	9,  // 7: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
-	9,  // 8: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
-	9,  // 9: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
-	10, // 10: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
-	10, // 11: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
-	13, // 12: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
-	16, // 13: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
-	13, // 14: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
-	19, // 15: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
-	22, // 16: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
-	25, // 17: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
-	27, // 18: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
-	29, // 19: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
-	33, // 20: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
-	32, // 21: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
-	27, // 22: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
-	27, // 23: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
-	33, // 24: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
-	1,  // 25: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
-	7,  // 26: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
-	11, // 27: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
-	14, // 28: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
-	17, // 29: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
-	20, // 30: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
-	23, // 31: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
-	26, // 32: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
-	30, // 33: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
-	34, // 34: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
-	2,  // 35: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
-	8,  // 36: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
-	12, // 37: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
-	15, // 38: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
-	18, // 39: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
-	21, // 40: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
-	24, // 41: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
-	28, // 42: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
-	31, // 43: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
-	35, // 44: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
-	35, // [35:45] is the sub-list for method output_type
-	25, // [25:35] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	6,  // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
+	7,  // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
+	5,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
+	4,  // 4: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
+	37, // 5: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
+	38, // 6: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
+	0,  // 7: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
+	10, // 8: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
+	10, // 9: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
+	10, // 10: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
+	11, // 11: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
+	11, // 12: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
+	14, // 13: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
+	17, // 14: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
+	14, // 15: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
+	20, // 16: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
+	23, // 17: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
+	26, // 18: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
+	28, // 19: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
+	30, // 20: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
+	34, // 21: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
+	33, // 22: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
+	28, // 23: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
+	28, // 24: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
+	34, // 25: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
+	1,  // 26: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
+	8,  // 27: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
+	12, // 28: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
+	15, // 29: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
+	18, // 30: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
+	21, // 31: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
+	24, // 32: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
+	27, // 33: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
+	31, // 34: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
+	35, // 35: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
+	2,  // 36: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
+	9,  // 37: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
+	13, // 38: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
+	16, // 39: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
+	19, // 40: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
+	22, // 41: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
+	25, // 42: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
+	29, // 43: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
+	32, // 44: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
+	36, // 45: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
+	36, // [36:46] is the sub-list for method output_type
+	26, // [26:36] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_inspect_proto_init() }
@@ -3339,7 +3470,7 @@ func file_api_inspect_v1_inspect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_inspect_proto_rawDesc), len(file_api_inspect_v1_inspect_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -35,13 +35,19 @@ type latest struct {
 
 // Cluster implements inspectpb.InspectServer.
 func (s *Server) Cluster(
-	ctx context.Context, _ *inspectpb.ClusterRequest,
+	ctx context.Context, q *inspectpb.ClusterRequest,
 ) (*inspectpb.ClusterReport, error) {
 	who, root, err := s.caller(ctx)
 	if err != nil {
 		return nil, err
 	}
+	var timelines []*inspectpb.Timeline
+	var asking sync.WaitGroup // at the same time, so that a silent member delays the call only once
+	if q.GetTimelines() {
+		asking.Go(func() { timelines = s.timelines(ctx) })
+	}
 	r := s.report(ctx)
+	asking.Wait()
 	v := s.member.View()
 	keys := v.KV.Keys()
 	if !root {
@@ -65,6 +71,7 @@ func (s *Server) Cluster(
 		CanEdit:     s.cfg.CanEdit,
 		User:        who.User,
 		Root:        root,
+		Timelines:   timelines,
 	}, nil
 }
 

@@ -15,6 +15,8 @@ import (
 const (
 	seriesLength   = 60  // minutes
 	mostHappenings = 100 // of one member, and in one answer
+	// mostCompactions keeps frequent compactions from pushing elections and alarms out.
+	mostCompactions = 20
 )
 
 // minute has the figures of one minute.
@@ -35,7 +37,7 @@ type happening struct {
 
 // subject is what the event is about. It is the same for all members that see it.
 func (h *happening) subject() string {
-	for _, name := range []string{"to", "from", "revision", "member", "alarm"} {
+	for _, name := range []string{"term", "to", "from", "revision", "member", "alarm"} {
 		if v := h.Values[name]; v != "" {
 			return v
 		}
@@ -59,6 +61,7 @@ type past struct {
 // state is what the next look is compared with.
 type state struct {
 	leader    cluster.ID
+	term      uint64
 	compacted int64
 	members   map[cluster.ID]cluster.Member
 	alarms    []string
@@ -67,7 +70,7 @@ type state struct {
 
 func stateOf(v *machine.View, leader cluster.ID) *state {
 	s := &state{leader: leader, compacted: v.KV.CompactRev(), auth: v.Auth.Enabled,
-		members: map[cluster.ID]cluster.Member{}}
+		term: v.Term, members: map[cluster.ID]cluster.Member{}}
 	for _, m := range v.Cluster.Members() {
 		s.members[m.ID] = m
 	}
@@ -81,6 +84,14 @@ func (p *past) happened(now time.Time, code, what string, values map[string]stri
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.happenings = append(p.happenings, happening{now, code, what, values})
+	for i, n := len(p.happenings)-1, 0; i >= 0; i-- {
+		if p.happenings[i].Code != "compaction" {
+			continue
+		}
+		if n++; n > mostCompactions {
+			p.happenings = slices.Delete(p.happenings, i, i+1)
+		}
+	}
 	if len(p.happenings) > mostHappenings {
 		p.happenings = slices.Clone(p.happenings[1:])
 	}
@@ -113,6 +124,13 @@ func (p *past) compare(s *state, now time.Time) {
 		p.happened(now, "leader",
 			fmt.Sprintf("the leader is %s, and was %s", name(s.leader), name(old.leader)),
 			map[string]string{"to": name(s.leader), "from": name(old.leader)})
+	}
+	// A member also finds a leader without an election, and a leader can be elected again.
+	if s.leader == 0 {
+		s.term = old.term // until the winner is known
+	} else if s.term > old.term {
+		p.happened(now, "election", name(s.leader)+" was elected",
+			map[string]string{"term": fmt.Sprint(s.term), "to": name(s.leader)})
 	}
 	if s.compacted > old.compacted {
 		p.happened(now, "compaction", fmt.Sprintf("the history below revision %d was removed", s.compacted),
@@ -199,7 +217,7 @@ func merge(all []told) []told {
 	for _, h := range all {
 		same := h.Code != "start" && slices.ContainsFunc(out, func(o told) bool {
 			return o.Code == h.Code && o.subject() == h.subject() &&
-				h.Time.Sub(o.Time) < sameWithin &&
+				(h.Time.Sub(o.Time) < sameWithin || h.Code == "election") &&
 				o.member != h.member
 		})
 		if !same {

@@ -54,6 +54,7 @@ var asked = map[string]interface {
 	ownersQuestion.name:   ownersQuestion,
 	auditQuestion.name:    auditQuestion,
 	ratesQuestion.name:    ratesQuestion,
+	timelineQuestion.name: timelineQuestion,
 }
 
 // ServePeer answers the question of another member, below PeerPath.

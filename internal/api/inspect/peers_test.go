@@ -21,6 +21,7 @@ import (
 func FuzzQuestions(f *testing.F) {
 	for _, q := range []string{
 		`report {}`,
+		`timeline {}`,
 		`authors {"key":"YQ==","deleted":{"2":false}}`,
 		`watchers {"range":{"lo":"YQ=="},"readable":[{}],"limit":-1}`,
 		`leases {"keyless":true,"readable":[{}],"limit":-5}`,

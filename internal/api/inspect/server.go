@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -46,6 +47,9 @@ type Config struct {
 	Audit  *audit.Log     // nil without an audit log
 	// Samples are the reads and writes of the last minute; nil if none are kept.
 	Samples *access.Samples
+	// Latencies and Size, the bytes of the database, are what the timeline records.
+	Latencies latency.Set
+	Size      func() int64
 	// Name and Color of the cluster are for people.
 	Name  string
 	Color string
@@ -64,6 +68,8 @@ type Server struct {
 	growth   growth
 	counted  counted
 	past     past
+	timeline timeline
+	charted  latestTimelines
 	searches chan struct{} // has an element for each running search
 	auditing chan struct{} // has an element while the audit log is read
 }
@@ -82,6 +88,7 @@ func (s *Server) Run(stop <-chan struct{}) {
 		now, v := time.Now(), s.member.View()
 		s.moments.note(v.KV.Rev(), now)
 		s.past.compare(stateOf(v, s.member.Leader()), now)
+		s.timeline.note(now, &s.cfg)
 		if now.Sub(ended) >= time.Minute {
 			s.growth.add(measure(v.KV, now))
 			if !ended.IsZero() {
