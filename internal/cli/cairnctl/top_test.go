@@ -96,6 +96,8 @@ func TestHeadlines(t *testing.T) {
 		"Writes do not work: there is": {},
 		"Writes do not work: the quota": {Members: leader, Findings: []*inspectpb.Finding{
 			{Code: "alarm-nospace", Severe: true}}},
+		"Writes may fail": {Members: leader, Findings: []*inspectpb.Finding{
+			{Code: "disk-full", Severe: true}}},
 	} {
 		text, _ := headline(r)
 		require.Contains(t, text, want)

@@ -206,7 +206,7 @@ func headline(r *inspectpb.ClusterReport) (text, colour string) {
 	codes := map[string]bool{}
 	severe := false
 	for _, f := range r.Findings {
-		codes[f.Code] = true
+		codes[f.Code] = codes[f.Code] || f.Severe
 		severe = severe || f.Severe
 	}
 	leads := slices.ContainsFunc(r.Members, func(m *inspectpb.Member) bool { return m.Leader })
@@ -215,6 +215,8 @@ func headline(r *inspectpb.ClusterReport) (text, colour string) {
 		return "Writes do not work: there is no leader (d)", terminal.Red
 	case codes["alarm-nospace"]:
 		return "Writes do not work: the quota is used up (d)", terminal.Red
+	case codes["disk-full"], codes["disk-hangs"], codes["cannot-write"], codes["alarm-corrupt"]:
+		return "Writes may fail (d)", terminal.Red
 	case severe && n == 1:
 		return "Works. One thing to do soon (d)", terminal.Red
 	case severe:
