@@ -22,7 +22,7 @@ export function rate(n: number): string {
   return decimals(digits).format(n);
 }
 
-const units = ["B", "KB", "MB", "GB", "TB"];
+const units = ["B", "kB", "MB", "GB", "TB"];
 
 export function size(bytes: number): string {
   let n = Math.abs(bytes);
@@ -36,9 +36,22 @@ export const growth = (bytes: number): string => (bytes > 0 ? `+${size(bytes)}` 
 
 /** seconds formats a short time: 2.1 ms, 48 ms, 1.2 s. */
 export function seconds(s: number): string {
+  if (s < 0.001) return `${(s * 1000).toFixed(2)} ms`;
   if (s < 0.01) return `${(s * 1000).toFixed(1)} ms`;
   return s < 1 ? `${(s * 1000).toFixed(0)} ms` : `${s.toFixed(1)} s`;
 }
+
+/** sizeTick and timeTick write the round numbers of an axis exactly: 1.25 MB, 12.5 ms. */
+export function sizeTick(bytes: number): string {
+  const unit = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  return `${decimals(2).format(bytes / 1000 ** unit)} ${units[unit]}`;
+}
+
+export const timeTick = (s: number): string =>
+  s < 1 ? `${decimals(2).format(s * 1000)} ms` : `${decimals(2).format(s)} s`;
+
+export const minuteOf = (ms: number): string =>
+  format("minute", (l) => new Intl.DateTimeFormat(l, { timeStyle: "short", hourCycle: "h23" })).format(ms);
 
 /** span formats a time between two moments in one unit: 41 s, 3 h, 12 d. */
 export function span(s: number): string {

@@ -1,4 +1,5 @@
 // The frame around all pages: the bar with the name of the cluster, the entries on the left, and what lies over a page.
+import { Activity, ChartLine, Gauge, KeyRound, LayoutDashboard, ScrollText, ShieldCheck } from "lucide-preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { needsLogin, token } from "./api.ts";
 import { type Page, available, pageOf, pages } from "./pages.ts";
@@ -26,7 +27,7 @@ import { Notes, Questions } from "./parts/dialog.tsx";
 import { Mark } from "./parts/mark.tsx";
 import { Choice, Menu } from "./parts/small.tsx";
 import { dark, lang, letters, theme } from "./prefs.ts";
-import { address, go, route } from "./route.ts";
+import { address, route } from "./route.ts";
 import { Search, searching } from "./search.tsx";
 import { signOut } from "./session.ts";
 import { ShortcutHelp, helping, listenToKeys } from "./shortcuts.tsx";
@@ -41,6 +42,26 @@ const views: Record<string, () => preact.JSX.Element> = {
   limits: Limits,
   audit: Audit,
 };
+
+const icons = {
+  overview: ChartLine,
+  keys: KeyRound,
+  prefixes: LayoutDashboard,
+  live: Activity,
+  access: ShieldCheck,
+  limits: Gauge,
+  audit: ScrollText,
+};
+
+function PageName({ of }: { of: Page }) {
+  const Icon = icons[of];
+  return (
+    <>
+      <Icon />
+      {t.pages[of]}
+    </>
+  );
+}
 
 export function Frame() {
   useLayoutEffect(listenToKeys, []);
@@ -59,7 +80,12 @@ export function Frame() {
       <div class="body">
         <Rail page={page} />
         <main id="main" tabIndex={-1} class={page}>
-          {page !== "overview" && <h1 class="unseen">{t.pages[page as Page]}</h1>}
+          {View !== Overview && (
+            <header class="title">
+              <h1>{t.pages[page as Page]}</h1>
+              <p class="quiet">{t.about[page as keyof typeof t.about]}</p>
+            </header>
+          )}
           <Warnings />
           {(report.value || !needsLogin.value) && <View />}
         </main>
@@ -147,27 +173,21 @@ function TopBar() {
 }
 
 function Rail({ page }: { page: string }) {
-  const open = pages.filter((p) => available(p));
   return (
-    <>
-      <nav class="rail" aria-label={t.navigation}>
-        {pages.map((p) =>
-          available(p) ? (
-            <a key={p} href={address(p)} aria-current={p === page ? "page" : undefined}>
-              {t.pages[p]}
-            </a>
-          ) : (
-            <span key={p} title={t.needsRoot}>
-              {t.pages[p]}
-            </span>
-          ),
-        )}
-        <Connected />
-      </nav>
-      <nav class="pages" aria-label={t.navigation}>
-        <Choice label={t.navigation} value={page} options={open.map((p) => [p, t.pages[p]])} onChange={(p) => go(p)} />
-      </nav>
-    </>
+    <nav class="rail" aria-label={t.navigation}>
+      {pages.map((p) =>
+        available(p) ? (
+          <a key={p} href={address(p)} aria-current={p === page ? "page" : undefined}>
+            <PageName of={p} />
+          </a>
+        ) : (
+          <span key={p} title={t.needsRoot}>
+            <PageName of={p} />
+          </span>
+        ),
+      )}
+      <Connected />
+    </nav>
   );
 }
 

@@ -17,6 +17,18 @@ export interface ClusterReport {
   can_edit?: boolean;
   user?: string;
   root?: boolean;
+  timelines?: Timeline[];
+}
+
+export interface Timeline {
+  member: string;
+  ends: string[];
+  reads: number[];
+  writes: number[];
+  read_p99: number[];
+  write_p99: number[];
+  sync_p99: number[];
+  db_size: string[];
 }
 
 export interface Member {

@@ -16,6 +16,14 @@ test("an English sentence has at most 15 words", () => {
   for (const s of sentences(en)) assert.ok(s.split(/\s+/).length <= 15, s);
 });
 
+test("one of something is no plural", () => {
+  for (const [name, text] of Object.entries(en)) {
+    if (typeof text !== "function") continue;
+    const one = /toLocaleString|\bs\(/.test(text.toString()) ? 1 : "1";
+    assert.doesNotMatch(text(one, one, one), /\b1 (key|byte|change|revision|line|user|lease|watcher)s/, name);
+  }
+});
+
 test("Chinese texts use Chinese punctuation", () => {
   for (const s of sentences(zh)) assert.doesNotMatch(s, /[\u4e00-\u9fff] ?[,.;:?!]|[,;:?!] ?[\u4e00-\u9fff]/, s);
 });

@@ -81,15 +81,17 @@ function Question() {
           ]}
           onChange={(v) => change({ do: v === "read" ? undefined : v }, true)}
         />
-        <input
-          class="grow mono"
-          data-key="/"
-          aria-label={t.key}
-          placeholder={t.keyOrPrefix}
-          value={show(k)}
-          onChange={set("k")}
-        />
-        <span>?</span>
+        <span class="subject">
+          <input
+            class="grow mono"
+            data-key="/"
+            aria-label={t.key}
+            placeholder={t.keyOrPrefix}
+            value={show(k)}
+            onChange={set("k")}
+          />
+          <span>{t.questionMark}</span>
+        </span>
       </div>
       <Load from={one}>
         {(a) => (

@@ -4,7 +4,8 @@ import { inspect } from "../api.ts";
 import { fromBase64, fromText, range, reveal, show } from "../bytes.ts";
 import { clock, count } from "../format.ts";
 import { useLoad } from "../load.ts";
-import { Choice, Empty, KeyName, Load, Scroll } from "../parts/small.tsx";
+import { Scroll } from "../parts/scroll.tsx";
+import { Choice, Empty, KeyName, Load } from "../parts/small.tsx";
 import { change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { AuditPage } from "../types.ts";
@@ -53,13 +54,14 @@ export function Audit() {
             ["admin", t.administration],
           ]}
         />
-        <input
-          type="datetime-local"
-          aria-label={t.fromTime}
-          title={t.fromTime}
-          value={from}
-          onChange={(e) => change({ from: e.currentTarget.value || undefined }, true)}
-        />
+        <label class="beside">
+          {t.fromTime}
+          <input
+            type="datetime-local"
+            value={from}
+            onChange={(e) => change({ from: e.currentTarget.value || undefined }, true)}
+          />
+        </label>
         <button type="button" data-key="r" onClick={found.refresh}>
           {t.refresh}
         </button>

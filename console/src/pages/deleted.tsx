@@ -104,7 +104,7 @@ function Rows({ keys }: { keys: Deleted[] }) {
           <tr>
             <th>{t.key}</th>
             <th>{t.value}</th>
-            <th class="n">{t.size}</th>
+            <th class="n">{t.valueSize}</th>
             <th class="n">{t.deletedAt}</th>
           </tr>
         </thead>

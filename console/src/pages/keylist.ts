@@ -102,6 +102,8 @@ interface Level {
 }
 
 const levelRows = 200;
+const fewRows = 20;
+const mostDescents = 16; // levels that open by themselves, one below the other
 
 /** Tree is the prefixes below a prefix. A level is loaded when it is opened, and goes on when its end is shown. */
 export class Tree {
@@ -153,7 +155,7 @@ export class Tree {
     }
   }
 
-  private async load(prefix: Bytes, from?: string): Promise<void> {
+  private async load(prefix: Bytes, from?: string, descents = 0): Promise<void> {
     if (this.busy.has(prefix)) return;
     this.busy.add(prefix);
     const old = this.levels.get(prefix);
@@ -166,11 +168,29 @@ export class Tree {
       if (prefix === this.prefix) this.total = a.total;
       this.error = undefined;
       this.loaded = true;
+      if (!old?.children.length && descents < mostDescents) await this.descend(a, descents + 1);
     } catch (e) {
       this.error = e as CallError;
     }
     this.busy.delete(prefix);
     if (!this.stop.signal.aborted) this.flatten();
+  }
+
+  /**
+   * descend opens a row that leaves no choice, or is only the separator. It also opens a row with nearly all keys,
+   * unless its children would push the other rows off the screen.
+   */
+  private async descend({ children = [], total }: TreePage, descents: number): Promise<void> {
+    const folders = children.filter((c) => !c.is_key);
+    for (const folder of folders) {
+      const name = fromBase64(folder.name);
+      const part = num(folder.keys) / num(total?.keys);
+      const only = name === this.separator || (folders.length === 1 && part > 0.5);
+      if (!only && part < 0.9) continue;
+      if (only) this.opened.add(name);
+      await this.load(name, undefined, descents);
+      if (!only && (this.levels.get(name)?.children.length ?? Infinity) <= fewRows) this.opened.add(name);
+    }
   }
 
   private flatten(): void {

@@ -1,11 +1,12 @@
 // Keys: the tree or the list on the left, the chosen key on the right.
+import { FileText, Folder, FolderOpen } from "lucide-preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { num } from "../api.ts";
 import { type Bytes, show, typed } from "../bytes.ts";
 import { editing, report, settings } from "../cluster.ts";
 import { count, size } from "../format.ts";
 import { List, rowHeight } from "../parts/list.tsx";
-import { Choice, Empty, Failure, Menu } from "../parts/small.tsx";
+import { Choice, Empty, Failure, Menu, Share } from "../parts/small.tsx";
 import { change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { KeyPanel } from "../value/panel.tsx";
@@ -96,14 +97,15 @@ function Prefix({ value }: { value: Bytes }) {
 }
 
 const Separator = ({ value }: { value: Bytes }) => (
-  <input
-    class="short mono"
-    aria-label={t.separator}
-    title={t.separator}
-    value={show(value)}
-    maxLength={8}
-    onChange={(e) => change({ sep: e.currentTarget.value === "/" ? undefined : typed(e.currentTarget.value) })}
-  />
+  <label class="beside">
+    {t.separator}
+    <input
+      class="short mono"
+      value={show(value)}
+      maxLength={8}
+      onChange={(e) => change({ sep: e.currentTarget.value === "/" ? undefined : typed(e.currentTarget.value) })}
+    />
+  </label>
 );
 
 /** up leaves the prefix: one level up in the tree. */
@@ -196,12 +198,16 @@ function KeyTree({ prefix, sep, chosen }: { prefix: Bytes; sep: Bytes; chosen?: 
               <>
                 <span class="name" style={{ paddingLeft: `${n.depth * 16}px` }}>
                   <i class={n.is_key ? "twist none" : n.open ? "twist open" : "twist"} />
+                  {n.is_key ? <FileText /> : n.open ? <FolderOpen /> : <Folder />}
                   <span class="key" title={show(n.name)}>
                     {show(short(n))}
                   </span>
                 </span>
-                <span class="n quiet">{n.is_key ? "" : count(num(n.keys))}</span>
-                <span class="n">{size(num(n.bytes))}</span>
+                <span class="n quiet">{n.is_key ? "" : t.keyCount(count(num(n.keys)))}</span>
+                <span class="n" title={t.namesAndValues}>
+                  {size(num(n.bytes))}
+                </span>
+                <Share part={num(n.bytes)} whole={num(tree.total?.bytes)} />
               </>
             );
           }}
@@ -243,7 +249,9 @@ function KeyRows({ prefix, chosen }: { prefix: Bytes; chosen?: Bytes }) {
                 <span class={r.name === chosen ? "name key here" : "name key"} title={show(r.name)}>
                   {show(r.name)}
                 </span>
-                <span class="n">{size(num(r.size))}</span>
+                <span class="n" title={t.namesAndValues}>
+                  {size(r.name.length + num(r.size))}
+                </span>
               </>
             );
           }}

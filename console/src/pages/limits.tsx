@@ -6,7 +6,8 @@ import { editing } from "../cluster.ts";
 import { count, percentOf, size } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
-import { Empty, Load, Menu, Scroll } from "../parts/small.tsx";
+import { Scroll } from "../parts/scroll.tsx";
+import { Empty, Load, Menu } from "../parts/small.tsx";
 import { route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 
@@ -38,14 +39,13 @@ export function Limits() {
   };
   return (
     <>
-      <header class="bar">
-        <p class="grow">{t.limitsText}</p>
-        {editing.value && (
+      {editing.value && (
+        <header class="bar">
           <button type="button" data-key="n" onClick={() => setForm({ kind: "prefix", name: toBase64(asked ?? "") })}>
             {t.addLimit}
           </button>
-        )}
-      </header>
+        </header>
+      )}
       <Load from={found}>
         {({ limits = [] }) =>
           limits.length === 0 ? (

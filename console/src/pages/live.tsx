@@ -7,7 +7,8 @@ import { editing } from "../cluster.ts";
 import { clock, count, rate, size, span } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { ask, tell, tellError } from "../parts/dialog.tsx";
-import { Empty, Failure, KeyName, Load, Tabs, Scroll } from "../parts/small.tsx";
+import { Scroll } from "../parts/scroll.tsx";
+import { Empty, Failure, KeyName, Load, Tabs } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { rangeName } from "./ranges.ts";
@@ -298,7 +299,7 @@ function Events({ prefix }: { prefix: Bytes }) {
                 <th>{t.time}</th>
                 <th>{t.change}</th>
                 <th>{t.key}</th>
-                <th class="n">{t.size}</th>
+                <th class="n">{t.valueSize}</th>
                 <th class="n">{t.revision}</th>
               </tr>
             </thead>

@@ -1,13 +1,19 @@
 // Is the cluster healthy? If not, what should I type?
+import { Crown } from "lucide-preact";
 import { num } from "../api.ts";
 import { here, leader, refreshCluster, report } from "../cluster.ts";
 import { count, percentOf, rate, seconds, size, span, utc } from "../format.ts";
-import { Command, Load, Menu, Scroll, Spark, Time } from "../parts/small.tsx";
+import { Swatch } from "../parts/chart.tsx";
+import { HealthIcon, healthOf } from "../parts/health.tsx";
+import { Scroll } from "../parts/scroll.tsx";
+import { Command, Load, Menu, Time } from "../parts/small.tsx";
 import { finding, happening } from "../texts/server.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Finding, Happening, Member } from "../types.ts";
+import { Charts, useHour } from "./charts.tsx";
 import { AddMember, Joining } from "./join.tsx";
 import { actions, adding, mayChange, nameOf } from "./members.ts";
+import { type Hour, newest, noHour } from "./timelines.ts";
 
 export function Overview() {
   const r = report.value;
@@ -18,13 +24,19 @@ function Report({ r }: { r: ClusterReport }) {
   const findings = grouped(r.findings ?? []);
   const members = r.members ?? [];
   const tls = members.some((m) => m.certificate_ends);
+  const hour = useHour();
+  const happenings = once(r.happenings ?? []).filter((h) => h.code !== "election"); // "leader" tells of it
+  const full = r.findings?.some((f) => f.code === "alarm-nospace");
+  const stopped = !leader.value ? t.noWrites : full ? t.noSpace : r.findings?.some(stopsWrites) ? t.writesMayFail : "";
   return (
     <>
       <header class="head">
-        <h1 class={leader.value ? "" : "bad"}>
-          {!leader.value ? t.noWrites : findings.length > 0 ? t.worksBut(findings.length) : t.works}
+        <h1 class={stopped ? "bad" : ""}>
+          <HealthIcon of={stopped ? "bad" : healthOf(r.findings ?? [])} />
+          {stopped || (findings.length > 0 ? t.worksBut(findings.length) : t.works)}
         </h1>
         <p class="quiet">
+          {leader.value && `${t.leads(nameOf(leader.value))} · `}
           {t.revision} {count(num(r.revision))} · {t.clusterVersion(r.version ?? "")}
         </p>
       </header>
@@ -33,11 +45,11 @@ function Report({ r }: { r: ClusterReport }) {
       {findings.length > 0 && (
         <section class="findings" aria-label={t.findings}>
           {findings.map((group) => (
-            <Findings key={group[0].code} of={group} />
+            <Findings key={kindOf(group[0])} of={group} />
           ))}
         </section>
       )}
-      <Figures r={r} members={members} />
+      <Figures r={r} members={members} hour={hour ?? noHour} />
       {adding.value && mayChange(r) && <AddMember r={r} old={adding.value.old} />}
       <section>
         <header class="titled">
@@ -54,9 +66,9 @@ function Report({ r }: { r: ClusterReport }) {
               <tr>
                 <th>{t.member}</th>
                 <th>{t.role}</th>
+                <th>{t.state}</th>
                 <th class="n">{t.behind}</th>
                 <th class="n">{t.diskSync}</th>
-                <td />
                 <th class="n">{t.toLeader}</th>
                 <th class="n">{t.database}</th>
                 <th class="n">{t.diskFree}</th>
@@ -67,34 +79,36 @@ function Report({ r }: { r: ClusterReport }) {
               </tr>
             </thead>
             <tbody>
-              {members.map((m) => (
-                <MemberRow key={m.id} m={m} r={r} tls={tls} />
+              {members.map((m, i) => (
+                <MemberRow key={m.id} m={m} r={r} tls={tls} color={i} />
               ))}
             </tbody>
           </table>
         </Scroll>
       </section>
-      {(r.happenings ?? []).length > 0 && (
+      <Charts r={r} hour={hour} />
+      {happenings.length > 0 && (
         <section>
           <h2>{t.happened}</h2>
           <ol class="happenings">
-            {once(r.happenings!)
-              .slice(0, 12)
-              .map((h) => (
-                <li key={`${h.time} ${h.code} ${h.where}`}>
-                  <Time ms={num(h.time)} />{" "}
-                  <span>
-                    {ofOne(h) && `${h.where} `}
-                    {happening(h)}
-                  </span>
-                </li>
-              ))}
+            {happenings.slice(0, 12).map((h) => (
+              <li key={`${h.time} ${h.code} ${h.where}`}>
+                <Time ms={num(h.time)} />{" "}
+                <span>
+                  {ofOne(h) && `${h.where} `}
+                  {happening(h)}
+                </span>
+              </li>
+            ))}
           </ol>
         </section>
       )}
     </>
   );
 }
+
+const stopsWrites = (f: Finding) =>
+  f.severe && ["disk-full", "disk-hangs", "cannot-write", "alarm-corrupt"].includes(f.code);
 
 const ofOne = (h: Happening) => h.code === "start" || h.code === "no-leader";
 const together = 30_000; // milliseconds
@@ -112,10 +126,12 @@ function once(all: Happening[]): Happening[] {
 
 const local = () => /^(localhost|127\.|\[::1\])/.test(location.hostname);
 
+const kindOf = (f: Finding) => `${f.code} ${f.advice}`;
+
 /** grouped puts findings of one kind into one group: a problem of all members is one thing to do. */
 function grouped(findings: Finding[]): Finding[][] {
   const groups = new Map<string, Finding[]>();
-  for (const f of findings) groups.set(f.code, [...(groups.get(f.code) ?? []), f]);
+  for (const f of findings) groups.set(kindOf(f), [...(groups.get(kindOf(f)) ?? []), f]);
   return [...groups.values()];
 }
 
@@ -130,7 +146,9 @@ function Findings({ of }: { of: Finding[] }) {
           {finding(f).what}
         </p>
       ))}
-      {advice && <p class="quiet">{advice}</p>}
+      {advice && (
+        <p class="quiet">{advice.split("`").map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part))}</p>
+      )}
       {[...commands].map((c) => (
         <Command key={c} text={c} />
       ))}
@@ -138,27 +156,20 @@ function Findings({ of }: { of: Finding[] }) {
   );
 }
 
-/** sum adds the series of all members. They end in the same minute, or one apart. */
-function sum(members: Member[], of: "writes" | "reads"): number[] {
-  const all = members.map((m) => m.series?.[of] ?? []).filter((s) => s.length > 0);
-  const length = Math.min(...all.map((s) => s.length));
-  if (all.length === 0) return [];
-  return Array.from({ length }, (_, i) => all.reduce((n, s) => n + s[s.length - length + i], 0));
+/** latest adds the rates of all members. An older release has them by the minute, and --inspect=false has none. */
+function latest(members: Member[], hour: Hour, of: "writes" | "reads"): string {
+  const all = members.flatMap((m) => newest(hour, m.id)?.[of] ?? m.series?.[of]?.at(-1) ?? []);
+  return all.length > 0 ? rate(all.reduce((a, b) => a + b)) : "–";
 }
 
-/** There is no rate in the first minute, and with --inspect=false. */
-const latest = (series: number[]) => (series.length > 0 ? rate(series.at(-1)!) : "–");
-
-function Figures({ r, members }: { r: ClusterReport; members: Member[] }) {
-  const writes = sum(members, "writes");
-  const reads = sum(members, "reads");
+function Figures({ r, members, hour }: { r: ClusterReport; members: Member[]; hour: Hour }) {
   const own = here.value;
   const used = percentOf(num(own?.db_size), num(own?.quota));
   const total = (of: "clients" | "watchers") => members.reduce((n, m) => n + num(m[of]), 0);
   return (
     <section class="figures" aria-label={t.figures}>
-      <Figure name={t.writes} value={latest(writes)} unit="/s" spark={writes} />
-      <Figure name={t.reads} value={latest(reads)} unit="/s" spark={reads} />
+      <Figure name={t.writes} value={latest(members, hour, "writes")} unit="/s" />
+      <Figure name={t.reads} value={latest(members, hour, "reads")} unit="/s" />
       <Figure name={t.keys} value={count(num(r.keys))} />
       <Figure name={t.database} value={size(num(own?.db_size))} unit={used >= 1 ? t.ofQuota(Math.round(used)) : ""} />
       <Figure name={t.watchers} value={count(total("watchers"))} />
@@ -168,7 +179,7 @@ function Figures({ r, members }: { r: ClusterReport; members: Member[] }) {
   );
 }
 
-function Figure({ name, value, unit, spark }: { name: string; value: string; unit?: string; spark?: number[] }) {
+function Figure({ name, value, unit }: { name: string; value: string; unit?: string }) {
   return (
     <div>
       <span class="quiet">{name}</span>
@@ -176,26 +187,27 @@ function Figure({ name, value, unit, spark }: { name: string; value: string; uni
         {value}
         {unit && <small> {unit}</small>}
       </strong>
-      {spark && spark.length > 1 && <Spark values={spark} label={`${name}, ${t.lastHour}`} />}
     </div>
   );
 }
 
-function MemberRow({ m, r, tls }: { m: Member; r: ClusterReport; tls: boolean }) {
+function MemberRow({ m, r, tls, color }: { m: Member; r: ClusterReport; tls: boolean; color: number }) {
   return (
     <tr class={m.error ? "gone" : ""}>
       <td>
-        <strong>{nameOf(m)}</strong> {m.id === r.member && <span class="quiet">({t.here})</span>}
+        <Swatch color={color} /> <strong>{nameOf(m)}</strong>{" "}
+        {m.id === r.member && <span class="quiet">({t.here})</span>}
       </td>
       {m.error ? (
         <td colSpan={tls ? 10 : 9}>
-          <b class="bad" aria-hidden="true">
-            !
-          </b>{" "}
-          {t.noAnswer} <span class="quiet">({m.error})</span>
+          <span class="state bad">
+            <HealthIcon of="bad" />
+            {t.noAnswer}
+          </span>{" "}
+          <span class="quiet">({m.error})</span>
         </td>
       ) : (
-        <MemberFigures m={m} tls={tls} />
+        <MemberFigures m={m} r={r} tls={tls} />
       )}
       <td>
         <Menu label={t.actionsOf(nameOf(m))} actions={actions(m, r)} />
@@ -204,21 +216,37 @@ function MemberRow({ m, r, tls }: { m: Member; r: ClusterReport; tls: boolean })
   );
 }
 
-function MemberFigures({ m, tls }: { m: Member; tls: boolean }) {
-  const series = m.series?.sync_p99;
+function MemberFigures({ m, r, tls }: { m: Member; r: ClusterReport; tls: boolean }) {
+  const own = (r.findings ?? []).filter((f) => f.where === nameOf(m));
+  const alarm = m.alarms?.some((a) => a.endsWith(` ${m.id}`));
+  const health = alarm || !leader.value ? "bad" : healthOf(own);
   const ends = utc(num(m.certificate_ends) * 1000);
   return (
     <>
-      <td>{m.leader ? "Leader" : m.learner ? "Learner" : "Follower"}</td>
+      <td>
+        {m.leader ? (
+          <span class="state leader">
+            <Crown />
+            Leader
+          </span>
+        ) : m.learner ? (
+          "Learner"
+        ) : (
+          "Follower"
+        )}
+      </td>
+      <td>
+        <span class={`state ${health}`} title={own.map((f) => finding(f).what).join("\n")}>
+          <HealthIcon of={health} />
+          {alarm ? t.alarm : t.health[health]}
+        </span>
+      </td>
       <td class="n">{m.leader ? "–" : count(num(m.behind))}</td>
       <td class="n">{m.sync_p99 ? seconds(m.sync_p99) : "–"}</td>
-      <td>
-        <Spark values={series} label={`${t.diskSync}, ${t.lastHour}`} />
-      </td>
       <td class="n">{m.leader || !m.leader_rtt ? "–" : seconds(m.leader_rtt)}</td>
       <td class="n">{size(num(m.db_size))}</td>
       <td class="n">{m.disk_free ? size(num(m.disk_free)) : "–"}</td>
-      <td>{m.program ?? m.version}</td>
+      <td title={m.program}>{m.program?.replace(/ \(protocol \d+\)$/, "") ?? m.version}</td>
       {tls && <td class="n">{m.certificate_ends ? <time title={ends}>{ends.slice(0, 10)}</time> : "–"}</td>}
       <td class="n">{span(num(m.uptime))}</td>
     </>

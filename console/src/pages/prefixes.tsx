@@ -6,7 +6,8 @@ import { available } from "../pages.ts";
 import { type Bytes, fromBase64, show, toBase64 } from "../bytes.ts";
 import { count, growth, percentOf, rate, size, span } from "../format.ts";
 import { useLoad } from "../load.ts";
-import { Choice, Empty, Load, Tabs, Time, Scroll } from "../parts/small.tsx";
+import { Scroll } from "../parts/scroll.tsx";
+import { Choice, Empty, Load, Share, Tabs, Time } from "../parts/small.tsx";
 import { address, change, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { Child, Rate, TreePage } from "../types.ts";
@@ -58,16 +59,19 @@ export function Prefixes() {
           now={order}
           tabs={(Object.keys(orders) as By[]).map((id) => ({ id, name: t.orders[id], to: to(id) }))}
         />
-        <Choice
-          label={t.over}
-          value={over}
-          options={[
-            ["1m", t.minute],
-            ["1h", t.hour],
-            ["1d", t.day],
-          ]}
-          onChange={(span) => change({ span: span === "1h" ? undefined : span })}
-        />
+        <label class="beside">
+          {t.over}
+          <Choice
+            label={t.over}
+            value={over}
+            options={[
+              ["1m", t.minute],
+              ["1h", t.hour],
+              ["1d", t.day],
+            ]}
+            onChange={(span) => change({ span: span === "1h" ? undefined : span })}
+          />
+        </label>
       </header>
       <Load from={found}>{(page) => <Shares page={page} order={order} over={spans[over] ?? 3600} sep={sep} />}</Load>
     </>
@@ -118,7 +122,11 @@ function Shares({ page, order, over, sep }: { page: TreePage; order: By; over: n
           {(page.missing ?? []).length > 0 && <span class="bad">{t.membersMissing(page.missing!.join(", "))}</span>}
         </p>
       )}
-      {whole > 0 ? <Tiles entries={entries} order={order} /> : <Empty>{t.nothingOf(t.orders[order])}</Empty>}
+      {whole > 0 ? (
+        <Tiles entries={entries} order={order} over={over} />
+      ) : (
+        <Empty>{t.nothingOf(t.orders[order])}</Empty>
+      )}
       {top && share >= 50 && entries.length > 1 && (
         <p class="sentence">
           {t.mostOf(show(top.prefix), share, t.orders[order])}{" "}
@@ -146,10 +154,10 @@ interface Tile {
   children?: Tile[];
 }
 
-function Tiles({ entries, order }: { entries: Entry[]; order: By }) {
+function Tiles({ entries, order, over }: { entries: Entry[]; order: By; over: number }) {
   const box = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(0);
-  const height = width < 500 ? 220 : 300;
+  const height = width < 500 ? 260 : 300;
   useLayoutEffect(() => {
     const resized = new ResizeObserver(() => setWidth(box.current?.clientWidth ?? 0));
     resized.observe(box.current!);
@@ -165,44 +173,66 @@ function Tiles({ entries, order }: { entries: Entry[]; order: By }) {
     );
     return treemap<Tile>().tile(treemapResquarify).size([width, height]).paddingInner(2).round(true)(root).leaves();
   }, [entries, order, width]);
-  const most = Math.max(1, ...entries.map((e) => e.grown));
-  const heat = (e: Entry) => (e.grown <= most / 100 ? 0 : e.grown < most / 10 ? 1 : e.grown < most / 2 ? 2 : 3);
+  const most = Math.max(0, ...entries.filter((e) => !e.rest).map((e) => e.grown));
+  // A tile has the colour of the last bound that its growth exceeds.
+  const bounds = most > 0 ? [...new Set([100, 10, 2].map((part) => Math.floor(most / part)))] : [];
+  const heat = (e: Entry) => bounds.filter((bound) => e.grown > bound).length;
   return (
-    <div class="tiles" ref={box} style={{ height: `${height}px` }}>
-      {tiles.map((tile) => {
-        const e = tile.data.entry!;
-        const [w, h] = [tile.x1 - tile.x0, tile.y1 - tile.y0];
-        const style = { left: `${tile.x0}px`, top: `${tile.y0}px`, width: `${w}px`, height: `${h}px` };
-        const name = e.rest ? t.otherPrefixes : show(e.prefix);
-        const value = valueOf(e, order);
-        const text = w > 64 && h > 24 && (
-          <>
-            <b class="key">
-              {name.split(/(?<=\/)/).map((level, i) => (
-                <span key={i}>{level}</span>
-              ))}
-            </b>
-            {h > 44 && <span>{value}</span>}
-          </>
-        );
-        const title = `${name}\n${value}\n${t.grew(growth(e.grown))}`;
-        return e.rest ? (
-          <span key="rest" class="tile rest" style={style} title={title}>
-            {text}
+    <div>
+      <div class="tiles" ref={box} style={{ height: `${height}px` }}>
+        {tiles.map((tile) => {
+          const e = tile.data.entry!;
+          const [w, h] = [tile.x1 - tile.x0, tile.y1 - tile.y0];
+          const style = { left: `${tile.x0}px`, top: `${tile.y0}px`, width: `${w}px`, height: `${h}px` };
+          const name = e.rest ? t.otherPrefixes : show(e.prefix);
+          const value = valueOf(e, order);
+          // Each level may need a line. The last levels tell tiles apart, so the first ones go.
+          const lines = Math.max(1, Math.floor((h - 28) / 20));
+          const levels = name.split(/(?<=\/)/);
+          const fitting = name.length * 8 < w - 16 ? levels : levels.slice(-lines);
+          const text = w > 64 && h > 24 && (
+            <>
+              <b class="key">
+                {fitting.map((level, i) => (
+                  <span key={i}>
+                    {i === 0 && fitting.length < levels.length && "…"}
+                    {level}
+                  </span>
+                ))}
+              </b>
+              {h > 44 && <span>{value}</span>}
+            </>
+          );
+          const title = `${name}\n${value}\n${t.grew(growth(e.grown))}`;
+          return e.rest ? (
+            <span key="rest" class="tile rest" style={style} title={title}>
+              {text}
+            </span>
+          ) : (
+            <a
+              key={e.prefix}
+              class={`tile grow-${heat(e)}`}
+              style={style}
+              title={title}
+              href={open(e)}
+              aria-label={text ? undefined : title}
+            >
+              {text}
+            </a>
+          );
+        })}
+      </div>
+      <p class="legend heat">
+        <span>{t.mapLegend(t.orders[order], span(over))}</span>
+        <span>
+          <i /> ≤ {size(bounds[0] ?? 0)}
+        </span>
+        {bounds.map((bound, i) => (
+          <span key={bound}>
+            <i class={`grow-${i + 1}`} /> &gt; {size(bound)}
           </span>
-        ) : (
-          <a
-            key={e.prefix}
-            class={`tile grow-${heat(e)}`}
-            style={style}
-            title={title}
-            href={open(e)}
-            aria-label={title}
-          >
-            {text}
-          </a>
-        );
-      })}
+        ))}
+      </p>
     </div>
   );
 }
@@ -263,9 +293,9 @@ function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; ove
                 )}
               </td>
               <td class="n">{count(num(e.keys))}</td>
-              <td class="n share">
-                <i style={{ width: `${percentOf(num(e.bytes), whole)}%` }} />
-                {size(num(e.bytes))}
+              <td class="n">
+                <Share part={num(e.bytes)} whole={whole} />
+                <span>{size(num(e.bytes))}</span>{" "}
               </td>
               <td class="n">
                 {e.growth_at_least && "≥ "}

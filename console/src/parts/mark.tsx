@@ -1,12 +1,11 @@
 // The mark of cairn: three stones. The top one has the state of the cluster, also in the tab of the browser.
 import { computed, effect } from "@preact/signals";
 import { leader, report, trouble } from "../cluster.ts";
+import { healthOf } from "./health.tsx";
 
-const state = computed(() => {
-  const findings = report.value?.findings ?? [];
-  if (trouble.value || (report.value && !leader.value) || findings.some((f) => f.severe)) return "bad";
-  return findings.length > 0 ? "warn" : "good";
-});
+const state = computed(() =>
+  trouble.value || (report.value && !leader.value) ? "bad" : healthOf(report.value?.findings ?? []),
+);
 
 const icon = document.querySelector<HTMLLinkElement>("link[rel=icon]")!;
 const files: Record<string, string> = { good: icon.href, warn: icon.dataset.warn!, bad: icon.dataset.bad! };

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { CallError } from "../api.ts";
 import { type Bytes, show } from "../bytes.ts";
-import { clock, utc } from "../format.ts";
+import { clock, percentOf, utc } from "../format.ts";
 import type { Loaded } from "../load.ts";
 import { address } from "../route.ts";
 import { t } from "../texts/texts.ts";
@@ -96,35 +96,12 @@ export function Load<T>({ from, children }: { from: Loaded<T>; children: (data: 
   );
 }
 
-/** Scroll holds a table that can be wider than the screen. */
-export const Scroll = ({
-  label,
-  children,
-  ...rest
-}: {
-  label: string;
-  children: ComponentChildren;
-  [more: string]: unknown;
-}) => (
-  <div class="scroll" role="region" aria-label={label} tabIndex={0} {...rest}>
-    {children}
-  </div>
+/** Share is a bar for a part of a whole. It stands beside the number. */
+export const Share = ({ part, whole }: { part: number; whole: number }) => (
+  <span class="share" title={`${Math.round(percentOf(part, whole))} %`}>
+    <i style={{ width: `${percentOf(part, whole)}%` }} />
+  </span>
 );
-
-/** Spark is a small line without axes. Its last value stands beside it as a number. */
-export function Spark({ values, label }: { values?: number[]; label: string }) {
-  if (!values || values.length < 2) return <span class="spark" />;
-  const top = Math.max(...values) || 1;
-  const points = values.map(
-    (v, i) => `${((i * 96) / (values.length - 1) + 2).toFixed(1)},${(22 - (v / top) * 19).toFixed(1)}`,
-  );
-  return (
-    <svg class="spark" viewBox="0 0 100 24" role="img" aria-label={label} preserveAspectRatio="none">
-      <polygon points={`2,23 ${points.join(" ")} 98,23`} />
-      <polyline points={points.join(" ")} />
-    </svg>
-  );
-}
 
 /** Tabs switch the parts of a page or a panel. */
 export function Tabs({

@@ -107,6 +107,7 @@ const happenings: Record<string, (v: Values) => string> = {
   "auth-off": () => "认证已关闭",
   "auth-on": () => "认证已开启",
   compaction: (v) => `修订版本 ${v.revision} 之前的历史已删除`,
+  election: (v) => `${v.to} 当选`,
   leader: (v) => (v.from ? `Leader 由 ${v.from} 变为 ${v.to}` : `${v.to} 成为 Leader`),
   "member-added": (v) => `已添加 ${v.member}`,
   "member-promoted": (v) => `${v.member} 已成为投票成员`,

@@ -6,7 +6,8 @@ import { editing, report } from "../cluster.ts";
 import { count, size } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Dialog } from "../parts/dialog.tsx";
-import { Empty, Load, Time, Scroll } from "../parts/small.tsx";
+import { Scroll } from "../parts/scroll.tsx";
+import { Empty, Load, Time } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
 import type { HistoryPage, Version } from "../types.ts";
 import { Compare } from "./compare.tsx";
@@ -68,7 +69,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
                       <th class="n">{t.revision}</th>
                       <th>{t.when}</th>
                       {who && <th>{t.who}</th>}
-                      <th class="n">{t.size}</th>
+                      <th class="n">{t.valueSize}</th>
                       <th>{t.change}</th>
                       <td />
                     </tr>

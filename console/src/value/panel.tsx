@@ -112,7 +112,7 @@ function Value({ k, changed, close }: { k: Key; changed: () => void; close: () =
   return (
     <>
       <div class="facts">
-        <span>{size(k.value.length)}</span>
+        <span>{t.keySize(size(k.key.length + k.value.length), size(k.key.length), size(k.value.length))}</span>
         <span title={t.createdAt(count(k.created))}>{t.versions(k.version)}</span>
         <span>
           {t.revision} {count(k.modified)}

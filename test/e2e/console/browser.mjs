@@ -11,7 +11,8 @@ export const pids = (process.env.PIDS ?? "").split(" ").filter(Boolean).map(Numb
 const root = process.getuid() === 0;
 export const browser = await chromium.launch({
   executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-  args: root ? ["--no-sandbox"] : [],
+  // Without a graphics card, Chromium would emulate one.
+  args: ["--disable-gpu", ...(root ? ["--no-sandbox"] : [])],
 });
 
 /** Errors of all pages, such as a script that the security policy refused. */

@@ -48,6 +48,9 @@ test("a key is found with the keyboard alone, and its address opens it again", a
   await page.keyboard.press("Enter");
   await page.getByText("checkout/").waitFor();
   await page.keyboard.press("j");
+  await page.getByText("rules.yaml").waitFor(); // the only prefix of a level opens by itself
+  await page.keyboard.press("ArrowLeft");
+  await page.getByText("rules.yaml").waitFor({ state: "detached" });
   await page.keyboard.press("ArrowRight");
   await page.getByText("rules.yaml").waitFor();
   await page.keyboard.press("j");
@@ -169,7 +172,7 @@ test("the tree follows writes that never pause", async () => {
   let n = 0;
   await until(async () => {
     await put(`growing/${n++}`, "x");
-    return seen.add(await page.locator(".summary", { hasText: "keys" }).textContent()).size > 3;
+    return seen.add(await page.locator(".summary", { hasText: "key" }).textContent()).size > 3;
   }, "the number of keys changes three times");
 });
 
@@ -223,7 +226,7 @@ test("a hostile value of 1 MB is only text, and an edit keeps each of its bytes"
   const large = `${line.repeat(1000)}the end`;
   await put("large", large);
   const page = await open("keys?k=large");
-  await page.getByText("66 KB of 1.0 MB are shown.").waitFor();
+  await page.getByText("66 kB of 1.0 MB are shown.").waitFor();
   await page.getByRole("button", { name: "Show all" }).click();
   const shown = await until(async () => {
     const text = await page.locator(".value").textContent();

@@ -1,7 +1,7 @@
 // Members fail while somebody looks. This test ends two of three members, so it runs last.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { browser, editing, leader, members, open, pids, put } from "./browser.mjs";
+import { browser, editing, leader, members, open, picture, pids, put } from "./browser.mjs";
 
 after(() => browser.close());
 
@@ -47,4 +47,5 @@ test("without a majority, the page says that writes do not work", async () => {
   process.kill(pids[alive[1]], "SIGKILL");
   await page.getByRole("heading", { name: /^Writes do not work/ }).waitFor();
   await page.getByText("You can read, maybe a little behind.").waitFor();
+  await picture(page, "no-majority");
 });

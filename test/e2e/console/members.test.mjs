@@ -77,7 +77,7 @@ test("a learner is promoted", async () => {
   const page = await open(`overview?id=${BigInt(member.ID).toString(16)}&name=m4`);
   await editing(page);
   await start(page, "m4", client4);
-  await page.getByRole("row", { name: "m4 Learner 0 " }).waitFor();
+  await page.getByRole("row", { name: /^m4 Learner \w+ 0 / }).waitFor();
   await choose(page, "m4", "Make it a voter");
   await confirm(page, "Make it a voter");
   await page.getByRole("row", { name: /^m4 (Follower|Leader)/ }).waitFor();

@@ -15,11 +15,11 @@ after(() => {
 // The address of each view, and an element with a text that only the data of the cluster can give it.
 const views = {
   overview: ["overview", "tr", /m3.*(Leader|Follower).*\d{4}-\d\d-\d\d/],
-  keys: ["keys", ".row", /registry\/[12],\d{3}/],
+  keys: ["keys", ".list", /registry\/[12],\d{3} .*secrets\/120 /],
   value: ["keys?p=app/&k=app/checkout/config", ".value", /"timeout": 45/],
   history: ["keys?p=app/&k=app/checkout/config&tab=history", "tr", /root.*"timeout": 30, → "timeout": 45,/],
   list: ["keys?view=list", ".row", /app\/billing\/config3\d\d B/],
-  prefixes: ["prefixes", "tr", /registry\/events\/.*\d+ KB.*root/],
+  prefixes: ["prefixes", "tr", /registry\/events\/.*\d+ kB.*root/],
   watchers: ["live/watchers", "tr", /registry\/pods\/\*root127\.0\.0\.1:\d+m3/],
   leases: ["live/leases", "tr", /(min|h).*root.*locks\/build/],
   events: ["live/events", ".events tr", /registry\/events\/shop\/order-\d+/],
@@ -31,6 +31,16 @@ const views = {
   v2: ["keys?v=2&p=/shop", "tr", /colour.*green/],
 };
 const axe = readFileSync(new URL("../../../console/node_modules/axe-core/axe.min.js", import.meta.url), "utf8");
+
+/** In the page: returns what is cut off, or too small to use. */
+function cramped() {
+  const all = (selector, bad) => [...document.querySelectorAll(selector)].filter(bad).map((e) => e.outerHTML.slice(0, 120));
+  return [
+    ...all(innerWidth < 600 ? "main, .scroll" : "main", (e) => e.scrollWidth > e.clientWidth + 1),
+    ...all("main input:not(.short, [type=checkbox])", (e) => e.checkVisibility() && e.offsetWidth < 100),
+    ...all("main", (e) => !(e.querySelector("h1")?.offsetHeight > 20)),
+  ];
+}
 
 // Each pair of a theme, a language and a width is in one of these.
 for (const [colorScheme, locale, width] of [
@@ -45,11 +55,13 @@ for (const [colorScheme, locale, width] of [
       await page.locator(element, { hasText }).first().waitFor().catch(async () => {
         wrong.push(`${name} does not show ${hasText}: ${(await page.locator("main").textContent()).slice(0, 600)}`);
       });
+      if (name === "overview") await page.locator(".chart canvas").first().waitFor();
       if (name === "prefixes") await page.locator(".tile", { hasText: "registry/" }).first().waitFor();
       if (name === "events") await page.locator(".summary button").click(); // axe needs rows that stand still
       await picture(page, `${name}-${colorScheme}-${locale}-${width}`);
       const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
       if (over > 0) wrong.push(`${name} is ${over} px too wide`);
+      wrong.push(...(await page.evaluate(cramped)).map((what) => `${name}: ${what}`));
       // Later rows of a table are like the first ones, and would take most of the time.
       const found = await page.evaluate(async () =>
         (await axe.run({ exclude: ["tbody tr:nth-child(n+11)"] }, { resultTypes: ["violations"] })).violations);

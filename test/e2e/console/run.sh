@@ -23,6 +23,13 @@ CLUSTER_TLS=1 days=365
 [ -d "$module/console/node_modules" ] || (cd "$module/console" && npm ci --ignore-scripts --no-audit --no-fund >/dev/null) ||
 	fail "npm cannot install the packages of the console"
 
+# Some tests mostly wait for members, and others keep the browser busy. So two clusters run side by side.
+if [ -z "${TESTS:-}" ]; then
+	printf '%s\n' "members looks subtree users deleted failure" "pages console" |
+		CAIRN_BIN=$binary xargs -P 2 -I {} env TESTS={} ./run.sh
+	exit
+fi
+
 step "three members"
 # Only m3 asks clients for a certificate. Playwright shows one through a proxy of its own, which is slow.
 secure=(--peer-cert-file "$dir/server.pem" --peer-key-file "$dir/server-key.pem" --peer-client-cert-auth
@@ -51,6 +58,6 @@ address m4 && address m5
 export FILES=$dir SERVER="$binary ${secure[*]} $usual" SPARE="${peer[m4]} ${client[m4]} ${peer[m5]} ${client[m5]}"
 
 step "the console in a browser"
-for file in ${TESTS:-members pages subtree users console deleted failure}; do # one after the other: they share the cluster
+for file in $TESTS; do # one after the other: they share the cluster
 	node --test --test-reporter=spec "$file.test.mjs" || fail "the console has errors"
 done
