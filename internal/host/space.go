@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
@@ -37,6 +38,7 @@ func (h *Host) tellFull(ctx context.Context, alarm *pb.AlarmRequest) {
 // Defragment gives unused space back, beside the traffic. It returns when that is done, and the
 // size is what is left, or when the context ends; the work goes on then.
 func (h *Host) Defragment(ctx context.Context) error {
+	h.awaitRemovals(ctx)
 	var err error
 	if t, ok := h.machine().Engine().(interface{ Defragment(context.Context) error }); ok {
 		err = t.Defragment(ctx)
@@ -56,4 +58,24 @@ func (h *Host) Defragment(ctx context.Context) error {
 			"cairn: defragment has failed; check the log of the member, and try again: %v", err)
 	}
 	return err
+}
+
+// awaitRemovals lets a compaction finish, so that Defragment frees its space. A physical compaction
+// waits for one member only. This takes at most a minute, or half of the caller's time.
+func (h *Host) awaitRemovals(ctx context.Context) {
+	if h.Failed() != nil || h.DiskFull() {
+		return
+	}
+	limit := time.Minute
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if committed := h.Committed(); committed > h.View().Applied {
+		_ = h.effective.await(ctx, h.life.stop, committed)
+	}
+	if rev := h.KV().CompactRev(); rev > 0 {
+		_ = h.AwaitCompaction(ctx, rev) // without it, Defragment only frees less
+	}
 }
