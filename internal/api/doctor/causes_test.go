@@ -44,6 +44,10 @@ func TestEachCauseGivesOneFinding(t *testing.T) {
 			v[0].Report.Applied, v[1].Report.Applied = 90_000, 90_000
 			v[2].Report.Alarms = []string{Alarm("NOSPACE", "1")}
 		},
+		"[not-connected:3 no-leader:]": func(v []Visit) { // a and b could elect one
+			cutOff(v, "timeout")
+			v[0].Report.Leader, v[0].Report.IsLeader, v[1].Report.Leader = "", false, ""
+		},
 		"[no-leader:]": func(v []Visit) {
 			v[0].Report.Leader, v[1].Report.Leader, v[2].Report.Leader = "", "", ""
 		},
@@ -72,4 +76,20 @@ func TestEachCauseGivesOneFinding(t *testing.T) {
 func TestQuote(t *testing.T) {
 	require.Equal(t, "https://a:1", Quote("https://a:1"))
 	require.Equal(t, `'ann'\''s $files'`, Quote("ann's $files"))
+}
+
+func TestAdviceForSpaceDoesNoHarm(t *testing.T) {
+	v := healthy()
+	v[0].Report.InUse = 900
+	require.Regexp(t, "^compact", Judge(v, now)[0].Advice, "the history is not known")
+
+	v[1].Report.History = &History{Revision: 100}
+	require.Contains(t, Judge(v, now)[0].Commands[0], "compaction 90 ")
+	v[1].Report.History.Automatic = true
+	require.Empty(t, Judge(v, now)[0].Commands)
+
+	v[0].Report.Alarms = []string{Alarm("NOSPACE", "1")}
+	require.Contains(t, Judge(v, now)[0].Commands, disarm)
+	v[0].Report.Alarms = append(v[0].Report.Alarms, Alarm("CORRUPT", "2"))
+	require.NotContains(t, fmt.Sprint(Judge(v, now)), disarm)
 }

@@ -82,7 +82,9 @@ func (j *judge) sync(r *Report) {
 			What: fmt.Sprintf("its disk is slow: of %s syncs in the last minute, 1 %% took more than "+
 				"%s ms, and the longest %s ms", sync["count"], sync["milliseconds"], sync["longest"]),
 			Advice: "take other load off this disk. Or stop the member, move its log (member/wal) " +
-				"to a faster disk, and start it with that directory as --wal-dir",
+				"to a faster disk, and start it with that directory as --wal-dir. With the " +
+				"package, that is wal-dir in cairn.yaml; the user cairn must own the directory, " +
+				"and the unit needs it in ReadWritePaths (docs/guide/member.md)",
 			Values: sync,
 		})
 	case r.Sync.P99 > syncUneasy:

@@ -78,16 +78,22 @@ func (j *judge) badLinks() (out []link) {
 
 // network gives one finding for all links that have the same fault.
 func (j *judge) network() {
+	for _, r := range j.reports {
+		lost := map[string]bool{}
+		for _, p := range r.Peers {
+			lost[p.ID] = !p.Active
+		}
+		if !j.majorityWithout(lost) || slices.ContainsFunc(j.reports, func(o *Report) bool {
+			return o.IsLeader && lost[o.Member]
+		}) {
+			j.hindered[r.Member] = true
+		}
+	}
 	var groups [otherCluster + 1][]link
 	for _, l := range j.badLinks() {
 		groups[l.fault] = append(groups[l.fault], l)
 	}
 	for _, links := range slices.Backward(groups[:]) {
-		for _, l := range links {
-			if l.fault != far {
-				j.hindered[l.from], j.hindered[l.ID] = true, true
-			}
-		}
 		links = slices.DeleteFunc(links, func(l link) bool {
 			return l.fault == badCertificate && (j.expired[l.from] || j.expired[l.ID])
 		})
@@ -177,5 +183,8 @@ func (j *judge) aboutLinks(links []link) Finding {
 			"`cairn member list`"
 	}
 	f.What += fmt.Sprintf(" (%s to %s: %s)", j.plain(first.from), j.plain(first.ID), reason)
+	if !slices.ContainsFunc(j.reports, func(r *Report) bool { return r.Leader != "" }) {
+		f.What += ". There is no leader, so writes fail"
+	}
 	return f
 }

@@ -50,6 +50,12 @@ func (j *judge) space() {
 	r := slices.MaxFunc(j.reports, func(a, b *Report) int {
 		return cmp.Compare(a.filled(), b.filled())
 	})
+	for _, other := range j.reports {
+		if r.History == nil && other.History != nil { // all members have the same one
+			with := *r
+			with.History, r = other.History, &with
+		}
+	}
 	percent := fmt.Sprint(int(100 * r.filled()))
 	f := Finding{
 		What: fmt.Sprintf("the database uses %s %% of the quota", percent),
@@ -86,6 +92,10 @@ func (j *judge) noSpace(f Finding, fullest *Report, alarm string) {
 	}
 	f.What = "alarm NOSPACE stops all writes: " + f.What
 	switch {
+	case slices.ContainsFunc(j.raised(), func(a string) bool { return !isNoSpace(a) }):
+		f.Advice = "heal or restore the damaged member first, and ask again. Do not disarm " +
+			"now: that ends all alarms, and clients would read damaged data"
+		f.Values["cause"] = "corrupt"
 	case unknown || fullest.filled() >= alarmLimit:
 		makeRoom(&f, fullest)
 		f.Advice += ". Then run `" + disarm + "`"
@@ -105,6 +115,16 @@ func (j *judge) noSpace(f Finding, fullest *Report, alarm string) {
 
 // makeRoom adds what fills a database, and what helps.
 func makeRoom(f *Finding, r *Report) {
+	if r.Server == Etcd && r.InUse < r.Size/2 {
+		f.Advice, f.Commands = "defragment: most of the file is free", []string{defragment}
+		return
+	}
+	if r.History == nil {
+		f.Advice = `compact and defragment, as in "database space exceeded" in ` +
+			"docs/guide/errors.md. If that frees too little, delete keys, or raise " +
+			"--quota-backend-bytes"
+		return
+	}
 	if r.oldBytes() <= r.InUse/4 {
 		f.Advice = "restart all members with a larger --quota-backend-bytes. Or delete keys " +
 			"(`cairn top` shows the large prefixes), compact and defragment"
@@ -113,15 +133,24 @@ func makeRoom(f *Finding, r *Report) {
 	old := fmt.Sprint(100 * r.oldBytes() / r.InUse)
 	f.Values["cause"], f.Values["history"] = "history", old
 	f.What += ", and " + old + " % of it is history"
-	f.Advice = "compact and defragment; `cairn undo` cannot go back before a compaction. "
+	if r.History.Automatic && !f.Severe { // somebody has chosen to keep this history
+		f.Advice = "shorten --auto-compaction-retention, or raise --quota-backend-bytes"
+		return
+	}
+	f.Advice = "compact and defragment; `cairn undo` and watchers that are behind lose the " +
+		"older revisions. "
 	if r.History.Automatic {
 		f.Advice += "Shorten --auto-compaction-retention, or raise --quota-backend-bytes"
 	} else {
 		f.Advice += "With --auto-compaction-retention 1h, the members compact by themselves"
 	}
-	if h := r.History; h.Revision > h.Compacted {
+	upTo := r.History.Revision
+	if !f.Severe {
+		upTo -= (upTo - r.History.Compacted) / 10 // watchers may need the newest revisions
+	}
+	if upTo > r.History.Compacted {
 		f.Commands = []string{
-			fmt.Sprintf("cairn compaction %d --physical --command-timeout 1h", h.Revision)}
+			fmt.Sprintf("cairn compaction %d --physical --command-timeout 1h", upTo)}
 	}
 	f.Commands = append(f.Commands, defragment)
 }

@@ -86,6 +86,7 @@ func (p *patient) plan(n int, flags ...string) (last *process.Member) {
 	p.Group = &process.Group{T: p.t}
 	for i := range n {
 		last = process.NewMember(p.t, string(rune('a'+i)), slices.Clone(flags)...)
+		last.Flags = append(last.Flags, "--bcrypt-cost=4") // else a busy machine needs seconds
 		p.Members = append(p.Members, last)
 	}
 	return last
