@@ -130,6 +130,14 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	}
 	stop()
 	require.NoError(t, load.Wait())
+
+	require.Regexp(t, "(?s)shop has other.*was deleted.*ops has other", sh(`rm -r prod/clients/shop
+		! cairn cluster client prod shop --prefix app/less/
+		cairn user delete shop
+		! cairn cluster client prod shop --prefix app/
+		cairn user add ops --no-password && cairn user grant-role ops root
+		! cairn cluster client prod ops --prefix app/`))
+	require.NotContains(t, sh("mv prod/m2 prod/m2.old; cairn cluster renew prod"), "m2.old")
 }
 
 // servedCertificate uses a new connection. It returns nil if the server refuses it.

@@ -89,6 +89,9 @@ func (s *clusterSetup) grant(ctx context.Context, user string) error {
 			return fmt.Errorf("authentication is off, so the certificate would allow everything. "+
 				"First run: cairn cluster init %s", s.word())
 		}
+		if err := checkUnused(ctx, c, user, role, s.prefixes); err != nil {
+			return err
+		}
 		if err := ensureUser(ctx, c, user, role); err != nil {
 			return err
 		}
@@ -101,6 +104,37 @@ func (s *clusterSetup) grant(ctx context.Context, user string) error {
 		}
 		return nil
 	})
+}
+
+// checkUnused makes sure that a new certificate gets only the prefixes, and that the certificate
+// of a deleted user stays useless. It accepts what an earlier try has left.
+func checkUnused(ctx context.Context, c client.Auth, user, role string, prefixes []string) error {
+	u, noUser := c.UserGet(ctx, user)
+	if noUser != nil && !errors.Is(noUser, rpctypes.ErrUserNotFound) {
+		return noUser
+	}
+	more := fmt.Errorf("the user %s has other permissions: choose another name, "+
+		"or leave out --prefix for a certificate with all of them", user)
+	if noUser == nil && len(u.Roles) > 0 && !slices.Equal(u.Roles, []string{role}) {
+		return more
+	}
+	r, err := c.RoleGet(ctx, role)
+	switch {
+	case errors.Is(err, rpctypes.ErrRoleNotFound):
+		return nil
+	case err != nil:
+		return err
+	case noUser != nil:
+		return fmt.Errorf("the user %s was deleted, and its old certificate would work again: "+
+			"choose another name", user)
+	}
+	for _, p := range r.Perm {
+		key := string(p.Key)
+		if !slices.Contains(prefixes, key) || string(p.RangeEnd) != client.GetPrefixRangeEnd(key) {
+			return more
+		}
+	}
+	return nil
 }
 
 func (s *clusterSetup) add(ctx context.Context, _ []string) error {

@@ -16,7 +16,7 @@ func checkFree(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if len(entries) > 0 {
 		return fmt.Errorf("%s exists, and nothing is overwritten: choose another name, "+
-			"or move it away if it is no longer in use", dir)
+			"or move it to another directory if it is no longer in use", dir)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -55,6 +55,10 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	line("initial-cluster: %q", strings.Join(peers, ","))
 	line("initial-cluster-state: %s", state)
 	line("initial-cluster-token: cairn-%.8x", d.peerCA.Leaf.SubjectKeyId)
+	line("\n# For an archive, give the key of \"cairn archive key\" to the user cairn,")
+	line("# and put the AWS_ variables into /etc/cairn/archive.env, with mode 600.")
+	line("# archive: s3://BUCKET/PREFIX")
+	line("# archive-key-file: %q", d.installed(m, "archive.key"))
 	security("client", "server", "ca.crt")
 	security("peer", "peer", "peer-ca.crt")
 	line("  # Only members have this CA and the secret. They may connect from any address.")
@@ -118,11 +122,13 @@ func (d *Dir) SetEndpoints(members []Member) error {
 
 var advertised = regexp.MustCompile(`(?m)^advertise-client-urls: *["']?https://([^"',\s]+)`)
 
-// Member returns the member that a folder is for, if any.
+// Member returns the member that a folder is for, if any. A renamed folder is for none: its
+// certificates do not match the keys of a successor on the same machine.
 func (d *Dir) Member(folder string) (Member, bool) {
 	text, _ := os.ReadFile(d.Path(folder, "cairn.yaml")) // other folders have no such file
 	found := advertised.FindSubmatch(text)
-	if found == nil {
+	named, _ := regexp.Match(`(?m)^name: *["']?`+regexp.QuoteMeta(folder)+`["'\s]`, text)
+	if found == nil || !named {
 		return Member{}, false
 	}
 	m, err := ParseMember(folder + "=" + string(found[1]))
