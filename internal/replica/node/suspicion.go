@@ -60,8 +60,19 @@ func (n *Node) noteGap(gap time.Duration) bool {
 	if gap >= n.electionTimeout() {
 		return false
 	}
-	n.suspicion.gaps.longest = max(n.suspicion.gaps.longest, gap)
+	g := &n.suspicion.gaps
+	if gap >= n.patienceWithLeader() { // also a leader that has paused learns of the false suspicion
+		g.began, g.mistaken, g.doublings = n.now, n.now, min(g.doublings+1, mostDoublings)
+	}
+	g.longest = max(g.longest, gap)
 	return true
+}
+
+// patienceWithLeader is how long a leader may be silent.
+func (n *Node) patienceWithLeader() time.Duration {
+	g := &n.suspicion.gaps
+	return max(n.electionTimeout()*leastPatience/100,
+		gapsOfPatience*max(n.cfg.Tick, g.longest, g.before))
 }
 
 // noteLateTick records a pause of this member. It could hear nobody then, and the machines of the
@@ -103,9 +114,8 @@ func (n *Node) measureGaps(now time.Duration) {
 	}
 	s.gaps.age(now)
 	if s.returned {
-		if s.suspect != 0 && n.noteGap(now-s.silentSince) {
-			s.gaps.began, s.gaps.mistaken = now, now
-			s.gaps.doublings = min(s.gaps.doublings+1, mostDoublings)
+		if s.suspect != 0 {
+			n.noteGap(now - s.silentSince)
 		}
 		s.suspect, s.returned = 0, false
 	}
@@ -125,9 +135,7 @@ func (n *Node) WatchLeader(now time.Duration, allowed bool) time.Duration {
 		return 0
 	}
 	n.measureGaps(now)
-	s, timeout := &n.suspicion, n.electionTimeout()
-	patience := max(timeout*leastPatience/100,
-		gapsOfPatience*max(n.cfg.Tick, s.gaps.longest, s.gaps.before))
+	s, timeout, patience := &n.suspicion, n.electionTimeout(), n.patienceWithLeader()
 	s.due = 0
 	if !allowed || s.leader == 0 || s.from == 0 || s.lastHeard < s.from || patience >= timeout {
 		return 0
