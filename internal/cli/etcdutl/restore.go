@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -217,7 +216,7 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 // its peer port, as in etcd's defaults.
 func (a *app) startCommand(r *restoreFlags, peers []url.URL) string {
 	words := []string{cmp.Or(a.Server, "cairn")}
-	add := func(flag, value string) { words = append(words, "--"+flag, quote(value)) }
+	add := func(flag, value string) { words = append(words, "--"+flag, layout.ShellWord(value)) }
 	if r.configFile != "" {
 		add("config-file", r.configFile)
 		return strings.Join(words, " ")
@@ -263,14 +262,4 @@ func listenURLs(urls []url.URL) (out []string) {
 		out = append(out, u.String())
 	}
 	return out
-}
-
-var harmless = regexp.MustCompile(`^[\w./:=,@%+-]+$`)
-
-// quote returns a word for a shell.
-func quote(s string) string {
-	if harmless.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
 
@@ -106,9 +107,10 @@ func (r *restoreFlags) summary(done *datadir.Restored, others bool) string {
 		own = "--config-file"
 	} else {
 		rest = fmt.Sprintf(" --archive-key-file %s --initial-cluster %s --initial-cluster-token %s",
-			quote(cmp.Or(from.KeyFile, archive.NoKey)), quote(r.cluster), quote(r.token))
+			layout.ShellWord(cmp.Or(from.KeyFile, archive.NoKey)),
+			layout.ShellWord(r.cluster), layout.ShellWord(r.token))
 	}
 	return fmt.Sprintf("%s\nRestore each other member with this command, and add its own %s:\n"+
 		"  cairn restore %s --at entry:%d --bump-revision %d%s\n",
-		text, own, quote(from.TimelineURL), from.Moment.Index, *from.Bump, rest)
+		text, own, layout.ShellWord(from.TimelineURL), from.Moment.Index, *from.Bump, rest)
 }
