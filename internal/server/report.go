@@ -89,8 +89,8 @@ const keyOverhead = 100
 
 func (s *Server) historyReport() *doctor.History {
 	v := s.host.View()
-	if int64(v.Tree.Len()) > v.KV.Rev() {
-		return nil // most data are v2 keys, whose size is not known
+	if v.Tree.Len() > 0 {
+		return nil // the size of v2 keys is not known, and they are no history
 	}
 	keep, _ := s.cfg.Retention() // the start has checked it
 	return &doctor.History{
