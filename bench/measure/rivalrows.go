@@ -147,6 +147,7 @@ func storeFailover(fail func(rival.Member) error) storeMeasurement {
 		ctx, cancel := context.WithTimeout(ctx, startLimit)
 		defer cancel()
 		leader, value := s.members[0], randomValue(valueSize, newRand(0))
+		time.Sleep(s.plan.Settle)
 		c, err := s.members[1].Connect(ctx)
 		if err == nil {
 			err = c.Put(ctx, "failover", value)
@@ -154,7 +155,7 @@ func storeFailover(fail func(rival.Member) error) storeMeasurement {
 		if err != nil {
 			return nil, err
 		}
-		if time.Sleep(s.plan.Settle); !leader.Leads(ctx) {
+		if !leader.Leads(ctx) {
 			return nil, errors.New("measure: the leader has changed without a failure")
 		}
 		begin := time.Now()

@@ -10,7 +10,7 @@ var rivalRows = []row{
 	show("rivals: put, 50 c", "put, 50 clients", report.Throughput),
 	show("rivals: put, 1 c", "put, 1 client", report.Throughput),
 	show("rivals: consistent get, 50 c", "consistent get, 50 clients", report.Throughput),
-	show("rivals: a change reaches 1000 ", "a change reaches all of 1000 watchers", report.P50),
+	show("rivals: a change reaches 1000 ", "a new value reaches 1000 watchers", report.P50),
 	show("rivals: .* killed", "no writes after the leader's process dies", report.Time),
 	show("rivals: .* silent", "no writes after the leader goes silent", report.Time),
 }

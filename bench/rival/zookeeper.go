@@ -77,12 +77,34 @@ func (m zooMember) Leads(ctx context.Context) bool {
 func (m zooMember) Connect(ctx context.Context) (Client, error) {
 	const buffer = 16 << 10 // by default, 1000 clients take 3 GB
 	c, _, err := zk.Connect([]string{m.addr}, 30*time.Second, zk.WithMaxBufferSize(buffer),
-		zk.WithMaxConnBufferSize(buffer), zk.WithLogger(log.New(io.Discard, "", 0)))
+		zk.WithMaxConnBufferSize(buffer), zk.WithLogger(log.New(io.Discard, "", 0)),
+		zk.WithHostProvider(&eagerHost{ctx: ctx, addr: m.addr}))
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, c.Close)
 	return zooClient{c}, nil
+}
+
+// eagerHost lets a client connect again every 20 ms. Its usual pause of 1 s would count as a part
+// of a failover.
+type eagerHost struct {
+	ctx   context.Context
+	addr  string
+	tried bool
+}
+
+func (*eagerHost) Init([]string) error { return nil }
+func (*eagerHost) Len() int            { return 1 }
+func (*eagerHost) Connected()          {}
+
+// Next asks for the usual pause only at the end: the client notices there that it is closed.
+func (h *eagerHost) Next() (addr string, pause bool) {
+	if h.tried {
+		time.Sleep(20 * time.Millisecond)
+	}
+	h.tried = true
+	return h.addr, h.ctx.Err() != nil
 }
 
 // zooClient cannot cancel single calls. They end with the connection.
