@@ -19,7 +19,11 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   ],
   "alarm-nospace": (v) => [
     `警报 NOSPACE 阻止了所有写入：数据库已用配额的 ${v.percent} %${history(v)}`,
-    v.cause === "ended" ? "空间已经足够：请解除警报。" : `${makeRoom(v)}然后运行 cairn alarm disarm。`,
+    v.cause === "corrupt"
+      ? "请先修复或恢复损坏的成员。现在不要解除警报：这会解除所有警报，客户端会读到损坏的数据。"
+      : v.cause === "ended"
+        ? "空间已经足够：请解除警报。"
+        : `${makeRoom(v)}然后运行 cairn alarm disarm。`,
   ],
   "archive-late": (v) =>
     v.seconds
