@@ -201,7 +201,7 @@ func (l *looper) observePeers(now time.Duration) {
 const clockJump = 5 * time.Second
 
 // wall is the time of day. It warns when the wall clock has jumped: keys of the v2 API end by the
-// leader's wall clock, as in etcd 2. Nothing else depends on it.
+// leader's wall clock, as in etcd 2. No timeout of raft or of a lease depends on it.
 func (l *looper) wall() int64 {
 	before, now := l.lastWall, time.Now()
 	l.lastWall = now

@@ -83,7 +83,7 @@ func (s *clusterSetup) command(
 
 func (s *clusterSetup) create(_ context.Context, args []string) (err error) {
 	if len(s.members) == 0 {
-		return errors.New("name each member: --member m1=10.0.0.1 --member m2=10.0.0.2 ...")
+		return errors.New("name each member, such as --member m1=10.0.0.1 --member m2=10.0.0.2")
 	}
 	members := make([]clusterdir.Member, len(s.members))
 	for i, text := range s.members {

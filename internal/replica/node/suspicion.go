@@ -61,7 +61,7 @@ func (n *Node) noteGap(gap time.Duration) bool {
 		return false
 	}
 	g := &n.suspicion.gaps
-	if gap >= n.patienceWithLeader() { // also a leader that has paused learns of the false suspicion
+	if gap >= n.patienceWithLeader() { // a false suspicion, also for a leader that has paused
 		g.began, g.mistaken, g.doublings = n.now, n.now, min(g.doublings+1, mostDoublings)
 	}
 	g.longest = max(g.longest, gap)
