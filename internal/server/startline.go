@@ -9,7 +9,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
-	"github.com/cairn-kv/cairn/internal/config"
 )
 
 // logStart writes the configuration with the message and the field names of etcd. It leaves out
@@ -40,7 +39,6 @@ func (s *Server) logStart() {
 		"force-new-cluster", c.ForceNewCluster,
 		"heartbeat-interval", c.HeartbeatInterval,
 		"election-timeout", time.Duration(c.ElectionTicks())*c.HeartbeatInterval,
-		"early-elections", config.SuspectsEarly(c) && c.PreVote,
 		"snapshot-catchup-entries", c.SnapshotCatchupEntries,
 		"initial-advertise-peer-urls", urls(c.InitialAdvertisePeerURLs),
 		"listen-peer-urls", urls(c.ListenPeerURLs),
