@@ -26,7 +26,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
@@ -116,7 +115,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	} else if cfg.Discovery.URL != "" || cfg.Discovery.SRV != "" {
 		s.log.Warn("ignoring discovery options: the member already belongs to a cluster")
 	}
-	dir.FS = vfs.Direct(s.logFS)
+	dir.FS = s.logFS
 	log, recovered, err := dir.OpenLog(options)
 	if err != nil {
 		return nil, err

@@ -370,7 +370,7 @@ func TestSyncsAreOnePerAppend(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// A direct write waits for the disk. An alert on slow syncs has to see that.
+// A write can wait for the disk. An alert on slow syncs has to see that.
 func TestSlowWriteCountsAsSlowSync(t *testing.T) {
 	const slow = 20 * time.Millisecond
 	faults := vfstest.NewFaults(newFS(t), 1)

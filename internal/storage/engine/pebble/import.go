@@ -155,7 +155,7 @@ func (t *tableFile) flush() error {
 		return err
 	}
 	c := t.next.take()
-	w := io.NewOffsetWriter(t.file, t.size) // only WriteAt can go around the page cache
+	w := io.NewOffsetWriter(t.file, t.size)
 	t.size += int64(c.used)
 	t.writing.Go(func() error {
 		err := c.writeTo(w)
