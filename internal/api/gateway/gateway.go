@@ -253,11 +253,15 @@ func (g *Gateway) Close() {
 	_ = g.pipe.Close()
 }
 
-const watchPath = "/v3/watch"
+// The routes with more than one request.
+const (
+	watchPath     = "/v3/watch"
+	keepAlivePath = "/v3/lease/keepalive"
+)
 
 // streams has the routes whose request or response has more than one message.
 var streams = map[string]bool{
-	watchPath: true, "/v3/lease/keepalive": true, "/v3/maintenance/snapshot": true,
+	watchPath: true, keepAlivePath: true, "/v3/maintenance/snapshot": true,
 	"/v3/election/observe": true,
 	inspectPath + "search": true, inspectPath + "events": true,
 }

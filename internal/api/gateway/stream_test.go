@@ -337,3 +337,18 @@ func TestWebSocketsEndWithBadFrames(t *testing.T) {
 		t.Fatal("the call continues without its client")
 	}
 }
+
+// A client of a WebSocket cannot end its requests without closing the connection.
+func TestWebSocketStreamsBeginAfterTheirOnlyRequest(t *testing.T) {
+	s := newSite(t, &member{other: func(any, grpc.ServerStream) error {
+		return status.Error(codes.Aborted, "the call has arrived")
+	}}, Config{})
+	for _, path := range []string{"/v3/maintenance/snapshot", "/v3/election/observe",
+		inspectPath + "search", inspectPath + "events"} {
+		ws := dial(t, s, path, nil)
+		require.NoError(t, ws.WriteMessage(websocket.TextMessage, []byte(`{}`)))
+		_, line, err := ws.ReadMessage()
+		require.NoError(t, err, path)
+		require.Contains(t, string(line), "the call has arrived", path)
+	}
+}

@@ -74,7 +74,7 @@ func (g *Gateway) bridge(w http.ResponseWriter, r *http.Request) {
 // request of a short call keeps its memory until unanswered ends.
 func (g *Gateway) receive(unanswered context.Context, call *http.Request, ws *websocket.Conn,
 	body *io.PipeWriter) error {
-	single := !streams[call.URL.Path]
+	single := call.URL.Path != watchPath && call.URL.Path != keepAlivePath
 	for sent := false; ; {
 		kind, line, done, err := g.frame(call, ws)
 		if err != nil {
