@@ -84,10 +84,10 @@ robustness:
 kubernetes:
 	compat/kubernetes/run.sh
 golden:
-	cd compat && $(GO) test ./v3api ./v2api -v
+	cd compat && $(GO) test ./v3api ./v2api -count 1 -v
 # A million random requests to each pair of servers: cairn and etcd 3.7 (v3), cairn and etcd 3.4 (v2).
 golden-long:
-	cd compat && $(GO) test ./v3api ./v2api -v -p 1 -parallel 5 -timeout 0 -run '^TestRandomRequests$$' -runs 40 -ops 25000
+	cd compat && $(GO) test ./v3api ./v2api -count 1 -v -p 1 -parallel 5 -timeout 0 -run '^TestRandomRequests$$' -runs 40 -ops 25000
 # All rows with their targets. bench/README.md has the command that refreshes docs/performance.md.
 bench:
 	cd bench && $(GO) run .
