@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
@@ -52,7 +53,7 @@ func TestCairnTakesOverTheLastEtcd(t *testing.T) {
 	for name, program := range map[string]process.Program{"3.6": oldEtcdProgram,
 		"3.7": etcdProgram} {
 		t.Run(name, func(t *testing.T) {
-			x := begin(t, nil, allEntries, program, cairnProgram, cairnProgram)
+			x := begin(t, nil, patientCairns, program, cairnProgram, cairnProgram)
 			x.lead(0)
 			w := x.writeAll(1, 2)
 			x.takeOver(0)
@@ -60,6 +61,16 @@ func TestCairnTakesOverTheLastEtcd(t *testing.T) {
 			x.agree()
 		})
 	}
+}
+
+// patientCairns makes the request timeout of a cairn as long as the patience of the test. A lost
+// write waits until the etcd has stopped and its successor has started. The request timeout is 5 s
+// and two election timeouts.
+func patientCairns(p process.Program) []string {
+	if p.Kind != process.Cairn {
+		return nil
+	}
+	return []string{"--election-timeout", fmt.Sprint((patience - 5*time.Second).Milliseconds() / 2)}
 }
 
 // writeAll is 16 clients that write to some members all the time. No write may fail.
