@@ -14,7 +14,6 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/base/malloc"
 )
 
 // tuneRuntime changes settings of the whole process: the number of processors and the garbage
@@ -27,9 +26,6 @@ func tuneRuntime(serving *atomic.Bool, memoryLimit int64) (stop func()) {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 	}
 	group, err := memlimit.FromCgroup()
-	if err == nil || memoryLimit != 0 {
-		malloc.ReturnLargeBlocks()
-	}
 	if err == nil && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(runtimeLimit(group))
 	}

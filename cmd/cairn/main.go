@@ -21,11 +21,15 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/base/malloc"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
 
-func main() { os.Exit(run(os.Args)) }
+func main() {
+	malloc.ReturnLargeBlocks() // for each command: a standby runs as long as a member
+	os.Exit(run(os.Args))
+}
 
 func run(args []string) int {
 	switch strings.TrimSuffix(filepath.Base(args[0]), ".exe") {
