@@ -1,3 +1,5 @@
+//go:build long
+
 package concurrency_test
 
 import (

@@ -3,13 +3,19 @@
 package host
 
 import (
+	"bytes"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // The copy takes so long that neither the memory nor a start needs the entries after it.
@@ -27,5 +33,24 @@ func TestAHealUnderSteadyWrites(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		_, err := h.log.wal.Term(first)
 		require.ErrorIs(t, err, wal.ErrGone, "after the heal, the member deletes the old log")
+	})
+}
+
+// A machine and each of its views can have gigabytes, and the memory budget counts only the newest.
+func TestAReplacedMachineIsFreed(t *testing.T) {
+	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
+		h := hs[1]
+		useStores(h, images{})
+		putKey(t, hs[0], "k")
+		propose(t, hs[0], wire.KindCompaction, &pb.CompactionRequest{Revision: 2})
+		time.Sleep(time.Second)
+		old, view := weak.Make(h.machine()), weak.Make(h.View())
+		l.isolate(h)
+		require.NoError(t, h.ProcessSnapshot(t.Context(), snapshotFrom(hs[0], h, nil),
+			bytes.NewReader(nil)))
+		time.Sleep(10 * time.Minute)
+		runtime.GC()
+		require.True(t, old.Value() == nil, "the machine")
+		require.True(t, view.Value() == nil, "its view")
 	})
 }

@@ -128,25 +128,6 @@ func TestUnusedDatabasesAreRemoved(t *testing.T) {
 	})
 }
 
-// A machine and each of its views can have gigabytes, and the memory budget counts only the newest.
-func TestAReplacedMachineIsFreed(t *testing.T) {
-	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
-		h := hs[1]
-		useStores(h, images{})
-		putKey(t, hs[0], "k")
-		propose(t, hs[0], wire.KindCompaction, &pb.CompactionRequest{Revision: 2})
-		time.Sleep(time.Second)
-		old, view := weak.Make(h.machine()), weak.Make(h.View())
-		l.isolate(h)
-		require.NoError(t, h.ProcessSnapshot(t.Context(), snapshotFrom(hs[0], h, nil),
-			bytes.NewReader(nil)))
-		time.Sleep(10 * time.Minute)
-		runtime.GC()
-		require.True(t, old.Value() == nil, "the machine")
-		require.True(t, view.Value() == nil, "its view")
-	})
-}
-
 // The index of a start must not stay in memory beside the present one.
 func TestTheRecordsOfAStartAreFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -4,6 +4,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -63,5 +64,40 @@ func TestBoundsAndStops(t *testing.T) {
 		require.NoError(t, r.h.Stop(), "a second stop does nothing")
 		_, _, err = r.h.Snapshot(context.Background())
 		require.ErrorIs(t, err, ErrStopping)
+	})
+}
+
+func TestCompactionGoesOnBesideWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		defer func() { require.NoError(t, r.h.Stop()) }()
+		for i := range 3000 {
+			require.NoError(t, r.put(fmt.Sprint(i%10), fmt.Sprint(i)))
+		}
+		rev := r.h.KV().Rev()
+		_, err := r.h.ProposeMessage(context.Background(), wire.KindCompaction,
+			&pb.CompactionRequest{Revision: rev})
+		require.NoError(t, err)
+		require.NoError(t, r.put("during", "x"))
+		require.NoError(t, r.h.AwaitCompaction(context.Background(), rev))
+		hash, ok := r.h.compactions.hash(rev, nil)
+		require.True(t, ok)
+		require.EqualValues(t, -1, hash.CompactRev)
+		n := 0
+		require.NoError(t, r.eng.Scan(1, nil, nil, func(_, _ []byte) bool { n++; return true }))
+		require.Equal(t, 11, n)
+		// A crash in the midst of one: it is finished after the restart.
+		for i := range 3000 {
+			require.NoError(t, r.put(fmt.Sprint(i%10), fmt.Sprint(i)))
+		}
+		rev = r.h.KV().Rev()
+		_, err = r.h.ProposeMessage(context.Background(), wire.KindCompaction,
+			&pb.CompactionRequest{Revision: rev})
+		require.NoError(t, err)
+		r.crash()
+		require.NoError(t, r.h.AwaitCompaction(context.Background(), rev))
+		n = 0
+		require.NoError(t, r.eng.Scan(1, nil, nil, func(_, _ []byte) bool { n++; return true }))
+		require.Equal(t, 11, n)
 	})
 }

@@ -29,3 +29,15 @@ func TestFailedMemberTakesNoEntries(t *testing.T) {
 		require.Less(t, hs[1].log.wal.Size().Written-before, int64(1<<20))
 	})
 }
+
+// Leases that end together do not wait for one scan after the other.
+func TestManyLeasesEndTogether(t *testing.T) {
+	inCluster(t, "a", func(t *testing.T, l *lan, hs []*Host) {
+		for id := range int64(3000) {
+			grantLease(t, hs[0], id+1, 5)
+		}
+		require.Equal(t, 3000, hs[0].View().Leases.Len())
+		time.Sleep(6 * time.Second)
+		require.Zero(t, hs[0].View().Leases.Len())
+	})
+}

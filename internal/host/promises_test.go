@@ -81,18 +81,6 @@ func TestRenewalThatComesAfterTheLeaseHasEnded(t *testing.T) {
 	})
 }
 
-// Leases that end together do not wait for one scan after the other.
-func TestManyLeasesEndTogether(t *testing.T) {
-	inCluster(t, "a", func(t *testing.T, l *lan, hs []*Host) {
-		for id := range int64(3000) {
-			grantLease(t, hs[0], id+1, 5)
-		}
-		require.Equal(t, 3000, hs[0].View().Leases.Len())
-		time.Sleep(6 * time.Second)
-		require.Zero(t, hs[0].View().Leases.Len())
-	})
-}
-
 // A lease was revoked through another member, and its leader has not applied that yet.
 func TestRenewalThatComesAfterARevoke(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {

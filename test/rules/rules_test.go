@@ -1,3 +1,5 @@
+//go:build long
+
 // Package rules compares comments and tests with the specification in docs/spec.
 package rules
 

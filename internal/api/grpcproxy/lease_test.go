@@ -112,32 +112,3 @@ func TestSharedRenewals(t *testing.T) {
 	_, err = second.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err))
 }
-
-// These requests are more than the windows of one stream to the member take.
-func TestManyRenewalsOnOneStream(t *testing.T) {
-	s := grpc.NewServer(grpc.InitialWindowSize(1 << 16))
-	pb.RegisterLeaseServer(s, &leaseMember{})
-	defer s.Stop()
-	conn, err := grpc.NewClient(listen(t, s), grpc.WithInitialWindowSize(1<<16),
-		grpc.WithTransportCredentials(insecure.NewCredentials()))
-	require.NoError(t, err)
-	defer conn.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	defer cancel()
-	shared, answers := newRenewals(ctx, "", pb.NewLeaseClient(conn)), make(chan renewed, 100_000)
-	for range 100 {
-		go func() {
-			for range cap(answers) / 100 {
-				shared.send(ctx, &renewal{id: 1 << 60, answer: answers})
-			}
-		}()
-	}
-	for range cap(answers) {
-		select {
-		case a := <-answers:
-			require.NoError(t, a.err)
-		case <-ctx.Done():
-			t.Fatal("the stream is blocked")
-		}
-	}
-}

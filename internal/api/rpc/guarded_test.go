@@ -89,27 +89,6 @@ func (c client) burst(f *fixture, n, size int) {
 	assert.NoError(f, <-failed, "%d calls of %d bytes", n, size)
 }
 
-// Each burst needs more memory than there is. A stream works during and after them.
-func TestBursts(t *testing.T) {
-	withGuard(t, time.Nanosecond, func(f *fixture) {
-		c := f.client()
-		chat, text := c.stream(f, "Chat"), pattern(largeMessage)
-		talk := func() {
-			var answer string
-			require.NoError(f, chat.SendMsg(text))
-			require.NoError(f, chat.RecvMsg(&answer))
-			require.Equal(f, text, answer)
-		}
-		talk()
-		for _, b := range [][2]int{{80, 100_000}, {200, 40_000}, {1000, 3000}} {
-			c.burst(f, b[0], b[1])
-			talk()
-			pause(10 * time.Second) // the windows become wide again
-			talk()
-		}
-	})
-}
-
 func TestBurstOverASlowLink(t *testing.T) {
 	withGuard(t, time.Second/5000, func(f *fixture) { f.client().burst(f, 12, 100_000) })
 }

@@ -3,9 +3,16 @@
 package v3
 
 import (
+	"context"
 	"runtime"
 	"testing"
+	"time"
 	"weak"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -17,4 +24,41 @@ func TestUnreadRangeLetsGoOfOldSlabs(t *testing.T) {
 	f.fill('2')
 	f.eventually(func() bool { runtime.GC(); return slab.Value() == nil })
 	f.read(st)
+}
+
+func TestClientWithMoreUnreadRangesLosesAllOfThem(t *testing.T) {
+	f := newRangeFixture(t)
+	check := f.otherStream()
+	f.begun(f.ask(t.Context()))
+	waiting := func(n int) {
+		f.eventually(func() bool {
+			f.budget.mu.Lock()
+			defer f.budget.mu.Unlock()
+			return len(f.budget.waiters) == n
+		})
+	}
+	second := f.ask(t.Context())
+	waiting(1)
+	third := f.ask(t.Context())
+	waiting(2)
+	f.budget.endSlowClients(time.Now().Add(graceToRead))
+	f.begun(second)
+	f.budget.endSlowClients(time.Now().Add(graceToRead))
+	require.Equal(t, codes.Unavailable, status.Code(third.RecvMsg(new(pb.RangeResponse))))
+	require.NoError(t, check())
+	f.eventually(f.budget.free)
+}
+
+func TestUnreadRangeHoldsNoCopies(t *testing.T) {
+	f := newRangeFixture(t)
+	before := liveHeap()
+	st := f.begun(f.ask(t.Context()))
+	require.Less(t, liveHeap()-before, int64(2<<20))
+	require.Nil(t, f.budget.tryReserve(t.Context(), 8<<20), "the copies may still be needed")
+	f.read(st)
+
+	ctx, cancel := context.WithCancel(t.Context())
+	f.begun(f.ask(ctx))
+	cancel()
+	f.eventually(f.budget.free)
 }

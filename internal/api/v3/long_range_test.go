@@ -141,20 +141,6 @@ func liveHeap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-func TestUnreadRangeHoldsNoCopies(t *testing.T) {
-	f := newRangeFixture(t)
-	before := liveHeap()
-	st := f.begun(f.ask(t.Context()))
-	require.Less(t, liveHeap()-before, int64(2<<20))
-	require.Nil(t, f.budget.tryReserve(t.Context(), 8<<20), "the copies may still be needed")
-	f.read(st)
-
-	ctx, cancel := context.WithCancel(t.Context())
-	f.begun(f.ask(ctx))
-	cancel()
-	f.eventually(f.budget.free)
-}
-
 func TestSlowClientLosesOnlyItsStream(t *testing.T) {
 	f := newRangeFixture(t)
 	check := f.otherStream()
@@ -164,29 +150,6 @@ func TestSlowClientLosesOnlyItsStream(t *testing.T) {
 	require.NoError(t, check())
 	// grpc-go reports the cut message instead of the status. Watches resume after both codes.
 	require.Equal(t, codes.Internal, status.Code(st.RecvMsg(new(pb.RangeResponse))))
-}
-
-func TestClientWithMoreUnreadRangesLosesAllOfThem(t *testing.T) {
-	f := newRangeFixture(t)
-	check := f.otherStream()
-	f.begun(f.ask(t.Context()))
-	waiting := func(n int) {
-		f.eventually(func() bool {
-			f.budget.mu.Lock()
-			defer f.budget.mu.Unlock()
-			return len(f.budget.waiters) == n
-		})
-	}
-	second := f.ask(t.Context())
-	waiting(1)
-	third := f.ask(t.Context())
-	waiting(2)
-	f.budget.endSlowClients(time.Now().Add(graceToRead))
-	f.begun(second)
-	f.budget.endSlowClients(time.Now().Add(graceToRead))
-	require.Equal(t, codes.Unavailable, status.Code(third.RecvMsg(new(pb.RangeResponse))))
-	require.NoError(t, check())
-	f.eventually(f.budget.free)
 }
 
 func TestPartsAreEqualToTheWholeRange(t *testing.T) {

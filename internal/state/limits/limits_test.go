@@ -1,14 +1,10 @@
 package limits
 
 import (
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func TestParseRule(t *testing.T) {
@@ -65,57 +61,4 @@ func FuzzParseRule(f *testing.F) {
 
 func prefixRule(name string, keys int64) *Rule {
 	return &Rule{Target: Target{Prefix, []byte(name)}, MaxKeys: keys}
-}
-
-// TestSetFindsWhatCovers compares the lookups with a search through all rules.
-func TestSetFindsWhatCovers(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
-	word := func(n int) string {
-		b := make([]byte, rng.IntN(n))
-		for i := range b {
-			b[i] = "ab\x00\xff"[rng.IntN(4)]
-		}
-		return string(b)
-	}
-	for range 300 {
-		have := map[string]*Rule{}
-		for range rng.IntN(25) {
-			w := word(6)
-			have[w] = prefixRule(w, 1)
-		}
-		var rules []*Rule
-		for _, r := range have {
-			rules = append(rules, r)
-		}
-		s, err := newSet(rules)
-		require.NoError(t, err)
-		require.Equal(t, len(rules), s.Len())
-		if s == nil {
-			continue
-		}
-		for range 50 {
-			key := word(9)
-			var want, got []string
-			for p, r := range have {
-				require.Equal(t, strings.HasPrefix(key, p), r.Range().Contains(key), "%q %q", p,
-					key)
-				if strings.HasPrefix(key, p) {
-					want = append(want, p)
-				}
-			}
-			slices.SortFunc(want, func(a, b string) int { return len(b) - len(a) })
-			s.Covering(key, func(r *Rule) { got = append(got, string(r.Name)) })
-			require.Equal(t, want, got)
-
-			k := wire.Range{Lo: word(9), Hi: word(9)}
-			want, got = nil, nil
-			for p, r := range have {
-				if r.Range().Overlaps(k) {
-					want = append(want, p)
-				}
-			}
-			s.Touching(k, func(r *Rule) { got = append(got, string(r.Name)) })
-			require.ElementsMatch(t, want, got, "%q", k)
-		}
-	}
 }

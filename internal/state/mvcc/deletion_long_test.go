@@ -77,3 +77,35 @@ func TestLargeDeletionAfterAStart(t *testing.T) {
 	s.FreeMemory(20)
 	require.Greater(t, s.index.marked, keys*9/10)
 }
+
+// A deletion makes the index larger. In a store that is at its budget, that must not start an
+// eviction: each evicted record sweeps a leaf, which makes the index larger again.
+func TestLargeDeletionInAFullStore(t *testing.T) {
+	const keys = 50_000
+	p := &pair{t: t, eng: mem.New()}
+	s, err := Options{Memory: 12 << 20}.Open(p.eng, nil)
+	require.NoError(t, err)
+	p.store = s
+	put := func(prefix string, n int) {
+		p.transact(func(b engine.Batch) {
+			for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(n) {
+				s.Put(b, fmt.Appendf(nil, "%s%05d", prefix, i), make([]byte, 256), 0)
+			}
+		})
+		s.FreeMemory(3 * n)
+	}
+	put("a", keys)
+	put("b", keys/5)
+	require.False(t, s.OverBudget())
+	full := s.memory().Values
+
+	p.transact(func(b engine.Batch) { s.Delete(b, wire.Range{Hi: "b"}) })
+	s.FreeMemory(20)
+	require.True(t, s.OverBudget())
+	require.Greater(t, s.index.marked, keys*9/10)
+
+	put("c", 50)
+	require.Greater(t, s.index.marked, keys*8/10, "a few puts sweep only a few leaves")
+	require.LessOrEqual(t, s.memory().Values, full, "new values replace old ones")
+	p.checkArena()
+}

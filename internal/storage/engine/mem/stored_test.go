@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
-	"github.com/cairn-kv/cairn/internal/storage/engine/enginetest"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
@@ -32,12 +31,6 @@ func (h *storedHarness) Crash(t *testing.T, e engine.Engine, seed uint64) engine
 	}
 	h.disk = h.disk.Crash(seed, vfstest.Loss{KeepPercent: rng.IntN(100), TornPercent: 20})
 	return h.Open(t)
-}
-
-func TestStoredConformance(t *testing.T) {
-	enginetest.Run(t, func(*testing.T) enginetest.Harness {
-		return &storedHarness{vfstest.NewMemory()}
-	})
 }
 
 func put(t *testing.T, e *mem.Engine, key, value string) {

@@ -31,3 +31,11 @@ func TestDeletedRecordsFreeTheirSpace(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyDenseDeletionsAreMergedAtOnce(t *testing.T) {
+	const records = 40_000
+	for size, merged := range map[int]bool{20: true, 1000: false} {
+		e := belowDeletions(t, records, size, 2)
+		require.Equal(t, merged, e.db.Metrics().Compact.Count > 0, "values of %d bytes", size)
+	}
+}

@@ -113,11 +113,3 @@ func TestDeletionsAreMergedAfterARestart(t *testing.T) {
 	change(t, e, 1000, 1) // the growth counts from the first flush
 	require.Less(t, change(t, e, 1001, 600), 900)
 }
-
-func TestOnlyDenseDeletionsAreMergedAtOnce(t *testing.T) {
-	const records = 40_000
-	for size, merged := range map[int]bool{20: true, 1000: false} {
-		e := belowDeletions(t, records, size, 2)
-		require.Equal(t, merged, e.db.Metrics().Compact.Count > 0, "values of %d bytes", size)
-	}
-}

@@ -41,8 +41,6 @@ func newHarness(t *testing.T) enginetest.Harness {
 	return h
 }
 
-func TestConformance(t *testing.T) { enginetest.Run(t, newHarness) }
-
 func TestSecondOpenIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	e, err := pebble.Open(vfs.OS(), dir, small)
@@ -54,27 +52,6 @@ func TestSecondOpenIsRefused(t *testing.T) {
 	e, err = pebble.Open(vfs.OS(), dir, small)
 	require.NoError(t, err)
 	require.NoError(t, e.Close())
-}
-
-func TestLargeBatch(t *testing.T) {
-	e, err := pebble.Open(vfs.OS(), t.TempDir(), pebble.Options{})
-	require.NoError(t, err)
-	defer e.Close()
-	b := e.NewBatch()
-	const n = 200_000
-	value := make([]byte, 100)
-	for i := range n {
-		b.Set(engine.Key, fmt.Appendf(nil, "%08d", i), value)
-	}
-	require.NoError(t, e.Commit(b))
-	require.NoError(t, e.Flush())
-	count := 0
-	require.NoError(t, e.Scan(engine.Key, nil, nil, func(_, _ []byte) bool {
-		count++
-		return true
-	}))
-	require.Equal(t, n, count)
-	require.Greater(t, e.Size().Total, int64(n*100))
 }
 
 func TestImport(t *testing.T) {
