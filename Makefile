@@ -18,10 +18,11 @@ build:
 # The packages of a release, in dist/. PLATFORMS=linux/amd64 builds for one system only.
 dist:
 	$(GO) run ./deploy/dist $(if $(PLATFORMS),-platforms $(PLATFORMS))
-# Before each commit: format, vet, staticcheck, and every test that starts no server process.
+# Before each commit: format, vet, staticcheck, the unit tests, and the rules for the source.
 # Many tests wait for timers, so four packages run at once.
 check: lint
 	$(GO) test -p 4 ./...
+	$(GO) test -tags long ./test/rules
 # The tests that start processes. They have the build tag e2e.
 .PHONY: e2e
 e2e:

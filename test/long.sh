@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the tests that have the build tag long, and no others. Arguments go to "go test".
-# The simulator has its own script, test/sim/run.sh.
+# Runs the tests that have the build tag long, and the examples that need a server.
+# Arguments go to "go test". The simulator has its own script, test/sim/run.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -12,5 +12,8 @@ done < <(grep -rlE --include '*_test.go' --exclude-dir sim --exclude-dir node_mo
 	'^//go:build (.* )?long( |$)' . | sort)
 names=$(sed -nE 's/^func ((Test|Fuzz)[^(]*)\(.*/\1/p' "${files[@]:?no file has the tag}" |
 	paste -sd '|' -)
+while read -r file; do
+	packages+=("${file%/*}")
+done < <(grep -rlF --include '*_test.go' 'examples.Main(' ./client)
 
-exec "${GO:-go}" test -tags long -run "^($names)\$" "${packages[@]}" "$@"
+exec "${GO:-go}" test -tags long -run "^($names|Example.*)\$" "${packages[@]}" "$@"

@@ -1,4 +1,5 @@
-// Package examples runs the tests of a package whose examples need a server.
+//go:build long
+
 package examples
 
 import (
