@@ -181,7 +181,7 @@ func (d Dir) hasOthers() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	eng, _, err := d.readDatabase()
+	eng, _, err := readDatabase(d)
 	if err != nil {
 		return false, err
 	}

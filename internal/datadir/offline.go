@@ -27,7 +27,7 @@ func HashFile(path string, rev int64) (machine.KVHash, error) {
 }
 
 // readDatabase opens the database of a stopped member for reading.
-func (d Dir) readDatabase() (eng *pebble.Engine, path string, err error) {
+func readDatabase(d Dir) (eng *pebble.Engine, path string, err error) {
 	if err := d.CheckForeign(); err != nil {
 		return nil, "", err
 	}
@@ -45,8 +45,8 @@ func (d Dir) readDatabase() (eng *pebble.Engine, path string, err error) {
 }
 
 // writeDatabase opens the database of a stopped member for writing, if that destroys nothing.
-func (d Dir) writeDatabase() (*pebble.Engine, error) {
-	eng, path, err := d.readDatabase()
+func writeDatabase(d Dir) (*pebble.Engine, error) {
+	eng, path, err := readDatabase(d)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (d Dir) writeDatabase() (*pebble.Engine, error) {
 // Defragment gives the disk space back that deleted data uses in the database of a stopped member.
 // It returns the size of the database before and after, in bytes.
 func (d Dir) Defragment(ctx context.Context) (before, after int64, err error) {
-	eng, err := d.writeDatabase()
+	eng, err := writeDatabase(d)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -92,7 +92,7 @@ func (d Dir) Defragment(ctx context.Context) (before, after int64, err error) {
 
 // StorageVersion returns the version of the database schema of a stopped member, as etcd names it.
 func (d Dir) StorageVersion() (string, error) {
-	eng, _, err := d.readDatabase()
+	eng, _, err := readDatabase(d)
 	if err != nil {
 		return "", err
 	}

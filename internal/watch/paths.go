@@ -1,12 +1,12 @@
 package watch
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"sync"
 
-	"github.com/tidwall/btree"
-
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
 )
 
@@ -32,14 +32,15 @@ type Paths struct {
 	exact map[string]map[*Waiter]struct{} // watchers of one node, by path
 	deep  map[string]map[*Waiter]struct{} // recursive watchers, by path
 	// all watched paths, to find those below a removed directory
-	all btree.Set[string]
+	all ordered.Set[string]
 	n   int
 }
 
 // NewPaths returns a hub for a v2 keyspace at an index.
 func NewPaths(source TreeSource, index uint64) *Paths {
 	return &Paths{source: source, index: index, exact: map[string]map[*Waiter]struct{}{},
-		deep: map[string]map[*Waiter]struct{}{}}
+		deep: map[string]map[*Waiter]struct{}{},
+		all:  ordered.New(ordered.DefaultDegree, cmp.Less[string])}
 }
 
 // Waiter is one watch of a client for a path.
@@ -74,7 +75,7 @@ func (p *Paths) Watch(path string, recursive bool, from uint64) (*Waiter, uint64
 	}
 	if by[path] == nil {
 		by[path] = map[*Waiter]struct{}{}
-		p.all.Insert(path)
+		p.all.Set(path)
 	}
 	by[path][w] = struct{}{}
 	p.n++

@@ -12,10 +12,10 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/tidwall/btree"
 	"go.etcd.io/etcd/api/v3/authpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -67,8 +67,8 @@ type Role struct {
 }
 
 type (
-	users = btree.BTreeG[*User]
-	roles = btree.BTreeG[*Role]
+	users = ordered.Set[*User]
+	roles = ordered.Set[*Role]
 )
 
 // Table is the table for its writer. Only one goroutine may use it.

@@ -10,8 +10,8 @@ import (
 type View struct {
 	Enabled  bool
 	Revision uint64
-	users    *users
-	roles    *roles
+	users    users
+	roles    roles
 }
 
 // Enabled reports whether authentication is on.

@@ -5,7 +5,8 @@ package digest
 
 import (
 	"github.com/cespare/xxhash/v2"
-	"github.com/tidwall/btree"
+
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 )
 
 // Sum is a checksum of a sequence of values. That of a set is the sum of those of its items.
@@ -30,21 +31,24 @@ func (s Sum) Bool(v bool) Sum {
 	return s.Uint(0)
 }
 
+// Items are the items of a Tree.
+type Items[T any] = ordered.Set[T]
+
 // Tree is a B-tree with the checksum of its items. Change it only with Set and Delete.
 type Tree[T any] struct {
-	*btree.BTreeG[T]
+	Items[T]
 	of  func(T) Sum
 	sum Sum
 }
 
 // NewTree returns an empty tree for one goroutine. of returns the checksum of an item.
 func NewTree[T any](less func(a, b T) bool, of func(T) Sum) Tree[T] {
-	return Tree[T]{BTreeG: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true}), of: of}
+	return Tree[T]{Items: ordered.New(ordered.DefaultDegree, less), of: of}
 }
 
 // Set adds or replaces an item.
 func (t *Tree[T]) Set(item T) (old T, replaced bool) {
-	if old, replaced = t.BTreeG.Set(item); replaced {
+	if old, replaced = t.Items.Set(item); replaced {
 		t.sum -= t.of(old)
 	}
 	t.sum += t.of(item)
@@ -53,7 +57,7 @@ func (t *Tree[T]) Set(item T) (old T, replaced bool) {
 
 // Delete removes an item.
 func (t *Tree[T]) Delete(key T) (old T, found bool) {
-	if old, found = t.BTreeG.Delete(key); found {
+	if old, found = t.Items.Delete(key); found {
 		t.sum -= t.of(old)
 	}
 	return old, found

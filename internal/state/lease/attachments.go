@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -25,7 +24,7 @@ func (a attachment) less(b attachment) bool {
 // attachments is a sorted set. It packs its elements into pages, because a pointer for each key
 // would make each garbage collection long.
 type attachments struct {
-	pages *btree.BTreeG[slot]
+	pages ordered.Set[slot]
 	epoch uint64 // a page of another epoch belongs to a frozen set, too
 }
 
@@ -52,8 +51,7 @@ const (
 var lowest = attachment{lease: math.MinInt64}
 
 func newAttachments() attachments {
-	pages := btree.NewBTreeGOptions(func(a, b slot) bool { return a.bound.less(b.bound) },
-		btree.Options{NoLocks: true, Degree: 16})
+	pages := ordered.New(16, func(a, b slot) bool { return a.bound.less(b.bound) })
 	pages.Set(slot{lowest, &page{}})
 	return attachments{pages: pages}
 }
@@ -74,10 +72,7 @@ func (p *page) read(at int) (a attachment, next int) {
 
 // find returns the slot of an attachment, and the position that it has or would have there.
 func (s *attachments) find(a attachment) (in slot, at int, found bool) {
-	s.pages.Descend(slot{bound: a}, func(x slot) bool {
-		in = x
-		return false
-	})
+	in, _ = s.pages.Floor(slot{bound: a})
 	for at < len(in.bytes) {
 		other, next := in.read(at)
 		if !other.less(a) {

@@ -11,9 +11,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tidwall/btree"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -40,7 +40,7 @@ type Table struct {
 
 // View is the table at one moment; it never changes.
 type View struct {
-	leases *btree.BTreeG[Lease]
+	leases ordered.Set[Lease]
 	keys   attachments
 	exists func(key string) bool // see Existing; nil if all attached keys exist
 }
@@ -121,7 +121,7 @@ func (t *Table) View() View {
 
 // Peek returns a view that is valid until the next change, and so are the keys that it returns.
 // Unlike View, it does not make later changes copy nodes.
-func (t *Table) Peek() View { return View{leases: t.leases.BTreeG, keys: t.keys} }
+func (t *Table) Peek() View { return View{leases: t.leases.Items, keys: t.keys} }
 
 // Existing returns the view without the keys that do not exist. The keys of a large deletion stay
 // attached for a while, and for a different time on each member.

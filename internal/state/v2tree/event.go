@@ -45,7 +45,7 @@ type Event struct {
 	// known. The remaining TTL in the event is computed from it.
 	Time int64
 
-	before *nodes // the nodes before the removal of a directory
+	before nodes // the nodes before the removal of a directory
 }
 
 // Existed reports whether a node existed before the event. Events from history do not know it. They

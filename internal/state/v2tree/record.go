@@ -4,8 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/tidwall/btree"
-
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
@@ -18,7 +17,7 @@ type record struct {
 	dir   bool
 }
 
-type records = btree.BTreeG[record]
+type records = ordered.Set[record]
 
 func newRecords() digest.Tree[record] {
 	return digest.NewTree(func(a, b record) bool { return a.path < b.path }, record.digest)

@@ -10,8 +10,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tidwall/btree"
-
+	"github.com/cairn-kv/cairn/internal/base/ordered"
 	"github.com/cairn-kv/cairn/internal/state/digest"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
@@ -26,7 +25,7 @@ const (
 	recordRecord = 'r'
 )
 
-type nodes = btree.BTreeG[*Node]
+type nodes = ordered.Set[*Node]
 
 // deadline is the expiration of one node.
 type deadline struct {
@@ -37,7 +36,7 @@ type deadline struct {
 // Tree is the keyspace for its writer. Only one goroutine may use it.
 type Tree struct {
 	nodes     digest.Tree[*Node]
-	deadlines *btree.BTreeG[deadline]
+	deadlines ordered.Set[deadline]
 	records   digest.Tree[record]
 	// recordsIndex is the index of the last change of a record, or the index when the tree was
 	// opened.
@@ -56,9 +55,9 @@ func newTree() *Tree {
 		nodes: digest.NewTree(func(a, b *Node) bool {
 			return less(a.Path, b.Path)
 		}, (*Node).digest),
-		deadlines: btree.NewBTreeGOptions(func(a, b deadline) bool {
+		deadlines: ordered.New(ordered.DefaultDegree, func(a, b deadline) bool {
 			return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.path, b.path)) < 0
-		}, btree.Options{NoLocks: true}),
+		}),
 		records: newRecords(),
 		unused:  true,
 	}

@@ -1,6 +1,8 @@
 package v2tree
 
-import "github.com/tidwall/btree"
+import (
+	"github.com/cairn-kv/cairn/internal/base/ordered"
+)
 
 // Counts is the number of operations that succeeded and failed.
 type Counts struct {
@@ -29,9 +31,9 @@ func (s *Stats) count(c *Counts, err *Error) {
 
 // View is the keyspace at one moment. Any number of goroutines may use it.
 type View struct {
-	nodes     *nodes
-	deadlines *btree.BTreeG[deadline]
-	records   *records
+	nodes     nodes
+	deadlines ordered.Set[deadline]
+	records   records
 	history   []*Event
 	Index     uint64
 	// RecordsIndex changes with every change of a record.
@@ -71,7 +73,7 @@ func (v *View) Len() int { return v.nodes.Len() }
 // Get returns a node, or an error if it does not exist.
 func (v *View) Get(path string) (*Node, error) {
 	t := Tree{index: v.Index}
-	t.nodes.BTreeG = v.nodes
+	t.nodes.Items = v.nodes
 	n, err := t.find(path)
 	return n, asError(err)
 }
