@@ -22,7 +22,7 @@ func TestManyRenewalsOnOneStream(t *testing.T) {
 	conn, err := grpc.NewClient(listen(t, s), grpc.WithInitialWindowSize(1<<16),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
 	shared, answers := newRenewals(ctx, "", pb.NewLeaseClient(conn)), make(chan renewed, 100_000)

@@ -32,7 +32,7 @@ func TestManyRecords(t *testing.T) {
 	path := write(t, plan(t, v, snapshot.Options{}), false)
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true})
 	require.NoError(t, err)
-	defer db.Close()
+	defer func() { _ = db.Close() }()
 	require.NoError(t, db.View(func(tx *bbolt.Tx) error {
 		for err := range tx.Check() {
 			t.Error(err)

@@ -19,7 +19,7 @@ func TestConformance(t *testing.T) { enginetest.Run(t, newHarness) }
 func TestLargeBatch(t *testing.T) {
 	e, err := pebble.Open(vfs.OS(), t.TempDir(), pebble.Options{})
 	require.NoError(t, err)
-	defer e.Close()
+	defer func() { _ = e.Close() }()
 	b := e.NewBatch()
 	const n = 200_000
 	value := make([]byte, 100)
