@@ -79,3 +79,6 @@ require (
 replace github.com/cairn-kv/cairn => ../
 
 replace github.com/cairn-kv/cairn/compat => ../compat
+
+// The version of the main module. With another one, Go compiles Pebble and the server again.
+replace golang.org/x/exp => golang.org/x/exp v0.0.0-20230626212559-97b1e661b5df

@@ -13,7 +13,7 @@ set -euo pipefail
 cd -P "$(dirname "$0")/.."
 
 base=${LINT_BASE:-bc8fa494}
-tags=e2e,long,sabotage
+tags=e2e,long # the tag sabotage has its own run: with it, Go compiles most packages again
 vetted=(. bench compat compat/robustness compat/rpc docs/site)
 golangci_version=2.12.2
 shellcheck_version=0.11.0
@@ -94,9 +94,9 @@ lint_web() {
 
 lint_standalone() {
 	for module in "${vetted[@]}"; do
-		go -C "$module" vet -tags $tags ./...
+		go -C "$module" vet -tags $tags,sabotage ./...
 	done
-	go tool -modfile=tools/go.mod staticcheck -tags $tags ./...
+	go tool -modfile=tools/go.mod staticcheck -tags $tags,sabotage ./...
 }
 
 # go_runs prints "MODULE TAGS PACKAGE..." for each run of golangci-lint. Files for another system
@@ -105,11 +105,12 @@ go_runs() {
 	local file module with
 	{
 		printf "%s $tags ./...\n" "${vetted[@]}"
-		new '\.go$' | sed '\,/testdata/,d' | while read -r file; do
+		{ new '\.go$' && git grep -l '^//go:build sabotage' || true; } | sed '\,/testdata/,d' | while read -r file; do
 			module=$(dirname "$file")
 			until [ -f "$module/go.mod" ]; do module=$(dirname "$module"); done
 			with=$tags
-			if grep -qE '^//go:build .*!(e2e|long|sabotage)' "$file"; then with=none; fi
+			if grep -qE '^//go:build .*!(e2e|long)' "$file"; then with=none; fi
+			if grep -q '^//go:build sabotage' "$file"; then with=long,sabotage; fi
 			echo "$module $with ./$(dirname "${file#"$module"/}")"
 		done
 	} | awk '!seen[$0]++ { all[$1 " " $2] = all[$1 " " $2] " " $3 }

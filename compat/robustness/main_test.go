@@ -33,6 +33,9 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
+	if e2e.BinPath.Etcd = os.Getenv("CAIRN_PROGRAM"); e2e.BinPath.Etcd != "" {
+		return m.Run()
+	}
 	e2e.BinPath.Etcd = filepath.Join(dir, "cairn")
 	if err := build(filepath.Join("..", ".."), "./cmd/cairn", e2e.BinPath.Etcd); err != nil {
 		fmt.Fprintln(os.Stderr, err)
