@@ -104,14 +104,14 @@ lint_standalone() {
 go_runs() {
 	local file module with
 	{
-		printf "%s $tags ./...\n" "${vetted[@]}"
+		for module in "${vetted[@]}"; do echo "$module $tags ./$module/..."; done
 		{ new '\.go$' && git grep -l '^//go:build sabotage' || true; } | sed '\,/testdata/,d' | while read -r file; do
 			module=$(dirname "$file")
 			until [ -f "$module/go.mod" ]; do module=$(dirname "$module"); done
 			with=$tags
 			if grep -qE '^//go:build .*!(e2e|long)' "$file"; then with=none; fi
 			if grep -q '^//go:build sabotage' "$file"; then with=long,sabotage; fi
-			echo "$module $with ./$(dirname "${file#"$module"/}")"
+			echo "$module $with ./$(dirname "$file")"
 		done
 	} | awk '!seen[$0]++ { all[$1 " " $2] = all[$1 " " $2] " " $3 }
 		END { for (run in all) print run all[run] }' | LC_ALL=C sort
@@ -142,22 +142,30 @@ lint_go() {
 	# Findings in the cache have paths, so each working tree needs its own.
 	GOLANGCI_LINT_CACHE=$cache/golangci-cache-$(cksum <<<"$root" | cut -d " " -f 1)
 	export GOLANGCI_LINT_CACHE
-	local module with packages old only failed=0
+	local module with packages old failed=0
 	go_runs >"$work/runs"
+	# A workspace also loads an unused, old genproto. Its packages clash with those of the new ones.
+	mkdir "$work/empty"
+	echo "module google.golang.org/genproto" >"$work/empty/go.mod"
 	while read -r module with packages; do
-		old='[(]govet[)]$' only=
+		old='[(]govet[)]$'
 		if [ "$module" = . ]; then
 			old='[(](govet|unused)[)]$|: S[AT]?[0-9]+: '
 		elif [[ " ${vetted[*]} " != *" $module "* ]]; then
 			old='^$'
-		elif [ "$packages" = ./... ]; then # the module has no new file
-			only=--enable-only=govet
 		fi
-		cd "$root/$module"
-		# shellcheck disable=SC2086 # lists of words
-		GOGC=${GOGC:-200} golangci-lint run --config "$root/.golangci.yml" --build-tags "$with" \
+		# golangci-lint has one cache for each go.mod and --build-tags. With a workspace and GOFLAGS,
+		# all runs share one, and so each dependency is read once.
+		export GOWORK=off
+		if [ "$module" != . ]; then
+			GOWORK=$(mktemp -d "$work/XXXX")/go.work
+			go work init "$root" "$root/$module"
+			go work edit -replace "google.golang.org/genproto=$work/empty"
+		fi
+		# shellcheck disable=SC2086 # a list of words
+		GOGC=${GOGC:-300} GOFLAGS="$(go env GOFLAGS) -tags=$with" golangci-lint run \
 			--issues-exit-code 0 --path-mode abs --show-stats=false --output.text.path stdout \
-			--output.text.print-issued-lines=false --color never $only $packages |
+			--output.text.print-issued-lines=false --color never $packages |
 			counted "$old" || failed=1
 		echo "lint: module $module is done after $SECONDS s"
 	done <"$work/runs"
