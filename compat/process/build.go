@@ -68,18 +68,19 @@ func Tool(name string) (path string, err error) {
 		return "", err
 	}
 	for range 2 { // the run that links the program may print a temporary path
-		cmd := exec.Command("go", "tool", "-n", name)
+		// "go tool" ignores the compiler flags in GOFLAGS, and would compile all packages again.
+		cmd := exec.Command("go", "run", "-exec", "echo", "go.etcd.io/etcd/"+name+"/v3")
 		cmd.Dir, cmd.Env, cmd.Stderr = root, append(os.Environ(), "GOWORK=off"), os.Stderr
 		out, err := cmd.Output()
 		if err != nil {
-			return "", fmt.Errorf("process: go tool %s: %w", name, err)
+			return "", fmt.Errorf("process: go run %s: %w", name, err)
 		}
 		path = string(bytes.TrimSpace(out))
 		if _, err := os.Stat(path); err == nil {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("process: go tool has not kept %s", path)
+	return "", fmt.Errorf("process: go run has not kept %s", path)
 }
 
 // BuildOldEtcd compiles the etcd of the previous minor version into dir.

@@ -14,7 +14,7 @@ import (
 func compiles(t *testing.T, pkg, library string) bool {
 	file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", module+pkg).Output()
 	require.NoError(t, err)
-	symbols, err := exec.Command("go", "tool", "nm", strings.TrimSpace(string(file))).Output()
+	symbols, err := exec.Command("go", "run", "cmd/nm", strings.TrimSpace(string(file))).Output()
 	require.NoError(t, err)
 	return strings.Contains(string(symbols), " T "+library)
 }
