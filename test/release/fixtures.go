@@ -25,8 +25,9 @@ func Fixtures() []string {
 	return names
 }
 
-// Unpack writes a fixture into dir: the data directory "data" or the file "backup.db", and
-// "answers.json" with what the release has answered. The password of the user root is "root".
+// Unpack writes a fixture into dir: the data directory "data", the file "backup.db", or "archive"
+// and "archive.key". The file "answers.json" has what the release has answered.
+// The password of the user root is "root".
 func Unpack(fixture, dir string) error {
 	packed, err := archives.ReadFile("testdata/" + fixture + ".tar.gz")
 	if err != nil {

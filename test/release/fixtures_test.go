@@ -32,7 +32,11 @@ func kinds(commit string) []string {
 	if commit == Commits[0] {
 		return all
 	}
-	return append(all, "indexed", "taken-over-3.4", "taken-over-3.7")
+	all = append(all, "indexed", "taken-over-3.4", "taken-over-3.7")
+	if commit == Commits[1] {
+		return all
+	}
+	return append(all, "archive")
 }
 
 func TestEachReleaseHasItsFixtures(t *testing.T) {
@@ -64,6 +68,12 @@ func TestStoredDataOpens(t *testing.T) {
 					"snapshot", "restore", filepath.Join(dir, "backup.db"),
 					"--data-dir", cfg.DataDir}}
 				require.Zero(t, restore.Run())
+			case "archive":
+				restore := etcdutl.Program{Stdout: t.Output(), Stderr: t.Output(), Args: []string{
+					filepath.Join(dir, "archive"), "--data-dir", cfg.DataDir,
+					"--at", "latest", "--bump-revision", "0",
+					"--archive-key-file", filepath.Join(dir, "archive.key")}}
+				require.Zero(t, restore.RunRestore())
 			case "copied":
 				cfg.ForceNewCluster = true
 			}

@@ -11,11 +11,30 @@ import (
 	"strings"
 )
 
-// Commits are the releases, the oldest first.
-var Commits = []string{"bf1506c9", "bc8fa494"}
+// Release is a released version of cairn.
+type Release struct {
+	Version string
+	Commit  string // the first 8 digits of its hash
+}
 
-// Build returns the path of the program cairn of a commit. It builds the program once, and keeps it
-// in the user's cache directory. Several processes may call it at the same time.
+// All are the releases, the oldest first. "make release" adds to it.
+var All = []Release{
+	{"0.1.0", "bf1506c9"},
+	{"0.2.0", "bc8fa494"},
+	{"0.3.0", "6b716841"},
+}
+
+// Commits are the commits of All.
+var Commits = func() (commits []string) {
+	for _, r := range All {
+		commits = append(commits, r.Commit)
+	}
+	return commits
+}()
+
+// Build returns the path of the program cairn of a commit or a version. It builds the program once,
+// without cgo as in the packages, and keeps it in the user's cache directory. Several processes may
+// call it at the same time.
 func Build(commit string) (path string, err error) {
 	id, err := Resolve(commit)
 	if err != nil {
@@ -56,8 +75,13 @@ func Build(commit string) (path string, err error) {
 	return path, os.Rename(built, path)
 }
 
-// Resolve returns the name that a commit has in Commits: the first 8 digits of its hash.
+// Resolve returns the name that a commit or a version has in Commits.
 func Resolve(commit string) (string, error) {
+	for _, r := range All {
+		if r.Version == commit {
+			commit = r.Commit
+		}
+	}
 	hash, err := output("", "git", "rev-parse", "--verify", commit+"^{commit}")
 	if err != nil {
 		return "", fmt.Errorf("%w\nin a shallow clone, run: git fetch --unshallow", err)
@@ -92,6 +116,7 @@ func output(dir, program string, args ...string) ([]byte, error) {
 	var stderr bytes.Buffer
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stderr = dir, &stderr
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %s", cmd, err, bytes.TrimSpace(stderr.Bytes()))

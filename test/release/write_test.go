@@ -70,6 +70,14 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	}
 	m.Start()
 	c := connect(t, m.URL())
+	// The v2 keys of the etcd have expired. The member must delete them before the answers count.
+	for {
+		keys, _ := c.v2("root", http.MethodGet, "keys/?recursive=true", "")
+		if !strings.Contains(keys, `"ttl":-`) {
+			break
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
 	c.write("early", 3)
 	if kind == "indexed" {
 		c.writeMany()
@@ -78,7 +86,11 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	}
 	require.NoError(t, c.Close())
 	m.Stop()
-	m.Start()
+	if kind == "archive" {
+		startWithArchive(t, m, dir)
+	} else {
+		m.Start()
+	}
 	c = connect(t, m.URL())
 	c.v2("root", http.MethodPut, "auth/users/root", `{"user":"root","password":"root"}`)
 	c.v2("root", http.MethodPut, "auth/enable", "")
@@ -96,6 +108,10 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 			"snapshot", "save", "backup.db"))(t)
 		delete(a, "identity")
 		return a
+	case "archive":
+		m.Stop()
+		delete(a, "identity")
+		return a
 	case "copied":
 		must(output(dir, process.Binary, "ctl2", "backup", "--data-dir", m.Dir,
 			"--backup-dir", data))(t)
@@ -108,6 +124,18 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	}
 	require.NoError(t, os.Rename(m.Dir, data))
 	return a
+}
+
+// startWithArchive returns when the archive has a base. So later writes are only in its log.
+func startWithArchive(t *testing.T, m *process.Member, dir string) {
+	archive := filepath.Join(dir, "archive")
+	require.NoError(t, os.Mkdir(archive, 0o700))
+	must(output(dir, process.Binary, "archive", "key", "archive.key"))(t)
+	m.Start("--archive", archive, "--archive-key-file", archive+".key")
+	require.Eventually(t, func() bool {
+		bases, _ := filepath.Glob(filepath.Join(archive, "*/base/*/done"))
+		return len(bases) > 0
+	}, patience, 10*time.Millisecond)
 }
 
 // century is a TTL in seconds that no test sees the end of.
