@@ -35,7 +35,7 @@ func (s *Server) web() (*web, error) {
 	sites := newSites(&s.cfg, s.log)
 	pages := admin.New(s.host, admin.Config{
 		Version:  Version,
-		Cairn:    buildinfo.Read().Release(),
+		Cairn:    buildinfo.Version,
 		Registry: s.registry,
 		Pprof:    s.cfg.EnablePprof || debug,
 		Traces:   debug,

@@ -243,7 +243,7 @@ func (s *Server) DataDir() string { return s.cfg.DataDir }
 func buildMetric(b buildinfo.Info) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "cairn_build_info",
 		Help: "The version and the commit of cairn that the member runs. The value is always 1.",
-		ConstLabels: prometheus.Labels{"version": b.Release(), "commit": b.Commit,
+		ConstLabels: prometheus.Labels{"version": b.Version, "commit": b.Commit,
 			"protocol": fmt.Sprint(wire.CurrentLevel)},
 	}, func() float64 { return 1 })
 }

@@ -3,7 +3,6 @@
 package buildinfo
 
 import (
-	"cmp"
 	"regexp"
 	"runtime/debug"
 	"strings"
@@ -12,9 +11,13 @@ import (
 
 const module = "github.com/cairn-kv/cairn"
 
+// Version is the number of this source. Between releases, it is the next number with "-dev".
+// "make release" changes it.
+const Version = "0.4.0-dev"
+
 // Info names a version of cairn. Empty fields are unknown.
 type Info struct {
-	Version string // of a release, such as v0.1.0
+	Version string // such as 0.3.0 or 0.4.0-dev
 	Commit  string // with "-dirty" if files were changed after it
 	Date    string // of the commit, such as 2026-12-17
 }
@@ -22,9 +25,8 @@ type Info struct {
 // The Makefile and the packager set these with -ldflags -X. The go command knows the commit only in
 // a clone, not in a git worktree.
 var (
-	stampedVersion string
-	stampedCommit  string
-	stampedDate    string
+	stampedCommit string
+	stampedDate   string
 )
 
 // Read returns the source of the running program.
@@ -36,10 +38,10 @@ func Read() Info {
 	return stamped(from(info))
 }
 
-// stamped adds what the Makefile or the packager has written into the program, if the go command
-// has written nothing.
+// stamped adds the version. It also adds the commit that the Makefile or the packager has written
+// into the program, if the go command has written none.
 func stamped(i Info) Info {
-	i.Version = cmp.Or(i.Version, stampedVersion)
+	i.Version = Version
 	if i.Commit == "" && stampedCommit != "" {
 		i.Commit = stampedCommit
 		i.Date = stampedDate
@@ -50,9 +52,8 @@ func stamped(i Info) Info {
 // commitVersion matches a version that the go command makes for a commit: its time and its hash.
 var commitVersion = regexp.MustCompile(`[-.](\d{14})-([0-9a-f]{12})$`)
 
-// from knows the commit if the program was built in a clone, or by "go install" from a commit. For
-// a release, "go install" leaves the version alone. In a program that imports cairn, cairn is one
-// of the dependencies, and the settings are about the program.
+// from knows the commit if the program was built in a clone, or by "go install" from a commit. In
+// a program that imports cairn, cairn is a dependency, and the settings are about the program.
 func from(info *debug.BuildInfo) (i Info) {
 	version, settings := info.Main.Version, info.Settings
 	if info.Main.Path != module {
@@ -69,8 +70,6 @@ func from(info *debug.BuildInfo) (i Info) {
 			i.Date = t.Format(time.DateOnly)
 		}
 		i.Commit = m[2]
-	} else if version != "(devel)" {
-		i.Version = version
 	}
 	for _, s := range settings {
 		switch {
@@ -88,18 +87,24 @@ func from(info *debug.BuildInfo) (i Info) {
 	return i
 }
 
-// Release is the version, or "development" for a program that is not built from a release.
-func (i Info) Release() string { return cmp.Or(i.Version, "development") }
+// Short tells builds apart in one word: 0.3.0 for a release, and 0.4.0-dev+COMMIT for other builds.
+func (i Info) Short() string {
+	if i.released() || i.Commit == "" {
+		return i.Version
+	}
+	return i.Version + "+" + i.Commit
+}
+
+func (i Info) released() bool {
+	return !strings.HasSuffix(i.Version, "-dev") && !strings.HasSuffix(i.Commit, "-dirty")
+}
 
 // String is the version, the commit and the date, as far as they are known.
-// Short is the version of a release. For other builds it is the commit, if that is known.
-func (i Info) Short() string { return cmp.Or(i.Version, i.Commit, i.Release()) }
-
 func (i Info) String() string {
-	parts := []string{i.Release()}
+	parts := []string{i.Version}
 	if i.Commit != "" {
 		parts = append(parts, "commit "+i.Commit)
-	} else if i.Version == "" {
+	} else if !i.released() {
 		parts = append(parts, "commit unknown")
 	}
 	if i.Date != "" {
