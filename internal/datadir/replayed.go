@@ -2,11 +2,41 @@ package datadir
 
 import (
 	"context"
+	"fmt"
+	"path/filepath"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
+
+const (
+	// ResumeFile is a file that a Replay may write into its directory. While it exists, the database
+	// outlasts an error or a crash. The Replay deletes it before it returns a result.
+	ResumeFile = "standby.json"
+	// ArchiveJournal is the file in which a member keeps notes for its archive.
+	ArchiveJournal = "archive.jsonl"
+)
+
+// ArchiveJournalPath returns where the member has its ArchiveJournal.
+func (d Dir) ArchiveJournalPath() string { return filepath.Join(d.member(), ArchiveJournal) }
+
+func (r *restore) resumable() bool {
+	return exists(r.fs, filepath.Join(r.dir.unfinished(), ResumeFile))
+}
+
+// clearUnfinished deletes what an earlier run has left, except the copy of a standby.
+func (r *restore) clearUnfinished() error {
+	dir := r.dir.unfinished()
+	switch {
+	case !r.resumable():
+		return removeAllBut(r.fs, dir, restoreLock)
+	case r.Resume:
+		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, firstDatabase)
+	}
+	return fmt.Errorf("cairn: %s has the copy of a standby. To use it, restore with --follow "+
+		"--finish. Otherwise delete it, or name another --data-dir", dir)
+}
 
 // Replay is a source of a restore that fills the empty database itself. It may keep temporary files
 // in dir until it returns.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -30,6 +31,8 @@ type Restoration struct {
 	File string
 	// Replay, if set, takes the place of File.
 	Replay Replay
+	// Resume gives Replay the database that an earlier run has kept: see ResumeFile.
+	Resume bool
 	// WALDir is the --wal-dir of the member if File is a data directory.
 	WALDir string
 	// SkipSum accepts a file with a wrong checksum, or without one.
@@ -205,11 +208,11 @@ func checkSpace(fs vfs.FS, dir string, length int64) error {
 	}
 }
 
-// removeAllBut deletes everything in a directory except one file.
-func removeAllBut(fs vfs.FS, dir, keep string) error {
+// removeAllBut deletes everything in a directory except some files.
+func removeAllBut(fs vfs.FS, dir string, keep ...string) error {
 	names, err := fs.List(dir)
 	for _, n := range names {
-		if err == nil && n != keep {
+		if err == nil && !slices.Contains(keep, n) {
 			err = fs.RemoveAll(filepath.Join(dir, n))
 		}
 	}
@@ -234,7 +237,7 @@ func (r *restore) begin() error {
 	if err := r.dir.dropLog(); err != nil {
 		return err
 	}
-	return removeAllBut(r.fs, tmp, restoreLock)
+	return r.clearUnfinished()
 }
 
 // undo deletes everything that the restore has made.
@@ -246,8 +249,8 @@ func (r *restore) undo() error {
 }
 
 func (r *restore) removeFiles() error {
-	if !r.begun {
-		return nil // the files are those of another restore
+	if !r.begun || r.resumable() {
+		return nil // the files are those of another restore, or of the next run
 	}
 	return errors.Join(r.dir.dropLog(), r.fs.RemoveAll(r.dir.unfinished()))
 }
