@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -79,13 +80,20 @@ func (d *dir) Get(_ context.Context, name string) ([]byte, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotFound
 	}
-	return data, err
+	return data, markRefusal(err)
+}
+
+func markRefusal(err error) error {
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EISDIR) {
+		return Refused(err)
+	}
+	return err
 }
 
 func (d *dir) List(_ context.Context, folder string) (items []Item, _ error) {
 	files, err := os.ReadDir(d.path(folder))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+		return nil, markRefusal(err)
 	}
 	for _, f := range files {
 		switch info, err := f.Info(); {

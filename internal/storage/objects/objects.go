@@ -13,7 +13,20 @@ import (
 var (
 	ErrExists   = errors.New("the object exists")
 	ErrNotFound = errors.New("the object is missing")
+	// ErrRefused means that the store works, and that a retry gets the same response: for example,
+	// a permission is missing, or the object is in cold storage.
+	ErrRefused = errors.New("the store refuses the request")
 )
+
+// Refused marks an error as an ErrRefused, and keeps its text.
+func Refused(err error) error { return refusal{err} }
+
+type refusal struct{ error }
+
+func (r refusal) Unwrap() []error { return []error{r.error, ErrRefused} }
+
+// ProbeName is the object that Probe leaves.
+const ProbeName = "probe"
 
 // Store holds objects. Their names are paths with slashes. Many goroutines and processes may use a
 // store at once. A call that has failed may still take effect, even later.
@@ -39,7 +52,7 @@ type Item struct {
 // Probe returns an error unless the store takes objects, and refuses to overwrite them.
 func Probe(ctx context.Context, s Store) error {
 	for range 2 {
-		err := s.Create(ctx, "probe", []byte("cairn checks that it cannot overwrite this.\n"))
+		err := s.Create(ctx, ProbeName, []byte("cairn checks that it cannot overwrite this.\n"))
 		if errors.Is(err, ErrExists) {
 			return nil
 		}

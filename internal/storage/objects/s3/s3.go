@@ -18,8 +18,10 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -28,7 +30,12 @@ type Store struct {
 	at        objects.Location
 	client    *minio.Client
 	transport *http.Transport
+	sse       encrypt.ServerSide // nil for the default of the bucket
 }
+
+// conflictAttempts bounds the requests of a Create that gets "409 Conflict". Amazon sends that
+// while another request for the name is under way.
+const conflictAttempts = 5
 
 // Open takes endpoint, region and credentials from the usual AWS_* variables.
 func Open(at objects.Location) (*Store, error) {
@@ -61,7 +68,14 @@ func Open(at objects.Location) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("AWS_ENDPOINT_URL: %w", err)
 	}
-	return &Store{at, client, transport}, nil
+	if err := chooseAmazonHost(client, at.Bucket); err != nil {
+		return nil, err
+	}
+	sse, err := serverSideEncryption()
+	if err != nil {
+		return nil, err
+	}
+	return &Store{at, client, transport, sse}, nil
 }
 
 // env returns the first of some AWS_* variables that is set.
@@ -80,6 +94,11 @@ func findCredentials(transport http.RoundTripper) (*credentials.Credentials, err
 		if v, err := c.GetWithContext(nil); err == nil && v.AccessKeyID != "" {
 			return c, nil
 		}
+	}
+	if profile := env("PROFILE"); profile != "" { // the role of the machine is somebody else
+		return nil, fmt.Errorf("AWS_PROFILE: the credentials file has no keys for %q, and cairn "+
+			"does not read ~/.aws/config: set the variables that \"aws configure "+
+			"export-credentials --format env\" prints", profile)
 	}
 	role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: 5 * time.Second}}
 	if env("WEB_IDENTITY_TOKEN_FILE", "CONTAINER_CREDENTIALS_RELATIVE_URI",
@@ -112,25 +131,46 @@ func (s *Store) Close() { s.transport.CloseIdleConnections() }
 func (s *Store) key(name string) string { return path.Join(s.at.Path, name) }
 
 func (s *Store) explain(err error) error {
-	switch answer := minio.ToErrorResponse(err); {
+	answer := minio.ToErrorResponse(err)
+	switch {
 	case err == nil:
 		return nil
 	case answer.StatusCode == http.StatusPreconditionFailed:
 		return objects.ErrExists
 	case answer.Code == minio.NoSuchKey:
 		return objects.ErrNotFound
+	case answer.StatusCode == http.StatusNotImplemented:
+		err = objects.Refused(fmt.Errorf("%w. A store without \"If-None-Match: *\" is not "+
+			"supported: use another one, or a directory", err))
+	case isFinal(answer):
+		err = objects.Refused(err)
 	}
 	return fmt.Errorf("bucket %q at %s: %w", s.at.Bucket, s.client.EndpointURL().Host, err)
+}
+
+// isFinal reports whether a retry would get the same response.
+func isFinal(r minio.ErrorResponse) bool {
+	passes := func(word string) bool { return strings.Contains(r.Code, word) }
+	return r.StatusCode >= http.StatusMovedPermanently && r.StatusCode <= http.StatusNotFound &&
+		!slices.ContainsFunc([]string{"Timeout", "Throttl", "Expired", "LimitExceeded"}, passes)
 }
 
 // Create implements objects.Store.
 func (s *Store) Create(ctx context.Context, name string, data []byte) error {
 	o := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true,
-		DisableContentSha256: true}
+		DisableContentSha256: true, ServerSideEncryption: s.sse}
 	o.SetMatchETagExcept("*")
-	_, err := s.client.PutObject(ctx, s.at.Bucket, s.key(name), bytes.NewReader(data),
-		int64(len(data)), o)
-	return s.explain(err)
+	for attempt := 1; ; attempt++ {
+		_, err := s.client.PutObject(ctx, s.at.Bucket, s.key(name), bytes.NewReader(data),
+			int64(len(data)), o)
+		if minio.ToErrorResponse(err).StatusCode != http.StatusConflict ||
+			attempt == conflictAttempts {
+			return s.explain(err)
+		}
+		if err := clock.Sleep(ctx, 50*time.Millisecond<<attempt); err != nil {
+			return err
+		}
+	}
 }
 
 // Get implements objects.Store.
