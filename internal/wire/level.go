@@ -19,9 +19,12 @@ const (
 	// Level2 compares digests, follows etcd's rule for alarms beside an etcd, and stops at a Range
 	// that it does not know.
 	Level2
+	// Level3 knows histories. From this level on, a cluster uses a level only after "upgrade
+	// finish": see machine.View.Level.
+	Level3
 
 	// CurrentLevel is the level of this program.
-	CurrentLevel = Level2
+	CurrentLevel = Level3
 )
 
 const (
