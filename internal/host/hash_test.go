@@ -60,7 +60,7 @@ func withData(t *testing.T, f func(t *testing.T, l *lan, hs []*Host)) {
 			h.cfg.Others = lanOthers{l}
 		}
 		putKey(t, hs[0], "k")
-		time.Sleep(time.Second)
+		time.Sleep(5 * time.Second) // the leader can now learn and set the version
 		f(t, l, hs)
 	})
 }
