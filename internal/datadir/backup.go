@@ -149,7 +149,11 @@ func (b *backup) finish(view *machine.View, rec *wal.Recovered) error {
 	if err := b.writeLog(dir, view, rec); err != nil {
 		return err
 	}
-	if err := b.to.in(filepath.Base(b.tmp())).stamp(); err != nil {
+	format, err := readFormat(b.fs, b.from.member())
+	if err != nil {
+		return err
+	}
+	if err := b.to.in(filepath.Base(b.tmp())).stamp(max(format, rollbackFormat)); err != nil {
 		return err
 	}
 	if _, err := b.fs.Stat(b.to.member()); err == nil {

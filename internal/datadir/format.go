@@ -10,9 +10,13 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// Format is the number of the format that this build writes (docs/format/datadir.md). Directories
-// of the formats 0 and 1 have no formatFile.
-const Format = 2
+// The numbers of formats (docs/format/datadir.md). Those of 0 and 1 have no formatFile.
+const (
+	// Format is that of a directory whose state has a history.
+	Format = 3
+	// rollbackFormat is that of the previous release. A directory keeps it until RaiseFormat.
+	rollbackFormat = 2
+)
 
 const (
 	formatFile = "format"
@@ -58,7 +62,7 @@ func readFormat(fs vfs.FS, dir string) (int, error) {
 	n, err := strconv.Atoi(strings.TrimSpace(line))
 	if err != nil || n < 2 {
 		return 0, fmt.Errorf("cairn: %s is damaged: %.20q is no format number. If no newer cairn "+
-			"has used the directory, replace its content by %d", path, line, Format)
+			"has used the directory, replace its content by %d", path, line, rollbackFormat)
 	}
 	if n > Format {
 		return 0, fmt.Errorf("cairn: %s has format %d, and this cairn knows formats up to %d: "+
@@ -67,13 +71,16 @@ func readFormat(fs vfs.FS, dir string) (int, error) {
 	return n, nil
 }
 
-// stamp gives the directory of the member the present format. From then on neither an etcd nor an
-// earlier cairn starts on it. It writes only what is missing.
-func (d Dir) stamp() error {
+// RaiseFormat gives the directory the newest format. The previous release refuses it then.
+func (d Dir) RaiseFormat() error { return d.stamp(Format) }
+
+// stamp gives the directory of the member a format, unless it has a higher one. From then on
+// neither an etcd nor a cairn of a lower format starts on it. It writes only what is missing.
+func (d Dir) stamp(format int) error {
 	all := d.Databases(machine.Config{}, 0)
 	n, err := readFormat(all.fs, d.member())
-	if err == nil && n < Format {
-		err = all.replaceFile(formatFile, fmt.Appendf(nil, "%d\n", Format))
+	if err == nil && n < format {
+		err = all.replaceFile(formatFile, fmt.Appendf(nil, "%d\n", format))
 	}
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -45,6 +46,8 @@ type Restoration struct {
 	Members []cluster.Member
 	// Raise is added to the revision. If it is not 0, all history is compacted.
 	Raise uint64
+	// Source names where the data come from, for history.Point. It may be empty.
+	Source string
 	// Progress, if set, is told from time to time how many bytes are restored, and of how many.
 	Progress func(done, total int64)
 	// Log has the options of the new log.
@@ -56,6 +59,8 @@ type Restored struct {
 	Keys     int
 	Revision int64
 	Leases   int
+	// History names the parent. It has no ID until the cluster runs.
+	History *history.History
 	// Alarms are those of the old cluster. Some stop all writes until they are disarmed.
 	Alarms []machine.Alarm
 	// SameIDs is true if the old cluster had a member with the ID of a new one.
@@ -82,7 +87,7 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	release(&s.lock) // Windows cannot rename or delete its directory otherwise
 	defer release(&s.namesLock)
 	if err == nil {
-		err = d.in(filepath.Base(d.unfinished())).stamp()
+		err = d.in(filepath.Base(d.unfinished())).stamp(Format)
 	}
 	if err == nil {
 		s.committed, err = s.dir.finish()
@@ -339,12 +344,13 @@ func (r *restore) found(eng engine.Engine) error {
 }
 
 func (r *restore) giveToCluster(m *machine.Machine) error {
-	if err := m.Found(r.Members, r.Raise); err != nil {
+	if err := m.Found(r.Members, r.Raise, r.Source); err != nil {
 		return err
 	}
 	v := m.View()
 	r.result.Revision = v.KV.Rev()
 	r.result.Leases = v.Leases.Len()
+	r.result.History = v.History
 	r.result.Alarms = v.Alarms
 	r.conf = v.Cluster.ConfState()
 	return nil

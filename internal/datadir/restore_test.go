@@ -79,7 +79,7 @@ func TestEachMemberRestoresTheSame(t *testing.T) {
 		r.Me = me.ID
 		done, err := d.Restore(context.Background(), r)
 		require.NoError(t, err)
-		require.Equal(t, &Restored{Keys: 30, Revision: 33, Leases: 1}, done)
+		require.Equal(t, &Restored{Keys: 30, Revision: 33, Leases: 1, History: done.History}, done)
 		v, rec := opened(t, d)
 		require.Equal(t, wal.Metadata{NodeID: uint64(me.ID), ClusterID: uint64(r.Cluster)},
 			rec.Metadata)
@@ -126,7 +126,7 @@ func TestRestoreRaisesTheRevision(t *testing.T) {
 	r.Raise = 1000
 	done, err := d.Restore(context.Background(), r)
 	require.NoError(t, err)
-	require.Equal(t, &Restored{Keys: 30, Revision: 1033, Leases: 1}, done)
+	require.Equal(t, &Restored{Keys: 30, Revision: 1033, Leases: 1, History: done.History}, done)
 	v, _ := opened(t, d)
 	require.EqualValues(t, 1033, v.KV.CompactRev())
 

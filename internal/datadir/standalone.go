@@ -3,12 +3,17 @@ package datadir
 import (
 	"encoding/json"
 	"fmt"
+	"math"
+	"math/rand/v2"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // StandAlone makes a member the only one of its cluster, with all its data: --force-new-cluster
@@ -17,7 +22,11 @@ import (
 //
 // All entries of the log count as committed. This member may not know of every commit, and an
 // acknowledged write must not be lost. No client was told that a write without a commit has failed.
-func StandAlone(log *wal.Log, rec *wal.Recovered, applied *cluster.View) error {
+//
+// The forced cluster begins a history, unless the upgrade is unfinished. holds belongs to applied.
+func StandAlone(
+	log *wal.Log, rec *wal.Recovered, applied *cluster.View, holds history.Position,
+) error {
 	me := cluster.ID(rec.Metadata.NodeID)
 	members, err := membersAt(applied, rec.Entries)
 	if err != nil {
@@ -25,6 +34,12 @@ func StandAlone(log *wal.Log, rec *wal.Recovered, applied *cluster.View) error {
 	}
 	next := rec.Start.Index + uint64(len(rec.Entries))
 	var entries []*raftpb.Entry
+	if machine.PositionAfter(holds, rec.Entries, math.MaxUint64).History != nil {
+		next++
+		entries = append(entries, &raftpb.Entry{Term: new(rec.HardState.GetTerm()), Index: new(next),
+			Type: raftpb.EntryNormal.Enum(), Data: wire.AppendCommand(nil, &wire.Command{
+				ID: rand.Uint64(), Kind: wire.KindRange, Body: machine.BeginHistory(history.Forced)})})
+	}
 	add := func(kind raftpb.ConfChangeType, id cluster.ID, context any) error {
 		cc := &raftpb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id))}
 		if context != nil {

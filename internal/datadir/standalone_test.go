@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -24,7 +25,7 @@ func TestCopyOfAMemberWithTheDefaultURLStandsAlone(t *testing.T) {
 	log, err := wal.Create(vfstest.NewMemory(), "/wal", rec.Metadata,
 		wal.Options{SegmentSize: 4096})
 	require.NoError(t, err)
-	require.NoError(t, StandAlone(log, rec, table.View()))
+	require.NoError(t, StandAlone(log, rec, table.View(), history.Position{}))
 	require.NoError(t, log.Close())
 
 	for _, e := range rec.Entries {

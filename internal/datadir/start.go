@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -25,6 +26,8 @@ type Start struct {
 	Log *wal.Recovered
 	// Cluster has the members in the database. It is nil for a new member.
 	Cluster *cluster.View
+	// Holds is the position after the committed entries of the log.
+	Holds history.Position
 	// Taken is set if the data are those of an etcd.
 	Taken *Taken
 	// Warnings are for the operator, after Commit.
@@ -88,6 +91,8 @@ func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 		return err
 	}
 	s.Cluster = s.machine.View().Cluster
+	s.Holds = machine.PositionAfter(s.machine.View().Position(), s.Log.Entries,
+		s.Log.HardState.GetCommit())
 	return errors.Join(checkKnown(s.Log, s.machine.Applied()), s.machine.Engine().Close())
 }
 
@@ -165,7 +170,7 @@ func (s *Start) Commit() (err error) {
 	if err := d.Create(); err != nil {
 		return fmt.Errorf("cairn: cannot make the data directory %s: %w", d.Path, err)
 	}
-	if err := d.stamp(); err != nil {
+	if err := d.stamp(rollbackFormat); err != nil {
 		return err
 	}
 	if d.taken() {

@@ -224,8 +224,12 @@ func (t *takeover) write(ctx context.Context) error {
 		return err
 	}
 	report := progressOf(t.state.db, t.Progress)
-	err = t.state.db.Load(ctx, eng, func(engine.Space, []byte, []byte) bool {
+	var records census // of restored data
+	err = t.state.db.Load(ctx, eng, func(s engine.Space, key, value []byte) bool {
 		report()
+		if s == engine.Key && t.restored() {
+			records.add(key, value) // the start reports a damaged record
+		}
 		return true
 	})
 	if err == nil {
@@ -233,6 +237,9 @@ func (t *takeover) write(ctx context.Context) error {
 	}
 	if err == nil {
 		err = t.members(eng)
+	}
+	if err == nil {
+		err = t.noteHistory(records.newestOf(eng))
 	}
 	if err == nil { // the cairns beside this etcd have applied machine.BesideEtcd
 		b := eng.NewBatch()
@@ -243,6 +250,24 @@ func (t *takeover) write(ctx context.Context) error {
 		err = eng.Flush()
 	}
 	return errors.Join(err, eng.Close())
+}
+
+// restored reports whether a tool of etcd has restored the data, and no leader has continued them.
+func (t *takeover) restored() bool {
+	log := t.state.log
+	return log.Start.Index > 0 && log.Start.Term == machine.FoundingTerm && len(log.Entries) == 0 &&
+		t.state.applied == log.Start.Index
+}
+
+func (t *takeover) noteHistory(eng engine.Engine) error {
+	if !t.restored() {
+		return machine.NoteEtcdInHistory(eng)
+	}
+	m, err := machine.Open(machine.Config{}, eng)
+	if err != nil {
+		return err
+	}
+	return m.RestoredByEtcd()
 }
 
 // members gives the database the members that raft knows. etcd 3.4 and 3.5 have them in their v2

@@ -138,6 +138,7 @@ func (h *Host) publish(entries []*raftpb.Entry, eff *machine.Effects) *machine.V
 	}
 	h.countLeases(eff.Leases)
 	v := h.machine().View()
+	h.raiseFormat(v)
 	if !sabotage.On(h.cfg.Sabotage.DropWatchEvents) {
 		h.hub.Publish(v.KV.Rev(), eff.Changes)
 	}

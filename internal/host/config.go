@@ -49,6 +49,8 @@ type Config struct {
 	Stores  Stores // nil if no snapshots can be received
 
 	Witnesses Witnesses
+	// RaiseFormat keeps earlier releases out of the data directory. It may be nil.
+	RaiseFormat func() error
 
 	// Probe and Sabotage are for tests. Probe may be nil.
 	Probe    Probe

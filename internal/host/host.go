@@ -71,9 +71,11 @@ type Host struct {
 	received    received // databases of snapshots that are not installed yet
 	retired     retired  // databases that were replaced
 
-	hearings sync.Map // *hearing by cluster.ID, for each other member
-	saved    savedProgress
-	dataLoss atomic.Pointer[cluster.DataLossError]
+	hearings     sync.Map // *hearing by cluster.ID, for each other member
+	saved        savedProgress
+	dataLoss     atomic.Pointer[error]
+	olderCopy    atomic.Pointer[replica.OlderCopy]
+	formatRaised bool // belongs to the applier
 
 	oldLogIndexed chan struct{} // closed by indexOldLog
 }
@@ -112,6 +114,7 @@ func Start(cfg Config) (*Host, error) {
 	}
 	h.rounds, h.shared = newLooper(h, r), r.Shared()
 	v := h.View()
+	h.raiseFormat(v)
 	h.hub = watch.NewHub(h, v.KV.Rev())
 	h.paths = watch.NewPaths(h, v.Tree.Index)
 	h.effective.reach(v.Applied)

@@ -157,6 +157,7 @@ func (h *Host) replace(mc *machine.Machine) {
 	}
 	h.retired.add(old, h.now())
 	v := mc.View()
+	h.raiseFormat(v)
 	h.life.halt.Store(nil)
 	h.loopBox.put(replaced{v})
 	h.own(mc.Engine().Monitor())

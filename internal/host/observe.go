@@ -97,6 +97,11 @@ func (h *Host) observe(e replica.Event) {
 		close(h.life.ready)
 	case *replica.DataLost:
 		h.leaveAfterLoss(e.Err)
+	case *replica.OlderCopy:
+		h.noteOlderCopy(e)
+	case *replica.HistoryDiffers:
+		log.Error("a member has another history, so the two exchange no entries: run `cairn doctor`",
+			"remote-peer-id", e.Member.String(), "local", e.Own.String(), "remote", e.Other.String())
 	case *replica.Left:
 		h.leave()
 	}

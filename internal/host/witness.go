@@ -74,6 +74,9 @@ func (h *Host) hearMembers(members []cluster.Member, hold bool) {
 func (h *Host) hear(m cluster.Member, g *hearing) {
 	defer h.hearings.Delete(m.ID)
 	defer g.release()
+	id := m.ID
+	notHeard := func(r *replica.Replica) { r.NotHeard(id) }
+	defer h.loopBox.put(onLoop{notHeard})
 	for pause := hearSoon; !h.Removed(m.ID); {
 		if present, ok := h.View().Cluster.Member(m.ID); ok {
 			m = present
@@ -84,6 +87,8 @@ func (h *Host) hear(m cluster.Member, g *hearing) {
 			}
 			g.release()
 			pause = hearEvery
+		} else if h.inRound(h.life.ctx, notHeard) != nil {
+			return
 		}
 		select {
 		case <-h.life.stop:
@@ -155,17 +160,35 @@ func (h *Host) saveProgress(all []cluster.Progress) {
 	h.saved.failing = err != nil
 }
 
-// DataLoss returns a *cluster.DataLossError if the member has departed because it has lost data.
+// DataLoss returns cluster.Hearing.Refusal if the member has departed because of its data.
 func (h *Host) DataLoss() error {
 	if loss := h.dataLoss.Load(); loss != nil {
-		return loss
+		return *loss
 	}
 	return nil
 }
 
-func (h *Host) leaveAfterLoss(loss *cluster.DataLossError) {
+func (h *Host) leaveAfterLoss(loss error) {
 	h.life.depart(func() {
-		h.dataLoss.Store(loss)
-		h.cfg.Logger.Error("this member has lost data and must be replaced", "error", loss.Error())
+		h.dataLoss.Store(&loss)
+		h.cfg.Logger.Error("this member cannot take part with its data", "error", loss.Error())
 	})
+}
+
+// Awaited returns the voters for which this member waits, because it has an older copy.
+func (h *Host) Awaited() []cluster.ID {
+	if e := h.olderCopy.Load(); e != nil {
+		return e.Awaited
+	}
+	return nil
+}
+
+func (h *Host) noteOlderCopy(e *replica.OlderCopy) {
+	h.olderCopy.Store(e)
+	if len(e.Awaited) == 0 {
+		h.cfg.Logger.Info("all voters have answered: this member follows the longest log")
+		return
+	}
+	h.cfg.Logger.Warn("this member has an older copy of its data, and waits without a vote until "+
+		"all voters answer: start them, or run `cairn doctor`", "awaited", cluster.Join(e.Awaited))
 }

@@ -38,14 +38,16 @@ var announcement = [][2]string{{headerV2, "1"}, {headerLimits, "1"}, {headerOrde
 	{headerLevel, strconv.Itoa(int(wire.CurrentLevel))}}
 
 // readCapabilities reads the level of the peer from the headers of a request or a response.
-func (p *peer) readCapabilities(h http.Header) {
+func (p *peer) readCapabilities(h http.Header) { p.announced.Store(new(abilitiesOf(h))) }
+
+func abilitiesOf(h http.Header) abilities {
 	a := abilities{heard: true, cairn: h.Get(headerV2) != ""}
 	if n, err := strconv.ParseUint(h.Get(headerLevel), 10, 16); err == nil {
 		a.cairn, a.level = true, wire.Level(n)
 	} else if h.Get(headerOrder) != "" {
 		a.level = wire.Level1
 	}
-	p.announced.Store(&a)
+	return a
 }
 
 const (

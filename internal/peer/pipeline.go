@@ -174,7 +174,7 @@ func (p *peer) exchange(
 	if err != nil {
 		return 0, err
 	}
-	req.Header = p.t.me.head.Clone()
+	req.Header = p.t.requestHead()
 	req.Header.Set("Content-Type", contentType)
 	resp, err := way.RoundTrip(req)
 	if err != nil {

@@ -103,11 +103,15 @@ func allowed(w http.ResponseWriter, r *http.Request, method string) bool {
 	return false
 }
 
-// checkCompatible compares the sender's version and cluster with this member's. If they do not
-// match, it writes the error response.
+// checkCompatible compares the sender's version, cluster and history with this member's. If they do
+// not match, it writes the error response.
 func (t *Transport) checkCompatible(w http.ResponseWriter, r *http.Request) bool {
 	w.Header()[headerCluster] = []string{t.me.cluster.String()}
-	if err := t.me.compatible(r.Header); err != nil {
+	err := t.me.compatible(r.Header)
+	if err == nil {
+		err = t.checkHistory(r.Header)
+	}
+	if err != nil {
 		t.problems.Warn("ignored a request of another member", "error", err.Error(),
 			"remote-peer-server-name", r.Header.Get(headerFrom),
 			"remote-peer-server-version", r.Header.Get(headerVersion), "remote-peer-cluster-id",

@@ -98,6 +98,7 @@ func (t *Transport) streamHead() string {
 	for _, h := range announcement {
 		head += h[0] + ": " + h[1] + "\r\n"
 	}
+	head += headerHistory + ": " + t.greeting() + "\r\n"
 	return head + "Date: " + time.Now().UTC().Format(http.TimeFormat) +
 		"\r\nTransfer-Encoding: chunked\r\n\r\n"
 }

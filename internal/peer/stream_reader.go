@@ -25,11 +25,14 @@ const stableAfter = 200 * time.Millisecond
 // streamReader opens one stream of a peer and reads messages from it. When the stream ends, it
 // opens the next one. It has one goroutine, which ends with the peer.
 type streamReader struct {
-	p    *peer
-	kind streamKind
+	p        *peer
+	kind     streamKind
+	greeting greeting // of the open stream
 }
 
-func newStreamReader(p *peer, kind streamKind) *streamReader { return &streamReader{p, kind} }
+func newStreamReader(p *peer, kind streamKind) *streamReader {
+	return &streamReader{p: p, kind: kind}
+}
 
 func (in *streamReader) run() {
 	p := in.p
@@ -74,7 +77,7 @@ func (in *streamReader) open(attempt int) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.Header = p.t.me.head.Clone()
+	req.Header = p.t.requestHead()
 	req.Header[headerTo] = []string{p.id.String()}
 	resp, err := p.t.streams.RoundTrip(req)
 	if err != nil {
@@ -85,7 +88,14 @@ func (in *streamReader) open(attempt int) (io.ReadCloser, error) {
 		return nil, err
 	}
 	if resp.StatusCode == http.StatusOK {
-		if err := p.readStreamHead(u, resp.Header); err != nil {
+		err := p.readStreamHead(u, resp.Header)
+		if err == nil {
+			in.greeting, err = readGreeting(resp.Header)
+		}
+		if err == nil {
+			err = in.greeting.check(p.t.cfg.Holds())
+		}
+		if err != nil {
 			_ = resp.Body.Close()
 			return nil, err
 		}
@@ -114,6 +124,8 @@ func precondition(body []byte) error {
 		return errIncompatible
 	case errOtherCluster.Error():
 		return errOtherCluster
+	case errOtherHistory.Error():
+		return errOtherHistory
 	default:
 		return fmt.Errorf("peer: precondition failed: %.100q", text)
 	}
@@ -132,6 +144,10 @@ func (in *streamReader) read(body io.Reader) error {
 			return err
 		}
 		p.peerMetrics.received(n)
+		// This member may have applied entries since the greeting.
+		if err := in.greeting.check(p.t.cfg.Holds()); err != nil {
+			return err
+		}
 		if m == nil {
 			continue
 		}

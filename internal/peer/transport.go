@@ -29,6 +29,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 // Config configures a Transport.
@@ -48,6 +49,8 @@ type Config struct {
 
 	Raft   Raft
 	Member Member
+	// Holds returns the position of this member. nil stands for a member without data.
+	Holds func() history.Position
 	// TLS returns the configuration for one dialed connection. nil means Go's default.
 	TLS func() *tls.Config
 	// Keys has the cluster secrets; nil for none. The listener must check them as well.
@@ -76,6 +79,9 @@ func (c Config) withDefaults() Config {
 	set(&c.DialTimeout, 2*time.Second)
 	set(&c.ReadTimeout, defaultTimeout)
 	set(&c.WriteTimeout, defaultTimeout)
+	if c.Holds == nil {
+		c.Holds = func() history.Position { return history.Position{} }
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -49,6 +49,8 @@ func (c *Client) Witness(
 			w, err := c.witnessAt(ctx, url, m.ID)
 			if err == nil && w.Cluster != of {
 				w, err = nil, errOtherCluster
+			} else if err == nil && w.Own.Member != m.ID {
+				w, err = nil, errOtherMember
 			}
 			results <- result{w, err}
 		}()

@@ -19,6 +19,8 @@ var ErrNoSource = errors.New("there is no other member to heal from")
 
 var errGap = errors.New("the log does not reach back to the image any more")
 
+var errOtherHistory = errors.New("a heal would discard data that the source does not continue")
+
 // HealStep is one piece of the work of a heal.
 type HealStep int
 
@@ -107,6 +109,10 @@ func (h *Heal) afterSuccess(v *machine.View) HealStep {
 	switch h.Step {
 	case HealFetch:
 		h.Index, h.Err, h.near = h.Database.Applied(), nil, false
+		if own, other := v.Position(), h.Database.View().Position(); own.Conflicts(other) {
+			return h.abandon(fmt.Errorf("%w: this member holds %v, and member %s holds %v. Nothing "+
+				"was changed. Run `cairn doctor`", errOtherHistory, own, h.Source.ID, other))
+		}
 		if h.cfg.Halted {
 			return HealInstall
 		}
@@ -139,7 +145,8 @@ func (h *Heal) afterSuccess(v *machine.View) HealStep {
 	case HealFail:
 		return h.abandon(h.Err)
 	case HealRemove:
-		if errors.Is(h.Err, errGap) { // this source lags, at all of its URLs
+		// This source is of no use, at all of its URLs.
+		if errors.Is(h.Err, errGap) || errors.Is(h.Err, errOtherHistory) {
 			h.sources = slices.DeleteFunc(h.sources, func(s Source) bool {
 				return s.ID == h.Source.ID
 			})

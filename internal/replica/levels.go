@@ -31,6 +31,7 @@ func (r *Replica) besideLevel0() bool { return r.shared.besideLevel0.Load() }
 // noteEtcd has all cairns follow etcd's rule for CORRUPT alarms while an etcd is a member: see
 // docs/decisions/0007. An etcd may lead, so every member calls it once a second.
 func (r *Replica) noteEtcd() {
+	r.shareHistory()
 	if r.leader != 0 && r.besideEtcd() && !r.view.BesideEtcd && !r.view.Repeats &&
 		r.allOthers(func(p PeerState) bool { return p.Etcd || p.Level >= wire.Level2 }) {
 		r.proposeBody(nil, 0, wire.KindRange, machine.BesideEtcd())

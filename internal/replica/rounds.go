@@ -101,7 +101,8 @@ func (r *Replica) Replied(now time.Duration, a Reply) {
 		r.rounds = slices.Delete(r.rounds, i, i+1)
 		anybody := slices.Contains(x.healed, 0)
 		for j, a := range x.replies {
-			if a.Kind != AskVersion && (anybody || slices.Contains(x.healed, a.To)) {
+			if a.Kind != AskVersion && (anybody || slices.Contains(x.healed, a.To) ||
+ r.node.Hearing().Foreign(a.To)) {
 				x.replies[j].Err = ErrNotCompared
 			}
 		}

@@ -35,6 +35,7 @@ func (r *Replica) agreeOnVersions(now time.Duration, first bool) {
 	if r.asking || !first && !downgrade && now-r.askedVersions < versionsEvery {
 		return
 	}
+	r.foundHistory()
 	r.asking, r.askedVersions = true, now
 	if downgrade {
 		r.askedDowngrade = now

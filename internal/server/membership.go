@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -23,10 +23,9 @@ import (
 const witnessWithin = 500 * time.Millisecond
 
 // checkMembership returns an error if the member must not start with this log. It writes nothing.
-func (s *Server) checkMembership(
-	ctx context.Context, rec *wal.Recovered, applied *cluster.View,
-) error {
-	members, err := datadir.LastMembers(rec, applied)
+func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) error {
+	rec := start.Log
+	members, err := datadir.LastMembers(rec, start.Cluster)
 	if err != nil {
 		return err
 	}
@@ -40,21 +39,22 @@ func (s *Server) checkMembership(
 	}
 	ctx, cancel := context.WithTimeout(ctx, witnessWithin)
 	defer cancel()
-	var asking errgroup.Group
-	for _, m := range members {
-		if m.ID == c.Me.ID {
-			continue
+	answers := make([]*cluster.Witness, len(members))
+	var asking sync.WaitGroup
+	for i, m := range members {
+		if m.ID != c.Me.ID {
+			asking.Go(func() { answers[i], _ = s.others.Witness(ctx, c.ID, m) })
 		}
-		asking.Go(func() error {
-			if w, err := s.others.Witness(ctx, c.ID, m); err == nil {
-				if loss := logState(rec).Check(w); loss != nil {
-					return loss
-				}
-			}
-			return nil
-		})
 	}
-	return asking.Wait()
+	asking.Wait()
+	me := cluster.Self{Log: logState(rec), Holds: start.Holds, Voters: cluster.Voters(members)}
+	var hearing cluster.Hearing
+	for _, w := range answers {
+		if w != nil {
+			hearing.Hear(me, w)
+		}
+	}
+	return hearing.Refusal
 }
 
 func logState(rec *wal.Recovered) cluster.LogState {
@@ -83,30 +83,35 @@ func (s *Server) witnesses(of cluster.ID) host.Witnesses {
 	}
 }
 
-// withReplacement adds the steps that replace the member, if err tells that it has lost data.
+// withReplacement adds the next steps, if err tells that the member cannot go on with its data.
 func withReplacement(c *config.Config, err error) error {
-	loss, ok := errors.AsType[*cluster.DataLossError](err)
-	if !ok {
+	var id cluster.ID
+	var why, otherwise string
+	if other, ok := errors.AsType[*cluster.OtherHistoryError](err); ok {
+		id = other.Member
+		why = "It keeps its files. They may be the only copy of these data. If the quorum has " +
+			"the right data, replace this member"
+		otherwise = "If this member has the right data, stop the others, and see \"Members have " +
+			"different histories\" in docs/guide/cluster.md"
+	} else if loss, ok := errors.AsType[*cluster.DataLossError](err); ok {
+		id = loss.Has.Member
+		why = "It must not vote again, or acknowledged writes could be lost. Replace it"
+		otherwise = "If you restore all members, stop all old ones first. If you put all members " +
+			"back from copies, or the others have no quorum, do not replace it: see \"A member " +
+			"has lost data\" in docs/guide/cluster.md"
+	} else {
 		return err
 	}
 	dirs := c.DataDir
 	if c.WALDir != "" {
 		dirs += " and " + c.WALDir
 	}
-	all := "If you restore all members, stop all old ones first."
-	if loss.OlderCopy() {
-		all = "If you have put all members back from copies, stop them, and delete the file " +
-			"member/progress of each. If you have restored the cluster without member " +
-			loss.Witness.String() + ", that one has the outdated data: keep this member, and " +
-			"stop and replace that one."
-	}
-	return fmt.Errorf("%w.\nIt must not vote again, or acknowledged writes could be lost. "+
-		"Replace it while the other members run:\n\n"+
+	urls := strings.Join(serverurl.Strings(c.InitialAdvertisePeerURLs), ",")
+	return fmt.Errorf("%w.\n%s while the other members run:\n\n"+
 		"    cairn ctl --endpoints OTHER-MEMBER member replace %s %s --peer-urls %s\n\n"+
-		"Then empty %s, and start with the settings that the command prints "+
-		"(--initial-cluster-state=existing).\n%s\nIf the others have no majority, see "+
-		"\"Most members are lost\" in docs/guide/cluster.md", err, loss.Has.Member, c.Name,
-		strings.Join(serverurl.Strings(c.InitialAdvertisePeerURLs), ","), dirs, all)
+		"Then move the files in %s to a safe place, and start with the settings that the command "+
+		"prints (--initial-cluster-state=existing).\n%s",
+		err, why, id, doctor.Quote(c.Name), doctor.Quote(urls), dirs, otherwise)
 }
 
 // forcesNewCluster reports whether this start has to remove all other members.
@@ -124,7 +129,8 @@ func (s *Server) forceNewCluster(d *memberData, first bool) error {
 	case !first && s.forcesNewCluster():
 		s.log.Warn("forcing a new cluster of this member alone: " +
 			"all other members are removed from it")
-		if err := datadir.StandAlone(d.log, d.recovered, d.machine.View().Cluster); err != nil {
+		v := d.machine.View()
+		if err := datadir.StandAlone(d.log, d.recovered, v.Cluster, v.Position()); err != nil {
 			return err
 		}
 	case !first && s.cfg.ForceNewCluster:

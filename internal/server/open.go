@@ -92,7 +92,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	if first {
 		begin, err = bootstrap.Find(ctx, s.bootstrapOptions())
 	} else {
-		err = s.checkMembership(ctx, start.Log, start.Cluster)
+		err = s.checkMembership(ctx, start)
 	}
 	if err == nil {
 		err = s.commitData(start)
@@ -235,6 +235,8 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		Others:    s.others,
 		Stores:    s.databases,
 		Witnesses: s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
+
+		RaiseFormat: cfg.Dir().RaiseFormat,
 		Settings: replica.Settings{
 			Raft: replica.Raft{
 				Tick:          cfg.HeartbeatInterval,

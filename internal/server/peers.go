@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -34,6 +35,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		MinClusterVersion: minClusterVersion,
 		Raft:              h,
 		Member:            peerService{h},
+		Holds:             func() history.Position { return h.View().Position() },
 		MaxRequestBytes:   int64(s.cfg.MaxRequestBytes),
 		TLS:               s.tls.peers.Client,
 		Keys:              s.keys,

@@ -53,6 +53,7 @@ type Limits interface {
 type Maintenance interface {
 	IsLeader() bool
 	MoveLeader(ctx context.Context, to cluster.ID) error
+	FinishUpgrade(ctx context.Context) error
 	Committed() uint64
 	Size() engine.Sizes
 	// Snapshot returns the content of the engine and the state that belongs to it.

@@ -38,6 +38,9 @@ func (s *maintenanceServer) Downgrade(
 		} else if err == nil {
 			err = s.riseTo(ctx, wire.MinorVersion(s.cfg.Version))
 		}
+		if err == nil {
+			err = s.FinishUpgrade(ctx)
+		}
 	default:
 		err = wire.ErrUnknownMethod
 	}

@@ -202,6 +202,8 @@ func (s *maintenanceServer) Snapshot(
 		All:  s.View().Tree.Used(),
 		Skip: []engine.Space{engine.Requests}, // clients of a restored cluster begin anew
 		Cuts: map[engine.Space][][]byte{engine.Key: revisionCuts(state.KV.Rev())},
+
+		Replace: state.ForBackup(),
 	})
 	if err != nil {
 		return status.Errorf(codes.Internal, "cairn: cannot lay out the database file: %v", err)

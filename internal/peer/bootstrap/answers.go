@@ -133,7 +133,8 @@ func (c *Cluster) CheckMajorityLost(ctx context.Context, ask Peers) error {
 		if up > voters/2 {
 			return fmt.Errorf("--force-new-cluster is refused: members answer at %s, so the "+
 				"cluster has a majority (%d of %d). Start without this option. To begin a new "+
-				"cluster all the same, stop these members first",
+				"cluster all the same, stop these members first. To run a copy beside them, use "+
+				"\"cairn restore DIR --data-dir NEW-DIR\"",
 				strings.Join(slices.Sorted(maps.Keys(answered)), ", "), up, voters)
 		}
 	}

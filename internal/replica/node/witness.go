@@ -8,49 +8,83 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 // witness protects the cluster from members that have lost data, which raft assumes never happens.
 // See docs/decisions/0030-members-remember-each-other.md.
 type witness struct {
 	others      []cluster.Progress // at most one for each member
+	seen        []cluster.Progress // the same, without what was remembered at the start
 	durableTerm uint64
-	committed   Position               // the latest entry that another member says it has applied
-	loss        *cluster.DataLossError // of this member, which is silent from then on
+	committed   Position // no member with less may lead: another one has applied this entry
+	hearing     cluster.Hearing
 }
 
-// DataLoss returns the proof that this member has lost data, or nil.
-func (n *Node) DataLoss() *cluster.DataLossError { return n.witness.loss }
+// Hearing returns what the other members have said of themselves and of this one.
+func (n *Node) Hearing() *cluster.Hearing { return &n.witness.hearing }
 
 // Witness returns what this member knows of its own progress, and of that of the others.
-func (n *Node) Witness() cluster.Witness {
+func (n *Node) Witness(holds history.Position) cluster.Witness {
 	n.noteProgress()
 	term, _ := n.log.Term(n.applied) // the log keeps the term of the applied entry
-	return cluster.Witness{
+	w := cluster.Witness{
 		Own: cluster.Progress{Member: n.cfg.ID, Term: n.witness.durableTerm,
 			Index: min(n.applied, n.appended)},
 		EntryTerm: term,
 		Others:    slices.Clone(n.witness.others),
+		Holds:     &holds,
 	}
+	if me := n.Self(holds); holds.History != nil {
+		w.Run = &cluster.Run{Seen: slices.Clone(n.witness.seen), Voters: me.Voters,
+			Last: cluster.Progress{Member: n.cfg.ID, Term: me.Log.LastTerm, Index: me.Log.LastIndex}}
+	}
+	return w
+}
+
+// Self describes this member for its Hearing.
+func (n *Node) Self(holds history.Position) cluster.Self {
+	me := cluster.Self{Log: n.logState(), Holds: holds}
+	for _, id := range n.conf.GetVoters() {
+		me.Voters = append(me.Voters, cluster.ID(id))
+	}
+	return me
 }
 
 // Hear takes what another member knows. It does not keep what that member says of third ones: a
 // member that was left out of a restore would spoil the memory of all.
-func (n *Node) Hear(w *cluster.Witness) {
-	if n.witness.loss == nil {
-		n.witness.loss = n.logState().Check(w)
+func (n *Node) Hear(holds history.Position, w *cluster.Witness) {
+	rejoin := n.Hearing().Hear(n.Self(holds), w)
+	if n.Hearing().Foreign(w.Own.Member) {
+		return
+	}
+	// After all members have gone back to copies, a later term can have lower indexes.
+	later := w.Run != nil && w.EntryTerm > cluster.ProgressOf(n.cfg.Remembered, w.Own.Member).Term
+	for i, o := range n.witness.others {
+		if later && o.Member == w.Own.Member {
+			n.witness.others[i].Index = cluster.ProgressOf(n.witness.seen, o.Member).Index
+		}
 	}
 	n.remember(w.Own)
-	if at := (Position{Index: w.Own.Index, Term: w.EntryTerm}); n.witness.committed.before(at) {
+	n.requireOfLeaders(Position{Index: w.Own.Index, Term: w.EntryTerm})
+	if rejoin != nil {
+		n.requireOfLeaders(Position{Index: rejoin.Longest.Index, Term: rejoin.Longest.Term})
+		_ = n.raw.Step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), // as in GiveUp
+			To: new(uint64(n.cfg.ID)), From: new(uint64(n.cfg.ID)), Term: &rejoin.Term})
+	}
+}
+
+func (n *Node) requireOfLeaders(at Position) {
+	if n.witness.committed.before(at) {
 		n.witness.committed = at
 	}
 }
 
 // ForgetMembers drops the progress of members that were removed.
 func (n *Node) ForgetMembers(removed func(cluster.ID) bool) {
-	n.witness.others = slices.DeleteFunc(n.witness.others, func(p cluster.Progress) bool {
-		return removed(p.Member)
-	})
+	gone := func(p cluster.Progress) bool { return removed(p.Member) }
+	n.witness.others = slices.DeleteFunc(n.witness.others, gone)
+	n.witness.seen = slices.DeleteFunc(n.witness.seen, gone)
 }
 
 func (p Position) before(o Position) bool {
@@ -80,30 +114,37 @@ func (n *Node) noteProgress() {
 }
 
 func (n *Node) remember(p cluster.Progress) {
-	for i := range n.witness.others {
-		if o := &n.witness.others[i]; o.Member == p.Member {
+	n.witness.others = n.raised(n.witness.others, p)
+	n.witness.seen = n.raised(n.witness.seen, p)
+}
+
+func (n *Node) raised(all []cluster.Progress, p cluster.Progress) []cluster.Progress {
+	for i := range all {
+		if o := &all[i]; o.Member == p.Member {
 			o.Term, o.Index = max(o.Term, p.Term), max(o.Index, p.Index)
-			return
+			return all
 		}
 	}
 	id := uint64(p.Member)
 	if p.Member != n.cfg.ID &&
 		(slices.Contains(n.conf.GetVoters(), id) || slices.Contains(n.conf.GetLearners(), id)) {
-		n.witness.others = append(n.witness.others, p)
+		return append(all, p)
 	}
+	return all
 }
 
-// unsafe reports whether raft must not get a message, because a member has lost data.
+// unsafe reports whether raft must not get a message, because a member has lost data or has others.
 func (n *Node) unsafe(m *raftpb.Message) bool {
 	w := &n.witness
-	if w.loss != nil {
+	if w.hearing.Silences(cluster.ID(m.GetFrom())) {
 		return true
 	}
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
 		// A heartbeat commits only entries that its receiver has acknowledged.
 		if m.GetCommit() > n.appended {
-			w.loss = &cluster.DataLossError{Has: n.logState(), Witness: cluster.ID(m.GetFrom()),
+			w.hearing.Refusal = &cluster.DataLossError{
+				Has: n.logState(), Witness: cluster.ID(m.GetFrom()),
 				Had: cluster.Progress{Member: n.cfg.ID, Term: m.GetTerm(), Index: m.GetCommit()}}
 			return true
 		}

@@ -7,17 +7,19 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 func TestOlderCopyElectsNobody(t *testing.T) {
 	for _, remembers := range []bool{true, false} {
 		c, leader, copied, stale := olderCopy(t)
-		w := leader.node.Witness()
+		w := leader.node.Witness(history.Position{})
 		if !remembers {
 			w.Others = nil
 		}
-		copied.node.Hear(&w)
-		require.Equal(t, remembers, copied.node.DataLoss() != nil)
+		copied.node.Hear(history.Position{}, &w)
+		require.Equal(t, remembers, copied.node.Hearing().Refusal != nil)
 		c.cut[uint64(leader.node.cfg.ID)] = true
 		c.run(10 * time.Second)
 		require.False(t, copied.node.Status().IsLeader || stale.node.Status().IsLeader)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 // olderCopy returns a cluster in which the leader and a follower have acknowledged a write that the
@@ -34,8 +35,8 @@ func olderCopy(t *testing.T) (c *trio, leader, copied, stale *member) {
 func TestHeartbeatBeyondTheLogIsDataLoss(t *testing.T) {
 	c, leader, copied, stale := olderCopy(t)
 	c.run(time.Second)
-	require.ErrorContains(t, copied.node.DataLoss(), "has an older copy")
-	require.Nil(t, stale.node.DataLoss())
+	require.ErrorContains(t, copied.node.Hearing().Refusal, "has an older copy")
+	require.Nil(t, stale.node.Hearing().Refusal)
 	require.Same(t, leader, c.leader())
 }
 
@@ -46,8 +47,8 @@ func TestCrashIsNoDataLoss(t *testing.T) {
 		hear := func() {
 			for _, from := range c.m {
 				for _, to := range c.m {
-					to.node.Hear(new(from.node.Witness()))
-					require.Nil(t, to.node.DataLoss())
+					to.node.Hear(history.Position{}, new(from.node.Witness(history.Position{})))
+					require.Nil(t, to.node.Hearing().Refusal)
 				}
 			}
 		}

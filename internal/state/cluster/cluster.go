@@ -191,7 +191,7 @@ func (t *Table) Check(cc *raftpb.ConfChange) error {
 		if t.urlTaken(ctx) {
 			return wire.ErrPeerURLExist
 		}
-		if cc.GetType() == raftpb.ConfChangeAddLearnerNode && t.learners() >= t.MaxLearners {
+		if cc.GetType() == raftpb.ConfChangeAddLearnerNode && t.learners() >= t.maxLearners(cc) {
 			return wire.ErrTooManyLearners
 		}
 	case raftpb.ConfChangeRemoveNode:
@@ -416,6 +416,15 @@ type Context struct {
 	// proposes the change decides that: beside an etcd 3.6 or later, which knows no such indexes,
 	// no change may take one. Etcds ignore this field.
 	CountsInV2 bool `json:"countsInV2,omitempty"`
+	// MaxLearners is the limit of the member that proposes the change, from level 3 on. Without it,
+	// each member uses its own limit, as an etcd does.
+	MaxLearners int `json:"maxLearners,omitempty"`
+}
+
+func (t *Table) maxLearners(cc *raftpb.ConfChange) int {
+	var c Context
+	_ = json.Unmarshal(cc.GetContext(), &c) // Check has parsed it
+	return cmp.Or(c.MaxLearners, t.MaxLearners)
 }
 
 // CountsInV2 reports whether a membership change takes indexes of the v2 API.

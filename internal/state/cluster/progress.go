@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 	"slices"
+
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 // Progress is what a member has had on its disk. Neither number ever falls, unless the member loses
@@ -34,6 +36,26 @@ type Witness struct {
 	Others []Progress `json:"others"`
 	// Published are the members that have served: the cluster knows their client URLs.
 	Published []ID `json:"published"`
+	// Holds is nil below level 3. Run is nil, too, until the upgrade is finished.
+	Holds *history.Position `json:"holds,omitempty"`
+	Run   *Run              `json:"run,omitempty"`
+}
+
+// Run is what a member with an older copy needs to know of a witness to take part again.
+type Run struct {
+	// Seen is the part of Others that the witness has seen since its start.
+	Seen []Progress `json:"seen"`
+	// Last is the last entry in its log, which may not be committed.
+	Last   Progress `json:"last"`
+	Voters []ID     `json:"voters"`
+}
+
+// Position returns what the witness holds, as far as it tells.
+func (w *Witness) Position() history.Position {
+	if w.Holds == nil {
+		return history.Position{Index: w.Own.Index}
+	}
+	return *w.Holds
 }
 
 // Published returns the members whose client URLs the cluster knows.
@@ -59,12 +81,13 @@ type LogState struct {
 // every leader has a later term. Without pre-votes, a member raises its term all alone.
 func (l LogState) unused() bool { return l.LastTerm <= 1 && (l.Term <= 1 || l.Vote == l.Member) }
 
+func (l LogState) lacks(had Progress) bool { return had.Term > l.Term || had.Index > l.LastIndex }
+
 // Check returns nil unless the witness proves that the log has lost something. The state of the log
 // must not be older than the answer of the witness.
 func (l LogState) Check(w *Witness) *DataLossError {
 	had := ProgressOf(w.Others, l.Member)
-	if had.Term > l.Term || had.Index > l.LastIndex ||
-		l.unused() && slices.Contains(w.Published, l.Member) {
+	if l.lacks(had) || l.unused() && slices.Contains(w.Published, l.Member) {
 		return &DataLossError{Has: l, Had: had, Witness: w.Own.Member}
 	}
 	return nil

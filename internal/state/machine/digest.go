@@ -1,10 +1,15 @@
 package machine
 
-import "github.com/cairn-kv/cairn/internal/wire"
+import (
+	"github.com/cairn-kv/cairn/internal/state/digest"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
 
 // recordDigest notes the digest of the state after the last applied entry.
-func (m *Machine) recordDigest() {
-	m.digests.Add(m.applied, m.tree.Digest()+m.leases.Digest()+m.auth.Digest()+m.limits.Digest())
+func (m *Machine) recordDigest() { m.digests.Add(m.applied, m.digest()) }
+
+func (m *Machine) digest() digest.Sum {
+	return m.tree.Digest() + m.leases.Digest() + m.auth.Digest() + m.limits.Digest()
 }
 
 // Digest returns the checksum of the v2 keyspace, the leases, the users and the limits after a log

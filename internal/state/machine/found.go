@@ -14,8 +14,13 @@ const FoundingTerm = 1
 // Found gives the state to a new cluster with these members: keys, leases, users and limits stay.
 // The state is then the one after the entries that add the members (cluster.BootstrapEntries), so
 // that each member can make it by itself from the same backup. raise is added to the revision, for
-// clients that know a higher one. If it is not 0, all history is compacted.
-func (m *Machine) Found(members []cluster.Member, raise uint64) error {
+// clients that know a higher one. If it is not 0, all history is compacted. source goes into the
+// history.Point of the parent.
+func (m *Machine) Found(members []cluster.Member, raise uint64, source string) error {
+	ancestors, err := m.ancestors(source)
+	if err != nil {
+		return err
+	}
 	m.batch = m.eng.NewBatch()
 	if err := m.config.Found(m.batch, members); err != nil {
 		return err
@@ -35,8 +40,7 @@ func (m *Machine) Found(members []cluster.Member, raise uint64) error {
 	if err := m.commitBatch(); err != nil {
 		return err
 	}
-	m.publish()
-	return nil
+	return m.beginRestored(ancestors)
 }
 
 // Unversioned is the last version whose databases do not name their version.

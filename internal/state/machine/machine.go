@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/digest"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -72,6 +73,7 @@ type Machine struct {
 	limits *limits.Table
 
 	requests *once.Table
+	history  *history.History
 	digests  digest.History
 	answers  answers
 
@@ -105,7 +107,8 @@ type View struct {
 	Cluster        *cluster.View
 	Tree           *v2tree.View
 	Auth           *auth.View
-	Limits         *limits.Set // nil if there are none
+	Limits         *limits.Set      // nil if there are none
+	History        *history.History // nil until the upgrade is finished
 	TreeStats      v2tree.Stats
 	StorageVersion string // version of the database schema; "" before 3.6
 	Downgrade      Downgrade
@@ -122,6 +125,9 @@ type View struct {
 func Open(cfg Config, eng engine.Engine) (*Machine, error) {
 	m := &Machine{cfg: cfg, eng: eng}
 	var err error
+	if m.history, err = readHistory(eng, historyRecord); err != nil {
+		return nil, err
+	}
 	if m.leases, err = lease.Open(eng); err != nil {
 		return nil, err
 	}
@@ -197,7 +203,7 @@ func (m *Machine) publish() {
 		Cluster: m.config.View(),
 		Tree:    m.tree.View(), Auth: m.auth.View(), Limits: m.limits.View(),
 		TreeStats: m.tree.Stats(), StorageVersion: m.storage, Downgrade: m.downgrade,
-		Mirror:  m.mirror,
+		Mirror: m.mirror, History: m.history,
 		Repeats: m.requests.On(), BesideEtcd: m.requests.BesideEtcd(), digests: m.digests,
 		Applied: m.applied, Term: m.term})
 }
@@ -308,6 +314,7 @@ func (m *Machine) initialise() {
 
 func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 	m.at = e.GetIndex()
+	m.setHistory(m.history.Follow(m.at, e.GetTerm(), e.GetData()))
 	switch e.GetType() {
 	case raftpb.EntryNormal:
 		if len(e.GetData()) == 0 {
@@ -320,6 +327,9 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 		c, err := wire.ParseCommand(e.GetData())
 		if err != nil || !c.Kind.Known() {
 			return &UnknownEntryError{Index: e.GetIndex(), Kind: c.Kind}
+		}
+		if c.Kind == wire.KindRange {
+			m.setHistory(historyAfter(m.history, e, c.Body, m.kv.Rev()))
 		}
 		r := Result{ID: c.ID, Kind: c.Kind, Term: e.GetTerm()}
 		if w, ok := m.namedWrite(&c); ok {

@@ -29,6 +29,8 @@ func BesideEtcd() []byte { return wire.AppendString(nil, 1, besideEtcdKey) }
 func (m *Machine) ReceivedFromEtcd() error {
 	b := m.eng.NewBatch()
 	m.requests.NoteEtcd(b)
+	m.history = m.history.WithEtcd()
+	storeHistory(b, m.history)
 	if err := m.eng.Commit(b); err != nil {
 		return err
 	}
@@ -49,12 +51,12 @@ func Known(c *wire.Command) bool {
 }
 
 func knownRange(body []byte) bool {
-	key := ""
+	key, argument := "", []byte(nil)
 	if q, ok := wire.ParseRangeRequest(body); ok {
-		key = string(q.Key)
+		key, argument = string(q.Key), q.End
 	}
-	return !wire.HasOwnField(body) &&
-		(!strings.HasPrefix(key, ownKeys) || key == startKey || key == besideEtcdKey)
+	return !wire.HasOwnField(body) && (!strings.HasPrefix(key, ownKeys) || key == startKey ||
+		key == besideEtcdKey || knownHistoryCommand(key, argument))
 }
 
 func knownRequest(c *wire.Command, q *wire.V2Request) bool {

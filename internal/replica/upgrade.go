@@ -1,0 +1,52 @@
+package replica
+
+import (
+	histories "github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// The first history of a cluster also raises it to level 3: see docs/decisions/0034.
+
+func (p PeerState) level3() bool { return p.Level >= wire.Level3 }
+
+// foundHistory gives a new cluster its history, unless an older program is known to be a member. A
+// leader calls it before it proposes the first version, which ends the founding.
+func (r *Replica) foundHistory() {
+	if r.view.History == nil && r.view.Cluster.Version() == "" && r.majority(PeerState.level3) &&
+		r.allOthers(func(p PeerState) bool { return p.level3() || !p.Cairn && !p.Etcd }) {
+		r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.BeginHistory(histories.Founded))
+	}
+}
+
+// FinishUpgrade raises the cluster to the level of this program if all members are connected and
+// have it. Otherwise it changes nothing. The view shows the result when t has its answer.
+func (r *Replica) FinishUpgrade(t *Ticket) {
+	ready := r.view.History == nil && r.allOthers(func(p PeerState) bool {
+		// A member that has a record will share it.
+		holds, heard := r.node.Hearing().Holds(p.ID)
+		return p.Active && p.level3() && heard && holds.History == nil
+	})
+	if !ready {
+		r.deliver([]Answer{{Ticket: t}})
+		return
+	}
+	r.proposeBody(t, 0, wire.KindRange, machine.BeginHistory(histories.Upgraded))
+}
+
+// shareHistory notes an etcd in the history, and gives the record to the cairns that have got a
+// database without it. An etcd may lead, so every member calls it once a second.
+func (r *Replica) shareHistory() {
+	h := r.view.History
+	if r.leader == 0 || h.Name() == 0 {
+		return
+	}
+	allHave := r.allOthers(func(p PeerState) bool {
+		holds, _ := r.node.Hearing().Holds(p.ID)
+		return !p.Active || !p.level3() || holds.History != nil || holds.Index < h.Log.Since ||
+			holds.Conflicts(r.view.Position())
+	})
+	if !allHave || r.besideEtcd() && !h.Log.Etcd {
+		r.proposeBody(nil, 0, wire.KindRange, machine.ShareHistory(h))
+	}
+}

@@ -1,0 +1,202 @@
+package machine
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// The keys of Range commands of level 3, and those of the records (docs/format/history.md).
+const (
+	beginHistoryKey = ownKeys + "history"
+	shareHistoryKey = ownKeys + "history/etcd"
+
+	historyRecord = "cairnHistory"
+	// sourceRecord takes its place in a backup. An etcd or an older cairn that restores the backup
+	// keeps unknown records, and its cluster must not seem to continue the history.
+	sourceRecord = "cairnSource"
+)
+
+// summedRevisions is how many of the latest revisions the checksum of restored data covers. In a
+// known history, the revision alone determines all keys.
+const summedRevisions = 1000
+
+// BeginHistory returns the body of a KindRange command that begins a history, and so level 3.
+func BeginHistory(kind history.Kind) []byte {
+	return wire.AppendString(wire.AppendString(nil, 1, beginHistoryKey), 2, string(kind))
+}
+
+// ShareHistory returns the body of a KindRange command that notes an etcd in a named history. It
+// also gives the record to members whose databases have come from that etcd.
+func ShareHistory(h *history.History) []byte {
+	return wire.AppendString(wire.AppendString(nil, 1, shareHistoryKey), 2,
+		string(h.WithEtcd().Bytes()))
+}
+
+// Level returns the highest protocol level whose formats the cluster may store and send. Ask it
+// before you write anything that the previous release cannot read.
+func (v *View) Level() wire.Level {
+	if v.History == nil {
+		return wire.Level2
+	}
+	return v.History.Level
+}
+
+// Position returns what this member holds.
+func (v *View) Position() history.Position {
+	return history.Position{History: v.History, Index: v.Applied, Revision: v.KV.Rev()}
+}
+
+// PositionAfter returns the position after the entries up to an index, without applying them.
+func PositionAfter(p history.Position, entries []*raftpb.Entry, last uint64) history.Position {
+	for _, e := range entries {
+		if e.GetIndex() <= p.Index || e.GetIndex() > last {
+			continue
+		}
+		p.History = p.History.Follow(e.GetIndex(), e.GetTerm(), e.GetData())
+		p.Index, p.Revision = e.GetIndex(), 0
+		if e.GetType() != raftpb.EntryNormal {
+			continue
+		}
+		if c, err := wire.ParseCommand(e.GetData()); err == nil && c.Kind == wire.KindRange {
+			p.History = historyAfter(p.History, e, c.Body, 0)
+		}
+	}
+	return p
+}
+
+// knownHistoryCommand reports whether a Range is a command for the history that this version knows.
+func knownHistoryCommand(key string, argument []byte) bool {
+	if key == shareHistoryKey {
+		_, err := history.Parse(argument)
+		return err == nil
+	}
+	return key == beginHistoryKey && slices.Contains(
+		[]history.Kind{history.Founded, history.Upgraded, history.Forced}, history.Kind(argument))
+}
+
+// historyAfter returns the history after the entry of a Range command.
+func historyAfter(h *history.History, e *raftpb.Entry, body []byte, rev int64) *history.History {
+	q, ok := wire.ParseRangeRequest(body)
+	if !ok || !knownHistoryCommand(string(q.Key), q.End) {
+		return h
+	}
+	if string(q.Key) == beginHistoryKey {
+		at := history.Mark{Index: e.GetIndex(), Term: e.GetTerm(), Sum: history.Sum(e.GetData())}
+		return h.Begin(history.Kind(q.End), at, rev)
+	}
+	if h == nil {
+		h, _ = history.Parse(q.End) // knownHistoryCommand has checked it
+	}
+	return h.WithEtcd()
+}
+
+func (m *Machine) setHistory(h *history.History) {
+	if h != m.history {
+		m.history = h
+		storeHistory(m.batch, h)
+	}
+}
+
+func storeHistory(b engine.Batch, h *history.History) {
+	if h == nil {
+		b.Delete(engine.Cluster, []byte(historyRecord))
+		return
+	}
+	b.Set(engine.Cluster, []byte(historyRecord), h.Bytes())
+}
+
+func readHistory(eng engine.Engine, record string) (*history.History, error) {
+	b, found, err := eng.Get(engine.Cluster, []byte(record))
+	if err != nil || !found {
+		return nil, err
+	}
+	return history.Parse(b)
+}
+
+// NoteEtcdInHistory is for the database of an etcd that a member takes over.
+func NoteEtcdInHistory(eng engine.Engine) error {
+	h, err := readHistory(eng, historyRecord)
+	if h == nil {
+		return err
+	}
+	b := eng.NewBatch()
+	storeHistory(b, h.WithEtcd())
+	return eng.Commit(b)
+}
+
+// ForBackup says how a backup differs from the state, in the form of ForEtcd.
+func (v *View) ForBackup() map[engine.Space]map[string][]byte {
+	if v.History == nil {
+		return nil
+	}
+	line := v.History.Line(history.Point{Index: v.Applied, Revision: v.KV.Rev()})
+	return map[engine.Space]map[string][]byte{engine.Cluster: {
+		historyRecord: nil, sourceRecord: history.Restore(line, 0, 0).Bytes()}}
+}
+
+// ancestors returns those of a cluster that is restored from the present state.
+func (m *Machine) ancestors(source string) ([]history.Point, error) {
+	here := history.Point{Index: m.applied, Revision: m.kv.Rev(), Source: source}
+	if m.history != nil {
+		return m.history.Line(here), nil
+	}
+	saved, err := readHistory(m.eng, sourceRecord)
+	if saved == nil || len(saved.Ancestors) == 0 {
+		return []history.Point{here}, err
+	}
+	if at := saved.Ancestors[0]; at.Index == here.Index && at.Revision == here.Revision {
+		return saved.Ancestors, nil
+	}
+	// A program that keeps no record has restored the backup before.
+	return history.Prepend(here, saved.Ancestors), nil
+}
+
+// RestoredByEtcd begins the history of data that a tool of etcd has restored.
+func (m *Machine) RestoredByEtcd() error {
+	m.history = nil // a copied database may have a record, but the tool has overwritten its index
+	ancestors, err := m.ancestors("")
+	if err != nil {
+		return err
+	}
+	return m.beginRestored(ancestors)
+}
+
+// beginRestored stores the history of a restore. Members that restore equal data get equal
+// checksums, even from different files.
+func (m *Machine) beginRestored(ancestors []history.Point) error {
+	var parent history.ID
+	for _, p := range slices.Backward(ancestors) {
+		if p.History != 0 {
+			parent = p.History
+		}
+	}
+	rev, compacted := m.kv.Rev(), max(0, m.kv.CompactRev())
+	sum := sha256.New()
+	_, _ = fmt.Fprintln(sum, parent, rev, compacted, m.digest(), len(m.alarms.list()))
+	records := m.eng.View()
+	defer records.Release()
+	first := wire.AppendRevKey(nil, wire.Rev{Main: max(compacted, rev-summedRevisions) + 1}, false)
+	if err := records.Scan(engine.Key, first, nil, func(key, value []byte) bool {
+		sum.Write(key)
+		sum.Write(value)
+		return true
+	}); err != nil {
+		return err
+	}
+	m.history = history.Restore(ancestors, history.Sum(sum.Sum(nil)), m.applied)
+	b := m.eng.NewBatch()
+	b.Delete(engine.Cluster, []byte(sourceRecord))
+	storeHistory(b, m.history)
+	if err := m.eng.Commit(b); err != nil {
+		return err
+	}
+	m.publish()
+	return nil
+}
