@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/lease"
@@ -18,7 +19,10 @@ import (
 // leases that nobody renews: a renewed lease is at its full TTL anyway and costs nothing. The
 // renewal of a lease that was checkpointed has to take the checkpoint back before it is answered,
 // or a crash could end the lease early.
+//
+// Methods take the time of the member. The table has times of the lease clock.
 type Deadlines struct {
+	clock  leaseClock
 	leases deadlineTable
 	group  int // how many revokes the next Tick may ask for
 
@@ -34,7 +38,8 @@ type deadline struct {
 	checkpoint time.Duration // when the next one is due
 	retry      time.Duration // of a revoke under way, 0 if none
 	pos        int32         // in deadlineTable.queue
-	proposed   int32         // checkpoints with a remaining time that are not applied yet
+	proposed   int16         // checkpoints with a remaining time that are not applied yet
+	graced     bool          // it has had graceTime since its last renewal
 }
 
 const (
@@ -67,8 +72,10 @@ type Checkpoint struct {
 	RemainingSeconds int64
 }
 
-// NewDeadlines returns an empty table.
-func NewDeadlines() *Deadlines { return &Deadlines{group: MinRevokes} }
+// NewDeadlines returns an empty table, with a clock that runs.
+func NewDeadlines() *Deadlines {
+	return &Deadlines{group: MinRevokes, clock: leaseClock{stopsAt: math.MaxInt64}}
+}
 
 // Reset starts over with the leases of a machine that was just opened.
 func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool)) {
@@ -79,11 +86,15 @@ func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool)) 
 	})
 }
 
-// Lead begins to act: this member has become the leader. A lease that ended while nobody led, or is
-// about to, is given graceTime, in which its holder may find the new leader.
-func (d *Deadlines) Lead(now time.Duration) {
+// Lead begins to act: this member has become the leader. A lease that is about to end is given
+// graceTime after delay, in which its holder may find the new leader. It gets that once, or quick
+// elections could keep it for ever.
+func (d *Deadlines) Lead(now, delay time.Duration) {
+	now = d.clock.at(now)
 	d.leases.requeue(func(e *deadline) time.Duration {
-		e.ends = max(e.ends, now+graceTime)
+		if ends := now + delay + graceTime; e.ends < ends && !e.graced {
+			e.ends, e.graced = ends, true
+		}
 		e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
 		e.retry, e.proposed = 0, 0
 		return e.next()
@@ -94,16 +105,22 @@ func (d *Deadlines) Lead(now time.Duration) {
 // and the log does not tell. When it stops leading, each lease may have just been renewed.
 func (d *Deadlines) RenewAll(now time.Duration) {
 	for _, q := range d.leases.queue {
-		d.leases.at(q.slot).renew(now)
+		d.leases.at(q.slot).renew(d.clock.at(now))
 	}
 }
 
-// Set takes note of a lease that was granted or checkpointed. A checkpoint does not move the
-// deadline of a lease that is watched already.
+// Set takes note of a lease that was granted or checkpointed. The checkpoint of another member can
+// shorten a deadline: the clock here also stops while only this member is cut off.
 func (d *Deadlines) Set(now time.Duration, l lease.Lease) {
+	now = d.clock.at(now)
 	if e, ok := d.leases.get(l.ID); ok {
-		if e.lease = l; l.RemainingSeconds > 0 && e.proposed > 0 {
+		e.lease = l
+		switch {
+		case l.RemainingSeconds <= 0:
+		case e.proposed > 0:
 			e.proposed--
+		case !d.BesideEtcd: // an etcd may have renewed the lease since, without the log
+			e.ends = min(e.ends, now+seconds(l.RemainingSeconds))
 		}
 		return
 	}
@@ -120,7 +137,7 @@ func (d *Deadlines) Set(now time.Duration, l lease.Lease) {
 func (d *Deadlines) Renewed(now time.Duration, l lease.Lease) {
 	d.Set(now, l)
 	e, _ := d.leases.get(l.ID)
-	e.renew(now)
+	e.renew(d.clock.at(now))
 }
 
 // Follow takes note of what entries have done to leases.
@@ -139,7 +156,7 @@ func (d *Deadlines) Follow(now time.Duration, events []machine.LeaseEvent) {
 
 // renew leaves the queue as it is: Tick finds out that there is nothing to do yet.
 func (e *deadline) renew(now time.Duration) {
-	e.ends = max(e.ends, now+seconds(e.lease.TTL))
+	e.ends, e.graced = max(e.ends, now+seconds(e.lease.TTL)), false
 	e.checkpoint = now + max(seconds(e.lease.TTL)/5*2, minCheckpoint)
 }
 
@@ -165,6 +182,7 @@ type Renewal struct {
 
 // Renew gives a lease its full TTL again, on a member that is alone.
 func (d *Deadlines) Renew(now time.Duration, id int64) Renewal {
+	now = d.clock.at(now)
 	e, ok := d.leases.get(id)
 	if !ok {
 		return Renewal{}
@@ -182,6 +200,7 @@ func (d *Deadlines) Renew(now time.Duration, id int64) Renewal {
 // come between the renewal and its answer. A member that leads no more by the time of the renewal
 // asks for nothing.
 func (d *Deadlines) Alive(now time.Duration, id int64) (r Renewal) {
+	now = d.clock.at(now)
 	if e, ok := d.leases.get(id); ok {
 		r = Renewal{TTLSeconds: e.lease.TTL, Known: true, Expired: e.over(now)}
 		if !r.Expired {
@@ -194,7 +213,7 @@ func (d *Deadlines) Alive(now time.Duration, id int64) (r Renewal) {
 // Ending reports whether a lease is gone or over, or its end was asked for.
 func (d *Deadlines) Ending(now time.Duration, id int64) bool {
 	e, ok := d.leases.get(id)
-	return !ok || e.over(now)
+	return !ok || e.over(d.clock.at(now))
 }
 
 // Remaining is how long the lease has left, negative once it is over.
@@ -203,7 +222,7 @@ func (d *Deadlines) Remaining(now time.Duration, id int64) (time.Duration, bool)
 	if !ok {
 		return 0, false
 	}
-	return e.ends - now, true
+	return e.ends - d.clock.at(now), true
 }
 
 // Len is the number of leases watched.
@@ -214,9 +233,10 @@ func (d *Deadlines) Len() int { return len(d.leases.queue) }
 func (d *Deadlines) Tick(
 	now time.Duration, count func(id int64, limit int) int,
 ) (revoke []int64, checkpoints []Checkpoint) {
+	now = d.clock.at(now)
 	keys := 0
 	for range maxWakeups {
-		if !d.Due(now) || len(revoke) == d.group || keys >= revokeKeys ||
+		if !d.due(now) || len(revoke) == d.group || keys >= revokeKeys ||
 			len(checkpoints) == MaxCheckpoints {
 			break
 		}
@@ -269,8 +289,10 @@ func (d *Deadlines) Dropped(checkpoints []Checkpoint) {
 }
 
 // Due reports whether Tick has more to do.
-func (d *Deadlines) Due(now time.Duration) bool {
-	return d.Len() > 0 && d.leases.queue[0].wake <= now
+func (d *Deadlines) Due(now time.Duration) bool { return d.due(d.clock.at(now)) }
+
+func (d *Deadlines) due(leaseTime time.Duration) bool {
+	return d.Len() > 0 && d.leases.queue[0].wake <= leaseTime
 }
 
 func (d *Deadlines) checkpointInterval(ttlSeconds int64) time.Duration {

@@ -174,7 +174,7 @@ func TestFollowerKnowsTheDeadlinesWhenItComesToLead(t *testing.T) {
 	d.Set(0, lease.Lease{ID: 2, TTL: 60})
 	d.Set(0, lease.Lease{ID: 3, TTL: 10})
 	d.Renewed(sec(40), lease.Lease{ID: 2, TTL: 60}) // the log held it
-	d.Lead(sec(50))
+	d.Lead(sec(50), 0)
 	for id, want := range map[int64]time.Duration{1: sec(10), 2: sec(50), 3: graceTime} {
 		left, ok := d.Remaining(sec(50), id)
 		require.True(t, ok)
@@ -243,7 +243,7 @@ func TestRenewAll(t *testing.T) {
 	d := NewDeadlines()
 	d.Set(0, lease.Lease{ID: 1, TTL: 10})
 	d.RenewAll(9 * time.Second)
-	d.Lead(9 * time.Second)
+	d.Lead(9*time.Second, 0)
 	revoke, _ := d.Tick(18*time.Second, noKeys)
 	require.Empty(t, revoke)
 	revoke, _ = d.Tick(19*time.Second, noKeys)

@@ -117,13 +117,14 @@ func (r *Replica) watchLeader(now time.Duration) {
 // termBegan tells that the first entry of a term is applied, and with it all that earlier terms
 // committed.
 func (r *Replica) termBegan(now time.Duration, term uint64) {
+	r.runLeaseClock(now)
 	if term == r.leadTerm {
 		r.actingTerm = term
 		r.shared.withDeadlines(func(d *Deadlines) {
 			if sabotage.On(r.cfg.Sabotage.ResetDeadlines) {
 				d.Reset(now, fullTime(r.view.Leases))
 			}
-			d.Lead(max(now, r.graceFrom))
+			d.Lead(now, max(0, r.graceFrom-now))
 		})
 		r.event(&LeaderActs{Term: term})
 		r.newTerm = true

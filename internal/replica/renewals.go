@@ -255,7 +255,11 @@ func (r *Replica) followLeases(now time.Duration, events []machine.LeaseEvent) {
 	if len(events) == 0 {
 		return
 	}
-	r.shared.withDeadlines(func(d *Deadlines) { d.Follow(now, events) })
+	besideEtcd := r.leaderIsEtcd || r.besideEtcd()
+	r.shared.withDeadlines(func(d *Deadlines) {
+		d.BesideEtcd = besideEtcd
+		d.Follow(now, events)
+	})
 }
 
 func (r *Replica) resetDeadlines(now time.Duration) {

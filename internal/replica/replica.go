@@ -62,6 +62,7 @@ type Replica struct {
 	lastTask  time.Duration
 
 	newestProposal newestProposal
+	commitSigns    commitSigns
 
 	published time.Duration // when the member last proposed its name and URLs
 	open      bool          // the cluster knows them, and clients may come
@@ -118,6 +119,7 @@ func New(cfg Config) (*Replica, error) {
 	}
 	r.flushed = applied
 	r.resetDeadlines(0)
+	r.runLeaseClock(0)
 	r.membersChanged()
 	r.publishStatus()
 	return r, nil
@@ -134,6 +136,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 		return
 	}
 	r.node.Tick(now)
+	r.tickLeaseClock(now)
 	r.watchDisk(now)
 	r.resumeWriting(now)
 	r.reportDamage(now)
@@ -222,6 +225,7 @@ func (r *Replica) runsCairn(id cluster.ID) bool { return id == r.cfg.ID || r.pee
 // Receive takes a message of another member. The replica keeps it. A member that has failed takes
 // no entries: it can never apply them, so they would fill its memory.
 func (r *Replica) Receive(m *raftpb.Message) {
+	r.noteLeaderMessage(m)
 	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgSnap, raftpb.MsgProp:
 		if !r.takesEntries(m) && !sabotage.On(r.cfg.Sabotage.FailedTakesEntries) {

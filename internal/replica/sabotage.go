@@ -29,6 +29,8 @@ type Sabotage struct {
 	LocalRenewals bool
 	// ResetDeadlines makes a new leader give all leases their full TTL.
 	ResetDeadlines bool
+	// CountOutages lets leases run down while the cluster cannot commit.
+	CountOutages bool
 	// StalledLeaders lets a member lead whose log does not answer.
 	StalledLeaders bool
 	// TrustRenewals answers that a lease lasts when its renewal is in the log, even if the lease

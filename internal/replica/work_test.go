@@ -63,7 +63,10 @@ func TestALeaseEndsBehindManyRenewedOnes(t *testing.T) {
 		a.propose("", wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 1 + id, TTL: 2})
 	}
 	s.settle()
-	s.now += 2*time.Second - 1
+	for granted := s.now; s.now < granted+2*time.Second-1; {
+		s.now = min(s.now+100*time.Millisecond, granted+2*time.Second-1)
+		a.r.TickLeaseClock(s.now)
+	}
 	for id := range int64(renewed) {
 		_, ok := a.r.Shared().RenewLocally(s.now, a.machine.View().Leases, 1+id)
 		require.True(t, ok)

@@ -30,6 +30,8 @@ type leading struct {
 	peers     []replica.PeerState
 	retiring  bool   // it was removed and stops soon
 	removedAt uint64 // its applied index when it learned of the removal
+
+	leaseClockStoppedFor time.Duration // at the last followLeaseClock
 }
 
 // isActingLeader reports whether the member leads and has applied all entries of earlier terms.

@@ -100,6 +100,7 @@ const revokeSlack = time.Second
 
 // checkRevokes checks that an acting leader has asked to revoke all expired leases.
 func (m *member) checkRevokes() {
+	m.followLeaseClock()
 	now := m.w.now
 	if !m.isActingLeader() || m.failed || now-m.acted < revokeSlack || now-m.resumed < revokeSlack {
 		return

@@ -73,7 +73,7 @@ func (s *system) alone(m *member) func(a, b *member) bool {
 }
 
 // TestDeadlinesSurviveAnElection loses the leader while a lease runs that no client renews. The
-// lease has to expire within about a second after its TTL.
+// lease has to expire within about a second after its TTL, without the time of the election.
 func TestDeadlinesSurviveAnElection(t *testing.T) {
 	for seed := range uint64(5) {
 		for name, lose := range map[string]func(s *system, l *member){
@@ -92,12 +92,17 @@ func TestDeadlinesSurviveAnElection(t *testing.T) {
 			})
 			s.run(4 * time.Second)
 			lose(s, l)
+			lost, term := s.w.now, l.actingTerm
+			require.True(t, s.until(5*time.Second, func() bool {
+				return s.leader() != nil && s.leader().actingTerm > term
+			}), name)
+			election := s.w.now - lost
 			leaseRecord := s.truth.leases.now[7]
 			require.True(t, s.until(20*time.Second, func() bool {
 				return leaseRecord.ended > 0
 			}), name)
 			require.Greater(t, leaseRecord.ended-granted, 8*time.Second, name)
-			require.Less(t, leaseRecord.ended-granted, 9*time.Second+100*time.Millisecond, name)
+			require.Less(t, leaseRecord.ended-granted-election, 9*time.Second+100*time.Millisecond, name)
 		}
 	}
 }

@@ -109,6 +109,7 @@ func (s *system) start() {
 	}
 	if len(s.plan.faults) > 0 {
 		s.w.after(s.w.between(100*time.Millisecond, 3*time.Second), s.injectFaults)
+		s.creditOutages(s.w.now)
 	}
 }
 

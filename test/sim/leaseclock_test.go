@@ -1,0 +1,164 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+const testedTTL = 10 * time.Second
+
+func (s *system) grantLease(t *testing.T, id int64) *leaseRecord {
+	l := s.leader()
+	require.NoError(t, s.do(t, l, func(done func(machine.Result)) {
+		l.propose(wire.KindLeaseGrant,
+			&pb.LeaseGrantRequest{ID: id, TTL: int64(testedTTL.Seconds())}, done)
+	}).Err)
+	return s.truth.leases.now[id]
+}
+
+// renewOnATimer sends one renewal every 3 s, and never retries.
+func (s *system) renewOnATimer(id int64) {
+	s.w.after(3*time.Second, func() {
+		if m := s.randomMember(nil); m != nil && s.w.now >= m.paused {
+			m.enter(m.life, func() error {
+				m.renew(id, func(time.Duration) {})
+				return nil
+			})
+		}
+		s.renewOnATimer(id)
+	})
+}
+
+func (s *system) leaseLifetime(t *testing.T, l *leaseRecord) time.Duration {
+	require.True(t, s.until(time.Minute, func() bool { return l.ended > 0 }), "it never ends")
+	return l.ended - l.granted
+}
+
+func TestAnOutageDoesNotCountAgainstLeases(t *testing.T) {
+	const outage = 25 * time.Second
+	freeze := func(m *member) { m.pause(outage) }
+	stall := func(m *member) { m.stallUntil = m.w.now + outage }
+	isolate := func(m *member) { m.s.cut("all links", outage, m.s.alone(m)) }
+	mute := func(m *member) {
+		m.s.cut("one way", outage, func(from, _ *member) bool { return from == m })
+	}
+	for name, c := range map[string]struct {
+		voters    int
+		leaderToo bool
+		harm      func(*member)
+	}{
+		"followers freeze":        {3, false, freeze},
+		"all freeze":              {3, true, freeze},
+		"the only member freezes": {1, true, freeze},
+		"disks of followers hang": {3, false, stall},
+		"all disks hang":          {3, true, stall},
+		"no traffic":              {5, true, isolate},
+		"no responses":            {3, false, mute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(3) {
+				s := scenario(t, seed, faultlessPlan(c.voters))
+				living, dead := s.grantLease(t, 1), s.grantLease(t, 2)
+				s.renewOnATimer(living.id)
+				s.run(2900 * time.Millisecond)
+				for _, m := range s.members {
+					if c.leaderToo || m != s.leader() {
+						c.harm(m)
+					}
+				}
+				counted := s.leaseLifetime(t, dead) - outage
+				require.Greater(t, counted, testedTTL-1500*time.Millisecond)
+				// An election follows the outage.
+				require.Less(t, counted, testedTTL+2*electionTicks*tick)
+				s.run(testedTTL)
+				require.Zero(t, living.ended)
+			}
+		})
+	}
+}
+
+func (s *system) hasWorkingLeader() bool {
+	l := s.leader()
+	return l != nil && l.isActingLeader() && s.w.now >= l.paused &&
+		slices.ContainsFunc(s.members, func(m *member) bool {
+			return m != l && s.net.connected(l, m)
+		})
+}
+
+func TestADeadClientsLeaseEndsUnderRepeatedElections(t *testing.T) {
+	for name, c := range map[string]struct {
+		every time.Duration
+		harm  func(*system, *member)
+	}{
+		"transfers": {300 * time.Millisecond, func(s *system, l *member) {
+			l.enter(l.life, func() error { return l.moveLeader(s.follower(t).id.ID) })
+		}},
+		"cuts": {2 * time.Second, func(s *system, l *member) {
+			s.cut("the leader", 1500*time.Millisecond, s.alone(l))
+		}},
+		"pauses": {2 * time.Second, func(_ *system, l *member) {
+			l.pause(1500 * time.Millisecond)
+		}},
+	} {
+		for seed := range uint64(3) {
+			s := suspicious(t, seed)
+			dead, elections := s.grantLease(t, 1), s.rep.Elections
+			var harm func()
+			harm = func() {
+				if l := s.leader(); l != nil {
+					c.harm(s, l)
+				}
+				s.w.after(c.every, harm)
+			}
+			harm()
+			var leaderless time.Duration
+			for dead.ended == 0 && s.w.now < time.Minute {
+				before := s.w.now
+				s.run(time.Millisecond)
+				if !s.hasWorkingLeader() {
+					leaderless += s.w.now - before
+				}
+			}
+			lifetime := s.leaseLifetime(t, dead)
+			t.Log(name, lifetime, leaderless, s.rep.Elections-elections)
+			require.GreaterOrEqual(t, s.rep.Elections-elections, 5, name)
+			require.Greater(t, lifetime, testedTTL, name)
+			// Each of the three members may give it a grace, and checkpoints have whole seconds.
+			require.Less(t, lifetime-leaderless, testedTTL+3*time.Second, name)
+		}
+	}
+}
+
+// The cluster could commit all the time, but this member could not see that.
+func TestAMemberThatWasCutOffDoesNotProlongLeases(t *testing.T) {
+	s := suspicious(t, 1)
+	dead, l, m := s.grantLease(t, 1), s.leader(), s.follower(t)
+	s.run(tick)
+	s.cut("a follower", 7*time.Second, s.alone(m))
+	s.run(8 * time.Second)
+	l.enter(l.life, func() error { return l.moveLeader(m.id.ID) })
+	// A checkpoint has whole seconds, and is up to 1.5 s old.
+	require.Less(t, s.leaseLifetime(t, dead), testedTTL+2500*time.Millisecond)
+	require.Same(t, m, s.leader())
+}
+
+func TestTheLeaseClockOfAHealthyClusterNeverStops(t *testing.T) {
+	s := suspicious(t, 1, distant)
+	stopped := func() (all []time.Duration) {
+		for _, m := range s.members {
+			all = append(all, m.shared.LeaseClockStoppedFor(m.local()))
+		}
+		return all
+	}
+	before := stopped()
+	s.renewOnATimer(s.grantLease(t, 1).id)
+	s.run(time.Minute)
+	require.Equal(t, before, stopped())
+}
