@@ -35,6 +35,8 @@ type GRPC struct {
 	Certificates bool
 	// Audited reports whether there is an audit log. Its records name the caller.
 	Audited bool
+
+	rechecks rechecks
 }
 
 // Call is the context of one call. It remembers who calls: finding that out may mean checking a
@@ -43,6 +45,7 @@ type Call struct {
 	context.Context
 	caller  atomic.Pointer[caller] // nil until the first Identify
 	renewed atomic.Bool            // a new request has come since caller was found
+	login   atomic.Pointer[login]  // see StayLoggedIn
 
 	// Recorded is set when the audit log has records of single requests of the call.
 	Recorded atomic.Bool
@@ -88,6 +91,9 @@ func (g *GRPC) Identify(ctx context.Context) (auth.Identity, error) {
 	call := CallOf(ctx)
 	if call == nil {
 		return g.identify(ctx, v)
+	}
+	if l := call.login.Load(); l != nil && v.Enabled {
+		return l.identity(v)
 	}
 	if c := call.caller.Load(); c != nil && c.users == v && !call.renewed.Load() {
 		return c.id, c.err

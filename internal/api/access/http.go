@@ -39,6 +39,8 @@ type HTTP struct {
 	view  func() *machine.View
 	users atomic.Pointer[V2Users] // the latest
 	log   logging.Repeated        // about refused requests
+
+	rechecks rechecks
 }
 
 // NewHTTP makes an HTTP. view returns the state after the last applied batch.

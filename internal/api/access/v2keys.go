@@ -33,6 +33,10 @@ type KeyRequest struct {
 	// Mirrored returns the permissions that a write needs in the v3 API, if the mirror repeats it
 	// below the prefix.
 	Mirrored func(prefix string) []auth.Need
+
+	// The last check has found caller in these tables.
+	checked userTables
+	caller  httpCaller
 }
 
 // AllowKey returns an error unless the caller may do what a request for keys of the v2 API asks
@@ -63,14 +67,19 @@ func (h *HTTP) AllowKey(r *http.Request, q *KeyRequest) error {
 
 // mayUseKey checks the permission of AllowKey. It returns the name of the caller, "" for nobody.
 func (h *HTTP) mayUseKey(r *http.Request, q *KeyRequest) (user string, err error) {
-	v3, s := h.Users.View(), h.V2Users()
-	if !v3.Enabled && !s.Enabled {
+	q.checked = h.userTables()
+	if !q.checked.enabled() {
 		return "", nil
 	}
-	c, err := h.caller(r, s, v3, true)
-	if err != nil {
+	if q.caller, err = h.caller(r, q.checked.v2, q.checked.v3, true); err != nil {
 		return "", err
 	}
+	return h.judgeKey(r, q)
+}
+
+// judgeKey is mayUseKey for a request whose caller is known.
+func (h *HTTP) judgeKey(r *http.Request, q *KeyRequest) (user string, err error) {
+	s, v3, c := q.checked.v2, q.checked.v3, q.caller
 	user = cmp.Or(c.v3.User, c.v2.User)
 	recursive, roles := q.Recursive, s.RolesOf(c.v2)
 	if !c.named {

@@ -160,6 +160,7 @@ func (s *Server) Events(q *inspectpb.EventsRequest,
 		return status.Errorf(codes.InvalidArgument, "cairn: events need 1 to %d ranges, not %d",
 			maxRanges, n)
 	}
+	s.cfg.Access.StayLoggedIn(st.Context())
 	e := &events{s: s, q: q, rewound: s.feed.rewound.Load()}
 	if err := e.check(st.Context()); err != nil {
 		return err
@@ -176,9 +177,14 @@ func (s *Server) Events(q *inspectpb.EventsRequest,
 		if err := e.check(st.Context()); err != nil {
 			return err
 		}
+		before := *e
 		b, err := e.batch(st.Context())
 		if err != nil {
 			return err
+		}
+		if e.users != s.member.View().Auth { // the batch may have keys that are forbidden now
+			*e = before
+			continue
 		}
 		if b.Count > 0 || b.Compacted || time.Since(told) > quietEvery {
 			if err := st.Send(b); err != nil {

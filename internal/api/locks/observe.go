@@ -6,8 +6,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
-
-	"github.com/cairn-kv/cairn/internal/api/access"
 )
 
 // Observe sends the present leader, and then each new leader and value, until the call ends.
@@ -21,9 +19,6 @@ func (s *Service) Observe(st grpc.ServerStream, body []byte) error {
 	}
 	o := &observer{Service: s, st: st, name: name}
 	for {
-		if c := access.CallOf(st.Context()); c != nil {
-			c.NextRequest() // the token may have expired since the last leader
-		}
 		if err := o.followLeader(st.Context()); err != nil {
 			return stripCode(err)
 		}

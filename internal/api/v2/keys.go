@@ -131,14 +131,15 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		rec.Recursive = q.recursive
 	}
 	write := r.Method != http.MethodGet && r.Method != http.MethodHead
-	if err := k.auth.AllowKey(r, &access.KeyRequest{Path: q.asSent, Write: write,
-		Recursive: q.recursive, Waits: q.wait, Mirrored: q.mirrorNeeds}); err != nil {
+	need := &access.KeyRequest{Path: q.asSent, Write: write, Recursive: q.recursive, Waits: q.wait,
+		Mirrored: q.mirrorNeeds}
+	if err := k.auth.AllowKey(r, need); err != nil {
 		keyError(w, unauthorized(err))
 		return
 	}
 	q.quorum = q.quorum && r.Method == http.MethodGet
 	if q.wait && !q.quorum { // with quorum, wait is ignored (K-41)
-		k.watch(w, r, q)
+		k.watch(w, r, q, need)
 		return
 	}
 	end := k.metrics.begun(r.Method, q.quorum)
@@ -330,7 +331,9 @@ func failure(err error) error {
 
 // watch waits for events (v2-http.md section 7). It sends the headers at once: the client learns
 // from which index on it gets events.
-func (k *Keys) watch(w http.ResponseWriter, r *http.Request, q *keyRequest) {
+func (k *Keys) watch(
+	w http.ResponseWriter, r *http.Request, q *keyRequest, need *access.KeyRequest,
+) {
 	k.reads.watches.Add(1)
 	if !q.stream && q.waitIndex != 0 {
 		v := k.View().Tree
@@ -354,19 +357,12 @@ func (k *Keys) watch(w http.ResponseWriter, r *http.Request, q *keyRequest) {
 	k.head(w, index)
 	w.WriteHeader(http.StatusOK)
 	flush := http.NewResponseController(w)
-	if !soon(r.Context(), waiter.Wake()) {
-		if flush.Flush() != nil {
-			return
-		}
-		select {
-		case <-waiter.Wake():
-		case <-r.Context().Done():
-			return
-		}
-	}
+	usersChanged, leave := k.auth.UsersChanged()
+	defer leave()
+	holdHead(r.Context(), waiter.Wake())
 	for {
 		events, err := waiter.Take()
-		if err != nil {
+		if err != nil || !k.auth.StillAllowed(r, need) {
 			return // the client starts a new watch
 		}
 		for _, e := range events {
@@ -379,6 +375,7 @@ func (k *Keys) watch(w http.ResponseWriter, r *http.Request, q *keyRequest) {
 		}
 		select {
 		case <-waiter.Wake():
+		case <-usersChanged:
 		case <-r.Context().Done():
 			return
 		}
@@ -389,15 +386,13 @@ func (k *Keys) watch(w http.ResponseWriter, r *http.Request, q *keyRequest) {
 // that time, headers and event are sent together, which is much cheaper.
 const headDelay = 10 * time.Millisecond
 
-// soon reports whether an event comes within headDelay.
-func soon(ctx context.Context, wake <-chan struct{}) bool {
+// holdHead waits for an event, at most for headDelay.
+func holdHead(ctx context.Context, wake <-chan struct{}) {
 	t := time.NewTimer(headDelay)
 	defer t.Stop()
 	select {
 	case <-wake:
-		return true
 	case <-t.C:
 	case <-ctx.Done():
 	}
-	return false
 }

@@ -2,6 +2,7 @@ package v3
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -29,7 +30,11 @@ func registerLocks(to grpc.ServiceRegistrar, c *service, leases Leases) {
 	step.unlimited = true
 	s := locks.New(&lockSteps{c, &kvServer{&step}, &leaseServer{service: &step, Leases: leases}})
 	method := func(name string, h rawHandler) grpc.MethodDesc {
-		return unary(name, func(any) rawHandler { return h })
+		loggedIn := func(ctx context.Context, body []byte) (*wire.Frame, error) {
+			c.access.StayLoggedIn(ctx)
+			return h(ctx, body)
+		}
+		return unary(name, func(any) rawHandler { return loggedIn })
 	}
 	to.RegisterService(&grpc.ServiceDesc{ServiceName: "v3lockpb.Lock", HandlerType: (*any)(nil),
 		Methods: []grpc.MethodDesc{
@@ -40,6 +45,7 @@ func registerLocks(to grpc.ServiceRegistrar, c *service, leases Leases) {
 		if err := st.RecvMsg(req); err != nil {
 			return err
 		}
+		c.access.StayLoggedIn(st.Context())
 		return s.Observe(st, req.b)
 	}
 	to.RegisterService(&grpc.ServiceDesc{
@@ -127,7 +133,14 @@ func call(ctx context.Context, h rawHandler, q, a proto.Message) error {
 
 func (r *lockSteps) Get(ctx context.Context, q *pb.RangeRequest) (*pb.RangeResponse, error) {
 	a := new(pb.RangeResponse)
-	return a, call(ctx, r.kv.rangeKeys, q, a)
+	for {
+		users := r.View().Auth
+		err := call(ctx, r.kv.rangeKeys, q, a)
+		// A change of any user outdates an identity, also in the middle of a read.
+		if !errors.Is(err, wire.ErrAuthOldRevision) || users == r.View().Auth {
+			return a, err
+		}
+	}
 }
 
 func (r *lockSteps) Txn(ctx context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) {
@@ -148,12 +161,18 @@ var errSeen = errors.New("seen")
 // the goroutine of the caller.
 func (r *lockSteps) WatchRange(ctx context.Context, q *pb.RangeRequest, from int64,
 	seen func(*pb.WatchResponse) (bool, error)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var permit *access.Permit
 	w := r.history.Hub().NewStream(watch.Config{
 		ClusterID: uint64(r.ClusterID()), MemberID: uint64(r.MemberID()),
 		Term:             func() uint64 { return r.View().Term },
 		ProgressInterval: r.cfg.ProgressInterval,
 		Memory:           r.cfg.Memory,
 		Send: func(f *wire.Frame) error {
+			if err := permit.Check(); err != nil {
+				return err
+			}
 			var resp pb.WatchResponse
 			if err := proto.Unmarshal(bytes.Join(f.Bufs, nil), &resp); err != nil {
 				return err
@@ -165,8 +184,16 @@ func (r *lockSteps) WatchRange(ctx context.Context, q *pb.RangeRequest, from int
 			return err
 		},
 	})
-	w.Create(watch.Create{Range: wire.ParseRange(q.Key, q.RangeEnd), StartRevision: from})
-	if err := w.Run(ctx); err != errSeen {
+	keys := wire.ParseRange(q.Key, q.RangeEnd)
+	permit = r.access.NewPermit(ctx, w.Ranges, cancel)
+	refused := permit.Admit(keys)
+	if refused == nil {
+		w.Create(watch.Create{Range: keys, StartRevision: from})
+	} else {
+		cancel() // Run only removes the stream
+	}
+	err := w.Run(ctx)
+	if err = cmp.Or(refused, permit.Close(), err); err != errSeen {
 		return err
 	}
 	return nil

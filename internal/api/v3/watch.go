@@ -10,17 +10,22 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
-	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // maxGatewayEvents bounds a watch response through the gateway.
 const maxGatewayEvents = 16 << 20
+
+// errPermissionLost has the code that makes clients create their watches again. Then the permitted
+// ones go on, and the others get the reason. etcd's client would hide the reason of a cancellation.
+var errPermissionLost = status.Error(codes.Unavailable,
+	"cairn: the user has lost the permission for a watch of this stream")
 
 type watchServer struct{ *service }
 
@@ -50,9 +55,10 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 			return s.responses.reserveForWatch(ctx, n, cancel)
 		},
 	})
+	out.permit = s.access.NewPermit(ctx, w.Ranges, cancel)
 	failed := make(chan error, 1)
 	go func() {
-		if err := s.receive(st, w); err != nil {
+		if err := s.receive(st, w, out.permit); err != nil {
 			failed <- err
 			cancel()
 		}
@@ -63,6 +69,9 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		err = rerr
 	default:
 	}
+	if out.permit.Close() != nil {
+		return errPermissionLost
+	}
 	if st.Context().Err() == context.Canceled {
 		return wire.ErrWatchCanceled
 	}
@@ -72,6 +81,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 // watchSender sends the responses of one stream. Short ones wait in a bundle until flush.
 type watchSender struct {
 	st      grpc.ServerStream
+	permit  *access.Permit
 	metrics *Metrics
 	bundles bool // st takes bundles
 	bundle  rpc.Bundle
@@ -81,6 +91,10 @@ type watchSender struct {
 const maxBundled = 4 << 10
 
 func (w *watchSender) send(f *wire.Frame) error {
+	reserved, _ := f.Holder.(*reservation)
+	if err := w.permit.Check(); err != nil {
+		return reserved.fail(err)
+	}
 	if w.bundles && f.Size <= maxBundled && f.Holder == nil {
 		if full := w.bundle.Add(f.Bufs); full {
 			return w.flush()
@@ -88,7 +102,6 @@ func (w *watchSender) send(f *wire.Frame) error {
 		return nil
 	}
 	f.Bufs[0] = bytes.Clone(f.Bufs[0]) // gRPC keeps it
-	reserved, _ := f.Holder.(*reservation)
 	f = withReservation(f, reserved)
 	if err := w.flush(); err != nil {
 		return reserved.fail(err)
@@ -109,7 +122,7 @@ func (w *watchSender) flush() error {
 	return w.st.SendMsg(&w.bundle)
 }
 
-func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream) error {
+func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream, permit *access.Permit) error {
 	refused, accepted := 0, false
 	for {
 		q := new(pb.WatchRequest)
@@ -126,7 +139,7 @@ func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream) error {
 				c := creation(r.CreateRequest)
 				var err error
 				if c.StartRevision >= 0 { // a negative revision is rejected first
-					if err = s.checkWatch(st.Context(), c.Range); err != nil {
+					if err = permit.Admit(c.Range); err != nil {
 						c.Refused = status.Convert(err).Err().Error() // as text with the code
 					}
 				}
@@ -138,6 +151,7 @@ func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream) error {
 					}
 				}
 				w.Create(c)
+				permit.Started()
 			}
 		case *pb.WatchRequest_CancelRequest:
 			if r.CancelRequest != nil {
@@ -148,15 +162,6 @@ func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream) error {
 			w.Progress()
 		}
 	}
-}
-
-// checkWatch returns an error if the caller may not watch the range.
-func (s *watchServer) checkWatch(ctx context.Context, r wire.Range) error {
-	id, err := s.access.Identify(ctx)
-	if v := s.View().Auth; err == nil && v.Enabled {
-		err = v.Allow(id, auth.Read(r))
-	}
-	return err
 }
 
 func creation(q *pb.WatchCreateRequest) watch.Create {

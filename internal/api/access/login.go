@@ -1,0 +1,47 @@
+package access
+
+import (
+	"context"
+
+	"github.com/cairn-kv/cairn/internal/state/auth"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// login is a user who has proved its identity to a call that stays open. Unlike a token, it does
+// not expire, and changes of other users do not outdate it.
+type login struct {
+	user         string
+	passwordHash string
+}
+
+func loginOf(v *auth.View, user string) *login { return &login{user, hashOf(v, user)} }
+
+// identity fails if the user was deleted, or has got a new password.
+func (l *login) identity(v *auth.View) (auth.Identity, error) {
+	if u, ok := v.User(l.user); !ok || string(u.Hash) != l.passwordHash {
+		return auth.Identity{}, wire.ErrInvalidAuthToken
+	}
+	return Named(v, l.user), nil
+}
+
+// logIn is Identify, with the table that the result belongs to. l is nil unless the caller has a
+// token that is valid for this table.
+func (g *GRPC) logIn(ctx context.Context) (v *auth.View, id auth.Identity, l *login, err error) {
+	for v != g.View().Auth {
+		v = g.View().Auth
+		id, err = g.Identify(ctx)
+	}
+	if err == nil && v.Enabled && id.Revision >= v.Revision && tokenOf(ctx) != "" {
+		l = loginOf(v, id.User)
+	}
+	return v, id, l, err
+}
+
+// StayLoggedIn makes Identify return the present caller for the rest of the call, whatever becomes
+// of its token. It is for calls that have one request and no limit in time.
+func (g *GRPC) StayLoggedIn(ctx context.Context) {
+	if call := CallOf(ctx); call != nil && call.login.Load() == nil {
+		_, _, l, _ := g.logIn(ctx) // the caller's next Identify has the error
+		call.login.Store(l)
+	}
+}
