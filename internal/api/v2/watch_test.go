@@ -277,7 +277,7 @@ func TestWatchRules(t *testing.T) {
 		s.put("/a", "value=1")
 		w.is("set", "/a")
 	})
-	run("W-12: a right is looked at once", func(t *testing.T) {
+	run("W-12: a watch ends with its permission", func(t *testing.T) {
 		s := newV2Site(t)
 		srv := memnet.HTTPServer(t, s.handler)
 		for _, q := range [][2]string{{users + "/root", `{"user":"root","password":"pw"}`}, {enable, ""}} {
@@ -293,6 +293,6 @@ func TestWatchRules(t *testing.T) {
 		r = httptest.NewRequest("PUT", "/v2/keys/a?value=1", nil)
 		r.SetBasicAuth("root", "pw")
 		s.handler.ServeHTTP(httptest.NewRecorder(), r)
-		w.is("set", "/a")
+		w.ended()
 	})
 }
