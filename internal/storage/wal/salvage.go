@@ -19,6 +19,7 @@ type Salvaged struct {
 
 	applied uint64
 	term    uint64
+	mark    Mark // the last one that was read
 	blind   bool // since the last of Entries, records were passed over
 }
 
@@ -55,8 +56,19 @@ func (s *Salvaged) segment(data []byte, crc uint32) uint32 {
 	return crc
 }
 
+// add decodes records of each type. The checksum does not cover the type, so only the fields show
+// that a record which claims another type was an entry.
 func (s *Salvaged) add(r *Record) error {
 	switch r.Type {
+	case TypeMetadata:
+		_, err := r.Metadata()
+		return err
+	case TypeMark:
+		mark, err := r.Mark()
+		if err != nil {
+			return err
+		}
+		s.mark = mark
 	case TypeState:
 		state, err := r.State()
 		if err != nil {
@@ -65,6 +77,9 @@ func (s *Salvaged) add(r *Record) error {
 		s.Commit = max(s.Commit, state.GetCommit())
 		s.Last = max(s.Last, s.Commit)
 	case TypeEntry:
+		if _, _, err := r.entryIndex(); err != nil {
+			return err
+		}
 		e, err := r.Entry()
 		if err != nil {
 			return err
@@ -87,6 +102,10 @@ func (s *Salvaged) entry(e *raftpb.Entry) {
 	s.Entries = s.Entries[:at]
 	// In the records that were passed over, a new leader may have replaced the entries before.
 	if s.blind && at > 0 && s.Entries[at-1].GetTerm() != e.GetTerm() {
+		return
+	}
+	// A snapshot from the leader has replaced the entries before.
+	if at > 0 && e.GetIndex() == s.mark.Index+1 && s.Entries[at-1].GetTerm() != s.mark.Term {
 		return
 	}
 	s.Entries, s.blind = append(s.Entries, e), false

@@ -2,7 +2,9 @@ package wal
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,4 +37,43 @@ func FuzzSalvage(f *testing.F) {
 		require.Contains(t, []string{"", "b", "bc", "bC", "bCD"}, string(got))
 		require.True(t, mask != 0 || string(got) == "bCD")
 	})
+}
+
+// Each byte of a log with all types of records takes each value.
+func TestSalvageNeverMixesHistories(t *testing.T) {
+	for name, tc := range map[string]struct {
+		replace func(*encoder)
+		intact  string
+	}{
+		"by an entry":       {func(e *encoder) { e.entry(entry(2, 3, "C")) }, "1:2 2:3 2:4 "},
+		"by an empty entry": {func(e *encoder) { e.entry(entry(2, 3, "")) }, "1:2 2:3 2:4 "},
+		"by a snapshot": {func(e *encoder) {
+			e.mark(Mark{Index: 3, Term: 2}, []byte{0x08, 1})
+		}, "1:2 1:3 "},
+	} {
+		var enc encoder
+		enc.crcRecord()
+		enc.metadata(testMeta)
+		enc.entry(entry(1, 2, "b"))
+		enc.entry(entry(1, 3, "c"))
+		enc.state(hard(2, 7, 2))
+		tc.replace(&enc)
+		enc.entry(entry(2, 4, "D"))
+		for change := range len(enc.buf) * 256 {
+			at, mask := change/256, byte(change)
+			data := bytes.Clone(enc.buf)
+			data[at] ^= mask
+			s := &Salvaged{applied: 1, term: 1}
+			s.segment(data, 0)
+			got := ""
+			for _, e := range s.Entries {
+				got += fmt.Sprintf("%d:%d ", e.GetTerm(), e.GetIndex())
+			}
+			oneHistory := got == "1:2 1:3 " || strings.HasPrefix(tc.intact, got)
+			if !oneHistory || mask == 0 && got != tc.intact {
+				t.Errorf("replaced %s, byte %d xor %d: salvaged %s", name, at, mask, got)
+				break
+			}
+		}
+	}
 }
