@@ -115,7 +115,8 @@ func (r *release) archive(t target, program string) error {
 	if t.os == "windows" {
 		ours += ".exe"
 	}
-	files, err := source([2]string{ours, program})
+	files, err := source([2]string{ours, program},
+		[2]string{dir + "/" + noticesFile, noticesBeside(program)})
 	if err != nil {
 		return err
 	}

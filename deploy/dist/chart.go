@@ -4,6 +4,8 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 )
 
 // chart packs the Helm chart, as "helm package" does, with the version of the release.
@@ -17,8 +19,8 @@ func (r *release) chart() error {
 		b, err := fs.ReadFile(root, p)
 		if p == "cairn/Chart.yaml" {
 			// These lines are all that a release changes.
-			b = []byte(strings.NewReplacer("version: 0.0.0", "version: "+r.version[1:],
-				"appVersion: latest", "appVersion: "+imageTag(r.version)).Replace(string(b)))
+			b = []byte(strings.Replace(string(b), chartVersions("v"+buildinfo.Version),
+				chartVersions(r.version), 1))
 		}
 		files = append(files, text(p, string(b)))
 		return err
@@ -31,4 +33,9 @@ func (r *release) chart() error {
 		return err
 	}
 	return r.write("cairn-chart-"+r.version+".tgz", b)
+}
+
+// chartVersions returns two lines of Chart.yaml. appVersion is the default tag of the image.
+func chartVersions(version string) string {
+	return "version: " + version[1:] + "\nappVersion: " + imageTag(version) + "\n"
 }

@@ -19,6 +19,7 @@ var debian embed.FS
 // deb makes a Debian package. It takes the place of Debian's packages of etcd.
 func (r *release) deb(t target, program string) error {
 	files, err := source([2]string{"usr/bin/cairn", program},
+		[2]string{"usr/share/doc/cairn/" + noticesFile, noticesBeside(program)},
 		[2]string{"usr/lib/systemd/system/cairn.service", "deploy/systemd/cairn.service"},
 		[2]string{"usr/lib/systemd/system/cairn-backup.service", "deploy/systemd/cairn-backup.service"},
 		[2]string{"usr/lib/systemd/system/cairn-backup.timer", "deploy/systemd/cairn-backup.timer"},

@@ -16,7 +16,9 @@ const imageUser = 1001
 // image makes a container image as a file, in the format of OCI. The file also has the index that
 // "docker load" reads.
 func (r *release) image(t target, program string) error {
-	files, err := source([2]string{"usr/local/bin/cairn", program})
+	files, err := source([2]string{"usr/local/bin/cairn", program},
+		[2]string{"usr/share/doc/cairn/LICENSE", "LICENSE"},
+		[2]string{"usr/share/doc/cairn/" + noticesFile, noticesBeside(program)})
 	if err != nil {
 		return err
 	}

@@ -17,13 +17,14 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 )
 
 // release is what all packages have in common.
 type release struct {
 	dir     string    // for the packages
-	version string    // such as v0.1.0, or a version that the go command would give to the commit
-	tagged  bool      // the commit has a tag, which is the version
+	version string    // such as v0.3.0, or v0.4.0-dev.TIME-COMMIT
 	commit  string    // 12 digits, with "-dirty" if files were changed after it
 	time    time.Time // of the commit; all files in the packages have it
 	etcd    string    // version of etcd whose API cairn has, x.y.z
@@ -37,6 +38,14 @@ type target struct {
 }
 
 func (t target) String() string { return t.os + "-" + t.arch }
+
+func (t target) goCommand(args ...string) *exec.Cmd {
+	c := exec.Command("go", args...)
+	c.Env = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED=0", "GOAMD64=v1",
+		"GOARM64=v8.0", "GOEXPERIMENT=", "GOWORK=off")
+	c.Stderr = os.Stderr
+	return c
+}
 
 func main() {
 	dir := flag.String("out", "dist", "directory for the packages; its old files are deleted")
@@ -96,7 +105,7 @@ func (r *release) target(t target) error {
 		return err
 	}
 	defer os.RemoveAll(filepath.Dir(program))
-	steps := []func(target, string) error{r.archive, r.sbom}
+	steps := []func(target, string) error{writeNotices, r.archive, r.sbom}
 	if t.os == "linux" {
 		steps = append(steps, r.deb, r.image)
 	}
@@ -114,8 +123,7 @@ var versionConstant = regexp.MustCompile(`(?m)^const Version = "(.+)"$`)
 
 const versionFile = "internal/server/server.go"
 
-// describe asks git for the commit. Without a tag, the version is that of the go command: it sorts
-// by time, and below the first release.
+// describe asks git for the commit.
 func describe(dir string) (*release, error) {
 	commit, err := git("describe", "--always", "--abbrev=12", "--dirty", "--exclude=*")
 	if err != nil {
@@ -143,17 +151,21 @@ func describe(dir string) (*release, error) {
 		return nil, err
 	}
 	r.tracked = strings.Split(tracked, "\x00")
-	if tag, err := git("describe", "--tags", "--exact-match", "--match=v[0-9]*"); err == nil {
-		r.version, r.tagged = tag, !strings.HasSuffix(commit, "-dirty")
-	}
-	if !r.tagged {
-		hash, dirty, _ := strings.Cut(commit, "-")
-		r.version = "v0.0.0-" + r.time.Format("20060102150405") + "-" + hash
-		if dirty != "" {
-			r.version += "+" + dirty
-		}
-	}
+	r.version = packageVersion(buildinfo.Version, commit, r.time)
 	return r, nil
+}
+
+// packageVersion sorts the packages between two releases by time, and below the next release.
+func packageVersion(source, commit string, at time.Time) string {
+	version := "v" + source
+	hash, dirty := strings.CutSuffix(commit, "-dirty")
+	if strings.HasSuffix(source, "-dev") {
+		version += "." + at.Format("20060102150405") + "-" + hash
+	}
+	if dirty {
+		version += "+dirty"
+	}
+	return version
 }
 
 func git(args ...string) (string, error) {
@@ -175,15 +187,9 @@ func (r *release) build(t target) (string, error) {
 	const stamp = " -X github.com/cairn-kv/cairn/internal/base/buildinfo.stamped"
 	link := "-s -w -buildid=" + stamp + "Commit=" + r.commit + stamp + "Date=" +
 		r.time.Format(time.DateOnly)
-	if r.tagged {
-		link += stamp + "Version=" + r.version
-	}
 	// The go command would write the state of the clone into the program.
-	c := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags", link,
+	c := t.goCommand("build", "-trimpath", "-buildvcs=false", "-ldflags", link,
 		"-o", program, "./cmd/cairn")
-	c.Env = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED=0", "GOAMD64=v1",
-		"GOARM64=v8.0", "GOEXPERIMENT=", "GOWORK=off")
-	c.Stdout, c.Stderr = os.Stderr, os.Stderr
 	if err := c.Run(); err != nil {
 		_ = os.RemoveAll(dir)
 		return "", fmt.Errorf("go build: %w", err)

@@ -2,9 +2,9 @@ apiVersion: v2
 name: cairn
 description: A distributed key-value store for every etcd client. The values follow Bitnami's chart of etcd.
 type: application
-# "make dist" sets both versions.
-version: 0.0.0
-appVersion: latest
+# "make release" sets both versions. Between releases, "make dist" adds the commit.
+version: 0.4.0-dev
+appVersion: v0.4.0-dev
 home: https://github.com/cairn-kv/cairn
 keywords: [etcd, key-value store, service discovery]
 sources:

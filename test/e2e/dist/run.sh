@@ -41,6 +41,14 @@ done
 "$dir/archive/etcdctl" version | grep -q "^etcdctl version" || fail "etcdctl version"
 binary=$dir/archive/cairn
 
+step "licence notices"
+notices=THIRD-PARTY-NOTICES.txt
+for linked in $(go version -m "$binary" | awk '$1 == "dep" { print $2 "@" $3 }'); do
+	grep -qF "== $linked/" "$dir/archive/$notices" || fail "$notices lacks $linked"
+done
+dpkg --fsys-tarfile cairn_*_"$arch".deb | tar -xO usr/share/doc/cairn/$notices |
+	cmp - "$dir/archive/$notices" || fail "the notices of the Debian package"
+
 step "list of modules (SBOM)"
 jq -e '.spdxVersion == "SPDX-2.3" and ([.packages[].SPDXID] | length > 20 and length == (unique | length)) and
 	any(.packages[]; .name == "go.etcd.io/raft/v3")' cairn-*-linux-"$arch".spdx.json >/dev/null || fail "the list is wrong"
@@ -56,6 +64,7 @@ skopeo inspect "docker-archive:$image:cairn:$tag" >/dev/null || fail "the image 
 umoci unpack --image "$dir/layout:cairn" "$dir/bundle" >"$dir/umoci.log" 2>&1 || fail "$(cat "$dir/umoci.log")"
 jq -e '.process.user.uid == 1001 and (.process.args | join(" ")) == "/usr/local/bin/cairn"' "$dir/bundle/config.json" >/dev/null ||
 	fail "user or command of the image"
+cmp "$dir"/{bundle/rootfs/usr/share/doc/cairn,archive}/$notices || fail "the notices of the image"
 # contained COMMAND...: runs a command in the files of the image, with its user and its variables.
 contained() {
 	mapfile -t vars < <(jq -r '.process.env[]' "$dir/bundle/config.json")
