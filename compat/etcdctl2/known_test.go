@@ -37,6 +37,8 @@ var (
 	incorrect = regexp.MustCompile(`^Incorrect Usage[.:].*\n`)
 	setText   = regexp.MustCompile(`(?s)DESCRIPTION:.*OPTIONS:`)
 	dirIndex  = regexp.MustCompile(`("dir":true,.*?"modifiedIndex":)\d+`)
+	// extendedDir matches a node without a value. Only ls prints a stored directory in this format.
+	extendedDir = regexp.MustCompile(`(Modified-Index: )\d+(\nTTL: \w+\nIndex: \d+\n\n\n)$`)
 )
 
 // knownDifferences has the differences between etcdctl 3.4 and cairn's command line, which has the
@@ -62,6 +64,8 @@ var knownDifferences = []known{
 	{name: "etcd shows an updated directory with its old index", same: out(func(s string) string {
 		return dirIndex.ReplaceAllString(s, "${1}N")
 	})},
+	{name: "etcd shows that old index in the extended format, too", lines: has("extended", "ls"),
+		same: out(func(s string) string { return extendedDir.ReplaceAllString(s, "${1}N$2") })},
 	{name: "help of help has a name, and that of a group is always the same", lines: func(l line) bool {
 		return slices.Contains(l.words, "help")
 	}, same: out(func(s string) string {
