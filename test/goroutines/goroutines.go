@@ -39,8 +39,7 @@ func others() []string {
 	buf := make([]byte, 4<<20)
 	stacks := strings.Split(string(buf[:runtime.Stack(buf, true)]), "\n\n")
 	return slices.DeleteFunc(stacks[1:], func(s string) bool {
-		return strings.Contains(s, "os/signal.") || strings.Contains(s, "runtime.ensureSigM") ||
-			strings.Contains(s, "testing.(*T)")
+		return strings.Contains(s, "os/signal.") || strings.Contains(s, "runtime.ensureSigM")
 	})
 }
 

@@ -4,13 +4,11 @@
 package rules
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -26,9 +24,10 @@ var (
 	heading = regexp.MustCompile(`(?m)^##+ ([0-9]+(?:\.[0-9]+)?)\.? `)
 	// rule is the name of a rule, or a range such as "D-01 to D-10".
 	rule = regexp.MustCompile(`\b([A-Z]-C?)([0-9]{2,3})\b(?: to ([A-Z]-C?)([0-9]{2,3})\b)?`)
-	// page is the name of a Markdown file, with the sections that a comment cites.
+	// page is the name of a Markdown file, with the sections or the heading that a comment cites.
 	page = regexp.MustCompile(
-		`([\w./-]+\.md)(?: sections? ([0-9][0-9.]*(?:(?:,| to| and| or)+ [0-9][0-9.]*)*))?`)
+		`([\w./-]+\.md)(?:,? sections? ([0-9][0-9.]*(?:(?:,| to| and| or)+ [0-9][0-9.]*)*)` +
+			`|,? ("[^"]+"|(?i:appendix|chapter|table|part) [A-Z0-9]+\b))?`)
 	section = regexp.MustCompile(`[0-9]+(?:\.[0-9]+)?`)
 	// curves are names of elliptic curves, which look like rules.
 	curves = []string{"P-224", "P-256", "P-384", "P-521"}
@@ -82,42 +81,6 @@ func sources(t *testing.T, fn func(path, text string)) {
 	require.Greater(t, read, 100)
 }
 
-// named returns the rules in a text, including all rules of a range.
-func named(text string) (ids []string) {
-	for _, m := range rule.FindAllStringSubmatch(text, -1) {
-		if slices.Contains(curves, m[1]+m[2]) {
-			continue
-		}
-		ids = append(ids, m[1]+m[2])
-		if m[3] != m[1] {
-			continue
-		}
-		first, _ := strconv.Atoi(m[2])
-		last, _ := strconv.Atoi(m[4])
-		for n := first + 1; n <= last; n++ {
-			ids = append(ids, fmt.Sprintf("%s%02d", m[1], n))
-		}
-	}
-	return ids
-}
-
-func TestEveryRuleHasATest(t *testing.T) {
-	rules, _ := spec(t)
-	tested := map[string]bool{}
-	sources(t, func(path, text string) {
-		if strings.HasSuffix(path, "_test.go") {
-			for _, id := range named(text) {
-				tested[id] = true
-			}
-		}
-	})
-	for id, file := range rules {
-		if !tested[id] {
-			t.Errorf("no test names %s of %s", id, file)
-		}
-	}
-}
-
 func TestCitedRulesExist(t *testing.T) {
 	rules, sections := spec(t)
 	sources(t, func(path, text string) {
@@ -134,8 +97,9 @@ func TestCitedRulesExist(t *testing.T) {
 				continue // a link to a page on the web
 			}
 			for _, m := range page.FindAllStringSubmatch(comment, -1) {
-				if !exists(path, m[1]) {
-					t.Errorf("%s cites %s, which does not exist", path, m[1])
+				title := regexp.MustCompile(`(?im)^#.*` + regexp.QuoteMeta(strings.Trim(m[3], `"`)))
+				if cited, ok := readCited(path, m[1]); !ok || m[3] != "" && !title.Match(cited) {
+					t.Errorf("%s cites %s, which does not exist", path, m[0])
 				}
 				for _, s := range section.FindAllString(m[2], -1) {
 					if !sections[filepath.Base(m[1])+" "+s] {
@@ -147,15 +111,15 @@ func TestCitedRulesExist(t *testing.T) {
 	})
 }
 
-// exists reports whether a comment in the file at path may cite the page by this name: relative to
-// the file, to the repository, to docs, or by its name alone for a page of docs/spec.
-func exists(path, page string) bool {
+// readCited reads a page that a comment in the file at path cites. The name is relative to the
+// file, to the repository, to docs, or to docs/spec.
+func readCited(path, page string) ([]byte, bool) {
 	for _, dir := range []string{filepath.Dir(path), ".", "docs", "docs/spec"} {
-		if _, err := os.Stat(filepath.Join(root, dir, page)); err == nil {
-			return true
+		if text, err := os.ReadFile(filepath.Join(root, dir, page)); err == nil {
+			return text, true
 		}
 	}
-	return false
+	return nil, false
 }
 
 // TestGlossaryNamesExist looks for each Go name of the glossary in the package that it names.

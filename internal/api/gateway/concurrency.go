@@ -40,7 +40,7 @@ type message struct {
 
 var header = field{"header", ".etcdserverpb.ResponseHeader"}
 
-// packages has the messages of each proto package (v3-grpc.md appendix A).
+// packages has the messages of each proto package.
 var packages = []struct {
 	name     string
 	messages []message

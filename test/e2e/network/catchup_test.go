@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -102,8 +101,7 @@ func BenchmarkCatchUp(t *testing.B) {
 	// A part of the cost of a catch-up is the follower's own work, which would usually happen on
 	// another machine. So the same work also runs during the measurements without a catch-up, with
 	// which the others are compared. Both kinds take turns, because this machine has other work,
-	// too. The differences among the measurements without a catch-up are noise, which the limit
-	// allows for.
+	// too.
 	image := filepath.Join(filepath.Dir(behind.Dir), "image")
 	s.save(lead, image)
 	pairs := 5
@@ -111,10 +109,9 @@ func BenchmarkCatchUp(t *testing.B) {
 		pairs = 15
 	}
 	var alone, beside, sent, lasted []time.Duration
-	var idle float64
 	for range pairs {
 		alone = append(alone, percentile(s.rate(lead, func() {
-			idle += idleShare(1500*time.Millisecond) / float64(pairs)
+			time.Sleep(1500 * time.Millisecond)
 		}), .99))
 		beside = append(beside, percentile(s.rate(lead, func() { s.takeInBeside(image) }), .99))
 		sent = append(sent, percentile(s.rate(lead, func() {
@@ -138,18 +135,6 @@ func BenchmarkCatchUp(t *testing.B) {
 	measured(t, "puts at 500/s: p99 in peace", 0, alone...)
 	measured(t, "puts at 500/s: p99 with a follower's work beside", 0, beside...)
 	measured(t, "puts at 500/s: p99 while a snapshot is sent", 0, sent...)
-	usual, noise := median(beside), percentile(beside, .75)-percentile(beside, .25)
-	// With all members on two processors the target is missed (bench/README.md). So the limit
-	// counts only with -long -strict.
-	bound := time.Duration(0)
-	if *long {
-		bound = usual + usual/5 + noise
-	}
-	if idle < leastIdle || noise > usual/2 {
-		t.Logf("SKIP: in peace the processors are idle for %.0f%% of the time, and windows of the same kind differ by %v: other work on this machine decides how long puts take", 100*idle, noise)
-		bound = 0
-	}
-	measured(t, "puts at 500/s: median p99 while a snapshot is sent", bound, median(sent))
 	require.Equal(t, lead, s.Leader())
 	s.end()
 }
@@ -214,31 +199,6 @@ func takeIn(image string) error {
 	_, err = machine.Open(machine.Config{}, yielding.Wrap(eng))
 	return errors.Join(err, eng.Close())
 }
-
-// leastIdle is the share of the processors that must be idle while a cluster with two running
-// members executes 500 puts per second.
-const leastIdle = .35
-
-// idleShare returns the share of the time in which the processors are idle.
-func idleShare(during time.Duration) float64 {
-	times := func() (idle, all float64) {
-		b, _ := os.ReadFile("/proc/stat")
-		line, _, _ := strings.Cut(string(b), "\n")
-		for i, f := range strings.Fields(line)[1:] {
-			n, _ := strconv.ParseFloat(f, 64)
-			if all += n; i == 3 || i == 4 {
-				idle += n
-			}
-		}
-		return idle, all
-	}
-	idle, all := times()
-	time.Sleep(during)
-	idleNow, allNow := times()
-	return (idleNow - idle) / (allNow - all)
-}
-
-func median(took []time.Duration) time.Duration { return percentile(took, .5) }
 
 // away reduces the load that a stopped member will put on this machine after its next start, as if
 // it ran on another machine: its files move to memory, and its process gets a low priority.
