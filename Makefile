@@ -1,6 +1,8 @@
 # Every target runs on a fresh machine with only Go, but for "clients", which installs what it needs,
 # "lint", which needs Node, "usecases", which needs curl and jq, and "network", which needs root on Linux.
 GO ?= go
+# As in the packages. With cgo, the database allocates outside of the heap of Go.
+export CGO_ENABLED ?= 0
 FUZZTIME ?= 10s
 FUZZMINUTES ?= 30
 SOAKTIME ?= 1h
@@ -18,6 +20,10 @@ build:
 # The packages of a release, in dist/. PLATFORMS=linux/amd64 builds for one system only.
 dist:
 	$(GO) run ./deploy/dist $(if $(PLATFORMS),-platforms $(PLATFORMS))
+# Checks, packages, fixtures and the tag of a release: make release VERSION=1.2.0
+.PHONY: release
+release:
+	tools/release.sh
 # Before each commit: format, vet, staticcheck, the unit tests, and the rules for the source.
 # Many tests wait for timers, so four packages run at once.
 check: lint
@@ -51,8 +57,8 @@ test:
 #   test/sim      runs all members on one goroutine; only its live runs are raced
 NOT_RACED = -e /internal/state/ -e '/test/sim$$'
 race:
-	$(GO) test -race -tags long -timeout 20m $$($(GO) list . ./client/... ./internal/... | grep -v $(NOT_RACED))
-	$(GO) test -race ./test/sim -run TestLiveCluster -sim.live 20
+	CGO_ENABLED=1 $(GO) test -race -tags long -timeout 20m $$($(GO) list . ./client/... ./internal/... | grep -v $(NOT_RACED))
+	CGO_ENABLED=1 $(GO) test -race ./test/sim -run TestLiveCluster -sim.live 20
 # Three members on this machine, until Ctrl-C.
 cluster: build
 	bin/cairn dev

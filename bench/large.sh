@@ -16,7 +16,7 @@ mkfs.btrfs -q "$dir/image"
 mkdir "$dir/disk"
 mount -o loop,compress-force=lzo "$dir/image" "$dir/disk"
 
-(cd .. && go build -o "$dir/cairn" ./cmd/cairn)
+(cd .. && CGO_ENABLED=0 go build -o "$dir/cairn" ./cmd/cairn)
 # bench starts each member with --name NAME --data-dir DIR. A new member gets a new, empty log.
 cat >"$dir/member" <<END
 #!/bin/sh

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Usage: tools/lint.sh [PART...]     Without a part, the first four run.
+# Usage: tools/lint.sh [PART...]     Without a part, the first five run.
 #
 #   format       gofmt, for all files
 #   shell        new scripts and .ci/*, with shellcheck
+#   workflows    .github/workflows, with actionlint
 #   web          tsc and the rules of console/biome.json; for new files, Biome's recommended rules
 #   go           golangci-lint. New files of every module get all checks of .golangci.yml. Old files
 #                get vet in the modules of $vetted, and staticcheck in the main one
@@ -17,6 +18,7 @@ tags=e2e,long # the tag sabotage has its own run: with it, Go compiles most pack
 vetted=(. bench compat compat/robustness compat/rpc docs/site)
 golangci_version=2.12.2
 shellcheck_version=0.11.0
+actionlint_version=1.7.12
 
 root=$PWD
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/tools
@@ -73,6 +75,14 @@ lint_shell() {
 		need shellcheck || { echo "install shellcheck or micromamba" >&2 && exit 1; }
 	fi
 	shellcheck --external-sources --source-path=SCRIPTDIR --format=gcc "${scripts[@]}"
+}
+
+lint_workflows() {
+	from_conda shellcheck $shellcheck_version || true # actionlint uses it if it is there
+	from_conda actionlint $actionlint_version ||
+		GOOS='' GOBIN=$cache/actionlint-$actionlint_version/bin \
+			go install github.com/rhysd/actionlint/cmd/actionlint@v$actionlint_version
+	actionlint .github/workflows/*.yml
 }
 
 lint_web() {
@@ -172,10 +182,10 @@ lint_go() {
 	return $failed
 }
 
-[ $# != 0 ] || set -- format shell web go
+[ $# != 0 ] || set -- format shell workflows web go
 list_new >"$work/new"
 for part; do
-	declare -F "lint_$part" >/dev/null || { sed -n '2,11p' tools/lint.sh >&2 && exit 2; }
+	declare -F "lint_$part" >/dev/null || { sed -n '2,12p' tools/lint.sh >&2 && exit 2; }
 	SECONDS=0
 	("lint_$part")
 	echo "lint: $part passed in $SECONDS s"

@@ -34,7 +34,7 @@ go mod edit -replace "k8s.io/apiserver=$apiserver" -replace "github.com/cairn-kv
 
 if [ -z "${SERVER:-}" ]; then
 	export SERVER=$tmp/cairn
-	(cd "$root" && go build -o "$SERVER" ./cmd/cairn)
+	(cd "$root" && CGO_ENABLED=0 go build -o "$SERVER" ./cmd/cairn)
 fi
 flags=(-modfile "$cache/go.mod" -mod mod -vet off -v)
 status=0

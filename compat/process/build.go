@@ -119,7 +119,7 @@ func V2Etcd() (etcd Program, etcdctl string, err error) {
 func build(dir, out, pkg string) error {
 	cmd := exec.Command("go", "build", "-o", out, pkg)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOWORK=off")
+	cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0") // as both servers ship
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("process: go build %s in %s: %w\n%s", pkg, dir, err, bytes.TrimSpace(text))
 	}

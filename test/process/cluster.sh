@@ -51,7 +51,7 @@ eventually() {
 
 unset ETCD_NAME http_proxy HTTP_PROXY all_proxy ALL_PROXY
 binary=${CAIRN_BIN:-$dir/cairn}
-[ -n "${CAIRN_BIN:-}" ] || (cd "$module" && go build -o "$binary" ./cmd/cairn) || fail "the server does not build"
+[ -n "${CAIRN_BIN:-}" ] || (cd "$module" && CGO_ENABLED=0 go build -o "$binary" ./cmd/cairn) || fail "the server does not build"
 
 # --- TLS ---------------------------------------------------------------------------------------------------------------
 

@@ -59,6 +59,7 @@ func build() (string, error) {
 	var path string
 	for range 2 { // the run that links the binary prints a temporary path
 		cmd := exec.Command("go", "run", "-exec", "echo", "github.com/cairn-kv/cairn/cmd/cairn")
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the packages
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
 		if err != nil {

@@ -22,7 +22,7 @@ fail() {
 binary=${CAIRN_BIN:-}
 if [ -z "$binary" ]; then
 	binary=$work/cairn
-	(cd ../../.. && go build -o "$binary" ./cmd/cairn) || fail "the server does not build"
+	(cd ../../.. && CGO_ENABLED=0 go build -o "$binary" ./cmd/cairn) || fail "the server does not build"
 fi
 
 . ../../../internal/base/ports/ports.sh

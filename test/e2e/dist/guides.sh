@@ -2,9 +2,8 @@
 # Runs the commands that the guides print for Docker (with Podman), systemd (in a container with Debian) and kubeadm. It needs root.
 # Everything happens in namespaces of its own, without a way to the network.
 #
-#   make dist PLATFORMS=linux/amd64
-#   micromamba create -y -p TOOLS -c conda-forge podman runc kubernetes-{server,node,client,helm}
-#   mmdebstrap --variant=apt --include=systemd-sysv,dbus,etcd-server,etcd-client bookworm debian.tar
+# guides_job.sh prepares the first three arguments.
+#
 #   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [package] [unit] [secure] [kubernetes]
 set -euo pipefail
 [ $$ = 1 ] || exec unshare --net --mount --pid --kill-child --mount-proc "$0" "$@"

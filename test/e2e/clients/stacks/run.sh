@@ -1,6 +1,6 @@
 #!/bin/bash
 # Tests a member with other implementations of HTTP/2: Netty, Rust's h2, nginx, HAProxy and nghttp2.
-# CI does not run it, because it installs many packages of Debian 12. CAIRN_BIN names the server.
+# It installs many packages of Debian 12. CAIRN_BIN names the server.
 . "$(dirname "$0")/../../../process/cluster.sh"
 cd "$module/test/e2e/clients/stacks" || exit 1
 . ../../packages.sh

@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# Usage: make release VERSION=0.4.0 [CHECKS='JOB...'] [PLATFORMS=linux/amd64]
+#
+# Makes a release of the current commit: see docs/stability.md. It works in a temporary working
+# tree, so the branch and the tags change only when all steps have passed. It pushes nothing.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+fail() {
+	echo "release: $*" >&2
+	exit 1
+}
+step() { printf '\n=== release: %s\n' "$*"; }
+
+version=${VERSION:-}
+version=${version#v}
+read -ra checks <<<"${CHECKS:-all}"
+unset VERSION CHECKS MAKEFLAGS CAIRN_BIN CAIRN_PROGRAM # the checks build their own program
+list=test/release/release.go
+number='(0|[1-9][0-9]*)'
+[[ $version =~ ^$number\.$number\.$number$ ]] ||
+	fail "give a version of three numbers, as in: make release VERSION=1.2.0"
+next=${BASH_REMATCH[1]}.$((BASH_REMATCH[2] + 1)).0-dev
+last=$(sed -nE 's/^\t\{"([0-9.]+)", "[0-9a-f]{8}"\},$/\1/p' $list | tail -n 1)
+printf '%s\n' "${last:?}" "$version" | sort -CVu ||
+	fail "the last release is $last: choose a higher version"
+[ -z "$(git tag --list "v$version")" ] || fail "the tag v$version exists: choose another version"
+[ -z "$(git status --porcelain)" ] || fail "commit or remove the changes that \"git status\" shows"
+awk '/^## / { inside = $2 == "Unreleased"; next } inside && NF { n++ } END { exit !n }' \
+	CHANGELOG.md || fail "describe the release under \"## Unreleased\" in CHANGELOG.md"
+[ ! -e dist ] || [ -f dist/SHA256SUMS ] || fail "dist has other files than packages: move it away"
+
+root=$PWD
+work=$(mktemp -d)
+trap 'cd "$root"; git worktree remove --force "$work/cairn"; rm -rf "$work"' EXIT
+git worktree add --quiet --detach "$work/cairn"
+cd "$work/cairn"
+
+set_version() {
+	sed -i "s/^const Version = .*/const Version = \"$1\"/" internal/base/buildinfo/buildinfo.go
+	sed -i "s/^version: .*/version: $1/; s/^appVersion: .*/appVersion: v$1/" \
+		deploy/helm/cairn/Chart.yaml
+}
+
+set_version "$version"
+sed -i "s/^## Unreleased\$/## $version/" CHANGELOG.md
+git commit --quiet --all --message "release: $version"
+commit=$(git rev-parse HEAD)
+
+step "checks"
+.ci/run "${checks[@]}"
+
+step "packages"
+[ -z "$(git status --porcelain)" ] || fail "the checks have changed files: $(git status --short)"
+make dist
+
+step "fixtures and records"
+sed -i "/^\t{\"$last\", /a\\\\t{\"$version\", \"${commit:0:8}\"}," $list
+make fixtures records COMMIT="$commit"
+set_version "$next"
+sed -i "s/^## $version\$/## Unreleased\n\n&\n\nCommit ${commit:0:8}./" CHANGELOG.md
+git add --all
+git commit --quiet --message "release: add the fixtures of $version, and begin $next"
+make promises
+
+git -C "$root" merge --quiet --ff-only "$(git rev-parse HEAD)" ||
+	fail "the branch has changed meanwhile: run the release again"
+git tag --annotate --message "cairn $version" "v$version" "$commit"
+rm -rf "$root/dist"
+mv dist "$root/dist"
+step "$version is ready. Publish the files in dist, and run: git push --follow-tags"
