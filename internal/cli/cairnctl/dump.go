@@ -48,48 +48,57 @@ func (a *app) dump(ctx context.Context, c *client.Client, prefix string, rev int
 		return err
 	}
 	rev = cmp.Or(rev, now)
-	out := bufio.NewWriterSize(a.Stdout, 64<<10)
+	out := &dumpWriter{out: bufio.NewWriterSize(a.Stdout, 64<<10)}
 	progress, onScreen := a.newProgress("reading: %s keys"), terminal.Is(a.Stdout)
 	defer progress.clear()
-	var keys, leased int64
+	var leased int64
 	for kv, err := range c.Prefix(ctx, prefix, client.WithRev(rev)) {
 		if err != nil {
-			_, _ = out.WriteString(incompleteDump)
-			_ = out.Flush()
+			out.abort()
 			return fmt.Errorf("%w\nThe dump is incomplete. Run the command again", err)
 		}
-		if _, err := out.Write(appendRecord(out.AvailableBuffer(), kv.Key, kv.Value)); err != nil {
+		if err := out.add(kv.Key, kv.Value, kv.Lease); err != nil {
 			return err
 		}
-		if keys++; !onScreen {
-			progress.set(keys)
+		if !onScreen {
+			progress.set(out.keys)
 		}
 		if kv.Lease != 0 {
 			leased++
 		}
 	}
-	if err := out.Flush(); err != nil {
+	if err := out.finish(); err != nil {
 		return err
 	}
 	progress.clear()
-	a.note("Dumped %s of revision %d.", counted(keys, "key"), rev)
+	a.note("Dumped %s of revision %d.", counted(out.keys, "key"), rev)
 	a.noteLeases(leased)
 	return nil
 }
 
 func (a *app) noteLeases(keys int64) {
 	if keys > 0 {
-		a.note("%s had a lease. A loaded key has none, and does not expire.", counted(keys, "key"))
+		a.note("%s had a lease. A loaded key has none, and does not expire. "+
+			"`cairn load --skip-leased` leaves such keys out.", counted(keys, "key"))
 	}
 }
 
+type loadOptions struct {
+	overwrite  bool
+	skipLeased bool
+	partial    bool
+	encoding   string // empty if the user has not named it
+}
+
 func (a *app) loadCommand() *cobra.Command {
-	var overwrite bool
+	var o loadOptions
 	cmd := &cobra.Command{
 		Use:   "load FILE",
 		Short: "Writes the keys of a file into the cluster",
 		Long: `Writes the keys of a file into the cluster. The file comes from "cairn dump", from
-the console's export, or from "get -w json". The name - stands for standard input.
+the console's export, from "get -w json", or from "consul kv export". It may be
+compressed with gzip, or joined from several files. The name - stands for
+standard input.
 
 The command checks the whole file before it writes. Keys that exist stay as they
 are. A large load is not atomic, and can be run again.`,
@@ -98,6 +107,9 @@ are. A large load is not atomic, and can be run again.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return etcdctl.BadArgs("name one file, or - for standard input")
+			}
+			if o.encoding != "" && o.encoding != encodingBase64 && o.encoding != encodingText {
+				return etcdctl.BadArgs("--encoding must be base64 or text")
 			}
 			name, in := "standard input", a.Stdin
 			if args[0] != "-" {
@@ -112,11 +124,16 @@ are. A large load is not atomic, and can be run again.`,
 			}
 			return a.withCluster(cmd, etcdctl.TextOnly,
 				func(ctx context.Context, c *client.Client) error {
-					return a.load(ctx, c, name, in, overwrite)
+					return a.load(ctx, c, name, in, o)
 				})
 		},
 	}
-	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "also replace keys that exist")
+	f := cmd.Flags()
+	f.BoolVar(&o.overwrite, "overwrite", false, "also replace keys that exist")
+	f.BoolVar(&o.skipLeased, "skip-leased", false, "leave out keys that had a lease, such as locks")
+	f.BoolVar(&o.partial, "partial", false, "accept a dump without its last line")
+	f.StringVar(&o.encoding, "encoding", "",
+		"base64 or text, for all keys and values of a file that does not tell")
 	return cmd
 }
 
@@ -128,31 +145,32 @@ func (noPassword) Read([]byte) (int, error) {
 }
 
 func (a *app) load(
-	ctx context.Context, c *client.Client, name string, in io.Reader, overwrite bool,
+	ctx context.Context, c *client.Client, name string, in io.Reader, o loadOptions,
 ) error {
-	p, err := a.newPlan(ctx, c, !overwrite)
+	p, err := a.newPlan(ctx, c, !o.overwrite)
 	if err != nil {
 		return err
 	}
 	defer p.close()
 	progress := a.newProgress("checking: %s keys")
-	file, err := readDump(in, func(key, value []byte) error {
+	file := &dumpReader{loadOptions: o, each: func(key, value []byte) error {
 		progress.set(p.count)
 		return cmp.Or(ctx.Err(), p.add(write{Key: string(key), Value: string(value)}))
-	})
+	}}
+	if o.overwrite {
+		file.mayEmpty = func(key []byte) error { return checkNoValue(ctx, c, string(key)) }
+	}
+	err = file.read(in)
 	progress.clear()
 	if err != nil {
 		return nothingWritten(fmt.Errorf("%s, %w", name, err))
 	}
-	if p.count == 0 { // in a pipe, this is how a failed dump looks
+	if p.count == 0 && file.leased == 0 { // in a pipe, this is how a failed dump looks
 		return fmt.Errorf("%s has no keys", name)
 	}
-	if !file.values {
-		const noValues = "%s has no values, as after \"get --keys-only\""
-		if overwrite {
-			return nothingWritten(fmt.Errorf(noValues+": make it with \"cairn dump\"", name))
-		}
-		a.note("Warning: "+noValues+".", name)
+	if o.overwrite && file.values == 0 {
+		return nothingWritten(fmt.Errorf(
+			`%s has no values, as after "get --keys-only": make it with "cairn dump"`, name))
 	}
 	done, err := p.run(ctx)
 	if err != nil {
@@ -162,9 +180,38 @@ func (a *app) load(
 	if done.conflicts > 0 {
 		a.say("Left alone: %s (--overwrite replaces them).", counted(done.conflicts, "existing key"))
 	}
-	a.noteLeases(file.leased)
+	a.noteLosses(file)
+	return nil
+}
+
+// checkNoValue returns an error if an empty value would destroy the present value of a key.
+func checkNoValue(ctx context.Context, c *client.Client, key string) error {
+	resp, err := c.Do(ctx, client.OpGet(key))
+	if err == nil && (len(resp.Get().Kvs) == 0 || len(resp.Get().Kvs[0].Value) == 0) {
+		return nil
+	}
+	return errors.Join(fmt.Errorf(`the key %q has no value in the file, as after `+
+		`"get --keys-only". Make the file with "cairn dump", or write "value":"" to empty the key`,
+		key), err)
+}
+
+// noteLosses tells where the loaded keys may differ from those that the file was made of.
+func (a *app) noteLosses(file *dumpReader) {
+	if !file.skipLeased {
+		a.noteLeases(file.leased)
+	} else {
+		a.say("Left out: %s with a lease.", counted(file.leased, "key"))
+	}
+	if n := file.unvalued.count; n > 0 {
+		a.note(`Warning: the file has no value for %s, as after "get --keys-only".`, counted(n, "key"))
+	}
+	if text := file.doubts.typed; text != "" {
+		a.note("Warning: %.40q looks like plain text. It was read as base64, like the rest.", text)
+	}
+	if file.flagged > 0 {
+		a.note("%s had flags in Consul. A loaded key has none.", counted(file.flagged, "key"))
+	}
 	if file.more {
 		a.note("The get that wrote this file had a --limit, and left keys out.")
 	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package cairnctl
 
 import (
+	"bufio"
 	"bytes"
 	"io"
 	"slices"
@@ -13,11 +14,13 @@ import (
 )
 
 func dumpOf(pairs ...string) string {
-	var b []byte
+	var b strings.Builder
+	w := &dumpWriter{out: bufio.NewWriter(&b)}
 	for pair := range slices.Chunk(pairs, 2) {
-		b = appendRecord(b, []byte(pair[0]), []byte(pair[1]))
+		_ = w.add([]byte(pair[0]), []byte(pair[1]), 0) // a Builder does not fail
 	}
-	return string(b)
+	_ = w.finish()
+	return b.String()
 }
 
 func mustRevision(m *member) int64 {
@@ -51,12 +54,13 @@ func TestLoadKeepsExistingKeysAndChecksFirst(t *testing.T) {
 }
 
 func rewrite(in io.Reader) (string, error) {
-	var b []byte
-	_, err := readDump(in, func(key, value []byte) error {
-		b = appendRecord(b, key, value)
+	var pairs []string
+	r := &dumpReader{each: func(key, value []byte) error {
+		pairs = append(pairs, string(key), string(value))
 		return nil
-	})
-	return string(b), err
+	}}
+	err := r.read(in)
+	return dumpOf(pairs...), err
 }
 
 func TestDumpsAsPeopleSaveThem(t *testing.T) {
@@ -88,6 +92,7 @@ func TestDumpsAsPeopleSaveThem(t *testing.T) {
 func FuzzReadDump(f *testing.F) {
 	f.Add([]byte(dumpOf("a", "b", "c", "")))
 	f.Add([]byte(`{"header":{},"kvs":[{"key":"YQ==","lease":7}],"more":true}`))
+	f.Add([]byte("\ufeff" + `[[{"key":"a\\","flags":0,"value":"true"}]]`))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		whole, err := rewrite(bytes.NewReader(file))
 		pieces, errOfPieces := rewrite(iotest.OneByteReader(bytes.NewReader(file)))

@@ -2,69 +2,79 @@ package cairnctl
 
 import (
 	"bytes"
-	"encoding/base64"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
-
-	"github.com/cairn-kv/cairn/internal/base/textfile"
+	"unicode/utf8"
 )
 
-// incompleteDump ends a dump that has failed, so that no reader takes it for a whole one.
-const incompleteDump = `{"error":"the dump is incomplete"}` + "\n"
-
-// maxRecordBytes bounds the memory for one key of a file.
-const maxRecordBytes = 256 << 20
-
-// appendRecord appends one line of a dump.
-func appendRecord(b, key, value []byte) []byte {
-	b = base64.StdEncoding.AppendEncode(append(b, `{"key":"`...), key)
-	b = base64.StdEncoding.AppendEncode(append(b, `","value":"`...), value)
-	return append(b, "\"}\n"...)
-}
+const (
+	maxRecordBytes = 256 << 20 // bounds the memory for one key of a file
+	maxListDepth   = 8
+)
 
 // dumpInfo is what a file says beside keys and values.
 type dumpInfo struct {
-	leased int64 // keys with a lease
-	more   bool  // a range response has left keys out
-	values bool  // a record has the field "value"
+	leased   int64 // keys with a lease
+	flagged  int64 // keys with flags of Consul
+	more     bool  // a range response has left keys out
+	values   int64 // records with a value
+	unvalued unvalued
+	unended  int // dumps that have begun, less those that have ended
+	doubts   encodingDoubts
 }
 
-// readDump calls each for the keys of a file. The file is a sequence of JSON values: records, lists
-// of records, or range responses. It holds one record at a time, because a response is one line of
-// any length. An error names the line.
-func readDump(in io.Reader, each func(key, value []byte) error) (dumpInfo, error) {
-	r := &dumpReader{in: textfile.NewReader(in), each: each}
-	r.json = json.NewDecoder(r)
-	for {
-		first, err := r.json.Token()
-		switch {
-		case err == io.EOF:
-			return r.dumpInfo, nil
-		case err != nil:
-		case first == json.Delim('{'):
-			err = r.object(true)
-		default:
-			err = r.list(first)
-		}
-		if err != nil {
-			return r.dumpInfo, r.explain(err)
-		}
-	}
+// unvalued describes the records of which the file does not tell the value.
+type unvalued struct {
+	count int64
+	err   error // the first one of mayEmpty
 }
 
-var errNoDump = errors.New(`expected {"key":"BASE64","value":"BASE64"}, ` +
-	"as `cairn dump` and `get -w json` write it")
-
+// dumpReader reads a sequence of JSON values: records, range responses, and lists of both. It holds
+// one record at a time, because a response is one line of any length.
 type dumpReader struct {
+	loadOptions
+	// each gets the keys. They count only if read returns no error.
+	each func(key, value []byte) error
+	// mayEmpty, if set, is asked about a key without a value. Its error counts unless the file
+	// shows later that the value is empty.
+	mayEmpty func(key []byte) error
+
 	dumpInfo
 	in     io.Reader
 	json   *json.Decoder
-	each   func(key, value []byte) error
 	lines  int // line ends that the decoder has got
 	unused int // bytes that it has got since the last record
+}
+
+func (r *dumpReader) read(file io.Reader) (err error) {
+	if r.in, err = openText(file); err != nil {
+		return explainSyntax(err)
+	}
+	r.json = json.NewDecoder(r)
+	for {
+		first, err := r.json.Token()
+		if err == io.EOF {
+			break
+		}
+		if err == nil {
+			err = r.value(first, 0)
+		}
+		if err != nil {
+			ahead, _ := io.ReadAll(r.json.Buffered())
+			line := 1 + r.lines - bytes.Count(ahead, []byte("\n"))
+			return fmt.Errorf("line %d: %w", line, explainSyntax(err))
+		}
+	}
+	if r.unended > 0 && !r.partial {
+		return errors.New("the dump is cut short: its last line is missing. Copy or dump it " +
+			"again. If you have removed lines on purpose, add --partial")
+	}
+	return cmp.Or(r.doubts.judge(), r.unvalued.err)
 }
 
 // Read feeds the decoder.
@@ -78,102 +88,214 @@ func (r *dumpReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (r *dumpReader) explain(err error) error {
+func explainSyntax(err error) error {
 	if _, ok := errors.AsType[*json.SyntaxError](err); ok {
-		err = fmt.Errorf("%w: %w", err, errNoDump)
-	} else if err == io.EOF || err == io.ErrUnexpectedEOF {
-		err = errors.New("the file ends in the middle: copy or dump it again")
+		return fmt.Errorf("%w: %w. YAML, CSV and the plain output of `get` do not load",
+			err, errNoDump)
 	}
-	ahead, _ := io.ReadAll(r.json.Buffered())
-	return fmt.Errorf("line %d: %w", 1+r.lines-bytes.Count(ahead, []byte("\n")), err)
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		return errors.New("the file ends in the middle: copy or dump it again")
+	}
+	return err
 }
 
-// list reads a list of records, whose first token the caller has read.
-func (r *dumpReader) list(first json.Token) error {
-	if first != json.Delim('[') {
+// value reads an object or a list, whose first token the caller has read.
+func (r *dumpReader) value(first json.Token, depth int) error {
+	switch {
+	case depth > maxListDepth:
+		return errNoDump
+	case first == json.Delim('{'):
+		return r.object(depth)
+	case first != json.Delim('['):
 		return errNoDump
 	}
 	for {
-		switch next, err := r.json.Token(); {
-		case err != nil || next == json.Delim(']'):
+		next, err := r.json.Token()
+		if err != nil || next == json.Delim(']') {
 			return err
-		case next != json.Delim('{'):
-			return errNoDump
 		}
-		if err := r.object(false); err != nil {
+		if err := r.value(next, depth+1); err != nil {
 			return err
 		}
 	}
 }
 
-// object reads a record after its "{". At the top, it may also be a range response.
-func (r *dumpReader) object(top bool) error {
-	var key, value []byte
-	var response bool
-	var unknown string
+// dumpObject is a record or a range response.
+type dumpObject struct {
+	key, value *string // nil if missing or null
+	response   bool
+	consul     bool // the key is plain text, and the value is base64
+	v2         bool // both are plain text
+	base64     bool // the record says that both are base64
+	leased     bool
+	last       bool   // of a dump
+	unknown    string // the name of a field
+}
+
+// object reads an object after its "{".
+func (r *dumpReader) object(depth int) error {
+	var o dumpObject
 	for r.json.More() {
 		token, err := r.json.Token()
 		if err != nil {
 			return err
 		}
 		name, _ := token.(string)
-		var other json.RawMessage
-		switch name = strings.ToLower(name); {
-		case name == "key":
-			key, err = r.base64(name)
-		case name == "value":
-			value, err = r.base64(name)
-			r.values = true
-		case name == "kvs" && top:
-			if token, err = r.json.Token(); err == nil && token != nil {
-				err = r.list(token)
-			}
-		default:
-			err = r.json.Decode(&other)
+		if name = strings.ToLower(name); name == "kvs" {
+			o.response = true
+			err = r.responseKeys(depth + 1)
+		} else {
+			err = r.field(&o, name)
 		}
 		if err != nil {
 			return err
 		}
-		switch name {
-		case "key", "value", "create_revision", "mod_revision", "version", "count":
-		case "header", "kvs":
-			response = top
-		case "more":
-			r.more = r.more || string(other) == "true"
-		case "lease":
-			if id := strings.Trim(string(other), `"0`); id != "" && id != "null" {
-				r.leased++
-			}
-		case "error":
-			return fmt.Errorf("the program that wrote the file has failed: %.200s",
-				shown(string(other)))
-		default:
-			unknown = name
-		}
 	}
 	r.unused = 0
 	switch _, err := r.json.Token(); {
-	case err != nil || response && key == nil:
+	case err != nil || o.response && o.key == nil:
 		return err
-	case len(key) == 0:
+	case o.v2 && !o.consul && r.encoding == "":
+		return fmt.Errorf("%w. For a flat list of keys and values, add --encoding text", errV2Listing)
+	case o.key == nil && o.unknown != "":
+		return errTree
+	case o.key == nil || *o.key == "":
 		return fmt.Errorf("the key is missing: %w", errNoDump)
-	case value == nil && unknown != "": // a missing value is an empty one, unless it is misspelled
-		return fmt.Errorf("unknown field %.40q: %w", unknown, errNoDump)
+	case o.value == nil && o.unknown != "": // perhaps "value" is misspelled
+		return fmt.Errorf("unknown field %.40q: %w", o.unknown, errNoDump)
+	}
+	return r.record(&o)
+}
+
+// responseKeys reads the keys of a range response, which leaves out empty values. One value shows
+// that the response is not that of --keys-only.
+func (r *dumpReader) responseKeys(depth int) error {
+	first, err := r.json.Token()
+	if err != nil || first == nil {
+		return err
+	}
+	before := r.dumpInfo
+	err = r.value(first, depth)
+	if r.values > before.values {
+		r.unvalued = before.unvalued
+	}
+	return err
+}
+
+func (r *dumpReader) field(o *dumpObject, name string) error {
+	var raw json.RawMessage
+	if err := r.json.Decode(&raw); err != nil {
+		return err
+	}
+	switch name {
+	case "key":
+		return decodeString(name, raw, &o.key)
+	case "value":
+		return decodeString(name, raw, &o.value)
+	case "create_revision", "mod_revision", "version", "count": // of etcd
+	case "createindex", "modifyindex", "lockindex": // of Consul
+	case "header":
+		o.response = true
+	case "more":
+		r.more = r.more || isSet(raw)
+	case "lease", "session":
+		o.leased = isSet(raw)
+	case "flags":
+		o.consul = true
+		if isSet(raw) {
+			r.flagged++
+		}
+	case "base64":
+		o.base64 = isSet(raw)
+	case "dump_begin":
+		if format, _ := strconv.Atoi(string(raw)); format > dumpFormat {
+			return fmt.Errorf("the dump has format %d: load it with a newer cairn", format)
+		}
+		if isSet(raw) {
+			r.unended++
+		}
+	case "dump_end":
+		o.last = isSet(raw)
+	case "createdindex", "modifiedindex":
+		o.v2 = true
+	case "error":
+		return fmt.Errorf("the program that wrote the file has failed: %.200s", shown(string(raw)))
+	default:
+		o.unknown = name
+	}
+	if nested := raw[0] == '{' || raw[0] == '['; nested {
+		return otherResponses[name]
+	}
+	return nil
+}
+
+func isSet(raw []byte) bool {
+	text := string(bytes.Trim(raw, `"0`))
+	return text != "" && text != "null" && text != "false"
+}
+
+func decodeString(name string, raw []byte, to **string) error {
+	switch {
+	case *to != nil:
+		return fmt.Errorf("a record has the field %q twice: %w", name, errNoDump)
+	case !utf8.Valid(raw): // the decoder would replace such bytes
+		return fmt.Errorf("the %s is not UTF-8: save the file in UTF-8", name)
+	case json.Unmarshal(raw, to) != nil:
+		return fmt.Errorf("the %s is not a string: %w", name, errNoDump)
+	}
+	return nil
+}
+
+func (r *dumpReader) record(o *dumpObject) error {
+	key, value, err := r.decode(o)
+	if err != nil {
+		return err
+	}
+	if o.last {
+		r.unended--
+	}
+	valued := o.value != nil
+	if valued {
+		r.values++
+	}
+	if o.leased {
+		r.leased++
+		if r.skipLeased {
+			return nil
+		}
+	}
+	if !valued {
+		r.unvalued.count++
+		if r.mayEmpty != nil && r.unvalued.err == nil {
+			r.unvalued.err = r.mayEmpty(key)
+		}
 	}
 	return r.each(key, value)
 }
 
-func (r *dumpReader) base64(field string) ([]byte, error) {
-	var text string
-	if err := r.json.Decode(&text); err != nil {
-		if _, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-			err = fmt.Errorf("the %s is not a string: %w", field, errNoDump)
+func (r *dumpReader) decode(o *dumpObject) (key, value []byte, err error) {
+	keyText, valueText := *o.key, *cmp.Or(o.value, new(""))
+	if r.encoding == encodingText {
+		return []byte(keyText), []byte(valueText), nil
+	}
+	k := encodeField([]byte(keyText))
+	if !o.consul {
+		if k, err = decodeField("key", keyText); err != nil {
+			return nil, nil, err
 		}
-		return nil, err
 	}
-	b, err := base64.StdEncoding.DecodeString(text)
-	if err != nil {
-		return nil, fmt.Errorf("the %s %.40q is not base64: %w", field, text, errNoDump)
+	v, err := decodeField("value", valueText)
+	switch {
+	case err != nil:
+	case len(k.decoded) == 0:
+		err = fmt.Errorf("the key is missing: %w", errNoDump)
+	case o.base64 || r.encoding != "":
+	case r.unended > 0 && k.looksTyped(): // the dump would have named the encoding
+		err = ambiguousText(k.text)
+	case r.unended > 0 && v.looksTyped():
+		err = ambiguousText(v.text)
+	default:
+		r.doubts.add(k, v)
 	}
-	return b, nil
+	return k.decoded, v.decoded, err
 }
