@@ -33,7 +33,10 @@ type result struct {
 }
 
 const (
-	fillChunk = 1 << 20
+	fillChunk = 1 << 20 // bytes between two syncs
+	// fillWriteBytes is the size of one write of zeros. Linux caches a file in pieces as large as
+	// its first writes. For each later sync, it adds a whole piece to write_bytes of the process.
+	fillWriteBytes = 8 << 10
 	// maxFillWithoutDisk bounds the filling on a file system without a disk,
 	// where it gains nothing.
 	maxFillWithoutDisk = 1 << 20
@@ -51,14 +54,13 @@ func makeSegment(fs vfs.FS, path string, size int64, quit <-chan struct{}) (f vf
 	} else if err := f.Preallocate(0, size); err != nil && !unsupported(err) {
 		return nil, errors.Join(fmt.Errorf("allocate: %w", err), f.Close())
 	}
-	zeros := make([]byte, min(size, fillChunk))
 	for at := int64(0); at < size; at += fillChunk {
 		select {
 		case <-quit:
 			return nil, errors.Join(errStopped, f.Close())
 		default:
 		}
-		if _, err := f.WriteAt(zeros[:min(fillChunk, size-at)], at); err != nil {
+		if err := writeZeros(f, at, min(at+fillChunk, size)); err != nil {
 			return nil, errors.Join(err, f.Close())
 		}
 		// In small steps, so that syncs of the log need not wait for long.
@@ -70,6 +72,20 @@ func makeSegment(fs vfs.FS, path string, size int64, quit <-chan struct{}) (f vf
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
+}
+
+func writeZeros(f vfs.File, from, to int64) error {
+	step := int64(fillWriteBytes)
+	if f.Fd() == noDescriptor {
+		step = fillChunk
+	}
+	zeros := make([]byte, min(step, to-from))
+	for at := from; at < to; at += step {
+		if _, err := f.WriteAt(zeros[:min(step, to-at)], at); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // start starts the goroutine that prepares segments.

@@ -73,12 +73,11 @@ func endsInRecord(rest []byte) bool {
 
 // restoreSize fills the last segment with zeros up to the size that it names.
 func (l *Log) restoreSize(noted int64) error {
-	for last := &l.segments[len(l.segments)-1]; last.size < noted; {
-		n, err := l.file.WriteAt(make([]byte, min(fillChunk, noted-last.size)), last.size)
-		if err != nil {
+	if last := &l.segments[len(l.segments)-1]; last.size < noted {
+		if err := writeZeros(l.file, last.size, noted); err != nil {
 			return err
 		}
-		last.size += int64(n)
+		last.size = noted
 	}
 	return nil
 }
