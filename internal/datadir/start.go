@@ -87,6 +87,9 @@ func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 	if err != nil {
 		return err
 	}
+	for _, file := range s.Log.Stale {
+		s.Warnings = append(s.Warnings, "ignoring an incomplete log file that no start needs: "+file)
+	}
 	if s.machine, err = d.Databases(o.Machine, o.OpenFiles).examine(s.Log); err != nil {
 		return err
 	}

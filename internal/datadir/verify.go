@@ -69,6 +69,9 @@ func (v *verifier) log() error {
 	v.say("log       %s: %d segments, %d records, entries %d to %d, committed %d, term %d",
 		dir, len(report.Segments), report.Records, report.First, report.Last,
 		report.HardState.GetCommit(), report.HardState.GetTerm())
+	for _, file := range report.Stale {
+		v.say("          %s is incomplete, but no start needs it", file)
+	}
 	if report.Torn != nil {
 		v.say("          its end is torn, as a crash leaves it; a start repairs that: %v",
 			report.Torn)

@@ -21,6 +21,8 @@ type Recovered struct {
 	Entries []*raftpb.Entry
 	// Repaired is set when a torn write was cut off.
 	Repaired *Repair
+	// Stale has the paths of the stale segments. Open releases them.
+	Stale []string
 }
 
 // Repair describes a torn write that Open cut off.
@@ -172,11 +174,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Log, *Recovered, error) {
 }
 
 func (l *Log) open() (*Recovered, error) {
-	segs, err := listSegments(l.fs, l.dir)
-	if err != nil {
-		return nil, err
-	}
-	s, err := survey(l.fs, l.dir, segs, l.opts)
+	segs, stale, s, err := surveyDir(l.fs, l.dir, l.opts)
 	if err != nil {
 		return nil, err
 	}
@@ -185,10 +183,7 @@ func (l *Log) open() (*Recovered, error) {
 		if repaired, err = repair(l.fs, s); err != nil {
 			return nil, err
 		}
-		if segs, err = listSegments(l.fs, l.dir); err != nil {
-			return nil, err
-		}
-		if s, err = survey(l.fs, l.dir, segs, l.opts); err != nil {
+		if segs, stale, s, err = surveyDir(l.fs, l.dir, l.opts); err != nil {
 			return nil, err
 		}
 		if s.torn != nil {
@@ -217,6 +212,12 @@ func (l *Log) open() (*Recovered, error) {
 	}
 	if err := l.completeCut(s.end); err != nil {
 		return nil, err
+	}
+	rec.Stale = pathsOf(l.fs, l.dir, stale)
+	for _, seg := range stale { // openTail has made the mark and its commit index durable
+		if err := l.makeOld(seg); err != nil {
+			return nil, fmt.Errorf("wal: release: %w", err)
+		}
 	}
 	l.prep.start(l)
 	return rec, nil

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -14,6 +15,7 @@ type Report struct {
 	HardState *raftpb.HardState // the last one; empty if there is none
 	Marks     []Mark            // all that are there, in the order written
 	Segments  []string          // paths, in order
+	Stale     []string          // paths of the segments before them that a start ignores
 	Records   int
 	// First and Last are the lowest and the last index of the entries that are
 	// there; both are zero if there are none.
@@ -27,18 +29,22 @@ type Report struct {
 // takes no lock and changes nothing. A torn write at the end is ignored; other
 // damage is a *CorruptError, an error of visit comes back as it is.
 func Read(fs vfs.FS, dir string, visit func(*Record) error) error {
-	_, err := read(fs, dir, visit)
+	segs, _, err := segmentsToRead(fs, dir)
+	if err == nil {
+		_, err = read(fs, dir, segs, visit)
+	}
 	return err
 }
 
-func read(fs vfs.FS, dir string, visit func(*Record) error) (*CorruptError, error) {
-	segs, err := listSegments(fs, dir)
-	if err != nil {
-		return nil, err
+// segmentsToRead leaves it to the reader to report damage, after the records before it.
+func segmentsToRead(fs vfs.FS, dir string) (segs, stale []segment, err error) {
+	if segs, stale, _, err = surveyDir(fs, dir, Options{}); len(segs) > 0 {
+		return segs, stale, nil
 	}
-	if len(segs) == 0 {
-		return nil, fmt.Errorf("%w: %s", ErrNotFound, dir)
-	}
+	return nil, nil, cmp.Or(err, fmt.Errorf("%w: %s", ErrNotFound, dir))
+}
+
+func read(fs vfs.FS, dir string, segs []segment, visit func(*Record) error) (*CorruptError, error) {
 	var own error
 	var last uint64 // entry
 	end, tail, err := scanSegments(fs, dir, segs, func(r *Record) error {
@@ -60,25 +66,30 @@ func read(fs vfs.FS, dir string, visit func(*Record) error) (*CorruptError, erro
 // Load returns what Open would return for the log in dir. It takes no lock and changes nothing: it
 // leaves out a torn write at the end.
 func Load(fs vfs.FS, dir string) (*Recovered, error) {
-	segs, err := listSegments(fs, dir)
+	segs, stale, s, err := surveyDir(fs, dir, Options{})
 	if err != nil {
 		return nil, err
 	}
 	if len(segs) == 0 {
 		return nil, fmt.Errorf("%w: %s", ErrNotFound, dir)
 	}
-	s, err := survey(fs, dir, segs, Options{})
-	if err != nil {
-		return nil, err
+	rec, err := load(fs, dir, segs, s)
+	if err == nil {
+		rec.Stale = pathsOf(fs, dir, stale)
 	}
-	return load(fs, dir, segs, s)
+	return rec, err
 }
 
 // Verify reads the log in dir and checks that a start from it would work. It
 // takes no lock and changes nothing.
 func Verify(fs vfs.FS, dir string) (*Report, error) {
-	rep := &Report{HardState: new(raftpb.HardState)}
-	torn, err := read(fs, dir, func(r *Record) error {
+	segs, stale, err := segmentsToRead(fs, dir)
+	if err != nil {
+		return nil, err
+	}
+	rep := &Report{HardState: new(raftpb.HardState), Segments: pathsOf(fs, dir, segs),
+		Stale: pathsOf(fs, dir, stale)}
+	torn, err := read(fs, dir, segs, func(r *Record) error {
 		if err := rep.add(r); err != nil {
 			return &CorruptError{File: r.File, Offset: r.Offset, Reason: err.Error()}
 		}
@@ -88,13 +99,6 @@ func Verify(fs vfs.FS, dir string) (*Report, error) {
 		return nil, err
 	}
 	rep.Torn = torn
-	segs, err := listSegments(fs, dir)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range segs {
-		rep.Segments = append(rep.Segments, fs.PathJoin(dir, s.name))
-	}
 	start := newestMark(rep.Marks, rep.HardState.GetCommit())
 	if start < 0 {
 		return nil, noMark(fs.PathJoin(dir, segs[0].name), rep.HardState)
