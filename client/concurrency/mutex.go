@@ -89,6 +89,9 @@ func (m *Mutex) Key() string { return m.place.key }
 // owner and so serves as a fencing token.
 func (m *Mutex) Rev() int64 { return m.place.rev }
 
+// AwaitedLease is the lease of the last key that Lock has waited for, or client.NoLease.
+func (m *Mutex) AwaitedLease() client.LeaseID { return m.place.awaited }
+
 // Header is that of the response with which the session got the lock.
 func (m *Mutex) Header() *pb.ResponseHeader { return m.hdr }
 

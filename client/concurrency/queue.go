@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
@@ -37,6 +38,8 @@ type place struct {
 	rev int64 // create revision; -1 if the session is not in the queue
 
 	joined bool // counted in the session's queues
+
+	awaited client.LeaseID // of the last predecessor since enter
 }
 
 func newPlace(s *Session, pfx string) place {
@@ -56,6 +59,7 @@ func (p *place) enter(
 	if err := p.join(ctx); err != nil {
 		return nil, false, nil, err
 	}
+	p.awaited = client.NoLease
 	put := client.OpPut(p.key, val, client.WithLease(p.s.Lease()))
 	oldest := client.OpGet(p.pfx, client.WithFirstCreate()...)
 	resp, err := p.commit(ctx,
@@ -143,6 +147,7 @@ func (p *place) predecessor(ctx context.Context) (string, int64, error) {
 	}
 	for _, kv := range resp.Kvs {
 		if !p.foreign(kv) {
+			p.awaited = client.LeaseID(kv.Lease)
 			return string(kv.Key), resp.Header.GetRevision(), nil
 		}
 	}
@@ -167,10 +172,9 @@ func (p *place) head(ctx context.Context) (*client.GetResponse, error) {
 }
 
 // foreign reports whether a key is not in the queue: it belongs to a nested queue, or it is other
-// data. A key of the queue has the name of its lease. Reads with WithKeysOnly do not tell the
-// lease.
+// data, without a lease. Reads with WithKeysOnly do not tell the lease.
 func (p *place) foreign(kv *mvccpb.KeyValue) bool {
-	return string(kv.Key[len(p.pfx):]) != strconv.FormatInt(kv.Lease, 16)
+	return !keylayout.InQueue(p.pfx[:len(p.pfx)-1], string(kv.Key), kv.Lease)
 }
 
 // join counts the place in its session. If the session is still deleting the key of an earlier

@@ -18,8 +18,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
-const retry = time.Second // pause after an attempt that has failed
-
 // Election is an election with a name. It holds nothing; Client, Name and ID are required.
 type Election struct {
 	Client *client.Client
@@ -43,19 +41,13 @@ func (e Election) Run(
 			if err := h.Run(ctx, lead); !h.Lost() {
 				return err
 			}
-		case ctx.Err() == nil && !e.transient(err):
+		case ctx.Err() == nil && !session.Transient(e.Client, err):
 			return fmt.Errorf("election %q: %w", e.Name, err)
 		}
-		if err := clock.Sleep(ctx, retry); err != nil {
+		if err := clock.Sleep(ctx, session.RetryPause); err != nil {
 			return err
 		}
 	}
-}
-
-// transient reports whether it helps to take part again.
-func (e Election) transient(err error) bool {
-	return e.Client.Ctx().Err() == nil && (errors.Is(err, concurrency.ErrSessionExpired) ||
-		client.RateLimited(err) || client.OutcomeUnknown(err))
 }
 
 // win waits until this process leads.
@@ -90,12 +82,12 @@ func (e Election) Leaders(ctx context.Context) iter.Seq2[string, error] {
 				last, first = leader, false
 				err = e.awaitChange(ctx, resp.Header.Revision+1)
 			}
-			if ctx.Err() != nil || err != nil && !e.transient(err) {
+			if ctx.Err() != nil || err != nil && !session.Transient(e.Client, err) {
 				yield("", errors.Join(ctx.Err(), err))
 				return
 			}
 			if err != nil {
-				_ = clock.Sleep(ctx, retry)
+				_ = clock.Sleep(ctx, session.RetryPause)
 			}
 		}
 	}

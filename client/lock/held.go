@@ -30,6 +30,10 @@ func Hold(s *concurrency.Session, token int64, owner client.Cmp) *Held {
 	h := &Held{s: s, token: token, owner: owner}
 	h.ctx, h.cancel = context.WithCancelCause(context.Background())
 	h.watch.Go(h.expire)
+	h.watch.Go(func() {
+		session.AwaitLoss(h.ctx, s, owner)
+		h.cancel(ErrLost)
+	})
 	return h
 }
 
@@ -44,10 +48,6 @@ func (h *Held) expire() {
 		timer := time.NewTimer(left)
 		select {
 		case <-timer.C: // there may have been renewals
-		case <-h.s.Done():
-			timer.Stop()
-			h.cancel(ErrLost)
-			return
 		case <-h.ctx.Done():
 			timer.Stop()
 			return
@@ -55,8 +55,8 @@ func (h *Held) expire() {
 	}
 }
 
-// Context ends when the lock may be lost. context.Cause then returns ErrLost, and after Release it
-// returns ErrReleased.
+// Context ends when the lock may be lost: before its lease expires, or after its key was deleted.
+// context.Cause then returns ErrLost, and after Release it returns ErrReleased.
 func (h *Held) Context() context.Context { return h.ctx }
 
 // Token is a fencing token: it grows with every holder. Send it with requests to other systems, and

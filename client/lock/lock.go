@@ -41,8 +41,8 @@ type Lock struct {
 	TTL time.Duration
 }
 
-// Do holds the lock while f runs. The context of f ends if the lock may be lost, and before others
-// can get it. Then Do returns ErrLost, unless f has failed for another reason.
+// Do holds the lock while f runs. The context of f ends if the lock may be lost: see
+// Held.Context. Then Do returns ErrLost, unless f has failed for another reason.
 func (l Lock) Do(ctx context.Context, f func(ctx context.Context, h *Held) error) error {
 	h, err := l.Acquire(ctx)
 	if err != nil {

@@ -6,17 +6,21 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
+	"regexp"
 	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/internal/session"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // ErrTaken is returned by Task.Done if another process has the task, or has done it.
@@ -62,28 +66,46 @@ func (q Queue) Add(ctx context.Context, value string) error {
 // Tasks hands out tasks in the order of the times at which they were added, and waits for new ones.
 // A task that is not Done when the loop goes on is kept from others until the loop ends. Use one
 // loop for each worker.
+//
+// If the worker is paused or cut off for longer than the TTL, others can take its tasks, and the
+// loop goes on with a new lease.
 func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 	return func(yield func(*Task, error) bool) {
-		s, err := session.New(ctx, q.Client, q.TTL)
-		if err != nil {
-			yield(nil, err)
-			return
-		}
-		defer session.End(s) // gives back what is not done
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		defer context.AfterFunc(s.Ctx(), func() { cancel(context.Cause(s.Ctx())) })()
-		for {
-			task, err := q.take(ctx, s.Lease())
-			if err != nil && ctx.Err() != nil {
-				err = context.Cause(ctx)
+		for started := false; ; {
+			s, err := session.New(ctx, q.Client, q.TTL)
+			if err == nil {
+				started = true
+				if err = q.work(ctx, s, yield); err == nil {
+					return
+				}
 			}
-			if !yield(task, err) || err != nil {
+			if !started || !session.Transient(q.Client, err) ||
+				clock.Sleep(ctx, session.RetryPause) != nil {
+				yield(nil, cmp.Or(context.Cause(ctx), err))
 				return
 			}
 		}
 	}
 }
+
+// work hands out tasks with one session. It returns nil if the worker has left its loop.
+func (q Queue) work(
+	ctx context.Context, s *concurrency.Session, yield func(*Task, error) bool,
+) error {
+	defer session.End(s) // gives back what is not done
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.Ctx(), cancel)()
+	for {
+		task, err := q.take(ctx, s.Lease())
+		if err != nil || !yield(task, nil) {
+			return err
+		}
+	}
+}
+
+// nestedTask matches the tasks and claims of the queue a/b among the keys of the queue a.
+var nestedTask = regexp.MustCompile(`/\d{19}$`)
 
 // take claims the oldest task that nobody has. It waits if there is none.
 func (q Queue) take(ctx context.Context, lease client.LeaseID) (*Task, error) {
@@ -101,7 +123,7 @@ func (q Queue) take(ctx context.Context, lease client.LeaseID) (*Task, error) {
 		}
 		for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
 			id := strings.TrimPrefix(string(kv.Key), q.Name+"/")
-			if taken[id] {
+			if taken[id] || nestedTask.MatchString(id) {
 				continue
 			}
 			t := &Task{ID: id, Value: string(kv.Value), q: q, key: string(kv.Key),
@@ -120,7 +142,7 @@ func (q Queue) take(ctx context.Context, lease client.LeaseID) (*Task, error) {
 			}
 		}
 		if resp.Responses[0].GetResponseRange().More { // others have all of these
-			limit = int64(len(taken)) + firstTasks
+			limit = max(int64(len(taken))+firstTasks, 2*limit)
 			continue
 		}
 		if err := q.awaitChange(ctx, resp.Header.Revision+1); err != nil {

@@ -85,3 +85,28 @@ func TestATaskWithoutItsLease(t *testing.T) {
 		break
 	}
 }
+
+func TestAWorkerOutlivesItsSession(t *testing.T) {
+	c := cairntest.New(t).Client()
+	q := queue.Queue{Client: c, Name: "mails"}
+	for range 25 {
+		require.NoError(t, queue.Queue{Client: c, Name: "mails/0"}.Add(soon(t), "of another queue"))
+	}
+	require.NoError(t, q.Add(soon(t), "anna"))
+	lost := false
+	for task, err := range q.Tasks(soon(t)) {
+		require.NoError(t, err)
+		require.Equal(t, "anna", task.Value)
+		if lost {
+			require.NoError(t, task.Done(soon(t)))
+			return
+		}
+		leases, err := c.Leases(soon(t))
+		require.NoError(t, err)
+		_, err = c.Revoke(soon(t), leases.Leases[0].ID)
+		require.NoError(t, err)
+		require.ErrorIs(t, task.Done(soon(t)), queue.ErrTaken)
+		lost = true
+	}
+	t.Fatal("the loop has ended")
+}

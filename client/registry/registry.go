@@ -16,9 +16,8 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/internal/session"
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
-
-const retry = time.Second // pause before another attempt to register
 
 // Service is a service with a name. It holds nothing; only Client and Name are required.
 type Service struct {
@@ -45,9 +44,8 @@ type Registration struct {
 	ended   sync.WaitGroup
 }
 
-// Register announces an instance until Close, or until the process dies. If the lease is lost,
-// because no server could be reached for long, it registers again. ctx limits only the first
-// registration.
+// Register announces an instance until Close, or until the process dies. If its key is deleted or
+// its lease is lost, it registers again. ctx limits only the first registration.
 func (s Service) Register(ctx context.Context, in Instance) (*Registration, error) {
 	r := &Registration{service: s, in: in}
 	current, err := r.register(ctx)
@@ -65,20 +63,22 @@ func (r *Registration) register(ctx context.Context) (*concurrency.Session, erro
 		return nil, err
 	}
 	return session.For(ctx, r.service.Client, r.service.TTL, func(s *concurrency.Session) error {
-		return m.AddEndpoint(ctx, r.service.Name+"/"+r.in.Addr,
+		return m.AddEndpoint(ctx, r.key(),
 			endpoints.Endpoint{Addr: r.in.Addr, Metadata: r.in.Metadata},
 			client.WithLease(s.Lease()))
 	})
 }
 
-// stay registers again when the session is lost.
+func (r *Registration) key() string { return r.service.Name + "/" + r.in.Addr }
+
+// stay registers again when the key or the session is lost. Another process with the same address
+// may take the key over: to take it back would never end.
 func (r *Registration) stay(current *concurrency.Session) {
 	for {
-		select {
-		case <-r.ctx.Done():
+		session.AwaitLoss(r.ctx, current, client.Compare(client.CreateRevision(r.key()), ">", 0))
+		if r.ctx.Err() != nil {
 			_ = session.End(current) // otherwise the instance goes with its lease
 			return
-		case <-current.Done():
 		}
 		current.Orphan()
 		for {
@@ -88,7 +88,7 @@ func (r *Registration) stay(current *concurrency.Session) {
 				break
 			}
 			select {
-			case <-time.After(retry):
+			case <-time.After(session.RetryPause):
 			case <-r.ctx.Done():
 				return
 			}
@@ -110,18 +110,23 @@ func (s Service) Instances(ctx context.Context) iter.Seq2[[]Instance, error] {
 		synced := false
 		table := client.Table[endpoints.Endpoint]{Client: s.Client, Prefix: s.Name + "/"}
 		for ch, err := range table.Follow(ctx) {
+			if errors.As(err, new(*client.DecodeError)) {
+				ch.Deleted, err = true, nil // it may have replaced an instance
+			}
+			name, isInstance := keylayout.ServiceOf(table.Prefix+ch.Key, ch.Value.Addr)
+			_, listed := all[ch.Key]
 			switch {
-			case errors.As(err, new(*client.DecodeError)):
-				continue // a key of somebody else
 			case err != nil:
 				yield(nil, err)
 				return
 			case ch.Synced:
 				synced = true
-			case ch.Deleted:
+			case isInstance && name == s.Name && !ch.Deleted:
+				all[ch.Key] = Instance(ch.Value)
+			case listed:
 				delete(all, ch.Key)
 			default:
-				all[ch.Key] = Instance(ch.Value)
+				continue // other data, or a service with a longer name
 			}
 			if !synced {
 				continue

@@ -57,3 +57,49 @@ func TestRegistry(t *testing.T) {
 		}
 	}
 }
+
+func TestARegistrationComesBack(t *testing.T) {
+	t.Parallel()
+	c := cairntest.New(t).Client()
+	shop, in := registry.Service{Client: c, Name: "shop"}, registry.Instance{Addr: "a:1"}
+	r, err := shop.Register(soon(t), in)
+	require.NoError(t, err)
+	defer func() { _ = r.Close() }()
+	awaitInstance := func() {
+		for all, err := range shop.Instances(soon(t)) {
+			require.NoError(t, err)
+			if len(all) == 1 {
+				return
+			}
+		}
+	}
+	_, err = c.Delete(soon(t), "shop/a:1")
+	require.NoError(t, err)
+	awaitInstance()
+	twin, err := shop.Register(soon(t), in)
+	require.NoError(t, err)
+	require.NoError(t, twin.Close())
+	awaitInstance()
+}
+
+func TestInstancesOfOneService(t *testing.T) {
+	t.Parallel()
+	c := cairntest.New(t).Client()
+	for key, value := range map[string]string{
+		"shop/1": `{"Addr":"a:1"}`, "shop/unix:///run/s": `{"Addr":"unix:///run/s"}`,
+		"shop/admin/b:1": `{"Addr":"b:1"}`, "shop/config": `{"x":1}`, "shop/note": "text",
+	} {
+		_, err := c.Put(soon(t), key, value)
+		require.NoError(t, err)
+	}
+	want := []registry.Instance{{Addr: "a:1"}, {Addr: "unix:///run/s"}}
+	for all, err := range (registry.Service{Client: c, Name: "shop"}).Instances(soon(t)) {
+		require.NoError(t, err)
+		require.Equal(t, want, all)
+		if want = want[1:]; len(want) == 0 {
+			return
+		}
+		_, err = c.Put(soon(t), "shop/1", "no instance any more")
+		require.NoError(t, err)
+	}
+}

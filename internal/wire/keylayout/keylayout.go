@@ -1,0 +1,42 @@
+// Package keylayout recognises the keys of locks, elections and services. The client decides by it
+// who waits for whom, and members show people the same.
+package keylayout
+
+import (
+	"strconv"
+	"strings"
+)
+
+// QueueOf returns the name of a lock or an election from the key NAME/LEASE. Most clients write the
+// lease in hex, and some in decimal.
+func QueueOf(key string, lease int64) (name string, ok bool) {
+	i := strings.LastIndexByte(key, '/')
+	var text [20]byte // a member calls this for each key with a lease
+	if id := key[i+1:]; i < 0 || id != string(strconv.AppendInt(text[:0], lease, 16)) &&
+		id != string(strconv.AppendInt(text[:0], lease, 10)) {
+		return "", false
+	}
+	return key[:i], true
+}
+
+// InQueue reports whether a key below name/ holds that lock, or waits for it. Each key with a lease
+// does, unless it is known to belong to another lock: a/b must not block a.
+func InQueue(name, key string, lease int64) bool {
+	if queue, ok := QueueOf(key, lease); ok {
+		return queue == name
+	}
+	return lease != 0
+}
+
+// ServiceOf returns the name of a service from the key NAME/ADDRESS or NAME/ID of an instance. An
+// address may contain slashes.
+func ServiceOf(key, addr string) (name string, ok bool) {
+	i := strings.LastIndexByte(key, '/')
+	if addr == "" || i < 0 {
+		return "", false
+	}
+	if name, ok := strings.CutSuffix(key, "/"+addr); ok {
+		return name, true
+	}
+	return key[:i], true
+}
