@@ -4,21 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
-	"strings"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
+	"github.com/cairn-kv/cairn/client/lock"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/cli/supervise"
 )
 
 const (
-	unlockLimit   = 5 * time.Second  // time for releasing a lock or leadership
-	killGrace     = 10 * time.Second // time between SIGTERM and SIGKILL
-	electTTL      = 60               // seconds
-	defaultLocked = 10               // TTL in seconds of the session of a lock
+	unlockLimit   = 5 * time.Second // time for releasing a lock or leadership
+	electTTL      = 60              // seconds
+	defaultLocked = 10              // TTL in seconds of the session of a lock
+
+	handoverLimit = 2 * supervise.LostGrace
+	handoverPoll  = 50 * time.Millisecond
 )
 
 func (a *app) lockCommand() *cobra.Command {
@@ -31,8 +36,10 @@ runs. Flags of the command follow "--".
 
 The command finds ETCD_LOCK_KEY, ETCD_LOCK_REV and ETCD_LOCK_CREATE_REV in its
 environment; the last one grows with every owner and serves as a fencing token.
-When the session is lost, the command and all processes that it has started get
-SIGTERM, and SIGKILL after 10 seconds.`,
+The lock is held until the command and its children have ended. After an
+interrupt they get SIGTERM, and SIGKILL after 10 seconds. If the lease cannot be
+renewed, they get both before it expires. If the key is deleted, they get
+SIGTERM, and SIGKILL after one second.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return badArgs("lock takes a lock name argument and an optional command to execute")
@@ -58,7 +65,8 @@ func (a *app) holdLock(
 ) error {
 	ctx, stop := a.interruptible(ctx)
 	defer stop()
-	s, err := concurrency.NewSession(c, concurrency.WithTTL(ttl), concurrency.WithContext(ctx))
+	// The renewals go on after an interrupt, until the command has ended.
+	s, err := concurrency.NewSession(c, concurrency.WithTTL(ttl), concurrency.WithStartContext(ctx))
 	if err != nil {
 		return err
 	}
@@ -67,8 +75,9 @@ func (a *app) holdLock(
 	if err := m.Lock(ctx); err != nil {
 		return lostOr(s, err, "session expired")
 	}
+	held := lock.Hold(s, m.Rev(), m.IsOwner()) // ends with the session
 	if len(command) > 0 {
-		return a.runLocked(ctx, s, m, command)
+		return a.runLocked(ctx, s, m, held, command)
 	}
 	resp, err := c.Get(ctx, m.Key())
 	if err != nil {
@@ -83,12 +92,20 @@ func (a *app) holdLock(
 	select {
 	case <-ctx.Done():
 		return nil
-	case <-s.Done():
-		if ctx.Err() != nil {
-			return nil
-		}
-		return errors.New("session expired")
+	case <-held.Context().Done():
+		return whyLost(s, m.Key())
 	}
+}
+
+// whyLost returns the error for a lock or a leadership that has ended.
+func whyLost(s *concurrency.Session, key string) error {
+	ctx, cancel := context.WithTimeout(s.Ctx(), unlockLimit)
+	defer cancel()
+	l, err := s.Client().TimeToLive(ctx, s.Lease(), client.WithAttachedKeys())
+	if err == nil && l.TTL > 0 && len(l.Keys) == 0 {
+		return fmt.Errorf("the key %q was deleted", key)
+	}
+	return errors.New("session expired")
 }
 
 // giveBack ends the session and revokes its lease, which deletes its key. It has a time limit of
@@ -108,18 +125,34 @@ func lostOr(s *concurrency.Session, err error, lost string) error {
 	return err
 }
 
+// awaitLeaseEnd gives the previous holder time to stop its work, in case somebody has deleted its
+// key. It revokes its lease after that. Other clients may unlock and keep their lease.
+func awaitLeaseEnd(ctx context.Context, c *client.Client, id client.LeaseID) {
+	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
+	defer cancel()
+	for id != client.NoLease && ctx.Err() == nil {
+		if l, err := c.TimeToLive(ctx, id); err == nil && l.TTL < 0 {
+			return
+		}
+		_ = clock.Sleep(ctx, handoverPoll)
+	}
+}
+
 // runLocked runs a command while the lock is held, and returns its exit code.
 func (a *app) runLocked(
-	ctx context.Context, s *concurrency.Session, m *concurrency.Mutex, command []string,
+	ctx context.Context, s *concurrency.Session, m *concurrency.Mutex, held *lock.Held,
+	command []string,
 ) error {
-	// The command ends after an interrupt, and also if the session is lost.
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(s.Ctx(), cancel)()
-
-	c := exec.CommandContext(ctx, command[0], command[1:]...)
-	c.Stdout, c.Stderr = a.Stdout, a.Stderr
-	c.WaitDelay = killGrace
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGQUIT)
+	defer stop()
+	awaitLeaseEnd(ctx, s.Client(), m.AwaitedLease())
+	if err := ctx.Err(); err != nil {
+		return err
+	} else if held.Lost() {
+		return whyLost(s, m.Key())
+	}
+	c := supervise.Command{Args: command, Stdin: a.Stdin, Stdout: a.Stdout, Stderr: a.Stderr,
+		Lease: s, Stop: ctx.Done(), Lost: held.Context().Done()}
 	c.Env = append([]string{}, a.Environ...)
 	for name, value := range map[string]string{
 		"ETCD_LOCK_KEY":        m.Key(),
@@ -130,15 +163,13 @@ func (a *app) runLocked(
 			c.Env = append(c.Env, name+"="+value)
 		}
 	}
-	err := runGroup(c)
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		code := exit.ExitCode()
-		if code < 0 {
-			code = exitFailure // ended by a signal
-		}
-		return withCode(code, errors.New(strings.TrimSpace(exit.Error())))
+	switch r := c.Run(); {
+	case r.Expired || held.Lost():
+		return withCode(max(r.Code, exitFailure), whyLost(s, m.Key()))
+	case r.Code != 0:
+		return withCode(r.Code, errors.New(r.Failure))
 	}
-	return err
+	return nil
 }
 
 func (a *app) electCommand() *cobra.Command {
@@ -198,6 +229,7 @@ func campaign(
 	if err := e.Campaign(ctx, proposal); err != nil {
 		return lostOr(s, err, "elect: session expired")
 	}
+	held := lock.Hold(s, e.Rev(), client.Compare(client.CreateRevision(e.Key()), "=", e.Rev()))
 	resp, err := c.Get(ctx, e.Key())
 	if err != nil {
 		return err
@@ -210,10 +242,10 @@ func campaign(
 		resignCtx, cancel := context.WithTimeout(c.Ctx(), unlockLimit)
 		defer cancel()
 		return e.Resign(resignCtx)
-	case <-s.Done():
+	case <-held.Context().Done():
 		if ctx.Err() != nil {
 			return nil
 		}
-		return errors.New("elect: session expired")
+		return fmt.Errorf("elect: %w", whyLost(s, e.Key()))
 	}
 }

@@ -34,7 +34,7 @@ func TestLockRunsACommand(t *testing.T) {
 
 func TestLockCommandDiesWithTheSession(t *testing.T) {
 	s := fakekv.Start(t)
-	out, _, _, done := background(t, s, "lock", "l", "--ttl", "1", "--", "sh", "-c",
+	out, _, _, done := background(t, s, "lock", "l", "--", "sh", "-c",
 		"trap 'echo bye; exit 3' TERM; echo up; while :; do sleep 0.05; done")
 	out.await(t, "up\n")
 	_, _ = s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fakekv.LeaseID})

@@ -70,6 +70,10 @@ npm_package() { # package, version, program
 	fi
 }
 npm_package etcd3 1.1.2 node_etcd3.js
+if [ -d "$work/etcd3/node_modules/etcd3" ]; then
+	CAIRN_BIN='' CAIRN_NPM_ETCD3=1 NODE_PATH=$work/etcd3/node_modules \
+		go test -count 1 -tags e2e ../usecases -run EachPairOfClients || fail "two clients hold one lock"
+fi
 npm_package node-etcd 7.0.0 node_etcd.js
 
 # The programs of docs/guide/languages.md, as they stand there but for the port. They print a change and wait for more.

@@ -42,6 +42,10 @@ func TestMain(m *testing.M) {
 		echoServer(spec)
 		return
 	}
+	if os.Getenv("CAIRN_HOLDER") != "" {
+		goHolder(flag.Arg(0), flag.Arg(1))
+		return
+	}
 	os.Exit(process.Main(m))
 }
 

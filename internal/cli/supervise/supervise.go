@@ -1,0 +1,52 @@
+// Package supervise runs a command, and the processes that it starts, only while a lease lasts.
+//
+// The caller may be killed or stopped at any time. So on Unix, a second process of this program,
+// the supervisor, is the parent of the command. It knows until when the lease lasts. The command
+// stays in the caller's process group, and so has the terminal whenever the caller has it. The
+// supervisor leaves that group.
+package supervise
+
+import (
+	"io"
+	"time"
+)
+
+const (
+	stopGrace = 10 * time.Second // between SIGTERM and SIGKILL while the lease is renewed
+	// LostGrace is the same time if the lock is lost.
+	LostGrace = time.Second
+
+	// Without renewals, SIGTERM comes a fifth of the TTL before the lease ends, SIGKILL a tenth.
+	termShare = 5
+	killShare = 10
+	// looksPerTTL is how often the caller looks for a renewal.
+	looksPerTTL = 20
+)
+
+// Lease is a lease that the caller renews.
+type Lease interface {
+	ValidUntil() time.Time
+	TTL() time.Duration
+}
+
+// Command is a command to run.
+type Command struct {
+	Args []string
+	Env  []string
+	// The command gets Stdin only if that is the terminal, and the caller is in its foreground.
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+
+	Lease Lease
+	Stop  <-chan struct{} // closed to end the command
+	Lost  <-chan struct{} // closed to end it quickly
+}
+
+// Result says how a command has ended.
+type Result struct {
+	Code    int    // the exit code; 1 if the command has none
+	Failure string // such as "exit status 7"; empty for code 0
+	Expired bool   // the command was stopped because the lease was not renewed in time
+}
+
+func failed(err error) Result { return Result{Code: 1, Failure: err.Error()} }

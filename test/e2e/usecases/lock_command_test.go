@@ -1,0 +1,172 @@
+//go:build e2e && linux
+
+package usecases
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// startJob starts a process in a process group of its own, as a shell does.
+func startJob(t *testing.T, cmd *exec.Cmd) *command {
+	c := &command{Cmd: cmd, t: t, out: &process.Output{}, end: make(chan struct{})}
+	if c.Stdout == nil {
+		c.Stdout, c.Stderr = c.out, c.out
+	}
+	if c.SysProcAttr == nil {
+		c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	}
+	c.SysProcAttr.Pdeathsig = syscall.SIGKILL
+	require.NoError(t, c.Start())
+	go func() {
+		_ = c.Wait()
+		close(c.end)
+	}()
+	t.Cleanup(func() { c.signalGroup(syscall.SIGKILL); <-c.end })
+	return c
+}
+
+func (c *command) ended() bool {
+	select {
+	case <-c.end:
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *command) exitCode() int {
+	soon(c.t, c.ended, "the end of %v", c.Args)
+	return c.ProcessState.ExitCode()
+}
+
+func (c *command) signalGroup(s syscall.Signal) {
+	if !c.ended() {
+		_ = syscall.Kill(-c.Process.Pid, s)
+	}
+}
+
+var harms = map[string]struct {
+	signal syscall.Signal
+	group  bool
+}{
+	"SIGTERM": {syscall.SIGTERM, false}, "Ctrl-C": {syscall.SIGINT, true},
+	"SIGKILL": {syscall.SIGKILL, false}, "SIGKILL of the group": {syscall.SIGKILL, true},
+	"pause": {syscall.SIGSTOP, false}, "pause of the group": {syscall.SIGSTOP, true},
+	"SIGQUIT": {syscall.SIGQUIT, false}, "Ctrl-Z": {syscall.SIGTSTP, true},
+}
+
+func (c *command) harm(name string) {
+	if h := harms[name]; h.group {
+		c.signalGroup(h.signal)
+	} else {
+		_ = c.Process.Signal(h.signal)
+	}
+}
+
+// locked returns a command that runs a script under a lock. The script has the name in $0.
+func locked(m *process.Member, name, script string) *exec.Cmd {
+	return exec.Command(process.Binary, "lock", name, "--endpoints", m.URL(), "--ttl", "8", "--",
+		"sh", "-c", script, name)
+}
+
+// The kernel's lock of a file shows whether any process of the first command is left. One of them
+// ignores signals, and has left its parent and its session.
+func TestNoProcessOutlivesTheLock(t *testing.T) {
+	t.Parallel()
+	m := process.StartSingle(t)
+	next := map[string]*command{}
+	for name := range harms {
+		file := filepath.Join(t.TempDir(), "file")
+		first := startJob(t, locked(m, file, `exec 9>"$0"; flock 9
+			(setsid sh -c 'trap "" TERM; echo up; exec sleep 60' &); sleep 60`))
+		first.says("up")
+		next[name] = startJob(t, locked(m, file, `flock -n "$0" true`))
+		first.harm(name)
+	}
+	for name, c := range next {
+		require.Zero(t, c.exitCode(), "%s: %s", name, c.out)
+	}
+}
+
+func TestHowTheCommandOfALockEnds(t *testing.T) {
+	t.Parallel()
+	m := process.StartSingle(t)
+	for _, code := range []int{0, 7} {
+		c := startJob(t, locked(m, "code", fmt.Sprintf(
+			`trap 'exit %d' TERM; echo up; while :; do sleep 0.1; done`, code)))
+		c.says("up")
+		c.harm("SIGTERM")
+		require.Equal(t, code, c.exitCode(), c.out)
+	}
+
+	c := startJob(t, locked(m, "deleted", `trap '' TERM; echo up; sleep 60`))
+	c.says("up")
+	g := &process.Group{Members: []*process.Member{m}}
+	leader := ctl(t, g, "elect", "deleted2", "me")
+	leader.says("me")
+	run(t, g, "del", "deleted", "--prefix")
+	for _, c := range []*command{c, leader} {
+		require.Equal(t, 1, c.exitCode())
+		c.says("was deleted")
+	}
+
+	// After the holder's key was deleted, the next command waits until the old one is killed.
+	name := filepath.Join(t.TempDir(), "file")
+	old := startJob(t, locked(m, name, `trap '' TERM; exec 9>"$0"; flock 9
+		echo "$ETCD_LOCK_KEY"; sleep 60`))
+	old.says("\n")
+	c = startJob(t, locked(m, name, `flock -n "$0" true`))
+	soon(t, func() bool {
+		return strings.Contains(run(t, g, "get", name, "--prefix", "-wjson"),
+			`"count":2`)
+	}, "the waiter")
+	run(t, g, "del", strings.TrimSpace(old.out.String()))
+	require.Zero(t, c.exitCode(), c.out)
+
+	// The lock waits for a job in the background, and not for a daemon.
+	file := filepath.Join(t.TempDir(), "file")
+	c = startJob(t, locked(m, file, `touch "$0" "$0.daemon"
+		job='while [ -e "$0" ]; do sleep 0.1; done'
+		sh -c "$job" "$0" & setsid sh -c "$job" "$0.daemon" >/dev/null 2>&1 &`))
+	c.says("background processes")
+	require.NotEmpty(t, run(t, g, "get", file, "--prefix"))
+	require.NoError(t, os.Remove(file))
+	require.Zero(t, c.exitCode())
+}
+
+func TestTheCommandOfALockHasTheTerminal(t *testing.T) {
+	t.Parallel()
+	m := process.StartSingle(t)
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	require.NoError(t, err)
+	defer func() { _ = keyboard.Close() }()
+	require.NoError(t, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
+	n, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
+	require.NoError(t, err)
+	tty, err := os.OpenFile(fmt.Sprint("/dev/pts/", n), os.O_RDWR|unix.O_NOCTTY, 0)
+	require.NoError(t, err)
+	defer func() { _ = tty.Close() }()
+
+	cmd := locked(m, "job", `trap 'exit 5' INT TERM; read a </dev/tty; read b; echo "$a-$b"
+		while :; do sleep 0.1; done`)
+	cmd.Stdin, cmd.SysProcAttr = tty, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	c := startJob(t, cmd)
+	_, err = io.WriteString(keyboard, "one\ntwo\n")
+	require.NoError(t, err)
+	c.says("one-two")
+	_, err = io.WriteString(keyboard, "\x03")
+	require.NoError(t, err)
+	require.Equal(t, 5, c.exitCode())
+}
