@@ -44,6 +44,7 @@ func (r *run) step() error {
 		if err := r.check(); err != nil {
 			return err
 		}
+		r.watches.closeAll() // cairn ends those that lose their permission (W-12)
 		if err := r.users(usersRequests); err != nil {
 			return fmt.Errorf("with users: %w", err)
 		}
