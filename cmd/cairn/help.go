@@ -18,6 +18,8 @@ Read and write
   cairn watch KEY        show each change
   cairn browse           look at keys, values and their history on the whole terminal
   cairn lock NAME        hold a lock
+  cairn locks            list locks and elections, with their holders and waiters
+  cairn services         list services and their instances
   cairn ctl              all commands for keys, leases, locks, members and users. The same as etcdctl
   cairn ctl2             the same for the v2 API
 

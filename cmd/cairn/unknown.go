@@ -15,7 +15,7 @@ var commands = []string{
 	"dev", "status", "top", "browse", "start", "ctl", "ctl2", "utl", "doctor", "backup", "restore",
 	"export", "verify", "inspect", "secret", "gateway", "grpc-proxy", "migrate", "migrate-v2",
 	"archive", "config", "completion", "version", "help",
-	"undo", "history", "dump", "load", "cluster",
+	"undo", "history", "dump", "load", "cluster", "locks", "services",
 }
 
 // explainUnknown helps a person whose first word is neither a command nor a flag.

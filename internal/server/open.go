@@ -73,6 +73,7 @@ func (s *Server) open(ctx context.Context) error {
 	s.rpc.RegisterHealer(s)
 	s.inspect = s.newInspect()
 	s.rpc.Register(&inspectpb.Inspect_ServiceDesc, s.inspect)
+	s.rpc.Register(&inspectpb.Coordination_ServiceDesc, s.inspect)
 	if n := s.cfg.MetricsPrefixes; n > 0 {
 		s.registry.MustRegister(s.inspect.Metrics(n))
 	}

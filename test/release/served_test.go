@@ -78,7 +78,8 @@ var paths = map[string]string{
 	"/v3/auth/user/":     "add get list delete changepw grant revoke",
 	"/v3/auth/role/":     "add get list delete grant revoke",
 	"/cairn/v1/limits/":  "set remove list",
-	"/cairn/v1/inspect/": "cluster tree keys search history watchers leases events access audit",
+	"/cairn/v1/inspect/": "cluster tree keys search history watchers leases events access audit " +
+		"locks services",
 }
 
 // pages finds the routes and the metrics of members and of both proxies.

@@ -172,6 +172,9 @@ var Methods = map[string]Endpoint{
 	inspectpb.Inspect_Access_FullMethodName:   {Owner, Unlimited, audit.Read},
 	inspectpb.Inspect_Audit_FullMethodName:    {Administrator, Unlimited, audit.Read},
 
+	inspectpb.Coordination_Locks_FullMethodName:    {Keys, Reads, audit.Read},
+	inspectpb.Coordination_Services_FullMethodName: {Keys, Reads, audit.Read},
+
 	HealthCheckMethod: {Anyone, Unlimited, audit.Read},
 	HealthListMethod:  {Anyone, Unlimited, audit.Read},
 	HealthWatchMethod: {Anyone, Unlimited, audit.Read},

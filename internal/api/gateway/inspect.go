@@ -2,20 +2,29 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 )
 
 const inspectPath = "/cairn/v1/inspect/"
 
-// registerInspect adds a route for each method of the Inspect service.
+// registerInspect adds a route for each method of the services Inspect and Coordination.
 func registerInspect(_ context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn) error {
-	service := inspectpb.File_api_inspect_v1_inspect_proto.Services().ByName("Inspect")
+	return errors.Join(registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_inspect_proto),
+		registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_coordination_proto))
+}
+
+func registerInspectFile(
+	mux *runtime.ServeMux, conn *grpc.ClientConn, file protoreflect.FileDescriptor,
+) error {
+	service := file.Services().Get(0)
 	for i := range service.Methods().Len() {
 		m := service.Methods().Get(i)
 		r := route{

@@ -154,23 +154,31 @@ func (s *Server) Leases(
 	if !root || len(ids) == 0 {
 		return page, nil
 	}
-	owners := map[int64]*access.Caller{}
-	for _, a := range ownersQuestion.askAll(ctx, s, &ids) {
-		if a.answer != nil {
-			for id, c := range *a.answer {
-				owners[id] = c
-			}
-		}
-	}
+	owners := s.ownersOf(ctx, ids)
 	for _, l := range page.Leases {
-		if c := owners[l.Id]; c != nil {
-			l.Owner = c.Address
-			if c.User != "" {
-				l.Owner = c.User + ", " + c.Address
-			}
-		}
+		l.Owner = owners[l.Id]
 	}
 	return page, nil
+}
+
+// ownersOf asks all members who has renewed leases.
+func (s *Server) ownersOf(ctx context.Context, ids []int64) map[int64]string {
+	owners := map[int64]string{}
+	for _, a := range ownersQuestion.askAll(ctx, s, &ids) {
+		if a.answer == nil {
+			continue
+		}
+		for id, c := range *a.answer {
+			switch {
+			case c == nil:
+			case c.User == "":
+				owners[id] = c.Address
+			default:
+				owners[id] = c.User + ", " + c.Address
+			}
+		}
+	}
+	return owners
 }
 
 // askLeader asks the leader for leases. Without a leader this member answers: then no lease ends.

@@ -60,6 +60,7 @@ type Config struct {
 // Server answers the calls of the service, and the questions of other members.
 type Server struct {
 	inspectpb.UnimplementedInspectServer
+	inspectpb.UnimplementedCoordinationServer
 	cfg      Config
 	member   Member
 	latest   latest

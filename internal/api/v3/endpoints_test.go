@@ -39,8 +39,10 @@ type site struct {
 func newSite(t *testing.T, m *member) *site {
 	s := newTestServer(t, m, nil)
 	s.RegisterHealer(noHealer{})
-	s.Register(&inspectpb.Inspect_ServiceDesc, inspect.New(inspect.Config{Member: m,
-		Access: s.Access(), Allow: s.Allow, Owners: s.Owners()}))
+	inspector := inspect.New(inspect.Config{Member: m,
+		Access: s.Access(), Allow: s.Allow, Owners: s.Owners()})
+	s.Register(&inspectpb.Inspect_ServiceDesc, inspector)
+	s.Register(&inspectpb.Coordination_ServiceDesc, inspector)
 	l := bufconn.Listen(1 << 16)
 	go func() { _ = s.Serve(l) }()
 	conn, err := grpc.NewClient("passthrough:memory", grpc.WithTransportCredentials(

@@ -24,6 +24,8 @@ func isListing(method string, req any) bool {
 	case *pb.LeaseLeasesRequest, *pb.AuthUserListRequest, *pb.AuthUserGetRequest,
 		*pb.AuthRoleListRequest, *pb.AuthRoleGetRequest:
 		return true
+	case *inspectpb.GroupsRequest:
+		return true
 	case *inspectpb.ClusterRequest: // its callers share one report
 		return false
 	}

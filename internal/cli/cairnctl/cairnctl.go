@@ -26,6 +26,7 @@ func AddCommands(s *etcdctl.Session) {
 	// These exist only as "cairn NAME". In etcdctl, "lo" must remain short for "lock".
 	if len(s.Short) > 0 {
 		s.Add("", a.undoCommand(), a.historyCommand(), a.dumpCommand(), a.loadCommand())
+		s.Add("", lockListing.command(a), serviceListing.command(a))
 	}
 }
 

@@ -1,0 +1,144 @@
+package inspect
+
+import (
+	"encoding/json"
+	"strings"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+)
+
+const (
+	// A value may be on the disk. So the search for services reads at most so many values of keys
+	// that are named like instances, and as many of other keys.
+	mostValues = 20_000
+	// largestValue is the size of the largest value that is read, in bytes.
+	largestValue = 16 << 10
+)
+
+// groupLayout says how keys form locks, or services.
+type groupLayout interface {
+	// nameOf returns the group of a key with a lease, if the key shows that there is one.
+	nameOf(e mvcc.Entry) (name string, ok bool)
+	// each calls fn for the keys of a group.
+	each(name string, fn func(mvcc.Entry))
+	// describe sets states and values. The participants are in the order of their creation.
+	describe(g *inspectpb.Group)
+}
+
+type lockLayout struct{ *groupSearch }
+
+// readWriteLockOf knows the keys NAME/read/NANOSECONDS and NAME/write/NANOSECONDS of an RWMutex.
+func readWriteLockOf(key string) (name string, reader, ok bool) {
+	const digits = 19
+	if len(key) <= digits || strings.Trim(key[len(key)-digits:], "0123456789") != "" {
+		return "", false, false
+	}
+	if name, reader = strings.CutSuffix(key[:len(key)-digits], "/read/"); reader {
+		return name, true, true
+	}
+	name, ok = strings.CutSuffix(name, "/write/")
+	return name, false, ok
+}
+
+func (l lockLayout) nameOf(e mvcc.Entry) (string, bool) {
+	if name, ok := keylayout.QueueOf(e.Key(), e.LeaseID()); ok {
+		return name, l.wants(name) && l.addressOf(e) == "" // an instance may have such a key, too
+	}
+	name, _, ok := readWriteLockOf(e.Key())
+	return name, ok
+}
+
+func (l lockLayout) each(name string, fn func(mvcc.Entry)) {
+	l.eachLeased(l.below(name), func(e mvcc.Entry) {
+		if keylayout.InQueue(name, e.Key(), e.LeaseID()) {
+			fn(e)
+		}
+	})
+}
+
+func (l lockLayout) describe(g *inspectpb.Group) {
+	complete, onlyReaders := l.covers(wire.Prefix(string(g.Name)+"/")), true
+	for i, p := range g.Participants {
+		e := l.kv.Get(string(p.Key))
+		_, reader, _ := readWriteLockOf(e.Key())
+		onlyReaders = onlyReaders && reader
+		p.Value = excerpt(l.valueOf(e), 0)
+		switch {
+		case i > 0 && !onlyReaders:
+			p.State = inspectpb.Participant_WAITING
+		case !complete:
+			p.State = inspectpb.Participant_UNKNOWN
+		case e.Meta().ValueSize > 0:
+			p.State = inspectpb.Participant_LEADER
+		default:
+			p.State = inspectpb.Participant_HOLDER
+		}
+	}
+}
+
+type serviceLayout struct {
+	*groupSearch
+	likelyReads, otherReads int
+}
+
+func (l *serviceLayout) nameOf(e mvcc.Entry) (string, bool) {
+	if e.Meta().ValueSize < len(`{"Addr":"a"}`) {
+		return "", false
+	}
+	reads := &l.otherReads
+	if _, ok := keylayout.QueueOf(e.Key(), e.LeaseID()); ok || strings.Contains(e.Key(), ":") {
+		reads = &l.likelyReads
+	}
+	if *reads == mostValues {
+		l.more = true
+		return "", false
+	}
+	*reads++
+	return keylayout.ServiceOf(e.Key(), l.addressOf(e))
+}
+
+// each also finds instances without a lease, unless there are very many keys below the name.
+func (l *serviceLayout) each(name string, fn func(mvcc.Entry)) {
+	l.likelyReads, l.otherReads = 0, 0
+	look := func(e mvcc.Entry) {
+		if service, ok := l.nameOf(e); ok && service == name {
+			fn(e)
+		}
+	}
+	if k := l.below(name); k.keys > mostValues {
+		l.eachLeased(k, look)
+	} else {
+		k.each("", func(e mvcc.Entry) bool { look(e); return l.goesOn() })
+	}
+}
+
+func (l *serviceLayout) describe(g *inspectpb.Group) {
+	for _, p := range g.Participants {
+		p.State = inspectpb.Participant_INSTANCE
+		p.Value = excerpt(l.addressOf(l.kv.Get(string(p.Key))), 0)
+	}
+}
+
+func (x *groupSearch) valueOf(e mvcc.Entry) string {
+	if size := e.Meta().ValueSize; size == 0 || size > largestValue {
+		return ""
+	}
+	kv, err := x.kv.Load(e)
+	if err != nil {
+		x.err = err
+		return ""
+	}
+	return kv.Fields().Value
+}
+
+// addressOf returns the address in a value of package naming/endpoints, and "" for other values.
+func (x *groupSearch) addressOf(e mvcc.Entry) string {
+	var instance struct{ Addr string }
+	if json.Unmarshal([]byte(x.valueOf(e)), &instance) != nil {
+		return ""
+	}
+	return instance.Addr
+}

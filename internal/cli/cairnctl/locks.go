@@ -1,0 +1,120 @@
+package cairnctl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+)
+
+const mostGroups = 500 // that a member returns
+
+// groupListing is the command that lists locks, or services.
+type groupListing struct {
+	name, short string
+	ask         func(inspectpb.CoordinationClient, context.Context, *inspectpb.GroupsRequest,
+		...grpc.CallOption) (*inspectpb.GroupsPage, error)
+	titles string // of the name and of cells
+	cells  func(*inspectpb.Participant) string
+}
+
+var (
+	lockListing = groupListing{
+		name: "locks", short: "Lists locks and elections, with their holders and waiters in order",
+		ask: inspectpb.CoordinationClient.Locks, titles: "NAME\tSTATE\tVALUE\tTOKEN",
+		cells: func(p *inspectpb.Participant) string {
+			return fmt.Sprintf("%s\t%s\t%d", strings.ToLower(p.State.String()),
+				cmp.Or(shown(p.Value), "-"), p.CreateRevision)
+		},
+	}
+	serviceListing = groupListing{
+		name: "services", short: "Lists services and their instances",
+		ask: inspectpb.CoordinationClient.Services, titles: "SERVICE\tADDRESS",
+		cells: func(p *inspectpb.Participant) string { return shown(p.Value) },
+	}
+)
+
+func (l groupListing) command(a *app) *cobra.Command {
+	return &cobra.Command{
+		Use:   l.name + " [PREFIX]",
+		Short: l.short,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return etcdctl.BadArgs("name at most one prefix")
+			}
+			q := &inspectpb.GroupsRequest{Limit: mostGroups}
+			if len(args) == 1 && args[0] != "" {
+				q.Key, q.RangeEnd = []byte(args[0]), []byte(client.GetPrefixRangeEnd(args[0]))
+			}
+			return l.run(a, cmd, q)
+		},
+	}
+}
+
+func (l groupListing) run(a *app, cmd *cobra.Command, q *inspectpb.GroupsRequest) error {
+	c, err := a.open(cmd, etcdctl.TextOrJSON)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	ctx, cancel := a.Timed(cmd)
+	defer cancel()
+	page, err := l.ask(inspectpb.NewCoordinationClient(c.ActiveConnection()),
+		client.WithRequireLeader(ctx), q, grpc.WaitForReady(true)) // a lone member has old holders
+	if status.Code(err) == codes.Unimplemented {
+		return errors.New("the server is an etcd, or an older cairn: " +
+			"use 'cairn get NAME/ --prefix --sort-by CREATE'")
+	} else if err != nil {
+		return client.ContextError(ctx, err)
+	}
+	encoded, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(page)
+	if err != nil {
+		return err
+	}
+	return a.print(view{json: json.RawMessage(encoded), simple: func(t *text) { l.print(t, page) }})
+}
+
+func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
+	var rows, notes text
+	if len(page.Groups) == 0 {
+		notes.line("No %s were found.", l.name)
+	} else {
+		rows.line("%s\tLEASE\tTIME LEFT\tRENEWED BY", l.titles)
+	}
+	for _, g := range page.Groups {
+		name := shown(string(g.Name))
+		for _, p := range g.Participants {
+			lease := "-\t-"
+			if p.Lease != 0 {
+				lease = fmt.Sprintf("%016x\t%v of %v", p.Lease,
+					(time.Duration(p.Left) * time.Millisecond).Round(time.Second),
+					time.Duration(p.Ttl)*time.Second)
+			}
+			rows.line("%s\t%s\t%s\t%s", name, l.cells(p), lease, cmp.Or(shown(p.Owner), "-"))
+		}
+		if rest := g.Count - int64(len(g.Participants)); rest > 0 {
+			notes.line("%s has %s.", name, counted(rest, "more key"))
+		}
+	}
+	if page.More {
+		notes.line("There may be more %s. Name a longer prefix.", l.name)
+	}
+	w := tabwriter.NewWriter(t, 0, 0, 2, ' ', 0)
+	_, _ = rows.WriteTo(w) // writes to memory do not fail
+	_ = w.Flush()
+	_, _ = notes.WriteTo(t)
+}
