@@ -1,5 +1,5 @@
 // The frame around all pages: the bar with the name of the cluster, the entries on the left, and what lies over a page.
-import { Activity, ChartLine, Gauge, KeyRound, LayoutDashboard, ScrollText, ShieldCheck } from "lucide-preact";
+import { Activity, ChartLine, Gauge, KeyRound, LayoutDashboard, Lock, ScrollText, ShieldCheck } from "lucide-preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { needsLogin, token } from "./api.ts";
 import { type Page, available, pageOf, pages } from "./pages.ts";
@@ -21,6 +21,7 @@ import { Audit } from "./pages/audit.tsx";
 import { Keys } from "./pages/keys.tsx";
 import { Limits } from "./pages/limits.tsx";
 import { Live } from "./pages/live.tsx";
+import { Locks } from "./pages/locks.tsx";
 import { Overview } from "./pages/overview.tsx";
 import { Prefixes } from "./pages/prefixes.tsx";
 import { Notes, Questions } from "./parts/dialog.tsx";
@@ -38,6 +39,7 @@ const views: Record<string, () => preact.JSX.Element> = {
   keys: Keys,
   prefixes: Prefixes,
   live: Live,
+  locks: Locks,
   access: Access,
   limits: Limits,
   audit: Audit,
@@ -48,6 +50,7 @@ const icons = {
   keys: KeyRound,
   prefixes: LayoutDashboard,
   live: Activity,
+  locks: Lock,
   access: ShieldCheck,
   limits: Gauge,
   audit: ScrollText,

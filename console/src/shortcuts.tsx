@@ -15,6 +15,7 @@ const goTo: Record<string, Page> = {
   k: "keys",
   p: "prefixes",
   l: "live",
+  c: "locks",
   a: "access",
   i: "limits",
   u: "audit",

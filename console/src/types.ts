@@ -244,3 +244,25 @@ export interface RangeAnswer {
   kvs?: KeyValue[];
   count?: Int64;
 }
+
+export interface GroupsPage {
+  groups?: Group[];
+  more?: boolean;
+}
+
+export interface Group {
+  name?: string;
+  participants?: Participant[];
+  count?: Int64;
+}
+
+export interface Participant {
+  key?: string;
+  state?: "HOLDER" | "LEADER" | "WAITING" | "INSTANCE";
+  value?: string;
+  create_revision?: Int64;
+  lease?: Int64;
+  ttl?: Int64;
+  left?: Int64;
+  owner?: string;
+}

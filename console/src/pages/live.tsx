@@ -123,7 +123,7 @@ export function WatcherTable({ of }: { of: { key?: Bytes; prefix?: Bytes } }) {
   );
 }
 
-const hexOf = (id: string) => BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, "0");
+export const hexOf = (id: string) => BigInt.asUintN(64, BigInt(id)).toString(16).padStart(16, "0");
 const idOf = (hex: string) => BigInt.asIntN(64, BigInt(`0x${hex}`)).toString();
 
 export function LeaseLink({ id }: { id: string }) {

@@ -10,6 +10,7 @@ export const en = {
     keys: "Keys",
     prefixes: "Prefixes",
     live: "Live",
+    locks: "Locks",
     access: "Access",
     limits: "Limits",
     audit: "Audit",
@@ -18,6 +19,7 @@ export const en = {
     keys: "What is stored, and who changed it.",
     prefixes: "What fills the database, and what is used most.",
     live: "Who watches, which leases end, and what changes now.",
+    locks: "Who holds a lock or leads, who waits, and which instances each service has.",
     access: "Who may read and write which keys.",
     limits: "How much users and prefixes may use.",
     audit: "Who did what, the newest first.",
@@ -53,7 +55,7 @@ export const en = {
   shortcuts: [
     ["Ctrl K", "search everywhere"],
     ["/", "go to the filter"],
-    ["g o", "Overview. k Keys, p Prefixes, l Live, a Access, i Limits, u Audit"],
+    ["g o", "Overview. k Keys, p Prefixes, l Live, c Locks, a Access, i Limits, u Audit"],
     ["j k", "next and previous row"],
     ["Enter", "open"],
     ["Backspace", "one level up"],
@@ -320,6 +322,19 @@ export const en = {
   mostOf: (p: string, share: number, what: string) => `${p} has ${share} % of all ${what.toLowerCase()}.`,
   watchLive: "Watch it live",
   limitIt: "Limit it",
+
+  // locks
+  locksAndElections: "Locks and elections",
+  services: "Services",
+  lockHolder: "Holder",
+  electionLeader: "Leader",
+  waitsAt: (place: number) => `Waiter ${place}`,
+  partOfLock: "You do not see all keys of this lock.",
+  fencingToken: "Fencing token",
+  withoutLease: "no lease",
+  noLocks: "No locks or elections were found.",
+  noServices: "No services were found.",
+  moreGroups: "There may be more. Enter a longer prefix.",
 
   // live
   events: "Events",

@@ -10,6 +10,7 @@ export const zh: Texts = {
     keys: "键",
     prefixes: "前缀",
     live: "实时",
+    locks: "锁",
     access: "权限",
     limits: "限额",
     audit: "审计",
@@ -18,6 +19,7 @@ export const zh: Texts = {
     keys: "存了什么，是谁修改的。",
     prefixes: "哪些前缀占用空间，哪些访问最多。",
     live: "当前的监听、租约和变更。",
+    locks: "谁持有锁或担任领导者，谁在等待，以及各服务有哪些实例。",
     access: "谁可以读写哪些键。",
     limits: "用户和前缀的用量上限。",
     audit: "谁做了什么，最新的在前。",
@@ -53,7 +55,7 @@ export const zh: Texts = {
   shortcuts: [
     ["Ctrl K", "全局搜索"],
     ["/", "跳到筛选框"],
-    ["g o", "概览；k 键、p 前缀、l 实时、a 权限、i 限额、u 审计"],
+    ["g o", "概览；k 键、p 前缀、l 实时、c 锁、a 权限、i 限额、u 审计"],
     ["j k", "下一行、上一行"],
     ["Enter", "打开"],
     ["Backspace", "上一级"],
@@ -317,6 +319,19 @@ export const zh: Texts = {
   mostOf: (p, share, what) => `${p} 占全部${what}的 ${share} %。`,
   watchLive: "实时查看",
   limitIt: "设置限额",
+
+  // 锁
+  locksAndElections: "锁与选举",
+  services: "服务",
+  lockHolder: "持有者",
+  electionLeader: "领导者",
+  waitsAt: (place) => `等待第 ${place} 位`,
+  partOfLock: "你看不到这把锁的全部键。",
+  fencingToken: "防护令牌",
+  withoutLease: "无租约",
+  noLocks: "没有找到锁或选举。",
+  noServices: "没有找到服务。",
+  moreGroups: "可能还有更多，请输入更长的前缀。",
 
   // 实时
   events: "事件",

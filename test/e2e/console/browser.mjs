@@ -12,7 +12,7 @@ const root = process.getuid() === 0;
 export const browser = await chromium.launch({
   executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
   // Without a graphics card, Chromium would emulate one.
-  args: ["--disable-gpu", ...(root ? ["--no-sandbox"] : [])],
+  args: ["--disable-gpu", "--disable-quic", ...(root ? ["--no-sandbox"] : [])],
 });
 
 /** Errors of all pages, such as a script that the security policy refused. */

@@ -20,6 +20,8 @@ export async function work() {
     const { ID } = await call("v3/lease/grant", { TTL });
     await put(name, "10.0.0.5:8080", ID);
   }
+  const { ID } = await call("v3/lease/grant", { TTL: 3600 });
+  await put(`election/mailer/${ID}`, "node-1", ID);
   await call("cairn/v1/limits/set", { kind: "prefix", name: base64("app/"), maxKeys: 20, writesPerSecond: 200 });
   await call("cairn/v1/limits/set", { kind: "prefix", name: base64("registry/events/"), maxBytes: 400_000 });
   await call("v3/auth/role/add", { name: "payments" });
