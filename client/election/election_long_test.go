@@ -28,14 +28,14 @@ func TestALeaderThatLosesItsLease(t *testing.T) {
 			}
 			leases, err := admin.Leases(ctx)
 			require.NoError(t, err)
-			_, err = admin.Revoke(ctx, leases.Leases[0].ID)
+			_, err = admin.Revoke(soon(t), leases.Leases[0].ID)
 			require.NoError(t, err)
 			if times == 1 { // the server tells it
-				_, err := h.Guarded().Put(ctx, "e/state", "")
+				_, err := h.Guarded().Put(soon(t), "e/state", "")
 				require.Equal(t, client.ErrGuard, err)
 				return err
 			}
-			<-ctx.Done() // with the next renewal
+			<-ctx.Done()
 			require.ErrorIs(t, context.Cause(ctx), lock.ErrLost)
 			return ctx.Err()
 		})

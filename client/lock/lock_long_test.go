@@ -132,10 +132,12 @@ func TestALostLock(t *testing.T) {
 	value, err := next.GetValue(soon(t), "result")
 	require.NoError(t, err)
 	require.Equal(t, "1", value)
+	<-held.Context().Done()
 	require.NoError(t, held.Release())
 	require.NoError(t, held.Release())
-	require.Equal(t, lock.ErrReleased, context.Cause(held.Context()))
+	require.Equal(t, lock.ErrLost, context.Cause(held.Context()))
 	require.NoError(t, other.Release())
+	require.Equal(t, lock.ErrReleased, context.Cause(other.Context()))
 }
 
 func TestALockAndAMutexExcludeEachOther(t *testing.T) {
