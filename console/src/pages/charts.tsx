@@ -8,6 +8,7 @@ import { Load } from "../parts/small.tsx";
 import { happening } from "../texts/server.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport } from "../types.ts";
+import { colorsOf } from "./colors.ts";
 import { nameOf } from "./members.ts";
 import { extend, type Hour, type Measure, newest, noHour, periods } from "./timelines.ts";
 
@@ -40,12 +41,13 @@ export function Charts({ r, hour }: { r: ClusterReport; hour?: Hour }) {
   const members = r.members ?? [];
   const h = hour ?? noHour;
   const without = members.filter((m) => !m.error && !h.members.has(m.id));
+  const colors = colorsOf(members);
   const linesOf = (measure: Measure) =>
-    members.flatMap((m, color) => {
+    members.flatMap((m, i) => {
       const points = h.members.get(m.id);
       if (!points) return [];
       const values = h.times.map((time) => points.get(time)?.[measure] ?? null);
-      return { name: nameOf(m), color, values, now: newest(h, m.id)?.[measure] ?? null };
+      return { name: nameOf(m), color: colors[i], values, now: newest(h, m.id)?.[measure] ?? null };
     });
   const lines = useMemo(() => charts.map(([measure]) => linesOf(measure)), [h, members.map(nameOf).join()]);
   const alarms = members.flatMap((m) => m.alarms ?? []);

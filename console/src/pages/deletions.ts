@@ -1,7 +1,8 @@
 // Finds the deleted keys of a prefix in the history that compaction has left, and brings them back.
 import { CallError, call, type Int64, num, socket } from "../api.ts";
-import { type Bytes, fromBase64, range } from "../bytes.ts";
-import type { KeyValue, RangeAnswer } from "../types.ts";
+import { type Bytes, fromBase64 } from "../bytes.ts";
+import type { Interval, KeyValue, RangeAnswer } from "../types.ts";
+import { readableParts } from "./ranges.ts";
 import { inSteps, steps, unmade } from "./steps.ts";
 
 export interface Deleted {
@@ -33,8 +34,8 @@ interface WatchAnswer {
 }
 
 /** replay watches the deletions after a revision, until the member says that it has sent all. */
-async function replay(prefix: Bytes, compacted: number, signal: AbortSignal): Promise<Deletions> {
-  const now = await call<RangeAnswer>("v3/kv/range", { ...range(prefix), count_only: true }, signal);
+async function replay(part: Interval, compacted: number, signal: AbortSignal): Promise<Deletions> {
+  const now = await call<RangeAnswer>("v3/kv/range", { ...part, count_only: true }, signal);
   if (num(now.header.revision) <= compacted) return { keys: [], compacted, omitted: 0 };
   const keys = new Map<string, Deleted>(); // the oldest first
   const oldest = keys.values();
@@ -64,12 +65,12 @@ async function replay(prefix: Bytes, compacted: number, signal: AbortSignal): Pr
     }
   };
   const options = { start_revision: String(compacted + 1), filters: ["NOPUT"], prev_kv: true, fragment: true };
-  const request = { create_request: { ...range(prefix), ...options } };
+  const request = { create_request: { ...part, ...options } };
   await socket("v3/watch", request, AbortSignal.any([signal, stop.signal]), take).finally(() => clearInterval(timer));
   if (!last) throw new CallError("the member does not answer", 14);
-  if (num(last.compact_revision) > compacted) return replay(prefix, num(last.compact_revision), signal);
+  if (num(last.compact_revision) > compacted) return replay(part, num(last.compact_revision), signal);
   if (last.canceled) throw new CallError(last.cancel_reason ?? "", 2);
-  return { keys: [...keys.values()].sort((a, b) => b.revision - a.revision), compacted, omitted };
+  return { keys: [...keys.values()], compacted, omitted };
 }
 
 async function readAll(requests: object[], signal?: AbortSignal): Promise<(KeyValue | undefined)[]> {
@@ -89,7 +90,14 @@ async function markExpired(keys: Deleted[], signal?: AbortSignal): Promise<Delet
 
 /** findDeleted returns the keys that were deleted and do not exist now. */
 export async function findDeleted(prefix: Bytes, signal: AbortSignal): Promise<Deletions> {
-  const found = await replay(prefix, 0, signal);
+  const found: Deletions = { keys: [], compacted: 0, omitted: 0 };
+  for (const part of await readableParts(prefix, signal)) {
+    const next = await replay(part, found.compacted, signal);
+    const all = [...found.keys, ...next.keys].sort((a, b) => b.revision - a.revision);
+    found.keys = all.slice(0, maxDeleted);
+    found.compacted = next.compacted;
+    found.omitted = Math.max(found.omitted, next.omitted, all[maxDeleted]?.revision ?? 0);
+  }
   const keys: Deleted[] = [];
   for (const part of steps(found.keys, (k) => k.key.length)) {
     const requests = part.map(({ key }) => ({ key, keys_only: true }));

@@ -1,9 +1,11 @@
 // Changes of one member. Each one asks first, and the question names the cluster.
 import { signal } from "@preact/signals";
 import { call, callWith } from "../api.ts";
+import { show } from "../bytes.ts";
 import { editing, refreshCluster } from "../cluster.ts";
 import { ask, tell, tellError } from "../parts/dialog.tsx";
 import type { Action } from "../parts/small.tsx";
+import { route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Member } from "../types.ts";
 
@@ -11,7 +13,10 @@ import type { ClusterReport, Member } from "../types.ts";
 export const adding = signal<{ old?: Member } | undefined>(undefined);
 
 export const mayChange = (r: ClusterReport) => editing.value && !!r.root;
-export const nameOf = (m: Member) => m.name || m.id;
+/** joinsAs returns the name that the user has just given to a member which has not started. */
+export const joinsAs = (m: Member) =>
+  !m.name && route.value.params.id === m.id ? show(route.value.params.name ?? "") : "";
+export const nameOf = (m: Member) => m.name || joinsAs(m) || m.id;
 const idOf = (m: Member) => BigInt(`0x${m.id}`).toString();
 
 const settleWithin = 15_000;

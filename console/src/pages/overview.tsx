@@ -11,8 +11,9 @@ import { finding, happening } from "../texts/server.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Finding, Happening, Member } from "../types.ts";
 import { Charts, useHour } from "./charts.tsx";
+import { colorsOf } from "./colors.ts";
 import { AddMember, Joining } from "./join.tsx";
-import { actions, adding, mayChange, nameOf } from "./members.ts";
+import { actions, adding, joinsAs, mayChange, nameOf } from "./members.ts";
 import { type Hour, newest, noHour } from "./timelines.ts";
 
 export function Overview() {
@@ -21,8 +22,13 @@ export function Overview() {
 }
 
 function Report({ r }: { r: ClusterReport }) {
-  const findings = grouped(r.findings ?? []);
   const members = r.members ?? [];
+  const colors = colorsOf(members);
+  const joining = members.find(joinsAs); // its steps say what to do
+  const found = (r.findings ?? []).filter(
+    (f) => f.severe || f.code !== "not-started" || !joining || !f.where?.includes(joining.id),
+  );
+  const findings = grouped(found);
   const tls = members.some((m) => m.certificate_ends);
   const hour = useHour();
   const happenings = once(r.happenings ?? []).filter((h) => h.code !== "election"); // "leader" tells of it
@@ -32,7 +38,7 @@ function Report({ r }: { r: ClusterReport }) {
     <>
       <header class="head">
         <h1 class={stopped ? "bad" : ""}>
-          <HealthIcon of={stopped ? "bad" : healthOf(r.findings ?? [])} />
+          <HealthIcon of={stopped ? "bad" : healthOf(found)} />
           {stopped || (findings.length > 0 ? t.worksBut(findings.length) : t.works)}
         </h1>
         <p class="quiet">
@@ -75,12 +81,13 @@ function Report({ r }: { r: ClusterReport }) {
                 <th>{t.versionOf}</th>
                 {tls && <th class="n">{t.certificateEnds}</th>}
                 <th class="n">{t.up}</th>
+                <th>{t.address}, ID</th>
                 <td />
               </tr>
             </thead>
             <tbody>
               {members.map((m, i) => (
-                <MemberRow key={m.id} m={m} r={r} tls={tls} color={i} />
+                <MemberRow key={m.id} m={m} r={r} tls={tls} color={colors[i]} />
               ))}
             </tbody>
           </table>
@@ -198,7 +205,11 @@ function MemberRow({ m, r, tls, color }: { m: Member; r: ClusterReport; tls: boo
         <Swatch color={color} /> <strong>{nameOf(m)}</strong>{" "}
         {m.id === r.member && <span class="quiet">({t.here})</span>}
       </td>
-      {m.error ? (
+      {!m.name ? (
+        <td colSpan={tls ? 10 : 9} class="quiet">
+          {t.notStarted}
+        </td>
+      ) : m.error ? (
         <td colSpan={tls ? 10 : 9}>
           <span class="state bad">
             <HealthIcon of="bad" />
@@ -209,6 +220,11 @@ function MemberRow({ m, r, tls, color }: { m: Member; r: ClusterReport; tls: boo
       ) : (
         <MemberFigures m={m} r={r} tls={tls} />
       )}
+      <td class="mono quiet small">
+        {(m.client_urls ?? m.peer_urls)?.[0]?.replace(/^https?:\/\//, "")}
+        <br />
+        {m.id}
+      </td>
       <td>
         <Menu label={t.actionsOf(nameOf(m))} actions={actions(m, r)} />
       </td>

@@ -14,6 +14,7 @@ import type { KeyValue, KeysPage, RangeAnswer, Row, WatchersPage } from "../type
 import { download } from "../value/view.tsx";
 import { DeletedKeys } from "./deleted.tsx";
 import { readExport } from "./exportfile.ts";
+import { readableParts } from "./ranges.ts";
 import { inSteps, unmade } from "./steps.ts";
 
 type Job = "delete" | "copy" | "rename";
@@ -44,21 +45,22 @@ export function subtreeActions(prefix: Bytes, keys: number): Action[] {
 
 const atOnce = 500; // keys of a page of values
 
-/** valuesOf gives all keys below a prefix with their values, at one revision. */
+/** valuesOf gives the readable keys below a prefix with their values, at one revision. */
 async function* valuesOf(prefix: Bytes, revision = 0): AsyncGenerator<KeyValue[]> {
-  const all = range(prefix);
-  for (let from = all.key; ; ) {
-    const a: RangeAnswer & { more?: boolean } = await call("v3/kv/range", {
-      key: from,
-      range_end: all.range_end,
-      limit: String(atOnce),
-      revision: String(revision),
-    });
-    revision ||= num(a.header.revision);
-    const kvs = a.kvs ?? [];
-    if (kvs.length > 0) yield kvs;
-    if (!a.more) return;
-    from = toBase64(`${fromBase64(kvs.at(-1)!.key)}\0`);
+  for (const all of await readableParts(prefix)) {
+    for (let from = all.key; ; ) {
+      const a: RangeAnswer & { more?: boolean } = await call("v3/kv/range", {
+        key: from,
+        range_end: all.range_end,
+        limit: String(atOnce),
+        revision: String(revision),
+      });
+      revision ||= num(a.header.revision);
+      const kvs = a.kvs ?? [];
+      if (kvs.length > 0) yield kvs;
+      if (!a.more) break;
+      from = toBase64(`${fromBase64(kvs.at(-1)!.key)}\0`);
+    }
   }
 }
 

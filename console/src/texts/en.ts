@@ -152,6 +152,7 @@ export const en = {
   versionOf: "Version",
   up: "Uptime",
   here: "here",
+  notStarted: "not started yet",
   noAnswer: "does not answer",
   happened: "What happened",
   actionsOf: (name: string) => `Actions for ${name}`,

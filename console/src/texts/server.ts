@@ -96,6 +96,26 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     "存放日志的磁盘，同步时间应低于 10 毫秒。",
   ],
   "wrong-secret": (v) => [`未连接到 ${v.peer}：集群密钥不一致`, "给所有成员配置相同的 --cluster-secret-file。"],
+  "upgrade-unfinished": () => [
+    "升级尚未完成：仍可回退到上一个版本，各成员还不能区分不同的历史",
+    "确定不再回退后，请运行 cairn ctl upgrade finish。",
+  ],
+  "several-histories": (v) => [
+    `各成员的历史不同，彼此不交换日志：${v.histories}`,
+    "不要删除任何数据：每一份都可能是唯一的副本。请选定正确的数据，再按 docs/guide/cluster.md 操作。",
+  ],
+  "several-member-lists": (v) => [
+    `各成员的成员列表不一致：${v.lists}`,
+    "请给所有成员相同的 --max-learners，并替换列表与 Leader 不同的成员。",
+  ],
+  "older-copy": (v) => [
+    `数据是较旧的副本，在联系上 ${v.awaited} 之前不参与投票`,
+    "请启动所有投票成员。如果有成员永久丢失，请参阅 docs/guide/cluster.md。",
+  ],
+  moved: (v) => [
+    `实际的 peer 地址是 ${v.actual}，但成员列表中是 ${v.listed}`,
+    "请更新成员列表。如果没有 Leader，先在 --initial-cluster 中写入所有新地址，再启动各成员。",
+  ],
 };
 
 export function finding(f: Finding): { what: string; advice?: string } {

@@ -1,11 +1,12 @@
 // Changes a value: the difference first, then a save that happens only if nobody was faster.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Bytes, fromText, show, toText } from "../bytes.ts";
 import { count } from "../format.ts";
 import { type Key, getKey, putKey } from "../kv.ts";
 import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
 import { t } from "../texts/texts.ts";
 import { Compare } from "./compare.tsx";
+import { formOf } from "./editable.ts";
 import { type Format, isJSON } from "./formats.ts";
 
 /** Drafts stay in this tab until they are saved or dropped. */
@@ -45,6 +46,7 @@ export function Edit({
   const [busy, setBusy] = useState(false);
   const [valid, setValid] = useState(true);
   const before = toText(seen.value) ?? "";
+  const form = useMemo(() => formOf(text.current, format), [seen, format]);
   const check = () => setValid(format !== "json" || isJSON(text.current));
 
   const save = async () => {
@@ -96,13 +98,13 @@ export function Edit({
       </div>
       <Compare
         key={seen.modified}
-        before={before}
-        after={text.current}
+        before={form.shown(before)}
+        after={form.shown(text.current)}
         format={format}
         label={t.value}
         onChange={(value) => {
-          text.current = value;
-          drafts.set(of.key, { seen, text: value });
+          text.current = form.stored(value);
+          drafts.set(of.key, { seen, text: text.current });
           check();
         }}
       />

@@ -6,7 +6,7 @@ import { yaml } from "@codemirror/lang-yaml";
 import { HighlightStyle, bracketMatching, indentUnit, syntaxHighlighting } from "@codemirror/language";
 import { MergeView, unifiedMergeView } from "@codemirror/merge";
 import { search, searchKeymap } from "@codemirror/search";
-import { EditorState, type Extension } from "@codemirror/state";
+import { EditorState, type Extension, Text } from "@codemirror/state";
 import { EditorView, drawSelection, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 import type { Format } from "./formats.ts";
@@ -52,6 +52,8 @@ export function open(host: HTMLElement, o: EditorOptions): () => void {
   root.replaceChildren(parent);
   const language = o.format === "json" ? json() : o.format === "yaml" ? yaml() : [];
   const shared: Extension = [
+    EditorState.lineSeparator.of("\n"), // otherwise each \r is lost
+    EditorView.clipboardInputFilter.of((text) => (o.after.includes("\r") ? text : text.replaceAll("\r\n", "\n"))),
     lineNumbers(),
     highlightSpecialChars(),
     drawSelection(),
@@ -76,7 +78,11 @@ export function open(host: HTMLElement, o: EditorOptions): () => void {
   // Who edits needs all lines.
   const collapseUnchanged = o.readOnly ? { margin: 3, minSize: 12 } : undefined;
   if (host.clientWidth < 700) {
-    const merge = unifiedMergeView({ original: o.before, mergeControls: false, collapseUnchanged });
+    const merge = unifiedMergeView({
+      original: Text.of(o.before.split("\n")),
+      mergeControls: false,
+      collapseUnchanged,
+    });
     const view = new EditorView({ parent, root, doc: o.after, extensions: [shared, own, merge] });
     if (!o.readOnly) view.focus();
     return () => view.destroy();

@@ -89,6 +89,24 @@ test("an edit is one new version, and the lease stays", async () => {
   await until(async () => (await get("leased")).value.toString() === "old", "the old value is back");
 });
 
+test("an edit changes only what was typed", async () => {
+  for (const [i, [old, line, want]] of [
+    ["a=1\r\nb=2\r\n", "b=2", "a=1\r\nb=27\r\n"],
+    ["a\rx\r\nb=2\n", "b=2", "a\rx\r\nb=27\n"],
+    ['{"a":"x y","b":2.0}', '"b": 2.0', '{"a":"x y","b":2.07}'],
+  ].entries()) {
+    await put(`ends${i}`, old);
+    const page = await open(`keys?k=ends${i}`);
+    await edit(page);
+    await page.locator(".cm-merge-b .cm-line", { hasText: line }).click();
+    for (const key of ["End", "7"]) await page.keyboard.press(key);
+    await page.locator(".cm-merge-b .cm-changedLine").waitFor();
+    await page.keyboard.press("Control+S");
+    await page.getByText("Saved as revision").waitFor();
+    assert.equal((await get(`ends${i}`)).value.toString(), want);
+  }
+});
+
 test("who was faster is not overwritten", async () => {
   await put("shared", "one");
   const page = await open("keys?k=shared");

@@ -66,9 +66,10 @@ test("a member is added, and removed before it has started", async () => {
   await page.getByRole("button", { name: "Add a member" }).press("Enter");
   assert.match(await page.getByLabel("Peer URL").getAttribute("placeholder"), /^https:/);
   await add(page, "m4", peer4);
-  const id = BigInt((await list()).find((m) => m.isLearner).ID).toString(16);
-  await choose(page, id, "Remove from the cluster");
-  await confirm(page, `Remove ${id}`);
+  await page.getByRole("row", { name: /^m4 not started yet/ }).waitFor();
+  assert.equal(await page.locator(".finding", { hasText: "member remove" }).count(), 0);
+  await choose(page, "m4", "Remove from the cluster");
+  await confirm(page, "Remove m4");
   await are("m1 m2 m3");
 });
 

@@ -30,6 +30,17 @@ test("a user sees what the user may read, and nothing else", async () => {
   await signIn(page, "ann", "pebble");
   await page.getByRole("treeitem").getByText("app/").waitFor();
   assert.doesNotMatch(await page.locator("main").innerText(), /secret/);
+  const menu = async (name) => {
+    await page.getByRole("button", { name: "Actions for these keys" }).click();
+    await page.getByRole("button", { name }).click();
+  };
+  const [file] = await Promise.all([page.waitForEvent("download"), menu("Export")]);
+  assert.ok((await (await file.createReadStream()).toArray()).join("").includes(base64("app/color")));
+  await put("app/gone", "1");
+  await call("v3/kv/deleterange", { key: base64("app/gone") });
+  await menu("Deleted keys");
+  await page.getByRole("row", { name: "app/gone" }).waitFor();
+  await page.keyboard.press("Escape");
   await page.goto(page.url().replace(/#.*/, "#/keys?k=secret/door"));
   await page.getByText("You may not see or do this.").waitFor();
   await page.getByRole("button", { name: "ann" }).waitFor();
