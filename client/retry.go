@@ -15,6 +15,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
 // The client repeats failed calls by these rules:
@@ -118,7 +120,8 @@ func (c *Client) judge(
 	if isMessage(err, rpctypes.ErrGRPCNoLeader) && requiresLeader(ctx) && !repeat {
 		return giveUp // the caller does not want to wait for an election
 	}
-	if isMessage(err, rpctypes.ErrGRPCNoLeader) || isMessage(err, errDropped) {
+	if isMessage(err, rpctypes.ErrGRPCNoLeader) || isMessage(err, errDropped) ||
+		refusal.Is(err) {
 		return tryAgain // rejected before it was proposed
 	}
 	switch status.Code(err) {

@@ -91,6 +91,10 @@
 # Refuse to add or remove a member if that could cost the cluster its majority.
 #strict-reconfig-check: true
 
+# While this member cannot serve, refuse calls and end watches, so that clients retry on other
+# members.
+#redirect-clients: true
+
 # Maximum number of learners in the cluster. Set it to the same value on all members.
 #max-learners: 1
 

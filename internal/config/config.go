@@ -62,6 +62,8 @@ type Config struct {
 	TakeOver string
 	// StrictReconfigCheck rejects changes of members that would cost the cluster its majority.
 	StrictReconfigCheck bool
+	// RedirectClients lets a member that cannot serve send its clients to other members.
+	RedirectClients bool
 	// MaxLearners is the largest number of learners in the cluster. All members must have the same
 	// value.
 	MaxLearners int
@@ -324,6 +326,7 @@ func Default() Config {
 			Insecure:         true,
 		},
 		StrictReconfigCheck: true,
+		RedirectClients:     true,
 		MaxLearners:         1,
 
 		HeartbeatInterval:      100 * time.Millisecond,

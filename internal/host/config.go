@@ -31,6 +31,8 @@ type Config struct {
 	SlowApply time.Duration
 	// Sessions receives logins and logouts in the order of the log. It may be nil.
 	Sessions Sessions
+	// Caller tells who makes a read or a write. Without it, a sick member refuses nobody.
+	Caller func(context.Context) wire.Caller
 
 	DataDir string
 	FS      vfs.FS

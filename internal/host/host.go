@@ -77,6 +77,8 @@ type Host struct {
 	olderCopy    atomic.Pointer[replica.OlderCopy]
 	formatRaised bool // belongs to the applier
 
+	healthChange atomic.Pointer[chan struct{}] // see Health
+
 	oldLogIndexed chan struct{} // closed by indexOldLog
 }
 
@@ -103,6 +105,7 @@ func Start(cfg Config) (*Host, error) {
 	h.oldLogIndexed = make(chan struct{})
 	h.cfg.Machine, h.cfg.Recovered = nil, nil // they are large, and the host outlives them
 	h.tenure.Store(newLeaderTenure())
+	h.healthChange.Store(new(make(chan struct{})))
 	h.tickets.New = newTicket
 	if err := h.replay(cfg.Recovered); err != nil && !h.haltAt(err) {
 		return nil, err

@@ -17,6 +17,8 @@ type lifecycle struct {
 	failure  atomic.Pointer[error]         // why this member cannot write any more
 	halt     atomic.Pointer[engine.Damage] // see haltAt
 
+	logFailed chan error // has space for the first error
+
 	ctx     context.Context // ends with Stop
 	cancel  context.CancelFunc
 	stop    <-chan struct{} // of ctx
@@ -25,7 +27,8 @@ type lifecycle struct {
 }
 
 func newLifecycle() *lifecycle {
-	l := &lifecycle{ready: make(chan struct{}), departed: make(chan struct{})}
+	l := &lifecycle{ready: make(chan struct{}), departed: make(chan struct{}),
+		logFailed: make(chan error, 1)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.stop = l.ctx.Done()
 	return l

@@ -210,6 +210,7 @@ func (m *Metrics) observe(h *Host) {
 		})
 	gauge("cairn_disk_full", "1 while this member refuses writes because a disk is full.",
 		func() float64 { return flag(h.DiskFull()) })
+	h.registerHealth(m.reg)
 	m.reg.MustRegister(alarmCollector{h}, memberCollector{h}, versionCollector{h}, diskCollector{h})
 	constant("etcd_server_version", "server_version", h.cfg.Version)
 	constant("etcd_server_go_version", "server_go_version", runtime.Version())

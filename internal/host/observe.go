@@ -23,6 +23,8 @@ func (h *Host) observe(e replica.Event) {
 			"leader", e.Leader.String(), "silence", e.Silence.String())
 	case *replica.TransferStarted:
 		log.Info("leadership is handed over", "to", e.To.String(), "why", e.Why)
+	case *replica.HealthChanged:
+		h.healthChanged(e)
 	case *replica.LogStalled:
 		log.Error("the log cannot be written: this member does not lead until it can", "waiting",
 			e.Waiting.String())

@@ -26,7 +26,7 @@ func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, 
 	err := ctx.Err()
 	for err == nil {
 		a.Peers, a.Failed = h.abilities(), h.Failed()
-		t := h.ticket()
+		t := h.ticketFor(ctx)
 		v := h.shared.Admit(&t.Ticket, &a, h.machine())
 		if v == (replica.Verdict{}) {
 			h.log.proposed.raise()

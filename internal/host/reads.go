@@ -16,7 +16,7 @@ func (h *Host) Read(ctx context.Context) error {
 		return err
 	}
 	h.reads.Add(1)
-	t := h.ticket()
+	t := h.ticketFor(ctx)
 	if !h.loopBox.put(readRequest{t}) {
 		return wire.ErrStopped
 	}

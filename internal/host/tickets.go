@@ -19,11 +19,15 @@ type ticket struct {
 	// The answer and Notify both set met. The second of them calls ready.
 	met   atomic.Bool
 	ready func()
+
+	ctx       context.Context    // of ticketFor
+	askCaller func() wire.Caller // made once, for Ticket.Caller
 }
 
 func newTicket() any {
 	t := &ticket{done: make(chan struct{}, 1)}
 	t.Owner = t
+	t.askCaller = func() wire.Caller { return t.host.cfg.Caller(t.ctx) }
 	return t
 }
 
@@ -41,7 +45,7 @@ func (h *Host) release(t *ticket) {
 	t.answer = replica.Answer{}
 	t.result = machine.Result{}
 	t.Ticket = replica.Ticket{Owner: t}
-	t.ready = nil
+	t.ready, t.ctx = nil, nil
 	t.met.Store(false)
 	h.tickets.Put(t)
 }

@@ -121,4 +121,10 @@ func logError(err error) error {
 func (h *Host) fail(log bool, err error) {
 	h.life.fail(err)
 	h.loopBox.put(failed{log, err})
+	if log {
+		select {
+		case h.life.logFailed <- err:
+		default:
+		}
+	}
 }

@@ -61,6 +61,9 @@ type Verdict struct {
 // Admit decides whether this member takes a request, and queues its command. t is nil if nobody
 // waits for the effect. m is the machine in use.
 func (s *Shared) Admit(t *Ticket, a *Attempt, m *machine.Machine) Verdict {
+	if err := s.redirectWrite(t, a); err != nil {
+		return Verdict{Err: err}
+	}
 	v := m.View()
 	if verdict := s.checkSpace(int64(a.Cost), v, a.Done); verdict != (Verdict{}) {
 		return verdict

@@ -49,6 +49,8 @@ type Settings struct {
 	StrictChecks bool
 	// Archived keeps old log for the archive (--archive).
 	Archived bool
+	// RedirectClients lets a member that cannot serve send its clients away (--redirect-clients).
+	RedirectClients bool
 }
 
 // Config is what a Replica starts with.

@@ -50,7 +50,7 @@
 // with a [Ticket], and gets one [Answer].
 //
 // An error of Admit means that the command has no effect. An error in an Answer to a command means
-// that its outcome is not known.
+// that its outcome is not known, unless it is a refusal or wire.ErrTimeoutUnsent.
 //
 // # Invariants
 //

@@ -18,6 +18,8 @@ const (
 	slowWrite   = 80 * time.Millisecond
 	slowTime    = 600 * time.Millisecond
 	slowSamples = 3
+	// rememberPace is for how long a slow write of a quorum counts.
+	rememberPace = 10 * time.Second
 )
 
 // health is whether this member can do a leader's work.
@@ -34,17 +36,37 @@ type health struct {
 
 	writes []write // under way, the oldest first
 	slow   slowness
+	pace   pace
 }
 
 // write is an append job under way.
 type write struct {
-	last uint64 // its last entry, 0 if it has none
+	began time.Duration // only of a write with entries
+	last  uint64        // its last entry, 0 if it has none
 	// lateSince is since when this write is late, 0 if it is not. A write with entries is late once
 	// the cluster has committed them without this member: that shows that the disk here is slower
 	// than the others'. If all are slow, no other leader would be better. A write without entries
 	// is late from its beginning: it is small, and no entry can show how fast the others are.
 	lateSince time.Duration
 }
+
+// pace is the longest recent time that a quorum has needed for a write.
+type pace struct{ took, until time.Duration }
+
+func (p *pace) measure(now time.Duration, writes []write) {
+	if now >= p.until {
+		p.took = 0
+	}
+	for _, w := range writes {
+		if took := cmp.Or(w.lateSince, now) - w.began; w.last != 0 && took >= p.took {
+			*p = pace{took, now + rememberPace}
+		}
+	}
+}
+
+// tolerance is how late a write may be if all disks are equally slow: it can wait for the write
+// before it.
+func (p *pace) tolerance() time.Duration { return 2 * p.took }
 
 // slowness counts writes that were late one after the other.
 type slowness struct {
@@ -88,6 +110,7 @@ func (h *health) failure() *Failure { return cmp.Or(h.failed, h.damage.halted, h
 // standAside follows a new failure: another member has to lead, and to answer reads.
 func (r *Replica) standAside() {
 	r.mayLead()
+	r.releaseAfterFailure()
 	if err := r.cutOff(); err != nil {
 		r.failReads(err)
 	}
@@ -115,7 +138,7 @@ func (r *Replica) corruptOrNot() {
 func (r *Replica) writeBegan(now time.Duration, j *AppendJob) {
 	w := write{lateSince: now}
 	if n := len(j.Entries); n > 0 {
-		w = write{last: j.Entries[n-1].GetIndex()}
+		w = write{began: now, last: j.Entries[n-1].GetIndex()}
 	}
 	r.writes = append(r.writes, w)
 }
@@ -135,6 +158,7 @@ func (r *Replica) otherWritesCommitted(now time.Duration) {
 
 // written takes note that the oldest write is durable.
 func (r *Replica) written(now time.Duration) {
+	r.serving.logLate, r.serving.writeTicks = false, 0
 	w := r.writes[0]
 	r.writes = append(r.writes[:0], r.writes[1:]...)
 	if len(r.writes) > 0 && r.writes[0].last == 0 {
@@ -145,7 +169,7 @@ func (r *Replica) written(now time.Duration) {
 		r.event(&LogRecovered{})
 		r.mayLead()
 	}
-	if r.leadTerm == 0 || !r.slow.tooSlow(now, w) {
+	if r.leadTerm == 0 || r.pace.tolerance() > stallTime || !r.slow.tooSlow(now, w) {
 		return
 	}
 	if to := r.node.Successor(); to != 0 {
@@ -156,10 +180,11 @@ func (r *Replica) written(now time.Duration) {
 
 // watchDisk gives up leadership when the log does not answer while those of other members do.
 func (r *Replica) watchDisk(now time.Duration) {
+	r.pace.measure(now, r.writes)
 	if r.stalled || len(r.writes) == 0 || sabotage.On(r.cfg.Sabotage.StalledLeaders) {
 		return
 	}
-	if w := r.writes[0]; w.lateSince == 0 || now-w.lateSince < stallTime {
+	if w := r.writes[0]; w.lateSince == 0 || now-w.lateSince < max(stallTime, r.pace.tolerance()) {
 		return
 	}
 	r.stalled = true

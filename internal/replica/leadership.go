@@ -33,6 +33,8 @@ type Status struct {
 	Published bool
 	// Failure is why this member cannot write now, nil if it can.
 	Failure *Failure
+	// Health is whether this member can serve its clients.
+	Health wire.Health
 }
 
 // Failure is why a member cannot write.
@@ -99,6 +101,9 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 		r.shared.withDeadlines(func(d *Deadlines) { d.RenewAll(now) })
 	}
 	r.leaderIsEtcd = n.Leader != 0 && !r.runsCairn(n.Leader)
+	if x := r.leases.renewal; x != nil && !x.answered { // a renewal may take effect twice
+		r.leases.waiting, r.leases.renewal = append(r.leases.waiting, x.requests...), nil
+	}
 	r.leases.waiting = append(r.leases.waiting, r.leases.next...)
 	r.leases.next, r.leases.again = nil, true
 	r.transfersDone()
@@ -171,6 +176,7 @@ func (r *Replica) status() Status {
 		Removed:     r.members.removed,
 		Published:   r.open,
 		Failure:     r.failure(),
+		Health:      r.serving.health,
 	}
 }
 

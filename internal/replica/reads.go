@@ -29,7 +29,10 @@ type reads struct {
 // Read answers t once the view holds everything that was acknowledged before.
 func (r *Replica) Read(t *Ticket) {
 	rs := &r.reads
-	err := r.closed
+	err := redirect(t, r.serving.health)
+	if err == nil {
+		err = r.closed
+	}
 	if err == nil {
 		err = r.cutOff()
 	}

@@ -48,6 +48,7 @@ type Replica struct {
 	snapshots
 	versions
 	comparisons
+	serving   serving
 	measured  measurement
 	history   history
 	withheld  withheld
@@ -138,6 +139,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.node.Tick(now)
 	r.tickLeaseClock(now)
 	r.watchDisk(now)
+	r.measureProgress(now)
 	r.resumeWriting(now)
 	r.reportDamage(now)
 	r.expireTransfers(now)
@@ -155,6 +157,9 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.answers = r.shared.Expire(now, wire.ErrTimeout, r.answers[:0])
 	for i := range r.answers {
 		r.answers[i].Err = r.timeoutError(r.answers[i].Ticket.Since)
+		if r.answers[i].Ticket.unsent() {
+			r.answers[i].Err = wire.ErrTimeoutUnsent
+		}
 	}
 	r.deliver(r.answers)
 	r.expireReads(now)
@@ -340,6 +345,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 	r.pending.Measure = r.measured.due(now, r.view.Applied) &&
 		!sabotage.On(r.cfg.Sabotage.MeasureOnce)
 	r.otherWritesCommitted(now)
+	r.decideHealth(now)
 	r.publishStatus()
 	r.silenceAfterLoss()
 	out.reset()
@@ -353,7 +359,9 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 func (r *Replica) drain(now time.Duration) (again bool) {
 	d, out := &r.drained, &r.pending
 	r.node.PreferEntries(r.shared.InUse() >= cmp.Or(r.cfg.LargeBytes, largeDatabase))
+	held := r.holdsProposals()
 	r.node.Drain(d)
+	r.queued = r.queued || held && !r.holdsProposals()
 	r.shared.catchingUp.Store(r.node.CatchingUp())
 	for _, n := range d.Notices {
 		r.leaderChanged(now, n)
@@ -407,7 +415,7 @@ func (r *Replica) append(now time.Duration, j *AppendJob) {
 // many share the next write. But they wait for one write at most: entries from other members can
 // keep the log busy all the time.
 func (r *Replica) mayPropose() bool {
-	return r.mayWrite() && (len(r.writes) < r.cfg.MaxAppends || r.wrote)
+	return r.mayWrite() && !r.holdsProposals() && (len(r.writes) < r.cfg.MaxAppends || r.wrote)
 }
 
 // propose hands to raft what waits to be proposed.
@@ -525,6 +533,7 @@ func (r *Replica) Failed(log bool, err error) {
 		r.failed = &Failure{err}
 		r.event(&WritingEnded{Err: err})
 	}
+	r.releaseAfterFailure()
 	r.deliver(r.shared.Close(err, nil))
 	r.standAside()
 }

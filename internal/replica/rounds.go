@@ -102,7 +102,7 @@ func (r *Replica) Replied(now time.Duration, a Reply) {
 		anybody := slices.Contains(x.healed, 0)
 		for j, a := range x.replies {
 			if a.Kind != AskVersion && (anybody || slices.Contains(x.healed, a.To) ||
- r.node.Hearing().Foreign(a.To)) {
+				r.node.Hearing().Foreign(a.To)) {
 				x.replies[j].Err = ErrNotCompared
 			}
 		}

@@ -67,6 +67,8 @@ type Sabotage struct {
 	// RollBack installs a snapshot that is older than the state.
 	RollBack bool
 
+	// RefuseSent tells callers to retry a write that a leader may have got.
+	RefuseSent bool
 	// AdmitLarge takes commands of any size.
 	AdmitLarge bool
 	// AdmitBehind takes commands however many entries wait to be applied.

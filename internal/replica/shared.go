@@ -19,6 +19,7 @@ type Shared struct {
 	receiving
 	id        cluster.ID
 	applyGap  uint64
+	redirects bool
 	status    atomic.Pointer[Status]
 	committed atomic.Uint64
 	// local is set while every acknowledged write is applied here (see node.KnowsAll).
@@ -35,7 +36,7 @@ func newShared(cfg *Config) *Shared {
 	s := &Shared{Proposals: NewProposals(), deadlines: NewDeadlines()}
 	s.status.Store(&Status{})
 	s.lastID.Store(cfg.FirstID)
-	s.archived = cfg.Archived
+	s.archived, s.redirects = cfg.Archived, cfg.RedirectClients
 	s.id, s.quota, s.maxRequest = cfg.ID, cfg.QuotaBytes, cfg.MaxRequestBytes
 	s.applyGap, s.sabotage = cmp.Or(cfg.ApplyGap, MaxApplyGap), cfg.Sabotage
 	return s

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Ticket is one caller's wait for the effect of a command or of a membership change. The caller
@@ -16,6 +17,8 @@ type Ticket struct {
 	Owner    any           // the caller, which this package never looks at
 	Since    time.Duration // when the wait began
 	Deadline time.Duration // when it ends at the latest
+	// Caller is asked only while the member cannot serve. nil stands for wire.CallerStays.
+	Caller func() wire.Caller
 
 	id      uint64
 	command []byte             // nil for a membership change
@@ -45,6 +48,7 @@ type Answer struct {
 	// Result is the effect. It points into the results that were given to Claim.
 	Result *machine.Result
 	// Err is set instead of Result if the outcome is open: the command may still take effect.
+	// Only after wire.ErrTimeoutUnsent and a refusal (wire.IsRefusal), it never will.
 	Err error
 
 	// Answers to Renew and TimeToLive.

@@ -39,6 +39,7 @@ func (s *Server) web() (*web, error) {
 		Registry: s.registry,
 		Pprof:    s.cfg.EnablePprof || debug,
 		Traces:   debug,
+		Health:   s.host,
 		Logger:   s.log,
 	})
 	w := &web{}
@@ -105,6 +106,7 @@ func (s *Server) v2(next http.Handler, allow *access.HTTP) (all, ofKeys http.Han
 	id := s.host.ClusterID().String()
 	router := v2.NewRouter(allow, next)
 	keys := v2.NewKeys(s.host, s.host, allow, id)
+	keys.Health = s.host.Health
 	keys.Register(s.registry)
 	keys.Chart(s.latencies)
 	// an escaped byte of a form takes three bytes

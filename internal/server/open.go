@@ -226,6 +226,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		FS:        s.fs,
 		SlowApply: cfg.WarningApplyDuration,
 		Sessions:  s.tokens,
+		Caller:    v3.CallerOf,
 		Machine:   data.machine,
 		Log:       data.log,
 		Recovered: data.recovered,
@@ -259,6 +260,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 			DowngradeEvery:  cfg.DowngradeCheckTime,
 			Mirror:          cfg.Mirror(),
 			StrictChecks:    cfg.StrictReconfigCheck,
+			RedirectClients: cfg.RedirectClients,
 			Archived:        cfg.Archive.URL != "",
 		},
 	})
@@ -289,6 +291,7 @@ func (s *Server) newRPC() *v3.Server {
 		Memory:           memory.Limit(cfg.Memory()),
 		Bodies:           s.bodies,
 		Waiting:          s.readiness.Reason,
+		Health:           s.host,
 		SlowRequest:      cfg.WarningUnaryRequestDuration,
 		Users:            s.users,
 		Samples:          s.samples,

@@ -9,11 +9,13 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
@@ -219,9 +221,13 @@ func (s *Server) OwnCertificate() string {
 	return s.tls.clients.Cert()
 }
 
-// awaitDeparture stops serving when the member is removed from its cluster, or has lost data.
+// awaitDeparture stops serving when the member is removed from its cluster, has lost data, or
+// cannot write its log. Only a start finds out what the log holds then.
 func (s *Server) awaitDeparture() {
 	select {
+	case err := <-s.host.LogFailed():
+		s.serving.end(fmt.Errorf("%s: check the disk, and start the member again",
+			strings.TrimPrefix(status.Convert(err).Message(), "cairn: ")))
 	case <-s.host.Departed():
 		s.serving.end(withReplacement(&s.cfg, s.host.DataLoss()))
 	case <-s.quit:

@@ -69,10 +69,19 @@ func (p *Pages) unhealthyReason(ctx context.Context, excluded []string, serializ
 
 // readOne reads one key, as a client would.
 func (p *Pages) readOne(ctx context.Context, serializable bool) error {
+	if p.cfg.Health != nil && p.cfg.Health.Broken() != nil {
+		return p.cfg.Health.Broken()
+	}
 	if !serializable {
 		// A member that cannot write its log still answers reads, but it is not healthy.
 		if err := p.Failed(); err != nil {
 			return err
+		}
+		if p.cfg.Health != nil {
+			// The alarm has a check of its own, which a probe may exclude.
+			if h, _ := p.cfg.Health.Health(); h.Cause != 0 && h.Cause != wire.CauseCorrupt {
+				return wire.Unavailable(h.Cause.Text())
+			}
 		}
 		ctx, cancel := context.WithTimeout(ctx, p.RequestTimeout())
 		defer cancel()

@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Backend is the member behind the pages.
@@ -43,6 +44,14 @@ type Config struct {
 	Pprof    bool // serve profiles
 	Traces   bool // serve /debug/requests and /debug/events
 	Logger   *slog.Logger
+	Health   Health // may be nil
+}
+
+// Health tells what the member knows of itself without a read.
+type Health interface {
+	Health() (_ wire.Health, changed <-chan struct{})
+	// Broken returns an error that only a restart ends, or nil.
+	Broken() error
 }
 
 // Pages are the pages of one member.

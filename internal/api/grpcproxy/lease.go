@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // leases renews the leases of all clients. Clients with the same credentials share streams to a
@@ -201,7 +203,7 @@ func (r *renewalStream) receive(st pb.Lease_LeaseKeepAliveClient) {
 }
 
 // fail handles the end of the stream. A member that refuses a request ends the stream, although the
-// other requests are valid: they are sent again.
+// other requests are valid: they are sent again. After a sick member, all are.
 func (r *renewalStream) fail(err error) {
 	all := r.waiting
 	r.stream, r.waiting = nil, nil
@@ -209,7 +211,8 @@ func (r *renewalStream) fail(err error) {
 		err = status.Error(codes.Unavailable, "the member has ended the stream")
 	}
 	for i, n := range all {
-		if i == 0 || r.ctx.Err() != nil || status.Code(err) == codes.Unavailable {
+		if r.ctx.Err() != nil ||
+			!wire.IsRefusal(err) && (i == 0 || status.Code(err) == codes.Unavailable) {
 			r.answer(n, renewed{err: err})
 		} else {
 			r.sendLocked(n)

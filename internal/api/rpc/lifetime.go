@@ -11,6 +11,7 @@ import (
 
 // lifetime is what a connection knows about pings and about its end.
 type lifetime struct {
+	began      time.Time      // when the client has sent its settings
 	lastPing   time.Time      // of the client
 	earlyPings int            // since the last answer to a call
 	answered   bool           // the server has sent a part of an answer since lastPing
@@ -20,7 +21,7 @@ type lifetime struct {
 	pinged     time.Time      // when the server has sent a ping that is open; zero for none
 	silence    *time.Timer    // calls checkSilence
 	stopping   *time.Timer    // takes the next step of a graceful stop
-	draining   bool           // the server stops
+	draining   bool           // the client has to leave this connection
 	leaving    bool           // all answers are written, and the client may close
 	closing    sync.WaitGroup // goroutines of interrupt
 	ended      bool           // the reader has ended
@@ -49,6 +50,7 @@ func (c *conn) interrupt() { c.closing.Go(c.closeSocket) }
 
 // begin is called when the client has sent its settings.
 func (c *conn) begin() {
+	c.began = time.Now()
 	c.silence = c.after(c.server.cfg.PingAfter, c.checkSilence)
 	if c.draining {
 		c.announceStop()
@@ -119,6 +121,14 @@ func (c *conn) drain() {
 		c.callWorker()
 	}
 	c.draining = true
+}
+
+// DrainIfOlder asks the client to make its next calls on a new connection, if that of this call has
+// at least the given age.
+func (c *Call) DrainIfOlder(age time.Duration) {
+	if time.Since(c.conn.began) >= age {
+		c.conn.drain()
+	}
 }
 
 // announceStop asks the client to begin no more calls. Calls that are on their way arrive before

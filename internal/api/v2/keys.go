@@ -39,6 +39,8 @@ type Keys struct {
 	// MaxForm bounds the size of a form in bytes; 0 stands for 10 MiB. It must not change while
 	// requests are served.
 	MaxForm int64
+	// Health returns whether the member can serve, and a channel that is closed at the next change.
+	Health func() (wire.Health, <-chan struct{})
 
 	reads   readCounts
 	metrics *keyMetrics
@@ -92,6 +94,7 @@ func (k *Keys) writeEvent(w io.Writer, e *v2tree.Event) (err error) {
 func NewKeys(b Backend, l Log, a *access.HTTP, clusterID string) *Keys {
 	return &Keys{
 		Backend: b,
+		Health:  alwaysWell,
 		log:     l,
 		auth:    a,
 		now:     time.Now,
@@ -125,6 +128,9 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q, err := parseKeyRequest(r, k.now)
 	if err != nil {
 		keyError(w, err)
+		return
+	}
+	if k.redirect(w, r) {
 		return
 	}
 	if rec := access.RecordOf(w); rec != nil {
@@ -348,6 +354,10 @@ func (k *Keys) watch(
 			return
 		}
 	}
+	if h, _ := k.Health(); watchMustMove(r, h) {
+		keyError(w, wire.Unavailable(h.Cause.Text()))
+		return
+	}
 	waiter, index, err := k.log.Paths().Watch(q.path, q.recursive, q.waitIndex)
 	if err != nil {
 		keyError(w, err)
@@ -370,12 +380,14 @@ func (k *Keys) watch(
 				return
 			}
 		}
-		if flush.Flush() != nil {
+		h, healthChanged := k.Health()
+		if flush.Flush() != nil || watchMustMove(r, h) {
 			return
 		}
 		select {
 		case <-waiter.Wake():
 		case <-usersChanged:
+		case <-healthChanged:
 		case <-r.Context().Done():
 			return
 		}

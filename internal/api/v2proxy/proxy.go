@@ -25,6 +25,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // maxBody bounds the body of a request, in bytes. The proxy keeps the body until a member has
@@ -207,7 +209,8 @@ func (p *Proxy) message(w http.ResponseWriter, r *http.Request, status int, why,
 	_, _ = w.Write(b)
 }
 
-// transport sends a request to the first endpoint that can be reached.
+// transport sends a request to the first endpoint that can be reached and can serve. If all are
+// sick, the request waits at one of them.
 type transport struct{ *Proxy }
 
 func (p transport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -216,8 +219,12 @@ func (p transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errNone
 	}
 	body := r.GetBody
-	for _, e := range turn {
-		q := r.Clone(r.Context())
+	all := len(turn)
+	for i := 0; i < len(turn); i++ {
+		e, q := turn[i], r.Clone(r.Context())
+		if q.Header.Del(wire.RetryHeader); i < all && all > 1 {
+			q.Header.Set(wire.RetryHeader, "1")
+		}
 		q.URL.Scheme, q.URL.Host, q.Host = e.url.Scheme, e.url.Host, e.url.Host
 		q.URL.Path, q.URL.RawPath = join(e.url, r.URL)
 		if body != nil {
@@ -225,6 +232,11 @@ func (p transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		resp, err := p.transport.RoundTrip(q)
 		switch {
+		case err == nil && i < all && resp.Header.Get(wire.RefusedHeader) != "":
+			_, _ = io.CopyN(io.Discard, resp.Body, maxBody) // keeps the connection
+			_ = resp.Body.Close()
+			turn = append(slices.Clip(turn), e)
+			continue
 		case err == nil:
 			return resp, nil
 		case r.Context().Err() != nil:
@@ -233,7 +245,7 @@ func (p transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		p.cfg.Logger.Warn("failed to forward a request", "endpoint", e.url.String(), "error", err.Error())
 		p.endpoints.failed(e)
 	}
-	return nil, failedError(len(turn))
+	return nil, failedError(all)
 }
 
 // join returns the path of a request below the path of an endpoint, with its escapes.

@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -136,7 +135,7 @@ func (s *service) checkReady() error {
 		return nil
 	}
 	if why := s.cfg.Waiting(); why != "" {
-		return status.Error(codes.Unavailable, "cairn: this member does not serve clients yet: "+why)
+		return notReady(why)
 	}
 	return nil
 }

@@ -30,6 +30,8 @@ type interceptor struct {
 	waitingBytes atomic.Int64  // see takeToWait
 	listings     chan struct{} // has an element for each running call of list
 	anonymous    streamCounts  // streams of callers without a user
+	refused      refusedCalls  // unary calls that were sent to other members
+	movable      *movableStreams
 }
 
 // unaryLater is unary for a server that takes an rpc.Later.
@@ -88,25 +90,30 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 	if g.cfg.Audit == nil && g.View().Auth.Enabled {
 		ctx = access.NewCall(ctx)
 	}
-	var resp any
-	err := g.admit(call.ctx, info.FullMethod, m)
-	if err == nil {
-		err = g.checkCaller(ctx, m, req)
-	}
-	if err == nil {
-		if waitsForLock(info.FullMethod) {
-			resp, err = g.callThatWaits(ctx, req, handler)
-		} else if isListing(info.FullMethod, req) {
-			resp, err = g.list(ctx, req, handler)
-		} else {
-			resp, err = handler(ctx, req)
-		}
-	}
+	resp, err := g.handleOrRedirect(ctx, &call, handler)
 	if w, ok := resp.(*pendingWrite); ok {
 		w.call = call
 		return w, nil
 	}
 	return call.end(resp, err)
+}
+
+// handle checks the member and the caller, and runs the handler.
+func (g *interceptor) handle(ctx context.Context, c *unaryCall, handler grpc.UnaryHandler) (
+	any, error) {
+	method := c.info.FullMethod
+	if err := g.admit(c.ctx, method, c.m); err != nil {
+		return nil, err
+	}
+	switch err := g.checkCaller(ctx, c.m, c.req); {
+	case err != nil:
+		return nil, err
+	case waitsForLock(method):
+		return g.callThatWaits(ctx, c.req, handler)
+	case isListing(method, c.req):
+		return g.list(ctx, c.req, handler)
+	}
+	return handler(ctx, c.req)
 }
 
 // unaryCall is a call that has begun.
@@ -125,6 +132,9 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 	defer g.busy.Add(-1)
 	if err != nil {
 		resp = nil
+		if wire.IsRefusal(err) && !retries(c.ctx) {
+			g.askToReconnect(c.ctx)
+		}
 	} else {
 		m.sent.Inc()
 	}
@@ -164,7 +174,10 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	if g.cfg.Audit != nil {
 		a = g.beginRecord(call, info.FullMethod)
 	}
-	err := g.admit(call, info.FullMethod, m)
+	err := g.redirectStream(call, info.FullMethod)
+	if err == nil {
+		err = g.admit(call, info.FullMethod, m)
+	}
 	if err == nil {
 		err = g.access.Check(call, m.endpoint.Permission)
 	}
@@ -176,7 +189,7 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 		}
 	}
 	if err == nil {
-		err = g.runEndable(call, func(ctx context.Context) error {
+		err = g.runMovable(call, info.FullMethod, func(ctx context.Context) error {
 			counted := &countedStream{ServerStream: st, m: m, ctx: ctx, audited: a}
 			if info.IsClientStream {
 				counted.call = call

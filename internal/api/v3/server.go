@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -45,6 +46,7 @@ type Config struct {
 	// Waiting returns what the member waits for before it can serve, and "" if it serves. nil
 	// stands for a member that serves.
 	Waiting          func() string
+	Health           Health // nil if the member sends no clients away
 	ProgressInterval time.Duration
 	ElectionTimeout  time.Duration
 	// SlowRequest is how long a unary call may take before the log has a warning. 0 stands for 300
@@ -102,6 +104,8 @@ type Server struct {
 	health      *health.Server
 	leads       *leaderWatch
 	interceptor *interceptor
+	publishing  sync.Mutex     // see publishHealth
+	following   sync.WaitGroup // followHealth
 }
 
 // New returns a server with all services but the healer's.
@@ -123,6 +127,7 @@ func New(b Backend, cfg Config) *Server {
 		},
 	}
 	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls(),
+		refused: refusedCalls{forget: forgetCall}, movable: newMovableStreams(),
 		listings: make(chan struct{}, cfg.Memory.Listings())}
 	s.transport = newTransport(&cfg, s.interceptor)
 	s.RegisterService(kvDesc(), &kvServer{c})
@@ -138,8 +143,9 @@ func New(b Backend, cfg Config) *Server {
 	pb.RegisterClusterServer(s, &clusterServer{service: c, Membership: b})
 	pb.RegisterAuthServer(s, &authServer{service: c})
 	grpc_health_v1.RegisterHealthServer(s, s.health)
-	if cfg.Waiting != nil && cfg.Waiting() != "" {
-		s.health.SetServingStatus("", grpc_health_v1.HealthCheckResponse_NOT_SERVING)
+	s.publishHealth()
+	if cfg.Health != nil {
+		s.following.Go(func() { s.followHealth(s.leads.quit) })
 	}
 	cfg.Metrics.describe(s, cfg.Latencies)
 	return s
@@ -164,9 +170,7 @@ func (s *Server) Allow(ctx context.Context, count func(*access.Cost)) error {
 }
 
 // SetReady reports the member as serving to clients that watch its health.
-func (s *Server) SetReady() {
-	s.health.SetServingStatus("", grpc_health_v1.HealthCheckResponse_SERVING)
-}
+func (s *Server) SetReady() { s.publishHealth() }
 
 // EndStreams ends the calls that have no limit in time: watches, keep-alives, and calls that wait
 // for a lock. Their clients learn that the server stops, and go to another member. Other calls go
@@ -200,6 +204,7 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.Stop()
 	<-done
 	s.leads.stop()
+	s.following.Wait()
 	s.interceptor.pinnedViews.close()
 }
 

@@ -89,6 +89,9 @@ func (t *table) cluster(c *config.Config) {
 			"served. again: use those of the etcd, or those in the new member/.")
 	t.add("strict-reconfig-check", boolean(&c.StrictReconfigCheck),
 		"Refuse to add or remove a member if that could cost the cluster its majority.")
+	t.add("redirect-clients", boolean(&c.RedirectClients),
+		"While this member cannot serve, refuse calls and end watches, so that clients retry on "+
+			"other members.")
 	t.add("max-learners", number(&c.MaxLearners),
 		"Maximum number of learners in the cluster. Set it to the same value on all members.").
 		formerly("experimental-max-learners")

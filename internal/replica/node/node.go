@@ -110,6 +110,10 @@ type Node struct {
 	logReads      []*LogRead        // for the next Drain
 	snapshots     []*raftpb.Message // for the next Drain
 
+	ticks        int
+	leaderCommit uint64 // the highest read index
+
+	contact        contact
 	quorumContact  quorumContact
 	earlyElection  earlyElection
 	suspicion      suspicion
@@ -210,6 +214,10 @@ func (n *Node) Tick(now time.Duration) {
 		n.nextTick = now
 		n.quorumContact.reset(now, n.conf)
 	}
+	if n.nextTick <= now {
+		n.ticks++
+		n.tickContact()
+	}
 	for n.nextTick <= now {
 		if !n.stalled || n.sole() {
 			n.raw.Tick()
@@ -291,6 +299,7 @@ func (n *Node) Receive(m *raftpb.Message) error {
 		return nil
 	}
 	n.suspicion.noteMessage(m)
+	n.noteContact(m)
 	switch m.GetType() {
 	// The peer has received a message from this member and has answered it.
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:

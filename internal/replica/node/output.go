@@ -106,12 +106,16 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 	}
 	if rd.SoftState != nil && rd.SoftState.Lead != n.lead {
 		n.lead = rd.SoftState.Lead
+		if n.lead != raft.None {
+			n.contactNewLeader()
+		}
 		if n.lead != raft.None && len(n.readsInFlight) > 0 {
 			n.sendRead() // the member that was asked may be down
 			n.readAgain = true
 		}
 	}
 	for _, rs := range rd.ReadStates {
+		n.noteReadIndex(rs.Index)
 		if len(rs.RequestCtx) == 8 && binary.BigEndian.Uint64(rs.RequestCtx) == n.readID &&
 			len(n.readsInFlight) > 0 {
 			out.Reads = append(out.Reads, ReadsDone{Tickets: n.readsInFlight, Index: rs.Index})

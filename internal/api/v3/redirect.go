@@ -1,0 +1,254 @@
+package v3
+
+import (
+	"context"
+	"hash/maphash"
+	"strings"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/wire/callstream"
+	"github.com/cairn-kv/cairn/internal/wire/requestid"
+)
+
+// A sick member refuses single calls, and keeps its port open. A client with other endpoints
+// retries there. A client without one comes back, and then gets the usual response of this member.
+// See docs/decisions/0037.
+
+// Health tells whether the member can serve its clients.
+type Health interface {
+	// Health also returns a channel that is closed at the next change.
+	Health() (_ wire.Health, changed <-chan struct{})
+	DiskFull() bool
+}
+
+const (
+	// etcd's Go client makes clientAttempts attempts. With one endpoint, it pauses for more than
+	// clientPause between them.
+	clientAttempts = 100
+	clientPause    = 20 * time.Millisecond
+	// After reconnectAfter refusals of a call, its client is asked to connect again: a load balancer
+	// may then choose another member. After stayAfter refusals, the call is not refused any more.
+	reconnectAfter = 3
+	stayAfter      = 12
+	// A call that comes back later than forgetCall is a new one.
+	forgetCall = 400 * time.Millisecond
+	// The attempts of a call have the same deadline, but for the delays of the network.
+	deadlinePrecision = 250 * time.Millisecond
+	// maxRefusals bounds the refusals that a member remembers.
+	maxRefusals = 1 << 14
+)
+
+// stays marks the context of a call whose client has no better endpoint.
+type stays struct{}
+
+// CallerOf returns what a sick member may expect of the client of a call.
+func CallerOf(ctx context.Context) wire.Caller {
+	if !retries(ctx) {
+		return wire.CallerUnknown
+	}
+	if method, _ := grpc.Method(ctx); ctx.Value(stays{}) == nil && hasOneStep(method) {
+		return wire.CallerRetries
+	}
+	return wire.CallerStays
+}
+
+// retries reports whether a call comes from etcd's Go client, or from cairn's.
+func retries(ctx context.Context) bool { return len(rpc.Metadata(ctx, "client-api-version")) > 0 }
+
+// hasOneStep reports whether a unary method has had no effect if one of its reads or writes is
+// refused.
+func hasOneStep(method string) bool {
+	switch service, _, _ := strings.Cut(strings.TrimPrefix(method, "/"), "/"); service {
+	case "etcdserverpb.KV", "etcdserverpb.Lease", "etcdserverpb.Auth", callstream.Service,
+		requestid.Service:
+		return method != pb.KV_RangeStream_FullMethodName &&
+			method != pb.Lease_LeaseKeepAlive_FullMethodName
+	}
+	return method == pb.Cluster_MemberList_FullMethodName
+}
+
+// isLockMethod reports whether a method has several steps that all need a quorum.
+func isLockMethod(method string) bool {
+	return strings.HasPrefix(method, "/v3lockpb.") || strings.HasPrefix(method, "/v3electionpb.")
+}
+
+// callKey is the same for all attempts of a call on one connection.
+type callKey struct {
+	connection connection
+	method     string
+	request    uint64 // a hash
+	deadline   int64
+}
+
+// refusedCall tells how often a call was refused.
+type refusedCall struct {
+	count int
+	last  time.Time
+}
+
+// refusedCalls remembers the calls that were refused in the last moments.
+type refusedCalls struct {
+	forget time.Duration
+
+	mu    sync.Mutex
+	calls map[callKey]refusedCall
+	swept time.Time
+}
+
+// get returns the refusals of a call. If the table is full, each call counts as refused once.
+func (r *refusedCalls) get(key callKey) refusedCall {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.swept) > r.forget {
+		r.swept = time.Now()
+		for k, x := range r.calls {
+			if time.Since(x.last) > r.forget {
+				delete(r.calls, k)
+			}
+		}
+	}
+	if x := r.calls[key]; time.Since(x.last) <= r.forget {
+		return x
+	}
+	if len(r.calls) >= maxRefusals {
+		return refusedCall{count: 1}
+	}
+	return refusedCall{}
+}
+
+func (r *refusedCalls) set(key callKey, count int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.calls == nil {
+		r.calls = map[callKey]refusedCall{}
+	}
+	if _, known := r.calls[key]; known || len(r.calls) < maxRefusals {
+		r.calls[key] = refusedCall{count, time.Now()}
+	}
+}
+
+func (r *refusedCalls) clear() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.calls = nil
+}
+
+var requestSeed = maphash.MakeSeed()
+
+func keyOf(ctx context.Context, method string, req any) callKey {
+	key := callKey{connection: connectionOf(ctx), method: method}
+	if r, ok := req.(*raw); ok {
+		key.request = maphash.Bytes(requestSeed, r.b)
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		key.deadline = deadline.UnixNano() / int64(deadlinePrecision)
+	}
+	return key
+}
+
+// handleOrRedirect is handle, unless the client should ask another member.
+func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
+	handler grpc.UnaryHandler) (any, error) {
+	if g.cfg.Health == nil {
+		return g.handle(ctx, c, handler)
+	}
+	h, changed := g.cfg.Health.Health()
+	method := c.info.FullMethod
+	if h.Stage == wire.StageWell && !g.cfg.Health.DiskFull() || !retries(c.ctx) ||
+		!hasOneStep(method) && !isLockMethod(method) {
+		return g.handle(ctx, c, handler)
+	}
+	key := keyOf(ctx, method, c.req)
+	before := g.refused.get(key)
+	if before.count >= stayAfter || before.count > 0 && h.Stage == wire.StageRecovering {
+		g.refused.set(key, 0)
+		resp, err := g.handle(context.WithValue(ctx, stays{}, true), c, handler)
+		return resp, loginError(method, err)
+	}
+	count := before.count
+	if time.Since(before.last) >= clientPause { // a quicker call is another one, with the same key
+		count++
+	}
+	resp, err := g.tryWhileSick(ctx, c, handler, h)
+	if !wire.IsRefusal(err) {
+		return resp, err
+	}
+	if count == reconnectAfter {
+		g.askToReconnect(ctx)
+	}
+	if before.count > 0 { // all attempts together last as long as one call may
+		await(ctx, changed, g.RequestTimeout()/clientAttempts)
+	}
+	g.refused.set(key, max(count, 1))
+	return nil, loginError(method, err)
+}
+
+// tryWhileSick returns a Redirect in place of the errors that another member would not have. They
+// all come before a call has any effect. The replica refuses reads and writes itself.
+func (g *interceptor) tryWhileSick(ctx context.Context, c *unaryCall, handler grpc.UnaryHandler,
+	h wire.Health) (any, error) {
+	if h.Stage == wire.StageWell {
+		return g.handle(ctx, c, handler)
+	}
+	method := c.info.FullMethod
+	if isLockMethod(method) || needsLeader(c.ctx) && g.Leader() == 0 ||
+		h.Cause == wire.CauseCorrupt && !servedWhenCorrupt(method) {
+		return nil, wire.Redirect(h.Cause.Text())
+	}
+	resp, err := g.handle(ctx, c, handler)
+	if waiting, ok := err.(notReady); ok {
+		return nil, wire.Redirect(string(waiting))
+	}
+	// This member may have missed a login or a grant.
+	if err == wire.ErrInvalidAuthToken || err == wire.ErrPermissionDenied {
+		return nil, wire.Redirect(h.Cause.Text())
+	}
+	return resp, err
+}
+
+// loginError replaces the errors of a login that would end the watches of its client.
+func loginError(method string, err error) error {
+	if code := status.Code(err); method == pb.Auth_Authenticate_FullMethodName &&
+		err != wire.ErrNoLeader && (code == codes.DeadlineExceeded || code == codes.Unavailable) {
+		return wire.ErrNoConnection
+	}
+	return err
+}
+
+// askToReconnect lets the calls of a connection finish, while its client opens a new one. A client
+// that has come back since this member fell sick keeps its connection for a request timeout.
+func (g *interceptor) askToReconnect(ctx context.Context) {
+	_, gateway := access.Source(ctx)
+	if call := rpc.CallOf(ctx); call != nil && !gateway {
+		call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor()))
+	}
+}
+
+// await waits for a change. It returns false if the time or the context ends first.
+func await(ctx context.Context, changed <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-changed:
+		return true
+	case <-ctx.Done():
+	case <-time.After(limit):
+	}
+	return false
+}
+
+// notReady is the error of a member that has just started. It has what the member waits for.
+type notReady string
+
+func (e notReady) Error() string { return e.GRPCStatus().Err().Error() }
+
+func (e notReady) GRPCStatus() *status.Status {
+	return status.New(codes.Unavailable, "cairn: this member does not serve clients yet: "+string(e))
+}

@@ -1,0 +1,59 @@
+package host
+
+import (
+	"context"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Health returns whether this member can serve its clients, and a channel that is closed when that
+// changes.
+func (h *Host) Health() (_ wire.Health, changed <-chan struct{}) {
+	changed = *h.healthChange.Load() // first, so that no change is missed
+	return h.shared.Status().Health, changed
+}
+
+// Broken returns an error that only a restart ends, or nil.
+func (h *Host) Broken() error { return h.life.failed() }
+
+// LogFailed gets an error when the log cannot be written until a restart.
+func (h *Host) LogFailed() <-chan error { return h.life.logFailed }
+
+func (h *Host) healthChanged(e *replica.HealthChanged) {
+	close(*h.healthChange.Swap(new(make(chan struct{}))))
+	switch from, to := e.From.Cause, e.To.Cause; {
+	case from == to || to == wire.CauseStarting:
+	case to != 0:
+		h.cfg.Logger.Warn("this member sends its clients to other members", "cause", to.String(),
+			"reason", to.Text())
+	case from != wire.CauseStarting:
+		h.cfg.Logger.Info("this member serves its clients again")
+	}
+}
+
+// ticketFor returns a ticket for a read or a write that a sick member may refuse.
+func (h *Host) ticketFor(ctx context.Context) *ticket {
+	t := h.ticket()
+	if h.cfg.Caller != nil {
+		t.ctx, t.Caller = ctx, t.askCaller
+	}
+	return t
+}
+
+func (h *Host) registerHealth(reg prometheus.Registerer) {
+	for c := wire.CauseCorrupt; c <= wire.LastCause; c++ {
+		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name:        "cairn_redirecting_clients",
+			Help:        "1 while this member sends its clients to other members for this cause.",
+			ConstLabels: prometheus.Labels{"cause": c.String()},
+		}, func() float64 {
+			if h.shared.Status().Health.Cause == c {
+				return 1
+			}
+			return 0
+		}))
+	}
+}

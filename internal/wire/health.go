@@ -1,0 +1,99 @@
+package wire
+
+import (
+	"google.golang.org/grpc/codes"
+
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
+)
+
+// Health says whether a member can serve its clients. The zero value means that it can.
+// docs/decisions/0037 explains what follows from it.
+type Health struct {
+	Cause Cause
+	Stage Stage
+}
+
+// Sick reports whether the member cannot serve now.
+func (h Health) Sick() bool { return h.Stage >= StageSick }
+
+// Stage is for how long a member could not serve. Each stage sends more clients away.
+type Stage uint8
+
+// The stages.
+const (
+	StageWell       Stage = iota
+	StageRecovering       // it serves again, but it was sick twice in a short time
+	StageSick             // it refuses the calls of clients that retry
+	StageLasting          // it also ends their streams
+	StageOverdue          // the request timeout has passed: it sends all other clients away, too
+)
+
+// Cause is why a member cannot serve.
+type Cause uint8
+
+// The causes. If there are several, the first one counts.
+const (
+	CauseCorrupt Cause = iota + 1
+	CauseCannotWrite
+	CauseStarting
+	CauseNoQuorum
+	CauseLateLog
+	CauseBehind
+	LastCause = CauseBehind
+)
+
+var causes = [...]struct{ label, text string }{
+	{"none", ""},
+	CauseCorrupt:     {"corrupt", "it has the alarm CORRUPT"},
+	CauseCannotWrite: {"cannot_write", "it cannot write to its disk"},
+	CauseStarting:    {"starting", "it has not reached a leader since its start"},
+	CauseNoQuorum:    {"no_quorum", "it cannot reach a leader with a quorum"},
+	CauseLateLog:     {"late_log", "its disk does not answer"},
+	CauseBehind:      {"behind", "it is far behind the leader"},
+}
+
+// String returns the label of the cause in metrics.
+func (c Cause) String() string { return causes[c].label }
+
+// Text describes the cause for people.
+func (c Cause) Text() string { return causes[c].text }
+
+// Caller is what a member may expect of a client whose call it refuses.
+type Caller uint8
+
+const (
+	// CallerUnknown may give up at the first error.
+	CallerUnknown Caller = iota
+	// CallerRetries sends the call to its next endpoint after a Redirect.
+	CallerRetries
+	// CallerStays needs the response of this member.
+	CallerStays
+)
+
+// Redirect refuses a call that has had no effect, and never will. etcd's Go client retries every
+// call after this code, also a write.
+func Redirect(reason string) *Error {
+	return newError(codes.DeadlineExceeded, refusal.Prefix+reason)
+}
+
+// Unavailable is Redirect for streams, and for other clients.
+func Unavailable(reason string) *Error { return newError(codes.Unavailable, refusal.Prefix+reason) }
+
+// IsRefusal reports whether err is a Redirect, an Unavailable or ErrNoConnection.
+func IsRefusal(err error) bool { return refusal.Is(err) }
+
+var (
+	// ErrTimeoutUnsent is ErrTimeout for a write that is in no log. As in etcd, it has the code
+	// that makes the Go client retry.
+	ErrTimeoutUnsent = newError(codes.DeadlineExceeded, ErrTimeout.Error())
+	// ErrNoConnection is Redirect for a login. etcd's Go client retries after exactly this text.
+	// It logs in before it resumes a watch, and any other code would end that watch for good.
+	ErrNoConnection = newError(codes.Unavailable, refusal.NoConnection)
+)
+
+// With RetryHeader in an HTTP request, a sick member refuses the request at once. Its response then
+// has RefusedHeader.
+const (
+	RetryHeader   = "X-Cairn-Retry"
+	RefusedHeader = "X-Cairn-Refused"
+)
