@@ -61,7 +61,7 @@ func (m *member) admit(t *replica.Ticket, c *wire.Command, checked replica.Check
 		a.Cost = len(c.Body)
 	}
 	v := m.shared.Admit(t, &a, m.machine)
-	if v.Needs != 0 || !m.checkSpace(int64(a.Cost), v) {
+	if v.Needs != 0 || m.s.noteRefusal(c.ID, v.Err) || !m.checkSpace(int64(a.Cost), v) {
 		return v
 	}
 	switch harm, err := m.harm(c), v.Err; {

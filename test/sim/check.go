@@ -79,12 +79,15 @@ const stepDownTimeout = 1500 * time.Millisecond
 // checkStepsDown checks that a leader steps down in time when it hears from no quorum, or when its
 // disk does not answer.
 func (m *member) checkStepsDown() {
+	m.measureQuorum()
 	now := m.w.now
 	if m.leadTerm == 0 || len(m.conf.GetVoters()) == 1 || now-m.resumed < stepDownTimeout ||
 		now-m.led < stepDownTimeout || now-m.confSince < stepDownTimeout {
 		return
 	}
-	if since := m.behindWithWriting(); since > 0 && now-since > stepDownTimeout {
+	// If a quorum is slow, too, no other leader would be better.
+	limit := stepDownTimeout + max(0, 2*m.quorumTook-time.Second)
+	if since := m.behindWithWriting(); since > 0 && now-since > limit {
 		fail("leader gives up", "%v still leads, but the others committed its pending write %v ago",
 			m,
 			now-since)

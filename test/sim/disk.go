@@ -18,10 +18,26 @@ type writing struct {
 	// aheadSince is the time since which the cluster has committed these jobs without this member.
 	aheadSince time.Duration
 	stallUntil time.Duration // the disk does not answer before this time
+	// uncommitted has the times at which jobs with entries were queued, until a quorum has them.
+	uncommitted map[*replica.AppendJob]time.Duration
+	quorumTook  time.Duration // the longest of these waits
+}
+
+// measureQuorum notes how long a quorum has needed for the entries that this member writes.
+func (m *member) measureQuorum() {
+	for j, queued := range m.uncommitted { // in any order
+		m.quorumTook = max(m.quorumTook, m.local()-queued)
+		if m.inProgress == nil || j.Entries[len(j.Entries)-1].GetIndex() <= m.shared.Committed() {
+			delete(m.uncommitted, j)
+		}
+	}
 }
 
 // write queues a job for the log.
 func (m *member) write(j *replica.AppendJob) error {
+	if len(j.Entries) > 0 {
+		m.uncommitted[j] = m.local()
+	}
 	m.jobs = append(m.jobs, j)
 	return m.work()
 }
@@ -56,6 +72,9 @@ func (m *member) steps(left []replica.Step) error {
 			m.fail(true, err)
 			return nil
 		}
+	}
+	if sync && m.s.plan.syncTime > 0 {
+		m.stallUntil = m.w.now + m.s.plan.syncTime
 	}
 	m.afterDisk(func() error {
 		var err error

@@ -14,6 +14,7 @@ import (
 // without an answer: if the command is not in the log, it had no effect. Otherwise it had taken
 // effect when a member first applied it.
 func (s *system) history() (out []porcupine.Operation) {
+	s.checkRefusals()
 	id := len(s.clients)
 	for _, c := range s.clients {
 		for _, op := range c.ops {

@@ -187,7 +187,8 @@ func (m simulated) start(rec *wal.Recovered) (err error) {
 // started begins the checks of a life, after the replay of the log.
 func (m *member) started(rec *wal.Recovered) {
 	m.counted = replica.Stats{}
-	m.writing = writing{current: replica.NewWrite(m.s.sabotage.Write)}
+	m.writing = writing{current: replica.NewWrite(m.s.sabotage.Write),
+		uncommitted: map[*replica.AppendJob]time.Duration{}}
 	m.leading = leading{heard: map[uint64]time.Duration{}, active: map[cluster.ID]time.Duration{}}
 	m.entries = rec.Start.Index + uint64(len(rec.Entries))
 	m.shown = 0
@@ -263,6 +264,7 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 			StrictChecks:    p.strict,
 			DowngradeEvery:  5 * time.Second,
 			MaxRequestBytes: maxRequest,
+			RedirectClients: p.redirects && !m.etcd(),
 			QuotaBytes:      p.quota,
 		},
 	}

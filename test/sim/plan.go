@@ -25,6 +25,8 @@ type plan struct {
 	flushEvery     time.Duration
 	preVote        bool
 	suspectEarly   bool
+	redirects      bool          // sick members send their clients away
+	syncTime       time.Duration // of each write of each log
 	slowDisk       time.Duration // additional time of each operation of a log, at most
 	slowApply      float64       // percentage of apply jobs that take long
 	skew           float64       // largest error of the clocks' speed; 0.01 is one percent
@@ -81,6 +83,7 @@ func newPlan(seed uint64, members int) plan {
 	}
 	p.preVote = !w.chance(15)
 	p.suspectEarly = seed%4 != 3
+	p.redirects = seed%5 != 4
 	if w.chance(40) {
 		p.slowApply = pick(w, []float64{1, 3, 15})
 	}

@@ -73,8 +73,11 @@ func (m simulated) enqueue(c *wire.Command, checked replica.Check, done func(mac
 		t = m.ticket(func(a replica.Answer) {
 			if a.Result != nil { // without a result nobody knows whether the command took effect
 				done(*a.Result)
+			} else if m.s.noteRefusal(c.ID, a.Err) && a.Err != wire.ErrTimeoutUnsent {
+				m.refuse(a.Err, done)
 			}
 		})
+		t.Caller = callerOf(c)
 	}
 	v := m.admit(t, c, checked)
 	if v == (replica.Verdict{}) {

@@ -56,6 +56,8 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{ReuseReadIDs: true}}},
 	{"writes that clients repeat take effect again", repeating, 29,
 		Sabotage{Machine: machine.Sabotage{RepeatWrites: true}}},
+	{"a sick member refuses writes that it has sent", redirecting, 0,
+		Sabotage{Replica: replica.Sabotage{RefuseSent: true}}},
 	{"commands are proposed twice", nil, 0,
 		Sabotage{Replica: replica.Sabotage{ProposeTwice: true}}},
 	{"leaders accept proposals that were overtaken", three, 4,
@@ -335,6 +337,12 @@ func lagging(p *plan) {
 // findSabotage adds defect number i, and returns the seed with which the checks find it.
 func findSabotage(t *testing.T, i int) uint64 {
 	x := sabotages[i]
+	x.tune = func(p *plan) {
+		p.redirects = false // most defects need clients on the member that has a fault
+		if tune := sabotages[i].tune; tune != nil {
+			tune(p)
+		}
+	}
 	for n := range uint64(sabotageSeeds) {
 		seed := (x.first + n) % sabotageSeeds
 		_, err := play(t, Options{Seed: seed, Sabotage: x.sabotage, tune: x.tune})

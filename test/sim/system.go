@@ -10,6 +10,8 @@ import (
 // system is one run: the members, the network, the clients and the truth that the checks compare
 // them with.
 type system struct {
+	refusals []uint64 // commands that clients may send again
+
 	w            *world
 	plan         plan
 	sabotage     Sabotage
