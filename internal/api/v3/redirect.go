@@ -40,9 +40,9 @@ const (
 	reconnectAfter = 3
 	stayAfter      = 12
 	// A call that comes back later than forgetCall is a new one.
-	forgetCall = 400 * time.Millisecond
+	forgetCall = 200 * time.Millisecond
 	// The attempts of a call have the same deadline, but for the delays of the network.
-	deadlinePrecision = 250 * time.Millisecond
+	deadlinePrecision = 100 * time.Millisecond
 	// maxRefusals bounds the refusals that a member remembers.
 	maxRefusals = 1 << 14
 )
@@ -104,7 +104,7 @@ type refusedCalls struct {
 	swept time.Time
 }
 
-// get returns the refusals of a call. If the table is full, each call counts as refused once.
+// get returns the refusals of a call. If the table is full, each call counts as just refused.
 func (r *refusedCalls) get(key callKey) refusedCall {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -120,7 +120,7 @@ func (r *refusedCalls) get(key callKey) refusedCall {
 		return x
 	}
 	if len(r.calls) >= maxRefusals {
-		return refusedCall{count: 1}
+		return refusedCall{count: 1, last: time.Now()}
 	}
 	return refusedCall{}
 }
@@ -185,10 +185,12 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	if count == reconnectAfter {
 		g.askToReconnect(ctx)
 	}
-	if before.count > 0 { // all attempts together last as long as one call may
+	if count == before.count {
+		// Nobody knows whether this client will get to stay. So all its attempts together have to
+		// last as long as one call may.
 		await(ctx, changed, g.RequestTimeout()/clientAttempts)
 	}
-	g.refused.set(key, max(count, 1))
+	g.refused.set(key, count)
 	return nil, loginError(method, err)
 }
 
