@@ -38,13 +38,15 @@ const (
 	search = time.Minute
 )
 
-func TestRounds(t *testing.T) {
+func TestRounds(t *testing.T) { playRounds(t, *rounds, plan) }
+
+func playRounds(t *testing.T, rounds int, plan func(*testing.T, int) scenarios.TestScenario) {
 	ca := certs.NewCA(t, "robustness")
 	pair := ca.Issue(t, "member", []string{"localhost", "127.0.0.1"})
 	e2e.CaPath, e2e.CertPath, e2e.PrivateKeyPath = ca.File, pair.Cert, pair.Key
 	base, err := ports.Block(5 * 3)
 	require.NoError(t, err)
-	for n := *first; n < *first+*rounds; n++ {
+	for n := *first; n < *first+rounds; n++ {
 		s := plan(t, n)
 		s.Cluster.BasePort = base
 		s.Cluster.GoFailEnabled = false // cairn has no fault injection points

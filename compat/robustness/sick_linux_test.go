@@ -1,0 +1,81 @@
+package robustness
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/pkg/v3/expect"
+	"go.etcd.io/etcd/tests/v3/framework/e2e"
+	"go.etcd.io/etcd/tests/v3/robustness/identity"
+	"go.etcd.io/etcd/tests/v3/robustness/report"
+	"go.etcd.io/etcd/tests/v3/robustness/scenarios"
+	"go.etcd.io/etcd/tests/v3/robustness/traffic"
+	"go.uber.org/zap"
+
+	"github.com/cairn-kv/cairn/test/faultlab"
+)
+
+var sickRounds = flag.Int("sick", 0, "how many rounds with a sick member to run; they need strace")
+
+// Six rounds have each sickness on a leader and on a follower.
+func TestSickRounds(t *testing.T) {
+	playRounds(t, *sickRounds, func(t *testing.T, n int) scenarios.TestScenario {
+		s := plan(t, n/7*8+n%7) // one with three members
+		s.Failpoint = sickness{[]string{"cut", "syncHangs", "syncFails"}[n%3], n % 2}
+		return s
+	})
+}
+
+// sickness lasts until the member has sent its clients away for a while.
+type sickness struct {
+	kind        string
+	afterLeader int // the place of the member
+}
+
+func (s sickness) Name() string { return s.kind + []string{"Leader", "Follower"}[s.afterLeader] }
+
+func (sickness) Available(c e2e.EtcdProcessClusterConfig, m e2e.EtcdProcess,
+	_ traffic.Profile) bool {
+	return c.ClusterSize > 1 && m.PeerProxy() != nil
+}
+
+func (s sickness) Inject(ctx context.Context, t *testing.T, _ *zap.Logger,
+	cluster *e2e.EtcdProcessCluster, _ time.Time, _ identity.Provider) ([]report.ClientReport,
+	error) {
+	m := cluster.Procs[(cluster.WaitLeader(t)+s.afterLeader)%len(cluster.Procs)]
+	process := m.Logs().(*expect.ExpectProcess)
+	undo, err := s.begin(m, process.Pid())
+	if err != nil {
+		return nil, err
+	}
+	defer undo()
+	for !strings.Contains(strings.Join(process.Lines(), ""), "sends its clients") {
+		if time.Sleep(50 * time.Millisecond); ctx.Err() != nil {
+			return nil, fmt.Errorf("the member keeps its clients: %w", ctx.Err())
+		}
+	}
+	if time.Sleep(3 * time.Second); s.kind != "syncFails" {
+		return nil, nil
+	}
+	if err := m.Wait(ctx); err != nil {
+		return nil, err
+	}
+	return nil, m.Start(ctx)
+}
+
+func (s sickness) begin(m e2e.EtcdProcess, pid int) (undo func(), err error) {
+	switch s.kind {
+	case "syncHangs":
+		return faultlab.ChangeSyncs("delay_enter=600s", pid)
+	case "syncFails":
+		return faultlab.ChangeSyncs("error=EIO", pid)
+	}
+	p := m.PeerProxy()
+	p.BlackholeTx()
+	p.BlackholeRx()
+	return func() { p.UnblackholeTx(); p.UnblackholeRx() }, nil
+}

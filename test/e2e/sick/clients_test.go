@@ -1,0 +1,194 @@
+//go:build e2e && linux
+
+package sick
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/faultlab"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// post returns the status of the response, or 0.
+func post(url, body string) int {
+	r, err := http.Post(url, "application/x-www-form-urlencoded", strings.NewReader(body))
+	if err != nil || r.Body.Close() != nil {
+		return 0
+	}
+	return r.StatusCode
+}
+
+func (s *scene) python() *program {
+	return s.start("/usr/bin/python3", "client.py", strings.Split(s.sick.URL(), ":")[1][2:])
+}
+
+func TestClientsThatDoNotRetryOutlastAShortFault(t *testing.T) {
+	s := newScene(t, cairn)
+	s.cause(faultlab.Isolated)
+	python, statuses := s.python(), make(chan int, 2)
+	go func() { statuses <- post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`) }()
+	go func() { statuses <- post(s.sick.URL()+"/v2/keys/k", "value=v") }()
+	time.Sleep(2 * time.Second)
+	require.NoError(t, s.Repair())
+	require.Equal(t, "OK\n", s.output(python))
+	require.ElementsMatch(t, []int{200, 201}, []int{<-statuses, <-statuses})
+}
+
+func TestOtherClientsLeaveInALongFault(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cairn)
+	s.cause(faultlab.Isolated)
+	node := s.start("node", "client.js", s.sick.URL(), s.Members[0].URL(), s.Members[2].URL())
+	s.await("a v2 watch is refused", func() bool {
+		status, _ := s.sick.Get("/v2/keys/k?wait=true")
+		return status == http.StatusInternalServerError
+	})
+	require.Equal(t, "unavailable\n", s.output(s.python()))
+	require.Equal(t, 503, post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`))
+	require.Equal(t, 500, post(s.sick.URL()+"/v2/keys/k", "value=v"))
+	require.Contains(t, s.output(node), "version 30, events in order: true")
+	t.Log(node.String())
+}
+
+func TestToolsWorkOnASickMember(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cairn)
+	ask := func(path string, args ...string) *program {
+		return s.start(path, append(args, "--endpoints", s.sick.URL())...)
+	}
+	s.output(ask(etcdctl, "put", "k", "v"))
+	s.cause(faultlab.Isolated)
+	put := ask(etcdctl, "put", "k", "later", "--command-timeout=60s")
+	time.Sleep(8 * time.Second) // until the member sends all kinds of clients away
+	require.Contains(t, s.output(ask(etcdctl, "endpoint", "status")), "no leader")
+	require.Equal(t, "k\nv\n", s.output(ask(etcdctl, "get", "k", "--consistency=s")))
+	require.Contains(t, s.output(ask(etcdctl, "member", "list", "--consistency=s")), "started")
+	s.output(ask(etcdctl, "endpoint", "hashkv"))
+	s.output(ask(etcdctl, "snapshot", "save", filepath.Join(t.TempDir(), "backup")))
+	doctor := ask(cairn, "doctor")
+	<-doctor.ended
+	t.Log(doctor.String())
+	require.Contains(t, doctor.String(), "cannot reach")
+	for path, want := range map[string]string{"/livez": "ok", "/ui/": "<html",
+		"/readyz":  "cannot reach a leader",
+		"/metrics": `cairn_redirecting_clients{cause="no_quorum"} 1`} {
+		_, body := s.sick.Get(path)
+		require.Contains(t, body, want)
+	}
+	require.NoError(t, s.Repair())
+	require.Contains(t, s.output(put), "OK\n")
+}
+
+// A client with a password logs in again whenever it resumes a watch.
+func TestClientsWithPasswords(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cairn, "--bcrypt-cost=4")
+	for _, command := range []string{"user add root:pw", "auth enable"} {
+		s.output(s.start(etcdctl, strings.Fields(command+" --endpoints "+s.sick.URL())...))
+	}
+	root := clientv3.Config{Username: "root", Password: "pw"}
+	all := s.connect(root, s.sick.URL())
+	moves, stays := all.Watch(s.ctx, "k"), s.connect(root, s.sick.URL()).Watch(s.ctx, "k")
+	all.SetEndpoints(s.URLs()...)
+	s.cause(faultlab.Isolated)
+	s.putAndSee(s.connect(root, s.URLs()...), moves)
+	time.Sleep(80 * time.Second) // the login uses up all its attempts
+	require.NoError(t, s.Repair())
+	s.see(stays)
+}
+
+const puts = 30
+
+func (s *scene) putAndSee(c *clientv3.Client, w clientv3.WatchChan) {
+	for i := range puts {
+		_, err := c.Put(process.Within(s.t, time.Minute), "k", fmt.Sprint(i))
+		require.NoError(s.t, err)
+	}
+	s.see(w)
+}
+
+func (s *scene) see(w clientv3.WatchChan) {
+	for next := 0; next < puts; {
+		r, open := <-w
+		require.NoError(s.t, r.Err())
+		require.True(s.t, open)
+		for _, e := range r.Events {
+			require.Equal(s.t, fmt.Sprint(next), string(e.Kv.Value))
+			next++
+		}
+	}
+}
+
+func TestCairnsOwnClient(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cairn)
+	c, err := client.New(client.Config{Endpoints: s.URLs()})
+	require.NoError(t, err)
+	defer func() { _ = c.Close() }()
+	s.cause(faultlab.LittleDisk)
+	for i := range 10 * puts { // enough for its stream of calls
+		r, err := c.Put(s.ctx, "k", "")
+		require.NoError(t, err)
+		require.EqualValues(t, i+2, r.Header.Revision)
+	}
+}
+
+func TestProxiesOfV3(t *testing.T) {
+	t.Parallel()
+	for i, proxy := range []string{"gateway", "grpc-proxy"} {
+		t.Run(proxy, func(t *testing.T) {
+			s, addr := newScene(t, cairn), fmt.Sprint("127.0.0.1:2379", i)
+			s.start(cairn, proxy, "start", "--listen-addr", addr,
+				"--endpoints", strings.Join(s.URLs(), ","))
+			watches := map[*clientv3.Client]clientv3.WatchChan{}
+			for range s.Members { // the gateway gives each member one of the clients
+				c := s.connect(clientv3.Config{}, addr)
+				watches[c] = c.Watch(s.ctx, "k")
+			}
+			s.cause(faultlab.Isolated)
+			began := time.Now()
+			for c, w := range watches {
+				s.putAndSee(c, w)
+			}
+			t.Log("puts and events took", time.Since(began))
+		})
+	}
+}
+
+func TestProxyOfV2(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cairn)
+	const url = "http://127.0.0.1:23799"
+	s.start(cairn, "--proxy=on", "--listen-client-urls", url, "--data-dir", t.TempDir(),
+		"--initial-cluster", "a="+strings.Replace(s.sick.URL(), "2379", "2380", 1))
+	s.await("the proxy serves", func() bool { return post(url+"/v2/keys/k", "value=v") == 201 })
+	for _, s.sick = range s.Members { // the proxy prefers one of them
+		s.cause(faultlab.Isolated)
+		require.Equal(t, 201, post(url+"/v2/keys/k", "value=v"))
+		require.NoError(t, s.Repair())
+		require.NoError(t, s.sick.Await(s.ctx, "/readyz", http.StatusOK))
+	}
+}
+
+func TestAMemberExitsWhenItsLogFails(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cairn)
+	c := s.connect(clientv3.Config{}, s.Members[0].URL())
+	require.NoError(t, faultlab.SyncFails(s.Cluster, s.sick))
+	s.putAndSee(c, c.Watch(s.ctx, "k"))
+	code, err := s.sick.ExitCode(s.ctx)
+	require.NoError(t, err)
+	require.Equal(t, 1, code)
+	require.Contains(t, s.sick.Log(), "check the disk, and start the member again")
+	require.NoError(t, s.sick.Start())
+	s.see(s.connect(clientv3.Config{}, s.sick.URL()).Watch(s.ctx, "k", clientv3.WithRev(1)))
+}
