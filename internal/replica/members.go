@@ -14,6 +14,8 @@ import (
 const (
 	// connectedFor is how long a member must have been connected before the cluster may rely on it.
 	connectedFor = 5 * time.Second
+	// steadyFor is how long a learner must have answered before the leader promotes it by itself.
+	steadyFor = 2 * time.Second
 	// inSync is the part of the leader's log, in percent, that a learner must have to be promoted.
 	inSync = 90
 )
@@ -96,9 +98,13 @@ func (r *Replica) proposeChange(x *change) {
 	if x.Promote {
 		term = r.leadTerm
 	}
+	change := cluster.Context{Member: x.Member, IsPromote: x.Promote,
+		CountsInV2: r.onlyCairns() || r.besideLevel0()}
+	if x.Type == raftpb.ConfChangeAddLearnerNode && r.view.Level() >= wire.Level3 {
+		change.MaxLearners = r.view.MaxLearners
+	}
 	var err error
-	cc.Context, err = json.Marshal(cluster.Context{Member: x.Member, IsPromote: x.Promote,
-		CountsInV2: r.onlyCairns() || r.besideLevel0()})
+	cc.Context, err = json.Marshal(change)
 	if err != nil {
 		r.changed(x, err)
 		return
@@ -189,7 +195,7 @@ func (r *Replica) mayPromote(id cluster.ID) error {
 		return wire.ErrMemberNotLearner
 	}
 	if match, last, known := r.node.Progress(id); !known || match*100 < last*inSync ||
-		r.node.FarBehind(id) {
+		r.node.FarBehind(id) || !r.node.Answers(id) {
 		return wire.ErrLearnerNotReady
 	}
 	if r.cfg.StrictChecks {
@@ -221,7 +227,8 @@ func (r *Replica) promoteCandidates() {
 		return
 	}
 	for _, m := range r.view.Cluster.Members() {
-		if !m.IsLearner || !m.AutoPromote || m.Name == "" {
+		if !m.IsLearner || !m.AutoPromote || m.Name == "" || !r.peer(m.ID).Active ||
+			!r.node.Steady(m.ID, steadyFor) {
 			continue
 		}
 		err := r.mayPromote(m.ID)

@@ -27,6 +27,7 @@ const electionStep = 40 * time.Millisecond
 // the leader, this member calls an election at once. A false report does no harm: members that
 // still hear from the leader refuse their votes.
 func (n *Node) Down(id cluster.ID) {
+	n.forgetLearner(id)
 	n.suspicion.forget(uint64(id))
 	if uint64(id) != n.raw.BasicStatus().Lead || id == n.cfg.ID || !n.votes() {
 		return

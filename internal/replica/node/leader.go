@@ -15,11 +15,16 @@ import (
 // a quorum for an election timeout cannot commit anything, and another member might be able to. So
 // it steps down. Raft's own check (CheckQuorum) looks at whole intervals and may take twice as
 // long.
-type quorumContact struct{ lastHeard map[uint64]time.Duration }
+type quorumContact struct {
+	lastHeard map[uint64]time.Duration
+	// steadySince is when each learner began to answer without a gap of an election timeout.
+	steadySince map[uint64]time.Duration
+}
 
 // reset forgets everything and treats all voters as if they had answered now.
 func (c *quorumContact) reset(now time.Duration, conf *raftpb.ConfState) {
 	clear(c.lastHeard)
+	c.steadySince = map[uint64]time.Duration{}
 	c.addVoters(now, conf)
 }
 
@@ -53,6 +58,7 @@ func (n *Node) checkQuorumContact() {
 	if n.role != raft.StateLeader {
 		return
 	}
+	n.noteSteadyLearners()
 	// A member may be elected after its log has stalled, by votes that it requested before.
 	if n.stalled || !n.quorumContact.quorum(uint64(n.cfg.ID), n.conf, n.now-n.electionTimeout()) {
 		n.GiveUp()
@@ -84,14 +90,17 @@ func (n *Node) SetStalled(stalled bool) {
 	}
 }
 
-// successor returns the other voter whose log reaches furthest. Among equal logs it prefers the
-// voter that answered last. It returns 0 if there is no other voter.
+// successor returns the other voter whose log reaches furthest, among those that answer. Among
+// equal logs it prefers the voter that answered last. It returns 0 if there is no other voter.
 func (n *Node) successor() uint64 {
 	var best uint64
 	var most uint64
 	n.raw.WithProgress(func(id uint64, typ raft.ProgressType, pr tracker.Progress) {
 		if id == uint64(n.cfg.ID) || typ == raft.ProgressTypeLearner {
 			return
+		}
+		if !n.Answers(cluster.ID(id)) {
+			pr.Match = 0 // an old position says nothing of its health
 		}
 		if best == 0 || cmp.Or(cmp.Compare(pr.Match, most),
 			cmp.Compare(n.quorumContact.lastHeard[id],

@@ -115,6 +115,7 @@ type View struct {
 	Mirror         string // prefix of the mirrored v2 keys, "" for no mirror
 	Repeats        bool   // writes can be repeated by their request ID
 	BesideEtcd     bool   // each CORRUPT alarm stops the writes of all members
+	MaxLearners    int    // of this member's Config
 	Applied        uint64
 	Term           uint64 // term of the last entry in the view
 
@@ -203,7 +204,7 @@ func (m *Machine) publish() {
 		Cluster: m.config.View(),
 		Tree:    m.tree.View(), Auth: m.auth.View(), Limits: m.limits.View(),
 		TreeStats: m.tree.Stats(), StorageVersion: m.storage, Downgrade: m.downgrade,
-		Mirror: m.mirror, History: m.history,
+		Mirror: m.mirror, History: m.history, MaxLearners: m.config.MaxLearners,
 		Repeats: m.requests.On(), BesideEtcd: m.requests.BesideEtcd(), digests: m.digests,
 		Applied: m.applied, Term: m.term})
 }
