@@ -43,15 +43,11 @@ func (a *app) memberReplace() *cobra.Command {
 	var wait time.Duration
 	var etcd bool
 	cmd := &cobra.Command{
-		Use:   "replace <memberID> <newMemberName> [options]",
+		Use:   "replace <memberID or name> <newMemberName> [options]",
 		Short: "Replaces a member by a new one, which you start during the command",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
 				return badArgs("member replace needs the ID of the old member and the name of the new one")
-			}
-			id, err := memberID(args[:1])
-			if err != nil {
-				return err
 			}
 			if urls == "" {
 				return badArgs("member peer urls not provided")
@@ -60,9 +56,9 @@ func (a *app) memberReplace() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			r := replacement{app: a, cmd: cmd, cfg: cfg, out: out, old: id, name: args[1],
+			r := replacement{app: a, cmd: cmd, cfg: cfg, out: out, name: args[1],
 				urls: urls}
-			return r.run(wait, etcd)
+			return r.run(args[0], wait, etcd)
 		},
 	}
 	cmd.Flags().StringVar(&urls, "peer-urls", "", "comma separated peer URLs for the new member.")
@@ -84,7 +80,7 @@ type replacement struct {
 }
 
 // run replaces the member. etcd tells that the new one runs etcd.
-func (r *replacement) run(wait time.Duration, etcd bool) error {
+func (r *replacement) run(old string, wait time.Duration, etcd bool) error {
 	c, err := r.app.connect(*r.cfg)
 	if err != nil {
 		return err
@@ -100,8 +96,8 @@ func (r *replacement) run(wait time.Duration, etcd bool) error {
 	if err != nil {
 		return err
 	}
-	if find(members, r.old) == nil {
-		return rpctypes.ErrMemberNotFound
+	if r.old, err = findByIDOrName(members, old); err != nil {
+		return err
 	}
 	added, err := r.addOnceWell()
 	gone := false
@@ -318,6 +314,26 @@ func find(members []*pb.Member, id uint64) *pb.Member {
 		}
 	}
 	return nil
+}
+
+// findByIDOrName returns the ID of the one member that a word names.
+func findByIDOrName(members []*pb.Member, word string) (uint64, error) {
+	if id, err := memberID([]string{word}); err == nil && find(members, id) != nil {
+		return id, nil
+	}
+	var ids []uint64
+	for _, m := range members {
+		if m.Name == word && word != "" {
+			ids = append(ids, m.ID)
+		}
+	}
+	switch len(ids) {
+	case 0:
+		return 0, rpctypes.ErrMemberNotFound
+	case 1:
+		return ids[0], nil
+	}
+	return 0, fmt.Errorf("the members %x have the name %q: give the ID", ids, word)
 }
 
 // await waits until the new member is a voter. A limit of 0 means none: a large database can

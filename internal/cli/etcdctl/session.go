@@ -2,6 +2,7 @@ package etcdctl
 
 import (
 	"context"
+	"strconv"
 	"strings"
 	"time"
 
@@ -96,5 +97,5 @@ func (s *Session) ReplaceMember(
 		return err
 	}
 	r := replacement{app: s.app, cmd: cmd, cfg: cfg, out: out, old: old, name: name, urls: peerURLs}
-	return r.run(0, false)
+	return r.run(strconv.FormatUint(r.old, 16), 0, false)
 }
