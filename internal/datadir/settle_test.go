@@ -116,7 +116,14 @@ func isSettled(t *testing.T, d Dir) {
 	require.NoError(t, err)
 	require.Subset(t, []string{"member", "cairn.old"}, names)
 	files := contents(t, d.FS, "/data/member")
-	require.Equal(t, "2\n", files["/data/member/format"])
+	start, err := d.Examine(t.Context(), TakeOver{})
+	require.NoError(t, err)
+	start.Close()
+	format := "2\n"
+	if start.Holds.History != nil { // the member was restored
+		format = "3\n"
+	}
+	require.Equal(t, format, files["/data/member/format"])
 	require.Equal(t, "for a newer cairn: db\n", files["/data/member/current"])
 	require.Contains(t, files, "/data/member/snap")
 }

@@ -50,6 +50,9 @@ type Config struct {
 	Others  Others // nil if there can be none
 	Stores  Stores // nil if no snapshots can be received
 
+	// Moves returns more peer URLs of the members that the start has found. It may be nil.
+	Moves func(me cluster.ID, members []cluster.Member) map[cluster.ID][]string
+
 	Witnesses Witnesses
 	// RaiseFormat keeps earlier releases out of the data directory. It may be nil.
 	RaiseFormat func() error

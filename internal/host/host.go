@@ -74,6 +74,7 @@ type Host struct {
 	hearings     sync.Map // *hearing by cluster.ID, for each other member
 	saved        savedProgress
 	dataLoss     atomic.Pointer[error]
+	moves        map[cluster.ID][]string // of Config.Moves; it does not change
 	olderCopy    atomic.Pointer[replica.OlderCopy]
 	formatRaised bool // belongs to the applier
 
@@ -135,8 +136,11 @@ func Start(cfg Config) (*Host, error) {
 		if len(members) == 0 {
 			members = cfg.Peers
 		}
+		if cfg.Moves != nil {
+			h.moves = cfg.Moves(cfg.MemberID, members)
+		}
 		h.hearMembers(members, true)
-		h.transport.SetPeers(members)
+		h.setPeers(members)
 	}
 	if cfg.Witnesses.Save != nil {
 		h.saved.progress = cfg.Witnesses.Remembered

@@ -177,7 +177,7 @@ func (h *Host) askMember(
 	ctx context.Context, id cluster.ID, ask func(ctx context.Context, url string) error,
 ) (answered bool, err error) {
 	m, _ := h.View().Cluster.Member(id)
-	for _, url := range m.PeerURLs {
+	for _, url := range h.located(m).PeerURLs {
 		if err = ask(ctx, url); !unanswered(err) {
 			return true, err
 		}

@@ -219,7 +219,7 @@ func (l *looper) carryOut(out *replica.Output) {
 	}
 	if out.Members != nil {
 		l.hearMembers(out.Members, false)
-		l.transport.SetPeers(out.Members)
+		l.setPeers(out.Members)
 	}
 	if len(out.Send) > 0 {
 		l.transport.Send(out.Send)

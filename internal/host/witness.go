@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 const (
@@ -35,8 +37,9 @@ type Witnesses struct {
 // hearing is the questioning of one member. Its goroutine ends when that member is removed.
 type hearing struct {
 	wake    signal
-	heard   chan struct{} // closed when the replica may get the messages of the member
-	release func()        // closes heard
+	heard   chan struct{}                    // closed when the replica may get the messages of the member
+	release func()                           // closes heard
+	foreign atomic.Pointer[history.Position] // what the member holds, if that is another history
 }
 
 // Witness returns what this member knows of all members.
@@ -75,14 +78,20 @@ func (h *Host) hear(m cluster.Member, g *hearing) {
 	defer h.hearings.Delete(m.ID)
 	defer g.release()
 	id := m.ID
-	notHeard := func(r *replica.Replica) { r.NotHeard(id) }
+	notHeard := func(r *replica.Replica) {
+		r.NotHeard(id)
+		g.foreign.Store(nil)
+	}
 	defer h.loopBox.put(onLoop{notHeard})
 	for pause := hearSoon; !h.Removed(m.ID); {
 		if present, ok := h.View().Cluster.Member(m.ID); ok {
 			m = present
 		}
-		if w, err := h.cfg.Witnesses.Ask(h.life.ctx, m); err == nil {
-			if h.inRound(h.life.ctx, func(r *replica.Replica) { r.Hear(w) }) != nil {
+		if w, err := h.cfg.Witnesses.Ask(h.life.ctx, h.located(m)); err == nil {
+			if h.inRound(h.life.ctx, func(r *replica.Replica) {
+				r.Hear(w)
+				g.foreign.Store(r.OtherHistory(id))
+			}) != nil {
 				return
 			}
 			g.release()
@@ -173,6 +182,14 @@ func (h *Host) leaveAfterLoss(loss error) {
 		h.dataLoss.Store(&loss)
 		h.cfg.Logger.Error("this member cannot take part with its data", "error", loss.Error())
 	})
+}
+
+// OtherHistory returns what a member holds, if this one does not continue it. Otherwise it is nil.
+func (h *Host) OtherHistory(id cluster.ID) *history.Position {
+	if g, ok := h.hearings.Load(id); ok {
+		return g.(*hearing).foreign.Load()
+	}
+	return nil
 }
 
 // Awaited returns the voters for which this member waits, because it has an older copy.

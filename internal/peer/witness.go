@@ -50,17 +50,18 @@ func (c *Client) Witness(
 			if err == nil && w.Cluster != of {
 				w, err = nil, errOtherCluster
 			} else if err == nil && w.Own.Member != m.ID {
-				w, err = nil, errOtherMember
+				w.InPlaceOf = m.ID
 			}
 			results <- result{w, err}
 		}()
 	}
 	best := result{err: errors.New("peer: no address is known")}
+	exact := func(r result) bool { return r.err == nil && r.w.InPlaceOf == 0 }
 	for range m.PeerURLs {
-		if r := <-results; best.err != nil {
+		if r := <-results; best.err != nil || !exact(best) && exact(r) {
 			best = r
 		}
-		if best.err == nil {
+		if exact(best) {
 			cancel()
 		}
 	}

@@ -69,6 +69,11 @@ func TestStepsOfAHeal(t *testing.T) {
 	expect(broken, HealFail, HealRemove, HealDone)
 	require.False(t, h.Paused)
 
+	begin(3)
+	require.NoError(t, h.Database.Found(v.Cluster.Members(), 0, "")) // the sources were restored
+	expect(nil, HealRemove, HealFetch, HealRemove, HealDone)
+	require.ErrorIs(t, h.Err, errOtherHistory)
+
 	v.Alarms[0].Member = 0 // the operator has to end this alarm
 	begin(3)
 	expect(nil, HealPause, HealFlush, HealUse, HealReplace, HealCompare, HealDone)

@@ -326,6 +326,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 	if r.newTerm {
 		r.tasks(now) // at once: a new cluster has no version before
 	}
+	r.meetEtcd()
 	if r.leases.scan {
 		r.scanLeases(now)
 	}

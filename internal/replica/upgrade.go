@@ -50,3 +50,11 @@ func (r *Replica) shareHistory() {
 		r.proposeBody(nil, 0, wire.KindRange, machine.ShareHistory(h))
 	}
 }
+
+// meetEtcd notes the first etcd without a delay: a cairn may take over its data at any moment.
+func (r *Replica) meetEtcd() {
+	if !r.metEtcd && r.leader != 0 && r.view.History.Name() != 0 && r.besideEtcd() {
+		r.metEtcd = true
+		r.shareHistory()
+	}
+}

@@ -26,6 +26,7 @@ type versions struct {
 	storage        string // the schema of the database that was reported last
 	mirrorRefused  string // why the v2 keys could not be mirrored the last time
 	mirroring      bool
+	metEtcd        bool // see meetEtcd
 }
 
 // agreeOnVersions asks the members for their versions if it is time. A leader calls it once a

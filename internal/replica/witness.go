@@ -1,12 +1,12 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	histories "github.com/cairn-kv/cairn/internal/state/history"
 )
 
 // DataLost is the event that this member has lost data, or has another history than its cluster. It
@@ -18,7 +18,7 @@ func (e *DataLost) String() string { return "DataLost " + e.Err.Error() }
 // HistoryDiffers is the event that another member has data that this one does not continue.
 type HistoryDiffers struct {
 	Member     cluster.ID
-	Own, Other fmt.Stringer
+	Own, Other histories.Position
 }
 
 func (e *HistoryDiffers) String() string { return "HistoryDiffers " + e.Member.String() }
@@ -41,7 +41,7 @@ func (r *Replica) Witness() cluster.Witness {
 // Hear takes the Witness of another member. Call it before the first Receive from that member, and
 // then regularly.
 func (r *Replica) Hear(w *cluster.Witness) {
-	hearing, id, holds := r.node.Hearing(), w.Own.Member, r.view.Position()
+	hearing, id, holds := r.node.Hearing(), w.Asked(), r.view.Position()
 	foreign, awaited := hearing.Foreign(id), r.awaited()
 	r.node.Hear(holds, w)
 	if !foreign && hearing.Foreign(id) {
@@ -55,6 +55,14 @@ func (r *Replica) NotHeard(id cluster.ID) {
 	awaited := r.awaited()
 	r.node.Hearing().Forget(id)
 	r.reportWait(awaited)
+}
+
+// OtherHistory returns what a member holds, if that conflicts with the data of this one.
+func (r *Replica) OtherHistory(id cluster.ID) *histories.Position {
+	if holds, _ := r.node.Hearing().Holds(id); r.node.Hearing().Foreign(id) {
+		return &holds
+	}
+	return nil
 }
 
 // awaited returns the voters for which this member waits, because it has an older copy.

@@ -85,16 +85,15 @@ func (s *Server) witnesses(of cluster.ID) host.Witnesses {
 
 // withReplacement adds the next steps, if err tells that the member cannot go on with its data.
 func withReplacement(c *config.Config, err error) error {
-	var id cluster.ID
-	var why, otherwise string
-	if other, ok := errors.AsType[*cluster.OtherHistoryError](err); ok {
-		id = other.Member
+	var id, why, otherwise string
+	if _, ok := errors.AsType[*cluster.OtherHistoryError](err); ok {
+		id = doctor.Quote(c.Name) // the other history may know it by another ID
 		why = "It keeps its files. They may be the only copy of these data. If the quorum has " +
 			"the right data, replace this member"
 		otherwise = "If this member has the right data, stop the others, and see \"Members have " +
 			"different histories\" in docs/guide/cluster.md"
 	} else if loss, ok := errors.AsType[*cluster.DataLossError](err); ok {
-		id = loss.Has.Member
+		id = loss.Has.Member.String()
 		why = "It must not vote again, or acknowledged writes could be lost. Replace it"
 		otherwise = "If you restore all members, stop all old ones first. If you put all members " +
 			"back from copies, or the others have no quorum, do not replace it: see \"A member " +

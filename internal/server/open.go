@@ -238,6 +238,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		Stores:    s.databases,
 		Witnesses: s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
 
+		Moves:       new(s.bootstrapOptions()).Moves,
 		RaiseFormat: cfg.Dir().RaiseFormat,
 		Settings: replica.Settings{
 			Raft: replica.Raft{

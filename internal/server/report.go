@@ -123,6 +123,11 @@ func (s *Server) ownReport() doctor.Report {
 	r.Certificates = append(certificatesOf("--", s.tls.clients),
 		certificatesOf("--peer-", s.tls.peers)...)
 	r.History = s.historyReport()
+	view := s.host.View()
+	r.Holds, r.ClusterProtocol, r.Move = view.Position().String(), int(view.Level()), s.openMove()
+	for _, id := range s.host.Awaited() {
+		r.Awaited = append(r.Awaited, id.String())
+	}
 	if s.clients != nil {
 		r.Clients = int64(s.clients.Connections())
 	}
@@ -136,6 +141,9 @@ func (s *Server) ownReport() doctor.Report {
 			Since:     p.ActiveSince,
 			RoundTrip: p.RoundTrip.Seconds(),
 			ClockLag:  p.ClockDifference.Seconds(),
+		}
+		if other := s.host.OtherHistory(p.ID); other != nil {
+			out.OtherHistory = other.String()
 		}
 		if p.LastError != nil && !p.Active {
 			out.LastError = p.LastError.Error()

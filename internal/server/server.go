@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,6 +22,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/tracing"
@@ -73,6 +75,7 @@ type Server struct {
 	shipper     *archive.Shipper // nil without --archive
 	audit       *audit.Log       // nil if there is none
 	tracer      *tracing.Tracer  // nil if calls are not traced
+	move        atomic.Pointer[doctor.Move]
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
@@ -171,6 +174,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.closers.pushErr(s.host.Stop)
 	s.startShipper(archived)
 	s.peerServing.setHandler(s.peerHandler())
+	s.watchAddress()
 	if err := s.serve(clients); err != nil {
 		return err
 	}

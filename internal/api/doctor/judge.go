@@ -42,7 +42,7 @@ const (
 // out. now is the time of the computer that made the visits.
 func Judge(visits []Visit, now time.Time) []Finding {
 	j := newJudge(visits, now)
-	if j.severalClusters() {
+	if j.severalClusters() || j.severalHistories() {
 		return j.found // the reports cannot be compared
 	}
 	j.access()
@@ -53,6 +53,9 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.failures()
 	j.syncs()
 	j.certificates()
+	j.memberLists()
+	j.moves()
+	j.olderCopies()
 	j.absent()
 	j.network()
 	j.leader()
@@ -100,6 +103,8 @@ type judge struct {
 	names   map[string]string // of members, by ID
 	now     time.Time
 	found   []Finding
+
+	listsDiffer bool // so members refuse each other, although the network works
 
 	// These are sets of member IDs.
 	hindered map[string]bool // a finding explains why it has no leader, or is behind

@@ -95,6 +95,9 @@ func (j *judge) network() {
 	}
 	for _, links := range slices.Backward(groups[:]) {
 		links = slices.DeleteFunc(links, func(l link) bool {
+			if l.fault == oneWay || l.fault == unreachable {
+				return j.listsDiffer || j.hasMoved(l.ID)
+			}
 			return l.fault == badCertificate && (j.expired[l.from] || j.expired[l.ID])
 		})
 		if len(links) > 0 {

@@ -38,6 +38,12 @@ type Report struct {
 	// the API. Members below level 2 send neither.
 	Release  string `json:"release,omitempty"`
 	Protocol int    `json:"protocol,omitempty"`
+	// ClusterProtocol is the level that the cluster uses. Members below level 3 do not send it.
+	ClusterProtocol int `json:"clusterProtocol,omitempty"`
+
+	Holds   string   `json:"holds,omitempty"`   // its history and revision, for people
+	Awaited []string `json:"awaited,omitempty"` // the voters that its older copy waits for
+	Move    *Move    `json:"move,omitempty"`
 
 	Leader   string `json:"leader,omitempty"` // empty if none is known
 	IsLeader bool   `json:"isLeader,omitempty"`
@@ -113,6 +119,8 @@ type Peer struct {
 	RoundTrip float64   `json:"roundTripSeconds"`
 	ClockLag  float64   `json:"clockLagSeconds"` // how far the peer's clock is behind
 	LastError string    `json:"lastError,omitempty"`
+	// OtherHistory is what the peer holds, if that conflicts with the data of this member.
+	OtherHistory string `json:"otherHistory,omitempty"`
 }
 
 // Visit is one request for a report, and its result.

@@ -40,6 +40,26 @@ func minor(version string) (n int) {
 	return n
 }
 
+// OpenRollback reports whether the previous release can still come back, because the cluster uses
+// a lower protocol level than its members have. It is false while one of them is older.
+func OpenRollback(visits []Visit) bool {
+	open := false
+	for _, v := range visits {
+		switch r := v.Report; {
+		case r == nil:
+		case r.ClusterProtocol == 0 || r.ClusterProtocol == r.Protocol:
+			return false
+		case r.ClusterVersion != "": // else the cluster is just being founded
+			open = true
+		}
+	}
+	return open
+}
+
+// Unfinished says what OpenRollback means for the operator.
+const Unfinished = "the upgrade is not finished: the previous release can come back, and the " +
+	"members cannot tell histories apart yet"
+
 func (j *judge) upgrade() {
 	if now, supported, open := OpenUpgrade(j.visits); open {
 		j.add(Finding{
@@ -48,6 +68,13 @@ func (j *judge) upgrade() {
 				"that members of that version can join again", supported, now),
 			Advice:   "when you do not want to go back any more, run `" + FinishUpgrade + "`",
 			Values:   values{"version": now, "supported": supported},
+			Commands: []string{FinishUpgrade},
+		})
+	} else if now != "" && OpenRollback(j.visits) {
+		j.add(Finding{
+			Code:     "upgrade-unfinished",
+			What:     Unfinished,
+			Advice:   "when you do not want to go back any more, run `" + FinishUpgrade + "`",
 			Commands: []string{FinishUpgrade},
 		})
 	}

@@ -113,6 +113,8 @@ func (m *migration) sayUpgrade(visits []doctor.Visit) {
 	if now, _, open := doctor.OpenUpgrade(visits); open {
 		m.say("The cluster stays at version %s, so that such etcds can join again.\n%s", now,
 			finishLater)
+	} else if doctor.OpenRollback(visits) {
+		m.say("%s", finishLater)
 	}
 }
 

@@ -32,7 +32,9 @@ one. The exit code is 1 if a member does not answer or cannot write.`,
 			slices.SortStableFunc(visits, func(v, w doctor.Visit) int {
 				return cmp.Compare(nameOf(v), nameOf(w))
 			})
-			if err := a.print(a.statusLines(visits)); err != nil {
+			finish := []string{doctor.FinishUpgrade}
+			a.completeCommands(cmd, visits, []doctor.Finding{{Commands: finish}})
+			if err := a.print(a.statusLines(visits, finish[0])); err != nil {
 				return err
 			}
 			if slices.ContainsFunc(visits, hasTrouble) {
@@ -64,6 +66,12 @@ func troubleOf(v doctor.Visit) string {
 		return r.Failure
 	case len(r.Alarms) > 0:
 		return "alarm " + strings.Join(r.Alarms, ", ")
+	case len(r.Awaited) > 0:
+		return "older copy: waits for all voters"
+	case r.Leader == "" && slices.ContainsFunc(r.Peers, func(p doctor.Peer) bool {
+		return p.OtherHistory != ""
+	}):
+		return "another history: holds " + r.Holds
 	case r.Leader == "":
 		return "no leader"
 	}
@@ -72,7 +80,7 @@ func troubleOf(v doctor.Visit) string {
 
 const statusRow = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
 
-func (a *app) statusLines(visits []doctor.Visit) view {
+func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 	return view{
 		simple: func(t *text) {
 			paint := terminal.Paint(a.Stdout)
@@ -115,6 +123,10 @@ func (a *app) statusLines(visits []doctor.Visit) view {
 					line = paint(colour, line)
 				}
 				t.line("%s", line)
+			}
+			if _, _, open := doctor.OpenUpgrade(visits); open || doctor.OpenRollback(visits) {
+				t.line("The upgrade is not finished. When you do not want to go back any more, run:")
+				t.line("  %s", finish)
 			}
 		},
 		json: reportsOf(visits),

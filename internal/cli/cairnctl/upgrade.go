@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,14 +15,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-const finishHelp = `After a move from an older etcd, the cluster keeps the version of that etcd, so
-that such members can join again. This command raises the version to that of
-the members. All members must run cairn, and answer.`
+const finishHelp = `After an upgrade, the cluster keeps the formats of the previous release, so that
+this release can come back. After a move from an older etcd, it also keeps the
+version of that etcd. This command raises both, and so ends the rollback.
+All members must run the same release of cairn, and answer.`
 
 func (a *app) upgradeCommand() *cobra.Command {
 	return etcdctl.Group("upgrade", "Upgrade related commands", &cobra.Command{
 		Use:   "finish",
-		Short: "Raises the version of the cluster to that of its members",
+		Short: "Turns on the formats of the new release, and ends the rollback",
 		Long:  finishHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
@@ -49,26 +51,44 @@ func (m *migration) finish() error {
 		return fmt.Errorf("member %s runs etcd %s: run `cairn migrate cluster` first",
 			old[0].Report.Name, old[0].Report.Version)
 	}
-	now, want, _ := doctor.OpenUpgrade(visits)
-	if now == want {
-		m.say("The cluster has version %s already.", now)
+	for _, v := range visits {
+		if r, first := v.Report, visits[0].Report; r.Protocol != first.Protocol {
+			return fmt.Errorf("member %s runs %s, and member %s runs %s: upgrade the older one first",
+				r.Name, r.Program(), first.Name, first.Program())
+		}
+	}
+	if version, done := finished(visits); done {
+		m.say("The cluster has version %s already.", version)
 		return nil
 	}
-	if err := m.at(visits[0].Endpoint, func(ctx context.Context, c *client.Client) error {
-		_, err := c.Downgrade(ctx, wire.FinishUpgrade, "")
-		return err
-	}); err != nil {
-		return err
-	}
-	for range mostLooks {
+	endpoint := visits[0].Endpoint
+	for try := range mostLooks {
+		// A member does not raise the level before it has heard all others.
+		if try == 0 || doctor.OpenRollback(visits) {
+			if err := m.at(endpoint, func(ctx context.Context, c *client.Client) error {
+				_, err := c.Downgrade(ctx, wire.FinishUpgrade, "")
+				return err
+			}); err != nil {
+				return err
+			}
+		}
 		if err := m.app.Sleep(m.cmd.Context(), m.poll); err != nil {
 			return err
 		}
-		if now, _, _ := doctor.OpenUpgrade(m.look()); now == want {
-			m.say("The cluster has version %s now. Older members cannot join any more.", now)
+		visits = m.look()
+		if version, done := finished(visits); done {
+			m.say("The cluster has version %s now. Older members cannot join any more.", version)
 			return nil
 		}
 	}
 	return errors.New("the version has not risen yet. It rises when the leader reaches all " +
 		"members: run `cairn doctor`")
+}
+
+// finished reports whether each member confirms the highest version and protocol level.
+func finished(visits []doctor.Visit) (version string, done bool) {
+	now, want, _ := doctor.OpenUpgrade(visits)
+	return now, now != "" && now == want && !slices.ContainsFunc(visits, func(v doctor.Visit) bool {
+		return v.Report.ClusterProtocol != 0 && v.Report.ClusterProtocol < v.Report.Protocol
+	})
 }

@@ -55,7 +55,7 @@ func (n *Node) Self(holds history.Position) cluster.Self {
 // member that was left out of a restore would spoil the memory of all.
 func (n *Node) Hear(holds history.Position, w *cluster.Witness) {
 	rejoin := n.Hearing().Hear(n.Self(holds), w)
-	if n.Hearing().Foreign(w.Own.Member) {
+	if n.Hearing().Foreign(w.Asked()) {
 		return
 	}
 	// After all members have gone back to copies, a later term can have lower indexes.

@@ -44,10 +44,10 @@ type Rejoin struct {
 // Hear takes an answer. It returns a Rejoin if that ends the wait of an older copy.
 func (h *Hearing) Hear(me Self, w *Witness) *Rejoin {
 	a := answer{w, me.Holds.Conflicts(w.Position())}
-	h.Forget(w.Own.Member)
+	h.Forget(w.Asked())
 	h.answers = append(h.answers, a)
 	slices.SortFunc(h.answers, func(a, b answer) int {
-		return cmp.Compare(a.Own.Member, b.Own.Member)
+		return cmp.Compare(a.Asked(), b.Asked())
 	})
 	switch {
 	case h.Refusal != nil:
@@ -64,12 +64,12 @@ func (h *Hearing) Hear(me Self, w *Witness) *Rejoin {
 
 // Forget drops the answer of a member that does not answer any more.
 func (h *Hearing) Forget(id ID) {
-	h.answers = slices.DeleteFunc(h.answers, func(a answer) bool { return a.Own.Member == id })
+	h.answers = slices.DeleteFunc(h.answers, func(a answer) bool { return a.Asked() == id })
 }
 
 func (h *Hearing) answerOf(id ID) answer {
 	for _, a := range h.answers {
-		if a.Own.Member == id {
+		if a.Asked() == id {
 			return a
 		}
 	}
@@ -95,7 +95,7 @@ func (h *Hearing) countForeign(me Self, w *Witness) {
 	var others []ID
 	for _, id := range me.Voters {
 		if a := h.answerOf(id); a.foreign && !a.Position().Conflicts(w.Position()) {
-			others = append(others, id)
+			others = append(others, a.Own.Member)
 		}
 	}
 	if len(others) > len(me.Voters)/2 {
@@ -129,7 +129,8 @@ func (h *Hearing) Awaited(me Self) []ID {
 	slices.Sort(voters)
 	return slices.DeleteFunc(slices.Compact(voters), func(id ID) bool {
 		a := h.answerOf(id)
-		return id == me.Log.Member || a.Witness != nil && !a.foreign && a.Run != nil
+		return id == me.Log.Member ||
+			a.Witness != nil && a.InPlaceOf == 0 && !a.foreign && a.Run != nil
 	})
 }
 

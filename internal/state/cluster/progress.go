@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -39,7 +40,12 @@ type Witness struct {
 	// Holds is nil below level 3. Run is nil, too, until the upgrade is finished.
 	Holds *history.Position `json:"holds,omitempty"`
 	Run   *Run              `json:"run,omitempty"`
+	// InPlaceOf is the member that was asked, if the witness has answered at its address.
+	InPlaceOf ID `json:"-"`
 }
+
+// Asked returns the member at whose address the witness has answered.
+func (w *Witness) Asked() ID { return cmp.Or(w.InPlaceOf, w.Own.Member) }
 
 // Run is what a member with an older copy needs to know of a witness to take part again.
 type Run struct {
