@@ -133,6 +133,7 @@ func compareLeases(t *testing.T, cairn, etcd *grpc.ClientConn, began time.Time) 
 // with the reasons.
 var mayDiffer = map[string]string{
 	"meta/consistent_index": "the log of each has entries of its own, such as those of its start",
+	"cluster/cairnSource":   "a backup of cairn names its history",
 	"meta/term":             "each had its elections",
 	"meta/confState":        "etcd writes it from time to time",
 }

@@ -45,9 +45,10 @@ type member struct {
 	first []cluster.Member
 
 	// This state survives a crash.
-	disk     *vfstest.Memory
-	flushed  uint64 // the index up to which the database is durable
-	promised promises
+	disk       *vfstest.Memory
+	flushed    uint64 // the index up to which the database is durable
+	promised   promises
+	remembered []cluster.Progress
 	// installing is the index of the snapshot that is being installed, 0 if there is none.
 	installing uint64
 	joined     bool // it belongs to the cluster, or belonged to it once
@@ -175,12 +176,15 @@ func (m simulated) start(rec *wal.Recovered) (err error) {
 	m.hub = watch.NewHub(m, v.KV.Rev())
 	m.paths = watch.NewPaths(m, v.Tree.Index)
 	m.started(rec)
-	if m.replica, err = replica.New(m.config(rec)); err != nil {
+	cfg := m.config(rec)
+	cfg.Remembered = m.remembered
+	if m.replica, err = replica.New(cfg); err != nil {
 		fail("boot", "%v: starting the replica: %w", m, err)
 	}
 	m.shared = m.replica.Shared()
 	m.measure()
 	m.later(m.w.between(10*time.Millisecond, 300*time.Millisecond), m.compact)
+	m.later(witnessEvery, m.hearWitnesses)
 	return m.pump()
 }
 

@@ -211,7 +211,7 @@ func TestCrashAtEveryStepOfAnInstallation(t *testing.T) {
 	p.keepEntries, p.flushEvery = 3, time.Minute
 	prepare := func(seed uint64) (*system, *member) {
 		s := scenario(t, seed, p)
-		s.run(time.Second) // a follower that still catches up would get entries from the disk
+		s.run(5 * time.Second) // a follower that still catches up would get entries from the disk
 		m := s.follower(t)
 		s.cut("the follower", 2*time.Second, s.alone(m))
 		for i := range 40 {

@@ -116,7 +116,7 @@ func TestWipedMemberEndsWithTheCommandThatReplacesIt(t *testing.T) {
 	requireOrder(g, "paid", g.Members...)
 }
 
-func TestOlderCopyEnds(t *testing.T) {
+func TestOlderCopyEndsOrWaits(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
 	leader, other, lost := g.Leader(), g.Followers()[0], g.Followers()[1]
@@ -139,41 +139,37 @@ func TestOlderCopyEnds(t *testing.T) {
 	refusesUnchanged(lost, "has an older copy") // beside the same leader
 
 	leader.Kill()
-	endsWhenWitnessStarts(g, lost, other)
+	lost.Launch()
+	awaitText(t, lost.Out, "opened data directory")
+	other.Launch()
+	awaitText(t, lost.Out, "waits without a vote") // the two lack the last write
+	out, _ := exec.Command(process.Binary, "doctor", "--endpoints", lost.URL()).CombinedOutput()
+	require.Contains(t, string(out), "does not vote until it has heard "+leader.Name)
 
 	leader.Start()
-	requireOrder(g, "paid", leader, other)
-	refusesUnchanged(lost, "has an older copy") // after an election
+	lost.Await()
+	other.Await()
+	requireOrder(g, "paid", g.Members...)
 }
 
+// compat/operator has copies of different moments.
 func TestAllMembersStartFromCopies(t *testing.T) {
 	t.Parallel()
-	for _, together := range []bool{true, false} {
-		g := process.NewGroup(t, 3)
-		putOrder(g, "copied")
-		var putBack []func()
-		for _, m := range g.Members {
-			m.Stop()
-			putBack = append(putBack, coldCopy(m))
-			if !together {
-				m.Start()
-				putOrder(g, "copied")
-			}
-		}
-		if together {
-			g.Start()
-		}
-		putOrder(g, "later")
-		for i, m := range g.Members {
-			m.Kill()
-			putBack[i]()
-			if !together {
-				require.NoError(t, os.RemoveAll(filepath.Join(m.Dir, "member", "progress")))
-			}
-		}
-		g.Start()
-		requireOrder(g, "copied", g.Members...)
+	g := process.NewGroup(t, 3)
+	putOrder(g, "copied")
+	var putBack []func()
+	for _, m := range g.Members {
+		m.Stop()
+		putBack = append(putBack, coldCopy(m))
 	}
+	g.Start()
+	putOrder(g, "later")
+	for i, m := range g.Members {
+		m.Kill()
+		putBack[i]()
+	}
+	g.Start()
+	requireOrder(g, "copied", g.Members...)
 }
 
 func TestForceNewClusterFromAFile(t *testing.T) {

@@ -1,0 +1,108 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// rollbackRelease is the last release with protocol level 2.
+const rollbackRelease = "0.3.0"
+
+// report returns the output of a command whose exit code tells the state of the cluster.
+func report(m *process.Member, args ...string) string {
+	args = append(args, "--endpoints", m.URL())
+	out, _ := exec.Command(process.Binary, args...).CombinedOutput()
+	return string(out)
+}
+
+// awaitReport repeats a command until its output has a text.
+func awaitReport(t *testing.T, m *process.Member, command, text string) (out string) {
+	t.Helper()
+	until(t, command, func(context.Context) error {
+		if out = report(m, command); !strings.Contains(out, text) {
+			return fmt.Errorf("no %q in:\n%s", text, out)
+		}
+		return nil
+	})
+	return out
+}
+
+// advised returns the arguments of the first printed command that has some words.
+func advised(t *testing.T, out, words string) []string {
+	t.Helper()
+	found := regexp.MustCompile(`(?m)^ +cairn (.*` + words + `.*)$`).FindStringSubmatch(out)
+	require.NotNil(t, found, "no command with %q in:\n%s", words, out)
+	return strings.Fields(found[1])
+}
+
+func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
+	t.Parallel()
+	previous := released(t, rollbackRelease)
+	c := newCluster(t, previous, func(m *process.Member) {
+		m.Flags = append(m.Flags, "--snapshot-catchup-entries", "5") // so that snapshots travel, too
+	})
+	first := c.Members[0]
+	roll := func(program string, members ...*process.Member) {
+		for _, m := range members {
+			if m == first {
+				m.Kill()
+			} else {
+				m.Stop()
+			}
+			m.Program = program
+			c.launch(m, "new")
+			c.awaitWhole(m)
+			c.lead(m)
+			c.writeEverywhere()
+		}
+	}
+	roll("", first)
+	require.Contains(t, report(first, "upgrade", "finish"), "upgrade the older one first")
+	roll("", c.Others(first)...)
+	awaitReport(t, first, "doctor", "the upgrade is not finished")
+	roll(previous, c.Members...)
+	roll("", c.Members...)
+
+	finish := advised(t, awaitReport(t, first, "status", "not finished"), "upgrade finish")
+	require.Contains(t, run(t, process.Binary, finish...), "cannot join any more")
+	require.Contains(t, run(t, process.Binary, finish...), "already")
+	require.NotContains(t, report(first, "status")+report(first, "doctor"), "not finished")
+	c.writeEverywhere()
+
+	first.Kill()
+	first.Program = previous
+	before := checksums(t, first.Dir)
+	require.Contains(t, first.Refusal(), "has format 3")
+	require.Equal(t, before, checksums(t, first.Dir))
+	roll("", first)
+	c.finish(c.Group)
+}
+
+// After "upgrade finish", a backup leads back. The next upgrade has a rollback again.
+func TestRollbackThroughABackup(t *testing.T) {
+	t.Parallel()
+	previous, m := released(t, rollbackRelease), process.StartSingle(t)
+	require.NotContains(t, awaitReport(t, m, "status", "LEADER"), "not finished")
+	backup := filepath.Join(t.TempDir(), "backup.db")
+	run(t, process.Binary, "put", "colour", "green", "--endpoints", m.URL())
+	run(t, process.Binary, "ctl", "snapshot", "save", backup, "--endpoints", m.URL())
+	m.Stop()
+	require.NoError(t, os.RemoveAll(m.Dir))
+	run(t, previous, "restore", backup, "--data-dir", m.Dir,
+		"--initial-advertise-peer-urls", m.PeerURL())
+	for _, m.Program = range []string{previous, "", previous} {
+		m.Start("--force-new-cluster") // a recovery keeps the rollback, too
+		require.Equal(t, "colour\ngreen\n", report(m, "get", "colour"))
+		m.Stop()
+	}
+}
