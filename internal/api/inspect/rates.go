@@ -111,15 +111,18 @@ func (c *count) add(s *access.Sample) {
 	}
 }
 
-// join adds the count of another member.
-func (c *count) join(o *count) {
-	c.Sum += o.Sum
-	c.Variance += o.Variance
+// join adds the rate of a member that has counted for so many seconds. So c is per second.
+func (c *count) join(o *count, seconds float64) {
+	if seconds == 0 {
+		return
+	}
+	c.Sum += o.Sum / seconds
+	c.Variance += o.Variance / (seconds * seconds)
 	for user, n := range o.Users {
 		if c.Users == nil {
 			c.Users = map[string]float64{}
 		}
-		c.Users[user] += n
+		c.Users[user] += n / seconds
 	}
 }
 
@@ -141,11 +144,12 @@ func (c *count) shorten() {
 	}
 }
 
+// message takes a joined count. seconds is 0 if no member counts.
 func (c *count) message(seconds float64) *inspectpb.Rate {
 	if seconds == 0 {
 		return nil
 	}
-	r := &inspectpb.Rate{PerSecond: c.Sum / seconds}
+	r := &inspectpb.Rate{PerSecond: c.Sum}
 	if c.Sum > 0 {
 		r.Error = math.Sqrt(c.Variance) / c.Sum
 	}
@@ -242,9 +246,9 @@ func (u *usage) keepUser(name string) {
 	maps.DeleteFunc(u.Writes.Users, other)
 }
 
-func (u *usage) join(o *usage) {
-	u.Reads.join(&o.Reads)
-	u.Writes.join(&o.Writes)
+func (u *usage) join(o *usage, seconds float64) {
+	u.Reads.join(&o.Reads, seconds)
+	u.Writes.join(&o.Writes, seconds)
 	u.Watchers += o.Watchers
 }
 
@@ -272,19 +276,17 @@ func (s *Server) use(ctx context.Context, t *tree, prefix string, rows []child, 
 		if a.answer == nil || len(a.answer.Rows) != len(short) {
 			continue
 		}
-		if n := a.answer.Seconds; n > 0 && (seconds == 0 || n < seconds) {
-			seconds = n
-		}
-		total.use.join(&a.answer.Total)
+		seconds = max(seconds, a.answer.Seconds)
+		total.use.join(&a.answer.Total, a.answer.Seconds)
 		for i, c := range short {
-			c.use.join(&a.answer.Rows[i])
+			c.use.join(&a.answer.Rows[i], a.answer.Seconds)
 		}
 		for i := range a.answer.More {
 			u := &a.answer.More[i]
 			if others[string(u.Name)] == nil {
 				others[string(u.Name)] = &usage{}
 			}
-			others[string(u.Name)].join(u)
+			others[string(u.Name)].join(u, a.answer.Seconds)
 		}
 	}
 	for name, u := range others {
