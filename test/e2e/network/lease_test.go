@@ -92,8 +92,8 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 		}
 		limit := end + leaseLate
 		for _, o := range outages {
-			if end < o.to && limit > o.from {
-				limit = max(limit, o.to+leaseLate)
+			if x.asked < o.to && limit > o.from { // an outage does not count against the lease
+				limit += o.to - o.from
 			}
 		}
 		t.Logf("%s: renewed at %v, deleted between %v and %v, allowed until %v", x.key, x.told, x.seen, x.gone, limit)
