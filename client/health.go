@@ -376,11 +376,26 @@ func (s *servers) anyOther(ctx context.Context, suspect *server) bool {
 	return any
 }
 
-// ask reads a key of one server, as etcdctl endpoint health does. The server needs a leader and a
-// majority for the answer. An answer may say that the user has no permission.
+// sendProbe makes calls for which a server needs a leader and a majority. A user may lack the
+// permission for healthKey, and each refusal would be in the audit log.
+func (c *Client) sendProbe(ctx context.Context) (err error) {
+	atOnce := grpc.WaitForReady(false)
+	if c.cfg.Username == "" && c.cfg.Token == "" && c.cfg.TLS == nil {
+		_, err = pb.NewKVClient(c.conn).Range(ctx, &pb.RangeRequest{Key: []byte(healthKey)}, atOnce)
+		return err
+	}
+	_, err = pb.NewClusterClient(c.conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true},
+		atOnce)
+	if err == nil { // a proxy and etcd 3.4 answer that without the leader
+		_, err = pb.NewLeaseClient(c.conn).LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{},
+			atOnce)
+	}
+	return err
+}
+
+// ask returns why one server does not work. A refusal of the user counts as an answer.
 func (s *servers) ask(ctx context.Context, sv *server) error {
-	_, err := pb.NewKVClient(s.c.conn).Range(context.WithValue(ctx, onlyTo{}, sv),
-		&pb.RangeRequest{Key: []byte(healthKey)}, grpc.WaitForReady(false))
+	err := s.c.sendProbe(context.WithValue(ctx, onlyTo{}, sv))
 	if answered(err) || isMessage(err, rpctypes.ErrGRPCNotSupportedForLearner) {
 		return nil
 	}

@@ -143,3 +143,21 @@ func TestOneWarningIfACallWithoutADeadlineWaits(t *testing.T) {
 		require.Error(t, <-ended)
 	})
 }
+
+func TestTheProbeOfAUserReadsNoKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		works, stands := fakekv.StartOn(t, memnet.Listen), fakekv.StartOn(t, memnet.Listen)
+		defer stuck(stands)()
+		c := dial(t, works, func(cfg *client.Config) {
+			cfg.Endpoints, cfg.Token = append(cfg.Endpoints, stands.Addr), "token"
+			cfg.Log = new(logText).logger()
+		})
+		for ctx := timeout(t); inUse(c)[1]; time.Sleep(tick) {
+			_, err := c.Leases(ctx)
+			require.NoError(t, err)
+		}
+		require.Equal(t, []bool{true, false}, inUse(c))
+		require.Empty(t, works.Calls("KV/Range"))
+		require.NotEmpty(t, works.Calls("Cluster/MemberList"))
+	})
+}
