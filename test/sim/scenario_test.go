@@ -102,7 +102,7 @@ func TestDeadlinesSurviveAnElection(t *testing.T) {
 				return leaseRecord.ended > 0
 			}), name)
 			require.Greater(t, leaseRecord.ended-granted, 8*time.Second, name)
-			require.Less(t, leaseRecord.ended-granted-election, 9*time.Second+100*time.Millisecond, name)
+			require.Less(t, leaseRecord.ended-granted-election, 9100*time.Millisecond, name)
 		}
 	}
 }

@@ -81,7 +81,8 @@ func (l lockLayout) describe(g *inspectpb.Group) {
 
 type serviceLayout struct {
 	*groupSearch
-	likelyReads, otherReads int
+	likelyReads int
+	otherReads  int
 }
 
 func (l *serviceLayout) nameOf(e mvcc.Entry) (string, bool) {

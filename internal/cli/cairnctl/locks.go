@@ -25,8 +25,9 @@ const mostGroups = 500 // that a member returns
 
 // groupListing is the command that lists locks, or services.
 type groupListing struct {
-	name, short string
-	ask         func(inspectpb.CoordinationClient, context.Context, *inspectpb.GroupsRequest,
+	name  string
+	short string
+	ask   func(inspectpb.CoordinationClient, context.Context, *inspectpb.GroupsRequest,
 		...grpc.CallOption) (*inspectpb.GroupsPage, error)
 	titles string // of the name and of cells
 	cells  func(*inspectpb.Participant) string

@@ -17,9 +17,10 @@ import (
 // order is a message to the supervisor. It replaces the one before. Times are those of systemClock,
 // so an order is still right if it arrives late.
 type order struct {
-	TermAt, KillAt time.Duration
-	Grace          time.Duration // if not 0: stop the command now, and kill it after this time
-	Terminal       bool          // the command reads from the terminal
+	TermAt   time.Duration
+	KillAt   time.Duration
+	Grace    time.Duration // if not 0: stop the command now, and kill it after this time
+	Terminal bool          // the command reads from the terminal
 }
 
 // systemClock returns a monotonic time that all processes share.

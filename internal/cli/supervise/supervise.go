@@ -34,8 +34,9 @@ type Command struct {
 	Args []string
 	Env  []string
 	// The command gets Stdin only if that is the terminal, and the caller is in its foreground.
-	Stdin          io.Reader
-	Stdout, Stderr io.Writer
+	Stdin  io.Reader
+	Stdout io.Writer
+	Stderr io.Writer
 
 	Lease Lease
 	Stop  <-chan struct{} // closed to end the command

@@ -136,7 +136,9 @@ func TestRevokedAccessEndsStreams(t *testing.T) {
 		"delete-user": func(n string) (any, error) { return m.root.UserDelete(ctx, n) },
 		"delete-role": func(n string) (any, error) { return m.root.RoleDelete(ctx, n) },
 		"revoke-role": func(n string) (any, error) { return m.root.UserRevokeRole(ctx, n, n) },
-		"password":    func(n string) (any, error) { return m.root.UserChangePassword(ctx, n, "x") },
+		"password": func(n string) (any, error) {
+			return m.root.UserChangePassword(ctx, n, "x")
+		},
 		"revoke-permission": func(n string) (any, error) {
 			return m.root.RoleRevokePermission(ctx, n, n+"/", n+"0")
 		},
