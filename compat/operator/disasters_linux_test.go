@@ -162,7 +162,7 @@ func (r *recovery) awaitSavedProgress(witness, of *process.Member) {
 	})
 }
 
-// Two machines go back to snapshots, and serve. Their log repeats the terms and indexes of the third.
+// Two machines go back to snapshots, and serve. Their log repeats the terms of the third.
 func (r *recovery) snapshotsOfAPair(odd *process.Member, pair []*process.Member) {
 	r.killAll()
 	copies := []savedState{r.copyDisk(pair[0]), r.copyDisk(pair[1])}

@@ -49,7 +49,7 @@ func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
 	t.Parallel()
 	previous := released(t, rollbackRelease)
 	c := newCluster(t, previous, func(m *process.Member) {
-		m.Flags = append(m.Flags, "--snapshot-catchup-entries", "5") // so that snapshots travel, too
+		m.Flags = append(m.Flags, "--snapshot-catchup-entries", "5") // snapshots travel, too
 	})
 	first := c.Members[0]
 	roll := func(program string, members ...*process.Member) {

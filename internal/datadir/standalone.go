@@ -36,9 +36,10 @@ func StandAlone(
 	var entries []*raftpb.Entry
 	if machine.PositionAfter(holds, rec.Entries, math.MaxUint64).History != nil {
 		next++
-		entries = append(entries, &raftpb.Entry{Term: new(rec.HardState.GetTerm()), Index: new(next),
-			Type: raftpb.EntryNormal.Enum(), Data: wire.AppendCommand(nil, &wire.Command{
-				ID: rand.Uint64(), Kind: wire.KindRange, Body: machine.BeginHistory(history.Forced)})})
+		begin := &wire.Command{ID: rand.Uint64(), Kind: wire.KindRange,
+			Body: machine.BeginHistory(history.Forced)}
+		entries = append(entries, &raftpb.Entry{Type: raftpb.EntryNormal.Enum(), Index: new(next),
+			Term: new(rec.HardState.GetTerm()), Data: wire.AppendCommand(nil, begin)})
 	}
 	add := func(kind raftpb.ConfChangeType, id cluster.ID, context any) error {
 		cc := &raftpb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id))}

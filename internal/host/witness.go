@@ -39,7 +39,7 @@ type hearing struct {
 	wake    signal
 	heard   chan struct{}                    // closed when the replica may get the messages of the member
 	release func()                           // closes heard
-	foreign atomic.Pointer[history.Position] // what the member holds, if that is another history
+	foreign atomic.Pointer[history.Position] // see OtherHistory
 }
 
 // Witness returns what this member knows of all members.

@@ -17,8 +17,9 @@ func (e *DataLost) String() string { return "DataLost " + e.Err.Error() }
 
 // HistoryDiffers is the event that another member has data that this one does not continue.
 type HistoryDiffers struct {
-	Member     cluster.ID
-	Own, Other histories.Position
+	Member cluster.ID
+	Own    histories.Position
+	Other  histories.Position
 }
 
 func (e *HistoryDiffers) String() string { return "HistoryDiffers " + e.Member.String() }

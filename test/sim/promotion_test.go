@@ -16,7 +16,8 @@ func TestOnlyALivingLearnerIsPromoted(t *testing.T) {
 		leader, learner := s.leader(), s.newMember(true)
 		learner.id.AutoPromote = true
 		leader.onLoop(func() {
-			leader.replica.ChangeMember(leader.local(), leader.ticket(func(replica.Answer) {}), add(learner))
+			leader.replica.ChangeMember(leader.local(), leader.ticket(func(replica.Answer) {}),
+				add(learner))
 		})
 		require.True(t, s.until(20*time.Second, func() bool {
 			return learner.up && learner.machine.Applied() == leader.machine.Applied() &&

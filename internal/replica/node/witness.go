@@ -37,7 +37,8 @@ func (n *Node) Witness(holds history.Position) cluster.Witness {
 	}
 	if me := n.Self(holds); holds.History != nil {
 		w.Run = &cluster.Run{Seen: slices.Clone(n.witness.seen), Voters: me.Voters,
-			Last: cluster.Progress{Member: n.cfg.ID, Term: me.Log.LastTerm, Index: me.Log.LastIndex}}
+			Last: cluster.Progress{Member: n.cfg.ID, Term: me.Log.LastTerm,
+				Index: me.Log.LastIndex}}
 	}
 	return w
 }

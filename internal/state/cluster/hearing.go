@@ -80,7 +80,9 @@ func (h *Hearing) answerOf(id ID) answer {
 func (h *Hearing) Foreign(id ID) bool { return h.answerOf(id).foreign }
 
 // Silences reports whether this member must not exchange raft messages with another one.
-func (h *Hearing) Silences(id ID) bool { return h.Refusal != nil || h.Older != nil || h.Foreign(id) }
+func (h *Hearing) Silences(id ID) bool {
+	return h.Refusal != nil || h.Older != nil || h.Foreign(id)
+}
 
 // Holds returns the position in the last answer of a member.
 func (h *Hearing) Holds(id ID) (_ history.Position, heard bool) {

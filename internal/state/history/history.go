@@ -72,7 +72,7 @@ type History struct {
 	// restores of one backup get different IDs. It is zero until the restored cluster has run.
 	ID   ID   `json:"id,omitempty"`
 	Kind Kind `json:"kind"`
-	// Ancestors has the last point of each earlier history that this one contains, the parent first.
+	// Ancestors has the last point of each earlier history in this one, the parent first.
 	Ancestors []Point `json:"ancestors,omitempty"`
 	Log       Log     `json:"log"`
 }

@@ -37,20 +37,23 @@ func TestConflicts(t *testing.T) {
 		a, b Position
 		want bool
 	}{
-		"an unfinished upgrade":         {Position{Index: 9}, Position{Index: 90}, false},
-		"an empty member":               {Position{}, restored, false},
-		"a late founder":                {Position{Index: 3}, later, false},
-		"a member that is behind":       {founded, later, false},
-		"one that is far behind":        {founded, distant, false},
-		"a late restored member":        {restored, lead(restored, 2, "a"), false},
-		"a joiner of a forced cluster":  {founded, forced, false},
-		"a database from an etcd":       {Position{Index: 90}, withEtcd, false},
-		"marks that an etcd has missed": {Position{History: founded.History, Index: 90}, withEtcd, false},
+		"an unfinished upgrade":        {Position{Index: 9}, Position{Index: 90}, false},
+		"an empty member":              {Position{}, restored, false},
+		"a late founder":               {Position{Index: 3}, later, false},
+		"a member that is behind":      {founded, later, false},
+		"one that is far behind":       {founded, distant, false},
+		"a late restored member":       {restored, lead(restored, 2, "a"), false},
+		"a joiner of a forced cluster": {founded, forced, false},
+		"a database from an etcd":      {Position{Index: 90}, withEtcd, false},
+		"marks that an etcd has missed": {
+			Position{History: founded.History, Index: 90}, withEtcd, false},
 
-		"old data beside a founding":   {Position{Index: 90}, founded, true},
-		"a founder beside a restore":   {Position{Index: 3}, restored, true},
-		"two foundings":                {begin(Position{Index: 4}, Founded, 2, "other"), distant, true},
-		"two backups":                  {restored, Position{History: Restore(nil, 2, 3), Index: 3}, true},
+		"old data beside a founding": {Position{Index: 90}, founded, true},
+		"a founder beside a restore": {Position{Index: 3}, restored, true},
+		"two foundings": {
+			begin(Position{Index: 4}, Founded, 2, "other"), distant, true},
+		"two backups": {
+			restored, Position{History: Restore(nil, 2, 3), Index: 3}, true},
 		"two restores of one backup":   {lead(restored, 2, "a"), lead(restored, 2, "b"), true},
 		"a restore and its parent":     {restored, later, true},
 		"a parent that has gone on":    {later, forced, true},
@@ -70,7 +73,8 @@ func TestRecordIsBounded(t *testing.T) {
 	for i := range 2 * maxAncestors {
 		parent := p.History.ID
 		p = begin(p, Forced, 2, fmt.Sprint(i))
-		require.Equal(t, Point{History: parent, Index: p.Index - 1, Revision: 7}, p.History.Ancestors[0])
+		require.Equal(t, Point{History: parent, Index: p.Index - 1, Revision: 7},
+			p.History.Ancestors[0])
 	}
 	require.Len(t, p.History.Ancestors, maxAncestors)
 	require.Len(t, p.History.Log.Marks, maxMarks)

@@ -56,16 +56,8 @@ func (v *View) Position() history.Position {
 // PositionAfter returns the position after the entries up to an index, without applying them.
 func PositionAfter(p history.Position, entries []*raftpb.Entry, last uint64) history.Position {
 	for _, e := range entries {
-		if e.GetIndex() <= p.Index || e.GetIndex() > last {
-			continue
-		}
-		p.History = p.History.Follow(e.GetIndex(), e.GetTerm(), e.GetData())
-		p.Index, p.Revision = e.GetIndex(), 0
-		if e.GetType() != raftpb.EntryNormal {
-			continue
-		}
-		if c, err := wire.ParseCommand(e.GetData()); err == nil && c.Kind == wire.KindRange {
-			p.History = historyAfter(p.History, e, c.Body, 0)
+		if e.GetIndex() > p.Index && e.GetIndex() <= last {
+			p = history.Position{History: historyAfter(p.History, e, 0), Index: e.GetIndex()}
 		}
 	}
 	return p
@@ -81,9 +73,17 @@ func knownHistoryCommand(key string, argument []byte) bool {
 		[]history.Kind{history.Founded, history.Upgraded, history.Forced}, history.Kind(argument))
 }
 
-// historyAfter returns the history after the entry of a Range command.
-func historyAfter(h *history.History, e *raftpb.Entry, body []byte, rev int64) *history.History {
-	q, ok := wire.ParseRangeRequest(body)
+// historyAfter returns the history after an entry.
+func historyAfter(h *history.History, e *raftpb.Entry, rev int64) *history.History {
+	h = h.Follow(e.GetIndex(), e.GetTerm(), e.GetData())
+	if e.GetType() != raftpb.EntryNormal || wire.FirstKind(e.GetData()) != wire.KindRange {
+		return h
+	}
+	c, err := wire.ParseCommand(e.GetData())
+	if err != nil || c.Kind != wire.KindRange {
+		return h
+	}
+	q, ok := wire.ParseRangeRequest(c.Body)
 	if !ok || !knownHistoryCommand(string(q.Key), q.End) {
 		return h
 	}

@@ -252,6 +252,8 @@ func (m *Machine) ApplyPart(entries []*raftpb.Entry, eff *Effects) (n int, err e
 		if err := m.entry(e, eff); err != nil {
 			return n, err
 		}
+		// Only now, because a txn may commit the batch before its own changes.
+		m.setHistory(historyAfter(m.history, e, m.kv.Rev()))
 		m.applied, m.term = e.GetIndex(), e.GetTerm()
 		m.recordDigest()
 		if m.batch.Bytes() >= commitBytes {
@@ -315,7 +317,6 @@ func (m *Machine) initialise() {
 
 func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 	m.at = e.GetIndex()
-	m.setHistory(m.history.Follow(m.at, e.GetTerm(), e.GetData()))
 	switch e.GetType() {
 	case raftpb.EntryNormal:
 		if len(e.GetData()) == 0 {
@@ -328,9 +329,6 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 		c, err := wire.ParseCommand(e.GetData())
 		if err != nil || !c.Kind.Known() {
 			return &UnknownEntryError{Index: e.GetIndex(), Kind: c.Kind}
-		}
-		if c.Kind == wire.KindRange {
-			m.setHistory(historyAfter(m.history, e, c.Body, m.kv.Rev()))
 		}
 		r := Result{ID: c.ID, Kind: c.Kind, Term: e.GetTerm()}
 		if w, ok := m.namedWrite(&c); ok {
