@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"context"
+
 	"google.golang.org/grpc/codes"
 
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
@@ -69,6 +71,14 @@ const (
 	// CallerStays needs the response of this member.
 	CallerStays
 )
+
+// CallerKey is the key of a Caller in a context. It overrides what the call itself shows.
+type CallerKey struct{}
+
+// WithCaller returns a context with a Caller.
+func WithCaller(ctx context.Context, c Caller) context.Context {
+	return context.WithValue(ctx, CallerKey{}, c)
+}
 
 // Redirect refuses a call that has had no effect, and never will. etcd's Go client retries every
 // call after this code, also a write.

@@ -78,8 +78,11 @@ func (p *Pages) readOne(ctx context.Context, serializable bool) error {
 			return err
 		}
 		if p.cfg.Health != nil {
-			// The alarm has a check of its own, which a probe may exclude.
-			if h, _ := p.cfg.Health.Health(); h.Cause != 0 && h.Cause != wire.CauseCorrupt {
+			switch h, _ := p.cfg.Health.Health(); h.Cause {
+			case 0: // the read ends as soon as the member falls sick
+				ctx = wire.WithCaller(ctx, wire.CallerRetries)
+			case wire.CauseCorrupt: // the alarm has a check of its own, which a probe may exclude
+			default:
 				return wire.Unavailable(h.Cause.Text())
 			}
 		}

@@ -124,11 +124,15 @@ func (c *conn) drain() {
 }
 
 // DrainIfOlder asks the client to make its next calls on a new connection, if that of this call has
-// at least the given age.
-func (c *Call) DrainIfOlder(age time.Duration) {
-	if time.Since(c.conn.began) >= age {
+// at least the given age. It returns false if the connection is younger, or drains already.
+func (c *Call) DrainIfOlder(age time.Duration) bool {
+	c.conn.mu.Lock()
+	due := !c.conn.draining && time.Since(c.conn.began) >= age
+	c.conn.mu.Unlock()
+	if due {
 		c.conn.drain()
 	}
+	return due
 }
 
 // announceStop asks the client to begin no more calls. Calls that are on their way arrive before

@@ -31,6 +31,7 @@ type interceptor struct {
 	listings     chan struct{} // has an element for each running call of list
 	anonymous    streamCounts  // streams of callers without a user
 	refused      refusedCalls  // unary calls that were sent to other members
+	reconnected  refusedCalls  // see askToReconnect
 	movable      *movableStreams
 }
 

@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"hash/maphash"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -39,6 +40,9 @@ const (
 	// may then choose another member. After stayAfter refusals, the call is not refused any more.
 	reconnectAfter = 3
 	stayAfter      = 12
+	// A load balancer may choose the same member again. See askToReconnect.
+	moreReconnects   = 2
+	forgetReconnects = 30 * time.Second
 	// A call that comes back later than forgetCall is a new one.
 	forgetCall = 200 * time.Millisecond
 	// The attempts of a call have the same deadline, but for the delays of the network.
@@ -47,15 +51,15 @@ const (
 	maxRefusals = 1 << 14
 )
 
-// stays marks the context of a call whose client has no better endpoint.
-type stays struct{}
-
 // CallerOf returns what a sick member may expect of the client of a call.
 func CallerOf(ctx context.Context) wire.Caller {
+	if c, ok := ctx.Value(wire.CallerKey{}).(wire.Caller); ok {
+		return c
+	}
 	if !retries(ctx) {
 		return wire.CallerUnknown
 	}
-	if method, _ := grpc.Method(ctx); ctx.Value(stays{}) == nil && hasOneStep(method) {
+	if method, _ := grpc.Method(ctx); hasOneStep(method) {
 		return wire.CallerRetries
 	}
 	return wire.CallerStays
@@ -84,6 +88,7 @@ func isLockMethod(method string) bool {
 // callKey is the same for all attempts of a call on one connection.
 type callKey struct {
 	connection connection
+	host       string // alone, for the connections of a host
 	method     string
 	request    uint64 // a hash
 	deadline   int64
@@ -171,7 +176,7 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	before := g.refused.get(key)
 	if before.count >= stayAfter || before.count > 0 && h.Stage == wire.StageRecovering {
 		g.refused.set(key, 0)
-		resp, err := g.handle(context.WithValue(ctx, stays{}, true), c, handler)
+		resp, err := g.handle(wire.WithCaller(ctx, wire.CallerStays), c, handler)
 		return resp, loginError(method, err)
 	}
 	count := before.count
@@ -226,12 +231,18 @@ func loginError(method string, err error) error {
 	return err
 }
 
-// askToReconnect lets the calls of a connection finish, while its client opens a new one. A client
-// that has come back since this member fell sick keeps its connection for a request timeout.
+// askToReconnect lets the calls of a connection finish, while its client opens a new one. If the
+// client has come back since this member fell sick, its host gets only a few more tries.
 func (g *interceptor) askToReconnect(ctx context.Context) {
-	_, gateway := access.Source(ctx)
-	if call := rpc.CallOf(ctx); call != nil && !gateway {
-		call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor()))
+	from, gateway := access.Source(ctx)
+	call := rpc.CallOf(ctx)
+	if call == nil || gateway || call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor())) {
+		return
+	}
+	var key callKey
+	key.host, _, _ = net.SplitHostPort(from) // all Unix sockets count as one host
+	if n := g.reconnected.get(key).count; n < moreReconnects && call.DrainIfOlder(0) {
+		g.reconnected.set(key, n+1)
 	}
 }
 

@@ -128,7 +128,8 @@ func New(b Backend, cfg Config) *Server {
 	}
 	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls(),
 		refused: refusedCalls{forget: forgetCall}, movable: newMovableStreams(),
-		listings: make(chan struct{}, cfg.Memory.Listings())}
+		reconnected: refusedCalls{forget: forgetReconnects},
+		listings:    make(chan struct{}, cfg.Memory.Listings())}
 	s.transport = newTransport(&cfg, s.interceptor)
 	s.RegisterService(kvDesc(), &kvServer{c})
 	s.RegisterService(leaseDesc(), &leaseServer{service: c, Leases: b})

@@ -76,8 +76,7 @@ func TestToolsWorkOnASickMember(t *testing.T) {
 	s.output(ask(etcdctl, "snapshot", "save", filepath.Join(t.TempDir(), "backup")))
 	doctor := ask(cairn, "doctor")
 	<-doctor.ended
-	t.Log(doctor.String())
-	require.Contains(t, doctor.String(), "cannot reach")
+	require.Contains(t, doctor.String(), "the network between them fails")
 	for path, want := range map[string]string{"/livez": "ok", "/ui/": "<html",
 		"/readyz":  "cannot reach a leader",
 		"/metrics": `cairn_redirecting_clients{cause="no_quorum"} 1`} {

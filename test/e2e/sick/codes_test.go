@@ -55,6 +55,7 @@ var calls = map[string]any{
 // errorsWithoutLeader makes each call once on an isolated member.
 func errorsWithoutLeader(s *scene) map[string]error {
 	s.cause(faultlab.Isolated)
+	time.Sleep(5 * time.Second) // until the member has given up its connections
 	conn, err := grpc.NewClient(strings.TrimPrefix(s.sick.URL(), "http://"),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(s.t, err)
@@ -84,6 +85,8 @@ func TestCodesWithoutALeaderAreThoseOfEtcd(t *testing.T) {
 		switch name {
 		case "Auth/AuthStatus", "Auth/UserList":
 			want = codes.Unavailable // etcd sends these reads through its log. Clients retry both
+		case "Cluster/MemberAdd":
+			want = codes.Unavailable // "unhealthy cluster": etcd notices the cut later
 		}
 		assert.Equal(t, want, status.Code(err), "%s: cairn: %v; etcd: %v", name, err, theirs[name])
 	}
