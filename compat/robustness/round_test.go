@@ -13,6 +13,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/pkg/v3/proxy"
 	"go.etcd.io/etcd/tests/v3/framework/e2e"
 	"go.etcd.io/etcd/tests/v3/robustness/client"
@@ -26,6 +27,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest"
 	"golang.org/x/sync/errgroup"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/certs"
@@ -130,13 +132,20 @@ func play(ctx context.Context, t *testing.T, s scenarios.TestScenario,
 	g.Go(func() error {
 		defer close(injected)
 		time.Sleep(settle)
-		r, err := failpoint.Inject(ctx, t, s.Cluster.Logger, cluster, s.Failpoint, start, ids)
+		// failpoint.Inject would require gRPC's health service to report SERVING at once after the
+		// failure. That of etcd always does; that of cairn waits until the member can serve.
+		r := report.FailpointInjection{Name: s.Failpoint.Name(), Start: time.Since(start)}
+		seen, err := s.Failpoint.Inject(ctx, t, s.Cluster.Logger, cluster, start, ids)
+		if err == nil {
+			err = awaitServing(ctx, cluster)
+		}
 		if err != nil {
+			t.Error(err) // the other goroutines fail first
 			return err
 		}
+		fromFailure, r.End = seen, time.Since(start)
 		time.Sleep(settle)
-		fromFailure = r.Client
-		injected <- r.FailpointInjection
+		injected <- r
 		return nil
 	})
 	g.Go(func() error {
@@ -161,6 +170,27 @@ func play(ctx context.Context, t *testing.T, s scenarios.TestScenario,
 	}
 	require.Greater(t, operations, 40, "the history is too short to show anything")
 	return slices.Concat(clients.Reports(), observers.Reports(), fromFailure)
+}
+
+// awaitServing waits until each member reports that it serves.
+func awaitServing(ctx context.Context, cluster *e2e.EtcdProcessCluster) error {
+	for _, m := range cluster.Procs {
+		c, err := clientv3.New(clientv3.Config{Endpoints: m.EndpointsGRPC(), Logger: zap.NewNop()})
+		if err != nil {
+			return err
+		}
+		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+			r, err := healthpb.NewHealthClient(c.ActiveConnection()).Check(ctx,
+				&healthpb.HealthCheckRequest{})
+			if err == nil && r.Status == healthpb.HealthCheckResponse_SERVING {
+				break
+			}
+		}
+		if _ = c.Close(); ctx.Err() != nil {
+			return fmt.Errorf("%s does not serve: %w", m.Config().Name, ctx.Err())
+		}
+	}
+	return nil
 }
 
 // drain reads the errors of a proxy. There is one for each connection to a member that is down. A

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/pkg/v3/expect"
 	"go.etcd.io/etcd/tests/v3/framework/e2e"
 	"go.etcd.io/etcd/tests/v3/robustness/identity"
@@ -43,10 +44,14 @@ func (sickness) Available(c e2e.EtcdProcessClusterConfig, m e2e.EtcdProcess,
 	return c.ClusterSize > 1 && m.PeerProxy() != nil
 }
 
-func (s sickness) Inject(ctx context.Context, t *testing.T, _ *zap.Logger,
+func (s sickness) Inject(ctx context.Context, _ *testing.T, _ *zap.Logger,
 	cluster *e2e.EtcdProcessCluster, _ time.Time, _ identity.Provider) ([]report.ClientReport,
 	error) {
-	m := cluster.Procs[(cluster.WaitLeader(t)+s.afterLeader)%len(cluster.Procs)]
+	leader, err := leaderOf(ctx, cluster.EndpointsGRPC())
+	if err != nil {
+		return nil, err
+	}
+	m := cluster.Procs[(leader+s.afterLeader)%len(cluster.Procs)]
 	process := m.Logs().(*expect.ExpectProcess)
 	undo, err := s.begin(m, process.Pid())
 	if err != nil {
@@ -65,6 +70,19 @@ func (s sickness) Inject(ctx context.Context, t *testing.T, _ *zap.Logger,
 		return nil, err
 	}
 	return nil, m.Start(ctx)
+}
+
+func leaderOf(ctx context.Context, endpoints []string) (int, error) {
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = c.Close() }()
+	for i := 0; ; i = (i + 1) % len(endpoints) {
+		if s, err := c.Status(ctx, endpoints[i]); err != nil || s.Leader == s.Header.MemberId {
+			return i, err
+		}
+	}
 }
 
 func (s sickness) begin(m e2e.EtcdProcess, pid int) (undo func(), err error) {

@@ -212,7 +212,8 @@ func (g *interceptor) tryWhileSick(ctx context.Context, c *unaryCall, handler gr
 		return nil, wire.Redirect(h.Cause.Text())
 	}
 	resp, err := g.handle(ctx, c, handler)
-	if waiting, ok := err.(notReady); ok {
+	// Clients retry a range also after Unavailable.
+	if waiting, ok := err.(notReady); ok && method != pb.KV_Range_FullMethodName {
 		return nil, wire.Redirect(string(waiting))
 	}
 	// This member may have missed a login or a grant.
