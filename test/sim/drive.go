@@ -192,6 +192,8 @@ func (m *member) receive(msg *raftpb.Message) error {
 	switch msg.GetType() {
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
 		m.heard[msg.GetFrom()] = m.w.now
+	case raftpb.MsgApp, raftpb.MsgHeartbeat:
+		m.truth().leases.leaderHeard = m.w.now
 	}
 	if from := m.s.member(msg.GetFrom()); m.machine.View().Cluster.Removed(from.id.ID) {
 		m.s.net.send(m, from, true, func() { from.enter(from.life, from.onRemoved) })

@@ -13,6 +13,8 @@ type leaseBook struct {
 	now       map[int64]*leaseRecord  // the last lease of each ID, which may have ended
 	byRequest map[uint64]*leaseRecord // the lease of a grant or renewal request
 	revokes   map[uint64]bool         // revoke requests of clients
+
+	leaderHeard time.Duration // when a member last got a heartbeat or entries
 }
 
 // leaseRecord describes one lease from its grant to its end.

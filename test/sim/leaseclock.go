@@ -6,19 +6,20 @@ import (
 )
 
 // outageCounted is how much of the time without a leader may count against leases. Members need
-// some ticks to notice it, and messages of the leader may still be on their way.
-const outageCounted = time.Second
+// some ticks to notice it.
+const outageCounted = 6 * tick
 
 // creditOutages adds the time without a working leader to what each lease is promised. since is
 // when that time began. It repeats itself.
 func (s *system) creditOutages(since time.Duration) {
 	now := s.w.now
 	if slices.ContainsFunc(s.members, func(m *member) bool {
-		// After a pause, a member gets old heartbeats.
 		return m.up && m.isActingLeader() && now >= m.paused || now-max(m.acted, m.resumed) <= tick
 	}) {
 		since = now
 	}
+	// Late messages of a dead leader look like a working cluster.
+	since = max(since, s.truth.leases.leaderHeard)
 	if now-since > outageCounted {
 		for _, t := range s.truth.leases.now {
 			if t.ended == 0 && t.promised > now {

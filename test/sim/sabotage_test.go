@@ -92,7 +92,7 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{LocalRenewals: true}}},
 	{"deadlines begin anew with each leader", three, 2,
 		Sabotage{Replica: replica.Sabotage{ResetDeadlines: true}}},
-	{"an outage counts against leases", three, 1,
+	{"an outage counts against leases", three, 8,
 		Sabotage{Replica: replica.Sabotage{CountOutages: true}}},
 	{"a renewal is believed though the lease had ended", moving, 45,
 		Sabotage{Replica: replica.Sabotage{TrustRenewals: true}}},
