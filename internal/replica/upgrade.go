@@ -48,13 +48,27 @@ func (r *Replica) shareHistory() {
 	})
 	if !allHave || r.besideEtcd() && !h.Log.Etcd {
 		r.proposeBody(nil, 0, wire.KindRange, machine.ShareHistory(h))
+	} else if r.acts() {
+		r.resumeHistory()
 	}
 }
 
-// meetEtcd notes the first etcd without a delay: a cairn may take over its data at any moment.
+// resumeHistory makes the marks count again when the last etcd has left.
+func (r *Replica) resumeHistory() {
+	h := r.view.History
+	if h.Log.Etcd && r.allOthers(func(p PeerState) bool {
+		holds, _ := r.node.Hearing().Holds(p.ID)
+		return p.Active && p.level3() && holds.History.Name() == h.ID && holds.History.Log.Etcd
+	}) {
+		r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.ResumeHistory())
+	}
+}
+
+// meetEtcd notes an etcd without a delay: a cairn may take over its data at any moment.
 func (r *Replica) meetEtcd() {
-	if !r.metEtcd && r.leader != 0 && r.view.History.Name() != 0 && r.besideEtcd() {
-		r.metEtcd = true
+	met := r.leader != 0 && r.view.History.Name() != 0 && !r.view.History.Log.Etcd && r.besideEtcd()
+	if met && !r.metEtcd {
 		r.shareHistory()
 	}
+	r.metEtcd = met
 }

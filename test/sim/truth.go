@@ -104,7 +104,7 @@ func (t *truth) extend(e *raftpb.Entry) {
 	must(t.machine.Apply([]*raftpb.Entry{e}, &eff))
 	t.sum.add(&eff)
 	t.known = append(t.known, known{entry: e, first: t.s.w.now, sum: t.sum,
-		state: stateHash(t.eng, t.machine.View())})
+		state: stateHash(t.eng, t.machine.View(), t.unhashed())})
 	for _, r := range eff.Results {
 		if r.ID == 0 {
 			continue // an entry of the bootstrap
@@ -166,10 +166,10 @@ func (t *truth) compare(m *member, wholeState bool) {
 	if !wholeState || m.isSpoilt() {
 		return
 	}
-	h := stateHash(m.machine.Engine(), m.machine.View())
+	h := stateHash(m.machine.Engine(), m.machine.View(), t.unhashed())
 	if h != k.state && m.s.plan.etcd {
 		// A snapshot from the etcd can tell a member of it before the log does.
-		h = stateHash(m.machine.Engine(), m.machine.View(), besideEtcd)
+		h = stateHash(m.machine.Engine(), m.machine.View(), t.unhashed(), besideEtcd)
 	}
 	if h != k.state {
 		if int(at) == len(t.known) {
@@ -300,4 +300,12 @@ func marshalConf(cc *raftpb.ConfChange) []byte {
 	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(cc)
 	must(err)
 	return b
+}
+
+// unhashed returns the key of the history if a snapshot from an etcd can change it.
+func (t *truth) unhashed() string {
+	if t.s.plan.etcd {
+		return "cairnHistory"
+	}
+	return ""
 }

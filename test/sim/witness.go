@@ -16,7 +16,7 @@ func (m *member) hearWitnesses() error {
 	m.later(witnessEvery, m.hearWitnesses)
 	for _, x := range m.machine.View().Cluster.Members() {
 		switch other := m.s.member(uint64(x.ID)); {
-		case other == m:
+		case other == m || m.etcd():
 		case !other.up || !m.s.net.connected(m, other):
 			m.replica.NotHeard(x.ID)
 		default:

@@ -217,6 +217,17 @@ func (h *History) WithEtcd() *History {
 	return &next
 }
 
+// WithoutEtcd returns the history after the command that all members run cairn again, and have the
+// record. The marks begin anew.
+func (h *History) WithoutEtcd(at Mark) *History {
+	if h == nil {
+		return nil
+	}
+	next := *h
+	next.Log.Etcd, next.Log.Since, next.Log.Marks = false, at.Index, []Mark{at}
+	return &next
+}
+
 // String describes the history for people.
 func (h *History) String() string {
 	if h == nil {

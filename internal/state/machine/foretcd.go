@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"maps"
 
 	"go.etcd.io/etcd/api/v3/membershippb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -24,6 +25,7 @@ func (v *View) ForEtcd(minor string) map[engine.Space]map[string][]byte {
 		engine.Meta:    {string(metaStorageVersion): schema},
 		engine.Lease:   {},
 	}
+	maps.Copy(out[engine.Cluster], v.ForBackup()[engine.Cluster])
 	if wire.CompareVersions(string(schema), Unversioned) <= 0 {
 		out[engine.Meta][string(metaStorageVersion)] = nil
 	}

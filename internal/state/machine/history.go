@@ -14,8 +14,9 @@ import (
 
 // The keys of Range commands of level 3, and those of the records (docs/format/history.md).
 const (
-	beginHistoryKey = ownKeys + "history"
-	shareHistoryKey = ownKeys + "history/etcd"
+	beginHistoryKey  = ownKeys + "history"
+	shareHistoryKey  = ownKeys + "history/etcd"
+	resumeHistoryKey = ownKeys + "history/cairn"
 
 	historyRecord = "cairnHistory"
 	// sourceRecord takes its place in a backup. An etcd or an older cairn that restores the backup
@@ -38,6 +39,9 @@ func ShareHistory(h *history.History) []byte {
 	return wire.AppendString(wire.AppendString(nil, 1, shareHistoryKey), 2,
 		string(h.WithEtcd().Bytes()))
 }
+
+// ResumeHistory returns the body of a KindRange command that undoes ShareHistory.
+func ResumeHistory() []byte { return wire.AppendString(nil, 1, resumeHistoryKey) }
 
 // Level returns the highest protocol level whose formats the cluster may store and send. Ask it
 // before you write anything that the previous release cannot read.
@@ -69,7 +73,7 @@ func knownHistoryCommand(key string, argument []byte) bool {
 		_, err := history.Parse(argument)
 		return err == nil
 	}
-	return key == beginHistoryKey && slices.Contains(
+	return key == resumeHistoryKey || key == beginHistoryKey && slices.Contains(
 		[]history.Kind{history.Founded, history.Upgraded, history.Forced}, history.Kind(argument))
 }
 
@@ -87,9 +91,12 @@ func historyAfter(h *history.History, e *raftpb.Entry, rev int64) *history.Histo
 	if !ok || !knownHistoryCommand(string(q.Key), q.End) {
 		return h
 	}
-	if string(q.Key) == beginHistoryKey {
-		at := history.Mark{Index: e.GetIndex(), Term: e.GetTerm(), Sum: history.Sum(e.GetData())}
+	at := history.Mark{Index: e.GetIndex(), Term: e.GetTerm(), Sum: history.Sum(e.GetData())}
+	switch string(q.Key) {
+	case beginHistoryKey:
 		return h.Begin(history.Kind(q.End), at, rev)
+	case resumeHistoryKey:
+		return h.WithoutEtcd(at)
 	}
 	if h == nil {
 		h, _ = history.Parse(q.End) // knownHistoryCommand has checked it
