@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/stretchr/testify/require"
 
@@ -135,6 +136,15 @@ func (r *recovery) diskSnapshots(newest *process.Member, pair []*process.Member)
 		r.boot(m)
 		r.write(r.Members...)
 	}
+	if r.rng.IntN(2) == 0 { // the other copy does not know the new voter
+		pair[0].Kill()
+		require.NoError(r.t, os.RemoveAll(pair[0].Dir))
+		require.NoError(r.t, os.RemoveAll(copies[pair[0]].path))
+		delete(copies, pair[0])
+		pair[0].Refusal("--initial-cluster", r.Initial(), "--initial-cluster-state", "existing")
+		r.followRefusal(pair[0])
+		r.write(r.Members...)
+	}
 	r.awaitSavedProgress(newest, pair[1])
 	r.killAll()
 	right := r.model
@@ -146,7 +156,12 @@ func (r *recovery) diskSnapshots(newest *process.Member, pair []*process.Member)
 	awaitReport(r.t, newest, "status", "no leader")
 	r.boot(pair[1])
 	awaitReport(r.t, pair[1], "doctor", "does not vote until it has heard "+pair[0].Name)
-	r.boot(pair[0])
+	newest.Kill()
+	pair[1].Signal(syscall.SIGTERM)
+	pair[1].AwaitEnd()
+	r.boot(pair...) // a quorum, but one of them remembers that it has to wait
+	r.awaitOutput(pair[1].Out, "waits without a vote")
+	r.boot(newest)
 }
 
 func (r *recovery) awaitSavedProgress(witness, of *process.Member) {

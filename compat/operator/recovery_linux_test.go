@@ -159,13 +159,16 @@ func (r *recovery) restore(s savedState, members ...*process.Member) {
 // refuses starts a member beside a quorum with another history. It must end, and change nothing.
 func (r *recovery) refuses(m *process.Member) {
 	r.t.Helper()
-	before := checksums(r.t, m.Dir)
-	out := m.Refusal("--initial-cluster", r.Initial())
-	require.Contains(r.t, out, "has another history than its cluster: it holds")
-	// A busy member may answer only when this one has opened its files.
-	if !strings.Contains(out, "opened data directory") {
+	until(r.t, "refusal of "+m.Name, func(context.Context) error {
+		before := checksums(r.t, m.Dir)
+		out := m.Refusal("--initial-cluster", r.Initial())
+		require.Contains(r.t, out, "has another history than its cluster: it holds")
+		if strings.Contains(out, "opened data directory") {
+			return errors.New("the others have answered only after the start")
+		}
 		require.Equal(r.t, before, checksums(r.t, m.Dir))
-	}
+		return nil
+	})
 }
 
 // followRefusal runs the command that a member has printed at its end.

@@ -70,6 +70,11 @@ func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
 	require.Contains(t, report(first, "upgrade", "finish"), "upgrade the older one first")
 	roll("", c.Others(first)...)
 	awaitReport(t, first, "doctor", "the upgrade is not finished")
+	run(t, process.Binary, "member", "heal", "--endpoints", first.URL())
+	saved, err := filepath.Glob(filepath.Join(first.Dir, "before-heal-*.db"))
+	require.NoError(t, err)
+	require.Len(t, saved, 1, "nobody knows yet whether the source continues the old data")
+	run(t, process.Binary, "restore", saved[0], "--data-dir", filepath.Join(t.TempDir(), "old"))
 	roll(previous, c.Members...)
 	roll("", c.Members...)
 
@@ -104,5 +109,19 @@ func TestRollbackThroughABackup(t *testing.T) {
 		m.Start("--force-new-cluster") // a recovery keeps the rollback, too
 		require.Equal(t, "colour\ngreen\n", report(m, "get", "colour"))
 		m.Stop()
+	}
+}
+
+func TestUnfinishedClusterRefusesALearnerThatWouldSplitIt(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, released(t, rollbackRelease), func(*process.Member) {})
+	last := c.Members[2]
+	last.Flags = append(last.Flags, "--max-learners", "2")
+	for _, m := range c.Members {
+		c.upgrade(m)
+	}
+	for _, want := range []string{"added", "too many learner"} {
+		require.Contains(t, report(last, "member", "add", "d", "--learner", "--peer-urls",
+			"http://"+process.FreeAddr(t)), want)
 	}
 }

@@ -53,7 +53,7 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 	}
 	defer h.shared.HoldLog()()
 	heal := replica.NewHeal(replica.HealConfig{ID: h.cfg.MemberID, Leader: h.Leader(),
-		Chunk: replayChunk, Halted: halted}, h.View())
+		Chunk: replayChunk, Halted: halted, Moves: h.moves}, h.View())
 	next := func(err error) {
 		heal.GiveUp(cmp.Or(failed(), ctx.Err()))
 		heal.Next(h.View(), err)

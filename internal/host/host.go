@@ -143,7 +143,7 @@ func Start(cfg Config) (*Host, error) {
 		h.setPeers(members)
 	}
 	if cfg.Witnesses.Save != nil {
-		h.saved.progress = cfg.Witnesses.Remembered
+		h.saved.current = len(cfg.Witnesses.Remembered) == 0
 		h.life.spawn(h.progressSaver)
 	}
 	h.life.spawn(h.rounds.loop)

@@ -91,6 +91,9 @@ func (h *Host) hear(m cluster.Member, g *hearing) {
 			if h.inRound(h.life.ctx, func(r *replica.Replica) {
 				r.Hear(w)
 				g.foreign.Store(r.OtherHistory(id))
+				if w.Run != nil && len(h.Awaited()) > 0 && r.OtherHistory(id) == nil {
+					h.hearMembers(w.Run.Voters, false) // an older copy may not know all of them
+				}
 			}) != nil {
 				return
 			}
@@ -152,17 +155,18 @@ func (h *Host) progressSaver() {
 // savedProgress belongs to progressSaver, and then to Stop.
 type savedProgress struct {
 	progress []cluster.Progress
+	current  bool // the file has progress
 	failing  bool
 }
 
 func (h *Host) saveProgress(all []cluster.Progress) {
-	if h.cfg.Witnesses.Save == nil || slices.Equal(all, h.saved.progress) ||
+	if h.cfg.Witnesses.Save == nil || h.saved.current && slices.Equal(all, h.saved.progress) ||
 		h.Failed() != nil || h.DataLoss() != nil {
 		return
 	}
 	err := h.cfg.Witnesses.Save(all)
 	if err == nil {
-		h.saved.progress = all
+		h.saved.progress, h.saved.current = all, true
 	} else if !h.saved.failing {
 		h.cfg.Logger.Warn("failed to save the progress of the other members", "error", err.Error())
 	}

@@ -45,8 +45,9 @@ const (
 type HealConfig struct {
 	ID       cluster.ID
 	Leader   cluster.ID
-	Chunk    uint64 // how many entries one HealFollow applies at most
-	Halted   bool   // the member applies no entries
+	Chunk    uint64                  // how many entries one HealFollow applies at most
+	Halted   bool                    // the member applies no entries
+	Moves    map[cluster.ID][]string // more peer URLs of members
 	Sabotage Sabotage
 }
 
@@ -80,7 +81,7 @@ type Source struct {
 func NewHeal(cfg HealConfig, v *machine.View) *Heal {
 	h := &Heal{cfg: cfg, Err: ErrNoSource}
 	for _, m := range healFrom(v, cfg.ID, cfg.Leader) {
-		for _, url := range m.PeerURLs {
+		for _, url := range slices.Concat(cfg.Moves[m.ID], m.PeerURLs) {
 			h.sources = append(h.sources, Source{m.ID, url})
 		}
 	}

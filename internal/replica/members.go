@@ -149,6 +149,11 @@ func (r *Replica) voters() (all, started int) {
 }
 
 func (r *Replica) mayAdd(now time.Duration, learner bool) error {
+	// Below level 3, each member applies its own limit.
+	if voters, _ := r.voters(); learner && r.view.Level() < wire.Level3 &&
+		r.node.Hearing().LimitsDisagree(len(r.view.Cluster.Members())-voters, r.view.MaxLearners) {
+		return wire.ErrTooManyLearners
+	}
 	if !r.cfg.StrictChecks {
 		return nil
 	}

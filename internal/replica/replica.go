@@ -68,6 +68,7 @@ type Replica struct {
 	published time.Duration // when the member last proposed its name and URLs
 	open      bool          // the cluster knows them, and clients may come
 	dataLost  bool          // DataLost was reported
+	waitsFor  []cluster.ID  // as OlderCopy has reported last
 
 	heldConf []*raftpb.ConfChange // of sabotageConf
 }

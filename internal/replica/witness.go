@@ -36,6 +36,12 @@ func (r *Replica) Witness() cluster.Witness {
 	r.node.ForgetMembers(r.view.Cluster.Removed)
 	w := r.node.Witness(r.view.Position())
 	w.Published = cluster.Published(r.view.Cluster.Members())
+	w.MaxLearners = r.view.MaxLearners
+	for _, m := range r.view.Cluster.Members() {
+		if w.Run != nil && !m.IsLearner {
+			w.Run.Voters = append(w.Run.Voters, cluster.Member{ID: m.ID, PeerURLs: m.PeerURLs})
+		}
+	}
 	return w
 }
 
@@ -43,19 +49,18 @@ func (r *Replica) Witness() cluster.Witness {
 // then regularly.
 func (r *Replica) Hear(w *cluster.Witness) {
 	hearing, id, holds := r.node.Hearing(), w.Asked(), r.view.Position()
-	foreign, awaited := hearing.Foreign(id), r.awaited()
+	foreign := hearing.Foreign(id)
 	r.node.Hear(holds, w)
 	if !foreign && hearing.Foreign(id) {
 		r.event(&HistoryDiffers{Member: id, Own: holds, Other: w.Position()})
 	}
-	r.reportWait(awaited)
+	r.reportWait()
 }
 
 // NotHeard tells that a member has not answered as a witness, or is not asked any more.
 func (r *Replica) NotHeard(id cluster.ID) {
-	awaited := r.awaited()
 	r.node.Hearing().Forget(id)
-	r.reportWait(awaited)
+	r.reportWait()
 }
 
 // OtherHistory returns what a member holds, if that conflicts with the data of this one.
@@ -68,14 +73,15 @@ func (r *Replica) OtherHistory(id cluster.ID) *histories.Position {
 
 // awaited returns the voters for which this member waits, because it has an older copy.
 func (r *Replica) awaited() []cluster.ID {
-	if hearing := r.node.Hearing(); hearing.Older != nil {
+	if hearing := r.node.Hearing(); hearing.Older {
 		return hearing.Awaited(r.node.Self(r.view.Position()))
 	}
 	return nil
 }
 
-func (r *Replica) reportWait(before []cluster.ID) {
-	if now := r.awaited(); !slices.Equal(now, before) && r.node.Hearing().Refusal == nil {
+func (r *Replica) reportWait() {
+	if now := r.awaited(); !slices.Equal(now, r.waitsFor) && r.node.Hearing().Refusal == nil {
+		r.waitsFor = now
 		r.event(&OlderCopy{now})
 	}
 }

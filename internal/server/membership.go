@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -41,7 +42,9 @@ func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) erro
 	defer cancel()
 	answers := make([]*cluster.Witness, len(members))
 	var asking sync.WaitGroup
+	moves := new(s.bootstrapOptions()).Moves(c.Me.ID, members)
 	for i, m := range members {
+		m.PeerURLs = slices.Concat(moves[m.ID], m.PeerURLs)
 		if m.ID != c.Me.ID {
 			asking.Go(func() { answers[i], _ = s.others.Witness(ctx, c.ID, m) })
 		}
@@ -53,6 +56,9 @@ func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) erro
 		if w != nil {
 			hearing.Hear(me, w)
 		}
+	}
+	if hearing.Older {
+		s.olderCopy = c.Me.ID
 	}
 	return hearing.Refusal
 }
@@ -73,6 +79,9 @@ func (s *Server) witnesses(of cluster.ID) host.Witnesses {
 	remembered, err := dir.PeerProgress(of)
 	if err != nil {
 		s.log.Warn("ignoring the saved progress of the other members", "error", err.Error())
+	}
+	if s.olderCopy != 0 { // the witness of the start may not answer again
+		remembered = append(remembered, cluster.Progress{Member: s.olderCopy})
 	}
 	return host.Witnesses{
 		Ask: func(ctx context.Context, m cluster.Member) (*cluster.Witness, error) {

@@ -37,6 +37,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -75,6 +76,8 @@ type Server struct {
 	shipper     *archive.Shipper // nil without --archive
 	audit       *audit.Log       // nil if there is none
 	tracer      *tracing.Tracer  // nil if calls are not traced
+	olderCopy   cluster.ID       // this member, if its start has found an older copy
+	saving      sync.Mutex       // of saveBeforeHeal
 	move        atomic.Pointer[doctor.Move]
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log

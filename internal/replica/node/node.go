@@ -167,7 +167,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, log: log, conf: cfg.ConfState, applied: cfg.Applied,
 		trimmed: cfg.Start.Index, readID: cfg.FirstRead,
 		quorumContact: quorumContact{lastHeard: map[uint64]time.Duration{}}}
-	n.witness = witness{others: slices.Clone(cfg.Remembered), durableTerm: cfg.HardState.GetTerm()}
+	n.startWitness()
 	n.cfg.Entries = nil // the log has them, until it is trimmed
 	n.unsyncedCommit.commitsChange(&AppendJob{Entries: cfg.Entries, HardState: cfg.HardState})
 	n.appended, _ = log.LastIndex()

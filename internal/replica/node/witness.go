@@ -19,6 +19,15 @@ type witness struct {
 	durableTerm uint64
 	committed   Position // no member with less may lead: another one has applied this entry
 	hearing     cluster.Hearing
+	recovers    bool // this member has started from an older copy, and has not caught up yet
+}
+
+func (n *Node) startWitness() {
+	others := slices.DeleteFunc(slices.Clone(n.cfg.Remembered), func(p cluster.Progress) bool {
+		return p.Member == n.cfg.ID
+	})
+	n.witness = witness{others: others, durableTerm: n.cfg.HardState.GetTerm()}
+	n.witness.hearing.Older = len(others) < len(n.cfg.Remembered) && !n.sole()
 }
 
 // Hearing returns what the other members have said of themselves and of this one.
@@ -35,10 +44,14 @@ func (n *Node) Witness(holds history.Position) cluster.Witness {
 		Others:    slices.Clone(n.witness.others),
 		Holds:     &holds,
 	}
-	if me := n.Self(holds); holds.History != nil {
-		w.Run = &cluster.Run{Seen: slices.Clone(n.witness.seen), Voters: me.Voters,
-			Last: cluster.Progress{Member: n.cfg.ID, Term: me.Log.LastTerm,
-				Index: me.Log.LastIndex}}
+	// The list names this member until it has caught up, so that a restart waits again.
+	n.witness.recovers = n.Hearing().Older || n.witness.recovers && n.lacksCommitted()
+	if n.witness.recovers {
+		w.Others = append(w.Others, cluster.Progress{Member: n.cfg.ID})
+	}
+	if log := n.logState(); holds.History != nil {
+		w.Run = &cluster.Run{Seen: slices.Clone(n.witness.seen),
+			Last: cluster.Progress{Member: n.cfg.ID, Term: log.LastTerm, Index: log.LastIndex}}
 	}
 	return w
 }
@@ -69,6 +82,7 @@ func (n *Node) Hear(holds history.Position, w *cluster.Witness) {
 	n.remember(w.Own)
 	n.requireOfLeaders(Position{Index: w.Own.Index, Term: w.EntryTerm})
 	if rejoin != nil {
+		n.witness.recovers = true
 		n.requireOfLeaders(Position{Index: rejoin.Longest.Index, Term: rejoin.Longest.Term})
 		_ = n.raw.Step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), // as in GiveUp
 			To: new(uint64(n.cfg.ID)), From: new(uint64(n.cfg.ID)), Term: &rejoin.Term})

@@ -22,7 +22,7 @@ type Hearing struct {
 	// Refusal is a *DataLossError or an *OtherHistoryError once the member has to end.
 	Refusal error
 	// Older is set while the member has an older copy, and must not send or take any message.
-	Older *DataLossError
+	Older bool
 
 	answers  []answer // the last one of each member, by ID
 	rejoined bool     // what others remember from before their start counts no longer
@@ -56,7 +56,7 @@ func (h *Hearing) Hear(me Self, w *Witness) *Rejoin {
 	default:
 		h.checkLoss(me, w)
 	}
-	if h.Refusal != nil || h.Older == nil || len(h.Awaited(me)) > 0 {
+	if h.Refusal != nil || !h.Older || len(h.Awaited(me)) > 0 {
 		return nil
 	}
 	return h.rejoin(me)
@@ -81,7 +81,7 @@ func (h *Hearing) Foreign(id ID) bool { return h.answerOf(id).foreign }
 
 // Silences reports whether this member must not exchange raft messages with another one.
 func (h *Hearing) Silences(id ID) bool {
-	return h.Refusal != nil || h.Older != nil || h.Foreign(id)
+	return h.Refusal != nil || h.Older || h.Foreign(id)
 }
 
 // Holds returns the position in the last answer of a member.
@@ -90,6 +90,13 @@ func (h *Hearing) Holds(id ID) (_ history.Position, heard bool) {
 		return a.Position(), true
 	}
 	return history.Position{}, false
+}
+
+// LimitsDisagree reports whether only some members would accept one more learner.
+func (h *Hearing) LimitsDisagree(learners, ownLimit int) bool {
+	return slices.ContainsFunc(h.answers, func(a answer) bool {
+		return a.MaxLearners > 0 && learners < a.MaxLearners != (learners < ownLimit)
+	})
 }
 
 // countForeign ends this member if a quorum has the history of a witness.
@@ -116,20 +123,19 @@ func (h *Hearing) checkLoss(me Self, w *Witness) {
 		me.Log.lacks(ProgressOf(w.Run.Seen, me.Log.Member)) {
 		h.Refusal = loss
 	} else if !h.rejoined {
-		h.Older = loss
+		h.Older = true
 	}
 }
 
 // Awaited returns the voters that an older copy still has to hear.
 func (h *Hearing) Awaited(me Self) []ID {
-	voters := slices.Clone(me.Voters)
-	for _, a := range h.answers {
-		if !a.foreign && a.Run != nil {
-			voters = append(voters, a.Run.Voters...) // the copy may not know all of them
+	voters, newest := slices.Clone(me.Voters), me.Holds.Index
+	for _, a := range h.answers { // the members may have changed since the copy
+		if !a.foreign && a.Run != nil && a.Position().Index > newest {
+			voters, newest = Voters(a.Run.Voters), a.Position().Index
 		}
 	}
-	slices.Sort(voters)
-	return slices.DeleteFunc(slices.Compact(voters), func(id ID) bool {
+	return slices.DeleteFunc(voters, func(id ID) bool {
 		a := h.answerOf(id)
 		return id == me.Log.Member ||
 			a.Witness != nil && a.InPlaceOf == 0 && !a.foreign && a.Run != nil
@@ -137,7 +143,7 @@ func (h *Hearing) Awaited(me Self) []ID {
 }
 
 func (h *Hearing) rejoin(me Self) *Rejoin {
-	h.Older, h.rejoined = nil, true
+	h.Older, h.rejoined = false, true
 	r := &Rejoin{Term: me.Log.Term}
 	for _, a := range h.answers {
 		if a.foreign || a.Run == nil {
@@ -148,7 +154,7 @@ func (h *Hearing) rejoin(me Self) *Rejoin {
 			r.Term = max(r.Term, p.Term)
 		}
 		last := a.Run.Last
-		if slices.Contains(a.Run.Voters, a.Own.Member) && (last.Term > r.Longest.Term ||
+		if slices.Contains(Voters(a.Run.Voters), a.Own.Member) && (last.Term > r.Longest.Term ||
 			last.Term == r.Longest.Term && last.Index > r.Longest.Index) {
 			r.Longest = last
 		}

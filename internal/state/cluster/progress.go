@@ -40,6 +40,8 @@ type Witness struct {
 	// Holds is nil below level 3. Run is nil, too, until the upgrade is finished.
 	Holds *history.Position `json:"holds,omitempty"`
 	Run   *Run              `json:"run,omitempty"`
+	// MaxLearners is the option of the witness, 0 below level 3.
+	MaxLearners int `json:"maxLearners,omitempty"`
 	// InPlaceOf is the member that was asked, if the witness has answered at its address.
 	InPlaceOf ID `json:"-"`
 }
@@ -52,8 +54,9 @@ type Run struct {
 	// Seen is the part of Others that the witness has seen since its start.
 	Seen []Progress `json:"seen"`
 	// Last is the last entry in its log, which may not be committed.
-	Last   Progress `json:"last"`
-	Voters []ID     `json:"voters"`
+	Last Progress `json:"last"`
+	// Voters have only IDs and peer URLs.
+	Voters []Member `json:"voters"`
 }
 
 // Position returns what the witness holds, as far as it tells.

@@ -1,0 +1,49 @@
+package datadir
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// SaveBeforeHeal writes a backup of a state into the data directory, and returns its path. It never
+// replaces an earlier one.
+func (d Dir) SaveBeforeHeal(
+	ctx context.Context, records engine.View, v *machine.View, size int64,
+) (string, error) {
+	fs, path := d.fs(), filepath.Join(d.Path, fmt.Sprintf("before-heal-%d.db", v.Applied))
+	if exists(fs, path) {
+		return path, nil
+	}
+	image, err := snapshot.Plan(ctx, records, snapshot.Options{All: true, Replace: v.ForBackup()})
+	if err == nil {
+		err = checkSpace(fs, d.Path, 2*size) // the heal needs as much again
+	}
+	if err != nil {
+		return "", err
+	}
+	tmp := filepath.Join(d.Path, "before-heal"+tmpSuffix)
+	f, err := fs.Create(tmp, vfs.Unspecified)
+	if err != nil {
+		return "", err
+	}
+	sum := sha256.New()
+	if _, err = image.WriteTo(io.MultiWriter(sum, f)); err == nil {
+		_, err = f.Write(sum.Sum(nil))
+	}
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = fs.Rename(tmp, path)
+	}
+	if err != nil {
+		return "", errors.Join(err, fs.Remove(tmp))
+	}
+	return path, vfs.SyncDir(fs, d.Path)
+}
