@@ -36,7 +36,7 @@ const (
 	fillChunk = 1 << 20 // bytes between two syncs
 	// fillWriteBytes is the size of one write of zeros. Linux caches a file in pieces as large as
 	// its first writes. For each later sync, it adds a whole piece to write_bytes of the process.
-	fillWriteBytes = 8 << 10
+	fillWriteBytes = 4 << 10
 	// maxFillWithoutDisk bounds the filling on a file system without a disk,
 	// where it gains nothing.
 	maxFillWithoutDisk = 1 << 20
