@@ -122,14 +122,15 @@ func (r *dumpReader) value(first json.Token, depth int) error {
 
 // dumpObject is a record or a range response.
 type dumpObject struct {
-	key, value *string // nil if missing or null
-	response   bool
-	consul     bool // the key is plain text, and the value is base64
-	v2         bool // both are plain text
-	base64     bool // the record says that both are base64
-	leased     bool
-	last       bool   // of a dump
-	unknown    string // the name of a field
+	key      *string // nil if missing or null
+	value    *string
+	response bool
+	consul   bool // the key is plain text, and the value is base64
+	v2       bool // both are plain text
+	base64   bool // the record says that both are base64
+	leased   bool
+	last     bool   // of a dump
+	unknown  string // the name of a field
 }
 
 // object reads an object after its "{".

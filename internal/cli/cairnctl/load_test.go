@@ -55,7 +55,8 @@ func TestFormsThatLoad(t *testing.T) {
 	const consul = `[{"key":"shop/tax","flags":0,"value":"RVVS"},` +
 		`{"LockIndex":0,"Key":"\"` + "\ufeff" + `","Flags":0,"Value":null}]`
 	for _, file := range []string{
-		gzipped(t, a+b), gzipped(t, a) + gzipped(t, "\ufeff"+b), "\ufeff" + a + "\ufeff" + b + "\x1a",
+		gzipped(t, a+b), gzipped(t, a) + gzipped(t, "\ufeff"+b),
+		"\ufeff" + a + "\ufeff" + b + "\x1a",
 		`[{"header":{},"kvs":[` + a + `]},{"kvs":[` + b + `]}]`, a + `{"kvs":` + b + `}`,
 		consul, "[" + consul + "]",
 	} {

@@ -59,7 +59,8 @@ func (f field) provesBase64() bool {
 
 // needsEncoding reports whether a record could raise doubts, unless it names its encoding.
 func needsEncoding(key, value field) bool {
-	return key.looksTyped() || value.looksTyped() || isBinaryData(key.decoded) && !key.provesBase64()
+	return key.looksTyped() || value.looksTyped() ||
+		isBinaryData(key.decoded) && !key.provesBase64()
 }
 
 // encodingDoubts collects the signs that a file, or a part of it, is not base64.
