@@ -33,9 +33,6 @@ func runEtcdctl(name string, args []string, short ...string) int {
 	return p.Run()
 }
 
-// ctlCommands returns the first words that runEtcdctl knows.
-func ctlCommands() []string { return cairnctl.Commands() }
-
 // etcdctl2As returns the command line of the v2 API. name is for its help.
 func etcdctl2As(name string) etcdctl.Tool {
 	if name == "cairn etcdctl" {

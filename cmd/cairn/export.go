@@ -20,11 +20,7 @@ the etcds with the flags of the members. The member that was exported does not s
 
 `
 
-// export runs the command export. Exit codes: 0 if the directory is complete, 1 after an error, 2
-// for wrong flags.
-func export(args []string, stdout, stderr io.Writer) int {
-	cfg := cairn.DefaultConfig()
-	var e cairn.Export
+func exportFlags(cfg *cairn.Config, e *cairn.Export) *flag.FlagSet {
 	fs := flag.NewFlagSet("cairn export", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
 	fs.StringVar(&cfg.DataDir, "data-dir", "default.etcd", "data `directory` of the stopped member")
@@ -33,6 +29,15 @@ func export(args []string, stdout, stderr io.Writer) int {
 	fs.StringVar(&e.EtcdWALDir, "etcd-wal-dir", "", "`directory` for the etcd's log, if the member has a --wal-dir. It must be missing")
 	fs.StringVar(&e.Version, "for", "", "`version` of the etcd: 3.5, 3.6 or 3.7. Use the same for all members")
 	fs.BoolVar(&e.WithoutV2, "without-v2", false, "leave the keys of the v2 API behind. etcd 3.6 and later cannot have them")
+	return fs
+}
+
+// export runs the command export. Exit codes: 0 if the directory is complete, 1 after an error, 2
+// for wrong flags.
+func export(args []string, stdout, stderr io.Writer) int {
+	cfg := cairn.DefaultConfig()
+	var e cairn.Export
+	fs := exportFlags(&cfg, &e)
 	err := fs.Parse(args)
 	if errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(stdout, exportUsage)

@@ -15,6 +15,7 @@ Start a server
 Read and write
   cairn put KEY VALUE    write a key
   cairn get KEY          read a key; with --prefix, all keys that begin with KEY
+  cairn del KEY          delete a key
   cairn watch KEY        show each change
   cairn browse           look at keys, values and their history on the whole terminal
   cairn lock NAME        hold a lock
@@ -53,6 +54,7 @@ Files
   cairn inspect          print the log, the database or a snapshot of a stopped member
   cairn utl              all work on files of members. The same as etcdutl
 
+Each member serves a web console, such as http://localhost:2379/ui/
 'cairn help COMMAND' explains a command. 'cairn version' prints the version, and
 'cairn completion bash' a script that completes commands.
 `

@@ -6,37 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
-	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
-	"github.com/cairn-kv/cairn/internal/cli/cairnctl"
-	"github.com/cairn-kv/cairn/internal/cli/dev"
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
-
-// runTools runs the commands that are built with cobra.
-func runTools(args []string, stdout, stderr io.Writer) int {
-	root := &cobra.Command{Use: "cairn", SilenceUsage: true}
-	root.SetArgs(args)
-	root.SetOut(stdout)
-	root.SetErr(stderr)
-	root.AddCommand(inspectCommand(), gatewayCommand(), grpcProxyCommand(), archivecmd.Command(),
-		cairnctl.ClusterCommand(), dev.Command(callAgain(os.Args[0])))
-	for _, name := range commands {
-		switch name {
-		case "dev", "inspect", "archive", "cluster", "gateway", "grpc-proxy":
-		case "completion", "help": // cobra has these
-		default: // only for completion: function run starts these
-			root.AddCommand(&cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}})
-		}
-	}
-	if err := root.Execute(); err != nil {
-		return 1
-	}
-	return 0
-}
 
 // inspector writes records, one per line.
 type inspector struct {

@@ -12,7 +12,7 @@ import (
 
 func tool(args string) (code int, out, errs string) {
 	var stdout, stderr bytes.Buffer
-	code = runTools(strings.Fields(args), &stdout, &stderr)
+	code = runCommand(strings.Fields(args), &stdout, &stderr)
 	return code, stdout.String(), stderr.String()
 }
 

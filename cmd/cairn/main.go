@@ -17,7 +17,6 @@ import (
 	"syscall"
 
 	"github.com/coreos/go-systemd/v22/daemon"
-	"github.com/spf13/cobra"
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/cairn-kv/cairn"
@@ -38,74 +37,51 @@ func run(args []string) int {
 	case "etcdutl":
 		return etcdutlAs("")(args[1:], os.Stdin, os.Stdout, os.Stderr)
 	}
-	if len(args) == 1 {
-		return member(nil)
-	}
-	switch rest := args[2:]; args[1] {
-	case "ctl", "etcdctl":
-		return runEtcdctl("cairn "+args[1], rest)
-	case "ctl2":
-		return etcdctl2As("cairn ctl2")(rest, os.Stdin, os.Stdout, os.Stderr)
-	case "utl", "etcdutl":
-		return utl("cairn "+args[1], rest).Run()
-	case "restore":
-		return utl("cairn restore", rest).RunRestore()
-	case "backup":
-		return runEtcdctl("cairn backup", rest, "snapshot", "keep")
-	case "export":
-		return export(rest, os.Stdout, os.Stderr)
-	case "verify":
-		return verify(rest)
-	case "dev", "inspect", "archive", "cluster", "gateway", "grpc-proxy", "completion",
-		cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd:
-		return runTools(args[1:], os.Stdout, os.Stderr)
-	case "migrate":
-		if len(rest) > 0 && rest[0] == "cluster" {
-			return runEtcdctl("cairn migrate cluster", rest[1:], "member", "migrate")
-		}
-		fmt.Fprintln(os.Stderr, "usage: cairn migrate cluster --endpoints URL\n"+
-			"It leads a running etcd cluster to cairn. For keys of the v2 API: cairn migrate-v2")
-		return 2
-	case "migrate-v2":
-		return migrateV2(rest)
-	case "config":
-		return checkConfig(rest, os.Stdout, os.Stderr)
-	case "secret":
-		return secret(rest, os.Stdout, os.Stderr)
-	case "version":
-		printVersion(os.Stdout)
-		return 0
-	case "help":
-		if slices.Equal(rest, []string{"all"}) {
-			return member([]string{"--help", "all"})
-		}
-		if len(rest) > 0 { // "help ctl put" is "ctl put --help"
-			return run(slices.Concat(args[:1], rest, []string{"--help"}))
-		}
-		printHelp(os.Stdout)
-		return 0
-	case "start":
-		return member(rest)
-	case "status":
-		return runEtcdctl("cairn status", rest, "member", "status")
-	case "top", "browse":
-		return runEtcdctl("cairn "+args[1], rest, "member", args[1])
-	}
-	if slices.Contains(ctlCommands(), args[1]) { // "cairn put" is "cairn ctl put"
-		return runEtcdctl("cairn "+args[1], args[2:], args[1])
-	}
-	if !strings.HasPrefix(args[1], "-") {
-		explainUnknown(args[1], os.Stderr)
-		return 1
+	if len(args) > 1 && !strings.HasPrefix(args[1], "-") {
+		return runCommand(args[1:], os.Stdout, os.Stderr)
 	}
 	return member(args[1:])
 }
 
+// help runs the command help: "help ctl put" is "ctl put --help".
+func help(args []string) int {
+	switch {
+	case len(args) == 0:
+		printHelp(os.Stdout)
+		return 0
+	case slices.Equal(args, []string{"all"}):
+		return member([]string{"--help", "all"})
+	}
+	return run(slices.Concat([]string{"cairn"}, args, []string{"--help"}))
+}
+
+// migrate runs the command migrate, whose only subcommand is cluster.
+func migrate(args []string) int {
+	const usage = "usage: cairn migrate cluster --endpoints URL\n" +
+		"It leads a running etcd cluster to cairn. For keys of the v2 API: cairn migrate-v2"
+	if i := slices.Index(args, "cluster"); i == 0 || i > 0 && strings.HasPrefix(args[0], "-") {
+		return runEtcdctl("cairn migrate cluster", slices.Delete(args, i, i+1), "member", "migrate")
+	}
+	if slices.Equal(args, []string{"--help"}) || slices.Equal(args, []string{"-h"}) {
+		fmt.Println(usage)
+		return 0
+	}
+	fmt.Fprintln(os.Stderr, usage)
+	return 2
+}
+
+func verifyFlags(dir *datadir.Dir) *flag.FlagSet {
+	fs := flag.NewFlagSet("cairn verify", flag.ContinueOnError)
+	fs.StringVar(&dir.Path, "data-dir", "default.etcd", "data directory of the member")
+	fs.StringVar(&dir.WALPath, "wal-dir", "",
+		"directory of the write-ahead log. If not set: inside the data directory")
+	return fs
+}
+
 // verify runs the command verify, which checks the data directory of a stopped member.
 func verify(args []string) int {
-	fs := flag.NewFlagSet("cairn verify", flag.ContinueOnError)
-	dir := fs.String("data-dir", "default.etcd", "data directory of the member")
-	walDir := fs.String("wal-dir", "", "directory of the write-ahead log. If not set: inside the data directory")
+	var dir datadir.Dir
+	fs := verifyFlags(&dir)
 	switch err := fs.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -113,7 +89,7 @@ func verify(args []string) int {
 		fmt.Fprintln(os.Stderr, "usage: cairn verify --data-dir DIR [--wal-dir DIR]")
 		return 2
 	}
-	if err := datadir.Verify(os.Stdout, datadir.Dir{Path: *dir, WALPath: *walDir}); err != nil {
+	if err := datadir.Verify(os.Stdout, dir); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
@@ -123,6 +99,11 @@ func verify(args []string) int {
 // member reads the options of a server and runs it. It returns the exit code.
 func member(args []string) int {
 	opts, err := readOptions(args)
+	if err != nil && !errors.Is(err, flags.ErrHelp) {
+		if line := commandFirst(args); line != nil {
+			return runCommand(line, os.Stdout, os.Stderr)
+		}
+	}
 	var usage *flags.UsageError
 	switch {
 	case errors.Is(err, flags.ErrHelp):
@@ -133,6 +114,7 @@ func member(args []string) int {
 	case errors.As(err, &usage):
 		logFatal(cairn.Config(opts.Config), "failed to verify flags", err)
 		fmt.Fprintf(os.Stderr, "cairn: %v\nRun 'cairn --help' for the flags.\n", err)
+		suggestCorrection(args, os.Stderr)
 		return 2
 	case err == nil:
 		err = opts.Config.Validate()

@@ -34,25 +34,44 @@ type words []string
 func (w *words) String() string     { return strings.Join(*w, ",") }
 func (w *words) Set(s string) error { *w = append(*w, s); return nil }
 
+type migrateOptions struct {
+	from      string
+	to        string
+	prefix    string
+	user      string
+	toUser    string
+	overwrite bool
+	dry       bool
+	dirs      words
+	files     tlsfiles.Files
+	timeout   time.Duration
+}
+
+func (o *migrateOptions) flags() *flag.FlagSet {
+	fs := flag.NewFlagSet("cairn migrate-v2", flag.ContinueOnError)
+	fs.SetOutput(io.Discard)
+	fs.StringVar(&o.from, "endpoints", "http://127.0.0.1:2379",
+		"`URLs` of the cluster to copy from, separated by commas")
+	fs.StringVar(&o.to, "to", "", "`URLs` of the cluster to copy to. If not set: the same cluster")
+	fs.Var(&o.dirs, "dir", "`path` of a v2 directory or key to copy, with all keys below it.\nMay be set several times. If not set: /")
+	fs.StringVar(&o.prefix, "prefix", "",
+		"`text` to put before each key: with the prefix v2, the key /a becomes v2/a")
+	fs.BoolVar(&o.overwrite, "overwrite", false, "replace v3 keys that have other values")
+	fs.BoolVar(&o.dry, "dry-run", false, "print what would be copied, and copy nothing")
+	fs.StringVar(&o.user, "user", "", "`name:password` for the v2 API")
+	fs.StringVar(&o.toUser, "to-user", "", "`name:password` for v3")
+	fs.StringVar(&o.files.CA, "cacert", "", "`file` with the CA certificate of both clusters, for https")
+	fs.StringVar(&o.files.Cert, "cert", "", "`file` with the client certificate")
+	fs.StringVar(&o.files.Key, "key", "", "`file` with the private key of --cert")
+	fs.DurationVar(&o.timeout, "timeout", 30*time.Second, "timeout for one request")
+	return fs
+}
+
 // migrateV2 runs the command migrate-v2. Exit codes: 0 if all keys are copied, 1 after an error or
 // if keys have other values in v3, 2 for wrong flags.
 func migrateV2(args []string) int {
-	fs := flag.NewFlagSet("cairn migrate-v2", flag.ContinueOnError)
-	fs.SetOutput(io.Discard)
-	var dirs words
-	from := fs.String("endpoints", "http://127.0.0.1:2379", "`URLs` of the cluster to copy from, separated by commas")
-	to := fs.String("to", "", "`URLs` of the cluster to copy to. If not set: the same cluster")
-	fs.Var(&dirs, "dir", "`path` of a v2 directory or key to copy, with all keys below it.\nMay be set several times. If not set: /")
-	prefix := fs.String("prefix", "", "`text` to put before each key: with the prefix v2, the key /a becomes v2/a")
-	overwrite := fs.Bool("overwrite", false, "replace v3 keys that have other values")
-	dry := fs.Bool("dry-run", false, "print what would be copied, and copy nothing")
-	user := fs.String("user", "", "`name:password` for the v2 API")
-	toUser := fs.String("to-user", "", "`name:password` for v3")
-	var files tlsfiles.Files
-	fs.StringVar(&files.CA, "cacert", "", "`file` with the CA certificate of both clusters, for https")
-	fs.StringVar(&files.Cert, "cert", "", "`file` with the client certificate")
-	fs.StringVar(&files.Key, "key", "", "`file` with the private key of --cert")
-	timeout := fs.Duration("timeout", 30*time.Second, "timeout for one request")
+	var o migrateOptions
+	fs := o.flags()
 	usage := func(w io.Writer) {
 		fmt.Fprint(w, migrateUsage)
 		fs.SetOutput(w)
@@ -69,21 +88,22 @@ func migrateV2(args []string) int {
 		fmt.Fprintf(os.Stderr, "cairn migrate-v2: %q is no flag\n", fs.Arg(0))
 		return 2
 	}
-	if len(dirs) == 0 {
-		dirs = words{"/"}
+	if len(o.dirs) == 0 {
+		o.dirs = words{"/"}
 	}
-	if *to == "" {
-		*to = *from
+	if o.to == "" {
+		o.to = o.from
 	}
-	report, err := copyV2(files, v2client.Config{Endpoints: strings.Split(*from, ","),
-		DialTimeout: *timeout, HeaderTimeout: *timeout},
-		client.Config{Endpoints: strings.Split(*to, ","), DialTimeout: *timeout}, *user, *toUser,
-		migratev2.Config{Dirs: dirs, Prefix: *prefix, Overwrite: *overwrite, DryRun: *dry})
+	report, err := copyV2(o.files, v2client.Config{Endpoints: strings.Split(o.from, ","),
+		DialTimeout: o.timeout, HeaderTimeout: o.timeout},
+		client.Config{Endpoints: strings.Split(o.to, ","), DialTimeout: o.timeout},
+		o.user, o.toUser,
+		migratev2.Config{Dirs: o.dirs, Prefix: o.prefix, Overwrite: o.overwrite, DryRun: o.dry})
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "cairn migrate-v2: %v\n", err)
 		return 1
 	}
-	if *dry {
+	if o.dry {
 		fmt.Print("nothing was done; this would be: ")
 	}
 	fmt.Print(report)

@@ -14,6 +14,9 @@ func TestUnknownCommandsAreExplained(t *testing.T) {
 		"set":    "In v3 it is: cairn put KEY VALUE",
 		"doctr":  `Did you mean "cairn doctor"?`,
 		"serve":  `"cairn" without a command starts a server.`,
+		"delete": "cairn del KEY",
+		"ui":     "/ui/",
+		"list":   "--keys-only",
 		"xyzzy":  `Run "cairn help"`,
 	} {
 		var out bytes.Buffer

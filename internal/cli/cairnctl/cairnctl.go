@@ -30,11 +30,6 @@ func AddCommands(s *etcdctl.Session) {
 	}
 }
 
-// Commands returns the commands of both packages that work as "cairn NAME".
-func Commands() []string {
-	return (&etcdctl.Program{Short: []string{"NAME"}, Extend: AddCommands}).Commands()
-}
-
 // open creates a client for all endpoints. The caller closes it.
 func (a *app) open(cmd *cobra.Command, formats etcdctl.Formats) (*client.Client, error) {
 	cfg, err := a.Configure(cmd, formats)

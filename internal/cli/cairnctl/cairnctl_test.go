@@ -48,6 +48,6 @@ func dialInMemory(ctx context.Context, addr string) (net.Conn, error) {
 func newApp(p *etcdctl.Program) *app {
 	a := &app{}
 	p.Extend = func(s *etcdctl.Session) { a.Session = s }
-	p.Commands()
+	p.Describe()
 	return a
 }

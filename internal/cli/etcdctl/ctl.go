@@ -102,6 +102,9 @@ func (p *Program) Run() int {
 		return exitFailure
 	}
 	a.root = a.rootCommand()
+	if len(p.Args) > 0 && strings.HasPrefix(p.Args[0], cobra.ShellCompRequestCmd) {
+		showGlobalFlags(a.root)
+	}
 	a.root.SetArgs(append(append([]string{}, p.Short...), p.Args...)) // nil would mean os.Args
 	a.root.SetIn(p.Stdin)
 	a.root.SetOut(p.Stdout)

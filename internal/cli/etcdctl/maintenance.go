@@ -114,12 +114,17 @@ func (a *app) moveLeaderCommand() *cobra.Command {
 				return badArgs("move-leader command needs 1 argument")
 			}
 			target, err := strconv.ParseUint(args[0], 16, 64)
-			if err != nil {
+			if err != nil && !a.mayBeName(args) {
 				return withCode(exitBadArgs, err)
 			}
 			out, cfg, err := a.setup(cmd, simple|asJSON|protobuf)
 			if err != nil {
 				return err
+			}
+			if a.mayBeName(args) {
+				if target, err = a.memberByName(cmd, cfg, args[0]); err != nil {
+					return err
+				}
 			}
 			ctx, cancel := a.timed(cmd)
 			defer cancel()

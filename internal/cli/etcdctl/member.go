@@ -182,7 +182,7 @@ func (a *app) memberChange(
 		Short: short,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := memberID(args)
-			if err != nil {
+			if err != nil && !a.mayBeName(args) {
 				return err
 			}
 			if check != nil {
@@ -190,7 +190,16 @@ func (a *app) memberChange(
 					return err
 				}
 			}
-			out, c, err := a.session(cmd, memberFormats)
+			out, cfg, err := a.setup(cmd, memberFormats)
+			if err != nil {
+				return err
+			}
+			if a.mayBeName(args) {
+				if id, err = a.memberByName(cmd, cfg, args[0]); err != nil {
+					return err
+				}
+			}
+			c, err := a.connect(*cfg)
 			if err != nil {
 				return err
 			}

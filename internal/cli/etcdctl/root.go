@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // The groups of commands in the help text, in this order.
@@ -87,12 +88,15 @@ var abbreviations = map[string][]string{
 	"user": {"u"}, "downgrade": {"do"}, "member remove": {"r", "re"}, "snapshot save": {"s"},
 }
 
-// Commands returns the names of all commands.
-func (p *Program) Commands() (names []string) {
-	for _, c := range (&app{Program: p}).rootCommand().Commands() {
-		names = append(names, c.Name())
-	}
-	return names
+// Describe returns the commands of Run, for completion and man pages. Do not execute them.
+func (p *Program) Describe() *cobra.Command {
+	root := (&app{Program: p}).rootCommand()
+	showGlobalFlags(root)
+	return root
+}
+
+func showGlobalFlags(root *cobra.Command) {
+	root.PersistentFlags().VisitAll(func(f *pflag.Flag) { f.Hidden = false })
 }
 
 // SuccessorOf returns the command of v3 that does the work of a command of the v2 API, or "".

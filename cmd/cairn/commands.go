@@ -1,0 +1,201 @@
+package main
+
+import (
+	"flag"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/cairnctl"
+	"github.com/cairn-kv/cairn/internal/cli/dev"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl2"
+	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
+	"github.com/cairn-kv/cairn/internal/config/flags"
+	"github.com/cairn-kv/cairn/internal/datadir"
+)
+
+// commandTree has all commands and flags of cairn. It chooses the command, and is the source of
+// completions, suggestions and man pages. Parsing changes it, so each use needs a new one.
+type commandTree struct {
+	root *cobra.Command
+	// runners start the top commands that cobra must not execute here: they have the syntax, the
+	// messages and the exit codes of a tool of etcd, or of Go's package flag.
+	runners map[*cobra.Command]runner
+}
+
+// runner gets the words after the name of its command, and returns the exit code.
+type runner func(args []string) int
+
+func newCommandTree() *commandTree {
+	t := &commandTree{runners: map[*cobra.Command]runner{}, root: &cobra.Command{
+		Use: "cairn", Short: "A distributed key-value store for all clients of etcd",
+		Long: helpText, SilenceUsage: true,
+		// Completion must pass over the flags of a command that follows them.
+		FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
+	}}
+	server := flags.Describe()
+	t.root.Flags().AddFlagSet(server)
+	start := describe("start", "Start a server, as cairn without a command does", "", nil)
+	start.Flags().AddFlagSet(server)
+	t.add(start, member)
+	t.root.AddCommand(inspectCommand(), gatewayCommand(), grpcProxyCommand(), archivecmd.Command(),
+		cairnctl.ClusterCommand(), dev.Command(callAgain(os.Args[0])), manCommand())
+	t.addFileCommands()
+	t.add(describe("version", "Print the version", "", nil), func([]string) int {
+		printVersion(os.Stdout)
+		return 0
+	})
+	t.addClientCommands()
+	t.root.InitDefaultHelpCmd()
+	t.runners[t.find("help")] = help
+	return t
+}
+
+func (t *commandTree) add(c *cobra.Command, run runner) {
+	t.root.AddCommand(c)
+	t.runners[c] = run
+}
+
+// find returns the top command with exactly this name, or nil.
+func (t *commandTree) find(name string) *cobra.Command {
+	for _, c := range t.root.Commands() {
+		if c.Name() == name {
+			return c
+		}
+	}
+	return nil
+}
+
+func (t *commandTree) addFileCommands() {
+	printing := func(run func([]string, io.Writer, io.Writer) int) runner {
+		return func(args []string) int { return run(args, os.Stdout, os.Stderr) }
+	}
+	for _, name := range []string{"utl", "etcdutl"} {
+		c := rename(etcdutl.Describe(), name)
+		c.Hidden = name != "utl"
+		t.add(c, func(args []string) int { return utl("cairn "+name, args).Run() })
+	}
+	t.add(rename(etcdutl.DescribeRestore(), "restore"), func(args []string) int {
+		return utl("cairn restore", args).RunRestore()
+	})
+	t.add(describe("export", "Write the data of a stopped member for an etcd", exportUsage,
+		exportFlags(new(cairn.Config), new(cairn.Export))), printing(export))
+	t.add(describe("verify", "Check the data directory of a stopped member", "",
+		verifyFlags(new(datadir.Dir))), verify)
+	t.add(parentOf("config",
+		describe("check FILE", "Check a configuration file", configUsage, nil)), printing(checkConfig))
+	t.add(parentOf("secret",
+		describe("new [FILE]", "Create the secret of a cluster", secretUsage, nil)), printing(secret))
+}
+
+func (t *commandTree) addClientCommands() {
+	for _, name := range []string{"ctl", "etcdctl"} {
+		c := rename((&etcdctl.Program{Extend: cairnctl.AddCommands}).Describe(), name)
+		c.Hidden = name != "ctl"
+		t.add(c, func(args []string) int { return runEtcdctl("cairn "+name, args) })
+	}
+	t.add(rename(etcdctl2.Describe(), "ctl2"), func(args []string) int {
+		return etcdctl2As("cairn ctl2")(args, os.Stdin, os.Stdout, os.Stderr)
+	})
+	t.add(describe("migrate-v2", "Copy the keys of the v2 API to v3", migrateUsage,
+		new(migrateOptions).flags()), migrateV2)
+
+	lift := func(ctl *cobra.Command, name string, path ...string) {
+		t.add(rename(detach(ctl, path...), name), func(args []string) int {
+			return runEtcdctl("cairn "+name, args, path...)
+		})
+	}
+	shortForms := &etcdctl.Program{Short: []string{"NAME"}, Extend: cairnctl.AddCommands}
+	ctl := shortForms.Describe()
+	for _, name := range []string{"status", "top", "browse"} {
+		lift(ctl, name, "member", name)
+	}
+	lift(ctl, "backup", "snapshot", "keep")
+	t.add(parentOf("migrate", rename(detach(ctl, "member", "migrate"), "cluster")), migrate)
+	ctl = shortForms.Describe()
+	for _, c := range slices.Clone(ctl.Commands()) { // "cairn put" is "cairn ctl put"
+		if name := c.Name(); name != "completion" && t.find(name) == nil {
+			lift(ctl, name, name)
+		}
+	}
+}
+
+// detach takes a command out of a tree, with the global flags of that tree.
+func detach(root *cobra.Command, path ...string) *cobra.Command {
+	c, _, _ := root.Find(path)
+	c.Parent().RemoveCommand(c)
+	c.GroupID, c.Aliases = "", nil
+	c.PersistentFlags().AddFlagSet(root.PersistentFlags())
+	return c
+}
+
+func rename(c *cobra.Command, name string) *cobra.Command {
+	c.Use = name + strings.TrimPrefix(c.Use, c.Name())
+	return c
+}
+
+func parentOf(name string, only *cobra.Command) *cobra.Command {
+	c := &cobra.Command{Use: name, Short: only.Short}
+	c.AddCommand(only)
+	return c
+}
+
+// describe returns the node of a command that has a runner. Cobra hides a node without Run.
+func describe(use, short, usage string, set *flag.FlagSet) *cobra.Command {
+	_, long, _ := strings.Cut(usage, "\n\n")
+	c := &cobra.Command{Use: use, Short: short, Long: long, Run: func(*cobra.Command, []string) {}}
+	c.Flags().AddGoFlagSet(set)
+	return c
+}
+
+// runCommand runs a command line whose first word is no flag.
+func runCommand(args []string, stdout, stderr io.Writer) (code int) {
+	t := newCommandTree()
+	t.root.SetOut(stdout)
+	t.root.SetErr(stderr)
+	t.root.InitDefaultCompletionCmd() // it keeps the output that is set now
+	c := t.find(args[0])
+	if c == nil && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
+		explainUnknown(args[0], stderr)
+		return 1
+	}
+	otherSyntax := strings.HasSuffix(args[0], "ctl") && os.Getenv("ETCDCTL_API") == "2"
+	t.root.SetArgs(args)
+	if run := t.runners[c]; run != nil {
+		code = run(slices.Clone(args[1:]))
+	} else if t.root.Execute() != nil {
+		code = 1
+	}
+	if code != 0 && !otherSyntax && args[0] != "start" { // member makes its own suggestion
+		suggestCorrection(args, stderr)
+	}
+	return code
+}
+
+// commandFirst turns "--endpoints X get k" into "get --endpoints X k". It returns nil unless the
+// line begins with flags of a command that follows them.
+func commandFirst(args []string) []string {
+	t := newCommandTree()
+	for i, word := range args {
+		if i == 0 || t.find(word) == nil || word == "start" {
+			continue
+		}
+		c, _, _ := t.root.Find(args[i:])
+		set := pflag.NewFlagSet("", pflag.ContinueOnError)
+		set.SetOutput(io.Discard)
+		set.AddFlagSet(c.LocalFlags())
+		set.AddFlagSet(c.InheritedFlags())
+		anyValue := func(*pflag.Flag, string) error { return nil }
+		if set.ParseAll(args[:i], anyValue) == nil && set.NArg() == 0 {
+			return slices.Concat([]string{word}, args[:i], args[i+1:])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+)
+
+func TestEachCommandAndFlagIsCompletedAndInTheManual(t *testing.T) {
+	dir := t.TempDir()
+	require.Zero(t, runCommand([]string{"man", dir}, io.Discard, t.Output()))
+	var check func(c *cobra.Command, page []byte)
+	check = func(c *cobra.Command, page []byte) {
+		if own, err := os.ReadFile(filepath.Join(dir, manName(c)+".1")); err == nil {
+			page = own
+		}
+		require.Contains(t, string(page), roff(c.CommandPath()))
+		line := "__completeNoDesc" + strings.TrimPrefix(c.CommandPath(), "cairn")
+		_, offered, _ := tool(line + " --")
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden {
+				if !strings.Contains(offered, "--"+f.Name+"\n") { // required flags come first
+					_, offered, _ = tool(line + " --" + f.Name[:1])
+				}
+				require.Contains(t, string(page), roff("--" + f.Name)[2:], line)
+				require.Contains(t, offered, "--"+f.Name+"\n", line)
+			}
+		})
+		for _, sub := range visibleCommands(c) {
+			_, offered, _ := tool(line + " " + sub.Name()[:1])
+			require.Contains(t, strings.Fields(offered), sub.Name(), line)
+			check(sub, page)
+		}
+	}
+	check(newCommandTree().root, nil)
+
+	for line, want := range map[string]string{
+		"pu": "put", "--endpoints x ge": "get", "--endpoints x get --pre": "--prefix",
+		"member list --endp": "--endpoints", "get -w ta": "table", "--data-d": "--data-dir",
+		"migrate c": "cluster", "restore --a": "--at", "ctl2 ls --rec": "--recursive",
+		"help und": "undo",
+	} {
+		_, offered, _ := tool("__completeNoDesc " + line)
+		require.Contains(t, strings.Fields(offered), want, line)
+	}
+}
+
+func TestTheHelpNamesOnlyRealCommands(t *testing.T) {
+	tree := newCommandTree()
+	for _, m := range regexp.MustCompile(`(?m)^  cairn (\S+)`).FindAllStringSubmatch(helpText, -1) {
+		require.NotNil(t, tree.find(m[1]), m[1])
+	}
+	for _, line := range synonyms {
+		c, rest, err := tree.root.Find(strings.Fields(line))
+		require.NoError(t, err)
+		require.NoError(t, c.ParseFlags(rest))
+		require.False(t, c.HasSubCommands(), line)
+	}
+}
+
+func TestFlagsBeforeTheCommand(t *testing.T) {
+	for line, want := range map[string]string{
+		"--endpoints x get k":        "get --endpoints x k",
+		"--user get --hex put k v":   "put --user get --hex k v",
+		"-w json member list":        "member -w json list",
+		"--data-dir=d verify":        "verify --data-dir=d",
+		"--no-sync ctl2 ls":          "ctl2 --no-sync ls",
+		"--data-dir backup --nme m1": "",
+		"--name m1 status":           "",
+		"--name m1 start":            "",
+	} {
+		require.Equal(t, want, strings.Join(commandFirst(strings.Fields(line)), " "), line)
+	}
+}
+
+func TestMistakesGetASuggestion(t *testing.T) {
+	for line, want := range map[string]string{
+		"cluster renw d":          `"cairn cluster renew"`,
+		"archive stauts":          `"cairn archive status"`,
+		"get k --prefx":           "--prefix",
+		"status --endpoint x":     "--endpoints",
+		"--data-dri d":            "--data-dir",
+		"restore f --data-dri d":  "--data-dir",
+		"verify -data-dir d":      "",
+		"lock l -- prog --prefx":  "",
+		"get k --prefix --colour": "",
+	} {
+		var out bytes.Buffer
+		suggestCorrection(strings.Fields(line), &out)
+		if want != "" {
+			want = "Did you mean " + want + "?\n"
+		}
+		require.Equal(t, want, out.String(), line)
+	}
+	for _, word := range []string{"kv", "unit"} {
+		require.Empty(t, closest(word, commandNames(newCommandTree().root)))
+	}
+}
