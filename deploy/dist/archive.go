@@ -129,7 +129,7 @@ func (r *release) archive(t target, program string) error {
 	pack, suffix := packZip, ".zip"
 	if t.os != "windows" { // where links need no permission
 		pack, suffix = packTarGz, ".tar.gz"
-		files = withParents(files)
+		files = withParents(append(files, below(dir+"/share", r.shell)...))
 		for _, name := range etcdNames {
 			files = append(files, link(dir+"/"+name, "cairn"))
 		}

@@ -33,6 +33,7 @@ func (r *release) deb(t target, program string) error {
 		return err
 	}
 	files = append(files, pages...)
+	files = append(files, below("usr/share", r.shell)...)
 	for _, name := range etcdNames {
 		files = append(files, link("usr/bin/"+name, "cairn"))
 	}

@@ -29,6 +29,7 @@ type release struct {
 	time    time.Time // of the commit; all files in the packages have it
 	etcd    string    // version of etcd whose API cairn has, x.y.z
 	tracked []string  // paths of all files that git knows
+	shell   []file    // completions and man pages
 }
 
 // target is a system to build for.
@@ -75,6 +76,9 @@ func run(dir, platforms string) error {
 	defer os.RemoveAll(part)
 	r, err := describe(part)
 	if err != nil {
+		return err
+	}
+	if r.shell, err = r.shellFiles(); err != nil {
 		return err
 	}
 	for p := range strings.SplitSeq(platforms, ",") {

@@ -5,7 +5,7 @@
 #   test/e2e/dist/run.sh            builds all packages, and the packages of the copy
 #   test/e2e/dist/run.sh DIR        tests packages that "make dist" has made before
 . "$(dirname "$0")/../packages.sh"
-need curl jq skopeo umoci || {
+need curl jq skopeo umoci bash-completion groff-base || {
 	echo "FAIL: the test needs curl, jq, skopeo and umoci" >&2
 	exit 1
 }
@@ -40,6 +40,19 @@ for name in cairn etcd; do
 done
 "$dir/archive/etcdctl" version | grep -q "^etcdctl version" || fail "etcdctl version"
 binary=$dir/archive/cairn
+
+step "completion and man pages"
+dpkg -x cairn_*_"$arch".deb "$dir/deb"
+diff -r -x doc -x cairn "$dir/deb/usr/share" "$dir/archive/share" || fail "the Debian package has other files than the archive"
+completed() { # the words of a command line
+	PATH=$dir/archive:$PATH bash -c '. /usr/share/bash-completion/bash_completion; . "$0/$1"
+		COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)) COMP_LINE=$*; COMP_POINT=${#COMP_LINE}
+		"__start_$1" 2>/dev/null; echo "${COMPREPLY[*]}"' "$dir/deb/usr/share/bash-completion/completions" "$@"
+}
+same "$(completed cairn pu) $(completed etcdctl get --endp) $(completed etcdutl snapshot r)" "put --endpoints restore" "completion"
+for page in "$dir"/archive/share/man/man1/*.1; do
+	same "$(cd "$dir/archive/share/man" && groff -k -man -Tutf8 -ww -z "$page" 2>&1)" "" "warnings for $page"
+done
 
 step "licence notices"
 notices=THIRD-PARTY-NOTICES.txt
