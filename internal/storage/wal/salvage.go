@@ -2,6 +2,7 @@ package wal
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -74,6 +75,9 @@ func (s *Salvaged) add(r *Record) error {
 		if err != nil {
 			return err
 		}
+		if s.Commit < s.mark.Index && s.mark.Index <= state.GetCommit() {
+			s.installMark()
+		}
 		s.Commit = max(s.Commit, state.GetCommit())
 		s.Last = max(s.Last, s.Commit)
 	case TypeEntry:
@@ -87,6 +91,19 @@ func (s *Salvaged) add(r *Record) error {
 		s.entry(e)
 	}
 	return nil
+}
+
+// installMark drops the uncommitted entries, unless they lead to the mark. The mark belongs to a
+// snapshot from the leader then, and its commit index says nothing about them.
+func (s *Salvaged) installMark() {
+	isMarked := func(e *raftpb.Entry) bool {
+		return e.GetIndex() == s.mark.Index && e.GetTerm() == s.mark.Term
+	}
+	if s.mark.Index > s.applied && !slices.ContainsFunc(s.Entries, isMarked) {
+		s.Entries = slices.DeleteFunc(s.Entries, func(e *raftpb.Entry) bool {
+			return e.GetIndex() > s.Commit
+		})
+	}
 }
 
 func (s *Salvaged) entry(e *raftpb.Entry) {

@@ -77,3 +77,27 @@ func TestSalvageNeverMixesHistories(t *testing.T) {
 		}
 	}
 }
+
+func TestSalvageDropsWhatASnapshotHasReplaced(t *testing.T) {
+	for _, tc := range []struct {
+		mark   Mark
+		commit uint64
+		want   string
+	}{
+		{Mark{Index: 8, Term: 2}, 8, "1:5-6 "},
+		{Mark{Index: 10, Term: 2}, 10, "1:5-6 "},
+		{Mark{Index: 10, Term: 2}, 6, "1:5-8 "}, // a crash has interrupted the installation
+		{Mark{Index: 7, Term: 1}, 7, "1:5-8 "},
+	} {
+		var enc encoder
+		for _, e := range run(1, 5, 8) {
+			enc.entry(e)
+		}
+		enc.state(hard(1, 1, 6))
+		enc.mark(tc.mark, nil)
+		enc.state(hard(2, 1, tc.commit))
+		s := &Salvaged{applied: 4, term: 1}
+		s.segment(enc.buf, 0)
+		require.Equal(t, tc.want, show(t, s.Entries), tc)
+	}
+}
