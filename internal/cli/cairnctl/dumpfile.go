@@ -26,6 +26,8 @@ type dumpInfo struct {
 	unvalued unvalued
 	unended  int // dumps that have begun, less those that have ended
 	doubts   encodingDoubts
+
+	tellsLeases bool // the form of the file marks keys with a lease
 }
 
 // unvalued describes the records of which the file does not tell the value.
@@ -70,11 +72,15 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 			return fmt.Errorf("line %d: %w", line, explainSyntax(err))
 		}
 	}
-	if r.unended > 0 && !r.partial {
-		return errors.New("the dump is cut short: its last line is missing. Copy or dump it " +
-			"again. If you have removed lines on purpose, add --partial")
+	if r.unended != 0 && !r.partial {
+		return errors.New("the dump is cut short: its first or last line is missing. Copy or " +
+			"dump it again. If you have removed lines on purpose, add --partial")
 	}
-	return cmp.Or(r.doubts.judge(), r.unvalued.err)
+	if r.skipLeased && !r.tellsLeases {
+		return errors.New("the file does not tell which keys had a lease: " +
+			"dump them again with this release, or leave out --skip-leased")
+	}
+	return cmp.Or(r.doubts.judge(r.overwrite), r.unvalued.err)
 }
 
 // Read feeds the decoder.
@@ -193,8 +199,9 @@ func (r *dumpReader) field(o *dumpObject, name string) error {
 		return decodeString(name, raw, &o.key)
 	case "value":
 		return decodeString(name, raw, &o.value)
-	case "create_revision", "mod_revision", "version", "count": // of etcd
-	case "createindex", "modifyindex", "lockindex": // of Consul
+	case "create_revision", "version", "count", "createindex", "modifyindex":
+	case "mod_revision", "lockindex": // a whole record of etcd, or of Consul
+		r.tellsLeases = true
 	case "header":
 		o.response = true
 	case "more":
@@ -252,6 +259,7 @@ func (r *dumpReader) record(o *dumpObject) error {
 	if err != nil {
 		return err
 	}
+	r.tellsLeases = r.tellsLeases || o.leased || r.inDump(o)
 	if o.last {
 		r.unended--
 	}
@@ -274,29 +282,38 @@ func (r *dumpReader) record(o *dumpObject) error {
 	return r.each(key, value)
 }
 
+// inDump reports whether a record belongs to a dump of format 2, which marks all binary data.
+func (r *dumpReader) inDump(o *dumpObject) bool { return r.unended != 0 || o.last }
+
 func (r *dumpReader) decode(o *dumpObject) (key, value []byte, err error) {
 	keyText, valueText := *o.key, *cmp.Or(o.value, new(""))
-	if r.encoding == encodingText {
+	advice := "If all keys and values are plain text, add --encoding text"
+	if o.base64 || o.consul || r.inDump(o) {
+		advice = "This form of file has base64: write your changes in base64, too"
+		if r.encoding == encodingText {
+			return nil, nil, errors.New("leave out --encoding text. " + advice)
+		}
+	} else if r.encoding == encodingText {
 		return []byte(keyText), []byte(valueText), nil
 	}
 	k := encodeField([]byte(keyText))
 	if !o.consul {
-		if k, err = decodeField("key", keyText); err != nil {
+		if k, err = decodeField("key", keyText, advice); err != nil {
 			return nil, nil, err
 		}
 	}
-	v, err := decodeField("value", valueText)
+	v, err := decodeField("value", valueText, advice)
 	switch {
 	case err != nil:
 	case len(k.decoded) == 0:
 		err = fmt.Errorf("the key is missing: %w", errNoDump)
 	case o.base64 || r.encoding != "":
-	case r.unended > 0 && k.looksTyped(): // the dump would have named the encoding
-		err = ambiguousText(k.text)
-	case r.unended > 0 && v.looksTyped():
-		err = ambiguousText(v.text)
-	default:
+	case !r.inDump(o):
 		r.doubts.add(k, v)
+	case isBinaryData(k.decoded):
+		err = ambiguousText(k.text)
+	case isBinaryData(v.decoded):
+		err = ambiguousText(v.text)
 	}
 	return k.decoded, v.decoded, err
 }

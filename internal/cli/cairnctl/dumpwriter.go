@@ -28,7 +28,7 @@ func (w *dumpWriter) add(key, value []byte, lease int64) error {
 	if lease != 0 {
 		b = fmt.Appendf(b, `,"lease":"%d"`, lease)
 	}
-	if needsEncoding(k, v) {
+	if isBinaryData(key) || isBinaryData(value) {
 		b = append(b, `,"base64":true`...)
 	}
 	if w.keys == 0 {

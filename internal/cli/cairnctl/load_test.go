@@ -153,3 +153,24 @@ func TestStoredDumpsLoad(t *testing.T) {
 		require.Equal(t, dumpOf(pairs...), got)
 	}
 }
+
+func TestEditedAndPartialFilesAreRefused(t *testing.T) {
+	m := startMember(t)
+	dump := dumpOf("a", "\xff", "b", "1")
+	_, tail, _ := strings.Cut(dump, "\n")
+	const format1 = `{"key":"YQ==","value":"/w=="}`
+	for _, tc := range [][3]string{
+		{dump, "--encoding text", "leave out --encoding text"},
+		{`{"key":"a","flags":0,"value":"MQ=="}`, "--encoding text", "leave out --encoding text"},
+		{strings.Replace(dump, "MQ==", "hello world", 1), "", "write your changes in base64"},
+		{strings.Replace(dump, "MQ==", "myValue1", 1), "", `"myValue1" may be plain text`},
+		{dump + `{"key":"myAppKey","value":"myValue1"}`, "", `"myAppKey" may be plain text`},
+		{format1 + `{"key":"Yg==","value":"true"}`, "--overwrite", `"true" may be plain text`},
+		{format1, "--skip-leased", "does not tell which keys had a lease"},
+		{tail, "", "--partial"},
+	} {
+		_, stderr := m.run(1, tc[0], strings.TrimSpace("load - "+tc[1]))
+		require.Contains(t, stderr, tc[2])
+		require.Empty(t, m.all())
+	}
+}

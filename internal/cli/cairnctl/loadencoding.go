@@ -28,11 +28,10 @@ type field struct {
 
 func encodeField(b []byte) field { return field{base64.StdEncoding.EncodeToString(b), b} }
 
-func decodeField(name, text string) (field, error) {
+func decodeField(name, text, advice string) (field, error) {
 	b, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		return field{}, fmt.Errorf("the %s %.40q is not base64. "+
-			"If all keys and values are plain text, add --encoding text", name, text)
+		return field{}, fmt.Errorf("the %s %.40q is not base64. %s", name, text, advice)
 	}
 	return field{text, b}, nil
 }
@@ -44,7 +43,8 @@ func isBinaryData(b []byte) bool {
 }
 
 // typedWords matches words, numbers and paths. In real base64, 4 of 10 characters are capitals.
-var typedWords = regexp.MustCompile(`^(/?[A-Z]?[a-z0-9][a-z0-9/]*|TRUE|NONE|NULL|INFO|WARN)$`)
+var typedWords = regexp.MustCompile(
+	`^(/?[A-Z]?[a-z0-9][a-z0-9/]*|TRUE|NONE|NULL|INFO|WARN|PROD|TEST)$`)
 
 func (f field) looksTyped() bool {
 	return typedWords.MatchString(f.text) && isBinaryData(f.decoded)
@@ -57,18 +57,15 @@ func (f field) provesBase64() bool {
 		len(f.decoded) >= prefixBytes && !isBinaryData(f.decoded[:prefixBytes]) && !f.looksTyped()
 }
 
-// needsEncoding reports whether a record could raise doubts, unless it names its encoding.
-func needsEncoding(key, value field) bool {
-	return key.looksTyped() || value.looksTyped() ||
-		isBinaryData(key.decoded) && !key.provesBase64()
-}
-
 // encodingDoubts collects the signs that a file, or a part of it, is not base64.
 type encodingDoubts struct {
 	provenKeys bool   // a key proves that it is base64
 	binaryKey  string // the first key that decodes to binary data
 	typed      string // the first field that looks typed
-	binary     bool   // other fields have binary data, so one may look typed by chance
+	// binarySizes has a bit for each size, modulo 64, of the other fields with binary data. Among
+	// many of one size, some look typed by chance.
+	binarySizes uint64
+	typedSizes  uint64
 }
 
 func (d *encodingDoubts) add(key, value field) {
@@ -77,20 +74,22 @@ func (d *encodingDoubts) add(key, value field) {
 		d.binaryKey = key.text
 	}
 	for _, f := range []field{key, value} {
+		size := uint64(1) << (len(f.decoded) % 64)
 		if f.looksTyped() {
+			d.typedSizes |= size
 			d.typed = cmp.Or(d.typed, f.text)
-		} else {
-			d.binary = d.binary || isBinaryData(f.decoded)
+		} else if isBinaryData(f.decoded) {
+			d.binarySizes |= size
 		}
 	}
 }
 
 // judge returns an error if the user has to name the encoding.
-func (d *encodingDoubts) judge() error {
+func (d *encodingDoubts) judge(overwrite bool) error {
 	switch {
 	case d.binaryKey != "" && !d.provenKeys:
 		return ambiguousText(d.binaryKey)
-	case d.typed != "" && !d.binary:
+	case d.typed != "" && d.binarySizes == 0, overwrite && d.typedSizes&^d.binarySizes != 0:
 		return ambiguousText(d.typed)
 	}
 	return nil
