@@ -68,4 +68,6 @@ git -C "$root" merge --quiet --ff-only "$(git rev-parse HEAD)" ||
 git tag --annotate --message "cairn $version" "v$version" "$commit"
 rm -rf "$root/dist"
 mv dist "$root/dist"
-step "$version is ready. Publish the files in dist, and run: git push --follow-tags"
+step "$version is ready"
+echo "On a machine with the internet, run: .ci/run vulnerabilities"
+echo "Then publish the files in dist, and run: git push --follow-tags"
