@@ -1,11 +1,9 @@
 package etcdctl
 
 import (
-	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 )
@@ -34,25 +32,9 @@ func (a *app) memberByName(cmd *cobra.Command, cfg *client.Config, word string) 
 	if err != nil {
 		return 0, err
 	}
-	id, notID := strconv.ParseUint(word, 16, 64)
-	var named []uint64
-	var names []string
-	for _, m := range list.Members {
-		if notID == nil && m.ID == id {
-			return id, nil
-		}
-		if m.Name == word {
-			named = append(named, m.ID)
-		}
-		names = append(names, fmt.Sprintf("%q (%x)", m.Name, m.ID))
+	id, err := findByIDOrName(list.Members, word)
+	if _, notID := memberID([]string{word}); err != nil && notID != nil {
+		return 0, badArgs("%q: %w. `cairn member list` shows names and IDs", word, err)
 	}
-	switch {
-	case len(named) == 1:
-		return named[0], nil
-	case len(named) > 1:
-		return 0, badArgs("several members have the name %q: give one of the IDs %x", word, named)
-	case notID == nil:
-		return id, nil // the server refuses it in its own words
-	}
-	return 0, badArgs("%w: %q is none of %s", rpctypes.ErrMemberNotFound, word, names)
+	return id, err
 }
