@@ -19,13 +19,16 @@ func (s *Server) Access(
 	ctx context.Context, q *inspectpb.AccessRequest,
 ) (*inspectpb.AccessAnswer, error) {
 	who, root, err := s.caller(ctx)
-	v := s.member.View().Auth
+	v, history := s.member.View().Auth, ""
+	if id := s.member.View().History.Name(); id != 0 {
+		history = id.String()
+	}
 	switch {
 	case err != nil:
 		return nil, err
 	case !v.Enabled:
 		return &inspectpb.AccessAnswer{Allowed: true, Readable: intervals([]wire.Range{{}}),
-			Writable: intervals([]wire.Range{{}})}, nil
+			Writable: intervals([]wire.Range{{}}), History: history}, nil
 	case who.User == "":
 		return nil, wire.ErrUserEmpty
 	case !root && (q.Everybody || q.User != "" && q.User != who.User):
@@ -37,7 +40,7 @@ func (s *Server) Access(
 	}
 	need := auth.Need{Range: r, Write: q.Write}
 	all := v.Users()
-	out := &inspectpb.AccessAnswer{UserCount: int64(len(all))}
+	out := &inspectpb.AccessAnswer{UserCount: int64(len(all)), History: history}
 	if !root {
 		out.UserCount = 0
 	}
