@@ -1,0 +1,49 @@
+package layout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/pflag"
+)
+
+// GivenFlags returns the flags that were set, for a command that the user will paste. Each begins
+// with a space.
+func GivenFlags(set *pflag.FlagSet, except ...string) (text string) {
+	set.VisitAll(func(f *pflag.Flag) {
+		value := f.Value.String()
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			value = strings.Join(list.GetSlice(), ",")
+		}
+		switch {
+		case !f.Changed || slices.Contains(except, f.Name):
+		case f.NoOptDefVal == "":
+			text += " --" + f.Name + " " + ShellWord(value)
+		case f.NoOptDefVal == value:
+			text += " --" + f.Name
+		default:
+			text += " --" + f.Name + "=" + ShellWord(value)
+		}
+	})
+	return text
+}
+
+// ShellKey is ShellWord for a key, which may have bytes that a terminal must not get.
+func ShellKey(key string) string {
+	hidden := func(r rune) bool { return !unicode.IsPrint(r) }
+	if utf8.ValidString(key) && !strings.ContainsFunc(key, hidden) {
+		return ShellWord(key)
+	}
+	var escaped strings.Builder
+	for _, b := range []byte(key) {
+		if b < ' ' || b > '~' || b == '\'' || b == '\\' {
+			fmt.Fprintf(&escaped, `\%03o`, b)
+		} else {
+			escaped.WriteByte(b)
+		}
+	}
+	return "$'" + escaped.String() + "'"
+}
