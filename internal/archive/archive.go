@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -57,10 +56,14 @@ func belongsTo(timeline string, id cluster.ID) bool {
 	return strings.HasSuffix(timeline, "-"+id.String())
 }
 
-// Knows reports whether a cluster has a timeline in the archive.
-func (a *Archive) Knows(ctx context.Context, id cluster.ID) (bool, error) {
-	names, err := a.names(ctx)
-	return slices.ContainsFunc(names, func(name string) bool { return belongsTo(name, id) }), err
+// markerName returns the name of an object at the top that says something about a timeline whose
+// last log object has a number. Only the name counts, so one listing shows all markers.
+func markerName(kind, timeline string, number uint64) string {
+	return fmt.Sprintf("%s-%s-%09d", kind, timeline, number)
+}
+
+func (a *Archive) createMarker(ctx context.Context, name string) error {
+	return a.createOwn(ctx, name, []byte("A command of cairn has left this marker.\n"))
 }
 
 func logFolder(timeline string, number uint64) string {
@@ -97,7 +100,7 @@ func damaged(format string, args ...any) error {
 
 func (a *Archive) get(ctx context.Context, name string) ([]byte, error) {
 	data, err := a.Store.Get(ctx, name)
-	if errors.Is(err, objects.ErrNotFound) {
+	if errors.Is(err, objects.ErrNotFound) || errors.Is(err, objects.ErrRefused) {
 		return nil, a.fault(name, err)
 	}
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // At names a state. At most one field is set. The zero value is the latest state.
 type At struct {
 	Time     time.Time // the last moment at or before it
-	Revision int64
+	Revision int64     // the last entry before the next revision
 	Entry    uint64
 }
 
@@ -45,14 +45,19 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return now.Add(-d), true
 	}
-	if days, ok := strings.CutSuffix(text, "d"); ok {
+	if days, rest, ok := strings.Cut(text, "d"); ok {
 		n, err := strconv.ParseUint(days, 10, 16)
-		return now.UTC().AddDate(0, 0, -int(n)), err == nil
+		d, restErr := time.ParseDuration(cmp.Or(rest, "0"))
+		return now.UTC().AddDate(0, 0, -int(n)).Add(-d), err == nil && restErr == nil && d >= 0
+	}
+	if t, err := time.Parse(stampLayout, text); err == nil {
+		return t, true
 	}
 	text = strings.Replace(strings.TrimSuffix(text, " UTC"), "T", " ", 1)
 	for _, date := range []string{"", now.UTC().Format("2006-01-02 ")} {
 		for _, clock := range []string{"15:04:05", "15:04"} {
-			for _, zone := range []string{"", "Z07:00", " Z07:00", " Z0700"} {
+			for _, zone := range []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700",
+				" Z07"} {
 				if t, err := time.Parse("2006-01-02 "+clock+zone, date+text); err == nil {
 					return t, true
 				}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -22,23 +23,35 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 		}
 		s.probed = true
 	}
-	names, err := s.Archive.names(ctx)
+	names, _, err := s.Archive.top(ctx)
 	if err != nil {
 		return false, err
+	}
+	if slices.Contains(names, s.journal.copyOf) {
+		return false, fmt.Errorf("this cluster is a copy of %s, and does not write there: start "+
+			"it without --archive, or with another one", s.Archive.URLOf(s.journal.copyOf))
+	}
+	if s.neighbors == nil {
+		s.neighbors = names
 	}
 	for _, name := range slices.Backward(names) {
 		if !belongsTo(name, s.Member.ClusterID()) || name == s.broken {
 			continue
 		}
 		h, err := s.openEnd(ctx, name)
-		if isFault(err) { // readers look for unreadable newer writes only in later timelines
+		if errors.Is(err, objects.ErrRefused) { // a new timeline helps only if that one is readable
+			if _, probeErr := s.Archive.Store.Get(ctx, objects.ProbeName); probeErr != nil {
+				return false, err
+			}
+		}
+		if isFault(err) { // it may continue the earlier ones
 			s.Logger.Warn("cannot continue a timeline of the archive", "error", err.Error())
 			break
 		}
 		if err != nil {
 			return false, err
 		}
-		if h == nil {
+		if h == nil || !s.sameHistory(h) {
 			continue
 		}
 		if h.Last > s.Member.View().Applied { // another log, or a newer leader of this one
@@ -64,6 +77,13 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 	}
 	err = s.begin(ctx)
 	return err == nil, err
+}
+
+// sameHistory reports whether this member may continue an object. A forced cluster may not,
+// although its log fits. A timeline without a history gets one at the end of an upgrade.
+func (s *Shipper) sameHistory(h *header) bool {
+	own := s.Member.History().Name()
+	return h.History.Name() == 0 || own == 0 || h.History.Name() == own
 }
 
 // openEnd returns the header of the last object of a timeline, or nil if no object can follow it.
@@ -103,9 +123,13 @@ func (s *Shipper) tailOf(ctx context.Context, first, last uint64) (t tail, _ err
 }
 
 // begin creates the first object of a timeline. It has no entries.
-func (s *Shipper) begin(ctx context.Context) (err error) {
+func (s *Shipper) begin(ctx context.Context) error {
+	links, err := s.findLinks(ctx)
+	if err != nil {
+		return err
+	}
 	m := s.moments.note(s.Member)
-	h := header{Format: Format, Timeline: stamp(m.Time) + "-" + s.Member.ClusterID().String(),
+	h := header{Links: links, Timeline: stamp(m.Time) + "-" + s.Member.ClusterID().String(),
 		Written: m.Time, First: m.Index + 1, Last: m.Index, Moments: []Moment{m}}
 	for back := uint64(0); h.Tail.From == 0 && back < min(m.Index, tailSearch); back++ {
 		if h.Tail, err = s.tailOf(ctx, m.Index-back, m.Index); errors.Is(err, wal.ErrGone) {

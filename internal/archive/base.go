@@ -32,6 +32,9 @@ type Base struct {
 	// Log is the number of the log object at which a replay begins, and LogBytes is its Bytes.
 	Log      uint64 `json:"log"`
 	LogBytes int64  `json:"logBytes"`
+
+	// OldKey is set if the first key of the reader does not open the base.
+	OldKey bool `json:"-"`
 }
 
 func (a *Archive) readBase(ctx context.Context, name string) (*Base, error) {
@@ -39,7 +42,7 @@ func (a *Archive) readBase(ctx context.Context, name string) (*Base, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Base{}
+	b := &Base{OldKey: a.Keys.needsOlder(sealed)}
 	plain, err := a.Keys.open(sealed)
 	if err == nil {
 		_, err = decodeLine(plain, b)

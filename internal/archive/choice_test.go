@@ -19,7 +19,7 @@ func TestAnEmptiedClusterDoesNotReplaceTheData(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		m := w.leader()
 		m.work(3)
-		standby, wait := w.follow()
+		standby := w.follow()
 		good := m.head.Load().Timeline
 		m.Stop()
 		pass(time.Second)
@@ -30,9 +30,9 @@ func TestAnEmptiedClusterDoesNotReplaceTheData(t *testing.T) {
 		require.ErrorContains(t, err, "several timelines")
 		_, err = (&Archive{Store: w.store, Only: good}).Promote(t.Context(), false)
 		require.NoError(t, err)
-		_, err = wait()
+		_, err = standby.wait()
 		require.NoError(t, err)
-		w.requireState(m, standby)
+		w.requireState(m, standby.Reader)
 	})
 }
 
@@ -63,7 +63,8 @@ func TestNewerWritesWithoutABaseAreNotPassedOver(t *testing.T) {
 		m.Stop()
 		w.store.around.Store(nil)
 		for _, at := range []At{{}, second(4)} {
-			require.Regexp(t, "(?s)has no base yet.*mem/"+old, w.refusal(at))
+			require.Contains(t, w.refusal(at), "has no base yet")
+			require.Contains(t, w.refusal(at), "mem/"+old)
 		}
 		require.EqualValues(t, 3, w.mustRead(At{Revision: 3}).Moment().Revision)
 		w.Only = old
@@ -81,8 +82,8 @@ func TestNewerWritesUnderAnotherKeyAreNotPassedOver(t *testing.T) {
 			m.start(true).work(1)
 			m.Stop()
 		}
-		require.EqualValues(t, 7, w.mustRead(At{}).Moment().Revision)
-		w.Keys = other
-		require.Contains(t, w.refusal(At{}), "may be newer")
+		for _, w.Keys = range []Keys{first, other} {
+			require.Contains(t, w.refusal(At{}), "may be newer")
+		}
 	})
 }

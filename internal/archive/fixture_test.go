@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -36,4 +37,24 @@ func TestStoredArchivesStayReadable(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, string(want), fmt.Sprintf(`"hash":%d,`, got.keys))
 	}
+}
+
+func TestStoredFilesOfMembersAndStandbysStayReadable(t *testing.T) {
+	const timeline = "20261201T080000Z-c1"
+	lines, err := os.ReadFile(fmt.Sprintf("testdata/journal%d.jsonl", journalFormat))
+	require.NoError(t, err)
+	j, times := journal{}, &moments{}
+	j.read(lines, times)
+	require.Equal(t, journal{copyOf: timeline, restorable: second(3).Time}, j)
+	require.Equal(t, []noted{{Moment{second(5).Time, 9, 4, 3, true}, 2}}, times.list)
+
+	s := &Standby{Archive: &Archive{}, Options: Options{Engine: mem.New()},
+		File: fmt.Sprintf("testdata/standby%d.json", positionFormat)}
+	_, err = s.Resume()
+	require.NoError(t, err)
+	require.Equal(t, []any{timeline, uint64(7), Settings{2, 1}, int64(revisionGap + 9)},
+		[]any{s.Timeline(), s.next, s.settings, s.timeline.NewRevision})
+	s.Archive.Only = "20261201T080000Z-c2"
+	_, err = s.Resume()
+	require.ErrorContains(t, err, "To give up this copy")
 }

@@ -12,11 +12,22 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
-// Format is the version of the objects that this cairn writes.
-const Format = 1
+// Format is the newest version of the objects.
+const Format = 2
+
+// formatOf returns the version that a cluster writes. While it has no history, a release that knows
+// only format 1 may continue its timeline.
+func formatOf(h *history.History) int {
+	if h == nil {
+		return 1
+	}
+	return Format
+}
 
 // Moment says which state a member had at a time.
 type Moment struct {
@@ -24,10 +35,13 @@ type Moment struct {
 	Index    uint64    `json:"index"`
 	Revision int64     `json:"revision"`
 	Keys     int       `json:"keys"`
+	// Late is set if the member did not run, or had no leader, before this moment. Its entries are
+	// from any time after the previous moment.
+	Late bool `json:"late,omitempty"`
 }
 
 func momentOf(v *machine.View, t time.Time) Moment {
-	return Moment{t, v.Applied, v.KV.Rev(), v.KV.Keys()}
+	return Moment{Time: t, Index: v.Applied, Revision: v.KV.Rev(), Keys: v.KV.Keys()}
 }
 
 // now rounds up, so that a moment has no write from after its time.
@@ -63,13 +77,20 @@ type header struct {
 	Moments []Moment `json:"moments"`
 	// End is the first revision of the standbys, if this object ends the timeline.
 	End int64 `json:"end,omitempty"`
+
+	// Release 0.3.0 neither writes nor reads the following fields.
+	History *history.History `json:"history,omitempty"` // as historyAt shortens it
+	Links   []Link           `json:"links,omitempty"`
+	Every   time.Duration    `json:"every,omitempty"`   // --archive-every
+	Key     string           `json:"key,omitempty"`     // fingerprint of the object's key
+	Started []cluster.ID     `json:"started,omitempty"` // the members that have run
 }
 
 func (h *header) newest() Moment { return h.Moments[len(h.Moments)-1] }
 
 // following returns the header of an empty object behind h.
 func (h header) following() header {
-	h.Format, h.Number, h.First, h.Written = Format, h.Number+1, h.Last+1, now()
+	h.Number, h.First, h.Written = h.Number+1, h.Last+1, now()
 	h.Moments = []Moment{h.newest()}
 	return h
 }

@@ -43,7 +43,7 @@ func FuzzBase(f *testing.F) {
 	f.Fuzz(func(t *testing.T, plain []byte) {
 		var b, direct Base
 		if _, err := decodeLine(plain, &b); err == nil {
-			require.Equal(t, Format, b.Format)
+			require.LessOrEqual(t, b.Format, Format)
 			require.NoError(t, json.NewDecoder(bytes.NewReader(plain)).Decode(&direct))
 			require.Equal(t, direct, b)
 		}
@@ -79,6 +79,10 @@ func TestParseAt(t *testing.T) {
 		"entry:7":                    "entry:7",
 		"10m":                        "2030-05-06 09:50:00 UTC",
 		"2d":                         "2030-05-04 10:00:00 UTC",
+		"1d12h":                      "2030-05-04 22:00:00 UTC",
+		"20300501T094107Z":           "2030-05-01 09:41:07 UTC",
+		"2030-05-01T09:41:07+0800":   "2030-05-01 01:41:07 UTC",
+		"2030-05-01 09:41:07+08":     "2030-05-01 01:41:07 UTC",
 		"09:41":                      "2030-05-06 09:41:00 UTC",
 		"2030-05-01 09:41:07":        "2030-05-01 09:41:07 UTC",
 		"2030-05-01 09:41:07.25 UTC": "2030-05-01 09:41:07.25 UTC",
@@ -88,7 +92,8 @@ func TestParseAt(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, at.String())
 	}
-	for _, text := range []string{"", "12", "rev:0", "rev:x", "-1m", "11:00", "0001-01-01 00:00"} {
+	for _, text := range []string{"", "12", "rev:0", "rev:x", "-1m", "1d-1h", "1d2",
+		"11:00", "0001-01-01 00:00"} {
 		_, err := ParseAt(text, now)
 		require.ErrorContains(t, err, `"`+text+`"`)
 	}

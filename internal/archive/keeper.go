@@ -1,15 +1,18 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
 const (
@@ -29,7 +32,19 @@ type keeper struct {
 	surveyed time.Time
 	pause    time.Duration // until the next survey
 	others   map[string]growth
-	pruneErr error // of the last survey
+
+	checked     time.Time
+	checkedLog  uint64        // the log from the newest base up to this object was complete
+	leastLog    uint64        // a base counts only if its replay begins at this object, or later
+	repaired    time.Time     // when a base was lost for the last time
+	repairPause time.Duration // keeps a store that loses each base from getting one after the other
+	hole        error         // why newest is nil, if there was one
+}
+
+// wantedBase is the request of a marker.
+type wantedBase struct {
+	timeline string
+	leastLog uint64
 }
 
 // growth is what the surveys have seen of another timeline.
@@ -49,15 +64,26 @@ func (k *keeper) run(ctx context.Context) {
 		if pause = longer(pause); err == nil {
 			pause = 0
 		} else if ctx.Err() == nil {
+			k.failures.Add(1)
 			k.Logger.Warn("failed to write a base to the archive", "archive", k.Archive.URL,
 				"error", err.Error())
 		}
-		k.update(func(h *health) {
-			if h.baseErr, h.based = errors.Join(err, k.pruneErr), ""; k.newest != nil {
-				h.based = k.timeline
-			}
-		})
+		k.update(func(h *health) { h.baseErr = cmp.Or(err, k.hole) })
 	}
+}
+
+// setNewest says from which base the latest state can be restored. b may be nil.
+func (k *keeper) setNewest(b *Base) {
+	if k.newest = b; b != nil {
+		k.hole, k.checkedLog = nil, b.Log
+	}
+	k.update(func(h *health) {
+		if b == nil {
+			h.based, h.baseErr = "", cmp.Or(h.baseErr, k.hole)
+		} else {
+			h.based, h.baseTime = k.timeline, b.Moment.Time
+		}
+	})
 }
 
 func (k *keeper) logFails() bool {
@@ -80,7 +106,11 @@ func (k *keeper) round(ctx context.Context) error {
 		return nil
 	}
 	if h.Timeline != k.timeline {
-		k.timeline, k.newest, k.pause = h.Timeline, nil, 0
+		*k = keeper{Shipper: k.Shipper, timeline: h.Timeline, others: k.others}
+		k.setNewest(nil)
+	}
+	if k.surveyDue.Swap(false) {
+		k.pause = 0
 	}
 	if time.Since(k.surveyed) >= k.pause {
 		if err := k.survey(ctx); err != nil {
@@ -91,22 +121,121 @@ func (k *keeper) round(ctx context.Context) error {
 	if k.logFails() {
 		return nil
 	}
-	if b := k.newest; b != nil && now().Sub(b.Moment.Time).Abs() < min(day, k.Keep) &&
-		h.Bytes-b.LogBytes <= max(b.Size, baseAfter) {
+	if b := k.newest; b != nil && time.Since(k.checked) >= checkPause(k.Every) {
+		if err := k.check(ctx, b, k.checkedLog, h.Number); err != nil {
+			return err
+		}
+	}
+	if w := k.baseWanted.Swap(nil); w != nil && w.timeline == k.timeline {
+		k.leastLog, k.repairPause = max(k.leastLog, w.leastLog), 0
+	}
+	switch {
+	case !k.baseDue(h):
+		return nil
+	case h.Number < k.leastLog || h.Key != k.key:
+		k.requestObject()
 		return nil
 	}
 	return k.writeBase(ctx, h)
 }
 
+func (k *keeper) baseDue(h *header) bool {
+	b := k.newest
+	if b == nil {
+		return time.Since(k.repaired) >= k.repairPause
+	}
+	return b.OldKey || b.Log < k.leastLog || now().Sub(b.Moment.Time).Abs() >= min(day, k.Keep) ||
+		h.Bytes-b.LogBytes > max(b.Size, baseAfter)
+}
+
+// check makes a base the newest one if the store has its parts, and some log objects.
+func (k *keeper) check(ctx context.Context, b *Base, first, last uint64) error {
+	missing, err := k.Archive.checkLog(ctx, k.timeline, first, last)
+	if isFault(err) {
+		k.leastLog = max(k.leastLog, missing+1)
+	} else if err == nil {
+		err = k.Archive.checkParts(ctx, b)
+	}
+	if isFault(err) {
+		k.lose(err)
+		return nil
+	}
+	if err == nil {
+		k.setNewest(b)
+		k.checked, k.checkedLog = time.Now(), last
+	}
+	return err
+}
+
+// lose notes that the latest state cannot be restored, until there is a new base.
+func (k *keeper) lose(hole error) {
+	if k.hole == nil {
+		k.failures.Add(1)
+		k.Logger.Warn("the archive has a hole, and gets a new base", "error", hole.Error())
+		if k.repairPause = longer(k.repairPause); time.Since(k.repaired) > time.Hour {
+			k.repairPause = 0
+		}
+		k.repaired = time.Now()
+	}
+	k.hole = hole
+	k.setNewest(nil)
+}
+
 func (k *keeper) survey(ctx context.Context) error {
+	head := k.head.Load()
 	all, err := k.Archive.Timelines(ctx)
-	if err != nil {
+	if err != nil || head.Timeline != k.timeline {
 		return err
 	}
-	own, others, shared := &Timeline{}, map[string]growth{}, ""
+	own := cmp.Or(named(all, k.timeline), &Timeline{Name: k.timeline})
+	if own.unread != nil {
+		return own.unread
+	}
+	k.watchOthers(head, all)
+	if err := k.checkOwn(ctx, own, head); err != nil {
+		return err
+	}
+	if err = k.prune(ctx, own, all); err != nil && ctx.Err() == nil {
+		k.failures.Add(1)
+		k.Logger.Warn("failed to delete old objects of the archive", "error", err.Error())
+		err = fmt.Errorf("cannot delete old objects: %w", err)
+	}
+	k.update(func(h *health) { h.pruneErr = err })
+	return nil
+}
+
+// checkOwn finds the newest base. It takes bases without parts out of the timeline, so that
+// retention does not keep them in the place of good ones.
+func (k *keeper) checkOwn(ctx context.Context, own *Timeline, head *header) error {
+	if !own.endKnown() || own.last < head.Number {
+		k.leastLog = max(k.leastLog, head.Number+1)
+	}
+	if !own.Restorable() {
+		if k.newest != nil {
+			k.lose(cmp.Or(cmp.Or(own.Faults...),
+				k.Archive.fault(doneName(k.newest.Name), objects.ErrNotFound)))
+		}
+		return nil
+	}
+	n := len(own.Bases) - 1
+	newest := own.Bases[n]
+	for i := n - 1; i >= 0; i-- {
+		if err := k.Archive.checkParts(ctx, own.Bases[i]); isFault(err) {
+			own.unusable = append(own.unusable, own.Bases[i].Name)
+			own.Bases = slices.Delete(own.Bases, i, i+1)
+		} else if err != nil {
+			return err
+		}
+	}
+	return k.check(ctx, newest, newest.Log, head.Number)
+}
+
+// watchOthers notes the timelines of other clusters that grow, or that compete for "latest".
+func (k *keeper) watchOthers(head *header, all []*Timeline) {
+	others, shared := map[string]growth{}, ""
+	var forks []string
 	for _, t := range all {
-		if t.Name == k.timeline {
-			own = t
+		if t.Name == k.timeline || t.unread != nil || t.Retired {
 			continue
 		}
 		g, known := k.others[t.Name]
@@ -118,24 +247,17 @@ func (k *keeper) survey(ctx context.Context) error {
 			t.End > 0 && belongsTo(t.Name, k.Member.ClusterID()) && t.age() < day {
 			shared = t.Name
 		}
-	}
-	if k.others, k.newest = others, nil; own.Restorable() {
-		k.newest = own.Bases[len(own.Bases)-1]
-	}
-	k.update(func(h *health) {
-		if h.shared, h.based = shared, ""; own.Restorable() {
-			h.based = own.Name
+		if t.IsTip() && !head.covers(t) {
+			forks = append(forks, t.Name)
 		}
-	})
-	if k.pruneErr = k.prune(ctx, own, all); k.pruneErr != nil && ctx.Err() == nil {
-		k.Logger.Warn("failed to delete old objects of the archive", "error", k.pruneErr.Error())
 	}
-	return nil
+	k.others = others
+	k.update(func(h *health) { h.shared, h.forks = shared, forks })
 }
 
 // writeBase writes a base whose replay begins at the object h.
 func (k *keeper) writeBase(ctx context.Context, h *header) error {
-	b := &Base{Format: Format, Settings: k.Settings, Log: h.Number, LogBytes: h.Bytes,
+	b := &Base{Settings: k.Settings, Log: h.Number, LogBytes: h.Bytes,
 		Name: fmt.Sprintf("%s/base/%s-%08x", h.Timeline, stamp(now()), rand.Uint32())}
 	err := k.Archive.uploadParts(ctx, b, func(w io.Writer) error {
 		return k.Member.WriteState(ctx, func(v *machine.View) { b.Moment = momentOf(v, now()) }, w)
@@ -156,10 +278,11 @@ func (k *keeper) writeBase(ctx context.Context, h *header) error {
 		_ = k.Archive.deleteBase(ctx, b.Name) // or else prune does it
 		return err
 	}
+	b.Format = h.Format
 	if err := k.Archive.finishBase(ctx, b); err != nil {
 		return err
 	}
-	k.newest = b
+	k.setNewest(b)
 	k.Logger.Info("wrote a base to the archive", "base", k.Archive.URLOf(b.Name),
 		"revision", b.Moment.Revision, "bytes", b.Size)
 	return nil

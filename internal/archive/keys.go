@@ -3,6 +3,7 @@ package archive
 import (
 	"bufio"
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -65,6 +66,33 @@ func ReadKeys(file string) (Keys, error) {
 		}
 	}
 	return Keys{}, fmt.Errorf("--archive-key-file: %s is not a file of \"cairn archive key\"", file)
+}
+
+// Fingerprints names each key, without a secret. The first one encrypts.
+func (k Keys) Fingerprints() (all []string) {
+	for _, key := range k.all {
+		var public string
+		switch key := key.(type) {
+		case *age.X25519Identity:
+			public = key.Recipient().String()
+		case *age.HybridIdentity:
+			public = key.Recipient().String()
+		}
+		all = append(all, fmt.Sprintf("%.4x", sha256.Sum256([]byte(public))))
+	}
+	if len(all) == 0 {
+		return []string{NoKey}
+	}
+	return all
+}
+
+// needsOlder reports whether there are several keys, and the first one does not open an object.
+func (k Keys) needsOlder(sealed []byte) bool {
+	if len(k.all) < 2 {
+		return false
+	}
+	_, err := age.Decrypt(bytes.NewReader(sealed), k.all[0])
+	return err != nil
 }
 
 // trimLines removes what editors add to a key file.

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -33,6 +35,20 @@ type Options struct {
 	Progress Progress
 	// Warn is told of errors that the reader works around.
 	Warn func(error)
+	// KeysOnly ends a replay at the first entry with the wanted revision, and not at the last one.
+	KeysOnly bool
+	// AtOrBefore accepts an earlier state if the writes around a time have no times.
+	AtOrBefore bool
+}
+
+func (o Options) complete() Options {
+	if o.Progress == nil {
+		o.Progress = func(string, int64, int64) {}
+	}
+	if o.Warn == nil {
+		o.Warn = func(error) {}
+	}
+	return o
 }
 
 // Reader has the state of a cluster at one moment of a timeline, and moves it forward.
@@ -42,6 +58,7 @@ type Reader struct {
 	options  Options
 	dir      string
 	engine   engine.Engine
+	trial    trialEngine // the machine writes through it
 	machine  *machine.Machine
 	settings Settings
 	time     time.Time
@@ -71,12 +88,7 @@ func (a *Archive) Open(ctx context.Context, t *Timeline, at At, o Options) (*Rea
 func (a *Archive) openBase(
 	ctx context.Context, t *Timeline, bases []*Base, o Options,
 ) (*Reader, error) {
-	if o.Progress == nil {
-		o.Progress = func(string, int64, int64) {}
-	}
-	if o.Warn == nil {
-		o.Warn = func(error) {}
-	}
+	o = o.complete()
 	dir, err := os.MkdirTemp(o.Dir, "cairn-archive-")
 	if err != nil {
 		return nil, err
@@ -135,8 +147,9 @@ func (r *Reader) load(ctx context.Context, b *Base, path string) error {
 }
 
 func (r *Reader) openMachine(s Settings) error {
+	r.trial = trialEngine{Engine: r.engine}
 	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: s.MinLeaseTTLSeconds,
-		MaxLearners: s.MaxLearners, Keyspace: mvcc.Options{Memory: readerMemory}}, r.engine)
+		MaxLearners: s.MaxLearners, Keyspace: mvcc.Options{Memory: readerMemory}}, &r.trial)
 	if err == nil {
 		r.machine, r.settings = m, s
 	}
@@ -152,6 +165,9 @@ func (r *Reader) Machine() *machine.Machine { return r.machine }
 // Moment returns where the reader is. The time is up to a second after the last write.
 func (r *Reader) Moment() Moment { return momentOf(r.View(), r.time) }
 
+// Timeline returns the name of the timeline that the reader replays.
+func (r *Reader) Timeline() string { return r.timeline.Name }
+
 // Close deletes the temporary files.
 func (r *Reader) Close() (err error) {
 	if r.options.Engine == nil && r.engine != nil {
@@ -165,6 +181,10 @@ func (r *Reader) Close() (err error) {
 func (r *Reader) Advance(ctx context.Context, to At, each func(Write) error) error {
 	err := r.advance(ctx, to, each)
 	switch {
+	case isFault(err) && to.Revision == r.Moment().Revision:
+		r.options.Warn(fmt.Errorf("%w. Changes of users, leases, limits and v2 keys after %v "+
+			"are left out", err, r.Moment()))
+		return nil
 	case isFault(err):
 		return fmt.Errorf("%w\nThe last good moment is %v%s", err, r.Moment(), r.goodAgain())
 	case err == nil && (to.Revision > 0 || to.Entry > 0) && to.compare(r.Moment()) != 0:
@@ -216,6 +236,11 @@ func (r *Reader) take(o *logObject) error {
 	return nil
 }
 
+// replayError is an error of the state machine. No retry helps.
+type replayError struct{ error }
+
+func (e replayError) Unwrap() error { return e.error }
+
 // apply replays what is left of the present object, but not beyond a state.
 func (r *Reader) apply(ctx context.Context, to At, each func(Write) error) (arrived bool, _ error) {
 	o := cmp.Or(r.object, &logObject{})
@@ -224,31 +249,69 @@ func (r *Reader) apply(ctx context.Context, to At, each func(Write) error) (arri
 			continue
 		}
 		if !to.Time.IsZero() && m.Time.After(to.Time) {
-			return true, nil
+			return true, r.checkTimed(to, m)
 		}
 		for last := min(m.Index, o.Last); r.machine.Applied() < last; r.time = m.Time {
-			applied := r.machine.Applied()
-			n := min(last-applied, to.room(r.Moment()), replayChunk)
-			if n == 0 || ctx.Err() != nil {
-				return true, ctx.Err()
+			if err := ctx.Err(); err != nil {
+				return true, err
 			}
-			if err := Replay(r.machine, o.entries[applied+1-o.First:][:n], m.Time,
-				each); err != nil {
-				if _, ok := errors.AsType[*machine.UnknownEntryError](err); ok {
-					err = r.needsWriter("this cairn does not know one of its commands")
-				}
-				return false, err
+			applied := r.machine.Applied()
+			entries := o.entries[applied+1-o.First:][:min(last-applied, replayChunk)]
+			err := r.applySome(entries, m, to, each)
+			if _, ok := errors.AsType[*machine.UnknownEntryError](err); ok {
+				err = r.needsWriter("this cairn does not know one of its commands")
+			}
+			if err != nil {
+				return false, replayError{err}
+			}
+			if r.machine.Applied() == applied {
+				return true, nil
 			}
 		}
 		if v := r.View(); v.Applied == m.Index && v.KV.Rev() != m.Revision {
-			return false, r.needsWriter(fmt.Sprintf("the cluster had %v, but the replay gives "+
-				"revision %d", m, v.KV.Rev()))
+			return false, replayError{r.needsWriter(fmt.Sprintf("the cluster had %v, but the "+
+				"replay gives revision %d", m, v.KV.Rev()))}
 		}
 		if m.Time.After(r.time) {
 			r.time = m.Time
 		}
 	}
-	return to.room(r.Moment()) == 0, nil
+	return to.room(r.Moment()) == 0 && !r.completes(to), nil
+}
+
+// applySome applies the first of some entries of a moment, or none if the reader is at the state.
+func (r *Reader) applySome(entries []*raftpb.Entry, m Moment, to At, each func(Write) error) error {
+	at := m.Time
+	if m.Late {
+		at = time.Time{}
+	}
+	switch here := r.Moment(); {
+	case !r.completes(to):
+		return Replay(r.machine, entries[:min(uint64(len(entries)), to.room(here))], at, each)
+	case m.Revision == here.Revision:
+		return Replay(r.machine, entries, at, each)
+	case m.Revision-here.Revision == int64(m.Index-here.Index): // each entry makes a revision
+		return nil
+	}
+	return r.applyUnlessWrite(entries[0])
+}
+
+// completes reports whether the reader has the wanted revision, and goes on to its last entry.
+// Users, leases, limits and v2 keys change without a revision.
+func (r *Reader) completes(to At) bool {
+	return !r.options.KeysOnly && to.Revision == r.View().KV.Rev()
+}
+
+// checkTimed refuses a time if the writes of the next moment may be from before it.
+func (r *Reader) checkTimed(to At, next Moment) error {
+	here := r.Moment()
+	if !next.Late || r.options.AtOrBefore || next.Revision == here.Revision ||
+		to.Time.Sub(here.Time) <= noteEvery {
+		return nil
+	}
+	return fmt.Errorf("the archive has no times for the writes between %v and %v, because a "+
+		"member was down. Use --at with rev:%d, rev:%d, or a revision between them", here, next,
+		here.Revision, next.Revision)
 }
 
 func (r *Reader) needsWriter(why string) error {

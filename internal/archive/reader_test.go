@@ -34,7 +34,7 @@ func twoBases(t *testing.T, keys Keys) *world {
 func TestEachStateCanBeRead(t *testing.T) {
 	w := twoBases(t, Keys{})
 	for n := range 10 {
-		want := Moment{second(n).Time, uint64(n + 1), int64(n + 2), n + 1}
+		want := Moment{second(n).Time, uint64(n + 1), int64(n + 2), n + 1, false}
 		late := At{Time: want.Time.Add(999 * time.Millisecond)}
 		for _, at := range []At{second(n), late, {Revision: want.Revision}, {Entry: want.Index}} {
 			require.Equal(t, want, w.mustRead(at).Moment(), at)
@@ -212,59 +212,5 @@ func TestObjectsAreFetchedInParallel(t *testing.T) {
 		began := time.Now()
 		w.requireState(m, w.mustRead(At{}))
 		require.Less(t, time.Since(began), (objects/aheadObjects+12)*latency)
-	})
-}
-
-// follow starts a standby. The function waits for its end.
-func (w *world) follow() (*Reader, func() (int64, error)) {
-	r, done := w.mustRead(At{}), make(chan error, 1)
-	var revision int64
-	go func() {
-		var err error
-		revision, err = r.Follow(w.Context(), func(Moment) {})
-		done <- err
-	}()
-	return r, func() (int64, error) {
-		err := <-done
-		return revision, err
-	}
-}
-
-func TestAStandbyEndsWherePromoteSays(t *testing.T) {
-	virtual(t, func(t *testing.T, w *world) {
-		m := w.leader()
-		m.work(1)
-		r, wait := w.follow()
-		w.store.refuse("")
-		m.work(3)
-		w.store.around.Store(nil)
-		m.work(3)
-		_, err := w.Promote(t.Context(), false)
-		require.ErrorContains(t, err, "may still take writes")
-		for _, force := range []bool{true, false} {
-			ended, err := w.Promote(t.Context(), force)
-			require.NoError(t, err)
-			require.EqualValues(t, 9+revisionGap, ended.End)
-		}
-		m.work(5)
-		revision, err := wait()
-		require.NoError(t, err)
-		require.EqualValues(t, 9+revisionGap, revision)
-		require.EqualValues(t, 9, r.Moment().Revision)
-		require.Equal(t, r.timeline.Name, m.Status().Shared)
-		w.requireState(m, w.mustRead(At{}))
-	})
-}
-
-func TestAStandbyMovesToANewTimeline(t *testing.T) {
-	virtual(t, func(t *testing.T, w *world) {
-		m := w.leader()
-		m.work(1)
-		_, wait := w.follow()
-		m.leaveGap()
-		_, err := wait()
-		var moved *MovedError
-		require.ErrorAs(t, err, &moved)
-		require.Equal(t, m.head.Load().Timeline, moved.To.Name)
 	})
 }

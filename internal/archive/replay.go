@@ -17,7 +17,7 @@ const (
 
 // Write is an entry of the log that has changed keys.
 type Write struct {
-	Time     time.Time // up to a second after the write
+	Time     time.Time // up to a second after the write; zero if it is not known
 	Revision int64
 	User     string // empty without authentication
 	// Changes has one change for each key. It is valid only during the call that gets the Write.

@@ -14,18 +14,21 @@ const (
 	deletesAtOnce = 16
 )
 
-// prune deletes what no restore within the time to keep needs. It leaves other clusters alone.
+// prune deletes what no restore within the time to keep needs. Of the other timelines, it deletes
+// only those of this cluster whose data the present one has.
 func (k *keeper) prune(ctx context.Context, own *Timeline, all []*Timeline) (err error) {
 	for _, t := range all {
+		link, _ := own.head.linkTo(t.Name)
 		switch {
 		case err != nil:
 		case t == own:
 			err = k.shorten(ctx, t)
 		case belongsTo(t.Name, k.Member.ClusterID()) && len(own.Bases) >= leastBases &&
-			t.head.Format > 0 && t.head.Number == t.last && t.age() > max(k.Keep, silence):
+			k.newest != nil && t.unread == nil && link.covers(t) &&
+			now().Sub(link.Time) > max(k.Keep, silence):
 			bases := slices.Concat(t.unfinished, t.unusable, namesOf(t.Bases))
 			if err = k.Archive.cut(ctx, t, bases, t.last); err == nil {
-				err = k.Archive.Store.Delete(ctx, logName(t.Name, t.last)) // it has told the age
+				err = k.Archive.Store.Delete(ctx, logName(t.Name, t.last)) // the link names it
 			}
 		}
 	}

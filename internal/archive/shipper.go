@@ -1,11 +1,12 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
+	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -31,7 +33,11 @@ const (
 type Member interface {
 	ClusterID() cluster.ID
 	IsLeader() bool
+	// HasLeader reports whether the member has finished its start, and gets new entries.
+	HasLeader() bool
 	View() *machine.View
+	// History is that of the view. It is nil until the upgrade from 0.3.0 is finished.
+	History() *history.History
 	// Read waits until the view has every committed entry.
 	Read(context.Context) error
 	// Entries returns applied entries as wal.Log.Entries does. The error is wal.ErrGone if the
@@ -48,6 +54,7 @@ type Config struct {
 	Every    time.Duration // between two log objects
 	Keep     time.Duration // how far back a restore can go
 	Version  string        // of cairn
+	Journal  string        // path of a file in the data directory; may be empty
 	Settings Settings
 	Logger   *slog.Logger
 }
@@ -58,6 +65,8 @@ type Config struct {
 type Shipper struct {
 	Config
 	moments moments
+	journal journal
+	key     string // fingerprint
 	// head belongs to the last object that is known to fit the log of this member.
 	head    atomic.Pointer[header]
 	shipped signal // to the keeper
@@ -65,14 +74,23 @@ type Shipper struct {
 	cancel  func()
 	running sync.WaitGroup
 
-	// These belong to run.
-	probed   bool
-	attached bool      // as far as this shipper knows, head is the end of its timeline
-	created  time.Time // of the last object
-	broken   string    // a timeline whose next entries the member cannot read
+	objectDue  atomic.Bool
+	surveyDue  atomic.Bool
+	baseWanted atomic.Pointer[wantedBase]
+	failures   atomic.Int64
 
-	mu     sync.Mutex
-	health health
+	// These belong to run.
+	neighbors []string // the names at the top of the store
+	probed    bool
+	attached  bool      // as far as this shipper knows, head is the end of its timeline
+	created   time.Time // of the last object
+	broken    string    // a timeline whose next entries the member cannot read
+
+	mu         sync.Mutex
+	health     health
+	seen       Details   // as a follower
+	restorable time.Time // a timeline with a base has all writes up to then
+	archived   uint64    // the last entry in it
 }
 
 type signal chan struct{}
@@ -84,58 +102,37 @@ func (s signal) raise() {
 	}
 }
 
-// health is what Status is made of. It is zero while the member does not lead.
-type health struct {
-	logged     time.Time // the log in the archive has all writes up to then
-	restorable time.Time // the same, in a timeline with a base
-	based      string    // the timeline that is known to have a base
-	logErr     error
-	baseErr    error
-	shared     string
-}
-
-// Status tells how well the archive works. It is zero on a member that does not lead.
-type Status struct {
-	// Delay is the age of the newest state that is known to be restorable.
-	Delay time.Duration
-	// Err is the error of the last attempt to ship the log, or else to write or delete a base.
-	Err error
-	// Shared names a timeline that shows another cluster at work: it grows, or it was promoted.
-	Shared string
-}
-
-// Status never waits for the store.
-func (s *Shipper) Status() Status {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	h := &s.health
-	if h.restorable.IsZero() {
-		return Status{}
-	}
-	return Status{max(now().Sub(h.restorable), 0), cmp.Or(h.logErr, h.baseErr), h.shared}
-}
-
-func (s *Shipper) update(change func(*health)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	h := &s.health
-	change(h)
-	if head := s.head.Load(); head != nil && head.Timeline == h.based {
-		h.restorable = h.logged
-	}
-}
-
 // Start starts a shipper.
 func Start(c Config) *Shipper {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Shipper{Config: c, shipped: make(signal, 1), hurry: make(signal, 1), cancel: cancel}
+	s.journal, s.key = journal{path: c.Journal, restorable: now()}, c.Archive.Keys.Fingerprints()[0]
+	lines, _ := os.ReadFile(c.Journal) // without it, the first moment is Late
+	s.journal.read(lines, &s.moments)
+	s.restorable = s.journal.restorable
 	s.running.Go(func() { s.run(ctx) })
-	s.running.Go(func() {
-		for clock.Sleep(ctx, time.Second) == nil {
-			s.moments.note(s.Member)
-		}
-	})
+	s.running.Go(func() { s.keepTimes(ctx) })
+	s.running.Go(func() { s.readAsFollower(ctx) })
 	return s
+}
+
+// keepTimes notes and saves a moment each second, and at the stop.
+func (s *Shipper) keepTimes(ctx context.Context) {
+	for stopped, warned := false, false; !stopped; {
+		stopped = clock.Sleep(ctx, noteEvery) != nil
+		if !s.Member.HasLeader() {
+			continue
+		}
+		s.moments.note(s.Member)
+		s.mu.Lock()
+		archived, restorable := s.archived, s.restorable
+		s.mu.Unlock()
+		err := s.journal.save(&s.moments, archived, restorable)
+		if err != nil && !warned {
+			s.Logger.Warn("failed to save the times of writes for the archive", "error", err.Error())
+		}
+		warned = err != nil
+	}
 }
 
 // Stop ships what is left, for a few seconds at most. The member must still run.
@@ -172,7 +169,8 @@ func (s *Shipper) shipRest(ctx context.Context) error {
 // lead ships for as long as the member leads.
 func (s *Shipper) lead(ctx context.Context) {
 	s.head.Store(nil)
-	s.update(func(h *health) { *h = health{logged: now(), restorable: now()} })
+	s.neighbors = nil
+	s.update(func(h *health) { *h, s.seen = health{leads: true}, Details{} })
 	defer s.update(func(h *health) { *h = health{} })
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
@@ -182,9 +180,16 @@ func (s *Shipper) lead(ctx context.Context) {
 	tick := time.NewTicker(s.Every)
 	defer tick.Stop()
 	var warned time.Time
+	looked := time.Now()
 	for s.Member.IsLeader() {
 		err := s.ship(ctx, true)
 		s.update(func(h *health) { h.logErr = err })
+		if err != nil {
+			s.failures.Add(1)
+		} else if s.attached && time.Since(looked) > lookPause(s.Every)-s.Every/2 {
+			looked = time.Now()
+			s.look(ctx)
+		}
 		if err != nil && ctx.Err() == nil && time.Since(warned) >= time.Minute {
 			warned = time.Now()
 			s.Logger.Warn("failed to write the log to the archive", "archive", s.Archive.URL,
@@ -204,9 +209,10 @@ func (s *Shipper) lead(ctx context.Context) {
 func (s *Shipper) ship(ctx context.Context, leads bool) (err error) {
 	for range raceAttempts {
 		// After a long pause, retention may have freed the name of the next object.
-		if !s.attached || time.Since(s.created) > silence {
+		if !s.attached || time.Since(s.created) > silence || !s.sameHistory(s.head.Load()) {
 			if s.attached, err = s.attach(ctx, leads); s.attached {
 				s.created = time.Now()
+				s.update(func(h *health) { h.attached = now() })
 			}
 		}
 		if s.attached {
@@ -222,12 +228,14 @@ func (s *Shipper) ship(ctx context.Context, leads bool) (err error) {
 
 func (s *Shipper) catchUp(ctx context.Context, leads bool) error {
 	present, h := s.moments.note(s.Member), s.head.Load()
-	idle := leads && present.Index == h.Last && present.Time.Sub(h.Written).Abs() >= idleEvery
+	noticeEnds := func(l Link) bool { return h.awaits(l) && !present.Time.Before(l.Notice) }
+	idle := leads && present.Index == h.Last && (s.objectDue.Load() ||
+		present.Time.Sub(h.Written).Abs() >= idleEvery || slices.ContainsFunc(h.Links, noticeEnds))
 	for ; h.Last < present.Index || idle; h, idle = s.head.Load(), false {
 		o := &logObject{header: h.following()}
 		o.Moments = []Moment{present}
 		if !idle {
-			if err := s.fill(ctx, o, present.Index); err != nil {
+			if err := s.fill(ctx, o, present); err != nil {
 				return err
 			}
 		}
@@ -239,9 +247,10 @@ func (s *Shipper) catchUp(ctx context.Context, leads bool) error {
 	return nil
 }
 
-// fill adds entries to an empty object, but none beyond last.
-func (s *Shipper) fill(ctx context.Context, o *logObject, last uint64) (err error) {
-	o.entries, err = s.Member.Entries(ctx, o.First, min(last, o.Last+objectEntries), objectBytes)
+// fill adds entries to an empty object, but none beyond the present.
+func (s *Shipper) fill(ctx context.Context, o *logObject, present Moment) (err error) {
+	last := min(present.Index, o.Last+objectEntries)
+	o.entries, err = s.Member.Entries(ctx, o.First, last, objectBytes)
 	if errors.Is(err, wal.ErrGone) {
 		s.broken = o.Timeline
 	}
@@ -249,7 +258,7 @@ func (s *Shipper) fill(ctx context.Context, o *logObject, last uint64) (err erro
 		return err
 	}
 	o.Last += uint64(len(o.entries))
-	o.Tail, o.Moments = o.Tail.after(o.entries), s.moments.of(o.First, o.Last)
+	o.Tail, o.Moments = o.Tail.after(o.entries), s.moments.of(o.entries, present)
 	for _, e := range o.entries {
 		o.Bytes += int64(len(e.Data))
 	}
@@ -257,10 +266,18 @@ func (s *Shipper) fill(ctx context.Context, o *logObject, last uint64) (err erro
 }
 
 func (s *Shipper) create(ctx context.Context, o *logObject) error {
-	o.Version, o.Settings = s.Version, s.Settings
+	o.Version, o.Settings, o.Every, o.Key = s.Version, s.Settings, s.Every, s.key
+	o.History, o.Started = historyAt(s.Member.History(), o.Last), nil
+	o.Format = formatOf(o.History)
+	for _, m := range s.Member.View().Cluster.Members() {
+		if len(m.ClientURLs) > 0 {
+			o.Started = append(o.Started, m.ID)
+		}
+	}
 	if err := s.Archive.createLog(ctx, o); err != nil {
 		return err
 	}
+	s.objectDue.Store(false)
 	s.head.Store(new(o.header)) // a copy, which does not keep the entries
 	s.created = time.Now()
 	s.shipped.raise()

@@ -225,6 +225,8 @@ func TestACopyOfTheClusterGetsItsOwnTimeline(t *testing.T) {
 		other.Stop()
 		pass(10 * time.Minute)
 		require.Empty(t, m.Status().Shared)
+		require.Equal(t, []string{other.timeline()}, m.Details().Forks)
+		w.retire(other.timeline())
 		w.requireState(m, w.mustRead(At{}))
 	})
 }
@@ -241,12 +243,13 @@ func TestRetention(t *testing.T) {
 		}
 		m := w.leader()
 		m.work(1)
+		m.leaveGap()
 		own := m.head.Load().Timeline
 		for _, age := range []time.Duration{0, day} {
 			name := partName(own+"/base/"+stamp(now().Add(-age))+"-1", 0)
 			require.NoError(t, w.Store.Create(t.Context(), name, []byte("left by a crash")))
 		}
-		require.Len(t, w.timelines(), 3)
+		require.Len(t, w.timelines(), 4)
 		w.Only = own
 		for range 8 {
 			m.work(21)
@@ -254,18 +257,18 @@ func TestRetention(t *testing.T) {
 			require.Equal(t, m.View().KV.Rev()-20, back.Moment().Revision)
 		}
 		all := w.timelines()
-		require.Len(t, all, 2)
-		require.True(t, belongsTo(all[0].Name, foreign.id))
-		require.LessOrEqual(t, len(all[1].Bases), 3)
-		require.Len(t, all[1].unfinished, 1)
+		require.Len(t, all, 3, "only the timeline before the gap goes")
+		require.True(t, belongsTo(all[1].Name, foreign.id))
+		require.LessOrEqual(t, len(all[2].Bases), 3)
+		require.Len(t, all[2].unfinished, 1)
 		numbers, err := w.numbers(t.Context(), logFolder(own, 0))
 		require.NoError(t, err)
-		require.Equal(t, all[1].Bases[0].Log, numbers[0])
+		require.Equal(t, all[2].Bases[0].Log, numbers[0])
 
 		m.Stop()
 		pass(365 * day) // as if the clock were wrong
 		require.NoError(t, (&keeper{Shipper: m.Shipper, timeline: own}).survey(t.Context()))
-		require.Len(t, w.timelines()[1].Bases, leastBases)
+		require.Len(t, w.timelines()[2].Bases, leastBases)
 		w.requireState(m, w.mustRead(At{}))
 	})
 }

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -31,9 +29,14 @@ type Timeline struct {
 	End int64
 	// NewRevision is far above all revisions in all timelines of the archive.
 	NewRevision int64
+	// Successor is a timeline that has taken over from this one, with all its data. It may be nil.
+	Successor *Timeline
+	// Retired is set if an operator has said that nobody means this timeline without naming it.
+	Retired bool
 	// Faults has the objects that the listing could not use.
 	Faults []error
 
+	unread     error    // an error of the store has cut the listing short
 	last       uint64   // number of the last log object
 	head       header   // of the last usable one
 	unfinished []string // bases without "done"
@@ -46,15 +49,17 @@ func (t *Timeline) Restorable() bool { return len(t.Bases) > 0 }
 // From returns the oldest moment of a timeline that is Restorable.
 func (t *Timeline) From() Moment { return t.Bases[0].Moment }
 
-// names returns the names of the timelines, the oldest first.
-func (a *Archive) names(ctx context.Context) (names []string, _ error) {
+// top returns the names of the timelines, the oldest first, and those of the other objects there.
+func (a *Archive) top(ctx context.Context) (timelines, markers []string, _ error) {
 	items, err := a.Store.List(ctx, "")
 	for _, item := range items {
 		if IsTimeline(item.Name) {
-			names = append(names, item.Name)
+			timelines = append(timelines, item.Name)
+		} else {
+			markers = append(markers, item.Name)
 		}
 	}
-	return names, err
+	return timelines, markers, err
 }
 
 // numbers returns the names in a folder that are numbers, in ascending order.
@@ -87,30 +92,58 @@ func (a *Archive) lastNumber(ctx context.Context, timeline string) (n uint64, ok
 	return 0, false, nil
 }
 
-// Timelines lists all timelines, in the order in which they began.
+// Timelines lists all timelines, in the order of their names. An error inside of a timeline is one
+// of its Faults.
 func (a *Archive) Timelines(ctx context.Context) (all []*Timeline, _ error) {
-	names, err := a.names(ctx)
+	names, markers, err := a.top(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var highest int64
 	for _, name := range names {
-		t := &Timeline{Name: name}
-		// Bases come first: the log that is listed later reaches each of them.
-		if err := a.listBases(ctx, t); err != nil {
+		t := a.timeline(ctx, name)
+		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		if err := a.readHead(ctx, t); err != nil {
-			return nil, err
-		}
+		t.Retired = slices.Contains(markers, markerName(retiredMarker, name, t.last))
 		if t.To.Index > 0 || len(t.Faults) > 0 { // else only empty folders are left of it
-			all, highest = append(all, t), max(highest, t.To.Revision, t.End)
+			all = append(all, t)
+		}
+	}
+	findSuccessors(all)
+	highest, gaps := int64(0), int64(1)
+	for _, t := range all {
+		highest = max(highest, t.To.Revision, t.End)
+		if t.To.Index == 0 && t.Successor == nil { // it may have begun with a bump, too
+			gaps++
 		}
 	}
 	for _, t := range all {
-		t.NewRevision = highest + revisionGap
+		t.NewRevision = highest + gaps*revisionGap
 	}
 	return all, nil
+}
+
+func (a *Archive) timeline(ctx context.Context, name string) *Timeline {
+	t := &Timeline{Name: name}
+	// Bases come first: the log that is listed later reaches each of them.
+	if t.unread = cmp.Or(a.listBases(ctx, t), a.readHead(ctx, t)); t.unread != nil {
+		t.Bases, t.Faults = nil, []error{t.unread}
+	}
+	return t
+}
+
+// endKnown reports whether head belongs to the last object.
+func (t *Timeline) endKnown() bool { return t.head.Format > 0 && t.head.Number == t.last }
+
+func named(all []*Timeline, name string) *Timeline {
+	if i := slices.IndexFunc(all, func(t *Timeline) bool { return t.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+func those(all []*Timeline, wanted func(*Timeline) bool) []*Timeline {
+	return slices.DeleteFunc(slices.Clone(all), func(t *Timeline) bool { return !wanted(t) })
 }
 
 func (a *Archive) listBases(ctx context.Context, t *Timeline) error {
@@ -135,7 +168,8 @@ func (a *Archive) listBases(ctx context.Context, t *Timeline) error {
 		}
 	}
 	slices.SortStableFunc(t.Bases, func(a, b *Base) int {
-		return cmp.Compare(a.Moment.Index, b.Moment.Index)
+		return cmp.Or(cmp.Compare(a.Moment.Index, b.Moment.Index), cmp.Compare(a.Log, b.Log),
+			a.Moment.Time.Compare(b.Moment.Time))
 	})
 	return nil
 }
@@ -166,102 +200,8 @@ func (a *Archive) readHead(ctx context.Context, t *Timeline) error {
 	return nil
 }
 
-// Choices is Timelines, limited to Only. It returns an error if there is none.
-func (a *Archive) Choices(ctx context.Context) ([]*Timeline, error) {
-	all, err := a.Timelines(ctx)
-	all = slices.DeleteFunc(all, func(t *Timeline) bool { return a.Only != "" && t.Name != a.Only })
-	if err == nil && len(all) == 0 {
-		err = fmt.Errorf("there is no archive at %s: compare with --archive of the members",
-			a.URLOf(a.Only))
-	}
-	return all, err
-}
-
-// Find returns the one timeline that has a state. Its errors say what else the user can ask for.
-func (a *Archive) Find(ctx context.Context, at At) (*Timeline, error) {
-	all, err := a.Choices(ctx)
-	if err != nil {
-		return nil, err
-	}
-	usable := slices.DeleteFunc(slices.Clone(all),
-		func(t *Timeline) bool { return !t.Restorable() })
-	if len(usable) == 0 {
-		return nil, cmp.Or(firstFault(all), fmt.Errorf("%s has no base yet: wait for the leader "+
-			"to finish it, or ask \"cairn doctor\"", a.URL))
-	}
-	newest := slices.MaxFunc(usable, func(a, b *Timeline) int {
-		return cmp.Or(a.To.Time.Compare(b.To.Time), cmp.Compare(a.Name, b.Name))
-	})
-	var found []*Timeline
-	for _, t := range usable {
-		if t.has(at, newest) {
-			found = append(found, t)
-		}
-	}
-	if len(found) == 0 {
-		return nil, errors.Join(fmt.Errorf("the archive does not have %v. It has:%s", at,
-			a.describe(usable)), firstFault(all))
-	}
-	if len(found) > 1 {
-		return nil, fmt.Errorf("several timelines have %v. Use one of these URLs:%s", at,
-			a.describe(found))
-	}
-	t := found[0]
-	if err := a.passedOver(t, all); err != nil && at.compare(t.To) > 0 {
-		return nil, fmt.Errorf("%w\nThat timeline may be newer. To do without it, use this URL:%s",
-			err, a.describe(found))
-	}
-	return t, nil
-}
-
-// passedOver returns an error if a timeline that cannot be restored may have later writes than t.
-func (a *Archive) passedOver(t *Timeline, all []*Timeline) error {
-	later := all[slices.Index(all, t)+1:]
-	err := firstFault(later)
-	for _, l := range later {
-		if err == nil && !l.Restorable() && l.To.Time.After(t.To.Time) {
-			err = fmt.Errorf("%s goes up to %v, but has no base yet", a.URLOf(l.Name), l.To)
-		}
-	}
-	return err
-}
-
-// succeeds reports whether the timeline takes over from one that ends at a moment, as after a gap
-// or a restore. That of an emptied cluster does not, nor that of a copy which ran beside it.
-func (t *Timeline) succeeds(end Moment) bool {
-	return t.From().Revision >= end.Revision && !t.From().Time.Before(end.Time)
-}
-
-// has reports whether a user can mean this timeline. newest is the one with the newest moment.
-func (t *Timeline) has(at At, newest *Timeline) bool {
-	if at == (At{}) { // a copy that began later and has stopped is no candidate
-		return t == newest || !newest.succeeds(t.To) &&
-			(t.Name < newest.Name || newest.To.Time.Sub(t.To.Time) < silence)
-	}
-	to := t.To
-	if t == newest { // an idle cluster writes seldom
-		to.Time = to.Time.Add(silence)
-	}
-	return at.compare(t.From()) >= 0 && at.compare(to) <= 0
-}
-
-func firstFault(all []*Timeline) error {
-	for _, t := range slices.Backward(all) {
-		if len(t.Faults) > 0 {
-			return t.Faults[0]
-		}
-	}
-	return nil
-}
-
-func (a *Archive) describe(all []*Timeline) string {
-	var b strings.Builder
-	for _, t := range all {
-		fmt.Fprintf(&b, "\n  %s\n    from %v\n    to   %v, keys: %d", a.URLOf(t.Name), t.From(),
-			t.To, t.To.Keys)
-	}
-	return b.String()
-}
-
 // age returns the time since the last object of the timeline was written.
 func (t *Timeline) age() time.Duration { return now().Sub(t.head.Written) }
+
+// EndsWithKey reports whether the first of some keys is known to open the last object.
+func (t *Timeline) EndsWithKey(k Keys) bool { return t.head.Key == k.Fingerprints()[0] }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,7 @@ func (a *Archive) Verify(
 	var replayed fingerprint
 	check := func(r *Reader, i int) (err error) {
 		b, to := bases[i], At{}
-		if i > 0 {
+		if span.Compared {
 			if err := r.compare(b, replayed); err != nil {
 				return err
 			}
@@ -69,16 +70,17 @@ func (a *Archive) Verify(
 		replayed, err = r.fingerprint()
 		return err
 	}
-	for i := range bases {
+	var failed []error
+	for i := 0; i < len(bases) && ctx.Err() == nil; i++ {
 		r, err := a.openBase(ctx, t, bases[i:i+1], o)
-		if err != nil {
-			return err
+		if err == nil {
+			err = errors.Join(check(r, i), r.Close())
 		}
-		if err := errors.Join(check(r, i), r.Close()); err != nil {
-			return err
+		if err != nil { // the next base may be good
+			failed, span = append(failed, err), Span{}
 		}
 	}
-	return errors.Join(t.Faults...)
+	return cmp.Or(ctx.Err(), errors.Join(failed...), errors.Join(t.Faults...))
 }
 
 func (r *Reader) compare(b *Base, replayed fingerprint) error {

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -61,6 +62,15 @@ func (s *memStore) refuse(text string) {
 		}
 		return call()
 	}))
+}
+
+// remove deletes the objects whose names have a text.
+func (s *memStore) remove(text string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.objects, func(name string, _ []byte) bool {
+		return strings.Contains(name, text)
+	})
 }
 
 func (s *memStore) Create(_ context.Context, name string, data []byte) error {
@@ -132,9 +142,12 @@ func newWorld(t testing.TB) *world {
 type raftLog struct {
 	sync.Mutex
 	entries []*raftpb.Entry
+	history *history.History // nil as before the end of an upgrade
 }
 
-func (l *raftLog) clone() *raftLog { return &raftLog{entries: slices.Clone(l.entries)} }
+func (l *raftLog) clone() *raftLog {
+	return &raftLog{entries: slices.Clone(l.entries), history: l.history}
+}
 
 type member struct {
 	*Shipper
@@ -143,6 +156,7 @@ type member struct {
 	log      *raftLog
 	machine  *machine.Machine
 	settings Settings
+	journal  string
 	leads    atomic.Bool
 	gone     atomic.Uint64 // the member has no entries up to this one
 }
@@ -157,7 +171,7 @@ func (w *world) newMember(log *raftLog, minTTL int64) *member {
 
 // leader starts a new cluster, which has the revision 2.
 func (w *world) leader() *member {
-	m := w.newMember(&raftLog{}, 2)
+	m := w.newMember(&raftLog{history: &history.History{Kind: history.Founded}}, 2)
 	m.put("first")
 	return m.start(true)
 }
@@ -165,7 +179,9 @@ func (w *world) leader() *member {
 func (m *member) start(leads bool) *member {
 	m.leads.Store(leads)
 	m.Shipper = Start(Config{Archive: new(*m.w.Archive), Member: m, Every: m.w.every,
-		Keep: m.w.keep, Version: "v9", Settings: m.settings, Logger: slog.New(slog.DiscardHandler)})
+		Journal: m.journal,
+		Keep:    m.w.keep, Version: "v9", Settings: m.settings,
+		Logger: slog.New(slog.DiscardHandler)})
 	m.w.Cleanup(m.Stop)
 	return m
 }
@@ -173,6 +189,14 @@ func (m *member) start(leads bool) *member {
 func (m *member) ClusterID() cluster.ID { return m.id }
 func (m *member) IsLeader() bool        { return m.leads.Load() }
 func (m *member) View() *machine.View   { return m.machine.View() }
+
+func (m *member) HasLeader() bool { return true }
+
+func (m *member) History() *history.History {
+	m.log.Lock()
+	defer m.log.Unlock()
+	return m.log.history
+}
 
 func (m *member) Read(context.Context) error {
 	m.log.Lock()
@@ -203,6 +227,11 @@ func (m *member) commit(data []byte) {
 	m.log.Lock()
 	m.log.entries = append(m.log.entries, &raftpb.Entry{Term: new(uint64(2)),
 		Index: new(uint64(len(m.log.entries) + 1)), Data: data})
+	// These logs have no elections, so each entry counts as the first one of a term.
+	index := uint64(len(m.log.entries))
+	if len(data) > 0 {
+		m.log.history = m.log.history.Follow(index, index, data)
+	}
 	m.log.Unlock()
 	require.NoError(m.w, m.Read(m.w.Context()))
 }

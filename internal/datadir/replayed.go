@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// ResumeFile is a file that a Replay may write into its directory. While it exists, the database
+	// ResumeFile may be written by a Replay, into its directory. While it exists, the database
 	// outlasts an error or a crash. The Replay deletes it before it returns a result.
 	ResumeFile = "standby.json"
 	// ArchiveJournal is the file in which a member keeps notes for its archive.
@@ -42,12 +42,13 @@ func (r *restore) clearUnfinished() error {
 // in dir until it returns.
 type Replay func(ctx context.Context, dir string, eng engine.Engine) (Replayed, error)
 
-// Replayed is the result of a Replay. Cluster and Raise replace those of the Restoration, because
+// Replayed is the result of a Replay. Its fields replace those of the Restoration, because
 // they may depend on where the replay ends.
 type Replayed struct {
 	Machine *machine.Machine
 	Cluster cluster.ID
 	Raise   uint64
+	Source  string
 }
 
 func (r *restore) fromReplay(ctx context.Context) error {
@@ -59,7 +60,7 @@ func (r *restore) fromReplay(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.Cluster, r.Raise = got.Cluster, got.Raise
+		r.Cluster, r.Raise, r.Source = got.Cluster, got.Raise, got.Source
 		r.result = &Restored{Keys: got.Machine.View().KV.Keys()}
 		return r.giveToCluster(got.Machine)
 	})

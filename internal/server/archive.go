@@ -4,13 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
 )
@@ -52,14 +55,18 @@ func isInside(path, dir string) bool {
 // all other logs.
 type readyHost struct{ *host.Host }
 
-func (h readyHost) IsLeader() bool {
+func (h readyHost) ready() bool {
 	select {
 	case <-h.Ready():
-		return h.Host.IsLeader()
+		return true
 	default:
 		return false
 	}
 }
+
+func (h readyHost) IsLeader() bool            { return h.ready() && h.Host.IsLeader() }
+func (h readyHost) HasLeader() bool           { return h.ready() && h.Leader() != 0 }
+func (h readyHost) History() *history.History { return h.View().History }
 
 func (s *Server) startShipper(a *archive.Archive) {
 	if a == nil {
@@ -72,6 +79,7 @@ func (s *Server) startShipper(a *archive.Archive) {
 		Every:   s.cfg.Archive.Every,
 		Keep:    s.cfg.Archive.Keep,
 		Version: buildinfo.Read().Short(),
+		Journal: datadir.Dir{Path: s.cfg.DataDir}.ArchiveJournalPath(),
 		Logger:  s.log,
 		Settings: archive.Settings{MinLeaseTTLSeconds: state.MinLeaseTTLSeconds,
 			MaxLearners: state.MaxLearners},
@@ -81,16 +89,40 @@ func (s *Server) startShipper(a *archive.Archive) {
 		Name: "cairn_archive_delay_seconds",
 		Help: "The age of the newest state that the archive can restore. 0 on followers.",
 	}, func() float64 { return s.shipper.Status().Delay.Seconds() }))
+	s.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "cairn_archive_base_age_seconds",
+		Help: "The age of the newest base in the archive. 0 on followers, and without a base.",
+	}, func() float64 { return s.shipper.Details().BaseAge.Seconds() }))
+	s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "cairn_archive_failures_total",
+		Help: "Failed attempts to write, read or clean the archive, and holes that were found in it.",
+	}, func() float64 { return float64(s.shipper.Failures()) }))
 }
 
 func (s *Server) archiveReport() *doctor.Archive {
 	if s.shipper == nil {
 		return nil
 	}
-	status := s.shipper.Status()
-	r := &doctor.Archive{Delay: status.Delay.Seconds(), Shared: status.Shared}
-	if status.Err != nil {
-		r.LastError = status.Err.Error()
+	text := func(err error) string {
+		if err == nil {
+			return ""
+		}
+		return err.Error()
+	}
+	status, d, c := s.shipper.Status(), s.shipper.Details(), s.cfg.Archive
+	r := &doctor.Archive{Delay: status.Delay.Seconds(), LastError: text(status.Err),
+		Shared: status.Shared, URL: c.URL, KeyFile: c.KeyFile,
+		Keys: s.shipper.Archive.Keys.Fingerprints(), Timelines: d.Timelines, Forks: d.Forks,
+		ReadError: text(d.ReadErr), UpkeepError: text(d.UpkeepErr)}
+	if !d.Since.IsZero() {
+		r.Age = time.Since(d.Since).Seconds()
+	}
+	// The doctor prints these for a command that runs in another directory.
+	if at, _ := objects.Parse(c.URL); at.Bucket == "" {
+		r.URL, _ = filepath.Abs(at.Path)
+	}
+	if c.KeyFile != archive.NoKey {
+		r.KeyFile, _ = filepath.Abs(c.KeyFile)
 	}
 	return r
 }

@@ -25,6 +25,18 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
         ? "空间已经足够：请解除警报。"
         : `${makeRoom(v)}然后运行 cairn alarm disarm。`,
   ],
+  "archive-differs": (v) => [
+    `无法读取 Leader 写入的归档：${v.error}`,
+    "请给所有成员配置相同的 --archive 和凭据；目录必须位于同一个共享文件系统。",
+  ],
+  "archive-forked": (v) => [
+    `恢复时需要选择时间线，因为本集群没有延续 ${v.timelines}`,
+    "请比较各条时间线，并停用（retire）不再需要的时间线。",
+  ],
+  "archive-key": (v) => [
+    `归档密钥（${v.own}）与 Leader 的（${v.leader}）不同`,
+    "请把所有成员的密钥放入同一个 --archive-key-file，分发给每个成员，然后重启。",
+  ],
   "archive-late": (v) =>
     v.seconds
       ? [`归档落后 ${v.seconds} 秒：${v.error}`, "请检查存储及其凭据；Leader 会自动追上。"]
@@ -32,6 +44,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   "archive-shared": (v) => [
     `另一个集群也在写入归档，或备用集群已被提升：见时间线 ${v.timeline}`,
     "请确保客户端只使用其中一个集群，并给每个集群配置各自的 --archive。",
+  ],
+  "archive-upkeep": (v) => [
+    `可以恢复，但归档会无限增长：${v.error}`,
+    "请检查成员是否有权写入和删除对象；Leader 会自动重试。",
   ],
   behind: (v) => [`落后 Leader ${v.entries} 条日志`, "可能正在追赶；如果差距继续扩大，说明该成员太慢。"],
   "cannot-write": (v) => [`无法写入：${v.error}`, "排除原因后重启该成员。"],

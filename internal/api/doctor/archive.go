@@ -4,16 +4,30 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 )
 
 // archiveLimit is the delay, in seconds, from which on the archive is late.
 const archiveLimit = 60
 
-// Archive tells how well the archive works. It is empty on a member that does not lead.
+// Archive tells how well the archive works. Only a leader fills in the first three fields.
 type Archive struct {
 	Delay     float64 `json:"delaySeconds"`
 	LastError string  `json:"lastError,omitempty"`
 	Shared    string  `json:"shared,omitempty"` // a timeline that grows too, or that was promoted
+
+	// Release 0.3.0 sends none of the following fields.
+	URL     string   `json:"url,omitempty"`
+	KeyFile string   `json:"keyFile,omitempty"`
+	Keys    []string `json:"keys,omitempty"` // fingerprints; the first key encrypts
+	// Timelines has the time in the newest object of those that the member writes, or has read.
+	Timelines map[string]time.Time `json:"timelines,omitempty"`
+	// Age is the time since a follower has read them, or for which a leader has had no error.
+	Age         float64  `json:"ageSeconds,omitempty"`
+	ReadError   string   `json:"readError,omitempty"`   // of a follower
+	UpkeepError string   `json:"upkeepError,omitempty"` // of a further base, or of a deletion
+	Forks       []string `json:"forks,omitempty"`       // other timelines that "latest" can mean
 }
 
 func (j *judge) archive() {
@@ -54,5 +68,77 @@ func (j *judge) archive() {
 				Values: values{"timeline": a.Shared},
 			})
 		}
+		if a != nil && r.IsLeader {
+			j.archiveUpkeep(r)
+			for _, other := range j.reports {
+				if !other.IsLeader && other.Archive != nil {
+					j.sameArchive(a, other)
+				}
+			}
+		}
+	}
+}
+
+func (j *judge) archiveUpkeep(leader *Report) {
+	a := leader.Archive
+	if a.UpkeepError != "" {
+		j.add(Finding{
+			Code:   "archive-upkeep",
+			Member: leader.Member,
+			What:   "restores work, but the archive grows without a limit: " + a.UpkeepError,
+			Advice: "check that the members may write and delete objects; the leader retries",
+			Values: values{"error": a.UpkeepError},
+		})
+	}
+	if forks := strings.Join(a.Forks, ", "); forks != "" {
+		j.add(Finding{
+			Code:   "archive-forked",
+			What:   "a restore will ask for a timeline, because this cluster does not continue " + forks,
+			Advice: "compare the timelines, and retire those whose writes nobody needs",
+			Values: values{"timelines": forks},
+			Commands: []string{"cairn archive status " + Quote(a.URL) + " --archive-key-file " +
+				Quote(a.KeyFile)},
+		})
+	}
+}
+
+// sameArchive checks that a follower could take over the archive of the leader.
+func (j *judge) sameArchive(leader *Archive, follower *Report) {
+	a := follower.Archive
+	if len(a.Keys) == 0 || len(leader.Keys) == 0 {
+		return
+	}
+	if !slices.Contains(a.Keys, leader.Keys[0]) || !slices.Contains(leader.Keys, a.Keys[0]) {
+		own, others := strings.Join(a.Keys, ", "), strings.Join(leader.Keys, ", ")
+		j.add(Finding{
+			Code:   "archive-key",
+			Severe: true,
+			Member: follower.Member,
+			What:   fmt.Sprintf("has other keys for the archive (%s) than the leader (%s)", own, others),
+			Advice: "put the keys of all members into one --archive-key-file, give it to each " +
+				"member, and restart them",
+			Values: values{"own": own, "leader": others},
+		})
+		return
+	}
+	// A look from before the leader's first object proves nothing. Reports differ a little in age.
+	if a.Age == 0 || leader.Age < a.Age+1 {
+		return
+	}
+	for timeline, written := range leader.Timelines {
+		read, found := a.Timelines[timeline]
+		if found && written.Sub(read).Seconds() < a.Age+2*archiveLimit {
+			return
+		}
+		reason := cmp.Or(a.ReadError, a.URL+" lacks the newest objects of "+timeline)
+		j.add(Finding{
+			Code:   "archive-differs",
+			Severe: true,
+			Member: follower.Member,
+			What:   "cannot read the archive that the leader writes: " + reason,
+			Advice: "give all members the same --archive and credentials; a directory must be " +
+				"one shared file system",
+			Values: values{"error": reason},
+		})
 	}
 }

@@ -28,3 +28,37 @@ func TestArchiveFindings(t *testing.T) {
 	require.Regexp(t, "^archive-late .* without --archive", found(nil, &Archive{}))
 	require.Regexp(t, "^archive-shared .* timeline T", found(&Archive{Shared: "T"}, nil))
 }
+
+func TestMembersMustHaveTheSameArchive(t *testing.T) {
+	at := func(seconds int64) map[string]time.Time {
+		return map[string]time.Time{"T": time.Unix(seconds, 0)}
+	}
+	for _, c := range []struct {
+		want   string
+		change func(leader, follower *Archive)
+	}{
+		{"", func(_, _ *Archive) {}},
+		{"", func(l, f *Archive) { l.Keys, f.Keys = []string{"a", "b"}, []string{"b", "a"} }},
+		{"", func(l, f *Archive) { l.Age, f.Timelines = 5, nil }},
+		{"", func(_, f *Archive) { *f = Archive{} }},
+		{"archive-key", func(_, f *Archive) { f.Keys = []string{"b", "a"} }},
+		{"archive-differs", func(_, f *Archive) { f.Timelines = nil }},
+		{"archive-differs", func(_, f *Archive) { f.Timelines = at(500) }},
+		{"archive-upkeep", func(l, _ *Archive) { l.UpkeepError = "denied" }},
+		{"archive-forked", func(l, _ *Archive) { l.Forks = []string{"U"} }},
+	} {
+		leader := &Archive{Keys: []string{"a"}, Timelines: at(1000), Age: 600}
+		follower := &Archive{Keys: []string{"a"}, Timelines: at(940), Age: 20}
+		c.change(leader, follower)
+		got := ""
+		for _, f := range Judge([]Visit{
+			{Report: &Report{Member: "1", Leader: "1", IsLeader: true, Archive: leader}},
+			{Report: &Report{Member: "2", Leader: "1", Archive: follower}},
+		}, time.Time{}) {
+			if strings.HasPrefix(f.Code, "archive") {
+				got += f.Code
+			}
+		}
+		require.Equal(t, c.want, got)
+	}
+}

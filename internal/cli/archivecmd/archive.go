@@ -9,16 +9,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/signal"
-	"slices"
-	"syscall"
-	"text/tabwriter"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 // run is one command with an open archive.
@@ -58,11 +55,11 @@ func Command() *cobra.Command {
 				}
 			}
 			f.URL = cmp.Or(append(args, f.URL)...)
-			a, err := f.Open()
+			a, err := f.OpenRetrying(cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
-			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			ctx, stop := Interruptible(cmd.Context())
 			defer stop()
 			return do(run{ctx, cmd, a})
 		}
@@ -70,10 +67,19 @@ func Command() *cobra.Command {
 		return c
 	}
 	var all, force bool
-	add("status", "Shows which times can be restored", run.status)
-	add("verify", "Replays the archive in $TMPDIR, and compares the result with its bases",
-		func(r run) error { return r.verify(all) }).
-		Flags().BoolVar(&all, "all", false, "all bases of all timelines, not only the newest two")
+	var maxAge time.Duration
+	status := add("status", "Shows which times can be restored",
+		func(r run) error { return r.status(maxAge) })
+	verify := add("verify", "Replays the archive in $TMPDIR, and compares the result with its bases",
+		func(r run) error { return r.verify(all, maxAge) })
+	verify.Flags().BoolVar(&all, "all", false, "all bases of all timelines, not only the newest two")
+	for _, c := range []*cobra.Command{status, verify} {
+		c.Flags().DurationVar(&maxAge, "max-age", 0,
+			"fail if the latest state is older, such as 5m. An idle cluster writes once a minute")
+	}
+	add("base", "Lets the leader write a base now, and waits for it", run.base)
+	add("retire", "Rules out a timeline as the latest one. It deletes nothing", run.retire).
+		Use = "retire URL/TIMELINE"
 	add("promote", "Lets the standbys finish, so that their members start",
 		func(r run) error { return r.promote(force) }).
 		Flags().BoolVar(&force, "force", false, "also if the cluster wrote in the last 2 minutes")
@@ -103,58 +109,40 @@ func createKey(cmd *cobra.Command, args []string) error {
 // Time returns a time as --at takes it. It rounds up, so that --at finds the moment.
 func Time(t time.Time) string { return t.UTC().Add(time.Second - 1).Format(time.DateTime) }
 
-func (r run) status() error {
+// command returns another subcommand for a timeline, with the flags that open the archive.
+func (r run) command(name string, t *archive.Timeline) string {
+	return fmt.Sprintf("cairn archive %s %s%s", name, layout.ShellWord(r.archive.URLOf(t.Name)),
+		layout.GivenFlags(r.cmd.Flags(), "archive", "all", "force", "max-age"))
+}
+
+func (r run) base() error {
 	all, err := r.archive.Choices(r.ctx)
 	if err != nil {
 		return err
 	}
-	w := tabwriter.NewWriter(r.cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "TIMELINE\tFROM (UTC)\tTO (UTC)\tREVISION\tKEYS\tBASES")
-	for _, t := range all {
-		from, to := "no base", t.To.Time.UTC().Format(time.DateTime)
-		if t.Restorable() {
-			from = Time(t.From().Time)
-		}
-		switch age := time.Since(t.To.Time); {
-		case t.To.Time.IsZero():
-			to = "unknown"
-		case t.End > 0:
-			to += ", promoted"
-		case age > -time.Second && age < 2*time.Minute:
-			to = fmt.Sprintf("%d s ago", age/time.Second)
-		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\n", t.Name, from, to,
-			humanize.Comma(t.To.Revision), humanize.Comma(int64(t.To.Keys)), len(t.Bases))
-		err = errors.Join(err, cmp.Or(t.Faults...))
-	}
-	return errors.Join(w.Flush(), err)
-}
-
-func (r run) verify(all bool) error {
-	timelines, err := r.archive.Choices(r.ctx)
+	t, err := r.archive.Tip(all)
 	if err != nil {
 		return err
 	}
-	if !all || !slices.ContainsFunc(timelines, (*archive.Timeline).Restorable) {
-		latest, err := r.archive.Find(r.ctx, archive.At{})
-		if err != nil {
-			return err
-		}
-		timelines = []*archive.Timeline{latest}
+	say(r.cmd, "Waiting for the leader of %s.", t.Name)
+	b, err := r.archive.RequestBase(r.ctx, t)
+	if err == nil {
+		say(r.cmd, "The new base has %v, and %s.", b.Moment, layout.Size(b.Size))
 	}
-	options, end := ReaderOptions(r.cmd.ErrOrStderr())
-	for _, t := range timelines {
-		say(r.cmd, "timeline %s, bases: %d", t.Name, len(t.Bases))
-		err = errors.Join(err, r.archive.Verify(r.ctx, t, all, options, func(s archive.Span) {
-			result := ": restorable up to " + s.To.String()
-			if s.Compared {
-				result = " = base " + Time(s.To.Time) + ": keys, leases, users, limits, v2 are equal"
-			}
-			end()
-			say(r.cmd, "base %s + %s log objects%s", Time(s.From.Time),
-				humanize.Comma(int64(s.Objects)), result)
-		}))
-		end()
+	return err
+}
+
+func (r run) retire() error {
+	if r.archive.Only == "" {
+		return errors.New("name the timeline as URL/TIMELINE: \"cairn archive status\" lists them")
+	}
+	all, err := r.archive.Choices(r.ctx)
+	if err == nil {
+		err = r.archive.Retire(r.ctx, all[0])
+	}
+	if err == nil {
+		say(r.cmd, "Retired %s. Its URL still restores it.\n"+
+			"If its cluster still runs, the timeline comes back.", all[0].Name)
 	}
 	return err
 }
@@ -166,7 +154,7 @@ func (r run) promote(force bool) error {
 	}
 	say(r.cmd, "Ended at revision %s, written %s. The standbys finish now.\n"+
 		"This does not stop the old cluster.\n"+
-		"A standby that does not run now needs this URL: %s",
+		"The timeline is %s",
 		humanize.Comma(t.To.Revision), humanize.Time(t.To.Time), r.archive.URLOf(t.Name))
 	return nil
 }

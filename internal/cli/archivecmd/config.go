@@ -7,13 +7,12 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 )
 
 // ApplyConfig reads the configuration file of a member. Each flag that has the name of an option,
 // and was not given, gets its value.
-func ApplyConfig(set *pflag.FlagSet, file string) (*config.Config, error) {
+func ApplyConfig(set *pflag.FlagSet, file string) (*flags.Options, error) {
 	options, err := flags.Parse([]string{"--config-file", file}, nil, io.Discard)
 	if err == nil {
 		err = options.Config.Validate()
@@ -27,5 +26,5 @@ func ApplyConfig(set *pflag.FlagSet, file string) (*config.Config, error) {
 			err = cmp.Or(err, f.Value.Set(value))
 		}
 	})
-	return &options.Config, err
+	return options, err
 }

@@ -2,6 +2,7 @@ package archivecmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
 )
 
@@ -56,21 +58,44 @@ func (f *Flags) Open() (*archive.Archive, error) {
 	return &archive.Archive{URL: url, Store: store, Keys: keys, Only: timeline}, nil
 }
 
+// OpenRetrying is Open for a command that outlasts errors of the store, with warnings.
+func (f *Flags) OpenRetrying(warnings io.Writer) (*archive.Archive, error) {
+	a, err := f.Open()
+	if err == nil {
+		a.Store = objects.Retrying(a.Store, func(err error) { warn(warnings, err) })
+	}
+	return a, err
+}
+
+func warn(w io.Writer, what any) { _, _ = fmt.Fprintln(w, "Warning:", what) }
+
+// Interruptible returns a context that ends when the user stops the command, or loses the terminal.
+// So a reader can delete its temporary files. A second signal ends the process.
+func Interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	if signal.Ignored(syscall.SIGHUP) { // as under nohup
+		return ctx, stop
+	}
+	// Both the terminal and the shell may send this one.
+	ctx, stopHangups := signal.NotifyContext(ctx, syscall.SIGHUP)
+	return ctx, func() {
+		stopHangups()
+		stop()
+	}
+}
+
 // ReaderOptions returns options with which a reader shows warnings, and the progress of long work.
 // Call end before other output.
 func ReaderOptions(w io.Writer) (_ archive.Options, end func()) {
 	line := NewStatusLine(w, 10*time.Second)
-	var warned time.Time
 	return archive.Options{
 		Progress: func(step string, done, total int64) {
 			line.Set("%s: %s of %s", step, layout.Size(done), layout.Size(total))
 		},
 		Warn: func(err error) {
-			if time.Since(warned) >= time.Minute { // a standby tries again each second
-				warned = time.Now()
-				line.Clear()
-				_, _ = fmt.Fprintln(w, "Warning:", err)
-			}
+			line.Clear()
+			warn(w, err)
 		},
 	}, line.Clear
 }

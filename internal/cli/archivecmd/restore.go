@@ -8,11 +8,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
-	"time"
-
-	"github.com/dustin/go-humanize"
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -34,6 +32,8 @@ type Restore struct {
 	Flags
 	At     archive.At
 	Follow bool
+	Finish bool   // a standby waits for no promotion
+	Listen string // address of a standby's /health and /metrics; may be empty
 	// Bump is added to the revision. If it is nil, Run sets it, so that no revision comes twice.
 	Bump   *uint64
 	Stderr io.Writer
@@ -47,13 +47,20 @@ type Restore struct {
 func (r *Restore) Run(
 	ctx context.Context, dir datadir.Dir, to datadir.Restoration,
 ) (*datadir.Restored, error) {
-	a, err := r.Open()
+	if r.Follow {
+		return r.standBy(ctx, dir, to)
+	}
+	a, err := r.OpenRetrying(r.Stderr)
 	if err != nil {
 		return nil, err
 	}
-	t, err := a.Find(ctx, r.At)
+	t, all, err := r.find(ctx, a, to)
 	if err != nil {
 		return nil, err
+	}
+	if !r.At.Time.IsZero() && !t.Reaches(r.At) {
+		warn(r.Stderr, fmt.Sprintf("the archive ends at %v, before %v. The cluster was idle then, "+
+			"or its later writes are missing.", t.To, r.At))
 	}
 	to.Replay = func(ctx context.Context, dir string, eng engine.Engine) (datadir.Replayed, error) {
 		options, end := ReaderOptions(r.Stderr)
@@ -62,38 +69,74 @@ func (r *Restore) Run(
 		if end(); err != nil {
 			return datadir.Replayed{}, err
 		}
-		revision := t.NewRevision
-		if r.Follow {
-			revision, err = r.follow(ctx, reader)
-		}
-		if err = errors.Join(err, reader.Close()); err != nil {
+		if err := errors.Join(r.checkBump(all, reader, to), reader.Close()); err != nil {
 			return datadir.Replayed{}, err
 		}
-		if r.TimelineURL, r.Moment = a.URLOf(t.Name), reader.Moment(); r.Bump == nil {
-			r.Bump = new(uint64(revision - r.Moment.Revision))
-		}
-		// Members that were restored to different states must not form a cluster.
-		id := sha256.Sum256(fmt.Appendln(nil, to.Cluster, t.Name, r.Moment.Index, *r.Bump))
-		return datadir.Replayed{Machine: reader.Machine(), Raise: *r.Bump,
-			Cluster: cluster.ID(binary.BigEndian.Uint64(id[:]))}, nil
+		return r.result(a, reader, t.NewRevision, dir, to)
 	}
-	for {
-		done, err := dir.Restore(ctx, to)
-		moved, ok := errors.AsType[*archive.MovedError](err)
-		if !ok {
-			return done, err
-		}
-		_, _ = fmt.Fprintln(r.Stderr, "beginning again:", moved)
-		t = moved.To
-	}
+	return dir.Restore(ctx, to)
 }
 
-func (r *Restore) follow(ctx context.Context, reader *archive.Reader) (revision int64, _ error) {
-	line := NewStatusLine(r.Stderr, time.Minute)
-	defer line.Clear()
-	line.last = time.Time{} // the first line tells that the standby is ready
-	return reader.Follow(ctx, func(m archive.Moment) {
-		line.Set("following: revision %s, %.1f s behind", humanize.Comma(m.Revision),
-			max(time.Since(m.Time), 0).Seconds())
-	})
+// clusterID keeps members that were restored to different states from forming a cluster.
+func clusterID(to datadir.Restoration, timeline string, index, bump uint64) cluster.ID {
+	id := sha256.Sum256(fmt.Appendln(nil, to.Cluster, timeline, index, bump))
+	return cluster.ID(binary.BigEndian.Uint64(id[:]))
+}
+
+// find chooses the timeline. For a member whose cluster has started without it, the latest one is
+// that from which the other members came.
+func (r *Restore) find(
+	ctx context.Context, a *archive.Archive, to datadir.Restoration,
+) (_ *archive.Timeline, all []*archive.Timeline, _ error) {
+	all, err := a.Timelines(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range all {
+		bump := r.Bump
+		if bump == nil && r.Follow && t.End > 0 {
+			bump = new(uint64(t.End - t.To.Revision))
+		}
+		if bump != nil && r.At == (archive.At{}) && a.Only == "" && t.Restorable() &&
+			archive.Awaits(all, clusterID(to, t.Name, t.LastEntry(), *bump), to.Me) {
+			return t, all, nil
+		}
+	}
+	t, err := a.Choose(all, r.At)
+	return t, all, err
+}
+
+// checkBump refuses a --bump-revision with which clients would get a revision for the second time.
+func (r *Restore) checkBump(
+	all []*archive.Timeline, reader *archive.Reader, to datadir.Restoration,
+) error {
+	m := reader.Moment()
+	if r.Bump == nil || *r.Bump == 0 ||
+		archive.Awaits(all, clusterID(to, reader.Timeline(), m.Index, *r.Bump), to.Me) {
+		return nil
+	}
+	for _, t := range all {
+		if t.To.Revision > m.Revision && *r.Bump <= uint64(t.To.Revision-m.Revision) {
+			return fmt.Errorf("--bump-revision %d would repeat revisions: the timeline %s has "+
+				"reached %d. For a new cluster, give each member --bump-revision %d. If that "+
+				"cluster still runs, join it with \"cairn member replace\" and no restore",
+				*r.Bump, t.Name, t.To.Revision, t.NewRevision-m.Revision)
+		}
+	}
+	return nil
+}
+
+// result hands the state of a reader to the new cluster, which begins with a revision.
+func (r *Restore) result(
+	a *archive.Archive, reader *archive.Reader, revision int64, dir string, to datadir.Restoration,
+) (_ datadir.Replayed, err error) {
+	timeline := reader.Timeline()
+	if r.TimelineURL, r.Moment = a.URLOf(timeline), reader.Moment(); r.Bump == nil {
+		r.Bump = new(uint64(revision - r.Moment.Revision))
+	}
+	if *r.Bump == 0 && !r.Follow {
+		err = archive.MarkCopy(filepath.Join(dir, datadir.ArchiveJournal), timeline)
+	}
+	return datadir.Replayed{Machine: reader.Machine(), Raise: *r.Bump, Source: timeline,
+		Cluster: clusterID(to, timeline, r.Moment.Index, *r.Bump)}, err
 }

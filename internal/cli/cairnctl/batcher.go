@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -22,6 +23,7 @@ type outcome struct {
 	written   int64
 	conflicts int64 // the key was not as the plan has seen it
 	expired   int64 // the lease has ended
+	denied    int64 // the lease also holds a key that the user may not write
 }
 
 // batcher sends writes in order, in as few txns as the member accepts.
@@ -58,6 +60,8 @@ func (b *batcher) send(ctx context.Context, writes []write) error {
 	resp, err := b.kv.Do(ctx, b.txn(writes))
 	expired := errors.Is(err, rpctypes.ErrLeaseNotFound)
 	tooMany := errors.Is(err, rpctypes.ErrTooManyOps)
+	denied := errors.Is(err, rpctypes.ErrPermissionDenied) &&
+		slices.ContainsFunc(writes, func(w write) bool { return w.Lease != 0 })
 	switch {
 	case err == nil && resp.Txn().Succeeded:
 		b.written += int64(n)
@@ -65,7 +69,8 @@ func (b *batcher) send(ctx context.Context, writes []write) error {
 		rest := unchanged(writes, resp.Txn())
 		b.conflicts += int64(n - len(rest))
 		return b.send(ctx, rest)
-	case n > 1 && (expired || tooMany || tooLarge(err) || errors.Is(err, rpctypes.ErrDuplicateKey)):
+	case n > 1 && (expired || denied || tooMany || tooLarge(err) ||
+		errors.Is(err, rpctypes.ErrDuplicateKey)):
 		if tooMany {
 			b.maxOps = n / 2
 		}
@@ -75,6 +80,8 @@ func (b *batcher) send(ctx context.Context, writes []write) error {
 		return b.send(ctx, writes[n/2:])
 	case expired:
 		b.expired++
+	case denied:
+		b.denied++
 	default:
 		return fmt.Errorf("write %s from %q on: %w", counted(int64(n), "key"), writes[0].Key, err)
 	}

@@ -20,7 +20,8 @@ func (a *app) completeCommands(cmd *cobra.Command, visits []doctor.Visit, found 
 	}
 	for _, f := range found {
 		for i, command := range f.Commands {
-			if strings.HasPrefix(command, "cairn secret ") { // it asks no cluster
+			if strings.HasPrefix(command, "cairn secret ") || // they ask no cluster
+				strings.HasPrefix(command, "cairn archive ") {
 				continue
 			}
 			if !strings.Contains(command, " --endpoints ") {

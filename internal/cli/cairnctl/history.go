@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -67,6 +66,9 @@ type history struct {
 	limit       int
 	values      bool
 	deletesOnly bool
+	undoFlags   string
+	// noUndo, if set, takes the place of the command that undoes the last deletion.
+	noUndo string
 
 	// describe completes a revision before it is printed.
 	describe func(*revision)
@@ -84,7 +86,8 @@ func (a *app) historyCommand() *cobra.Command {
 		Use:   "history KEY",
 		Short: "Lists the changes of a key or of a prefix",
 		Long: `Lists the changes of a key or of a prefix, one line for each revision. With an
-archive it needs no cluster, and compaction does not limit it. Without one it reads
+archive it needs no cluster, and compaction does not limit it. Add --endpoints to see
+only the past of that cluster, up to its last write. Without an archive it reads
 the cluster's own history, which knows users only from an audit log.`,
 		Example: `  cairn history app/ --prefix --deleted
   cairn history app/config --values`,
@@ -95,8 +98,12 @@ the cluster's own history, which knows users only from an audit log.`,
 			if h.limit < 0 {
 				return etcdctl.BadArgs("--limit must not be negative")
 			}
+			h.undoFlags = repeatedFlags(cmd, "prefix", "since", "limit", "deleted", "values",
+				"write-out")
 			if h.key = args[0]; prefix {
 				h.options = []client.OpOption{client.WithPrefix()}
+			} else {
+				h.undoFlags = " --exact" + h.undoFlags
 			}
 			usual := "rev:1"
 			if h.archive.URL != "" {
@@ -111,13 +118,17 @@ the cluster's own history, which knows users only from an audit log.`,
 			if h.archive.URL == "" {
 				return a.withCluster(cmd, etcdctl.TextOrJSON, h.fromCluster)
 			}
-			if _, err := a.Configure(cmd, etcdctl.TextOrJSON); err != nil {
+			cfg, err := a.Configure(cmd, etcdctl.TextOrJSON)
+			if err != nil {
 				return err
 			}
 			ctx, stop := a.Interruptible(cmd.Context())
 			defer stop()
 			context.AfterFunc(ctx, stop)
-			return h.fromArchive(ctx)
+			if !cmd.Flag("endpoints").Changed && !cmd.Flag("discovery-srv").Changed {
+				cfg = nil
+			}
+			return h.fromArchive(ctx, cfg)
 		},
 	}
 	f := cmd.Flags()
@@ -220,18 +231,8 @@ func (h *history) finish() error {
 		h.note("Not shown: %s. Add --limit 0, or --deleted.", counted(h.omitted, "older revision"))
 	}
 	if h.deletion > 0 && !h.WantsJSON() {
-		h.note("To undo the last deletion: cairn undo %s --at rev:%d", asWord(h.key), h.deletion-1)
+		h.note("%s", cmp.Or(h.noUndo,
+			"To undo the last deletion: "+undoLine(h.key, h.deletion-1, h.undoFlags)))
 	}
 	return nil
 }
-
-// asWord returns a prefix for a command that the user pastes, or a placeholder if a shell would
-// need quotes.
-func asWord(prefix string) string {
-	if plainWord.MatchString(prefix) {
-		return prefix
-	}
-	return "PREFIX"
-}
-
-var plainWord = regexp.MustCompile(`^[\pL\d_/.][\pL\d_/.:-]*$`)

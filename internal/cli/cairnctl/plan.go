@@ -51,6 +51,7 @@ type plan struct {
 	access  *inspectpb.AccessAnswer // nil if the server does not tell
 	count   int64
 	largest write
+	again   string // the command that does the rest; empty if it is the same one
 
 	encoder *gob.Encoder
 	file    *os.File     // the first writes; nil while all fit into tail
@@ -124,6 +125,9 @@ func (p *plan) checkLargest(ctx context.Context) error {
 		txn = client.OpTxn([]client.Cmp{never}, ops, nil)
 	}
 	_, err := p.client.Do(ctx, txn)
+	if w.Lease != 0 && errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return nil // the batcher leaves out such a key
+	}
 	if tooLarge(err) {
 		return fmt.Errorf("%w: the value of %q has %s. Raise --max-request-bytes of the members",
 			err, w.Key, layout.Size(int64(len(w.Value))))
@@ -148,8 +152,12 @@ func (p *plan) run(ctx context.Context) (outcome, error) {
 	}
 	b := &batcher{kv: p.client, guarded: p.guarded, maxOps: txnOps}
 	if err := p.send(ctx, gob.NewDecoder(all), b); err != nil {
-		return b.outcome, fmt.Errorf("%w\nStopped after %d of %s. The same command does the rest",
-			err, b.written, counted(p.count, "write"))
+		next := "The same command does the rest"
+		if p.again != "" {
+			next = "This does the rest: " + p.again
+		}
+		return b.outcome, fmt.Errorf("%w\nStopped after %d of %s. %s", err, b.written,
+			counted(p.count, "write"), next)
 	}
 	return b.outcome, nil
 }

@@ -30,6 +30,8 @@ type keyStream = iter.Seq2[*client.KeyValue, error]
 type undo struct {
 	*app
 	prefix        string
+	exact         bool   // the prefix is one key
+	flags         string // for a command that repeats this one
 	at            archive.At
 	archive       archivecmd.Flags
 	yes           bool
@@ -37,6 +39,7 @@ type undo struct {
 	resetChanged  bool
 	deleteCreated bool
 
+	revision int64 // that at means
 	plan     *plan
 	progress *progress
 	alive    map[int64]bool // by lease
@@ -54,6 +57,7 @@ type differences struct {
 func (a *app) undoCommand() *cobra.Command {
 	u := &undo{app: a, alive: map[int64]bool{}}
 	var at string
+	var prefix bool
 	cmd := &cobra.Command{
 		Use:   "undo PREFIX --at MOMENT",
 		Short: "Brings back the keys that a prefix had at an earlier moment",
@@ -69,7 +73,10 @@ ended does not come back. A large undo is not atomic, and can be run again.`,
 			if len(args) != 1 {
 				return etcdctl.BadArgs(`name one prefix, or "" for all keys`)
 			}
-			u.prefix = args[0]
+			if u.exact && (prefix || args[0] == "") {
+				return etcdctl.BadArgs("--exact needs one key, and no --prefix")
+			}
+			u.prefix, u.flags = args[0], repeatedFlags(cmd, "at", "yes")
 			const find = "`cairn history PREFIX --prefix` finds the revision"
 			if at == "" {
 				return etcdctl.BadArgs("give --at rev:N, a revision before the mistake. " + find)
@@ -85,6 +92,8 @@ ended does not come back. A large undo is not atomic, and can be run again.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&at, "at", "", "rev:N; with an archive also a time in UTC, 10m (ago) or entry:N")
+	f.BoolVar(&u.exact, "exact", false, "only this key, not all keys that begin with it")
+	f.BoolVar(&prefix, "prefix", false, "has no effect: that is the default")
 	f.BoolVar(&u.yes, "yes", false, "write the changes")
 	f.BoolVar(&u.resetChanged, "changed", false, "also reset keys that were changed since")
 	f.BoolVar(&u.deleteCreated, "created", false, "also delete keys that were created since")
@@ -93,13 +102,34 @@ ended does not come back. A large undo is not atomic, and can be run again.`,
 	return cmd
 }
 
-func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
-	rev := u.at.Revision
-	past := c.Prefix(ctx, u.prefix, client.WithRev(rev))
-	if u.archive.URL != "" {
-		rev, past = 0, u.archivedKeys(ctx)
+// options returns those of a get of the keys.
+func (u *undo) options() []client.OpOption {
+	if u.exact {
+		return nil
 	}
-	if _, err := checkRead(ctx, c, u.prefix, rev, client.WithPrefix()); err != nil {
+	return []client.OpOption{client.WithPrefix()}
+}
+
+// keysAt returns the keys from the cluster. The revision 0 is the present one.
+func (u *undo) keysAt(ctx context.Context, c *client.Client, rev int64) keyStream {
+	if !u.exact {
+		return c.Prefix(ctx, u.prefix, client.WithRev(rev))
+	}
+	return func(yield func(*client.KeyValue, error) bool) {
+		if resp, err := c.Do(ctx, client.OpGet(u.prefix, client.WithRev(rev))); err != nil {
+			yield(nil, err)
+		} else if kvs := resp.Get().Kvs; len(kvs) > 0 {
+			yield(kvs[0], nil)
+		}
+	}
+}
+
+func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
+	past := u.archivedKeys(ctx)
+	if u.archive.URL == "" {
+		u.revision, past = u.at.Revision, u.keysAt(ctx, c, u.at.Revision)
+	}
+	if _, err := checkRead(ctx, c, u.prefix, u.revision, u.options()...); err != nil {
 		return err
 	}
 	if u.plan, err = u.newPlan(ctx, c, true); err != nil {
@@ -108,7 +138,7 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 	defer u.plan.close()
 	u.progress = u.newProgress("comparing: %s keys")
 	var keys int64
-	err = joinKeys(past, c.Prefix(ctx, u.prefix), func(then, now *client.KeyValue) error {
+	err = joinKeys(past, u.keysAt(ctx, c, 0), func(then, now *client.KeyValue) error {
 		keys++
 		u.progress.set(keys)
 		return u.compare(ctx, then, now)
@@ -121,8 +151,13 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 	if u.plan.count == 0 {
 		return nil
 	}
+	u.plan.again = undoLine(u.prefix, u.revision, u.flags+" --yes")
 	if !u.yes {
-		u.say("Nothing was written. Add --yes to do it.")
+		if u.at.Revision > 0 {
+			u.say("Nothing was written. Add --yes to do it.")
+		} else {
+			u.say("Nothing was written. To do it: %s", u.plan.again)
+		}
 		return nil
 	}
 	done, err := u.plan.run(ctx)
@@ -130,9 +165,14 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return err
 	}
 	u.say("Done: %s.", counted(done.written, "key"))
-	if done.written < u.plan.count {
+	if done.conflicts+done.expired > 0 {
 		u.say("Left alone: %d changed meanwhile, %d whose lease has ended meanwhile.",
 			done.conflicts, done.expired)
+	}
+	if done.denied > 0 {
+		return fmt.Errorf("left out %s whose lease also holds a key that this user may not write. "+
+			"Repeat the undo with --at rev:%d as a user who may", counted(done.denied, "key"),
+			u.revision)
 	}
 	return nil
 }
@@ -244,6 +284,8 @@ func (u *undo) summarize(keys int64) {
 	switch {
 	case len(planned) > 0:
 		u.say("%s.", strings.Join(planned, ", "))
+	case keys == 0 && u.exact:
+		u.say("There was no key %q at %v. Name a moment before the deletion.", u.prefix, u.at)
 	case keys == 0:
 		u.say("No key began with %q at %v. Name a moment before the deletion.", u.prefix, u.at)
 	default:

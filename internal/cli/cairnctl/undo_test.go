@@ -167,7 +167,8 @@ func TestHistoryFindsTheRevision(t *testing.T) {
 	}
 	const head = "TIME (UTC)             REVISION  USER        CHANGE\n"
 	const deletion = "4  -           deleted 3 keys: a/1 ... a/3\n"
-	const hint = "To undo the last deletion: cairn undo a/ --at rev:3\n"
+	hint := fmt.Sprintf("To undo the last deletion: cairn undo a/ --at rev:3 --command-timeout %v "+
+		"--dial-timeout %[1]v --endpoints %s\n", testtime.Patience, m.Endpoints()[0])
 	require.Equal(t, head+`2  -           put a/1, 3 B
     a/1 = x\n\x1b
 3  -           put 2 keys: a/2 ... a/3, 5 B
@@ -219,4 +220,20 @@ func TestRefusalsNameTheNextStepAndWriteNothing(t *testing.T) {
 	require.Contains(t, m.ok("history a/ --prefix --user ann:a"), "deleted 2 keys")
 	require.Contains(t, m.ok("undo a/1 --at rev:2 --yes --user ann:a"), "Done: 1 key.")
 	require.Contains(t, m.ok("undo '' --at rev:2 --yes --user root:r"), "Done: 2 keys.")
+}
+
+func TestUndoLeavesOutAKeyWhoseLeaseIsForbidden(t *testing.T) {
+	m := startMember(t)
+	m.put(m.grant(), "a/2", "the largest", "b", "x")
+	at := m.put(0, "a/1", "x", "a/3", "x")
+	for _, line := range []string{"del a/ --prefix", "user add root:r", "user add ann:secret",
+		"role add r", "user grant-role ann r", "role grant-permission r readwrite a/ --prefix",
+		"user grant-role root root", "auth enable"} {
+		m.ok(line)
+	}
+	require.Regexp(t, "undo a/ .* --user ann\n$", m.ok("history a/ --prefix --user ann:secret"))
+	stdout, stderr := m.run(1, "", "undo a/ --yes --user ann:secret --at "+at)
+	require.Contains(t, stdout, "Done: 2 keys.")
+	require.Contains(t, stderr, "left out 1 key whose lease")
+	require.Contains(t, m.ok("undo a/ --prefix --yes --user root:r --at "+at), "Done: 1 key.")
 }

@@ -5,15 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
-	"os"
-	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -208,58 +202,9 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 			fmt.Fprint(a.Stdout, "Restore the same file for each other member too. ")
 		}
 	}
-	fmt.Fprintf(a.Stdout, "Start this member:\n%s\n", a.startCommand(r, urls))
+	if h := done.History; h != nil && len(h.Ancestors) > 0 && h.Ancestors[0].History != 0 {
+		fmt.Fprintf(a.Stdout, "The data come from history %v. ", h.Ancestors[0].History)
+	}
+	fmt.Fprintln(a.Stdout, a.howToStart(r, urls))
 	return nil
-}
-
-// startCommand returns the command that starts a restored member. Its client port is the one before
-// its peer port, as in etcd's defaults.
-func (a *app) startCommand(r *restoreFlags, peers []url.URL) string {
-	words := []string{cmp.Or(a.Server, "cairn")}
-	add := func(flag, value string) { words = append(words, "--"+flag, layout.ShellWord(value)) }
-	if r.configFile != "" {
-		add("config-file", r.configFile)
-		return strings.Join(words, " ")
-	}
-	if r.name != defaultName {
-		add("name", r.name)
-	}
-	add("data-dir", cmp.Or(r.dataDir, r.name+".etcd"))
-	if r.walDir != "" {
-		add("wal-dir", r.walDir)
-	}
-	if from := &r.archive; r.fromArchive() && *from.Bump > 0 { // else it is a copy
-		location, _ := archive.SplitURL(from.URL)
-		for _, o := range [][3]string{{"ETCD_ARCHIVE", "archive", location},
-			{"ETCD_ARCHIVE_KEY_FILE", "archive-key-file", cmp.Or(from.KeyFile, archive.NoKey)}} {
-			if os.Getenv(o[0]) == "" { // a member refuses a flag beside its variable
-				add(o[1], o[2])
-			}
-		}
-	}
-	if r.peerURLs == defaultPeerURL {
-		return strings.Join(words, " ")
-	}
-	add("listen-peer-urls", strings.Join(listenURLs(peers), ","))
-	if u := peers[0]; serverurl.IsTCP(u) {
-		if port, err := strconv.Atoi(u.Port()); err == nil && port > 1 {
-			u.Host = net.JoinHostPort(u.Hostname(), strconv.Itoa(port-1))
-			add("listen-client-urls", listenURLs([]url.URL{u})[0])
-			add("advertise-client-urls", u.String())
-		}
-	}
-	return strings.Join(words, " ")
-}
-
-// listenURLs returns the URLs that a server listens on to be reached at these ones. It cannot
-// listen on a host name.
-func listenURLs(urls []url.URL) (out []string) {
-	for _, u := range urls {
-		host := u.Hostname()
-		if serverurl.IsTCP(u) && host != "localhost" && net.ParseIP(host) == nil {
-			u.Host = net.JoinHostPort("0.0.0.0", u.Port())
-		}
-		out = append(out, u.String())
-	}
-	return out
 }

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
@@ -32,6 +35,9 @@ type ownFlags struct {
 	configFile string
 	at         string
 	archive    archivecmd.Restore
+
+	given        *pflag.FlagSet
+	fileSettings map[string]string // of the configuration file
 }
 
 func (r *ownFlags) add(c *cobra.Command) {
@@ -44,7 +50,32 @@ func (r *ownFlags) add(c *cobra.Command) {
 		"moment in the archive: latest, a time (UTC), 10m (ago), rev:N or entry:N")
 	f.BoolVar(&r.archive.Follow, "follow", false,
 		"be a standby: replay the archive as it grows, until \"cairn archive promote\"")
+	f.BoolVar(&r.archive.Finish, "finish", false,
+		"with --follow: make a member of the copy that a standby has kept, without a promotion")
+	f.StringVar(&r.archive.Listen, "standby-listen", "",
+		"with --follow: HOST:PORT at which the standby serves /health and /metrics")
 	r.archive.Add(f)
+	r.given = f
+}
+
+// readVariables takes what a member with the same variables would read. A --data-dir that is not
+// theirs makes another member, such as a copy beside it.
+func (r *restoreFlags) readVariables() {
+	if r.configFile == "" && r.dataDir == "" {
+		r.configFile = os.Getenv("ETCD_CONFIG_FILE")
+	}
+	if r.configFile != "" || r.dataDir != "" && !samePath(r.dataDir, os.Getenv("ETCD_DATA_DIR")) {
+		return
+	}
+	for option, value := range map[string]*string{
+		"name": &r.name, "data-dir": &r.dataDir, "wal-dir": &r.walDir,
+		"initial-cluster": &r.cluster, "initial-cluster-token": &r.token,
+		"initial-advertise-peer-urls": &r.peerURLs,
+	} {
+		if !r.given.Changed(option) {
+			*value = cmp.Or(os.Getenv(variableOf(option)), *value)
+		}
+	}
 }
 
 func (r *ownFlags) fromArchive() bool { return r.at != "" || r.archive.Follow }
@@ -52,16 +83,21 @@ func (r *ownFlags) fromArchive() bool { return r.at != "" || r.archive.Follow }
 // complete reads the configuration file, and checks the flags for an archive. It returns the
 // arguments, with the archive if a flag names it.
 func (r *restoreFlags) complete(cmd *cobra.Command, args []string) (_ []string, err error) {
+	r.readVariables()
 	if r.configFile != "" {
-		c, err := archivecmd.ApplyConfig(cmd.Flags(), r.configFile)
+		file, err := archivecmd.ApplyConfig(cmd.Flags(), r.configFile)
 		if err != nil {
 			return nil, err
 		}
-		if d := c.Discovery; r.cluster == "" && d.URL+d.SRV+d.Token != "" {
+		r.fileSettings = file.Settings()
+		if d := file.Config.Discovery; r.cluster == "" && d.URL+d.SRV+d.Token != "" {
 			return nil, errors.New("a restore cannot use discovery: add --initial-cluster")
 		}
 	}
 	from := &r.archive
+	if !from.Follow && (from.Finish || from.Listen != "") {
+		return nil, errors.New("--finish and --standby-listen are for a standby: add --follow")
+	}
 	if len(args) == 0 && (from.URL != "" || r.fromArchive()) {
 		args = []string{from.URL}
 	}
@@ -97,20 +133,39 @@ func (r *restoreFlags) summary(done *datadir.Restored, others bool) string {
 	if *from.Bump > 0 {
 		text += fmt.Sprintf(" The new revision is %s.", humanize.Comma(done.Revision))
 	} else {
-		text += " This is a copy: its members must not have the archive in their settings."
+		text += " This is a copy: start its members without the archive."
+	}
+	if others && from.Finish {
+		return fmt.Sprintf("%s\nOther standbys join if they finish at entry:%d, with "+
+			"--bump-revision %d.\n", text, from.Moment.Index, *from.Bump)
 	}
 	if !others || from.Follow {
 		return text + "\n"
 	}
-	own, rest := "--name, --data-dir and --initial-advertise-peer-urls", ""
+	return text + "\n" + r.commandForOthers()
+}
+
+// commandForOthers repeats this restore for another member, with a moment that cannot move.
+func (r *restoreFlags) commandForOthers() string {
+	from := &r.archive
+	perMember := []string{"name", "data-dir", "initial-advertise-peer-urls", "wal-dir"}
+	printed := []string{"config-file", "archive", "at", "bump-revision", "mark-compacted"}
+	var own []string
+	flags := fmt.Sprintf(" --at entry:%d --bump-revision %d", from.Moment.Index, *from.Bump)
 	if r.configFile != "" {
-		own = "--config-file"
-	} else {
-		rest = fmt.Sprintf(" --archive-key-file %s --initial-cluster %s --initial-cluster-token %s",
-			layout.ShellWord(cmp.Or(from.KeyFile, archive.NoKey)),
-			layout.ShellWord(r.cluster), layout.ShellWord(r.token))
+		own = append(own, "config-file")
+	} else { // they may come from variables, which the other machines do not have
+		for _, f := range [][2]string{{"archive-key-file", cmp.Or(from.KeyFile, archive.NoKey)},
+			{"initial-cluster", r.cluster}, {"initial-cluster-token", r.token}} {
+			printed, flags = append(printed, f[0]), flags+" --"+f[0]+" "+layout.ShellWord(f[1])
+		}
 	}
-	return fmt.Sprintf("%s\nRestore each other member with this command, and add its own %s:\n"+
-		"  cairn restore %s --at entry:%d --bump-revision %d%s\n",
-		text, own, layout.ShellWord(from.TimelineURL), from.Moment.Index, *from.Bump, rest)
+	for _, name := range perMember {
+		if r.given.Changed(name) || r.configFile == "" && name != "wal-dir" {
+			own = append(own, name)
+		}
+	}
+	return fmt.Sprintf("Restore each other member with this command, and add its own --%s:\n"+
+		"  cairn restore %s%s%s\n", strings.Join(own, ", --"), layout.ShellWord(from.TimelineURL),
+		flags, layout.GivenFlags(r.given, slices.Concat(perMember, printed)...))
 }

@@ -9,13 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -136,9 +134,7 @@ func (a *app) logLine(message string, fields map[string]any) {
 // interruptible returns a context that ends with the first SIGINT or SIGTERM, for commands that
 // then have something to clean up. The second signal ends the process, as it always does.
 func interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)
-	return ctx, stop
+	return archivecmd.Interruptible(ctx)
 }
 
 // retryAfter is the time between two attempts to lock a file.

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -93,10 +94,18 @@ func (l *ledger) at(revision int64) (keys map[string]string, sent time.Time) {
 	return keys, sent
 }
 
+// untimed is the refusal of a time at which all members were down.
+var untimed = regexp.MustCompile(`has no times .* Use --at with (rev:\d+)`)
+
 // check restores a member, compares its keys with the model, and returns its revision.
 func (l *ledger) check(a *archived, m *process.Member, at string) int64 {
 	t := a.t
-	a.run(append([]string{"restore", "--at", at, "--bump-revision", "0"}, identity(m)...)...)
+	out, err := a.try(append([]string{"restore", "--at", at, "--bump-revision", "0"},
+		identity(m)...)...)
+	if before := untimed.FindStringSubmatch(out); err != nil && before != nil {
+		return l.check(a, m, before[1])
+	}
+	require.NoError(t, err, out)
 	m.Start()
 	c := m.Connect()
 	r, err := c.Get(within(t, patience), "", clientv3.WithPrefix())

@@ -47,6 +47,14 @@ func (a *archived) memberFlags(more ...string) []string {
 
 func (a *archived) run(args ...string) string { return run(a.t, slices.Concat(args, a.flags)...) }
 
+// try runs a command that may refuse. Its own flags win over those of the archive.
+func (a *archived) try(args ...string) (string, error) {
+	cmd := exec.CommandContext(within(a.t, patience), process.Binary, args...)
+	cmd.Env = append(os.Environ(), "ETCD_ARCHIVE="+a.URL, "ETCD_ARCHIVE_KEY_FILE="+a.key)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
 // await waits until a timeline has a revision and a number of bases.
 func (a *archived) await(revision int64, bases int) (all []*archive.Timeline) {
 	require.Eventually(a.t, func() bool {

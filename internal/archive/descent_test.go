@@ -1,0 +1,229 @@
+package archive
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+)
+
+func (m *member) timeline() string { return m.head.Load().Timeline }
+
+// restored returns the member of a new cluster with the present state of m. It does not run yet.
+func (m *member) restored() *member {
+	log, v := m.log.clone(), m.View()
+	log.history = history.Restore(log.history.Line(history.Point{Index: v.Applied,
+		Revision: v.KV.Rev(), Source: m.timeline()}), 1, v.Applied)
+	child := m.w.newMember(log, 2)
+	child.id = m.id + 1
+	child.put("of the child")
+	return child
+}
+
+func (w *world) retire(timeline string) {
+	require.NoError(w, w.Retire(w.Context(), named(w.timelines(), timeline)))
+}
+
+func (w *world) requireFork(at At, members ...*member) {
+	_, err := w.Find(w.Context(), at)
+	require.ErrorIs(w, err, ErrFork)
+	for _, m := range members {
+		require.ErrorContains(w, err, "\n  mem/"+m.timeline())
+	}
+}
+
+// past reads a state as undo does.
+func (m *member) past(at At) (*Reader, error) {
+	w := m.w
+	l, err := w.Lineage(w.Context(), w.timelines(),
+		Cluster{m.id, m.History().Name(), m.View().KV.Rev()})
+	if err == nil {
+		err = l.Await(w.Context(), at, 5*time.Second)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return l.Open(w.Context(), at, Options{Engine: mem.New(), Dir: w.TempDir(), KeysOnly: true})
+}
+
+func (m *member) mustPast(at At) *Reader {
+	r, err := m.past(at)
+	require.NoError(m.w, err)
+	return r
+}
+
+// Production is idle, and dies at the end of the rehearsal.
+func TestARehearsalIsNeverTheLatest(t *testing.T) {
+	for _, seconds := range []int{1, 2, 4, 20, 200} {
+		virtual(t, func(t *testing.T, w *world) {
+			m := w.leader()
+			m.work(3)
+			standby, rehearsal := w.follow(), m.restored().start(true)
+			rehearsal.work(seconds)
+			rehearsal.Stop()
+			then := At{Time: now()}
+			w.requireState(m, m.mustPast(then))
+			m.Stop()
+			pass(2 * silence)
+			w.requireFork(At{}, m, rehearsal)
+			w.requireFork(then, m, rehearsal)
+			require.EqualValues(t, 4, w.mustRead(second(2)).Moment().Revision, "before the fork")
+			_, err := w.Promote(t.Context(), true)
+			require.ErrorIs(t, err, ErrFork)
+
+			w.retire(rehearsal.timeline())
+			w.requireState(m, w.mustRead(then))
+			standby.requirePromoted(m)
+		})
+	}
+}
+
+func TestAFailoverIsTheLatestUntilTheOldClusterReturns(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		old := w.leader()
+		old.work(3)
+		old.Stop()
+		m := old.restored().start(true)
+		pass(10 * time.Second)
+		w.requireState(m, w.mustRead(At{}))
+		require.Empty(t, m.Details().Forks)
+		standby := w.follow()
+		m.work(2)
+		m.Stop()
+		old.start(true)
+		pass(3 * silence)
+		w.requireFork(At{}, old, m)
+
+		w.retire(old.timeline())
+		pass(5 * time.Second)
+		w.requireFork(At{}, old, m) // it still runs
+		_, err := (&Archive{Store: w.store, Only: old.timeline()}).Promote(t.Context(), true)
+		require.NoError(t, err)
+		pass(silence)
+		require.ErrorContains(t, standby.problem(), "no single timeline continues it")
+		w.Only = m.timeline()
+		standby.requirePromoted(m)
+	})
+}
+
+func TestAClusterReadsOnlyItsOwnPast(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		old := w.leader()
+		old.work(2)
+		m := old.restored()
+		old.work(9)
+		old.Stop()
+		m.start(true).work(2)
+		pass(time.Minute)
+		w.requireFork(At{}, old, m)
+		w.requireState(m, m.mustPast(At{Revision: 7}))
+		require.Equal(t, old.timeline(), m.mustPast(second(2)).Timeline())
+		for _, at := range []At{second(3), {Revision: 12}} {
+			_, err := m.past(at)
+			require.ErrorContains(t, err, "has never had the state")
+		}
+		emptied := w.newMember(&raftLog{history: &history.History{}}, 2)
+		emptied.put("with the old cluster ID")
+		_, err := emptied.past(At{Revision: 2})
+		require.ErrorIs(t, err, ErrForeign)
+	})
+}
+
+func TestALateArchiveIsNoIdleCluster(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.every = 30 * time.Second
+		m := w.leader()
+		pass(time.Second)
+		m.put("y")
+		pass(6 * time.Second)
+		require.False(t, w.timelines()[0].Reaches(second(5)))
+		w.requireState(m, m.mustPast(second(5)))
+		m.Stop()
+		m.put("z")
+		pass(6 * time.Second)
+		_, err := m.past(At{Time: now()})
+		require.ErrorIs(t, err, ErrBehind)
+	})
+}
+
+func TestWithoutAHistoryAGapIsAFork(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.newMember(&raftLog{}, 2)
+		m.put("k")
+		m.start(true).work(1)
+		m.leaveGap()
+		w.requireFork(At{}, m)
+		for _, timeline := range w.timelines() {
+			require.Equal(t, []int{1, 1}, []int{timeline.head.Format, timeline.Bases[0].Format})
+		}
+	})
+}
+
+func TestAForcedClusterBeginsATimeline(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(2)
+		m.Stop()
+		m.log.history = m.History().Begin(history.Forced, history.Mark{Index: 4, Sum: 9}, 4)
+		m.put("forced")
+		m.start(true).work(10)
+		require.Len(t, w.timelines(), 2)
+		w.requireState(m, w.mustRead(At{}))
+	})
+}
+
+func TestACopyDoesNotWriteToTheArchiveOfItsSource(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(1)
+		other := m.restored()
+		other.journal = t.TempDir() + "/journal"
+		require.NoError(t, MarkCopy(other.journal, m.timeline()))
+		for range 2 {
+			other.start(true).work(3)
+			require.ErrorContains(t, other.Status().Err, "is a copy of")
+			other.Stop()
+		}
+		require.Len(t, w.timelines(), 1)
+	})
+}
+
+// coldStore lists the objects of a timeline, but does not return them.
+type coldStore struct {
+	objects.Store
+	timeline string
+	err      error
+}
+
+func (s coldStore) Get(ctx context.Context, name string) ([]byte, error) {
+	if strings.HasPrefix(name, s.timeline) {
+		return nil, s.err
+	}
+	return s.Store.Get(ctx, name)
+}
+
+func TestAnUnreadableOldTimelineHarmsOnlyItself(t *testing.T) {
+	for _, err := range []error{errDown, objects.Refused(errDown)} {
+		virtual(t, func(t *testing.T, w *world) {
+			old := w.leader()
+			old.work(1)
+			old.Stop()
+			m := old.restored().start(true)
+			m.work(10)
+			m.Stop()
+			w.Store, w.keep = coldStore{w.store, old.timeline(), err}, 10*time.Second
+			m.start(true).work(3)
+			require.Zero(t, m.Status())
+			require.Len(t, w.timelines()[1].Bases, 2)
+			w.requireState(m, w.mustRead(At{}))
+			w.Only = old.timeline()
+			require.Contains(t, w.refusal(At{}), errDown.Error())
+		})
+	}
+}

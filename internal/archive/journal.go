@@ -1,0 +1,111 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+const (
+	journalFormat = 1
+	// journalSlack is the number of lines by which a journal grows at least before it is rewritten.
+	journalSlack = 1000
+	// restorableStep keeps an idle member from writing a line each second.
+	restorableStep = 10 * time.Second
+)
+
+// journalLine is one line of a journal. Each field may be missing.
+type journalLine struct {
+	Format     int       `json:"format,omitempty"`
+	CopyOf     string    `json:"copyOf,omitempty"`
+	Restorable time.Time `json:"restorable,omitzero"`
+	Moment     *noted    `json:"moment,omitempty"`
+}
+
+func (l journalLine) appendTo(b []byte) []byte {
+	text, _ := json.Marshal(l) // a line that fails here is skipped like a damaged one
+	return fmt.Appendf(b, "%08x %s\n", crc32.ChecksumIEEE(text), text)
+}
+
+// journal is a file in the data directory with what a shipper must know after a restart. New lines
+// are not synced: a lost one only makes the next moment Late.
+type journal struct {
+	path       string // empty for no file
+	copyOf     string // the timeline of which the member is a copy
+	restorable time.Time
+	saved      uint64 // index of the last moment in the file
+	room       int    // lines until the next rewrite
+}
+
+// MarkCopy writes the journal of a restored member that must not write to the archive of its
+// source, because it repeats the revisions there.
+func MarkCopy(path, timeline string) error {
+	return replaceFile(path, journalLine{Format: journalFormat, CopyOf: timeline}.appendTo(nil))
+}
+
+func replaceFile(path string, data []byte) error {
+	temp := path + ".tmp"
+	if err := vfs.WriteFile(vfs.OSAs(filepath.Dir(path)), temp, data); err != nil {
+		return err
+	}
+	return os.Rename(temp, path)
+}
+
+// read takes the lines of a file up to the first one that is damaged, or from a later release.
+func (j *journal) read(data []byte, into *moments) {
+	for line := range bytes.Lines(data) {
+		sum, text, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
+		var l journalLine
+		if string(sum) != fmt.Sprintf("%08x", crc32.ChecksumIEEE(text)) ||
+			json.Unmarshal(text, &l) != nil || l.Format > journalFormat {
+			return
+		}
+		j.copyOf, j.restorable = cmp.Or(l.CopyOf, j.copyOf), cmp.Or(l.Restorable, j.restorable)
+		if l.Moment != nil {
+			into.add(*l.Moment)
+		}
+	}
+}
+
+// save adds what is new. A rewrite leaves out the moments before an entry that is archived.
+func (j *journal) save(ms *moments, archived uint64, restorable time.Time) error {
+	if j.path == "" {
+		return nil
+	}
+	first, list, write := journalLine{Restorable: restorable}, ms.since(j.saved+1), appendFile
+	switch {
+	case j.room <= 0:
+		first.Format, first.CopyOf, write = journalFormat, j.copyOf, replaceFile
+		list = ms.needed(archived)
+		j.room = journalSlack + 2*len(list)
+	case len(list) == 0 && restorable.Sub(j.restorable) < restorableStep:
+		return nil
+	}
+	lines := first.appendTo(nil)
+	for _, n := range list {
+		lines, j.saved = journalLine{Moment: &n}.appendTo(lines), n.Index
+	}
+	j.restorable, j.room = restorable, j.room-1-len(list)
+	err := write(j.path, lines)
+	if err != nil {
+		j.room = 0
+	}
+	return err
+}
+
+func appendFile(path string, data []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	return errors.Join(err, f.Close())
+}

@@ -1,0 +1,166 @@
+package archive
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+)
+
+// follower is a standby that runs.
+type follower struct {
+	*Standby
+	w        *world
+	told     atomic.Pointer[error]
+	cancel   func()
+	done     chan struct{}
+	revision int64
+	err      error
+}
+
+func (w *world) follow() *follower {
+	t, err := w.Find(w.Context(), At{})
+	require.NoError(w, err)
+	f := &follower{w: w}
+	f.Standby = &Standby{Archive: new(*w.Archive), Options: Options{Engine: mem.New()},
+		File: filepath.Join(w.TempDir(), "position"),
+		Tell: func(_ Moment, err error) { f.told.Store(&err) }}
+	require.NoError(w, f.Begin(w.Context(), t))
+	f.run()
+	return f
+}
+
+func (f *follower) run() {
+	ctx, cancel := context.WithCancel(f.w.Context())
+	f.cancel, f.done = cancel, make(chan struct{})
+	f.w.Cleanup(func() { <-f.done })
+	go func() {
+		defer close(f.done)
+		f.revision, f.err = f.Follow(ctx)
+	}()
+	pass(0)
+}
+
+// reopen stops the standby, and opens what it has left.
+func (f *follower) reopen() {
+	f.cancel()
+	<-f.done
+	f.Standby = &Standby{Archive: f.Archive, Options: f.Options, File: f.File, Tell: f.Tell}
+	found, err := f.Resume()
+	require.NoError(f.w, err)
+	require.True(f.w, found)
+}
+
+func (f *follower) problem() error { return *f.told.Load() }
+
+func (f *follower) wait() (int64, error) {
+	pass(silence)
+	f.cancel()
+	<-f.done
+	return f.revision, f.err
+}
+
+func (f *follower) requirePromoted(m *member) {
+	_, err := f.w.Promote(f.w.Context(), true)
+	require.NoError(f.w, err)
+	_, err = f.wait()
+	require.NoError(f.w, err)
+	f.w.requireState(m, f.Reader)
+}
+
+func (f *follower) requireMoved(m *member) {
+	_, err := f.wait()
+	var moved *MovedError
+	require.ErrorAs(f.w, err, &moved)
+	require.Equal(f.w, m.timeline(), moved.To.Name)
+}
+
+func TestAStandbyEndsWherePromoteSays(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(1)
+		standby := w.follow()
+		w.store.refuse("")
+		m.work(3)
+		w.store.around.Store(nil)
+		m.work(3)
+		_, err := w.Promote(t.Context(), false)
+		require.ErrorContains(t, err, "may still take writes")
+		for _, force := range []bool{true, false} {
+			ended, err := w.Promote(t.Context(), force)
+			require.NoError(t, err)
+			require.EqualValues(t, 9+revisionGap, ended.End)
+		}
+		m.work(5)
+		revision, err := standby.wait()
+		require.NoError(t, err)
+		require.EqualValues(t, 9+revisionGap, revision)
+		require.EqualValues(t, 9, standby.Moment().Revision)
+		require.Equal(t, standby.Timeline(), m.Status().Shared)
+		w.requireFork(At{}, m)
+		w.requireState(m, m.mustPast(At{}))
+	})
+}
+
+func TestAStandbyMovesOnlyToABaseThatItCanRead(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(1)
+		standby := w.follow()
+		m.leaveGap()
+		m.Stop()
+		w.store.remove("part-")
+		pass(time.Minute)
+		require.ErrorContains(t, standby.problem(), "part-000000: the object is missing")
+		standby.requireMoved(m.start(true))
+	})
+}
+
+func TestAStandbyOutlastsAHoleAndARestart(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(2)
+		standby := w.follow()
+		standby.reopen()
+		m.work(3)
+		m.Stop()
+		w.store.remove(logName(m.timeline(), 4))
+		w.store.remove("part-")
+		standby.run()
+		pass(time.Hour)
+		require.ErrorContains(t, standby.problem(), "000000004: the object is missing")
+
+		w.store.refuse("")
+		standby.reopen()
+		revision, err := standby.Finish(t.Context())
+		require.NoError(t, err)
+		require.EqualValues(t, 2*revisionGap, revision)
+		require.EqualValues(t, 5, standby.Moment().Revision)
+
+		w.store.around.Store(nil)
+		standby.run()
+		standby.requireMoved(m.start(true))
+	})
+}
+
+func TestAStandbyWaitsForANewKey(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		old, next := newKey(t), newKey(t)
+		w.Keys = keysOf(t, old)
+		m := w.leader()
+		m.work(1)
+		standby, file := w.follow(), w.Keys.file
+		m.Stop()
+		w.Keys = keysOf(t, next+old)
+		m.start(true).work(100)
+		require.ErrorIs(t, standby.problem(), ErrKey)
+		require.NoError(t, os.WriteFile(file, []byte(next+old), 0o600))
+		standby.requirePromoted(m)
+	})
+}
