@@ -1,0 +1,49 @@
+package operator
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// Until the upgrade is finished, 0.3.0 reads and continues the timeline.
+func TestArchiveOutlastsARollback(t *testing.T) {
+	t.Parallel()
+	old, store := released(t, "6b716841"), t.TempDir()
+	m := process.NewMember(t, "m", "--archive", store, "--archive-key-file", "none")
+	run := func(program string, args ...string) string {
+		out, err := exec.Command(program, args...).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return string(out)
+	}
+	for i, program := range []string{old, process.Binary, old, process.Binary} {
+		m.Program = program
+		m.Start()
+		require.Eventually(t, func() bool {
+			bases, _ := filepath.Glob(store + "/*/base/*/done")
+			return len(bases) > 0
+		}, process.Patience, 20*time.Millisecond)
+		run(program, "put", "k", fmt.Sprint(i), "--endpoints", m.URL())
+		m.Stop()
+		for _, reader := range []string{old, process.Binary} {
+			require.Contains(t, run(reader, "archive", "verify", store), fmt.Sprint("(rev:", i+2))
+		}
+	}
+	m.Start()
+	run(process.Binary, "upgrade", "finish", "--endpoints", m.URL())
+	require.Contains(t, run(process.Binary, "undo", "k", "--at", "rev:2", "--changed", "--yes",
+		"--archive", store, "--endpoints", m.URL()), "Done: 1 key")
+	m.Stop()
+	timelines, err := filepath.Glob(store + "/*Z-*")
+	require.NoError(t, err)
+	require.Len(t, timelines, 1)
+	require.Contains(t, run(process.Binary, "archive", "verify", store), "(rev:6")
+	out, _ := exec.Command(old, "archive", "verify", store).CombinedOutput()
+	require.Contains(t, string(out), "use a newer cairn")
+}
