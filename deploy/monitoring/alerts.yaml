@@ -118,10 +118,11 @@ groups:
           summary: "A message from {{ $labels.instance }} to {{ $labels.To }} and back takes {{ $value | humanizeDuration }}"
           description: "Each write waits for a majority of the members. Check the network. If the members are far from each other, raise --heartbeat-interval and --election-timeout."
 
-      # Only the leader writes the archive. The second part finds a leader without --archive, or an etcd.
+      # Only the leader writes the archive. The last part finds a leader without --archive, or an etcd.
       - alert: CairnArchiveLate
         expr: >-
           cairn_archive_delay_seconds{job=~".*etcd.*"} > 60
+          or cairn_archive_base_age_seconds{job=~".*etcd.*"} > 2 * 86400
           or (etcd_server_is_leader{job=~".*etcd.*"} == 1 unless cairn_archive_delay_seconds)
           and on (job, namespace, cluster) cairn_archive_delay_seconds
         for: 2m
@@ -129,7 +130,7 @@ groups:
           severity: warning
         annotations:
           summary: "The leader {{ $labels.instance }} does not keep the archive up to date"
-          description: "A restore would lose the latest writes. `cairn doctor` shows the last error. Check the store and its credentials, and that all members have --archive."
+          description: "A restore would lose the latest writes, or has no recent base. `cairn doctor` shows the last error. Check the store and its credentials, and that all members have --archive."
 
       # A member keeps about a fifth of its files for the database and for other members.
       - alert: CairnFewFilesLeft

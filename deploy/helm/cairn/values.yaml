@@ -276,6 +276,9 @@ startFromArchive:
   bumpRevision: ""
   # A standby: the members start after "cairn archive promote".
   follow: false
+  # As --standby-listen (such as ":2381") and --finish of a standby.
+  standbyListen: ""
+  finish: false
 
 serviceAccount:
   create: true

@@ -189,6 +189,7 @@ uninstall pod0
 rm -r "$dir"/pod? "$dir"/api/persistentvolumeclaims.*
 archive+=,replicaCount=3,startFromArchive.url=$dir/archive,startFromArchive.at=latest
 helm_refuses "$archive" bumpRevision
+helm_refuses "$archive,startFromArchive.bumpRevision=1000000000,startFromArchive.at=10m" "another moment"
 apply "$archive,startFromArchive.bumpRevision=1000000000"
 for i in 0 1 2; do
 	out=$(container $i "$(object StatefulSet '.spec.template.spec | {containers: .initContainers}')" 2>&1) || fail "$out"
