@@ -4,6 +4,7 @@ package publish
 import (
 	"bytes"
 	_ "embed"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,7 +18,8 @@ import (
 const RunFile = "bench/run.json"
 
 const (
-	page = "docs/performance.md"
+	page     = "docs/performance.md"
+	sickFile = "bench/sick.json" // the kept run of bench/sick
 	// The figures of a README stand between these lines.
 	begin, end = "<!-- bench -->\n", "<!-- /bench -->\n"
 	// clearGain divides the two tables of the page.
@@ -59,6 +61,13 @@ func Pages(root string) (map[string]string, error) {
 
 func render(root string, run *report.Report) (map[string]string, error) {
 	pages, v := map[string]string{}, viewOf(run)
+	sick, err := os.ReadFile(filepath.Join(root, sickFile))
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(sick, &v.Sick); err != nil {
+		return nil, fmt.Errorf("%s: %w", sickFile, err)
+	}
 	for _, name := range []string{page, "README.md", "README.zh-CN.md"} {
 		var b strings.Builder
 		err := templates.ExecuteTemplate(&b, name, v)
@@ -94,6 +103,7 @@ type view struct {
 	Missing   []string // labels of rows
 	Failed    []string
 	Rivals    []rivalTable
+	Sick      report.SickRun
 
 	Puts   *report.Figure
 	PutOne *report.Figure

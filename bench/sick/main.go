@@ -89,6 +89,11 @@ func run(cairn, etcd string) error {
 	var running errgroup.Group
 	running.SetLimit(max(1, *atOnce))
 	for i, r := range rows {
+		if r.healthy() { // a full CPU would disturb the other rows
+			if err := running.Wait(); err != nil {
+				return err
+			}
+		}
 		running.Go(func() error { return r.compare(cairn, etcd, &results.Rows[i]) })
 	}
 	if err := running.Wait(); err != nil {
