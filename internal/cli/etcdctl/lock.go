@@ -22,7 +22,7 @@ const (
 	electTTL      = 60              // seconds
 	defaultLocked = 10              // TTL in seconds of the session of a lock
 
-	handoverLimit = 2 * supervise.LostGrace
+	handoverLimit = time.Second
 	handoverPoll  = 50 * time.Millisecond
 )
 
@@ -39,7 +39,7 @@ environment; the last one grows with every owner and serves as a fencing token.
 The lock is held until the command and its children have ended. After an
 interrupt they get SIGTERM, and SIGKILL after 10 seconds. If the lease cannot be
 renewed, they get both before it expires. If the key is deleted, they get
-SIGTERM, and SIGKILL after one second.`,
+SIGKILL at once.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return badArgs("lock takes a lock name argument and an optional command to execute")
@@ -97,9 +97,16 @@ func (a *app) holdLock(
 	}
 }
 
+// whileLeased returns the context for a last call. It ends before the lease can expire, because a
+// script learns of the loss only from the exit.
+func whileLeased(s *concurrency.Session) (context.Context, context.CancelFunc) {
+	left := time.Until(s.ValidUntil()) - s.TTL()/10
+	return context.WithTimeout(s.Client().Ctx(), min(left, unlockLimit))
+}
+
 // whyLost returns the error for a lock or a leadership that has ended.
 func whyLost(s *concurrency.Session, key string) error {
-	ctx, cancel := context.WithTimeout(s.Ctx(), unlockLimit)
+	ctx, cancel := whileLeased(s)
 	defer cancel()
 	l, err := s.Client().TimeToLive(ctx, s.Lease(), client.WithAttachedKeys())
 	if err == nil && l.TTL > 0 && len(l.Keys) == 0 {
@@ -112,7 +119,7 @@ func whyLost(s *concurrency.Session, key string) error {
 // its own, because the command's context may have ended.
 func giveBack(c *client.Client, s *concurrency.Session) {
 	s.Orphan()
-	ctx, cancel := context.WithTimeout(c.Ctx(), unlockLimit)
+	ctx, cancel := whileLeased(s)
 	defer cancel()
 	_, _ = c.Revoke(ctx, s.Lease()) // if this fails, the lease expires
 }
@@ -239,7 +246,7 @@ func campaign(
 	}
 	select {
 	case <-ctx.Done():
-		resignCtx, cancel := context.WithTimeout(c.Ctx(), unlockLimit)
+		resignCtx, cancel := whileLeased(s)
 		defer cancel()
 		return e.Resign(resignCtx)
 	case <-held.Context().Done():

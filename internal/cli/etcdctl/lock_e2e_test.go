@@ -38,8 +38,8 @@ func TestLockCommandDiesWithTheSession(t *testing.T) {
 		"trap 'echo bye; exit 3' TERM; echo up; while :; do sleep 0.05; done")
 	out.await(t, "up\n")
 	_, _ = s.LeaseRevoke(context.Background(), &pb.LeaseRevokeRequest{ID: fakekv.LeaseID})
-	require.Equal(t, 3, done())
-	out.await(t, "bye\n")
+	require.Equal(t, 1, done())
+	require.Equal(t, "up\n", out.String(), "it has gone on without the lock")
 }
 
 // The command has started another one, which must not go on when others have the lock.

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -69,6 +70,21 @@ func TestLockEndsWithItsSession(t *testing.T) {
 		require.Equal(t, 1, done())
 		errs.await(t, "Error: session expired\n")
 	})
+}
+
+func TestACutOffHolderExitsBeforeItsLeaseExpires(t *testing.T) {
+	for _, args := range [][]string{{"lock", "l", "--ttl", "60"}, {"elect", "l", "me"}} {
+		synctest.Test(t, func(t *testing.T) {
+			s, began := fakekv.StartOn(t, memnet.Listen), time.Now()
+			p, out, errs := program(t, s, "", args...)
+			p.Context, p.Signals = t.Context(), make(chan os.Signal)
+			time.AfterFunc(time.Second, s.Stop)
+			require.Equal(t, 1, p.Run())
+			require.Less(t, time.Since(began), time.Minute)
+			require.Contains(t, out.String(), "l/")
+			require.Contains(t, errs.String(), "session expired")
+		})
+	}
 }
 
 func TestElect(t *testing.T) {

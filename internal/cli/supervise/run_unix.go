@@ -3,11 +3,14 @@
 package supervise
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -17,10 +20,11 @@ import (
 // order is a message to the supervisor. It replaces the one before. Times are those of systemClock,
 // so an order is still right if it arrives late.
 type order struct {
-	TermAt   time.Duration
-	KillAt   time.Duration
-	Grace    time.Duration // if not 0: stop the command now, and kill it after this time
-	Terminal bool          // the command reads from the terminal
+	TermAt      time.Duration
+	KillAt      time.Duration
+	Stop        bool // end the command
+	Interrupted bool // with Stop: the terminal has sent SIGINT to the command
+	Terminal    bool // the command reads from the terminal
 }
 
 // systemClock returns a monotonic time that all processes share.
@@ -38,6 +42,11 @@ func (c *Command) Run() Result {
 	if command.Err != nil {
 		return failed(command.Err)
 	}
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, unix.SIGINT)
+	defer signal.Stop(interrupts)
+	adoptOrphans() // in case the supervisor is killed
+	unrelated := childrenByParent()[os.Getpid()]
 	process, link, err := c.startSupervisor(command.Path)
 	if err != nil {
 		return failed(fmt.Errorf("cannot start the supervisor of the command: %w", err))
@@ -48,25 +57,29 @@ func (c *Command) Run() Result {
 		var r Result
 		unread := json.NewDecoder(link).Decode(&r)
 		if err := process.Wait(); unread != nil {
-			r = failed(fmt.Errorf("the supervisor has ended (%v): "+
-				"check whether children of the command still run", err))
+			killChildren(unrelated)
+			r = failed(fmt.Errorf("the supervisor has ended: %w", cmp.Or(err, unread)))
 		}
 		ended <- r
 	}()
 	ttl, stop, lost := c.Lease.TTL(), c.Stop, c.Lost
 	o := order{Terminal: isOwnTerminal(c.Stdin)}
-	for {
+	for isLost := false; ; {
 		now := systemClock() // first, so that a pause here makes the times earlier
 		leaseEnd := now + time.Until(c.Lease.ValidUntil())
+		if isLost {
+			leaseEnd = now
+		}
 		o.TermAt, o.KillAt = leaseEnd-ttl/termShare, leaseEnd-ttl/killShare
 		_ = json.NewEncoder(link).Encode(o) // it fails if the supervisor has ended
 		select {
 		case r := <-ended:
 			return r
 		case <-stop:
-			o.Grace, stop = stopGrace, nil
+			signal.Stop(interrupts) // it waits for a signal that is being delivered
+			o.Stop, o.Interrupted, stop = true, len(interrupts) > 0 && inForeground(), nil
 		case <-lost:
-			o.Grace, stop, lost = LostGrace, nil, nil
+			isLost, lost = true, nil
 		case <-time.After(ttl / looksPerTTL):
 		}
 	}
@@ -98,6 +111,32 @@ func (c *Command) startSupervisor(path string) (_ *exec.Cmd, link *os.File, _ er
 		return nil, nil, err
 	}
 	return cmd, link, nil
+}
+
+// killChildren also kills further descendants: they become children when their parents end.
+func killChildren(except []int) {
+	for {
+		children := slices.DeleteFunc(childrenByParent()[os.Getpid()], func(pid int) bool {
+			return slices.Contains(except, pid)
+		})
+		if len(children) == 0 {
+			return
+		}
+		for _, pid := range children {
+			_ = unix.Kill(pid, unix.SIGKILL)
+			_, _ = unix.Wait4(pid, nil, unix.WNOHANG, nil)
+		}
+		time.Sleep(stoppingPoll)
+	}
+}
+
+func inForeground() bool {
+	tty, err := os.Open("/dev/tty")
+	if err != nil {
+		return false
+	}
+	defer func() { _ = tty.Close() }()
+	return isOwnTerminal(tty)
 }
 
 func isOwnTerminal(r io.Reader) bool {

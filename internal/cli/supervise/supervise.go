@@ -13,8 +13,8 @@ import (
 
 const (
 	stopGrace = 10 * time.Second // between SIGTERM and SIGKILL while the lease is renewed
-	// LostGrace is the same time if the lock is lost.
-	LostGrace = time.Second
+	// After Ctrl-C, the command has got SIGINT. A second signal could abort its cleanup.
+	interruptGrace = 5 * time.Second
 
 	// Without renewals, SIGTERM comes a fifth of the TTL before the lease ends, SIGKILL a tenth.
 	termShare = 5
@@ -40,7 +40,7 @@ type Command struct {
 
 	Lease Lease
 	Stop  <-chan struct{} // closed to end the command
-	Lost  <-chan struct{} // closed to end it quickly
+	Lost  <-chan struct{} // closed to kill it: another process may have the lock already
 }
 
 // Result says how a command has ended.

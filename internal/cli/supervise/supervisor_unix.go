@@ -5,7 +5,6 @@ package supervise
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -38,8 +37,9 @@ type supervisor struct {
 	pid      int // of the command
 	session  int // that the command has begun in
 	family   family
-	stopping bool          // SIGTERM was sent
-	graceEnd time.Duration // of the processes that are stopping
+	stopping bool
+	stopAt   time.Duration // when the stop began
+	termSent bool
 	endedAt  time.Duration // of the command; 0 while it runs
 	told     bool          // the user knows why the lock is still held
 	result   Result
@@ -54,7 +54,7 @@ func supervise(path string, args []string) Result {
 	}
 	signal.Notify(exits, unix.SIGCHLD, unix.SIGPIPE) // a closed stderr must not end this process
 	orders := readOrders()
-	s := &supervisor{order: <-orders, graceEnd: math.MaxInt64}
+	s := &supervisor{order: <-orders}
 	if systemClock() >= s.order.TermAt {
 		return Result{Expired: true}
 	}
@@ -67,13 +67,13 @@ func supervise(path string, args []string) Result {
 			if ok {
 				s.order = o
 			} else { // the caller has died
-				orders, o.Grace = nil, stopGrace
+				orders = nil
 			}
-			if o.Grace != 0 {
-				s.stop(o.Grace)
+			if o.Stop || !ok {
+				s.stop()
 			}
 		case <-interrupts:
-			s.stop(stopGrace)
+			s.stop()
 		case <-exits:
 		case <-time.After(s.untilNextStep()):
 		}
@@ -114,15 +114,23 @@ func (s *supervisor) start(path string, args []string) error {
 	return nil
 }
 
-func (s *supervisor) stop(grace time.Duration) {
-	now := systemClock()
-	s.graceEnd = min(s.graceEnd, now+grace)
-	if !s.stopping && now < s.order.KillAt {
-		s.family.refresh()
+func (s *supervisor) stop() {
+	if !s.stopping {
+		s.stopping, s.stopAt = true, systemClock()
+	}
+}
+
+func (s *supervisor) signalStopping(now time.Duration) {
+	cleansUp := s.order.Interrupted && s.endedAt == 0 &&
+		now < min(s.stopAt+interruptGrace, s.order.TermAt)
+	switch {
+	case now >= min(s.stopAt+stopGrace, s.order.KillAt):
+		s.family.signal(unix.SIGKILL)
+	case !s.termSent && !cleansUp:
+		s.termSent = true
 		s.family.signal(unix.SIGTERM)
 		s.family.signal(unix.SIGCONT)
 	}
-	s.stopping = true
 }
 
 func (s *supervisor) untilNextStep() time.Duration {
@@ -142,14 +150,12 @@ func (s *supervisor) step() (done bool) {
 	now := systemClock()
 	if !s.stopping && !childless && now >= s.order.TermAt {
 		s.result.Expired = true
-		s.stop(stopGrace)
+		s.stop()
 	}
 	switch {
 	case s.stopping:
 		s.family.refresh()
-		if now >= min(s.graceEnd, s.order.KillAt) {
-			s.family.signal(unix.SIGKILL)
-		}
+		s.signalStopping(now)
 		return childless && len(s.family) == 0
 	case s.endedAt == 0 || childless:
 		return childless
@@ -183,7 +189,7 @@ func (s *supervisor) reap() (childless bool) {
 		s.endedAt = systemClock()
 		if status.Signaled() {
 			s.result.Code, s.result.Failure = 1, "signal: "+status.Signal().String()
-			s.stop(stopGrace)
+			s.stop()
 		} else if code := status.ExitStatus(); code != 0 {
 			s.result.Code, s.result.Failure = code, fmt.Sprint("exit status ", code)
 		}

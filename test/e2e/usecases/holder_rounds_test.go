@@ -29,7 +29,8 @@ import (
 
 var holderRounds = flag.Int("holder.rounds", 9, "faults in TestHoldersUnderFaults")
 
-const holderTTL = 5 * time.Second
+// The promise itself needs real time: a holder has a tenth of the TTL to stop.
+const holderTTL = 10 * time.Second
 
 // Each holder appends its fencing token and its number to one file, again and again. In this
 // command a child does that, and goes on for a while after SIGTERM.
@@ -176,18 +177,17 @@ func TestHoldersUnderFaults(t *testing.T) {
 				faults[i], faults[j] = faults[j], faults[i]
 			})
 		}
-		time.Sleep(time.Duration(order.Int64N(int64(holderTTL / 5))))
+		time.Sleep(time.Duration(order.Int64N(int64(holderTTL / 3))))
 		c, fault := contenders[held.holder], faults[round%len(faults)]
 		t.Logf("seed %d, token %d, %s: %s", *seed, held.token, c.kind, fault)
 		switch fault {
 		case "deleted key":
-			soon(t, func() bool {
-				holderAfter(work{})
-				return len(get(t, admin, "job/", clientv3.WithPrefix()).Kvs) > 1
-			}, "a waiter")
-			time.Sleep(holderTTL / 10) // until it watches the holder
 			for _, kv := range get(t, admin, "job/", clientv3.WithPrefix()).Kvs {
 				if kv.CreateRevision == held.token {
+					soon(t, func() bool {
+						holderAfter(work{}) // starts waiters
+						return c.ended() || awaited(t, admin, string(kv.Key))()
+					}, "a waiter")
 					_, err := admin.Delete(process.Within(t, patience), string(kv.Key))
 					require.NoError(t, err)
 				}

@@ -13,8 +13,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sys/unix"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -75,6 +77,15 @@ func (c *command) harm(name string) {
 	}
 }
 
+// awaited tells whether a waiter watches a key, beside its holder.
+func awaited(t *testing.T, c *clientv3.Client, key string) func() bool {
+	return func() bool {
+		page, _ := inspectpb.NewInspectClient(c.ActiveConnection()).Watchers(
+			process.Within(t, patience), &inspectpb.WatchersRequest{Key: []byte(key)})
+		return page.GetCount() >= 2
+	}
+}
+
 // locked returns a command that runs a script under a lock. The script has the name in $0.
 func locked(m *process.Member, name, script string) *exec.Cmd {
 	return exec.Command(process.Binary, "lock", name, "--endpoints", m.URL(), "--ttl", "8", "--",
@@ -128,12 +139,15 @@ func TestHowTheCommandOfALockEnds(t *testing.T) {
 		echo "$ETCD_LOCK_KEY"; sleep 60`))
 	old.says("\n")
 	c = startJob(t, locked(m, name, `flock -n "$0" true`))
-	soon(t, func() bool {
-		return strings.Contains(run(t, g, "get", name, "--prefix", "-wjson"),
-			`"count":2`)
-	}, "the waiter")
+	soon(t, awaited(t, m.Connect(), strings.TrimSpace(old.out.String())), "the waiter")
 	run(t, g, "del", strings.TrimSpace(old.out.String()))
 	require.Zero(t, c.exitCode(), c.out)
+
+	old = startJob(t, locked(m, name, `exec 9>"$0" >/dev/null 2>&1; flock 9
+		(sleep 60; :) & kill -9 $PPID; wait`))
+	require.Equal(t, 1, old.exitCode())
+	old.says("the supervisor has ended")
+	require.NoError(t, exec.Command("flock", "-n", name, "true").Run(), "a child is left")
 
 	// The lock waits for a job in the background, and not for a daemon.
 	file := filepath.Join(t.TempDir(), "file")
@@ -159,8 +173,8 @@ func TestTheCommandOfALockHasTheTerminal(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { _ = tty.Close() }()
 
-	cmd := locked(m, "job", `trap 'exit 5' INT TERM; read a </dev/tty; read b; echo "$a-$b"
-		while :; do sleep 0.1; done`)
+	cmd := locked(m, "job", `trap 'sleep 0.5 && exit 5' INT; read a </dev/tty; read b
+		echo "$a-$b"; while :; do sleep 0.1; done`)
 	cmd.Stdin, cmd.SysProcAttr = tty, &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	c := startJob(t, cmd)
 	_, err = io.WriteString(keyboard, "one\ntwo\n")
