@@ -46,6 +46,7 @@ type Call struct {
 	caller  atomic.Pointer[caller] // nil until the first Identify
 	renewed atomic.Bool            // a new request has come since caller was found
 	login   atomic.Pointer[login]  // see StayLoggedIn
+	member  bool                   // see AsMember
 
 	// Recorded is set when the audit log has records of single requests of the call.
 	Recorded atomic.Bool
@@ -91,6 +92,9 @@ func (g *GRPC) Identify(ctx context.Context) (auth.Identity, error) {
 	call := CallOf(ctx)
 	if call == nil {
 		return g.identify(ctx, v)
+	}
+	if call.member && v.Enabled {
+		return auth.Member, nil
 	}
 	if l := call.login.Load(); l != nil && v.Enabled {
 		return l.identity(v)

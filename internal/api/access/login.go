@@ -37,6 +37,10 @@ func (g *GRPC) logIn(ctx context.Context) (v *auth.View, id auth.Identity, l *lo
 	return v, id, l, err
 }
 
+// AsMember returns a context whose calls have all permissions. It is only for taking back what the
+// caller was permitted to write.
+func AsMember(ctx context.Context) context.Context { return &Call{Context: ctx, member: true} }
+
 // StayLoggedIn makes Identify return the present caller for the rest of the call, whatever becomes
 // of its token. It is for calls that have one request and no limit in time.
 func (g *GRPC) StayLoggedIn(ctx context.Context) {

@@ -96,7 +96,7 @@ func (s *Service) elect(ctx context.Context, me *leaderKey, value []byte) (
 		err = ctx.Err()
 	}
 	if err != nil {
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || txn.Succeeded {
 			s.removeClaim(ctx, me.key, me.rev)
 		}
 		return nil, err

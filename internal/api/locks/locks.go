@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -52,13 +53,14 @@ func claim(name []byte, lease int64) []byte {
 func (r *Service) removeClaim(ctx context.Context, key []byte, createRev int64) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.RequestTimeout())
 	defer cancel()
-	_, _ = r.Txn(
-		ctx,
-		&pb.TxnRequest{
-			Compare: []*pb.Compare{unchanged(key, createRev)},
-			Success: []*pb.RequestOp{deleteOp(key)},
-		},
-	)
+	q := &pb.TxnRequest{
+		Compare: []*pb.Compare{unchanged(key, createRev)},
+		Success: []*pb.RequestOp{deleteOp(key)},
+	}
+	if _, err := r.Txn(ctx, q); err != nil {
+		// The caller may have lost its access, and still renew the lease after a new login.
+		_, _ = r.Txn(access.AsMember(ctx), q)
+	}
 }
 
 // first returns the request for the oldest key below name/: its owner holds the lock.

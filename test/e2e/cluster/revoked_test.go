@@ -189,7 +189,7 @@ func TestStreamsOutliveTheirToken(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "key")
 	require.NoError(t, os.WriteFile(file, []byte(strings.Repeat("k", 32)), 0o600))
-	m := startGuarded(t, "--auth-token", "jwt,sign-method=HS256,ttl=6s,priv-key="+file)
+	m := startGuarded(t, "--auth-token", "jwt,sign-method=HS256,ttl=20s,priv-key="+file)
 	key := m.addUser(t, "shop")
 	m.enable(t)
 	ctx, ok := m.logIn(t, "shop"), succeeds(t)
@@ -247,4 +247,25 @@ func TestRevokedAccessEndsWatchesOfV2(t *testing.T) {
 	line, err := watches["stays"].ReadString('\n')
 	require.NoError(t, err)
 	require.Contains(t, line, "secret")
+}
+
+func TestAWaiterThatLosesItsAccessLeavesTheQueue(t *testing.T) {
+	t.Parallel()
+	m := startGuarded(t)
+	m.enable(t)
+	for name, method := range map[string]string{"a": "/v3lockpb.Lock/Lock",
+		"b": "/v3electionpb.Election/Campaign"} {
+		m.addUser(t, name) // its key holds the lock
+		ctx, conn, ended := m.logIn(t, name), m.Connect().ActiveConnection(), make(chan error, 1)
+		go func() { ended <- conn.Invoke(ctx, method, wrapperspb.String(name), &emptypb.Empty{}) }()
+		keys := func() int64 {
+			r, err := m.root.Get(within(t, patience), name+"/", clientv3.WithPrefix())
+			require.NoError(t, err)
+			return r.Count
+		}
+		require.Eventually(t, func() bool { return keys() == 2 }, patience, 10*time.Millisecond)
+		succeeds(t)(m.root.UserChangePassword(within(t, patience), name, "new"))
+		require.ErrorContains(t, <-ended, "invalid auth token")
+		require.EqualValues(t, 1, keys())
+	}
 }
