@@ -172,9 +172,10 @@ func (p *place) head(ctx context.Context) (*client.GetResponse, error) {
 }
 
 // foreign reports whether a key is not in the queue: it belongs to a nested queue, or it is other
-// data, without a lease. Reads with WithKeysOnly do not tell the lease.
+// data. Reads with WithKeysOnly do not tell the lease.
 func (p *place) foreign(kv *mvccpb.KeyValue) bool {
-	return !keylayout.InQueue(p.pfx[:len(p.pfx)-1], string(kv.Key), kv.Lease)
+	return !keylayout.InQueue(p.pfx[:len(p.pfx)-1], string(kv.Key), kv.Lease,
+		func() string { return string(kv.Value) })
 }
 
 // join counts the place in its session. If the session is still deleting the key of an earlier

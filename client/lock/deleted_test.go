@@ -11,6 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/lock"
+	"github.com/cairn-kv/cairn/client/registry"
 	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 	"github.com/cairn-kv/cairn/test/wire"
@@ -45,4 +46,19 @@ func TestHoldersWithOtherNamesExclude(t *testing.T) {
 		_, err = lock.Lock{Client: c, Name: name}.TryAcquire(soon(t))
 		require.ErrorIs(t, err, lock.ErrHeld, id)
 	}
+}
+
+func TestInstancesAndNestedLocksDoNotExclude(t *testing.T) {
+	c := connect(t, fakekv.StartOn(t, memnet.Listen), new(wire.Wire))
+	l, err := c.Grant(soon(t), 600)
+	require.NoError(t, err)
+	_, err = c.Put(soon(t), "web/b/read/1798000000000000000", "", client.WithLease(l.ID))
+	require.NoError(t, err)
+	r, err := registry.Service{Client: c, Name: "web"}.Register(soon(t),
+		registry.Instance{Addr: "a:1"})
+	require.NoError(t, err)
+	h, err := lock.Lock{Client: c, Name: "web"}.TryAcquire(soon(t))
+	require.NoError(t, err)
+	require.NoError(t, h.Release())
+	require.NoError(t, r.Close())
 }

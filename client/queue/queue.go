@@ -98,10 +98,20 @@ func (q Queue) work(
 	defer context.AfterFunc(s.Ctx(), cancel)()
 	for {
 		task, err := q.take(ctx, s.Lease())
+		if q.pauseAfter(ctx, err) {
+			continue
+		}
 		if err != nil || !yield(task, nil) {
 			return err
 		}
 	}
+}
+
+// pauseAfter waits and returns true if a call may succeed later with the same lease. A new lease
+// would give back the tasks that the worker still has.
+func (q Queue) pauseAfter(ctx context.Context, err error) bool {
+	return session.Transient(q.Client, err) && !errors.Is(err, rpctypes.ErrLeaseNotFound) &&
+		ctx.Err() == nil && clock.Sleep(ctx, session.RetryPause) == nil
 }
 
 // nestedTask matches the tasks and claims of the queue a/b among the keys of the queue a.
@@ -109,45 +119,77 @@ var nestedTask = regexp.MustCompile(`/\d{19}$`)
 
 // take claims the oldest task that nobody has. It waits if there is none.
 func (q Queue) take(ctx context.Context, lease client.LeaseID) (*Task, error) {
-	limit := int64(firstTasks)
 	for {
+		task, rev, err := q.takeIfFree(ctx, lease)
+		if task != nil || err != nil {
+			return task, err
+		}
+		if err := q.awaitChange(ctx, rev+1); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// takeIfFree reads the queue page by page. Without a task, rev is the revision of the first page.
+func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, rev int64, _ error) {
+	prefix := q.Name + "/"
+	toEnd := client.WithRange(client.GetPrefixRangeEnd(prefix))
+	for from, limit := prefix, firstTasks; ; {
 		resp, err := q.Client.Txn(ctx).Then(
-			client.OpGet(q.Name+"/", client.WithPrefix(), client.WithLimit(limit)),
+			client.OpGet(from, toEnd, client.WithLimit(int64(limit))),
 			client.OpGet(q.Name+claims, client.WithPrefix(), client.WithKeysOnly())).Commit()
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		taken := map[string]bool{}
 		for _, kv := range resp.Responses[1].GetResponseRange().Kvs {
 			taken[strings.TrimPrefix(string(kv.Key), q.Name+claims)] = true
 		}
-		for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
-			id := strings.TrimPrefix(string(kv.Key), q.Name+"/")
-			if taken[id] || nestedTask.MatchString(id) {
-				continue
-			}
-			t := &Task{ID: id, Value: string(kv.Value), q: q, key: string(kv.Key),
-				claim: q.Name + claims + id}
-			claimed, err := q.Client.Txn(ctx).
-				If(client.Compare(client.Version(t.key), ">", 0),
-					client.Compare(client.Version(t.claim), "=", 0)).
-				Then(client.OpPut(t.claim, "", client.WithLease(lease))).Commit()
-			if err != nil {
-				return nil, err
-			}
-			if claimed.Succeeded {
-				t.guard = client.Compare(client.CreateRevision(t.claim), "=",
-					claimed.Header.Revision)
-				return t, nil
+		rev, limit = cmp.Or(rev, resp.Header.Revision), len(taken)+firstTasks
+		page := resp.Responses[0].GetResponseRange()
+		for _, kv := range page.Kvs {
+			id := strings.TrimPrefix(string(kv.Key), prefix)
+			from = string(kv.Key) + "\x00"
+			if nestedTask.MatchString(id) {
+				from = prefix + nestedTask.ReplaceAllString(id, "/:") // after all digits
+			} else if !taken[id] {
+				t := &Task{ID: id, Value: string(kv.Value), q: q, key: string(kv.Key),
+					claim: q.Name + claims + id}
+				if t, err = t.tryClaim(ctx, lease); t != nil || err != nil {
+					return t, 0, err
+				}
 			}
 		}
-		if resp.Responses[0].GetResponseRange().More { // others have all of these
-			limit = max(int64(len(taken))+firstTasks, 2*limit)
+		if !page.More {
+			return nil, rev, nil
+		}
+	}
+}
+
+// tryClaim returns t, or nil if another worker was faster. An attempt without a response may have
+// made the claim, so the lease of the claim decides.
+func (t *Task) tryClaim(ctx context.Context, lease client.LeaseID) (*Task, error) {
+	for {
+		resp, err := t.q.Client.Txn(ctx).
+			If(client.Compare(client.Version(t.key), ">", 0),
+				client.Compare(client.Version(t.claim), "=", 0)).
+			Then(client.OpPut(t.claim, "", client.WithLease(lease))).
+			Else(client.OpGet(t.claim)).Commit()
+		if t.q.pauseAfter(ctx, err) {
 			continue
-		}
-		if err := q.awaitChange(ctx, resp.Header.Revision+1); err != nil {
+		} else if err != nil {
 			return nil, err
 		}
+		rev := resp.Header.Revision
+		if !resp.Succeeded {
+			kvs := resp.Responses[0].GetResponseRange().GetKvs()
+			if len(kvs) == 0 || kvs[0].Lease != int64(lease) {
+				return nil, nil
+			}
+			rev = kvs[0].CreateRevision
+		}
+		t.guard = client.Compare(client.CreateRevision(t.claim), "=", rev)
+		return t, nil
 	}
 }
 

@@ -110,3 +110,22 @@ func TestAWorkerOutlivesItsSession(t *testing.T) {
 	}
 	t.Fatal("the loop has ended")
 }
+
+func TestAWorkerKeepsItsTasksAfterARefusal(t *testing.T) {
+	c := cairntest.New(t).Client()
+	q := queue.Queue{Client: c, Name: "mails"}
+	want := []string{"a", "b", "c"}
+	for _, value := range want {
+		require.NoError(t, q.Add(soon(t), value))
+	}
+	require.NoError(t, c.LimitSet(soon(t), client.Limit{WritesPerSecond: 1, WriteBurst: 1,
+		LimitTarget: client.LimitTarget{Kind: client.LimitPrefix, Name: []byte("mails")}}))
+	var got []string
+	for task, err := range q.Tasks(soon(t)) {
+		require.NoError(t, err)
+		if got = append(got, task.Value); len(got) == len(want) {
+			break
+		}
+	}
+	require.Equal(t, want, got)
+}

@@ -33,7 +33,7 @@ func AwaitLoss(ctx context.Context, s *concurrency.Session, exists client.Cmp) {
 		case gone:
 			return
 		case errors.Is(err, rpctypes.ErrPermissionDenied):
-			<-ctx.Done() // the user may only write the key
+			_ = clock.Sleep(ctx, s.TTL()) // the user may get the permission back
 		case err != nil && !errors.Is(err, rpctypes.ErrCompacted):
 			_ = clock.Sleep(ctx, RetryPause)
 		}

@@ -84,6 +84,9 @@ type groupSearch struct {
 	more    bool
 	visited int
 	err     error
+	reads   valueReads
+	// lastService is the last name that looked like a lock, and was none.
+	lastService string
 }
 
 func (x *groupSearch) run(layout groupLayout) *inspectpb.GroupsPage {
@@ -93,6 +96,7 @@ func (x *groupSearch) run(layout groupLayout) *inspectpb.GroupsPage {
 			x.names = first(slices.Insert(x.names, i, name), x.limit+1)
 		}
 	})
+	x.reads = valueReads{}
 	page := &inspectpb.GroupsPage{Revision: x.kv.Rev()}
 	room := groupsPageBytes
 	for i, name := range x.names {
@@ -101,6 +105,9 @@ func (x *groupSearch) run(layout groupLayout) *inspectpb.GroupsPage {
 			break
 		}
 		oldest, count := oldestOf(layout, name)
+		if count == 0 {
+			continue // its values could not be read any more
+		}
 		g := &inspectpb.Group{Name: []byte(name), Count: count}
 		for ; len(oldest) > 0 && room > 0; oldest = oldest[1:] {
 			key, m := oldest[0].Key(), oldest[0].Meta()

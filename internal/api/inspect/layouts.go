@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	// A value may be on the disk. So the search for services reads at most so many values of keys
-	// that are named like instances, and as many of other keys.
+	// A value may be on the disk. So each of the counts in valueReads has this bound.
 	mostValues = 20_000
 	// largestValue is the size of the largest value that is read, in bytes.
 	largestValue = 16 << 10
@@ -30,30 +29,30 @@ type groupLayout interface {
 
 type lockLayout struct{ *groupSearch }
 
-// readWriteLockOf knows the keys NAME/read/NANOSECONDS and NAME/write/NANOSECONDS of an RWMutex.
-func readWriteLockOf(key string) (name string, reader, ok bool) {
-	const digits = 19
-	if len(key) <= digits || strings.Trim(key[len(key)-digits:], "0123456789") != "" {
-		return "", false, false
-	}
-	if name, reader = strings.CutSuffix(key[:len(key)-digits], "/read/"); reader {
-		return name, true, true
-	}
-	name, ok = strings.CutSuffix(name, "/write/")
-	return name, false, ok
-}
-
 func (l lockLayout) nameOf(e mvcc.Entry) (string, bool) {
 	if name, ok := keylayout.QueueOf(e.Key(), e.LeaseID()); ok {
-		return name, l.wants(name) && l.addressOf(e) == "" // an instance may have such a key, too
+		if name == l.lastService && name != "" || !l.wants(name) {
+			return "", false
+		}
+		if e.Meta().ValueSize > 0 && (!l.mayRead(&l.reads.likely) || l.addressOf(e) != "") {
+			l.lastService = name // an instance may have such a key, too
+			return "", false
+		}
+		return name, true
 	}
-	name, _, ok := readWriteLockOf(e.Key())
+	name, _, ok := keylayout.ReadWriteLockOf(e.Key())
 	return name, ok
 }
 
 func (l lockLayout) each(name string, fn func(mvcc.Entry)) {
 	l.eachLeased(l.below(name), func(e mvcc.Entry) {
-		if keylayout.InQueue(name, e.Key(), e.LeaseID()) {
+		value := func() string {
+			if !l.mayRead(&l.reads.other) {
+				return ""
+			}
+			return l.valueOf(e)
+		}
+		if keylayout.InQueue(name, e.Key(), e.LeaseID(), value) {
 			fn(e)
 		}
 	})
@@ -63,7 +62,7 @@ func (l lockLayout) describe(g *inspectpb.Group) {
 	complete, onlyReaders := l.covers(wire.Prefix(string(g.Name)+"/")), true
 	for i, p := range g.Participants {
 		e := l.kv.Get(string(p.Key))
-		_, reader, _ := readWriteLockOf(e.Key())
+		_, reader, _ := keylayout.ReadWriteLockOf(e.Key())
 		onlyReaders = onlyReaders && reader
 		p.Value = excerpt(l.valueOf(e), 0)
 		switch {
@@ -79,31 +78,24 @@ func (l lockLayout) describe(g *inspectpb.Group) {
 	}
 }
 
-type serviceLayout struct {
-	*groupSearch
-	likelyReads int
-	otherReads  int
-}
+type serviceLayout struct{ *groupSearch }
 
 func (l *serviceLayout) nameOf(e mvcc.Entry) (string, bool) {
 	if e.Meta().ValueSize < len(`{"Addr":"a"}`) {
 		return "", false
 	}
-	reads := &l.otherReads
+	reads := &l.reads.other
 	if _, ok := keylayout.QueueOf(e.Key(), e.LeaseID()); ok || strings.Contains(e.Key(), ":") {
-		reads = &l.likelyReads
+		reads = &l.reads.likely
 	}
-	if *reads == mostValues {
-		l.more = true
+	if !l.mayRead(reads) {
 		return "", false
 	}
-	*reads++
 	return keylayout.ServiceOf(e.Key(), l.addressOf(e))
 }
 
 // each also finds instances without a lease, unless there are very many keys below the name.
 func (l *serviceLayout) each(name string, fn func(mvcc.Entry)) {
-	l.likelyReads, l.otherReads = 0, 0
 	look := func(e mvcc.Entry) {
 		if service, ok := l.nameOf(e); ok && service == name {
 			fn(e)
@@ -121,6 +113,19 @@ func (l *serviceLayout) describe(g *inspectpb.Group) {
 		p.State = inspectpb.Participant_INSTANCE
 		p.Value = excerpt(l.addressOf(l.kv.Get(string(p.Key))), 0)
 	}
+}
+
+// valueReads counts the values that the search for names has read, and then that for their keys.
+type valueReads struct {
+	likely int // of keys that are named like instances
+	other  int
+}
+
+// mayRead counts one read, or notes that the response is incomplete.
+func (x *groupSearch) mayRead(reads *int) bool {
+	*reads++
+	x.more = x.more || *reads > mostValues
+	return *reads <= mostValues
 }
 
 func (x *groupSearch) valueOf(e mvcc.Entry) string {

@@ -19,13 +19,33 @@ func QueueOf(key string, lease int64) (name string, ok bool) {
 	return key[:i], true
 }
 
+// ReadWriteLockOf knows the keys NAME/read/NANOSECONDS and NAME/write/NANOSECONDS of an RWMutex.
+func ReadWriteLockOf(key string) (name string, reader, ok bool) {
+	const digits = 19
+	if len(key) <= digits || strings.Trim(key[len(key)-digits:], "0123456789") != "" {
+		return "", false, false
+	}
+	if name, reader = strings.CutSuffix(key[:len(key)-digits], "/read/"); reader {
+		return name, true, true
+	}
+	name, ok = strings.CutSuffix(name, "/write/")
+	return name, false, ok
+}
+
+// instancePrefix begins each value that package naming/endpoints writes.
+const instancePrefix = `{"Op":0,"Addr":`
+
 // InQueue reports whether a key below name/ holds that lock, or waits for it. Each key with a lease
-// does, unless it is known to belong to another lock: a/b must not block a.
-func InQueue(name, key string, lease int64) bool {
+// does, unless it is known to be an instance of a service, or to belong to another lock: a/b must
+// not block a.
+func InQueue(name, key string, lease int64, value func() string) bool {
 	if queue, ok := QueueOf(key, lease); ok {
 		return queue == name
 	}
-	return lease != 0
+	if queue, _, ok := ReadWriteLockOf(key); ok && queue != name {
+		return false
+	}
+	return lease != 0 && !strings.HasPrefix(value(), instancePrefix)
 }
 
 // ServiceOf returns the name of a service from the key NAME/ADDRESS or NAME/ID of an instance. An
