@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -26,10 +25,6 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 	names, _, err := s.Archive.top(ctx)
 	if err != nil {
 		return false, err
-	}
-	if slices.Contains(names, s.journal.copyOf) {
-		return false, fmt.Errorf("this cluster is a copy of %s, and does not write there: start "+
-			"it without --archive, or with another one", s.Archive.URLOf(s.journal.copyOf))
 	}
 	if s.neighbors == nil {
 		s.neighbors = names

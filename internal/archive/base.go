@@ -142,6 +142,18 @@ func (a *Archive) download(ctx context.Context, b *Base, path string, tell Progr
 	return errors.Join(err, file.Close())
 }
 
+// downloadDurably is download for a file that must outlast a crash.
+func (a *Archive) downloadDurably(ctx context.Context, b *Base, path string, tell Progress) error {
+	if err := a.download(ctx, b, path, tell); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
+}
+
 // partReader checks and joins the parts of a base.
 type partReader struct {
 	archive *Archive

@@ -85,6 +85,11 @@ func (a *Archive) Choose(all []*Timeline, at At) (*Timeline, error) {
 			began := o.Name[:len(stampLayout)] <= stamp(at.Time)
 			return o == t || began && !o.Retired && !t.succeeds(o) && !o.beginsAfter(t, at)
 		})
+	} else if len(found) == 1 { // what cannot be read may have the state, too
+		found = those(all, func(o *Timeline) bool {
+			unknown := len(o.Faults) > 0 && (!o.endKnown() || at.compare(o.To) <= 0)
+			return o == t || unknown && !o.Retired && !t.succeeds(o) && !o.succeeds(t)
+		})
 	}
 	if len(found) > 1 {
 		return nil, a.ask(at, found)

@@ -1,9 +1,11 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/history"
@@ -11,7 +13,10 @@ import (
 
 const (
 	maxLinks      = 64 // in one header, the nearest ancestors first
+	listAttempts  = 30
 	retiredMarker = "retired"
+	// CopyOf precedes the timeline in the Source of a history that was restored without a bump.
+	CopyOf = "copy of "
 )
 
 // Link says that a timeline has the data of an earlier one, up to an entry. The leader that begins
@@ -112,6 +117,9 @@ func (s *Shipper) findLinks(ctx context.Context) ([]Link, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := cmp.Or(s.awaitListing(all), s.checkCopy(all)); err != nil {
+		return nil, err
+	}
 	own, next := s.Member.History(), &header{}
 	add := func(t *Timeline, index uint64, revision int64) {
 		for _, l := range append([]Link{linkAt(t, index, revision, own)}, t.head.Links...) {
@@ -141,6 +149,44 @@ func (s *Shipper) findLinks(ctx context.Context) ([]Link, error) {
 	return next.Links[:min(len(next.Links), maxLinks)], nil
 }
 
+// awaitListing returns an error of the store for a while, because links are made only once. After
+// that, a fork is better than a cluster without an archive.
+func (s *Shipper) awaitListing(all []*Timeline) error {
+	for _, t := range all {
+		if t.unread != nil && s.badListings < listAttempts {
+			s.badListings++
+			return t.unread
+		}
+	}
+	s.badListings = 0
+	return nil
+}
+
+// checkCopy keeps a copy out of the archive of its source, whose revisions it repeats, until the
+// operator has ended all other clusters there.
+func (s *Shipper) checkCopy(all []*Timeline) error {
+	own := s.Member.History()
+	if own == nil || len(own.Ancestors) == 0 {
+		return nil
+	}
+	has := func(id history.ID) bool {
+		return id != 0 &&
+			slices.ContainsFunc(all, func(t *Timeline) bool { return t.head.History.Name() == id })
+	}
+	source, isCopy := strings.CutPrefix(own.Ancestors[0].Source, CopyOf)
+	if !isCopy || has(own.ID) || named(all, source) == nil && !has(own.Ancestors[0].History) {
+		return nil
+	}
+	for _, t := range all {
+		if t.IsTip() && t.End == 0 {
+			return fmt.Errorf("this cluster is a copy of %s, and does not write to its archive: "+
+				"start it without --archive. If it replaces a lost cluster, retire %s with "+
+				"\"cairn archive retire\"", source, s.Archive.URLOf(t.Name))
+		}
+	}
+	return nil
+}
+
 // linkAt returns the link from a history to an entry of a timeline.
 func linkAt(t *Timeline, index uint64, revision int64, from *history.History) Link {
 	l := Link{Timeline: t.Name, Index: index, Revision: revision, Time: now()}
@@ -163,7 +209,7 @@ func linkAt(t *Timeline, index uint64, revision int64, from *history.History) Li
 // spans reports whether a timeline has the point at which a history has left its ancestor.
 func (t *Timeline) spans(p history.Point) bool {
 	if p.Source != "" {
-		return p.Source == t.Name
+		return strings.TrimPrefix(p.Source, CopyOf) == t.Name
 	}
 	return p.History != 0 && p.History == t.head.History.Name() && t.Restorable() &&
 		t.From().Index <= p.Index && p.Index <= t.head.Last

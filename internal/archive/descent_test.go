@@ -106,7 +106,7 @@ func TestAFailoverIsTheLatestUntilTheOldClusterReturns(t *testing.T) {
 		_, err := (&Archive{Store: w.store, Only: old.timeline()}).Promote(t.Context(), true)
 		require.NoError(t, err)
 		pass(silence)
-		require.ErrorContains(t, standby.problem(), "no single timeline continues it")
+		require.ErrorIs(t, standby.problem(), ErrFork)
 		w.Only = m.timeline()
 		standby.requirePromoted(m)
 	})
@@ -183,14 +183,15 @@ func TestACopyDoesNotWriteToTheArchiveOfItsSource(t *testing.T) {
 		m := w.leader()
 		m.work(1)
 		other := m.restored()
-		other.journal = t.TempDir() + "/journal"
-		require.NoError(t, MarkCopy(other.journal, m.timeline()))
-		for range 2 {
-			other.start(true).work(3)
-			require.ErrorContains(t, other.Status().Err, "is a copy of")
-			other.Stop()
-		}
+		other.History().Ancestors[0].Source = CopyOf + m.timeline()
+		other.start(true).work(3)
+		require.ErrorContains(t, other.Status().Err, "is a copy of")
 		require.Len(t, w.timelines(), 1)
+		m.Stop()
+		w.retire(m.timeline())
+		other.work(3)
+		other.leaveGap()
+		w.requireState(other, w.mustRead(At{}))
 	})
 }
 
@@ -226,4 +227,30 @@ func TestAnUnreadableOldTimelineHarmsOnlyItself(t *testing.T) {
 			require.Contains(t, w.refusal(At{}), errDown.Error())
 		})
 	}
+}
+
+func TestAFailedReadLosesNoLink(t *testing.T) {
+	virtual(t, func(_ *testing.T, w *world) {
+		old := w.leader()
+		old.work(1)
+		old.Stop()
+		w.store.refuse(old.timeline())
+		m := old.restored().start(true)
+		m.work(5)
+		w.store.around.Store(nil)
+		m.work(10)
+		w.requireState(m, w.mustRead(At{}))
+	})
+}
+
+func TestAnUnreadableTimelineMayHaveTheRevision(t *testing.T) {
+	virtual(t, func(_ *testing.T, w *world) {
+		m := w.leader()
+		m.work(3)
+		m.Stop()
+		other := w.leader()
+		other.work(3)
+		w.Store = coldStore{w.store, m.timeline(), objects.Refused(errDown)}
+		w.requireFork(At{Revision: 4}, m, other)
+	})
 }

@@ -45,16 +45,16 @@ func TestStoredFilesOfMembersAndStandbysStayReadable(t *testing.T) {
 	require.NoError(t, err)
 	j, times := journal{}, &moments{}
 	j.read(lines, times)
-	require.Equal(t, journal{copyOf: timeline, restorable: second(3).Time}, j)
+	require.Equal(t, journal{restorable: second(3).Time}, j)
 	require.Equal(t, []noted{{Moment{second(5).Time, 9, 4, 3, true}, 2}}, times.list)
 
 	s := &Standby{Archive: &Archive{}, Options: Options{Engine: mem.New()},
 		File: fmt.Sprintf("testdata/standby%d.json", positionFormat)}
-	_, err = s.Resume()
+	_, err = s.Resume(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []any{timeline, uint64(7), Settings{2, 1}, int64(revisionGap + 9)},
 		[]any{s.Timeline(), s.next, s.settings, s.timeline.NewRevision})
 	s.Archive.Only = "20261201T080000Z-c2"
-	_, err = s.Resume()
+	_, err = s.Resume(t.Context())
 	require.ErrorContains(t, err, "To give up this copy")
 }

@@ -84,6 +84,8 @@ type header struct {
 	Every   time.Duration    `json:"every,omitempty"`   // --archive-every
 	Key     string           `json:"key,omitempty"`     // fingerprint of the object's key
 	Started []cluster.ID     `json:"started,omitempty"` // the members that have run
+	// Stalled is the time of the last restorable state, while the leader knows no usable base.
+	Stalled time.Time `json:"stalled,omitzero"`
 }
 
 func (h *header) newest() Moment { return h.Moments[len(h.Moments)-1] }

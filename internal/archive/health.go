@@ -91,3 +91,13 @@ func (s *Shipper) update(change func(*health)) {
 		s.restorable, s.archived = h.logged, head.Last
 	}
 }
+
+// stalled returns header.Stalled for the next object of a timeline.
+func (s *Shipper) stalled(timeline string) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.health.based == timeline {
+		return time.Time{}
+	}
+	return s.restorable
+}

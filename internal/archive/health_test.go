@@ -43,9 +43,13 @@ func TestAHoleIsADelayUntilItIsHealed(t *testing.T) {
 		m.work(3)
 		w.store.remove(logName(m.timeline(), 2))
 		w.store.refuse("part-")
+		next := w.newMember(m.log, 2).start(false)
 		m.work(100)
 		require.Greater(t, m.Status().Delay, time.Minute)
 		require.Error(t, m.Status().Err)
+		next.leads.Store(true)
+		pass(time.Second)
+		require.Greater(t, next.Status().Delay, time.Minute)
 	})
 }
 
@@ -58,6 +62,10 @@ func TestACommandAsksForABase(t *testing.T) {
 			_, err := w.RequestBase(t.Context(), w.timelines()[0])
 			require.NoError(t, err)
 			w.requireState(m, w.mustRead(At{}))
+			for _, all := range []bool{false, true} {
+				err = w.Verify(t.Context(), w.timelines()[0], all, Options{}, func(Span) {})
+				require.Equal(t, all, err != nil, err)
+			}
 		}
 		pass(time.Minute)
 		require.Len(t, w.timelines()[0].Bases, 3)

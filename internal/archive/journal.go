@@ -25,7 +25,6 @@ const (
 // journalLine is one line of a journal. Each field may be missing.
 type journalLine struct {
 	Format     int       `json:"format,omitempty"`
-	CopyOf     string    `json:"copyOf,omitempty"`
 	Restorable time.Time `json:"restorable,omitzero"`
 	Moment     *noted    `json:"moment,omitempty"`
 }
@@ -39,16 +38,9 @@ func (l journalLine) appendTo(b []byte) []byte {
 // are not synced: a lost one only makes the next moment Late.
 type journal struct {
 	path       string // empty for no file
-	copyOf     string // the timeline of which the member is a copy
 	restorable time.Time
 	saved      uint64 // index of the last moment in the file
 	room       int    // lines until the next rewrite
-}
-
-// MarkCopy writes the journal of a restored member that must not write to the archive of its
-// source, because it repeats the revisions there.
-func MarkCopy(path, timeline string) error {
-	return replaceFile(path, journalLine{Format: journalFormat, CopyOf: timeline}.appendTo(nil))
 }
 
 func replaceFile(path string, data []byte) error {
@@ -56,7 +48,14 @@ func replaceFile(path string, data []byte) error {
 	if err := vfs.WriteFile(vfs.OSAs(filepath.Dir(path)), temp, data); err != nil {
 		return err
 	}
-	return os.Rename(temp, path)
+	return renameDurably(temp, path)
+}
+
+func renameDurably(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return vfs.SyncDir(vfs.OS(), filepath.Dir(to))
 }
 
 // read takes the lines of a file up to the first one that is damaged, or from a later release.
@@ -68,7 +67,7 @@ func (j *journal) read(data []byte, into *moments) {
 			json.Unmarshal(text, &l) != nil || l.Format > journalFormat {
 			return
 		}
-		j.copyOf, j.restorable = cmp.Or(l.CopyOf, j.copyOf), cmp.Or(l.Restorable, j.restorable)
+		j.restorable = cmp.Or(l.Restorable, j.restorable)
 		if l.Moment != nil {
 			into.add(*l.Moment)
 		}
@@ -83,7 +82,7 @@ func (j *journal) save(ms *moments, archived uint64, restorable time.Time) error
 	first, list, write := journalLine{Restorable: restorable}, ms.since(j.saved+1), appendFile
 	switch {
 	case j.room <= 0:
-		first.Format, first.CopyOf, write = journalFormat, j.copyOf, replaceFile
+		first.Format, write = journalFormat, replaceFile
 		list = ms.needed(archived)
 		j.room = journalSlack + 2*len(list)
 	case len(list) == 0 && restorable.Sub(j.restorable) < restorableStep:

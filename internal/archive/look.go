@@ -133,6 +133,7 @@ func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 			if s.restorable, s.archived = h.newest().Time, h.Last; h.Last >= applied {
 				s.restorable = seen.Since
 			}
+			s.restorable = cmp.Or(h.Stalled, s.restorable)
 			s.mu.Unlock()
 		}
 	}

@@ -101,7 +101,7 @@ func (a *Archive) openBase(
 			continue
 		}
 		if err == nil {
-			err = r.load(ctx, b, path)
+			err = cmp.Or(r.load(ctx, b, path), os.Remove(path))
 		}
 		break
 	}
@@ -133,7 +133,7 @@ func (r *Reader) load(ctx context.Context, b *Base, path string) error {
 			return true
 		})
 	}
-	if err = cmp.Or(err, file.Close(), os.Remove(path)); err == nil {
+	if err = cmp.Or(err, file.Close()); err == nil {
 		err = r.openMachine(b.Settings)
 	}
 	if err != nil {

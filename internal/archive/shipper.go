@@ -80,11 +80,12 @@ type Shipper struct {
 	failures   atomic.Int64
 
 	// These belong to run.
-	neighbors []string // the names at the top of the store
-	probed    bool
-	attached  bool      // as far as this shipper knows, head is the end of its timeline
-	created   time.Time // of the last object
-	broken    string    // a timeline whose next entries the member cannot read
+	neighbors   []string // the names at the top of the store
+	badListings int      // in a row, before a new timeline
+	probed      bool
+	attached    bool      // as far as this shipper knows, head is the end of its timeline
+	created     time.Time // of the last object
+	broken      string    // a timeline whose next entries the member cannot read
 
 	mu         sync.Mutex
 	health     health
@@ -268,7 +269,7 @@ func (s *Shipper) fill(ctx context.Context, o *logObject, present Moment) (err e
 func (s *Shipper) create(ctx context.Context, o *logObject) error {
 	o.Version, o.Settings, o.Every, o.Key = s.Version, s.Settings, s.Every, s.key
 	o.History, o.Started = historyAt(s.Member.History(), o.Last), nil
-	o.Format = formatOf(o.History)
+	o.Format, o.Stalled = formatOf(o.History), s.stalled(o.Timeline)
 	for _, m := range s.Member.View().Cluster.Members() {
 		if len(m.ClientURLs) > 0 {
 			o.Started = append(o.Started, m.ID)

@@ -3,42 +3,23 @@ package archive
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-const (
-	positionFormat = 1
-	// saveEvery bounds what a standby has to read again after a crash.
-	saveEvery = 10 * time.Second
-)
+// saveEvery bounds what a standby has to read again after a crash.
+const saveEvery = 10 * time.Second
 
-// MovedError tells a standby to begin again with the newest base of a timeline. That base is
-// readable, and includes the data of the standby.
+// MovedError tells the owner of a standby to Resume with an empty engine. The BaseFile then has a
+// base of the timeline, which includes the data of the standby.
 type MovedError struct{ To *Timeline }
 
 func (e *MovedError) Error() string { return "a base of the timeline " + e.To.Name + " has newer data" }
-
-// position is the content of a standby's file. After a crash, the database may be further.
-type position struct {
-	Format   int       `json:"format"`
-	Timeline string    `json:"timeline"`
-	Only     string    `json:"only,omitempty"` // the timeline in the URL
-	Next     uint64    `json:"next"`
-	Time     time.Time `json:"time"`
-	Settings
-	NewRevision int64 `json:"newRevision"`
-}
 
 // Standby replays a timeline as it grows. Whatever happens to the store, it keeps its data and
 // waits. It gives them up only for a base that includes them.
@@ -47,76 +28,18 @@ type Standby struct {
 	Options Options // with an Engine
 	// File exists while the engine has a copy with which a later run can go on.
 	File string
+	// BaseFile exists while a newer base waits to replace that copy.
+	BaseFile string
 	// Tell gets the state after each step, and what keeps the standby from going on.
 	Tell func(Moment, error)
 
 	*Reader
+	// Ending is set after End, also in a later run. The Reader must not move then.
+	Ending  *Ending
+	base    *Base // in the BaseFile
 	saved   time.Time
 	looked  time.Time
 	problem error // that the last look has found
-}
-
-// Resume opens the copy of an earlier run, if there is one. It needs no store.
-func (s *Standby) Resume() (found bool, _ error) {
-	data, err := os.ReadFile(s.File)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	var p position
-	if err = cmp.Or(err, json.Unmarshal(data, &p)); err == nil &&
-		(p.Format != positionFormat || !IsTimeline(p.Timeline)) {
-		err = errors.New("this cairn does not know its format")
-	}
-	if err == nil && !slices.Contains([]string{"", p.Only, p.Timeline}, s.Archive.Only) {
-		err = errors.New("the standby has a copy of the timeline " + p.Timeline)
-	}
-	if err != nil {
-		return false, fmt.Errorf("%s: %w. %s", s.File, err, s.howToBeginAgain())
-	}
-	s.Reader = &Reader{archive: s.Archive, options: s.Options.complete(), engine: s.Options.Engine,
-		timeline: &Timeline{Name: p.Timeline, NewRevision: p.NewRevision},
-		next:     p.Next, time: p.Time}
-	return true, s.openMachine(p.Settings)
-}
-
-func (s *Standby) howToBeginAgain() string {
-	return "To give up this copy, stop the standby and delete " + filepath.Dir(s.File)
-}
-
-// Begin loads the newest base of a timeline into the empty engine.
-func (s *Standby) Begin(ctx context.Context, t *Timeline) (err error) {
-	a := *s.Archive // one broken download must not waste the other parts
-	a.Store = objects.Retrying(a.Store, s.Options.complete().Warn)
-	if s.Reader, err = a.openBase(ctx, t, t.Bases, s.Options); err != nil {
-		return err
-	}
-	s.archive, s.looked = s.Archive, time.Now()
-	return errors.Join(s.Close(), s.save()) // only the empty temporary directory goes
-}
-
-func (s *Standby) save() error {
-	if err := s.engine.Flush(); err != nil {
-		return err
-	}
-	p := position{positionFormat, s.timeline.Name, s.Archive.Only, s.next, s.time, s.settings,
-		s.timeline.NewRevision}
-	if o := s.object; o != nil && (o.End > 0 || o.Last > s.machine.Applied()) {
-		p.Next = o.Number
-	}
-	data, err := json.Marshal(p)
-	if err != nil {
-		return err
-	}
-	s.saved = time.Now()
-	return replaceFile(s.File, data)
-}
-
-// Release ends the protection of the copy, before the caller changes or deletes it.
-func (s *Standby) Release() error {
-	if err := os.Remove(s.File); err != nil {
-		return err
-	}
-	return vfs.SyncDir(vfs.OS(), filepath.Dir(s.File))
 }
 
 // Follow replays each new log object, until Promote ends the timeline. It returns the revision that
@@ -130,9 +53,10 @@ func (s *Standby) Follow(ctx context.Context) (revision int64, _ error) {
 		}
 		every := cmp.Or(s.object, &logObject{header: s.timeline.head}).Every
 		stuck := s.next == before
-		if !stuck {
-			s.problem, s.looked = nil, time.Now()
-		} else if time.Since(s.looked) >= checkPause(every) {
+		if !stuck && !errors.Is(s.problem, ErrFork) {
+			s.problem = nil
+		}
+		if s.end() == 0 && time.Since(s.looked) >= checkPause(every) {
 			s.problem, s.looked = s.look(ctx, err), time.Now()
 		}
 		if _, moved := errors.AsType[*MovedError](s.problem); moved {
@@ -155,21 +79,39 @@ func (s *Standby) Follow(ctx context.Context) (revision int64, _ error) {
 // Finish replays what it can read, and waits for no promotion. It returns a first revision that is
 // rounded, so that standbys with the same data agree on it.
 func (s *Standby) Finish(ctx context.Context) (revision int64, _ error) {
-	problem := s.look(ctx, nil)
-	for moving := true; moving && s.end() == 0; {
+	var failure, problem error
+	began := now()
+	for still := 0; still < 2; still++ { // a look may show more objects, and a step a hole
 		before := s.next
-		err := s.step(ctx)
-		if _, final := errors.AsType[replayError](err); final || ctx.Err() != nil {
-			return 0, cmp.Or(err, ctx.Err())
+		failure = s.step(ctx)
+		if _, final := errors.AsType[replayError](failure); final || ctx.Err() != nil {
+			return 0, cmp.Or(failure, ctx.Err())
 		}
-		moving, problem = s.next > before, cmp.Or(err, problem)
+		if s.end() > 0 {
+			return s.end(), nil
+		}
+		if s.next > before {
+			still = -1
+			if time.Since(s.looked) < time.Second {
+				continue
+			}
+		}
+		problem, s.looked = s.look(ctx, failure), time.Now()
+		if _, moved := errors.AsType[*MovedError](problem); moved {
+			return 0, problem
+		}
+		if s.time.After(began) { // the cluster writes on
+			break
+		}
 	}
-	if s.end() > 0 {
-		return s.end(), nil
+	if errors.Is(problem, ErrFork) && s.Archive.Only == "" {
+		return 0, fmt.Errorf("%w\nTo finish with this copy anyway, use the URL %s", problem,
+			s.Archive.URLOf(s.timeline.Name))
 	}
-	if problem != nil {
-		s.options.Warn(fmt.Errorf("writes after %v may be missing: %w", s.Moment(), problem))
+	if problem = cmp.Or(failure, problem); problem == nil {
+		problem = errors.New("the cluster has written in the last minutes, and may still run")
 	}
+	s.options.Warn(fmt.Errorf("writes after %v may be missing: %w", s.Moment(), problem))
 	least := max(s.timeline.NewRevision, s.Moment().Revision+revisionGap)
 	return (least/revisionGap + 1) * revisionGap, nil
 }
@@ -196,7 +138,8 @@ func (s *Standby) step(ctx context.Context) error {
 	return s.advance(ctx, At{}, nil)
 }
 
-// look finds out why no object comes. failure is the error of the last step.
+// look finds out whether the timeline is still the right one, and why no object comes.
+// failure is the error of the last step.
 func (s *Standby) look(ctx context.Context, failure error) error {
 	a := s.Archive
 	all, err := a.Timelines(ctx)
@@ -208,7 +151,7 @@ func (s *Standby) look(ctx context.Context, failure error) error {
 		s.timeline = own
 	}
 	if own != nil && own.last >= s.next && !isFault(failure) {
-		return nil // it has come meanwhile, or the next step finds that it is lost
+		return s.checkFork(own, all) // it has come meanwhile, or the next step misses it
 	}
 	if own != nil && own.Restorable() && own.Bases[len(own.Bases)-1].Log > s.next {
 		return s.moveTo(ctx, own)
@@ -220,19 +163,28 @@ func (s *Standby) look(ctx context.Context, failure error) error {
 			return !slices.Contains(successors, t.Successor)
 		})
 	}
-	others := those(all, func(t *Timeline) bool { return t != own && t.IsTip() })
 	switch {
 	case len(next) == 1 && next[0].Restorable():
 		return s.moveTo(ctx, next[0])
 	case own == nil:
 		return fmt.Errorf("%s is gone. %s", a.URLOf(s.timeline.Name), s.howToBeginAgain())
-	case failure != nil || own.age() < silence:
-		return nil
-	case len(others) > 0:
-		return fmt.Errorf("%s gets no more objects, and no single timeline continues it. %s. "+
-			"The archive also has:%s", a.URLOf(own.Name), s.howToBeginAgain(), a.describe(others))
+	}
+	if err := s.checkFork(own, all); err != nil || failure != nil || own.age() < silence {
+		return err
 	}
 	return fmt.Errorf("%s has got no object since %v", a.URLOf(own.Name), own.To)
+}
+
+// checkFork reports other timelines that may be production. A timeline in the URL has settled that,
+// for as long as it grows.
+func (s *Standby) checkFork(own *Timeline, all []*Timeline) error {
+	others := those(all, func(t *Timeline) bool { return t != own && t.IsTip() })
+	if len(others) == 0 || s.Archive.Only != "" && !own.Retired && own.age() < silence {
+		return nil
+	}
+	return fmt.Errorf("%w may be the right one. The standby stays with %s. If that is right, "+
+		"retire the others. %s. The others are:%s", ErrFork, own.Name, s.howToBeginAgain(),
+		s.Archive.describe(others))
 }
 
 // mayMoveTo reports whether a timeline has taken over from that of the standby, which is nil if
@@ -245,13 +197,4 @@ func (s *Standby) mayMoveTo(t, own *Timeline) bool {
 	link, _ := t.head.linkTo(name)
 	own = cmp.Or(own, &Timeline{Name: name, last: link.Number})
 	return own.End == 0 && t.succeeds(own) && link.Index >= s.machine.Applied()
-}
-
-// moveTo returns a MovedError if it can read the newest base of a timeline.
-func (s *Standby) moveTo(ctx context.Context, t *Timeline) error {
-	b := t.Bases[len(t.Bases)-1]
-	if err := s.Archive.download(ctx, b, os.DevNull, s.options.Progress); err != nil {
-		return err
-	}
-	return &MovedError{t}
 }

@@ -29,8 +29,9 @@ func (w *world) follow() *follower {
 	require.NoError(w, err)
 	f := &follower{w: w}
 	f.Standby = &Standby{Archive: new(*w.Archive), Options: Options{Engine: mem.New()},
-		File: filepath.Join(w.TempDir(), "position"),
-		Tell: func(_ Moment, err error) { f.told.Store(&err) }}
+		File:     filepath.Join(w.TempDir(), "position"),
+		BaseFile: filepath.Join(w.TempDir(), "base"),
+		Tell:     func(_ Moment, err error) { f.told.Store(&err) }}
 	require.NoError(w, f.Begin(w.Context(), t))
 	f.run()
 	return f
@@ -51,8 +52,9 @@ func (f *follower) run() {
 func (f *follower) reopen() {
 	f.cancel()
 	<-f.done
-	f.Standby = &Standby{Archive: f.Archive, Options: f.Options, File: f.File, Tell: f.Tell}
-	found, err := f.Resume()
+	f.Standby = &Standby{Archive: f.Archive, Options: f.Options, File: f.File, Tell: f.Tell,
+		BaseFile: f.BaseFile}
+	found, err := f.Resume(f.w.Context())
 	require.NoError(f.w, err)
 	require.True(f.w, found)
 }
@@ -79,6 +81,13 @@ func (f *follower) requireMoved(m *member) {
 	var moved *MovedError
 	require.ErrorAs(f.w, err, &moved)
 	require.Equal(f.w, m.timeline(), moved.To.Name)
+	f.w.store.refuse("") // the move needs no second download
+	f.Options.Engine = mem.New()
+	f.reopen()
+	f.w.store.around.Store(nil)
+	require.Equal(f.w, m.timeline(), f.Timeline())
+	f.run()
+	f.w.requireState(m, f.Reader)
 }
 
 func TestAStandbyEndsWherePromoteSays(t *testing.T) {
@@ -162,5 +171,39 @@ func TestAStandbyWaitsForANewKey(t *testing.T) {
 		require.ErrorIs(t, standby.problem(), ErrKey)
 		require.NoError(t, os.WriteFile(file, []byte(next+old), 0o600))
 		standby.requirePromoted(m)
+	})
+}
+
+func TestAFinishTakesNewerData(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(1)
+		standby := w.follow()
+		standby.reopen()
+		m.work(3)
+		m.leaveGap()
+		_, standby.err = standby.Finish(t.Context())
+		standby.requireMoved(m)
+	})
+}
+
+// Production is down during a rehearsal, which so looks like a failover.
+func TestAStandbyReportsThatProductionIsBack(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(1)
+		standby := w.follow()
+		m.Stop()
+		rehearsal := m.restored().start(true)
+		standby.requireMoved(rehearsal)
+		m.start(true).work(1)
+		rehearsal.work(40)
+		require.ErrorIs(t, standby.problem(), ErrFork)
+		standby.reopen()
+		_, err := standby.Finish(t.Context())
+		require.ErrorContains(t, err, "use the URL mem/"+rehearsal.timeline())
+		standby.Archive.Only = rehearsal.timeline()
+		_, err = standby.Finish(t.Context())
+		require.NoError(t, err)
 	})
 }

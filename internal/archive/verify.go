@@ -38,7 +38,8 @@ func (r *Reader) fingerprint() (fingerprint, error) {
 }
 
 // Verify replays a timeline from its second newest base, or from its first, to its end. It compares
-// the state with each base on the way. The options must have no Engine.
+// the state with each base on the way. Unless all is set, a bad object before the newest base is
+// only a warning. The options must have no Engine.
 func (a *Archive) Verify(
 	ctx context.Context, t *Timeline, all bool, o Options, tell func(Span),
 ) error {
@@ -76,8 +77,14 @@ func (a *Archive) Verify(
 		if err == nil {
 			err = errors.Join(check(r, i), r.Close())
 		}
-		if err != nil { // the next base may be good
-			failed, span = append(failed, err), Span{}
+		if err == nil {
+			continue
+		}
+		span = Span{} // the next base may be good
+		if isFault(err) && !all && i+1 < len(bases) {
+			o.complete().Warn(err)
+		} else {
+			failed = append(failed, err)
 		}
 	}
 	return cmp.Or(ctx.Err(), errors.Join(failed...), errors.Join(t.Faults...))

@@ -12,14 +12,17 @@ import (
 
 const (
 	// ResumeFile may be written by a Replay, into its directory. While it exists, the database
-	// outlasts an error or a crash. The Replay deletes it before it returns a result.
+	// outlasts an error or a crash.
 	ResumeFile = "standby.json"
-	// ArchiveJournal is the file in which a member keeps notes for its archive.
-	ArchiveJournal = "archive.jsonl"
+	// ResumeBase is a snapshot beside a ResumeFile. It takes the place of the database: the next
+	// Replay gets an empty one.
+	ResumeBase = "standby.base"
+	// archiveJournal is the file in which a member keeps notes for its archive.
+	archiveJournal = "archive.jsonl"
 )
 
-// ArchiveJournalPath returns where the member has its ArchiveJournal.
-func (d Dir) ArchiveJournalPath() string { return filepath.Join(d.member(), ArchiveJournal) }
+// ArchiveJournalPath returns where the member keeps notes for its archive.
+func (d Dir) ArchiveJournalPath() string { return filepath.Join(d.member(), archiveJournal) }
 
 func (r *restore) resumable() bool {
 	return exists(r.fs, filepath.Join(r.dir.unfinished(), ResumeFile))
@@ -31,6 +34,8 @@ func (r *restore) clearUnfinished() error {
 	switch {
 	case !r.resumable():
 		return removeAllBut(r.fs, dir, restoreLock)
+	case r.Resume && exists(r.fs, filepath.Join(dir, ResumeBase)):
+		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, ResumeBase)
 	case r.Resume:
 		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, firstDatabase)
 	}

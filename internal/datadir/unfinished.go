@@ -160,7 +160,7 @@ func (d Dir) finish() (done bool, err error) {
 	if err := vfs.SyncDir(d.fs(), d.Path); err != nil {
 		return true, err
 	}
-	for _, n := range []string{placeFile, restoreLock} {
+	for _, n := range []string{placeFile, restoreLock, ResumeFile} {
 		err := d.fs().Remove(filepath.Join(d.member(), n))
 		if err != nil && !vfs.IsNotExist(err) {
 			return true, err

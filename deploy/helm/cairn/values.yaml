@@ -272,6 +272,7 @@ startFromArchive:
   # It may end with a timeline.
   url: ""
   # As --at and --bump-revision of "cairn restore". Several members need both.
+  # While the old cluster runs, give a time or entry:N: latest and its last rev:N still move.
   at: ""
   bumpRevision: ""
   # A standby: the members start after "cairn archive promote".

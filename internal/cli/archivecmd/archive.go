@@ -82,7 +82,7 @@ func Command() *cobra.Command {
 		Use = "retire URL/TIMELINE"
 	add("promote", "Lets the standbys finish, so that their members start",
 		func(r run) error { return r.promote(force) }).
-		Flags().BoolVar(&force, "force", false, "also if the cluster wrote in the last 2 minutes")
+		Flags().BoolVar(&force, "force", false, "also if the cluster wrote in the last 2 minutes, or with a hole")
 	return root
 }
 
@@ -148,8 +148,23 @@ func (r run) retire() error {
 }
 
 func (r run) promote(force bool) error {
-	t, err := r.archive.Promote(r.ctx, force)
+	t, err := r.archive.Find(r.ctx, archive.At{})
 	if err != nil {
+		return err
+	}
+	holes, err := r.archive.Holes(r.ctx, t)
+	if err != nil {
+		return err
+	}
+	if n := len(holes); n > 0 && holes[n-1].Until == nil {
+		err := fmt.Errorf("%w\nA standby that has not read this object will not finish. Run it "+
+			"again with --finish, to serve its last good moment", holes[n-1].Err)
+		if !force {
+			return fmt.Errorf("%w. To promote the other standbys, add --force", err)
+		}
+		warn(r.cmd.ErrOrStderr(), err)
+	}
+	if t, err = r.archive.Promote(r.ctx, force); err != nil {
 		return err
 	}
 	say(r.cmd, "Ended at revision %s, written %s. The standbys finish now.\n"+

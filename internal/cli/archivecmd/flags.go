@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -106,7 +107,9 @@ type StatusLine struct {
 	terminal bool
 	every    time.Duration
 	last     time.Time
-	shown    bool
+
+	mu    sync.Mutex // downloads warn from their own goroutines
+	shown bool
 }
 
 // NewStatusLine takes the time between two lines in a log.
@@ -124,14 +127,18 @@ func (l *StatusLine) Set(format string, args ...any) {
 		return
 	}
 	l.Clear()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.last, l.shown = time.Now(), l.terminal; !l.terminal {
 		format += "\n"
 	}
 	_, _ = fmt.Fprintf(l.w, format, args...)
 }
 
-// Clear removes the text from a terminal.
+// Clear removes the text from a terminal. Any goroutine may call it.
 func (l *StatusLine) Clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.shown {
 		l.shown = false
 		_, _ = fmt.Fprint(l.w, "\r\x1b[K")

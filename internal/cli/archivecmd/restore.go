@@ -1,6 +1,7 @@
 package archivecmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -8,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -69,10 +69,13 @@ func (r *Restore) Run(
 		if end(); err != nil {
 			return datadir.Replayed{}, err
 		}
-		if err := errors.Join(r.checkBump(all, reader, to), reader.Close()); err != nil {
-			return datadir.Replayed{}, err
+		ending := r.ending(reader, t.NewRevision)
+		err = errors.Join(r.checkBump(all, t.Name, ending, to), reader.Close())
+		if len(to.Members) > 1 && r.At.Revision > 0 && r.At.Revision == t.To.Revision {
+			warn(r.Stderr, fmt.Sprintf("%v gets more entries while the old cluster runs. Restore "+
+				"all members with --at entry:%d.", r.At, ending.Moment.Index))
 		}
-		return r.result(a, reader, t.NewRevision, dir, to)
+		return r.result(a, reader, ending, to), err
 	}
 	return dir.Restore(ctx, to)
 }
@@ -106,37 +109,48 @@ func (r *Restore) find(
 	return t, all, err
 }
 
-// checkBump refuses a --bump-revision with which clients would get a revision for the second time.
-func (r *Restore) checkBump(
-	all []*archive.Timeline, reader *archive.Reader, to datadir.Restoration,
-) error {
+// ending returns where a reader is, and the bump. Its default leads to a revision.
+func (r *Restore) ending(reader *archive.Reader, revision int64) archive.Ending {
 	m := reader.Moment()
-	if r.Bump == nil || *r.Bump == 0 ||
-		archive.Awaits(all, clusterID(to, reader.Timeline(), m.Index, *r.Bump), to.Me) {
+	return archive.Ending{Moment: m, Bump: *cmp.Or(r.Bump, new(uint64(revision-m.Revision)))}
+}
+
+// checkBump refuses a bump with which clients would get a revision for the second time. The default
+// one can do that only if the same cluster has run before.
+func (r *Restore) checkBump(
+	all []*archive.Timeline, timeline string, e archive.Ending, to datadir.Restoration,
+) error {
+	from, id := e.Moment.Revision, clusterID(to, timeline, e.Moment.Index, e.Bump)
+	if e.Bump == 0 || archive.Awaits(all, id, to.Me) {
 		return nil
 	}
 	for _, t := range all {
-		if t.To.Revision > m.Revision && *r.Bump <= uint64(t.To.Revision-m.Revision) {
+		switch {
+		case r.Bump == nil && !strings.HasSuffix(t.Name, "-"+id.String()):
+		case t.To.Index == 0 && t.Successor == nil:
+			warn(r.Stderr, fmt.Errorf("the new revisions may repeat those of a timeline that "+
+				"cannot be read: %w", cmp.Or(t.Faults...)))
+		case t.To.Revision > from && e.Bump <= uint64(t.To.Revision-from):
 			return fmt.Errorf("--bump-revision %d would repeat revisions: the timeline %s has "+
 				"reached %d. For a new cluster, give each member --bump-revision %d. If that "+
 				"cluster still runs, join it with \"cairn member replace\" and no restore",
-				*r.Bump, t.Name, t.To.Revision, t.NewRevision-m.Revision)
+				e.Bump, t.Name, t.To.Revision, t.NewRevision-from)
 		}
 	}
 	return nil
 }
 
-// result hands the state of a reader to the new cluster, which begins with a revision.
+// result hands the state of a reader to the new cluster.
 func (r *Restore) result(
-	a *archive.Archive, reader *archive.Reader, revision int64, dir string, to datadir.Restoration,
-) (_ datadir.Replayed, err error) {
+	a *archive.Archive, reader *archive.Reader, e archive.Ending, to datadir.Restoration,
+) datadir.Replayed {
 	timeline := reader.Timeline()
-	if r.TimelineURL, r.Moment = a.URLOf(timeline), reader.Moment(); r.Bump == nil {
-		r.Bump = new(uint64(revision - r.Moment.Revision))
+	r.TimelineURL, r.Moment, r.Bump = a.URLOf(timeline), e.Moment, &e.Bump
+	raised := uint64(reader.Moment().Revision - e.Moment.Revision) // by an interrupted run
+	got := datadir.Replayed{Machine: reader.Machine(), Raise: e.Bump - raised, Source: timeline,
+		Cluster: clusterID(to, timeline, e.Moment.Index, e.Bump)}
+	if e.Bump == 0 {
+		got.Source = archive.CopyOf + timeline
 	}
-	if *r.Bump == 0 && !r.Follow {
-		err = archive.MarkCopy(filepath.Join(dir, datadir.ArchiveJournal), timeline)
-	}
-	return datadir.Replayed{Machine: reader.Machine(), Raise: *r.Bump, Source: timeline,
-		Cluster: clusterID(to, timeline, r.Moment.Index, *r.Bump)}, err
+	return got
 }

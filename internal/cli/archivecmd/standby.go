@@ -22,8 +22,7 @@ type standby struct {
 	archive *archive.Archive
 	to      datadir.Restoration
 	state   *standbyState
-	next    *archive.Timeline // with which the next copy begins; nil if it is not chosen yet
-	kept    bool              // the disk has a copy that outlasts this run
+	kept    bool // the disk has a copy that outlasts this run
 }
 
 // errNotYet marks a failure to get the first copy. The standby tries again.
@@ -53,7 +52,6 @@ func (r *Restore) standBy(
 				"goes on with it")
 		case hasMoved:
 			s.state.tell(archive.Moment{}, fmt.Errorf("beginning again: %w", moved))
-			s.next, began = moved.To, time.Now()
 		case errors.Is(err, errNotYet) && ctx.Err() == nil:
 			s.state.tell(archive.Moment{}, err)
 			pause := min(time.Since(began)/4+100*time.Millisecond, longestWait)
@@ -73,45 +71,48 @@ func (s *standby) replay(
 	defer end()
 	options.Dir, options.Engine = dir, eng
 	copied := &archive.Standby{Archive: s.archive, Options: options, Tell: s.state.tell,
-		File: filepath.Join(dir, datadir.ResumeFile)}
-	if s.kept, err = copied.Resume(); err == nil && !s.kept {
+		File:     filepath.Join(dir, datadir.ResumeFile),
+		BaseFile: filepath.Join(dir, datadir.ResumeBase)}
+	if s.kept, err = copied.Resume(ctx); err == nil && !s.kept {
 		err = s.begin(ctx, copied)
 	}
 	if err != nil {
 		return none, err
 	}
 	s.kept = true
+	if copied.Ending == nil {
+		if err := s.follow(ctx, copied); err != nil {
+			return none, err
+		}
+	}
+	return s.result(s.archive, copied.Reader, *copied.Ending, s.to), nil
+}
+
+// follow brings the copy to its end.
+func (s *standby) follow(ctx context.Context, copied *archive.Standby) error {
 	follow := copied.Follow
 	if s.Finish {
 		follow = copied.Finish
 	}
 	revision, err := follow(ctx)
-	if _, moved := errors.AsType[*archive.MovedError](err); err != nil && !moved {
-		return none, err
+	if err != nil {
+		return err
 	}
-	if err := copied.Release(); err != nil {
-		return none, err
+	ending := s.ending(copied.Reader, revision)
+	all, _ := s.archive.Timelines(ctx) // a failover must not depend on the store
+	if err := s.checkBump(all, copied.Timeline(), ending, s.to); err != nil {
+		return err
 	}
-	if s.kept = false; err != nil {
-		return none, err
-	}
-	return s.result(s.archive, copied.Reader, revision, dir, s.to)
+	return copied.End(ending)
 }
 
 // begin makes the first copy.
-func (s *standby) begin(ctx context.Context, copied *archive.Standby) (err error) {
+func (s *standby) begin(ctx context.Context, copied *archive.Standby) error {
 	if s.Finish {
 		return errors.New("--finish needs the copy of a standby in --data-dir: check the " +
 			"directory, or restore with --at")
 	}
-	var t *archive.Timeline
-	if s.next == nil {
-		t, _, err = s.find(ctx, s.archive, s.to)
-	} else {
-		only := *s.archive
-		only.Only = s.next.Name
-		t, err = only.Find(ctx, archive.At{})
-	}
+	t, _, err := s.find(ctx, s.archive, s.to)
 	if err == nil {
 		err = copied.Begin(ctx, t)
 	}

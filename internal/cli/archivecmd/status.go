@@ -119,8 +119,8 @@ func checkAge(tips []*archive.Timeline, maxAge time.Duration) (err error) {
 	switch {
 	case maxAge < 0:
 		return errors.New("--max-age must not be negative")
-	case maxAge > 0 && len(tips) == 0:
-		return errors.New("all timelines are retired")
+	case len(tips) == 0:
+		return errors.New("all timelines are retired, so no state is the latest one")
 	}
 	for _, t := range tips {
 		if maxAge > 0 && time.Since(t.To.Time) > maxAge {

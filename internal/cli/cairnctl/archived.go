@@ -90,7 +90,7 @@ func (u *undo) replay(
 		}
 		return a.Open(ctx, t, u.at, options)
 	}
-	if err == nil && u.at != (archive.At{}) {
+	if err == nil {
 		err = past.Await(ctx, u.at, u.Timeout())
 	}
 	if err != nil {

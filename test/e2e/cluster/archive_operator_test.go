@@ -137,7 +137,8 @@ func (o *operator) loseStore() {
 	o.write(s)
 	want := s.latest()
 	if o.IntN(2) == 0 {
-		out, ok := o.undo(time.Now().Format(time.RFC3339Nano), want, "--command-timeout=1s")
+		at := []string{"latest", time.Now().Format(time.RFC3339Nano)}[o.IntN(2)]
+		out, ok := o.undo(at, want, "--command-timeout=1s")
 		require.False(o.t, ok, out)
 	}
 	killed := o.IntN(2) == 0

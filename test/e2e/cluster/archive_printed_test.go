@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -167,6 +169,7 @@ func TestArchiveStatusShowsHolesAgeAndKeys(t *testing.T) {
 	require.False(t, hasFiles())
 
 	require.NoError(t, os.Remove(part))
+	require.Contains(t, shell.exits(1, "cairn archive promote"+a.words()), "will not finish")
 	base := printed(t, shell.exits(1, status), "cairn archive base")
 	shell.run("cairn archive key next.key")
 	shell.run("cat next.key " + a.key + " >both.key")
@@ -237,8 +240,12 @@ func TestArchiveStandbyKeepsItsCopy(t *testing.T) {
 	m.Signal(syscall.SIGTERM)
 	m.AwaitEnd()
 
+	// The store is lost, and the first attempt cannot write its log.
 	require.NoError(t, os.RemoveAll(a.URL))
-	require.Contains(t, shell.run(follow+" --finish"), "may be missing")
+	require.Contains(t, shell.exits(1, follow+" --finish --wal-dir "+a.key+"/wal"), "may be missing")
+	require.FileExists(t, a.key, "the failed restore has taken it for its own directory")
+	require.Contains(t, shell.run(follow+" --finish"), "The new revision is 2,000,000,000.")
+	require.NoFileExists(t, m.Dir+"/member/standby.json")
 	m.Start()
 	requireContents(t, m, oneKey)
 }
@@ -258,11 +265,40 @@ func TestArchiveLateMemberJoins(t *testing.T) {
 					a.await(1e9, 1)
 				}
 				file := settingsFile(t, a.settings(m, g.Initial()))
+				if i == 2 && how == "--follow" { // an attempt that fails late changes no result
+					shell.exits(1, "cairn restore --follow --config-file "+file+" --wal-dir "+
+						a.key+"/wal")
+				}
 				out := shell.run("cairn restore " + how + " --config-file " + file)
 				shell.launch(m, printed(t, out, startLine))
 			}
 			g.Members[2].Await()
 			requireContents(t, g.Members[2], oneKey)
+
+			first := a.await(mustPut(t, g.Connect(), "k", "2"), 1)
+			first = slices.DeleteFunc(first, func(t *archive.Timeline) bool {
+				return t.To.Revision > 2
+			})
+			require.Contains(t, shell.exits(1, fmt.Sprint("cairn restore ", a.URLOf(first[0].Name),
+				" ", how, " --data-dir again --config-file ",
+				settingsFile(t, a.settings(g.Members[0], g.Initial())))), "would repeat revisions")
 		})
 	}
+}
+
+func TestArchiveStandbyFollowsARestore(t *testing.T) {
+	a, old := archiveOfOneKey(t, "--archive-every=20ms")
+	shell, m, next := newTerminal(t), process.NewMember(t, "m"), process.NewMember(t, "next")
+	shell.launch(m, "cairn restore --follow "+strings.Join(identity(m), " ")+a.words())
+	awaitLogged(t, m, "following")
+	old.Kill()
+	a.run(append([]string{"restore", "--at", "latest"}, identity(next)...)...)
+	next.Start(a.memberFlags()...)
+	awaitLogged(t, m, "beginning again")
+	mustPut(t, next.Connect(), "k", "new")
+	next.Stop()
+	a.run("archive", "promote", "--force")
+	m.AwaitEnd()
+	m.Start()
+	requireContents(t, m, map[string]string{"k": "new"})
 }

@@ -54,14 +54,14 @@ none
 {{- end }}
 {{- else }}
 {{- if and .at (gt (int $.Values.replicaCount) 1) (not (regexMatch "^(latest|rev:|entry:|[0-9]{4}-|[0-9]{8}T)" (toString .at))) }}
-{{- fail "startFromArchive.at would mean another moment in each pod: give rev:N, or a time with its date" }}
+{{- fail "startFromArchive.at would mean another moment in each pod: give entry:N, or a time with its date" }}
 {{- end }}
 - {{ printf "--at=%s" (required "startFromArchive needs at, or follow=true" .at) | quote }}
 {{- end }}
 {{- if ne (toString .bumpRevision) "" }}
 - --bump-revision={{ int64 .bumpRevision }}
 {{- else if and (not .follow) (gt (int $.Values.replicaCount) 1) }}
-{{- fail "all members must restore the same state: set startFromArchive.url to URL/TIMELINE, at to a time or rev:N, and bumpRevision to 1000000000 more than the highest revision in \"cairn archive status\"" }}
+{{- fail "all members must restore the same state: set startFromArchive.url to URL/TIMELINE, at to a time or entry:N, and bumpRevision to 1000000000 more than the highest revision in \"cairn archive status\"" }}
 {{- end }}
 {{- end }}
 {{- end -}}
