@@ -82,7 +82,9 @@ func (d Dir) missing() (out []string) {
 // empty, and stays.
 func removeEmpty(fs vfs.FS, dirs []string) {
 	for _, dir := range dirs {
-		_ = fs.Remove(dir)
+		if isDir(fs, dir) { // a file in its place is that of the user
+			_ = fs.Remove(dir)
+		}
 	}
 }
 
