@@ -44,6 +44,7 @@ func (s *scene) compare(r row, format string) {
 	if r.tool == "ctl" && !slices.Contains(r.args, "--endpoints") {
 		global = append(global, "--endpoints", "$PROXY")
 	}
+	s.proxy.keepKeys.Store(slices.Contains(r.args, "lock") || slices.Contains(r.args, "elect"))
 	r.args = s.expand(append(global, r.args...))
 	s.proxy.record(true)
 	want := run(s.t, theirs, s.theirDir, r)

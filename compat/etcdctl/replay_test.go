@@ -8,9 +8,12 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/cairn-kv/cairn/internal/wire/requestid"
@@ -31,6 +34,16 @@ type replayer struct {
 	mu        sync.Mutex
 	recording bool
 	recorded  []exchange
+	// keepKeys drops deletions. The second tool gets the lock of the first one, and would notice
+	// that its key is gone. It revokes the lease at its end.
+	keepKeys atomic.Bool
+}
+
+func deletes(method string, body []byte) bool {
+	var txn pb.TxnRequest
+	return method == pb.KV_DeleteRange_FullMethodName ||
+		method == pb.KV_Txn_FullMethodName && proto.Unmarshal(body, &txn) == nil &&
+			len(txn.Success) == 1 && txn.Success[0].GetRequestDeleteRange() != nil
 }
 
 func (p *replayer) record(on bool) {
@@ -83,6 +96,8 @@ func (p *replayer) handle(_ any, in grpc.ServerStream) error {
 	if !p.recording && i >= 0 {
 		e = p.recorded[i]
 		p.recorded = slices.Delete(p.recorded, i, i+1)
+	} else if p.recording && p.keepKeys.Load() && deletes(method, body) {
+		p.recorded = append(p.recorded, e)
 	} else if e.err = p.server.Invoke(ctx, method, &request, e.response); p.recording {
 		p.recorded = append(p.recorded, e)
 	}
