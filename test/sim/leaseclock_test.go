@@ -162,3 +162,26 @@ func TestTheLeaseClockOfAHealthyClusterNeverStops(t *testing.T) {
 	s.run(time.Minute)
 	require.Equal(t, before, stopped())
 }
+
+// The bound of decision 38: of each commit, about 0.8 s count.
+func TestALeaseEndsWhileAllDisksAreSlow(t *testing.T) {
+	for _, voters := range []int{1, 3} {
+		s := scenario(t, 1, faultlessPlan(voters))
+		dead, elections := s.grantLease(t, 1), s.rep.Elections
+		s.plan.slowDisk = 1200 * time.Millisecond
+		var counted time.Duration
+		for dead.ended == 0 && s.w.now < time.Minute {
+			m := s.leader()
+			require.NotNil(t, m)
+			before, applied := s.w.now, m.machine.Applied()
+			m.enter(m.life, func() error {
+				m.propose(wire.KindPut, &pb.PutRequest{Key: []byte("k")}, nil)
+				return m.pump()
+			})
+			s.until(requestTimeout, func() bool { return m.machine.Applied() > applied })
+			counted += min(s.w.now-before, 800*time.Millisecond)
+		}
+		t.Log(voters, s.leaseLifetime(t, dead), counted, s.rep.Elections-elections)
+		require.Less(t, counted, testedTTL+2*s.plan.slowDisk) // the revoke needs a commit, too
+	}
+}
