@@ -104,7 +104,8 @@ func TestChinesePagesHaveTheSameCommands(t *testing.T) {
 	english, err := filepath.Glob("cookbook/*.md")
 	require.NoError(t, err)
 	require.NotEmpty(t, english)
-	for _, page := range append(english, "start.md", "why.md", "guide/errors.md") {
+	for _, page := range append(english, "start.md", "why.md", "guide/errors.md",
+		"guide/cluster.md", "guide/restore.md") {
 		require.Equal(t, readBlocks(t, page), readBlocks(t, "zh/"+page), page)
 	}
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: make release VERSION=0.4.0 [CHECKS='JOB...'] [PLATFORMS=linux/amd64]
 #
-# Makes a release of the current commit: see docs/stability.md. It works in a temporary working
+# Makes a release of the current commit: see CONTRIBUTING.md. It works in a temporary working
 # tree, so the branch and the tags change only when all steps have passed. It pushes nothing.
 set -euo pipefail
 cd "$(dirname "$0")/.."

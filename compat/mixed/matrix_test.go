@@ -184,7 +184,7 @@ func switchMachines(t *testing.T, etcd process.Program, version string) (there, 
 }
 
 // replaceMembers replaces the etcds of a cluster by cairns with the command `member replace`, one
-// after the other, as docs/guide/cluster.md describes, and then the cairns by etcds.
+// after the other, as docs/guide/from-etcd.md describes, and then the cairns by etcds.
 func replaceMembers(t *testing.T, etcd process.Program, version string) (there, back string) {
 	x := begin(t, nil, allEntries, etcd, etcd, etcd)
 	x.lead(0) // so that the first member to go leads

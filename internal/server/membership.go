@@ -100,13 +100,13 @@ func withReplacement(c *config.Config, err error) error {
 		why = "It keeps its files. They may be the only copy of these data. If the quorum has " +
 			"the right data, replace this member"
 		otherwise = "If this member has the right data, stop the others, and see \"Members have " +
-			"different histories\" in docs/guide/cluster.md"
+			"different histories\" in docs/guide/recovery.md"
 	} else if loss, ok := errors.AsType[*cluster.DataLossError](err); ok {
 		id = loss.Has.Member.String()
 		why = "It must not vote again, or acknowledged writes could be lost. Replace it"
 		otherwise = "If you restore all members, stop all old ones first. If you put all members " +
 			"back from copies, or the others have no quorum, do not replace it: see \"A member " +
-			"has lost data\" in docs/guide/cluster.md"
+			"has lost data\" in docs/guide/recovery.md"
 	} else {
 		return err
 	}

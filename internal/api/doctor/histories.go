@@ -46,7 +46,7 @@ func (j *judge) severalHistories() bool {
 		Severe: true,
 		What:   "members have different histories, and exchange no entries: " + list,
 		Advice: "delete nothing: each may be the only copy. Choose the right data, and follow " +
-			`"Members have different histories" in docs/guide/cluster.md`,
+			`"Members have different histories" in docs/guide/recovery.md`,
 		Values: values{"histories": list},
 	})
 	return true
@@ -70,7 +70,7 @@ func (j *judge) olderCopies() {
 			Member: r.Member,
 			What:   "has an older copy of its data, and does not vote until it has heard " + list,
 			Advice: `start all voters. If one is gone for good, see "A member has lost data" in ` +
-				"docs/guide/cluster.md",
+				"docs/guide/recovery.md",
 			Values: values{"awaited": list},
 		})
 	}

@@ -120,7 +120,7 @@ func (j *judge) absent() {
 		What: fmt.Sprintf("the majority is lost: no answer from %d of %d voting members: %s",
 			len(voters), len(j.voters()), list),
 		Advice: "start them, or repair the network to them. Only if they are gone for good, " +
-			"use --force-new-cluster as in \"Most members are lost\" in docs/guide/cluster.md",
+			"use --force-new-cluster as in docs/guide/recovery.md",
 		Values: values{"missing": list},
 	})
 }

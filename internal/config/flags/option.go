@@ -112,14 +112,14 @@ func (t *table) add(name string, v value, help string) *option {
 type kind string
 
 const (
-	kindText         kind = "text"
-	kindList         kind = "list, separated by commas"
-	kindBoolean      kind = "true or false"
+	kindText         kind = "string"
+	kindList         kind = "list"
+	kindBoolean      kind = "boolean"
 	kindNumber       kind = "number"
 	kindSize         kind = "size"
 	kindMilliseconds kind = "milliseconds"
 	kindDuration     kind = "duration" // in the configuration file: also a number of nanoseconds
-	kindURLs         kind = "URLs, separated by commas"
+	kindURLs         kind = "list of URLs"
 )
 
 // value reads and writes one setting as text.

@@ -28,11 +28,11 @@ A member reads its options from the command line, from environment variables, or
 | environment variable | ` + "`ETCD_DATA_DIR=/var/lib/cairn cairn`" + ` |
 | configuration file | ` + "`cairn --config-file cairn.yaml`, with the line `data-dir: /var/lib/cairn`" + ` |
 
-- Flags and variables can be combined, but the same option must not be set by both.
+- Flags and variables can be combined, but the same option must not be set by both. Commas separate the items of a list.
 - With a configuration file, all other flags and variables are ignored, except CAIRN_CLUSTER_SECRET.
-- The [sample file](cairn.yaml) has all keys with their defaults. A duration in the file is a text such
+- The [sample file](cairn.yaml) has all keys with their defaults. A duration in the file is a string such
   as 10m or, as in the files of etcd, a number of nanoseconds. Check a file with ` + "`cairn config check FILE`" + `.
-- Keys match in any letter case. Of a repeated key, the last one counts. A text stays as it is written. A boolean can also be
+- Keys match in any letter case. Of a repeated key, the last one counts. A string stays as it is written. A boolean can also be
   yes, no, on or off. An unknown key is a warning at a start, and an error for the check.
 - The exit code is 2 if the command line cannot be read, and 1 for any other error at the start.
 - Programs that embed a member set the same options as fields of ` + "`cairn.Config`" + `.
@@ -61,7 +61,7 @@ func reference() string {
 		fmt.Fprintf(&b, "| %s | %s%s | %s |\n", names, o.kind, def, markdown(o.help))
 	}
 	b.WriteString("\n## Options of etcd without an effect\n\n" +
-		"cairn accepts these options and ignores them. Most of them tune parts of etcd that cairn does not have.\n\n")
+		"cairn [ignores these options](../compatibility.md#flags-without-an-effect):\n\n")
 	for _, o := range withEffect(options, ignored) {
 		fmt.Fprintf(&b, "- `--%s`\n", o.name)
 	}

@@ -137,7 +137,7 @@ secure() (
 	soon voters 4
 	soon cairn doctor
 
-	# The steps of "Most members are lost".
+	# The steps of "Recover from loss of quorum".
 	each '1 2 3 4' 'systemctl stop cairn'
 	each 1 'cairn verify --data-dir /var/lib/cairn
 		echo "force-new-cluster: true" >>/etc/cairn/cairn.yaml; systemctl start cairn
@@ -179,9 +179,9 @@ kubernetes() {
 	ip link set node up
 	ip link set veth0 up
 	ip route add default via 10.0.0.2
-	printed install ClusterConfiguration >/run/kubeadm.yaml
+	printed kubernetes ClusterConfiguration >/run/kubeadm.yaml
 	sed -i "/ClusterConfiguration/a kubernetesVersion: $(kubeadm version -o short)" /run/kubeadm.yaml
-	printed install runAsUser >/etc/kubernetes/patches/etcd+strategic.yaml
+	printed kubernetes runAsUser >/etc/kubernetes/patches/etcd+strategic.yaml
 	for phase in 'certs all' 'kubeconfig super-admin' 'control-plane apiserver' 'etcd local'; do
 		# shellcheck disable=SC2086
 		kubeadm init phase $phase --config /run/kubeadm.yaml
@@ -204,7 +204,7 @@ kubernetes() {
 	kubectl get pod first second
 	# The API server checks the objects. No pod starts, so Helm must not wait for the job of a hook.
 	for command in 'helm install my' 'helm upgrade my'; do
-		printed install "$command" | sed -n '/^helm/s/$/ --no-hooks/p' | bash -ex
+		printed kubernetes "$command" | sed -n '/^helm/s/$/ --no-hooks/p' | bash -ex
 	done
 	helm get hooks my | kubectl create --dry-run=server -f -
 	[ "$(kubectl get statefulset my-cairn -o jsonpath='{.spec.replicas}')" = 4 ]
