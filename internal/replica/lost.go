@@ -15,7 +15,7 @@ const emptyAfterTicks = 3
 type emptyCommand struct{}
 
 // numbering is what a follower knows about the proposals that it has sent to leaders. A leader
-// accepts them only in the order of their numbers: see docs/decisions/0024.
+// accepts them only in the order of their numbers: see docs/decisions/0006.
 type numbering struct {
 	last    uint64          // the number of the last proposal
 	applied appliedProposal // the last proposal that has had its effect

@@ -77,7 +77,7 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 	time.Sleep(500 * time.Millisecond)
 	s.lab.plug(lead)
 	wg.Wait()
-	// A member that starts gives a lease without a checkpoint its full TTL (decision 2).
+	// A member that starts gives a lease without a checkpoint its full TTL (decision 8).
 	var renewedByStart time.Duration
 	if s.Leader() == restarted {
 		renewedByStart = restartedAt
