@@ -67,9 +67,16 @@ func reference() string {
 	}
 	b.WriteString("\n## Former names\n\n" +
 		"These names still work. The log has a warning with the new name.\n\n| former name | new name |\n| --- | --- |\n")
+	var prefixed []*option
 	for _, o := range withEffect(options, renamed) {
+		if o.name == "experimental-"+o.successor {
+			prefixed = append(prefixed, o)
+			continue
+		}
 		fmt.Fprintf(&b, "| `--%s` | `--%s` |\n", o.name, o.successor)
 	}
+	fmt.Fprintf(&b, "| `%s` | the same without `experimental-` |\n",
+		strings.Join(names(prefixed), "`, `"))
 	b.WriteString("\nOptions of the first versions of etcd are ignored with a warning: `" +
 		strings.Join(names(withEffect(options, historic)), "`, `") + "`.\n")
 	return b.String()
