@@ -1,0 +1,96 @@
+//go:build e2e
+
+package docs
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/base/ports"
+)
+
+func TestCommandsOfTheAuthGuide(t *testing.T) {
+	t.Parallel()
+	sh, steps := onLoopback(t, "guide/auth.md", 2)
+	sh(inBackground("server", `cairn --listen-peer-urls http://127.0.0.1:2380 \
+		--listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379`))
+	sh(serves("server") + steps[0] + steps[1])
+	require.Contains(t, sh("etcdctl --user ann:secret get app/color"), "blue")
+	require.Contains(t, sh("! etcdctl --user ann:secret put other v"), "permission denied")
+	require.Contains(t, sh("! etcdctl get app/color"), "user name is empty")
+}
+
+func TestCommandsOfTheTLSGuide(t *testing.T) {
+	t.Parallel()
+	sh, steps := onLoopback(t, "guide/tls.md", 5)
+	sh(steps[0] + "export ETCD_LISTEN_PEER_URLS=http://127.0.0.1:2380\n" +
+		"export ETCD_CLUSTER_SECRET_FILE=cluster.secret\n" + inBackground("server", steps[1]))
+	require.Contains(t, sh(serves("server")+steps[2]), "OK")
+
+	sh, steps = onLoopback(t, "guide/tls.md", 5)
+	sh(`cairn cluster new pki --member m=10.0.0.1
+		pair() { cp pki/$1.crt $2.pem; cp pki/$1.key $2-key.pem; }
+		pair m/server server; pair m/peer peer; pair clients/root/client me
+		cp pki/ca/ca.crt clients-ca.pem; cp pki/ca/ca.crt servers-ca.pem
+		cp pki/ca/peer-ca.crt peers-ca.pem`)
+	sh(inBackground("server", steps[3]) + serves("server") + steps[4])
+	const health = "curl -s --noproxy '*' --cacert servers-ca.pem https://10.0.0.1:2379/health"
+	require.Contains(t, sh(health+" --cert me.pem --key me-key.pem"), `"true"`)
+	sh("! " + health)
+}
+
+func TestCommandsOfTheClusterGuide(t *testing.T) {
+	t.Parallel()
+	sh, steps := onLoopback(t, "guide/cluster.md", 5)
+	start := strings.SplitAfterN(steps[0], "\n", 3) // the member, the cluster, the command
+	sh(inBackground("a", steps[0]))
+	sh(inBackground("b", "NAME=b IP=10.0.0.2 STATE=new\n"+start[1]+start[2]))
+	sh(inBackground("c", "NAME=c IP=10.0.0.3 STATE=new\n"+start[1]+start[2]))
+	sh(serves("a") + serves("b") + serves("c") + steps[1])
+
+	join := func(step, name, ip string) string {
+		return sh(inBackground("add-"+name, step) + "change=$!\n" +
+			until("grep -q ^ETCD_INITIAL_CLUSTER= add-"+name) +
+			"eval $(sed -n s/^ETCD_INITIAL_CLUSTER=/CLUSTER=/p add-" + name + ")\n" +
+			inBackground(name, "NAME="+name+" IP="+ip+" STATE=existing\n"+start[2]) +
+			"wait $change\n" + until("cairn member list | grep -q ', "+name+",.*false'") +
+			"cairn member list")
+	}
+	// Members count as healthy only after 5 s. Until then, the cluster refuses changes.
+	require.Equal(t, 4, strings.Count(join(until(steps[2]), "d", "10.0.0.4"), ", started,"))
+	require.NotContains(t, join(steps[3], "e", "10.0.0.5"), ", d,")
+	sh(until(steps[4]))
+	require.Equal(t, 3, strings.Count(sh("cairn member list"), ", started,"))
+}
+
+// onLoopback returns the n blocks of a page, and a shell that replaces the page's machines and
+// ports by loopback addresses and free ports.
+func onLoopback(t *testing.T, page string, n int) (sh func(string) string, steps []string) {
+	for _, b := range readBlocks(t, page) {
+		steps = append(steps, b.text)
+	}
+	require.Len(t, steps, n)
+	port, err := ports.Block(2)
+	require.NoError(t, err)
+	here := strings.NewReplacer("10.0.0.", "127.0.0.",
+		":2379", ":"+strconv.Itoa(port), ":2380", ":"+strconv.Itoa(port+1))
+	run := shellIn(t, t.TempDir())
+	run("ln -s cairn etcdctl")
+	return func(script string) string {
+		t.Helper()
+		return run(here.Replace("export ETCDCTL_ENDPOINTS=127.0.0.1:2379\n" + script))
+	}, steps
+}
+
+func inBackground(log, script string) string {
+	return ": >" + log + "; {\n" + script + "\n} >" + log + " 2>&1 &\n"
+}
+
+func until(condition string) string {
+	return "until " + strings.TrimSpace(condition) + "; do kill -0 $PPID; sleep 0.1; done\n"
+}
+
+func serves(log string) string { return until("grep -q 'ready to serve' " + log) }
