@@ -1,5 +1,5 @@
 # The names and the meaning of these values are those of Bitnami's chart of etcd, so your values file
-# works here, too. docs/guide/install.md lists the differences.
+# works here, too. docs/guide/kubernetes.md lists the differences.
 
 global:
   imageRegistry: ""
@@ -28,7 +28,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The number of members. Use 1, 3 or 5. To change it later, see docs/guide/install.md.
+# The number of members. Use 1, 3 or 5. To change it later, see docs/guide/kubernetes.md.
 replicaCount: 1
 # To lower replicaCount by half or more, remove the members first. Then confirm the new number here.
 remainingMembers: 0
