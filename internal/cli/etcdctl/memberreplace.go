@@ -138,7 +138,7 @@ func (r *replacement) run(old string, wait time.Duration, etcd bool) error {
 	if err := r.handOver(added.Member.ID); err != nil {
 		return err
 	}
-	return r.remove()
+	return r.whileUnwell(r.remove) // members that have just joined do not count yet
 }
 
 // handOver prepares the removal of the old member: the new one leads if the old one does, and
