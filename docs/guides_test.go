@@ -56,7 +56,8 @@ func TestCommandsOfTheClusterGuide(t *testing.T) {
 			until("grep -q ^ETCD_INITIAL_CLUSTER= add-"+name) +
 			"eval $(sed -n s/^ETCD_INITIAL_CLUSTER=/CLUSTER=/p add-" + name + ")\n" +
 			inBackground(name, "NAME="+name+" IP="+ip+" STATE=existing\n"+start[2]) +
-			"wait $change\n" + until("cairn member list | grep -q ', "+name+",.*false'") +
+			"wait $change || { cat add-*; exit 1; }\n" +
+			until("cairn member list | grep -q ', "+name+",.*false'") +
 			"cairn member list")
 	}
 	// Members count as healthy only after 5 s. Until then, the cluster refuses changes.
