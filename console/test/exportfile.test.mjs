@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { load } from "./load.mjs";
 
@@ -22,4 +23,11 @@ test("a wrong line is named", () => {
     assert.throws(() => readExport(Buffer.from(`${a}\r\n${line}`)), /Line 2 /);
   }
   assert.throws(() => readExport(Buffer.from("\n")), /not an export/);
+});
+
+test("dumps are read, but not a cut one or plain text", () => {
+  const dump = (n) => readFileSync(new URL(`../../internal/cli/cairnctl/testdata/dump${n}.jsonl`, import.meta.url));
+  assert.deepEqual(readExport(dump(2)), readExport(dump(1)));
+  assert.throws(() => readExport(dump(2).subarray(0, dump(2).indexOf("\n"))), /last line/);
+  assert.throws(() => readExport(Buffer.from('{"key":"/app/tls","value":"true"}')), /plain text/);
 });

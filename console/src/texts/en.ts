@@ -283,6 +283,8 @@ export const en = {
   importedBut: (n: string, left: string) =>
     `${counted(n, "key")} imported. ${counted(left, "existing key stays", "existing keys stay")}.`,
   notAnExport: "This file is not an export of keys.",
+  cutDump: "The first or last line of this dump is missing. Copy it again, or use cairn load --partial.",
+  plainExportLine: (line: number) => `Line ${line} may be plain text, not base64. Use cairn load --encoding.`,
   badExportLine: (line: number) => `Line ${line} is not JSON with key and value in base64. Nothing was imported.`,
   jobTitle: (verb: string, prefix: string) => `${verb}: ${prefix}`,
   newPrefix: "New prefix",

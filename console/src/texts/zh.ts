@@ -280,6 +280,8 @@ export const zh: Texts = {
   importText: "已存在的键保持不变。",
   importedBut: (count, left) => `已导入 ${count} 个键；${left} 个键已存在，保持不变。`,
   notAnExport: "该文件不是导出的键。",
+  cutDump: "该导出文件缺少第一行或最后一行。请重新复制，或使用 cairn load --partial。",
+  plainExportLine: (line) => `第 ${line} 行可能是纯文本而不是 base64。请使用 cairn load --encoding。`,
   badExportLine: (line) => `第 ${line} 行不是键和值均为 base64 的 JSON。未导入任何内容。`,
   jobTitle: (verb, prefix) => `${verb}：${prefix}`,
   newPrefix: "新前缀",
