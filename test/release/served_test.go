@@ -74,10 +74,10 @@ var paths = map[string]string{
 	"/v3/cluster/member/": "add remove update list promote",
 	"/v3/maintenance/": "alarm status defragment hash hashkv snapshot transfer-leadership " +
 		"downgrade",
-	"/v3/auth/":          "enable disable status authenticate",
-	"/v3/auth/user/":     "add get list delete changepw grant revoke",
-	"/v3/auth/role/":     "add get list delete grant revoke",
-	"/cairn/v1/limits/":  "set remove list",
+	"/v3/auth/":         "enable disable status authenticate",
+	"/v3/auth/user/":    "add get list delete changepw grant revoke",
+	"/v3/auth/role/":    "add get list delete grant revoke",
+	"/cairn/v1/limits/": "set remove list",
 	"/cairn/v1/inspect/": "cluster tree keys search history watchers leases events access audit " +
 		"locks services",
 }
