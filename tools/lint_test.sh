@@ -22,7 +22,7 @@ fails() {
 mkdir -p .ci tools console/src other
 sed 's/^vetted=.*/vetted=(.)/' "$root/tools/lint.sh" >tools/lint.sh
 chmod +x tools/lint.sh
-cp "$root/.golangci.yml" .
+cp -r "$root"/{.golangci.yml,.github} .
 cp "$root"/console/{biome,tsconfig}.json console
 ln -s "$root/console/node_modules" console
 printf 'module p\n\ngo 1.26\n' | tee go.mod | sed 's/ p$/ other/' >other/go.mod
