@@ -78,7 +78,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     v.missing
       ? [
           `已失去多数派，这些成员没有响应：${v.missing}`,
-          "请启动它们，或修复网络。只有确定它们永久丢失时，才按 docs/guide/cluster.md 使用 --force-new-cluster。",
+          "请启动它们，或修复网络。只有确定它们永久丢失时，才按 docs/guide/recovery.md 使用 --force-new-cluster。",
         ]
       : ["没有 Leader", "可能正在选主，请十秒后再看。如果持续存在，该成员的日志会说明它无法连接谁。"],
   "not-applied": (v) => [`还有 ${v.entries} 条已提交的日志尚未执行`, "请检查处理器或磁盘是否过载。"],
@@ -118,7 +118,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   ],
   "several-histories": (v) => [
     `各成员的历史不同，彼此不交换日志：${v.histories}`,
-    "不要删除任何数据：每一份都可能是唯一的副本。请选定正确的数据，再按 docs/guide/cluster.md 操作。",
+    "不要删除任何数据：每一份都可能是唯一的副本。请选定正确的数据，再按 docs/guide/recovery.md 操作。",
   ],
   "several-member-lists": (v) => [
     `各成员的成员列表不一致：${v.lists}`,
@@ -126,7 +126,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   ],
   "older-copy": (v) => [
     `数据是较旧的副本，在联系上 ${v.awaited} 之前不参与投票`,
-    "请启动所有投票成员。如果有成员永久丢失，请参阅 docs/guide/cluster.md。",
+    "请启动所有投票成员。如果有成员永久丢失，请参阅 docs/guide/recovery.md。",
   ],
   moved: (v) => [
     `实际的 peer 地址是 ${v.actual}，但成员列表中是 ${v.listed}`,
