@@ -13,6 +13,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 	"github.com/cairn-kv/cairn/internal/wire/requestid"
 )
 
@@ -104,7 +105,7 @@ func outcomeUnknown(err error) bool {
 // error of an earlier attempt that may have taken effect, or nil. The refusal of a repeat says
 // nothing about that attempt.
 func callError(err, unknown error) error {
-	if unknown == nil || outcomeUnknown(err) ||
+	if unknown == nil || outcomeUnknown(err) && !refusal.Is(err) ||
 		status.Convert(err).Message() == requestid.AnswerLost {
 		return err
 	}

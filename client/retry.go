@@ -172,7 +172,12 @@ func (c *Client) unaryRetry(
 	patient := c.servers.await(ctx)
 	defer func() { c.servers.ended(patient, err) }()
 	for attempt := range int(c.cfg.MaxUnaryRetries) {
-		if c.backoff(ctx, attempt, quorum) != nil {
+		step := attempt
+		if attempt > quorum && refusal.Is(err) {
+			// The pause does not grow: a sick member serves a call that keeps coming back.
+			step = quorum + attempt%quorum
+		}
+		if c.backoff(ctx, step, quorum) != nil {
 			break // the last error says more than the end of the context
 		}
 		sent, round := false, uint64(0)

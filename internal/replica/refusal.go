@@ -52,7 +52,7 @@ func (r *Replica) releaseCallers(now time.Duration, h wire.Health) {
 	r.release(wire.Redirect(h.Cause.Text()), func(t *Ticket) bool {
 		return t.caller() == wire.CallerRetries
 	})
-	if h.Stage == wire.StageOverdue && h.Cause != wire.CauseBehind && measured(h.Cause) {
+	if h.Unresponsive() && measured(h.Cause) {
 		r.release(wire.Unavailable(h.Cause.Text()), func(t *Ticket) bool {
 			return now-t.Since >= r.electionTimeout() && t.caller() == wire.CallerUnknown
 		})

@@ -9,7 +9,7 @@ import (
 
 // These times are in election timeouts. See docs/decisions/0037.
 const (
-	behindAfter   = 3  // without progress, or with too many entries to apply
+	behindAfter   = 3  // with too many entries to apply
 	relapseWithin = 10 // after a recovery
 	recoverFor    = 2  // after a relapse
 )
@@ -18,6 +18,7 @@ const (
 type serving struct {
 	health       wire.Health
 	sickSince    time.Duration
+	sickTerm     uint64 // when the sickness began
 	wellSince    time.Duration
 	relapseUntil time.Duration
 	ticks        int // of the node, at the last decision
@@ -25,6 +26,7 @@ type serving struct {
 	logLate     bool
 	writeTicks  int // since a write of the log has ended
 	behindTicks int
+	stuckTicks  int
 	applied     uint64 // at the last tick
 }
 
@@ -71,7 +73,9 @@ func (r *Replica) cause() wire.Cause {
 		return wire.CauseNoQuorum
 	case s.logLate:
 		return wire.CauseLateLog
-	case s.behindTicks > behindAfter*r.cfg.ElectionTicks:
+	case s.behindTicks > behindAfter*r.cfg.ElectionTicks,
+		// One large entry can take seconds, on all members alike.
+		time.Duration(s.stuckTicks)*r.cfg.Tick > r.cfg.RequestTimeout:
 		return wire.CauseBehind
 	}
 	return 0
@@ -84,7 +88,7 @@ func (r *Replica) nextHealth(now time.Duration, cause wire.Cause) wire.Health {
 	old := s.health
 	if cause != 0 {
 		if !old.Sick() {
-			s.sickSince = now
+			s.sickSince, s.sickTerm = now, r.appliedTerm
 		}
 		switch lasts := now - s.sickSince; {
 		case lasts >= r.cfg.RequestTimeout:
@@ -96,7 +100,9 @@ func (r *Replica) nextHealth(now time.Duration, cause wire.Cause) wire.Health {
 	}
 	recovering := old.Stage == wire.StageRecovering && now-s.wellSince < recoverFor*timeout
 	if old.Sick() && measured(old.Cause) {
-		recovering = s.sickSince < s.relapseUntil
+		// After an election, or on a leader, the other members are no better.
+		elected := old.Cause == wire.CauseNoQuorum && r.node.Term() != s.sickTerm
+		recovering = s.sickSince < s.relapseUntil && !elected && r.leadTerm == 0
 		s.wellSince, s.relapseUntil = now, now+relapseWithin*timeout
 	}
 	if recovering && !r.members.onlyVoter {
@@ -123,7 +129,10 @@ func (r *Replica) measureProgress(now time.Duration) {
 	waitsForLog := len(r.writes) > 0 && applied >= r.node.LastAppended()
 	stuck := commit > applied && applied == s.applied && !waitsForLog
 	far := commit > applied+r.shared.applyGap && r.leadTerm == 0
-	if s.behindTicks++; !stuck && !far {
+	if s.stuckTicks++; !stuck {
+		s.stuckTicks = 0
+	}
+	if s.behindTicks++; !far {
 		s.behindTicks = 0
 	}
 	s.applied = applied

@@ -86,6 +86,7 @@ type Stream struct {
 	charged  int64         // to the quota
 	control  []*wire.Frame // responses to requests that wait to be sent
 	progress bool          // the client has asked for progress
+	leaving  bool          // see ProgressOfEach
 	// While delivering is set, Round sends changes. delivered is the revision up to which it has
 	// sent all of them before.
 	delivering bool
@@ -211,9 +212,13 @@ func (s *Stream) Round() (more bool, err error) {
 		s.endWatchers(rev)
 	}
 	s.delivering = true
-	control, progress := s.control, s.progress
-	s.control, s.progress = nil, false
+	control, progress, leaving := s.control, s.progress, s.leaving
+	s.control, s.progress, s.leaving = nil, false, false
 	s.behind, s.arriving = append(s.behind, s.arriving...), nil
+	var told []*watcher // this round confirms their creation
+	if leaving {
+		told = slices.Collect(maps.Values(s.watchers))
+	}
 	s.space.Broadcast()
 	s.mu.Unlock()
 
@@ -241,7 +246,13 @@ func (s *Stream) Round() (more bool, err error) {
 	clear(s.last.Bufs) // an idle stream must not hold events
 	s.mu.Lock()
 	s.delivering, s.delivered = false, rev
+	told = slices.DeleteFunc(told, func(w *watcher) bool { return !w.reached(rev) })
 	s.mu.Unlock()
+	for _, w := range told {
+		if err := s.cfg.Send(s.response(rev, w.id, 0, payload{})); err != nil {
+			return false, err
+		}
+	}
 	if progress && s.allSynced(rev) {
 		if err := s.cfg.Send(s.response(rev, progressID, 0, payload{})); err != nil {
 			return false, err

@@ -18,6 +18,10 @@ type Health struct {
 // Sick reports whether the member cannot serve now.
 func (h Health) Sick() bool { return h.Stage >= StageSick }
 
+// Unresponsive reports whether clients that may not retry should leave, too. A member that is
+// behind still answers them, though late.
+func (h Health) Unresponsive() bool { return h.Stage == StageOverdue && h.Cause != CauseBehind }
+
 // Stage is for how long a member could not serve. Each stage sends more clients away.
 type Stage uint8
 

@@ -86,9 +86,9 @@ func TestAnIdleFollowerNoticesThatNobodyHearsIt(t *testing.T) {
 func TestAMemberThatAppliesNothingIsBehind(t *testing.T) {
 	s := suspicious(t, 1, redirecting)
 	m := s.follower(t)
-	m.applyAt = s.w.now + 5*time.Second
+	m.applyAt = s.w.now + 9*time.Second
 	s.keepWriting()
-	s.run(4 * time.Second)
+	s.run(8 * time.Second)
 	require.Equal(t, wire.CauseBehind, m.health().Cause)
 	s.run(3 * time.Second)
 	require.False(t, s.anySick(nil))
@@ -99,6 +99,11 @@ func TestAHealthyClusterSendsNobodyAway(t *testing.T) {
 		"slow disks":   func(s *system) { s.plan.syncTime = 1200 * time.Millisecond },
 		"slow network": func(s *system) { s.net.slow = 80 * time.Millisecond },
 		"a failover":   func(s *system) { s.leader().pause(time.Minute) },
+		"a large entry": func(s *system) {
+			for _, m := range s.members {
+				m.applyAt = s.w.now + 5*time.Second
+			}
+		},
 		"a pause of all": func(s *system) {
 			for _, m := range s.members {
 				m.pause(800 * time.Millisecond)

@@ -85,10 +85,10 @@ func isLockMethod(method string) bool {
 	return strings.HasPrefix(method, "/v3lockpb.") || strings.HasPrefix(method, "/v3electionpb.")
 }
 
-// callKey is the same for all attempts of a call on one connection.
+// callKey is the same for all attempts of a call. They may use several connections.
 type callKey struct {
-	connection connection
-	host       string // alone, for the connections of a host
+	connection connection // only of a stream, in place of host
+	host       string
 	method     string
 	request    uint64 // a hash
 	deadline   int64
@@ -149,8 +149,14 @@ func (r *refusedCalls) clear() {
 
 var requestSeed = maphash.MakeSeed()
 
+func hostOf(ctx context.Context) string {
+	from, _ := access.Source(ctx)
+	host, _, _ := net.SplitHostPort(from) // all Unix sockets count as one host
+	return host
+}
+
 func keyOf(ctx context.Context, method string, req any) callKey {
-	key := callKey{connection: connectionOf(ctx), method: method}
+	key := callKey{host: hostOf(ctx), method: method}
 	if r, ok := req.(*raw); ok {
 		key.request = maphash.Bytes(requestSeed, r.b)
 	}
@@ -187,7 +193,7 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	if !wire.IsRefusal(err) {
 		return resp, err
 	}
-	if count == reconnectAfter {
+	if count%reconnectAfter == 0 {
 		g.askToReconnect(ctx)
 	}
 	if count == before.count {
@@ -235,13 +241,12 @@ func loginError(method string, err error) error {
 // askToReconnect lets the calls of a connection finish, while its client opens a new one. If the
 // client has come back since this member fell sick, its host gets only a few more tries.
 func (g *interceptor) askToReconnect(ctx context.Context) {
-	from, gateway := access.Source(ctx)
+	_, gateway := access.Source(ctx)
 	call := rpc.CallOf(ctx)
 	if call == nil || gateway || call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor())) {
 		return
 	}
-	var key callKey
-	key.host, _, _ = net.SplitHostPort(from) // all Unix sockets count as one host
+	key := callKey{host: hostOf(ctx)}
 	if n := g.reconnected.get(key).count; n < moreReconnects && call.DrainIfOlder(0) {
 		g.reconnected.set(key, n+1)
 	}

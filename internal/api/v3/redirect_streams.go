@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -18,6 +19,8 @@ const (
 	firstHold     = 10 * time.Millisecond
 	holdDoublings = 7
 	forgetStream  = 2 * time.Second
+	// A proxy such as nginx opens a new connection for each attempt.
+	newConnection = 10 * time.Millisecond
 	// progressWithin is the time that a watch gets to send its revision before it ends.
 	progressWithin = 50 * time.Millisecond
 )
@@ -48,7 +51,7 @@ func (s *movableStream) mustMove(h wire.Health) bool {
 	case s.retries || h.Cause == wire.CauseCorrupt:
 		return h.Stage >= wire.StageLasting
 	}
-	return h.Stage == wire.StageOverdue
+	return h.Unresponsive()
 }
 
 // movableStreams are the open streams that a sick member ends.
@@ -128,6 +131,9 @@ func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 		return nil
 	}
 	key := callKey{connection: connectionOf(ctx), method: method}
+	if call := rpc.CallOf(ctx); call != nil && call.ConnectionAge() < newConnection {
+		key = callKey{host: hostOf(ctx), method: method}
+	}
 	count := g.movable.refused.get(key).count
 	if count >= holdDoublings {
 		return nil

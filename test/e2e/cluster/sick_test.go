@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -53,6 +54,11 @@ func TestClientsLeaveACorruptMember(t *testing.T) {
 			require.NoError(t, err)
 			_, err = one.Put(ctx, "k", "")
 			require.ErrorIs(t, err, rpctypes.ErrCorrupt, "a client with one endpoint")
+			own, err := client.New(client.Config{Endpoints: []string{sick.URL()}})
+			require.NoError(t, err)
+			defer func() { _ = own.Close() }()
+			_, err = own.Put(ctx, "k", "")
+			require.ErrorIs(t, err, rpctypes.ErrCorrupt, "cairn's client with one endpoint")
 
 			failed := 0
 			for i := range 30 {
@@ -78,6 +84,7 @@ func TestAClientWithOneEndpointOutlastsALostQuorum(t *testing.T) {
 	ctx, m := process.Within(t, 2*process.Patience), g.Followers()[0]
 	c := m.Connect()
 	idle, needsLeader := c.Watch(ctx, "k"), c.Watch(clientv3.WithRequireLeader(ctx), "k")
+	c.Watch(ctx, "k", clientv3.WithRev(100)) // shares the stream, and may get no progress
 	for range 3 {
 		_, err := c.Put(ctx, "other", "")
 		require.NoError(t, err)
