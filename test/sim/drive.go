@@ -156,6 +156,8 @@ func (m *member) observe(e replica.Event) {
 			m.s.rep.Elections++
 			clear(m.asked)
 		}
+	case *replica.TransferStarted:
+		m.s.handovers++
 	case *replica.LeaderSuspected:
 		m.s.rep.Suspicions++
 		m.graceFrom = m.w.now + m.takes(electionTicks*tick-e.Silence)
