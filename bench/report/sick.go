@@ -9,13 +9,15 @@ type SickRun struct {
 
 // SickRow is what a client has seen during one fault.
 type SickRow struct {
-	Fault       string
-	Etcd, Cairn SickSample
+	Fault string
+	Etcd  SickSample
+	Cairn SickSample
 }
 
 // SickSample belongs to one cluster.
 type SickSample struct {
-	Calls, Failed int
-	WatchSeconds  float64 // the longest time from the response to a put until its event
-	LeasesLost    int
+	Calls        int
+	Failed       int
+	WatchSeconds float64 // the longest time from the response to a put until its event
+	LeasesLost   int
 }

@@ -51,7 +51,10 @@ type write struct {
 }
 
 // pace is the longest recent time that a quorum has needed for a write.
-type pace struct{ took, until time.Duration }
+type pace struct {
+	took  time.Duration
+	until time.Duration
+}
 
 func (p *pace) measure(now time.Duration, writes []write) {
 	if now >= p.until {

@@ -31,7 +31,10 @@ type serving struct {
 }
 
 // HealthChanged tells that this member sends more or fewer clients away.
-type HealthChanged struct{ From, To wire.Health }
+type HealthChanged struct {
+	From wire.Health
+	To   wire.Health
+}
 
 func (e *HealthChanged) String() string {
 	type plain HealthChanged

@@ -48,7 +48,10 @@ const (
 	LastCause = CauseBehind
 )
 
-var causes = [...]struct{ label, text string }{
+var causes = [...]struct {
+	label string
+	text  string
+}{
 	{"none", ""},
 	CauseCorrupt:     {"corrupt", "it has the alarm CORRUPT"},
 	CauseCannotWrite: {"cannot_write", "it cannot write to its disk"},

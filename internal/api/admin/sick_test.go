@@ -27,6 +27,7 @@ func TestOnlyABrokenMemberNeedsARestart(t *testing.T) {
 		{broken: errors.New("input/output error")}:                                    {503, 503},
 	} {
 		s := newSite(t, apitest.NewMember(t), func(c *Config) { c.Health = member })
-		require.Equal(t, want, []int{s.do("GET", "/livez").Code, s.do("GET", "/readyz").Code}, member)
+		got := []int{s.do("GET", "/livez").Code, s.do("GET", "/readyz").Code}
+		require.Equal(t, want, got, member)
 	}
 }

@@ -26,6 +26,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -209,6 +210,12 @@ func (p *Proxy) message(w http.ResponseWriter, r *http.Request, status int, why,
 	_, _ = w.Write(b)
 }
 
+// During a slow election, all members refuse. A write goes round until they have a leader.
+const (
+	refusedRounds = 30
+	roundTime     = 100 * time.Millisecond
+)
+
 // transport sends a request to the first endpoint that can be reached and can serve. If all are
 // sick, the request waits at one of them.
 type transport struct{ *Proxy }
@@ -219,10 +226,14 @@ func (p transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errNone
 	}
 	body := r.GetBody
-	all := len(turn)
+	all, rounds := len(turn), refusedRounds
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		rounds = 1 // a sick member can answer most reads
+	}
+	asking := all * rounds // attempts that a member may refuse
 	for i := 0; i < len(turn); i++ {
 		e, q := turn[i], r.Clone(r.Context())
-		if q.Header.Del(wire.RetryHeader); i < all && all > 1 {
+		if q.Header.Del(wire.RetryHeader); i < asking && all > 1 {
 			q.Header.Set(wire.RetryHeader, "1")
 		}
 		q.URL.Scheme, q.URL.Host, q.Host = e.url.Scheme, e.url.Host, e.url.Host
@@ -232,10 +243,12 @@ func (p transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		resp, err := p.transport.RoundTrip(q)
 		switch {
-		case err == nil && i < all && resp.Header.Get(wire.RefusedHeader) != "":
+		case err == nil && i < asking && resp.Header.Get(wire.RefusedHeader) != "":
 			_, _ = io.CopyN(io.Discard, resp.Body, maxBody) // keeps the connection
 			_ = resp.Body.Close()
-			turn = append(slices.Clip(turn), e)
+			if turn = append(slices.Clip(turn), e); i >= all {
+				_ = clock.Sleep(r.Context(), roundTime/time.Duration(all)) // or the next one fails
+			}
 			continue
 		case err == nil:
 			return resp, nil

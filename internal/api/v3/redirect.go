@@ -36,7 +36,7 @@ const (
 	// clientPause between them.
 	clientAttempts = 100
 	clientPause    = 20 * time.Millisecond
-	// After reconnectAfter refusals of a call, its client is asked to connect again: a load balancer
+	// After reconnectAfter refusals of a call, its client is asked to reconnect: a load balancer
 	// may then choose another member. After stayAfter refusals, the call is not refused any more.
 	reconnectAfter = 3
 	stayAfter      = 12

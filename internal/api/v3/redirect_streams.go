@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// A sick member refuses a new stream after firstHold. The time doubles whenever the client comes
+	// A sick member refuses a new stream after firstHold. The time doubles when the client comes
 	// back within forgetStream. After holdDoublings, the client has no better endpoint.
 	firstHold     = 10 * time.Millisecond
 	holdDoublings = 7

@@ -121,7 +121,7 @@ func (s *scene) see(w clientv3.WatchChan) {
 		require.NoError(s.t, r.Err())
 		require.True(s.t, open)
 		for _, e := range r.Events {
-			require.Equal(s.t, fmt.Sprint(next), string(e.Kv.Value))
+			require.Equal(s.t, fmt.Sprint(next%puts), string(e.Kv.Value))
 			next++
 		}
 	}

@@ -40,16 +40,17 @@ var calls = map[string]any{
 	"Lease/LeaseLeases":               &pb.LeaseLeasesRequest{},
 	"Cluster/MemberList":              &pb.MemberListRequest{},
 	"Cluster/MemberList linearizable": &pb.MemberListRequest{Linearizable: true},
-	"Cluster/MemberAdd":               &pb.MemberAddRequest{PeerURLs: []string{"http://127.0.0.1:1"}},
-	"Maintenance/Status":              &pb.StatusRequest{},
-	"Maintenance/Alarm":               &pb.AlarmRequest{},
-	"Maintenance/HashKV":              &pb.HashKVRequest{},
-	"Maintenance/Defragment":          &pb.DefragmentRequest{},
-	"Maintenance/MoveLeader":          &pb.MoveLeaderRequest{TargetID: 1},
-	"Auth/AuthStatus":                 &pb.AuthStatusRequest{},
-	"Auth/Authenticate":               &pb.AuthenticateRequest{Name: "u"},
-	"Auth/RoleAdd":                    &pb.AuthRoleAddRequest{Name: "r"},
-	"Auth/UserList":                   &pb.AuthUserListRequest{},
+	"Cluster/MemberAdd": &pb.MemberAddRequest{
+		PeerURLs: []string{"http://127.0.0.1:1"}},
+	"Maintenance/Status":     &pb.StatusRequest{},
+	"Maintenance/Alarm":      &pb.AlarmRequest{},
+	"Maintenance/HashKV":     &pb.HashKVRequest{},
+	"Maintenance/Defragment": &pb.DefragmentRequest{},
+	"Maintenance/MoveLeader": &pb.MoveLeaderRequest{TargetID: 1},
+	"Auth/AuthStatus":        &pb.AuthStatusRequest{},
+	"Auth/Authenticate":      &pb.AuthenticateRequest{Name: "u"},
+	"Auth/RoleAdd":           &pb.AuthRoleAddRequest{Name: "r"},
+	"Auth/UserList":          &pb.AuthUserListRequest{},
 }
 
 // errorsWithoutLeader makes each call once on an isolated member.
