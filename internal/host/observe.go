@@ -103,7 +103,8 @@ func (h *Host) observe(e replica.Event) {
 		h.noteOlderCopy(e)
 	case *replica.HistoryDiffers:
 		log.Error("a member has another history, so the two exchange no entries: run `cairn doctor`",
-			"remote-peer-id", e.Member.String(), "local", e.Own.String(), "remote", e.Other.String())
+			"remote-peer-id", e.Member.String(),
+			"local", e.Own.String(), "remote", e.Other.String())
 	case *replica.Left:
 		h.leave()
 	}

@@ -37,7 +37,7 @@ type Witnesses struct {
 // hearing is the questioning of one member. Its goroutine ends when that member is removed.
 type hearing struct {
 	wake    signal
-	heard   chan struct{}                    // closed when the replica may get the messages of the member
+	heard   chan struct{}                    // closed when the replica may get its messages
 	release func()                           // closes heard
 	foreign atomic.Pointer[history.Position] // see OtherHistory
 }
