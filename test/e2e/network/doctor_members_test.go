@@ -130,9 +130,17 @@ var memberFailures = []failure{{
 		old, err := release.Build("bc8fa494")
 		require.NoError(p.t, err)
 		m := p.plan(3)
-		m.Program = old
+		for _, each := range p.Members {
+			each.Program = old
+		}
 		p.Start()
-		return func() { useTodaysProgram(m) }
+		for _, other := range p.Others(m) {
+			useTodaysProgram(other)
+		}
+		return func() {
+			useTodaysProgram(m)
+			p.do("upgrade", "finish")
+		}
 	},
 }, {
 	name: "member that never started", code: "not-started", severe: true,
