@@ -120,10 +120,6 @@ func TestInspectPermissions(t *testing.T) {
 	}
 	_, err = c.Put(ctx, "secret/leased", "value", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
-	for _, key := range []string{"a/1", "secret/1"} {
-		w := c.Watch(t.Context(), key, clientv3.WithCreatedNotify()) // until the end of the test
-		<-w
-	}
 	i := newInspector(t, s)
 
 	// Without users, everybody may see everything.
@@ -163,6 +159,11 @@ func TestInspectPermissions(t *testing.T) {
 		a, err := c.Authenticate(ctx, user, user)
 		require.NoError(t, err)
 		tokens[user] = a.Token
+	}
+	c = s.Connect(func(cfg *clientv3.Config) { cfg.Username, cfg.Password = "root", "root" })
+	for _, key := range []string{"a/1", "secret/1"} {
+		w := c.Watch(t.Context(), key, clientv3.WithCreatedNotify()) // until the end of the test
+		<-w
 	}
 
 	const refused = "refused"

@@ -320,6 +320,10 @@ func (t *loadTable) inspect() {
 			access.InspectPath+strings.ToLower(method)).add(name, q, o)
 	}
 	keys := prefixRange("key", 0)
+	for _, method := range []string{"Locks", "Services"} {
+		t.rpc("/cairn.inspect.v1.Coordination/"+method, access.InspectPath+strings.ToLower(method)).
+			add("leased keys", &inspectpb.GroupsRequest{}, outcome{may: "searches are running"})
+	}
 	add("Cluster", "report", &inspectpb.ClusterRequest{}, outcome{})
 	add("Tree", "long keys", &inspectpb.TreeRequest{Prefix: keys.Key}, outcome{})
 	add("Tree", "long prefix", &inspectpb.TreeRequest{Prefix: t.long}, outcome{})
