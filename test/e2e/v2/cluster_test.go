@@ -80,10 +80,14 @@ func TestUnhealthyCluster(t *testing.T) {
 	require.Contains(t, r.out, "failed to check the health of member ")
 
 	others[1].Kill()
-	// the first call waits until the leader gives up its leadership, or until the read times out
 	r = c.run("", "cluster-health")
 	require.Equal(t, 5, r.code, r.out)
 	require.Regexp(t, `member [0-9a-f]+ is unhealthy: got unhealthy result from `+leader.URL(), r.out)
 	require.True(t, strings.HasSuffix(r.out, "cluster is unhealthy\n"), r.out)
-	require.Regexp(t, "^Failed to get leader:  client: etcd cluster is unavailable or misconfigured; error #0: ", c.run("", "--no-sync", "member", "list").err)
+	// The leader reports bad health before it steps down.
+	require.Eventually(t, func() bool {
+		r = c.run("", "--no-sync", "member", "list")
+		return r.code != 0
+	}, process.Patience, poll)
+	require.Regexp(t, "^Failed to get leader:  client: etcd cluster is unavailable or misconfigured; error #0: ", r.err)
 }
