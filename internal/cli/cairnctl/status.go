@@ -78,6 +78,13 @@ func troubleOf(v doctor.Visit) string {
 	return ""
 }
 
+// programOf leaves out the commit of a build between releases, so that a line fits a terminal.
+func programOf(r *doctor.Report) string {
+	short := *r
+	short.Release, _, _ = strings.Cut(r.Release, "+")
+	return short.Program()
+}
+
 const statusRow = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
 
 func (a *app) statusLines(visits []doctor.Visit, finish string) view {
@@ -90,7 +97,7 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 				endpoint = max(endpoint, len(address(v.Endpoint)))
 				if v.Report != nil {
 					name = max(name, len(v.Report.Name))
-					server = max(server, len(v.Report.Program()))
+					server = max(server, len(programOf(v.Report)))
 					newest = max(newest, v.Report.Commit)
 				}
 			}
@@ -117,7 +124,7 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 				}
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
 					cut(address(v.Endpoint), endpoint), role,
-					server, r.Program(), data, fmt.Sprint(behind))
+					server, programOf(r), data, fmt.Sprint(behind))
 				line += state
 				if colour != "" {
 					line = paint(colour, line)
@@ -127,6 +134,9 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 			if _, _, open := doctor.OpenUpgrade(visits); open || doctor.OpenRollback(visits) {
 				t.line("The upgrade is not finished. When you do not want to go back any more, run:")
 				t.line("  %s", finish)
+				if hasArchive(visits) {
+					t.line("%s", olderReaders)
+				}
 			}
 		},
 		json: reportsOf(visits),

@@ -18,7 +18,16 @@ import (
 const finishHelp = `After an upgrade, the cluster keeps the formats of the previous release, so that
 this release can come back. After a move from an older etcd, it also keeps the
 version of that etcd. This command raises both, and so ends the rollback.
-All members must run the same release of cairn, and answer.`
+All members must run the same release of cairn, and answer.
+Upgrade standbys and other readers of the archive first.`
+
+const olderReaders = "Upgrade all standbys: older ones cannot read the archive after the finish."
+
+func hasArchive(visits []doctor.Visit) bool {
+	return slices.ContainsFunc(visits, func(v doctor.Visit) bool {
+		return v.Report != nil && v.Report.Archive != nil
+	})
+}
 
 func (a *app) upgradeCommand() *cobra.Command {
 	return etcdctl.Group("upgrade", "Upgrade related commands", &cobra.Command{
@@ -60,6 +69,9 @@ func (m *migration) finish() error {
 	if version, done := finished(visits); done {
 		m.say("The cluster has version %s already.", version)
 		return nil
+	}
+	if hasArchive(visits) {
+		m.app.note("%s", olderReaders)
 	}
 	endpoint := visits[0].Endpoint
 	for try := range mostLooks {
