@@ -91,6 +91,10 @@ func TestFindings(t *testing.T) {
 		{"ended certificate", func(v []Visit) {
 			v[0].CertEnds = now.Add(-time.Hour)
 		}, "its certificate has expired on", true},
+		{"two lists of members", func(v []Visit) {
+			v[0].Report.Server, v[2].Report.Server = Cairn, Cairn
+			v[2].Report.Members = append(v[2].Report.Members, Member{ID: "4", Learner: true})
+		}, "members disagree on who is a member: [4 (learner), a, b, c]: member c", true},
 		{"two clusters", func(v []Visit) { v[0].Report.Cluster = "d" }, "belong to 2 different clusters", true},
 	} {
 		v := healthy()
