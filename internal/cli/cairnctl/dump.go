@@ -211,6 +211,9 @@ func (a *app) noteLosses(file *dumpReader) {
 	if file.flagged > 0 {
 		a.note("%s had flags in Consul. A loaded key has none.", counted(file.flagged, "key"))
 	}
+	if file.unended < 0 {
+		a.note("The file is only a part of a dump: its first line is missing.")
+	}
 	if file.more {
 		a.note("The get that wrote this file had a --limit, and left keys out.")
 	}

@@ -72,8 +72,8 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 			return fmt.Errorf("line %d: %w", line, explainSyntax(err))
 		}
 	}
-	if r.unended != 0 && !r.partial {
-		return errors.New("the dump is cut short: its first or last line is missing. Copy or " +
+	if r.unended > 0 && !r.partial {
+		return errors.New("the dump is cut short: its last line is missing. Copy or " +
 			"dump it again. If you have removed lines on purpose, add --partial")
 	}
 	if r.skipLeased && !r.tellsLeases {

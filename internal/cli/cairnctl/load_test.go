@@ -167,10 +167,13 @@ func TestEditedAndPartialFilesAreRefused(t *testing.T) {
 		{dump + `{"key":"myAppKey","value":"myValue1"}`, "", `"myAppKey" may be plain text`},
 		{format1 + `{"key":"Yg==","value":"true"}`, "--overwrite", `"true" may be plain text`},
 		{format1, "--skip-leased", "does not tell which keys had a lease"},
-		{tail, "", "--partial"},
 	} {
 		_, stderr := m.run(1, tc[0], strings.TrimSpace("load - "+tc[1]))
 		require.Contains(t, stderr, tc[2])
 		require.Empty(t, m.all())
 	}
+
+	_, stderr := m.run(0, tail, "load -") // only a filter removes the first line
+	require.Contains(t, stderr, "only a part of a dump")
+	require.Equal(t, map[string]string{"b": "1"}, m.all())
 }
