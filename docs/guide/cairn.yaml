@@ -167,6 +167,10 @@
 # Time between two uploads, at most 30s.
 #archive-every: 1000000000 # 1s
 
+# Keep changed and deleted values on this member's disk for so long, such as 24h, so that cairn undo
+# works after a compaction. At most 7d. 0 deletes them.
+#history-keep: 0s
+
 
 # Limits of requests and connections
 # ----------------------------------

@@ -29,8 +29,19 @@ type journalLine struct {
 	Moment     *noted    `json:"moment,omitempty"`
 }
 
-func (l journalLine) appendTo(b []byte) []byte {
-	text, _ := json.Marshal(l) // a line that fails here is skipped like a damaged one
+func (l journalLine) appendTo(b []byte) []byte { return appendChecked(b, l) }
+
+// checked returns the JSON of a line of appendChecked, or nil if the line is damaged.
+func checked(line []byte) []byte {
+	sum, text, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
+	if string(sum) != fmt.Sprintf("%08x", crc32.ChecksumIEEE(text)) {
+		return nil
+	}
+	return text
+}
+
+func appendChecked(b []byte, value any) []byte {
+	text, _ := json.Marshal(value) // a line that fails here is skipped like a damaged one
 	return fmt.Appendf(b, "%08x %s\n", crc32.ChecksumIEEE(text), text)
 }
 
@@ -61,10 +72,8 @@ func renameDurably(from, to string) error {
 // read takes the lines of a file up to the first one that is damaged, or from a later release.
 func (j *journal) read(data []byte, into *moments) {
 	for line := range bytes.Lines(data) {
-		sum, text, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
 		var l journalLine
-		if string(sum) != fmt.Sprintf("%08x", crc32.ChecksumIEEE(text)) ||
-			json.Unmarshal(text, &l) != nil || l.Format > journalFormat {
+		if json.Unmarshal(checked(line), &l) != nil || l.Format > journalFormat {
 			return
 		}
 		j.restorable = cmp.Or(l.Restorable, j.restorable)

@@ -45,3 +45,11 @@ func CheckArchiveKeyFile(name string) error {
 	}
 	return nil
 }
+
+func (c *Config) checkHistoryKeep() error {
+	if keep := c.HistoryKeep; keep != 0 && (keep < time.Minute || keep > 7*24*time.Hour) {
+		return fmt.Errorf("--history-keep must be 0, or from 1m to 7d (set to %v): "+
+			"use --archive for a longer time", keep)
+	}
+	return nil
+}

@@ -172,6 +172,8 @@ type Config struct {
 	AuditLog AuditConfig
 	// Archive configures the archive.
 	Archive ArchiveConfig
+	// HistoryKeep is how long the member keeps changes beyond compaction. 0 turns that off.
+	HistoryKeep time.Duration
 	// Tracing configures traces of gRPC calls.
 	Tracing TracingConfig
 

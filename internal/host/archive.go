@@ -10,13 +10,39 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// This file has what the shipper of the archive needs of a member.
+// This file has what the archive and the local history need of a member.
+
+// LocalHistory keeps changes beyond compaction.
+type LocalHistory interface {
+	// Holds reports whether a compaction should wait before it removes records.
+	Holds(revision int64) bool
+	// Forget is called before a heal replaces the data, and resume after the heal.
+	Forget() (resume func())
+}
+
+func (h *Host) holdsCompaction(revision int64) bool {
+	return h.cfg.LocalHistory != nil && h.cfg.LocalHistory.Holds(revision) || h.hub.Holds(revision)
+}
+
+// CatchUp is Read for the member's own work. Long work does not pause for it, as it does for
+// clients.
+func (h *Host) CatchUp(ctx context.Context) error {
+	if h.shared.CanReadLocally() {
+		return nil
+	}
+	if h.Leader() == 0 {
+		return wire.ErrNoLeader
+	}
+	_, err := h.request(ctx, (*replica.Replica).Read)
+	return err
+}
 
 // indexOldLog keeps the old log of the last run, which may not be in the archive yet.
 func (h *Host) indexOldLog() {

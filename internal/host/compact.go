@@ -84,7 +84,7 @@ type compactor struct {
 	hashed  chan compactHashed
 	result  *machine.KVHash
 	steps   bool
-	held    bool // the first step waits for watchers
+	held    bool // the first step waits for watchers, or for the local history
 	began   time.Time
 	removed int
 	wg      sync.WaitGroup
@@ -118,7 +118,7 @@ func (c *compactor) run() error {
 	}
 	if c.held {
 		_, rev, _ := c.of.Compaction()
-		if c.held = h.hub.Holds(rev); c.held {
+		if c.held = h.holdsCompaction(rev); c.held {
 			return nil
 		}
 	}

@@ -33,6 +33,8 @@ type Config struct {
 	Sessions Sessions
 	// Caller tells who makes a read or a write. Without it, a sick member refuses nobody.
 	Caller func(context.Context) wire.Caller
+	// LocalHistory may be nil.
+	LocalHistory LocalHistory
 
 	DataDir string
 	FS      vfs.FS

@@ -54,9 +54,19 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 	defer h.shared.HoldLog()()
 	heal := replica.NewHeal(replica.HealConfig{ID: h.cfg.MemberID, Leader: h.Leader(),
 		Chunk: replayChunk, Halted: halted, Moves: h.moves}, h.View())
+	var resume func()
+	defer func() {
+		if resume != nil {
+			resume()
+		}
+	}()
 	next := func(err error) {
 		heal.GiveUp(cmp.Or(failed(), ctx.Err()))
 		heal.Next(h.View(), err)
+		if replaces := heal.Step == replica.HealUse || heal.Step == replica.HealInstall; replaces &&
+			resume == nil && h.cfg.LocalHistory != nil {
+			resume = h.cfg.LocalHistory.Forget()
+		}
 	}
 	paused := func() {
 		next(nil)

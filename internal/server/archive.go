@@ -53,7 +53,10 @@ func isInside(path, dir string) bool {
 
 // readyHost leads only when it has published itself. Its log then has a command that tells it from
 // all other logs.
-type readyHost struct{ *host.Host }
+type readyHost struct {
+	*host.Host
+	past *archive.Local
+}
 
 func (h readyHost) ready() bool {
 	select {
@@ -65,8 +68,10 @@ func (h readyHost) ready() bool {
 }
 
 func (h readyHost) IsLeader() bool            { return h.ready() && h.Host.IsLeader() }
-func (h readyHost) HasLeader() bool           { return h.ready() && h.Leader() != 0 }
 func (h readyHost) History() *history.History { return h.View().History }
+
+// HasLeader is false while the member catches up: those entries must not get the present time.
+func (h readyHost) HasLeader() bool { return h.ready() && h.Leader() != 0 && h.past.Current() }
 
 func (s *Server) startShipper(a *archive.Archive) {
 	if a == nil {
@@ -75,7 +80,7 @@ func (s *Server) startShipper(a *archive.Archive) {
 	state := machineConfig(&s.cfg)
 	s.shipper = archive.Start(archive.Config{
 		Archive: a,
-		Member:  readyHost{s.host},
+		Member:  readyHost{s.host, s.past},
 		Every:   s.cfg.Archive.Every,
 		Keep:    s.cfg.Archive.Keep,
 		Version: buildinfo.Read().Short(),

@@ -74,6 +74,7 @@ func (s *Server) open(ctx context.Context) error {
 	s.inspect = s.newInspect()
 	s.rpc.Register(&inspectpb.Inspect_ServiceDesc, s.inspect)
 	s.rpc.Register(&inspectpb.Coordination_ServiceDesc, s.inspect)
+	s.rpc.Register(&inspectpb.Past_ServiceDesc, s.inspect)
 	if n := s.cfg.MetricsPrefixes; n > 0 {
 		s.registry.MustRegister(s.inspect.Metrics(n))
 	}
@@ -237,6 +238,8 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		Others:    s.others,
 		Stores:    s.databases,
 		Witnesses: s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
+
+		LocalHistory: s.newLocalHistory(),
 
 		Moves:       new(s.bootstrapOptions()).Moves,
 		RaiseFormat: cfg.Dir().RaiseFormat,

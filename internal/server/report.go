@@ -29,6 +29,7 @@ func (s *Server) newInspect() *inspect.Server {
 		Left:    s.host.Left,
 		Owners:  s.rpc.Owners(),
 		Audit:   s.audit,
+		Past:    s.past,
 		Samples: s.samples,
 		Name:    s.cfg.ClusterName,
 		Color:   s.cfg.ClusterColor,

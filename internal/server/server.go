@@ -74,10 +74,11 @@ type Server struct {
 	bodies      *listener.Budget // memory of requests that are still arriving
 	readiness   *admin.Readiness
 	shipper     *archive.Shipper // nil without --archive
-	audit       *audit.Log       // nil if there is none
-	tracer      *tracing.Tracer  // nil if calls are not traced
-	olderCopy   cluster.ID       // this member, if its start has found an older copy
-	saving      sync.Mutex       // of saveBeforeHeal
+	past        *archive.Local
+	audit       *audit.Log      // nil if there is none
+	tracer      *tracing.Tracer // nil if calls are not traced
+	olderCopy   cluster.ID      // this member, if its start has found an older copy
+	saving      sync.Mutex      // of saveBeforeHeal
 	move        atomic.Pointer[doctor.Move]
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
@@ -175,6 +176,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.closers.pushErr(s.host.Stop)
+	s.startLocalHistory()
 	s.startShipper(archived)
 	s.peerServing.setHandler(s.peerHandler())
 	s.watchAddress()
@@ -188,6 +190,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	}
 	s.serves, grace = true, s.host.RequestTimeout()
 	s.closers.push(s.host.HandOver)
+	s.noteStart(ctx)
 	s.rpc.SetReady()
 	s.quit = make(chan struct{})
 	s.closers.push(func() { close(s.quit) })

@@ -4,3 +4,4 @@ package inspectpb
 
 //go:generate go run -C ../../../tools ./protogen api/inspect/v1/inspect.proto
 //go:generate go run -C ../../../tools ./protogen api/inspect/v1/coordination.proto
+//go:generate go run -C ../../../tools ./protogen api/inspect/v1/past.proto

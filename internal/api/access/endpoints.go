@@ -175,6 +175,9 @@ var Methods = map[string]Endpoint{
 	inspectpb.Coordination_Locks_FullMethodName:    {Keys, Reads, audit.Read},
 	inspectpb.Coordination_Services_FullMethodName: {Keys, Reads, audit.Read},
 
+	inspectpb.Past_Changes_FullMethodName:  {Keys, Reads, audit.Read},
+	inspectpb.Past_Revision_FullMethodName: {Keys, Reads, audit.Read},
+
 	HealthCheckMethod: {Anyone, Unlimited, audit.Read},
 	HealthListMethod:  {Anyone, Unlimited, audit.Read},
 	HealthWatchMethod: {Anyone, Unlimited, audit.Read},

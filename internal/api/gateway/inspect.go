@@ -15,10 +15,11 @@ import (
 
 const inspectPath = "/cairn/v1/inspect/"
 
-// registerInspect adds a route for each method of the services Inspect and Coordination.
+// registerInspect adds a route for each method of the services Inspect, Coordination and Past.
 func registerInspect(_ context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn) error {
 	return errors.Join(registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_inspect_proto),
-		registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_coordination_proto))
+		registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_coordination_proto),
+		registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_past_proto))
 }
 
 func registerInspectFile(

@@ -260,7 +260,7 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 		next, err := kv.History(wire.Range{}, e.next, to, revisionsAtOnce, false,
 			func(old wire.Change) bool {
 				c := changeOf(&old, 0)
-				c.time = e.s.moments.at(c.revision)
+				c.time = e.s.timeOf(c.revision)
 				add(&c)
 				added = c.revision
 				return true
@@ -278,6 +278,9 @@ func (e *events) batch(ctx context.Context) (*inspectpb.EventBatch, error) {
 	}
 	b.Revision = e.next - 1
 	for _, c := range last {
+		if e.s.cfg.Past != nil && e.s.timeOf(c.revision) == 0 {
+			c.time = 0 // the member has caught up with it
+		}
 		b.Changes = append(b.Changes, &inspectpb.Change{Time: c.time, Revision: c.revision,
 			Key: []byte(c.key), Deleted: c.deleted, Created: c.created, Size: int64(c.size),
 			Lease: c.lease})

@@ -62,7 +62,7 @@ func (s *Server) History(
 		page.More, left = more, left-len(some)
 		for _, v := range some {
 			f := v.KV.Fields()
-			one := &inspectpb.Version{Revision: v.Rev.Main, Time: s.moments.at(v.Rev.Main),
+			one := &inspectpb.Version{Revision: v.Rev.Main, Time: s.timeOf(v.Rev.Main),
 				Deleted: v.KV.IsTombstone(), Size: int64(len(f.Value)), Lease: f.LeaseID,
 				Version: f.Version}
 			if size += len(f.Value); q.Values && size <= maxValues {

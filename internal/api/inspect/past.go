@@ -66,6 +66,7 @@ type state struct {
 	members   map[cluster.ID]cluster.Member
 	alarms    []string
 	auth      bool
+	behind    bool // the member may lack old entries
 }
 
 func stateOf(v *machine.View, leader cluster.ID) *state {
@@ -131,6 +132,9 @@ func (p *past) compare(s *state, now time.Time) {
 	} else if s.term > old.term {
 		p.happened(now, "election", name(s.leader)+" was elected",
 			map[string]string{"term": fmt.Sprint(s.term), "to": name(s.leader)})
+	}
+	if old.behind {
+		return // the other changes may be old, and the other members have their times
 	}
 	if s.compacted > old.compacted {
 		p.happened(now, "compaction", fmt.Sprintf("the history below revision %d was removed", s.compacted),

@@ -289,6 +289,7 @@ func (s *Server) use(ctx context.Context, t *tree, prefix string, rows []child, 
 			others[string(u.Name)].join(u, a.answer.Seconds)
 		}
 	}
+	delete(others, prefix) // a list or a watch of the whole prefix counts only for the total
 	for name, u := range others {
 		c := child{name: name, isKey: !strings.HasSuffix(name, t.separator), use: *u}
 		c.weight = t.in(c.span())

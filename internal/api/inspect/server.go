@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -53,6 +54,8 @@ type Config struct {
 	// Name and Color of the cluster are for people.
 	Name  string
 	Color string
+	// Past has the times and the old changes; nil if none are kept.
+	Past *archive.Local
 	// CanEdit says whether the console may offer changes.
 	CanEdit bool
 }
@@ -61,10 +64,10 @@ type Config struct {
 type Server struct {
 	inspectpb.UnimplementedInspectServer
 	inspectpb.UnimplementedCoordinationServer
+	inspectpb.UnimplementedPastServer
 	cfg      Config
 	member   Member
 	latest   latest
-	moments  moments
 	feed     feed
 	growth   growth
 	counted  counted
@@ -85,13 +88,19 @@ func New(cfg Config) *Server {
 func (s *Server) Run(stop <-chan struct{}) {
 	t := time.NewTicker(time.Second)
 	defer t.Stop()
-	for ended := (time.Time{}); ; {
-		now, v := time.Now(), s.member.View()
-		s.moments.note(v.KV.Rev(), now)
-		s.past.compare(stateOf(v, s.member.Leader()), now)
+	var ended, measured time.Time
+	for {
+		now, current := time.Now(), s.current()
+		v := s.member.View()
+		seen := stateOf(v, s.member.Leader())
+		seen.behind = !current
+		s.past.compare(seen, now)
 		s.timeline.note(now, &s.cfg)
-		if now.Sub(ended) >= time.Minute {
+		if current && now.Sub(measured) >= time.Minute {
 			s.growth.add(measure(v.KV, now))
+			measured = now
+		}
+		if now.Sub(ended) >= time.Minute {
 			if !ended.IsZero() {
 				s.past.endMinute(now, s.cfg.Report())
 			}

@@ -43,6 +43,7 @@ func newSite(t *testing.T, m *member) *site {
 		Access: s.Access(), Allow: s.Allow, Owners: s.Owners()})
 	s.Register(&inspectpb.Inspect_ServiceDesc, inspector)
 	s.Register(&inspectpb.Coordination_ServiceDesc, inspector)
+	s.Register(&inspectpb.Past_ServiceDesc, inspector)
 	l := bufconn.Listen(1 << 16)
 	go func() { _ = s.Serve(l) }()
 	conn, err := grpc.NewClient("passthrough:memory", grpc.WithTransportCredentials(

@@ -24,7 +24,7 @@ func isListing(method string, req any) bool {
 	case *pb.LeaseLeasesRequest, *pb.AuthUserListRequest, *pb.AuthUserGetRequest,
 		*pb.AuthRoleListRequest, *pb.AuthRoleGetRequest:
 		return true
-	case *inspectpb.GroupsRequest:
+	case *inspectpb.GroupsRequest, *inspectpb.ChangesRequest:
 		return true
 	case *inspectpb.ClusterRequest: // its callers share one report
 		return false

@@ -21,6 +21,12 @@ func (t *table) archive(c *config.ArchiveConfig) {
 	t.add("archive-every", duration(&c.Every), "Time between two uploads, at most 30s.")
 }
 
+func (t *table) localHistory(c *config.Config) {
+	t.add("history-keep", days(&c.HistoryKeep),
+		"Keep changed and deleted values on this member's disk for so long, such as 24h, so that "+
+			"cairn undo works after a compaction. At most 7d. 0 deletes them.")
+}
+
 // days is a duration that may also be a number of days.
 func days(p *time.Duration) value {
 	const day = 24 * time.Hour

@@ -12,6 +12,7 @@ func newTable(c *config.Config) []*option {
 	t.cluster(c)
 	t.space(c)
 	t.archive(&c.Archive)
+	t.localHistory(c)
 	t.limits(c)
 	t.users(c)
 	t.clientTLS(&c.ClientTLS)

@@ -48,7 +48,8 @@ func methodAttempts() (out []attempt) {
 		names = append(names, fmt.Sprintf("/%s/%s", inspect.FullName(), name))
 	}
 	names = append(names, inspectpb.Coordination_Locks_FullMethodName,
-		inspectpb.Coordination_Services_FullMethodName)
+		inspectpb.Coordination_Services_FullMethodName, inspectpb.Past_Changes_FullMethodName,
+		inspectpb.Past_Revision_FullMethodName)
 	names = append(names, "/v3lockpb.Lock/Lock", "/v3lockpb.Lock/Unlock", "/v3electionpb.Election/Campaign",
 		"/v3electionpb.Election/Proclaim",
 		"/v3electionpb.Election/Leader", "/v3electionpb.Election/Observe", "/v3electionpb.Election/Resign", "/cairn.Repair/Heal")

@@ -324,6 +324,10 @@ func (t *loadTable) inspect() {
 		t.rpc("/cairn.inspect.v1.Coordination/"+method, access.InspectPath+strings.ToLower(method)).
 			add("leased keys", &inspectpb.GroupsRequest{}, outcome{may: "searches are running"})
 	}
+	t.rpc(inspectpb.Past_Changes_FullMethodName, access.InspectPath+"changes").add("all values",
+		&inspectpb.ChangesRequest{Previous: true}, outcome{})
+	t.rpc(inspectpb.Past_Revision_FullMethodName, access.InspectPath+"revision").add("long key",
+		&inspectpb.RevisionRequest{Key: t.long}, outcome{must: "knows times only since"})
 	add("Cluster", "report", &inspectpb.ClusterRequest{}, outcome{})
 	add("Tree", "long keys", &inspectpb.TreeRequest{Prefix: keys.Key}, outcome{})
 	add("Tree", "long prefix", &inspectpb.TreeRequest{Prefix: t.long}, outcome{})

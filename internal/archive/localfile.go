@@ -1,0 +1,182 @@
+package archive
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+const (
+	localFormat    = 1
+	localFileBytes = 2 << 20 // a file ends soon after that much data
+)
+
+// localFile is the first line of a file of the local history (docs/format/datadir.md).
+type localFile struct {
+	Format   int              `json:"format"`
+	From     wire.Rev         `json:"from"`
+	Next     wire.Rev         `json:"next"`
+	Written  time.Time        `json:"written"`
+	Position history.Position `json:"position"` // of the member then
+	Times    []period         `json:"times"`
+	size     int64
+}
+
+func (l *Local) path(from wire.Rev) string {
+	return filepath.Join(l.Dir, fmt.Sprintf("%016x-%08x", from.Main, from.Sub))
+}
+
+// save writes the next changes to a file.
+func (l *Local) save(v *machine.View) (err error) {
+	f := &localFile{Format: localFormat, From: l.next, Written: now(), Position: v.Position()}
+	f.Position.History = historyAt(v.History, v.Applied)
+	var plain []byte
+	f.Next, err = readDatabase(v.KV, Query{From: f.From, To: v.KV.Rev(), Previous: true},
+		func(c wire.Change) bool {
+			if len(plain) >= localFileBytes {
+				return false
+			}
+			plain = appendChange(plain, c)
+			return true
+		})
+	if err != nil {
+		return err
+	}
+	f.Times = l.times.between(f.From.Main, f.Next.Main)
+	data := bytes.NewBuffer(appendChecked(nil, f))
+	if err := (Keys{}).seal(data, func(w io.Writer) error {
+		_, err := w.Write(plain)
+		return err
+	}); err != nil {
+		return err
+	}
+	if err := vfs.OSAs(filepath.Dir(l.Dir)).MkdirAll(l.Dir, vfs.DirMode); err != nil {
+		return err
+	}
+	if err := replaceFile(l.path(f.From), data.Bytes()); err != nil {
+		return err
+	}
+	f.Times, f.size = nil, int64(data.Len())
+	l.files, l.next = append(l.files, f), f.Next
+	l.bytes.Add(f.size)
+	return nil
+}
+
+func appendChange(b []byte, c wire.Change) []byte {
+	for _, n := range []int64{c.Rev.Main, c.Rev.Sub, int64(len(c.KV)), int64(len(c.Prev))} {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	return append(append(b, c.KV...), c.Prev...)
+}
+
+// cutChange is the inverse of appendChange. The change refers to b.
+func cutChange(b []byte) (c wire.Change, rest []byte, _ error) {
+	var fields [4]uint64
+	for i := range fields {
+		var n int
+		if fields[i], n = binary.Uvarint(b); n <= 0 {
+			return c, nil, damaged("a change is cut short")
+		}
+		b = b[n:]
+	}
+	c.Rev = wire.Rev{Main: int64(fields[0]), Sub: int64(fields[1])}
+	for i, record := range []*wire.KV{&c.KV, &c.Prev} {
+		size := fields[2+i]
+		if size > uint64(len(b)) {
+			return c, nil, damaged("a change is cut short")
+		}
+		*record, b = wire.KV(wire.BytesString(b[:size])), b[size:]
+	}
+	if c.KV == "" || c.KV.Check() != nil || c.Prev != "" && c.Prev.Check() != nil {
+		return c, nil, damaged("a record is malformed")
+	}
+	return c, b, nil
+}
+
+// load finds the files of earlier runs, once. It deletes those before a gap.
+func (l *Local) load() error {
+	if l.loaded {
+		return nil
+	}
+	names, err := os.ReadDir(l.Dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	var files []*localFile
+	for _, name := range slices.Backward(names) {
+		path := filepath.Join(l.Dir, name.Name())
+		f, err := readLocalHeader(path)
+		if err != nil {
+			return err
+		}
+		if f != nil && l.path(f.From) == path && (files == nil || f.Next == files[len(files)-1].From) {
+			files = append(files, f)
+		} else if err := os.Remove(path); err != nil {
+			return err
+		}
+	}
+	slices.Reverse(files)
+	for _, f := range files {
+		l.next = f.Next
+		l.bytes.Add(f.size)
+	}
+	l.files, l.loaded = files, true
+	return nil
+}
+
+// readLocalHeader returns nil for a file that is damaged, or from a later release.
+func readLocalHeader(path string) (*localFile, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	line, _ := bufio.NewReader(file).ReadBytes('\n') // the checksum shows an error
+	f := &localFile{}
+	if json.Unmarshal(checked(line), f) != nil || f.Format != localFormat {
+		return nil, nil
+	}
+	f.size, err = file.Seek(0, io.SeekEnd)
+	return f, err
+}
+
+// readFile is readDatabase for a file. It also returns the size of the changes in it.
+func (l *Local) readFile(
+	f *localFile, q Query, take func(wire.Change) bool,
+) (next wire.Rev, size int, _ error) {
+	data, err := os.ReadFile(l.path(f.From))
+	if err != nil {
+		return next, 0, err
+	}
+	_, sealed, _ := bytes.Cut(data, []byte("\n"))
+	plain, err := Keys{}.open(sealed)
+	if len(sealed) == 0 {
+		err = damaged("it is cut short")
+	}
+	for rest := plain; len(rest) > 0 && err == nil; {
+		var c wire.Change
+		if c, rest, err = cutChange(rest); err != nil || c.Rev.Compare(q.From) < 0 {
+			continue
+		}
+		if c.Rev.Main > q.To || q.Keys.Contains(c.KV.Key()) && !take(c) {
+			return c.Rev, len(plain), nil
+		}
+	}
+	if err != nil {
+		return next, 0, &ObjectError{l.path(f.From), err}
+	}
+	return f.Next, len(plain), nil
+}

@@ -1,0 +1,126 @@
+package archive
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+)
+
+// widestPeriod is the largest error of a time that is shown.
+const widestPeriod = 5 * time.Second
+
+// period says when the cluster has made some revisions. Times are Unix milliseconds.
+type period struct {
+	First int64 `json:"first"`
+	Last  int64 `json:"last"`
+	After int64 `json:"after"` // none was acknowledged before; 0 if it is not known
+	By    int64 `json:"by"`    // the member had them all
+}
+
+func (p period) narrow() bool {
+	return p.After <= p.By && p.By-p.After <= widestPeriod.Milliseconds()
+}
+
+// times knows when revisions were made. That is not when the member has applied them: it may have
+// been down, or behind. So it needs a proof now and then that the member lacks nothing.
+type times struct {
+	limit int // of the list
+
+	mu      sync.Mutex
+	list    []period // with ascending revisions
+	current int64    // at this time, the list had each acknowledged revision
+}
+
+// note adds the member's revision. current is the start of a linearizable read that has succeeded
+// before the call, or zero.
+func (t *times) note(revision func() int64, current time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.open(revision()); p.First <= p.Last {
+		t.list = append(t.list, p)
+	}
+	if over := len(t.list) - t.limit; over > 0 {
+		t.list = slices.Delete(t.list, 0, over+t.limit/24)
+	}
+	if !current.IsZero() {
+		t.current = current.UnixMilli()
+	}
+}
+
+// open returns the period of the revisions behind the list. The caller holds the mutex.
+func (t *times) open(last int64) period {
+	p := period{First: 1, Last: last, After: t.current, By: now().UnixMilli()}
+	if n := len(t.list); n > 0 {
+		p.First = t.list[n-1].Last + 1
+	}
+	return p
+}
+
+func (t *times) find(revision int64) int {
+	return sort.Search(len(t.list), func(i int) bool { return t.list[i].Last >= revision })
+}
+
+func (t *times) forget() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.list, t.current = nil, 0
+}
+
+// between returns the periods that end from one revision to before another, and the one before.
+func (t *times) between(first, end int64) []period {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.list[max(t.find(first)-1, 0):t.find(end)])
+}
+
+// prepend adds the periods of earlier runs, which may repeat each other.
+func (t *times) prepend(older []period) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var joined []period
+	var last int64
+	for _, p := range slices.Concat(older, t.list) {
+		if p.Last > last {
+			p.First, last = max(p.First, last+1), p.Last
+			joined = append(joined, p)
+		}
+	}
+	t.list = joined
+}
+
+// of returns the time of a revision that the member has, or 0.
+func (t *times) of(revision int64) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.open(revision)
+	if i := t.find(revision); i < len(t.list) {
+		p = t.list[i]
+	}
+	if p.First > revision || !p.narrow() {
+		return 0
+	}
+	return p.By
+}
+
+// revisionAt returns the last revision that is certainly from before a time. latest is the result
+// of a linearizable read.
+func (t *times) revisionAt(at time.Time, latest int64) (int64, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	text := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(timeLayout) }
+	ms, next := at.UnixMilli(), t.open(latest)
+	for _, p := range slices.Backward(t.list) {
+		switch {
+		case p.By > ms:
+			next = p
+		case p.Last >= latest, next.First == p.Last+1 && (ms <= next.After || next.narrow()):
+			return p.Last, nil
+		default:
+			return 0, fmt.Errorf("the member was down or behind, and has no times between "+
+				"rev:%d (%s) and rev:%d (%s)", p.Last, text(p.By), next.Last, text(next.By))
+		}
+	}
+	return 0, fmt.Errorf("the member knows times only since %s (rev:%d)", text(next.By), next.Last)
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/replica"
+)
+
+const (
+	// localHistoryBytes bounds the local history, unless the quota of the database is larger.
+	localHistoryBytes = 2 << 30
+	// localHistoryMargin stays free beyond the reserve at which a member refuses writes.
+	localHistoryMargin = 256 << 20
+)
+
+// newLocalHistory must run before the host starts, whose compactions wait for it.
+func (s *Server) newLocalHistory() *archive.Local {
+	s.past = archive.NewLocal(archive.LocalConfig{
+		Dir:      s.cfg.Dir().LocalHistoryPath(),
+		Keep:     s.cfg.HistoryKeep,
+		MaxBytes: max(localHistoryBytes, s.cfg.QuotaBackendBytes),
+		Logger:   s.log,
+		Spare: func() int64 {
+			u, err := s.fs.GetDiskUsage(s.cfg.DataDir)
+			if err != nil {
+				return math.MaxInt64 / 2
+			}
+			return replica.Disk{Free: u.AvailBytes, Total: u.TotalBytes}.Spare() - localHistoryMargin
+		},
+	})
+	return s.past
+}
+
+func (s *Server) startLocalHistory() {
+	s.past.Start(s.host, s.cfg.Inspect || s.cfg.Archive.URL != "")
+	s.closers.push(s.past.Stop)
+	s.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "cairn_local_history_bytes",
+		Help: "The size of the files of --history-keep.",
+	}, func() float64 { return float64(s.past.Bytes()) }))
+}
+
+// noteStart gives the first writes of clients a time. A member that is far behind does not wait.
+func (s *Server) noteStart(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	s.past.Note(ctx)
+}
