@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,7 +26,7 @@ func readOptions(args []string) (*flags.Options, error) {
 // reportFailure says why a server ends: in the log for scripts, and as plain text for people.
 func reportFailure(cfg cairn.Config, what string, cause error) {
 	logFatal(cfg, what, cause)
-	fmt.Fprintf(os.Stderr, "cairn: %s: %v\n", what, cause)
+	tellPerson(cfg, what, cause)
 }
 
 // logFatal opens the log if necessary. Its options may be the cause of the failure.

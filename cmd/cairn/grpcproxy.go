@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net/url"
 	"os/signal"
@@ -13,7 +12,6 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"google.golang.org/grpc/grpclog"
 
 	"github.com/cairn-kv/cairn"
 )
@@ -138,14 +136,13 @@ func (g *grpcProxy) run() error {
 	cfg.MaxRequestBytes = g.to.MaxSendBytes
 	if g.debug {
 		cfg.LogLevel = "debug"
-	} else {
-		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
 	}
 	log, err := cfg.OpenLog()
 	if err != nil {
 		return err
 	}
 	defer log.Close()
+	adoptLibraryLogs(cfg)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if g.discovery.domain != "" {

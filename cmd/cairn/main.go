@@ -17,7 +17,6 @@ import (
 	"syscall"
 
 	"github.com/coreos/go-systemd/v22/daemon"
-	"google.golang.org/grpc/grpclog"
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/base/malloc"
@@ -136,10 +135,7 @@ func serve(opts *flags.Options) int {
 	}
 	defer log.Close()
 	opts.Log(cfg.Logger)
-	if !cfg.Debug() {
-		// gRPC writes lines in a format of its own. The server logs those that matter.
-		grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard))
-	}
+	adoptLibraryLogs(&cfg)
 	var serving atomic.Bool
 	defer tuneRuntime(&serving, cfg.MemoryLimit)()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
@@ -154,7 +150,9 @@ func serve(opts *flags.Options) int {
 		return 1
 	}
 	serving.Store(true)
-	greet(s)
+	if !onlyJSON(cfg) {
+		greet(s)
+	}
 	tellSystemd(cfg.Logger, daemon.SdNotifyReady, "serving clients on "+s.URL())
 	code := 0
 	select {
@@ -164,12 +162,13 @@ func serve(opts *flags.Options) int {
 			reportFailure(cfg, "serving ended", err)
 			code = 1
 		} else {
-			fmt.Fprintln(os.Stderr, "cairn: the member has been permanently removed from the cluster; its data directory is of no use to it any more")
+			cfg.Logger.Warn("the member has been permanently removed from the cluster; " +
+				"its data directory is of no use to it any more")
 		}
 	}
 	tellSystemd(cfg.Logger, daemon.SdNotifyStopping, "stopping")
 	if err := s.Stop(); err != nil {
-		fmt.Fprintf(os.Stderr, "cairn: while stopping: %v\n", err)
+		reportFailure(cfg, "while stopping", err)
 		code = 1
 	}
 	return code
@@ -199,7 +198,7 @@ func begin(ctx context.Context, cfg cairn.Config) (process, error) {
 		if !errors.Is(err, cairn.ErrProxyInstead) {
 			return server{s}, err
 		}
-		fmt.Fprintln(os.Stderr, "cairn: the cluster has the members that it wants; going on as a proxy to it")
+		cfg.Logger.Warn("the cluster has the members that it wants; going on as a proxy to it")
 	}
 	p, err := cairn.StartProxy(ctx, cfg)
 	return proxy{p}, err

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -71,6 +72,7 @@ func Open(c Config) (*Log, error) {
 	case c.Console:
 		l.Logger = slog.New(slog.NewTextHandler(out, opts))
 	default:
+		opts.AddSource = true
 		l.Logger = slog.New(slog.NewJSONHandler(out, opts))
 	}
 	return l, nil
@@ -151,6 +153,11 @@ func zapNames(_ []string, a slog.Attr) slog.Attr {
 	switch a.Key {
 	case slog.TimeKey:
 		return slog.String("ts", a.Value.Time().UTC().Format("2006-01-02T15:04:05.000000Z0700"))
+	case slog.SourceKey:
+		if s, ok := a.Value.Any().(*slog.Source); ok {
+			dir, file := path.Split(s.File)
+			return slog.String("caller", fmt.Sprintf("%s/%s:%d", path.Base(dir), file, s.Line))
+		}
 	case slog.LevelKey:
 		if a.Value.Any() == LevelFatal {
 			return slog.String("level", "fatal")

@@ -27,7 +27,8 @@ func TestEachOutputGetsEachLine(t *testing.T) {
 	for _, file := range []string{a, b} {
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
-		require.Regexp(t, `^({"ts":"[^"]+","level":"warn","msg":"high enough","key":"value"}\n){2}$`, string(text))
+		require.Regexp(t, `^({"ts":"[^"]+","level":"warn","caller":"logging/logging_test.go:\d+",`+
+			`"msg":"high enough","key":"value"}\n){2}$`, string(text))
 	}
 }
 

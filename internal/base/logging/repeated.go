@@ -1,7 +1,9 @@
 package logging
 
 import (
+	"context"
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -22,8 +24,12 @@ func (r *Repeated) Warn(msg string, args ...any) {
 		r.last = time.Now()
 	}
 	r.mu.Unlock()
-	if log {
-		r.Log.Warn(msg, args...)
+	if ctx := context.Background(); log && r.Log.Enabled(ctx, slog.LevelWarn) {
+		var caller [1]uintptr
+		runtime.Callers(2, caller[:])
+		line := slog.NewRecord(time.Now(), slog.LevelWarn, msg, caller[0])
+		line.Add(args...)
+		_ = r.Log.Handler().Handle(ctx, line)
 	}
 }
 
