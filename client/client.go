@@ -178,7 +178,7 @@ func (c *Client) newConn(
 		if tc == nil {
 			tc = &tls.Config{MinVersion: tls.VersionTLS12}
 		}
-		creds = credentials.NewTLS(tc)
+		creds = currentTLS{credentials.NewTLS(tc), tc.Clone()}
 	}
 	opts := []grpc.DialOption{
 		grpc.WithResolvers(r),

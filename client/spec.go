@@ -92,8 +92,8 @@ func NewClientConfig(spec *ConfigSpec, lg *zap.Logger) (*Config, error) {
 	return cfg, nil
 }
 
-// config returns nil for a connection without TLS. The certificate of the client is read again for
-// each connection, so that a new one needs no restart.
+// config returns nil for a connection without TLS. The files are read again for each connection,
+// so that a new certificate or CA needs no restart.
 func (s *SecureConfig) config() (*tls.Config, error) {
 	if s.Cert+s.Key+s.Cacert+s.ServerName == "" && s.InsecureTransport && !s.InsecureSkipVerify {
 		return nil, nil
@@ -116,16 +116,22 @@ func (s *SecureConfig) config() (*tls.Config, error) {
 			return read()
 		}
 	}
-	if s.Cacert != "" {
-		pem, err := tlsfiles.ReadPEM(s.Cacert)
+	if s.Cacert == "" {
+		return cfg, nil
+	}
+	file := s.Cacert
+	var err error
+	cfg.RootCAs, err = tlsfiles.FollowCAs(func() (*x509.CertPool, error) {
+		pem, err := tlsfiles.ReadPEM(file)
 		if err != nil {
 			return nil, err
 		}
-		cfg.RootCAs = x509.NewCertPool()
+		cas := x509.NewCertPool()
 		pem = bytes.ReplaceAll(pem, []byte(" TRUSTED CERTIFICATE-"), []byte(" CERTIFICATE-"))
-		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, errors.New("etcdclient: no certificate in " + s.Cacert)
+		if !cas.AppendCertsFromPEM(pem) {
+			return nil, errors.New("etcdclient: no certificate in " + file)
 		}
-	}
-	return cfg, nil
+		return cas, nil
+	})
+	return cfg, err
 }

@@ -97,30 +97,13 @@ func (c *GRPCProxyConfig) tls() (*tls.Config, error) {
 		return nil, err
 	}
 	cfg.InsecureSkipVerify = c.SkipVerify
-	if cn, err := clientName(cfg); err != nil {
+	if cn, err := tlsfiles.ClientName(cfg); err != nil {
 		return nil, err
 	} else if cn != "" {
 		return nil, fmt.Errorf("cert has non empty Common Name (%s): %s. All clients of the proxy would "+
 			"be the user of this name", cn, c.CertFile)
 	}
 	return cfg, nil
-}
-
-// clientName returns the common name of the certificate that a proxy shows to members. They may
-// take it for the name of a user, and so give the rights of this user to all clients of the proxy.
-func clientName(cfg *tls.Config) (string, error) {
-	if cfg == nil || cfg.GetClientCertificate == nil {
-		return "", nil
-	}
-	pair, err := cfg.GetClientCertificate(nil)
-	if err != nil || len(pair.Certificate) == 0 {
-		return "", err
-	}
-	leaf, err := x509.ParseCertificate(pair.Certificate[0])
-	if err != nil {
-		return "", err
-	}
-	return leaf.Subject.CommonName, nil
 }
 
 // GRPCProxy is a process that forwards the v3 API to the members of a cluster.
@@ -240,9 +223,12 @@ func serveProxy(c *config.Config, p *grpcproxy.Proxy, clients, metrics []*listen
 }
 
 // dialing returns the TLS configuration for connections to members. Each connection shows the
-// present certificate.
+// present certificate, and trusts the present CAs.
 func dialing(s *tlsfiles.Source) *tls.Config {
 	cfg := s.Client()
+	cfg.RootCAs, _ = tlsfiles.FollowCAs(func() (*x509.CertPool, error) {
+		return s.Client().RootCAs, nil
+	})
 	cfg.Certificates = nil
 	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if now := s.Client().Certificates; len(now) > 0 {

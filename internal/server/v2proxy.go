@@ -20,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/v2proxy"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
@@ -105,7 +106,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 	}
 	tlsConfig := dialing(towards)
 	var refuse error
-	if cn, err := clientName(tlsConfig); err != nil {
+	if cn, err := tlsfiles.ClientName(tlsConfig); err != nil {
 		return err
 	} else if cn != "" {
 		refuse = status.Errorf(codes.PermissionDenied, "cairn: this proxy serves only the v2 API. Its "+

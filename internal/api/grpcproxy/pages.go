@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 const (
@@ -33,7 +34,7 @@ func (p *Proxy) Pages(mux *http.ServeMux, metrics http.Handler) {
 	})
 	mux.Handle("/proxy/metrics", metrics)
 	transport := &http.Transport{TLSClientConfig: p.cfg.TLS.Clone(), DisableKeepAlives: true}
-	member := &http.Client{Transport: transport, Timeout: fetchWithin}
+	member := &http.Client{Transport: tlsfiles.Following(transport), Timeout: fetchWithin}
 	mux.HandleFunc("/metrics", func(w http.ResponseWriter, r *http.Request) {
 		p.memberMetrics(member, w, r)
 	})

@@ -138,6 +138,7 @@ func (p *Proxy) SetEndpoints(urls ...string) error {
 		p.registry = newRegistry(p, c)
 	}
 	p.client.Store(c)
+	go p.logOutages(c)
 	return nil
 }
 

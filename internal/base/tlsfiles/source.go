@@ -56,6 +56,7 @@ type Source struct {
 	read []stamp  // state of the files when they were read
 	bad  []stamp  // state of the files when they could not be used
 	now  *content // never nil
+	why  error    // of bad; nil if the files are in use
 }
 
 // stamp is the state of a file. Two stamps differ if the file has changed between them.
@@ -119,11 +120,32 @@ func (o *Options) stat() (out []stamp) {
 func (s *Source) current() *content {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.refresh(false)
+}
+
+// Refused returns why the present files cannot be used, or nil. It tries them again, because a
+// repair of their owner or mode changes no stamp.
+func (s *Source) Refused() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.refresh(true)
+	return s.why
+}
+
+func (s *Source) refresh(retry bool) *content {
 	is := s.opts.stat()
-	if sameFiles(is, s.read) || sameFiles(is, s.bad) {
+	if sameFiles(is, s.read) {
+		s.bad, s.why = nil, nil
+		return s.now
+	}
+	known := sameFiles(is, s.bad)
+	if known && !retry {
 		return s.now
 	}
 	c, err := s.load()
+	if s.why = err; err != nil && known {
+		return s.now
+	}
 	if err != nil {
 		// A certificate and its key are replaced one after the other. In between they do not match.
 		s.bad = is

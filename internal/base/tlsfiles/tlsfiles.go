@@ -1,5 +1,5 @@
-// Package tlsfiles makes TLS configurations from certificate files: for a command, which reads them
-// once, and for a server, whose files may change while it runs.
+// Package tlsfiles makes TLS configurations from certificate files, for clients and for servers.
+// The files may change while a program runs.
 package tlsfiles
 
 import (
@@ -16,7 +16,7 @@ type Files struct {
 }
 
 // Config returns the configuration for a client. The certificate is read again at every handshake,
-// so that it can be renewed while a command runs. The CA file is read once.
+// so that it can be renewed while a command runs. Current reads the CA file again.
 func (f Files) Config() (*tls.Config, error) {
 	pair, err := f.pair()
 	if err != nil {
@@ -32,8 +32,10 @@ func (f Files) Config() (*tls.Config, error) {
 			return &pair[0], nil
 		}
 	}
-	cas, err := f.authorities()
-	c.RootCAs = pool(cas)
+	c.RootCAs, err = FollowCAs(func() (*x509.CertPool, error) {
+		cas, err := f.authorities()
+		return pool(cas), err
+	})
 	return c, err
 }
 

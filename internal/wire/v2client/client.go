@@ -20,6 +20,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 // Config configures a Client.
@@ -73,12 +75,12 @@ func New(cfg Config) (*Client, error) {
 	dialer := &net.Dialer{Timeout: cfg.DialTimeout, KeepAlive: keepAlive}
 	c := &Client{&connection{cfg: cfg, transport: cfg.Transport}, keysPath}
 	if c.transport == nil {
-		c.transport = &http.Transport{
+		c.transport = tlsfiles.Following(&http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
 			DialContext:         dialer.DialContext,
 			TLSHandshakeTimeout: 10 * time.Second,
 			TLSClientConfig:     cfg.TLS,
-		}
+		})
 	}
 	if err := c.SetEndpoints(cfg.Endpoints); err != nil {
 		return nil, err

@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
+
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 // roots returns the authorities that may sign the certificate of the server: those of
@@ -31,4 +33,12 @@ func roots() (*x509.CertPool, error) {
 		}
 	}
 	return pool, nil
+}
+
+// followRoots lets new connections see a changed AWS_CA_BUNDLE.
+func followRoots() (*x509.CertPool, error) {
+	if env("CA_BUNDLE") == "" {
+		return roots()
+	}
+	return tlsfiles.FollowCAs(roots)
 }

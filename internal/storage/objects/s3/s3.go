@@ -22,6 +22,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -54,9 +55,10 @@ func Open(at objects.Location) (*Store, error) {
 		return nil, err
 	}
 	if secure {
-		if transport.TLSClientConfig.RootCAs, err = roots(); err != nil {
+		if transport.TLSClientConfig.RootCAs, err = followRoots(); err != nil {
 			return nil, err
 		}
+		tlsfiles.Following(transport)
 	}
 	transport.MaxIdleConnsPerHost, transport.ResponseHeaderTimeout = 64, 15*time.Second
 	creds, err := findCredentials(transport)
