@@ -57,8 +57,8 @@ func (b *prober) probe() {
 		return
 	}
 	b.failing = false
-	s := p.status.probed(rtt, func(smoothed time.Duration) time.Duration {
-		return received.Sub(now) - smoothed/2
+	s := p.status.probed(rtt, func(usual time.Duration) time.Duration {
+		return received.Sub(now) - usual/2
 	})
 	p.peerMetrics.probed(s.RoundTrip.Seconds())
 	if s.ClockDifference.Abs() > maxClockDifference && received.Sub(b.warned) > warnEvery {

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +20,7 @@ type Status struct {
 	ActiveSince time.Time // zero if it is not active
 
 	RoundTrip       time.Duration // smoothed; 0 before the first probe
+	UsualRoundTrip  time.Duration // median of the latest probes: a pause does not change it
 	ClockDifference time.Duration // this member's clock minus the peer's clock
 	LastError       error         // the last failure, or nil
 	LastErrorAt     time.Time
@@ -33,7 +35,11 @@ type status struct {
 	// contacts counts the successful contacts. A failed attempt that began before the last contact
 	// does not show that the peer is lost.
 	contacts uint64
+	// roundTrips are those of the latest probes, at most keptProbes.
+	roundTrips []time.Duration
 }
+
+const keptProbes = 5
 
 func (s *status) get() Status {
 	s.mu.Lock()
@@ -86,7 +92,7 @@ func (s *status) lost(contactCount uint64) bool {
 
 // probed records the result of a probe.
 func (s *status) probed(
-	rtt time.Duration, difference func(smoothed time.Duration) time.Duration,
+	rtt time.Duration, difference func(usual time.Duration) time.Duration,
 ) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,7 +100,11 @@ func (s *status) probed(
 		s.now.RoundTrip = rtt
 	}
 	s.now.RoundTrip += (rtt - s.now.RoundTrip) / 8
-	s.now.ClockDifference = difference(s.now.RoundTrip)
+	s.roundTrips = append(s.roundTrips[max(0, len(s.roundTrips)+1-keptProbes):], rtt)
+	s.now.UsualRoundTrip = slices.Sorted(slices.Values(s.roundTrips))[(len(s.roundTrips)-1)/2]
+	if rtt < s.now.UsualRoundTrip+maxClockDifference/2 { // a delayed probe does not tell the time
+		s.now.ClockDifference = difference(s.now.UsualRoundTrip)
+	}
 	return s.now
 }
 

@@ -45,6 +45,8 @@ type Keys struct {
 	set   Set
 	read  os.FileInfo // state of the file when it was last read
 	conns map[*Conn]struct{}
+
+	refused error // of the present file
 }
 
 // Open reads the secrets from a file or from a text. It checks the file for changes until Close.
@@ -124,21 +126,21 @@ func (k *Keys) watch() {
 func (k *Keys) look() {
 	fi, err := os.Stat(k.file)
 	k.mu.Lock()
-	last := k.read
+	last, refused := k.read, k.refused
 	k.mu.Unlock()
-	if err != nil || os.SameFile(fi, last) && fi.ModTime().Equal(last.ModTime()) &&
-		fi.Size() == last.Size() {
+	if err == nil && refused == nil && os.SameFile(fi, last) &&
+		fi.ModTime().Equal(last.ModTime()) && fi.Size() == last.Size() {
 		return
 	}
 	set, read, err := readFile(k.file)
-	if read != nil {
-		fi = read
+	if err != nil && refused != nil && err.Error() == refused.Error() {
+		return // it is in the log
 	}
 	k.mu.Lock()
-	k.read = fi
+	k.refused = err
 	var gone []*Conn
 	if err == nil {
-		k.set = set
+		k.set, k.read = set, read
 		for c := range k.conns {
 			if !c.counts(&set) {
 				gone = append(gone, c)
@@ -155,6 +157,13 @@ func (k *Keys) look() {
 	for _, c := range gone {
 		_ = c.Close()
 	}
+}
+
+// Refused returns why the file cannot be used as it is now, or nil.
+func (k *Keys) Refused() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.refused
 }
 
 func (k *Keys) now() *Set {
