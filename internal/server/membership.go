@@ -38,6 +38,9 @@ func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) erro
 	if s.forcesNewCluster() {
 		return c.CheckMajorityLost(ctx, s.others)
 	}
+	if err := s.checkPeersCanPass(len(cluster.Voters(members))); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, witnessWithin)
 	defer cancel()
 	answers := make([]*cluster.Witness, len(members))

@@ -3,6 +3,7 @@
 package single
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -75,6 +76,40 @@ func TestATerminalIsGreeted(t *testing.T) {
 	require.Len(t, answers, 3, seen.String())
 	require.Equal(t, []string{"OK", "greeting\nhello"}, answers[:2])
 	require.Contains(t, answers[2], `"health":"true"`)
+}
+
+// Test tools start etcd on a terminal, and parse each line.
+func TestJSONOnATerminal(t *testing.T) {
+	t.Parallel()
+	peer := "https://" + process.FreeAddr(t)
+	for last, others := range map[string]string{
+		"ready to serve client requests": "",
+		"--peer-client-cert-auth refuses the self-signed certificates of --peer-auto-tls": ",b=" +
+			"https://" + process.FreeAddr(t),
+	} {
+		screen, terminal := openTerminal(t)
+		cmd := exec.CommandContext(within(t, patience), process.Binary, "--log-format=json",
+			"--log-level=debug", "--data-dir", t.TempDir(), "--peer-auto-tls", "--peer-client-cert-auth",
+			"--listen-client-urls", "http://127.0.0.1:0", "--advertise-client-urls", "http://127.0.0.1:1",
+			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+			"--initial-cluster", "default="+peer+others)
+		cmd.Stdout, cmd.Stderr = terminal, terminal
+		require.NoError(t, cmd.Start())
+		require.NoError(t, terminal.Close())
+		seen := false
+		for lines := bufio.NewScanner(screen); lines.Scan(); {
+			var line struct{ Caller string }
+			require.NoError(t, json.Unmarshal(lines.Bytes(), &line), lines.Text())
+			require.Regexp(t, `^[^/]+/\w+\.go:\d+$`, line.Caller)
+			if !seen && strings.Contains(lines.Text(), last) {
+				if seen = true; others == "" {
+					require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+				}
+			}
+		}
+		require.Equal(t, others != "", cmd.Wait() != nil)
+		require.True(t, seen, last)
+	}
 }
 
 // openTerminal opens a pseudo terminal: a program writes to terminal, and the test reads the output
