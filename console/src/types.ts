@@ -29,6 +29,9 @@ export interface Timeline {
   write_p99: number[];
   sync_p99: number[];
   db_size: string[];
+  failed?: number[];
+  cpu?: number[];
+  memory?: string[];
 }
 
 export interface Member {
@@ -54,6 +57,9 @@ export interface Member {
   certificate_ends?: Int64;
   alarms?: string[];
   series?: Series;
+  last_backup?: Int64;
+  archives?: boolean;
+  archive_delay?: number;
 }
 
 export interface Series {

@@ -28,6 +28,9 @@ test("a member that fails keeps its points for an hour, but has no present value
     write_p99: 1,
     sync_p99: 1,
     db_size: 7,
+    failed: null,
+    cpu: null,
+    memory: null,
   });
   hour = extend(hour, [line("a", 2000)]);
   assert.deepEqual([hour.times[0], hour.times.at(-1)], [990, 2000]);

@@ -51,7 +51,7 @@ func (s *Server) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.registry.MustRegister(certCollector(s.tls))
+	s.registry.MustRegister(certCollector(s.tls), filesCollector{s})
 	if s.cfg.Inspect {
 		s.latencies = latency.NewSet()
 	}
@@ -95,6 +95,9 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 		begin, err = bootstrap.Find(ctx, s.bootstrapOptions())
 	} else {
 		err = s.checkMembership(ctx, start)
+	}
+	if err == nil {
+		err = s.checkPeersCanPass(len(begin.Members))
 	}
 	if err == nil {
 		err = s.commitData(start)

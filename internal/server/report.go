@@ -20,6 +20,8 @@ func (s *Server) report() *admin.Report { return &admin.Report{Member: s.host, O
 
 // newInspect makes the Inspect service.
 func (s *Server) newInspect() *inspect.Server {
+	charted := s.latencies
+	charted.Failed = s.calls.Failed
 	return inspect.New(inspect.Config{
 		Member:  s.host,
 		Access:  s.rpc.Access(),
@@ -35,7 +37,7 @@ func (s *Server) newInspect() *inspect.Server {
 		Color:   s.cfg.ClusterColor,
 		CanEdit: s.cfg.Console != console.ReadOnly,
 
-		Latencies: s.latencies,
+		Latencies: charted,
 		Size:      func() int64 { return s.host.Size().Total },
 	})
 }
@@ -126,6 +128,15 @@ func (s *Server) ownReport() doctor.Report {
 	r.History = s.historyReport()
 	view := s.host.View()
 	r.Holds, r.ClusterProtocol, r.Move = view.Position().String(), int(view.Level()), s.openMove()
+	r.RefusedFiles, r.LastBackup = s.refusedFiles(), s.calls.LastBackup()
+	r.NeedsInit = !view.Auth.Enabled && s.tls.clients != nil &&
+		slices.ContainsFunc(s.tls.clients.Certificates().CAs, func(c *x509.Certificate) bool {
+			return tlsfiles.IssuedBy(c, tlsfiles.ClientCA)
+		})
+	for _, use := range inspect.PrefixUses(view) {
+		_, percent := use.Fullest()
+		r.FullestPrefix = max(r.FullestPrefix, percent)
+	}
 	for _, id := range s.host.Awaited() {
 		r.Awaited = append(r.Awaited, id.String())
 	}
@@ -140,7 +151,7 @@ func (s *Server) ownReport() doctor.Report {
 			ID:        p.ID.String(),
 			Active:    p.Active,
 			Since:     p.ActiveSince,
-			RoundTrip: p.RoundTrip.Seconds(),
+			RoundTrip: p.UsualRoundTrip.Seconds(),
 			ClockLag:  p.ClockDifference.Seconds(),
 		}
 		if other := s.host.OtherHistory(p.ID); other != nil {

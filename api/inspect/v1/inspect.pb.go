@@ -88,6 +88,7 @@ func (Order) EnumDescriptor() ([]byte, []int) {
 type ClusterRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Timelines     bool                   `protobuf:"varint,1,opt,name=timelines,proto3" json:"timelines,omitempty"` // the answer also has the figures for charts
+	Day           bool                   `protobuf:"varint,2,opt,name=day,proto3" json:"day,omitempty"`             // they cover a day in steps of 5 minutes, not an hour
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -125,6 +126,13 @@ func (*ClusterRequest) Descriptor() ([]byte, []int) {
 func (x *ClusterRequest) GetTimelines() bool {
 	if x != nil {
 		return x.Timelines
+	}
+	return false
+}
+
+func (x *ClusterRequest) GetDay() bool {
+	if x != nil {
+		return x.Day
 	}
 	return false
 }
@@ -323,8 +331,11 @@ type Member struct {
 	Watchers        int64                  `protobuf:"varint,18,opt,name=watchers,proto3" json:"watchers,omitempty"`
 	CertificateEnds int64                  `protobuf:"varint,19,opt,name=certificate_ends,json=certificateEnds,proto3" json:"certificate_ends,omitempty"` // Unix time of the first certificate that expires; 0 without TLS
 	Alarms          []string               `protobuf:"bytes,20,rep,name=alarms,proto3" json:"alarms,omitempty"`
-	Series          *Series                `protobuf:"bytes,21,opt,name=series,proto3" json:"series,omitempty"`   // the last hour
-	Program         string                 `protobuf:"bytes,22,opt,name=program,proto3" json:"program,omitempty"` // with its own version, such as "cairn v0.2.0 (protocol 2)"
+	Series          *Series                `protobuf:"bytes,21,opt,name=series,proto3" json:"series,omitempty"`                                   // the last hour
+	Program         string                 `protobuf:"bytes,22,opt,name=program,proto3" json:"program,omitempty"`                                 // with its own version, such as "cairn v0.2.0 (protocol 2)"
+	LastBackup      int64                  `protobuf:"varint,23,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`        // Unix time of the last whole snapshot for a client; 0 if none since the start
+	Archives        bool                   `protobuf:"varint,24,opt,name=archives,proto3" json:"archives,omitempty"`                              // the member has --archive
+	ArchiveDelay    float64                `protobuf:"fixed64,25,opt,name=archive_delay,json=archiveDelay,proto3" json:"archive_delay,omitempty"` // seconds; only the leader knows it
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -513,6 +524,27 @@ func (x *Member) GetProgram() string {
 	return ""
 }
 
+func (x *Member) GetLastBackup() int64 {
+	if x != nil {
+		return x.LastBackup
+	}
+	return 0
+}
+
+func (x *Member) GetArchives() bool {
+	if x != nil {
+		return x.Archives
+	}
+	return false
+}
+
+func (x *Member) GetArchiveDelay() float64 {
+	if x != nil {
+		return x.ArchiveDelay
+	}
+	return 0
+}
+
 // Series has one value per minute, the newest last.
 type Series struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -592,16 +624,21 @@ func (x *Series) GetDbSize() []float64 {
 
 // Timeline is the last hour of a member in steps of 10 seconds, the newest last. All lists have the same
 // length. Steps in which the member did not run are missing. A percentile is 0 if nothing was measured.
+// A step of a day has the mean of the rates, and the maximum of the rest. Its last step may not have ended.
 type Timeline struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`                              // ID
-	Ends          []int64                `protobuf:"varint,2,rep,packed,name=ends,proto3" json:"ends,omitempty"`                          // Unix time, by the clock of the member that answers the call
-	Reads         []float32              `protobuf:"fixed32,3,rep,packed,name=reads,proto3" json:"reads,omitempty"`                       // requests a second
-	Writes        []float32              `protobuf:"fixed32,4,rep,packed,name=writes,proto3" json:"writes,omitempty"`                     // requests a second
-	ReadP99       []float32              `protobuf:"fixed32,5,rep,packed,name=read_p99,json=readP99,proto3" json:"read_p99,omitempty"`    // seconds
-	WriteP99      []float32              `protobuf:"fixed32,6,rep,packed,name=write_p99,json=writeP99,proto3" json:"write_p99,omitempty"` // seconds
-	SyncP99       []float32              `protobuf:"fixed32,7,rep,packed,name=sync_p99,json=syncP99,proto3" json:"sync_p99,omitempty"`    // seconds
-	DbSize        []int64                `protobuf:"varint,8,rep,packed,name=db_size,json=dbSize,proto3" json:"db_size,omitempty"`        // bytes
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Member   string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`                              // ID
+	Ends     []int64                `protobuf:"varint,2,rep,packed,name=ends,proto3" json:"ends,omitempty"`                          // Unix time, by the clock of the member that answers the call
+	Reads    []float32              `protobuf:"fixed32,3,rep,packed,name=reads,proto3" json:"reads,omitempty"`                       // requests a second
+	Writes   []float32              `protobuf:"fixed32,4,rep,packed,name=writes,proto3" json:"writes,omitempty"`                     // requests a second
+	ReadP99  []float32              `protobuf:"fixed32,5,rep,packed,name=read_p99,json=readP99,proto3" json:"read_p99,omitempty"`    // seconds
+	WriteP99 []float32              `protobuf:"fixed32,6,rep,packed,name=write_p99,json=writeP99,proto3" json:"write_p99,omitempty"` // seconds
+	SyncP99  []float32              `protobuf:"fixed32,7,rep,packed,name=sync_p99,json=syncP99,proto3" json:"sync_p99,omitempty"`    // seconds
+	DbSize   []int64                `protobuf:"varint,8,rep,packed,name=db_size,json=dbSize,proto3" json:"db_size,omitempty"`        // bytes
+	// These are empty for a member before 0.4.0. The last two are also empty outside of Linux.
+	Failed        []float32 `protobuf:"fixed32,9,rep,packed,name=failed,proto3" json:"failed,omitempty"` // requests of the v3 API a second that got an error
+	Cpu           []float32 `protobuf:"fixed32,10,rep,packed,name=cpu,proto3" json:"cpu,omitempty"`      // processors in use
+	Memory        []int64   `protobuf:"varint,11,rep,packed,name=memory,proto3" json:"memory,omitempty"` // resident bytes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -688,6 +725,27 @@ func (x *Timeline) GetSyncP99() []float32 {
 func (x *Timeline) GetDbSize() []int64 {
 	if x != nil {
 		return x.DbSize
+	}
+	return nil
+}
+
+func (x *Timeline) GetFailed() []float32 {
+	if x != nil {
+		return x.Failed
+	}
+	return nil
+}
+
+func (x *Timeline) GetCpu() []float32 {
+	if x != nil {
+		return x.Cpu
+	}
+	return nil
+}
+
+func (x *Timeline) GetMemory() []int64 {
+	if x != nil {
+		return x.Memory
 	}
 	return nil
 }
@@ -3070,9 +3128,10 @@ var File_api_inspect_v1_inspect_proto protoreflect.FileDescriptor
 
 const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\n" +
-	"\x1capi/inspect/v1/inspect.proto\x12\x10cairn.inspect.v1\".\n" +
+	"\x1capi/inspect/v1/inspect.proto\x12\x10cairn.inspect.v1\"@\n" +
 	"\x0eClusterRequest\x12\x1c\n" +
-	"\ttimelines\x18\x01 \x01(\bR\ttimelines\"\xa9\x04\n" +
+	"\ttimelines\x18\x01 \x01(\bR\ttimelines\x12\x10\n" +
+	"\x03day\x18\x02 \x01(\bR\x03day\"\xa9\x04\n" +
 	"\rClusterReport\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05color\x18\x02 \x01(\tR\x05color\x12\x0e\n" +
@@ -3093,7 +3152,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\bcan_edit\x18\x0e \x01(\bR\acanEdit\x12\x12\n" +
 	"\x04user\x18\x0f \x01(\tR\x04user\x12\x12\n" +
 	"\x04root\x18\x10 \x01(\bR\x04root\x128\n" +
-	"\ttimelines\x18\x11 \x03(\v2\x1a.cairn.inspect.v1.TimelineR\ttimelines\"\xe3\x04\n" +
+	"\ttimelines\x18\x11 \x03(\v2\x1a.cairn.inspect.v1.TimelineR\ttimelines\"\xc5\x05\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -3119,13 +3178,17 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x10certificate_ends\x18\x13 \x01(\x03R\x0fcertificateEnds\x12\x16\n" +
 	"\x06alarms\x18\x14 \x03(\tR\x06alarms\x120\n" +
 	"\x06series\x18\x15 \x01(\v2\x18.cairn.inspect.v1.SeriesR\x06series\x12\x18\n" +
-	"\aprogram\x18\x16 \x01(\tR\aprogram\"|\n" +
+	"\aprogram\x18\x16 \x01(\tR\aprogram\x12\x1f\n" +
+	"\vlast_backup\x18\x17 \x01(\x03R\n" +
+	"lastBackup\x12\x1a\n" +
+	"\barchives\x18\x18 \x01(\bR\barchives\x12#\n" +
+	"\rarchive_delay\x18\x19 \x01(\x01R\farchiveDelay\"|\n" +
 	"\x06Series\x12\x10\n" +
 	"\x03end\x18\x01 \x01(\x03R\x03end\x12\x16\n" +
 	"\x06writes\x18\x02 \x03(\x01R\x06writes\x12\x14\n" +
 	"\x05reads\x18\x03 \x03(\x01R\x05reads\x12\x19\n" +
 	"\bsync_p99\x18\x04 \x03(\x01R\asyncP99\x12\x17\n" +
-	"\adb_size\x18\x05 \x03(\x01R\x06dbSize\"\xd0\x01\n" +
+	"\adb_size\x18\x05 \x03(\x01R\x06dbSize\"\x92\x02\n" +
 	"\bTimeline\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x12\n" +
 	"\x04ends\x18\x02 \x03(\x03R\x04ends\x12\x14\n" +
@@ -3134,7 +3197,11 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\bread_p99\x18\x05 \x03(\x02R\areadP99\x12\x1b\n" +
 	"\twrite_p99\x18\x06 \x03(\x02R\bwriteP99\x12\x19\n" +
 	"\bsync_p99\x18\a \x03(\x02R\asyncP99\x12\x17\n" +
-	"\adb_size\x18\b \x03(\x03R\x06dbSize\"\x8d\x02\n" +
+	"\adb_size\x18\b \x03(\x03R\x06dbSize\x12\x16\n" +
+	"\x06failed\x18\t \x03(\x02R\x06failed\x12\x10\n" +
+	"\x03cpu\x18\n" +
+	" \x03(\x02R\x03cpu\x12\x16\n" +
+	"\x06memory\x18\v \x03(\x03R\x06memory\"\x8d\x02\n" +
 	"\aFinding\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06severe\x18\x02 \x01(\bR\x06severe\x12\x14\n" +

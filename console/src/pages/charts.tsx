@@ -4,42 +4,58 @@ import { inspect } from "../api.ts";
 import { rate, seconds, size, sizeTick, timeTick } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Chart } from "../parts/chart.tsx";
-import { Load } from "../parts/small.tsx";
+import { Choice, Load } from "../parts/small.tsx";
+import { change, route } from "../route.ts";
 import { happening } from "../texts/server.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport } from "../types.ts";
 import { colorsOf } from "./colors.ts";
 import { nameOf } from "./members.ts";
-import { extend, type Hour, type Measure, newest, noHour, periods } from "./timelines.ts";
+import { extend, type Timelines, type Measure, newest, noDay, noHour, periods } from "./timelines.ts";
 
 const every = 5000;
 
-/** useHour returns the last hour, or undefined before the first answer. The frame reports errors. */
-export function useHour(): Hour | undefined {
-  const known = useRef(noHour);
+/** useTimelines fills noHour or noDay. It returns undefined before the first answer. The frame reports errors. */
+export function useTimelines(empty: Timelines, wanted = true): Timelines | undefined {
+  const known = useRef(empty);
   const load = async (signal: AbortSignal) => {
-    const { timelines = [] } = await inspect<ClusterReport>("cluster", { timelines: true }, signal);
+    if (!wanted) return undefined;
+    const day = empty === noDay || undefined;
+    const { timelines = [] } = await inspect<ClusterReport>("cluster", { timelines: true, day }, signal);
     known.current = extend(known.current, timelines);
     return known.current;
   };
-  return useLoad(load, [], every).data;
+  return useLoad(load, [wanted], wanted ? every : 0).data;
 }
 
 const perSecond = { text: rate, tick: rate, least: 1 };
 const duration = { text: seconds, tick: timeTick, least: 0.001 };
+const bytes = { text: size, tick: sizeTick, least: 1000 };
+const percent = (cores: number) => `${rate(100 * cores)} %`;
+const spans: Record<string, number> = { "10m": 600, "1h": 3600, "6h": 21_600, "1d": 86_400 };
 const charts = [
   ["writes", perSecond],
   ["reads", perSecond],
+  ["failed", perSecond],
   ["write_p99", duration],
   ["read_p99", duration],
   ["sync_p99", duration],
-  ["db_size", { text: size, tick: sizeTick, least: 1000 }],
+  ["db_size", bytes],
+  ["memory", bytes],
+  ["cpu", { text: percent, tick: percent, least: 0.1 }],
 ] as const;
 
-export function Charts({ r, hour }: { r: ClusterReport; hour?: Hour }) {
+export function Charts({ r, hour }: { r: ClusterReport; hour?: Timelines }) {
   const library = useLoad(() => import("uplot"), []);
   const members = r.members ?? [];
-  const h = hour ?? noHour;
+  const span = Object.keys(spans).find((name) => name === route.value.params.span) ?? "1h";
+  const long = spans[span] > noHour.length;
+  const day = useTimelines(noDay, long);
+  const loaded = long ? day : hour;
+  const h = useMemo(() => {
+    const all = loaded ?? noHour;
+    return { ...all, times: all.times.slice(-1 - spans[span] / all.step) };
+  }, [loaded, span]);
   const without = members.filter((m) => !m.error && !h.members.has(m.id));
   const colors = colorsOf(members);
   const linesOf = (measure: Measure) =>
@@ -47,15 +63,15 @@ export function Charts({ r, hour }: { r: ClusterReport; hour?: Hour }) {
       const points = h.members.get(m.id);
       if (!points) return [];
       const values = h.times.map((time) => points.get(time)?.[measure] ?? null);
-      return { name: nameOf(m), color: colors[i], values, now: newest(h, m.id)?.[measure] ?? null };
+      return { name: nameOf(m), color: colors[i], values, now: newest(hour ?? noHour, m.id)?.[measure] ?? null };
     });
-  const lines = useMemo(() => charts.map(([measure]) => linesOf(measure)), [h, members.map(nameOf).join()]);
+  const lines = useMemo(() => charts.map(([measure]) => linesOf(measure)), [h, hour, members.map(nameOf).join()]);
   const alarms = members.flatMap((m) => m.alarms ?? []);
   const marks = periods(r.happenings ?? [], alarms, h.times).map((p) => ({ ...p, text: happening(p.cause) }));
   return (
     <section>
       <header class="titled">
-        <h2>{t.lastHour}</h2>
+        <h2>{t.trends}</h2>
         <p class="legend">
           <span>
             <i class="period election" /> {t.election}
@@ -63,9 +79,15 @@ export function Charts({ r, hour }: { r: ClusterReport; hour?: Hour }) {
           <span>
             <i class="period alarm" /> {t.alarm}
           </span>
+          <Choice
+            label={t.period}
+            value={span}
+            options={Object.entries(t.periods)}
+            onChange={(to) => change({ span: to === "1h" ? undefined : to })}
+          />
         </p>
       </header>
-      <Load from={{ ...library, data: hour && library.data }}>
+      <Load from={{ ...library, data: loaded && library.data }}>
         {({ default: Plot }) => (
           <>
             {h.times.length > 0 && (

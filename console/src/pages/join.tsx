@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { callWith } from "../api.ts";
 import { fromText, shellQuote, show } from "../bytes.ts";
-import { here, refreshCluster } from "../cluster.ts";
+import { here, refreshCluster, settings } from "../cluster.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { Command } from "../parts/small.tsx";
 import { change, route } from "../route.ts";
@@ -104,6 +104,18 @@ function startCommand(name: string, fresh: Member, members: Member[]): string {
   return `cairn ${lines.join(" \\\n  ")}`;
 }
 
+/** ClusterAdd is for members that demand certificates. The command's port is the one before the peer port. */
+function ClusterAdd({ name, url }: { name: string; url: string }) {
+  const [, address, port] = /^https:\/\/(.*):(\d+)$/.exec(url) ?? [];
+  if (!settings.certificates || !port) return null;
+  const member = shellQuote(fromText(`${name}=${address}:${Number(port) - 1}`));
+  return (
+    <>
+      {t.joinSecure} <Command text={`cairn cluster add DIR --member ${member}`} />
+    </>
+  );
+}
+
 const Done = () => <span class="quiet">✓ {t.done}</span>;
 
 export function Joining({ r }: { r: ClusterReport }) {
@@ -122,6 +134,7 @@ export function Joining({ r }: { r: ClusterReport }) {
         </li>
         <li>
           {t.joinStart} {fresh.name ? <Done /> : <Command text={startCommand(name, fresh, members)} />}
+          {!fresh.name && <ClusterAdd name={name} url={fresh.peer_urls?.[0] ?? ""} />}
         </li>
         <li>
           {t.joinVotes} {!fresh.learner && <Done />}

@@ -306,7 +306,7 @@ function Events({ prefix }: { prefix: Bytes }) {
             <tbody>
               {changes.map((c) => (
                 <tr key={`${c.revision} ${c.key}`}>
-                  <td class="mono quiet">{clock(num(c.time))}</td>
+                  <td class="mono quiet">{c.time ? clock(num(c.time)) : "–"}</td>
                   <td>
                     {c.deleted ? <span class="bad">{t.wasDeleted}</span> : c.created ? t.wasCreated : t.wasChanged}
                   </td>

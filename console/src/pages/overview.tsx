@@ -10,11 +10,11 @@ import { Command, Load, Menu, Time } from "../parts/small.tsx";
 import { finding, happening } from "../texts/server.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Finding, Happening, Member } from "../types.ts";
-import { Charts, useHour } from "./charts.tsx";
+import { Charts, useTimelines } from "./charts.tsx";
 import { colorsOf } from "./colors.ts";
 import { AddMember, Joining } from "./join.tsx";
 import { actions, adding, joinsAs, mayChange, nameOf } from "./members.ts";
-import { type Hour, newest, noHour } from "./timelines.ts";
+import { type Timelines, newest, noHour } from "./timelines.ts";
 
 export function Overview() {
   const r = report.value;
@@ -30,7 +30,7 @@ function Report({ r }: { r: ClusterReport }) {
   );
   const findings = grouped(found);
   const tls = members.some((m) => m.certificate_ends);
-  const hour = useHour();
+  const hour = useTimelines(noHour);
   const happenings = once(r.happenings ?? []).filter((h) => h.code !== "election"); // "leader" tells of it
   const full = r.findings?.some((f) => f.code === "alarm-nospace");
   const stopped = !leader.value ? t.noWrites : full ? t.noSpace : r.findings?.some(stopsWrites) ? t.writesMayFail : "";
@@ -56,6 +56,7 @@ function Report({ r }: { r: ClusterReport }) {
         </section>
       )}
       <Figures r={r} members={members} hour={hour ?? noHour} />
+      <Backups r={r} members={members} />
       {adding.value && mayChange(r) && <AddMember r={r} old={adding.value.old} />}
       <section>
         <header class="titled">
@@ -164,12 +165,12 @@ function Findings({ of }: { of: Finding[] }) {
 }
 
 /** latest adds the rates of all members. An older release has them by the minute, and --inspect=false has none. */
-function latest(members: Member[], hour: Hour, of: "writes" | "reads"): string {
+function latest(members: Member[], hour: Timelines, of: "writes" | "reads"): string {
   const all = members.flatMap((m) => newest(hour, m.id)?.[of] ?? m.series?.[of]?.at(-1) ?? []);
   return all.length > 0 ? rate(all.reduce((a, b) => a + b)) : "–";
 }
 
-function Figures({ r, members, hour }: { r: ClusterReport; members: Member[]; hour: Hour }) {
+function Figures({ r, members, hour }: { r: ClusterReport; members: Member[]; hour: Timelines }) {
   const own = here.value;
   const used = percentOf(num(own?.db_size), num(own?.quota));
   const total = (of: "clients" | "watchers") => members.reduce((n, m) => n + num(m[of]), 0);
@@ -183,6 +184,19 @@ function Figures({ r, members, hour }: { r: ClusterReport; members: Member[]; ho
       <Figure name={t.leases} value={count(num(r.leases))} />
       <Figure name={t.clients} value={count(total("clients"))} />
     </section>
+  );
+}
+
+/** Backups says only what the members know: they forget a backup when they restart. */
+function Backups({ r, members }: { r: ClusterReport; members: Member[] }) {
+  const last = Math.max(0, ...members.map((m) => num(m.last_backup)));
+  const troubled = !leader.value?.archives || r.findings?.some((f) => f.code.startsWith("archive-"));
+  const state = troubled ? t.archiveTrouble : t.archiveDelay(span(leader.value?.archive_delay ?? 0));
+  return (
+    <p class="quiet backups">
+      {t.lastBackup} {last > 0 ? <Time ms={last * 1000} /> : t.noBackup} · {t.archiveIs}{" "}
+      {members.some((m) => m.archives) ? state : t.noArchive}
+    </p>
   );
 }
 

@@ -1,26 +1,28 @@
-// The last hour of the members, in the form that charts need. All times are Unix times in seconds.
+// The last hour or day of the members, in the form that charts need. All times are Unix times in seconds.
 import type { Happening, Timeline } from "../types.ts";
 
-export const step = 10;
-const hour = 3600;
-const shortest = 180;
+const fewestSteps = 18;
 
 export type Measure = Exclude<keyof Timeline, "member" | "ends">;
 /** Point has null for a duration if nothing was measured. */
 export type Point = Record<Measure, number | null>;
 
-export interface Hour {
-  /** The end of each step, without gaps. A young cluster has less than an hour. */
+export interface Timelines {
+  step: number;
+  length: number;
+  /** The end of each step, without gaps. A young cluster has less than the length. */
   times: number[];
   /** The points of each member, by its ID and their time. */
   members: Map<string, Map<number, Point>>;
 }
 
-export const noHour: Hour = { times: [], members: new Map() };
+export const noHour: Timelines = { step: 10, length: 3600, times: [], members: new Map() };
+export const noDay: Timelines = { ...noHour, step: 300, length: 86_400 };
 
 /** extend adds an answer to what the page knows. So a member that has failed keeps its line. */
-export function extend(old: Hour, timelines: Timeline[]): Hour {
+export function extend(old: Timelines, timelines: Timeline[]): Timelines {
   if (timelines.length === 0) return old;
+  const { step, length } = old;
   const members = new Map([...old.members].map(([id, points]) => [id, new Map(points)]));
   for (const line of timelines) {
     const points = members.get(line.member) ?? new Map<number, Point>();
@@ -33,26 +35,29 @@ export function extend(old: Hour, timelines: Timeline[]): Hour {
         write_p99: line.write_p99[i] || null,
         sync_p99: line.sync_p99[i] || null,
         db_size: Number(line.db_size[i]),
+        failed: line.failed?.[i] ?? null,
+        cpu: line.cpu?.[i] ?? null,
+        memory: Number(line.memory?.[i]) || null,
       });
     }
   }
   const last = Math.max(...timelines.map((line) => Number(line.ends.at(-1))));
-  let first = last - shortest;
+  let first = last - fewestSteps * step;
   for (const [id, points] of members) {
     for (const time of points.keys()) {
-      if (time <= last - hour || time > last) points.delete(time);
+      if (time <= last - length || time > last) points.delete(time);
       else first = Math.min(first, time - step);
     }
     if (points.size === 0) members.delete(id);
   }
-  return { members, times: Array.from({ length: (last - first) / step + 1 }, (_, i) => first + i * step) };
+  return { ...old, members, times: Array.from({ length: (last - first) / step + 1 }, (_, i) => first + i * step) };
 }
 
 /** newest returns the present point of a member. Members end a step up to a second apart. */
-export function newest(h: Hour, member: string): Point | undefined {
+export function newest(h: Timelines, member: string): Point | undefined {
   const points = h.members.get(member);
   const last = h.times.at(-1) ?? 0;
-  return points?.get(last) ?? points?.get(last - step);
+  return points?.get(last) ?? points?.get(last - h.step);
 }
 
 /** Period is the moment of an election, or the time in which an alarm was on. */

@@ -1,6 +1,6 @@
 // The users and roles of the v3 API.
 import { useState } from "preact/hooks";
-import { call } from "../api.ts";
+import { call, callWith } from "../api.ts";
 import { editing, refreshCluster } from "../cluster.ts";
 import { useLoad } from "../load.ts";
 import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
@@ -13,7 +13,8 @@ import { rangeName, rangeOf } from "./ranges.ts";
 /** apply runs one call that changes users or roles, and loads the list again. */
 async function apply(path: string, body: object, then: () => void): Promise<boolean> {
   try {
-    await call(`v3/auth/${path}`, body);
+    // Without the header, a member reports a new password also for a user who cannot have one.
+    await callWith("Grpc-Metadata-Cairn-Strict-Password", "true", `v3/auth/${path}`, body);
     tell(t.done);
     then();
     refreshCluster();

@@ -49,7 +49,7 @@ function options(box: HTMLElement, { unit, lines }: Props): uPlot.Options {
         ...axis,
         size: bottom,
         space: 48,
-        incrs: [60, 120, 300, 600, 900, 1800, 3600],
+        incrs: [60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200],
         grid: { show: false },
         values: (_u, all) => all.map((s) => minuteOf(s * 1000)),
       },

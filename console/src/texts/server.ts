@@ -94,6 +94,21 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `未连接到 ${v.peer}：成员间证书被拒绝（${v.error}）`,
     "--peer-cert-file 必须有效、包含该成员的地址，并由其他成员信任的 CA 签发。请替换错误的文件，无需重启。",
   ],
+  "not-initialized": () => [
+    "认证未开启，任何客户端证书都拥有全部权限",
+    "请运行 cairn cluster init DIR，DIR 是 cairn cluster new 创建的目录。",
+  ],
+  "prefix-quota": (v) =>
+    v.prefix
+      ? [
+          `前缀 ${v.prefix} 已用配额的 ${v.percent} %（${v.flag}）`,
+          "超出配额的写入会失败。请删除键，或用 cairn limit set 调大配额；该命令会替换此前缀的所有限制。",
+        ]
+      : [`有前缀已用配额的 ${v.percent} %`, "拥有 root 角色的用户可以看到是哪个前缀。"],
+  "refused-files": (v) => [
+    `无法使用更改后的文件（${v.files}），下次启动会失败：${v.error}`,
+    "请放入该成员的正确文件，在此之前不要重启。目前它仍使用原来的内容。",
+  ],
   quota: (v) => [`数据库已用配额的 ${v.percent} %${history(v)}`, makeRoom(v)],
   "several-clusters": (v) => [`这些地址属于 ${v.count} 个不同的集群`, "请检查 --endpoints。"],
   "several-leaders": (v) => [`各成员报告的 Leader 不同：${v.leaders}`, "可能正在选主；如果持续存在，说明网络已分区。"],

@@ -69,6 +69,8 @@ func (p *Report) Make() *doctor.Report {
 			Name:    o.Name,
 			Learner: o.IsLearner,
 			URLs:    o.ClientURLs,
+
+			PeerURLs: o.PeerURLs,
 		})
 		if o.ID == m.MemberID() {
 			r.Learner = o.IsLearner

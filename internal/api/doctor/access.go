@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Errors of a visit to a member that runs, and refuses the visitor.
@@ -16,6 +18,9 @@ var (
 	ErrNoUser    = errors.New("the member answers only users: give --user")
 	ErrWrongUser = errors.New("the member refuses this user or password")
 	ErrNeedsTLS  = errors.New("the member serves https, not http")
+	ErrPeerPort  = errors.New("this is the peer port of a member")
+	// ErrCertificateUser is wrapped, with the name.
+	ErrCertificateUser = errors.New("the client certificate names no user of this cluster")
 )
 
 // Reason is the error of a visit without the endpoint, which the reader knows.
@@ -42,6 +47,11 @@ func (j *judge) visited(v Visit) string {
 	if v.byPeer() {
 		return v.Member
 	}
+	return j.withURL(v, func(m Member) []string { return m.URLs }).ID
+}
+
+// withURL returns the member that has the endpoint among some of its URLs, or the zero Member.
+func (j *judge) withURL(v Visit, urls func(Member) []string) Member {
 	address := func(u string) string {
 		if _, rest, ok := strings.Cut(u, "://"); ok {
 			u = rest
@@ -49,13 +59,40 @@ func (j *judge) visited(v Visit) string {
 		return strings.Replace(strings.TrimSuffix(u, "/"), "localhost:", "127.0.0.1:", 1)
 	}
 	for _, m := range j.members {
-		for _, u := range m.URLs {
+		for _, u := range urls(m) {
 			if address(u) == address(v.Endpoint) {
-				return m.ID
+				return m
 			}
 		}
 	}
-	return ""
+	return Member{}
+}
+
+// NoMember is the code for a silent endpoint beside members that all respond.
+const NoMember = "no-member"
+
+// Diagnose explains why v, which is one of the visits, has no report. All commands use it for
+// their connection errors. name is that of the member at the endpoint, if the others know it.
+func Diagnose(visits []Visit, v Visit, now time.Time) (f Finding, name string) {
+	j := newJudge(visits, now)
+	f, ok := j.refusal(v)
+	if !ok {
+		f = j.silent(v)
+	}
+	return f, j.names[j.visited(v)]
+}
+
+// silent explains a visit that no server has answered.
+func (j *judge) silent(v Visit) Finding {
+	f := noAnswer(Reason(v.Err))
+	if j.visited(v) == "" && len(j.members) > 0 &&
+		!slices.ContainsFunc(j.members, func(m Member) bool { return j.report(m.ID) == nil }) {
+		f.Code, f.Severe = NoMember, false
+		f.What = "this endpoint is no member, and " + f.What
+		f.Advice = "all members respond at other addresses. Unless it is a proxy, take it out of " +
+			"--endpoints or ETCDCTL_ENDPOINTS; `cairn cluster remove DIR NAME` updates admin.env"
+	}
+	return f
 }
 
 // access finds members that run, and that this computer cannot talk to.
@@ -83,7 +120,13 @@ func (j *judge) refusal(v Visit) (f Finding, ok bool) {
 	outdated = outdated && invalid.Reason == x509.Expired
 	reason := Reason(v.Err)
 	f = Finding{What: reason, Values: values{"error": reason}}
+	peer := j.withURL(v, func(m Member) []string { return m.PeerURLs })
 	switch {
+	case !v.byPeer() && (errors.Is(v.Err, ErrPeerPort) || peer.ID != "" && j.visited(v) == ""):
+		f.Code = "peer-port"
+		f.What = ErrPeerPort.Error()
+		f.Advice = "give --endpoints its client URL: " +
+			cmp.Or(strings.Join(peer.URLs, ","), "see --advertise-client-urls, usually port 2379")
 	case outdated && invalid.Cert.NotAfter.Before(j.now):
 		return j.ending(CertificateOf("", invalid.Cert)), true
 	case v.byPeer():
@@ -93,9 +136,13 @@ func (j *judge) refusal(v Visit) (f Finding, ok bool) {
 		f.What = "its certificate is not valid before " + invalid.Cert.NotBefore.String()
 		f.Advice = "check the clock of this computer. If it is right, make a new certificate " +
 			"on a computer with the right time"
+	case errors.Is(v.Err, ErrCertificateUser):
+		f.Code = "certificate-user"
+		f.Advice = "the user was deleted or never created, or the member runs without " +
+			"--client-cert-auth. Use the certificate of another user, or --user"
 	case errors.Is(v.Err, ErrNoUser), containsAny(reason, "user name is empty"):
 		f.Code = "needs-user"
-		f.Advice = "run this command again with --user NAME; any user will do"
+		f.Advice = "run this command again with --user NAME"
 	case errors.Is(v.Err, ErrWrongUser), containsAny(reason, "invalid user ID or password"):
 		f.Code = "wrong-user"
 		f.What = ErrWrongUser.Error()
@@ -117,6 +164,9 @@ func (j *judge) refusal(v Visit) (f Finding, ok bool) {
 		f.Code = "wrong-ca"
 		f.What = "this computer does not trust its certificate: " + reason
 		f.Advice = "name the CA of the cluster with --cacert"
+		if strings.HasSuffix(strings.TrimSuffix(v.Endpoint, "/"), ":2380") {
+			f.Advice = "2380 is usually the peer port: try the client port, 2379. Otherwise " + f.Advice
+		}
 		if slices.ContainsFunc(j.visits, func(o Visit) bool { return !o.CertEnds.IsZero() }) {
 			f.Severe = true
 			f.Advice = "replace its --cert-file and --key-file by a pair from the CA of the " +

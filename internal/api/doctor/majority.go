@@ -67,7 +67,7 @@ func (j *judge) silentEndpoints() map[string]string {
 		if v.byPeer() && slices.ContainsFunc(j.badLinks(), func(l link) bool { return l.has(id) }) {
 			continue
 		}
-		f := noAnswer(reason)
+		f := j.silent(v)
 		f.Where, f.Member = v.Endpoint, id
 		if runs && !v.byPeer() {
 			f.Advice = "the other members still reach " + j.name(id) + ". Check the firewall of " +

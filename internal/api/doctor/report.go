@@ -76,6 +76,16 @@ type Report struct {
 	History   *History `json:"history,omitempty"` // nil if not known
 	Archive   *Archive `json:"archive,omitempty"` // nil without --archive
 
+	// RefusedFiles has the errors of changed files that the member cannot use, by their kind.
+	RefusedFiles map[string]string `json:"refusedFiles,omitempty"`
+	// NeedsInit is set while a cluster of "cairn cluster new" has no authentication.
+	NeedsInit bool `json:"needsInit,omitempty"`
+	// FullestPrefix is the highest use of the quota of a prefix, in percent. Each user can read a
+	// report, so it names no prefix.
+	FullestPrefix int `json:"fullestPrefixPercent,omitempty"`
+	// LastBackup is when the member has last sent a whole snapshot to a client, since its start.
+	LastBackup time.Time `json:"lastBackup,omitzero"`
+
 	// PeerRisks are ways to take the member's data through its peer port.
 	PeerRisks []string `json:"peerRisks,omitempty"`
 
@@ -109,6 +119,8 @@ type Member struct {
 	Name    string   `json:"name,omitempty"`
 	Learner bool     `json:"learner,omitempty"`
 	URLs    []string `json:"clientURLs,omitempty"`
+
+	PeerURLs []string `json:"peerURLs,omitempty"`
 }
 
 // Peer is the connection of a member to another one.

@@ -1,12 +1,14 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -31,6 +33,7 @@ type latest struct {
 	mu     sync.Mutex // held while the report is made: other callers wait for it
 	made   time.Time
 	report *inspectpb.ClusterReport
+	found  []doctor.Finding
 }
 
 // Cluster implements inspectpb.InspectServer.
@@ -44,13 +47,15 @@ func (s *Server) Cluster(
 	var timelines []*inspectpb.Timeline
 	var asking sync.WaitGroup // at the same time, so that a silent member delays the call only once
 	if q.GetTimelines() {
-		asking.Go(func() { timelines = s.timelines(ctx) })
+		asking.Go(func() { timelines = s.timelines(ctx, q.GetDay()) })
 	}
-	r := s.report(ctx)
+	r, found := s.report(ctx)
 	asking.Wait()
 	v := s.member.View()
 	keys := v.KV.Keys()
-	if !root {
+	if root {
+		found = doctor.NamePrefixes(found, func() []doctor.PrefixUse { return PrefixUses(v) })
+	} else {
 		readable, _ := v.Auth.Ranges(who, false) // none after an error
 		keys = newKeyspace(v, readable, wire.Range{}).keys
 	}
@@ -61,7 +66,7 @@ func (s *Server) Cluster(
 		Version:     v.Cluster.Version(),
 		Member:      s.member.MemberID().String(),
 		Members:     r.Members,
-		Findings:    r.Findings,
+		Findings:    findingsOf(found),
 		Happenings:  r.Happenings,
 		Revision:    v.KV.Rev(),
 		Compacted:   max(0, v.KV.CompactRev()),
@@ -76,11 +81,11 @@ func (s *Server) Cluster(
 }
 
 // report returns what all members say. The callers of one second share it.
-func (s *Server) report(ctx context.Context) *inspectpb.ClusterReport {
+func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor.Finding) {
 	s.latest.mu.Lock()
 	defer s.latest.mu.Unlock()
 	if time.Since(s.latest.made) < keepReport {
-		return s.latest.report
+		return s.latest.report, s.latest.found
 	}
 	// Other callers use the report as well, so it does not end with this call.
 	replies := reportQuestion.askAll(context.WithoutCancel(ctx), s, &struct{}{})
@@ -108,22 +113,36 @@ func (s *Server) report(ctx context.Context) *inspectpb.ClusterReport {
 	for _, r := range replies {
 		out.Members = append(out.Members, memberOf(&r, leader))
 	}
-	for _, f := range doctor.Judge(visits, time.Now()) {
-		where := "cluster"
-		if f.Member != "" {
-			if where = names[f.Member]; where == "" {
-				where = f.Member
-			}
-		}
-		out.Findings = append(out.Findings, &inspectpb.Finding{Code: f.Code, Severe: f.Severe,
-			Where: where, What: f.What, Advice: f.Advice, Values: f.Values, Commands: f.Commands})
+	found := doctor.Judge(visits, time.Now())
+	for i, f := range found {
+		found[i].Where = cmp.Or(names[f.Member], f.Member, "cluster")
 	}
 	for _, h := range merge(events) {
 		out.Happenings = append(out.Happenings, &inspectpb.Happening{Time: h.Time.UnixMilli(),
 			Code: h.Code, Where: h.member, What: h.What, Values: h.Values})
 	}
-	s.latest.made, s.latest.report = time.Now(), out
+	s.latest.made, s.latest.report, s.latest.found = time.Now(), out, found
+	return out, found
+}
+
+func findingsOf(found []doctor.Finding) (out []*inspectpb.Finding) {
+	for _, f := range found {
+		out = append(out, &inspectpb.Finding{Code: f.Code, Severe: f.Severe, Where: f.Where,
+			What: f.What, Advice: f.Advice, Values: f.Values, Commands: f.Commands})
+	}
 	return out
+}
+
+// PrefixUses returns the prefixes that have a quota. Only root may see their names.
+func PrefixUses(v *machine.View) (uses []doctor.PrefixUse) {
+	for r := range v.Limits.All() {
+		if r.Quota() {
+			uses = append(uses, doctor.PrefixUse{Prefix: string(r.Name),
+				Keys: int64(v.KV.Count(r.Range())), MaxKeys: r.MaxKeys,
+				Bytes: v.KV.Bytes(r.Range()), MaxBytes: r.MaxBytes})
+		}
+	}
+	return uses
 }
 
 // memberOf describes a member. leader is the report of the leader, nil if there is none.
@@ -161,6 +180,10 @@ func memberOf(r *reply[memberReport], leader *doctor.Report) *inspectpb.Member {
 	m.Watchers = a.Watchers
 	m.CertificateEnds = seconds(a.CertEnds)
 	m.Alarms = a.Alarms
+	m.LastBackup = seconds(a.LastBackup)
+	if a.Archive != nil {
+		m.Archives, m.ArchiveDelay = true, a.Archive.Delay
+	}
 	if leader != nil && leader.Commit > a.Applied {
 		m.Behind = int64(leader.Commit - a.Applied)
 	}

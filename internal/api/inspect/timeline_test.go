@@ -72,10 +72,32 @@ func TestTimelineOfAMemberWithAnotherClock(t *testing.T) {
 	r := &reply[memberTimeline]{asked: time.Unix(7325, 0)}
 	require.NoError(t, json.Unmarshal([]byte(`{"now":"1970-01-01T00:02:03Z","points":[{"end":120,
 		"size":1,"reads":2,"writes":3,"readP99":4,"writeP99":5,"syncP99":6}]}`), &r.answer))
-	got := timelineOf(r)
+	require.Equal(t, []int64{7500}, timelineOf(r, true).Ends)
+	got := timelineOf(r, false)
+	require.Empty(t, slices.Concat(got.Failed, got.Cpu), "unknown is not zero")
 	require.Equal(t, []int64{7320, 1}, slices.Concat(got.Ends, got.DbSize))
 	require.Equal(t, []float32{2, 3, 4, 5, 6},
 		slices.Concat(got.Reads, got.Writes, got.ReadP99, got.WriteP99, got.SyncP99))
+}
+
+func TestADayHasMeansAndPeaks(t *testing.T) {
+	var day []point
+	for i := int64(1); i <= 25*360; i++ {
+		odd := float32(i % 2)
+		day = addToDay(day, point{End: 10 * i, Writes: 8 * odd, SyncP99: odd, Memory: i})
+	}
+	require.Len(t, day, 288)
+	require.EqualValues(t, 3900, day[0].End)
+	require.InDelta(t, 4, day[0].Writes, 0.001)
+	require.EqualValues(t, 1, day[0].SyncP99)
+	require.EqualValues(t, 390, day[0].Memory)
+
+	r := &reply[memberTimeline]{asked: time.Unix(420, 0)}
+	require.NoError(t, json.Unmarshal([]byte(`{"now":"1970-01-01T00:07:00Z","version":1,
+		"points":[{"end":600,"failed":1,"cpu":2,"memory":3}]}`), &r.answer))
+	got := timelineOf(r, true)
+	require.Equal(t, []int64{600, 3}, slices.Concat(got.Ends, got.Memory))
+	require.Equal(t, []float32{1, 2}, slices.Concat(got.Failed, got.Cpu))
 }
 
 func TestPercentilesAreRightToAnEighth(t *testing.T) {

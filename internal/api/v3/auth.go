@@ -191,7 +191,10 @@ func (s *authServer) UserChangePassword(
 ) (*pb.AuthUserChangePasswordResponse, error) {
 	in := &pb.AuthUserChangePasswordRequest{Name: q.Name}
 	if q.Password != "" {
-		var err error
+		err := s.checkMayHavePassword(ctx, q.Name)
+		if err != nil {
+			return nil, err
+		}
 		if in.HashedPassword, err = s.hash(ctx, q.Password); err != nil {
 			return nil, err
 		}

@@ -217,7 +217,10 @@ func (s *maintenanceServer) Snapshot(
 	if _, err := image.WriteTo(w); err != nil {
 		return err
 	}
-	return st.Send(&pb.SnapshotResponse{Blob: w.sum.Sum(nil), Version: version})
+	if err = st.Send(&pb.SnapshotResponse{Blob: w.sum.Sum(nil), Version: version}); err == nil {
+		s.cfg.Metrics.lastBackup.Store(time.Now())
+	}
+	return err
 }
 
 // ForwardKey is a metadata key for MoveLeader. With the value true, a member that does not lead

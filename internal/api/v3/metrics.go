@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -49,6 +50,8 @@ type Metrics struct {
 
 	methods map[string]*methodMetrics // not changed after describe
 	unknown *methodMetrics
+
+	lastBackup atomic.Value // time.Time
 
 	mu       sync.RWMutex
 	versions map[clientKey]prometheus.Counter

@@ -54,7 +54,9 @@ type Set struct {
 	Reads  *Histogram // requests that only read keys
 	Writes *Histogram // requests that may change keys
 	Syncs  *Histogram // of the log
+
+	Failed func() float64 // the number of failed requests since the start; may be nil
 }
 
 // NewSet returns a Set that counts.
-func NewSet() Set { return Set{&Histogram{}, &Histogram{}, &Histogram{}} }
+func NewSet() Set { return Set{Reads: &Histogram{}, Writes: &Histogram{}, Syncs: &Histogram{}} }

@@ -95,3 +95,19 @@ test("a page that opens later shows requests, the leader and an alarm", async ()
     await call("v3/maintenance/alarm", { action: "DEACTIVATE", ...alarm });
   }
 });
+
+test("periods of the charts, the use of the machine, failed requests and the last backup", async () => {
+  await assert.rejects(call("v3/kv/range", { key: "YQ==", revision: "99999999999" }));
+  const page = await open("overview");
+  await page.locator(".backups", { hasText: /none known .* Archive: off/ }).waitFor();
+  await (await send(`${members[1]}/v3/maintenance/snapshot`, {})).toArray();
+  await page.locator(".backups time").waitFor();
+  await page.getByRole("figure", { name: "CPU" }).locator(".legend", { hasText: /m1 [\d.]+ %/ }).waitFor();
+  const asked = page.waitForResponse((r) => r.request().postData()?.includes('"day":true'));
+  await page.getByRole("combobox", { name: "Period" }).selectOption("1 day");
+  const { timelines } = await (await asked).json();
+  assert.deepEqual(timelines.map((line) => line.ends.at(-1) % 300), [0, 0, 0]);
+  await page.getByRole("figure", { name: "Memory" }).locator(".legend", { hasText: /m1 \d+ MB m2 \d+ MB/ }).waitFor();
+  await until(async () => (await report()).timelines.some((line) => line.failed.some((n) => n > 0)), "a failure counts");
+  await picture(page, "day");
+});

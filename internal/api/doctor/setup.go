@@ -1,0 +1,46 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// refusedFiles finds members that work only because they remember the previous content of a file.
+func (j *judge) refusedFiles() {
+	for _, r := range j.reports {
+		for _, kind := range slices.Sorted(maps.Keys(r.RefusedFiles)) {
+			j.add(Finding{
+				Code:   "refused-files",
+				Severe: true,
+				Member: r.Member,
+				What: fmt.Sprintf("cannot use its changed files (%s), so its next start will fail: %s",
+					kind, r.RefusedFiles[kind]),
+				Advice: "put the right files of this member in place, and do not restart it before " +
+					"that. It uses the previous content meanwhile",
+				Values: values{"files": kind, "error": r.RefusedFiles[kind]},
+			})
+		}
+	}
+}
+
+// newest returns the report that knows most of the replicated state, or an empty one.
+func (j *judge) newest() *Report {
+	newest := &Report{}
+	for _, r := range j.reports {
+		if r.Applied >= newest.Applied {
+			newest = r
+		}
+	}
+	return newest
+}
+
+func (j *judge) missingInit() {
+	if j.newest().NeedsInit {
+		j.add(Finding{
+			Code:   "not-initialized",
+			What:   "authentication is off, so each client certificate allows everything",
+			Advice: "run `cairn cluster init DIR`, with the directory of `cairn cluster new`",
+		})
+	}
+}
