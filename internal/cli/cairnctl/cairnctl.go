@@ -20,6 +20,7 @@ type app struct{ *etcdctl.Session }
 // AddCommands is the value for etcdctl.Program.Extend.
 func AddCommands(s *etcdctl.Session) {
 	a := &app{s}
+	s.DiagnoseWith(a.diagnose)
 	s.Add("", a.upgradeCommand(), a.doctorCommand())
 	s.Add("member", a.memberStatus(), a.memberTop(), a.memberBrowse(), a.migrateCommand())
 	s.Add("snapshot", a.snapshotKeep())

@@ -2,6 +2,7 @@ package cairnctl
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
@@ -24,9 +26,10 @@ import (
 // clusterSetup is one run of "cairn cluster".
 type clusterSetup struct {
 	text
-	dir      clusterdir.Dir
-	members  []string
-	prefixes []string
+	dir          clusterdir.Dir
+	members      []string
+	prefixes     []string
+	withPassword bool
 }
 
 // ClusterCommand returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
@@ -46,6 +49,12 @@ func ClusterCommand() *cobra.Command {
 	client := s.command("client DIR NAME", 2, s.client, "Write a certificate for the user NAME")
 	client.Flags().StringArrayVar(&s.prefixes, "prefix", nil,
 		"also create the user, who may read and write the keys with this `prefix`; repeatable")
+	client.Flags().BoolVar(&s.withPassword, "with-password", false,
+		"also give the user of --prefix a random password, which HTTP clients need")
+	browser := s.command("browser DIR NAME", 2, s.browser,
+		"Write the files with which a browser opens the console as the client NAME")
+	remove := s.command("remove DIR NAME", 2, s.remove,
+		"Remove a member from the running cluster, and from admin.env")
 	renew := s.command("renew DIR", 1, s.renew, "Renew all certificates, and keep their keys")
 	for _, c := range []*cobra.Command{create, add} {
 		c.Flags().StringSliceVar(&s.members, "member", nil,
@@ -54,8 +63,11 @@ func ClusterCommand() *cobra.Command {
 	for _, c := range []*cobra.Command{create, add, client, renew} {
 		c.Flags().IntVar(&s.dir.Days, "days", 365, "lifetime of the certificates")
 	}
+	days := renew.Flag("days")
+	days.DefValue, days.Usage = "0", days.Usage+". If not set: each keeps its lifetime"
+	renew.PreRun = func(*cobra.Command, []string) { s.dir.KeepLifetimes = !days.Changed }
 	return etcdctl.Group("cluster", "Set up a cluster with TLS and users",
-		create, users, add, client, renew)
+		create, users, add, remove, client, browser, renew)
 }
 
 func (s *clusterSetup) command(
@@ -116,22 +128,55 @@ func (s *clusterSetup) client(ctx context.Context, args []string) error {
 	if slices.Contains(s.prefixes, "") { // often a shell variable that is not set
 		return errors.New("--prefix is empty: name the keys of this user, such as app/")
 	}
-	var commit func() error
-	if len(s.prefixes) > 0 {
-		commit = func() error { return s.grant(ctx, name) }
+	password := ""
+	if s.withPassword {
+		password = rand.Text()
 	}
-	if err := s.dir.AddClient(name, commit); err != nil {
+	commit := func() error { return s.grant(ctx, name, password) }
+	if len(s.prefixes) == 0 {
+		if s.withPassword {
+			return errors.New(`--with-password needs --prefix. Or create the user with "cairn user add"`)
+		}
+		commit = func() error { return s.checkNotDeleted(ctx, name) }
+	}
+	if err := s.dir.AddClient(name, password, commit); err != nil {
 		return err
 	}
 	s.tellExpiry()
-	if commit == nil {
+	if len(s.prefixes) == 0 {
 		s.line("No user was created: --prefix does that, or \"cairn user add %s --no-password\".", name)
+		s.line("Never create a deleted user again: its old certificate would work, too.")
 		s.line("Until \"cairn cluster init\" has run, each certificate allows everything.")
 	}
 	s.line("\nCopy %s to the client. In that folder, it connects with:",
 		filepath.Dir(s.dir.ClientFiles(name).Cert))
 	s.line("  --endpoints %s --cacert ca.crt --cert client.crt --key client.key",
 		layout.ShellWord(strings.Join(endpoints, ",")))
+	if s.withPassword {
+		s.line("Over HTTP, it also logs in, with the content of the file %s.", clusterdir.PasswordFile)
+	} else {
+		s.line("The certificate names the user for gRPC only. For HTTP, see --with-password.")
+	}
+	return nil
+}
+
+func (s *clusterSetup) browser(_ context.Context, args []string) error {
+	password := rand.Text()
+	if err := s.dir.WriteBrowserFiles(args[1], password); err != nil {
+		return err
+	}
+	endpoints, err := s.dir.Endpoints()
+	if err != nil {
+		return err
+	}
+	folder := filepath.Dir(s.dir.ClientFiles(args[1]).Cert)
+	s.line("In the certificate settings of the browser:")
+	s.line("1. Trust %s as an authority. It holds only for the members and localhost.",
+		filepath.Join(folder, clusterdir.BrowserCA))
+	s.line("2. Import %s as your certificate. Its password is %s",
+		filepath.Join(folder, clusterdir.BrowserPair), password)
+	s.line("3. Open %s%s", endpoints[0], console.Path)
+	s.line("Do this again after \"cairn cluster renew\", and for new members.")
 	return nil
 }
 
@@ -162,7 +207,7 @@ func (s *clusterSetup) word(names ...string) string {
 }
 
 func (s *clusterSetup) tellExpiry() {
-	s.line("The new certificates expire on %s. Before that day, run: cairn cluster renew %s",
+	s.line("The first new certificate expires on %s. Before that day, run: cairn cluster renew %s",
 		s.dir.Expiry().Format(time.DateOnly), s.word())
 }
 

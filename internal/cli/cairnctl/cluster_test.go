@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
@@ -75,6 +76,10 @@ func TestClusterRefusalsWriteNothing(t *testing.T) {
 		"client old app --prefix=":            "empty",
 		"client old app --prefix app/":        "canceled",
 		"add old --member b=127.0.0.2":        "canceled",
+		"client old app --with-password":      "needs --prefix",
+		"browser old nobody":                  "cairn cluster client",
+		"browser old ../a":                    "invalid name",
+		"remove old a":                        "canceled",
 		"add old":                             "one member",
 		"renew old":                           "another CA",
 		"renew old/a":                         "cairn cluster new",
@@ -102,7 +107,7 @@ func TestClusterFiles(t *testing.T) {
 		require.Equal(t, listen, o.Config.ListenPeerURLs[0].Host)
 	}
 	old := filesHere(t)
-	_, err = runCluster("renew .")
+	_, err = runCluster("renew . --days 365")
 	require.NoError(t, err)
 	for path, content := range filesHere(t) {
 		require.Equal(t, filepath.Ext(path) == ".crt", content != old[path], path)
@@ -133,6 +138,43 @@ func TestClusterFiles(t *testing.T) {
 	require.Error(t, verify("clients/root/client.crt", "no/ca.crt", "", server))
 	require.Error(t, verify("no/server.crt", "no/ca.crt", "", client))
 	require.Error(t, verify("no/peer.crt", "no/ca.crt", "", client))
+}
+
+func TestRenewKeepsEachLifetime(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, line := range []string{"new prod --days 30 --member a=" + ports.Free(t),
+		"client prod guest --days 1", "renew prod", "renew prod"} {
+		_, err := runCluster(line)
+		require.NoError(t, err)
+	}
+	for file, days := range map[string]int{"a/server": 30, "clients/guest/client": 1} {
+		certs, err := tlsfiles.ReadCertificates("prod/" + file + ".crt")
+		require.NoError(t, err)
+		require.Equal(t, certs[0].NotBefore.AddDate(0, 0, 1+days), certs[0].NotAfter)
+	}
+	require.Contains(t, filesHere(t)["prod/a/cairn.yaml"], `cluster-name: "prod"`)
+}
+
+func TestABrowserTrustsOnlyTheMembers(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, err := runCluster("new . --member a=10.0.0.1,b=db.example,c=10.0.0.2,d=bank.example")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile("admin.env",
+		[]byte("export ETCDCTL_ENDPOINTS=https://10.0.0.1:2379,https://db.example:2379"), 0o600))
+	out, err := runCluster("browser . root")
+	require.NoError(t, err)
+	files, roots := filesHere(t), x509.NewCertPool()
+	require.True(t, roots.AppendCertsFromPEM([]byte(files["clients/root/browser-ca.cer"])))
+	for member, trusted := range map[string]bool{"a": true, "b": true, "c": false, "d": false} {
+		certs, err := tlsfiles.ReadCertificates(member + "/server.crt")
+		require.NoError(t, err)
+		_, err = certs[0].Verify(x509.VerifyOptions{Roots: roots})
+		require.Equal(t, trusted, err == nil, "%s: %v", member, err)
+	}
+	_, rest, _ := strings.Cut(out, "password is ")
+	_, own, err := pkcs12.Decode([]byte(files["clients/root/browser.p12"]), strings.Fields(rest)[0])
+	require.NoError(t, err)
+	require.Equal(t, "root", own.Subject.CommonName)
 }
 
 func TestClusterAddGoesOnAfterAnEarlierTry(t *testing.T) {

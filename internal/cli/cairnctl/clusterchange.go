@@ -48,8 +48,12 @@ func (s *clusterSetup) asAdmin(
 }
 
 // ensureUser gives a role to a user, and creates the two if they are missing.
-func ensureUser(ctx context.Context, c *client.Client, user, role string) error {
-	_, err := c.UserAddWithOptions(ctx, user, "", &client.UserAddOptions{NoPassword: true})
+func ensureUser(ctx context.Context, c *client.Client, user, password, role string) error {
+	_, err := c.UserAddWithOptions(ctx, user, password,
+		&client.UserAddOptions{NoPassword: password == ""})
+	if password != "" && errors.Is(err, rpctypes.ErrUserAlreadyExist) {
+		_, err = c.UserChangePassword(etcdctl.StrictPassword(ctx), user, password)
+	}
 	if err != nil && !errors.Is(err, rpctypes.ErrUserAlreadyExist) {
 		return err
 	}
@@ -63,7 +67,7 @@ func ensureUser(ctx context.Context, c *client.Client, user, role string) error 
 func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
 	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
 		for _, user := range []string{clusterdir.Admin, clusterdir.BackupUser} {
-			if err := ensureUser(ctx, c, user, "root"); err != nil {
+			if err := ensureUser(ctx, c, user, "", "root"); err != nil {
 				return err
 			}
 		}
@@ -78,8 +82,8 @@ func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
 
 // grant lets a user read and write the prefixes. The role has a name of its own, because a role
 // with the user's name may exist, and belong to others.
-func (s *clusterSetup) grant(ctx context.Context, user string) error {
-	role := "client-" + user
+func (s *clusterSetup) grant(ctx context.Context, user, password string) error {
+	role := rolePrefix + user
 	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
 		status, err := c.AuthStatus(ctx)
 		if err != nil {
@@ -92,7 +96,7 @@ func (s *clusterSetup) grant(ctx context.Context, user string) error {
 		if err := checkUnused(ctx, c, user, role, s.prefixes); err != nil {
 			return err
 		}
-		if err := ensureUser(ctx, c, user, role); err != nil {
+		if err := ensureUser(ctx, c, user, password, role); err != nil {
 			return err
 		}
 		for _, p := range s.prefixes {
@@ -104,6 +108,35 @@ func (s *clusterSetup) grant(ctx context.Context, user string) error {
 		}
 		return nil
 	})
+}
+
+const rolePrefix = "client-"
+
+func errDeleted(user string) error {
+	return fmt.Errorf("the user %s was deleted, and its old certificate would work again: "+
+		"choose another name", user)
+}
+
+// checkNotDeleted knows a deleted user by the role that it has left. It waits only briefly, because
+// a certificate can be made before the cluster runs.
+func (s *clusterSetup) checkNotDeleted(ctx context.Context, user string) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	deleted := false
+	if err := s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
+		_, err := c.UserGet(ctx, user)
+		if errors.Is(err, rpctypes.ErrUserNotFound) {
+			_, err = c.RoleGet(ctx, rolePrefix+user)
+			deleted = err == nil
+		}
+		return err
+	}); err != nil && !errors.Is(err, rpctypes.ErrRoleNotFound) {
+		s.line("Warning: the cluster could not be asked whether %s is a deleted user.", user)
+	}
+	if deleted {
+		return errDeleted(user)
+	}
+	return nil
 }
 
 // checkUnused makes sure that a new certificate gets only the prefixes, and that the certificate
@@ -125,8 +158,7 @@ func checkUnused(ctx context.Context, c client.Auth, user, role string, prefixes
 	case err != nil:
 		return err
 	case noUser != nil:
-		return fmt.Errorf("the user %s was deleted, and its old certificate would work again: "+
-			"choose another name", user)
+		return errDeleted(user)
 	}
 	for _, p := range r.Perm {
 		key := string(p.Key)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
@@ -42,6 +43,7 @@ func (a *app) doctorCommand() *cobra.Command {
 				visits = append(visits, a.visitAll(cmd.Context(), cfg, unvisited(visits))...)
 			}
 			found := doctor.Merge(doctor.Judge(visits, time.Now()))
+			found = doctor.NamePrefixes(found, func() []doctor.PrefixUse { return a.prefixUses(cmd, cfg) })
 			a.completeCommands(cmd, visits, found)
 			if err := a.print(doctorView(visits, found)); err != nil {
 				return err
@@ -51,7 +53,9 @@ func (a *app) doctorCommand() *cobra.Command {
 					return errors.New("a severe problem was found")
 				}
 			}
-			if slices.ContainsFunc(visits, func(v doctor.Visit) bool { return v.Report == nil }) {
+			if slices.ContainsFunc(visits, func(v doctor.Visit) bool {
+				return v.Report == nil && !noMember(visits, v)
+			}) {
 				return errors.New("not all members could be examined")
 			}
 			return nil
@@ -59,6 +63,26 @@ func (a *app) doctorCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&alone, "only-endpoints", false, "do not look for the other members")
 	return cmd
+}
+
+// prefixUses returns nothing to a user who may not see the limits.
+func (a *app) prefixUses(cmd *cobra.Command, cfg *client.Config) (uses []doctor.PrefixUse) {
+	c, err := etcdctl.Dial(*cfg)
+	if err != nil {
+		return nil
+	}
+	defer func() { _ = c.Close() }()
+	ctx, cancel := a.Timed(cmd)
+	defer cancel()
+	list, err := c.LimitList(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, l := range list.Limits {
+		uses = append(uses, doctor.PrefixUse{Prefix: string(l.Name), Keys: l.Keys,
+			MaxKeys: l.MaxKeys, Bytes: l.Bytes, MaxBytes: l.MaxBytes})
+	}
+	return uses
 }
 
 func (a *app) visitAll(ctx context.Context, cfg *client.Config, endpoints []string) []doctor.Visit {
@@ -141,7 +165,7 @@ func visit(
 	if req.URL.Scheme == "https" || cfg.TLS == nil {
 		identify(req, cfg)
 	}
-	transport := &http.Transport{TLSClientConfig: cfg.TLS, DialContext: dial}
+	transport := &http.Transport{TLSClientConfig: tlsfiles.Current(cfg.TLS), DialContext: dial}
 	defer transport.CloseIdleConnections()
 	began := time.Now()
 	resp, err := (&http.Client{Transport: transport}).Do(req)
@@ -154,8 +178,15 @@ func visit(
 	if resp.TLS != nil && len(resp.TLS.PeerCertificates) > 0 {
 		v.CertEnds = resp.TLS.PeerCertificates[0].NotAfter
 	}
+	if resp.StatusCode != http.StatusOK && answersProbes(ctx, transport, base) {
+		v.Err = doctor.ErrPeerPort
+		return v
+	}
 	if resp.StatusCode == http.StatusUnauthorized {
 		v.Err = doctor.ErrNoUser
+		if name, _ := tlsfiles.ClientName(cfg.TLS); name != "" && resp.TLS != nil {
+			v.Err = fmt.Errorf("%w: %q", doctor.ErrCertificateUser, name)
+		}
 		if req.Header.Get("Authorization") != "" {
 			v.Err = doctor.ErrWrongUser
 		}

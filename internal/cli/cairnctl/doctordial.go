@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
 type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -38,6 +41,9 @@ func route(cfg *client.Config, endpoint string) (string, dialer) {
 // client certificate, closes the connection, and the request often sees no more than that. A
 // handshake without a request shows the cause.
 func behind(ctx context.Context, failure error, t *http.Transport, u *url.URL) error {
+	if showsPeerCertificate(failure) {
+		return doctor.ErrPeerPort
+	}
 	if errors.As(failure, new(*tls.CertificateVerificationError)) {
 		return failure
 	}
@@ -51,6 +57,9 @@ func behind(ctx context.Context, failure error, t *http.Transport, u *url.URL) e
 	cfg.ServerName = cmp.Or(cfg.ServerName, u.Hostname())
 	conn := tls.Client(raw, cfg)
 	err = conn.HandshakeContext(ctx)
+	if showsPeerCertificate(err) {
+		return doctor.ErrPeerPort
+	}
 	if u.Scheme == "http" {
 		if err == nil || errors.As(err, new(*tls.CertificateVerificationError)) {
 			return doctor.ErrNeedsTLS
@@ -65,4 +74,31 @@ func behind(ctx context.Context, failure error, t *http.Transport, u *url.URL) e
 		return alert
 	}
 	return failure
+}
+
+// showsPeerCertificate knows the peer ports of "cairn cluster", which no client can enter.
+func showsPeerCertificate(err error) bool {
+	e, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	return ok && len(e.UnverifiedCertificates) > 0 &&
+		tlsfiles.IssuedBy(e.UnverifiedCertificates[0], tlsfiles.PeerCA)
+}
+
+// answersProbes reports whether a server has the page with which members probe each other.
+func answersProbes(ctx context.Context, t *http.Transport, base string) bool {
+	var probe struct{ OK bool }
+	return getJSON(ctx, t, base, "/raft/probing", &probe) == nil && probe.OK
+}
+
+func getJSON(ctx context.Context, t *http.Transport, base, path string, into any) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
+		strings.TrimSuffix(base, "/")+path, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := t.RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	return json.NewDecoder(io.LimitReader(resp.Body, mostReport)).Decode(into)
 }

@@ -58,7 +58,7 @@ func reportOfEtcd(
 			r.Name = m.Name
 		}
 		r.Members = append(r.Members, doctor.Member{ID: id(m.ID), Name: m.Name,
-			Learner: m.IsLearner, URLs: m.ClientURLs})
+			Learner: m.IsLearner, URLs: m.ClientURLs, PeerURLs: m.PeerURLs})
 	}
 	alarms, err := c.AlarmList(ctx)
 	if err != nil {

@@ -73,6 +73,11 @@ func (m *migration) run() error {
 		return err
 	}
 	old := etcds(visits)
+	if len(m.newcomers) == 0 {
+		if err := m.checkOptions(old); err != nil {
+			return err
+		}
+	}
 	switch {
 	case len(old) == 0:
 		m.say("All members run cairn.")
@@ -179,11 +184,12 @@ func obstacles(visits []doctor.Visit, newcomers []string) error {
 	add := func(format string, args ...any) { all = append(all, fmt.Errorf(format, args...)) }
 	clusters := map[string]bool{}
 	answers := map[string]bool{}
+	failed := map[string]bool{} // by name
 	for _, v := range visits {
 		if v.Report == nil {
-			add("%s does not answer: %w. Is this the address of a member? Then start it, or "+
-				"remove it from the cluster. Otherwise name all members with --endpoints",
-				v.Endpoint, v.Err)
+			f, name := doctor.Diagnose(visits, v, time.Now())
+			add("%s: %s\n  %s", v.Endpoint, f.What, f.Advice)
+			failed[name] = true
 			continue
 		}
 		clusters[v.Report.Cluster] = true
@@ -210,7 +216,7 @@ func obstacles(visits []doctor.Visit, newcomers []string) error {
 			case o.Name == "":
 				once(o.ID, "member %s was added and has never been started: start it, or remove it",
 					o.ID)
-			default:
+			case !failed[o.Name]:
 				once(o.ID, "member %s was not asked: name all members with --endpoints", o.Name)
 			}
 		}

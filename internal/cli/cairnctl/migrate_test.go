@@ -2,6 +2,8 @@ package cairnctl
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,8 +22,10 @@ func TestObstaclesOfAMigration(t *testing.T) {
 		return doctor.Visit{Endpoint: "http://" + name, Report: r}
 	}
 	for want, visits := range map[string][]doctor.Visit{
-		"": {member("a", nil), member("b", nil)},
-		"http://b does not answer: refused": {member("a", nil),
+		"":                  {member("a", nil), member("b", nil)},
+		"again with --user": {{Err: errors.New("etcdserver: user name is empty")}},
+		"with --cacert":     {{Err: doctor.ErrNeedsTLS}},
+		"does not answer: refused": {member("a", nil),
 			{Endpoint: "http://b", Err: errors.New("refused")}},
 		"different clusters": {member("a", nil),
 			member("b", func(r *doctor.Report) { r.Cluster = "d" })},
@@ -45,5 +49,21 @@ func TestObstaclesOfAMigration(t *testing.T) {
 		} else {
 			require.ErrorContains(t, err, want)
 		}
+	}
+}
+
+func TestOptionsThatOnlyCairnEnforces(t *testing.T) {
+	const both = "--peer-auto-tls -peer-client-cert-auth=true"
+	for line, want := range map[string]string{
+		both:                                "^true has --peer-auto-tls with --peer-client-cert-auth",
+		both + " --peer-cert-file=":         "^true",
+		both + " --peer-cert-file a":        "^false $",
+		both + " --peer-client-cert-file a": "^false has",
+		both + " --peer-auto-tls=false":     "^false .*config check",
+		both + " --config-file f":           "^false .*config check",
+		"":                                  "^false .*config check",
+	} {
+		advice, fails := parseGivenFlags(strings.Fields(line)).autoTLS("peer-")
+		require.Regexp(t, want, fmt.Sprintf("%t %s", fails, advice), line)
 	}
 }

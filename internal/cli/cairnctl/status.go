@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -37,15 +38,15 @@ one. The exit code is 1 if a member does not answer or cannot write.`,
 			if err := a.print(a.statusLines(visits, finish[0])); err != nil {
 				return err
 			}
-			if slices.ContainsFunc(visits, hasTrouble) {
+			if slices.ContainsFunc(visits, func(v doctor.Visit) bool {
+				return troubleOf(v) != "" && !noMember(visits, v)
+			}) {
 				return etcdctl.ErrReported
 			}
 			return nil
 		},
 	}
 }
-
-func hasTrouble(v doctor.Visit) bool { return troubleOf(v) != "" }
 
 // nameOf sorts members that do not answer behind the others.
 func nameOf(v doctor.Visit) string {
@@ -99,37 +100,51 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 					name = max(name, len(v.Report.Name))
 					server = max(server, len(programOf(v.Report)))
 					newest = max(newest, v.Report.Commit)
+				} else {
+					_, known := doctor.Diagnose(visits, v, time.Now())
+					name = max(name, len(known))
 				}
 			}
 			name, endpoint = min(name, 16), min(endpoint, 28)
 			head := fmt.Sprintf(statusRow, name, "MEMBER", endpoint, "ENDPOINT", "ROLE",
 				server, "SERVER", "DATA", "BEHIND")
 			t.line("%s", paint(terminal.Dim, head+"STATE"))
+			var advice []string
 			for _, v := range visits {
-				r, colour := v.Report, ""
+				r, colour, trouble := v.Report, "", troubleOf(v)
 				if r == nil {
-					r = &doctor.Report{Name: "?", Applied: newest}
+					f, known := doctor.Diagnose(visits, v, time.Now())
+					r = &doctor.Report{Name: cmp.Or(known, "?")}
+					if f.Code == doctor.NoMember {
+						trouble = "no member"
+					}
+					if f.Code != "no-answer" && !slices.Contains(advice, f.Advice) {
+						advice = append(advice, f.Advice)
+					}
 				}
-				role, behind := roleOf(r), newest-min(newest, r.Applied)
+				role, behind := roleOf(r), fmt.Sprint(newest-min(newest, r.Applied))
 				data := layout.Size(r.InUse)
 				if v.Report == nil {
-					role, data = "?", "?"
+					role, data, behind = "?", "?", "?"
 				}
 				if r.IsLeader {
 					role, colour = "LEADER", terminal.Green
 				}
 				state := "ok"
-				if trouble := troubleOf(v); trouble != "" {
+				if trouble != "" {
 					state, colour = strings.TrimSpace(trouble), terminal.Red
 				}
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
 					cut(address(v.Endpoint), endpoint), role,
-					server, programOf(r), data, fmt.Sprint(behind))
+					server, programOf(r), data, behind)
 				line += state
 				if colour != "" {
 					line = paint(colour, line)
 				}
 				t.line("%s", line)
+			}
+			for _, a := range advice {
+				t.line("Advice: %s", a)
 			}
 			if _, _, open := doctor.OpenUpgrade(visits); open || doctor.OpenRollback(visits) {
 				t.line("The upgrade is not finished. When you do not want to go back any more, run:")

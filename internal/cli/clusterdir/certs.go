@@ -96,7 +96,7 @@ func withHosts(c x509.Certificate, hosts ...string) x509.Certificate {
 
 // Renew signs all certificates again, also those of the CAs, and returns their paths inside of
 // the directory. Keys and names stay. So old and new certificates accept each other, and no
-// program can read a certificate that does not match its key.
+// program can read a certificate that does not match its key. Then Expiry is the first end.
 func (d *Dir) Renew() ([]string, error) {
 	// Glob fails only for an invalid pattern.
 	names, _ := fs.Glob(os.DirFS(d.root), "*/*.crt")
@@ -104,6 +104,7 @@ func (d *Dir) Renew() ([]string, error) {
 	names = append(names, clients...)
 	out := files{}
 	byKey := map[string][]byte{} // the copies of a CA stay equal
+	shortest := MaxDays
 	for _, name := range names {
 		path := d.Path(name)
 		old, err := tlsfiles.ReadCertificates(path)
@@ -112,6 +113,10 @@ func (d *Dir) Renew() ([]string, error) {
 		}
 		for _, c := range old {
 			key := string(c.RawSubjectPublicKeyInfo) + string(c.RawSubject)
+			if d.KeepLifetimes { // sign has added a day at the begin
+				d.Days = max(1, int(c.NotAfter.Sub(c.NotBefore).Hours()/24)-1)
+			}
+			shortest = min(shortest, d.Days)
 			if byKey[key] == nil {
 				if byKey[key], err = d.renew(c); err != nil {
 					return nil, fmt.Errorf("%s: %w", path, err)
@@ -120,6 +125,7 @@ func (d *Dir) Renew() ([]string, error) {
 			out[path] = append(out[path], byKey[key]...)
 		}
 	}
+	d.Days = shortest
 	return names, out.replace()
 }
 

@@ -23,6 +23,8 @@ const (
 	ConfigDir = "/etc/cairn"
 	// AdminSettings is the file with the variables for an administrator's shell.
 	AdminSettings = "admin.env"
+	// PasswordFile is in the folder of a client that has one.
+	PasswordFile = "password"
 	// Admin and BackupUser are the users that have certificates from the start.
 	Admin, BackupUser = "root", "cairn-backup"
 
@@ -34,9 +36,11 @@ const (
 
 // Dir is such a directory. Set Now and Days, then call Create or Open.
 type Dir struct {
-	Now   time.Time
-	Days  int  // lifetime of certificates
-	Local bool // members run from their folders, without the package
+	Now  time.Time
+	Days int // lifetime of certificates
+	// KeepLifetimes makes Renew give each certificate the lifetime that it had, instead of Days.
+	KeepLifetimes bool
+	Local         bool // members run from their folders, without the package
 
 	root     string
 	clientCA tls.Certificate // for both ends of the client port
@@ -73,8 +77,8 @@ func (d *Dir) Create(path string, members []Member) error {
 		out[d.Path(caFolder, localMark)] = nil
 	}
 	if err := errors.Join(checkFree(d.root),
-		d.issue(out, d.Path(caFolder, "ca"), authority("cairn CA"), &d.clientCA),
-		d.issue(out, d.Path(caFolder, "peer-ca"), authority("cairn peer CA"), &d.peerCA),
+		d.issue(out, d.Path(caFolder, "ca"), authority(tlsfiles.ClientCA), &d.clientCA),
+		d.issue(out, d.Path(caFolder, "peer-ca"), authority(tlsfiles.PeerCA), &d.peerCA),
 	); err != nil {
 		return err
 	}
@@ -122,12 +126,16 @@ func (d *Dir) AddMember(m Member, others []Member, commit func() error) error {
 	return out.create(commit)
 }
 
-// AddClient writes the folder of a client. It stays only if commit succeeds, or is nil.
-func (d *Dir) AddClient(name string, commit func() error) error {
+// AddClient writes the folder of a client. It stays only if commit succeeds, or is nil. The
+// password may be empty.
+func (d *Dir) AddClient(name, password string, commit func() error) error {
 	if err := checkName(name, BackupUser); err != nil {
 		return err
 	}
 	out := files{}
+	if password != "" {
+		out[d.Path(clientsFolder, name, PasswordFile)] = []byte(password)
+	}
 	if err := errors.Join(checkFree(d.Path(clientsFolder, name)), d.client(out, name)); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package clusterdir
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -44,6 +45,7 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	}
 	line("# All options, with explanations: /usr/share/doc/cairn/examples/cairn.yaml")
 	line("name: %q", m.Name)
+	line("cluster-name: %q", filepath.Base(d.root))
 	line("data-dir: %q", data)
 	line("auto-compaction-retention: 1h")
 	line("\nlisten-client-urls: %q", m.listening().ClientURL())
@@ -112,11 +114,30 @@ func (d *Dir) Endpoints() ([]string, error) {
 
 // SetEndpoints changes them, and keeps all other lines.
 func (d *Dir) SetEndpoints(members []Member) error {
+	return d.setEndpoints(clientURLs(members))
+}
+
+// RemoveEndpoints takes out some of them. If none would be left, it writes those of the others.
+func (d *Dir) RemoveEndpoints(gone, others []string) error {
+	left, err := d.Endpoints()
+	if err != nil {
+		return err
+	}
+	left = slices.DeleteFunc(left, func(url string) bool {
+		return slices.Contains(gone, url) && !slices.Contains(others, url)
+	})
+	if len(left) == 0 {
+		left = others
+	}
+	return d.setEndpoints(strings.Join(left, ","))
+}
+
+func (d *Dir) setEndpoints(list string) error {
 	text, err := os.ReadFile(d.Path(AdminSettings))
 	if err != nil {
 		return err
 	}
-	line := []byte(endpointsAre + layout.ShellWord(clientURLs(members)))
+	line := []byte(endpointsAre + layout.ShellWord(list))
 	return files{d.Path(AdminSettings): endpointsLine.ReplaceAllLiteral(text, line)}.replace()
 }
 

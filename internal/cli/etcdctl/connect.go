@@ -27,6 +27,7 @@ func (a *app) setup(cmd *cobra.Command, formats format) (*output, *client.Config
 	if err != nil {
 		return nil, nil, err
 	}
+	a.diagnosis.cfg.Store(new(*cfg))
 	return out, cfg, nil
 }
 

@@ -69,6 +69,8 @@ type app struct {
 	flags   globals
 	client  *client.Client // the last client, for its connection error
 	applied bool           // applyEnv has run
+
+	diagnosis diagnosis
 }
 
 // Run executes the program and returns its exit code.
@@ -125,6 +127,7 @@ func (a *app) report(err error) int {
 			return code
 		}
 	}
+	defer a.diagnoseAfter(err)
 	text := WithReason(a.client, err).Error()
 	if rest, ok := strings.CutPrefix(text, strings.Join(a.Short, " ")); ok && len(a.Short) > 1 {
 		text = a.Name + rest
@@ -220,6 +223,9 @@ func helpText(cmd *cobra.Command) string {
 		fmt.Fprintf(&b, "%s\n\n", cmd.Short)
 	}
 	b.WriteString(cmd.UsageString())
+	if !cmd.HasParent() {
+		b.WriteString("\nFor the commands of the v2 API, such as ls and set, run: export ETCDCTL_API=2\n")
+	}
 	b.WriteString("\nUse \"etcdctl options\" for a list of global command-line options (applies to all commands).\n")
 	return b.String()
 }

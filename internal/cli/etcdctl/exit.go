@@ -1,9 +1,12 @@
 package etcdctl
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // Exit codes. An error without one exits with exitFailure.
@@ -61,5 +64,14 @@ func badFlag(cmd *cobra.Command, err error) error {
 	if args := cmd.Flags().Args(); !cmd.HasParent() && len(args) > 0 && v2Commands[args[0]] != "" {
 		return unknownCommand(cmd, args) // such as: ls --recursive
 	}
-	return &usageError{err: err, text: cmd.UsageString()}
+	text := cmd.UsageString()
+	if e, ok := errors.AsType[*pflag.NotExistError](err); ok &&
+		slices.Contains(v2Flags, e.GetSpecifiedName()) {
+		text = "This is a flag of the v2 API. For v2, run: export ETCDCTL_API=2\n" + text
+	}
+	return &usageError{err: err, text: text}
 }
+
+// v2Flags are the global flags that only the command line of the v2 API has.
+var v2Flags = []string{"C", "peers", "no-sync", "ca-file", "cert-file", "key-file", "username",
+	"total-timeout"}

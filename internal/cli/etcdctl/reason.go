@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/connstate"
 )
 
 // Without a connection, the client returns the bare error of the context, because programs compare
@@ -60,6 +61,7 @@ func addReason(err error, reason string) error {
 func (a *app) warnUnreachable(c *client.Client, endpoint string) {
 	if reason := c.TransportError(); reason != "" {
 		a.logLine("warn", "cannot connect", "endpoint", endpoint, "error", reason)
+		a.diagnosis.wanted.Store(true)
 	}
 }
 
@@ -82,24 +84,9 @@ func (a *app) use(c *client.Client) {
 
 // warnUnconnected logs the reason if c tries in vain to connect.
 func (a *app) warnUnconnected(c *client.Client) {
-	conn, reason := c.ActiveConnection(), "no answer"
-	switch conn.GetState() {
-	case connectivity.Connecting:
-	case connectivity.TransientFailure:
-		// gRPC tells the reason only to a call. This one fails before it is sent.
-		ctx, cancel := context.WithTimeout(c.Ctx(), time.Second)
-		defer cancel()
-		_, err := conn.NewStream(ctx, &grpc.StreamDesc{}, "/etcdserverpb.Maintenance/Status",
-			grpc.WaitForReady(false))
-		if err == nil {
-			return
-		}
-		reason = status.Convert(err).Message()
-	default:
-		return
-	}
-	if c.Ctx().Err() == nil {
+	if reason := connstate.Reason(c.Ctx(), c.ActiveConnection()); reason != "" {
 		a.logLine("warn", "cannot connect", "endpoint", strings.Join(c.Endpoints(), ","),
 			"error", reason)
+		a.diagnose()
 	}
 }

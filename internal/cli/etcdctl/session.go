@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/client"
 )
@@ -34,6 +35,11 @@ func BadArgs(format string, args ...any) error { return badArgs(format, args...)
 
 // AutoPromote makes the leader promote the learner that a call adds, once it has caught up.
 func AutoPromote(ctx context.Context) context.Context { return autoPromote(ctx) }
+
+// StrictPassword makes cairn refuse a new password that the user cannot get. etcd reports success.
+func StrictPassword(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "cairn-strict-password", "true")
+}
 
 // Group returns a command that only contains other commands.
 func Group(use, short string, cmds ...*cobra.Command) *cobra.Command {

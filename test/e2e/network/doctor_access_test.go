@@ -199,6 +199,12 @@ var accessFailures = []failure{{
 		return func() { p.endpoints = "" }
 	},
 }, {
+	name: "peer port", cheap: true, code: "peer-port", what: "peer port", advice: "client URL",
+	cause: func(p *patient) func() {
+		p.endpoints = p.start(1, "--cluster-secret-file", p.newSecret()).PeerURL()
+		return func() { p.endpoints = "" }
+	},
+}, {
 	name: "missing user", cheap: true, code: "needs-user",
 	what: "answers only users", advice: "--user", cause: wrongUser(),
 }, {

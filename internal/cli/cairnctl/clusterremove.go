@@ -1,0 +1,74 @@
+package cairnctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
+)
+
+// remove also finishes the work after "member remove", or after an earlier try.
+func (s *clusterSetup) remove(ctx context.Context, args []string) error {
+	name := args[1]
+	folder, hasFolder := s.dir.Member(name)
+	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
+		list, err := c.MemberList(ctx)
+		if err != nil {
+			return err
+		}
+		var leaving *pb.Member
+		var others []string
+		for _, m := range list.Members {
+			unstarted := m.Name == "" && hasFolder && slices.Contains(m.PeerURLs, folder.PeerURL())
+			switch {
+			case !unstarted && (m.Name != name || name == ""):
+				others = append(others, m.ClientURLs...)
+			case leaving != nil:
+				return fmt.Errorf(`two members have the name %s: use "cairn member remove ID"`, name)
+			default:
+				leaving = m
+			}
+		}
+		switch {
+		case leaving == nil && !hasFolder:
+			return fmt.Errorf(`%q is no member, and has no folder: see "cairn member list"`, name)
+		case len(others) == 0:
+			return fmt.Errorf("%s is the only started member, and cannot be removed", name)
+		case leaving == nil:
+			s.line("%s is no member any more.", name)
+		default:
+			c.SetEndpoints(others...) // the member itself may stop before it responds
+			if err := removeMember(ctx, c, leaving.ID); err != nil {
+				return err
+			}
+			s.line("Removed %s.", name)
+		}
+		gone := append(leaving.GetClientURLs(), folder.ClientURL())
+		if err := s.dir.RemoveEndpoints(gone, others); err != nil {
+			return err
+		}
+		s.line("Its keys stay valid. Stop it, and erase its data, its copy of the keys, and %s.",
+			s.word(name))
+		s.line("Take %s out of the endpoints of your clients, and read your settings again:", gone[0])
+		s.line("  . %s", s.word(clusterdir.AdminSettings))
+		return nil
+	})
+}
+
+// removeMember waits while the cluster does not count a member that has just started.
+func removeMember(ctx context.Context, c *client.Client, id uint64) error {
+	for {
+		_, err := c.MemberRemove(ctx, id)
+		if !errors.Is(err, rpctypes.ErrUnhealthy) || clock.Sleep(ctx, 300*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
