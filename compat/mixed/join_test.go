@@ -2,6 +2,7 @@ package mixed
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -18,6 +19,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 // building prevents two tests from building the same server at the same time.
@@ -134,6 +136,17 @@ func (x *mix) v2Has(at int, key string) bool {
 	return resp.StatusCode == http.StatusOK
 }
 
+// holds returns what a cairn tells the other members of its history.
+func (x *mix) holds(at int) history.Position {
+	x.t.Helper()
+	resp, err := http.Get(x.members[at].PeerURL() + "/cairn/progress")
+	check(x.t, err)
+	defer resp.Body.Close()
+	var page struct{ Holds history.Position }
+	check(x.t, json.NewDecoder(resp.Body).Decode(&page))
+	return page.Holds
+}
+
 // await waits until holds returns true.
 func (x *mix) await(what string, holds func() bool) {
 	x.t.Helper()
@@ -238,7 +251,11 @@ func TestEtcdJoinsCairn(t *testing.T) {
 	x.fallBehind(rand.New(rand.NewPCG(1, 1)), 1)
 	x.restart(0)
 	x.running()
+	if x.holds(0).Agrees(x.holds(1)) {
+		t.Fatal("the members trust their marks beside an etcd")
+	}
 	x.remove()
+	x.await("marks after the etcd has gone", func() bool { return x.holds(0).Agrees(x.holds(1)) })
 	for _, at := range []int{0, 1} {
 		if !x.v2Has(at, "before0") || !x.v2Has(at, "before1") {
 			t.Fatalf("member %d has lost keys of the v2 API", at)
