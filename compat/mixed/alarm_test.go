@@ -26,6 +26,10 @@ func TestCorruptAlarmBesideEtcd(t *testing.T) {
 		require.ErrorContains(t, err, "corrupt cluster")
 	}
 	alarm(pb.AlarmRequest_DEACTIVATE)
+	x.await("end of the alarm on its member", func() bool {
+		_, err := pb.NewKVClient(x.conns[2]).Range(x.ctx(), &pb.RangeRequest{Key: []byte("k")})
+		return err == nil
+	})
 	x.write(rand.New(rand.NewPCG(1, 1)), 20, 0, 1, 2)
 	x.agree()
 }
