@@ -10,7 +10,7 @@ const helpText = `cairn is a distributed key-value store. Every client of etcd w
 Start a server
   cairn                  the only one, or a member of a cluster: 'cairn --help' lists the flags
   cairn dev              a cluster of three members on this machine, for development
-  cairn cluster new DIR  write all files of a cluster with TLS and users; also init, add, client and renew
+  cairn cluster new DIR  write all files of a cluster with TLS and users; 'cairn cluster' has more
 
 Read and write
   cairn put KEY VALUE    write a key
@@ -32,6 +32,8 @@ Undo and copy
 
 Look after a cluster
   cairn status           one line for each member
+  cairn member           list, add, replace and remove members
+  cairn upgrade finish   end a rolling upgrade, when you need no rollback any more
   cairn top              show which prefixes are large, grow, or are used most
   cairn doctor           find problems, and what to do about them
   cairn backup DIR       save a snapshot in a directory, and delete the oldest ones there
@@ -41,7 +43,7 @@ Look after a cluster
 Move from etcd
   cairn migrate cluster  lead a running etcd cluster to cairn, step by step
   cairn migrate-v2       copy the keys of the v2 API to v3
-  cairn export           write the data of a stopped member for an etcd: the way back
+  cairn export           write the data of a stopped member for a rollback to etcd
 
 Between programs and members
   cairn gateway start    forward TCP connections

@@ -33,7 +33,7 @@ type point struct {
 
 // timeline is the last hour and the last day of this member, for charts. A restart begins anew.
 type timeline struct {
-	// The time and the totals at the begin of the present step. Only the goroutine of Run uses them.
+	// Time and totals when the present step began. Only the goroutine of Run uses them.
 	began  time.Time
 	failed float64
 	cpu    time.Duration

@@ -43,7 +43,9 @@ func (a *app) doctorCommand() *cobra.Command {
 				visits = append(visits, a.visitAll(cmd.Context(), cfg, unvisited(visits))...)
 			}
 			found := doctor.Merge(doctor.Judge(visits, time.Now()))
-			found = doctor.NamePrefixes(found, func() []doctor.PrefixUse { return a.prefixUses(cmd, cfg) })
+			found = doctor.NamePrefixes(found, func() []doctor.PrefixUse {
+				return a.prefixUses(cmd, cfg)
+			})
 			a.completeCommands(cmd, visits, found)
 			if err := a.print(doctorView(visits, found)); err != nil {
 				return err
