@@ -61,10 +61,8 @@ func reference() string {
 		fmt.Fprintf(&b, "| %s | %s%s | %s |\n", names, o.kind, def, markdown(o.help))
 	}
 	b.WriteString("\n## Options of etcd without an effect\n\n" +
-		"cairn [ignores these options](../compatibility.md#flags-without-an-effect):\n\n")
-	for _, o := range withEffect(options, ignored) {
-		fmt.Fprintf(&b, "- `--%s`\n", o.name)
-	}
+		"cairn [ignores some options](../compatibility.md#flags-without-an-effect). It warns of " +
+		"those of etcd's first versions.\n")
 	b.WriteString("\n## Former names\n\n" +
 		"These names still work. The log has a warning with the new name.\n\n| former name | new name |\n| --- | --- |\n")
 	var prefixed []*option
@@ -77,8 +75,6 @@ func reference() string {
 	}
 	fmt.Fprintf(&b, "| `%s` | the same without `experimental-` |\n",
 		strings.Join(names(prefixed), "`, `"))
-	b.WriteString("\nOptions of the first versions of etcd are ignored with a warning: `" +
-		strings.Join(names(withEffect(options, historic)), "`, `") + "`.\n")
 	return b.String()
 }
 
