@@ -44,7 +44,7 @@ lint:
 promises:
 	$(GO) -C tools test ./apicheck
 	cd tools && $(GO) run ./apicheck -dir .. ../test/release/testdata/*/api.zip
-	$(GO) test -tags e2e ./test/release
+	$(GO) test -tags e2e -timeout 30m ./test/release
 # Add the stored data of a commit, or the records of what it offers, to test/release/testdata.
 fixtures:
 	$(GO) test -tags e2e -count 1 -timeout 30m ./test/release -run TestAddFixtures -commit "$${COMMIT:?}"

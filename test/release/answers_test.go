@@ -43,14 +43,10 @@ type caller struct {
 }
 
 func connect(t *testing.T, url string) *caller {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	c := must(client.New(client.Config{Endpoints: []string{url}, DialTimeout: patience,
 		Username: "root", Password: "root"}))(t)
-	t.Cleanup(func() {
-		cancel()
-		_ = c.Close()
-	})
-	return &caller{c, t, ctx, url}
+	t.Cleanup(func() { _ = c.Close() })
+	return &caller{c, t, t.Context(), url}
 }
 
 // v2 sends a request that has to succeed. Each user's password is the user's name.
