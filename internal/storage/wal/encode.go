@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math/bits"
+	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -42,6 +43,16 @@ func (e *encoder) reset() {
 		e.buf = nil
 	}
 	e.buf = e.buf[:0]
+}
+
+// reserve makes room for entries and the states behind them, so that a large batch is copied once.
+func (e *encoder) reserve(entries []*raftpb.Entry) {
+	const recordOverhead = 80 // bytes, at most
+	n := 2 * recordOverhead
+	for _, x := range entries {
+		n += recordOverhead + len(x.Data)
+	}
+	e.buf = slices.Grow(e.buf, n)
 }
 
 // open begins a record with n bytes of data. The caller appends them and calls seal. The checksum

@@ -102,7 +102,7 @@ func create(
 	if first.Short {
 		size = min(size, shortSegment)
 	}
-	f, err := makeSegment(fs, fs.PathJoin(tmp, segmentName(0, 0)), size, nil)
+	f, err := makeSegment(fs, request{path: fs.PathJoin(tmp, segmentName(0, 0)), size: size}, nil)
 	if err != nil {
 		return err
 	}

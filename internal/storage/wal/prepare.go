@@ -21,10 +21,20 @@ type prepared struct {
 type preparer struct {
 	cutting  *prepared // taken by begin, for commit
 	asked    bool      // the goroutine was asked for one
-	requests chan string
+	writes   int       // to the present segment
+	bytes    int       // of these writes
+	requests chan request
 	results  chan result
 	quit     chan struct{}
 	done     chan struct{}
+}
+
+// request describes a new segment file.
+type request struct {
+	path string
+	size int64
+	// unfilled only allocates the file. It reads as zeros, too.
+	unfilled bool
 }
 
 type result struct {
@@ -37,6 +47,8 @@ const (
 	// fillWriteBytes is the size of one write of zeros. Linux caches a file in pieces as large as
 	// its first writes. For each later sync, it adds a whole piece to write_bytes of the process.
 	fillWriteBytes = 4 << 10
+	// From largeWriteBytes on, to write the zeros costs more than the syncs gain.
+	largeWriteBytes = 128 << 10
 	// maxFillWithoutDisk bounds the filling on a file system without a disk,
 	// where it gains nothing.
 	maxFillWithoutDisk = 1 << 20
@@ -45,16 +57,19 @@ const (
 var errStopped = errors.New("stopped")
 
 // makeSegment makes a file of zeros. A closed quit gives errStopped.
-func makeSegment(fs vfs.FS, path string, size int64, quit <-chan struct{}) (f vfs.File, err error) {
-	if f, err = fs.Create(path, vfs.Unspecified); err != nil {
+func makeSegment(fs vfs.FS, q request, quit <-chan struct{}) (f vfs.File, err error) {
+	if f, err = fs.Create(q.path, vfs.Unspecified); err != nil {
 		return nil, err
 	}
+	from, size := int64(0), q.size
 	if f.Fd() == noDescriptor {
 		size = min(size, maxFillWithoutDisk)
 	} else if err := f.Preallocate(0, size); err != nil && !unsupported(err) {
 		return nil, errors.Join(fmt.Errorf("allocate: %w", err), f.Close())
+	} else if err == nil && q.unfilled {
+		from = max(0, size-fillWriteBytes) // this write sets the size
 	}
-	for at := int64(0); at < size; at += fillChunk {
+	for at := from; at < size; at += fillChunk {
 		select {
 		case <-quit:
 			return nil, errors.Join(errStopped, f.Close())
@@ -93,14 +108,14 @@ func (p *preparer) start(l *Log) {
 	if !l.opts.Background {
 		return
 	}
-	p.requests, p.results = make(chan string, 1), make(chan result, 1)
+	p.requests, p.results = make(chan request, 1), make(chan result, 1)
 	p.quit, p.done = make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(p.done)
 		for {
 			select {
-			case path := <-p.requests:
-				made, err := prepare(l.fs, path, l.opts.SegmentSize, p.quit)
+			case q := <-p.requests:
+				made, err := prepare(l.fs, q, p.quit)
 				p.results <- result{made, err}
 			case <-p.quit:
 				return
@@ -109,24 +124,32 @@ func (p *preparer) start(l *Log) {
 	}()
 }
 
-func prepare(fs vfs.FS, path string, size int64, quit <-chan struct{}) (*prepared, error) {
-	if u, err := fs.GetDiskUsage(fs.PathDir(path)); err == nil && u.TotalBytes > 0 {
-		size = min(size, int64(u.AvailBytes/4)) // the database needs the last space, too
+func prepare(fs vfs.FS, q request, quit <-chan struct{}) (*prepared, error) {
+	if u, err := fs.GetDiskUsage(fs.PathDir(q.path)); err == nil && u.TotalBytes > 0 {
+		q.size = min(q.size, int64(u.AvailBytes/4)) // the database needs the last space, too
 	}
-	f, err := makeSegment(fs, path, size, quit)
+	f, err := makeSegment(fs, q, quit)
 	if err != nil {
-		_ = fs.Remove(path) // or the next Open does
+		_ = fs.Remove(q.path) // or the next Open does
 		return nil, err
 	}
-	return &prepared{file: f, path: path, size: size}, nil
+	return &prepared{file: f, path: q.path, size: q.size}, nil
 }
 
-// want requests the next segment when half of the present one is used, or if that is short.
+// want counts a write. It requests the next segment when half of the present one is used, or if
+// that is short.
 func (p *preparer) want(l *Log) {
+	p.writes++
+	p.bytes += len(l.enc.buf)
 	if p.requests != nil && !p.asked && (l.off >= l.opts.SegmentSize/2 || l.short()) {
 		p.asked = true
-		p.requests <- l.tempPath()
+		p.requests <- p.next(l)
 	}
+}
+
+// next expects the next segment to get writes like those of the present one.
+func (p *preparer) next(l *Log) request {
+	return request{l.tempPath(), l.opts.SegmentSize, p.bytes/max(1, p.writes) >= largeWriteBytes}
 }
 
 // tempPath is where the next segment is prepared.
@@ -142,12 +165,13 @@ func (p *preparer) take(l *Log) (*prepared, error) {
 		r = <-p.results
 		p.asked = false
 	} else {
-		r.made, r.err = prepare(l.fs, l.tempPath(), l.opts.SegmentSize, nil)
+		r.made, r.err = prepare(l.fs, p.next(l), nil)
 	}
+	p.writes, p.bytes = 0, 0
 	if r.err != nil {
 		// The disk may have too little space for a whole segment, but enough for a small one.
 		r.err = vfs.Retry(l.wait, func() (err error) {
-			r.made, err = prepare(l.fs, l.tempPath(), 0, nil)
+			r.made, err = prepare(l.fs, request{path: l.tempPath()}, nil)
 			return err
 		})
 	}

@@ -162,6 +162,7 @@ func (l *Log) Append(hs *raftpb.HardState, entries []*raftpb.Entry, sync bool) e
 	if err := l.begin(); err != nil {
 		return err
 	}
+	l.enc.reserve(entries)
 	file, off := l.target()
 	l.placesMu.Lock()
 	for _, e := range entries {
