@@ -35,6 +35,7 @@ func run() error {
 	only := flag.String("only", "", "measure only the work that this regular expression matches")
 	rounds := flag.Int("rounds", 0, "rounds; 3 if not given")
 	quick := flag.Bool("quick", false, "less of everything: one round, a fifth of the keys")
+	short := flag.Bool("short", false, "the sizes and durations of -publish, but write no pages")
 	list := flag.Bool("list", false, "print the names of the work, and end")
 	markdown := flag.Bool("markdown", false, "print the table as markdown")
 	file := flag.String("json", "", "also write every sample to this file")
@@ -65,6 +66,10 @@ func run() error {
 	plan := measure.Full()
 	if *quick {
 		plan = measure.Quick()
+	}
+	if *short {
+		plan = measure.Published()
+		plan.Spared = 0
 	}
 	wanted := want.MatchString
 	if *publishes {

@@ -13,7 +13,7 @@ import (
 )
 
 // busyScenes has the rows with very many leases, watchers or writes. Each one has servers of its
-// own, and runs once.
+// own. All but the last run once.
 func busyScenes(p *Plan) (all []*scene) {
 	atMost := func(m report.Metric, x float64) report.Target {
 		return report.Target{Metric: m, Bound: report.AtMost, Value: x}
@@ -33,12 +33,14 @@ func busyScenes(p *Plan) (all []*scene) {
 			measure: largeEvents, targets: targets{atMost(report.Growth, 1e9)}},
 		{work: fmt.Sprintf("busy: overwrites of %d bytes, and compactions", p.ValueSize),
 			measure: overwritesOf(p.ValueSize)},
-		{work: "busy: large overwrites of 10 KB, and compactions", measure: overwritesOf(10_000)},
 	} {
 		r.once = true
 		all = append(all, &scene{rows: []row{r}})
 	}
-	return all
+	return append(all, &scene{copies: true, rows: []row{{
+		work:    "busy: large overwrites of 10 KB, and compactions",
+		measure: overwritesOf(10_000),
+		targets: targets{{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.2}}}}})
 }
 
 // times calls f for 0 to n-1, from all clients at once.

@@ -25,6 +25,7 @@ func clusterScene(p *Plan) *scene {
 			times(report.CPUPerOp, 0.25)}},
 		{work: "3 members: put to the leader, 1 client", measure: putOne, targets: targets{
 			times(report.Mean, 0.8), times(report.CPUPerOp, 0.5), times(report.P99, 0.7)}},
+		{work: "3 members: the parts of a put, 1 client", measure: putParts},
 		{work: "3 members: linearizable get from all, " + many, measure: spread(linearizable), targets: targets{
 			{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1.8}}},
 		{work: "3 members: put to all, " + many, measure: spread(putMany),

@@ -36,11 +36,16 @@ const (
 	OfBackup    Metric = "times that of a backup"
 	MemberGrew  Metric = "peak of the member, times that before"
 	RestoreGrew Metric = "peak of a restore, times that before"
+
+	InClient  Metric = "client and its connection"
+	InNetwork Metric = "messages between members"
+	InSync    Metric = "sync"
+	InApply   Metric = "apply"
 )
 
 var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
-	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew}
+	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply}
 
 func (m Metric) unit() string {
 	switch m {
