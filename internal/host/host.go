@@ -23,6 +23,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/cairn-kv/cairn/internal/replica"
@@ -79,6 +80,8 @@ type Host struct {
 	formatRaised bool // belongs to the applier
 
 	healthChange atomic.Pointer[chan struct{}] // see Health
+	steps        *prometheus.CounterVec        // of autopilot
+	auditSteps   func(what, member string)     // belongs to the rounds
 
 	oldLogIndexed chan struct{} // closed by indexOldLog
 }
@@ -99,6 +102,7 @@ func Start(cfg Config) (*Host, error) {
 		log:       newLogWriter(cfg.Log),
 		applies:   newMailbox[applyWork](),
 		flushes:   newFlushRequests(),
+		steps:     newStepCounter(),
 
 		longAnswers: make(chan *longAnswer, maxLongAnswers),
 	}

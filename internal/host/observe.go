@@ -50,13 +50,10 @@ func (h *Host) observe(e replica.Event) {
 		m.LeaseExpired.Inc()
 	case *replica.LeasesRenewed:
 		m.LeaseRenewed.Add(float64(e.Count))
-	case *replica.LearnerPromoted:
-		m.Promoted.Inc()
-		log.Info("promoted a learner that has caught up", "member-id", e.ID.String(), "name",
-			e.Name)
-	case *replica.PromotionFailed:
-		log.Warn("failed to promote a learner", "member-id", e.ID.String(), "name", e.Name, "error",
-			e.Err.Error())
+	case *replica.StepProposed:
+		h.auditStep(e)
+	case *replica.StepEnded:
+		h.stepEnded(e)
 	case *replica.VersionProposed:
 		log.Info("the cluster's version is set", "from", e.From, "to", e.To)
 	case *replica.DowngradeEnded:

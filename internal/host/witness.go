@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -101,6 +102,8 @@ func (h *Host) hear(m cluster.Member, g *hearing) {
 			pause = hearEvery
 		} else if h.inRound(h.life.ctx, notHeard) != nil {
 			return
+		} else if errors.Is(err, cluster.ErrStarting) {
+			h.loopBox.put(onLoop{func(r *replica.Replica) { r.PeerStarts(id) }})
 		}
 		select {
 		case <-h.life.stop:

@@ -51,6 +51,7 @@ type Settings struct {
 	Archived bool
 	// RedirectClients lets a member that cannot serve send its clients away (--redirect-clients).
 	RedirectClients bool
+	Autopilot       Autopilot
 }
 
 // Config is what a Replica starts with.

@@ -45,17 +45,6 @@ type (
 	LeaseExpired struct{ ID int64 }
 	// LeasesRenewed tells of renewals that were answered.
 	LeasesRenewed struct{ Count int }
-	// LearnerPromoted tells that a learner that was added to become a voter is one.
-	LearnerPromoted struct {
-		ID   cluster.ID
-		Name string
-	}
-	// PromotionFailed tells why such a learner is none yet.
-	PromotionFailed struct {
-		ID   cluster.ID
-		Name string
-		Err  error
-	}
 	// VersionProposed tells that the leader sets the cluster's version.
 	VersionProposed struct {
 		From string
@@ -148,14 +137,6 @@ func (e *LeaseExpired) String() string {
 func (e *LeasesRenewed) String() string {
 	type plain LeasesRenewed
 	return describe("LeasesRenewed", plain(*e))
-}
-func (e *LearnerPromoted) String() string {
-	type plain LearnerPromoted
-	return describe("LearnerPromoted", plain(*e))
-}
-func (e *PromotionFailed) String() string {
-	type plain PromotionFailed
-	return describe("PromotionFailed", plain(*e))
 }
 func (e *VersionProposed) String() string {
 	type plain VersionProposed

@@ -67,7 +67,6 @@ type leadership struct {
 	members     members
 	transfers   []transfer
 	newTerm     bool // the tasks of a leader have not run in this term
-	promoting   bool // a promotion by the leader itself is under way
 	// graceFrom is when the election timeout for a suspected leader ends. An early election must
 	// not shorten the time in which the holders of leases can find another member.
 	graceFrom time.Duration

@@ -14,8 +14,6 @@ import (
 const (
 	// connectedFor is how long a member must have been connected before the cluster may rely on it.
 	connectedFor = 5 * time.Second
-	// steadyFor is how long a learner must have answered before the leader promotes it by itself.
-	steadyFor = 2 * time.Second
 	// inSync is the part of the leader's log, in percent, that a learner must have to be promoted.
 	inSync = 90
 )
@@ -36,7 +34,7 @@ type MemberChange struct {
 // change is a membership change on its way.
 type change struct {
 	MemberChange
-	ticket *Ticket // nil if the leader promotes a learner by itself
+	ticket *Ticket
 }
 
 // ChangeMember checks a membership change, proposes it and answers t when it has had its effect.
@@ -62,9 +60,7 @@ func (r *Replica) ChangeMember(now time.Duration, t *Ticket, c MemberChange) {
 
 // changed answers the caller of a membership change that was not proposed.
 func (r *Replica) changed(x *change, err error) {
-	if x.ticket != nil {
-		r.deliver([]Answer{{Ticket: x.ticket, Err: err}})
-	}
+	r.deliver([]Answer{{Ticket: x.ticket, Err: err}})
 }
 
 // moveFrom moves leadership away from a member that is to be removed, so that nobody has to wait
@@ -89,34 +85,25 @@ func (r *Replica) moveFrom(now time.Duration, x *change) bool {
 
 // proposeChange queues a membership change.
 func (r *Replica) proposeChange(x *change) {
-	cc := &raftpb.ConfChange{
-		Id:     new(r.shared.NextID()),
-		Type:   x.Type.Enum(),
-		NodeId: new(uint64(x.Member.ID)),
-	}
 	term := uint64(0)
 	if x.Promote {
 		term = r.leadTerm
 	}
-	change := cluster.Context{Member: x.Member, IsPromote: x.Promote,
+	r.queued = true
+	if err := r.shared.SubmitChange(x.ticket, r.confChange(x.MemberChange), term); err != nil {
+		r.changed(x, err)
+	}
+}
+
+func (r *Replica) confChange(c MemberChange) *raftpb.ConfChange {
+	change := cluster.Context{Member: c.Member, IsPromote: c.Promote,
 		CountsInV2: r.onlyCairns() || r.besideLevel0()}
-	if x.Type == raftpb.ConfChangeAddLearnerNode && r.view.Level() >= wire.Level3 {
+	if c.Type == raftpb.ConfChangeAddLearnerNode && r.view.Level() >= wire.Level3 {
 		change.MaxLearners = r.view.MaxLearners
 	}
-	var err error
-	cc.Context, err = json.Marshal(change)
-	if err != nil {
-		r.changed(x, err)
-		return
-	}
-	t := x.ticket
-	if t == nil {
-		t = &Ticket{Deadline: r.lastScan + r.cfg.RequestTimeout, own: &promotion{x.Member}}
-	}
-	r.queued = true
-	if err := r.shared.SubmitChange(t, cc, term); err != nil {
-		r.deliver([]Answer{{Ticket: t, Err: err}})
-	}
+	context, _ := json.Marshal(change) // it has only numbers and texts
+	return &raftpb.ConfChange{Id: new(r.shared.NextID()), Type: c.Type.Enum(),
+		NodeId: new(uint64(c.Member.ID)), Context: context}
 }
 
 // mayChange checks whether a membership change endangers the quorum (v3-grpc.md section 17).
@@ -148,10 +135,15 @@ func (r *Replica) voters() (all, started int) {
 	return all, started
 }
 
+// learnerLimitsDisagree is for a cluster below level 3, where each member applies its own limit.
+func (r *Replica) learnerLimitsDisagree() bool {
+	voters, _ := r.voters()
+	return r.view.Level() < wire.Level3 &&
+		r.node.Hearing().LimitsDisagree(len(r.view.Cluster.Members())-voters, r.view.MaxLearners)
+}
+
 func (r *Replica) mayAdd(now time.Duration, learner bool) error {
-	// Below level 3, each member applies its own limit.
-	if voters, _ := r.voters(); learner && r.view.Level() < wire.Level3 &&
-		r.node.Hearing().LimitsDisagree(len(r.view.Cluster.Members())-voters, r.view.MaxLearners) {
+	if learner && r.learnerLimitsDisagree() {
 		return wire.ErrTooManyLearners
 	}
 	if !r.cfg.StrictChecks {
@@ -220,43 +212,6 @@ func (r *Replica) reliable(now time.Duration) (n int) {
 		}
 	}
 	return n
-}
-
-// promotion is the leader's own promotion of a learner that was added to become a voter.
-type promotion struct{ member cluster.Member }
-
-// promoteCandidates makes voters of the learners that were added to become some, as soon as they
-// are ready. A leader calls it once a second.
-func (r *Replica) promoteCandidates() {
-	if r.promoting {
-		return
-	}
-	for _, m := range r.view.Cluster.Members() {
-		if !m.IsLearner || !m.AutoPromote || m.Name == "" || !r.peer(m.ID).Active ||
-			!r.node.Steady(m.ID, steadyFor) {
-			continue
-		}
-		err := r.mayPromote(m.ID)
-		switch {
-		case err == nil:
-			r.promoting = true
-			r.proposeChange(&change{MemberChange: MemberChange{Type: raftpb.ConfChangeAddNode,
-				Member: m, Promote: true}})
-			return
-		case !errors.Is(err, wire.ErrLearnerNotReady):
-			r.event(&PromotionFailed{ID: m.ID, Name: m.Name, Err: err})
-		}
-	}
-}
-
-// promoted takes the outcome of promoteCandidates.
-func (r *Replica) promoted(p *promotion, err error) {
-	r.promoting = false
-	if err == nil {
-		r.event(&LearnerPromoted{ID: p.member.ID, Name: p.member.Name})
-	} else {
-		r.event(&PromotionFailed{ID: p.member.ID, Name: p.member.Name, Err: err})
-	}
 }
 
 // Progress is how far a member's log is known to agree with this leader's, and how far the leader's

@@ -106,6 +106,19 @@ func (p *Proposals) SubmitChange(t *Ticket, change *raftpb.ConfChange, onlyIn ui
 	return nil
 }
 
+// changeNow gives raft a membership change of the leader of a term, without a queue. It reports
+// whether raft has taken it. The goroutine that owns the node calls it.
+func (p *Proposals) changeNow(n *node.Node, t *Ticket, cc *raftpb.ConfChange, term uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed != nil || stale(term, n.Status()) || n.ChangeMembers(cc) != nil {
+		return false
+	}
+	t.id, t.change, t.onlyIn, t.term = cc.GetId(), cc, term, term
+	p.tickets[t.id] = t
+	return true
+}
+
 // Receive steps a message of a peer. It keeps a proposal that raft cannot take now: leadership is
 // moving, or too much is not committed. Propose steps it again. The goroutine that owns the node
 // calls it.

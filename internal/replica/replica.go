@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/replica/autopilot"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -49,6 +50,9 @@ type Replica struct {
 	versions
 	comparisons
 	serving   serving
+	contacts  contacts
+	offer     offer
+	joiners   []joiner // at most maxJoiners
 	measured  measurement
 	history   history
 	withheld  withheld
@@ -116,9 +120,12 @@ func New(cfg Config) (*Replica, error) {
 			Commit: new(applied)}
 	}
 	var err error
-	if r.node, err = node.New(cfg.node()); err != nil {
+	raft := cfg.node()
+	raft.Priority = func(id cluster.ID) int { return r.contact(id).Priority }
+	if r.node, err = node.New(raft); err != nil {
 		return nil, err
 	}
+	r.contacts.of = map[cluster.ID]*contact{}
 	r.flushed = applied
 	r.resetDeadlines(0)
 	r.runLeaseClock(0)
@@ -141,6 +148,8 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.tickLeaseClock(now)
 	r.watchDisk(now)
 	r.measureProgress(now)
+	r.tickOffer(now)
+	r.tickContacts(now)
 	r.resumeWriting(now)
 	r.reportDamage(now)
 	r.expireTransfers(now)
@@ -168,6 +177,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.discardSnapshots()
 	r.publish(now)
 	r.compactHistory(now)
+	r.steer(now)
 	if now-r.lastTask >= tasksEvery {
 		r.tasks(now)
 	}
@@ -189,7 +199,6 @@ func (r *Replica) tasks(now time.Duration) {
 	r.newTerm = false
 	r.setMirror(now)
 	r.startRequests()
-	r.promoteCandidates()
 	r.endAlarmsOfRemoved()
 	r.compareCompactions(now)
 	r.compareDigestsOften(now)
@@ -513,12 +522,16 @@ func (r *Replica) noteOwn(a Answer) {
 			err = a.Result.Err
 		}
 		r.historyCompacted(own, err)
-	case *promotion:
+	case yielding:
+		if a.Err != nil {
+			r.contact(own.to).transfers.begin(r.contacts.now)
+		}
+	case *autopilot.Step:
 		err := a.Err
 		if a.Result != nil {
 			err = a.Result.Err
 		}
-		r.promoted(own, err)
+		r.event(&StepEnded{*own, err})
 	case *renewal:
 		own.answered, own.err = true, a.Err
 		if a.Result != nil {

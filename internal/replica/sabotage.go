@@ -4,6 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/replica/autopilot"
 )
 
 // Sabotage breaks rules of this package on purpose, so that tests can show that the simulator
@@ -89,6 +90,8 @@ type Sabotage struct {
 	MeasureOnce bool
 	// EagerAlarm raises the alarm NOSPACE for one large write that does not fit.
 	EagerAlarm bool
+
+	Autopilot autopilot.Sabotage
 }
 
 // acksEarly reports whether a sabotage tells raft of a job before the job is durable.

@@ -21,6 +21,7 @@ type Shared struct {
 	applyGap  uint64
 	redirects bool
 	status    atomic.Pointer[Status]
+	outlook   atomic.Pointer[Outlook]
 	committed atomic.Uint64
 	// local is set while every acknowledged write is applied here (see node.KnowsAll).
 	local  atomic.Bool
@@ -35,6 +36,7 @@ type Shared struct {
 func newShared(cfg *Config) *Shared {
 	s := &Shared{Proposals: NewProposals(), deadlines: NewDeadlines()}
 	s.status.Store(&Status{})
+	s.outlook.Store(&Outlook{})
 	s.lastID.Store(cfg.FirstID)
 	s.archived, s.redirects = cfg.Archived, cfg.RedirectClients
 	s.id, s.quota, s.maxRequest = cfg.ID, cfg.QuotaBytes, cfg.MaxRequestBytes

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -17,7 +18,7 @@ import (
 // long.
 type quorumContact struct {
 	lastHeard map[uint64]time.Duration
-	// steadySince is when each learner began to answer without a gap of an election timeout.
+	// steadySince is when each member began to answer without a gap of an election timeout.
 	steadySince map[uint64]time.Duration
 }
 
@@ -58,7 +59,7 @@ func (n *Node) checkQuorumContact() {
 	if n.role != raft.StateLeader {
 		return
 	}
-	n.noteSteadyLearners()
+	n.noteSteady()
 	// A member may be elected after its log has stalled, by votes that it requested before.
 	if n.stalled || !n.quorumContact.quorum(uint64(n.cfg.ID), n.conf, n.now-n.electionTimeout()) {
 		n.GiveUp()
@@ -91,7 +92,8 @@ func (n *Node) SetStalled(stalled bool) {
 }
 
 // successor returns the other voter whose log reaches furthest, among those that answer. Among
-// equal logs it prefers the voter that answered last. It returns 0 if there is no other voter.
+// equal logs it prefers the higher priority, and then the voter that answered last. It returns 0
+// if there is no other voter.
 func (n *Node) successor() uint64 {
 	var best uint64
 	var most uint64
@@ -103,12 +105,21 @@ func (n *Node) successor() uint64 {
 			pr.Match = 0 // an old position says nothing of its health
 		}
 		if best == 0 || cmp.Or(cmp.Compare(pr.Match, most),
+			cmp.Compare(n.priority(id), n.priority(best)),
 			cmp.Compare(n.quorumContact.lastHeard[id],
 				n.quorumContact.lastHeard[best])) > 0 {
 			best, most = id, pr.Match
 		}
 	})
 	return best
+}
+
+// priority is lowest for a voter that may have stopped a moment ago.
+func (n *Node) priority(id uint64) int {
+	if n.cfg.Priority == nil || n.now-n.quorumContact.lastHeard[id] > freshTicks*n.cfg.Tick {
+		return math.MinInt
+	}
+	return n.cfg.Priority(cluster.ID(id))
 }
 
 // Transfer moves leadership to a voter as soon as that voter has the whole log. Raft gives up the

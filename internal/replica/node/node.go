@@ -45,6 +45,8 @@ type Config struct {
 	FirstRead uint64
 	// Life differs for every start of this member.
 	Life uint64
+	// Priority returns the --leader-priority of another member. It may be nil.
+	Priority func(cluster.ID) int
 	// AcceptOvertaken is a defect for tests: the leader ignores the numbers of proposals.
 	AcceptOvertaken bool
 

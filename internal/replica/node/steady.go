@@ -18,20 +18,20 @@ func (n *Node) Answers(id cluster.ID) bool {
 	return heard && n.now-at <= n.electionTimeout()
 }
 
-// Steady reports whether a learner has answered this leader for some time, and still does.
+// Steady reports whether a member has answered this leader for some time, and still does.
 func (n *Node) Steady(id cluster.ID, duration time.Duration) bool {
 	since, steady := n.quorumContact.steadySince[uint64(id)]
 	last := n.quorumContact.lastHeard[uint64(id)]
 	return steady && last-since >= duration && n.now-last <= freshTicks*n.cfg.Tick
 }
 
-// noteSteadyLearners runs at each tick of a leader.
-func (n *Node) noteSteadyLearners() {
+// noteSteady runs at each tick of a leader.
+func (n *Node) noteSteady() {
 	since := n.quorumContact.steadySince
 	maps.DeleteFunc(since, func(id uint64, _ time.Duration) bool {
 		return !n.Answers(cluster.ID(id))
 	})
-	for _, id := range n.conf.GetLearners() {
+	for _, id := range slices.Concat(n.conf.GetVoters(), n.conf.GetLearners()) {
 		if _, steady := since[id]; !steady && n.Answers(cluster.ID(id)) {
 			since[id] = n.now
 		}

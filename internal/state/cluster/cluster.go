@@ -37,6 +37,8 @@ type Member struct {
 	// AutoPromote asks the leader to promote this learner once it has caught up. etcd ignores the
 	// field.
 	AutoPromote bool `json:"autoPromote,omitempty"`
+	// SpareOf marks a learner that is to replace one of so many voters. It needs level 3.
+	SpareOf int `json:"spareOf,omitempty"`
 }
 
 // Kind says whether a member is added as a voter or as a learner.
@@ -242,7 +244,7 @@ func (t *Table) Apply(b engine.Batch, cc *raftpb.ConfChange) error {
 		b.Set(engine.MembersRemoved, memberKey(id), removedValue)
 		return nil
 	case promote:
-		m.IsLearner, m.AutoPromote = false, false
+		m.IsLearner, m.AutoPromote, m.SpareOf = false, false, 0
 	case cc.GetType() == raftpb.ConfChangeUpdateNode:
 		m.PeerURLs = ctx.PeerURLs
 	default:

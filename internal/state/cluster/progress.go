@@ -42,6 +42,8 @@ type Witness struct {
 	Run   *Run              `json:"run,omitempty"`
 	// MaxLearners is the option of the witness, 0 below level 3.
 	MaxLearners int `json:"maxLearners,omitempty"`
+	// Condition is nil below level 3.
+	Condition *Condition `json:"autopilot,omitempty"`
 	// InPlaceOf is the member that was asked, if the witness has answered at its address.
 	InPlaceOf ID `json:"-"`
 }

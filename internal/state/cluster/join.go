@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/state/history"
+)
+
+// The messages of autopilot (docs/format/progress.md). None of them is replicated.
+
+// MaxJoinerID is the highest ID that a joiner draws. Raft reserves some above it.
+const MaxJoinerID ID = 1<<63 - 1
+
+// ErrStarting is the response of a process that still reads its data.
+var ErrStarting = errors.New("the member is starting")
+
+// Presence is what the process at a peer URL tells a joiner, which is a process without data.
+type Presence struct {
+	ID   ID     `json:"id"`
+	Name string `json:"name"`
+	// Token is a checksum of --initial-cluster-token.
+	Token string `json:"token"`
+	// List is a checksum of --initial-cluster, on a joiner that may found a cluster.
+	List string `json:"list,omitempty"`
+
+	// The other fields are empty on a joiner.
+	Cluster ID               `json:"cluster,omitempty"`
+	Members []Member         `json:"members,omitempty"`
+	Holds   history.Position `json:"holds,omitzero"`
+	// LeadTerm is 0 unless this member leads.
+	LeadTerm uint64 `json:"leadTerm,omitempty"`
+	// Founding is set while the member has only the first members, and has seen no election.
+	Founding bool `json:"founding,omitempty"`
+}
+
+// JoinRequest asks the leader for a place in the cluster. A repetition has no second effect.
+type JoinRequest struct {
+	Cluster  ID       `json:"cluster"`
+	ID       ID       `json:"id"`
+	Name     string   `json:"name"`
+	PeerURLs []string `json:"peerURLs"`
+	Zone     string   `json:"zone,omitempty"`
+	// Listed is set if the joiner is in its own --initial-cluster.
+	Listed bool `json:"listed,omitempty"`
+	// Size is the number of voters up to which it joins.
+	Size int `json:"size"`
+	// Claim is the last JoinResponse.Claim, which the joiner has stored.
+	Claim               int   `json:"claim,omitempty"`
+	ReplaceAfterSeconds int64 `json:"replaceAfter"`
+}
+
+// JoinResponse tells a joiner what it waits for.
+type JoinResponse struct {
+	Reason string `json:"reason"`
+	// Spare is set if the cluster has no use for the joiner until a voter is gone.
+	Spare bool `json:"spare,omitempty"`
+	// Claim is the size that the cluster has with the joiner's predecessor. The joiner stores it
+	// before that member is removed, so that an outdated list does not shrink the cluster.
+	Claim int `json:"claim,omitempty"`
+	// Removed tells the joiner to draw another ID.
+	Removed bool `json:"removed,omitempty"`
+}
+
+// Condition is what a witness says of itself, for the decisions of the leader.
+type Condition struct {
+	Zone     string `json:"zone,omitempty"`
+	Priority int    `json:"priority,omitempty"`
+	Healthy  bool   `json:"healthy,omitempty"`
+	// Offers is set if the member is willing to take over the leadership.
+	Offers bool `json:"offers,omitempty"`
+	// Reaches are the members that it has contact with.
+	Reaches             []ID  `json:"reaches,omitempty"`
+	ReplaceAfterSeconds int64 `json:"replaceAfter,omitempty"`
+}
+
+// ShareURL reports whether two lists have a URL in common.
+func ShareURL(a, b []string) bool {
+	return slices.ContainsFunc(a, func(u string) bool { return slices.Contains(b, u) })
+}
