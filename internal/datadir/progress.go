@@ -58,14 +58,17 @@ func (d Dir) SavePeerProgress(of cluster.ID, others []cluster.Progress) error {
 	return d.putMemberFile(peerProgressFile, peerProgressHead(body)+"\n"+string(body))
 }
 
-// putMemberFile writes a file durably. A crash leaves the old content or the new one.
 func (d Dir) putMemberFile(name, content string) error {
-	path := filepath.Join(d.member(), name)
+	return d.putFile(filepath.Join(d.member(), name), content)
+}
+
+// putFile writes a file durably. A crash leaves the old content or the new one.
+func (d Dir) putFile(path, content string) error {
 	if err := vfs.WriteFile(d.fs(), path+tmpSuffix, []byte(content)); err != nil {
 		return err
 	}
 	if err := d.fs().Rename(path+tmpSuffix, path); err != nil {
 		return err
 	}
-	return vfs.SyncDir(d.fs(), d.member())
+	return vfs.SyncDir(d.fs(), filepath.Dir(path))
 }

@@ -48,6 +48,7 @@ func (d Dir) checkVacant() error {
 	for _, n := range names {
 		switch {
 		case n == filepath.Base(d.unfinished()):
+		case strings.TrimSuffix(n, tmpSuffix) == joiningFile:
 		case n == "lost+found": // a new file system has it
 		case strings.HasPrefix(n, takenDir+oldSuffix):
 		case begun == nil && n != filepath.Base(d.member()): // the log may be below this directory

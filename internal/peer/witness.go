@@ -58,7 +58,9 @@ func (c *Client) Witness(
 	best := result{err: errors.New("peer: no address is known")}
 	exact := func(r result) bool { return r.err == nil && r.w.InPlaceOf == 0 }
 	for range m.PeerURLs {
-		if r := <-results; best.err != nil || !exact(best) && exact(r) {
+		r := <-results
+		starts := errors.Is(best.err, cluster.ErrStarting) && r.err != nil
+		if best.err != nil && !starts || !exact(best) && exact(r) {
 			best = r
 		}
 		if exact(best) {
@@ -72,6 +74,9 @@ func (c *Client) witnessAt(
 	ctx context.Context, url string, id cluster.ID,
 ) (*cluster.Witness, error) {
 	a, err := c.get(ctx, url, PathWitness)
+	if a.starting() {
+		return nil, cluster.ErrStarting
+	}
 	if err != nil && a.status != http.StatusNotFound {
 		return nil, err
 	}

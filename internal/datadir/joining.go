@@ -1,0 +1,69 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"path/filepath"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// joiningFile has the memory of a member without data (docs/format/progress.md). It is outside of
+// member/, so that the directory still counts as empty for a restore.
+const (
+	joiningFile = "joining"
+	maxJoining  = 1 << 20 // bytes
+)
+
+// Empty reports whether the directory has no data of a cairn or an etcd, nor a part of any.
+func (d Dir) Empty() bool {
+	return !d.HasLog() && !d.hasEtcd() && !d.taken() && !d.hasDatabase() && d.CheckNew() == nil
+}
+
+// Reserve makes the directory, and keeps a restore and other joiners out of it.
+func (d Dir) Reserve() (io.Closer, error) {
+	if err := MakeDir(d.fs(), d.Path); err != nil {
+		return nil, fmt.Errorf("cairn: cannot make the data directory %s: %w", d.Path, err)
+	}
+	return d.lockNames()
+}
+
+func joiningHead(body []byte) string {
+	sum := crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli))
+	return fmt.Sprintf("cairn joining 1 %08x", sum)
+}
+
+// ReadJoining reads what SaveJoining has stored, if anything.
+func (d Dir) ReadJoining(memory any) error {
+	path := filepath.Join(d.Path, joiningFile)
+	b, err := vfs.ReadFile(d.fs(), path, maxJoining)
+	if vfs.IsNotExist(err) {
+		return nil
+	}
+	head, body, _ := bytes.Cut(b, []byte("\n"))
+	if err == nil && (string(head) != joiningHead(body) || json.Unmarshal(body, memory) != nil) {
+		return fmt.Errorf("cairn: %s is damaged, or has an unknown version: delete it, and start "+
+			"with --initial-cluster-state=existing", path)
+	}
+	return err
+}
+
+// SaveJoining stores the memory of a joiner durably, as JSON.
+func (d Dir) SaveJoining(memory any) error {
+	body, err := json.Marshal(memory)
+	if err != nil {
+		return err
+	}
+	return d.putFile(filepath.Join(d.Path, joiningFile), joiningHead(body)+"\n"+string(body))
+}
+
+// EndJoining deletes that memory. Call it when the member has a log.
+func (d Dir) EndJoining() error {
+	if path := filepath.Join(d.Path, joiningFile); exists(d.fs(), path) {
+		return d.fs().Remove(path)
+	}
+	return nil
+}

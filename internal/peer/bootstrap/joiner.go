@@ -1,0 +1,282 @@
+package bootstrap
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+// foundAfter is how long a joiner listens before it founds a cluster. The members of a cluster that
+// has outgrown its list call it in this time.
+const foundAfter = 2 * time.Second
+
+// Joiner decides for a member with --autopilot that has no data (docs/decisions/0040). It has no
+// clock, disk or network: the server and the simulator drive it.
+type Joiner struct {
+	// Me has an ID that this process has drawn. It is never stored, so no copy of a disk has it.
+	Me cluster.JoinRequest
+	// Listed has the peer URLs of --initial-cluster by name, and Join those of --join.
+	Listed   map[string][]string
+	Join     []string
+	Token    string
+	Existing bool
+	// Memory must be durable before the next request.
+	Memory   Memory
+	Sabotage Sabotage
+}
+
+// Memory is what a joiner keeps over a restart.
+type Memory struct {
+	// Cluster is the last one that it has seen at work. URLs are those of its members.
+	Cluster cluster.ID `json:"cluster"`
+	URLs    []string   `json:"urls"`
+	Claim   int        `json:"claim,omitempty"`
+}
+
+// Sabotage breaks the rules on purpose, for the simulator.
+type Sabotage struct {
+	TakeOldID      bool // rule 1
+	FoundInSilence bool // rule 2
+}
+
+// Sighting is the result of a question at a peer URL.
+type Sighting struct {
+	URL string
+	Err error
+	cluster.Presence
+}
+
+// Decision is the next step of a joiner. One field is set.
+type Decision struct {
+	// Start is the cluster for which it creates its log.
+	Start *Cluster
+	// Ask is the URL that gets the Request.
+	Ask string
+	// Wait is the reason why it can do nothing.
+	Wait string
+}
+
+// NewJoiner checks the options. me lacks the fields that follow from them.
+func NewJoiner(ctx context.Context, o Options, me cluster.JoinRequest, join []string) (
+	*Joiner, error,
+) {
+	listed, err := parseMembers(o.InitialCluster)
+	if err == nil && (listed[o.Name] != nil || len(listed)+len(join) == 0) {
+		listed, err = o.listedMembers(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	me.Name, me.PeerURLs, me.Size = o.Name, listed[o.Name], cmp.Or(me.Size, len(listed))
+	if me.Listed = me.PeerURLs != nil; !me.Listed {
+		me.PeerURLs = slices.Sorted(slices.Values(serverurl.Strings(o.PeerURLs)))
+	}
+	if me.Size == 0 {
+		return nil, errors.New("--join needs --cluster-size or --initial-cluster")
+	}
+	return &Joiner{Me: me, Listed: listed, Join: join, Token: o.Token, Existing: o.Existing}, nil
+}
+
+// Outgrown reports whether the listed members could found a second cluster while the other voters
+// still have half of the votes.
+func (o *Options) Outgrown(members []cluster.Member) bool {
+	listed, err := o.initialMembers()
+	inList := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
+		return !cluster.ShareURL(m.PeerURLs, listed[m.Name])
+	})
+	voters := len(cluster.Voters(members))
+	return err == nil && !o.Existing && voters > 1 && len(cluster.Voters(inList)) <= voters/2
+}
+
+// Checksum stands for a token or a list in a cluster.Presence.
+func Checksum(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
+
+func (j *Joiner) names() []string { return slices.Sorted(maps.Keys(j.Listed)) }
+
+// Presence returns what the joiner answers at its peer URLs.
+func (j *Joiner) Presence() cluster.Presence {
+	p := cluster.Presence{ID: j.Me.ID, Name: j.Me.Name, Token: Checksum(j.Token)}
+	if j.neverFounds() == "" {
+		var list []string
+		for _, name := range j.names() {
+			list = append(list, formatMember(name, j.Listed[name]))
+		}
+		p.List = Checksum(strings.Join(list, ","))
+	}
+	return p
+}
+
+// URLs returns where to ask. callers are the URLs of members that have called this address lately.
+func (j *Joiner) URLs(callers []string) []string {
+	all := slices.Concat(j.Join, j.Memory.URLs, callers)
+	for _, urls := range j.Listed {
+		all = append(all, urls...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Request returns what the joiner sends to Decision.Ask.
+func (j *Joiner) Request() cluster.JoinRequest {
+	q := j.Me
+	q.Cluster, q.Claim = j.Memory.Cluster, j.Memory.Claim
+	return q
+}
+
+// Decide takes a sighting for each of the URLs, and updates the Memory. age is how long the joiner
+// had listened when it began to ask.
+func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
+	members := slices.DeleteFunc(slices.Clone(all), func(s Sighting) bool {
+		return s.Err != nil || s.Cluster == 0 || s.Token != Checksum(j.Token) || len(s.Members) == 0
+	})
+	if len(members) == 0 {
+		return j.found(all, age)
+	}
+	newest := slices.MaxFunc(members, func(a, b Sighting) int {
+		return cmp.Or(cmp.Compare(a.Holds.Index, b.Holds.Index), cmp.Compare(a.ID, b.ID))
+	})
+	leader := slices.MaxFunc(members, func(a, b Sighting) int {
+		return cmp.Compare(a.LeadTerm, b.LeadTerm)
+	})
+	founding := cluster.ClusterID(newest.Members) == newest.Cluster
+	for _, s := range members {
+		if s.Cluster != newest.Cluster || s.Holds.Conflicts(newest.Holds) {
+			return Decision{Wait: fmt.Sprintf("%s and %s belong to different clusters or "+
+				"histories: stop the wrong one, or correct --initial-cluster",
+				min(s.URL, newest.URL), max(s.URL, newest.URL))}
+		}
+		founding = founding && s.Founding
+	}
+	c := &Cluster{ID: newest.Cluster, Members: newest.Members, Joining: !founding}
+	for _, m := range c.Members {
+		if m.ID == j.Me.ID || sameTexts(m.PeerURLs, j.Me.PeerURLs) {
+			c.Me = m
+		}
+	}
+	switch {
+	case c.Me.ID == j.Me.ID, c.Me.ID != 0 && sabotage.On(j.Sabotage.TakeOldID):
+		return Decision{Start: c}
+	case c.Me.ID != 0 && c.Me.Name == "" && (j.Existing || leader.LeadTerm != 0):
+		return Decision{Start: c} // "member add" has announced it, and it has never served
+	case founding:
+		return j.resumeFounding(c, all, age)
+	}
+	j.remember(c)
+	return Decision{Ask: leader.URL}
+}
+
+func (j *Joiner) remember(c *Cluster) {
+	if j.Memory.Cluster != c.ID {
+		j.Memory = Memory{Cluster: c.ID}
+	}
+	j.Memory.URLs = nil
+	for _, m := range c.Members {
+		j.Memory.URLs = append(j.Memory.URLs, m.PeerURLs...)
+	}
+}
+
+// found lets the first of the listed members begin a cluster with the IDs of all.
+func (j *Joiner) found(all []Sighting, age time.Duration) Decision {
+	if why := j.obstacle(all, age, 0); why != "" {
+		return Decision{Wait: why}
+	}
+	names := j.names()
+	if names[0] != j.Me.Name {
+		return Decision{Wait: "all members are empty, and " + names[0] + " founds the cluster"}
+	}
+	c := &Cluster{}
+	for _, name := range names {
+		urls := j.Listed[name]
+		m := cluster.Member{ID: sightingAt(all, urls[0]).ID, Name: name, PeerURLs: urls}
+		c.Members = append(c.Members, m)
+	}
+	c.Members[0].ID = j.Me.ID
+	c.Me, c.ID = c.Members[0], cluster.ClusterID(c.Members)
+	return Decision{Start: c}
+}
+
+// resumeFounding is for a joiner that has restarted after the founder took its ID. It may have that
+// ID again if all members answer, and none has seen an election: then the ID has promised nothing.
+func (j *Joiner) resumeFounding(c *Cluster, all []Sighting, age time.Duration) Decision {
+	unlisted := slices.ContainsFunc(c.Members, func(m cluster.Member) bool {
+		return !sameTexts(m.PeerURLs, j.Listed[m.Name])
+	})
+	if unlisted || c.Me.ID == 0 || sightingAt(all, j.Me.PeerURLs[0]).ID != j.Me.ID {
+		return Decision{Wait: "the cluster has not elected its first leader"}
+	}
+	if why := j.obstacle(all, age, c.ID); why != "" {
+		return Decision{Wait: why}
+	}
+	return Decision{Start: c}
+}
+
+// neverFounds returns why this joiner takes part in no founding, or "".
+func (j *Joiner) neverFounds() string {
+	switch {
+	case !j.Me.Listed:
+		return "it is not in --initial-cluster"
+	case j.Existing:
+		return "--initial-cluster-state is existing"
+	case j.Memory.Cluster != 0:
+		return fmt.Sprintf("it has seen cluster %s. If all data are lost, restore a backup, or "+
+			"start all members with empty data directories", j.Memory.Cluster)
+	}
+	return ""
+}
+
+// obstacle returns "" if all URLs answer, and nobody has more than the first entries of begun.
+func (j *Joiner) obstacle(all []Sighting, age time.Duration, begun cluster.ID) string {
+	me := j.Presence()
+	var silent string
+	for _, s := range all {
+		own := slices.Contains(j.Me.PeerURLs, s.URL)
+		switch {
+		case s.Err != nil && (own || sabotage.On(j.Sabotage.FoundInSilence)):
+			// Behind a NAT, a process may not reach itself.
+		case s.Err != nil:
+			silent = cmp.Or(silent, fmt.Sprintf("it cannot ask %s (%v)", s.URL, s.Err))
+		case s.Token != me.Token:
+			return s.URL + " has another --initial-cluster-token"
+		case own && s.ID != me.ID:
+			return "another process answers at its own peer URL " + s.URL
+		case s.Cluster != 0 && (s.Cluster != begun || !s.Founding):
+			return s.URL + " belongs to a cluster, and waits for its data"
+		}
+	}
+	if never := j.neverFounds(); never != "" {
+		return cmp.Or(silent, "no member has data") + ", and it founds no cluster, because " + never
+	}
+	if silent != "" {
+		return silent + ", and only founds a cluster when all members answer"
+	}
+	for _, name := range j.names() {
+		switch s := sightingAt(all, j.Listed[name][0]); {
+		case s.Err != nil || s.Cluster != 0:
+		case s.Name != name:
+			return fmt.Sprintf("%s has the name %s, and --initial-cluster says %s",
+				s.URL, s.Name, name)
+		case s.List == "":
+			return name + " refuses to found a cluster: see its log"
+		case s.List != me.List:
+			return name + " has another --initial-cluster"
+		}
+	}
+	if age < foundAfter {
+		return "it listens for a cluster that knows its address"
+	}
+	return ""
+}
+
+func sightingAt(all []Sighting, url string) Sighting {
+	return all[slices.IndexFunc(all, func(s Sighting) bool { return s.URL == url })]
+}
