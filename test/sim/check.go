@@ -160,8 +160,7 @@ func (s *system) converged() (bool, string) {
 	return true, ""
 }
 
-// settle ends all faults and the clients' work. The cluster then has to recover within maxSettle.
-func (s *system) settle() {
+func (s *system) endFaults() {
 	s.w.note("all faults end")
 	s.settling = true
 	s.net.heal()
@@ -179,6 +178,11 @@ func (s *system) settle() {
 			}
 		}
 	}
+}
+
+// settle ends all faults and the clients' work. The cluster then has to recover within maxSettle.
+func (s *system) settle() {
+	s.endFaults()
 	s.run(minSettle)
 	s.awaitConverged()
 	s.finalReads()

@@ -174,6 +174,8 @@ func (m *member) observe(e replica.Event) {
 		}
 	case *replica.DataLost:
 		fail("promises", "%v: %v", m, e)
+	case *replica.StepProposed:
+		m.s.fleet.checkStep(m, e.Step)
 	case *replica.Left:
 		m.retire()
 	}

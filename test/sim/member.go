@@ -43,6 +43,8 @@ type member struct {
 	id cluster.Member
 	// first are the members of a new cluster. A member that joins has none.
 	first []cluster.Member
+	// box is its computer in a run with autopilot, otherwise nil.
+	box *box
 
 	// This state survives a crash.
 	disk       *vfstest.Memory
@@ -270,6 +272,7 @@ func (m *member) config(rec *wal.Recovered) replica.Config {
 			MaxRequestBytes: maxRequest,
 			RedirectClients: p.redirects && !m.etcd(),
 			QuotaBytes:      p.quota,
+			Autopilot:       m.autopilot(),
 		},
 	}
 }

@@ -42,6 +42,7 @@ type plan struct {
 	repeats        bool   // clients send writes again that got no answer
 	quota          int64  // of each database, in bytes; 0 for none
 	applyGap       uint64 // a member refuses commands while more entries wait
+	priorities     []int  // of the first members, as leaders
 	faults         []fault
 	faultInterval  time.Duration // average time between two faults
 	link           quality       // quality of every link without a fault

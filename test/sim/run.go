@@ -96,6 +96,7 @@ type Failed struct {
 	Seed    uint64
 	Members int  // the value in Options
 	Live    bool // whole hosts have run
+	Piloted bool // by autopilot
 	Checker string
 	Err     error
 	Lines   []string
@@ -114,6 +115,10 @@ func (f *Failed) Command() string {
 	if f.Live {
 		c = fmt.Sprintf("go test ./test/sim -run LiveCluster -sim.seed %d -sim.live 1 -count 50",
 			f.Seed)
+	}
+	if f.Piloted {
+		c = fmt.Sprintf("go test -tags long ./test/sim -run AutopilotSeeds -sim.seed %d "+
+			"-sim.autopilot 1", f.Seed)
 	}
 	if f.Members > 0 {
 		c += fmt.Sprintf(" -sim.members %d", f.Members)
@@ -188,7 +193,7 @@ func (s *system) checked(o Options, f func()) (rep Report, err error) {
 		}
 		if err != nil {
 			err = &Failed{Seed: o.Seed, Members: o.Members, Checker: checker, Err: err,
-				Lines: s.w.log}
+				Lines: s.w.log, Piloted: s.fleet != nil}
 		}
 		rep = s.rep
 		rep.Simulated = s.w.now

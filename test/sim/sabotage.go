@@ -2,6 +2,7 @@ package sim
 
 import (
 	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -18,6 +19,7 @@ type Sabotage struct {
 	Datadir datadir.Sabotage
 	WAL     wal.Sabotage
 	Watch   watch.Sabotage
+	Joiner  bootstrap.Sabotage
 
 	// LyingDisk is a defect of the environment: the disk of a database confirms flushes and stores
 	// nothing.

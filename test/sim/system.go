@@ -25,6 +25,7 @@ type system struct {
 	trees        []*treeClient
 	waiters      []*waiter
 	change       change
+	fleet        *fleet        // nil without autopilot
 	settling     bool          // there are no more faults, and clients start nothing new
 	jumped       time.Duration // sum of all jumps of the members' clocks
 
@@ -46,8 +47,7 @@ func newSystem(o Options, p plan) *system {
 	return s
 }
 
-// start starts the first members and the clients, and schedules the first fault.
-func (s *system) start() {
+func (s *system) startMembers() {
 	var first []cluster.Member
 	for range s.plan.voters {
 		m := s.newMember(false)
@@ -57,6 +57,13 @@ func (s *system) start() {
 	for _, m := range s.members {
 		m.first = first
 		s.guard(func() { must(m.boot()) })
+	}
+}
+
+// start starts the first members and the clients, and schedules the first fault.
+func (s *system) start() {
+	if s.fleet == nil {
+		s.startMembers()
 	}
 	for i := range s.plan.clients {
 		c := &client{s: s, w: s.w, id: i}

@@ -129,6 +129,7 @@ func (t *truth) extend(e *raftpb.Entry) {
 	t.tree.applied(command(e), &eff, before.Tree.Index)
 	t.quotas.applied(command(e), &eff, t.machine.View())
 	for _, cc := range eff.Conf {
+		t.s.fleet.checkChange(cc, before.Cluster.Members())
 		t.s.membersChanged(cc)
 	}
 	for {
@@ -288,7 +289,7 @@ func (s *system) membersChanged(cc *raftpb.ConfChange) {
 	}
 	s.rep.Conf++
 	s.w.note("%v: %v", cc.GetType(), m)
-	if cc.GetType() == raftpb.ConfChangeRemoveNode || m.joined {
+	if cc.GetType() == raftpb.ConfChangeRemoveNode || m.joined || m.box != nil {
 		return
 	}
 	m.joined = true

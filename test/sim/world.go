@@ -14,6 +14,7 @@
 //   - process: how clients and faults reach a member; live runs put a whole host behind it
 //   - admission: what a member refuses before the log, with its load and its checks
 //   - member, drive, disk, apply, install, proposal: the work that a host does for its replica
+//   - fleet, fleetfaults, fleetcheck: runs in which autopilot founds and changes the cluster
 //   - network, faults: the network and everything that fails
 //   - client, observer, lease, membership, treeclient, limits, users, traffic: the load
 //   - truth, check, state, leasecheck, treemodel, history: the checks
