@@ -17,6 +17,7 @@ type Config config.Config
 type (
 	ArchiveConfig   = config.ArchiveConfig
 	AuditConfig     = config.AuditConfig
+	AutopilotConfig = config.AutopilotConfig
 	DiscoveryConfig = config.DiscoveryConfig
 	ProxyConfig     = config.ProxyConfig
 	TLSConfig       = config.TLSConfig

@@ -141,6 +141,7 @@ func serve(opts *flags.Options) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	tellSystemd(cfg.Logger, "", "starting: a member serves when a majority of the cluster has started")
+	cfg.Autopilot.Waiting = waitingForSystemd(cfg.Logger)
 	s, err := begin(ctx, cfg)
 	if ctx.Err() != nil && onlyCanceled(err) {
 		return 0 // the operator stopped the member before it could serve: nothing has failed

@@ -17,3 +17,15 @@ func tellSystemd(log *slog.Logger, state, status string) {
 		log.Warn("failed to tell systemd about the state of the server", "error", err.Error())
 	}
 }
+
+// waitingForSystemd shows why a member has not joined. A spare has started, although it may never
+// serve.
+func waitingForSystemd(log *slog.Logger) func(reason string, spare bool) {
+	return func(reason string, spare bool) {
+		state := ""
+		if spare {
+			state = daemon.SdNotifyReady
+		}
+		tellSystemd(log, state, "waiting: "+reason)
+	}
+}

@@ -18,6 +18,7 @@ export interface ClusterReport {
   user?: string;
   root?: boolean;
   timelines?: Timeline[];
+  reserves?: { failure_tolerance?: number; spares?: { name: string; zone?: string; reason: string }[] };
 }
 
 export interface Timeline {

@@ -131,6 +131,28 @@
 #feature-gates: ""
 
 
+# Autopilot
+# ---------
+
+# Without data, found the cluster, join it, or wait as a spare. As leader, let others join.
+#autopilot: false
+
+# Join while there are fewer voters. 0 means the number of names in --initial-cluster.
+#cluster-size: 0
+
+# More peer URLs to ask for the cluster.
+#join: ""
+
+# How long a voter may be silent before this spare replaces it. At least 10s.
+#replace-after: 600000000000 # 10m
+
+# Site of this member. A spare gives no zone a new majority.
+#zone: ""
+
+# The healthy voter with the highest number leads. Also works without --autopilot.
+#leader-priority: 0
+
+
 # Disk space and history
 # ----------------------
 

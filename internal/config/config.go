@@ -172,6 +172,8 @@ type Config struct {
 	AuditLog AuditConfig
 	// Archive configures the archive.
 	Archive ArchiveConfig
+	// Autopilot configures the changes of members that need no operator.
+	Autopilot AutopilotConfig
 	// HistoryKeep is how long the member keeps changes beyond compaction. 0 turns that off.
 	HistoryKeep time.Duration
 	// Tracing configures traces of gRPC calls.
@@ -367,6 +369,7 @@ func Default() Config {
 		AuthToken:    "simple",
 		AuthTokenTTL: 300,
 		BcryptCost:   10,
+		Autopilot:    AutopilotConfig{ReplaceAfter: 10 * time.Minute},
 		Archive:      ArchiveConfig{Keep: 7 * 24 * time.Hour, Every: time.Second},
 		AuditLog: AuditConfig{
 			Level:      "writes",

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
@@ -110,12 +111,19 @@ func withReplacement(c *config.Config, err error) error {
 		otherwise = "If you restore all members, stop all old ones first. If you put all members " +
 			"back from copies, or the others have no quorum, do not replace it: see \"A member " +
 			"has lost data\" in docs/guide/recovery.md"
+	} else if c.Autopilot.Enabled && errors.Is(err, admin.ErrRemoved) {
+		why = "To let it join again, or wait as a spare, replace it"
+		otherwise = "Otherwise stop it for good"
 	} else {
 		return err
 	}
 	dirs := c.DataDir
 	if c.WALDir != "" {
 		dirs += " and " + c.WALDir
+	}
+	if c.Autopilot.Enabled {
+		return fmt.Errorf("%w.\n%s: move the files in %s to a safe place, and start it again "+
+			"while the other members run.\n%s", err, why, dirs, otherwise)
 	}
 	urls := strings.Join(serverurl.Strings(c.InitialAdvertisePeerURLs), ",")
 	return fmt.Errorf("%w.\n%s while the other members run:\n\n"+

@@ -92,9 +92,10 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	defer start.Close()
 	first, begin := start.Log == nil, &bootstrap.Cluster{}
 	if first {
-		begin, err = bootstrap.Find(ctx, s.bootstrapOptions())
+		begin, err = s.firstCluster(ctx)
 	} else {
 		err = s.checkMembership(ctx, start)
+		begin.Members = s.recallMembers(ctx, start.Log)
 	}
 	if err == nil {
 		err = s.checkPeersCanPass(len(begin.Members))
@@ -119,6 +120,9 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 		}
 	} else if cfg.Discovery.URL != "" || cfg.Discovery.SRV != "" {
 		s.log.Warn("ignoring discovery options: the member already belongs to a cluster")
+	}
+	if err := dir.EndJoining(); err != nil {
+		return nil, err
 	}
 	dir.FS = s.logFS
 	log, recovered, err := dir.OpenLog(options)
@@ -267,6 +271,8 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 			DowngradeEvery:  cfg.DowngradeCheckTime,
 			Mirror:          cfg.Mirror(),
 			StrictChecks:    cfg.StrictReconfigCheck,
+			Autopilot: replica.Autopilot{Enabled: cfg.Autopilot.Enabled, Zone: cfg.Autopilot.Zone,
+				Priority: cfg.Autopilot.LeaderPriority, ReplaceAfter: cfg.Autopilot.ReplaceAfter},
 			RedirectClients: cfg.RedirectClients,
 			Archived:        cfg.Archive.URL != "",
 		},

@@ -140,6 +140,7 @@ func (s *Server) peerHandler() http.Handler {
 	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
 		func(index uint64) (uint32, error) { return s.host.View().Digest(index) }))
 	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
+	mux.Handle(peer.PathJoin, s.joinPage())
 	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
 	return access.PeerPages(s.audit, s.keys.Guard(mux, access.PeerPageForAnyone))
 }

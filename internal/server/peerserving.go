@@ -10,6 +10,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
 // peerServing is the server of the listeners that other members connect to.
@@ -55,7 +56,7 @@ func (p *peerServing) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(*h).ServeHTTP(w, r)
 		return
 	}
-	http.Error(w, "the member is starting", http.StatusServiceUnavailable)
+	http.Error(w, cluster.ErrStarting.Error(), http.StatusServiceUnavailable)
 }
 
 // stop closes all connections. The host has already closed its streams to other members.

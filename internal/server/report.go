@@ -126,6 +126,7 @@ func (s *Server) ownReport() doctor.Report {
 	r.Certificates = append(certificatesOf("--", s.tls.clients),
 		certificatesOf("--peer-", s.tls.peers)...)
 	r.History = s.historyReport()
+	r.Autopilot = s.autopilotReport()
 	view := s.host.View()
 	r.Holds, r.ClusterProtocol, r.Move = view.Position().String(), int(view.Level()), s.openMove()
 	r.RefusedFiles, r.LastBackup = s.refusedFiles(), s.calls.LastBackup()

@@ -80,6 +80,7 @@ type Server struct {
 	olderCopy   cluster.ID      // this member, if its start has found an older copy
 	saving      sync.Mutex      // of saveBeforeHeal
 	move        atomic.Pointer[doctor.Move]
+	joined      *bootstrap.Cluster // of autopilot, at the first start
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
@@ -154,6 +155,11 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.warnOfPeerRisks()
+	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
+	s.closers.push(s.others.Close)
+	if s.joined, err = s.awaitCluster(ctx); err != nil {
+		return err
+	}
 	clients, peers, err := s.listen()
 	if err != nil {
 		return err
@@ -167,8 +173,6 @@ func (s *Server) start(ctx context.Context) (err error) {
 	}
 	s.bodies = listener.NewBudget(bodyBytesWithin(memory.Limit(cfg.Memory()), cfg.MaxRequestBytes))
 	s.closers.push(s.bodies.Close)
-	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
-	s.closers.push(s.others.Close)
 	s.closers.push(s.background.Wait)
 	s.peerServing = servePeers(peers, s.keys, s.log)
 	s.closers.pushErr(s.peerServing.stop)
@@ -176,6 +180,10 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.closers.pushErr(s.host.Stop)
+	s.registry.MustRegister(s.host.AutopilotMetrics()...)
+	if s.audit != nil {
+		s.host.AuditSteps(s.audit.Note)
+	}
 	s.startLocalHistory()
 	s.startShipper(archived)
 	s.peerServing.setHandler(s.peerHandler())

@@ -156,6 +156,7 @@ type ClusterReport struct {
 	User          string                 `protobuf:"bytes,15,opt,name=user,proto3" json:"user,omitempty"`                                   // who called; empty without a user
 	Root          bool                   `protobuf:"varint,16,opt,name=root,proto3" json:"root,omitempty"`                                  // the caller has the role root, or users are off
 	Timelines     []*Timeline            `protobuf:"bytes,17,rep,name=timelines,proto3" json:"timelines,omitempty"`                         // on request; of the members that answer and record one
+	Reserves      *Reserves              `protobuf:"bytes,18,opt,name=reserves,proto3" json:"reserves,omitempty"`                           // only while a member with --autopilot leads
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -309,6 +310,125 @@ func (x *ClusterReport) GetTimelines() []*Timeline {
 	return nil
 }
 
+func (x *ClusterReport) GetReserves() *Reserves {
+	if x != nil {
+		return x.Reserves
+	}
+	return nil
+}
+
+type Reserves struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	FailureTolerance int32                  `protobuf:"varint,1,opt,name=failure_tolerance,json=failureTolerance,proto3" json:"failure_tolerance,omitempty"` // voters that may still fail
+	Spares           []*Spare               `protobuf:"bytes,2,rep,name=spares,proto3" json:"spares,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *Reserves) Reset() {
+	*x = Reserves{}
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reserves) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reserves) ProtoMessage() {}
+
+func (x *Reserves) ProtoReflect() protoreflect.Message {
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reserves.ProtoReflect.Descriptor instead.
+func (*Reserves) Descriptor() ([]byte, []int) {
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Reserves) GetFailureTolerance() int32 {
+	if x != nil {
+		return x.FailureTolerance
+	}
+	return 0
+}
+
+func (x *Reserves) GetSpares() []*Spare {
+	if x != nil {
+		return x.Spares
+	}
+	return nil
+}
+
+type Spare struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Zone          string                 `protobuf:"bytes,2,opt,name=zone,proto3" json:"zone,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // why it waits
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Spare) Reset() {
+	*x = Spare{}
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Spare) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Spare) ProtoMessage() {}
+
+func (x *Spare) ProtoReflect() protoreflect.Message {
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Spare.ProtoReflect.Descriptor instead.
+func (*Spare) Descriptor() ([]byte, []int) {
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Spare) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Spare) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *Spare) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type Member struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Id              string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // hexadecimal
@@ -342,7 +462,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[2]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -354,7 +474,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[2]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -367,7 +487,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{2}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Member) GetId() string {
@@ -559,7 +679,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[3]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -571,7 +691,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[3]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -584,7 +704,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{3}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Series) GetEnd() int64 {
@@ -645,7 +765,7 @@ type Timeline struct {
 
 func (x *Timeline) Reset() {
 	*x = Timeline{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +777,7 @@ func (x *Timeline) String() string {
 func (*Timeline) ProtoMessage() {}
 
 func (x *Timeline) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[4]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +790,7 @@ func (x *Timeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timeline.ProtoReflect.Descriptor instead.
 func (*Timeline) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{4}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Timeline) GetMember() string {
@@ -766,7 +886,7 @@ type Finding struct {
 
 func (x *Finding) Reset() {
 	*x = Finding{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +898,7 @@ func (x *Finding) String() string {
 func (*Finding) ProtoMessage() {}
 
 func (x *Finding) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[5]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +911,7 @@ func (x *Finding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finding.ProtoReflect.Descriptor instead.
 func (*Finding) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{5}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Finding) GetCode() string {
@@ -857,7 +977,7 @@ type Happening struct {
 
 func (x *Happening) Reset() {
 	*x = Happening{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -869,7 +989,7 @@ func (x *Happening) String() string {
 func (*Happening) ProtoMessage() {}
 
 func (x *Happening) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[6]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -882,7 +1002,7 @@ func (x *Happening) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Happening.ProtoReflect.Descriptor instead.
 func (*Happening) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{6}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Happening) GetTime() int64 {
@@ -935,7 +1055,7 @@ type TreeRequest struct {
 
 func (x *TreeRequest) Reset() {
 	*x = TreeRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -947,7 +1067,7 @@ func (x *TreeRequest) String() string {
 func (*TreeRequest) ProtoMessage() {}
 
 func (x *TreeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[7]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -960,7 +1080,7 @@ func (x *TreeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRequest.ProtoReflect.Descriptor instead.
 func (*TreeRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{7}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TreeRequest) GetPrefix() []byte {
@@ -1028,7 +1148,7 @@ type TreePage struct {
 
 func (x *TreePage) Reset() {
 	*x = TreePage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1040,7 +1160,7 @@ func (x *TreePage) String() string {
 func (*TreePage) ProtoMessage() {}
 
 func (x *TreePage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[8]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1053,7 +1173,7 @@ func (x *TreePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreePage.ProtoReflect.Descriptor instead.
 func (*TreePage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{8}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TreePage) GetChildren() []*Child {
@@ -1129,7 +1249,7 @@ type Child struct {
 
 func (x *Child) Reset() {
 	*x = Child{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1261,7 @@ func (x *Child) String() string {
 func (*Child) ProtoMessage() {}
 
 func (x *Child) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[9]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1274,7 @@ func (x *Child) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Child.ProtoReflect.Descriptor instead.
 func (*Child) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{9}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Child) GetName() []byte {
@@ -1231,7 +1351,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1243,7 +1363,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[10]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1256,7 +1376,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{10}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Rate) GetPerSecond() float64 {
@@ -1294,7 +1414,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1306,7 +1426,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[11]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1439,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{11}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *KeysRequest) GetKey() []byte {
@@ -1377,7 +1497,7 @@ type KeysPage struct {
 
 func (x *KeysPage) Reset() {
 	*x = KeysPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1389,7 +1509,7 @@ func (x *KeysPage) String() string {
 func (*KeysPage) ProtoMessage() {}
 
 func (x *KeysPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[12]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1522,7 @@ func (x *KeysPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysPage.ProtoReflect.Descriptor instead.
 func (*KeysPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{12}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *KeysPage) GetRows() []*Row {
@@ -1454,7 +1574,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1466,7 +1586,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[13]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1479,7 +1599,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{13}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Row) GetKey() []byte {
@@ -1538,7 +1658,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1550,7 +1670,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[14]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1563,7 +1683,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{14}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SearchRequest) GetKey() []byte {
@@ -1621,7 +1741,7 @@ type SearchBatch struct {
 
 func (x *SearchBatch) Reset() {
 	*x = SearchBatch{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1633,7 +1753,7 @@ func (x *SearchBatch) String() string {
 func (*SearchBatch) ProtoMessage() {}
 
 func (x *SearchBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[15]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1646,7 +1766,7 @@ func (x *SearchBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchBatch.ProtoReflect.Descriptor instead.
 func (*SearchBatch) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{15}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SearchBatch) GetHits() []*Hit {
@@ -1695,7 +1815,7 @@ type Hit struct {
 
 func (x *Hit) Reset() {
 	*x = Hit{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +1827,7 @@ func (x *Hit) String() string {
 func (*Hit) ProtoMessage() {}
 
 func (x *Hit) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[16]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +1840,7 @@ func (x *Hit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hit.ProtoReflect.Descriptor instead.
 func (*Hit) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{16}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Hit) GetRow() *Row {
@@ -1756,7 +1876,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1888,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[17]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1901,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{17}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *HistoryRequest) GetKey() []byte {
@@ -1823,7 +1943,7 @@ type HistoryPage struct {
 
 func (x *HistoryPage) Reset() {
 	*x = HistoryPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1835,7 +1955,7 @@ func (x *HistoryPage) String() string {
 func (*HistoryPage) ProtoMessage() {}
 
 func (x *HistoryPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[18]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1848,7 +1968,7 @@ func (x *HistoryPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryPage.ProtoReflect.Descriptor instead.
 func (*HistoryPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{18}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *HistoryPage) GetVersions() []*Version {
@@ -1890,7 +2010,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1902,7 +2022,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[19]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1915,7 +2035,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{19}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Version) GetRevision() int64 {
@@ -1999,7 +2119,7 @@ type WatchersRequest struct {
 
 func (x *WatchersRequest) Reset() {
 	*x = WatchersRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +2131,7 @@ func (x *WatchersRequest) String() string {
 func (*WatchersRequest) ProtoMessage() {}
 
 func (x *WatchersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[20]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +2144,7 @@ func (x *WatchersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchersRequest.ProtoReflect.Descriptor instead.
 func (*WatchersRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{20}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *WatchersRequest) GetKey() []byte {
@@ -2059,7 +2179,7 @@ type WatchersPage struct {
 
 func (x *WatchersPage) Reset() {
 	*x = WatchersPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2071,7 +2191,7 @@ func (x *WatchersPage) String() string {
 func (*WatchersPage) ProtoMessage() {}
 
 func (x *WatchersPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[21]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2084,7 +2204,7 @@ func (x *WatchersPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchersPage.ProtoReflect.Descriptor instead.
 func (*WatchersPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{21}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *WatchersPage) GetWatchers() []*Watcher {
@@ -2124,7 +2244,7 @@ type Watcher struct {
 
 func (x *Watcher) Reset() {
 	*x = Watcher{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2136,7 +2256,7 @@ func (x *Watcher) String() string {
 func (*Watcher) ProtoMessage() {}
 
 func (x *Watcher) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[22]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2149,7 +2269,7 @@ func (x *Watcher) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watcher.ProtoReflect.Descriptor instead.
 func (*Watcher) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{22}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Watcher) GetMember() string {
@@ -2220,7 +2340,7 @@ type LeasesRequest struct {
 
 func (x *LeasesRequest) Reset() {
 	*x = LeasesRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2352,7 @@ func (x *LeasesRequest) String() string {
 func (*LeasesRequest) ProtoMessage() {}
 
 func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[23]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2365,7 @@ func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesRequest.ProtoReflect.Descriptor instead.
 func (*LeasesRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{23}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LeasesRequest) GetId() int64 {
@@ -2286,7 +2406,7 @@ type LeasesPage struct {
 
 func (x *LeasesPage) Reset() {
 	*x = LeasesPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2298,7 +2418,7 @@ func (x *LeasesPage) String() string {
 func (*LeasesPage) ProtoMessage() {}
 
 func (x *LeasesPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[24]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2311,7 +2431,7 @@ func (x *LeasesPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesPage.ProtoReflect.Descriptor instead.
 func (*LeasesPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{24}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LeasesPage) GetLeases() []*Lease {
@@ -2342,7 +2462,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2474,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[25]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2487,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{25}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Lease) GetId() int64 {
@@ -2422,7 +2542,7 @@ type EventsRequest struct {
 
 func (x *EventsRequest) Reset() {
 	*x = EventsRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2434,7 +2554,7 @@ func (x *EventsRequest) String() string {
 func (*EventsRequest) ProtoMessage() {}
 
 func (x *EventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[26]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2447,7 +2567,7 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{26}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *EventsRequest) GetRanges() []*Interval {
@@ -2474,7 +2594,7 @@ type Interval struct {
 
 func (x *Interval) Reset() {
 	*x = Interval{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2606,7 @@ func (x *Interval) String() string {
 func (*Interval) ProtoMessage() {}
 
 func (x *Interval) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[27]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2619,7 @@ func (x *Interval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Interval.ProtoReflect.Descriptor instead.
 func (*Interval) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{27}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Interval) GetKey() []byte {
@@ -2528,7 +2648,7 @@ type EventBatch struct {
 
 func (x *EventBatch) Reset() {
 	*x = EventBatch{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2540,7 +2660,7 @@ func (x *EventBatch) String() string {
 func (*EventBatch) ProtoMessage() {}
 
 func (x *EventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[28]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2553,7 +2673,7 @@ func (x *EventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventBatch.ProtoReflect.Descriptor instead.
 func (*EventBatch) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{28}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *EventBatch) GetChanges() []*Change {
@@ -2599,7 +2719,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2731,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[29]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2744,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{29}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Change) GetTime() int64 {
@@ -2689,7 +2809,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2701,7 +2821,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[30]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2714,7 +2834,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{30}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AccessRequest) GetUser() string {
@@ -2767,7 +2887,7 @@ type AccessAnswer struct {
 
 func (x *AccessAnswer) Reset() {
 	*x = AccessAnswer{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +2899,7 @@ func (x *AccessAnswer) String() string {
 func (*AccessAnswer) ProtoMessage() {}
 
 func (x *AccessAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[31]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +2912,7 @@ func (x *AccessAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessAnswer.ProtoReflect.Descriptor instead.
 func (*AccessAnswer) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{31}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AccessAnswer) GetAllowed() bool {
@@ -2854,7 +2974,7 @@ type UserGrant struct {
 
 func (x *UserGrant) Reset() {
 	*x = UserGrant{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2866,7 +2986,7 @@ func (x *UserGrant) String() string {
 func (*UserGrant) ProtoMessage() {}
 
 func (x *UserGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[32]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2879,7 +2999,7 @@ func (x *UserGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserGrant.ProtoReflect.Descriptor instead.
 func (*UserGrant) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{32}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UserGrant) GetUser() string {
@@ -2908,7 +3028,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +3040,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[33]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +3053,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{33}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Grant) GetRole() string {
@@ -2979,7 +3099,7 @@ type AuditRequest struct {
 
 func (x *AuditRequest) Reset() {
 	*x = AuditRequest{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2991,7 +3111,7 @@ func (x *AuditRequest) String() string {
 func (*AuditRequest) ProtoMessage() {}
 
 func (x *AuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[34]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3004,7 +3124,7 @@ func (x *AuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRequest.ProtoReflect.Descriptor instead.
 func (*AuditRequest) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{34}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AuditRequest) GetKey() []byte {
@@ -3068,7 +3188,7 @@ type AuditPage struct {
 
 func (x *AuditPage) Reset() {
 	*x = AuditPage{}
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3200,7 @@ func (x *AuditPage) String() string {
 func (*AuditPage) ProtoMessage() {}
 
 func (x *AuditPage) ProtoReflect() protoreflect.Message {
-	mi := &file_api_inspect_v1_inspect_proto_msgTypes[35]
+	mi := &file_api_inspect_v1_inspect_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3213,7 @@ func (x *AuditPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditPage.ProtoReflect.Descriptor instead.
 func (*AuditPage) Descriptor() ([]byte, []int) {
-	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{35}
+	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AuditPage) GetLines() []string {
@@ -3131,7 +3251,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x1capi/inspect/v1/inspect.proto\x12\x10cairn.inspect.v1\"@\n" +
 	"\x0eClusterRequest\x12\x1c\n" +
 	"\ttimelines\x18\x01 \x01(\bR\ttimelines\x12\x10\n" +
-	"\x03day\x18\x02 \x01(\bR\x03day\"\xa9\x04\n" +
+	"\x03day\x18\x02 \x01(\bR\x03day\"\xe1\x04\n" +
 	"\rClusterReport\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05color\x18\x02 \x01(\tR\x05color\x12\x0e\n" +
@@ -3152,7 +3272,15 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\bcan_edit\x18\x0e \x01(\bR\acanEdit\x12\x12\n" +
 	"\x04user\x18\x0f \x01(\tR\x04user\x12\x12\n" +
 	"\x04root\x18\x10 \x01(\bR\x04root\x128\n" +
-	"\ttimelines\x18\x11 \x03(\v2\x1a.cairn.inspect.v1.TimelineR\ttimelines\"\xc5\x05\n" +
+	"\ttimelines\x18\x11 \x03(\v2\x1a.cairn.inspect.v1.TimelineR\ttimelines\x126\n" +
+	"\breserves\x18\x12 \x01(\v2\x1a.cairn.inspect.v1.ReservesR\breserves\"h\n" +
+	"\bReserves\x12+\n" +
+	"\x11failure_tolerance\x18\x01 \x01(\x05R\x10failureTolerance\x12/\n" +
+	"\x06spares\x18\x02 \x03(\v2\x17.cairn.inspect.v1.SpareR\x06spares\"G\n" +
+	"\x05Spare\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04zone\x18\x02 \x01(\tR\x04zone\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xc5\x05\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -3439,100 +3567,104 @@ func file_api_inspect_v1_inspect_proto_rawDescGZIP() []byte {
 }
 
 var file_api_inspect_v1_inspect_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_api_inspect_v1_inspect_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_api_inspect_v1_inspect_proto_goTypes = []any{
 	(Order)(0),              // 0: cairn.inspect.v1.Order
 	(*ClusterRequest)(nil),  // 1: cairn.inspect.v1.ClusterRequest
 	(*ClusterReport)(nil),   // 2: cairn.inspect.v1.ClusterReport
-	(*Member)(nil),          // 3: cairn.inspect.v1.Member
-	(*Series)(nil),          // 4: cairn.inspect.v1.Series
-	(*Timeline)(nil),        // 5: cairn.inspect.v1.Timeline
-	(*Finding)(nil),         // 6: cairn.inspect.v1.Finding
-	(*Happening)(nil),       // 7: cairn.inspect.v1.Happening
-	(*TreeRequest)(nil),     // 8: cairn.inspect.v1.TreeRequest
-	(*TreePage)(nil),        // 9: cairn.inspect.v1.TreePage
-	(*Child)(nil),           // 10: cairn.inspect.v1.Child
-	(*Rate)(nil),            // 11: cairn.inspect.v1.Rate
-	(*KeysRequest)(nil),     // 12: cairn.inspect.v1.KeysRequest
-	(*KeysPage)(nil),        // 13: cairn.inspect.v1.KeysPage
-	(*Row)(nil),             // 14: cairn.inspect.v1.Row
-	(*SearchRequest)(nil),   // 15: cairn.inspect.v1.SearchRequest
-	(*SearchBatch)(nil),     // 16: cairn.inspect.v1.SearchBatch
-	(*Hit)(nil),             // 17: cairn.inspect.v1.Hit
-	(*HistoryRequest)(nil),  // 18: cairn.inspect.v1.HistoryRequest
-	(*HistoryPage)(nil),     // 19: cairn.inspect.v1.HistoryPage
-	(*Version)(nil),         // 20: cairn.inspect.v1.Version
-	(*WatchersRequest)(nil), // 21: cairn.inspect.v1.WatchersRequest
-	(*WatchersPage)(nil),    // 22: cairn.inspect.v1.WatchersPage
-	(*Watcher)(nil),         // 23: cairn.inspect.v1.Watcher
-	(*LeasesRequest)(nil),   // 24: cairn.inspect.v1.LeasesRequest
-	(*LeasesPage)(nil),      // 25: cairn.inspect.v1.LeasesPage
-	(*Lease)(nil),           // 26: cairn.inspect.v1.Lease
-	(*EventsRequest)(nil),   // 27: cairn.inspect.v1.EventsRequest
-	(*Interval)(nil),        // 28: cairn.inspect.v1.Interval
-	(*EventBatch)(nil),      // 29: cairn.inspect.v1.EventBatch
-	(*Change)(nil),          // 30: cairn.inspect.v1.Change
-	(*AccessRequest)(nil),   // 31: cairn.inspect.v1.AccessRequest
-	(*AccessAnswer)(nil),    // 32: cairn.inspect.v1.AccessAnswer
-	(*UserGrant)(nil),       // 33: cairn.inspect.v1.UserGrant
-	(*Grant)(nil),           // 34: cairn.inspect.v1.Grant
-	(*AuditRequest)(nil),    // 35: cairn.inspect.v1.AuditRequest
-	(*AuditPage)(nil),       // 36: cairn.inspect.v1.AuditPage
-	nil,                     // 37: cairn.inspect.v1.Finding.ValuesEntry
-	nil,                     // 38: cairn.inspect.v1.Happening.ValuesEntry
+	(*Reserves)(nil),        // 3: cairn.inspect.v1.Reserves
+	(*Spare)(nil),           // 4: cairn.inspect.v1.Spare
+	(*Member)(nil),          // 5: cairn.inspect.v1.Member
+	(*Series)(nil),          // 6: cairn.inspect.v1.Series
+	(*Timeline)(nil),        // 7: cairn.inspect.v1.Timeline
+	(*Finding)(nil),         // 8: cairn.inspect.v1.Finding
+	(*Happening)(nil),       // 9: cairn.inspect.v1.Happening
+	(*TreeRequest)(nil),     // 10: cairn.inspect.v1.TreeRequest
+	(*TreePage)(nil),        // 11: cairn.inspect.v1.TreePage
+	(*Child)(nil),           // 12: cairn.inspect.v1.Child
+	(*Rate)(nil),            // 13: cairn.inspect.v1.Rate
+	(*KeysRequest)(nil),     // 14: cairn.inspect.v1.KeysRequest
+	(*KeysPage)(nil),        // 15: cairn.inspect.v1.KeysPage
+	(*Row)(nil),             // 16: cairn.inspect.v1.Row
+	(*SearchRequest)(nil),   // 17: cairn.inspect.v1.SearchRequest
+	(*SearchBatch)(nil),     // 18: cairn.inspect.v1.SearchBatch
+	(*Hit)(nil),             // 19: cairn.inspect.v1.Hit
+	(*HistoryRequest)(nil),  // 20: cairn.inspect.v1.HistoryRequest
+	(*HistoryPage)(nil),     // 21: cairn.inspect.v1.HistoryPage
+	(*Version)(nil),         // 22: cairn.inspect.v1.Version
+	(*WatchersRequest)(nil), // 23: cairn.inspect.v1.WatchersRequest
+	(*WatchersPage)(nil),    // 24: cairn.inspect.v1.WatchersPage
+	(*Watcher)(nil),         // 25: cairn.inspect.v1.Watcher
+	(*LeasesRequest)(nil),   // 26: cairn.inspect.v1.LeasesRequest
+	(*LeasesPage)(nil),      // 27: cairn.inspect.v1.LeasesPage
+	(*Lease)(nil),           // 28: cairn.inspect.v1.Lease
+	(*EventsRequest)(nil),   // 29: cairn.inspect.v1.EventsRequest
+	(*Interval)(nil),        // 30: cairn.inspect.v1.Interval
+	(*EventBatch)(nil),      // 31: cairn.inspect.v1.EventBatch
+	(*Change)(nil),          // 32: cairn.inspect.v1.Change
+	(*AccessRequest)(nil),   // 33: cairn.inspect.v1.AccessRequest
+	(*AccessAnswer)(nil),    // 34: cairn.inspect.v1.AccessAnswer
+	(*UserGrant)(nil),       // 35: cairn.inspect.v1.UserGrant
+	(*Grant)(nil),           // 36: cairn.inspect.v1.Grant
+	(*AuditRequest)(nil),    // 37: cairn.inspect.v1.AuditRequest
+	(*AuditPage)(nil),       // 38: cairn.inspect.v1.AuditPage
+	nil,                     // 39: cairn.inspect.v1.Finding.ValuesEntry
+	nil,                     // 40: cairn.inspect.v1.Happening.ValuesEntry
 }
 var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
-	3,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
-	6,  // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
-	7,  // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
-	5,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
-	4,  // 4: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
-	37, // 5: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
-	38, // 6: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
-	0,  // 7: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
-	10, // 8: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
-	10, // 9: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
-	10, // 10: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
-	11, // 11: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
-	11, // 12: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
-	14, // 13: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
-	17, // 14: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
-	14, // 15: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
-	20, // 16: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
-	23, // 17: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
-	26, // 18: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
-	28, // 19: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
-	30, // 20: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
-	34, // 21: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
-	33, // 22: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
-	28, // 23: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
-	28, // 24: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
-	34, // 25: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
-	1,  // 26: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
-	8,  // 27: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
-	12, // 28: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
-	15, // 29: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
-	18, // 30: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
-	21, // 31: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
-	24, // 32: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
-	27, // 33: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
-	31, // 34: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
-	35, // 35: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
-	2,  // 36: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
-	9,  // 37: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
-	13, // 38: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
-	16, // 39: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
-	19, // 40: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
-	22, // 41: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
-	25, // 42: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
-	29, // 43: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
-	32, // 44: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
-	36, // 45: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
-	36, // [36:46] is the sub-list for method output_type
-	26, // [26:36] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	5,  // 0: cairn.inspect.v1.ClusterReport.members:type_name -> cairn.inspect.v1.Member
+	8,  // 1: cairn.inspect.v1.ClusterReport.findings:type_name -> cairn.inspect.v1.Finding
+	9,  // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
+	7,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
+	3,  // 4: cairn.inspect.v1.ClusterReport.reserves:type_name -> cairn.inspect.v1.Reserves
+	4,  // 5: cairn.inspect.v1.Reserves.spares:type_name -> cairn.inspect.v1.Spare
+	6,  // 6: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
+	39, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
+	40, // 8: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry
+	0,  // 9: cairn.inspect.v1.TreeRequest.order:type_name -> cairn.inspect.v1.Order
+	12, // 10: cairn.inspect.v1.TreePage.children:type_name -> cairn.inspect.v1.Child
+	12, // 11: cairn.inspect.v1.TreePage.rest:type_name -> cairn.inspect.v1.Child
+	12, // 12: cairn.inspect.v1.TreePage.total:type_name -> cairn.inspect.v1.Child
+	13, // 13: cairn.inspect.v1.Child.reads:type_name -> cairn.inspect.v1.Rate
+	13, // 14: cairn.inspect.v1.Child.writes:type_name -> cairn.inspect.v1.Rate
+	16, // 15: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
+	19, // 16: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
+	16, // 17: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
+	22, // 18: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
+	25, // 19: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
+	28, // 20: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
+	30, // 21: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
+	32, // 22: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
+	36, // 23: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
+	35, // 24: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
+	30, // 25: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
+	30, // 26: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
+	36, // 27: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
+	1,  // 28: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
+	10, // 29: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
+	14, // 30: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
+	17, // 31: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
+	20, // 32: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
+	23, // 33: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
+	26, // 34: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
+	29, // 35: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
+	33, // 36: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
+	37, // 37: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
+	2,  // 38: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
+	11, // 39: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
+	15, // 40: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
+	18, // 41: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
+	21, // 42: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
+	24, // 43: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
+	27, // 44: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
+	31, // 45: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
+	34, // 46: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
+	38, // 47: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
+	38, // [38:48] is the sub-list for method output_type
+	28, // [28:38] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_inspect_proto_init() }
@@ -3546,7 +3678,7 @@ func file_api_inspect_v1_inspect_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_api_inspect_v1_inspect_proto_rawDesc), len(file_api_inspect_v1_inspect_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -44,6 +44,7 @@ function Report({ r }: { r: ClusterReport }) {
         <p class="quiet">
           {leader.value && `${t.leads(nameOf(leader.value))} · `}
           {t.revision} {count(num(r.revision))} · {t.clusterVersion(r.version ?? "")}
+          {r.reserves && ` · ${t.tolerates(r.reserves.failure_tolerance ?? 0)}`}
         </p>
       </header>
       {!r.auth_enabled && !local() && <p class="warning">{t.usersAreOff}</p>}
@@ -93,6 +94,11 @@ function Report({ r }: { r: ClusterReport }) {
             </tbody>
           </table>
         </Scroll>
+        {r.reserves?.spares?.map((s) => (
+          <p key={s.name} class="quiet">
+            {t.spareWaits(s.zone ? `${s.name} (${s.zone})` : s.name, s.reason)}
+          </p>
+        ))}
       </section>
       <Charts r={r} hour={hour} />
       {happenings.length > 0 && (

@@ -117,6 +117,8 @@ export const en = {
   figures: "Figures",
   revision: "Revision",
   clusterVersion: (v: string) => `cluster version ${v}`,
+  tolerates: (n: number) => `tolerates ${n || "no"} ${n > 1 ? "failures" : "failure"}`,
+  spareWaits: (name: string, reason: string) => `${name} waits: ${reason}`,
   writes: "Writes",
   reads: "Reads",
   keys: "Keys",

@@ -90,6 +90,11 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   ],
   "open-peer-port": (v) => [`成员间端口没有保护：${v.risk}`, "给所有成员配置相同的 --cluster-secret-file。"],
   "other-cluster": (v) => [`与 ${v.peer} 属于不同的集群`, "请替换错误的成员：见报错手册中的 cluster ID mismatch。"],
+  "outgrown-list": () => [
+    "它的 --initial-cluster 不含多数投票成员：这些成员的磁盘丢失后，可能会建立第二个集群",
+    "请列出所有投票成员，或设置 --initial-cluster-state=existing，然后重启。",
+  ],
+  "waits-to-join": (v) => [`${v.name} 正在等待：${v.reason}`, "该原因消除后，autopilot 会自动继续。"],
   "peer-certificate": (v) => [
     `未连接到 ${v.peer}：成员间证书被拒绝（${v.error}）`,
     "--peer-cert-file 必须有效、包含该成员的地址，并由其他成员信任的 CA 签发。请替换错误的文件，无需重启。",

@@ -117,6 +117,8 @@ export const zh: Texts = {
   figures: "指标",
   revision: "修订版本",
   clusterVersion: (v) => `集群版本 ${v}`,
+  tolerates: (n) => (n ? `可容忍 ${n} 个成员故障` : "不能容忍任何成员故障"),
+  spareWaits: (name, reason) => `备用成员 ${name} 正在等待：${reason}`,
   writes: "写入",
   reads: "读取",
   keys: "键",

@@ -308,6 +308,7 @@ var peerPages = map[string]peerPage{
 	"/downgrade/enabled": {Member, audit.None},
 	"/cairn/image":       {Member, audit.Admin},
 	"/cairn/progress":    {Member, audit.None},
+	"/cairn/join/1":      {Member, audit.None},
 	"/cairn/digest":      {Member, audit.None},
 	"/cairn/inspect/":    {Member, audit.None},
 }

@@ -92,6 +92,9 @@ func (j *judge) silent(v Visit) Finding {
 		f.Advice = "all members respond at other addresses. Unless it is a proxy, take it out of " +
 			"--endpoints or ETCDCTL_ENDPOINTS; `cairn cluster remove DIR NAME` updates admin.env"
 	}
+	if errors.Is(v.Err, ErrJoiner) {
+		f.What, f.Advice = v.Err.Error(), waitAdvice
+	}
 	return f
 }
 

@@ -67,6 +67,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.versions()
 	j.upgrade()
 	j.archive()
+	j.autopilot()
 	j.quorum()
 	for _, r := range j.reports {
 		j.member(r)
@@ -307,7 +308,7 @@ func (j *judge) member(r *Report) {
 			Commands: []string{"cairn secret new"},
 		})
 	}
-	if r.Learner && !j.hindered[r.Member] {
+	if r.Learner && !j.hindered[r.Member] && !j.joins(r.Member) {
 		add(Finding{
 			Code:     "learner",
 			What:     "is a learner: it has no vote",

@@ -95,6 +95,10 @@ func (j *judge) absent() {
 		f := noAnswer(reason)
 		f.Advice = "start it, or repair its machine or network. If its data are lost, run " +
 			"`cairn member replace " + m.ID + " NAME --peer-urls URL`"
+		if j.piloted() && !m.Learner {
+			f.Advice = "start it, or repair its machine or network. Autopilot replaces it when it " +
+				"runs with an empty data directory, or by a spare"
+		}
 		if m.Name == "" {
 			f = notStarted(m)
 		}

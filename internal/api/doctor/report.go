@@ -76,6 +76,8 @@ type Report struct {
 	History   *History `json:"history,omitempty"` // nil if not known
 	Archive   *Archive `json:"archive,omitempty"` // nil without --archive
 
+	Autopilot *Autopilot `json:"autopilot,omitempty"`
+
 	// RefusedFiles has the errors of changed files that the member cannot use, by their kind.
 	RefusedFiles map[string]string `json:"refusedFiles,omitempty"`
 	// NeedsInit is set while a cluster of "cairn cluster new" has no authentication.

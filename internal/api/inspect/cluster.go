@@ -77,6 +77,7 @@ func (s *Server) Cluster(
 		User:        who.User,
 		Root:        root,
 		Timelines:   timelines,
+		Reserves:    r.Reserves,
 	}, nil
 }
 
@@ -114,6 +115,7 @@ func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor
 		out.Members = append(out.Members, memberOf(&r, leader))
 	}
 	found := doctor.Judge(visits, time.Now())
+	out.Reserves = reservesOf(visits)
 	for i, f := range found {
 		found[i].Where = cmp.Or(names[f.Member], f.Member, "cluster")
 	}
@@ -123,6 +125,21 @@ func (s *Server) report(ctx context.Context) (*inspectpb.ClusterReport, []doctor
 	}
 	s.latest.made, s.latest.report, s.latest.found = time.Now(), out, found
 	return out, found
+}
+
+func reservesOf(visits []doctor.Visit) *inspectpb.Reserves {
+	waits, tolerance := doctor.Outlook(visits)
+	if tolerance == nil {
+		return nil
+	}
+	out := &inspectpb.Reserves{FailureTolerance: int32(*tolerance)}
+	for _, w := range waits {
+		if w.Spare {
+			out.Spares = append(out.Spares,
+				&inspectpb.Spare{Name: w.Name, Zone: w.Zone, Reason: w.Reason})
+		}
+	}
+	return out
 }
 
 func findingsOf(found []doctor.Finding) (out []*inspectpb.Finding) {

@@ -30,6 +30,7 @@ type clusterSetup struct {
 	members      []string
 	prefixes     []string
 	withPassword bool
+	spare        bool
 }
 
 // ClusterCommand returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
@@ -46,6 +47,8 @@ func ClusterCommand() *cobra.Command {
 		"Turn on authentication, after the first start of the members")
 	add := s.command("add DIR --member NAME=HOST", 1, s.add,
 		"Add a member to the running cluster, and write its files")
+	add.Flags().BoolVar(&s.spare, "spare", false,
+		"let the member wait without data, and replace a voter that is gone")
 	client := s.command("client DIR NAME", 2, s.client, "Write a certificate for the user NAME")
 	client.Flags().StringArrayVar(&s.prefixes, "prefix", nil,
 		"also create the user, who may read and write the keys with this `prefix`; repeatable")

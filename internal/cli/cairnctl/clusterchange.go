@@ -169,6 +169,24 @@ func checkUnused(ctx context.Context, c client.Auth, user, role string, prefixes
 	return nil
 }
 
+func (s *clusterSetup) addSpare(
+	m clusterdir.Member, others []clusterdir.Member, all []*pb.Member,
+) error {
+	voters := slices.DeleteFunc(others, func(o clusterdir.Member) bool {
+		return slices.ContainsFunc(all, func(x *pb.Member) bool {
+			return x.IsLearner && x.Name == o.Name
+		})
+	})
+	if err := s.dir.AddSpare(m, voters); err != nil {
+		return err
+	}
+	s.line("Wrote the spare %s. It replaces a voter that is silent for 10 minutes.", m.Name)
+	s.tellExpiry()
+	s.tellStart(m)
+	s.line("\nGive your clients the endpoint %s, too.", m.ClientURL())
+	return nil
+}
+
 func (s *clusterSetup) add(ctx context.Context, _ []string) error {
 	if len(s.members) != 1 {
 		return errors.New("add one member at a time: --member NAME=HOST")
@@ -185,6 +203,9 @@ func (s *clusterSetup) add(ctx context.Context, _ []string) error {
 		others, err := membersBeside(m, list.Members)
 		if err != nil {
 			return err
+		}
+		if s.spare {
+			return s.addSpare(m, others, list.Members)
 		}
 		var commit func() error
 		if len(others) == len(list.Members) {

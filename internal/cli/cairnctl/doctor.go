@@ -180,6 +180,9 @@ func visit(
 	if resp.TLS != nil && len(resp.TLS.PeerCertificates) > 0 {
 		v.CertEnds = resp.TLS.PeerCertificates[0].NotAfter
 	}
+	if v.Err = doctor.JoinerError(resp); v.Err != nil {
+		return v
+	}
 	if resp.StatusCode != http.StatusOK && answersProbes(ctx, transport, base) {
 		v.Err = doctor.ErrPeerPort
 		return v
@@ -247,6 +250,7 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 				}
 				t.line("%s", line)
 			}
+			tellOutlook(t, visits, true)
 			t.line("")
 			for _, f := range found {
 				how := "note  "

@@ -2,6 +2,7 @@ package cairnctl
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -115,7 +116,7 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 				if r == nil {
 					f, known := doctor.Diagnose(visits, v, time.Now())
 					r = &doctor.Report{Name: cmp.Or(known, "?")}
-					if f.Code == doctor.NoMember {
+					if f.Code == doctor.NoMember && !errors.Is(v.Err, doctor.ErrJoiner) {
 						trouble = "no member"
 					}
 					if f.Code != "no-answer" && !slices.Contains(advice, f.Advice) {
@@ -143,6 +144,7 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 				}
 				t.line("%s", line)
 			}
+			tellOutlook(t, visits, false)
 			for _, a := range advice {
 				t.line("Advice: %s", a)
 			}

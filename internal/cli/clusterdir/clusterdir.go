@@ -31,7 +31,8 @@ const (
 	caFolder      = "ca"
 	clientsFolder = "clients"
 	secretFile    = "cluster.secret"
-	localMark     = "local" // an empty file in caFolder
+	localMark     = "local"     // an empty file in caFolder
+	autopilotMark = "autopilot" // another one; the directories of earlier releases lack it
 )
 
 // Dir is such a directory. Set Now and Days, then call Create or Open.
@@ -42,9 +43,10 @@ type Dir struct {
 	KeepLifetimes bool
 	Local         bool // members run from their folders, without the package
 
-	root     string
-	clientCA tls.Certificate // for both ends of the client port
-	peerCA   tls.Certificate
+	root      string
+	autopilot bool
+	clientCA  tls.Certificate // for both ends of the client port
+	peerCA    tls.Certificate
 }
 
 // Path returns the absolute path of a file in the directory.
@@ -73,6 +75,7 @@ func (d *Dir) Create(path string, members []Member) error {
 	}
 	secret := fmt.Appendln(nil, clustersecret.New())
 	out := files{d.Path(caFolder, secretFile): secret, d.Path(AdminSettings): d.adminEnv(members)}
+	d.autopilot, out[d.Path(caFolder, autopilotMark)] = true, nil
 	if d.Local {
 		out[d.Path(caFolder, localMark)] = nil
 	}
@@ -103,6 +106,8 @@ func (d *Dir) Open(path string) error {
 	}
 	_, err := os.Stat(d.Path(caFolder, localMark))
 	d.Local = err == nil
+	_, err = os.Stat(d.Path(caFolder, autopilotMark))
+	d.autopilot = err == nil
 	if d.clientCA, err = load("ca"); err == nil {
 		d.peerCA, err = load("peer-ca")
 	}
@@ -114,13 +119,26 @@ func (d *Dir) Open(path string) error {
 
 // AddMember writes the folder of a member that joins the others. It stays only if commit succeeds.
 func (d *Dir) AddMember(m Member, others []Member, commit func() error) error {
+	return d.add(m, others, append([]Member{m}, others...), commit)
+}
+
+// AddSpare writes the folder of a member that waits until one of the voters is gone.
+func (d *Dir) AddSpare(m Member, voters []Member) error {
+	if !d.autopilot {
+		return fmt.Errorf(`a spare needs autopilot: restart each member with "autopilot: true" in `+
+			"its cairn.yaml, and create the empty file %s", d.Path(caFolder, autopilotMark))
+	}
+	return d.add(m, voters, voters, nil)
+}
+
+func (d *Dir) add(m Member, others, listed []Member, commit func() error) error {
 	if err := m.checkBeside(others, d.Local); err != nil {
 		return err
 	}
 	secret, err := os.ReadFile(d.Path(caFolder, secretFile))
-	all, out := append([]Member{m}, others...), files{}
+	out := files{}
 	if err := errors.Join(err, checkFree(d.Path(m.Name)),
-		d.member(out, m, secret, d.config(m, all, "existing"))); err != nil {
+		d.member(out, m, secret, d.config(m, listed, "existing"))); err != nil {
 		return err
 	}
 	return out.create(commit)

@@ -52,7 +52,10 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	line("advertise-client-urls: %q", m.ClientURL())
 	line("listen-peer-urls: %q", m.listening().PeerURL())
 	line("cluster-secret-file: %q", d.installed(m, secretFile))
-	line("\n# Only the first start and a restore use these.")
+	if d.autopilot {
+		line("autopilot: true")
+	}
+	line("\n# A start without data and a restore use these.")
 	line("initial-advertise-peer-urls: %q", m.PeerURL())
 	line("initial-cluster: %q", strings.Join(peers, ","))
 	line("initial-cluster-state: %s", state)

@@ -19,7 +19,7 @@ const memberFormats = simple | asJSON | protobuf
 func (a *app) memberCommand() *cobra.Command {
 	return group("member", "Membership related commands",
 		a.memberAdd(), a.memberRemove(), a.memberReplace(), a.memberUpdate(), a.memberList(),
-		a.memberPromote(), a.memberHeal())
+		a.memberPromote(), a.memberHeal(), a.memberShrink())
 }
 
 // memberID parses the only argument of a member command, an ID in hexadecimal.

@@ -10,6 +10,7 @@ func newTable(c *config.Config) []*option {
 	t := &table{}
 	t.member(c)
 	t.cluster(c)
+	t.autopilot(&c.Autopilot)
 	t.space(c)
 	t.archive(&c.Archive)
 	t.localHistory(c)

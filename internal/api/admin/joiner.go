@@ -1,0 +1,27 @@
+package admin
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+)
+
+// JoinerPages returns the pages of a member that has no cluster yet. It is alive, and not ready.
+func JoinerPages(reason func() string, metrics http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch path, text := r.URL.Path, doctor.ErrJoiner.Error()+": "+reason(); {
+		case strings.HasPrefix(path, "/livez"):
+			_, _ = io.WriteString(w, "ok\n")
+		case path == "/metrics":
+			metrics.ServeHTTP(w, r)
+		case path == "/health":
+			b, _ := json.Marshal(condition{Health: "false", Reason: text}) // two texts
+			notReady(w, string(b))
+		default:
+			notReady(w, text)
+		}
+	})
+}

@@ -1,0 +1,100 @@
+package doctor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// ErrJoiner comes before the reason of a member with --autopilot that has no cluster yet.
+var ErrJoiner = errors.New("this member has no data, and waits")
+
+// Autopilot is what a member knows of the cluster's reserves.
+type Autopilot struct {
+	Enabled          bool   `json:"enabled"`
+	Zone             string `json:"zone,omitempty"`
+	FailureTolerance int    `json:"failureTolerance"`
+	Waits            []Wait `json:"waits,omitempty"`
+	// OutgrownList is set if its --initial-cluster could found a second cluster.
+	OutgrownList bool `json:"outgrownList,omitempty"`
+}
+
+// Wait is a process without data, or a learner, that waits to become a voter.
+type Wait struct {
+	ID     string `json:"id"`
+	Name   string `json:"name"`
+	Zone   string `json:"zone,omitempty"`
+	Spare  bool   `json:"spare,omitempty"`
+	Reason string `json:"reason"`
+}
+
+// JoinerError returns ErrJoiner with its reason if a response comes from a joiner, or else nil.
+func JoinerError(resp *http.Response) error {
+	if resp.StatusCode != http.StatusServiceUnavailable {
+		return nil
+	}
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 4<<10)) // a part is better than nothing
+	if reason, ok := strings.CutPrefix(strings.TrimSpace(string(body)), ErrJoiner.Error()); ok {
+		return fmt.Errorf("%w%s", ErrJoiner, reason)
+	}
+	return nil
+}
+
+// Outlook returns who waits, and how many voters may still fail. tolerance is nil unless a leader
+// with autopilot has answered.
+func Outlook(visits []Visit) (waits []Wait, tolerance *int) {
+	var leaders []Wait
+	for _, v := range visits {
+		switch r := v.Report; {
+		case r == nil || r.Autopilot == nil:
+		case r.IsLeader:
+			leaders, tolerance = r.Autopilot.Waits, new(max(0, r.Autopilot.FailureTolerance))
+		default:
+			waits = append(waits, r.Autopilot.Waits...)
+		}
+	}
+	waits = slices.Concat(leaders, waits)
+	slices.SortStableFunc(waits, func(a, b Wait) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
+	return slices.CompactFunc(waits, func(a, b Wait) bool { return a.ID == b.ID }), tolerance
+}
+
+const waitAdvice = "autopilot goes on by itself when this reason is gone: see docs/guide/cluster.md"
+
+// joins reports whether autopilot is about to make a learner a voter, or to remove it.
+func (j *judge) joins(id string) bool {
+	waits, _ := Outlook(j.visits)
+	return slices.ContainsFunc(waits, func(w Wait) bool { return w.ID == id })
+}
+
+func (j *judge) piloted() bool {
+	return slices.ContainsFunc(j.reports, func(r *Report) bool {
+		return r.IsLeader && r.Autopilot != nil && r.Autopilot.Enabled
+	})
+}
+
+func (j *judge) autopilot() {
+	waits, _ := Outlook(j.visits)
+	for _, w := range waits {
+		if !w.Spare {
+			j.add(Finding{Code: "waits-to-join", What: w.Name + " waits: " + w.Reason,
+				Advice: waitAdvice, Values: values{"name": w.Name, "reason": w.Reason}})
+		}
+	}
+	for _, r := range j.reports {
+		if r.Autopilot != nil && r.Autopilot.OutgrownList {
+			j.add(Finding{
+				Code:   "outgrown-list",
+				Member: r.Member,
+				What: "its --initial-cluster has no majority of the voters: after a loss of " +
+					"their disks, the listed members could found a second cluster",
+				Advice: "list all voters, or set --initial-cluster-state=existing, and restart it",
+			})
+		}
+	}
+}

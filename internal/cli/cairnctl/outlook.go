@@ -1,0 +1,43 @@
+package cairnctl
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+)
+
+// tellOutlook prints the zones, who waits, and the failure tolerance of a cluster with autopilot.
+// The doctor has findings for the waits of others than spares.
+func tellOutlook(t *text, visits []doctor.Visit, onlySpares bool) {
+	zones := map[string][]string{}
+	for _, v := range visits {
+		if r := v.Report; r != nil && r.Autopilot != nil {
+			zones[r.Autopilot.Zone] = append(zones[r.Autopilot.Zone], r.Name)
+		}
+	}
+	waits, tolerance := doctor.Outlook(visits)
+	for _, w := range waits {
+		zones[w.Zone] = append(zones[w.Zone], w.Name)
+	}
+	delete(zones, "")
+	for _, zone := range slices.Sorted(maps.Keys(zones)) {
+		slices.Sort(zones[zone])
+		t.line("Zone %s: %s", zone, strings.Join(slices.Compact(zones[zone]), ", "))
+	}
+	for _, w := range waits {
+		if w.Spare || !onlySpares {
+			t.line("%s waits: %s", w.Name, w.Reason)
+		}
+	}
+	switch {
+	case tolerance == nil:
+	case *tolerance == 0:
+		t.line("The cluster tolerates no failure.")
+	case *tolerance == 1:
+		t.line("The cluster tolerates 1 failure.")
+	default:
+		t.line("The cluster tolerates %d failures.", *tolerance)
+	}
+}

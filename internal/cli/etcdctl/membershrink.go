@@ -1,0 +1,105 @@
+package etcdctl
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+func (a *app) memberShrink() *cobra.Command {
+	var keep []string
+	cmd := &cobra.Command{
+		Use:   "shrink --keep <name>,<name>,...",
+		Short: "Checks that some members work, and removes all others one by one",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(keep) == 0 || len(args) > 0 {
+				return badArgs("name the members that stay, as in --keep m1,m2,m3")
+			}
+			_, c, err := a.session(cmd, simple)
+			if err != nil {
+				return err
+			}
+			defer func() { _ = c.Close() }()
+			return (&replacement{app: a, cmd: cmd, c: c}).shrink(keep)
+		},
+	}
+	cmd.Flags().StringSliceVar(&keep, "keep", nil, "names or IDs of the members that stay")
+	return cmd
+}
+
+func (r *replacement) shrink(keep []string) error {
+	members, err := r.members()
+	if err != nil {
+		return err
+	}
+	var kept, down, up []*pb.Member
+	for _, word := range keep {
+		id, err := findByIDOrName(members, word)
+		if err != nil {
+			return fmt.Errorf("--keep %s: %w", word, err)
+		}
+		kept = append(kept, find(members, id))
+	}
+	for _, m := range members {
+		switch {
+		case slices.Contains(kept, m):
+		case m.IsLearner || !r.app.answers(r.cmd.Context(), r.c, m):
+			down = append(down, m) // they go first, so that the quorum never needs them
+		default:
+			up = append(up, m)
+		}
+	}
+	for _, m := range slices.Concat(down, up) {
+		r.old = m.ID
+		if err := r.whileUnwell(func() error {
+			if err := r.useOnly(r.cmd.Context(), kept); err != nil {
+				return err
+			}
+			return r.remove()
+		}); err != nil {
+			return err
+		}
+	}
+	if members, err = r.members(); err != nil {
+		return err
+	}
+	var names []string
+	for _, m := range members {
+		if find(kept, m.ID) == nil {
+			return fmt.Errorf("%s has joined meanwhile: stop all spares, and repeat the command",
+				m.Name)
+		}
+		names = append(names, m.Name)
+	}
+	slices.Sort(names)
+	_, err = fmt.Fprintf(r.app.Stdout, "The members are %s. Take all others out of "+
+		"--initial-cluster: with --autopilot, an empty member fills the cluster up to its list.\n",
+		strings.Join(names, ", "))
+	return err
+}
+
+// useOnly sends all further calls to these members. It fails unless each is a voter that works.
+func (r *replacement) useOnly(ctx context.Context, members []*pb.Member) error {
+	var endpoints []string
+	for _, m := range members {
+		urls := m.ClientURLs
+		i := slices.IndexFunc(r.app.statusOf(ctx, r.c, urls), func(s *client.StatusResponse) bool {
+			return s != nil && s.Header.GetMemberId() == m.ID && !s.IsLearner && s.Leader != 0 &&
+				len(s.Errors) == 0
+		})
+		if i < 0 {
+			return fmt.Errorf("%s is to stay, but does not answer as a healthy voter at %s: "+
+				"run \"cairn doctor\", and then repeat the command",
+				m.Name, strings.Join(urls, ","))
+		}
+		endpoints = append(endpoints, urls[i])
+	}
+	r.c.SetEndpoints(endpoints...)
+	return nil
+}

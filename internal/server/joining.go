@@ -1,0 +1,231 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"reflect"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+const (
+	askEvery    = 500 * time.Millisecond
+	maxCallers  = 64
+	callerLasts = 10 * time.Second
+)
+
+// joining runs a bootstrap.Joiner. It has the ports of the member until that has a cluster.
+type joining struct {
+	server *Server
+	joiner *bootstrap.Joiner
+	saved  bootstrap.Memory
+	logged time.Time
+
+	mu       sync.Mutex
+	presence cluster.Presence
+	reason   string
+	callers  map[string]time.Time // the last call, by peer URL
+}
+
+func drawID() cluster.ID { return 1 + rand.N(cluster.MaxJoinerID) }
+
+func (s *Server) newJoiner(ctx context.Context) (*bootstrap.Joiner, error) {
+	a := &s.cfg.Autopilot
+	return bootstrap.NewJoiner(ctx, s.bootstrapOptions(), cluster.JoinRequest{ID: drawID(),
+		Zone: a.Zone, Size: a.ClusterSize, ReplaceAfterSeconds: int64(a.ReplaceAfter / time.Second),
+	}, serverurl.Strings(a.Join))
+}
+
+// awaitCluster finds the cluster of a member with --autopilot and without data. Others get nil.
+func (s *Server) awaitCluster(ctx context.Context) (c *bootstrap.Cluster, err error) {
+	dir := s.cfg.Dir()
+	if !s.cfg.Autopilot.Enabled || !dir.Empty() {
+		return nil, nil
+	}
+	if risks := s.peerRisks(); len(risks) > 0 {
+		return nil, fmt.Errorf("--autopilot needs a protected peer port, but %s. Give all members "+
+			"the same --cluster-secret-file, made by \"cairn secret new\"", risks[0])
+	}
+	j := &joining{server: s, callers: map[string]time.Time{}, reason: "it looks for its cluster"}
+	if j.joiner, err = s.newJoiner(ctx); err != nil {
+		return nil, err
+	}
+	if err := dir.ReadJoining(&j.saved); err != nil {
+		return nil, err
+	}
+	j.joiner.Memory = j.saved
+	j.presence = j.joiner.Presence()
+	var open closers
+	defer func() { _ = open.close() }() // only ports and a lock
+	if err := j.serve(&open); err != nil {
+		return nil, err
+	}
+	lock, err := dir.Reserve()
+	if err != nil {
+		return nil, err
+	}
+	open.pushErr(lock.Close)
+	for began := time.Now(); dir.Empty(); { // a volume with data may be mounted late
+		if c, err = j.round(ctx, time.Since(began)); err != nil || c != nil {
+			return c, err
+		}
+		if err := clock.Sleep(ctx, askEvery); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// firstCluster returns the cluster of a member without a log.
+func (s *Server) firstCluster(ctx context.Context) (*bootstrap.Cluster, error) {
+	switch {
+	case !s.cfg.Autopilot.Enabled:
+		return bootstrap.Find(ctx, s.bootstrapOptions())
+	case s.joined == nil:
+		return nil, fmt.Errorf("%s is not empty, but has no log: move its files away, and start "+
+			"again", s.cfg.DataDir)
+	}
+	return s.joined, nil
+}
+
+// recallMembers is for a joiner that has stopped before it got any entry. Without the members, it
+// would never learn that it was removed meanwhile.
+func (s *Server) recallMembers(ctx context.Context, log *wal.Recovered) []cluster.Member {
+	if !s.cfg.Autopilot.Enabled || logState(log).LastIndex > 0 {
+		return nil
+	}
+	if j, err := s.newJoiner(ctx); err == nil {
+		for _, at := range sight(ctx, s.others, j.URLs(nil)) {
+			if uint64(at.Cluster) == log.Metadata.ClusterID && len(at.Members) > 0 {
+				return at.Members
+			}
+		}
+	}
+	return nil
+}
+
+func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Cluster, error) {
+	others, joiner := j.server.others, j.joiner
+	d := joiner.Decide(sight(ctx, others, joiner.URLs(j.recentCallers())), age)
+	if d.Start != nil || ctx.Err() != nil {
+		return d.Start, ctx.Err()
+	}
+	response := cluster.JoinResponse{Reason: d.Wait}
+	if d.Ask != "" {
+		var err error
+		if response, err = others.Join(ctx, d.Ask, joiner.Request()); err != nil {
+			response.Reason = fmt.Sprintf("it cannot ask %s (%v)", d.Ask, err)
+		}
+	}
+	if response.Removed {
+		joiner.Me.ID = drawID()
+	}
+	joiner.Memory.Claim = cmp.Or(response.Claim, joiner.Memory.Claim)
+	j.show(response)
+	if reflect.DeepEqual(j.saved, joiner.Memory) {
+		return nil, nil
+	}
+	j.saved = joiner.Memory
+	return nil, j.server.cfg.Dir().SaveJoining(j.saved)
+}
+
+// changingNumbers matches the countdowns and ports in a reason.
+var changingNumbers = regexp.MustCompile(`\b(\d[\dhm]*s|\d{5})\b`)
+
+// show publishes the reason. The log gets each new one, and repeats it once a minute unless the
+// member is an idle spare.
+func (j *joining) show(r cluster.JoinResponse) {
+	j.mu.Lock()
+	old := j.reason
+	j.reason, j.presence = r.Reason, j.joiner.Presence()
+	j.mu.Unlock()
+	if changingNumbers.ReplaceAllString(old, "") == changingNumbers.ReplaceAllString(r.Reason, "") &&
+		(time.Since(j.logged) < time.Minute || r.Spare && old == r.Reason) {
+		return
+	}
+	j.logged = time.Now()
+	j.server.log.Info(doctor.ErrJoiner.Error(), "reason", r.Reason)
+	if tell := j.server.cfg.Autopilot.Waiting; tell != nil {
+		tell(r.Reason, r.Spare)
+	}
+}
+
+func (j *joining) recentCallers() []string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	maps.DeleteFunc(j.callers, func(_ string, at time.Time) bool {
+		return time.Since(at) > callerLasts
+	})
+	return slices.Collect(maps.Keys(j.callers))
+}
+
+// serve opens the ports. Those for clients speak only HTTP/1: a gRPC client finds no server, and
+// sends all its calls to the other members.
+func (j *joining) serve(open *closers) error {
+	s, cfg := j.server, &j.server.cfg
+	clients, err := listener.Listen(
+		slices.Concat(cfg.ListenClientURLs, cfg.ListenClientHTTPURLs, cfg.ListenMetricsURLs),
+		clientOptions(s.tls.clients, s.log, protocolHTTP1))
+	if err != nil {
+		return err
+	}
+	var serving sync.WaitGroup
+	open.push(serving.Wait)
+	open.push(func() { listener.CloseAll(clients) })
+	peers, err := listener.Listen(cfg.ListenPeerURLs, peerOptions(s.tls.peers, s.keys, s.log))
+	if err != nil {
+		return err
+	}
+	s.files.LimitConnections(clients, nil, peers, s.log)
+	forPeers := servePeers(peers, s.keys, s.log)
+	forPeers.setHandler(j.peerPages())
+	open.pushErr(forPeers.stop)
+	pages := listener.NewHTTPServer(admin.JoinerPages(func() string {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return j.reason
+	}, promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})), s.log)
+	open.pushErr(pages.Close)
+	for _, l := range clients {
+		serving.Go(func() { _ = l.ServeHTTP(pages) }) // it ends with its listener
+	}
+	return nil
+}
+
+func (j *joining) peerPages() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle(peer.PathJoin, peer.JoinHandler(func(context.Context) (cluster.Presence, error) {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return j.presence, nil
+	}, nil))
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		j.mu.Lock()
+		for _, url := range peer.CallerURLs(r) {
+			if len(j.callers) < maxCallers {
+				j.callers[url] = time.Now()
+			}
+		}
+		j.mu.Unlock()
+		http.Error(w, doctor.ErrJoiner.Error(), http.StatusServiceUnavailable)
+	})
+	return j.server.keys.Guard(mux, func(*http.Request) bool { return false })
+}

@@ -1,0 +1,36 @@
+//go:build e2e && linux
+
+package sick
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/faultlab"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// A sick voter keeps its place while any member reaches it.
+func TestASpareReplacesOnlyASilentVoter(t *testing.T) {
+	s := newScene(t, cairn, "--autopilot")
+	clients, peers := "http://"+process.FreeAddr(t), "http://"+process.FreeAddr(t)
+	spare := s.start(cairn, "--autopilot", "--replace-after=10s", "--cluster-size=3",
+		"--join", strings.Replace(s.Members[0].URL(), ":2379", ":2380", 1), "--data-dir", t.TempDir(),
+		"--listen-client-urls", clients, "--advertise-client-urls", clients,
+		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers)
+	logs := func(text string) {
+		s.await(text, func() bool { return strings.Contains(spare.String(), text) })
+	}
+	logs("it is a spare")
+	for _, fault := range []faultlab.Fault{faultlab.LinkCut, faultlab.LittleDisk} {
+		require.NoError(t, fault(s.Cluster, s.sick))
+		time.Sleep(25 * time.Second)
+		require.NotContains(t, spare.String(), "starting local member")
+		require.NoError(t, s.Repair())
+	}
+	require.NoError(t, faultlab.Isolated(s.Cluster, s.sick))
+	logs("ready to serve")
+}
