@@ -30,9 +30,12 @@ image:
 
 # The number of members. Use 1, 3 or 5. To change it later, see docs/guide/kubernetes.md.
 replicaCount: 1
-# To lower replicaCount by half or more, remove the members first. Then confirm the new number here.
+# Members join, and come back from a lost volume, by themselves. "auto" turns it on for a cluster that
+# "helm install" begins. Otherwise, true needs auth.clusterSecret or peer certificates. Only cairn has this.
+autopilot: auto
+# Confirms a lower replicaCount. With autopilot, only "helm template" needs it. Without, remove the members first.
 remainingMembers: 0
-# "existing" if new members join a running cluster.
+# "existing" if new members join a running cluster. With autopilot, it forbids empty members to found one.
 initialClusterState: new
 initialClusterToken: etcd-cluster-k8s
 

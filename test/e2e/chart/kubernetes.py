@@ -15,6 +15,8 @@ def find(path):
     if path in KINDS:
         resources = [{"name": k.lower() + "s", "kind": k, "namespaced": True} for k in KINDS[path]]
         return {"kind": "APIResourceList", "resources": resources}
+    if path.endswith("/statefulsets"):
+        return {"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": []}
     file = Path(sys.argv[2], ".".join(path.split("/")[-2:]))
     return json.loads(file.read_text()) if file.is_file() else None
 

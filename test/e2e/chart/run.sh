@@ -3,6 +3,7 @@
 # cluster on this machine. pods.sh has the steps of an operator.
 #
 #   test/e2e/chart/run.sh      builds the server and Helm; CAIRN_BIN=... and HELM=... take other binaries
+#   test/e2e/chart/run.sh autopilot      runs autopilot.sh in the place of pods.sh
 . "$(dirname "$0")/../packages.sh"
 need curl jq yq || {
 	echo "FAIL: the test needs curl, jq and yq" >&2
@@ -57,7 +58,7 @@ same "$(object StatefulSet | jq -c '.spec.template.spec | [.volumes[].secret.sec
 	'["key","--follow","aws","/certs/archive","aws","/certs/archive"]' "the pod of a standby"
 
 if need iproute2 python3 && unshare --map-root-user --net --mount true; then
-	CAIRN_BIN=$binary HELM=$HELM "$module/test/e2e/chart/pods.sh" || fail "the pods"
+	CAIRN_BIN=$binary HELM=$HELM "$module/test/e2e/chart/${1:-pods}.sh" || fail "the pods"
 else
 	skip "the pods of the chart: they need iproute2, python3 and network namespaces"
 fi

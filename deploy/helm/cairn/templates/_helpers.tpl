@@ -203,7 +203,7 @@ volumes:
 {{- if and $auth.rbac.create (eq $auth.token.type "jwt") -}}
 {{- $_ := set $out "token" (dict "path" "/certs/token" "secret" ($auth.token.privateKey.existingSecret | default (printf "%s-jwt-token" (include "cairn.fullname" .)))) -}}
 {{- end -}}
-{{- with $auth.clusterSecret.existingSecret -}}
+{{- with include "cairn.clusterSecret" . -}}
 {{- $_ := set $out "cluster-secret" (dict "path" "/certs/cluster" "secret" .) -}}
 {{- end -}}
 {{- toYaml $out -}}

@@ -5,7 +5,20 @@ object. "lookup" finds nothing in "helm template": then only the members and the
 {{- $name := include "cairn.fullname" . -}}
 {{- $namespace := .Release.Namespace -}}
 {{- $want := int .Values.replicaCount -}}
-{{- $have := lookup "apps/v1" "StatefulSet" $namespace $name | default dict | dig "spec" "replicas" 0 | int -}}
+{{- $running := int (include "cairn.presentReplicas" .) -}}
+{{- $have := $running -}}
+{{- $autopilot := include "cairn.autopilot" . -}}
+
+{{- if and $autopilot $running -}}
+{{- $claims := list -}}
+{{- range untilStep $running $want 1 -}}
+{{- $claim := printf "data-%s-%d" $name . -}}
+{{- if lookup "v1" "PersistentVolumeClaim" $namespace $claim }}{{ $claims = append $claims $claim }}{{ end -}}
+{{- end -}}
+{{- with $claims -}}
+{{- fail (printf "the new pods would get old volumes, with which a removed member cannot join. If \"cairn status\" still lists these members, bring them back with \"kubectl scale\". Otherwise run: kubectl delete pvc -n %s %s" $namespace (join " " .)) -}}
+{{- end -}}
+{{- end -}}
 
 {{- /* After an uninstallation, or with no replicas, the volumes tell the number of members. */ -}}
 {{- if and (not $have) .Values.persistence.enabled -}}
@@ -16,13 +29,13 @@ object. "lookup" finds nothing in "helm template": then only the members and the
 {{- end -}}
 {{- end -}}
 
-{{- if and $have (gt $want $have) (eq .Values.initialClusterState "new") -}}
+{{- if and (not $autopilot) $have (gt $want $have) (eq .Values.initialClusterState "new") -}}
 {{- $next := printf "%s-%d" $name $have -}}
 {{- $url := printf "%s://%s.%s:%v" (include "cairn.peerScheme" .) $next (include "cairn.domain" .) .Values.containerPorts.peer -}}
 {{- fail (printf "replicaCount rises from %d to %d, so the new pods would begin a second cluster. Add one member at a time while the cluster runs: \"cairn ctl member add %s --auto-promote --peer-urls %s\", and then upgrade with --set replicaCount=%d --set initialClusterState=existing" $have $want $next $url (add1 $have)) -}}
 {{- end -}}
 
-{{- if and $want (le (mul 2 $want) $have) (ne (int .Values.remainingMembers) $want) -}}
+{{- if and (not (and $autopilot $running)) $want (le (mul 2 $want) $have) (ne (int .Values.remainingMembers) $want) -}}
 {{- fail (printf "replicaCount=%d leaves the present cluster without a majority. First remove %s-%d and all later members with \"cairn ctl member remove ID\". Then repeat this command with --set remainingMembers=%d, and delete their volume claims" $want $name $want $want) -}}
 {{- end -}}
 

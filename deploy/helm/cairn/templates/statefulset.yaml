@@ -1,6 +1,7 @@
 {{- $fullname := include "cairn.fullname" . -}}
 {{- $ports := .Values.containerPorts -}}
 {{- $auth := .Values.auth -}}
+{{- $autopilot := include "cairn.autopilot" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -92,6 +93,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            {{- if $autopilot }}
+            {{- include "cairn.peerEnv" . | nindent 12 }}
+            {{- end }}
           {{- with (.Values.archive).credentialsSecret }}
           envFrom:
             - secretRef:
@@ -114,6 +118,9 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /bitnami/etcd
+            {{- if $autopilot }}
+            {{- include "cairn.secretMounts" . | nindent 12 }}
+            {{- end }}
             {{- if $replays }}
             {{- include "cairn.archiveMounts" . | nindent 12 }}
             {{- else }}
@@ -207,26 +214,8 @@ spec:
             {{- end }}
             {{- end }}
             {{- end }}
-            {{- with $auth.peer }}
-            {{- if and .secureTransport .useAutoTLS }}
-            - name: ETCD_PEER_AUTO_TLS
-              value: "true"
-            {{- else if .secureTransport }}
-            - name: ETCD_PEER_CERT_FILE
-              value: /certs/peer/{{ .certFilename }}
-            - name: ETCD_PEER_KEY_FILE
-              value: /certs/peer/{{ .certKeyFilename }}
-            {{- if or .enableAuthentication .caFilename }}
-            - name: ETCD_PEER_TRUSTED_CA_FILE
-              value: /certs/peer/{{ .caFilename | default "ca.crt" }}
-            {{- end }}
-            {{- if .enableAuthentication }}
-            - name: ETCD_PEER_CLIENT_CERT_AUTH
-              value: "true"
-            {{- end }}
-            {{- end }}
-            {{- end }}
-            {{- if $auth.clusterSecret.existingSecret }}
+            {{- include "cairn.peerEnv" . | nindent 12 }}
+            {{- if include "cairn.clusterSecret" . }}
             - name: ETCD_CLUSTER_SECRET_FILE
               value: /certs/cluster/{{ $auth.clusterSecret.key }}
             {{- end }}

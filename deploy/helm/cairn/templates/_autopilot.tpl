@@ -1,0 +1,76 @@
+{{/* Not empty if "lookup" sees Kubernetes. It does not in "helm template". */}}
+{{- define "cairn.live" -}}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}yes{{ end -}}
+{{- end -}}
+
+{{- define "cairn.presentReplicas" -}}
+{{- lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cairn.fullname" .) | default dict | dig "spec" "replicas" 0 -}}
+{{- end -}}
+
+{{/*
+The name of the cluster secret that the chart makes, if any. Only a new cluster gets one: members with
+and without it cannot talk. Its presence then keeps autopilot on.
+*/}}
+{{- define "cairn.ownClusterSecret" -}}
+{{- $name := include "cairn.fullname" . -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $secret := printf "%s-autopilot" $name -}}
+{{- $new := and .Release.IsInstall (include "cairn.live" .) (ne (toString .Values.autopilot) "false") (eq .Values.initialClusterState "new") (not (lookup "apps/v1" "StatefulSet" $namespace $name)) -}}
+{{- range until (int .Values.replicaCount) -}}
+{{- $new = and $new (not (lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" $name .))) -}}
+{{- end -}}
+{{- if or $new (lookup "v1" "Secret" $namespace $secret) }}{{ $secret }}{{ end -}}
+{{- end -}}
+
+{{/* As "cairn secret new". Only urlParse turns the digits of the checksum into bytes. */}}
+{{- define "cairn.newClusterSecret" -}}
+{{- $random := randAlphaNum 32 -}}
+{{- $digits := print "cairn-secret-" $random | sha256sum | trunc 8 -}}
+{{- $checksum := (regexReplaceAll ".." $digits "%${0}" | print "/x" | urlParse).path | trimPrefix "/x" -}}
+cairn-secret-{{ print $random $checksum | b64enc | replace "+" "-" | replace "/" "_" }}
+{{- end -}}
+
+{{- define "cairn.clusterSecret" -}}
+{{- .Values.auth.clusterSecret.existingSecret | default (include "cairn.ownClusterSecret" .) -}}
+{{- end -}}
+
+{{/* Not empty if the members run with autopilot. */}}
+{{- define "cairn.autopilot" -}}
+{{- $choice := toString .Values.autopilot -}}
+{{- if eq $choice "true" -}}
+{{- $peer := .Values.auth.peer -}}
+{{- if not (or (include "cairn.clusterSecret" .) (and $peer.secureTransport $peer.enableAuthentication (not $peer.useAutoTLS))) -}}
+{{- fail "autopilot=true needs auth.clusterSecret.existingSecret, or peer certificates with auth.peer.enableAuthentication: see docs/guide/cluster.md" -}}
+{{- end -}}
+yes
+{{- else if ne $choice "false" -}}
+{{- include "cairn.ownClusterSecret" . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* How a member reaches the others. A restore asks them, too, before it fills an empty volume. */}}
+{{- define "cairn.peerEnv" -}}
+{{- if include "cairn.autopilot" . }}
+- name: ETCD_AUTOPILOT
+  value: "true"
+{{- end }}
+{{- with .Values.auth.peer }}
+{{- if and .secureTransport .useAutoTLS }}
+- name: ETCD_PEER_AUTO_TLS
+  value: "true"
+{{- else if .secureTransport }}
+- name: ETCD_PEER_CERT_FILE
+  value: /certs/peer/{{ .certFilename }}
+- name: ETCD_PEER_KEY_FILE
+  value: /certs/peer/{{ .certKeyFilename }}
+{{- if or .enableAuthentication .caFilename }}
+- name: ETCD_PEER_TRUSTED_CA_FILE
+  value: /certs/peer/{{ .caFilename | default "ca.crt" }}
+{{- end }}
+{{- if .enableAuthentication }}
+- name: ETCD_PEER_CLIENT_CERT_AUTH
+  value: "true"
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end -}}

@@ -1,0 +1,73 @@
+#!/usr/bin/env bash
+# The chart with autopilot: the operator runs only Helm. "run.sh autopilot" starts it.
+# shellcheck disable=SC2154 # the variables of cluster.sh
+[ "${1:-}" = inside ] || exec unshare --map-root-user --net --mount "$0" inside
+# shellcheck source=/dev/null
+. "$(dirname "$0")/kubelet.sh"
+
+voters() { same "$(ctl member list | grep -c 'started.*false$')" "$1" "the number of voters"; }
+shrink_job() { jq -ce 'select(.metadata.name == "my-cairn-shrink").spec.template.spec' "$dir/objects"; }
+shrink() { (container 0 "$(shrink_job)") >"$dir/shrink.log" 2>&1; }
+lose() { stop "pod$1" && rm -r "$dir/pod$1"; }
+# roll POD...: the rolling update after a change of the list.
+roll() {
+	local i
+	for i; do stop "pod$i" && pods "$i"; done
+}
+
+step "a new installation has autopilot"
+archive=archive.url=$dir/archive,archive.existingClaim=shared,archive.encrypt=false
+apply "$archive"
+# shellcheck disable=SC2034 # ctl reads it
+password=$(secret)
+pods 0
+hook || fail "$(cat "$dir/hook.log")"
+same "$(ctl put greeting hello)" OK "a put of root"
+eventually compgen -G "$dir/archive/*/base/*/done" >/dev/null || fail "no base: $(tail "$dir/pod0.log")"
+
+step "1, 3 and 5 replicas"
+apply "$archive,replicaCount=3" --is-upgrade
+pods 1 2
+roll 0
+voters 3
+apply "$archive,replicaCount=5" --is-upgrade
+shrink_job && fail "growth has a hook that shrinks"
+pods 3 4
+roll 2 1 0
+voters 5
+has_data 3 4
+
+step "back to 3, but only if these work"
+render replicaCount=0 --is-upgrade || fail "$(cat "$dir/helm.log")"
+shrink_job && fail "a stop of all pods removes members"
+apply "$archive,replicaCount=3" --is-upgrade
+stop pod2
+shrink && fail "the hook relies on a member that is down"
+says shrink "my-cairn-2 is to stay"
+voters 5
+pods 2
+for again in 1 2; do shrink || fail "run $again of the hook: $(cat "$dir/shrink.log")"; done
+stop pod3 pod4
+roll 2 1 0
+voters 3
+helm_refuses replicaCount=5 "data-my-cairn-3 data-my-cairn-4"
+
+step "a lost volume"
+lose 0
+pods 0
+voters 3
+has_data 0 1 2
+
+step "an installation from an archive does not fill a lost volume with old data"
+uninstall pod0 pod1 pod2
+rm -r "$dir"/pod? "$dir"/api/persistentvolumeclaims.*
+archive+=,replicaCount=3,startFromArchive.url=$dir/archive,startFromArchive.at=latest
+apply "$archive,startFromArchive.bumpRevision=1000000000"
+for i in 0 1 2; do restore $i; done
+pods 0 1 2
+lose 1
+restore 1
+says restore "nothing was restored"
+pods 1
+voters 3
+has_data 0 1 2
