@@ -65,6 +65,7 @@ func scenes(p *Plan) []*scene {
 		v2Scene(p),
 		kubernetesScene(p),
 		archiveScene(p),
+		autopilotScene(p),
 		large(p),
 		{prepare: loadLarge, rows: []row{
 			{work: fmt.Sprintf("catch up: a member with %d keys has missed %d puts", p.Keys, p.Space),
