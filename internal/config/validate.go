@@ -53,7 +53,8 @@ func (c *Config) Validate() error {
 	c.adjust()
 	_, compaction := c.Retention()
 	return cmp.Or(c.checkURLs(), c.checkElections(), c.checkFirstMembers(), c.CheckTLS(),
-		c.checkLimits(), c.checkProxy(), compaction, c.checkWebAccess(), c.checkAutopilot(),
+		c.checkLimits(), c.checkProxy(), compaction, c.checkWebAccess(),
+		c.checkAutopilot(),
 		c.AuditLog.check(), c.Archive.check(), c.checkHistoryKeep(), c.Tracing.check(), c.checkLog())
 }
 

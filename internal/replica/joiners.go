@@ -82,7 +82,9 @@ func (r *Replica) Join(q cluster.JoinRequest, refusal string) cluster.JoinRespon
 	})
 	if len(r.joiners) == maxJoiners {
 		// Spares must not keep a member out that has lost its disk.
-		i := slices.IndexFunc(r.joiners, func(j joiner) bool { return !j.Listed || j.refusal != "" })
+		i := slices.IndexFunc(r.joiners, func(j joiner) bool {
+			return !j.Listed || j.refusal != ""
+		})
 		if i < 0 || !q.Listed {
 			return cluster.JoinResponse{Spare: true,
 				Reason: fmt.Sprintf("%d other processes wait to join", maxJoiners)}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/listener"
@@ -147,8 +148,8 @@ func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Clus
 	return nil, j.server.cfg.Dir().SaveJoining(j.saved)
 }
 
-// changingNumbers matches the countdowns and ports in a reason.
-var changingNumbers = regexp.MustCompile(`\b(\d[\dhm]*s|\d{5})\b`)
+// volatile matches the countdowns and ports in a reason.
+var volatile = regexp.MustCompile(`\b(\d[\dhm]*s|\d{5})\b`)
 
 // show publishes the reason. The log gets each new one, and repeats it once a minute unless the
 // member is an idle spare.
@@ -157,7 +158,7 @@ func (j *joining) show(r cluster.JoinResponse) {
 	old := j.reason
 	j.reason, j.presence = r.Reason, j.joiner.Presence()
 	j.mu.Unlock()
-	if changingNumbers.ReplaceAllString(old, "") == changingNumbers.ReplaceAllString(r.Reason, "") &&
+	if volatile.ReplaceAllString(old, "") == volatile.ReplaceAllString(r.Reason, "") &&
 		(time.Since(j.logged) < time.Minute || r.Spare && old == r.Reason) {
 		return
 	}
@@ -211,13 +212,16 @@ func (j *joining) serve(open *closers) error {
 }
 
 func (j *joining) peerPages() http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle(peer.PathJoin, peer.JoinHandler(func(context.Context) (cluster.Presence, error) {
+	presence := peer.JoinHandler(func(context.Context) (cluster.Presence, error) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		return j.presence, nil
-	}, nil))
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+	}, nil)
+	pages := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == peer.PathJoin {
+			presence.ServeHTTP(w, r)
+			return
+		}
 		j.mu.Lock()
 		for _, url := range peer.CallerURLs(r) {
 			if len(j.callers) < maxCallers {
@@ -227,5 +231,6 @@ func (j *joining) peerPages() http.Handler {
 		j.mu.Unlock()
 		http.Error(w, doctor.ErrJoiner.Error(), http.StatusServiceUnavailable)
 	})
-	return j.server.keys.Guard(mux, func(*http.Request) bool { return false })
+	none := func(*http.Request) bool { return false }
+	return access.PeerPages(j.server.audit, j.server.keys.Guard(pages, none))
 }

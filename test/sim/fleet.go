@@ -67,7 +67,8 @@ func fleetPlan(o Options) plan {
 	drawn := newPlan(o.Seed, o.Members)
 	p := faultlessPlan(drawn.voters)
 	p.clients, p.think, p.repeats, p.flushEvery = 2, 2*time.Second, true, 5*time.Second
-	p.link, p.skew, p.keepEntries, p.strict = drawn.link, drawn.skew, drawn.keepEntries, drawn.strict
+	p.link, p.skew = drawn.link, drawn.skew
+	p.keepEntries, p.strict = drawn.keepEntries, drawn.strict
 	p.cutImages, p.redirects, p.suspectEarly = drawn.cutImages, drawn.redirects, drawn.suspectEarly
 	p.faults, p.faultInterval = allFaults, 2*time.Second+10*drawn.faultInterval
 	return p

@@ -110,8 +110,8 @@ func (f *fleet) checkChange(cc *raftpb.ConfChange, before []cluster.Member) {
 	}
 }
 
-// settle ends the faults, and starts enough spares. If a majority has data, the cluster has to reach
-// its size, and then stop changing.
+// settle ends the faults, and starts enough spares. If a majority has data, the cluster has to
+// reach its size, and then stop changing.
 func (f *fleet) settle() {
 	s := f.s
 	s.endFaults()
@@ -159,5 +159,7 @@ func (f *fleet) complete() bool {
 	voters, left := f.votersWithData(nil)
 	converged, _ := f.s.converged()
 	return converged && left >= f.size && voters == len(f.s.present()) &&
-		!slices.ContainsFunc(f.boxes, func(b *box) bool { return !b.gone && b.memory.Claim > voters })
+		!slices.ContainsFunc(f.boxes, func(b *box) bool {
+			return !b.gone && b.memory.Claim > voters
+		})
 }

@@ -49,7 +49,9 @@ func (f *fleet) disturb() {
 			return x == m && y == leader || x == leader && y == m
 		})
 	case p < 85:
-		f.s.cut(m.String()+" is isolated", long, func(x, y *member) bool { return x == m || y == m })
+		f.s.cut(m.String()+" is isolated", long, func(x, y *member) bool {
+			return x == m || y == m
+		})
 	case p < 92:
 		b.deafTill = f.w.now + long
 	default:

@@ -10,8 +10,8 @@ import (
 const witnessEvery = time.Second
 
 // hearWitnesses gives the replica the answers of the members that it reaches, and stores what it
-// remembers. It repeats itself, and takes no random number. No fault of a run loses synced data of an
-// ID that starts again, or begins a history. So each accusation is a false one.
+// remembers. It repeats itself, and takes no random number. No fault of a run loses synced data of
+// an ID that starts again, or begins a history. So each accusation is a false one.
 func (m *member) hearWitnesses() error {
 	m.later(witnessEvery, m.hearWitnesses)
 	for _, x := range m.machine.View().Cluster.Members() {

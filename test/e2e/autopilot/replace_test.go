@@ -93,10 +93,10 @@ func TestGrowAndShrink(t *testing.T) {
 	f.hasFirstKey(first)
 
 	added[3].Kill()
-	for keep, refusal := range map[string]string{"m1,m2,m5": "m5 is to stay", "m1,m9": "--keep m9"} {
+	for keep, why := range map[string]string{"m1,m2,m5": "m5 is to stay", "m1,m9": "--keep m9"} {
 		out, err := f.run(first, "member shrink --keep "+keep+patient)
 		require.Error(t, err)
-		require.Contains(t, out, refusal)
+		require.Contains(t, out, why)
 		require.NotContains(t, out, "removed")
 	}
 	f.must(added[2], "member shrink --keep m1,m2,m3")

@@ -18,7 +18,8 @@ func TestASpareReplacesOnlyASilentVoter(t *testing.T) {
 	s := newScene(t, cairn, "--autopilot")
 	clients, peers := "http://"+process.FreeAddr(t), "http://"+process.FreeAddr(t)
 	spare := s.start(cairn, "--autopilot", "--replace-after=10s", "--cluster-size=3",
-		"--join", strings.Replace(s.Members[0].URL(), ":2379", ":2380", 1), "--data-dir", t.TempDir(),
+		"--join", strings.Replace(s.Members[0].URL(), ":2379", ":2380", 1),
+		"--data-dir", t.TempDir(),
 		"--listen-client-urls", clients, "--advertise-client-urls", clients,
 		"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers)
 	logs := func(text string) {
