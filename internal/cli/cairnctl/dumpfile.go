@@ -49,8 +49,9 @@ type dumpReader struct {
 	dumpInfo
 	in     io.Reader
 	json   *json.Decoder
-	lines  int // line ends that the decoder has got
-	unused int // bytes that it has got since the last record
+	lines  int  // line ends that the decoder has got
+	unused int  // bytes that it has got since the last record
+	atLast bool // the latest record has ended a dump
 }
 
 func (r *dumpReader) read(file io.Reader) (err error) {
@@ -72,8 +73,9 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 			return fmt.Errorf("line %d: %w", line, explainSyntax(err))
 		}
 	}
-	if r.unended > 0 && !r.partial {
-		return errors.New("the dump is cut short: its last line is missing. Copy or " +
+	// A sorted dump can have its first line at the end.
+	if cut := r.unended > 0 || r.unended < 0 && !r.atLast; cut && !r.partial {
+		return errors.New("the dump is cut short: its end is missing. Copy or " +
 			"dump it again. If you have removed lines on purpose, add --partial")
 	}
 	if r.skipLeased && !r.tellsLeases {
@@ -260,6 +262,7 @@ func (r *dumpReader) record(o *dumpObject) error {
 		return err
 	}
 	r.tellsLeases = r.tellsLeases || o.leased || r.inDump(o)
+	r.atLast = o.last
 	if o.last {
 		r.unended--
 	}

@@ -167,6 +167,7 @@ func TestEditedAndPartialFilesAreRefused(t *testing.T) {
 		{dump + `{"key":"myAppKey","value":"myValue1"}`, "", `"myAppKey" may be plain text`},
 		{format1 + `{"key":"Yg==","value":"true"}`, "--overwrite", `"true" may be plain text`},
 		{format1, "--skip-leased", "does not tell which keys had a lease"},
+		{tail + `{"key":"Yw==","value":"MQ=="}`, "", "--partial"}, // sorted, and then cut
 	} {
 		_, stderr := m.run(1, tc[0], strings.TrimSpace("load - "+tc[1]))
 		require.Contains(t, stderr, tc[2])
