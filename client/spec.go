@@ -121,7 +121,7 @@ func (s *SecureConfig) config() (*tls.Config, error) {
 	}
 	file := s.Cacert
 	var err error
-	cfg.RootCAs, err = tlsfiles.FollowCAs(func() (*x509.CertPool, error) {
+	cfg.RootCAs, err = tlsfiles.FollowCAFile(file, func() (*x509.CertPool, error) {
 		pem, err := tlsfiles.ReadPEM(file)
 		if err != nil {
 			return nil, err

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"sync"
 	"weak"
@@ -36,6 +37,14 @@ func FollowCAs(read func() (*x509.CertPool, error)) (*x509.CertPool, error) {
 	followed.Store(key, &follower{read: read, first: first, last: first})
 	runtime.AddCleanup(handle, followed.Delete, any(key))
 	return handle, nil
+}
+
+// FollowCAFile is FollowCAs, but reads a pipe only once: a second read could wait for ever.
+func FollowCAFile(name string, read func() (*x509.CertPool, error)) (*x509.CertPool, error) {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
+		return read()
+	}
+	return FollowCAs(read)
 }
 
 // followerOf returns nil also for a pool to which a program has added CAs of its own.

@@ -2,6 +2,7 @@ package tlsfiles
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -39,4 +40,15 @@ func TestANewCANeedsNoRestart(t *testing.T) {
 
 	config.RootCAs.AddCert(old.Issue(t, "added", nil).TLS(t).Leaf)
 	require.Same(t, config.RootCAs, Current(config).RootCAs)
+}
+
+func TestOnlyRegularFilesAreReadAgain(t *testing.T) {
+	reads := 0
+	cas, err := FollowCAFile(os.DevNull, func() (*x509.CertPool, error) {
+		reads++
+		return x509.NewCertPool(), nil
+	})
+	require.NoError(t, err)
+	Current(&tls.Config{RootCAs: cas})
+	require.Equal(t, 1, reads)
 }

@@ -32,7 +32,7 @@ func (f Files) Config() (*tls.Config, error) {
 			return &pair[0], nil
 		}
 	}
-	c.RootCAs, err = FollowCAs(func() (*x509.CertPool, error) {
+	c.RootCAs, err = FollowCAFile(f.CA, func() (*x509.CertPool, error) {
 		cas, err := f.authorities()
 		return pool(cas), err
 	})

@@ -37,8 +37,5 @@ func roots() (*x509.CertPool, error) {
 
 // followRoots lets new connections see a changed AWS_CA_BUNDLE.
 func followRoots() (*x509.CertPool, error) {
-	if env("CA_BUNDLE") == "" {
-		return roots()
-	}
-	return tlsfiles.FollowCAs(roots)
+	return tlsfiles.FollowCAFile(env("CA_BUNDLE"), roots)
 }
