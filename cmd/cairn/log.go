@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log"
@@ -48,5 +49,14 @@ func onlyJSON(cfg cairn.Config) bool {
 func tellPerson(cfg cairn.Config, what string, cause error) {
 	if !onlyJSON(cfg) {
 		fmt.Fprintf(os.Stderr, "cairn: %s: %v\n", what, cause)
+	}
+}
+
+// announce logs what the operator must learn with each --log-level.
+func announce(cfg cairn.Config, message string) {
+	if cfg.Logger.Enabled(context.Background(), slog.LevelWarn) {
+		cfg.Logger.Warn(message)
+	} else {
+		cfg.Logger.Error(message)
 	}
 }

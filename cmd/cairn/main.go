@@ -163,7 +163,7 @@ func serve(opts *flags.Options) int {
 			reportFailure(cfg, "serving ended", err)
 			code = 1
 		} else {
-			cfg.Logger.Warn("the member has been permanently removed from the cluster; " +
+			announce(cfg, "the member has been permanently removed from the cluster; "+
 				"its data directory is of no use to it any more")
 		}
 	}
@@ -199,7 +199,7 @@ func begin(ctx context.Context, cfg cairn.Config) (process, error) {
 		if !errors.Is(err, cairn.ErrProxyInstead) {
 			return server{s}, err
 		}
-		cfg.Logger.Warn("the cluster has the members that it wants; going on as a proxy to it")
+		announce(cfg, "the cluster has the members that it wants; going on as a proxy to it")
 	}
 	p, err := cairn.StartProxy(ctx, cfg)
 	return proxy{p}, err
