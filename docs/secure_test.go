@@ -137,6 +137,8 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 		! cairn cluster client prod shop --prefix app/
 		cairn user add ops --no-password && cairn user grant-role ops root
 		! cairn cluster client prod ops --prefix app/`))
+	require.Contains(t, sh(`rm -r prod/clients/web
+		! cairn cluster client prod web --prefix app/ --with-password`), "keeps its password")
 	require.NotContains(t, sh("mv prod/m2 prod/m2.old; cairn cluster renew prod"), "m2.old")
 }
 

@@ -67,8 +67,8 @@ func ClusterCommand() *cobra.Command {
 		c.Flags().IntVar(&s.dir.Days, "days", 365, "lifetime of the certificates")
 	}
 	days := renew.Flag("days")
-	days.DefValue, days.Usage = "0", days.Usage+". If not set: each keeps its lifetime"
-	renew.PreRun = func(*cobra.Command, []string) { s.dir.KeepLifetimes = !days.Changed }
+	days.Usage += ". Without this flag, a client other than root keeps a shorter one"
+	renew.PreRun = func(*cobra.Command, []string) { s.dir.KeepShortClients = !days.Changed }
 	return etcdctl.Group("cluster", "Set up a cluster with TLS and users",
 		create, users, add, remove, client, browser, renew)
 }
@@ -174,8 +174,9 @@ func (s *clusterSetup) browser(_ context.Context, args []string) error {
 	}
 	folder := filepath.Dir(s.dir.ClientFiles(args[1]).Cert)
 	s.line("In the certificate settings of the browser:")
-	s.line("1. Trust %s as an authority. It holds only for the members and localhost.",
+	s.line("1. Trust %s as an authority.",
 		filepath.Join(folder, clusterdir.BrowserCA))
+	s.line("   It holds only for localhost, the hosts of the members, and their subdomains.")
 	s.line("2. Import %s as your certificate. Its password is %s",
 		filepath.Join(folder, clusterdir.BrowserPair), password)
 	s.line("3. Open %s%s", endpoints[0], console.Path)

@@ -107,7 +107,7 @@ func TestClusterFiles(t *testing.T) {
 		require.Equal(t, listen, o.Config.ListenPeerURLs[0].Host)
 	}
 	old := filesHere(t)
-	_, err = runCluster("renew . --days 365")
+	_, err = runCluster("renew .")
 	require.NoError(t, err)
 	for path, content := range filesHere(t) {
 		require.Equal(t, filepath.Ext(path) == ".crt", content != old[path], path)
@@ -140,14 +140,16 @@ func TestClusterFiles(t *testing.T) {
 	require.Error(t, verify("no/peer.crt", "no/ca.crt", "", client))
 }
 
-func TestRenewKeepsEachLifetime(t *testing.T) {
+func TestRenewKeepsShortLivedClients(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, line := range []string{"new prod --days 30 --member a=" + ports.Free(t),
 		"client prod guest --days 1", "renew prod", "renew prod"} {
 		_, err := runCluster(line)
 		require.NoError(t, err)
 	}
-	for file, days := range map[string]int{"a/server": 30, "clients/guest/client": 1} {
+	for file, days := range map[string]int{
+		"a/server": 365, "clients/root/client": 365, "clients/guest/client": 1,
+	} {
 		certs, err := tlsfiles.ReadCertificates("prod/" + file + ".crt")
 		require.NoError(t, err)
 		require.Equal(t, certs[0].NotBefore.AddDate(0, 0, 1+days), certs[0].NotAfter)

@@ -52,7 +52,8 @@ func ensureUser(ctx context.Context, c *client.Client, user, password, role stri
 	_, err := c.UserAddWithOptions(ctx, user, password,
 		&client.UserAddOptions{NoPassword: password == ""})
 	if password != "" && errors.Is(err, rpctypes.ErrUserAlreadyExist) {
-		_, err = c.UserChangePassword(etcdctl.StrictPassword(ctx), user, password)
+		return fmt.Errorf("the user %s exists, and keeps its password: choose another name, or "+
+			`leave out --with-password. "cairn user passwd" changes a password`, user)
 	}
 	if err != nil && !errors.Is(err, rpctypes.ErrUserAlreadyExist) {
 		return err

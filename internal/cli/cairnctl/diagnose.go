@@ -23,7 +23,9 @@ func (a *app) diagnose(cfg client.Config) {
 	visits := a.visitAll(ctx, &cfg, cfg.Endpoints)
 	var found []doctor.Finding
 	for _, v := range visits {
-		if v.Report != nil || errors.Is(v.Err, context.Canceled) {
+		// The end of this short wait does not show that a member is down.
+		if v.Report != nil || errors.Is(v.Err, context.Canceled) ||
+			errors.Is(v.Err, context.DeadlineExceeded) {
 			continue
 		}
 		f, _ := doctor.Diagnose(visits, v, time.Now())
@@ -35,13 +37,4 @@ func (a *app) diagnose(cfg client.Config) {
 	for _, f := range doctor.Merge(found) {
 		_, _ = fmt.Fprintf(a.Stderr, "%s: %s\n  %s\n", f.Where, f.What, f.Advice)
 	}
-}
-
-// noMember reports whether a visit has failed only because its endpoint is outdated.
-func noMember(visits []doctor.Visit, v doctor.Visit) bool {
-	if v.Report != nil {
-		return false
-	}
-	f, _ := doctor.Diagnose(visits, v, time.Now())
-	return f.Code == doctor.NoMember
 }

@@ -55,9 +55,7 @@ func (a *app) doctorCommand() *cobra.Command {
 					return errors.New("a severe problem was found")
 				}
 			}
-			if slices.ContainsFunc(visits, func(v doctor.Visit) bool {
-				return v.Report == nil && !noMember(visits, v)
-			}) {
+			if slices.ContainsFunc(visits, func(v doctor.Visit) bool { return v.Report == nil }) {
 				return errors.New("not all members could be examined")
 			}
 			return nil

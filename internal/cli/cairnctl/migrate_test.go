@@ -3,12 +3,16 @@ package cairnctl
 import (
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestObstaclesOfAMigration(t *testing.T) {
@@ -60,10 +64,33 @@ func TestOptionsThatOnlyCairnEnforces(t *testing.T) {
 		both + " --peer-cert-file a":        "^false $",
 		both + " --peer-client-cert-file a": "^false has",
 		both + " --peer-auto-tls=false":     "^false .*config check",
+		both + " --peer-trusted-ca-file a":  "^false .*Unless the CA file",
 		both + " --config-file f":           "^false .*config check",
 		"":                                  "^false .*config check",
 	} {
 		advice, fails := parseGivenFlags(strings.Fields(line)).autoTLS("peer-")
 		require.Regexp(t, want, fmt.Sprintf("%t %s", fails, advice), line)
 	}
+}
+
+func TestTheCheckReadsTheFlagsOfEachEtcd(t *testing.T) {
+	var urls []string
+	for _, id := range []string{"a", "b"} {
+		pages := map[string]string{
+			"/debug/vars": `{"cmdline":["etcd","--peer-auto-tls","--peer-client-cert-auth"]}`,
+			doctor.Path: `{"server":"etcd","version":"3.7.3","leader":"a","member":"` + id +
+				`","members":[{"id":"a"},{"id":"b","peerURLs":["https://b:2380"]}]}`,
+		}
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = w.Write([]byte(pages[r.URL.Path]))
+		}))
+		t.Cleanup(s.Close)
+		urls = append(urls, s.URL)
+	}
+	var out strings.Builder
+	p := etcdctl.Program{Extend: AddCommands, Environ: []string{}, Stdout: &out, Stderr: &out,
+		Args: []string{"member", "migrate", "--check", "--endpoints", strings.Join(urls, ","),
+			"--command-timeout", testtime.Patience.String()}}
+	require.Equal(t, 1, p.Run())
+	require.Contains(t, out.String(), "Restart the etcd without --peer-client-cert-auth")
 }

@@ -88,8 +88,16 @@ func (f givenFlags) autoTLS(prefix string) (advice string, fails bool) {
 		return fmt.Sprintf("may have options in variables or a file, which this command cannot see. "+
 			"If it uses --%sauto-tls, run `cairn config check` with all its options", prefix), false
 	}
-	return fmt.Sprintf("has --%sauto-tls with %s. etcd then accepts all connections, but cairn "+
-			"requires a trusted certificate: restart the etcd without %[2]s, which changes nothing "+
-			"for it", prefix, strings.Join(demands, ", ")),
-		prefix != "" && !f["peer-client-cert-file"]
+	list := strings.Join(demands, ", ")
+	advice = fmt.Sprintf("has --%sauto-tls with %s. etcd then accepts all connections, but cairn "+
+		"requires a trusted certificate. ", prefix, list)
+	remedy := "the etcd without " + list + ", which changes nothing for it"
+	switch {
+	case prefix == "" || f["peer-client-cert-file"]:
+		return advice + "Unless all callers have one, restart " + remedy, false
+	case f["peer-trusted-ca-file"]:
+		return advice + "Unless the CA file has the self-signed certificates of all members, " +
+			"restart " + remedy, false
+	}
+	return advice + "Restart " + remedy, true
 }

@@ -39,15 +39,15 @@ one. The exit code is 1 if a member does not answer or cannot write.`,
 			if err := a.print(a.statusLines(visits, finish[0])); err != nil {
 				return err
 			}
-			if slices.ContainsFunc(visits, func(v doctor.Visit) bool {
-				return troubleOf(v) != "" && !noMember(visits, v)
-			}) {
+			if slices.ContainsFunc(visits, hasTrouble) {
 				return etcdctl.ErrReported
 			}
 			return nil
 		},
 	}
 }
+
+func hasTrouble(v doctor.Visit) bool { return troubleOf(v) != "" }
 
 // nameOf sorts members that do not answer behind the others.
 func nameOf(v doctor.Visit) string {

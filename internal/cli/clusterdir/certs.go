@@ -104,7 +104,7 @@ func (d *Dir) Renew() ([]string, error) {
 	names = append(names, clients...)
 	out := files{}
 	byKey := map[string][]byte{} // the copies of a CA stay equal
-	shortest := MaxDays
+	usual, shortest := d.Days, d.Days
 	for _, name := range names {
 		path := d.Path(name)
 		old, err := tlsfiles.ReadCertificates(path)
@@ -113,8 +113,11 @@ func (d *Dir) Renew() ([]string, error) {
 		}
 		for _, c := range old {
 			key := string(c.RawSubjectPublicKeyInfo) + string(c.RawSubject)
-			if d.KeepLifetimes { // sign has added a day at the begin
-				d.Days = max(1, int(c.NotAfter.Sub(c.NotBefore).Hours()/24)-1)
+			d.Days = usual
+			ordinary := slices.Contains(clients, name) && c.Subject.CommonName != Admin
+			if d.KeepShortClients && ordinary {
+				had := int(c.NotAfter.Sub(c.NotBefore).Hours()/24) - 1 // sign begins a day early
+				d.Days = max(1, min(usual, had))
 			}
 			shortest = min(shortest, d.Days)
 			if byKey[key] == nil {

@@ -39,9 +39,9 @@ const (
 type Dir struct {
 	Now  time.Time
 	Days int // lifetime of certificates
-	// KeepLifetimes makes Renew give each certificate the lifetime that it had, instead of Days.
-	KeepLifetimes bool
-	Local         bool // members run from their folders, without the package
+	// KeepShortClients keeps Renew from lengthening the lifetime of clients other than Admin.
+	KeepShortClients bool
+	Local            bool // members run from their folders, without the package
 
 	root      string
 	autopilot bool

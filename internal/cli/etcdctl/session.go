@@ -36,8 +36,8 @@ func BadArgs(format string, args ...any) error { return badArgs(format, args...)
 // AutoPromote makes the leader promote the learner that a call adds, once it has caught up.
 func AutoPromote(ctx context.Context) context.Context { return autoPromote(ctx) }
 
-// StrictPassword makes cairn refuse a new password that the user cannot get. etcd reports success.
-func StrictPassword(ctx context.Context) context.Context {
+// strictPassword makes cairn refuse a new password that the user cannot get. etcd reports success.
+func strictPassword(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "cairn-strict-password", "true")
 }
 

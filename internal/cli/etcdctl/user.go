@@ -189,7 +189,7 @@ func (a *app) userPasswd() *cobra.Command {
 				}
 				ctx, cancel := a.timed(cmd)
 				defer cancel()
-				resp, err := c.UserChangePassword(StrictPassword(ctx), args[0], password)
+				resp, err := c.UserChangePassword(strictPassword(ctx), args[0], password)
 				return (*pb.AuthUserChangePasswordResponse)(resp), "Password updated", err
 			})
 		},
