@@ -1,13 +1,13 @@
 package cairnctl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"syscall"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -24,48 +24,55 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// archivedKeys returns the keys that the prefix had, from the archive.
-func (u *undo) archivedKeys(ctx context.Context) keyStream {
-	return func(yield func(*client.KeyValue, error) bool) {
-		r, err := u.openReader(ctx)
-		if err != nil {
-			yield(nil, withoutArchive(err))
-			return
-		}
-		defer func() { _ = r.Close() }()
-		keys := r.View().KV
-		keys.Each(keysOf(client.OpGet(u.prefix, u.options()...)), func(e mvcc.Entry) bool {
-			kv, err := keys.Load(e)
-			if err = cmp.Or(err, ctx.Err()); err != nil {
-				yield(nil, err)
-				return false
-			}
-			return yield(keyValueOf(kv), nil)
-		})
+func (o *oldKeys) fromArchive(
+	ctx context.Context, c *client.Client, each func(*client.KeyValue) error,
+) error {
+	r, err := o.openReader(ctx, c)
+	if err != nil {
+		return withoutArchive(err)
 	}
+	defer func() { _ = r.Close() }()
+	keys := r.View().KV
+	keys.Each(keysOf(o.get()), func(e mvcc.Entry) bool {
+		if err = ctx.Err(); err == nil && o.has(e.Key()) {
+			var kv wire.KV
+			if kv, err = keys.Load(e); err == nil {
+				err = each(keyValueOf(kv))
+			}
+		}
+		return err == nil
+	})
+	return err
 }
 
-func (u *undo) openReader(ctx context.Context) (*archive.Reader, error) {
-	a, err := u.archive.OpenRetrying(u.Stderr)
+func (o *oldKeys) openReader(ctx context.Context, c *client.Client) (*archive.Reader, error) {
+	a, err := o.archive.OpenRetrying(o.Stderr)
 	if err != nil {
 		return nil, err
 	}
-	options, endProgress := archivecmd.ReaderOptions(u.Stderr)
+	options, endProgress := archivecmd.ReaderOptions(o.Stderr)
 	options.KeysOnly = true
-	r, err := u.replay(ctx, a, options)
+	r, err := o.replay(ctx, c, a, options)
 	if endProgress(); err == nil {
-		u.note("From %s: %v", a.URLOf(r.Timeline()), r.Moment())
-		u.revision = r.Moment().Revision
+		o.note("From %s: %v", a.URLOf(r.Timeline()), r.Moment())
+		o.revision = r.Moment().Revision
 	}
 	return r, err
 }
 
 // replay reads the past of this cluster. It reads that of another one only if the URL names its
 // timeline: a forgotten variable, or a rehearsal, must not bring foreign values.
-func (u *undo) replay(
-	ctx context.Context, a *archive.Archive, options archive.Options,
+func (o *oldKeys) replay(
+	ctx context.Context, c *client.Client, a *archive.Archive, options archive.Options,
 ) (*archive.Reader, error) {
-	cluster, err := u.identify(ctx, u.plan.client, u.prefix, u.options())
+	if c == nil {
+		t, err := a.Find(ctx, o.at)
+		if err != nil {
+			return nil, err
+		}
+		return a.Open(ctx, t, o.at, options)
+	}
+	cluster, err := o.identify(ctx, c, o.prefix, o.options())
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +82,7 @@ func (u *undo) replay(
 	}
 	past, err := a.Lineage(ctx, all, cluster)
 	if errors.Is(err, archive.ErrForeign) {
-		t, findErr := a.Choose(all, u.at)
+		t, findErr := a.Choose(all, o.at)
 		switch {
 		case findErr != nil && a.Only != "":
 			return nil, findErr
@@ -85,18 +92,18 @@ func (u *undo) replay(
 		case a.Only == "":
 			return nil, fmt.Errorf("%w: check --endpoints. To take the keys of another cluster, "+
 				"add --archive %s", err, layout.ShellWord(a.URLOf(t.Name)))
-		case !u.at.Time.IsZero() && !t.Reaches(u.at):
+		case !o.at.Time.IsZero() && !t.Reaches(o.at):
 			return nil, fmt.Errorf("the timeline ends at %v: name that revision, or latest", t.To)
 		}
-		return a.Open(ctx, t, u.at, options)
+		return a.Open(ctx, t, o.at, options)
 	}
 	if err == nil {
-		err = past.Await(ctx, u.at, u.Timeout())
+		err = past.Await(ctx, o.at, o.Timeout())
 	}
 	if err != nil {
 		return nil, err
 	}
-	return past.Open(ctx, u.at, options)
+	return past.Open(ctx, o.at, options)
 }
 
 // identify asks a cluster who it is. The user must be allowed to read the keys.
@@ -132,7 +139,7 @@ func (h *history) lineage(
 	}
 	defer func() { _ = c.Close() }()
 	c.KV = pacedKV{c.KV, h.app}
-	cluster, err := h.identify(ctx, c, h.key, h.options)
+	cluster, err := h.identify(ctx, c, h.prefix, h.options())
 	if err != nil {
 		return nil, err
 	}
@@ -189,6 +196,40 @@ func (h *history) fromArchive(ctx context.Context, cfg *client.Config) error {
 	return h.finish()
 }
 
+// searchArchive reads more and more of the cluster's past, until it has found something.
+func (h *history) searchArchive(ctx context.Context, c *client.Client, found func() bool) error {
+	a, err := h.archive.OpenRetrying(h.Stderr)
+	if err != nil {
+		return withoutArchive(err)
+	}
+	all, err := a.Choices(ctx)
+	if err != nil {
+		return withoutArchive(err)
+	}
+	cluster, err := h.identify(ctx, c, h.prefix, h.options())
+	if err != nil {
+		return err
+	}
+	past, err := a.Lineage(ctx, all, cluster)
+	if err == nil {
+		err = past.Await(ctx, archive.At{}, h.Timeout())
+	}
+	if err != nil {
+		return withoutArchive(err)
+	}
+	for _, t := range slices.Backward(past.Timelines()) {
+		for _, h.since = range []archive.At{{Time: t.To.Time.Add(-2 * time.Hour)}, {Revision: 1}} {
+			if !t.Restorable() { // it may have a later deletion than its ancestors
+				return fmt.Errorf("%s has no usable base: give --at", a.URLOf(t.Name))
+			}
+			if err := h.replay(ctx, a, t, past.End(t), false); err != nil || found() {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func isRetired(t *archive.Timeline) bool { return t.Retired }
 
 // before reports whether --since leaves out all changes up to a moment.
@@ -199,12 +240,12 @@ func (h *history) before(m archive.Moment) bool {
 func (h *history) replay(
 	ctx context.Context, a *archive.Archive, t *archive.Timeline, end archive.At, named bool,
 ) error {
-	if from := t.From(); !h.before(from) && from.Revision > 1 {
+	if from := t.From(); !h.before(from) && from.Revision > 1 && !h.quiet {
 		h.note("%s begins at %v.", a.URLOf(t.Name), from)
 	}
 	options, endProgress := archivecmd.ReaderOptions(h.Stderr)
 	defer endProgress()
-	if h.limit == 0 && terminal.Is(h.Stdout) {
+	if h.limit == 0 && !h.quiet && terminal.Is(h.Stdout) {
 		options.Progress = nil // it would overwrite the lines
 	}
 	options.KeysOnly, options.AtOrBefore = true, true
@@ -215,7 +256,7 @@ func (h *history) replay(
 	if end.Entry > 0 && end.Entry <= r.Moment().Index {
 		return r.Close()
 	}
-	keys := keysOf(client.OpGet(h.key, h.options...))
+	keys := keysOf(h.get())
 	err = r.Advance(ctx, end, func(w archive.Write) error {
 		in := revision{Revision: w.Revision, Time: w.Time, User: w.User}
 		if named {
@@ -225,7 +266,17 @@ func (h *history) replay(
 			if !keys.Contains(c.KV.Key()) {
 				continue
 			}
-			if err := h.add(in, keyValueOf(c.KV), c.Deleted()); err != nil {
+			one := change{in: in, kv: keyValueOf(c.KV), deleted: c.Deleted()}
+			if h.kubernetes && c.PrevEvicted > 0 {
+				var err error
+				if c.Prev, err = r.View().KV.WithUnremoved().Previous(&c); err != nil {
+					return err
+				}
+			}
+			if h.kubernetes && c.Prev != "" {
+				one.previous = keyValueOf(c.Prev)
+			}
+			if err := h.sink(one); err != nil {
 				return err
 			}
 		}

@@ -27,13 +27,27 @@ func (a *app) withCluster(
 	if err != nil {
 		return err
 	}
-	cfg.MaxCallSendMsgSize = cmp.Or(cfg.MaxCallSendMsgSize, math.MaxInt32) // the member decides
-	c, err := a.Connect(*cfg)
-	if err != nil {
-		return err
+	return a.withClient(cmd, cfg, work)
+}
+
+// namesCluster reports whether the user has named a cluster. Call it after Configure.
+func namesCluster(cmd *cobra.Command) bool {
+	return cmd.Flag("endpoints").Changed || cmd.Flag("discovery-srv").Changed
+}
+
+// withClient is withCluster after Configure. Without cfg, work gets no client.
+func (a *app) withClient(
+	cmd *cobra.Command, cfg *client.Config, work func(context.Context, *client.Client) error,
+) (err error) {
+	var c *client.Client
+	if cfg != nil {
+		cfg.MaxCallSendMsgSize = cmp.Or(cfg.MaxCallSendMsgSize, math.MaxInt32) // the member decides
+		if c, err = a.Connect(*cfg); err != nil {
+			return err
+		}
+		defer func() { _ = c.Close() }()
+		c.KV = pacedKV{c.KV, a}
 	}
-	defer func() { _ = c.Close() }()
-	c.KV = pacedKV{c.KV, a}
 	ctx, stop := a.Interruptible(cmd.Context())
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process

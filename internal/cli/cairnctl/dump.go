@@ -17,42 +17,63 @@ import (
 )
 
 func (a *app) dumpCommand() *cobra.Command {
-	var rev int64
+	o := &oldKeys{app: a}
+	var at string
 	cmd := &cobra.Command{
 		Use:   "dump PREFIX",
 		Short: "Writes the keys of a prefix to standard output",
 		Long: `Writes the keys of a prefix to standard output, all from one revision. Each line is
-a JSON object with key and value in base64. "cairn load" and the console read it.`,
+a JSON object with key and value in base64. "cairn load" and the console read it.
+
+With --at, it reads an earlier moment, as "cairn undo" does. With --archive it needs no
+cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
 		Example: `  cairn dump app/ > app.jsonl
-  cairn dump "" --rev 88122 | gzip > all.jsonl.gz`,
+  cairn dump "" --rev 88122 | gzip > all.jsonl.gz
+  cairn dump app/ --at 2h --archive s3://backups/prod > old.jsonl`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return etcdctl.BadArgs(`name one prefix, or "" for all keys`)
+			f := cmd.Flags()
+			if err := o.take(f, args, `name one prefix, or "" for all keys`); err != nil {
+				return err
 			}
-			if rev < 0 {
+			switch {
+			case o.at.Revision < 0:
 				return etcdctl.BadArgs("--rev must not be negative")
+			case f.Changed("at") && f.Changed("rev"):
+				return etcdctl.BadArgs("give --at or --rev, not both")
+			case f.Changed("at"):
+				if err := o.parseAt(at); err != nil {
+					return err
+				}
+			case !f.Changed("archive"):
+				o.archive.URL = ""
 			}
-			return a.withCluster(cmd, etcdctl.TextOnly,
-				func(ctx context.Context, c *client.Client) error {
-					return a.dump(ctx, c, args[0], rev)
-				})
+			cfg, err := a.Configure(cmd, etcdctl.TextOnly)
+			if err != nil {
+				return err
+			}
+			if o.archive.URL != "" && !namesCluster(cmd) {
+				cfg = nil
+			}
+			return a.withClient(cmd, cfg, o.dump)
 		},
 	}
-	cmd.Flags().Int64Var(&rev, "rev", 0, "revision to read (default: the current one)")
+	cmd.Flags().Int64Var(&o.at.Revision, "rev", 0, "revision to read (default: the current one)")
+	cmd.Flags().StringVar(&at, "at", "", atHelp)
+	o.addFlags(cmd.Flags())
+	o.archive.Add(cmd.Flags())
 	return cmd
 }
 
-func (a *app) dump(ctx context.Context, c *client.Client, prefix string, rev int64) error {
-	now, err := checkRead(ctx, c, prefix, rev, client.WithPrefix())
-	if err != nil {
-		return err
-	}
-	rev = cmp.Or(rev, now)
+func (o *oldKeys) dump(ctx context.Context, c *client.Client) error {
+	a := o.app
 	out := &dumpWriter{out: bufio.NewWriterSize(a.Stdout, 64<<10)}
 	progress, onScreen := a.newProgress("reading: %s keys"), terminal.Is(a.Stdout)
 	defer progress.clear()
 	var leased int64
-	for kv, err := range c.Prefix(ctx, prefix, client.WithRev(rev)) {
+	for kv, err := range o.stream(ctx, c) {
+		if err != nil && out.keys == 0 {
+			return err
+		}
 		if err != nil {
 			out.abort()
 			return fmt.Errorf("%w\nThe dump is incomplete. Run the command again", err)
@@ -71,7 +92,7 @@ func (a *app) dump(ctx context.Context, c *client.Client, prefix string, rev int
 		return err
 	}
 	progress.clear()
-	a.note("Dumped %s of revision %d.", counted(out.keys, "key"), rev)
+	a.note("Dumped %s of revision %d.", counted(out.keys, "key"), o.revision)
 	a.noteLeases(leased)
 	return nil
 }

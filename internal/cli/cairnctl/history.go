@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // revision is what one write has done to the keys of a history.
@@ -27,6 +28,9 @@ type revision struct {
 	Deleted  keySpan   `json:"deleted,omitzero"`
 	// Values is set with --values. It is no larger than one request.
 	Values []*client.KeyValue `json:"kvs,omitempty"`
+	// Object is set if the only key is an object of Kubernetes.
+	Object   *storedObject `json:"object,omitempty"`
+	deletion deletion
 }
 
 // keySpan sums up any number of keys.
@@ -59,14 +63,18 @@ func (s keySpan) String() string {
 // history is one run of `cairn history`. It groups changes by revision, and prints the last ones.
 type history struct {
 	*app
-	key         string
-	options     []client.OpOption
+	selection
 	since       archive.At
 	archive     archivecmd.Flags
 	limit       int
 	values      bool
 	deletesOnly bool
 	undoFlags   string
+	noNoise     bool
+	kubernetes  bool // the keys may be objects, whose changes need the previous values
+	quiet       bool // no notes
+	sink        func(change) error
+	gone        *archive.GoneError // set if the cluster lacks the oldest changes
 	// noUndo, if set, takes the place of the command that undoes the last deletion.
 	noUndo string
 
@@ -74,12 +82,14 @@ type history struct {
 	describe func(*revision)
 	waiting  []*revision // at most limit, or one; the last one may get more changes
 	omitted  int64
-	printed  *revision // the last one
-	deletion int64     // the last printed revision that deletes keys
+	printed  *revision        // the last one
+	deletion deletion         // the last printed one
+	marked   map[string]int64 // the start of each unfinished deletion, by key
 }
 
 func (a *app) historyCommand() *cobra.Command {
-	h := &history{app: a, describe: func(*revision) {}}
+	h := &history{app: a, describe: func(*revision) {}, marked: map[string]int64{}}
+	h.sink = h.add
 	var prefix bool
 	var since string
 	cmd := &cobra.Command{
@@ -88,23 +98,25 @@ func (a *app) historyCommand() *cobra.Command {
 		Long: `Lists the changes of a key or of a prefix, one line for each revision. With an
 archive it needs no cluster, and compaction does not limit it. Add --endpoints to see
 only the past of that cluster, up to its last write. Without an archive it reads
-the cluster's own history, which knows users only from an audit log.`,
+the cluster's own history, which knows users only from an audit log.
+It does not list keys of the v2 API.`,
 		Example: `  cairn history app/ --prefix --deleted
-  cairn history app/config --values`,
+  cairn history app/config --values
+  cairn history --namespace shop --no-noise`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if len(args) != 1 || args[0] == "" && !prefix {
-				return etcdctl.BadArgs("name one key, or a prefix with --prefix")
+			const usage = "name one key, or a prefix with --prefix"
+			if err := h.take(cmd.Flags(), args, usage); err != nil {
+				return err
+			}
+			if h.exact = !prefix && h.namespace == ""; h.exact && h.prefix == "" {
+				return etcdctl.BadArgs(usage)
 			}
 			if h.limit < 0 {
 				return etcdctl.BadArgs("--limit must not be negative")
 			}
 			h.undoFlags = repeatedFlags(cmd, "prefix", "since", "limit", "deleted", "values",
-				"write-out")
-			if h.key = args[0]; prefix {
-				h.options = []client.OpOption{client.WithPrefix()}
-			} else {
-				h.undoFlags = " --exact" + h.undoFlags
-			}
+				"write-out", "no-noise")
+			h.kubernetes = keysOf(h.get()).Overlaps(wire.Prefix(string(h.root())))
 			usual := "rev:1"
 			if h.archive.URL != "" {
 				usual = "1h"
@@ -125,7 +137,7 @@ the cluster's own history, which knows users only from an audit log.`,
 			ctx, stop := a.Interruptible(cmd.Context())
 			defer stop()
 			context.AfterFunc(ctx, stop)
-			if !cmd.Flag("endpoints").Changed && !cmd.Flag("discovery-srv").Changed {
+			if !namesCluster(cmd) {
 				cfg = nil
 			}
 			return h.fromArchive(ctx, cfg)
@@ -138,13 +150,21 @@ the cluster's own history, which knows users only from an audit log.`,
 	f.IntVar(&h.limit, "limit", 100, "print only so many of the newest revisions; 0 prints all")
 	f.BoolVar(&h.deletesOnly, "deleted", false, "print only deletions")
 	f.BoolVar(&h.values, "values", false, "also print the values")
+	f.BoolVar(&h.noNoise, "no-noise", false, "leave out the Leases and Events of Kubernetes")
+	h.addFlags(f)
 	h.archive.Add(f)
 	return cmd
 }
 
-// add takes the next change. in has what the source knows about its revision.
-func (h *history) add(in revision, kv *client.KeyValue, deleted bool) error {
-	if h.deletesOnly && !deleted {
+// add takes the next change.
+func (h *history) add(c change) error {
+	in, kv := c.in, c.kv
+	if key := string(kv.Key); !h.has(key) || h.noNoise && h.root().Parse(key).IsNoise() {
+		return nil
+	}
+	object := objectOf(c)
+	ends := h.follow(c, object)
+	if h.deletesOnly && ends.began == 0 {
 		return nil
 	}
 	n := len(h.waiting)
@@ -160,7 +180,13 @@ func (h *history) add(in revision, kv *client.KeyValue, deleted bool) error {
 		h.waiting = append(h.waiting, new(in))
 	}
 	r := h.waiting[len(h.waiting)-1]
-	if deleted {
+	if r.Object = object; r.Put.Keys+r.Deleted.Keys > 0 {
+		r.Object, ends = nil, deletion{}
+		if c.deleted || r.Deleted.Keys > 0 {
+			ends.began = in.Revision
+		}
+	}
+	if r.deletion = ends; c.deleted {
 		r.Deleted.add(kv)
 		return nil
 	}
@@ -184,8 +210,8 @@ func (h *history) flush() error {
 		if err := h.print(view{simple: func(t *text) { h.lines(t, r) }, json: r}); err != nil {
 			return err
 		}
-		if h.printed = r; r.Deleted.Keys > 0 {
-			h.deletion = r.Revision
+		if h.printed = r; r.deletion.began > 0 {
+			h.deletion = r.deletion
 		}
 	}
 	return nil
@@ -206,13 +232,16 @@ func (h *history) lines(t *text, r *revision) {
 	if r.Deleted.Keys > 0 {
 		changes = append(changes, fmt.Sprintf("deleted %v", r.Deleted))
 	}
+	if r.Object != nil {
+		changes[0] += fmt.Sprintf(" (%v)", r.Object)
+	}
 	when := "-"
 	if !r.Time.IsZero() {
 		when = r.Time.UTC().Format(time.DateTime)
 	}
 	t.line(row, when, r.Revision, cmp.Or(shown(r.User), "-"), strings.Join(changes, "; "))
 	for _, kv := range r.Values {
-		t.line("    %s = %s", shown(string(kv.Key)), shown(string(kv.Value)))
+		t.line("    %s = %s", shown(string(kv.Key)), readable(kv.Value))
 	}
 }
 
@@ -222,17 +251,17 @@ func (h *history) finish() error {
 		return err
 	}
 	if h.printed == nil {
-		h.note("Found no change of %q since %v.", h.key, h.since)
-		if h.options == nil {
+		h.note("Found no change of %q since %v. Keys of the v2 API are not listed.", h.prefix,
+			h.since)
+		if h.exact {
 			h.note("Add --prefix for all keys that begin with it.")
 		}
 	}
 	if h.omitted > 0 {
 		h.note("Not shown: %s. Add --limit 0, or --deleted.", counted(h.omitted, "older revision"))
 	}
-	if h.deletion > 0 && !h.WantsJSON() {
-		h.note("%s", cmp.Or(h.noUndo,
-			"To undo the last deletion: "+undoLine(h.key, h.deletion-1, h.undoFlags)))
+	if h.deletion.began > 0 && !h.WantsJSON() {
+		h.note("%s", cmp.Or(h.noUndo, "To undo the last deletion: "+h.advice()))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package cairnctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -11,18 +12,31 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/archive"
 )
 
 // progressEvery is how often a watch asks whether it has everything. A member ignores the question
 // while the watch is behind.
 const progressEvery = 20 * time.Millisecond
 
-// fromCluster prints the history that compaction has left, up to the current revision.
+// fromCluster prints the history that the members have, up to the current revision.
 func (h *history) fromCluster(ctx context.Context, c *client.Client) error {
-	to, err := checkRead(ctx, c, h.key, 0, h.options...)
+	if err := h.readCluster(ctx, c); err != nil {
+		return err
+	}
+	return h.finish()
+}
+
+func (h *history) readCluster(ctx context.Context, c *client.Client) error {
+	to, err := checkRead(ctx, c, h.prefix, 0, h.options()...)
 	if err != nil {
 		return err
 	}
+	past, err := h.dialPast(c)
+	if err != nil {
+		return err
+	}
+	defer past.close()
 	progress := h.newProgress("reading: revision %s")
 	h.describe = func(r *revision) {
 		progress.clear()
@@ -30,38 +44,48 @@ func (h *history) fromCluster(ctx context.Context, c *client.Client) error {
 			h.describe = func(*revision) { progress.clear() }
 		}
 	}
-	for from := max(h.since.Revision, 1) + 1; from <= to; {
-		compacted, err := h.watch(ctx, c, from, to, progress)
-		if progress.clear(); err != nil {
+	after := h.since.Revision
+	if !h.since.Time.IsZero() {
+		after, _ = past.revisionAt(ctx, h.get(), h.since.Time) // or else flush leaves out old ones
+	}
+	for after = max(after, 1); after < to; after = h.gone.Oldest {
+		q := &inspectpb.ChangesRequest{From: after + 1, To: to, Previous: h.kubernetes,
+			Deletions: h.deletesOnly && !h.kubernetes}
+		err := past.changes(ctx, h.get(), q, progress, h.sink)
+		if errors.Is(err, errNoPast) && q.FromSub == 0 {
+			err = h.watch(ctx, c, q, progress)
+			progress.clear()
+		}
+		gone, ok := errors.AsType[*archive.GoneError](err)
+		if !ok {
 			return client.ContextError(ctx, err)
 		}
-		if compacted == 0 {
-			break
+		if h.gone = gone; !h.quiet {
+			h.note("Compaction has removed the history up to revision %d. The member has no more, "+
+				"because %s.", gone.Oldest, shown(gone.Why))
+		} else if q.From > after+1 { // the gap may hide what the caller looks for
+			return gone
 		}
-		h.note("Compaction has removed the history up to revision %d. "+
-			"Only an archive (--archive) has more.", compacted)
-		from = compacted + 1 // the revision of a compaction cannot be undone
 	}
-	return h.finish()
+	return nil
 }
 
-// watch adds the changes of some revisions, or returns the compaction that has removed them. It
-// reads the bare stream: client.Watch would hold a deletion of millions of keys in memory.
+// watch is pastClient.changes for a server without that service. It reads the bare stream:
+// client.Watch would hold a deletion of millions of keys in memory.
 func (h *history) watch(
-	ctx context.Context, c *client.Client, from, to int64, progress *progress,
-) (compacted int64, _ error) {
+	ctx context.Context, c *client.Client, q *inspectpb.ChangesRequest, progress *progress,
+) error {
 	var sender sync.WaitGroup
 	defer sender.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	get := client.OpGet(h.key, h.options...)
-	create := &pb.WatchCreateRequest{Key: get.KeyBytes(), RangeEnd: get.RangeBytes(),
-		StartRevision: from, Fragment: true}
-	if h.deletesOnly {
+	create := &pb.WatchCreateRequest{Key: q.Key, RangeEnd: q.RangeEnd,
+		StartRevision: q.From, PrevKv: q.Previous, Fragment: true}
+	if q.Deletions {
 		create.Filters = []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT}
 	}
 	sender.Go(func() { // Recv reports the errors of Send
@@ -74,20 +98,22 @@ func (h *history) watch(
 	for {
 		resp, err := stream.Recv()
 		switch {
-		case err != nil || resp.CompactRevision > 0:
-			return resp.GetCompactRevision(), err
+		case err != nil:
+			return err
+		case resp.CompactRevision > 0:
+			return &archive.GoneError{Oldest: resp.CompactRevision, Why: "it is an etcd, or an older cairn"}
 		case resp.Canceled:
-			return 0, fmt.Errorf("the member has ended the watch: %s", resp.CancelReason)
-		case !resp.Created && len(resp.Events) == 0 && resp.Header.GetRevision() >= to:
-			return 0, nil
+			return fmt.Errorf("the member has ended the watch: %s", resp.CancelReason)
+		case !resp.Created && len(resp.Events) == 0 && resp.Header.GetRevision() >= q.To:
+			return nil
 		}
 		for _, e := range resp.Events {
 			in := revision{Revision: e.Kv.ModRevision}
-			if in.Revision > to {
-				return 0, nil
+			if in.Revision > q.To {
+				return nil
 			}
-			if err := h.add(in, e.Kv, e.Type == client.EventTypeDelete); err != nil {
-				return 0, err
+			if err := h.sink(change{in, e.Kv, e.PrevKv, e.Type == client.EventTypeDelete}); err != nil {
+				return err
 			}
 			progress.set(in.Revision)
 		}

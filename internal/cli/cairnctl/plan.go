@@ -1,13 +1,9 @@
 package cairnctl
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -28,6 +24,9 @@ type write struct {
 	Delete bool
 	// Seen is the revision of the last change that the key must still have; 0 for "no such key".
 	Seen int64
+	// Created is the revision that has created the key. Older keys are written first.
+	Created int64
+	MayEnd  bool // it is no failure if the key is gone afterwards
 }
 
 func (w write) size() int { return 2*len(w.Key) + len(w.Value) } // the compare has the key, too
@@ -39,9 +38,6 @@ func (w write) op() client.Op {
 	return client.OpPut(w.Key, w.Value, client.WithLease(client.LeaseID(w.Lease)))
 }
 
-// planMemory is the size from which a plan goes to a temporary file.
-const planMemory = 4 << 20
-
 // plan collects all writes of a command before the first one is sent. So an error in the input
 // changes nothing, and a compaction cannot take the old values away half-way.
 type plan struct {
@@ -52,15 +48,11 @@ type plan struct {
 	count   int64
 	largest write
 	again   string // the command that does the rest; empty if it is the same one
-
-	encoder *gob.Encoder
-	file    *os.File     // the first writes; nil while all fit into tail
-	tail    bytes.Buffer // at most planMemory and one write
+	writes  spool
 }
 
 func (a *app) newPlan(ctx context.Context, c *client.Client, guarded bool) (*plan, error) {
-	p := &plan{app: a, client: c, guarded: guarded}
-	p.encoder = gob.NewEncoder(&p.tail)
+	p := &plan{app: a, client: c, guarded: guarded, writes: spool{order: byCreation}}
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout())
 	defer cancel()
 	var err error
@@ -88,32 +80,10 @@ func (p *plan) add(w write) error {
 	if w.size() > p.largest.size() {
 		p.largest = w
 	}
-	if err := p.encoder.Encode(w); err != nil || p.tail.Len() < planMemory {
-		return err
-	}
-	if err := p.spill(); err != nil {
-		return fmt.Errorf("%w. Set TMPDIR to a directory with space for these keys", err)
-	}
-	return nil
+	return p.writes.add(w)
 }
 
-func (p *plan) spill() (err error) {
-	if p.file == nil {
-		if p.file, err = os.CreateTemp("", "cairn-plan-"); err != nil {
-			return err
-		}
-		_ = os.Remove(p.file.Name()) // a killed process leaves no values behind
-	}
-	_, err = p.tail.WriteTo(p.file)
-	return err
-}
-
-func (p *plan) close() {
-	if p.file != nil {
-		_ = p.file.Close()
-		_ = os.Remove(p.file.Name()) // Windows does not remove an open file
-	}
-}
+func (p *plan) close() { p.writes.close() }
 
 // checkLargest sends the largest write in a branch that never runs. A member checks size and
 // permissions of both branches.
@@ -143,15 +113,8 @@ func (p *plan) run(ctx context.Context) (outcome, error) {
 	if err := p.checkLargest(ctx); err != nil {
 		return outcome{}, nothingWritten(err)
 	}
-	var all io.Reader = &p.tail
-	if p.file != nil {
-		if _, err := p.file.Seek(0, io.SeekStart); err != nil {
-			return outcome{}, nothingWritten(err)
-		}
-		all = io.MultiReader(p.file, all)
-	}
 	b := &batcher{kv: p.client, guarded: p.guarded, maxOps: txnOps}
-	if err := p.send(ctx, gob.NewDecoder(all), b); err != nil {
+	if err := p.send(ctx, b); err != nil {
 		next := "The same command does the rest"
 		if p.again != "" {
 			next = "This does the rest: " + p.again
@@ -162,18 +125,14 @@ func (p *plan) run(ctx context.Context) (outcome, error) {
 	return b.outcome, nil
 }
 
-func (p *plan) send(ctx context.Context, from *gob.Decoder, b *batcher) error {
+func (p *plan) send(ctx context.Context, b *batcher) error {
 	progress := p.app.newProgress("writing: %s of " + counted(p.count, "key"))
 	defer progress.clear()
-	for i := range p.count {
-		var w write
-		if err := from.Decode(&w); err != nil {
-			return err
-		}
-		if err := b.add(ctx, w); err != nil {
-			return err
-		}
-		progress.set(i)
+	if err := p.writes.each(func(w write) error {
+		progress.set(b.written)
+		return b.add(ctx, w)
+	}); err != nil {
+		return err
 	}
 	return b.flush(ctx)
 }

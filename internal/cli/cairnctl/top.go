@@ -1,6 +1,7 @@
 package cairnctl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
 )
 
 const (
@@ -28,14 +30,14 @@ const (
 // memberTop is `cairn top`. It is no command of its own here: then etcdctl would suggest it for
 // typing errors, and print other texts than that of etcd.
 func (a *app) memberTop() *cobra.Command {
-	once, order := false, "size"
+	once, namespaces, order := false, false, "size"
 	cmd := &cobra.Command{
 		Use:   "top [prefix]",
 		Short: "Shows which prefixes are large, grow, or are used most",
 		Long: `Shows the members of a cluster, and which prefixes are large, grow, or are read,
 written and watched most. On a terminal it is refreshed every 2 seconds: press ? for
 the keys. Without a prefix, it opens the first level at which the keys branch.
-It needs a server that runs cairn.`,
+It needs a server that runs cairn, and does not count keys of the v2 API.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return etcdctl.BadArgs("top takes one prefix")
@@ -43,9 +45,12 @@ It needs a server that runs cairn.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			m := &topScreen{width: 80, height: 24}
+			m := &topScreen{width: 80, height: 24, namespaces: namespaces}
 			if len(args) > 0 {
 				m.prefix = args[0]
+			}
+			if namespaces {
+				m.prefix = string(kube.RootOf(cmp.Or(m.prefix, string(kube.DefaultRoot))))
 			}
 			if !m.sortBy(order) {
 				return etcdctl.BadArgs("unknown order %q (%s)", order, strings.Join(topOrders(), ", "))
@@ -56,7 +61,7 @@ It needs a server that runs cairn.`,
 			}
 			defer c.Close()
 			// Scripts get the level that they ask for.
-			m.descend = len(args) == 0 && !a.WantsJSON()
+			m.descend = len(args) == 0 && !namespaces && !a.WantsJSON()
 			t := &top{topScreen: m, client: inspectpb.NewInspectClient(c.ActiveConnection())}
 			if !once && !a.WantsJSON() && terminal.Is(a.Stdin) && terminal.Is(a.Stdout) {
 				ctx, cancel := a.Interruptible(cmd.Context())
@@ -77,6 +82,8 @@ It needs a server that runs cairn.`,
 		},
 	}
 	cmd.Flags().BoolVar(&once, "once", false, "print one look and exit")
+	cmd.Flags().BoolVar(&namespaces, "namespaces", false,
+		"sum by namespace of Kubernetes. The prefix is then /registry/ by default")
 	cmd.Flags().StringVar(&order, "sort", order,
 		"order of the rows: "+strings.Join(topOrders(), ", "))
 	_ = cmd.RegisterFlagCompletionFunc("sort",
@@ -110,10 +117,18 @@ type look struct {
 
 // look asks the member. With descend, it goes down to the first level at which the keys branch.
 func (t *top) look(ctx context.Context, q *inspectpb.TreeRequest, descend bool) look {
-	ctx, cancel := context.WithTimeout(ctx, topWithin)
+	within := topWithin
+	if t.namespaces {
+		within = time.Minute // it needs a call for each resource
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	l := look{question: q, at: time.Now()}
-	if l.cluster, l.err = t.client.Cluster(ctx, &inspectpb.ClusterRequest{}); l.err == nil {
+	switch l.cluster, l.err = t.client.Cluster(ctx, &inspectpb.ClusterRequest{}); {
+	case l.err != nil:
+	case t.namespaces:
+		l.tree, l.err = t.byNamespace(ctx, q)
+	default:
 		l.tree, l.err = t.client.Tree(ctx, q)
 	}
 	for i := 0; descend && l.err == nil && i < mostDescents; i++ {

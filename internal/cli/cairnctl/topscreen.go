@@ -1,6 +1,7 @@
 package cairnctl
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -31,6 +32,8 @@ type topScreen struct {
 	width    int
 	height   int // 0 for any number of lines
 	colours  bool
+
+	namespaces bool // the rows are those of Kubernetes, and the prefix stays
 }
 
 // topColumns has the columns, and the orders of rows, in the order of the keys 1 to 6.
@@ -126,12 +129,12 @@ func (m *topScreen) press(key string) (again bool) {
 	case "\x1b":
 		m.panel = ""
 	case "\r", "\n", "\x1b[C":
-		if m.selected < len(rows) && !rows[m.selected].IsKey {
+		if m.selected < len(rows) && !rows[m.selected].IsKey && !m.namespaces {
 			m.open(string(rows[m.selected].Name))
 			return true
 		}
 	case "\x7f", "\b", "\x1b[D":
-		if m.prefix != "" {
+		if m.prefix != "" && !m.namespaces {
 			above := strings.TrimSuffix(m.prefix, "/")
 			m.open(above[:strings.LastIndexByte(above, '/')+1])
 			return true
@@ -314,8 +317,9 @@ func (m *topScreen) findings() (out []string) {
 }
 
 const (
-	keysWidth = 11
-	barWidth  = 6
+	keysWidth  = 11
+	barWidth   = 6
+	widestName = 256
 )
 
 // table draws the rows. At most most lines fit, or any number if the screen has no height.
@@ -330,6 +334,16 @@ func (m *topScreen) table(most int) (out []string) {
 		name -= c.width + 1
 	}
 	name = max(name, 12)
+	label := func(r *inspectpb.Child) string {
+		return shown(cmp.Or(strings.TrimPrefix(string(r.Name), m.prefix), m.prefix))
+	}
+	for i := 0; m.height == 0 && i < len(rows); i++ { // a pipe has no right edge
+		name = max(name, min(runewidth.StringWidth(label(rows[i])), widestName))
+	}
+	title := "PREFIX"
+	if m.namespaces {
+		title = "NAMESPACE"
+	}
 	line := func(first, keys string, cell func(i int) string) string {
 		text := " " + runewidth.FillRight(fit(first, name), name)
 		text += fmt.Sprintf("%*s", keysWidth, keys)
@@ -338,7 +352,7 @@ func (m *topScreen) table(most int) (out []string) {
 		}
 		return text
 	}
-	out = append(out, m.paint(terminal.Dim, line("PREFIX", "KEYS", func(i int) string {
+	out = append(out, m.paint(terminal.Dim, line(title, "KEYS", func(i int) string {
 		return topColumns[i].title
 	})))
 	value := topColumns[m.order].value
@@ -356,7 +370,7 @@ func (m *topScreen) table(most int) (out []string) {
 		rows = rows[begin:min(len(rows), begin+fits)]
 	}
 	for i, r := range rows {
-		text := line(shown(strings.TrimPrefix(string(r.Name), m.prefix)), grouped(r.Keys),
+		text := line(label(r), grouped(r.Keys),
 			func(i int) string { return topColumns[i].cell(r) })
 		if largest > 0 && value(r) > 0 {
 			text += " " + strings.Repeat("#", int(math.Ceil(barWidth*value(r)/largest)))

@@ -3,18 +3,17 @@ package cairnctl
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/archive"
-	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
@@ -28,19 +27,18 @@ type keyStream = iter.Seq2[*client.KeyValue, error]
 
 // undo is one run of `cairn undo`.
 type undo struct {
-	*app
-	prefix        string
-	exact         bool   // the prefix is one key
+	oldKeys
 	flags         string // for a command that repeats this one
-	at            archive.At
-	archive       archivecmd.Flags
+	connection    string // the part of them that any undo takes
+	atGiven       bool
+	pause         bool
 	yes           bool
 	listAll       bool
 	resetChanged  bool
 	deleteCreated bool
 
-	revision int64 // that at means
 	plan     *plan
+	expected spool // the keys that the plan puts, without values
 	progress *progress
 	alive    map[int64]bool // by lease
 	found    differences
@@ -48,14 +46,15 @@ type undo struct {
 
 // differences counts the keys that are not as they were.
 type differences struct {
-	deleted int64
-	changed int64
-	created int64
-	expired int64 // deleted or changed, and the old lease has ended
+	deleted   int64
+	changed   int64
+	created   int64
+	expired   int64  // deleted or changed, and the old lease has ended
+	namespace string // of Kubernetes, among the deleted keys
 }
 
 func (a *app) undoCommand() *cobra.Command {
-	u := &undo{app: a, alive: map[int64]bool{}}
+	u := &undo{oldKeys: oldKeys{app: a}, alive: map[int64]bool{}}
 	var at string
 	var prefix bool
 	cmd := &cobra.Command{
@@ -66,79 +65,80 @@ shows the changes: + comes back, ~ is reset, - is deleted. "cairn history" finds
 moment. The old keys come from the archive, or else from the cluster's own history.
 
 Each write checks that nobody has changed the key meanwhile. A key whose lease has
-ended does not come back. A large undo is not atomic, and can be run again.`,
+ended does not come back. Older keys are written first, and all are read again at the
+end. A large undo is not atomic, and can be run again.
+
+--namespace brings back a deleted namespace of Kubernetes, and finds the moment itself.`,
 		Example: `  cairn undo app/ --at rev:88122
-  cairn undo app/ --at rev:88122 --yes`,
+  cairn undo app/ --at 10m --exclude 'app/cache/*' --yes
+  cairn undo --namespace shop`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if len(args) != 1 {
-				return etcdctl.BadArgs(`name one prefix, or "" for all keys`)
+			if err := u.take(cmd.Flags(), args, `name one prefix, or "" for all keys`); err != nil {
+				return err
 			}
-			if u.exact && (prefix || args[0] == "") {
+			u.flags = repeatedFlags(cmd, "at", "yes", "pause-controllers") + u.patternFlags()
+			u.connection = repeatedFlags(cmd, "at", "yes", "exact", "changed", "created")
+			switch u.atGiven = cmd.Flags().Changed("at"); {
+			case u.exact && (prefix || u.prefix == ""):
 				return etcdctl.BadArgs("--exact needs one key, and no --prefix")
+			case u.namespace != "" && (u.exact || u.deleteCreated):
+				return etcdctl.BadArgs("--namespace takes neither --exact nor --created")
+			case u.namespace == "" && u.pause:
+				return etcdctl.BadArgs("--pause-controllers needs --namespace")
+			case u.namespace == "" && at == "":
+				return etcdctl.BadArgs("give --at rev:N or --at 10m, a moment before the mistake. " +
+					"`cairn history PREFIX --prefix` finds the revision")
+			case u.atGiven:
+				if err := u.parseAt(at); err != nil {
+					return err
+				}
 			}
-			u.prefix, u.flags = args[0], repeatedFlags(cmd, "at", "yes")
-			const find = "`cairn history PREFIX --prefix` finds the revision"
-			if at == "" {
-				return etcdctl.BadArgs("give --at rev:N, a revision before the mistake. " + find)
-			}
-			if u.at, err = archive.ParseAt(at, time.Now()); err != nil {
-				return etcdctl.BadArgs("--at: %w", err)
-			}
-			if u.archive.URL == "" && u.at.Revision == 0 {
-				return etcdctl.BadArgs("without --archive, --at takes only rev:N. " + find)
+			if u.namespace != "" {
+				return a.withCluster(cmd, etcdctl.TextOnly, u.runNamespace)
 			}
 			return a.withCluster(cmd, etcdctl.TextOnly, u.run)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&at, "at", "", "rev:N; with an archive also a time in UTC, 10m (ago) or entry:N")
+	f.StringVar(&at, "at", "", atHelp)
 	f.BoolVar(&u.exact, "exact", false, "only this key, not all keys that begin with it")
 	f.BoolVar(&prefix, "prefix", false, "has no effect: that is the default")
 	f.BoolVar(&u.yes, "yes", false, "write the changes")
 	f.BoolVar(&u.resetChanged, "changed", false, "also reset keys that were changed since")
 	f.BoolVar(&u.deleteCreated, "created", false, "also delete keys that were created since")
 	f.BoolVar(&u.listAll, "list", false, fmt.Sprint("list all changes, not only ", previewLines))
+	f.BoolVar(&u.pause, "pause-controllers", false,
+		"with --namespace: pause kube-controller-manager, for the whole cluster, during the undo")
+	u.addFlags(f)
 	u.archive.Add(f)
 	return cmd
 }
 
-// options returns those of a get of the keys.
-func (u *undo) options() []client.OpOption {
-	if u.exact {
-		return nil
-	}
-	return []client.OpOption{client.WithPrefix()}
+// begin starts with an empty plan.
+func (u *undo) begin(ctx context.Context, c *client.Client) (err error) {
+	u.close()
+	u.found, u.expected = differences{}, spool{order: byKey}
+	u.progress = u.newProgress("comparing: %s keys")
+	u.plan, err = u.newPlan(ctx, c, true)
+	return err
 }
 
-// keysAt returns the keys from the cluster. The revision 0 is the present one.
-func (u *undo) keysAt(ctx context.Context, c *client.Client, rev int64) keyStream {
-	if !u.exact {
-		return c.Prefix(ctx, u.prefix, client.WithRev(rev))
-	}
-	return func(yield func(*client.KeyValue, error) bool) {
-		if resp, err := c.Do(ctx, client.OpGet(u.prefix, client.WithRev(rev))); err != nil {
-			yield(nil, err)
-		} else if kvs := resp.Get().Kvs; len(kvs) > 0 {
-			yield(kvs[0], nil)
-		}
+func (u *undo) close() {
+	if u.expected.close(); u.plan != nil {
+		u.plan.close()
 	}
 }
 
 func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
-	past := u.archivedKeys(ctx)
-	if u.archive.URL == "" {
-		u.revision, past = u.at.Revision, u.keysAt(ctx, c, u.at.Revision)
-	}
-	if _, err := checkRead(ctx, c, u.prefix, u.revision, u.options()...); err != nil {
+	if _, err := checkRead(ctx, c, u.prefix, 0, u.options()...); err != nil {
 		return err
 	}
-	if u.plan, err = u.newPlan(ctx, c, true); err != nil {
+	if err := u.begin(ctx, c); err != nil {
 		return err
 	}
-	defer u.plan.close()
-	u.progress = u.newProgress("comparing: %s keys")
+	defer u.close()
 	var keys int64
-	err = joinKeys(past, u.keysAt(ctx, c, 0), func(then, now *client.KeyValue) error {
+	err = joinKeys(u.stream(ctx, c), u.read(ctx, c), func(then, now *client.KeyValue) error {
 		keys++
 		u.progress.set(keys)
 		return u.compare(ctx, then, now)
@@ -164,7 +164,40 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 	if err != nil {
 		return err
 	}
-	u.say("Done: %s.", counted(done.written, "key"))
+	return u.finish(ctx, done, u.read(ctx, c, client.WithKeysOnly()), "key")
+}
+
+// check reads the restored keys again. Other programs may have reacted to them.
+func (u *undo) check(ctx context.Context, done outcome, present keyStream, noun string) error {
+	clear(u.alive)
+	var missing int64
+	err := joinKeys(u.expected.keys(), present, func(want, now *client.KeyValue) error {
+		if want == nil || now != nil && !kube.Decode(now.Value).Deleting ||
+			want.Lease != 0 && done.denied > 0 {
+			return nil
+		}
+		alive, err := u.leaseAlive(ctx, want.Lease)
+		if alive {
+			missing++
+			u.note("missing: %s", shown(string(want.Key)))
+		}
+		return err
+	})
+	if err != nil {
+		return errors.Join(err, errors.New("the writes are done, but not checked"))
+	}
+	if missing > 0 {
+		return fmt.Errorf("another program has deleted %s again. Stop it, and repeat the undo: %s",
+			counted(missing, noun), u.plan.again)
+	}
+	return nil
+}
+
+func (u *undo) finish(ctx context.Context, done outcome, present keyStream, noun string) error {
+	if err := u.check(ctx, done, present, noun); err != nil {
+		return err
+	}
+	u.say("Done: %s.", counted(done.written, noun))
 	if done.conflicts+done.expired > 0 {
 		u.say("Left alone: %d changed meanwhile, %d whose lease has ended meanwhile.",
 			done.conflicts, done.expired)
@@ -212,7 +245,8 @@ func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
 		if u.found.created++; !u.deleteCreated {
 			return nil
 		}
-		return u.add('-', write{Key: string(now.Key), Delete: true, Seen: now.ModRevision}, now)
+		return u.add('-', write{Key: string(now.Key), Delete: true, Seen: now.ModRevision,
+			Created: now.CreateRevision}, now)
 	}
 	if now != nil && now.Lease == then.Lease && bytes.Equal(now.Value, then.Value) {
 		return nil
@@ -221,9 +255,11 @@ func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
 		u.found.expired++
 		return err
 	}
-	w := write{Key: string(then.Key), Value: string(then.Value), Lease: then.Lease,
-		Seen: now.GetModRevision()}
-	if now == nil {
+	w := restoring(then)
+	if w.Seen = now.GetModRevision(); now == nil {
+		if k := u.root().Parse(w.Key); k.IsNamespace() {
+			u.found.namespace = k.Name
+		}
 		u.found.deleted++
 		return u.add('+', w, then)
 	}
@@ -234,9 +270,14 @@ func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
 }
 
 func (u *undo) add(mark rune, w write, kv *client.KeyValue) error {
-	if u.listAll || u.plan.count < previewLines {
+	if u.listAll || u.namespace == "" && u.plan.count < previewLines {
 		u.progress.clear()
 		u.say("%c %s  %s", mark, shown(w.Key), layout.Size(int64(len(kv.Value))))
+	}
+	if !w.Delete && !w.MayEnd {
+		if err := u.expected.add(write{Key: w.Key, Lease: w.Lease}); err != nil {
+			return err
+		}
 	}
 	return u.plan.add(w)
 }
@@ -284,6 +325,8 @@ func (u *undo) summarize(keys int64) {
 	switch {
 	case len(planned) > 0:
 		u.say("%s.", strings.Join(planned, ", "))
+	case keys == 0 && u.patternFlags() != "":
+		u.say("The patterns select no key at %v. A pattern must match the whole key.", u.at)
 	case keys == 0 && u.exact:
 		u.say("There was no key %q at %v. Name a moment before the deletion.", u.prefix, u.at)
 	case keys == 0:
@@ -293,5 +336,9 @@ func (u *undo) summarize(keys int64) {
 	}
 	if len(left) > 0 {
 		u.say("Left alone: %s.", strings.Join(left, ", "))
+	}
+	if u.found.namespace != "" {
+		u.note("Warning: these keys have a namespace of Kubernetes. To bring it back whole, and "+
+			"nothing else: %s", namespaceLine(u.root(), u.found.namespace, u.connection))
 	}
 }

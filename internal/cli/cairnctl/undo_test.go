@@ -24,11 +24,12 @@ import (
 // member is a real server whose limits for a txn are below those that the commands expect.
 type member struct {
 	*client.Client
-	t   *testing.T
-	tap io.Writer // also gets the standard output of commands
+	t     *testing.T
+	tap   io.Writer // also gets the standard output of commands
+	sleep func(context.Context, time.Duration) error
 }
 
-func startMember(t *testing.T) *member {
+func startMember(t *testing.T, options ...func(*cairn.Config)) *member {
 	t.Parallel()
 	cfg := cairn.DefaultConfig()
 	cfg.DataDir, cfg.Logger, cfg.BcryptCost = t.TempDir(), slog.New(slog.DiscardHandler), 4
@@ -36,6 +37,9 @@ func startMember(t *testing.T) *member {
 	cfg.ListenPeerURLs = []url.URL{{Scheme: "http", Host: ports.Free(t)}}
 	cfg.HeartbeatInterval, cfg.ElectionTimeout = 10*time.Millisecond, 100*time.Millisecond
 	cfg.MaxTxnOps, cfg.MaxRequestBytes = 50, 300_000
+	for _, set := range options {
+		set(&cfg)
+	}
 	s, err := cairn.Start(context.Background(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Stop()) })
@@ -52,6 +56,7 @@ func (m *member) run(code int, stdin, line string) (stdout, stderr string) {
 	patience := testtime.Patience.String()
 	p, out, errs := program(m.t, nil, stdin, append(words[1:], "--endpoints", m.Endpoints()[0],
 		"--command-timeout", patience, "--dial-timeout", patience)...)
+	p.Sleep = m.sleep
 	p.Short, p.Stdout = words[:1], io.MultiWriter(out, cmp.Or(m.tap, io.Discard))
 	require.Equal(m.t, code, p.Run(), "%s\n%s%s", line, out, errs)
 	return out.String(), errs.String()
@@ -202,7 +207,14 @@ func TestRefusalsNameTheNextStepAndWriteNothing(t *testing.T) {
 	}{
 		{"undo a/", 128, "give --at rev:N"},
 		{"undo a/ --at 2", 128, "rev:N"},
-		{"undo a/ --at 10m", 128, "without --archive"},
+		{"undo a/ --at latest", 128, "without --archive"},
+		{"undo a/ --at 10h", 1, "knows times only since"},
+		{"undo a/ --at rev:2 --exclude cache/*", 128, `such as "*cache/*"`},
+		{"undo a/ --at rev:2 --pause-controllers", 128, "needs --namespace"},
+		{"undo /registry/ --at rev:2 --namespace ''", 128, "not the name of a namespace"},
+		{"undo --namespace shop --created", 128, "neither"},
+		{"undo --namespace shop", 1, `may not read all of "/registry/"`},
+		{"dump a/ --at rev:1", 1, "runs without --history-keep"},
 		{"undo a/ --at rev:1 --yes", 1, "compaction has removed revision 1"},
 		{"dump a/ --rev 1", 1, "compaction has removed revision 1"},
 		{"undo a/ --at rev:9 --yes", 1, "has not reached revision 9"},

@@ -6,13 +6,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 // repeatedFlags returns the flags on the command line, without a password: the next command asks
-// for it. Call it before Configure, after which variables look like flags.
+// for it. It leaves out those of a selection. Call it before Configure, after which variables look
+// like flags.
 func repeatedFlags(cmd *cobra.Command, except ...string) string {
-	flags := layout.GivenFlags(cmd.Flags(), append(except, "user", "password", "auth-jwt-token")...)
+	flags := layout.GivenFlags(cmd.Flags(), append(except, "user", "password", "auth-jwt-token",
+		"include", "exclude", "namespace")...)
 	if user := cmd.Flag("user"); user.Changed {
 		name := user.Value.String()
 		if !cmd.Flag("password").Changed {
@@ -32,4 +35,12 @@ func undoLine(key string, revision int64, flags string) string {
 		return fmt.Sprintf("cairn undo --at rev:%d%s -- %s", revision, flags, layout.ShellKey(key))
 	}
 	return fmt.Sprintf("cairn undo %s --at rev:%d%s", layout.ShellKey(key), revision, flags)
+}
+
+// namespaceLine is undoLine for a namespace of Kubernetes.
+func namespaceLine(root kube.Root, namespace, flags string) string {
+	if root != kube.DefaultRoot {
+		flags = " " + layout.ShellKey(string(root)) + flags
+	}
+	return "cairn undo --namespace " + layout.ShellKey(namespace) + flags
 }

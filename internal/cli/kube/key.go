@@ -1,0 +1,82 @@
+// Package kube reads the keys and values that the API server of Kubernetes stores. It knows only
+// the few fields that cairn's commands need, so the program contains no module of Kubernetes.
+package kube
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+)
+
+// Root is the --etcd-prefix of an API server, with a slash at its end.
+type Root string
+
+// DefaultRoot is the usual one.
+const DefaultRoot Root = "/registry/"
+
+// RootOf takes a prefix with or without its last slash.
+func RootOf(prefix string) Root { return Root(strings.TrimSuffix(prefix, "/") + "/") }
+
+// Key is the place of an object: ROOT[GROUP/]RESOURCE/[NAMESPACE/]NAME.
+type Key struct {
+	Folder    string // [GROUP/]RESOURCE; empty if the key has no such form
+	Namespace string
+	Name      string
+}
+
+// IsGroup reports whether a folder directly below the root has resources, and no objects.
+func IsGroup(folder string) bool { return folder == "services" || strings.Contains(folder, ".") }
+
+// Parse splits a key.
+func (r Root) Parse(key string) Key {
+	rest, ok := strings.CutPrefix(key, string(r))
+	parts := strings.SplitN(rest, "/", 5)
+	if len(parts) > 1 && IsGroup(parts[0]) {
+		parts[1] = parts[0] + "/" + parts[1]
+		parts = parts[1:]
+	}
+	switch {
+	case ok && len(parts) == 2:
+		return Key{Folder: parts[0], Name: parts[1]}
+	case ok && len(parts) == 3:
+		return Key{parts[0], parts[1], parts[2]}
+	}
+	return Key{}
+}
+
+// Key joins the parts of a key.
+func (r Root) Key(parts ...string) string { return string(r) + strings.Join(parts, "/") }
+
+// IsNamespace reports whether the object is a namespace.
+func (k Key) IsNamespace() bool { return k.Folder == "namespaces" && k.Namespace == "" }
+
+// In reports whether the object is a namespace, or is in it.
+func (k Key) In(namespace string) bool {
+	return k.Namespace == namespace || k.IsNamespace() && k.Name == namespace
+}
+
+// IsNoise reports whether the object is an Event or a Lease. They make most writes of a cluster.
+func (k Key) IsNoise() bool {
+	return k.Folder == "events" || k.Folder == "leases" || k.Folder == "masterleases" ||
+		k.Folder == "peerserverleases"
+}
+
+var renamed = map[string]string{"services/specs": "services", "services/endpoints": "endpoints",
+	"controllers": "replicationcontrollers", "ingress": "ingresses", "minions": "nodes"}
+
+// Resource returns the name of the kind for kubectl, such as "widgets.example.com".
+func (k Key) Resource() string {
+	name := k.Folder
+	if group, resource, ok := strings.Cut(name, "/"); ok {
+		name = resource + "." + group
+	}
+	return cmp.Or(renamed[k.Folder], name)
+}
+
+// String names the object as kubectl does.
+func (k Key) String() string { return k.Resource() + "/" + k.Name }
+
+var label = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+
+// ValidNamespace reports whether a namespace can have a name.
+func ValidNamespace(name string) bool { return label.MatchString(name) }

@@ -1,0 +1,111 @@
+package kube
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// field names a field in both encodings: built-in kinds are in protobuf, and custom ones in JSON.
+type field struct {
+	number protowire.Number
+	name   string
+}
+
+// node is a message, or the value of a field. The zero value is a missing one.
+type node struct {
+	data   []byte // for a varint, its encoding
+	isJSON bool
+}
+
+// eachField calls fn with the value and all bytes of each field.
+func eachField(b []byte, fn func(number protowire.Number, value, whole []byte)) {
+	for len(b) > 0 {
+		number, kind, size := protowire.ConsumeField(b)
+		if size < 0 {
+			return
+		}
+		_, _, tag := protowire.ConsumeTag(b)
+		value := b[tag:size]
+		if kind == protowire.BytesType {
+			value, _ = protowire.ConsumeBytes(value)
+		}
+		fn(number, value, b[:size])
+		b = b[size:]
+	}
+}
+
+func (n node) members() (all map[string]json.RawMessage) {
+	_ = json.Unmarshal(n.data, &all) // anything else has none
+	return all
+}
+
+// all returns the values of a repeated field.
+func (n node) all(f field) (values []node) {
+	if !n.isJSON {
+		eachField(n.data, func(number protowire.Number, value, _ []byte) {
+			if number == f.number {
+				values = append(values, node{data: value})
+			}
+		})
+		return values
+	}
+	var list []json.RawMessage
+	if value := n.members()[f.name]; value != nil && json.Unmarshal(value, &list) != nil {
+		list = []json.RawMessage{value}
+	}
+	for _, value := range list {
+		values = append(values, node{value, true})
+	}
+	return values
+}
+
+func (n node) get(f field) node {
+	if all := n.all(f); len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return node{isJSON: n.isJSON}
+}
+
+func (n node) text() (s string) {
+	if !n.isJSON {
+		return string(n.data)
+	}
+	_ = json.Unmarshal(n.data, &s)
+	return s
+}
+
+// number returns 1 for true.
+func (n node) number() (x uint64) {
+	switch {
+	case !n.isJSON:
+		x, _ = protowire.ConsumeVarint(n.data)
+	case bytes.Equal(n.data, []byte("true")):
+		x = 1
+	default:
+		_ = json.Unmarshal(n.data, &x)
+	}
+	return x
+}
+
+// with returns a message in which a field has another text or message.
+func (n node) with(f field, value node) node {
+	var b []byte
+	if n.isJSON {
+		all := n.members()
+		if all == nil {
+			all = map[string]json.RawMessage{}
+		}
+		all[f.name] = value.data
+		b, _ = json.Marshal(all) // all parts are valid
+		return node{b, true}
+	}
+	eachField(n.data, func(number protowire.Number, _, whole []byte) {
+		if number != f.number {
+			b = append(b, whole...)
+		}
+	})
+	b = protowire.AppendTag(b, f.number, protowire.BytesType)
+	return node{data: protowire.AppendBytes(b, value.data)}
+}
