@@ -9,11 +9,7 @@ cd "$(dirname "$0")"
 need iproute2 nftables strace python3-etcd3
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn
-if [ -z "${KUBERNETES:-}" ]; then
-	export KUBERNETES=$cache/kubernetes-1.34/bin
-	[ -d "$KUBERNETES" ] || micromamba create -q -y -p "${KUBERNETES%/bin}" \
-		--override-channels -c conda-forge kubernetes-server=1.34
-fi
+. ../../controlplane/install.sh
 export NODE_PATH=$cache/etcd3-1.1.2/node_modules
 [ -d "$NODE_PATH/etcd3" ] ||
 	npm install --silent --ignore-scripts --no-audit --prefix "${NODE_PATH%/*}" etcd3@1.1.2

@@ -1,0 +1,147 @@
+// Package controlplane runs the API server, the controller manager and the scheduler of Kubernetes
+// on loopback. The variable KUBERNETES names their folder: install.sh sets it.
+package controlplane
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/certs"
+)
+
+const kubeconfig = `{"apiVersion": "v1", "kind": "Config", "current-context": "c",
+"clusters": [{"name": "c", "cluster": {"server": %q, "certificate-authority": %q}}],
+"users": [{"name": "u", "user": {"token": "token"}}],
+"contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}]}`
+
+// Plane is a control plane without nodes.
+type Plane struct {
+	Kubeconfig string // path
+	t          *testing.T
+	ctx        context.Context
+	dir        string
+	url        string
+	client     *http.Client
+}
+
+// Start starts the API server at an address, and the scheduler. They end with the test, which fails
+// if they exit before.
+func Start(
+	ctx context.Context, t *testing.T, address string, stores []string, flags ...string,
+) *Plane {
+	ca := certs.NewCA(t, "kubernetes")
+	pair := ca.Issue(t, "server", []string{"127.0.0.1"})
+	pem, err := os.ReadFile(ca.File)
+	require.NoError(t, err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(pem)
+	p := &Plane{t: t, ctx: ctx, dir: t.TempDir(), url: "https://" + address, client: &http.Client{
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}}
+	_, port, err := net.SplitHostPort(address)
+	require.NoError(t, err)
+	p.run(false, "kube-apiserver", append(flags, "--etcd-servers", strings.Join(stores, ","),
+		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port", port,
+		"--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.0.0.0/22",
+		"--tls-cert-file", pair.Cert, "--tls-private-key-file", pair.Key,
+		"--service-account-key-file", pair.Cert, "--service-account-signing-key-file", pair.Key,
+		"--service-account-issuer", p.url,
+		"--token-auth-file", File(t, "token,admin,1,system:masters"))...)
+	p.AwaitText("/readyz", "ok")
+	p.Kubeconfig = File(t, fmt.Sprintf(kubeconfig, p.url, ca.File))
+	p.run(false, "kube-scheduler", "--kubeconfig", p.Kubeconfig, "--secure-port=0")
+	return p
+}
+
+// StartManager starts a controller manager. With restarts, it starts again after an exit, as under
+// a kubelet.
+func (p *Plane) StartManager(restarts bool) (stop func()) {
+	return p.run(restarts, "kube-controller-manager", "--kubeconfig", p.Kubeconfig,
+		"--secure-port=0", "--flex-volume-plugin-dir", p.t.TempDir())
+}
+
+// File returns the path of a new file.
+func File(t *testing.T, content string) string {
+	path := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+func (p *Plane) run(restarts bool, name string, args ...string) (stop func()) {
+	log, err := os.CreateTemp(p.dir, name)
+	require.NoError(p.t, err)
+	ctx, cancel := context.WithCancel(p.ctx)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for ctx.Err() == nil {
+			cmd := exec.CommandContext(ctx, filepath.Join(os.Getenv("KUBERNETES"), name), args...)
+			cmd.Stdout, cmd.Stderr, cmd.Env = log, log, []string{}
+			if err := cmd.Run(); ctx.Err() == nil && (!restarts || cmd.Process == nil) {
+				p.t.Errorf("%s has exited: %v", name, err)
+				return
+			}
+		}
+	}()
+	stop = func() {
+		cancel()
+		<-ended
+	}
+	p.t.Cleanup(func() {
+		stop()
+		_ = log.Close()
+		if out, _ := os.ReadFile(log.Name()); p.t.Failed() {
+			p.t.Logf("%s:\n%s", name, out[max(0, len(out)-2000):])
+		}
+	})
+	return stop
+}
+
+// Call sends a request with JSON to the API server, and returns the body of the response.
+func (p *Plane) Call(method, path, body string) (string, error) {
+	q, err := http.NewRequestWithContext(p.ctx, method, p.url+path, strings.NewReader(body))
+	if err != nil {
+		return "", err
+	}
+	q.Header = http.Header{"Authorization": {"Bearer token"}, "Content-Type": {"application/json"}}
+	r, err := p.client.Do(q)
+	if err != nil {
+		return "", err
+	}
+	b, err := io.ReadAll(r.Body)
+	if r.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s: %s", r.Status, b)
+	}
+	return string(b), errors.Join(err, r.Body.Close())
+}
+
+// Await waits for a condition. It gives up when a program has exited.
+func (p *Plane) Await(what string, done func() bool) {
+	p.t.Helper()
+	for ; !done(); time.Sleep(250 * time.Millisecond) {
+		require.NoError(p.t, p.ctx.Err(), what)
+		require.False(p.t, p.t.Failed(), what)
+	}
+}
+
+// AwaitText waits until a path has a text.
+func (p *Plane) AwaitText(path, text string) {
+	p.t.Helper()
+	p.Await(path, func() bool {
+		body, err := p.Call(http.MethodGet, path, "")
+		return err == nil && strings.Contains(body, text)
+	})
+}
