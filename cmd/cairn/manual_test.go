@@ -21,7 +21,7 @@ var foreignFlags = map[string]string{
 	"go-client.md":    "include",
 	"v2-etcdctl.md":   "x",
 	"install.md":      "now",
-	"kubernetes.md": "set set-literal reuse-values no-hooks all format patches " +
+	"kubernetes.md": "set set-literal reuse-values no-hooks all format patches etcd-prefix " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
 	"member.md":  "system no-create-home now checksum delete",
 	"restore.md": "now no-block",

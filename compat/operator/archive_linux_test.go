@@ -24,21 +24,29 @@ func TestArchiveOutlastsARollback(t *testing.T) {
 	}
 	for i, program := range []string{old, process.Binary, old, process.Binary} {
 		m.Program = program
-		m.Start()
+		if program == old {
+			m.Start()
+		} else {
+			m.Start("--history-keep", "1h")
+		}
 		require.Eventually(t, func() bool {
 			bases, _ := filepath.Glob(store + "/*/base/*/done")
 			return len(bases) > 0
 		}, process.Patience, 20*time.Millisecond)
 		run(program, "put", "k", fmt.Sprint(i), "--endpoints", m.URL())
 		m.Stop()
+		require.NoDirExists(t, filepath.Join(m.Dir, "member/history"), "0.3.0 would never delete it")
 		for _, reader := range []string{old, process.Binary} {
 			require.Contains(t, run(reader, "archive", "verify", store), fmt.Sprint("(rev:", i+2))
 		}
 	}
-	m.Start()
+	m.Start("--history-keep", "1h")
 	run(process.Binary, "upgrade", "finish", "--endpoints", m.URL())
 	require.Contains(t, run(process.Binary, "undo", "k", "--at", "rev:2", "--changed", "--yes",
 		"--archive", store, "--endpoints", m.URL()), "Done: 1 key")
+	run(process.Binary, "compaction", "--physical", "6", "--endpoints", m.URL())
+	require.Contains(t, run(process.Binary, "undo", "k", "--at", "rev:5", "--changed",
+		"--endpoints", m.URL()), "1 key to reset")
 	m.Stop()
 	timelines, err := filepath.Glob(store + "/*Z-*")
 	require.NoError(t, err)

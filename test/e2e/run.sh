@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests that have the build tag e2e, and no others. Arguments go to "go test".
-# The folders network, sick and usecases need more tools, and have their own run.sh.
+# The folders kubernetes, network, sick and usecases need more tools, and have their own run.sh.
 # "make promises" runs test/release.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -14,6 +14,7 @@ files=() packages=()
 while read -r file; do
 	case $file in
 	*/test/e2e/network/doctor_test.go) ;; # its cheap rows need no tools
+	*/test/e2e/kubernetes/*) continue ;;
 	*/test/e2e/network/* | */test/e2e/sick/* | */test/e2e/usecases/* | */test/release/*) continue ;;
 	esac
 	files+=("$file")

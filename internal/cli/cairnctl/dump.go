@@ -24,6 +24,7 @@ func (a *app) dumpCommand() *cobra.Command {
 		Short: "Writes the keys of a prefix to standard output",
 		Long: `Writes the keys of a prefix to standard output, all from one revision. Each line is
 a JSON object with key and value in base64. "cairn load" and the console read it.
+Keys of the v2 API are left out.
 
 With --at, it reads an earlier moment, as "cairn undo" does. With --archive it needs no
 cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
@@ -93,6 +94,9 @@ func (o *oldKeys) dump(ctx context.Context, c *client.Client) error {
 	}
 	progress.clear()
 	a.note("Dumped %s of revision %d.", counted(out.keys, "key"), o.revision)
+	if o.prefix == "" {
+		a.note("A dump has no keys of the v2 API. `cairn backup` saves them, too.")
+	}
 	a.noteLeases(leased)
 	return nil
 }

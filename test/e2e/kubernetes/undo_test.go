@@ -1,0 +1,205 @@
+//go:build e2e && linux
+
+package kubernetes
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/controlplane"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+var only = flag.String("shops", "", "run only the namespaces that match this expression")
+
+func TestMain(m *testing.M) {
+	if os.Getenv("KUBERNETES") == "" {
+		fmt.Println("SKIP: use `.ci/run namespace`")
+		return
+	}
+	os.Exit(process.Main(m))
+}
+
+const (
+	managerLease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/" +
+		"kube-controller-manager"
+	bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
+)
+
+// site is three members, a control plane, and the shell of their administrator.
+type site struct {
+	*controlplane.Plane
+	t           *testing.T
+	ctx         context.Context
+	members     *process.Group
+	env         []string
+	guide       string
+	stopManager func()
+}
+
+func newSite(t *testing.T) *site {
+	guide, err := os.ReadFile("../../../docs/guide/kubernetes.md")
+	require.NoError(t, err)
+	s := &site{t: t, ctx: process.Within(t, 25*time.Minute), guide: string(guide)}
+	s.members = process.NewGroup(t, 3, regexp.MustCompile(`--history-keep=\w+`).FindString(s.guide),
+		"--heartbeat-interval=100", "--election-timeout=1000")
+	var urls []string
+	for _, m := range s.members.Members {
+		urls = append(urls, m.URL())
+	}
+	s.Plane = controlplane.Start(s.ctx, t, process.FreeAddr(t), urls,
+		"--encryption-provider-config", controlplane.File(t, encryption))
+	s.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "widgets.example.com", "",
+		widgetDefinition)
+	s.AwaitText(in("default", "widgets"), "items")
+	s.stopManager = s.StartManager(true)
+	home := t.TempDir()
+	require.NoError(t, os.Symlink(process.Binary, filepath.Join(home, "cairn")))
+	s.env = []string{"PATH=" + home + ":" + os.Getenv("KUBERNETES"), "HOME=" + home,
+		"KUBECONFIG=" + s.Kubeconfig, "ETCDCTL_ENDPOINTS=" + strings.Join(urls, ",")}
+	return s
+}
+
+func (s *site) command(script string) *exec.Cmd {
+	cmd := exec.CommandContext(s.ctx, "bash", "-ec", script)
+	cmd.Env = s.env
+	return cmd
+}
+
+func (s *site) shell(script string) string {
+	s.t.Helper()
+	began := time.Now()
+	out, err := s.command(script).CombinedOutput()
+	require.NoError(s.t, err, "%s\n%s", script, out)
+	s.t.Logf("%s (%.0f s)\n%s", script, time.Since(began).Seconds(), out[max(0, len(out)-1500):])
+	return string(out)
+}
+
+// followGuide runs all commands of the guide.
+func (s *site) followGuide(ns string) (out string) {
+	blocks := regexp.MustCompile("(?s)```bash\n(.*?)```")
+	for _, block := range blocks.FindAllStringSubmatch(s.guide, -1) {
+		out += s.shell(strings.ReplaceAll(block[1], "shop", ns))
+	}
+	require.Contains(s.t, out, "(Namespace "+ns+": deletion began)")
+	require.Contains(s.t, out, "To undo the last deletion: cairn undo --namespace "+ns+"\n")
+	require.Regexp(s.t, `(?m)^ `+ns+` +\d{3} `, out, "top")
+	require.NotContains(s.t, out, "/registry/leases/")
+	return out
+}
+
+// A run has a namespace of its own, whose deletion the running controller manager has seen.
+var runs = []struct {
+	namespace   string
+	terminating bool // finalizers hold it
+	undo        func(s *site, ns string, number int)
+}{
+	{"shop", false, func(s *site, ns string, _ int) {
+		out, err := s.command("cairn undo --yes --namespace " + ns).CombinedOutput()
+		require.Error(s.t, err)
+		require.Contains(s.t, string(out), "kube-controller-manager is running")
+		require.True(s.t, s.isGone("/api/v1/namespaces/"+ns))
+		require.NotRegexp(s.t, "is taken|the volume", s.followGuide(ns))
+		s.AwaitText("/api/v1/persistentvolumes/"+ns, `"Bound"`)
+	}},
+	{"shop-terminating", true, func(s *site, ns string, _ int) {
+		require.Regexp(s.t, ` 100 +1  secrets`, s.followGuide(ns))
+	}},
+	{"shop-killed", false, func(s *site, ns string, _ int) {
+		undo := s.command("exec cairn undo --yes --pause-controllers --namespace " + ns)
+		require.NoError(s.t, undo.Start())
+		s.AwaitText(managerLease, "cairn-undo")
+		require.NoError(s.t, undo.Process.Kill())
+		require.Error(s.t, undo.Wait())
+		killed := time.Now()
+		s.Await("the end of the pause", func() bool {
+			return !strings.Contains(string(s.must(http.MethodGet, managerLease, "")), "cairn-undo")
+		})
+		s.t.Logf("the pause has ended %.0f s after the kill", time.Since(killed).Seconds())
+		s.followGuide(ns)
+	}},
+	{"shop-taken", false, func(s *site, ns string, number int) {
+		s.shell("kubectl delete persistentvolume " + ns)
+		s.create(in("default", "services"), "rival", "", fmt.Sprintf(service, number))
+		out := s.followGuide(ns)
+		for _, what := range []string{"address 10.0.0.", "node port 300"} {
+			require.Contains(s.t, out,
+				fmt.Sprint(what, number, " of services/web is taken by services/rival"))
+		}
+		require.Contains(s.t, out, "of persistentvolumeclaims/data is gone")
+		s.AwaitText(in(ns, "persistentvolumeclaims"), `"Lost"`)
+	}},
+	{"shop-restarted", false, func(s *site, ns string, _ int) {
+		for _, m := range s.members.Members {
+			m.Stop()
+			m.Start()
+		}
+		s.followGuide(ns)
+	}},
+	{"shop-by-hand", false, func(s *site, ns string, _ int) {
+		s.stopManager()
+		s.shell("cairn undo --yes --namespace " + ns)
+		s.stopManager = s.StartManager(true)
+	}},
+}
+
+// lose deletes a namespace and two unrelated objects, and compacts the history.
+func (s *site) lose(ns string, terminating bool) {
+	s.shell(strings.ReplaceAll(`kubectl create secret generic NS
+kubectl create clusterrolebinding NS --clusterrole cluster-admin --user revoked
+kubectl delete namespace NS --wait=false
+kubectl delete secret/NS clusterrolebinding/NS`, "NS", ns))
+	if path := "/api/v1/namespaces/" + ns; terminating {
+		s.AwaitText(path, "example.com/held in 2")
+	} else {
+		s.Await("the end of "+ns, func() bool { return s.isGone(path) })
+	}
+	s.shell(fmt.Sprint("cairn ctl compaction --physical ",
+		s.members.Status(s.members.Leader()).Header.Revision))
+}
+
+func TestDeletedNamespacesComeBack(t *testing.T) {
+	s := newSite(t)
+	want := map[string]map[string]object{}
+	for i, run := range runs {
+		ns := run.namespace
+		if !regexp.MustCompile(*only).MatchString(ns) {
+			continue
+		}
+		if s.openShop(ns, 10+i); run.terminating {
+			for _, resource := range []string{"configmaps", "secrets"} {
+				s.create(in(ns, resource), "held", `"finalizers": ["example.com/held"],`, `"data": {}`)
+			}
+		}
+		want[ns] = s.objects(ns)
+		require.Greater(t, len(want[ns]), 300)
+		require.Contains(t, s.shell("cairn history --values /registry/secrets/"+ns+"/app0-0"),
+			"encrypted")
+		s.lose(ns, run.terminating)
+		run.undo(s, ns, 10+i)
+		s.awaitPods(ns)
+		require.Equal(t, want[ns], s.objects(ns))
+	}
+	// The garbage collector works, and has a minute to delete something.
+	owner := s.create(in("default", "widgets"), "owner", "", widget)
+	s.create(in("default", "configmaps"), "owned", owner, `"data": {}`)
+	s.must(http.MethodDelete, in("default", "widgets")+"/owner", "")
+	s.Await("the collector", func() bool { return s.isGone(in("default", "configmaps") + "/owned") })
+	time.Sleep(time.Minute)
+	for ns, objects := range want {
+		require.Equal(t, objects, s.objects(ns))
+		require.True(t, s.isGone(bindings+"/"+ns) && s.isGone(in("default", "secrets")+"/"+ns))
+		t.Logf("%s has all %d objects", ns, len(objects))
+	}
+}
