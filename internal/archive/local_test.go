@@ -121,7 +121,8 @@ func TestLocalHistoryOutlastsCompactionAndRestart(t *testing.T) {
 		pass(time.Minute)
 		before := time.Now()
 		pass(time.Minute)
-		r.command(wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l")})
+		r.command(wire.KindDeleteRange, &pb.DeleteRangeRequest{Key: []byte("k"),
+			RangeEnd: []byte("l")})
 		deleted, want := time.Now(), r.mustChanges(2)
 		require.Len(t, want, 15+5+15)
 		r.compact()

@@ -122,7 +122,8 @@ func (l *Local) load() error {
 		if err != nil {
 			return err
 		}
-		if f != nil && l.path(f.From) == path && (files == nil || f.Next == files[len(files)-1].From) {
+		if f != nil && l.path(f.From) == path &&
+			(files == nil || f.Next == files[len(files)-1].From) {
 			files = append(files, f)
 		} else if err := os.Remove(path); err != nil {
 			return err

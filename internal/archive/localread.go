@@ -59,7 +59,8 @@ func (l *Local) RevisionAt(v *machine.View, at time.Time) (int64, error) {
 // Changes gives some changes to take, in order, until that refuses one. It returns where to
 // continue. After an error, the caller must drop what it has taken.
 func (l *Local) Changes(v *machine.View, q Query, take func(wire.Change) bool) (wire.Rev, error) {
-	for files, bytes := 0, 0; q.From.Main <= q.To && files < scanFiles && bytes < scanBytes; files++ {
+	bytes := 0
+	for files := 0; q.From.Main <= q.To && files < scanFiles && bytes < scanBytes; files++ {
 		f, err := l.fileWith(v, q.From)
 		if err != nil {
 			return q.From, err

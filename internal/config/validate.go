@@ -55,7 +55,8 @@ func (c *Config) Validate() error {
 	return cmp.Or(c.checkURLs(), c.checkElections(), c.checkFirstMembers(), c.CheckTLS(),
 		c.checkLimits(), c.checkProxy(), compaction, c.checkWebAccess(),
 		c.checkAutopilot(),
-		c.AuditLog.check(), c.Archive.check(), c.checkHistoryKeep(), c.Tracing.check(), c.checkLog())
+		c.AuditLog.check(), c.Archive.check(), c.checkHistoryKeep(), c.Tracing.check(),
+		c.checkLog())
 }
 
 // positive returns an error for a number or duration that is not above 0.

@@ -30,7 +30,8 @@ func (s *Server) newLocalHistory() *archive.Local {
 			if err != nil {
 				return math.MaxInt64 / 2
 			}
-			return replica.Disk{Free: u.AvailBytes, Total: u.TotalBytes}.Spare() - localHistoryMargin
+			disk := replica.Disk{Free: u.AvailBytes, Total: u.TotalBytes}
+			return disk.Spare() - localHistoryMargin
 		},
 	})
 	return s.past

@@ -79,6 +79,7 @@ var paths = map[string]string{
 	"/v3/auth/role/":    "add get list delete grant revoke",
 	"/cairn/v1/limits/": "set remove list",
 	"/cairn/v1/inspect/": "cluster tree keys search history watchers leases events access audit " +
+		"changes revision " +
 		"locks services",
 }
 

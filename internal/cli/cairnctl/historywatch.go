@@ -112,7 +112,8 @@ func (h *history) watch(
 			if in.Revision > q.To {
 				return nil
 			}
-			if err := h.sink(change{in, e.Kv, e.PrevKv, e.Type == client.EventTypeDelete}); err != nil {
+			deleted := e.Type == client.EventTypeDelete
+			if err := h.sink(change{in, e.Kv, e.PrevKv, deleted}); err != nil {
 				return err
 			}
 			progress.set(in.Revision)

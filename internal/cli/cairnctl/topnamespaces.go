@@ -1,13 +1,13 @@
 package cairnctl
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"maps"
 	"math"
 	"path"
 	"slices"
-	"strings"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/cli/kube"
@@ -65,9 +65,10 @@ func (t *top) byNamespace(
 		}
 	}
 	rows := slices.SortedFunc(maps.Values(sums), func(a, b *inspectpb.Child) int {
-		return cmp.Or(cmp.Compare(value(b), value(a)), strings.Compare(string(a.Name), string(b.Name)))
+		return cmp.Or(cmp.Compare(value(b), value(a)), bytes.Compare(a.Name, b.Name))
 	})
-	page.Children, page.Next, page.Rest = rows[:min(len(rows), int(q.Limit))], nil, &inspectpb.Child{}
+	page.Children = rows[:min(len(rows), int(q.Limit))]
+	page.Next, page.Rest = nil, &inspectpb.Child{}
 	addRow(page.Rest, page.Total, 1)
 	for _, row := range page.Children {
 		addRow(page.Rest, row, -1)

@@ -142,7 +142,8 @@ func (n *namespaceUndo) findMoment(ctx context.Context) error {
 	h.sink = func(c change) error {
 		before := kube.Decode(c.previous.GetValue())
 		encrypted = encrypted || kube.IsEncrypted(c.previous.GetValue())
-		if before.Kind != "" && !before.Deleting && (c.deleted || kube.Decode(c.kv.Value).Deleting) {
+		ends := c.deleted || kube.Decode(c.kv.Value).Deleting
+		if ends && before.Kind != "" && !before.Deleting {
 			began = c.in
 		}
 		return nil

@@ -97,8 +97,8 @@ func (n *namespaceUndo) warn(ctx context.Context) error {
 		other := n.root().Parse(string(kv.Key))
 		for _, what := range reservedBy(kube.Decode(kv.Value)) {
 			if k, ok := n.needs.reserved[what]; ok && k != other {
-				add("the ", what, " of ", k.String(), " is taken by ", other.String(), " in namespace ",
-					other.Namespace, ". Create one of them again, with another one")
+				add("the ", what, " of ", k.String(), " is taken by ", other.String(),
+					" in namespace ", other.Namespace, ". Change one of these Services")
 			}
 		}
 		return nil

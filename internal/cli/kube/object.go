@@ -56,7 +56,8 @@ func Decode(value []byte) Object {
 		return Object{}
 	}
 	meta := o.body.get(field{1, "metadata"})
-	o.APIVersion, o.Kind = kind.get(field{1, "apiVersion"}).text(), kind.get(field{2, "kind"}).text()
+	o.APIVersion = kind.get(field{1, "apiVersion"}).text()
+	o.Kind = kind.get(field{2, "kind"}).text()
 	if o.APIVersion == "" || o.Kind == "" || meta.data == nil {
 		return Object{}
 	}
@@ -64,7 +65,8 @@ func Decode(value []byte) Object {
 	o.UID = meta.get(field{5, "uid"}).text()
 	o.Deleting = len(meta.get(field{9, "deletionTimestamp"}).data) > 0
 	for _, n := range meta.all(field{13, "ownerReferences"}) {
-		o.Owners = append(o.Owners, Owner{n.get(field{1, "kind"}).text(), n.get(field{3, "name"}).text(),
+		o.Owners = append(o.Owners, Owner{
+			n.get(field{1, "kind"}).text(), n.get(field{3, "name"}).text(),
 			n.get(field{4, "uid"}).text(), n.get(field{6, "controller"}).number() == 1})
 	}
 	for _, n := range meta.all(field{14, "finalizers"}) {

@@ -38,7 +38,8 @@ func TestLocalHistoryAfterACrashAHealAndARestore(t *testing.T) {
 	}
 	require.Regexp(t, "\n- +3 .* deleted k", run(t, at(absent, "history", "k")...), "it was down")
 	require.Eventually(t, func() bool { // a member notes its revision each second
-		out, _ := exec.Command(process.Binary, at(leader, "undo", "k", "--at", "0s")...).CombinedOutput()
+		out, _ := exec.Command(process.Binary,
+			at(leader, "undo", "k", "--at", "0s")...).CombinedOutput()
 		return strings.Contains(string(out), "the cluster had rev:3")
 	}, patience, 200*time.Millisecond)
 
@@ -49,7 +50,8 @@ func TestLocalHistoryAfterACrashAHealAndARestore(t *testing.T) {
 	// The restored cluster has another revision 3, and finds the files of the old one.
 	leader.Stop()
 	restored := process.NewMember(t, "restored", "--history-keep", "1h")
-	run(t, "utl", "snapshot", "restore", backup, "--data-dir", restored.Dir, "--name", restored.Name,
+	run(t, "utl", "snapshot", "restore", backup, "--data-dir", restored.Dir,
+		"--name", restored.Name,
 		"--initial-cluster", fmt.Sprint(restored.Name, "=", restored.PeerURL()),
 		"--initial-advertise-peer-urls", restored.PeerURL())
 	require.NoError(t, os.CopyFS(filepath.Join(restored.Dir, "member/history"),

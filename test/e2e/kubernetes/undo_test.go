@@ -195,7 +195,8 @@ func TestDeletedNamespacesComeBack(t *testing.T) {
 	owner := s.create(in("default", "widgets"), "owner", "", widget)
 	s.create(in("default", "configmaps"), "owned", owner, `"data": {}`)
 	s.must(http.MethodDelete, in("default", "widgets")+"/owner", "")
-	s.Await("the collector", func() bool { return s.isGone(in("default", "configmaps") + "/owned") })
+	s.Await("the collector",
+		func() bool { return s.isGone(in("default", "configmaps") + "/owned") })
 	time.Sleep(time.Minute)
 	for ns, objects := range want {
 		require.Equal(t, objects, s.objects(ns))
