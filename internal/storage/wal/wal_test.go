@@ -486,7 +486,8 @@ func TestOnlySmallWritesGetAFilledSegment(t *testing.T) {
 		unfilled := false
 		for len(l.segments) == i+1 {
 			unfilled = l.prep.next(l).unfilled
-			e := &raftpb.Entry{Index: new(l.last + 1), Term: new(uint64(1)), Data: make([]byte, size)}
+			e := &raftpb.Entry{Index: new(l.last + 1), Term: new(uint64(1)),
+				Data: make([]byte, size)}
 			require.NoError(t, l.Append(nil, []*raftpb.Entry{e}, false))
 		}
 		require.Equal(t, size == largeWriteBytes, unfilled)
