@@ -134,6 +134,13 @@ public class Netty {
     }
   }
 
+  // It has three times the pool for requests. Behind a proxy, it must fit into what the proxy may borrow.
+  static void burst() throws Exception {
+    var calls = new ArrayList<Future<Empty>>();
+    for (int i = 0; i < 50; i++) calls.add(call("KV/Txn", 1, message(2, 3, 3, "a", 7, LARGE)));
+    for (var c : calls) c.get();
+  }
+
   public static void main(String[] args) throws Exception {
     var builder = NettyChannelBuilder.forTarget(args[0]).maxInboundMessageSize(64 << 20);
     channel = builder.usePlaintext().build(); // Debian's Netty has no ALPN, which TLS would need
@@ -142,6 +149,7 @@ public class Netty {
     largeValues();
     errors();
     manyCalls();
+    burst();
     channel.shutdownNow();
   }
 }

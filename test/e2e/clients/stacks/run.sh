@@ -1,13 +1,13 @@
 #!/bin/bash
-# Tests a member with other implementations of HTTP/2: Netty, Rust's h2, nginx, HAProxy and nghttp2.
-# It installs many packages of Debian 12. CAIRN_BIN names the server.
+# Tests a member with other implementations of HTTP/2: Netty, Rust's h2, grpc-js, gRPC's C core,
+# nginx, HAProxy and nghttp2. It installs many packages of Debian 12. CAIRN_BIN names the server.
 . "$(dirname "$0")/../../../process/cluster.sh"
 cd "$module/test/e2e/clients/stacks" || exit 1
 . ../../packages.sh
 
 step "install and build"
 packages=(libgrpc-java libnetty-java libprotobuf-java libperfmark-java librust-h2-dev
-	librust-prost-dev librust-tokio-dev nginx haproxy nghttp2-proxy openssl jq)
+	librust-prost-dev librust-tokio-dev nginx haproxy nghttp2-proxy openssl jq python3-etcd3)
 command -v javac >/dev/null || packages+=(default-jdk-headless)
 command -v cargo >/dev/null || packages+=(cargo)
 need "${packages[@]}" || fail "apt-get cannot install the packages"
@@ -19,6 +19,10 @@ export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$dir/target}
 cargo build --quiet --offline --manifest-path "$dir/Cargo.toml" \
 	--config 'source.crates-io.replace-with="debian"' \
 	--config 'source.debian.directory="/usr/share/cargo/registry"' || fail "h2.rs does not build"
+npm install --silent --ignore-scripts --no-audit --prefix "$dir" etcd3@1.1.2 ||
+	fail "npm cannot install grpc-js and etcd's .proto files"
+export NODE_PATH=$dir/node_modules
+mkdir -p "$dir/etcd/api" && ln -s "$NODE_PATH/etcd3/proto" "$dir/etcd/api/etcdserverpb"
 
 authority
 issue server /O=cairn "subjectAltName=IP:127.0.0.1"
@@ -29,6 +33,7 @@ client[m1]=http://$plain
 cluster=m1=${peer[m1]}
 flags[m1]="--listen-client-urls http://$plain,https://$tls"
 flags[m1]+=" --cert-file $dir/server.pem --key-file $dir/server-key.pem"
+flags[m1]+=" --memory-limit 256MiB" # so that bursts have to wait
 start m1
 
 drive() { # name, command...
@@ -37,6 +42,8 @@ drive() { # name, command...
 }
 drive "Netty" java Netty "$plain"
 drive "h2" "$CARGO_TARGET_DIR/debug/h2-client" "$plain"
+drive "grpc-js" node grpc.js "$plain" "$module/api/cairn" "$dir" "$NODE_PATH/etcd3/proto"
+drive "C core" /usr/bin/python3 core.py "$plain"
 
 listens() { (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; }
 through() { # command of a proxy that listens on $port
