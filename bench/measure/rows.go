@@ -62,6 +62,7 @@ func scenes(p *Plan) []*scene {
 		secureClusterScene(),
 		rivalScene(p),
 		distantScene(),
+		jsonScene(loadPage),
 		v2Scene(p),
 		kubernetesScene(p),
 		archiveScene(p),
