@@ -26,7 +26,7 @@ func TestQuickClients(t *testing.T) {
 		} else {
 			t.Run(r.String()+"/names", r.names)
 		}
-		if r.tls == nil && r.server != "standard" || *long {
+		if r.tls == nil || *long {
 			t.Run(r.String()+"/bursts", r.bursts)
 		}
 	}
@@ -115,9 +115,7 @@ func (r route) idlePings(t *testing.T) {
 	if r.tls != nil {
 		cfg := r.tls.Clone()
 		cfg.NextProtos = []string{"h2"}
-		if c = tls.Client(c, cfg); r.server != "standard" {
-			every = time.Second // less than --grpc-keepalive-min-time
-		}
+		c, every = tls.Client(c, cfg), time.Second // less than --grpc-keepalive-min-time
 	}
 	_, err = io.WriteString(c, http2.ClientPreface)
 	require.NoError(t, err)

@@ -34,7 +34,7 @@ type route struct {
 
 func (r route) String() string { return r.server + "/" + r.way }
 
-// startRoutes starts etcd, cairn with each gRPC server, and the proxies in front of them.
+// startRoutes starts etcd, cairn, and the proxies in front of them.
 func startRoutes(t *testing.T) (all []route) {
 	etcd, cairn, err := process.Build(t.TempDir())
 	require.NoError(t, err)
@@ -43,13 +43,13 @@ func startRoutes(t *testing.T) (all []route) {
 	ca.Issue(t, "server", []string{"127.0.0.1", "cairn.example"}).Copy(t, cert, cert+".key")
 	files := []string{"--cert-file", cert, "--key-file", cert + ".key"}
 	trust := &tls.Config{RootCAs: ca.Pool(), ServerName: "127.0.0.1"}
-	for _, server := range []string{"etcd", "lean", "standard"} {
+	for _, server := range []string{"etcd", "cairn"} {
 		s, err := process.New(etcd, t.TempDir(), files...)
 		require.NoError(t, err)
 		secure := ports.Free(t)
 		s.Args = append(s.Args, "--listen-client-urls", "http://"+s.Addr+",https://"+secure)
 		if server != "etcd" {
-			s.Program, s.Args = cairn, append(s.Args, "--rpc-server", server)
+			s.Program = cairn
 		}
 		require.NoError(t, s.Start(within(t)))
 		t.Cleanup(func() {
@@ -63,7 +63,7 @@ func startRoutes(t *testing.T) (all []route) {
 			all = append(all, route{server, way, ports.Free(t), trust})
 			return all[len(all)-1].addr
 		}
-		if server == "lean" {
+		if server == "cairn" {
 			addr := add("grpc-proxy")
 			run(t, addr, cairn.Path, append([]string{"grpc-proxy", "start", "--endpoints", s.Addr,
 				"--listen-addr", addr, "--data-dir", t.TempDir()}, files...)...)

@@ -74,16 +74,10 @@ func listenTLS(t *testing.T) net.Listener {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ready := make(chan struct{})
-	close(ready)
 	p := ls[0].Protocols()
-	p.Bodies, p.Ready = listener.NewBudget(128<<20), ready
 	go func() { _ = p.Run() }()
 	go func() { _ = http.Serve(p.HTTP(), http.NotFoundHandler()) }()
-	t.Cleanup(func() {
-		listener.CloseAll(ls)
-		p.Bodies.Close()
-	})
+	t.Cleanup(func() { listener.CloseAll(ls) })
 	return p.GRPC()
 }
 

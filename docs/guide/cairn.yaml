@@ -206,8 +206,7 @@
 # Maximum number of concurrent gRPC streams on a connection.
 #max-concurrent-streams: 100000
 
-# The gRPC server. lean: cairn's own. standard: that of grpc-go, which needs more CPU time.
-# Distributed tracing selects standard. TLS clients that also offer HTTP/1.1 get lean.
+# Has no effect: cairn always uses its own gRPC server. The value standard logs a warning.
 #rpc-server: lean
 
 # Minimum time between pings from a gRPC client. Clients that ping more often are disconnected.

@@ -64,6 +64,9 @@ func (c *Config) Warn(log *slog.Logger) {
 	for _, msg := range c.replaced {
 		log.Warn(msg)
 	}
+	if c.RPCServer == RPCStandard {
+		log.Warn("--rpc-server=standard has no effect: cairn has one gRPC server. Remove the flag")
+	}
 	if c.MaxTxnOps == 0 {
 		log.Warn("--max-txn-ops is 0: each transaction with an operation fails")
 	}

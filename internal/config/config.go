@@ -131,7 +131,7 @@ type Config struct {
 	MaxRequestBytes int
 	// MaxConcurrentStreams is the largest number of concurrent gRPC streams on a connection.
 	MaxConcurrentStreams uint32
-	// RPCServer is the gRPC server: "lean" for cairn's own, "standard" for that of grpc-go.
+	// RPCServer is "lean" or "standard". It has no effect: there is one gRPC server.
 	RPCServer string
 	// KeepaliveMinTime is the shortest time between two pings that a gRPC client may send.
 	KeepaliveMinTime time.Duration

@@ -3,7 +3,8 @@ package peer
 import (
 	"errors"
 	"io"
-	"sync/atomic"
+
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
 // errFull is the error for a message that exceeds the memory limit. The sender may try again.
@@ -11,23 +12,14 @@ var errFull = errors.New("peer: too many large messages are being received")
 
 // memoryLimit limits the memory of all messages that are being received. A nil memoryLimit has no
 // limit.
-type memoryLimit struct {
-	most  int64
-	taken atomic.Int64
-}
+type memoryLimit struct{ *memory.Pool }
 
-func (m *memoryLimit) take(n int) bool {
-	if m != nil && m.taken.Add(int64(n)) > m.most {
-		m.taken.Add(-int64(n))
-		return false
-	}
-	return true
-}
+func (m *memoryLimit) take(n int) bool { return m == nil || m.TryAdd(int64(n), m.Size) }
 
 // give releases memory that take or read has reserved. For a slice, n is its capacity.
 func (m *memoryLimit) give(n int) {
 	if m != nil {
-		m.taken.Add(-int64(n))
+		m.Add(-int64(n))
 	}
 }
 

@@ -38,7 +38,7 @@ func TestPostsShareMemory(t *testing.T) {
 	require.Equal(t, "400 Bad Request", post(pathRaft, nil, 10<<20, 10<<20), "zeros are no message")
 	length := []byte{0, 0, 0, 0, 1, 0, 0, 0} // 16 MiB
 	require.Equal(t, "400 Bad Request", post(pathSnapshot, length, 20<<20, 20<<20))
-	taken := m.t.serving.memoryLimit.taken.Load
+	taken := func() int64 { return m.t.serving.memoryLimit.Stats().Bytes }
 	require.Zero(t, taken())
 	first, second := begin(pathRaft, nil, 40<<20, 17<<20), begin(pathRaft, nil, 40<<20, 17<<20)
 	m.eventually(func() bool { return taken() == 80<<20 })

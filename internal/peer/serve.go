@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -45,18 +47,14 @@ type limits struct {
 	memoryLimit memoryLimit // memory of the messages in requests, also of those before snapshots
 }
 
-// postedMemory limits the memory of all messages that are received in requests. It is higher if two
-// of the largest messages need more.
-const postedMemory = 128 << 20
-
-func (l *limits) init(largest int64) {
+func (l *limits) init(pool *memory.Pool) {
 	l.pipeline, l.snapshots = make(chan struct{}, 64), make(chan struct{}, 4)
-	l.memoryLimit.most = max(postedMemory, 2*largest)
+	l.memoryLimit.Pool = cmp.Or(pool, &memory.Limit(0).NewPools(0).Peers)
 }
 
 // largest returns the largest message that a request may contain. Members use requests only while
 // there is no stream.
-func (t *Transport) largest() int64 { return min(maxMessage, t.serving.memoryLimit.most/2) }
+func (t *Transport) largest() int64 { return min(maxMessage, t.serving.memoryLimit.Size/2) }
 
 // Handler returns the handler for all requests of other members.
 func (t *Transport) Handler() http.Handler { return http.HandlerFunc(t.serve) }

@@ -27,6 +27,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/base/logging"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
@@ -44,8 +45,8 @@ type Config struct {
 	Version           string
 	MinClusterVersion string
 
-	// MaxRequestBytes is the size of the largest client request. Messages may be larger.
-	MaxRequestBytes int64
+	// Memory is for the messages that arrive in requests; nil stands for the usual size.
+	Memory *memory.Pool
 
 	Raft   Raft
 	Member Member
@@ -140,7 +141,7 @@ func New(cfg Config) *Transport {
 	log := cfg.Logger.With("logger", "peer", "local-member-id", cfg.ID.String())
 	t := &Transport{cfg: cfg, me: me, log: log, problems: logging.Repeated{Log: log},
 		sending: make(chan struct{}, maxSnapshots)}
-	t.serving.init(cfg.MaxRequestBytes)
+	t.serving.init(cfg.Memory)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	common := transportsConfig{keys: cfg.Keys, tls: cfg.TLS, dial: cfg.DialTimeout,
 		from: cfg.LocalAddr, write: cfg.WriteTimeout}

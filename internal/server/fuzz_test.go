@@ -88,8 +88,8 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 	cfg.ElectionTimeout = 100 * time.Millisecond
 	s := &Server{cfg: cfg, log: quietLog, registry: prometheus.NewRegistry(), started: time.Now(),
 		fs: vfs.NewGradual(), logFS: vfs.NewGradual(),
-		quit:   make(chan struct{}),
-		bodies: listener.NewBudget(bodyBytes(cfg.MaxRequestBytes))}
+		quit:  make(chan struct{}),
+		pools: newPools(0, cfg.MaxRequestBytes, prometheus.NewRegistry())}
 	m.s = s
 	s.cfg.AuthToken, s.cfg.AuthTokenTTL = "simple", 3600
 	require.NoError(tb, s.openTokens())
@@ -128,8 +128,8 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 		Version: Version, MaxRequestBytes: cfg.MaxRequestBytes, MaxTxnOps: cfg.MaxTxnOps,
 		Connections:      connections(&cfg),
 		ProgressInterval: cfg.WatchProgressInterval, ElectionTimeout: cfg.ElectionTimeout,
-		Users:   s.users,
-		Options: []grpc.ServerOption{grpc.Creds(listener.Credentials())}, Logger: quietLog,
+		Users: s.users,
+		Pools: s.pools, Logger: quietLog,
 		Metrics: s.calls,
 	})
 	s.rpc.RegisterHealer(s)
@@ -151,9 +151,8 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 func (m *fuzzed) stop(tb testing.TB) {
 	m.tb = tb
 	_ = m.conn.Close()
-	m.s.serving.stop(m.s.rpc, 10*time.Second)
+	m.s.serving.stop(10 * time.Second)
 	require.NoError(m.tb, m.s.host.Stop())
-	m.s.bodies.Close()
 	m.s.tokens.Close()
 	_ = os.Remove(m.socket)
 }

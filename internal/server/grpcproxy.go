@@ -16,9 +16,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/grpcproxy"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/config"
 )
@@ -109,7 +111,7 @@ func (c *GRPCProxyConfig) tls() (*tls.Config, error) {
 // GRPCProxy is a process that forwards the v3 API to the members of a cluster.
 type GRPCProxy struct {
 	log     *slog.Logger
-	serving *grpcproxy.Server
+	serving *serving
 	ls      []*listener.Listener
 	closers closers
 }
@@ -187,7 +189,7 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 		admin.ProfileRoutes(mux.Handle)
 	}
 	if err = forward.SetEndpoints(to.Endpoints...); err == nil {
-		p.serving, err = serveProxy(&cfg, forward, clients, metrics, mux)
+		p.serving, err = serveProxy(&cfg, forward, clients, metrics, mux, registry)
 	}
 	if err != nil {
 		return err
@@ -203,23 +205,29 @@ func newGRPCProxy(c *config.Config, to grpcproxy.Config) *grpcproxy.Proxy {
 	to.Logger = c.Logger
 	to.MaxRecvBytes = cmp.Or(to.MaxRecvBytes, math.MaxInt32)
 	to.Server = connections(c).RPC(to.MaxSendBytes + v3.OverheadBytes)
-	to.Server.Credentials = listener.Credentials()
+	to.Server.Logger = c.Logger
+	to.Server.Memory = memory.Limit(0).NewPools(int64(c.MaxRequestBytes + v3.OverheadBytes))
 	return grpcproxy.New(to)
 }
 
 // serveProxy serves a proxy and pages.
 func serveProxy(c *config.Config, p *grpcproxy.Proxy, clients, metrics []*listener.Listener,
-	pages http.Handler) (*grpcproxy.Server, error) {
-	return grpcproxy.NewServer(grpcproxy.ServerConfig{
-		Proxy:            p,
-		Listeners:        clients,
-		MetricsListeners: metrics,
-		Pages:            pages,
-		Sites:            newSites(c, c.Logger),
-		MaxMessageBytes:  jsonBytes(c.MaxRequestBytes),
-		BodyBytes:        bodyBytes(c.MaxRequestBytes),
-		Logger:           c.Logger,
-	})
+	pages http.Handler, registry prometheus.Registerer) (*serving, error) {
+	sites, pools := newSites(c, c.Logger), p.Memory()
+	exportPools(registry, &pools.Requests, &pools.Unreserved)
+	json, err := gateway.New(p.Server, gateway.Config{MaxMessageBytes: jsonBytes(c.MaxRequestBytes),
+		Memory: &pools.Requests, Trusted: sites.Trusted})
+	if err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/v3/", json)
+	mux.Handle("/", pages)
+	sv := &serving{rpc: p, log: c.Logger,
+		listeners: clientListeners{clients: clients, metrics: metrics}}
+	sv.start(&web{clients: sites.Guard(listener.Bodies(pools, mux, gateway.Streams)),
+		metrics: sites.Guard(pages), gateway: json})
+	return sv, nil
 }
 
 // dialing returns the TLS configuration for connections to members. Each connection shows the
@@ -244,10 +252,10 @@ func (p *GRPCProxy) URL() string { return p.ls[0].URL() }
 
 // Done returns a channel that is closed when the proxy stops without a call of Stop. Err then
 // returns the reason.
-func (p *GRPCProxy) Done() <-chan struct{} { return p.serving.Done() }
+func (p *GRPCProxy) Done() <-chan struct{} { return p.serving.done }
 
 // Err returns the reason why the proxy has stopped.
-func (p *GRPCProxy) Err() error { return p.serving.Err() }
+func (p *GRPCProxy) Err() error { return p.serving.err }
 
 // Stop ends the proxy. A second call has no effect.
 func (p *GRPCProxy) Stop() error { return p.closers.close() }

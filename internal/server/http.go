@@ -12,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/gateway"
+	"github.com/cairn-kv/cairn/internal/api/listener"
 	v2 "github.com/cairn-kv/cairn/internal/api/v2"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
@@ -60,17 +61,12 @@ func (s *Server) web() (*web, error) {
 	}
 	if s.cfg.EnableGateway {
 		var err error
-		w.gateway, err = gateway.New(gateway.Config{
+		w.gateway, err = gateway.New(s.rpc.Server, gateway.Config{
 			MaxMessageBytes: jsonBytes(s.cfg.MaxRequestBytes),
 			MaxTxnOps:       s.cfg.MaxTxnOps,
-			Memory:          s.bodies,
+			Memory:          &s.pools.Requests,
 			Trusted:         sites.Trusted,
-			AddressKey:      access.AddressKey,
-			CallKey:         access.CallKey,
-			Began:           s.rpc.CallBegan,
-			Written:         s.rpc.ResponseWritten,
 			CheckToken:      s.users.CheckToken,
-			Ended:           s.rpc.CallEnded,
 		})
 		if err != nil {
 			return nil, err
@@ -88,8 +84,8 @@ func (s *Server) web() (*web, error) {
 		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
 		all = console.Root(all)
 	}
-	w.clients, w.metrics = sites.Guard(s.readiness.Guard(s.bodies.Bodies(all, gateway.Streams))),
-		s.readiness.Guard(metrics)
+	w.clients = sites.Guard(s.readiness.Guard(listener.Bodies(s.pools, all, gateway.Streams)))
+	w.metrics = s.readiness.Guard(metrics)
 	if keys != nil {
 		w.keys = sites.Guard(s.readiness.Guard(keys))
 	}

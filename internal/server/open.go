@@ -8,13 +8,11 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
 	"github.com/cairn-kv/cairn/internal/api/admin"
-	"github.com/cairn-kv/cairn/internal/api/listener"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -302,7 +300,7 @@ func (s *Server) newRPC() *v3.Server {
 		ProgressInterval: cfg.WatchProgressInterval,
 		ElectionTimeout:  cfg.ElectionTimeout,
 		Memory:           memory.Limit(cfg.Memory()),
-		Bodies:           s.bodies,
+		Pools:            s.pools,
 		Waiting:          s.readiness.Reason,
 		Health:           s.host,
 		SlowRequest:      cfg.WarningUnaryRequestDuration,
@@ -311,10 +309,7 @@ func (s *Server) newRPC() *v3.Server {
 		Latencies:        s.latencies,
 		Owners:           s.owners,
 		ClientCertAuth:   cfg.ClientTLS.ClientCertAuth,
-		Traced:           s.tracer != nil,
-		Credentials:      listener.Credentials(),
-		Lean:             cfg.RPCServer == config.RPCLean,
-		Options:          []grpc.ServerOption{s.tracer.Option()},
+		Tracer:           s.tracer.Handler(),
 		Audit:            s.audit,
 		Logger:           s.log,
 		Metrics:          s.calls,

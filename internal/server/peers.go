@@ -36,7 +36,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		Raft:              h,
 		Member:            peerService{h},
 		Holds:             func() history.Position { return h.View().Position() },
-		MaxRequestBytes:   int64(s.cfg.MaxRequestBytes),
+		Memory:            &s.pools.Peers,
 		TLS:               s.tls.peers.Client,
 		Keys:              s.keys,
 		DialTimeout:       time.Second + s.cfg.ElectionTimeout,

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -13,7 +14,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/http1"
 	"github.com/cairn-kv/cairn/internal/api/listener"
-	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 )
 
 // clientListeners has the addresses that clients connect to.
@@ -28,8 +28,20 @@ func (l *clientListeners) all() []*listener.Listener {
 	return slices.Concat(l.clients, l.http, l.metrics)
 }
 
-// serving has the servers of all client listeners.
+// rpcServer is the gRPC server of a member or of a proxy.
+type rpcServer interface {
+	Serve(net.Listener) error
+	// EndStreams ends the calls that have no limit in time.
+	EndStreams()
+	// Shutdown waits for the other calls until the context ends.
+	Shutdown(context.Context)
+}
+
+// serving has the servers of all client listeners of a member or a proxy.
 type serving struct {
+	rpc       rpcServer
+	ready     <-chan struct{} // see listener.Protocols.Ready
+	log       *slog.Logger
 	listeners clientListeners
 	http      *listener.HTTPServer
 	// elsewhere answers HTTP requests to addresses that serve only gRPC. It names the address for
@@ -38,7 +50,7 @@ type serving struct {
 	metrics   *listener.HTTPServer
 	plain     []*http1.Server // serve plain requests to /v2/keys
 	gateway   *gateway.Gateway
-	endWaits  func() // ends the HTTP requests that wait for changes
+	endWaits  func() // ends the HTTP requests that wait for changes; may be nil
 	wg        sync.WaitGroup
 	once      sync.Once
 	done      chan struct{} // closed when a server has stopped by itself
@@ -51,52 +63,49 @@ func (s *Server) serve(ls clientListeners) error {
 	if err != nil {
 		return err
 	}
-	sv := &serving{
-		listeners: ls,
-		http:      listener.NewHTTPServer(w.clients, s.log),
-		metrics:   listener.NewHTTPServer(w.metrics, s.log),
-		gateway:   w.gateway,
-		endWaits:  func() { s.host.Paths().Reset(s.host.Tree().Index) },
-		done:      make(chan struct{}),
-	}
-	s.serving = sv
+	s.serving = &serving{rpc: s.rpc, ready: s.readiness.WaitIsOver(), log: s.log, listeners: ls,
+		endWaits: func() { s.host.Paths().Reset(s.host.Tree().Index) }}
+	s.serving.start(w)
+	return nil
+}
+
+func (sv *serving) start(w *web) {
+	ls := sv.listeners
+	sv.http = listener.NewHTTPServer(w.clients, sv.log)
+	sv.metrics = listener.NewHTTPServer(w.metrics, sv.log)
+	sv.gateway, sv.done = w.gateway, make(chan struct{})
 	for _, l := range ls.clients {
 		if len(ls.http) == 0 {
-			s.serveClients(l, sv.http, w.keys, "grpc+http")
+			sv.serveClients(l, sv.http, w.keys, "grpc+http")
 			continue
 		}
 		if sv.elsewhere == nil {
-			sv.elsewhere = listener.NewHTTPServer(httpIsAt(ls.http[0].URL()), s.log)
+			sv.elsewhere = listener.NewHTTPServer(httpIsAt(ls.http[0].URL()), sv.log)
 		}
-		s.serveClients(l, sv.elsewhere, nil, "grpc")
+		sv.serveClients(l, sv.elsewhere, nil, "grpc")
 	}
 	for _, l := range ls.http {
-		s.serveClients(l, sv.http, w.keys, "http")
+		sv.serveClients(l, sv.http, w.keys, "http")
 	}
 	for _, l := range ls.metrics {
-		s.log.Info("serving metrics", "address", l.Addr().String())
+		sv.log.Info("serving metrics", "address", l.Addr().String())
 		sv.run(func() error { return l.ServeHTTP(sv.metrics) })
 	}
-	if w.gateway != nil {
-		sv.run(func() error { return s.rpc.Serve(w.gateway.Listener()) })
-	}
-	return nil
 }
 
 // serveClients serves the connections of one address: gRPC and pages. keys, if it is
 // set, serves plain requests to /v2/keys.
-func (s *Server) serveClients(
+func (sv *serving) serveClients(
 	l *listener.Listener, pages *listener.HTTPServer, keys http.Handler, traffic string,
 ) {
-	sv, p := s.serving, l.Protocols()
-	p.Bodies, p.Pages = s.bodies, pages
-	p.Ready = s.readiness.WaitIsOver()
+	p := l.Protocols()
+	p.Pages, p.Ready = pages, sv.ready
 	p.OnlyHTTP = traffic == "http"
 	if keys != nil {
 		plain := http1.New(http1.Config{
 			Prefix:  access.KeysPath,
 			Handler: keys,
-			Logger:  s.log,
+			Logger:  sv.log,
 			Pass: func(c net.Conn, read []byte) {
 				own := c.(*listener.Conn)
 				own.Return(read)
@@ -112,13 +121,12 @@ func (s *Server) serveClients(
 		if l.Local() {
 			msg = "serving client traffic"
 		}
-		s.log.Info(msg, "traffic", traffic, "address", address)
+		sv.log.Info(msg, "traffic", traffic, "address", address)
 	}
 	if l.Secure() {
-		s.log.Info("serving client traffic securely", "traffic", traffic, "address", address)
+		sv.log.Info("serving client traffic securely", "traffic", traffic, "address", address)
 	}
-	sv.run(func() error { return s.rpc.Serve(p.GRPC()) })
-	sv.run(func() error { return s.rpc.ServeMixed(p.Mixed()) })
+	sv.run(func() error { return sv.rpc.Serve(p.GRPC()) })
 	sv.run(func() error { return pages.Serve(p.HTTP()) })
 	sv.run(p.Run)
 }
@@ -158,12 +166,14 @@ func (sv *serving) addrs() (out []net.Addr) {
 }
 
 // stop stops all servers. Running requests may take as long as limit.
-func (sv *serving) stop(rpc *v3.Server, limit time.Duration) {
+func (sv *serving) stop(limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	listener.CloseAll(sv.listeners.all())
-	rpc.EndStreams() // including those of the gateway
-	sv.endWaits()
+	sv.rpc.EndStreams() // including those of the gateway
+	if sv.endWaits != nil {
+		sv.endWaits()
+	}
 	for _, l := range sv.plain {
 		l.Shutdown(ctx)
 	}
@@ -175,6 +185,6 @@ func (sv *serving) stop(rpc *v3.Server, limit time.Duration) {
 	if sv.gateway != nil {
 		sv.gateway.Close() // WebSockets, and calls that are still running
 	}
-	rpc.Shutdown(ctx)
+	sv.rpc.Shutdown(ctx)
 	sv.wg.Wait()
 }

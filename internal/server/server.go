@@ -68,10 +68,10 @@ type Server struct {
 	files       listener.OpenFiles
 	tokens      token.Provider
 	users       *access.Users
-	samples     *access.Samples  // of the latest calls; nil if none are kept
-	latencies   latency.Set      // for the charts of the console
-	owners      *access.Owners   // of leases; nil if none are kept
-	bodies      *listener.Budget // memory of requests that are still arriving
+	samples     *access.Samples // of the latest calls; nil if none are kept
+	latencies   latency.Set     // for the charts of the console
+	owners      *access.Owners  // of leases; nil if none are kept
+	pools       *memory.Pools   // of all calls
 	readiness   *admin.Readiness
 	shipper     *archive.Shipper // nil without --archive
 	past        *archive.Local
@@ -171,8 +171,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	if len(cfg.AdvertiseClientURLs) == 0 {
 		cfg.AdvertiseClientURLs = reachable(cfg.ListenClientURLs, clients.clients)
 	}
-	s.bodies = listener.NewBudget(bodyBytesWithin(memory.Limit(cfg.Memory()), cfg.MaxRequestBytes))
-	s.closers.push(s.bodies.Close)
+	s.pools = newPools(cfg.Memory(), cfg.MaxRequestBytes, s.registry)
 	s.closers.push(s.background.Wait)
 	s.peerServing = servePeers(peers, s.keys, s.log)
 	s.closers.pushErr(s.peerServing.stop)
@@ -192,7 +191,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	var grace time.Duration // for the calls of clients; there are none before the member is ready
-	s.closers.push(func() { s.serving.stop(s.rpc, grace) })
+	s.closers.push(func() { s.serving.stop(grace) })
 	if err := s.readiness.Wait(ctx, s.log); err != nil {
 		return cmp.Or(s.host.DataLoss(), err)
 	}
@@ -209,14 +208,6 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.noteAudit("start")
 	s.log.Info("ready to serve client requests")
 	return nil
-}
-
-// bodyBytes is bodyBytesWithin for a server without a memory limit, such as a proxy.
-func bodyBytes(maxRequest int) int64 { return bodyBytesWithin(0, maxRequest) }
-
-// bodyBytesWithin returns the memory of all requests that are still arriving.
-func bodyBytesWithin(limit memory.Limit, maxRequest int) int64 {
-	return max(limit.Requests(), 4*int64(maxRequest+v3.OverheadBytes))
 }
 
 // Stop ends the member: it hands leadership over, then it ends the calls of its clients and its

@@ -35,9 +35,9 @@ type Proxy struct {
 	cfg     config.Config
 	log     *slog.Logger
 	others  *peer.Client
-	forward *v2proxy.Proxy    // the v2 API
-	v3      *grpcproxy.Proxy  // the v3 API
-	serving *grpcproxy.Server // both
+	forward *v2proxy.Proxy   // the v2 API
+	v3      *grpcproxy.Proxy // the v3 API
+	serving *serving         // both
 	tls     tlsSources
 	ls      []*listener.Listener
 	closers closers
@@ -150,7 +150,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 	for _, l := range p.ls {
 		p.log.Info("forwarding client requests", "address", l.Addr().String(), "mode", o.Mode)
 	}
-	p.serving, err = serveProxy(&p.cfg, p.v3, p.ls, nil, mux)
+	p.serving, err = serveProxy(&p.cfg, p.v3, p.ls, nil, mux, registry)
 	return err
 }
 
@@ -188,10 +188,10 @@ func (p *Proxy) DataDir() string { return p.cfg.DataDir }
 
 // Done returns a channel that is closed when the proxy stops without a call of Stop. Err then
 // returns the reason.
-func (p *Proxy) Done() <-chan struct{} { return p.serving.Done() }
+func (p *Proxy) Done() <-chan struct{} { return p.serving.done }
 
 // Err returns the reason why the proxy has stopped.
-func (p *Proxy) Err() error { return p.serving.Err() }
+func (p *Proxy) Err() error { return p.serving.err }
 
 // proxyStopWithin is how long running requests may take when the proxy stops. Requests that wait
 // for changes end at once.
@@ -201,12 +201,10 @@ const proxyStopWithin = time.Second
 func (p *Proxy) Stop() error { return p.closers.close() }
 
 // stopForwarding closes a proxy of the v3 API. serving is nil if the start has failed before.
-func stopForwarding(p *grpcproxy.Proxy, serving *grpcproxy.Server) {
-	ctx, cancel := context.WithTimeout(context.Background(), proxyStopWithin)
-	defer cancel()
+func stopForwarding(p *grpcproxy.Proxy, serving *serving) {
 	if serving == nil {
-		p.Close(ctx)
+		p.Shutdown(context.Background()) // it has no calls
 	} else {
-		serving.Stop(ctx)
+		serving.stop(proxyStopWithin)
 	}
 }

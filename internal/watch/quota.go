@@ -1,7 +1,7 @@
 package watch
 
 import (
-	"sync/atomic"
+	"math"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -15,12 +15,6 @@ const (
 	longShare   = 8
 )
 
-// Quota bounds the memory of the watchers of many streams.
-type Quota struct {
-	Bytes int64
-	used  atomic.Int64
-}
-
 func watcherBytes(r wire.Range) int64 { return perWatcher + int64(len(r.Lo)+len(r.Hi)) }
 
 // charge counts a new watcher, unless it does not fit. The caller holds mu.
@@ -29,14 +23,17 @@ func (s *Stream) charge(r wire.Range) bool {
 	if q == nil {
 		return true
 	}
-	limit := q.Bytes
+	limit := q.Size
 	if n > longWatcher {
 		limit /= longShare
 	}
-	if s.charged += n; q.used.Add(n) > limit && s.charged > freeBytes {
-		s.refund(n)
+	if s.charged+n <= freeBytes {
+		limit = math.MaxInt64
+	}
+	if !q.TryAdd(n, limit) {
 		return false
 	}
+	s.charged += n
 	return true
 }
 
@@ -44,6 +41,6 @@ func (s *Stream) charge(r wire.Range) bool {
 func (s *Stream) refund(n int64) {
 	if q := s.cfg.Quota; q != nil {
 		s.charged -= n
-		q.used.Add(-n)
+		q.Add(-n)
 	}
 }

@@ -7,12 +7,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func TestQuotaCountsTheBytesOfRanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k, quota := newKeyspace(t), &Quota{Bytes: 1 << 20}
+		k, quota := newKeyspace(t), &memory.Pool{Size: 1 << 20}
 		create := func(c *client, keyBytes int) string {
 			c.stream.Create(Create{Range: wire.One(strings.Repeat("k", keyBytes))})
 			return c.next().CancelReason
@@ -21,7 +22,7 @@ func TestQuotaCountsTheBytesOfRanges(t *testing.T) {
 		require.Empty(t, create(greedy, 50_000))
 		require.Equal(t, ReasonNoMemory, create(greedy, 50_000))
 		for create(greedy, 1000) == "" {
-			require.LessOrEqual(t, quota.used.Load(), quota.Bytes)
+			require.LessOrEqual(t, quota.Stats().Bytes, quota.Size)
 		}
 		require.Empty(t, create(other, 1000))
 		greedy.stream.Cancel(0)
@@ -30,6 +31,6 @@ func TestQuotaCountsTheBytesOfRanges(t *testing.T) {
 		greedy.cancel()
 		other.cancel()
 		synctest.Wait()
-		require.Zero(t, quota.used.Load())
+		require.Zero(t, quota.Stats().Bytes)
 	})
 }

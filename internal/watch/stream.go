@@ -32,7 +32,7 @@ type Config struct {
 	// MaxResponse lowers the limit for one revision from history without fragments, unless it is 0.
 	MaxResponse int64
 	Memory      memory.Limit // sets the sizes of the queue, and of a step through history
-	Quota       *Quota       // shared by streams; nil for no limit
+	Quota       *memory.Pool // shared by streams; nil for no limit
 	Label       any          // Info has it; the package does not read it
 	Sabotage    Sabotage
 }

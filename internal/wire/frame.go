@@ -72,25 +72,6 @@ func (f *Frame) Add(b []byte) {
 	}
 }
 
-// WithChunks takes a frame without chunks, and returns an equal one that can report to a Holder.
-// It moves single bytes to chunks.
-func (f *Frame) WithChunks() *Frame {
-	out, unreported := &Frame{}, 0
-	for i, b := range f.Bufs {
-		if unreported += len(b); unreported < reportEvery && i < len(f.Bufs)-1 {
-			out.Add(b)
-			continue
-		}
-		c := chunks.Get().(*[]byte)
-		*c = append(*c, b[len(b)-1])
-		out.Add(b[:len(b)-1])
-		out.Add(*c)
-		out.own(c)
-		unreported = 0
-	}
-	return out
-}
-
 // Header is etcdserverpb.ResponseHeader.
 type Header struct {
 	ClusterID uint64
@@ -113,11 +94,10 @@ func AppendHeader(b []byte, num protowire.Number, h Header) []byte {
 
 // Builder encodes a frame. It copies small records into one buffer and refers to large ones.
 type Builder struct {
-	f          Frame
-	buf        []byte
-	chunk      *[]byte   // the pooled chunk that buf belongs to, or nil
-	referenced int       // bytes of large records since one has got a chunk
-	first      [1][]byte // memory for f.Bufs: most frames have one part
+	f     Frame
+	buf   []byte
+	chunk *[]byte   // the pooled chunk that buf belongs to, or nil
+	first [1][]byte // memory for f.Bufs: most frames have one part
 }
 
 const (
@@ -126,8 +106,6 @@ const (
 	chunk       = 64 << 10
 	// Buffers of at least fromPool bytes come from the pool.
 	fromPool = 8 << 10
-	// Only a chunk tells the Holder that it is sent. So there is one after this many bytes.
-	reportEvery = 512 << 10
 )
 
 // NewBuilder starts a frame of about size bytes.
@@ -173,9 +151,6 @@ const maxTagAndLength = 16
 func (b *Builder) Record(num protowire.Number, kv KV, left int) {
 	if len(kv) < ByReference {
 		b.Grow(maxTagAndLength+len(kv), left+maxTagAndLength)
-	} else if b.referenced += len(kv); b.referenced >= reportEvery {
-		b.referenced = 0
-		b.flush(chunk)
 	} else {
 		b.Grow(maxTagAndLength, 0)
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -148,7 +149,7 @@ func tokenOf(ctx context.Context) string {
 }
 
 // certificate returns the common name of the caller's certificate, if certificates are verified. A
-// call through the gateway has none: it comes over the gateway's own connection.
+// call through the gateway has none.
 func (g *GRPC) certificate(ctx context.Context) string {
 	if !g.Certificates || len(metadata.ValueFromIncomingContext(ctx, "grpcgateway-accept")) > 0 {
 		return ""
@@ -214,40 +215,12 @@ func (g *GRPC) Authorize(
 	return judge(g.View(), id)
 }
 
-// Metadata keys of calls through the JSON gateway. A client may send the same keys: the gateway
-// appends its value, so the last one counts, and only for calls through memory.
-const (
-	// AddressKey has the address of the gateway's client.
-	AddressKey = "cairn-client-address"
-	// CallKey names the call, so that the gateway can say when it has ended.
-	CallKey = "cairn-call"
-)
-
-// memoryNetwork is the network of connections inside the process. No socket has this name.
-const memoryNetwork = "bufconn"
-
 // Source returns the address that a call comes from, and whether it comes through the gateway.
 func Source(ctx context.Context) (addr string, gateway bool) {
 	p, ok := peer.FromContext(ctx)
 	if !ok || p.Addr == nil {
 		return "", false
 	}
-	if p.Addr.Network() != memoryNetwork {
-		return p.Addr.String(), false
-	}
-	if v := metadata.ValueFromIncomingContext(ctx, AddressKey); len(v) > 0 {
-		return v[len(v)-1], true
-	}
-	return "", true
-}
-
-// GatewayCall returns the name of a call through the gateway, "" for other calls.
-func GatewayCall(ctx context.Context) string {
-	if _, gateway := Source(ctx); !gateway {
-		return ""
-	}
-	if v := metadata.ValueFromIncomingContext(ctx, CallKey); len(v) > 0 {
-		return v[len(v)-1]
-	}
-	return ""
+	_, gateway = p.Addr.(*rpc.Caller)
+	return p.Addr.String(), gateway
 }

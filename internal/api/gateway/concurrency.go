@@ -20,6 +20,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
 
 // Etcd does not publish the messages of the lock and the election service. This table defines
@@ -170,7 +172,7 @@ func (f field) describe(num int) *descriptorpb.FieldDescriptorProto {
 }
 
 // registerConcurrency adds the routes of the lock and the election service.
-func registerConcurrency(_ context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn) error {
+func registerConcurrency(mux *runtime.ServeMux, conn rpc.Local) error {
 	types, err := describe()
 	if err != nil {
 		return err
@@ -188,21 +190,28 @@ func registerConcurrency(_ context.Context, mux *runtime.ServeMux, conn *grpc.Cl
 	return nil
 }
 
+// typeOf prefers the generated type of a message, which is faster.
+func typeOf(d protoreflect.MessageDescriptor) protoreflect.MessageType {
+	t, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName())
+	if err != nil || t.Descriptor() != d {
+		return dynamicpb.NewMessageType(d)
+	}
+	return t
+}
+
 // handler does the same as the generated handlers of the other services.
-func (r route) handler(mux *runtime.ServeMux, conn *grpc.ClientConn, in,
+func (r route) handler(mux *runtime.ServeMux, conn rpc.Local, in,
 	out protoreflect.MessageDescriptor) runtime.HandlerFunc {
-	method := "/" + r.method
+	method, inType, outType := "/"+r.method, typeOf(in), typeOf(out)
 	return func(w http.ResponseWriter, req *http.Request, _ map[string]string) {
-		ctx, cancel := context.WithCancel(req.Context())
-		defer cancel()
+		ctx := req.Context()
 		inbound, outbound := runtime.MarshalerForRequest(mux, req)
-		annotated, err := runtime.AnnotateContext(ctx, mux, req, method,
-			runtime.WithHTTPPathPattern(req.URL.Path))
+		annotated, err := runtime.AnnotateContext(ctx, mux, req, method)
 		if err != nil {
 			runtime.HTTPError(ctx, mux, outbound, w, req, err)
 			return
 		}
-		q := dynamicpb.NewMessage(in)
+		q := inType.New().Interface()
 		if err := inbound.NewDecoder(req.Body).Decode(q); err != nil && !errors.Is(err, io.EOF) {
 			runtime.HTTPError(annotated, mux, outbound, w, req, status.Error(codes.InvalidArgument,
 				err.Error()))
@@ -210,6 +219,8 @@ func (r route) handler(mux *runtime.ServeMux, conn *grpc.ClientConn, in,
 		}
 		var md runtime.ServerMetadata
 		if r.stream {
+			annotated, cancel := context.WithCancel(annotated)
+			defer cancel()
 			// The rest of the body is read and ignored while responses are sent: otherwise the
 			// server would not notice a client that leaves. The body of a WebSocket ends only
 			// after the responses. This goroutine ends with the call, when the server closes the
@@ -230,9 +241,8 @@ func (r route) handler(mux *runtime.ServeMux, conn *grpc.ClientConn, in,
 			return
 		}
 		_, _ = io.Copy(io.Discard, req.Body)
-		a := dynamicpb.NewMessage(out)
-		err = conn.Invoke(annotated, method, q, a, grpc.Header(&md.HeaderMD),
-			grpc.Trailer(&md.TrailerMD))
+		a := outType.New().Interface()
+		err = conn.Invoke(annotated, method, q, a, grpc.Header(&md.HeaderMD))
 		annotated = runtime.NewServerMetadataContext(annotated, md)
 		if err != nil {
 			runtime.HTTPError(annotated, mux, outbound, w, req, err)
@@ -244,7 +254,7 @@ func (r route) handler(mux *runtime.ServeMux, conn *grpc.ClientConn, in,
 }
 
 // observe starts a call with several responses, and returns the function that receives them.
-func observe(ctx context.Context, conn *grpc.ClientConn, method string, q proto.Message,
+func observe(ctx context.Context, conn rpc.Local, method string, q proto.Message,
 	out protoreflect.MessageDescriptor, md *runtime.ServerMetadata) (func() (proto.Message, error),
 	error) {
 	st, err := conn.NewStream(

@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
@@ -59,18 +58,15 @@ func FuzzRequest(f *testing.F) {
 			}
 		}
 	}}
-	s := grpc.NewServer()
+	s := newServer(nil)
 	pb.RegisterKVServer(s, m)
 	pb.RegisterWatchServer(s, m)
 	pb.RegisterLeaseServer(s, m)
-	g, err := New(Config{MaxMessageBytes: 4096})
+	g, err := New(s, Config{MaxMessageBytes: 4096})
 	require.NoError(f, err)
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(g.Listener()) }()
 	f.Cleanup(func() {
 		g.Close()
 		s.Stop()
-		<-served
 	})
 	f.Fuzz(func(t *testing.T, method, target, head string, body []byte) {
 		defer fuzz.LimitAllocation(t, 32<<20)()

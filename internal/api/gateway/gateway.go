@@ -1,5 +1,5 @@
 // Package gateway serves the v3 API as JSON over HTTP/1 and over WebSockets. Each request becomes
-// a call of the member's own gRPC server, through memory. There it passes the same checks as
+// a call of the member's own gRPC server, through rpc.Local. There it passes the same checks as
 // every other call.
 //
 // The package only translates. It knows neither the member behind the server nor the meaning of a
@@ -8,23 +8,21 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"io"
-	"math"
-	"net"
 	"net/http"
-	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb/gw"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
-	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/encoding/protojson"
+
+	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Config has the limits of a gateway, and its connections to the rest of the member.
@@ -41,16 +39,6 @@ type Config struct {
 	CheckToken func(ctx context.Context, token string) error
 	// Trusted reports whether a request may open a WebSocket; nil allows all.
 	Trusted func(*http.Request) bool
-	// AddressKey is the metadata key for the address of the HTTP client. The last value of the
-	// key counts. If the key is empty, calls have no address.
-	AddressKey string
-	// CallKey is the metadata key for the name of a call over HTTP. Began is called before the
-	// call, Written after each response of a stream, and Ended when all has been sent. abort ends
-	// a call whose client does not read.
-	CallKey string
-	Began   func(call string, abort func())
-	Written func(call string)
-	Ended   func(call string)
 }
 
 // Memory is a budget of memory. Take waits for n bytes until the context ends.
@@ -61,58 +49,31 @@ type Memory interface {
 const (
 	defaultMessageBytes = 4 << 20
 	defaultTxnOps       = 128
-	pipeBytes           = 256 << 10
-	streamWindow        = 128 << 10
-	connWindow          = 16 << 20
 )
 
 // Gateway is the handler of the paths below /v3/ and /cairn/v1/inspect/ of one member.
 type Gateway struct {
 	cfg  Config
-	pipe *bufconn.Listener
-	conn *grpc.ClientConn
 	mux  *runtime.ServeMux
+	kv   map[string]runtime.HandlerFunc // see kvRoutes
 	stop context.CancelFunc
 	ctx  context.Context
 
-	calls   atomic.Uint64
 	mu      sync.Mutex
 	closed  bool
 	bridges sync.WaitGroup // open WebSockets: the HTTP server does not wait for them
 }
 
-// New makes a gateway. The caller lets the gRPC server accept connections on Listener, and closes
-// the gateway before that server.
-func New(cfg Config) (*Gateway, error) {
+// New makes a gateway to a server. The caller closes the gateway before it stops that server.
+func New(to *rpc.Server, cfg Config) (*Gateway, error) {
 	if cfg.MaxMessageBytes <= 0 {
 		cfg.MaxMessageBytes = defaultMessageBytes
 	}
 	if cfg.MaxTxnOps <= 0 {
 		cfg.MaxTxnOps = defaultTxnOps
 	}
-	g := &Gateway{cfg: cfg, pipe: bufconn.Listen(pipeBytes)}
+	g := &Gateway{cfg: cfg}
 	g.ctx, g.stop = context.WithCancel(context.Background())
-	var err error
-	g.conn, err = grpc.NewClient(
-		"passthrough:///member",
-		grpc.WithContextDialer(
-			func(ctx context.Context, _ string) (net.Conn, error) {
-				return g.pipe.DialContext(ctx)
-			},
-		),
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32),
-			grpc.MaxCallSendMsgSize(math.MaxInt32)),
-		grpc.WithDisableServiceConfig(),
-		grpc.WithDisableRetry(),
-		// A window that grows would let each stream buffer megabytes.
-		grpc.WithStaticStreamWindowSize(streamWindow),
-		grpc.WithStaticConnWindowSize(connWindow),
-		grpc.WithStreamInterceptor(g.reportWrites),
-	)
-	if err != nil {
-		return nil, err
-	}
 	g.mux = runtime.NewServeMux(
 		runtime.WithMarshalerOption(
 			runtime.MIMEWildcard,
@@ -126,7 +87,7 @@ func New(cfg Config) (*Gateway, error) {
 			},
 		),
 		runtime.WithErrorHandler(writeError),
-		runtime.WithMetadata(g.own),
+		runtime.WithIncomingHeaderMatcher(metadataKey),
 		runtime.WithStreamErrorHandler(
 			func(ctx context.Context, err error) *status.Status {
 				return status.Convert(reason(ctx, err))
@@ -134,98 +95,51 @@ func New(cfg Config) (*Gateway, error) {
 		),
 		runtime.WithDisablePathLengthFallback(),
 	)
-	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
-		gw.RegisterKVHandler, gw.RegisterWatchHandler, gw.RegisterLeaseHandler,
-		gw.RegisterClusterHandler,
-		gw.RegisterMaintenanceHandler, gw.RegisterAuthHandler, registerConcurrency, registerInspect,
-		registerLimits,
-	} {
-		if err := register(g.ctx, g.mux, g.conn); err != nil {
-			g.Close()
-			return nil, err
-		}
+	conn := rpc.Local{Server: to}
+	g.kv = kvRoutes(g.mux, conn)
+	if err := errors.Join(
+		gw.RegisterKVHandlerClient(g.ctx, g.mux, pb.NewKVClient(conn)),
+		gw.RegisterWatchHandlerClient(g.ctx, g.mux, pb.NewWatchClient(conn)),
+		gw.RegisterLeaseHandlerClient(g.ctx, g.mux, pb.NewLeaseClient(conn)),
+		gw.RegisterClusterHandlerClient(g.ctx, g.mux, pb.NewClusterClient(conn)),
+		gw.RegisterMaintenanceHandlerClient(g.ctx, g.mux, pb.NewMaintenanceClient(conn)),
+		gw.RegisterAuthHandlerClient(g.ctx, g.mux, pb.NewAuthClient(conn)),
+		registerConcurrency(g.mux, conn), registerInspect(g.mux, conn), registerLimits(g.mux, conn),
+	); err != nil {
+		g.Close()
+		return nil, err
 	}
 	return g, nil
 }
 
-// own appends the address of the client and the name of the call to the metadata. The client may
-// have sent the same keys. The last value counts, so both are always set.
-func (g *Gateway) own(_ context.Context, r *http.Request) metadata.MD {
-	if g.cfg.AddressKey == "" {
-		return nil
+// metadataKey also passes on the headers of traces, and the wish to leave a sick member.
+func metadataKey(header string) (string, bool) {
+	if header == "Traceparent" || header == "Tracestate" || header == wire.RetryHeader {
+		return header, true
 	}
-	name, _ := r.Context().Value(callName{}).(string)
-	md := metadata.Pairs(g.cfg.AddressKey, r.RemoteAddr, g.cfg.CallKey, name)
-	for _, h := range traceHeaders {
-		if v := r.Header.Get(h); v != "" {
-			md.Append(h, v)
-		}
-	}
-	return md
+	return runtime.DefaultHeaderMatcher(header)
 }
-
-// traceHeaders tell which trace a request belongs to (W3C Trace Context).
-var traceHeaders = []string{"traceparent", "tracestate"}
-
-// callName is the key of a call's name in the context of its request.
-type callName struct{}
 
 // graceAfterAbort is the time that the client of an aborted call has for its last response.
 const graceAfterAbort = 5 * time.Second
 
-// named returns the request of a call with a name. Call ended when the response has been
-// sent. Until then, interrupt may be called: it must make writes fail.
-func (g *Gateway) named(r *http.Request, interrupt func()) (_ *http.Request, ended func()) {
-	if g.cfg.Ended == nil {
-		return r, func() {}
-	}
-	name := strconv.FormatUint(g.calls.Add(1), 36)
+// call makes the call of a request, and writes its responses. Meanwhile, interrupt may be called:
+// it must make writes fail.
+func (g *Gateway) call(w http.ResponseWriter, r *http.Request, interrupt func()) {
 	var once sync.Once
-	g.cfg.Began(name, func() { time.AfterFunc(graceAfterAbort, func() { once.Do(interrupt) }) })
-	return r.WithContext(context.WithValue(r.Context(), callName{}, name)), func() {
-		once.Do(func() {}) // the connection may serve another request now
-		g.cfg.Ended(name)
+	defer once.Do(func() {}) // the connection may serve another request then
+	caller := &rpc.Caller{Address: r.RemoteAddr,
+		Interrupt: func() { time.AfterFunc(graceAfterAbort, func() { once.Do(interrupt) }) }}
+	defer caller.End()
+	r = r.WithContext(rpc.WithCaller(r.Context(), caller))
+	if h := g.kv[r.URL.Path]; h != nil && r.Method == http.MethodPost {
+		h(w, r, nil)
+	} else {
+		g.mux.ServeHTTP(w, r)
 	}
-}
-
-// reportWrites lets a stream call Config.Written.
-func (g *Gateway) reportWrites(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn,
-	method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	st, err := open(ctx, desc, conn, method, opts...)
-	name, _ := ctx.Value(callName{}).(string)
-	if err != nil || name == "" || g.cfg.Written == nil {
-		return st, err
+	if f, ok := w.(*frames); ok {
+		f.end()
 	}
-	return &reportingStream{ClientStream: st, written: func() { g.cfg.Written(name) }}, nil
-}
-
-// reportingStream knows that a response is written when the gateway asks for the next one.
-type reportingStream struct {
-	grpc.ClientStream
-	written func()
-	begun   bool
-}
-
-func (s *reportingStream) RecvMsg(m any) error {
-	if s.begun {
-		s.written()
-	}
-	s.begun = true
-	return s.ClientStream.RecvMsg(m)
-}
-
-// Listener returns the listener on which the gRPC server accepts the gateway's calls.
-func (g *Gateway) Listener() net.Listener { return listener{g.pipe} }
-
-// listener returns the same error as a socket when it is closed.
-type listener struct{ *bufconn.Listener }
-
-func (l listener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err != nil {
-		return nil, net.ErrClosed
-	}
-	return c, nil
 }
 
 // graceForBridges is the time that WebSockets have to tell their clients that the server has
@@ -249,8 +163,6 @@ func (g *Gateway) Close() {
 	}
 	g.stop()
 	<-ended
-	_ = g.conn.Close()
-	_ = g.pipe.Close()
 }
 
 // The routes with more than one request.
@@ -298,28 +210,23 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		// support that, responses start when the request has ended.
 		_ = http.NewResponseController(w).EnableFullDuplex()
 	}
-	body := r.Body
-	g.wrapBody(r, end)
-	r, ended := g.named(r,
-		func() { _ = http.NewResponseController(w).SetWriteDeadline(time.Now()) })
-	defer ended()
+	body := g.wrapBody(r, end)
+	interrupt := func() { _ = http.NewResponseController(w).SetWriteDeadline(time.Now()) }
 	if streams[r.URL.Path] {
-		g.mux.ServeHTTP(w, r)
+		g.call(w, r, interrupt)
 		return
 	}
-	g.mux.ServeHTTP(&hurried{ResponseWriter: w}, r)
-	discardBody(w, body)
+	g.call(&hurried{ResponseWriter: w}, r, interrupt)
+	if !body.complete {
+		discardBody(w, body.ReadCloser)
+	}
 }
 
-const (
-	largeAnswer = 64 << 10
-	graceToRead = 30 * time.Second
-	minRate     = 256 << 10 // bytes per second
-)
+const largeAnswer = 64 << 10
 
 // readBy is the time until which a client must have read n bytes.
 func readBy(n int) time.Time {
-	return time.Now().Add(graceToRead + time.Duration(n/minRate)*time.Second)
+	return time.Now().Add(memory.MaxSilence + memory.Reading.TimeFor(int64(n)))
 }
 
 // hurried limits the time in which a client must read a large response, because other clients

@@ -1,29 +1,28 @@
 package gateway
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"strings"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
 
 const inspectPath = "/cairn/v1/inspect/"
 
 // registerInspect adds a route for each method of the services Inspect, Coordination and Past.
-func registerInspect(_ context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn) error {
+func registerInspect(mux *runtime.ServeMux, conn rpc.Local) error {
 	return errors.Join(registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_inspect_proto),
 		registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_coordination_proto),
 		registerInspectFile(mux, conn, inspectpb.File_api_inspect_v1_past_proto))
 }
 
 func registerInspectFile(
-	mux *runtime.ServeMux, conn *grpc.ClientConn, file protoreflect.FileDescriptor,
+	mux *runtime.ServeMux, conn rpc.Local, file protoreflect.FileDescriptor,
 ) error {
 	service := file.Services().Get(0)
 	for i := range service.Methods().Len() {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/textfile"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -106,7 +107,7 @@ const (
 	maxValues   = 2000
 	perTxnValue = 16
 	// Messages of up to maxUncounted bytes are not counted.
-	maxUncounted = 64 << 10
+	maxUncounted = memory.SmallRequest
 )
 
 // survey returns the number of values in a JSON text, and the number of elements in its longest
@@ -156,17 +157,27 @@ type requestBody struct {
 	open bool
 	// checkCaller ends the call if its caller may send no large message.
 	checkCaller func() error
+	complete    bool // all of it was read
+}
+
+func (b *requestBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.complete = err == io.EOF
+	return n, err
 }
 
 // wrapBody makes the body of r a requestBody. end ends the context of r.
-func (g *Gateway) wrapBody(r *http.Request, end context.CancelCauseFunc) {
-	r.Body = &requestBody{r.Body, end, r.URL.Path == watchPath, func() error {
+func (g *Gateway) wrapBody(r *http.Request, end context.CancelCauseFunc) *requestBody {
+	b := &requestBody{ReadCloser: r.Body, end: end, open: r.URL.Path == watchPath}
+	b.checkCaller = func() error {
 		err := g.checkCaller(r)
 		if err != nil {
 			end(err)
 		}
 		return err
-	}}
+	}
+	r.Body = b
+	return b
 }
 
 // checkCaller returns an error if the caller may send no large message.
@@ -191,6 +202,9 @@ func reason(ctx context.Context, err error) error {
 
 // Marshal encodes a message. The error that ends a stream also has the field names of etcd 3.5.
 func (m *marshaler) Marshal(v any) ([]byte, error) {
+	if b := kvJSON(v); b != nil {
+		return b, nil
+	}
 	if chunk, ok := v.(map[string]proto.Message); ok {
 		if st, ok := chunk["error"].(interface {
 			GetCode() int32

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"encoding/json"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -155,19 +158,19 @@ func TestMetadata(t *testing.T) {
 	require.Contains(t, body, "invalid grpc-timeout: soon")
 }
 
-// TestClientsCannotSpeakForTheGateway: a client may send the metadata keys of the gateway. The
-// server takes the last value of a key, which is the gateway's own.
-func TestClientsCannotSpeakForTheGateway(t *testing.T) {
-	var address, call []string
-	m := &member{rangeKeys: func(ctx context.Context, q *pb.RangeRequest) (*pb.RangeResponse,
-		error) {
-		address, call = incoming(ctx, "address"), incoming(ctx, "call")
+// A handler sees the address of the client, and nothing else of its connection.
+func TestHandlersSeeNoCertificate(t *testing.T) {
+	var seen *peer.Peer
+	s := newSite(t, &member{rangeKeys: func(ctx context.Context, q *pb.RangeRequest) (
+		*pb.RangeResponse, error) {
+		seen, _ = peer.FromContext(ctx)
 		return echo(ctx, q)
-	}}
-	s := newSite(t, m, Config{AddressKey: "address", CallKey: "call"})
-	s.post("/v3/kv/range", `{}`, "Grpc-Metadata-Address", "10.0.0.1:1", "Grpc-Metadata-Call", "4")
-	require.Contains(t, address[len(address)-1], "127.0.0.1:")
-	require.Equal(t, "", call[len(call)-1], "this call has no name")
+	}}, Config{})
+	ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: credentials.TLSInfo{}})
+	r := httptest.NewRequestWithContext(ctx, "POST", "/v3/kv/range", nil)
+	s.gateway.ServeHTTP(httptest.NewRecorder(), r)
+	require.Equal(t, r.RemoteAddr, seen.Addr.String())
+	require.Nil(t, seen.AuthInfo)
 }
 
 // After an invalid body, the server may see the end of the requests before it sees that the call

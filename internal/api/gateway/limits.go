@@ -1,20 +1,20 @@
 package gateway
 
 import (
-	"context"
 	"net/http"
 	"strings"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
 
 const limitsPath = "/cairn/v1/limits/"
 
 // registerLimits adds the routes of the service for limits. Its messages are JSON objects already.
-func registerLimits(_ context.Context, mux *runtime.ServeMux, conn *grpc.ClientConn) error {
+func registerLimits(mux *runtime.ServeMux, conn rpc.Local) error {
 	object := (&structpb.Struct{}).ProtoReflect().Descriptor()
 	nothing := (&emptypb.Empty{}).ProtoReflect().Descriptor()
 	for _, method := range []string{"List", "Set", "Remove"} {

@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -14,8 +13,11 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
 
 // member is a gRPC server. The test chooses its responses.
@@ -62,27 +64,23 @@ type site struct {
 	http    *httptest.Server
 }
 
+func newServer(other grpc.StreamHandler) *rpc.Server {
+	return rpc.NewServer(rpc.Config{Codec: encoding.GetCodecV2("proto"), Unknown: other,
+		MaxMessageBytes: 4 << 20})
+}
+
 func newSite(t *testing.T, m *member, cfg Config) *site {
-	var opts []grpc.ServerOption
-	if m.other != nil {
-		opts = append(opts, grpc.UnknownServiceHandler(m.other))
-	}
-	s := grpc.NewServer(opts...)
+	s := newServer(m.other)
 	pb.RegisterKVServer(s, m)
 	pb.RegisterWatchServer(s, m)
 	pb.RegisterLeaseServer(s, m)
-	g, err := New(cfg)
+	g, err := New(s, cfg)
 	require.NoError(t, err)
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(g.Listener()) }()
 	h := httptest.NewServer(g)
 	t.Cleanup(func() {
 		g.Close()
 		h.Close()
-		s.Stop()
-		if err := <-served; err != nil { // nil if Stop was called first
-			require.ErrorIs(t, err, net.ErrClosed)
-		}
+		s.GracefulStop()
 	})
 	return &site{t, g, h}
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -44,7 +46,7 @@ func TestALargeFrameNeedsAUserAndCountsUntilItsAnswer(t *testing.T) {
 	ask := func(token string) string {
 		ws := dial(t, s, "/v3/kv/range", http.Header{"Authorization": {token}})
 		require.NoError(t, ws.WriteMessage(websocket.TextMessage,
-			[]byte(`{"key":"`+strings.Repeat("a", 2*frameRate)+`"}`)))
+			[]byte(`{"key":"`+strings.Repeat("a", 2*maxUncounted)+`"}`)))
 		_, line, err := ws.ReadMessage()
 		require.NoError(t, err)
 		return string(line)
@@ -57,16 +59,28 @@ func TestALargeFrameNeedsAUserAndCountsUntilItsAnswer(t *testing.T) {
 
 func TestAbortInterruptsOnlyAnOpenCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &Gateway{cfg: Config{Began: func(_ string, abort func()) { abort() },
-			Ended: func(string) {}}}
+		g, err := New(newServer(func(_ any, st grpc.ServerStream) error {
+			rpc.OwnerOf(st.Context()).Abort(wire.ErrStopped)
+			return nil
+		}), Config{})
+		require.NoError(t, err)
+		defer g.Close()
 		for lasts, want := range map[time.Duration]bool{time.Second: false, time.Minute: true} {
 			var interrupted atomic.Bool
-			_, ended := g.named(httptest.NewRequest("POST", watchPath, nil),
-				func() { interrupted.Store(true) })
-			time.Sleep(lasts)
-			ended()
+			g.call(slowWriter{httptest.NewRecorder(), func() { time.Sleep(lasts) }},
+				httptest.NewRequest("POST", watchPath, nil), func() { interrupted.Store(true) })
 			time.Sleep(time.Minute)
 			require.Equal(t, want, interrupted.Load())
 		}
 	})
+}
+
+type slowWriter struct {
+	http.ResponseWriter
+	wait func()
+}
+
+func (w slowWriter) Write(b []byte) (int, error) {
+	w.wait()
+	return len(b), nil
 }

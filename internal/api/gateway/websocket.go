@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func isUpgrade(r *http.Request) bool { return websocket.IsWebSocketUpgrade(r) }
@@ -57,10 +60,7 @@ func (g *Gateway) bridge(w http.ResponseWriter, r *http.Request) {
 		end(g.receive(unanswered, call, ws, lines))
 		_ = lines.Close()
 	}()
-	inner, ended := g.named(inner, func() { _ = ws.Close() })
-	g.mux.ServeHTTP(out, inner)
-	out.end()
-	ended()
+	g.call(out, inner, func() { _ = ws.Close() })
 	cancel()
 	_ = lines.CloseWithError(io.EOF) // ends the reader and the writer of the body
 	_ = ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(
@@ -97,9 +97,6 @@ func (g *Gateway) receive(unanswered context.Context, call *http.Request, ws *we
 }
 
 const (
-	// A frame must arrive within frameWithin, plus one second for each frameRate bytes.
-	frameWithin = 10 * time.Second
-	frameRate   = 64 << 10
 	// A client must read a frame of more than largeFrame bytes in time.
 	largeFrame = 1 << 20
 )
@@ -116,19 +113,19 @@ func (g *Gateway) frame(
 		return 0, nil, done, err
 	}
 	for began := time.Now(); ; {
-		if err := ws.SetReadDeadline(began.Add(frameWithin +
-			time.Duration(len(text)/frameRate)*time.Second)); err != nil {
+		if err := ws.SetReadDeadline(began.Add(memory.Grace +
+			memory.Sending.TimeFor(int64(len(text))))); err != nil {
 			return 0, nil, done, err
 		}
-		piece, err := io.ReadAll(io.LimitReader(r, frameRate))
+		piece, err := io.ReadAll(io.LimitReader(r, maxUncounted))
 		if err != nil {
 			return 0, nil, done, err
 		}
 		text = append(text, piece...)
-		if len(piece) < frameRate {
+		if len(piece) < maxUncounted {
 			return kind, text, done, ws.SetReadDeadline(time.Time{})
 		}
-		if len(text) == frameRate && g.cfg.Memory != nil {
+		if len(text) == maxUncounted && g.cfg.Memory != nil {
 			if err := g.checkCaller(call); err != nil {
 				_, _ = io.Copy(io.Discard, r) // or the client sees a reset instead of the reason
 				return 0, nil, done, err
@@ -152,7 +149,7 @@ func bridged(r *http.Request, protocols string) http.Header {
 	for name, values := range r.Header {
 		switch {
 		case name == "Origin", name == "Referer", name == "Authorization", name == "Grpc-Timeout",
-			name == "X-Forwarded-For", name == "X-Forwarded-Host",
+			name == "X-Forwarded-For", name == "X-Forwarded-Host", name == wire.RetryHeader,
 			strings.HasPrefix(name, "Grpc-Metadata-"):
 			h[name] = values
 		}

@@ -56,7 +56,7 @@ func TestReadsNeverGoBack(t *testing.T) {
 		require.Equal(t, []string{"true"}, member.seen["hasleader"])
 		_, err := c.Put(ctx, &pb.PutRequest{Key: []byte("k")})
 		require.Equal(t, codes.Unimplemented, status.Code(err))
-		p.Close(ctx)
+		p.Shutdown(ctx)
 	}
 }
 
@@ -67,7 +67,7 @@ func TestReadOnly(t *testing.T) {
 	require.NoError(t, p.SetEndpoints(listen(t, s)))
 	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
-	defer p.Close(ctx)
+	defer p.Shutdown(ctx)
 	_, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("k")})
 	require.NoError(t, err)
 	_, err = pb.NewKVClient(conn).Txn(ctx, &pb.TxnRequest{})
@@ -82,7 +82,7 @@ func TestCallStreamIsRefusedAtOnce(t *testing.T) {
 	require.NoError(t, p.SetEndpoints(listen(t, grpc.NewServer())))
 	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
 	defer cancel()
-	defer p.Close(ctx)
+	defer p.Shutdown(ctx)
 	st, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
 		"/cairn.Calls/Stream")
 	require.NoError(t, err)

@@ -108,7 +108,7 @@ func TestSharedRenewals(t *testing.T) {
 	require.ErrorContains(t, err, "EOF")
 
 	// The end of the proxy ends the streams of all clients.
-	p.Close(ctx)
+	p.Shutdown(ctx)
 	_, err = second.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err))
 }

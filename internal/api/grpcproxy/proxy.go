@@ -72,11 +72,11 @@ type Config struct {
 	Logger  *slog.Logger
 	// LogCalls logs each call.
 	LogCalls bool
-	// Server has the credentials and the limits of the gRPC server.
+	// Server has the limits of the gRPC server.
 	Server rpc.Config
 }
 
-// Proxy is a gRPC server. SetEndpoints tells it the members. Close ends it.
+// Proxy is a gRPC server. SetEndpoints tells it the members. Shutdown ends it.
 type Proxy struct {
 	*rpc.Server
 	cfg       Config
@@ -145,8 +145,8 @@ func (p *Proxy) SetEndpoints(urls ...string) error {
 // EndStreams ends the calls that have no limit in time, and refuses new ones.
 func (p *Proxy) EndStreams() { p.cancel() }
 
-// Close ends streams, waits for other calls until the context ends, and closes all connections.
-func (p *Proxy) Close(ctx context.Context) {
+// Shutdown ends streams, waits for other calls until the context ends, and closes all connections.
+func (p *Proxy) Shutdown(ctx context.Context) {
 	p.EndStreams()
 	defer context.AfterFunc(ctx, p.Stop)()
 	p.GracefulStop()

@@ -19,7 +19,7 @@ func TestMethodsWithManyResponses(t *testing.T) {
 	}))
 	p, conn := start(t, Config{})
 	require.NoError(t, p.SetEndpoints(listen(t, member)))
-	defer p.Close(t.Context())
+	defer p.Shutdown(t.Context())
 	for _, method := range []string{inspectpb.Inspect_Events_FullMethodName,
 		inspectpb.Inspect_Search_FullMethodName, access.ObserveMethod, access.HealthWatchMethod} {
 		st, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, method)

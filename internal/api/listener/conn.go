@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
 // Conn is the connection of a client, with or without TLS. Servers see no other type.
@@ -23,9 +25,11 @@ type Conn struct {
 	logs   *logs
 	broken atomic.Bool // a read or a write has failed
 
-	frames atomic.Pointer[frames] // nil unless the connection speaks HTTP/2
-	mixed  bool                   // the client has offered HTTP/1.1 in the TLS handshake
-	pages  *HTTPServer            // serves the HTTP/2 streams that are not gRPC; may be nil
+	http2   atomic.Bool // the client speaks HTTP/2
+	onEvict atomic.Pointer[func(reason string)]
+	bodies  memory.Meter // of all HTTP requests over HTTP/2
+	mixed   bool         // the client has offered HTTP/1.1 in the TLS handshake
+	pages   *HTTPServer  // serves the HTTP/2 streams that are not gRPC; may be nil
 
 	busy    atomic.Int32 // number of requests that are being answered
 	active  atomic.Int64 // time of the last read, in nanoseconds since epoch
@@ -126,17 +130,14 @@ func (c *Conn) Return(b []byte) { c.head = append(append([]byte(nil), b...), c.h
 // ConnectionState returns the state of TLS. Its field HandshakeComplete is false without TLS.
 func (c *Conn) ConnectionState() tls.ConnectionState { return c.state }
 
+// Client returns the name of the client, and whether it has offered HTTP/1.1 in the TLS handshake.
+// Only a proxy does that and then sends gRPC.
+func (c *Conn) Client() (name string, proxy bool) { return c.share, c.mixed }
+
 // RemoteAddr is an *Address.
 func (c *Conn) RemoteAddr() net.Addr { return c.addr }
 
-func (c *Conn) Read(p []byte) (int, error) {
-	if f := c.frames.Load(); f != nil {
-		return f.read(p)
-	}
-	return c.read(p)
-}
-
-func (c *Conn) read(p []byte) (n int, err error) {
+func (c *Conn) Read(p []byte) (n int, err error) {
 	if len(c.head) > 0 {
 		n = copy(p, c.head)
 		if c.head = c.head[n:]; len(c.head) == 0 {
@@ -155,11 +156,7 @@ func (c *Conn) read(p []byte) (n int, err error) {
 }
 
 func (c *Conn) Write(p []byte) (n int, err error) {
-	if f := c.frames.Load(); f == nil {
-		n, err = c.Conn.Write(p)
-	} else if err = f.write(p); err == nil {
-		n = len(p)
-	}
+	n, err = c.Conn.Write(p)
 	if err != nil {
 		c.failed(err)
 	}
@@ -226,11 +223,6 @@ type Address struct {
 	mu    sync.Mutex
 	ended bool
 	then  map[*func()]struct{}
-}
-
-// Abort ends the connection of a client that does not read its answers.
-func (a *Address) Abort() {
-	a.conn.CloseFor("the client reads large answers too slowly, and others wait for the memory")
 }
 
 // Busy adds to the number of open streams.

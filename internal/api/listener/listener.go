@@ -1,9 +1,9 @@
 // Package listener accepts the connections of a server. It binds addresses, secures connections
 // with TLS and finds out which protocol a client speaks.
 //
-// It also limits what clients may use before the server knows who they are: connections, frames,
-// and the memory of requests that are still arriving. When something is short, the client with the
-// largest share gives way. The package knows nothing of what is served.
+// It also limits what clients may use before the server knows who they are: connections, and the
+// memory of HTTP bodies. When something is short, the client with the largest share gives way. The
+// package knows nothing of what is served, and reads no HTTP/2 frame.
 package listener
 
 import (

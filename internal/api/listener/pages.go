@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// linkKey is the key of the *frames in the context of a request over HTTP/2.
+// linkKey is the key of Conn.bodies in the context of a request over HTTP/2.
 type linkKey struct{}
 
 // noteProtocols returns a configuration that notes which clients offer HTTP/1.1.
@@ -32,12 +32,11 @@ func noteProtocols(cfg *tls.Config) *tls.Config {
 
 // Page returns the handler for an HTTP/2 stream that is no call of gRPC, or nil if there is none.
 // The server of package rpc calls it. The handler panics only with http.ErrAbortHandler.
-func (c *Conn) Page(stream uint32) http.Handler {
-	f, s := c.frames.Load(), c.pages
+func (c *Conn) Page() http.Handler {
+	s := c.pages
 	if s == nil {
 		return nil
 	}
-	f.beginPage(stream)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !s.beginStream() {
 			http.Error(w, "the server is stopping", http.StatusServiceUnavailable)
@@ -56,7 +55,7 @@ func (c *Conn) Page(stream uint32) http.Handler {
 		}()
 		ctx := context.WithValue(r.Context(), http.LocalAddrContextKey, c.LocalAddr())
 		ctx = context.WithValue(ctx, http.ServerContextKey, &s.Server)
-		r = r.WithContext(context.WithValue(ctx, linkKey{}, f))
+		r = r.WithContext(context.WithValue(ctx, linkKey{}, &c.bodies))
 		r.TLS = &c.state
 		s.Handler.ServeHTTP(w, r)
 	})

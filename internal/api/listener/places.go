@@ -7,8 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/net/http2"
-
 	"github.com/cairn-kv/cairn/internal/api/access/address"
 )
 
@@ -97,7 +95,7 @@ func (p *Places) Enter(c *Conn) bool {
 	defer c.addr.OnEnd(func() { close(gone) })()
 	for {
 		if victim := p.victim(w); victim != nil {
-			go victim.end(http2.ErrCodeNo, errNoPlace.Error())
+			go victim.evict(errNoPlace.Error())
 		}
 		select {
 		case in := <-w.in:
@@ -209,7 +207,7 @@ func (p *Places) victim(w *waiter) *Conn {
 	for c := range p.conns {
 		since := c.active.Load()
 		within := idleWithin
-		if c.frames.Load() != nil {
+		if c.http2.Load() {
 			within = idleHTTP2Within
 		}
 		if c.busy.Load() == 0 && !c.leaving && at-since > int64(within) &&

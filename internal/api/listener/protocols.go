@@ -1,6 +1,7 @@
 package listener
 
 import (
+	"bytes"
 	"errors"
 	"net"
 	"sync"
@@ -8,13 +9,8 @@ import (
 )
 
 const (
-	// preface is what an HTTP/2 client sends first.
-	preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-	// methodBytes are enough to tell the preface from every HTTP/1 method.
-	methodBytes = 3
-	// mostSettingsBytes limits the first frame of an HTTP/2 client. The settings of every client
-	// fit.
-	mostSettingsBytes = 480
+	// prefaceStart is enough to tell the preface of HTTP/2 from every HTTP/1 method.
+	prefaceStart = "PRI"
 	// firstBytesWithin limits the time until a client has shown its protocol.
 	firstBytesWithin = 10 * time.Second
 	// queueLength is how many connections may wait for a server to accept them.
@@ -24,10 +20,8 @@ const (
 // Protocols divides the connections of a Listener by their first bytes: HTTP/2 is for the gRPC
 // server, and the rest is HTTP/1. Both servers accept their connections from here.
 type Protocols struct {
-	// Bodies limits the memory of gRPC requests that are still arriving.
-	Bodies *Budget
 	// Ready delays gRPC connections until it is closed: a client that gets no answer yet tries
-	// another member.
+	// another member. It may be nil.
 	Ready <-chan struct{}
 	// Pages, if it is set, answers the HTTP/2 streams that are not gRPC.
 	Pages *HTTPServer
@@ -39,23 +33,17 @@ type Protocols struct {
 
 	listener *Listener
 	grpc     *queue
-	mixed    *queue
 	http     *queue
 }
 
 // Protocols returns the protocols of a listener. The caller may set the exported fields, starts the
 // servers, and then calls Run.
 func (l *Listener) Protocols() *Protocols {
-	return &Protocols{listener: l, grpc: newQueue(l.Addr()), mixed: newQueue(l.Addr()),
-		http: newQueue(l.Addr())}
+	return &Protocols{listener: l, grpc: newQueue(l.Addr()), http: newQueue(l.Addr())}
 }
 
 // GRPC is where the gRPC server accepts its connections.
 func (p *Protocols) GRPC() net.Listener { return p.grpc }
-
-// Mixed has the HTTP/2 connections of clients that also speak HTTP/1.1: browsers, curl, proxies. It
-// needs a server that serves pages beside gRPC. Without Pages, it has no connections.
-func (p *Protocols) Mixed() net.Listener { return p.mixed }
 
 // HTTP is where the HTTP/1 server accepts its connections.
 func (p *Protocols) HTTP() net.Listener { return p.http }
@@ -66,7 +54,6 @@ func (p *Protocols) AddHTTP(c *Conn) { p.http.add(c) }
 // Run accepts connections until the listener is closed.
 func (p *Protocols) Run() error {
 	defer p.grpc.Close()
-	defer p.mixed.Close()
 	defer p.http.Close()
 	return p.listener.accept(p.route)
 }
@@ -76,11 +63,11 @@ func (p *Protocols) route(c *Conn) (serve func(), err error) {
 	if err := c.SetReadDeadline(time.Now().Add(firstBytesWithin)); err != nil {
 		return nil, err
 	}
-	b, err := c.Peek(methodBytes)
+	b, err := c.Peek(len(prefaceStart))
 	if err != nil {
 		return nil, err
 	}
-	if string(b[:methodBytes]) == preface[:methodBytes] {
+	if bytes.HasPrefix(b, []byte(prefaceStart)) {
 		serve, err = p.routeGRPC(c)
 	} else {
 		serve = func() { p.http.add(c) }
@@ -98,32 +85,14 @@ func (p *Protocols) routeGRPC(c *Conn) (serve func(), err error) {
 	if p.OnlyHTTP {
 		return nil, errors.New("gRPC is served on the addresses of --listen-client-urls")
 	}
-	if err := awaitSettings(c); err != nil {
-		return nil, err
-	}
-	c.HTTP2(p.Bodies)
-	if c.pages = p.Pages; c.mixed && c.pages != nil {
-		return func() { p.mixed.add(c) }, nil // probes must not wait until the member is ready
-	}
+	c.http2.Store(true)
+	c.pages = p.Pages
 	return func() {
-		<-p.Ready
+		if p.Ready != nil && !c.mixed { // probes must not wait until the member is ready
+			<-p.Ready
+		}
 		p.grpc.add(c)
 	}, nil
-}
-
-// awaitSettings waits for the first frame of an HTTP/2 client. A gRPC server that waits for this
-// frame cannot be stopped.
-func awaitSettings(c *Conn) error {
-	b, err := c.Peek(len(preface) + frameHead)
-	if err != nil {
-		return err
-	}
-	length := frameLength(b[len(preface):])
-	if length > mostSettingsBytes {
-		return errors.New("cairn: the first frame is no settings frame")
-	}
-	_, err = c.Peek(len(preface) + frameHead + length)
-	return err
 }
 
 // queue is a net.Listener whose connections come from a Listener.

@@ -24,10 +24,6 @@ func TestTheKernelNoticesTheEnd(t *testing.T) {
 		return ms
 	}
 	require.Equal(t, 7000, timeout())
-	b := NewBudget(1)
-	defer b.Close()
-	c.HTTP2(b)
-	require.Equal(t, 7000, timeout(), "behind a proxy, HTTP/2 clients may stop reading, too")
 	require.NoError(t, raw.Control(func(fd uintptr) {
 		on, err := syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_KEEPALIVE)
 		require.NoError(t, err)

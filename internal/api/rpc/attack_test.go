@@ -99,7 +99,7 @@ var attacks = []struct {
 	{"window too large", single(http2.FrameWindowUpdate, 0, word(maxWindow)),
 		"closed FLOW_CONTROL_ERROR"},
 	{"many settings", single(http2.FrameSettings, 0, strings.Repeat("abcdef", maxSettings+1)),
-		"closed ENHANCE_YOUR_CALM"},
+		"closed ENHANCE_YOUR_CALM" + string(errSettings)},
 	{"continuation flood", func(r *rawClient) {
 		r.write(frame(http2.FrameHeaders, 0, idleStream, "\x83") +
 			strings.Repeat(frame(http2.FrameContinuation, 0, idleStream, ""), maxHeaderFrames))

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -16,17 +15,11 @@ import (
 var errInflated = errors.New("too many compressed requests: try again, or do not compress them")
 
 // inflater decompresses the requests of one server, and limits how many bytes that gives each
-// second. The listener counts only the bytes that a client sends, which may be a thousand times
+// second. Flow control counts only the bytes that a client sends, which may be a thousand times
 // fewer.
 type inflater struct{ bytes *rate.Limiter }
 
 func newInflater() inflater { return inflater{rate.NewLimiter(inflateRate, inflateBurst)} }
-
-// LimitGzip gives a server of grpc-go the same limit for compressed requests.
-func LimitGzip() grpc.ServerOption {
-	//lint:ignore SA1019 its successor would change all servers and clients of the process
-	return grpc.RPCDecompressor(newInflater())
-}
 
 // Type implements grpc.Decompressor.
 func (inflater) Type() string { return "gzip" }

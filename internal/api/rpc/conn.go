@@ -2,19 +2,20 @@ package rpc
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"math"
 	"net"
+	"os"
 	"sync"
 	"time"
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
-
-	"github.com/cairn-kv/cairn/internal/api/listener"
 )
 
 // conn is the connection of a client.
@@ -22,7 +23,6 @@ type conn struct {
 	server *Server
 	socket net.Conn
 	guard  guarded // the socket, or nil
-	slack  int     // bytes that the guard may let a stream send beyond its window
 	secure bool    // the connection uses TLS
 
 	// mu guards the fields below, and the streams. The reader holds it unless it waits for the
@@ -44,6 +44,10 @@ type conn struct {
 	building   chan struct{}      // see maxBuilding; nil before the first page
 	probing    chan struct{}      // the same for probes
 	trailersOf uint32             // the stream whose trailers are arriving, or 0
+	dataOf     uint32             // the stream whose DATA frame is arriving, or 0
+	inflow
+	shedding
+	frameBudget
 	output
 	lifetime
 }
@@ -51,9 +55,15 @@ type conn struct {
 func newConn(s *Server, socket net.Conn) *conn {
 	c := &conn{server: s, socket: socket, streams: map[uint32]*stream{}, maxID: math.MaxUint32}
 	if c.guard, _ = socket.(guarded); c.guard != nil {
-		c.slack = listener.StreamWindow - firstWindow
+		c.client, c.sharesBuffer = c.guard.Client()
 	}
+	c.pools = s.cfg.Memory
+	c.frameBudget = frameBudget{framesLeft: firstFrames, refilled: time.Now()}
 	c.output.init()
+	_ = c.frames.WriteSettings(
+		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: s.cfg.MaxStreams},
+		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: s.cfg.MaxHeaderBytes})
+	_ = c.frames.WriteWindowUpdate(0, connWindow-firstWindow)
 	return c
 }
 
@@ -64,17 +74,23 @@ func (c *conn) serve(ctx context.Context) {
 	cfg := &c.server.cfg
 	_ = c.socket.SetReadDeadline(time.Now().Add(cfg.HandshakeTimeout)) // or the first read fails
 	client := &peer.Peer{Addr: c.socket.RemoteAddr(), LocalAddr: c.socket.LocalAddr()}
-	if cfg.Credentials != nil {
-		same, info, err := cfg.Credentials.ServerHandshake(c.socket)
-		if err != nil || same != c.socket { // TLS is the work of the listener
-			return
+	if s, ok := c.socket.(interface{ ConnectionState() tls.ConnectionState }); ok {
+		info := credentials.TLSInfo{State: s.ConnectionState()}
+		info.SecurityLevel = credentials.PrivacyAndIntegrity
+		if info.State.HandshakeComplete {
+			client.AuthInfo, c.secure = info, true
 		}
-		client.AuthInfo = info
-		_, c.secure = info.(credentials.TLSInfo)
+	}
+	if c.guard != nil {
+		c.guard.OnEvict(func(reason string) {
+			c.unlessEnded(func() { c.goAway(http2.ErrCodeNo, reason) })
+		})
 	}
 	c.mu.Lock()
 	c.request.init(peer.NewContext(ctx, client), cfg.MaxHeaderBytes)
-	told := c.explain(c.readFrames())
+	err := c.readFrames()
+	c.explain(err)
+	told := c.ended && !errors.Is(err, os.ErrDeadlineExceeded)
 	c.end()
 	c.mu.Unlock()
 	if told {
@@ -86,32 +102,34 @@ func (c *conn) serve(ctx context.Context) {
 
 func (c *conn) closeSocket() { _ = c.socket.Close() }
 
-// closeFor closes the connection. The listener tells the client and the log why.
-func (c *conn) closeFor(reason string) {
-	if c.guard != nil {
-		c.guard.CloseFor(reason)
-	} else {
-		c.closeSocket()
-	}
-}
-
 // Read implements io.Reader for the frames. All frames of the last read are handled when it is
 // called, so it starts their work.
 func (c *conn) Read(p []byte) (int, error) {
+	if c.ended {
+		return 0, net.ErrClosed
+	}
 	if c.widened {
 		c.widened = false
 		for _, s := range c.streams { // in any order
 			c.schedule(s)
 		}
 	}
+	c.admitWaiting()
+	c.shedNewest()
 	c.callWorker()
 	if len(c.buf) > maxOutput {
-		return 0, errCalm
+		return 0, errDeaf
 	}
 	c.mu.Unlock()
 	n, err := c.socket.Read(p)
 	c.mu.Lock()
+	if c.ended { // the client may repeat the calls that follow GOAWAY
+		return 0, cmp.Or(err, net.ErrClosed)
+	}
 	c.heard = time.Now()
+	if c.dataOf != 0 && c.streams[c.dataOf] != nil && c.streams[c.dataOf].hasMemory() {
+		c.progress.Add(0) // on a slow link, one frame takes seconds
+	}
 	return n, err
 }
 
@@ -124,11 +142,6 @@ const (
 )
 
 func (c *conn) readFrames() error {
-	cfg := &c.server.cfg
-	_ = c.frames.WriteSettings(
-		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: cfg.MaxStreams},
-		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: cfg.MaxHeaderBytes})
-	_ = c.frames.WriteWindowUpdate(0, connWindow-firstWindow)
 	in := bufio.NewReaderSize(c, readBuffer)
 	preface := make([]byte, len(http2.ClientPreface))
 	if _, err := io.ReadFull(in, preface); err != nil {
@@ -141,7 +154,17 @@ func (c *conn) readFrames() error {
 	frames.SetMaxReadFrameSize(maxFrameBytes)
 	frames.SetReuseFrames()
 	for {
-		f, err := frames.ReadFrame()
+		h, err := frames.ReadFrameHeader()
+		if err != nil {
+			return err
+		}
+		if h.Type == http2.FrameData {
+			c.dataOf = h.StreamID
+		} else if err := c.chargeFrame(h); err != nil {
+			return err
+		}
+		f, err := frames.ReadFrameForHeader(h)
+		c.dataOf = 0
 		if err == nil {
 			err = c.handle(f)
 		}
@@ -151,25 +174,24 @@ func (c *conn) readFrames() error {
 	}
 }
 
-// explain sends GOAWAY if the error is the client's, and reports whether it has. A malformed frame
-// always ends the whole connection, as RFC 9113 allows.
-func (c *conn) explain(err error) bool {
-	var debug []byte
+// explain sends GOAWAY if the error is the client's. A malformed frame always ends the whole
+// connection, as RFC 9113 allows.
+func (c *conn) explain(err error) {
 	var ofConn http2.ConnectionError
 	var ofStream http2.StreamError
 	switch {
-	case err == errTooManyPings:
-		ofConn, debug = errCalm, []byte(err.Error())
+	case c.ended:
+	case errors.As(err, new(abuse)):
+		c.goAway(http2.ErrCodeEnhanceYourCalm, err.Error())
 	case errors.Is(err, http2.ErrFrameTooLarge):
-		ofConn = http2.ConnectionError(http2.ErrCodeFrameSize)
+		c.goAway(http2.ErrCodeFrameSize, "")
 	case errors.As(err, &ofStream):
-		ofConn = http2.ConnectionError(ofStream.Code)
-	case !errors.As(err, &ofConn):
-		return false
+		c.goAway(ofStream.Code, "")
+	case errors.As(err, &ofConn):
+		c.goAway(http2.ErrCode(ofConn), "")
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		c.warn(&c.server.closings, "closing a connection", "the client has sent no settings")
 	}
-	_ = c.frames.WriteGoAway(min(c.lastID, c.maxID), http2.ErrCode(ofConn), debug)
-	c.callWorker()
-	return true
 }
 
 func (c *conn) handle(frame http2.Frame) error {
@@ -200,7 +222,7 @@ func (c *conn) handle(frame http2.Frame) error {
 	case *http2.ContinuationFrame:
 		return c.headers(f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.DataFrame:
-		c.data(f)
+		return c.chargeData(f, c.data(f))
 	case *http2.RSTStreamFrame:
 		// RFC 9113 forbids this frame for a stream that has not begun. But after GOAWAY, grpc-go's
 		// client drops the headers of a new call, and may still send its reset.
@@ -240,7 +262,8 @@ func (c *conn) headers(part []byte, last bool) error {
 		r.reset = http2.ErrCodeRefusedStream
 	}
 	if r.reset != http2.ErrCodeNo {
-		return c.frames.WriteRSTStream(c.lastID, r.reset)
+		c.writeReset(c.lastID, r.reset)
+		return nil
 	}
 	s := newStream(c, c.lastID)
 	c.streams[s.id] = s
@@ -250,12 +273,13 @@ func (c *conn) headers(part []byte, last bool) error {
 	if refusal := r.open(s, c.heard); refusal != nil {
 		s.finish(refusal)
 	} else {
+		s.recount()
 		c.waiting.push(s)
 	}
 	return nil
 }
 
-func (c *conn) data(f *http2.DataFrame) {
+func (c *conn) data(f *http2.DataFrame) (endsMessage bool) {
 	if c.received += int(f.Length); c.received >= connWindow/4 {
 		_ = c.frames.WriteWindowUpdate(0, uint32(c.received))
 		c.received = 0
@@ -264,15 +288,18 @@ func (c *conn) data(f *http2.DataFrame) {
 	case s == nil: // the frame was on its way when the server closed the stream
 	case s.clientDone:
 		c.resetStream(s, http2.ErrCodeStreamClosed)
-	case int(f.Length) > s.inWindow+c.slack:
+	case int(f.Length) > s.inWindow:
 		c.resetStream(s, http2.ErrCodeFlowControl)
 	default:
 		s.inWindow -= len(f.Data())
 		if padding := f.Length - uint32(len(f.Data())); padding > 0 && !f.StreamEnded() {
 			_ = c.frames.WriteWindowUpdate(s.id, padding)
 		}
+		before := s.wholeBytes
 		s.deliver(f.Data(), f.StreamEnded())
+		return s.wholeBytes > before
 	}
+	return false
 }
 
 func (c *conn) windowUpdate(f *http2.WindowUpdateFrame) error {
@@ -294,7 +321,7 @@ func (c *conn) settings(f *http2.SettingsFrame) error {
 		return nil
 	}
 	if f.NumSettings() > maxSettings {
-		return errCalm
+		return errSettings
 	}
 	for i := range f.NumSettings() {
 		s := f.Setting(i)
@@ -320,10 +347,17 @@ func (c *conn) settings(f *http2.SettingsFrame) error {
 	return c.frames.WriteSettingsAck()
 }
 
+func (c *conn) writeReset(id uint32, code http2.ErrCode) {
+	if code != http2.ErrCodeRefusedStream {
+		c.framesLeft-- // a client can make the server reset streams for it
+	}
+	_ = c.frames.WriteRSTStream(id, code)
+}
+
 // resetStream closes a stream, and tells the client.
 func (c *conn) resetStream(s *stream, code http2.ErrCode) {
 	if !s.closed {
-		_ = c.frames.WriteRSTStream(s.id, code)
+		c.writeReset(s.id, code)
 		c.closeStream(s)
 	}
 }
@@ -335,7 +369,9 @@ func (c *conn) closeStream(s *stream) {
 	s.leaveList()
 	s.queue.Free()
 	s.closeSource()
-	s.queue, s.in = nil, nil
+	s.queue = nil
+	s.dropInput()
+	s.grants.releaseIf(s.returned)
 	if s.timer != nil {
 		s.timer.Stop()
 	}

@@ -12,11 +12,11 @@ import (
 // callContext is the context of a call. Most handlers never wait for their context. So it gets a
 // channel and a timer only when somebody calls Done.
 type callContext struct {
-	stream   *stream
-	values   *sharedValues
-	deadline time.Time // zero without one
-	canceled atomic.Bool
-	full     atomic.Pointer[fullContext] // nil until it is needed
+	transport grpc.ServerTransportStream
+	values    *sharedValues
+	deadline  time.Time // zero without one
+	canceled  atomic.Bool
+	full      atomic.Pointer[fullContext] // nil until it is needed
 }
 
 // sharedValues is a context with the peer and the metadata of calls. It never ends.
@@ -71,7 +71,7 @@ func (p *keyProbe) Value(key any) any {
 
 func (c *callContext) Value(key any) any {
 	if key == streamKey {
-		return (*transportStream)(c.stream)
+		return c.transport
 	}
 	if f := c.full.Load(); f != nil {
 		return f.Value(key) // package context finds the parent of a new context in this way

@@ -15,11 +15,14 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
 // All tests run in virtual time, with connections in memory. Package synctest fails a test that
@@ -112,15 +115,30 @@ func with(t *testing.T, kind string, test func(*fixture)) {
 			if kind == lean { // grpc-go frees nothing when a connection ends
 				require.Zero(t, f.codec.held.Load(), "buffers that were not freed")
 				require.Zero(t, f.running.Load(), "calls that have not ended")
+				for _, p := range f.pools().All() {
+					require.Zero(t, p.Stats().Bytes, p.Name)
+					require.Zero(t, p.Stats().Waiters, p.Name)
+				}
 			}
 		})
 		test(f)
 	})
 }
 
+// standardServer gives a server of grpc-go the same codec and limits.
 func standardServer(c Config) *grpc.Server {
-	return grpc.NewServer(append(c.StandardOptions(), grpc.StaticStreamWindowSize(firstWindow))...)
+	return grpc.NewServer(grpc.ForceServerCodecV2(c.Codec), grpc.MaxRecvMsgSize(c.MaxMessageBytes),
+		grpc.MaxHeaderListSize(c.MaxHeaderBytes), grpc.MaxConcurrentStreams(c.MaxStreams),
+		grpc.ConnectionTimeout(c.HandshakeTimeout),
+		grpc.KeepaliveEnforcementPolicy(
+			keepalive.EnforcementPolicy{MinTime: c.MinPingInterval, PermitWithoutStream: true}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: c.PingAfter, Timeout: c.PingTimeout}),
+		grpc.StaticStreamWindowSize(firstWindow), grpc.StaticConnWindowSize(connWindow),
+		//lint:ignore SA1019 its successor would change all servers and clients of the process
+		grpc.RPCDecompressor(newInflater()))
 }
+
+func (f *fixture) pools() *memory.Pools { return f.server.(*Server).Memory() }
 
 // pause lets virtual time pass, and waits until nothing happens any more.
 func pause(d time.Duration) {

@@ -11,18 +11,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/http2"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
-// The tests of this file run both servers behind the flow control of package listener.
+// The tests of this file run the server with little memory.
 
 // guardedListener accepts connections as package listener does.
 type guardedListener struct {
 	net.Listener
-	budget  *listener.Budget
 	perByte time.Duration // from the client to the server
 }
 
@@ -31,9 +30,7 @@ func (l guardedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := listener.NewConn(slowSocket{socket, l.perByte}, 0)
-	c.HTTP2(l.budget)
-	return c, err
+	return listener.NewConn(slowSocket{socket, l.perByte}, 0)
 }
 
 type slowSocket struct {
@@ -54,23 +51,16 @@ func (s slowSocket) Read(p []byte) (int, error) {
 const largeMessage = 250_000
 
 func withGuard(t *testing.T, perByte time.Duration, test func(*fixture)) {
-	guarded := func(f *fixture) {
-		budget := listener.NewBudget(1 << 20)
-		f.Cleanup(budget.Close)
+	with(t, lean, func(f *fixture) {
 		f.server.Stop()
-		cfg := Config{Codec: &f.codec, MaxMessageBytes: largeMessage,
-			MaxHeaderBytes: testHeaderBytes, HandshakeTimeout: time.Minute}
-		if f.server = NewServer(cfg); f.kind == standard {
-			f.server = grpc.NewServer(cfg.StandardOptions()...)
-		}
+		f.server = NewServer(Config{Codec: &f.codec, MaxMessageBytes: largeMessage,
+			MaxHeaderBytes: testHeaderBytes, HandshakeTimeout: time.Minute,
+			Memory: memory.Limit(16 << 20).NewPools(0)})
 		f.server.RegisterService(f.service(), nil)
 		f.listener = bufconn.Listen(32 << 10)
-		go func() { _ = f.server.Serve(guardedListener{f.listener, budget, perByte}) }()
+		go func() { _ = f.server.Serve(guardedListener{f.listener, perByte}) }()
 		test(f)
-	}
-	for _, kind := range []string{lean, standard} {
-		t.Run(kind, func(t *testing.T) { with(t, kind, guarded) })
-	}
+	})
 }
 
 // burst makes n calls at once.
@@ -162,8 +152,8 @@ func TestHalfAFrameGivesWay(t *testing.T) {
 		}
 		f.client().burst(f, 1, largeMessage)
 		pause(2 * leaveWithin)
-		require.Contains(f, stalled[0].seen().goAway, "in the middle of a frame")
-		require.True(f, stalled[0].seen().closed)
+		require.Equal(f, "REFUSED_STREAM", stalled[0].newest().outcome)
+		require.EqualValues(f, len(stalled), f.pools().Requests.Stats().Aborts)
 	})
 }
 
@@ -172,9 +162,9 @@ func TestEachEndHasAReason(t *testing.T) {
 		"too many frames": func(r *rawClient) {
 			r.write(strings.Repeat(frame(0x0b, 0, 0, ""), 11_000))
 		},
-		"too many settings":    single(http2.FrameSettings, 0, strings.Repeat("abcdef", 33)),
-		"FRAME_SIZE|malformed": single(http2.FramePing, 0, "a"),
-		"a ping":               func(*rawClient) { pause(2*time.Hour + time.Minute) },
+		"too many settings": single(http2.FrameSettings, 0, strings.Repeat("abcdef", 33)),
+		"FRAME_SIZE":        single(http2.FramePing, 0, "a"),
+		"a ping":            func(*rawClient) { pause(2*time.Hour + time.Minute) },
 	} {
 		withGuard(t, 0, func(f *fixture) {
 			r := f.raw()

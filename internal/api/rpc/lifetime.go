@@ -1,12 +1,14 @@
 package rpc
 
 import (
-	"errors"
 	"math"
+	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/cairn-kv/cairn/internal/base/logging"
 )
 
 // lifetime is what a connection knows about pings and about its end.
@@ -24,25 +26,50 @@ type lifetime struct {
 	draining   bool           // the client has to leave this connection
 	leaving    bool           // all answers are written, and the client may close
 	closing    sync.WaitGroup // goroutines of interrupt
-	ended      bool           // the reader has ended
+	ended      bool           // no more frames are handled
+	hangsUp    bool           // see hangUp
 }
-
-// Clients look for this text.
-var errTooManyPings = errors.New("too_many_pings")
 
 // drainPing marks the ping that follows the first GOAWAY.
 var drainPing = [8]byte{'d', 'r', 'a', 'i', 'n'}
 
-// after calls f with c.mu held, unless the connection has ended by then.
+// unlessEnded calls f with c.mu held, and sends its output.
+func (c *conn) unlessEnded(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.ended {
+		f()
+		c.callWorker()
+	}
+}
+
 func (c *conn) after(d time.Duration, f func()) *time.Timer {
-	return time.AfterFunc(d, func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if !c.ended {
-			f()
-			c.callWorker()
-		}
-	})
+	return time.AfterFunc(d, func() { c.unlessEnded(f) })
+}
+
+func (c *conn) warn(log *logging.Repeated, what, reason string) {
+	log.Warn(what, "remote-addr", c.socket.RemoteAddr().String(), "reason", reason)
+}
+
+// goAway ends all calls, and tells the client and the log why. The reader closes the connection
+// when the client has done so, or has had the time for it.
+func (c *conn) goAway(code http2.ErrCode, reason string) {
+	_ = c.frames.WriteGoAway(min(c.lastID, c.maxID), code, []byte(reason))
+	if code != http2.ErrCodeNo {
+		reason = strings.TrimSpace(code.String() + " " + reason)
+	}
+	if !c.draining || code != http2.ErrCodeNo {
+		c.warn(&c.server.closings, "closing a connection", reason)
+	}
+	c.callWorker()
+	c.end()
+	_ = c.socket.SetDeadline(time.Now().Add(leaveWithin)) // or it is closed already
+}
+
+// hangUp is goAway, but it closes the connection as soon as the output is written.
+func (c *conn) hangUp(reason string) {
+	c.hangsUp = true
+	c.goAway(http2.ErrCodeNo, reason)
 }
 
 // interrupt makes the reader end the connection.
@@ -66,7 +93,7 @@ func (c *conn) ping(f *http2.PingFrame) error {
 	}
 	c.acknowledge()
 	c.ackDue, c.ackData = true, f.Data
-	// With TLS, etcd accepts pings at any rate. The listener ends floods.
+	// With TLS, etcd accepts pings at any rate. The frame budget ends floods.
 	early := !c.secure && c.heard.Sub(c.lastPing) < c.server.cfg.MinPingInterval
 	c.lastPing = c.heard
 	if c.answered {
@@ -102,7 +129,7 @@ func (c *conn) checkSilence() {
 	cfg := &c.server.cfg
 	switch left := cfg.PingAfter - time.Since(c.heard); {
 	case c.heard.Before(c.pinged):
-		c.closing.Go(func() { c.closeFor("no answer to a ping (--grpc-keepalive-timeout)") })
+		c.hangUp("no answer to a ping (--grpc-keepalive-timeout)")
 	case left > 0:
 		c.silence.Reset(left)
 	default:
@@ -119,6 +146,9 @@ func (c *conn) drain() {
 	if c.greeted && !c.draining && !c.ended {
 		c.announceStop()
 		c.callWorker()
+	}
+	if !c.greeted {
+		_ = c.socket.SetReadDeadline(time.Now().Add(greetWithin)) // or it is closed already
 	}
 	c.draining = true
 }
@@ -163,13 +193,14 @@ func (c *conn) leaveIfDrained() {
 	}
 }
 
-// end ends all calls and timers. The reader calls it last.
+// end ends all calls and timers.
 func (c *conn) end() {
 	c.ended = true
 	for _, s := range c.streams { // in any order
 		c.closeStream(s)
 	}
-	for _, t := range []*time.Timer{c.silence, c.stopping, c.ackTimer} {
+	c.reportUnreserved()
+	for _, t := range []*time.Timer{c.silence, c.stopping, c.ackTimer, c.reviewTimer} {
 		if t != nil {
 			t.Stop()
 		}

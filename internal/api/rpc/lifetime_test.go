@@ -92,3 +92,14 @@ func TestGracefulStopBetweenHeaderFrames(t *testing.T) {
 		require.True(f, r.seen().closed)
 	})
 }
+
+func TestASilentClientDoesNotDelayAStop(t *testing.T) {
+	with(t, lean, func(f *fixture) {
+		_, err := f.listener.Dial()
+		require.NoError(f, err)
+		pause(0)
+		began := time.Now()
+		f.server.GracefulStop()
+		require.Equal(f, greetWithin, time.Since(began))
+	})
+}

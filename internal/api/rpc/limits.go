@@ -2,10 +2,11 @@ package rpc
 
 import (
 	"cmp"
+	"log/slog"
 	"math"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
 // Sizes that HTTP/2 and gRPC define, in bytes.
@@ -22,8 +23,22 @@ const (
 const (
 	// readBuffer is the size of one read.
 	readBuffer = 16 << 10
-	// connWindow is how many bytes may be on their way to the server.
-	connWindow = listener.ConnectionWindow
+	// connWindow is how many bytes may be on their way to the server. So much can arrive before a
+	// client knows that its windows are narrow.
+	connWindow = 1 << 20
+	// narrowWindow replaces firstWindow while more than burstMessages wait, and memory gets short.
+	narrowWindow  = 1 << 10
+	burstMessages = 4
+	// calmAfter is the time after a burst until a client has its usual settings again.
+	calmAfter = 2 * time.Second
+	// sharesBufferAfter is the time without progress after which a client counts as a proxy.
+	sharesBufferAfter = 1500 * time.Millisecond
+	// smallLaneBytes is the memory for small messages that arrive in parts.
+	smallLaneBytes = 512 << 10
+	// newStreamBytes estimates the memory of a stream that the server has not answered.
+	newStreamBytes = 8 << 10
+	// A connection with at most freeUnreserved bytes takes no part of Pools.Unreserved.
+	freeUnreserved = 128 << 10
 	// maxBuilding is the number of GET requests that may build and send a response at once.
 	maxBuilding = 32
 	// ownPages is the number of HTTP requests that a connection may have in spite of maxPages.
@@ -57,6 +72,8 @@ const (
 	ackWithin = 50 * time.Millisecond
 	// drainWithin is how long a stopping server waits for calls that are on their way.
 	drainWithin = 5 * time.Second
+	// greetWithin is how long it waits for the first settings of a client.
+	greetWithin = 100 * time.Millisecond
 	// leaveWithin is how long a client has to read the last frames and to close the connection.
 	leaveWithin = time.Second
 )
@@ -80,5 +97,9 @@ func (c Config) withDefaults() Config {
 	c.MinPingInterval = cmp.Or(c.MinPingInterval, 5*time.Minute)
 	c.PingAfter = max(cmp.Or(c.PingAfter, 2*time.Hour), time.Second)
 	c.PingTimeout = cmp.Or(c.PingTimeout, 20*time.Second)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	if c.Memory == nil {
+		c.Memory = memory.Limit(0).NewPools(int64(c.MaxMessageBytes))
+	}
 	return c
 }

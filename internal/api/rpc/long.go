@@ -3,9 +3,12 @@ package rpc
 import (
 	"context"
 	"net"
+	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
+
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
 // Source is a long message that is encoded while the client reads it. The server calls Next and
@@ -33,19 +36,55 @@ func (s *stream) closeSource() {
 	}
 }
 
-// Call is a call of this server.
+// Call is a call on a connection.
 type Call stream
 
-// CallOf returns the call that a context belongs to, or nil for a call of another server.
+// CallOf returns the call that a context belongs to, or nil for a call of Local.
 func CallOf(ctx context.Context) *Call {
 	t, _ := grpc.ServerTransportStreamFromContext(ctx).(*transportStream)
 	return (*Call)(t)
 }
 
-// Abort ends the call with an error, also after its handler has returned. It frees the messages
-// that wait, and does not wait for the client. The status may follow a part of a message.
-func (c *Call) Abort(err error) {
-	s := (*stream)(c)
+// Owner is a call that holds memory, on a connection or of Local.
+type Owner interface {
+	// Own releases g at the latest when the call has ended and its handler has returned.
+	Own(g *memory.Grant)
+	// Abort ends the call with an error, also after its handler has returned. It frees the messages
+	// that wait, and does not wait for the client. The status may follow a part of a message.
+	Abort(err error)
+}
+
+// OwnerOf returns the call that a context belongs to, or nil.
+func OwnerOf(ctx context.Context) Owner {
+	o, _ := grpc.ServerTransportStreamFromContext(ctx).(Owner)
+	return o
+}
+
+// grants has the memory of an Owner.
+type grants []*memory.Grant
+
+func (l *grants) add(g *memory.Grant) {
+	*l = append(slices.DeleteFunc(*l, func(old *memory.Grant) bool { return old.Held() == 0 }), g)
+}
+
+func (l *grants) releaseIf(ended bool) {
+	if ended {
+		for _, g := range *l {
+			g.Release()
+		}
+		*l = nil
+	}
+}
+
+func (t *transportStream) Own(g *memory.Grant) {
+	t.conn.mu.Lock()
+	defer t.conn.mu.Unlock()
+	t.grants.add(g)
+	t.grants.releaseIf(t.closed && t.returned)
+}
+
+func (t *transportStream) Abort(err error) {
+	s := (*stream)(t)
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
 	if !s.closed {

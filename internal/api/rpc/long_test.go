@@ -42,13 +42,13 @@ func (sourceCodec) Open(v any) Source {
 }
 
 // addSending adds the method Send, which sends the messages. The channel gets its call.
-func addSending(s *Server, messages ...any) <-chan *Call {
-	calls := make(chan *Call, 1)
+func addSending(s *Server, messages ...any) <-chan Owner {
+	calls := make(chan Owner, 1)
 	s.cfg.Codec = sourceCodec{s.cfg.Codec.(*textCodec)}
 	s.RegisterService(&grpc.ServiceDesc{ServiceName: "t", Streams: []grpc.StreamDesc{{
 		StreamName: "Send", ServerStreams: true,
 		Handler: func(_ any, st grpc.ServerStream) error {
-			calls <- CallOf(st.Context())
+			calls <- OwnerOf(st.Context())
 			for _, m := range messages {
 				_ = st.SendMsg(m) // the client sees the error
 			}

@@ -67,6 +67,7 @@ func (s *stream) beginData(n int) {
 	c.window -= int64(n)
 	s.credit -= int64(n)
 	c.answered = true
+	c.earnFrames(framesPerResponse + n/bytesPerFrame)
 	c.beginFrame(http2.FrameData, 0, s.id, n)
 }
 
@@ -120,7 +121,8 @@ func (s *stream) finish(result *status.Status) {
 	if s.closed || s.result != nil {
 		return
 	}
-	s.result, s.in = result, nil
+	s.result = result
+	s.dropInput()
 	s.call.cancel()
 	s.changed.Broadcast()
 	if s.queued == 0 {
@@ -196,14 +198,14 @@ func (c *conn) flush() {
 			break
 		}
 		c.acknowledge()
-		b, pooled := c.buf, c.pooled
+		b, pooled, last := c.buf, c.pooled, c.hangsUp
 		c.buf, c.pooled = nil, nil
 		c.mu.Unlock()
 		_, err := c.socket.Write(b)
 		if *pooled = b; cap(b) <= 2*writeBatch {
 			buffers.Put(pooled)
 		}
-		if err != nil {
+		if err != nil || last {
 			c.closeSocket()
 			c.mu.Lock()
 			return // writing stays set, and the reader ends the connection

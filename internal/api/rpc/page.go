@@ -18,9 +18,11 @@ import (
 // guarded is a connection of package listener.
 type guarded interface {
 	// Page returns the handler for a stream that is no call of gRPC, or nil.
-	Page(stream uint32) http.Handler
-	// CloseFor closes the connection, and tells the client and the log why.
-	CloseFor(reason string)
+	Page() http.Handler
+	// Client returns the name of the client, and whether it is known to be a proxy.
+	Client() (name string, proxy bool)
+	// OnEvict registers the function that ends the connection when another one needs its place.
+	OnEvict(end func(reason string))
 }
 
 // page is an HTTP request that is no call of gRPC. Proxies send both kinds on one connection. It is
@@ -54,7 +56,7 @@ func (r *requestHeaders) isCall() bool {
 
 // openPage makes a page of a new stream. It reports false if the connection serves no pages.
 func (c *conn) openPage(s *stream) bool {
-	handler := c.guard.Page(s.id)
+	handler := c.guard.Page()
 	if handler == nil {
 		return false
 	}
@@ -76,6 +78,8 @@ func (c *conn) openPage(s *stream) bool {
 		if !s.clientDone {
 			r.Body = s.page
 		}
+		s.mayHaveActed = true
+		s.recount()
 		c.pages++ // until the handler has returned, also after a reset
 		c.server.pages.Add(1)
 		c.server.workers.running.Go(s.page.run)
@@ -238,6 +242,7 @@ func (p *page) Read(b []byte) (int, error) {
 	if s.in = s.in[n:]; len(s.in) == 0 {
 		s.in = nil
 	}
+	s.recount()
 	return n, nil
 }
 

@@ -104,4 +104,5 @@ func (p *page) writeFields() {
 	}
 	c.writeFields(p.stream.id, 0)
 	p.stream.headerSent, p.fields = true, nil
+	p.stream.noteResponse()
 }

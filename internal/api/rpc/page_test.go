@@ -33,8 +33,9 @@ type pageConn struct {
 	handler http.Handler
 }
 
-func (c pageConn) Page(uint32) http.Handler { return c.handler }
-func (c pageConn) CloseFor(string)          { _ = c.Close() }
+func (c pageConn) Page() http.Handler   { return c.handler }
+func (pageConn) Client() (string, bool) { return "", false }
+func (pageConn) OnEvict(func(string))   {}
 
 // pages lets new connections have pages, and returns Go's client for them.
 func (f *fixture) pages(h http.HandlerFunc) *http.Client {

@@ -20,6 +20,7 @@ func (s *stream) writeHeader() {
 		s.encodeHeader()
 		s.conn.writeFields(s.id, 0)
 	}
+	s.noteResponse()
 }
 
 func (s *stream) encodeHeader() {
@@ -118,6 +119,7 @@ func (o *output) encodeMetadata(md metadata.MD) {
 // writeFields appends the encoded fields to the output.
 func (c *conn) writeFields(id uint32, flags http2.Flags) {
 	c.answered = true
+	c.earnFrames(framesPerResponse)
 	for kind := http2.FrameHeaders; c.fields.Len() > 0; kind, flags = http2.FrameContinuation, 0 {
 		part := c.fields.Next(maxFrameBytes)
 		if c.fields.Len() == 0 {

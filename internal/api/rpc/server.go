@@ -5,8 +5,9 @@
 // then calls a worker. The worker runs the new calls and writes their answers together. Only a call
 // that waits keeps a goroutine for itself (workers.go), unless its handler returns a Later.
 //
-// The connections come from package listener, which has done the TLS handshake. It also limits
-// floods of frames, slow requests and their memory, for this server and for grpc-go's alike.
+// The connections come from package listener, which has done the TLS handshake. The server limits
+// floods of frames (flood.go), and the memory and the pace of requests (inflow.go, shed.go).
+// Local makes calls without a connection.
 // Streams that are not gRPC go to the HTTP handler of the listener (page.go).
 //
 // The server accepts compressed requests, but compresses no answers.
@@ -15,6 +16,7 @@ package rpc
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"strings"
 	"sync"
@@ -23,18 +25,21 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/status"
+
+	"github.com/cairn-kv/cairn/internal/base/logging"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
 // Config has the parts and the limits of a server.
 type Config struct {
-	Codec       encoding.CodecV2                 // of all messages
-	Credentials credentials.TransportCredentials // tell who the client is; may be nil
-	Unary       grpc.UnaryServerInterceptor      // may be nil
-	Stream      grpc.StreamServerInterceptor     // may be nil
-	Unknown     grpc.StreamHandler               // serves all other methods; may be nil
+	Codec   encoding.CodecV2             // of all messages
+	Unary   grpc.UnaryServerInterceptor  // may be nil
+	Stream  grpc.StreamServerInterceptor // may be nil
+	Unknown grpc.StreamHandler           // serves all other methods; may be nil
+	Memory  *memory.Pools                // nil stands for the largest sizes
+	Logger  *slog.Logger                 // for ended connections; may be nil
 
 	MaxMessageBytes int    // of a request
 	MaxHeaderBytes  uint32 // of the decoded headers of a call
@@ -56,6 +61,10 @@ type Server struct {
 	inflater inflater
 	pages    atomic.Int64 // see maxPages
 
+	reportingConns atomic.Int64 // those that have a part of Pools.Unreserved
+	closings       logging.Repeated
+	refusals       logging.Repeated
+
 	mu        sync.Mutex // guards the fields below
 	stopped   bool
 	listeners map[net.Listener]struct{}
@@ -72,8 +81,11 @@ type method struct {
 
 // NewServer returns a server without services.
 func NewServer(cfg Config) *Server {
+	cfg = cfg.withDefaults()
 	return &Server{
-		cfg:       cfg.withDefaults(),
+		cfg:       cfg,
+		closings:  logging.Repeated{Log: cfg.Logger},
+		refusals:  logging.Repeated{Log: cfg.Logger},
 		inflater:  newInflater(),
 		methods:   map[string]*method{},
 		services:  map[string]grpc.ServiceInfo{},
@@ -81,6 +93,9 @@ func NewServer(cfg Config) *Server {
 		conns:     map[*conn]struct{}{},
 	}
 }
+
+// Memory returns the pools of the server.
+func (s *Server) Memory() *memory.Pools { return s.cfg.Memory }
 
 // RegisterService implements grpc.ServiceRegistrar.
 func (s *Server) RegisterService(d *grpc.ServiceDesc, service any) {
@@ -178,20 +193,20 @@ func (s *Server) GracefulStop() {
 
 // Stop closes all connections, which ends the contexts of their calls. It does not wait for the
 // handlers.
-func (s *Server) Stop() { s.stop(func(c *conn) { c.closeFor("the server stops") }) }
+func (s *Server) Stop() {
+	s.stop(func(c *conn) { c.unlessEnded(func() { c.hangUp("the server stops") }) })
+}
 
 func (s *Server) stop(end func(*conn)) {
-	var ending sync.WaitGroup
 	s.mu.Lock()
 	s.stopped = true
 	for l := range s.listeners {
 		_ = l.Close()
 	}
 	for c := range s.conns {
-		ending.Go(func() { end(c) }) // closing TLS may wait for the client
+		end(c)
 	}
 	s.mu.Unlock()
-	ending.Wait()
 	s.readers.Wait()
 	s.workers.stop()
 }

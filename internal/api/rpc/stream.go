@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
@@ -30,16 +31,24 @@ type stream struct {
 	changed   sync.Cond   // wakes RecvMsg and SendMsg
 	timer     *time.Timer // ends their wait at the deadline; nil until one of them waits
 	closed    bool
+	returned  bool      // the handler has returned
+	grants    grants    // see Owner
 	links               // in conn.waiting, and later in output.turns
 	nextReady *stream   // in conn.resumable
 	receiver  *receiver // nil unless the handler has called EachRequest
 
 	in         []byte // has come, and RecvMsg has not taken it
-	inWindow   int    // bytes that the client may still send
+	inWindow   int    // bytes that the client may still send, with conn.withheldWindow
 	ahead      int    // size of the window beyond the next message; it grows as messages are taken
 	wanted     int    // length of in for which RecvMsg waits
 	clientDone bool   // the client sends no more
 	gotRequest bool
+
+	wholeBytes      int      // the complete messages at the start of in
+	arrival         *arrival // of the message behind them, or nil
+	unansweredBytes int      // of the largest message since the last response
+	unreservedBytes int64    // see recount
+	mayHaveActed    bool     // the handler has had a message, or has sent one
 
 	httpStatus string
 	header     metadata.MD
@@ -55,7 +64,7 @@ type stream struct {
 
 func newStream(c *conn, id uint32) *stream {
 	s := &stream{conn: c, id: id, inWindow: firstWindow, ahead: firstWindow, httpStatus: "200"}
-	s.changed.L, s.call.stream = &c.mu, s
+	s.changed.L, s.call.transport = &c.mu, (*transportStream)(s)
 	return s
 }
 
@@ -74,22 +83,25 @@ type Later interface {
 func (s *stream) run() {
 	c, m := s.conn, s.method
 	c.mu.Unlock()
-	cfg := &c.server.cfg
-	switch {
-	case m.unary != nil:
-		response, err := m.unary(m.service, &s.call, s.RecvMsg, cfg.Unary)
-		if s.later, _ = response.(Later); s.later == nil {
-			s.respond(response, err)
-			return
-		}
-		c.server.workers.running.Add(1) // until resume
-		s.later.Notify(s.ready)
-		c.mu.Lock()
-	case cfg.Stream != nil:
-		s.respond(nil, cfg.Stream(m.service, s, &m.info, m.stream))
-	default:
-		s.respond(nil, m.stream(m.service, s))
+	if m.unary == nil {
+		s.respond(nil, c.server.runStream(m, s))
+		return
 	}
+	response, err := m.unary(m.service, &s.call, s.RecvMsg, c.server.cfg.Unary)
+	if s.later, _ = response.(Later); s.later == nil {
+		s.respond(response, err)
+		return
+	}
+	c.server.workers.running.Add(1) // until resume
+	s.later.Notify(s.ready)
+	c.mu.Lock()
+}
+
+func (s *Server) runStream(m *method, st grpc.ServerStream) error {
+	if s.cfg.Stream == nil {
+		return m.stream(m.service, st)
+	}
+	return s.cfg.Stream(m.service, st, &m.info, m.stream)
 }
 
 // ready lets a worker resume the call.
@@ -117,7 +129,7 @@ func (s *stream) respond(response any, err error) {
 	var answer encoded
 	unary := s.method.unary != nil
 	if unary && err == nil {
-		answer, err = s.encode(response)
+		answer, err = s.conn.server.encode(response)
 	}
 	result := statusOf(err)
 	s.conn.mu.Lock()
@@ -125,6 +137,8 @@ func (s *stream) respond(response any, err error) {
 		_ = s.send(answer) // after an error the client has gone
 	}
 	s.finish(result)
+	s.returned = true
+	s.grants.releaseIf(s.closed)
 	s.conn.busy--
 }
 
@@ -179,6 +193,7 @@ func (s *stream) deliver(b []byte, last bool) {
 	}
 	if s.page != nil {
 		s.page.deliver(b, last)
+		s.recount()
 		return
 	}
 	if have := len(s.in) + len(b); have > cap(s.in) {
@@ -191,6 +206,14 @@ func (s *stream) deliver(b []byte, last bool) {
 		}
 	}
 	s.in = append(s.in, b...)
+	if s.hasMemory() && len(b) > 0 {
+		s.conn.progress.Add(len(b))
+	}
+	s.findMessages()
+	if last {
+		s.endArrival()
+	}
+	s.recount()
 	if s.receiver != nil && s.receiver.idle {
 		s.awaitRequest()
 	} else if last || len(s.in) >= s.wanted {
@@ -214,8 +237,9 @@ func roomFor(first []byte, have int) int {
 
 // openWindow lets the client send until n bytes have come, and the next message.
 func (s *stream) openWindow(n int) {
-	if allowed := len(s.in) + s.inWindow; allowed < max(n, s.ahead/2) && !s.clientDone {
-		more := min(n+s.ahead, maxWindow) - allowed
+	allowed := len(s.in) + s.inWindow - s.conn.withheldWindow
+	if allowed < max(n, s.ahead/2) && s.receiving() && s.mayReceive() {
+		more := min(n+s.ahead, maxWindow-firstWindow) - allowed
 		s.inWindow += more
 		_ = s.conn.frames.WriteWindowUpdate(s.id, uint32(more))
 		s.conn.callWorker()
@@ -245,10 +269,9 @@ func (s *stream) nextMessage() ([]byte, error) {
 	if err := s.await(messageHead); err != nil {
 		return nil, err
 	}
-	size, limit := int64(binary.BigEndian.Uint32(s.in[1:])), s.conn.server.cfg.MaxMessageBytes
-	if size > int64(limit) {
-		return nil, status.Errorf(codes.ResourceExhausted,
-			"grpc: received message larger than max (%d vs. %d)", size, limit)
+	size := int64(binary.BigEndian.Uint32(s.in[1:]))
+	if err := s.conn.server.checkSize(size); err != nil {
+		return nil, err
 	}
 	end := messageHead + int(size)
 	if err := s.await(end); err != nil {
@@ -259,7 +282,8 @@ func (s *stream) nextMessage() ([]byte, error) {
 			"grpc: compressed flag set with identity or empty encoding")
 	}
 	b, rest := s.in[:end:end], s.in[end:]
-	s.in = rest
+	s.in, s.wanted = rest, 0
+	s.wholeBytes -= end
 	if s.method.info.IsClientStream {
 		s.ahead = min(s.ahead+end, maxAhead)
 	}
@@ -301,12 +325,11 @@ func (s *stream) RecvMsg(m any) error {
 	if err == nil {
 		b, err = s.conn.server.unpack(b)
 	}
+	if err == nil {
+		err = s.conn.server.decode(b, m)
+	}
 	if err != nil {
 		return s.fail(err)
-	}
-	if err := s.decode(b, m); err != nil {
-		return s.fail(status.Errorf(codes.Internal,
-			"grpc: failed to unmarshal the received message: %v", err))
 	}
 	return nil
 }
@@ -317,12 +340,27 @@ type Adopter interface {
 	Adopt(b []byte, message any) error
 }
 
-func (s *stream) decode(b []byte, m any) error {
-	codec := s.conn.server.cfg.Codec
-	if a, ok := codec.(Adopter); ok {
-		return a.Adopt(b, m)
+func (s *Server) checkSize(size int64) error {
+	if limit := s.cfg.MaxMessageBytes; size > int64(limit) {
+		return status.Errorf(codes.ResourceExhausted,
+			"grpc: received message larger than max (%d vs. %d)", size, limit)
 	}
-	return codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, m)
+	return nil
+}
+
+func (s *Server) decode(b []byte, m any) error {
+	if a, ok := s.cfg.Codec.(Adopter); ok {
+		return undecodable(a.Adopt(b, m))
+	}
+	return undecodable(s.cfg.Codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, m))
+}
+
+// undecodable returns the status for an error of a decoder, or nil.
+func undecodable(err error) error {
+	if err == nil {
+		return nil
+	}
+	return status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
 }
 
 // Lender is a codec whose messages may be encoded already, which saves allocations.
@@ -351,8 +389,8 @@ func (m *encoded) free() {
 	}
 }
 
-func (s *stream) encode(v any) (m encoded, err error) {
-	codec := s.conn.server.cfg.Codec
+func (s *Server) encode(v any) (m encoded, err error) {
+	codec := s.cfg.Codec
 	if l, ok := codec.(Lender); ok {
 		if m.lent = l.Lend(v); m.lent != nil {
 			return m, nil
@@ -380,7 +418,7 @@ func (s *stream) SendMsg(m any) (err error) {
 	var data encoded
 	bundle, bundled := m.(*Bundle)
 	if !bundled {
-		if data, err = s.encode(m); err != nil {
+		if data, err = s.conn.server.encode(m); err != nil {
 			return s.fail(err)
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/sdk/resource"
 	"go.opentelemetry.io/otel/sdk/trace"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/stats"
 
 	"github.com/cairn-kv/cairn/internal/base/logging"
@@ -62,24 +61,17 @@ func Open(ctx context.Context, c Config) (*Tracer, error) {
 	)}, nil
 }
 
-// Option makes a gRPC server trace its calls. Without a Tracer it does nothing.
-func (t *Tracer) Option() grpc.ServerOption {
+// Handler traces the calls of a gRPC server. Without a Tracer it is nil.
+func (t *Tracer) Handler() stats.Handler {
 	if t == nil {
-		return grpc.EmptyServerOption{}
+		return nil
 	}
-	h := otelgrpc.NewServerHandler(
+	return otelgrpc.NewServerHandler(
 		otelgrpc.WithTracerProvider(t.provider),
 		otelgrpc.WithMeterProvider(noop.NewMeterProvider()),
 		otelgrpc.WithPropagators(propagation.NewCompositeTextMapPropagator(
 			propagation.TraceContext{}, propagation.Baggage{})),
 	)
-	return option{grpc.StatsHandler(h), h}
-}
-
-// option is also a stats.Handler, for a server that takes no options of grpc-go.
-type option struct {
-	grpc.ServerOption
-	stats.Handler
 }
 
 // Close sends the traces that are left. It gives up after two seconds.

@@ -12,16 +12,17 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // The checks of the interceptor, in the order in which it makes them.
 
 const (
-	// The memory of requests of up to smallRequest bytes is not estimated.
-	smallRequest = 4 << 10
+	// The memory of requests of up to maxUnestimated bytes is not estimated.
+	maxUnestimated = 4 << 10
 	// Requests that take up to maxUncounted bytes take no part of the memory that requests share.
-	maxUncounted = 64 << 10
+	maxUncounted = memory.SmallRequest
 	// A decoded request takes decodedFactor times its size, with its command for the log.
 	decodedFactor = 3
 )
@@ -45,12 +46,11 @@ func requestSize(req any) int {
 // takeToWait counts a large request whose call may last for days. It must not take the memory that
 // requests share.
 func (g *interceptor) takeToWait(n int64) (release func(), err error) {
-	limit := max(g.cfg.Memory.WaitingRequests(), int64(g.cfg.MaxRequestBytes+OverheadBytes))
-	if g.waitingBytes.Add(n) > limit {
-		g.waitingBytes.Add(-n)
+	pool := &g.cfg.Pools.Waiting
+	if !pool.TryAdd(n, pool.Size) {
 		return nil, wire.ErrTooManyRequests
 	}
-	return func() { g.waitingBytes.Add(-n) }, nil
+	return func() { pool.Add(-n) }, nil
 }
 
 // takeMemory waits for the memory that a large request needs, and returns the function that
@@ -70,15 +70,13 @@ func (g *interceptor) takeMemory(ctx context.Context, method string, req any) (r
 		return nil, nil // begin refuses the call, without a wait for memory
 	case waitsForLock(method):
 		return g.takeToWait(n)
-	case g.cfg.Bodies == nil:
-		return nil, nil
 	}
 	if _, gateway := access.Source(ctx); gateway {
 		// The gateway has taken memory for the request with its HTTP body. If the call took memory
 		// again, such calls would wait for each other.
 		return nil, nil
 	}
-	release, err = g.cfg.Bodies.Take(ctx, n)
+	release, err = g.cfg.Pools.Requests.Take(ctx, n)
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}

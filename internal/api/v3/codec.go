@@ -2,7 +2,6 @@ package v3
 
 import (
 	"fmt"
-	"sync/atomic"
 
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -20,83 +19,50 @@ type raw struct{ b []byte }
 // chunkPool frees the chunks of frames that gRPC has sent.
 type chunkPool struct{}
 
-func (chunkPool) Get(int) *[]byte { panic("v3: chunks are taken by frame builders") }
+func (chunkPool) Get(n int) *[]byte { return new(make([]byte, n)) }
 
 func (chunkPool) Put(b *[]byte) { wire.FreeChunk(b) }
 
-// reservedPool frees chunks like chunkPool, and tells the frame's holder how much was sent. The
-// frame is finished when its last chunk is freed: only then may other responses have its memory.
-type reservedPool struct {
-	holder wire.Holder
-	left   *atomic.Int64 // number of chunks that were not freed yet
-	before int           // bytes of the frame between the last chunk and this one
-}
-
-func (reservedPool) Get(int) *[]byte { panic("v3: chunks are taken by frame builders") }
-
-func (p reservedPool) Put(b *[]byte) {
-	n := p.before + len(*b)
-	wire.FreeChunk(b)
-	p.holder.Sent(n, p.left.Add(-1) == 0)
-}
-
-// pool returns the pool that frees the chunks of a frame.
-func pool(f *wire.Frame) mem.BufferPool {
-	if f.Holder == nil {
-		return chunkPool{}
-	}
-	p := reservedPool{holder: f.Holder, left: new(atomic.Int64)}
-	for _, c := range f.Chunks {
-		if c != nil {
-			p.left.Add(1)
-		}
-	}
-	if p.left.Load() == 0 {
-		f.Holder.Sent(f.Size, true)
-		return chunkPool{}
-	}
-	return p
-}
-
-// buffers hands f.Bufs over to gRPC, which gives the chunks back to a pool.
-func buffers(f *wire.Frame, chunks mem.BufferPool) mem.BufferSlice {
+// buffers hands f.Bufs over to the server, which frees the chunks.
+func buffers(f *wire.Frame) mem.BufferSlice {
 	out := make(mem.BufferSlice, len(f.Bufs))
-	referenced := 0
 	for i, b := range f.Bufs {
 		if i < len(f.Chunks) && f.Chunks[i] != nil {
-			if p, ok := chunks.(reservedPool); ok {
-				p.before, referenced = referenced, 0
-				chunks = p
-			}
-			out[i] = mem.NewBuffer(f.Chunks[i], chunks)
-			continue
+			out[i] = mem.NewBuffer(f.Chunks[i], chunkPool{})
+		} else {
+			out[i] = mem.SliceBuffer(b)
 		}
-		out[i] = mem.SliceBuffer(b)
-		referenced += len(b)
 	}
 	return out
 }
 
-// frameSource implements rpc.Source for a frame with further parts.
+// frameSource implements rpc.Source for a frame with a holder, which learns how much is sent.
 type frameSource struct {
-	frame *wire.Frame
-	begun bool // Next has returned frame.Bufs
-	last  int  // size of the part that Next has returned last
+	size      int
+	holder    wire.Holder
+	encoded   mem.BufferSlice    // what Next has not returned yet
+	more      func() *wire.Frame // see wire.Frame.Next
+	lastBytes int                // of the part that Next has returned last
 }
 
-func (s *frameSource) Len() int { return s.frame.Size }
+func (s *frameSource) Len() int { return s.size }
 
-func (s *frameSource) Close() { s.frame.Drop() }
+func (s *frameSource) Close() {
+	s.encoded.Free()
+	s.holder.Sent(s.size, true)
+}
 
-func (s *frameSource) Next() mem.BufferSlice {
-	part := s.frame
-	if s.begun {
-		s.frame.Holder.Sent(s.last, false)
-		part = s.frame.Next()
+func (s *frameSource) Next() (part mem.BufferSlice) {
+	s.holder.Sent(s.lastBytes, false)
+	if len(s.encoded) == 0 {
+		s.encoded = buffers(s.more())
 	}
-	out := buffers(part, chunkPool{})
-	s.begun, s.last = true, out.Len()
-	return out
+	n := 0
+	for s.lastBytes = 0; n < len(s.encoded) && s.lastBytes < partBytes; n++ {
+		s.lastBytes += s.encoded[n].Len()
+	}
+	part, s.encoded = s.encoded[:n:n], s.encoded[n:]
+	return part
 }
 
 // maxFields bounds the fields of a message that is decoded: a field of two bytes takes many times
@@ -133,7 +99,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	switch m := v.(type) {
 	case *wire.Frame:
 		c.metrics.bytesOut.Add(float64(m.Size))
-		return buffers(m, pool(m)), nil
+		return buffers(m), nil
 	case answers:
 		c.metrics.bytesOut.Add(float64(len(m.b)))
 		return callstream.Message(m.b), nil
@@ -161,11 +127,11 @@ func (c codec) Lend(v any) []byte {
 // Open implements rpc.Opener.
 func (c codec) Open(v any) rpc.Source {
 	f, ok := v.(*wire.Frame)
-	if !ok || f.Next == nil {
+	if !ok || f.Holder == nil {
 		return nil
 	}
 	c.metrics.bytesOut.Add(float64(f.Size))
-	return &frameSource{frame: f}
+	return &frameSource{size: f.Size, holder: f.Holder, encoded: buffers(f), more: f.Next}
 }
 
 // Adopt implements rpc.Adopter.

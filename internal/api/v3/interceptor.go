@@ -26,19 +26,18 @@ type interceptor struct {
 	// lock.
 	open *calls
 	// busy is the number of unary calls that are being handled.
-	busy         atomic.Int64
-	waitingBytes atomic.Int64  // see takeToWait
-	listings     chan struct{} // has an element for each running call of list
-	anonymous    streamCounts  // streams of callers without a user
-	refused      refusedCalls  // unary calls that were sent to other members
-	reconnected  refusedCalls  // see askToReconnect
-	movable      *movableStreams
+	busy        atomic.Int64
+	listings    chan struct{} // has an element for each running call of list
+	anonymous   streamCounts  // streams of callers without a user
+	refused     refusedCalls  // unary calls that were sent to other members
+	reconnected refusedCalls  // see askToReconnect
+	movable     *movableStreams
 }
 
-// unaryLater is unary for a server that takes an rpc.Later.
+// unaryLater is unary, but it may return an rpc.Later.
 func (g *interceptor) unaryLater(ctx context.Context, req any, info *grpc.UnaryServerInfo,
 	handler grpc.UnaryHandler) (any, error) {
-	if r, ok := req.(*raw); ok && len(r.b) <= smallRequest && g.cfg.Audit == nil {
+	if r, ok := req.(*raw); ok && len(r.b) <= maxUnestimated && g.cfg.Audit == nil {
 		return g.begin(ctx, req, info, handler) // unary would do nothing else
 	}
 	return g.unary(ctx, req, info, handler)
@@ -46,7 +45,7 @@ func (g *interceptor) unaryLater(ctx context.Context, req any, info *grpc.UnaryS
 
 func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo,
 	handler grpc.UnaryHandler) (any, error) {
-	if requestSize(req) > smallRequest {
+	if requestSize(req) > maxUnestimated {
 		release, err := g.takeMemory(ctx, info.FullMethod, req)
 		if err != nil {
 			return nil, err
@@ -55,7 +54,7 @@ func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServer
 			defer release()
 		}
 	}
-	if g.cfg.Traced {
+	if g.cfg.Tracer != nil {
 		g.addKeys(trace.SpanFromContext(ctx), info.FullMethod, req)
 	}
 	if g.cfg.Audit == nil {
@@ -197,7 +196,10 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 			} else if info.FullMethod != pb.KV_RangeStream_FullMethodName {
 				counted.waits = g
 			}
-			return g.serveStream(srv, counted, handler)
+			if _, gateway := access.Source(ctx); gateway {
+				return handler(srv, gatewayStream{counted, g.service})
+			}
+			return handler(srv, counted)
 		})
 	}
 	if a != nil {

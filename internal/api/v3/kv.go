@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -79,10 +78,10 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 		return nil, err
 	}
 	h := s.header(v, v.KV.Rev())
-	if reserved != nil && rpc.CallOf(ctx) != nil { // grpc-go takes only whole messages
+	if reserved != nil {
 		return longRangeFrame(h, &res, reserved, read, s.pinnedViews.newest), nil
 	}
-	return withReservation(rangeFrame(h, &res), reserved), nil
+	return rangeFrame(h, &res), nil
 }
 
 func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {

@@ -14,9 +14,9 @@ import (
 	"google.golang.org/grpc"
 	grpcmem "google.golang.org/grpc/mem"
 	"google.golang.org/grpc/peer"
-	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -38,7 +38,7 @@ func withLargeValues(t *testing.T, budget int64) (*member, *service) {
 		b.must(t, wire.KindPut, &pb.PutRequest{Key: fmt.Append(nil, "a", i), Value: value})
 	}
 	s := newTestServer(t, b, nil).interceptor.service
-	s.responses = newResponseBudget(16 << 20)
+	s.responses = budgetOf(16 << 20)
 	return b, s
 }
 
@@ -48,7 +48,7 @@ type queuedStream struct {
 	codec
 	ctx     context.Context
 	request proto.Message
-	queue   chan grpcmem.BufferSlice
+	queue   chan queued
 }
 
 func (s *queuedStream) Context() context.Context { return s.ctx }
@@ -65,9 +65,14 @@ func (s *queuedStream) RecvMsg(m any) error {
 func (s *queuedStream) SendMsg(m any) error {
 	out, err := s.Marshal(m)
 	if out.Len() > 100 { // not the response that confirms a watcher
-		s.queue <- out
+		s.queue <- queued{out, m.(*wire.Frame).Holder}
 	}
 	return err
+}
+
+type queued struct {
+	grpcmem.BufferSlice
+	wire.Holder
 }
 
 func TestLargeWatchResponsesShareMemory(t *testing.T) {
@@ -81,7 +86,7 @@ func testLargeWatchResponsesShareMemory(t *testing.T) {
 	q := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("b"), PrevKv: true,
 			StartRevision: b.KV().Rev()}}}
-	queue := make(chan grpcmem.BufferSlice, 3)
+	queue := make(chan queued, 3)
 	for range 3 {
 		st := &queuedStream{codec: codec{s.cfg.Metrics}, ctx: t.Context(), request: q, queue: queue}
 		go func() { _ = (&watchServer{s}).watch(st) }()
@@ -93,7 +98,7 @@ func testLargeWatchResponsesShareMemory(t *testing.T) {
 		require.Equal(t, 24, len(r.Events))
 		time.Sleep(100 * time.Millisecond)
 		require.Zero(t, len(queue), "the other streams wait until this response is sent")
-		out.Free()
+		out.Sent(out.Len(), true)
 	}
 	require.True(t, s.responses.free())
 }
@@ -101,17 +106,17 @@ func testLargeWatchResponsesShareMemory(t *testing.T) {
 func TestStreamSortedByValueReservesMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, s := withLargeValues(t, 8<<20)
-		queue := make(chan grpcmem.BufferSlice, 24)
+		queue := make(chan queued, 24)
 		stream := func(ctx context.Context) error {
 			return (&kvServer{s}).rangeStream(&queuedStream{codec: codec{s.cfg.Metrics}, ctx: ctx,
 				queue: queue, request: &pb.RangeRequest{Key: []byte("a"), RangeEnd: []byte("b"),
 					SortTarget: pb.RangeRequest_VALUE, Serializable: true}})
 		}
-		others := s.responses.tryReserve(t.Context(), s.responses.size)
+		others := s.responses.tryReserve(t.Context(), s.responses.Size)
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		require.ErrorContains(t, stream(ctx), "deadline")
-		others.release()
+		others.Release()
 		require.NoError(t, stream(t.Context()))
 		require.True(t, s.responses.free())
 		for n := 0; n < 24; {
@@ -127,7 +132,7 @@ func TestStreamSortedByValueReservesMemory(t *testing.T) {
 
 // The reservation for a list of records is not enough for their response.
 func TestReservationGrowsToTheResponse(t *testing.T) {
-	s := &service{Member: newMember(t), responses: newResponseBudget(0)}
+	s := &service{Member: newMember(t), responses: budgetOf(0)}
 	_, reserved, err := s.readView(t.Context(), func(_ *machine.View, kv mvcc.View) (int64, error) {
 		a := kv.Allowance()
 		if a.Needed = 2 << 20; a.Needed > a.Bytes {
@@ -136,8 +141,8 @@ func TestReservationGrowsToTheResponse(t *testing.T) {
 		return 50 << 20, nil
 	}, func() {})
 	require.NoError(t, err)
-	require.EqualValues(t, 50<<20, reserved.left)
-	reserved.release()
+	require.EqualValues(t, 50<<20, reserved.Held())
+	reserved.Release()
 	require.True(t, s.responses.free())
 }
 
@@ -198,8 +203,8 @@ func TestWatchThroughTheGatewayHasALowerLimit(t *testing.T) {
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("a"), RangeEnd: []byte("b"), PrevKv: true,
 			StartRevision: b.KV().Rev()}}}
 	st := &queuedStream{codec: codec{s.cfg.Metrics}, request: q,
-		ctx:   peer.NewContext(t.Context(), &peer.Peer{Addr: bufconn.Listen(1).Addr()}),
-		queue: make(chan grpcmem.BufferSlice, 1)}
+		ctx:   peer.NewContext(t.Context(), &peer.Peer{Addr: new(rpc.Caller)}),
+		queue: make(chan queued, 1)}
 	go func() { _ = (&watchServer{s}).watch(st) }()
 	var r pb.WatchResponse
 	require.NoError(t, proto.Unmarshal((<-st.queue).Materialize(), &r))

@@ -124,7 +124,7 @@ func call(ctx context.Context, h rawHandler, q, a proto.Message) error {
 	if err != nil {
 		return err
 	}
-	f, err := h(asStep(ctx), body)
+	f, err := h(ctx, body)
 	if err != nil {
 		return err
 	}

@@ -31,19 +31,15 @@ func TestClientWithMoreUnreadRangesLosesAllOfThem(t *testing.T) {
 	check := f.otherStream()
 	f.begun(f.ask(t.Context()))
 	waiting := func(n int) {
-		f.eventually(func() bool {
-			f.budget.mu.Lock()
-			defer f.budget.mu.Unlock()
-			return len(f.budget.waiters) == n
-		})
+		f.eventually(func() bool { return f.budget.Stats().Waiters == n })
 	}
 	second := f.ask(t.Context())
 	waiting(1)
 	third := f.ask(t.Context())
 	waiting(2)
-	f.budget.endSlowClients(time.Now().Add(graceToRead))
+	f.budget.EndStalled(time.Now().Add(time.Minute))
 	f.begun(second)
-	f.budget.endSlowClients(time.Now().Add(graceToRead))
+	f.budget.EndStalled(time.Now().Add(time.Minute))
 	require.Equal(t, codes.Unavailable, status.Code(third.RecvMsg(new(pb.RangeResponse))))
 	require.NoError(t, check())
 	f.eventually(f.budget.free)

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -65,7 +66,7 @@ func newRangeFixture(t *testing.T) *rangeFixture {
 	f := &rangeFixture{T: t, member: &member{machine: m}}
 	f.fill('1')
 	f.server = newTestServer(t, f.member, func(c *Config) {
-		c.Lean, c.AnswerBytes = true, 20<<20
+		c.Pools = memory.Limit(8 * 20 << 20).NewPools(0)
 		c.Metrics.bytesOut = &f.sent
 	})
 	f.budget = f.server.interceptor.responses
@@ -145,7 +146,10 @@ func TestSlowClientLosesOnlyItsStream(t *testing.T) {
 	f := newRangeFixture(t)
 	check := f.otherStream()
 	st := f.begun(f.ask(t.Context()))
-	f.budget.endSlowClients(time.Now().Add(graceToRead))
+	other := f.budget.NewGrant("", nil)
+	require.False(t, other.Ask(f.budget.Size, memory.Ordinary, func() {}))
+	f.budget.EndStalled(time.Now().Add(time.Minute))
+	other.Release()
 	require.True(t, f.budget.free())
 	require.NoError(t, check())
 	// grpc-go reports the cut message instead of the status. Watches resume after both codes.
@@ -159,7 +163,7 @@ func TestPartsAreEqualToTheWholeRange(t *testing.T) {
 		kvs = append(kvs, wire.MakeKV(wire.Fields{Key: string(make([]byte, 1+sizes[i/4])),
 			Value: string(make([]byte, sizes[i%len(sizes)])), LeaseID: int64(i)}))
 	}
-	m, budget := newMember(t), newResponseBudget(0)
+	m, budget := newMember(t), budgetOf(0)
 	c := codec{NewMetrics(prometheus.NewRegistry(), false)}
 	h := wire.Header{Revision: 7}
 	for strip := range mvcc.StripValue + 1 {
@@ -180,10 +184,7 @@ func TestPartsAreEqualToTheWholeRange(t *testing.T) {
 			for len(got) < len(want) {
 				got = append(got, source.Next().Materialize()...)
 			}
-			for r := range budget.reservations {
-				require.InDelta(t, len(want), r.sent, 16, "a client that reads is not slow")
-				require.GreaterOrEqual(t, r.left, int64(n*slotBytes), "the list still counts")
-			}
+			require.GreaterOrEqual(t, budget.Stats().Bytes, int64(n*slotBytes), "the list counts")
 			source.Close()
 			require.True(t, bytes.Equal(want, got))
 			require.True(t, budget.free())

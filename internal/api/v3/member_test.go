@@ -3,7 +3,6 @@ package v3
 import (
 	"context"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -139,7 +138,6 @@ func newTestServer(t testing.TB, b *member, change func(*Config)) *Server {
 	cfg := Config{
 		MaxRequestBytes:  1 << 20,
 		MaxTxnOps:        128,
-		Lean:             os.Getenv("ETCD_RPC_SERVER") != "standard", // CI runs both
 		Connections:      Connections{MaxStreams: 100},
 		ElectionTimeout:  time.Hour,
 		ProgressInterval: time.Hour,

@@ -13,20 +13,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// sharedBodies counts the shared memory that requests hold.
-type sharedBodies struct{ held int64 }
-
-func (b *sharedBodies) Take(_ context.Context, n int64) (release func(), err error) {
-	b.held += n
-	return func() { b.held -= n }, nil
-}
-
 // TestWaitingForALockHoldsNoSharedMemory: requests for locks may have long names, and may wait for
 // any time. They hold none of the memory that other requests need, and their own memory has a
 // limit.
 func TestWaitingForALockHoldsNoSharedMemory(t *testing.T) {
-	shared := &sharedBodies{}
-	s := newTestServer(t, newMember(t), func(cfg *Config) { cfg.Bodies = shared })
+	s := newTestServer(t, newMember(t), nil)
+	shared := &s.Memory().Requests
 	const size, maxLockBytes = 1 << 20, 32 << 20
 	req := &raw{
 		protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType),
@@ -40,7 +32,7 @@ func TestWaitingForALockHoldsNoSharedMemory(t *testing.T) {
 	waiting := 0
 	var wait grpc.UnaryHandler
 	wait = func(context.Context, any) (any, error) { // the next call begins while this one waits
-		require.Zero(t, shared.held)
+		require.Zero(t, shared.Stats().Bytes)
 		waiting++
 		method := access.LockMethod
 		if waiting%2 == 0 {
@@ -51,7 +43,7 @@ func TestWaitingForALockHoldsNoSharedMemory(t *testing.T) {
 	require.Equal(t, wire.ErrTooManyRequests, call(access.LockMethod, wait))
 	require.Equal(t, maxLockBytes/size-1, waiting) // a request is a little larger than its name
 	require.NoError(t, call(access.UnlockMethod, func(context.Context, any) (any, error) {
-		require.EqualValues(t, len(req.b), shared.held)
+		require.EqualValues(t, len(req.b), shared.Stats().Bytes)
 		return nil, nil
 	}))
 	waiting = 0

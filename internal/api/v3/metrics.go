@@ -253,7 +253,7 @@ func (m *Metrics) countPut(p *wire.PutRequest) {
 	m.putBytes.Add(float64(len(p.Key) + len(p.Value)))
 }
 
-func (m *Metrics) describe(s transport, charted latency.Set) {
+func (m *Metrics) describe(s *Server, charted latency.Set) {
 	m.methods = map[string]*methodMetrics{}
 	for service, info := range s.GetServiceInfo() {
 		for _, mi := range info.Methods {

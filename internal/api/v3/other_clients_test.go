@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -21,7 +21,7 @@ func TestWritesPassAPausedReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, s := withLargeValues(t, 0)
 		s.cfg.Memory = 256 << 20
-		paused := s.responses.tryReserve(t.Context(), s.responses.size)
+		paused := s.responses.tryReserve(t.Context(), s.responses.Size)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		from, to := []byte("a0"), []byte("b")
@@ -39,16 +39,15 @@ func TestWritesPassAPausedReader(t *testing.T) {
 			require.NoError(t, err, q)
 			f.Drop()
 		}
-		paused.release()
+		paused.Release()
 		require.True(t, s.responses.free())
-		require.True(t, s.responses.spare.TryAcquire(s.responses.size/sparePart))
 	})
 }
 
 func TestListingsInATinyContainerPassAPausedReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestServer(t, newMember(t), func(c *Config) { c.Memory = 50 << 20 }).interceptor
-		require.NotNil(t, g.responses.tryReserve(t.Context(), g.responses.size))
+		require.NotNil(t, g.responses.tryReserve(t.Context(), g.responses.Size))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := g.list(ctx, nil, func(context.Context, any) (any, error) {
@@ -59,34 +58,43 @@ func TestListingsInATinyContainerPassAPausedReader(t *testing.T) {
 }
 
 func TestAPausedJSONWatcherCountsUntilItsCallEnds(t *testing.T) {
-	s := newTestServer(t, newMember(t), nil)
-	b, aborted := s.interceptor.responses, false
-	s.CallBegan("7", func() { aborted = true })
-	ctx := metadata.NewIncomingContext(peer.NewContext(t.Context(), &peer.Peer{Addr: pipeAddr{}}),
-		metadata.Pairs(access.CallKey, "7"))
-	holder, err := b.reserveForWatch(ctx, 1<<20, func() {})
-	require.NoError(t, err)
-	holder.(*reservation).beginSending(1 << 20)
-	b.gatewayCalls["7"].keep(holder.(*reservation), 1)
-	b.endSlowClients(time.Now().Add(graceToRead))
-	require.True(t, aborted)
-	require.False(t, b.free())
-	s.CallEnded("7")
-	require.True(t, b.free())
-}
-
-type exhaustedBodies struct{}
-
-func (exhaustedBodies) Take(context.Context, int64) (func(), error) {
-	return nil, context.DeadlineExceeded
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := withLargeValues(t, 0)
+		b.hub = watch.NewHub(b, b.KV().Rev())
+		s := newTestServer(t, b, func(c *Config) { c.Memory = 64 << 20 })
+		interrupted := make(chan struct{})
+		caller := &rpc.Caller{Interrupt: func() { close(interrupted) }}
+		w, err := pb.NewWatchClient(rpc.Local{Server: s.Server}).Watch(
+			rpc.WithCaller(t.Context(), caller))
+		require.NoError(t, err)
+		require.NoError(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+			CreateRequest: &pb.WatchCreateRequest{Key: []byte("a1"), StartRevision: 1}}}))
+		for events := range 2 {
+			r, err := w.Recv()
+			require.NoError(t, err)
+			require.Len(t, r.Events, events)
+		}
+		pool := &s.Memory().Responses
+		other := pool.NewGrant("", nil)
+		require.False(t, other.Ask(pool.Size, memory.Ordinary, func() {}))
+		<-interrupted
+		synctest.Wait()
+		require.Zero(t, other.Held())
+		caller.End()
+		require.Equal(t, pool.Size, other.Held())
+	})
 }
 
 func TestARefusalDoesNotWaitForMemory(t *testing.T) {
 	m := newMember(t)
 	m.addUsers(t)
-	s := newTestServer(t, m, func(c *Config) { c.Bodies = exhaustedBodies{} })
+	s := newTestServer(t, m, nil)
+	_, err := s.Memory().Requests.Take(t.Context(), 1<<30)
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 0) // real time: it has ended already
+	defer cancel()
 	for user, want := range map[string]string{"": wire.ErrUserEmpty.Error(), "ann": "deadline"} {
-		_, err := s.interceptor.unary(calledAs(t.Context(), user), &raw{make([]byte, 1<<20)},
+		_, err := s.interceptor.unary(calledAs(ctx, user), &raw{make([]byte, 1<<20)},
 			&grpc.UnaryServerInfo{FullMethod: pb.KV_Put_FullMethodName}, nil)
 		require.ErrorContains(t, err, want)
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -67,7 +68,10 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 	return s.chunks(st, v.KV, &q, h)
 }
 
-const firstChunk = 10
+const (
+	firstChunk  = 10
+	graceToRead = memory.Grace
+)
 
 // chunks reads all chunks from one view, so that writes in the meantime do not matter.
 func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeRequest,
@@ -76,14 +80,16 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 	if err != nil {
 		return err
 	}
+	var abort func()
 	if free != nil {
 		defer free()
+		abort = func() { free(); s.cfg.Pools.Lists.CountAbort() }
 	}
 	pages, err := s.pager(st.Context(), kv, q)
 	if err != nil {
 		return err
 	}
-	held := holdPages(kv, pages, s.pinnedViews.newest, free)
+	held := holdPages(kv, pages, s.pinnedViews.newest, abort)
 	defer held.release()
 	for limit := firstChunk; ; {
 		res, last, err := held.next(limit)
@@ -136,13 +142,14 @@ func (s *service) reserveList(ctx context.Context, kv mvcc.View, q *wire.RangeRe
 	if q.Limit > 0 {
 		n = min(n, q.Limit)
 	}
-	if n = min(n*decodedRecord, s.cfg.Memory.Responses()); n <= 2*s.cfg.Memory.Page() {
+	if n = min(n*decodedRecord, s.cfg.Pools.Lists.Size); n <= 2*s.cfg.Memory.Page() {
 		return nil, nil
 	}
-	if err := s.lists.Acquire(ctx, n); err != nil {
+	g := s.cfg.Pools.Lists.NewGrant("", nil)
+	if err := g.Acquire(ctx, n, memory.Ordinary); err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
-	return sync.OnceFunc(func() { s.lists.Release(n) }), nil
+	return g.Release, nil
 }
 
 // pager returns a function that reads the next n records of the range. The last page has the
@@ -243,7 +250,7 @@ func (s *service) keysOf(ctx context.Context, kv mvcc.View, q wire.RangeRequest)
 		}
 	}
 	if reserved != nil {
-		reserved.release()
+		reserved.Release()
 	}
 	return all, err
 }

@@ -241,9 +241,8 @@ func loginError(method string, err error) error {
 // askToReconnect lets the calls of a connection finish, while its client opens a new one. If the
 // client has come back since this member fell sick, its host gets only a few more tries.
 func (g *interceptor) askToReconnect(ctx context.Context) {
-	_, gateway := access.Source(ctx)
 	call := rpc.CallOf(ctx)
-	if call == nil || gateway || call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor())) {
+	if call == nil || call.DrainIfOlder(min(g.RequestTimeout(), g.movable.sickFor())) {
 		return
 	}
 	key := callKey{host: hostOf(ctx)}

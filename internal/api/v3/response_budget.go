@@ -4,12 +4,12 @@ import (
 	"context"
 	"math"
 	"sync"
-	"time"
 
-	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
@@ -24,37 +24,21 @@ const (
 	// of its size: the message as it came, the decoded message, and the text in a growing buffer.
 	jsonFactor = 5
 
-	// While other calls wait, a client must read minRate bytes per second, on average over at least
-	// graceToRead. A client that is slower loses its stream. With grpc-go's server it loses its
-	// connection: there is no other way to take back a response that is queued.
-	graceToRead        = 10 * time.Second
-	minRate            = 256 << 10
-	slowClientInterval = time.Second
-
-	// mediumResponse is enough for one value of the usual largest size.
+	// mediumResponse is enough for one value of the usual largest size. Such a response does not
+	// wait for the slow reader of a large one.
 	mediumResponse = 2 << 20
-	// The spare memory is one part in sparePart of the budget, and comes on top of it.
-	sparePart = 4
 )
 
 // errSlowClient has the code of a lost connection, after which clients resume their watches.
 var errSlowClient = status.Error(codes.Unavailable,
 	"cairn: the client read this answer too slowly, and other calls wait for its memory")
 
-// responseBudget limits the memory of large responses that gRPC has queued but not yet sent. A call
-// that finds the budget exhausted waits in FIFO order until its context ends.
+// responseBudget reserves the memory of large responses until they are sent.
 type responseBudget struct {
-	sem  *semaphore.Weighted
-	size int64
-	// spare is for medium responses while sem is in use, so that they do not wait for the slow
-	// reader of a large one.
-	spare *semaphore.Weighted
+	*memory.Pool
 
-	mu           sync.Mutex
-	reservations map[*reservation]struct{}
-	waiters      map[*waiter]struct{} // one for each call of reserve
-	// gatewayCalls has the reservations of each call of the gateway, by the call's name.
-	gatewayCalls map[string]*gatewayCall
+	mu      sync.Mutex
+	waiters map[*waiter]struct{}
 }
 
 // waiter is a call that waits for a reservation.
@@ -62,202 +46,113 @@ type waiter struct {
 	conn connection // nil for the gateway
 	fail context.CancelCauseFunc
 	// warned is set if conn has lost a stream meanwhile. If this call is slow as well, all warned
-	// calls of conn fail. Otherwise each of them would hold up all others for graceToRead.
+	// calls of conn fail. Otherwise each of them would hold up all others for memory.Grace.
 	warned bool
 }
 
-func newResponseBudget(size int64) *responseBudget {
-	if size <= 0 {
-		size = memory.Limit(0).Responses()
-	}
-	return &responseBudget{
-		sem:          semaphore.NewWeighted(size),
-		size:         size,
-		spare:        semaphore.NewWeighted(size / sparePart),
-		reservations: map[*reservation]struct{}{},
-		waiters:      map[*waiter]struct{}{},
-		gatewayCalls: map[string]*gatewayCall{},
-	}
+func newResponseBudget(pool *memory.Pool) *responseBudget {
+	return &responseBudget{Pool: pool, waiters: map[*waiter]struct{}{}}
 }
 
-// reservation is one response's share of the budget. It shrinks as gRPC frees the buffers of the
-// response. Through the JSON gateway it is released as a whole when the HTTP request ends.
+// reservation is one response's part of the pool. It shrinks as the response is sent.
 type reservation struct {
-	budget *responseBudget
-	pool   *semaphore.Weighted // sem or spare of the budget
-	left   int64
-	beyond int64      // bytes of the response beyond left, which are sent before anything is free
-	sent   int64      // bytes sent since the last check for slow clients
-	since  time.Time  // time of that check, or of the reservation
-	whole  bool       // released as a whole
-	conn   connection // nil for the gateway
-	abort  func()     // ends the stream or the connection; nil if that is impossible, or done
-	// While building is set, the client has nothing to read yet, so it cannot be slow.
-	building bool
-	// stopWatching unregisters the callback for the end of the connection; nil if there is none.
-	stopWatching func()
+	*memory.Grant
+	budget      *responseBudget
+	owner       rpc.Owner // nil if the pool must not abort the call
+	waiter      waiter
+	gateway     bool // the reservation does not shrink: the whole response becomes JSON
+	unsentBytes int64
 }
 
-// cost returns the part of the budget that a response of n bytes needs, at most the whole budget.
+// cost returns the part of the pool that a response of n bytes needs, at most the whole pool.
 func (b *responseBudget) cost(ctx context.Context, n int64) int64 {
 	if _, gateway := access.Source(ctx); gateway {
 		n *= jsonFactor
 	}
-	return min(n, b.size)
+	return min(n, b.Size)
+}
+
+func (b *responseBudget) newReservation(ctx context.Context) *reservation {
+	_, gateway := access.Source(ctx)
+	return &reservation{Grant: b.NewGrant("", nil), budget: b, gateway: gateway,
+		waiter: waiter{conn: connectionOf(ctx)}}
+}
+
+// giveToCall is the last step of a new reservation.
+func (r *reservation) giveToCall(ctx context.Context) *reservation {
+	if owner := rpc.OwnerOf(ctx); owner != nil {
+		owner.Own(r.Grant)
+		if !r.gateway { // the gateway has a deadline for a single response
+			r.owner = owner
+		}
+	}
+	return r
 }
 
 // tryReserve reserves memory for a response of n bytes. It returns nil if the call would have to
 // wait.
 func (b *responseBudget) tryReserve(ctx context.Context, n int64) *reservation {
-	n = b.cost(ctx, n)
-	if !b.sem.TryAcquire(n) {
+	r := b.newReservation(ctx)
+	if !r.Ask(b.cost(ctx, n), memory.Ordinary, nil) {
 		return nil
 	}
-	return b.newReservation(ctx, b.sem, n, false)
+	return r.giveToCall(ctx)
 }
 
 // reserve waits until there is memory for a response of n bytes.
 func (b *responseBudget) reserve(ctx context.Context, n int64) (*reservation, error) {
-	if r := b.tryReserve(ctx, n); r != nil {
-		return r, nil
+	if n <= mediumResponse {
+		return b.await(ctx, n, memory.Short)
 	}
-	return b.await(ctx, n, n <= mediumResponse)
+	return b.await(ctx, n, memory.Ordinary)
 }
 
-// acquire takes n bytes, and returns their pool. A medium response takes the pool that is free
-// first.
-func (b *responseBudget) acquire(ctx context.Context, n int64, medium bool) (*semaphore.Weighted,
-	error) {
-	if !medium || n > b.size/sparePart {
-		return b.sem, b.sem.Acquire(ctx, n)
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	spare := make(chan error, 1)
-	go func() {
-		spare <- b.spare.Acquire(ctx, n)
-		cancel()
-	}()
-	err := b.sem.Acquire(ctx, n)
-	cancel()
-	if <-spare != nil {
-		return b.sem, err
-	}
+// reserveForStream is reserve for one response of a stream that has no deadline, such as a watch.
+func (b *responseBudget) reserveForStream(ctx context.Context, n int64) (*reservation, error) {
+	r, err := b.await(ctx, n, memory.Ordinary)
 	if err == nil {
-		b.sem.Release(n)
-	}
-	return b.spare, nil
-}
-
-// await waits for a reservation, and ends slow responses meanwhile.
-func (b *responseBudget) await(ctx context.Context, n int64, medium bool) (*reservation, error) {
-	n = b.cost(ctx, n)
-	waiting, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	w := &waiter{conn: connectionOf(ctx), fail: fail}
-	b.mu.Lock()
-	b.waiters[w] = struct{}{}
-	b.mu.Unlock()
-	reserved := make(chan struct{})
-	go b.watchSlowClients(reserved)
-	pool, err := b.acquire(waiting, n, medium)
-	close(reserved)
-	b.mu.Lock()
-	delete(b.waiters, w)
-	b.mu.Unlock()
-	if err != nil && context.Cause(waiting) == errSlowClient {
-		return nil, errSlowClient
-	}
-	if err != nil {
-		return nil, status.FromContextError(err).Err()
-	}
-	return b.newReservation(ctx, pool, n, w.warned), nil
-}
-
-// reserveToBuild is reserve for a response that may take long to build.
-func (b *responseBudget) reserveToBuild(ctx context.Context, n int64) (*reservation, error) {
-	r, err := b.reserve(ctx, n)
-	if err == nil {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		r.building = true
+		r.owner = rpc.OwnerOf(ctx)
 	}
 	return r, err
 }
 
-// reserveForWatch reserves memory for one response of a watch stream. end ends the stream.
-func (b *responseBudget) reserveForWatch(ctx context.Context, n int64, end func()) (
-	wire.Holder, error) {
-	r, err := b.await(asStep(ctx), n, false) // a watch has no deadline
-	if err != nil {
-		return nil, err
-	}
+func (b *responseBudget) await(ctx context.Context, n int64, class memory.Class) (*reservation,
+	error) {
+	r := b.newReservation(ctx)
+	ctx, r.waiter.fail = context.WithCancelCause(ctx)
+	defer r.waiter.fail(nil)
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	r.building = true
-	// A watch through the gateway has no connection of its own. The gateway has the memory until
-	// its write ends.
-	if c := b.gatewayCalls[access.GatewayCall(ctx)]; c != nil {
-		r.abort = func() { end(); c.abort() }
-	} else if r.abort == nil {
-		r.abort = func() { end(); r.release() }
-	}
-	return r, nil
-}
-
-// watchSlowClients ends slow responses until the waiting call has its reservation.
-func (b *responseBudget) watchSlowClients(reserved <-chan struct{}) {
-	t := time.NewTicker(slowClientInterval)
-	defer t.Stop()
-	for {
-		select {
-		case <-reserved:
-			return
-		case now := <-t.C:
-			b.endSlowClients(now)
-		}
-	}
-}
-
-func (b *responseBudget) newReservation(ctx context.Context, pool *semaphore.Weighted, n int64,
-	warned bool) *reservation {
-	call := access.GatewayCall(ctx)
-	r := &reservation{budget: b, pool: pool, left: n, since: time.Now(), conn: connectionOf(ctx)}
-	b.mu.Lock()
-	b.reservations[r] = struct{}{}
-	// If the gateway's call has ended already, gRPC drops the response and frees its buffers.
-	if c := b.gatewayCalls[call]; c != nil && ctx.Value(step{}) == nil {
-		c.keep(r, 1)
-	}
+	b.waiters[&r.waiter] = struct{}{}
 	b.mu.Unlock()
-	if r.conn == nil {
-		return r
-	}
-	abort := r.conn.Abort
-	if c := rpc.CallOf(ctx); c != nil {
-		abort = func() {
-			if warned {
-				b.failWarned(r.conn)
-			}
-			c.Abort(errSlowClient)
-		}
-	}
-	// When a connection ends, grpc-go does not free the buffers that it has not sent.
-	stop := r.conn.OnEnd(r.release)
+	err := r.Acquire(ctx, b.cost(ctx, n), class)
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	r.abort, r.stopWatching = abort, stop
-	return r
+	delete(b.waiters, &r.waiter)
+	b.mu.Unlock()
+	switch {
+	case context.Cause(ctx) == errSlowClient:
+		b.CountAbort()
+		return nil, r.fail(errSlowClient)
+	case err != nil:
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
+	return r.giveToCall(ctx), nil
 }
 
-// failWarned ends the wait of the warned calls of a connection.
-func (b *responseBudget) failWarned(conn connection) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for w := range b.waiters { // in any order
-		if w.conn == conn && w.warned {
+// abort ends the call of a client that reads too slowly.
+func (r *reservation) abort() bool {
+	r.budget.mu.Lock()
+	for w := range r.budget.waiters { // in any order
+		if w.conn == nil || w.conn != r.waiter.conn {
+			continue
+		}
+		if w.warned && r.waiter.warned {
 			w.fail(errSlowClient)
 		}
+		w.warned = true
 	}
+	r.budget.mu.Unlock()
+	r.owner.Abort(errSlowClient)
+	return true
 }
 
 // connectionOf returns the connection of a call, or nil if it has none of its own.
@@ -268,104 +163,43 @@ func connectionOf(ctx context.Context) (c connection) {
 	return c
 }
 
-// connection is implemented by the address of a client: gRPC shows handlers nothing else of the
-// connection.
+// connection is implemented by the address of a client.
 type connection interface {
-	// Abort ends the connection.
-	Abort()
-	// OnEnd registers a function that is called when the connection has ended.
-	OnEnd(func()) (forget func())
 	// Busy adds to the number of calls on the connection that have no limit in time.
 	Busy(more int)
 }
 
-// endSlowClients ends the responses of clients that read less than minRate.
-func (b *responseBudget) endSlowClients(now time.Time) {
-	var aborts []func()
-	slow := map[connection]bool{}
-	b.mu.Lock()
-	for r := range b.reservations {
-		waited := now.Sub(r.since)
-		if r.abort == nil || r.building || waited < graceToRead {
-			continue
-		}
-		if r.sent < minRate*int64(waited/time.Second) {
-			aborts = append(aborts, r.abort)
-			r.abort, slow[r.conn] = nil, true
-		}
-		r.since, r.sent = now, 0
+// beginSending is called when the client can begin to read a response that holds n bytes.
+func (r *reservation) beginSending(n int) {
+	r.unsentBytes = max(int64(n), r.Held())
+	if r.owner != nil {
+		r.OnStall(r.abort)
 	}
-	if len(slow) > 0 {
-		for w := range b.waiters {
-			w.warned = w.warned || slow[w.conn]
-		}
-	}
-	b.mu.Unlock()
-	for _, f := range aborts {
-		f()
+	if r.gateway { // it does not tell how far it has written
+		r.Progress(n)
 	}
 }
 
-// Sent implements wire.Holder. gRPC has sent or dropped a buffer of n bytes, and last reports
-// whether it was the last buffer of the response.
+// Sent implements wire.Holder.
 func (r *reservation) Sent(n int, last bool) {
-	b := r.budget
-	b.mu.Lock()
-	r.sent += int64(n)
-	free := min(max(int64(n)-r.beyond, 0), r.left)
-	r.beyond = max(r.beyond-int64(n), 0)
 	if last {
-		free = r.left
-	}
-	if r.whole {
-		free = 0
-	}
-	r.left -= free
-	var stop func()
-	if last && !r.whole {
-		delete(b.reservations, r)
-		stop = r.stopWatching
-	}
-	b.mu.Unlock()
-	if stop != nil {
-		stop()
-	}
-	if free > 0 {
-		r.pool.Release(free)
-	}
-}
-
-// release returns the rest of the reservation to the budget.
-func (r *reservation) release() {
-	b := r.budget
-	b.mu.Lock()
-	free := r.left
-	r.left = 0
-	delete(b.reservations, r)
-	stop := r.stopWatching
-	b.mu.Unlock()
-	if stop != nil {
-		stop()
-	}
-	if free > 0 {
-		r.pool.Release(free)
+		r.Release()
+	} else if !r.gateway {
+		r.unsentBytes -= int64(n)
+		r.Progress(n)
+		r.ShrinkTo(r.unsentBytes)
 	}
 }
 
 // covers reports whether there is a reservation, and it is enough for a response of n bytes.
 func (r *reservation) covers(ctx context.Context, n int64) bool {
-	if r == nil {
-		return false
-	}
-	r.budget.mu.Lock()
-	defer r.budget.mu.Unlock()
-	return r.left >= r.budget.cost(ctx, n)
+	return r != nil && r.Held() >= r.budget.cost(ctx, n)
 }
 
 // fail releases the reservation of a response that turns out to be an error, and returns the error.
 func (r *reservation) fail(err error) error {
 	if r != nil {
-		r.release()
+		r.Release()
 	}
 	return err
 }
@@ -382,34 +216,37 @@ func (s *service) reserve(ctx context.Context, n int64) (*reservation, error) {
 // withReservation returns the frame, which releases the reservation as it is sent.
 func withReservation(f *wire.Frame, r *reservation) *wire.Frame {
 	if r != nil {
-		f = reporting(f)
 		f.Holder = r
 		r.beginSending(f.Size)
 	}
 	return f
 }
 
-// reporting returns an equal frame that reports to its holder up to its last byte. gRPC tells only
-// when it has sent a chunk, and long records are in no chunks.
-func reporting(f *wire.Frame) *wire.Frame {
-	if f.Size < wire.ByReference { // a chunk would take more memory than the frame
-		return f
-	}
-	n := len(f.Chunks)
-	for n > 0 && f.Chunks[n-1] == nil {
-		n--
-	}
-	rest := (&wire.Frame{Bufs: f.Bufs[n:]}).WithChunks()
-	return &wire.Frame{Bufs: append(f.Bufs[:n:n], rest.Bufs...), Size: f.Size,
-		Chunks: append(f.Chunks[:n:n], rest.Chunks...)}
+// gatewayStream is a stream to the gateway. Each of its large responses has a reservation.
+type gatewayStream struct {
+	grpc.ServerStream
+	service *service
 }
 
-// beginSending is called when the client can begin to read a response that holds n bytes.
-func (r *reservation) beginSending(n int) {
-	r.budget.mu.Lock()
-	defer r.budget.mu.Unlock()
-	r.beyond = max(int64(n)-r.left, 0)
-	r.building, r.since = false, time.Now()
+func (s gatewayStream) SendMsg(m any) error {
+	size := 0
+	f, isFrame := m.(*wire.Frame)
+	if !isFrame {
+		size = proto.Size(m.(proto.Message))
+	} else if f.Holder == nil {
+		size = f.Size
+	}
+	if int64(size) <= s.service.cfg.Memory.Page() {
+		return s.ServerStream.SendMsg(m)
+	}
+	r, err := s.service.responses.reserveForStream(s.Context(), int64(size))
+	if err == nil && !isFrame {
+		f, err = encoded(m.(proto.Message), nil)
+	}
+	if err != nil {
+		return r.fail(err)
+	}
+	return s.ServerStream.SendMsg(withReservation(f, r))
 }
 
 // maxStaleReads is how often a read begins again because a compaction has overtaken it.
@@ -438,7 +275,7 @@ func (s *service) readView(ctx context.Context,
 			continue
 		case err != nil:
 			return nil, nil, reserved.fail(err)
-		case n <= enough || reserved != nil && enough >= s.responses.size:
+		case n <= enough || reserved != nil && enough >= s.responses.Size:
 			return v, reserved, nil
 		default:
 			_ = reserved.fail(nil)
@@ -448,7 +285,7 @@ func (s *service) readView(ctx context.Context,
 			}
 		}
 		drop()
-		if reserved, err = s.responses.reserveToBuild(ctx, n); err != nil {
+		if reserved, err = s.responses.reserve(ctx, n); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -104,9 +104,9 @@ func (s *service) expectedRange(q *wire.RangeRequest) int64 {
 	case q.Revision > 0 && len(q.End) == 0: // the index has only the present sizes
 		return largest
 	case q.Revision > 0 && q.Limit > 0:
-		return min(q.Limit, s.responses.size/largest+1) * largest
+		return min(q.Limit, s.responses.Size/largest+1) * largest
 	case q.Revision > 0:
-		return s.responses.size
+		return s.responses.Size
 	case len(q.End) == 0:
 		return int64(kv.Get(wire.BytesString(q.Key)).Meta().ValueSize)
 	}

@@ -6,33 +6,26 @@
 package v3
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/stats"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
-	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
-
-// Bodies is the memory that large requests share. Take waits for n bytes until the context ends.
-type Bodies interface {
-	Take(ctx context.Context, n int64) (release func(), err error)
-}
 
 // Config has the limits and the parts of the API (server-config.md section 2.1).
 type Config struct {
@@ -41,8 +34,7 @@ type Config struct {
 	MaxTxnOps       int
 	QuotaBytes      int64
 	Memory          memory.Limit
-	AnswerBytes     int64 // replaces Memory.Responses, unless it is 0
-	Bodies          Bodies
+	Pools           *memory.Pools // nil stands for new ones from Memory
 	// Waiting returns what the member waits for before it can serve, and "" if it serves. nil
 	// stands for a member that serves.
 	Waiting          func() string
@@ -60,15 +52,11 @@ type Config struct {
 	ClientCertAuth bool            // a verified certificate names a user
 
 	Connections Connections
-	Credentials credentials.TransportCredentials // tell who is connected; may be nil
-	// Lean chooses the server of package rpc instead of grpc-go's, unless calls are traced.
-	Lean bool
 
 	Logger  *slog.Logger
 	Metrics *Metrics
-	Audit   *audit.Log          // nil without an audit log
-	Traced  bool                // calls may have a trace that wants the names of keys
-	Options []grpc.ServerOption // for grpc-go's server
+	Audit   *audit.Log    // nil without an audit log
+	Tracer  stats.Handler // nil if calls are not traced
 }
 
 // Connections has the limits of the connections from clients.
@@ -90,17 +78,11 @@ const (
 	maxHeaderBytes = 32 << 10
 	// A new connection must finish its handshakes within handshakeTimeout.
 	handshakeTimeout = 10 * time.Second
-	// streamWorkers is the number of goroutines that gRPC keeps for calls, so that a call need
-	// not grow a new stack. A write occupies a worker until it is durable. More calls get a
-	// goroutine each.
-	streamWorkers = 1024
-	// writeBytes is the largest write to a connection. Connections share these buffers.
-	writeBytes = 128 << 10
 )
 
 // Server is the gRPC server of one member.
 type Server struct {
-	transport
+	*rpc.Server
 	health      *health.Server
 	leads       *leaderWatch
 	interceptor *interceptor
@@ -110,15 +92,16 @@ type Server struct {
 
 // New returns a server with all services but the healer's.
 func New(b Backend, cfg Config) *Server {
+	if cfg.Pools == nil {
+		cfg.Pools = cfg.Memory.NewPools(int64(cfg.MaxRequestBytes + OverheadBytes))
+	}
 	s := &Server{health: health.NewServer(), leads: newLeaderWatch(b, cfg.ElectionTimeout)}
 	c := &service{
 		Member:      b,
 		history:     b,
 		cfg:         cfg,
 		pinnedViews: &pinnedViews{newest: func() mvcc.View { return b.View().KV }},
-		responses:   newResponseBudget(cmp.Or(cfg.AnswerBytes, cfg.Memory.Responses())),
-		lists:       semaphore.NewWeighted(cfg.Memory.Responses()),
-		watchers:    &watch.Quota{Bytes: cfg.Memory.Watchers()},
+		responses:   newResponseBudget(&cfg.Pools.Responses),
 		access: &access.GRPC{
 			State:        b,
 			Users:        cfg.Users,
@@ -130,13 +113,13 @@ func New(b Backend, cfg Config) *Server {
 		refused: refusedCalls{forget: forgetCall}, movable: newMovableStreams(),
 		reconnected: refusedCalls{forget: forgetReconnects},
 		listings:    make(chan struct{}, cfg.Memory.Listings())}
-	s.transport = newTransport(&cfg, s.interceptor)
+	s.Server = newTransport(&cfg, s.interceptor)
 	s.RegisterService(kvDesc(), &kvServer{c})
 	s.RegisterService(leaseDesc(), &leaseServer{service: c, Leases: b})
 	registerLocks(s, c, b)
 	s.RegisterService(watchDesc(), &watchServer{c})
 	s.RegisterService(repeatDesc(), &kvServer{c})
-	if !cfg.Traced { // a trace needs a call of gRPC
+	if cfg.Tracer == nil { // a trace needs a call of gRPC
 		s.RegisterService(callStreamDesc(), newCallStreams(s.interceptor, *c))
 	}
 	s.RegisterService(limitsDesc(), &limitsServer{c, b})
@@ -217,8 +200,6 @@ type service struct {
 	access      *access.GRPC
 	pinnedViews *pinnedViews
 	responses   *responseBudget
-	lists       *semaphore.Weighted // bytes of the lists that streams of ranges keep
-	watchers    *watch.Quota
 	streamed    bool // the calls come over a stream of calls
 	// unlimited is set for the steps of calls that have been charged as a whole: the steps are
 	// not charged again.

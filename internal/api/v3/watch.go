@@ -50,9 +50,9 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		Send:             out.send, Flush: out.flush,
 		MaxResponse: maxResponse,
 		Memory:      limit,
-		Quota:       s.watchers,
+		Quota:       &s.cfg.Pools.Watchers,
 		Reserve: func(ctx context.Context, n int64) (wire.Holder, error) {
-			return s.responses.reserveForWatch(ctx, n, cancel)
+			return s.responses.reserveForStream(ctx, n)
 		},
 	})
 	out.permit = s.access.NewPermit(ctx, w.Ranges, cancel)

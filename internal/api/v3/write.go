@@ -53,7 +53,7 @@ func (s *service) write(ctx context.Context, kind wire.Kind, body []byte, cost i
 	}
 	var reserved *reservation
 	if expected > s.smallResponse() {
-		if reserved, err = s.responses.reserveToBuild(ctx, expected); err != nil {
+		if reserved, err = s.responses.reserve(ctx, expected); err != nil {
 			return nil, err
 		}
 	}

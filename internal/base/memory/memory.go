@@ -1,4 +1,5 @@
-// Package memory divides the memory limit of a member into the budgets of its parts.
+// Package memory divides the memory limit of a member into the budgets of its parts, and counts
+// what calls take of them.
 package memory
 
 import "math"
@@ -20,19 +21,10 @@ func (l Limit) Count(each, most int64) int64 { return max(1, l.part(each, most))
 // unbounded is the largest size of a budget that grows with any limit.
 const unbounded = math.MaxInt64 / 16
 
-// Requests is for all requests that arrive or are being handled.
-func (l Limit) Requests() int64 { return l.part(16, 128<<20) }
-
-// WaitingRequests is for all large requests whose calls have no limit in time, such as locks.
-func (l Limit) WaitingRequests() int64 { return l.part(64, 32<<20) }
-
-// Responses is for all large responses. One response may exceed it, if it is the only one.
-func (l Limit) Responses() int64 { return l.part(8, 256<<20) }
-
 // LargestResponse is what the encoding of one response may take.
 func (l Limit) LargestResponse() int64 { return 3 * l.part(8, unbounded) }
 
-// SmallResponse is the size up to which a response takes no part of Responses.
+// SmallResponse is the size up to which a response takes no part of Pools.Responses.
 func (l Limit) SmallResponse() int64 { return l.part(1024, 1<<20) }
 
 // StreamCalls is the number of calls that one stream of calls runs at once.
@@ -44,14 +36,11 @@ func (l Limit) SmallStreamResponse() int64 { return l.part(16<<10, 1<<20) }
 // Listings is the number of lists, such as those of leases or users, that are built at once.
 func (l Limit) Listings() int64 { return l.Count(64<<20, 64) }
 
-// Page is what one stream reads from the database without a part of Responses.
+// Page is what one stream reads from the database without a part of Pools.Responses.
 func (l Limit) Page() int64 { return l.part(512, 4<<20) }
 
 // WatchQueue is for the events that wait in one watch stream.
 func (l Limit) WatchQueue() int64 { return l.part(256, 16<<20) }
-
-// Watchers is for all watchers and their ranges.
-func (l Limit) Watchers() int64 { return l.part(4, unbounded) }
 
 // KeptValues is for the values that one transaction writes again with ignore_value.
 func (l Limit) KeptValues() int64 { return l.part(16, 256<<20) }

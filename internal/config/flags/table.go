@@ -150,8 +150,7 @@ func (t *table) limits(c *config.Config) {
 	t.add("max-concurrent-streams", count(&c.MaxConcurrentStreams, 32),
 		"Maximum number of concurrent gRPC streams on a connection.")
 	t.add("rpc-server", text(&c.RPCServer),
-		"The gRPC server. lean: cairn's own. standard: that of grpc-go, which needs more CPU time. "+
-			"Distributed tracing selects standard. TLS clients that also offer HTTP/1.1 get lean.")
+		"Has no effect: cairn always uses its own gRPC server. The value standard logs a warning.")
 	t.add("grpc-keepalive-min-time", duration(&c.KeepaliveMinTime),
 		"Minimum time between pings from a gRPC client. Clients that ping more often are disconnected.")
 	t.add("grpc-keepalive-interval", duration(&c.KeepaliveInterval),

@@ -586,11 +586,11 @@ func raids() []raid {
 					return nil
 				}
 			}
-			// Other calls wait for the memory. grpc-go can only end the whole connection.
+			// Other calls wait for the memory.
 			return wait(func() bool {
 				select {
 				case <-h.gone:
-					return os.Getenv("ETCD_RPC_SERVER") == "standard"
+					return false
 				default:
 					return h.refs.Load() >= 300
 				}

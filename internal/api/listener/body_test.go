@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,55 +15,20 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
-
-func TestOrderOfClaims(t *testing.T) {
-	b := NewBudget(100)
-	defer b.Close()
-	var order []string
-	ask := func(client string, arrived, atOnce bool) *claim {
-		c := &claim{client: client}
-		require.Equal(t, atOnce, b.ask(c, 50, arrived, func() { order = append(order, client) }))
-		return c
-	}
-	first, second := ask("greedy", false, true), ask("greedy", false, true)
-	third, modest := ask("greedy", false, false), ask("modest", false, false)
-	overdrawn, arrived := ask("arrived", true, true), ask("arrived", true, false)
-	require.True(t, b.ask(overdrawn, 1, true, nil), "it must be able to end")
-	for _, c := range []*claim{overdrawn, arrived, first, modest, second, third} {
-		b.release(c)
-	}
-	require.Equal(t, []string{"arrived", "modest", "greedy"}, order)
-	require.Zero(t, b.used)
-	require.Empty(t, b.clients)
-}
-
-func TestTakeEndsWithItsContext(t *testing.T) {
-	b := NewBudget(1 << 20)
-	defer b.Close()
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	release, err := b.Take(ctx, 2<<20)
-	require.NoError(t, err)
-	_, err = b.Take(ctx, 1<<20)
-	require.ErrorIs(t, err, context.Canceled)
-	_, err = b.Take(ctx, smallRequest)
-	require.NoError(t, err)
-	release()
-	require.Zero(t, b.used)
-}
 
 // poster starts a server with 4 MiB for bodies. It calls large for each large body that it has
 // read.
 func poster(t *testing.T, large func()) func(body io.Reader) int {
-	b := NewBudget(4 << 20)
-	t.Cleanup(b.Close)
-	s := memnet.HTTPServer(t, b.Bodies(http.HandlerFunc(func(w http.ResponseWriter,
+	pools := memory.Limit(64 << 20).NewPools(0)
+	t.Cleanup(func() { require.Zero(t, pools.Requests.Stats().Bytes) })
+	s := memnet.HTTPServer(t, Bodies(pools, http.HandlerFunc(func(w http.ResponseWriter,
 		r *http.Request) {
 		if n, err := io.Copy(io.Discard, r.Body); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
-		} else if n > smallRequest {
+		} else if n > memory.SmallRequest {
 			large()
 		}
 	}), func(*http.Request) bool { return false }))
@@ -90,7 +56,7 @@ func TestBodiesWaitForMemory(t *testing.T) {
 		}
 		time.Sleep(5 * time.Minute)
 		assert.EqualValues(t, 4, read.Load())
-		assert.Equal(t, 200, post(text(smallRequest)))
+		assert.Equal(t, 200, post(text(memory.SmallRequest)))
 		close(leave)
 		all.Wait()
 	})
@@ -118,7 +84,35 @@ func TestBodiesMayPauseUntilOthersWait(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		assert.Equal(t, 200, post(text(300<<10)))
-		assert.InDelta(t, stalledWithin+1, time.Since(began).Seconds(), 1)
+		assert.InDelta(t, memory.Sending.MaxPause.Seconds()+1, time.Since(began).Seconds(), 1)
 		time.Sleep(time.Minute)
+	})
+}
+
+// interruptible ends its body at any deadline.
+type interruptible struct {
+	http.ResponseWriter
+	body *io.PipeReader
+}
+
+func (w interruptible) SetReadDeadline(time.Time) error { return w.body.Close() }
+
+func TestABodyOfAProxyBorrowsUntilItStalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pools := memory.Limit(64 << 20).NewPools(0)
+		pools.Requests.Add(pools.Requests.Size)
+		other := pools.Requests.NewGrant("", nil)
+		other.Ask(1, memory.Ordinary, func() {})
+		defer other.Release()
+		rest, _ := io.Pipe()
+		ctx, began := context.WithValue(t.Context(), linkKey{}, new(memory.Meter)), time.Now()
+		Bodies(pools, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_, err := io.ReadAll(r.Body)
+			require.ErrorIs(t, err, errSlow)
+			require.Equal(t, pools.PerConnection(), pools.Unreserved.Stats().Bytes)
+		}), func(*http.Request) bool { return false }).ServeHTTP(interruptible{body: rest},
+			httptest.NewRequestWithContext(ctx, "POST", "/", io.MultiReader(text(200<<10), rest)))
+		require.Equal(t, memory.Sending.MaxPause+time.Second, time.Since(began))
+		require.Zero(t, pools.Unreserved.Stats().Bytes)
 	})
 }
