@@ -24,6 +24,6 @@ func (k *Keys) redirect(w http.ResponseWriter, r *http.Request) (refused bool) {
 
 // watchMustMove reports whether a watch should wait on another member.
 func watchMustMove(r *http.Request, h wire.Health) bool {
-	return h.Unresponsive() || h.Stage == wire.StageLasting &&
+	return h.Stage >= wire.StageLasting &&
 		(h.Cause == wire.CauseCorrupt || r.Header.Get(wire.RetryHeader) != "")
 }

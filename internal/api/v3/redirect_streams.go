@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"math"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,7 +29,7 @@ const (
 // movableStream is a watch or a keep-alive stream, which its client can resume on another member.
 type movableStream struct {
 	keepAlive bool
-	retries   bool
+	resumes   bool // its client opens it again after an error
 	end       func(error)
 	// movableStreams.mu guards these.
 	progress func()    // sends the revision of a watch; may be nil
@@ -41,17 +42,18 @@ func movableOf(ctx context.Context, method string) *movableStream {
 	if !keepAlive && method != pb.Watch_Watch_FullMethodName {
 		return nil
 	}
-	return &movableStream{keepAlive: keepAlive, retries: retries(ctx)}
+	asks := len(rpc.Metadata(ctx, strings.ToLower(wire.RetryHeader))) > 0
+	return &movableStream{keepAlive: keepAlive, resumes: asks || retries(ctx)}
 }
 
 func (s *movableStream) mustMove(h wire.Health) bool {
 	switch {
 	case s.keepAlive && (h.Cause == wire.CauseLateLog || h.Cause == wire.CauseBehind):
 		return false // the leader renews leases
-	case s.retries || h.Cause == wire.CauseCorrupt:
+	case s.resumes || h.Cause == wire.CauseCorrupt:
 		return h.Stage >= wire.StageLasting
 	}
-	return h.Unresponsive()
+	return false // its client may have no other endpoint, and may lose the stream for good
 }
 
 // movableStreams are the open streams that a sick member ends.
@@ -108,7 +110,7 @@ func (m *movableStreams) move(h wire.Health) {
 			continue
 		}
 		delete(m.open, s)
-		if s.progress == nil || !s.retries || h.Cause == wire.CauseCorrupt {
+		if s.progress == nil || !s.resumes || h.Cause == wire.CauseCorrupt {
 			s.end(err)
 			continue
 		}
@@ -127,11 +129,11 @@ func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 		return nil
 	}
 	s := movableOf(ctx, method)
-	if s == nil || !s.retries || !s.mustMove(h) {
+	if s == nil || !s.resumes || !s.mustMove(h) {
 		return nil
 	}
 	key := callKey{connection: connectionOf(ctx), method: method}
-	if call := rpc.CallOf(ctx); call != nil && call.ConnectionAge() < newConnection {
+	if call := rpc.CallOf(ctx); call == nil || call.ConnectionAge() < newConnection {
 		key = callKey{host: hostOf(ctx), method: method}
 	}
 	count := g.movable.refused.get(key).count
@@ -182,7 +184,7 @@ func (g *interceptor) runMovable(ctx context.Context, method string,
 		m.locked(func() { s.progress = progress })
 	}), run)
 	if cause := context.Cause(ctx); err != nil && wire.IsRefusal(cause) {
-		if !s.retries {
+		if !retries(ctx) {
 			g.askToReconnect(ctx)
 		}
 		return cause

@@ -1,8 +1,20 @@
 // Watches and puts with all endpoints. The first endpoint is sick.
 const { Etcd3 } = require('etcd3');
+const { InterceptingCall } = require('@grpc/grpc-js');
+
+// etcd3 resumes its watches, so it may ask a sick member to end them.
+const askToMove = (options, nextCall) => new InterceptingCall(nextCall(options), {
+  start(metadata, listener, next) {
+    metadata.set('x-cairn-retry', '1');
+    next(metadata, listener);
+  },
+});
 
 async function main() {
-  const client = new Etcd3({ hosts: process.argv.slice(2) });
+  const client = new Etcd3({
+    hosts: process.argv.slice(2),
+    defaultCallOptions: () => ({ interceptors: [askToMove] }),
+  });
   const versions = [];
   const watcher = await client.watch().key('js').create();
   watcher.on('put', (kv) => versions.push(Number(kv.version)));

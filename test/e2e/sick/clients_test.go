@@ -3,7 +3,9 @@
 package sick
 
 import (
+	"bufio"
 	"fmt"
+	"io"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -48,15 +50,54 @@ func TestOtherClientsLeaveInALongFault(t *testing.T) {
 	s := newScene(t, cairn)
 	s.cause(faultlab.Isolated)
 	node := s.start("node", "client.js", s.sick.URL(), s.Members[0].URL(), s.Members[2].URL())
-	s.await("a v2 watch is refused", func() bool {
-		status, _ := s.sick.Get("/v2/keys/k?wait=true")
-		return status == http.StatusInternalServerError
+	s.await("a v2 read is refused", func() bool {
+		_, body := s.sick.Get("/v2/keys/k?quorum=true")
+		return strings.Contains(body, "cannot serve now")
 	})
 	require.Equal(t, "unavailable\n", s.output(s.python()))
 	require.Equal(t, 503, post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`))
 	require.Equal(t, 500, post(s.sick.URL()+"/v2/keys/k", "value=v"))
 	require.Contains(t, s.output(node), "version 30, events in order: true")
 	t.Log(node.String())
+}
+
+func TestOtherWatchesEndOnlyIfTheyAsk(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, cairn)
+	watch := func(method, path, body string, asks bool) *bufio.Reader {
+		q, err := http.NewRequestWithContext(s.ctx, method, s.sick.URL()+path,
+			strings.NewReader(body))
+		require.NoError(t, err)
+		if asks {
+			q.Header.Set("X-Cairn-Retry", "1")
+		}
+		r, err := http.DefaultClient.Do(q)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = r.Body.Close() })
+		return bufio.NewReader(r.Body)
+	}
+	expect := func(r *bufio.Reader, want string) {
+		for line, err := "", error(nil); !strings.Contains(line, want); {
+			require.NoError(t, err, "no %s", want)
+			line, err = r.ReadString('\n')
+		}
+	}
+	const create, v2 = `{"create_request": {"key": "aw=="}}`, "/v2/keys/k?wait=true&recursive=true"
+	staysV3, staysV2 := watch("POST", "/v3/watch", create, false), watch("GET", v2, "", false)
+	movesV3, movesV2 := watch("POST", "/v3/watch", create, true), watch("GET", v2, "", true)
+	python := s.start("/usr/bin/python3", "watcher.py", strings.Split(s.sick.URL(), ":")[1][2:])
+	s.await("Python watches", func() bool { return strings.Contains(python.String(), "watching") })
+	s.cause(faultlab.Isolated)
+	expect(movesV3, "cannot serve now")
+	_, err := movesV2.ReadByte()
+	require.ErrorIs(t, err, io.EOF)
+	s.await("a long fault", func() bool { return strings.Contains(python.String(), "refused") })
+	require.Equal(t, 200, post(s.Members[0].URL()+"/v3/kv/put", `{"key":"aw==","value":"bmV3"}`))
+	require.Equal(t, 201, post(s.Members[0].URL()+"/v2/keys/k", "value=new"))
+	require.NoError(t, s.Repair())
+	expect(staysV3, "bmV3")
+	expect(staysV2, "new")
+	require.Contains(t, s.output(python), "new\n")
 }
 
 func TestToolsWorkOnASickMember(t *testing.T) {

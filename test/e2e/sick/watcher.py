@@ -1,0 +1,18 @@
+"""python-etcd3 does not resume a watch. It reads until its member refuses, and then prints an event."""
+import sys
+import time
+
+import etcd3
+
+client = etcd3.client(host=sys.argv[1])
+events, _ = client.watch("k")
+print("watching", flush=True)
+for _ in range(3):
+    try:
+        while True:
+            client.get("k")
+            time.sleep(0.1)
+    except etcd3.exceptions.ConnectionFailedError:
+        pass
+print("refused", flush=True)
+print(next(events).value.decode())
