@@ -71,6 +71,9 @@ func fleetPlan(o Options) plan {
 	p.keepEntries, p.strict = drawn.keepEntries, drawn.strict
 	p.cutImages, p.redirects, p.suspectEarly = drawn.cutImages, drawn.redirects, drawn.suspectEarly
 	p.faults, p.faultInterval = allFaults, 2*time.Second+10*drawn.faultInterval
+	if p.fleetFaults = fleetFaults; o.tune != nil {
+		o.tune(&p)
+	}
 	return p
 }
 
@@ -226,7 +229,7 @@ func (b *box) request(j *bootstrap.Joiner, to *box) {
 }
 
 func (b *box) createLog(c *bootstrap.Cluster) {
-	if b.cluster != 0 && c.ID != b.cluster || c.Members[len(c.Members)-1].ID == 0 {
+	if b.cluster != 0 && c.ID != b.cluster || slices.Contains(cluster.Voters(c.Members), 0) {
 		fail("autopilot", "%v founds a cluster although a member may have data", b.member)
 	}
 	if !b.s.settling && b.w.chance(20) {

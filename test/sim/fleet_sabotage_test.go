@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -15,17 +16,25 @@ func TestAutopilotDefectsAreFound(t *testing.T) {
 	var bad Sabotage
 	leader := &bad.Replica.Autopilot
 	for i, x := range []struct {
-		defect  *bool
-		finding string
-		first   uint64 // as in sabotages
+		defect    *bool
+		finding   string
+		faults    []string // with which most seeds find it
+		transfers bool
 	}{
-		{&bad.Joiner.TakeOldID, "gets a second log", 0},
-		{&bad.Joiner.FoundInSilence, "although a member may have data", 0},
-		{&leader.RemoveEarly, "without a successor", 0},
-		{&leader.IgnoreOthers, "although a voter reaches it", 0},
-		{&leader.IgnoreMajority, "without a steady majority", 0},
-		{&leader.PromoteUnsteady, "although it is not steady", 0},
-		{&leader.KeepWaits, "for a silence before its term", 0},
+		{&bad.Joiner.TakeOldID, "gets a second log",
+			[]string{"disk"}, false},
+		{&bad.Joiner.FoundInSilence, "although a member may have data",
+			[]string{"disk and network"}, false},
+		{&leader.RemoveEarly, "without a successor",
+			[]string{"spare", "computer"}, false},
+		{&leader.IgnoreOthers, "although a voter reaches it",
+			[]string{"spare", "link", "link"}, false},
+		{&leader.IgnoreMajority, "without a steady majority",
+			[]string{"disk"}, true},
+		{&leader.PromoteUnsteady, "although it is not steady",
+			[]string{"disk"}, false},
+		{&leader.KeepWaits, "for a silence before its term",
+			[]string{"disk"}, true},
 	} {
 		if !inShard(i) {
 			continue
@@ -33,13 +42,18 @@ func TestAutopilotDefectsAreFound(t *testing.T) {
 		t.Run(x.finding, func(t *testing.T) {
 			bad = Sabotage{}
 			*x.defect = true
-			for n := range uint64(sabotageSeeds) {
-				seed := (x.first + n) % sabotageSeeds
-				_, err := RunAutopilot(seeded(t, Options{Seed: seed, Sabotage: bad}))
+			tune := func(p *plan) {
+				*p = faultlessPlan(3)
+				if p.fleetFaults = x.faults; x.transfers {
+					p.faults, p.faultInterval = []fault{faultNamed("transfer")}, 4*time.Second
+				}
+			}
+			for seed := range uint64(30) {
+				_, err := RunAutopilot(seeded(t, Options{Seed: seed, Sabotage: bad, tune: tune}))
 				if f, ok := errors.AsType[*Failed](err); ok &&
 					strings.Contains(f.Err.Error(), x.finding) {
 					t.Logf("seed %d: %v", seed, f.Err)
-					_, err = RunAutopilot(seeded(t, Options{Seed: seed}))
+					_, err = RunAutopilot(seeded(t, Options{Seed: seed, tune: tune}))
 					require.NoError(t, err, "the seed fails without the defect, too")
 					return
 				}

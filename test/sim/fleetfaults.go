@@ -11,6 +11,11 @@ import (
 // maxBoxes is the number of computers from which on a run gets no further spare.
 const maxBoxes = 8
 
+// fleetFaults has the frequent ones more than once.
+var fleetFaults = []string{"growth", "growth", "spare", "spare", "spare", "disk", "disk", "disk",
+	"disk and network", "computer", "computer", "zone", "link", "link", "isolation", "isolation",
+	"firewall", "operator", "operator"}
+
 // disturb causes one of the faults that only runs with autopilot have, and schedules the next one.
 func (f *fleet) disturb() {
 	if f.s.settling {
@@ -20,41 +25,41 @@ func (f *fleet) disturb() {
 	f.emptyRemoved()
 	b, long := pick(f.w, f.boxes), f.w.between(5*time.Second, 40*time.Second)
 	m, leader := b.member, f.s.leader()
-	switch p := f.w.rng.IntN(100); {
+	switch fault := pick(f.w, f.s.plan.fleetFaults); {
 	case b.gone:
-	case p < 25 && f.size == len(f.boxes) && f.size < 5 && (f.size == 1 || p < 8):
+	case f.size == 1, fault == "growth" && f.size == len(f.boxes) && f.size < 5:
 		f.size += 2
 		f.w.note("the cluster is to have %d voters", f.size)
 		f.addBox()
 		f.addBox()
-	case p < 25 && f.size > 1 && len(f.boxes) < maxBoxes:
+	case fault == "spare" && len(f.boxes) < maxBoxes:
 		f.addBox()
-	case p < 45 && f.mayLose(b):
+	case (fault == "disk" || fault == "disk and network") && f.mayLose(b):
 		f.w.note("%v loses its disk", m)
 		b.memory = pick(f.w, f.boxes).memory // mostly empty; else the copy of a joiner's disk
 		b.restartJoiner()
-		if f.w.chance(25) {
+		if fault != "disk" {
 			b.cutUntil = f.w.now + long/4
 		}
-	case p < 55 && f.mayLose(b):
+	case fault == "computer" && f.mayLose(b):
 		f.lose(b)
-	case p < 60:
+	case fault == "zone":
 		for _, o := range f.boxes {
 			if o.zone() == b.zone() && f.mayLose(o) {
 				f.lose(o)
 			}
 		}
-	case p < 75 && leader != nil:
+	case fault == "link" && leader != nil:
 		f.s.cut(m.String()+" and the leader", long, func(x, y *member) bool {
 			return x == m && y == leader || x == leader && y == m
 		})
-	case p < 85:
+	case fault == "isolation":
 		f.s.cut(m.String()+" is isolated", long, func(x, y *member) bool {
 			return x == m || y == m
 		})
-	case p < 92:
+	case fault == "firewall":
 		b.deafTill = f.w.now + long
-	default:
+	case fault == "operator":
 		f.operate(b)
 	}
 }
