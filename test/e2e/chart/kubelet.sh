@@ -94,7 +94,8 @@ pod_refuses() {
 	same "$(ls "$dir/pod$1")" "" "the files of a pod that refuses"
 }
 hook() { (container 0 "$(object Job .spec.template.spec)") >"$dir/hook.log" 2>&1; }
-ctl() { "$binary" ctl --endpoints "${at:-my-cairn}:2379" --user "root:$password" "$@" 2>&1; }
+# The login has the dial timeout. On a busy machine, the check of a password takes more than its default of 2 s.
+ctl() { "$binary" ctl --dial-timeout "${PATIENCE}s" --command-timeout "${PATIENCE}s" --endpoints "${at:-my-cairn}:2379" --user "root:$password" "$@" 2>&1; }
 add() { ctl member add "my-cairn-$1" --auto-promote --peer-urls "http://my-cairn-$1.$domain:2380" >"$dir/add.log" || ! sleep 1; }
 has_data() {
 	local i
