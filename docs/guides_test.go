@@ -44,7 +44,8 @@ func TestCommandsOfTheTLSGuide(t *testing.T) {
 
 func TestCommandsOfTheClusterGuide(t *testing.T) {
 	t.Parallel()
-	sh, steps := onLoopback(t, "guide/cluster.md", 5)
+	sh, steps := onLoopback(t, "guide/cluster.md", 6)
+	sh("cairn secret new >cluster.secret")
 	start := strings.SplitAfterN(steps[0], "\n", 3) // the member, the cluster, the command
 	sh(inBackground("a", steps[0]))
 	sh(inBackground("b", "NAME=b IP=10.0.0.2 STATE=new\n"+start[1]+start[2]))
@@ -61,9 +62,16 @@ func TestCommandsOfTheClusterGuide(t *testing.T) {
 			"cairn member list")
 	}
 	// Members count as healthy only after 5 s. Until then, the cluster refuses changes.
-	require.Equal(t, 4, strings.Count(join(until(steps[2]), "d", "10.0.0.4"), ", started,"))
-	require.NotContains(t, join(steps[3], "e", "10.0.0.5"), ", d,")
-	sh(until(steps[4]))
+	require.Equal(t, 4, strings.Count(join(until(steps[3]), "d", "10.0.0.4"), ", started,"))
+	require.NotContains(t, join(steps[4], "e", "10.0.0.5"), ", d,")
+	sh(until(steps[5]))
+
+	// A listed member joins by itself, and another one is a spare.
+	sh(inBackground("f", start[1]+"NAME=f IP=10.0.0.6 STATE=new\n"+
+		"CLUSTER=$CLUSTER,f=http://$IP:2380\n"+start[2]))
+	sh(inBackground("g", "NAME=g IP=10.0.0.7 STATE=new\n"+start[1]+start[2]))
+	sh(serves("f") + until("cairn status | grep -q 'g waits: it is a spare'"))
+	require.Contains(t, sh(steps[2]), "The members are a, b, c.")
 	require.Equal(t, 3, strings.Count(sh("cairn member list"), ", started,"))
 }
 

@@ -139,6 +139,9 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 		! cairn cluster client prod ops --prefix app/`))
 	require.Contains(t, sh(`rm -r prod/clients/web
 		! cairn cluster client prod web --prefix app/ --with-password`), "keeps its password")
+	sh(strings.NewReplacer("m4", "m5", "127.0.0.4", "127.0.0.5", " add ", " add --spare ").
+		Replace(steps[len(steps)-2]))
+	sh(until("cairn status | grep -q 'm5 waits: it is a spare: the cluster has 4 of 4'"))
 	require.NotContains(t, sh("mv prod/m2 prod/m2.old; cairn cluster renew prod"), "m2.old")
 }
 

@@ -132,6 +132,14 @@ groups:
           summary: "The leader {{ $labels.instance }} does not keep the archive up to date"
           description: "A restore would lose the latest writes, or has no recent base. `cairn doctor` shows the last error. Check the store and its credentials, and that all members have --archive."
 
+      - alert: CairnMembersReplacedOften
+        expr: sum by (job, namespace, cluster) (increase(cairn_autopilot_changes_total{job=~".*etcd.*", action="remove"}[1h])) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "Autopilot has removed three or more members within an hour"
+          description: "Each replacement copies all data, and lowers the failure tolerance meanwhile. Check that the data directories outlast a restart. The leader's log names the members."
+
       # A member keeps about a fifth of its files for the database and for other members.
       - alert: CairnFewFilesLeft
         expr: process_open_fds{job=~".*etcd.*"} / process_max_fds{job=~".*etcd.*"} > 0.7

@@ -61,6 +61,19 @@ test("the page of a follower makes another follower the leader", async () => {
   await until(async () => (await leader()) === next, `${next} leads`);
 });
 
+test("a spare shows why it waits", async () => {
+  const [binary, ...options] = process.env.SERVER.split(" ");
+  const own = `--autopilot --name m9 --zone c --cluster-size 3 --join ${(await list())[0].peerURLs[0]}
+    --listen-peer-urls ${peer5} --initial-advertise-peer-urls ${peer5} --listen-client-urls ${client5}
+    --advertise-client-urls ${client5} --data-dir ${process.env.FILES}/m9`;
+  started.push(spawn(binary, [...options, ...own.split(/\s+/)], { stdio: "ignore" }));
+  const page = await open("overview");
+  await page.getByText("m9 (c) waits: it is a spare").waitFor();
+  await page.getByText("tolerates 1 failure").waitFor();
+  started.pop().kill("SIGKILL");
+  await page.getByText("m9 (c) waits").waitFor({ state: "detached" });
+});
+
 test("a member is added, and removed before it has started", async () => {
   const page = await overview();
   await page.getByRole("button", { name: "Add a member" }).press("Enter");

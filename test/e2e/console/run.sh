@@ -43,7 +43,7 @@ flags[m2]="$usual --max-txn-ops 10000" # the tests fill the store here; the cons
 flags[m3]="--cert-file $dir/ending.pem --key-file $dir/ending-key.pem --client-cert-auth --trusted-ca-file $dir/ca.pem"
 for m in m1 m2 m3; do
 	address $m
-	flags[$m]+=" --audit-log $dir/$m.audit"
+	flags[$m]+=" --audit-log $dir/$m.audit --autopilot"
 	cluster+="${cluster:+,}$m=${peer[$m]}"
 done
 start m1 m2 m3

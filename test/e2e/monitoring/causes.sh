@@ -143,6 +143,18 @@ CairnArchiveLate() {
 	restart m3
 }
 
+CairnMembersReplacedOften() {
+	for m in m1 m3; do restart $m --autopilot; done
+	flags["m2"]+=" --autopilot"
+	for _ in 1 2 3; do
+		stop m2
+		rm -r "$dir/m2"
+		start m2
+		eventually curl -sf -o /dev/null "${client[m2]}/readyz" || fail "m2 does not come back"
+	done
+	fires
+}
+
 CairnMemberDown() {
 	kill9 m3
 	fires
