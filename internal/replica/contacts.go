@@ -16,6 +16,8 @@ const (
 	// steadyFor is how long a member must have answered raft before the leader relies on it.
 	steadyFor  = 2 * time.Second
 	settledFor = time.Minute
+	// maxFailedSnapshots is the number from which on a member counts as failing.
+	maxFailedSnapshots = 3
 )
 
 // contacts finds out which members are steady, and which are silent.
@@ -32,16 +34,19 @@ type contacts struct {
 type contact struct {
 	cluster.Condition               // of its last report
 	reportedUntil     time.Duration // 0 if it has never reported
+	applied uint64
 	caughtUp          bool
 	startingUntil     time.Duration
 	reached           time.Duration // when any member last had contact with it
 	transfers         backoff       // after failed ones
+	failedSnapshots int // in a row
+	worked time.Duration // when it last was healthy, or on the way to its data
 }
 
 func (r *Replica) contact(id cluster.ID) *contact {
 	all := &r.contacts
 	if all.of[id] == nil {
-		all.of[id] = &contact{reached: all.now}
+		all.of[id] = &contact{reached: all.now, worked: all.now}
 	}
 	return all.of[id]
 }
@@ -84,6 +89,12 @@ func (r *Replica) noteReport(w *cluster.Witness) {
 	c, now := r.contact(w.Own.Member), r.contacts.now
 	c.Condition, c.reached, c.reportedUntil = *w.Condition, now, now+reportLasts
 	c.caughtUp = w.Own.Index >= r.contacts.commits[0]
+	// However long a copy or a catch-up takes, it is no failure.
+	if c.Healthy || w.Own.Index > c.applied ||
+		!slices.Contains(w.Published, w.Own.Member) && c.failedSnapshots < maxFailedSnapshots {
+		c.worked = now
+	}
+	c.applied = w.Own.Index
 	for _, p := range r.peers {
 		if slices.Contains(c.Reaches, p.ID) && !sabotage.On(r.cfg.Sabotage.Autopilot.IgnoreOthers) {
 			r.contact(p.ID).reached = now
@@ -122,7 +133,10 @@ func (r *Replica) observed(m cluster.Member) autopilot.Member {
 	c, now := r.contact(m.ID), r.contacts.now
 	o := autopilot.Member{Member: m, Zone: c.Zone, Settled: r.node.Steady(m.ID, settledFor),
 		ReplaceAfter: time.Duration(c.ReplaceAfterSeconds) * time.Second}
-	if now >= c.startingUntil {
+	if r.reports(m.ID) {
+	o.Failing = now - max(c.worked, r.contacts.since)
+}
+	if o.Starts = now < c.startingUntil; !o.Starts {
 		o.Silent = now - max(c.reached, r.contacts.since)
 	}
 	// An etcd and an older cairn never report. Without autopilot, their answers to raft suffice.

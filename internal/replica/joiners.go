@@ -64,8 +64,12 @@ type joiner struct {
 // Presence returns what this member tells a joiner, without the cluster's ID and token.
 func (r *Replica) Presence() cluster.Presence {
 	v := r.view
+	var met []cluster.ID
+	for _, p := range r.node.Witness(v.Position()).Others {
+		met = append(met, p.Member)
+	}
 	return cluster.Presence{ID: r.cfg.ID, Name: r.cfg.Name, Members: v.Cluster.Members(),
-		Holds: v.Position(), LeadTerm: r.leadTerm,
+		Holds: v.Position(), LeadTerm: r.leadTerm, Met: met,
 		Founding: r.node.Term() <= machine.FoundingTerm && v.History == nil &&
 			v.Cluster.Version() == "" && v.KV.Rev() <= 1}
 }

@@ -270,7 +270,13 @@ func (r *Replica) PeerDown(now time.Duration, id cluster.ID) {
 func (r *Replica) Unreachable(id cluster.ID) { r.node.Unreachable(id) }
 
 // SnapshotSent tells that a snapshot has arrived at a member, or has not.
-func (r *Replica) SnapshotSent(to cluster.ID, ok bool) { r.node.SnapshotSent(to, ok) }
+func (r *Replica) SnapshotSent(to cluster.ID, ok bool) {
+	r.node.SnapshotSent(to, ok)
+	c := r.contact(to)
+	if c.failedSnapshots++; ok {
+		c.failedSnapshots = 0
+	}
+}
 
 // Appended tells that an append job is durable. Report every job once, in order, but for those that
 // come after a failure of the log.

@@ -78,7 +78,19 @@ func (s *Server) autopilotReport() *doctor.Autopilot {
 	r.OutgrownList = founds && new(s.bootstrapOptions()).Outgrown(s.host.View().Cluster.Members())
 	for _, w := range outlook.Waits {
 		r.Waits = append(r.Waits, doctor.Wait{ID: w.ID.String(), Name: w.Name, Zone: w.Zone,
-			Spare: w.Spare, Reason: w.Reason})
+			Spare: w.Spare, Reason: w.Reason, Size: w.Size})
 	}
 	return r
+}
+
+// reportAutopilot connects the host's autopilot with metrics, audit log and log.
+func (s *Server) reportAutopilot() {
+	s.registry.MustRegister(s.host.AutopilotMetrics()...)
+	if s.audit != nil {
+		s.host.AuditSteps(s.audit.Note)
+	}
+	if r := s.autopilotReport(); r != nil && r.OutgrownList {
+		s.log.Warn("the cluster has outgrown --initial-cluster, so a lost disk could found a " +
+			"second one: list all voters, or set --initial-cluster-state=existing")
+	}
 }

@@ -33,7 +33,8 @@ replicaCount: 1
 # Members join, and come back from a lost volume, by themselves. "auto" turns it on for a cluster that
 # "helm install" begins. Otherwise, true needs auth.clusterSecret or peer certificates. Only cairn has this.
 autopilot: auto
-# Confirms a lower replicaCount. With autopilot, only "helm template" needs it. Without, remove the members first.
+# Confirms a replicaCount that is lower by half or more; with "helm template", each lower one. Without
+# autopilot, remove the members first.
 remainingMembers: 0
 # "existing" if new members join a running cluster. With autopilot, it forbids empty members to found one.
 initialClusterState: new

@@ -1,6 +1,7 @@
 package etcdctl
 
 import (
+	"errors"
 	"context"
 	"fmt"
 	"slices"
@@ -8,12 +9,17 @@ import (
 
 	"github.com/spf13/cobra"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 )
 
 func (a *app) memberShrink() *cobra.Command {
 	var keep []string
+	var ifRunning bool
 	cmd := &cobra.Command{
 		Use:   "shrink --keep <name>,<name>,...",
 		Short: "Checks that some members work, and removes all others one by one",
@@ -21,31 +27,40 @@ func (a *app) memberShrink() *cobra.Command {
 			if len(keep) == 0 || len(args) > 0 {
 				return badArgs("name the members that stay, as in --keep m1,m2,m3")
 			}
+			var members []*pb.Member
 			_, c, err := a.session(cmd, simple)
-			if err != nil {
+			if err == nil {
+				defer func() { _ = c.Close() }()
+				members, err = a.members(cmd, c)
+			}
+			if err != nil && ifRunning && !errors.Is(err, rpctypes.ErrAuthFailed) {
+				_, err = fmt.Fprintf(a.Stderr, "Nobody was removed: %v\n", err)
+				return err
+			} else if err != nil {
 				return err
 			}
-			defer func() { _ = c.Close() }()
-			return (&replacement{app: a, cmd: cmd, c: c}).shrink(keep)
+			var kept []*pb.Member
+			for _, word := range keep {
+				if id, err := findByIDOrName(members, word); err == nil {
+					kept = append(kept, find(members, id))
+				} else if !ifRunning || !errors.Is(err, rpctypes.ErrMemberNotFound) {
+					return fmt.Errorf("--keep %s: %w", word, err)
+				}
+			}
+			if len(kept) == 0 {
+				return errors.New("--keep names no member")
+			}
+			return (&replacement{app: a, cmd: cmd, c: c}).shrink(members, kept, len(keep))
 		},
 	}
 	cmd.Flags().StringSliceVar(&keep, "keep", nil, "names or IDs of the members that stay")
+	cmd.Flags().BoolVar(&ifRunning, "if-running", false,
+		"for hooks: succeed if the cluster does not answer, and ignore unknown names")
 	return cmd
 }
 
-func (r *replacement) shrink(keep []string) error {
-	members, err := r.members()
-	if err != nil {
-		return err
-	}
-	var kept, down, up []*pb.Member
-	for _, word := range keep {
-		id, err := findByIDOrName(members, word)
-		if err != nil {
-			return fmt.Errorf("--keep %s: %w", word, err)
-		}
-		kept = append(kept, find(members, id))
-	}
+func (r *replacement) shrink(members, kept []*pb.Member, size int) (err error) {
+	var down, up []*pb.Member
 	for _, m := range members {
 		switch {
 		case slices.Contains(kept, m):
@@ -53,6 +68,11 @@ func (r *replacement) shrink(keep []string) error {
 			down = append(down, m) // they go first, so that the quorum never needs them
 		default:
 			up = append(up, m)
+		}
+	}
+	if len(down)+len(up) > 0 {
+		if err := r.checkJoiners(size); err != nil {
+			return err
 		}
 	}
 	for _, m := range slices.Concat(down, up) {
@@ -82,6 +102,24 @@ func (r *replacement) shrink(keep []string) error {
 		"--initial-cluster: with --autopilot, an empty member fills the cluster up to its list.\n",
 		strings.Join(names, ", "))
 	return err
+}
+
+// checkJoiners fails if a process waits that would take the place of a removed member.
+func (r *replacement) checkJoiners(size int) error {
+	ctx, cancel := r.app.timed(r.cmd)
+	defer cancel()
+	report, err := inspectpb.NewInspectClient(r.c.ActiveConnection()).
+		Cluster(ctx, &inspectpb.ClusterRequest{})
+	if err != nil && status.Code(err) != codes.Unimplemented { // an etcd has no joiners
+		return err
+	}
+	for _, j := range report.GetReserves().GetJoiners() {
+		if int(j.Size) > size {
+			return fmt.Errorf("%s waits to join, and would fill the cluster up to %d voters: "+
+				"stop it, wait 10 s, and repeat the command", j.Name, j.Size)
+		}
+	}
+	return nil
 }
 
 // useOnly sends all further calls to these members. It fails unless each is a voter that works.

@@ -71,6 +71,9 @@ func NewJoiner(ctx context.Context, o Options, me cluster.JoinRequest, join []st
 	*Joiner, error,
 ) {
 	listed, err := parseMembers(o.InitialCluster)
+	if err == nil && me.Size > 1 && len(listed)+len(join) == 0 {
+		return nil, errors.New("--cluster-size needs --join or --initial-cluster")
+	}
 	if err == nil && (listed[o.Name] != nil || len(listed)+len(join) == 0) {
 		listed, err = o.listedMembers(ctx)
 	}
@@ -118,7 +121,7 @@ func (j *Joiner) Presence() cluster.Presence {
 
 // URLs returns where to ask. callers are the URLs of members that have called this address lately.
 func (j *Joiner) URLs(callers []string) []string {
-	all := slices.Concat(j.Join, j.Memory.URLs, callers)
+	all := slices.Concat(j.Me.PeerURLs, j.Join, j.Memory.URLs, callers)
 	for _, urls := range j.Listed {
 		all = append(all, urls...)
 	}
@@ -166,13 +169,28 @@ func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
 	switch {
 	case c.Me.ID == j.Me.ID, c.Me.ID != 0 && sabotage.On(j.Sabotage.TakeOldID):
 		return Decision{Start: c}
-	case c.Me.ID != 0 && c.Me.Name == "" && (j.Existing || leader.LeadTerm != 0):
-		return Decision{Start: c} // "member add" has announced it, and it has never served
+	case j.announced(c, all, leader.LeadTerm != 0):
+		return Decision{Start: c}
 	case founding:
 		return j.resumeFounding(c, all, age)
 	}
 	j.remember(c)
 	return Decision{Ask: leader.URL}
+}
+
+// announced reports whether "member add" has made an ID for this process, and nobody has used it.
+// A follower may be behind. So without a leader, all other members must say that.
+func (j *Joiner) announced(c *Cluster, all []Sighting, led bool) bool {
+	used := slices.ContainsFunc(all, func(s Sighting) bool {
+		return s.Err == nil && (slices.Contains(s.Met, c.Me.ID) ||
+			slices.Contains(j.Me.PeerURLs, s.URL) && s.ID != j.Me.ID)
+	})
+	silent := slices.ContainsFunc(c.Members, func(m cluster.Member) bool {
+		return m.Name != "" && !slices.ContainsFunc(all, func(s Sighting) bool {
+			return s.Err == nil && s.ID == m.ID
+		})
+	})
+	return c.Me.ID != 0 && c.Me.Name == "" && !used && (led || !silent)
 }
 
 func (j *Joiner) remember(c *Cluster) {
@@ -249,6 +267,8 @@ func (j *Joiner) obstacle(all []Sighting, age time.Duration, begun cluster.ID) s
 			return s.URL + " has another --initial-cluster-token"
 		case own && s.ID != me.ID:
 			return "another process answers at its own peer URL " + s.URL
+		case s.List != "" && me.List != "" && s.List != me.List:
+			return s.Name + " has another --initial-cluster"
 		case s.Cluster != 0 && (s.Cluster != begun || !s.Founding):
 			return s.URL + " belongs to a cluster, and waits for its data"
 		}
@@ -267,8 +287,6 @@ func (j *Joiner) obstacle(all []Sighting, age time.Duration, begun cluster.ID) s
 				s.URL, s.Name, name)
 		case s.List == "":
 			return name + " refuses to found a cluster: see its log"
-		case s.List != me.List:
-			return name + " has another --initial-cluster"
 		}
 	}
 	if age < foundAfter {

@@ -55,3 +55,31 @@ func TestAnInterruptedFoundingGoesOn(t *testing.T) {
 	all[2].Err, all[0].Founding = nil, false
 	require.Equal(t, Decision{Ask: "a"}, b.Decide(all, time.Hour))
 }
+
+func TestAnAnnouncedIDIsUsedOnce(t *testing.T) {
+	for name, change := range map[string]func([]Sighting){
+		"a clone":          func(s []Sighting) { s[2].ID = 99 },
+		"an earlier life":  func(s []Sighting) { s[0].Met = []cluster.ID{9} },
+		"a stale follower": func(s []Sighting) { s[0].Err = io.EOF },
+	} {
+		joiners, all := emptyThree(1)
+		for i := range 2 {
+			all[i].Cluster, all[i].Members = 7, []cluster.Member{{ID: 1, Name: "a"},
+				{ID: 2, Name: "b"}, {ID: 9, PeerURLs: []string{"c"}}}
+		}
+		require.EqualValues(t, 9, joiners[2].Decide(all, 0).Start.Me.ID)
+		change(all)
+		require.Nil(t, joiners[2].Decide(all, 0).Start, name)
+	}
+}
+
+func TestMachinesDoNotFoundOneClusterEach(t *testing.T) {
+	_, err := NewJoiner(t.Context(), Options{Name: "a"}, cluster.JoinRequest{Size: 3}, nil)
+	require.ErrorContains(t, err, "--cluster-size needs")
+	joiners, all := emptyThree(1)
+	for i, j := range joiners {
+		j.Listed = map[string][]string{j.Me.Name: j.Me.PeerURLs}
+		all[i].Presence = j.Presence()
+	}
+	require.Contains(t, joiners[0].Decide(all, time.Hour).Wait, "another --initial-cluster")
+}

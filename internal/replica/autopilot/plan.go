@@ -42,6 +42,10 @@ type Member struct {
 	Settled bool
 	// Silent is the time since any member has had contact with it.
 	Silent time.Duration
+	// Starts is set while its process reads its data. It is not silent then.
+	Starts bool
+	// Failing is how long it has been unhealthy with its data, or has failed to receive them.
+	Failing time.Duration
 }
 
 func (m Member) String() string { return cmp.Or(m.Name, m.ID.String()) }
@@ -71,6 +75,7 @@ type Wait struct {
 	ID   cluster.ID
 	Name string
 	Zone string
+	Size int // up to which a joiner fills the cluster
 }
 
 // Sabotage breaks the rules on purpose, as replica.Sabotage does.
@@ -132,7 +137,8 @@ func (c *Cluster) Plan() (next *Step, waits []Wait) {
 		return cmp.Or(cmp.Compare(c.rank(a), c.rank(b)), cmp.Compare(a.ID, b.ID))
 	})
 	for _, j := range c.Joiners {
-		take(Wait{ID: j.ID, Name: j.Name, Zone: j.Zone}, c.planJoiner(j))
+		take(Wait{ID: j.ID, Name: j.Name, Zone: j.Zone, Size: max(j.Size, j.Claim)},
+c.planJoiner(j))
 	}
 	return next, waits
 }
@@ -220,11 +226,16 @@ func (c *Cluster) planSuccessor(j cluster.JoinRequest, old Member) verdict {
 func (c *Cluster) planSpare(j cluster.JoinRequest) verdict {
 	voters := c.voters()
 	gone, longest := mostSilent(c.replaceable(j.Zone)), mostSilent(voters)
-	switch {
+	switch starts := find(voters, func(m Member) bool { return m.Starts }); {
 	case !c.KnowsSpares:
 		return spare(`a spare replaces nobody before "cairn upgrade finish"`)
+	case longest.Silent < MinSilence && starts != nil:
+		return spare("%s still reads its data: to have it replaced, stop it", starts)
 	case longest.Silent < MinSilence:
 		return spare("it is a spare: the cluster has %d of %d voters", len(voters), j.Size)
+	case gone.Silent < MinSilence && longest.Zone == "":
+		return spare("the zone of %s is unknown, so zone %s might get a majority: to accept that, "+
+			"start without --zone", longest, j.Zone)
 	case gone.Silent < MinSilence:
 		return spare("it does not replace %s, because zone %s would get a majority",
 			longest, j.Zone)
@@ -239,8 +250,8 @@ func (c *Cluster) planSpare(j cluster.JoinRequest) verdict {
 // inTurn returns v if the joiner can become a learner next.
 func (c *Cluster) inTurn(j cluster.JoinRequest, v verdict) verdict {
 	switch other := find(c.Members, Member.joins); {
-	case other != nil && other.Silent >= patience(j):
-		return do(Remove, other.Member, "this learner is silent, and "+j.Name+" needs its place")
+	case other != nil && max(other.Silent, other.Failing) >= patience(j):
+		return do(Remove, other.Member, "this learner fails, and "+j.Name+" needs its place")
 	case other != nil:
 		return wait("%s joins first", other)
 	case !c.LearnerFits:

@@ -35,6 +35,8 @@ func TestPlan(t *testing.T) {
 	candidate.AutoPromote, twin.Zone = true, "a"
 	copied.SpareOf, copied.ReplaceAfter = 3, 10*time.Minute
 	spare, successor := joiner("s", "c", 3, 0), joiner("c", "c", 1, 3)
+	failing, starting, nowhere := silent(candidate, 0), silent(c, 0), gone
+	failing.Failing, starting.Starts, nowhere.Zone = time.Hour, true, ""
 	type members = []Member
 	type joiners = []cluster.JoinRequest
 	for _, x := range []struct {
@@ -65,6 +67,9 @@ func TestPlan(t *testing.T) {
 		{members{a, b}, joiners{joiner("A", "", 3, 0), successor}, "add c"},
 		{members{a, b, silent(candidate, time.Minute)}, joiners{spare}, "l joins first"},
 		{members{a, b, silent(candidate, time.Hour)}, joiners{spare}, "remove l"},
+		{members{a, b, quiet, failing}, joiners{successor}, "remove l"},
+		{members{a, b, starting}, joiners{spare}, "c still reads its data"},
+		{members{a, b, nowhere}, joiners{joiner("s", "a", 3, 0)}, "zone of c is unknown"},
 
 		// The operator's own learner is neither promoted nor removed.
 		{members{a, b, reader}, joiners{spare}, "--max-learners"},

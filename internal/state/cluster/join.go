@@ -28,6 +28,8 @@ type Presence struct {
 	Cluster ID               `json:"cluster,omitempty"`
 	Members []Member         `json:"members,omitempty"`
 	Holds   history.Position `json:"holds,omitzero"`
+	// Met are the members of which it knows that they have had a log.
+	Met []ID `json:"met,omitempty"`
 	// LeadTerm is 0 unless this member leads.
 	LeadTerm uint64 `json:"leadTerm,omitempty"`
 	// Founding is set while the member has only the first members, and has seen no election.

@@ -6,8 +6,8 @@
 . "$(dirname "$0")/kubelet.sh"
 
 voters() { same "$(ctl member list | grep -c 'started.*false$')" "$1" "the number of voters"; }
-shrink_job() { jq -ce 'select(.metadata.name == "my-cairn-shrink").spec.template.spec' "$dir/objects"; }
-shrink() { (container 0 "$(shrink_job)") >"$dir/shrink.log" 2>&1; }
+shrink_job() { jq -ce --arg job "my-cairn-$1" 'select(.metadata.name == $job).spec.template.spec' "$dir/objects"; }
+shrink() { (container 0 "$(shrink_job shrink)") >"$dir/shrink.log" 2>&1; }
 lose() { stop "pod$1" && rm -r "$dir/pod$1"; }
 # roll POD...: the rolling update after a change of the list.
 roll() {
@@ -25,13 +25,21 @@ hook || fail "$(cat "$dir/hook.log")"
 same "$(ctl put greeting hello)" OK "a put of root"
 eventually compgen -G "$dir/archive/*/base/*/done" >/dev/null || fail "no base: $(tail "$dir/pod0.log")"
 
+step "the rollback of a growth that is half done keeps the quorum"
+revert=$(shrink_job revert)
+apply "$archive,replicaCount=3" --is-upgrade
+pods 1
+for job in "$(shrink_job revert)" "$revert"; do out=$(container 0 "$job" 2>&1) || fail "$out"; done
+lose 1
+voters 1
+
 step "1, 3 and 5 replicas"
 apply "$archive,replicaCount=3" --is-upgrade
 pods 1 2
 roll 0
 voters 3
 apply "$archive,replicaCount=5" --is-upgrade
-shrink_job && fail "growth has a hook that shrinks"
+shrink_job shrink && fail "growth has a hook that shrinks"
 pods 3 4
 roll 2 1 0
 voters 5
@@ -39,7 +47,7 @@ has_data 3 4
 
 step "back to 3, but only if these work"
 render replicaCount=0 --is-upgrade || fail "$(cat "$dir/helm.log")"
-shrink_job && fail "a stop of all pods removes members"
+shrink_job shrink && fail "a stop of all pods removes members"
 apply "$archive,replicaCount=3" --is-upgrade
 stop pod2
 shrink && fail "the hook relies on a member that is down"
@@ -51,6 +59,7 @@ stop pod3 pod4
 roll 2 1 0
 voters 3
 helm_refuses replicaCount=5 "data-my-cairn-3 data-my-cairn-4"
+helm_refuses image.tag=forgot-the-values remainingMembers=1
 
 step "a lost volume"
 lose 0
@@ -60,11 +69,14 @@ has_data 0 1 2
 
 step "an installation from an archive does not fill a lost volume with old data"
 uninstall pod0 pod1 pod2
+helm_refuses replicaCount=5 "start it with replicaCount=3"
+out=$(container 0 "${revert/30s/1s}" 2>&1) || fail "a cluster that is down blocks a rollback: $out"
 rm -r "$dir"/pod? "$dir"/api/persistentvolumeclaims.*
 archive+=,replicaCount=3,startFromArchive.url=$dir/archive,startFromArchive.at=latest
 apply "$archive,startFromArchive.bumpRevision=1000000000"
 for i in 0 1 2; do restore $i; done
 pods 0 1 2
+helm_refuses "$archive,startFromArchive.bumpRevision=1000000000,replicaCount=5" initialClusterState=existing
 lose 1
 restore 1
 says restore "nothing was restored"

@@ -10,6 +10,7 @@ piloted() { render "$@" && grep -c ETCD_AUTOPILOT "$dir/objects"; }
 same "$(piloted replicaCount=3) $(piloted replicaCount=3 --dry-run=client)" "1 0" "autopilot with and without lookup"
 apply replicaCount=3,autopilot=false
 same "$(piloted replicaCount=3 --is-upgrade)" 0 "autopilot after an upgrade"
+helm_refuses replicaCount=5,autopilot=true,auth.clusterSecret.existingSecret=s "second upgrade"
 password=$(secret)
 pods 0 1 2
 for again in 1 2; do hook || fail "run $again of the hook: $(cat "$dir/hook.log")"; done

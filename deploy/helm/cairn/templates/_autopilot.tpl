@@ -22,6 +22,11 @@ and without it cannot talk. Its presence then keeps autopilot on.
 {{- if or $new (lookup "v1" "Secret" $namespace $secret) }}{{ $secret }}{{ end -}}
 {{- end -}}
 
+{{/* The last replicaCount above 0, if the chart has made that secret. */}}
+{{- define "cairn.lastSize" -}}
+{{- lookup "v1" "Secret" .Release.Namespace (printf "%s-autopilot" (include "cairn.fullname" .)) | default dict | dig "metadata" "annotations" "cairn/members" "0" -}}
+{{- end -}}
+
 {{/* As "cairn secret new". Only urlParse turns the digits of the checksum into bytes. */}}
 {{- define "cairn.newClusterSecret" -}}
 {{- $random := randAlphaNum 32 -}}
@@ -40,7 +45,7 @@ cairn-secret-{{ print $random $checksum | b64enc | replace "+" "-" | replace "/"
 {{- if eq $choice "true" -}}
 {{- $peer := .Values.auth.peer -}}
 {{- if not (or (include "cairn.clusterSecret" .) (and $peer.secureTransport $peer.enableAuthentication (not $peer.useAutoTLS))) -}}
-{{- fail "autopilot=true needs auth.clusterSecret.existingSecret, or peer certificates with auth.peer.enableAuthentication: see docs/guide/cluster.md" -}}
+{{- fail "autopilot=true needs auth.clusterSecret.existingSecret, or peer certificates with auth.peer.enableAuthentication. A running cluster first needs the line \"none\" in its secret: see \"Protect a running cluster\" in docs/guide/tls.md" -}}
 {{- end -}}
 yes
 {{- else if ne $choice "false" -}}

@@ -4,23 +4,28 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  {{- include "cairn.metadata" (dict "root" $ "name" . "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
+  {{- include "cairn.metadata" (dict "root" $ "name" . "annotations" (dict "helm.sh/resource-policy" "keep" "cairn/members" (int $.Values.replicaCount | default (include "cairn.lastSize" $) | toString))) | nindent 2 }}
 type: Opaque
 data:
   {{ $.Values.auth.clusterSecret.key }}: {{ first $old | default (include "cairn.newClusterSecret" . | b64enc) }}
 {{- end }}
 {{- $want := int .Values.replicaCount }}
 {{- $confirmed := and (not (include "cairn.live" .)) (eq (int .Values.remainingMembers) $want) }}
-{{- if and $want (include "cairn.autopilot" .) (or $confirmed (gt (int (include "cairn.presentReplicas" .)) $want)) }}
+{{- $hooks := dict }}
+{{- if or $confirmed (gt (int (include "cairn.presentReplicas" .)) $want) }}{{ $_ := set $hooks "shrink" "pre-upgrade" }}{{ end }}
+{{- /* A rollback runs the hook of its target, and no checks. It must also work for a cluster that is down. */}}
+{{- if include "cairn.live" . }}{{ $_ := set $hooks "revert" "pre-rollback" }}{{ end }}
+{{- if and $want (include "cairn.autopilot" .) }}
 {{- $keep := list }}
 {{- range until $want }}{{ $keep = append $keep (printf "%s-%d" $name .) }}{{ end }}
 {{- $env := ternary (list (dict "name" "ETCDCTL_USER" "value" "root:$(ETCD_ROOT_PASSWORD)")) list .Values.auth.rbac.create }}
+{{- range $job, $hook := $hooks }}
 ---
-# Removes members before their pods go. If one that is to stay does not work, the upgrade fails.
+# Removes members before their pods go. If one that is to stay does not work, Helm stops.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "cairn.metadata" (dict "root" . "name" (printf "%s-shrink" $name) "annotations" (dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded")) | nindent 2 }}
+  {{- include "cairn.metadata" (dict "root" $ "name" (printf "%s-%s" $name $job) "annotations" (dict "helm.sh/hook" $hook "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded")) | nindent 2 }}
 spec:
   backoffLimit: 3
   # It must not go on after Helm has given up.
@@ -28,8 +33,9 @@ spec:
   template:
     metadata:
       labels:
-        app.kubernetes.io/instance: {{ .Release.Name }}
+        app.kubernetes.io/instance: {{ $.Release.Name }}
         app.kubernetes.io/component: shrink
     spec:
-      {{- include "cairn.jobPod" (dict "root" . "job" dict "env" $env "command" (list "cairn" "ctl" "member" "shrink" "--dial-timeout=30s" (printf "--keep=%s" (join "," $keep)))) | nindent 6 }}
+      {{- include "cairn.jobPod" (dict "root" $ "job" dict "env" $env "command" (list "cairn" "ctl" "member" "shrink" "--dial-timeout=30s" (printf "--if-running=%t" (eq $job "revert")) (printf "--keep=%s" (join "," $keep)))) | nindent 6 }}
+{{- end }}
 {{- end }}

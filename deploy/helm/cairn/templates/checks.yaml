@@ -29,13 +29,33 @@ object. "lookup" finds nothing in "helm template": then only the members and the
 {{- end -}}
 {{- end -}}
 
+{{- $last := int (include "cairn.lastSize" .) -}}
+{{- if and $have $want $last (not $running) -}}
+{{- $have = $last -}}
+{{- if ne $want $last -}}
+{{- fail (printf "the stopped cluster has %d members: start it with replicaCount=%d, and change the number afterwards" $last $last) -}}
+{{- end -}}
+{{- end -}}
+
+{{- if and $autopilot $have (gt $want $have) -}}
+{{- if and (.Values.startFromArchive).url (eq .Values.initialClusterState "new") -}}
+{{- fail "the new pods could restore the archive as a second cluster: add --set initialClusterState=existing" -}}
+{{- end -}}
+{{- if and $running (not (lookup "apps/v1" "StatefulSet" $namespace $name | toJson | contains "ETCD_AUTOPILOT")) -}}
+{{- fail "turn autopilot on first, and raise replicaCount in a second upgrade" -}}
+{{- end -}}
+{{- end -}}
+
 {{- if and (not $autopilot) $have (gt $want $have) (eq .Values.initialClusterState "new") -}}
 {{- $next := printf "%s-%d" $name $have -}}
 {{- $url := printf "%s://%s.%s:%v" (include "cairn.peerScheme" .) $next (include "cairn.domain" .) .Values.containerPorts.peer -}}
 {{- fail (printf "replicaCount rises from %d to %d, so the new pods would begin a second cluster. Add one member at a time while the cluster runs: \"cairn ctl member add %s --auto-promote --peer-urls %s\", and then upgrade with --set replicaCount=%d --set initialClusterState=existing" $have $want $next $url (add1 $have)) -}}
 {{- end -}}
 
-{{- if and (not (and $autopilot $running)) $want (le (mul 2 $want) $have) (ne (int .Values.remainingMembers) $want) -}}
+{{- if and $want (le (mul 2 $want) $have) (ne (int .Values.remainingMembers) $want) -}}
+{{- if and $autopilot $running -}}
+{{- fail (printf "replicaCount=%d removes %d of %d members for good. To confirm that, add --set remainingMembers=%d" $want (sub $have $want) $have $want) -}}
+{{- end -}}
 {{- fail (printf "replicaCount=%d leaves the present cluster without a majority. First remove %s-%d and all later members with \"cairn ctl member remove ID\". Then repeat this command with --set remainingMembers=%d, and delete their volume claims" $want $name $want $want) -}}
 {{- end -}}
 
