@@ -184,7 +184,9 @@ func TestALocalClusterStartsAsPrinted(t *testing.T) {
 	require.NoError(t, err)
 	out := sh(fmt.Sprintf(`cairn cluster new "it's \$a #dir" --local --member 010=localhost:%d >steps
 		eval "$(sed -n '/--config-file/s/$/ >log 2>\&1 \&/; /^  /p' steps)"
-		cairn auth status`, port))
+		cairn auth status
+		cairn cluster add it* --member m2=127.0.0.2:%[1]d
+		grep 'initial-cluster-state: existing' it*/010/cairn.yaml`, port))
 	require.Contains(t, out, "Authentication Status: true")
 }
 

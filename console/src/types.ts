@@ -18,7 +18,14 @@ export interface ClusterReport {
   user?: string;
   root?: boolean;
   timelines?: Timeline[];
-  reserves?: { failure_tolerance?: number; spares?: { name: string; zone?: string; reason: string }[] };
+  reserves?: { failure_tolerance?: number; joiners?: Joiner[] };
+}
+
+export interface Joiner {
+  name: string;
+  zone?: string;
+  reason: string;
+  spare?: boolean;
 }
 
 export interface Timeline {

@@ -34,13 +34,13 @@ type contacts struct {
 type contact struct {
 	cluster.Condition               // of its last report
 	reportedUntil     time.Duration // 0 if it has never reported
-	applied uint64
+	applied           uint64
 	caughtUp          bool
 	startingUntil     time.Duration
 	reached           time.Duration // when any member last had contact with it
 	transfers         backoff       // after failed ones
-	failedSnapshots int // in a row
-	worked time.Duration // when it last was healthy, or on the way to its data
+	failedSnapshots   int           // in a row
+	worked            time.Duration // when it last was healthy, or on the way to its data
 }
 
 func (r *Replica) contact(id cluster.ID) *contact {
@@ -134,8 +134,8 @@ func (r *Replica) observed(m cluster.Member) autopilot.Member {
 	o := autopilot.Member{Member: m, Zone: c.Zone, Settled: r.node.Steady(m.ID, settledFor),
 		ReplaceAfter: time.Duration(c.ReplaceAfterSeconds) * time.Second}
 	if r.reports(m.ID) {
-	o.Failing = now - max(c.worked, r.contacts.since)
-}
+		o.Failing = now - max(c.worked, r.contacts.since)
+	}
 	if o.Starts = now < c.startingUntil; !o.Starts {
 		o.Silent = now - max(c.reached, r.contacts.since)
 	}

@@ -320,7 +320,7 @@ func (x *ClusterReport) GetReserves() *Reserves {
 type Reserves struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	FailureTolerance int32                  `protobuf:"varint,1,opt,name=failure_tolerance,json=failureTolerance,proto3" json:"failure_tolerance,omitempty"` // voters that may still fail
-	Spares           []*Spare               `protobuf:"bytes,2,rep,name=spares,proto3" json:"spares,omitempty"`
+	Joiners          []*Joiner              `protobuf:"bytes,2,rep,name=joiners,proto3" json:"joiners,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -362,36 +362,38 @@ func (x *Reserves) GetFailureTolerance() int32 {
 	return 0
 }
 
-func (x *Reserves) GetSpares() []*Spare {
+func (x *Reserves) GetJoiners() []*Joiner {
 	if x != nil {
-		return x.Spares
+		return x.Joiners
 	}
 	return nil
 }
 
-type Spare struct {
+type Joiner struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Zone          string                 `protobuf:"bytes,2,opt,name=zone,proto3" json:"zone,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // why it waits
+	Spare         bool                   `protobuf:"varint,4,opt,name=spare,proto3" json:"spare,omitempty"`
+	Size          int32                  `protobuf:"varint,5,opt,name=size,proto3" json:"size,omitempty"` // the number of voters up to which it joins
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Spare) Reset() {
-	*x = Spare{}
+func (x *Joiner) Reset() {
+	*x = Joiner{}
 	mi := &file_api_inspect_v1_inspect_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Spare) String() string {
+func (x *Joiner) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Spare) ProtoMessage() {}
+func (*Joiner) ProtoMessage() {}
 
-func (x *Spare) ProtoReflect() protoreflect.Message {
+func (x *Joiner) ProtoReflect() protoreflect.Message {
 	mi := &file_api_inspect_v1_inspect_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -403,30 +405,44 @@ func (x *Spare) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Spare.ProtoReflect.Descriptor instead.
-func (*Spare) Descriptor() ([]byte, []int) {
+// Deprecated: Use Joiner.ProtoReflect.Descriptor instead.
+func (*Joiner) Descriptor() ([]byte, []int) {
 	return file_api_inspect_v1_inspect_proto_rawDescGZIP(), []int{3}
 }
 
-func (x *Spare) GetName() string {
+func (x *Joiner) GetName() string {
 	if x != nil {
 		return x.Name
 	}
 	return ""
 }
 
-func (x *Spare) GetZone() string {
+func (x *Joiner) GetZone() string {
 	if x != nil {
 		return x.Zone
 	}
 	return ""
 }
 
-func (x *Spare) GetReason() string {
+func (x *Joiner) GetReason() string {
 	if x != nil {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Joiner) GetSpare() bool {
+	if x != nil {
+		return x.Spare
+	}
+	return false
+}
+
+func (x *Joiner) GetSize() int32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
 }
 
 type Member struct {
@@ -3273,14 +3289,16 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x04user\x18\x0f \x01(\tR\x04user\x12\x12\n" +
 	"\x04root\x18\x10 \x01(\bR\x04root\x128\n" +
 	"\ttimelines\x18\x11 \x03(\v2\x1a.cairn.inspect.v1.TimelineR\ttimelines\x126\n" +
-	"\breserves\x18\x12 \x01(\v2\x1a.cairn.inspect.v1.ReservesR\breserves\"h\n" +
+	"\breserves\x18\x12 \x01(\v2\x1a.cairn.inspect.v1.ReservesR\breserves\"k\n" +
 	"\bReserves\x12+\n" +
-	"\x11failure_tolerance\x18\x01 \x01(\x05R\x10failureTolerance\x12/\n" +
-	"\x06spares\x18\x02 \x03(\v2\x17.cairn.inspect.v1.SpareR\x06spares\"G\n" +
-	"\x05Spare\x12\x12\n" +
+	"\x11failure_tolerance\x18\x01 \x01(\x05R\x10failureTolerance\x122\n" +
+	"\ajoiners\x18\x02 \x03(\v2\x18.cairn.inspect.v1.JoinerR\ajoiners\"r\n" +
+	"\x06Joiner\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04zone\x18\x02 \x01(\tR\x04zone\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xc5\x05\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05spare\x18\x04 \x01(\bR\x05spare\x12\x12\n" +
+	"\x04size\x18\x05 \x01(\x05R\x04size\"\xc5\x05\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -3573,7 +3591,7 @@ var file_api_inspect_v1_inspect_proto_goTypes = []any{
 	(*ClusterRequest)(nil),  // 1: cairn.inspect.v1.ClusterRequest
 	(*ClusterReport)(nil),   // 2: cairn.inspect.v1.ClusterReport
 	(*Reserves)(nil),        // 3: cairn.inspect.v1.Reserves
-	(*Spare)(nil),           // 4: cairn.inspect.v1.Spare
+	(*Joiner)(nil),          // 4: cairn.inspect.v1.Joiner
 	(*Member)(nil),          // 5: cairn.inspect.v1.Member
 	(*Series)(nil),          // 6: cairn.inspect.v1.Series
 	(*Timeline)(nil),        // 7: cairn.inspect.v1.Timeline
@@ -3617,7 +3635,7 @@ var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
 	9,  // 2: cairn.inspect.v1.ClusterReport.happenings:type_name -> cairn.inspect.v1.Happening
 	7,  // 3: cairn.inspect.v1.ClusterReport.timelines:type_name -> cairn.inspect.v1.Timeline
 	3,  // 4: cairn.inspect.v1.ClusterReport.reserves:type_name -> cairn.inspect.v1.Reserves
-	4,  // 5: cairn.inspect.v1.Reserves.spares:type_name -> cairn.inspect.v1.Spare
+	4,  // 5: cairn.inspect.v1.Reserves.joiners:type_name -> cairn.inspect.v1.Joiner
 	6,  // 6: cairn.inspect.v1.Member.series:type_name -> cairn.inspect.v1.Series
 	39, // 7: cairn.inspect.v1.Finding.values:type_name -> cairn.inspect.v1.Finding.ValuesEntry
 	40, // 8: cairn.inspect.v1.Happening.values:type_name -> cairn.inspect.v1.Happening.ValuesEntry

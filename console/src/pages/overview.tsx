@@ -29,6 +29,7 @@ function Report({ r }: { r: ClusterReport }) {
     (f) => f.severe || f.code !== "not-started" || !joining || !f.where?.includes(joining.id),
   );
   const findings = grouped(found);
+  const spares = r.reserves?.joiners?.filter((j) => j.spare) ?? []; // the others have findings
   const tls = members.some((m) => m.certificate_ends);
   const hour = useTimelines(noHour);
   const happenings = once(r.happenings ?? []).filter((h) => h.code !== "election"); // "leader" tells of it
@@ -94,7 +95,7 @@ function Report({ r }: { r: ClusterReport }) {
             </tbody>
           </table>
         </Scroll>
-        {r.reserves?.spares?.map((s) => (
+        {spares.map((s) => (
           <p key={s.name} class="quiet">
             {t.spareWaits(s.zone ? `${s.name} (${s.zone})` : s.name, s.reason)}
           </p>

@@ -30,7 +30,7 @@ type Wait struct {
 	Zone   string `json:"zone,omitempty"`
 	Spare  bool   `json:"spare,omitempty"`
 	Reason string `json:"reason"`
-	Size int `json:"size,omitempty"` // up to which it fills the cluster
+	Size   int    `json:"size,omitempty"` // up to which it fills the cluster
 }
 
 // JoinerError returns ErrJoiner with its reason if a response comes from a joiner, or else nil.

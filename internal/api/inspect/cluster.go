@@ -134,10 +134,8 @@ func reservesOf(visits []doctor.Visit) *inspectpb.Reserves {
 	}
 	out := &inspectpb.Reserves{FailureTolerance: int32(*tolerance)}
 	for _, w := range waits {
-		if w.Spare {
-			out.Spares = append(out.Spares,
-				&inspectpb.Spare{Name: w.Name, Zone: w.Zone, Reason: w.Reason})
-		}
+		out.Joiners = append(out.Joiners, &inspectpb.Joiner{Name: w.Name, Zone: w.Zone,
+			Reason: w.Reason, Spare: w.Spare, Size: int32(w.Size)})
 	}
 	return out
 }

@@ -218,6 +218,15 @@ func (s *clusterSetup) add(ctx context.Context, _ []string) error {
 		s.line("Added %s. It votes as soon as it has all data.", m.Name)
 		s.tellExpiry()
 		s.tellStart(m)
+		if len(others) == 1 { // with a list of one, a single lost disk would be enough
+			if changed, err := s.dir.EndFounding(others[0]); err != nil {
+				return err
+			} else if changed && !s.dir.Local {
+				s.line("\nSo that %s never founds a second cluster, copy its new settings:",
+					others[0].Name)
+				s.tellCopy(others[0], "cairn.yaml")
+			}
+		}
 		s.line("\nThen give your clients the endpoint %s, and read your settings again:", m.ClientURL())
 		s.line("  . %s", s.word(clusterdir.AdminSettings))
 		return s.dir.SetEndpoints(append(others, m))

@@ -71,6 +71,19 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	return text
 }
 
+// EndFounding keeps a member from founding a second cluster after it has lost its disk. It reports
+// whether that has changed its cairn.yaml.
+func (d *Dir) EndFounding(m Member) (bool, error) {
+	const state = "\ninitial-cluster-state: "
+	path := d.Path(m.Name, "cairn.yaml")
+	text, _ := os.ReadFile(path) // the operator may have moved the folder
+	before, after, found := strings.Cut(string(text), state+"new")
+	if !found || !d.autopilot {
+		return false, nil
+	}
+	return true, files{path: []byte(before + state + "existing" + after)}.replace()
+}
+
 func variables(prefix, endpoints, ca, cert, key string) (text []byte) {
 	for _, v := range [][2]string{
 		{"ENDPOINTS", endpoints}, {"CACERT", ca}, {"CERT", cert}, {"KEY", key},

@@ -1,8 +1,8 @@
 package etcdctl
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"

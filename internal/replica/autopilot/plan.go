@@ -138,7 +138,7 @@ func (c *Cluster) Plan() (next *Step, waits []Wait) {
 	})
 	for _, j := range c.Joiners {
 		take(Wait{ID: j.ID, Name: j.Name, Zone: j.Zone, Size: max(j.Size, j.Claim)},
-c.planJoiner(j))
+			c.planJoiner(j))
 	}
 	return next, waits
 }
