@@ -179,10 +179,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.closers.pushErr(s.host.Stop)
-	s.registry.MustRegister(s.host.AutopilotMetrics()...)
-	if s.audit != nil {
-		s.host.AuditSteps(s.audit.Note)
-	}
+	s.reportAutopilot()
 	s.startLocalHistory()
 	s.startShipper(archived)
 	s.peerServing.setHandler(s.peerHandler())
