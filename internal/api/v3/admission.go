@@ -86,6 +86,12 @@ func (g *interceptor) takeMemory(ctx context.Context, method string, req any) (r
 // admit checks whether this member serves the method now.
 func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics) error {
 	if err := g.checkMethodServed(method); err != nil {
+		// Clients have the endpoint of a member that is being replaced. After the error of a
+		// learner, etcd's client retries a call at another member, but gives up a stream for good.
+		me, _ := g.View().Cluster.Member(g.MemberID())
+		if !m.unary && (me.AutoPromote || me.SpareOf > 0) {
+			return notReady("it is a learner until it has all data")
+		}
 		return err
 	}
 	if v := g.View(); len(v.Alarms) > 0 && v.Corrupt(g.MemberID()) && !servedWhenCorrupt(method) {

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 func TestLostDisks(t *testing.T) {
@@ -159,6 +162,13 @@ func TestTheVoterReturns(t *testing.T) {
 	late.Start()
 	spare.Signal(syscall.SIGCONT)
 	f.shows(late, "this spare is removed if")
+	for range 10 { // some of these watches meet the learner first
+		events := f.Connect(spare, late).Watch(process.Within(t, patience), "first",
+			clientv3.WithRev(1))
+		response := <-events
+		require.NoError(t, response.Err())
+		require.Len(t, response.Events, 1)
+	}
 	f.awaitVoters(voters...)
 	spare.AwaitEnd()
 	check()
