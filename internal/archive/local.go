@@ -54,6 +54,7 @@ type Local struct {
 	running sync.WaitGroup
 
 	unsaved   atomic.Int64 // the first revision that compaction must leave
+	failing   atomic.Bool  // no compaction waits then
 	held      int64        // the compaction that waits; belongs to the caller of Holds
 	heldSince time.Time
 	bytes     atomic.Int64 // of the files
@@ -120,7 +121,7 @@ func (l *Local) Bytes() int64 { return l.bytes.Load() }
 
 // Holds reports whether a compaction should wait before it removes records. One goroutine calls it.
 func (l *Local) Holds(revision int64) bool {
-	if l.Keep == 0 || revision < l.unsaved.Load() {
+	if l.Keep == 0 || l.failing.Load() || revision < l.unsaved.Load() {
 		return false
 	}
 	if l.held != revision {
@@ -158,7 +159,7 @@ func (l *Local) warn(err error) {
 func (l *Local) run(ctx context.Context) {
 	tick := time.NewTicker(noteEvery)
 	defer tick.Stop()
-	saved, failed, told := time.Now(), false, false
+	saved, told := time.Now(), false
 	for {
 		v, stops := l.member.View(), ctx.Err() != nil
 		if !told && v.Level() < wire.Level3 && l.Current() {
@@ -173,10 +174,10 @@ func (l *Local) run(ctx context.Context) {
 		for more && err == nil && (ctx.Err() == nil || time.Since(saved) < lastShipment) {
 			more, err = l.step(to)
 		}
-		if !failed {
+		if !l.failing.Swap(err != nil) {
 			l.warn(err)
 		}
-		if failed = err != nil; stops {
+		if stops {
 			return
 		}
 		select {
@@ -273,10 +274,18 @@ func (l *Local) restart(after int64, cause string) error {
 	return os.RemoveAll(l.Dir)
 }
 
+// expired gives a file from the future the whole time to keep: the clock may not be set yet.
+func (l *Local) expired(f *localFile) bool {
+	if time.Until(f.Written) > widestPeriod && f.early.IsZero() {
+		f.early = time.Now()
+	}
+	return time.Since(f.Written) > l.Keep || !f.early.IsZero() && time.Since(f.early) > l.Keep
+}
+
 func (l *Local) shorten(budget int64) (err error) {
 	for len(l.files) > 0 && err == nil {
 		switch {
-		case time.Since(l.files[0].Written).Abs() > l.Keep:
+		case l.expired(l.files[0]):
 			l.cause = "its --history-keep is " + l.Keep.String()
 		case l.Bytes() <= budget && len(l.files) <= maxFiles:
 			return nil

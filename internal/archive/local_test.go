@@ -246,6 +246,32 @@ func TestLocalHistoryWithADamagedFile(t *testing.T) {
 	})
 }
 
+func TestLocalHistoryThatCannotBeWrittenHoldsNothingBack(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorder(namedLog(), filepath.Join(t.TempDir(), "history"))
+		require.NoError(t, os.WriteFile(r.local.Dir, nil, 0o600))
+		r.put("k")
+		began := time.Now()
+		r.compact()
+		require.Less(t, time.Since(began), longestHold)
+		r.requireOldest(2, "missed changes")
+	})
+}
+
+func TestLocalHistoryOutlastsAClockInThePast(t *testing.T) {
+	log, dir := namedLog(), t.TempDir()
+	virtual(t, func(_ *testing.T, w *world) {
+		pass(day)
+		w.recorder(log, dir).work(1)
+	})
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorder(log, dir)
+		require.Len(t, r.fileNames(), 1)
+		pass(time.Hour + time.Second)
+		require.Empty(t, r.fileNames())
+	})
+}
+
 func TestMissedWritesHaveNoTime(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		r := &recorder{member: w.newMember(namedLog(), 2)}

@@ -33,6 +33,7 @@ type localFile struct {
 	Position history.Position `json:"position"` // of the member then
 	Times    []period         `json:"times"`
 	size     int64
+	early    time.Time // when Written was first seen in the future, by the monotonic clock
 }
 
 func (l *Local) path(from wire.Rev) string {

@@ -67,6 +67,7 @@ type state struct {
 	alarms    []string
 	auth      bool
 	behind    bool // the member may lack old entries
+	leads     bool
 }
 
 func stateOf(v *machine.View, leader cluster.ID) *state {
@@ -133,8 +134,8 @@ func (p *past) compare(s *state, now time.Time) {
 		p.happened(now, "election", name(s.leader)+" was elected",
 			map[string]string{"term": fmt.Sprint(s.term), "to": name(s.leader)})
 	}
-	if old.behind {
-		return // the other changes may be old, and the other members have their times
+	if old.behind && !s.leads {
+		return // the other changes may be old, and the leader has their times
 	}
 	if s.compacted > old.compacted {
 		p.happened(now, "compaction", fmt.Sprintf("the history below revision %d was removed", s.compacted),

@@ -93,7 +93,7 @@ func (s *Server) Run(stop <-chan struct{}) {
 		now, current := time.Now(), s.current()
 		v := s.member.View()
 		seen := stateOf(v, s.member.Leader())
-		seen.behind = !current
+		seen.behind, seen.leads = !current, seen.leader == s.member.MemberID()
 		s.past.compare(seen, now)
 		s.timeline.note(now, &s.cfg)
 		if current && now.Sub(measured) >= time.Minute {

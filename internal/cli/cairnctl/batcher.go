@@ -32,6 +32,7 @@ type batcher struct {
 	kv      client.KV
 	guarded bool
 	maxOps  int
+	refused *spool // gets the keys of the conflicts; may be nil
 	pending []write
 	bytes   int
 }
@@ -68,6 +69,13 @@ func (b *batcher) send(ctx context.Context, writes []write) error {
 	case err == nil:
 		rest := unchanged(writes, resp.Txn())
 		b.conflicts += int64(n - len(rest))
+		for _, w := range writes {
+			if b.refused != nil && !slices.Contains(rest, w) {
+				if err := b.refused.add(write{Key: w.Key}); err != nil {
+					return err
+				}
+			}
+		}
 		return b.send(ctx, rest)
 	case n > 1 && (expired || denied || tooMany || tooLarge(err) ||
 		errors.Is(err, rpctypes.ErrDuplicateKey)):

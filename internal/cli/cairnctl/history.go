@@ -149,7 +149,7 @@ It does not list keys of the v2 API.`,
 		"begin after rev:N, a time in UTC, or 2h (ago). The default is 1h with an archive, else all")
 	f.IntVar(&h.limit, "limit", 100, "print only so many of the newest revisions; 0 prints all")
 	f.BoolVar(&h.deletesOnly, "deleted", false, "print only deletions")
-	f.BoolVar(&h.values, "values", false, "also print the values")
+	f.BoolVar(&h.values, "values", false, "also print the values; -w json has their exact bytes")
 	f.BoolVar(&h.noNoise, "no-noise", false, "leave out the Leases and Events of Kubernetes")
 	h.addFlags(f)
 	h.archive.Add(f)

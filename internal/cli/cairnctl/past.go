@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -27,12 +28,13 @@ var errNoPast = errors.New("the server is an etcd, or an older cairn")
 type pastClient struct {
 	*app
 	conns []*grpc.ClientConn
+	names []string
 	good  int // the one that has answered last
 }
 
 func (a *app) dialPast(c *client.Client) (*pastClient, error) {
-	p := &pastClient{app: a}
-	for _, endpoint := range c.Endpoints() {
+	p := &pastClient{app: a, names: c.Endpoints()}
+	for _, endpoint := range p.names {
 		conn, err := c.Dial(endpoint)
 		if err != nil {
 			p.close()
@@ -59,6 +61,7 @@ func (p *pastClient) ask(
 		}
 		return map[codes.Code]int64{codes.OutOfRange: 2, codes.Unimplemented: 1}[status.Code(err)]
 	}
+	var silent []string
 	for range p.conns {
 		_, err := paced(ctx, p.app, func(ctx context.Context) (any, error) {
 			return nil, call(ctx, inspectpb.NewPastClient(p.conns[p.good]))
@@ -66,10 +69,17 @@ func (p *pastClient) ask(
 		if err == nil {
 			return nil
 		}
+		if rank(err) == 0 {
+			silent = append(silent, p.names[p.good])
+		}
 		if best == nil || rank(err) > rank(best) {
 			best = err
 		}
 		p.good = (p.good + 1) % len(p.conns)
+	}
+	if rank(best) > 0 && silent != nil {
+		p.note("Warning: %s did not respond, and may have more history. If so, try again.",
+			strings.Join(silent, ", "))
 	}
 	switch status.Code(best) {
 	case codes.Unimplemented:
@@ -211,8 +221,7 @@ func (o *oldKeys) fromCluster(
 	return err
 }
 
-const whoHasMore = "A member that is not in --endpoints, an archive (--archive) or a backup " +
-	"may have more"
+const whoHasMore = "Another member (--endpoints), an archive (--archive) or a backup may have more"
 
 // rewind finds the keys of a compacted revision. Each of them is unchanged since, or a later change
 // has replaced it.

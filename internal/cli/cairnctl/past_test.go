@@ -1,6 +1,7 @@
 package cairnctl
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -9,12 +10,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn"
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func withLocalHistory(c *cairn.Config) { c.HistoryKeep = time.Hour }
@@ -81,7 +86,7 @@ func TestUndoSelectsByPatternAndWritesTheOldestFirst(t *testing.T) {
 	require.Len(t, m.all(), 3)
 }
 
-func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {
+func TestUndoRespectsADeletionBeforeItsWrite(t *testing.T) {
 	m := startMember(t)
 	at := m.put(0, "a", "old", "b", "old")
 	m.put(0, "a", "new", "b", "new")
@@ -91,10 +96,50 @@ func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {
 			require.NoError(t, err)
 		}
 	})
-	stdout, stderr := m.run(1, "", "undo '' --yes --changed --at "+at)
-	require.NotContains(t, stdout, "Done")
-	require.Contains(t, stderr, "missing: b\n")
-	require.Contains(t, m.ok(adviceIn(stderr)), "Done: 1 key.")
+	require.Contains(t, m.ok("undo '' --yes --changed --at "+at), "Done: 1 key.\nLeft alone: 1")
+}
+
+// spoiler calls a function after each txn that succeeds, and returns its error.
+type spoiler struct {
+	client.KV
+	after func() error
+}
+
+func (s spoiler) Do(ctx context.Context, op client.Op) (client.OpResponse, error) {
+	resp, err := s.KV.Do(ctx, op)
+	if err == nil && op.IsTxn() && resp.Txn().Succeeded {
+		err = s.after()
+	}
+	return resp, err
+}
+
+// spoiledUndo returns an undo for m.Client, which then has a spoiler.
+func (m *member) spoiledUndo(s selection, at int64, after func() error) (*undo, *bytes.Buffer) {
+	p, _, stderr := program(m.t, nil, "")
+	var a *app
+	p.Extend = func(session *etcdctl.Session) {
+		session.Add("", &cobra.Command{Use: "nothing", Run: func(*cobra.Command, []string) {}})
+		a = &app{session}
+	}
+	p.Args = []string{"nothing", "--command-timeout", testtime.Patience.String()}
+	require.Zero(m.t, p.Run())
+	m.KV = spoiler{m.KV, after}
+	return &undo{oldKeys: oldKeys{app: a, selection: s, at: archive.At{Revision: at}},
+		atGiven: true, yes: true, alive: map[int64]bool{}}, stderr
+}
+
+func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {
+	m := startMember(t)
+	m.put(0, "a", "old", "b", "old")
+	m.ok("del '' --prefix")
+	u, stderr := m.spoiledUndo(selection{}, 2, func() error {
+		m.ok("del b")
+		return nil
+	})
+	err := u.run(t.Context(), m.Client)
+	require.ErrorContains(t, err, "wrote 2 keys, but another program has deleted 1 key")
+	require.Contains(t, stderr.String(), "missing: b\n")
+	require.Contains(t, m.ok(adviceIn(err.Error())), "Done: 1 key.")
 }
 
 // adviceIn returns the undo in a message.

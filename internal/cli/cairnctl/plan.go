@@ -49,6 +49,7 @@ type plan struct {
 	largest write
 	again   string // the command that does the rest; empty if it is the same one
 	writes  spool
+	refused *spool // see batcher
 }
 
 func (a *app) newPlan(ctx context.Context, c *client.Client, guarded bool) (*plan, error) {
@@ -113,7 +114,7 @@ func (p *plan) run(ctx context.Context) (outcome, error) {
 	if err := p.checkLargest(ctx); err != nil {
 		return outcome{}, nothingWritten(err)
 	}
-	b := &batcher{kv: p.client, guarded: p.guarded, maxOps: txnOps}
+	b := &batcher{kv: p.client, guarded: p.guarded, maxOps: txnOps, refused: p.refused}
 	if err := p.send(ctx, b); err != nil {
 		next := "The same command does the rest"
 		if p.again != "" {

@@ -3,7 +3,6 @@ package cairnctl
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"strings"
@@ -39,6 +38,7 @@ type undo struct {
 
 	plan     *plan
 	expected spool // the keys that the plan puts, without values
+	refused  spool // the keys that have changed between plan and write
 	progress *progress
 	alive    map[int64]bool // by lease
 	found    differences
@@ -50,6 +50,7 @@ type differences struct {
 	changed   int64
 	created   int64
 	expired   int64  // deleted or changed, and the old lease has ended
+	marked    int64  // objects of Kubernetes that come back with a deletionTimestamp
 	namespace string // of Kubernetes, among the deleted keys
 }
 
@@ -117,13 +118,16 @@ end. A large undo is not atomic, and can be run again.
 // begin starts with an empty plan.
 func (u *undo) begin(ctx context.Context, c *client.Client) (err error) {
 	u.close()
-	u.found, u.expected = differences{}, spool{order: byKey}
+	u.found, u.expected, u.refused = differences{}, spool{order: byKey}, spool{order: byKey}
 	u.progress = u.newProgress("comparing: %s keys")
-	u.plan, err = u.newPlan(ctx, c, true)
+	if u.plan, err = u.newPlan(ctx, c, true); err == nil {
+		u.plan.refused = &u.refused
+	}
 	return err
 }
 
 func (u *undo) close() {
+	u.refused.close()
 	if u.expected.close(); u.plan != nil {
 		u.plan.close()
 	}
@@ -165,32 +169,6 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return err
 	}
 	return u.finish(ctx, done, u.read(ctx, c, client.WithKeysOnly()), "key")
-}
-
-// check reads the restored keys again. Other programs may have reacted to them.
-func (u *undo) check(ctx context.Context, done outcome, present keyStream, noun string) error {
-	clear(u.alive)
-	var missing int64
-	err := joinKeys(u.expected.keys(), present, func(want, now *client.KeyValue) error {
-		if want == nil || now != nil && !kube.Decode(now.Value).Deleting ||
-			want.Lease != 0 && done.denied > 0 {
-			return nil
-		}
-		alive, err := u.leaseAlive(ctx, want.Lease)
-		if alive {
-			missing++
-			u.note("missing: %s", shown(string(want.Key)))
-		}
-		return err
-	})
-	if err != nil {
-		return errors.Join(err, errors.New("the writes are done, but not checked"))
-	}
-	if missing > 0 {
-		return fmt.Errorf("another program has deleted %s again. Stop it, and repeat the undo: %s",
-			counted(missing, noun), u.plan.again)
-	}
-	return nil
 }
 
 func (u *undo) finish(ctx context.Context, done outcome, present keyStream, noun string) error {
@@ -259,6 +237,9 @@ func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
 	if w.Seen = now.GetModRevision(); now == nil {
 		if k := u.root().Parse(w.Key); k.IsNamespace() {
 			u.found.namespace = k.Name
+		}
+		if u.root().Parse(w.Key).Folder != "" && kube.Decode(then.Value).Deleting {
+			u.found.marked++
 		}
 		u.found.deleted++
 		return u.add('+', w, then)
@@ -336,6 +317,10 @@ func (u *undo) summarize(keys int64) {
 	}
 	if len(left) > 0 {
 		u.say("Left alone: %s.", strings.Join(left, ", "))
+	}
+	if u.found.marked > 0 {
+		u.note("Warning: at that moment, Kubernetes was deleting %s already, and will go on. Name a "+
+			`moment before the line "deletion began" of cairn history.`, counted(u.found.marked, "object"))
 	}
 	if u.found.namespace != "" {
 		u.note("Warning: these keys have a namespace of Kubernetes. To bring it back whole, and "+

@@ -19,13 +19,13 @@ import (
 // namespaceUndo is one run of `cairn undo --namespace`.
 type namespaceUndo struct {
 	*undo
-	client  *client.Client
-	key     string // of the namespace
-	deleted bool   // its deletion has begun after the moment
+	client *client.Client
+	key    string // of the namespace
+	value  []byte // of the namespace at the moment
 
 	old     spool           // the objects at the moment
 	folders []selection     // that have them, in order
-	remade  map[string]bool // UIDs of objects that their controllers make anew
+	remade  map[string]bool // UIDs of objects that controllers make anew
 	kinds   map[string]kindCount
 	leftOut map[string]int64 // by resource
 	needs   outsideNeeds
@@ -92,10 +92,8 @@ const stopControllers = "Kubernetes deletes restored objects again while its con
 
 // line returns the command with further flags.
 func (n *namespaceUndo) line(flags string) string {
-	if n.atGiven {
-		flags = fmt.Sprint(" --at rev:", n.revision, flags)
-	}
-	return namespaceLine(n.root(), n.namespace, n.flags+flags)
+	flags = fmt.Sprint(" --at rev:", n.revision, n.flags, flags)
+	return namespaceLine(n.root(), n.namespace, flags)
 }
 
 func (n *namespaceUndo) preview(ctx context.Context) error {
@@ -162,8 +160,8 @@ func (n *namespaceUndo) findMoment(ctx context.Context) error {
 			when = began.Time.UTC().Format(time.DateTime) + " UTC, "
 		}
 		n.say("The deletion of namespace %s began at %srev:%d.", n.namespace, when, began.Revision)
-		n.at, n.deleted = archive.At{Revision: began.Revision - 1}, true
-		return nil
+		n.at, n.revision = archive.At{Revision: began.Revision - 1}, began.Revision-1
+		return n.checkStillDeleted(ctx)
 	case encrypted:
 		return fmt.Errorf("the namespace is encrypted, so the start of its deletion is not known. "+
 			"Give --at with a moment before it: `cairn history %s` lists its changes", n.key)
@@ -176,6 +174,16 @@ func (n *namespaceUndo) findMoment(ctx context.Context) error {
 	return err
 }
 
+// checkStillDeleted keeps an old deletion from bringing back what was deleted on purpose since.
+func (n *namespaceUndo) checkStillDeleted(ctx context.Context) error {
+	now, err := getOne(ctx, n.client, n.key)
+	if now == nil || kube.Decode(now.Value).Deleting {
+		return err
+	}
+	return fmt.Errorf("namespace %s exists again. For objects that were deleted later, give --at, "+
+		"such as --at 10m. For all that it had before that deletion: %s", n.namespace, n.line(""))
+}
+
 func (n *namespaceUndo) readOld(ctx context.Context) error {
 	problem := "did not exist"
 	err := eachKey(n.stream(ctx, n.client), func(kv *client.KeyValue) error {
@@ -184,7 +192,7 @@ func (n *namespaceUndo) readOld(ctx context.Context) error {
 		switch k.Folder {
 		case "namespaces":
 			folder, problem = selection{prefix: n.key, exact: true}, ""
-			if kube.Decode(kv.Value).Deleting {
+			if n.value = kv.Value; kube.Decode(kv.Value).Deleting {
 				problem = "was being deleted already"
 			}
 		case "pods", "endpointslices": // their containers and addresses are gone
@@ -200,6 +208,15 @@ func (n *namespaceUndo) readOld(ctx context.Context) error {
 	if err == nil && problem != "" {
 		return fmt.Errorf("namespace %s %s at %v. Without --at, the command finds the moment "+
 			"before its deletion", n.namespace, problem, n.at)
+	}
+	for known := 0; err == nil && known < len(n.remade); { // one level of owners in each round
+		known = len(n.remade)
+		err = n.old.each(func(w write) error {
+			if o := kube.Decode([]byte(w.Value)); n.isRemade(o) {
+				n.remade[o.UID] = true
+			}
+			return nil
+		})
 	}
 	return err
 }
@@ -223,6 +240,7 @@ func (n *namespaceUndo) makePlan(ctx context.Context) error {
 	}
 	n.kinds, n.leftOut, n.needs = map[string]kindCount{}, map[string]int64{}, newOutsideNeeds()
 	terminating := namespace == nil || kube.Decode(namespace.Value).Deleting
+	resumed := bytes.Equal(namespace.GetValue(), n.value) // an undo writes the namespace first
 	return joinKeys(n.old.keys(), n.present(ctx), func(then, now *client.KeyValue) error {
 		if then == nil || now != nil && bytes.Equal(then.Value, now.Value) {
 			return nil
@@ -230,12 +248,15 @@ func (n *namespaceUndo) makePlan(ctx context.Context) error {
 		k, was, is := n.root().Parse(string(then.Key)), kube.Decode(then.Value), kube.Object{}
 		if k.Folder == "events" || n.isRemade(was) {
 			n.leftOut[k.Resource()]++
+			if k.Folder == "persistentvolumeclaims" {
+				n.needs.ephemeral = append(n.needs.ephemeral, k)
+			}
 			return nil
 		}
 		// An encrypted value hides its mark. It has one if the deletion has changed it.
 		if is = kube.Decode(now.GetValue()); now != nil && is.Kind == "" {
 			is.Deleting = now.CreateRevision == then.CreateRevision &&
-				(terminating || n.deleted && now.ModRevision < namespace.ModRevision)
+				(terminating || resumed && now.ModRevision < namespace.ModRevision)
 		}
 		count, mark := n.kinds[k.Resource()], '+'
 		switch {

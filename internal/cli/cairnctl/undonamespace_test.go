@@ -46,6 +46,7 @@ func (m *member) loseShop() map[string]string {
 	want := m.all()
 	m.store("pods/shop/owned", "Pod", ownedBy("example.com/widgets/shop/w"), "")
 	m.store("resourceclaims/shop/gpu", "ResourceClaim", ownedBy("pods/shop/owned"), "")
+	m.store("configmaps/shop/gpu", "ConfigMap", ownedBy("resourceclaims/shop/gpu"), "")
 	m.store("events/shop/e", "Event", "", "")
 	m.store("clusterrolebindings/shop", "ClusterRoleBinding", "", "")
 	m.store("namespaces/shop", "Namespace", deletionMark, "")
@@ -62,10 +63,10 @@ func TestUndoOfANamespace(t *testing.T) {
 	m := startMember(t, withLocalHistory)
 	want := m.loseShop()
 	history := m.ok("history --namespace shop --no-noise")
-	require.Regexp(t, ` 13 .*\(Namespace shop: deletion began\)\n(.*\n)*.* is being deleted`, history)
+	require.Regexp(t, ` 14 .*\(Namespace shop: deletion began\)\n(.*\n)*.* is being deleted`, history)
 	require.NotRegexp(t, "events|shop2", history)
 	stdout, stderr := m.run(0, "", adviceIn(history))
-	require.Contains(t, stdout, `rev:13.
+	require.Contains(t, stdout, `rev:14.
 BRING BACK  RESET  KIND
          0      1  namespaces
          1      0  persistentvolumeclaims
@@ -73,8 +74,8 @@ BRING BACK  RESET  KIND
          0      1  secrets
          1      0  services
          1      0  widgets.example.com
-6 objects from rev:12.
-Left out, because Kubernetes makes new ones: 1 events, 1 pods, 1 resourceclaims.
+6 objects from rev:13.
+Left out, because Kubernetes makes new ones: 1 configmaps, 1 events, 1 pods, 1 resourceclaims.
 Nothing was written.`)
 	require.Regexp(t, "(?s)widgets.example.com is gone.*30001 of services/web is taken by "+
 		"services/rival.*volume v of persistentvolumeclaims/data is gone", stderr)
@@ -82,16 +83,19 @@ Nothing was written.`)
 		adviceIn(stdout):          "has no Lease",
 		undoShop + "2":            "found no start of a deletion",
 		undoShop + " --at rev:1":  "did not exist",
-		undoShop + " --at rev:13": "was being deleted already",
+		undoShop + " --at rev:14": "was being deleted already",
 	} {
 		_, stderr := m.run(1, "", line)
 		require.Regexp(t, text+".*\nnothing was written", stderr)
 	}
 	require.Contains(t, m.ok(undoShop+" --yes --include */pods/*"), "Done: 2 objects.")
-	require.Contains(t, m.ok(undoShop+" --yes"), "Done: 4 objects.")
+	_, stderr = m.run(1, "", undoShop+" --yes")
+	require.Contains(t, stderr, "exists again")
+	rest := adviceIn(stderr) + " --yes"
+	require.Contains(t, m.ok(rest), "Done: 4 objects.")
 	require.Equal(t, want, m.all())
 	m.put(0, "/registry/secrets/shop/held", "k8s:enc:3")
-	require.Regexp(t, "(?s)Nothing to bring back.*Left alone: 1 object", m.ok(undoShop+" --yes"))
+	require.Regexp(t, "(?s)Nothing to bring back.*Left alone: 1 object", m.ok(rest))
 	require.Regexp(t, `NAMESPACE .*\n shop +5 .*\n shop2 +1 .*\n all others +1 `,
 		m.ok("member top --namespaces --once"))
 	require.Contains(t, m.ok("member top --once"), " persistentvolumeclaims/ ")
@@ -179,6 +183,45 @@ func TestPauseOfTheControllers(t *testing.T) {
 		}
 		_, err := m.Delete(ctx, "/registry/secrets/shop/held") // the deletion goes on
 		return err
-	}), "missing: /registry/pods/shop/alone\nError: another program has deleted 1 object")
+	}), "missing: /registry/pods/shop/alone\nError: wrote 6 objects, but another program")
 	require.Equal(t, "k8s:enc:1", m.all()["/registry/secrets/shop/held"])
+}
+
+func TestPauseOutlastsALostResponse(t *testing.T) {
+	m := startMember(t)
+	m.store(managerLease, "Lease", "", `"holderIdentity":"manager"`)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	writes := 0
+	u, _ := m.spoiledUndo(selection{}, 0, func() error {
+		if writes++; writes == 2 {
+			return context.DeadlineExceeded
+		} else if writes == 4 {
+			cancel()
+		}
+		return nil
+	})
+	u.Sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
+	manager := &controllerManager{app: u.app, client: m.Client, key: "/registry/" + managerLease}
+	_, err := manager.take(ctx)
+	require.NoError(t, err)
+	require.NoError(t, manager.renew(ctx))
+	require.Equal(t, 4, writes)
+}
+
+func TestUndoDoubtsAnEncryptedObjectThatChangesMeanwhile(t *testing.T) {
+	m := startMember(t, withLocalHistory)
+	m.store("namespaces/shop", "Namespace", "", "")
+	for i := range 60 { // they fill the first txn
+		m.store(fmt.Sprint("pods/shop/p", i), "Pod", "", "")
+	}
+	want := m.loseShop()
+	u, _ := m.spoiledUndo(selection{prefix: "/registry/", namespace: "shop"}, 74, func() error {
+		m.ok("put /registry/secrets/shop/held k8s:enc:3")
+		return nil
+	})
+	err := u.runNamespace(t.Context(), m.Client)
+	require.ErrorContains(t, err, "may still be Terminating")
+	require.Contains(t, m.ok(adviceIn(err.Error())), "Done: 1 object.")
+	require.Equal(t, want, m.all())
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
@@ -33,6 +34,7 @@ type controllerManager struct {
 
 	lease    *client.KeyValue // as last read or written; nil if there is none
 	duration time.Duration
+	unsure   []string // values whose writes have failed since, and may take effect
 }
 
 func (m *controllerManager) read(ctx context.Context) (holder string, err error) {
@@ -79,10 +81,20 @@ func (m *controllerManager) checkStopped(ctx context.Context) error {
 func (m *controllerManager) put(ctx context.Context, value []byte) error {
 	resp, err := m.client.Do(context.WithoutCancel(ctx), client.OpTxn(
 		[]client.Cmp{client.Compare(client.ModRevision(m.key), "=", m.lease.ModRevision)},
-		[]client.Op{client.OpPut(m.key, string(value))}, nil))
-	if err != nil || !resp.Txn().Succeeded {
-		return cmp.Or(err, errLeaseLost)
+		[]client.Op{client.OpPut(m.key, string(value))}, []client.Op{client.OpGet(m.key)}))
+	if err != nil {
+		m.unsure = append(m.unsure, string(value))
+		return err
 	}
+	if !resp.Txn().Succeeded {
+		kvs := resp.Txn().Responses[0].GetResponseRange().Kvs
+		if len(kvs) == 0 || !slices.Contains(m.unsure, string(kvs[0].Value)) {
+			return errLeaseLost
+		}
+		m.lease, m.unsure = kvs[0], nil
+		return m.put(ctx, value)
+	}
+	m.unsure = nil
 	m.lease = &client.KeyValue{Value: value, ModRevision: resp.Txn().Header.Revision}
 	return nil
 }
@@ -119,6 +131,18 @@ func (m *controllerManager) take(ctx context.Context) ([]byte, error) {
 	}
 }
 
+// renew keeps the Lease until the context ends. An error of the cluster does not end the pause: a
+// manager has to write the Lease before it leads.
+func (m *controllerManager) renew(ctx context.Context) error {
+	for m.Sleep(ctx, m.duration/leaseSteps) == nil {
+		err := m.holdAs(ctx, pauseHolder)
+		if errors.Is(err, errLeaseLost) || len(m.unsure) == leaseSteps {
+			return err
+		}
+	}
+	return nil
+}
+
 // whilePaused runs work while no controller manager leads, and waits until one has led again for a
 // while. If this process dies, the Lease expires as that of a dead manager does.
 func (m *controllerManager) whilePaused(
@@ -134,11 +158,7 @@ func (m *controllerManager) whilePaused(
 	lost := make(chan error, 1)
 	go func() {
 		defer end()
-		var err error
-		for err == nil && m.Sleep(held, m.duration/leaseSteps) == nil {
-			err = m.holdAs(ctx, pauseHolder)
-		}
-		lost <- err
+		lost <- m.renew(held)
 	}()
 	// Until the wait is over, the old holder may run. So only it may get the Lease back.
 	last := before

@@ -12,6 +12,7 @@ import (
 // outsideNeeds is what the restored objects of a namespace need, and an undo does not restore.
 type outsideNeeds struct {
 	claims      []volumeClaim
+	ephemeral   []kube.Key          // claims of Pods that are left out
 	definitions []string            // of custom resources
 	reserved    map[string]kube.Key // the Service for each address and node port
 	nodePorts   bool
@@ -110,6 +111,13 @@ func (n *namespaceUndo) warn(ctx context.Context) error {
 			add(k.String(), " was created again, so Kubernetes will delete what the old one has ",
 				"owned. --changed brings the old one back")
 		}
+	}
+	for _, k := range n.needs.ephemeral {
+		add(k.String(), " belongs to a Pod that is left out. The new Pod gets an empty volume")
+	}
+	if n.patternFlags() != "" && len(n.needs.owners) > 0 {
+		add("some of these objects have owners. If the patterns leave out a deleted owner, ",
+			"Kubernetes deletes its objects again")
 	}
 	if n.needs.nodePorts {
 		add("the API server reserves the node ports again within 3 minutes. Until then, create no ",
