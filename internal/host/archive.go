@@ -40,7 +40,9 @@ func (h *Host) CatchUp(ctx context.Context) error {
 	if h.Leader() == 0 {
 		return wire.ErrNoLeader
 	}
-	_, err := h.request(ctx, (*replica.Replica).Read)
+	t := h.ticket()
+	t.Background = true
+	_, err := h.requestWith(ctx, t, (*replica.Replica).Read)
 	return err
 }
 

@@ -57,7 +57,7 @@ func (r *Replica) readsDone(now time.Duration, rounds []node.ReadsDone) {
 				rs.timedOut--
 				continue
 			}
-			if now-t.Since > slowRead {
+			if now-t.Since > slowRead && !t.Background {
 				slow++
 			}
 			t.readIndex = round.Index
@@ -103,15 +103,19 @@ func (r *Replica) expireReads(now time.Duration) {
 
 func (r *Replica) endAsked(err error, which func(*Ticket) bool) {
 	r.answers = r.answers[:0]
+	failed := 0
 	for i, t := range r.reads.asked {
 		if t != nil && which(t) {
 			r.reads.asked[i] = nil
 			r.reads.timedOut++
+			if !t.Background {
+				failed++
+			}
 			r.answers = append(r.answers, Answer{Ticket: t, Err: err})
 		}
 	}
-	if n := len(r.answers); n > 0 {
-		r.event(&ReadsFailed{Count: n})
+	if failed > 0 {
+		r.event(&ReadsFailed{Count: failed})
 	}
 	r.deliver(r.answers)
 }

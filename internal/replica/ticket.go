@@ -19,6 +19,8 @@ type Ticket struct {
 	Deadline time.Duration // when it ends at the latest
 	// Caller is asked only while the member cannot serve. nil stands for wire.CallerStays.
 	Caller func() wire.Caller
+	// Background marks a read for which no client waits. It does not count as slow or failed.
+	Background bool
 
 	id      uint64
 	command []byte             // nil for a membership change
