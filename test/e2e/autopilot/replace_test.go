@@ -162,13 +162,6 @@ func TestTheVoterReturns(t *testing.T) {
 	late.Start()
 	spare.Signal(syscall.SIGCONT)
 	f.shows(late, "this spare is removed if")
-	for range 10 { // some of these watches meet the learner first
-		events := f.Connect(spare, late).Watch(process.Within(t, patience), "first",
-			clientv3.WithRev(1))
-		response := <-events
-		require.NoError(t, response.Err())
-		require.Len(t, response.Events, 1)
-	}
 	f.awaitVoters(voters...)
 	spare.AwaitEnd()
 	check()
@@ -185,4 +178,18 @@ func TestASmallMemberDoesNotStayLeader(t *testing.T) {
 	f.awaitVoters(f.Members...)
 	require.Eventually(t, func() bool { return slices.Contains(added, f.Leader()) },
 		patience, time.Second)
+}
+
+func TestAWatchOutlastsALearner(t *testing.T) {
+	heavy(t)
+	f := found(t, 1)
+	leader, learner := f.Members[0], f.extend(1)[0]
+	learner.Launch()
+	f.logs(learner, "ready to serve")
+	leader.Signal(syscall.SIGSTOP) // so that the promotion comes after the watch
+	resume := time.AfterFunc(3*time.Second, func() { leader.Signal(syscall.SIGCONT) })
+	defer resume.Stop()
+	response := <-learner.Connect().Watch(process.Within(t, patience), "first", clientv3.WithRev(1))
+	require.NoError(t, response.Err())
+	require.Len(t, response.Events, 1)
 }

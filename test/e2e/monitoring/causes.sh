@@ -148,7 +148,7 @@ CairnMembersReplacedOften() {
 	flags["m2"]+=" --autopilot"
 	for _ in 1 2 3; do
 		stop m2
-		rm -r "$dir/m2"
+		find "$dir/m2" -mindepth 1 -delete # it is a mount point
 		start m2
 		eventually curl -sf -o /dev/null "${client[m2]}/readyz" || fail "m2 does not come back"
 	done
