@@ -143,10 +143,11 @@ func TestServers(t *testing.T) {
 			require.True(t, got.served, "cairn")
 			assert.ElementsMatch(t, want.warnings, got.warnings)
 			require.Contains(t, got.start, "data-dir")
+			require.Regexp(t, `^\w+/\w+\.go:\d+$`, got.start["caller"])
 			for name, v := range got.start {
 				// Three defaults differ, and cairn logs the first members as they were given.
 				if !oneOf(name, "ts", "version", "cairn-version", "go-version", "cors",
-					"host-whitelist", "max-concurrent-streams", "initial-cluster") {
+					"host-whitelist", "max-concurrent-streams", "initial-cluster", "caller") {
 					assert.Equal(t, want.start[name], v, name)
 				}
 			}
