@@ -130,12 +130,22 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprintf(a.Stdout, "%s has data already: nothing was restored.\n", dir.Path)
 		return nil
 	}
-	if url, err := r.runningCluster(ctx, first); err != nil {
-		return err
-	} else if url != "" {
-		fmt.Fprintf(a.Stdout, "The cluster runs at %s, and this member joins it by autopilot: "+
-			"nothing was restored.\n", url)
-		return nil
+	if r.joinsByAutopilot() && len(first.Members) > 1 {
+		call := &bootstrap.RollCall{Cluster: first}
+		stop, err := r.answerRollCall(call)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		url, err := r.runningCluster(ctx, call, a.Stderr)
+		if err != nil {
+			return err
+		}
+		if url != "" {
+			fmt.Fprintf(a.Stdout, "The cluster runs at %s, and this member joins it by autopilot: "+
+				"nothing was restored.\n", url)
+			return nil
+		}
 	}
 	fields := map[string]any{"path": file, "data-dir": dir.Path, "wal-dir": dir.WAL()}
 	if !own {

@@ -1,11 +1,22 @@
 package etcdutl
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
+	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
@@ -19,12 +30,38 @@ func (r *restoreFlags) memberOption(name string) string {
 	return os.Getenv(variableOf(name))
 }
 
-// runningCluster returns the URL of a listed member whose cluster has served, if this member would
-// join it by autopilot. A restore before each start must not fill a lost disk with old data.
-func (r *restoreFlags) runningCluster(ctx context.Context, c *bootstrap.Cluster) (string, error) {
-	if on, _ := strconv.ParseBool(r.memberOption("autopilot")); !on || !r.ifEmpty {
-		return "", nil
+// joinsByAutopilot reports whether this restore runs before each start of a member that can join.
+// It must not fill a lost disk with old data.
+func (r *restoreFlags) joinsByAutopilot() bool {
+	on, _ := strconv.ParseBool(r.memberOption("autopilot"))
+	return on && r.ifEmpty
+}
+
+// answerRollCall serves the other restores at the peer addresses, until stop.
+func (r *restoreFlags) answerRollCall(call *bootstrap.RollCall) (stop func(), err error) {
+	urls, err := serverurl.Parse(cmp.Or(r.memberOption("listen-peer-urls"), r.peerURLs))
+	if err != nil {
+		return nil, err
 	}
+	server := &http.Server{Handler: call, ReadTimeout: bootstrap.AskWithin}
+	stop = func() { _ = server.Shutdown(context.Background()) }
+	for _, u := range urls {
+		l, err := net.Listen("tcp", u.Host)
+		if err != nil {
+			stop()
+			return nil, fmt.Errorf("the other members cannot ask this one: %w. %s", err, restoreNow)
+		}
+		go func() { _ = server.Serve(l) }()
+	}
+	return stop, nil
+}
+
+const restoreNow = "If no member has newer data, restore without --if-empty"
+
+// runningCluster returns the URL of a listed member whose cluster has served. It returns "" only
+// when all members have answered.
+func (r *restoreFlags) runningCluster(ctx context.Context, call *bootstrap.RollCall, out io.Writer,
+) (string, error) {
 	files := tlsfiles.Files{CA: r.memberOption("peer-trusted-ca-file")}
 	for _, pair := range []string{"peer-", "peer-client-"} {
 		if cert := r.memberOption(pair + "cert-file"); cert != "" {
@@ -39,5 +76,20 @@ func (r *restoreFlags) runningCluster(ctx context.Context, c *bootstrap.Cluster)
 	config.InsecureSkipVerify, _ = strconv.ParseBool(r.memberOption("peer-auto-tls"))
 	others := peer.NewClient(func() *tls.Config { return config.Clone() }, nil, bootstrap.AskWithin)
 	defer others.Close()
-	return c.ServedAt(ctx, others), ctx.Err()
+	call.Peers = others
+	var told []string
+	for {
+		url, silent := call.Ask(ctx)
+		if len(silent) == 0 {
+			return url, nil
+		}
+		if !slices.Equal(silent, told) {
+			told = silent
+			_, _ = fmt.Fprintf(out, "Waiting for %s: a silent member may have newer data. %s.\n",
+				strings.Join(silent, ", "), restoreNow)
+		}
+		if clock.Sleep(ctx, time.Second) != nil {
+			return "", errors.New("interrupted: nothing was restored")
+		}
+	}
 }

@@ -140,18 +140,3 @@ func (c *Cluster) CheckMajorityLost(ctx context.Context, ask Peers) error {
 	}
 	return ctx.Err()
 }
-
-// ServedAt returns the peer URL of a member whose cluster has served clients, or "".
-func (c *Cluster) ServedAt(ctx context.Context, ask Peers) string {
-	var urls []string
-	for _, m := range c.Members {
-		urls = append(urls, m.PeerURLs...)
-	}
-	answers, _ := askAll(ctx, ask, urls, AskWithin)
-	for _, a := range answers {
-		if len(cluster.Published(a.members)) > 0 {
-			return a.url
-		}
-	}
-	return ""
-}

@@ -74,7 +74,12 @@ out=$(container 0 "${revert/30s/1s}" 2>&1) || fail "a cluster that is down block
 rm -r "$dir"/pod? "$dir"/api/persistentvolumeclaims.*
 archive+=,replicaCount=3,startFromArchive.url=$dir/archive,startFromArchive.at=latest
 apply "$archive,startFromArchive.bumpRevision=1000000000"
-for i in 0 1 2; do restore $i; done
+restores=() # each waits until the others answer
+for i in 0 1 2; do
+	restore $i &
+	restores+=($!)
+done
+for pid in "${restores[@]}"; do wait "$pid" || fail "a restore has failed"; done
 pods 0 1 2
 helm_refuses "$archive,startFromArchive.bumpRevision=1000000000,replicaCount=5" initialClusterState=existing
 lose 1

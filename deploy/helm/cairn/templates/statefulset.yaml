@@ -94,6 +94,8 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             {{- if $autopilot }}
+            - name: ETCD_LISTEN_PEER_URLS
+              value: {{ include "cairn.peerScheme" . }}://0.0.0.0:{{ $ports.peer }}
             {{- include "cairn.peerEnv" . | nindent 12 }}
             {{- end }}
           {{- with (.Values.archive).credentialsSecret }}

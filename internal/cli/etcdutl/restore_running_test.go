@@ -1,0 +1,69 @@
+package etcdutl
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/base/ports"
+)
+
+// Two of three members have empty disks. The third one decides what they do.
+func TestARestoreWithAutopilotWaitsForASilentMember(t *testing.T) {
+	t.Setenv("ETCD_AUTOPILOT", "true")
+	for third, want := range map[string]string{
+		"restores": "Restored revision 33", "has served": "nothing was restored",
+	} {
+		dir, at := t.TempDir(), []any{ports.Free(t), ports.Free(t), ports.Free(t)}
+		args := func(i int) []string {
+			name := fmt.Sprint("m", i)
+			return []string{etcd34, "--if-empty", "--name", name,
+				"--data-dir", filepath.Join(dir, name),
+				"--initial-advertise-peer-urls", fmt.Sprint("http://", at[i]),
+				"--initial-cluster", fmt.Sprintf("m0=http://%s,m1=http://%s,m2=http://%s", at...)}
+		}
+		outputs := make(chan string, 2)
+		for i := range 2 {
+			r, w := io.Pipe()
+			go func() {
+				Program{Args: args(i), Stdout: w, Stderr: w}.RunRestore()
+				_ = w.Close()
+			}()
+			printed := bufio.NewReader(r)
+			line, _ := printed.ReadString('\n')
+			require.Regexp(t, "^Waiting for .*m2", line)
+			go func() {
+				rest, _ := io.ReadAll(printed)
+				outputs <- string(rest)
+			}()
+		}
+		require.NoDirExists(t, filepath.Join(dir, "m0"))
+		if third == "restores" {
+			require.Contains(t, runAs(Program.RunRestore, args(2)...).out, want)
+		} else {
+			serveMembers(t, at[2].(string))
+		}
+		require.Contains(t, <-outputs, want)
+		require.Contains(t, <-outputs, want)
+	}
+}
+
+func serveMembers(t *testing.T, address string) {
+	l, err := net.Listen("tcp", address)
+	require.NoError(t, err)
+	s := &httptest.Server{Listener: l, Config: &http.Server{
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Etcd-Cluster-ID", "1")
+			_, _ = io.WriteString(w,
+				`[{"id":1,"name":"m2","peerURLs":["http://m2:1"],"clientURLs":["http://m2:2"]}]`)
+		})}}
+	s.Start()
+	t.Cleanup(s.Close)
+}
