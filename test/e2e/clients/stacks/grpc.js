@@ -1,6 +1,6 @@
 // Uses the v3 API with grpc-js, and cairn's own services with clients from their .proto files.
 // The arguments are the address, the folder of these files, and the folders that have etcd's.
-const assert = require('assert').strict;
+const assert = require('node:assert').strict;
 const grpc = require('@grpc/grpc-js');
 const loader = require('@grpc/proto-loader');
 
@@ -51,7 +51,7 @@ async function callsOnAStream() {
 async function repeatedWrite() {
   const since = (await call(kv, 'Range', { key })).header.revision;
   const suffix = require('protobufjs').parse(
-    require('fs').readFileSync(`${includeDirs[0]}/repeat.proto`, 'utf8')).root.lookup('RequestSuffix');
+    require('node:fs').readFileSync(`${includeDirs[0]}/repeat.proto`, 'utf8')).root.lookup('RequestSuffix');
   const request = Buffer.concat([Put.requestSerialize({ key }),
     suffix.encode({ requestId: { client: Date.now(), number: 1, since } }).finish()]);
   for (const { path, responseDeserialize } of [Put, cairn.Repeat.service.Put]) {
