@@ -8,6 +8,7 @@ import "testing"
 func TestUsersAndRoles(t *testing.T) {
 	t.Parallel()
 	c := newTool(t, start(t))
+	c.first = patient
 	c.story([]step{
 		{"auth enable", result{err: "auth: No root user available, please create one\n", code: 1}},
 		{"user add root:rootpw", out("User root created\n")},
@@ -53,6 +54,7 @@ func TestV3Root(t *testing.T) {
 		{"auth enable", out("Authentication Enabled\n")},
 	})
 	c = newTool(t, m)
+	c.first = patient
 	denied := "Insufficient credentials: authentication is on, so this needs the name and password of a v3 user with the role root\n"
 	c.story([]step{
 		{"user add root:mine", result{err: denied, code: 1}},

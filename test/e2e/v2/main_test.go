@@ -51,6 +51,10 @@ type tool struct {
 	first []string // the first words of each command line
 }
 
+// patient is for commands with a password. A busy machine needs seconds to check one.
+var patient = []string{
+	"--timeout", process.Patience.String(), "--total-timeout", process.Patience.String()}
+
 func newTool(t *testing.T, m *process.Member) *tool {
 	return &tool{t: t, path: etcdctl(t), env: []string{"PATH=" + os.Getenv("PATH"), "ETCDCTL_API=2",
 		"ETCDCTL_ENDPOINTS=" + m.URL()}}
