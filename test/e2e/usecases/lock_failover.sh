@@ -52,7 +52,9 @@ stop m2 m3
 for try in "put /lock/res?prevValue=A refresh=true ttl=15" "put /lock/res?prevExist=false value=B ttl=15"; do
 	$try
 	want 500 .errorCode 300
-	[[ $body == *"request timed out"* ]] || fail "the cause is $(field .cause)"
+	# Once the member knows that it has no quorum, it refuses a write that is in no log.
+	[[ $body == *"request timed out"* || $body == *"cannot reach a leader with a quorum"* ]] ||
+		fail "the cause is $(field .cause)"
 done
 get /lock/res
 want 200 .node.value A
