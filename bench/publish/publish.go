@@ -102,6 +102,7 @@ type view struct {
 	Others    []line
 	Missing   []string // labels of rows
 	Failed    []string
+	PutParts  []*report.Figure
 	Rivals    []rivalTable
 	Sick      report.SickRun
 
@@ -123,6 +124,11 @@ func viewOf(run *report.Report) view {
 	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), PutOne: first(putOne),
 		Gets: first(gets), Killed: first(killed), Silent: first(silent)}
 	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
+	for _, m := range putParts.metrics {
+		if f := putParts.figure(run, m); f != nil {
+			v.PutParts = append(v.PutParts, f)
+		}
+	}
 	for _, r := range rows {
 		if first(r) == nil {
 			v.Missing = append(v.Missing, r.label)

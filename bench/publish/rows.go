@@ -30,6 +30,10 @@ var (
 		"3 members: no writes after the leader goes silent", report.Time)
 )
 
+// putParts stands in the text, and not in a table.
+var putParts = show("3 members: the parts of a put", "",
+	report.InClient, report.InSync, report.InApply, report.InNetwork)
+
 var rows = []row{
 	puts, putOne, gets,
 	show("secure: linearizable get over TLS, 1000 c", "get over TLS, 1000 clients",
@@ -37,6 +41,8 @@ var rows = []row{
 	show("1000 watchers of a key on .*, 1 writer", "1000 watchers get all changes of a key",
 		report.Time),
 	show("lease keep-alive, 1000 c", "lease keep-alive, 1000 clients", report.Throughput),
+	show("JSON: get", "get as JSON, 50 clients", report.CPUPerOp),
+	show("JSON: put", "put as JSON, 50 clients", report.CPUPerOp),
 	show("v2: put, 1 c", "put of the v2 API, 1 client", report.Throughput),
 	show("kubernetes: 5000 nodes", "requests as in Kubernetes: 5000 nodes renew their leases",
 		report.Throughput),
@@ -74,7 +80,7 @@ var rows = []row{
 
 // Shows reports whether the page has figures of this work.
 func Shows(work string) bool {
-	return slices.ContainsFunc(slices.Concat(rows, rivalRows),
+	return slices.ContainsFunc(slices.Concat(rows, rivalRows, []row{putParts}),
 		func(r row) bool { return r.work.MatchString(work) })
 }
 

@@ -38,7 +38,7 @@ const (
 	RestoreGrew Metric = "peak of a restore, times that before"
 
 	InClient  Metric = "client and its connection"
-	InNetwork Metric = "the rest: messages between members"
+	InNetwork Metric = "the rest, between the members"
 	InSync    Metric = "sync"
 	InApply   Metric = "apply"
 )
