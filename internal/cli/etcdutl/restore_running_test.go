@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -45,6 +46,8 @@ func TestARestoreWithAutopilotWaitsForASilentMember(t *testing.T) {
 			}()
 		}
 		require.NoDirExists(t, filepath.Join(dir, "m0"))
+		advised := append(slices.Delete(args(0), 1, 2), "--data-dir", t.TempDir()) // no --if-empty
+		require.Contains(t, runAs(Program.RunRestore, advised...).out, "Restored revision 33")
 		if third == "restores" {
 			require.Contains(t, runAs(Program.RunRestore, args(2)...).out, want)
 		} else {
