@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"sync"
+	"sync/atomic"
 
 	pvfs "github.com/cockroachdb/pebble/v2/vfs"
 
@@ -17,14 +18,19 @@ type openFiles struct {
 
 type openFile struct {
 	vfs.File
-	of *openFiles
+	of      *openFiles
+	closing atomic.Bool
+	closed  chan struct{}
 }
 
-// Close implements vfs.File. A second call does nothing.
+// Close implements vfs.File. A second call only waits for the first.
 func (f *openFile) Close() error {
-	if _, open := f.of.all.LoadAndDelete(f); !open {
+	if f.closing.Swap(true) {
+		<-f.closed
 		return nil
 	}
+	defer close(f.closed)
+	defer f.of.all.Delete(f)
 	return f.File.Close()
 }
 
@@ -38,7 +44,7 @@ func (o *openFiles) add(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	open := &openFile{f, o}
+	open := &openFile{File: f, of: o, closed: make(chan struct{})}
 	o.all.Store(open, nil)
 	return open, nil
 }
