@@ -22,8 +22,6 @@ func main() {
 	}
 }
 
-// docs:begin run
-
 func run(ctx context.Context, endpoint string) error {
 	c, err := client.Connect(ctx, endpoint)
 	if err != nil {
@@ -40,5 +38,3 @@ func run(ctx context.Context, endpoint string) error {
 	}
 	return ctx.Err()
 }
-
-// docs:end

@@ -107,8 +107,6 @@ func routes(ctx context.Context, c *client.Client) error {
 
 // docs:end
 
-// docs:begin follow
-
 // follow prints every route, now and after each change. It goes on after a lost connection.
 func follow(ctx context.Context, c *client.Client) error {
 	routes := client.Table[Route]{Client: c, Prefix: "routes/"}
@@ -128,8 +126,6 @@ func follow(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// docs:end
-
 // docs:begin cache
 
 // cache keeps a copy in memory. Get then needs no request.
@@ -146,8 +142,6 @@ func cache(ctx context.Context, c *client.Client) error {
 
 // docs:end
 
-// docs:begin report
-
 // report waits for its turn. The server refuses the write if another process has the lock now.
 func report(ctx context.Context, c *client.Client) error {
 	l := lock.Lock{Client: c, Name: "locks/report", TTL: 10 * time.Second}
@@ -156,8 +150,6 @@ func report(ctx context.Context, c *client.Client) error {
 		return err
 	})
 }
-
-// docs:end
 
 // docs:begin old
 
