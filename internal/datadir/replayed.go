@@ -24,15 +24,14 @@ const (
 // ArchiveJournalPath returns where the member keeps notes for its archive.
 func (d Dir) ArchiveJournalPath() string { return filepath.Join(d.member(), archiveJournal) }
 
-func (r *restore) resumable() bool {
-	return exists(r.fs, filepath.Join(r.dir.unfinished(), ResumeFile))
-}
+// HasStandby reports whether the directory has the copy of a standby.
+func (d Dir) HasStandby() bool { return exists(d.fs(), filepath.Join(d.unfinished(), ResumeFile)) }
 
 // clearUnfinished deletes what an earlier run has left, except the copy of a standby.
 func (r *restore) clearUnfinished() error {
 	dir := r.dir.unfinished()
 	switch {
-	case !r.resumable():
+	case !r.dir.HasStandby():
 		return removeAllBut(r.fs, dir, restoreLock)
 	case r.Resume && exists(r.fs, filepath.Join(dir, ResumeBase)):
 		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, ResumeBase)

@@ -254,7 +254,7 @@ func (r *restore) undo() error {
 }
 
 func (r *restore) removeFiles() error {
-	if !r.begun || r.resumable() {
+	if !r.begun || r.dir.HasStandby() {
 		return nil // the files are those of another restore, or of the next run
 	}
 	return errors.Join(r.dir.dropLog(), r.fs.RemoveAll(r.dir.unfinished()))

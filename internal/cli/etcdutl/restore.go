@@ -130,21 +130,16 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprintf(a.Stdout, "%s has data already: nothing was restored.\n", dir.Path)
 		return nil
 	}
-	if r.joinsByAutopilot() && len(first.Members) > 1 {
+	if r.joinsByAutopilot() {
 		call := &bootstrap.RollCall{Cluster: first}
 		stop, err := r.answerRollCall(call)
 		if err != nil {
 			return err
 		}
 		defer stop()
-		url, err := r.runningCluster(ctx, call, a.Stderr)
-		if err != nil {
+		if why, err := r.reasonToJoin(ctx, call, dir, a.Stderr); why != "" || err != nil {
+			fmt.Fprint(a.Stdout, why)
 			return err
-		}
-		if url != "" {
-			fmt.Fprintf(a.Stdout, "The cluster runs at %s, and this member joins it by autopilot: "+
-				"nothing was restored.\n", url)
-			return nil
 		}
 	}
 	fields := map[string]any{"path": file, "data-dir": dir.Path, "wal-dir": dir.WAL()}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 )
@@ -39,6 +41,9 @@ func (r *restoreFlags) joinsByAutopilot() bool {
 
 // answerRollCall serves the other restores at the peer addresses, until stop.
 func (r *restoreFlags) answerRollCall(call *bootstrap.RollCall) (stop func(), err error) {
+	if len(call.Cluster.Members) == 1 {
+		return func() {}, nil
+	}
 	urls, err := serverurl.Parse(cmp.Or(r.memberOption("listen-peer-urls"), r.peerURLs))
 	if err != nil {
 		return nil, err
@@ -58,6 +63,27 @@ func (r *restoreFlags) answerRollCall(call *bootstrap.RollCall) (stop func(), er
 
 const restoreNow = "If no member has newer data, restore without --if-empty"
 
+// reasonToJoin returns a line that says why the member must start empty, or "".
+func (r *restoreFlags) reasonToJoin(
+	ctx context.Context, call *bootstrap.RollCall, dir datadir.Dir, out io.Writer,
+) (string, error) {
+	const joins = ", and this member joins it by autopilot: nothing was restored."
+	switch {
+	case dir.HasStandby() || r.archive.Finish:
+		return "", nil // no disk was lost, and a failover must not wait for a dead standby
+	case r.memberOption("initial-cluster-state") == "existing":
+		return "initial-cluster-state says that the cluster exists" + joins + " " + restoreNow +
+			".\n", nil
+	case len(call.Cluster.Members) == 1:
+		return "", nil
+	}
+	url, err := r.runningCluster(ctx, call, out)
+	if url == "" {
+		return "", err
+	}
+	return "The cluster runs at " + url + joins + "\n", nil
+}
+
 // runningCluster returns the URL of a listed member whose cluster has served. It returns "" only
 // when all members have answered.
 func (r *restoreFlags) runningCluster(ctx context.Context, call *bootstrap.RollCall, out io.Writer,
@@ -73,7 +99,8 @@ func (r *restoreFlags) runningCluster(ctx context.Context, call *bootstrap.RollC
 		return "", err
 	}
 	// Members do not verify self-signed certificates either.
-	config.InsecureSkipVerify, _ = strconv.ParseBool(r.memberOption("peer-auto-tls"))
+	auto, _ := strconv.ParseBool(r.memberOption("peer-auto-tls"))
+	config.InsecureSkipVerify = auto && r.memberOption("peer-cert-file") == ""
 	others := peer.NewClient(func() *tls.Config { return config.Clone() }, nil, bootstrap.AskWithin)
 	defer others.Close()
 	call.Peers = others
@@ -83,10 +110,11 @@ func (r *restoreFlags) runningCluster(ctx context.Context, call *bootstrap.RollC
 		if len(silent) == 0 {
 			return url, nil
 		}
-		if !slices.Equal(silent, told) {
-			told = silent
-			_, _ = fmt.Fprintf(out, "Waiting for %s: a silent member may have newer data. %s.\n",
-				strings.Join(silent, ", "), restoreNow)
+		if names := slices.Sorted(maps.Keys(silent)); !slices.Equal(names, told) {
+			told = names
+			_, _ = fmt.Fprintf(out, "Waiting for %s (%v): a silent member may have newer data. "+
+				"Run this command for all members at the same time. %s.\n",
+				strings.Join(names, ", "), silent[names[len(names)-1]], restoreNow)
 		}
 		if clock.Sleep(ctx, time.Second) != nil {
 			return "", errors.New("interrupted: nothing was restored")

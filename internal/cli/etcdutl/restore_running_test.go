@@ -39,7 +39,7 @@ func TestARestoreWithAutopilotWaitsForASilentMember(t *testing.T) {
 			}()
 			printed := bufio.NewReader(r)
 			line, _ := printed.ReadString('\n')
-			require.Regexp(t, "^Waiting for .*m2", line)
+			require.Regexp(t, `^Waiting for .*m2 \(.*refused`, line)
 			go func() {
 				rest, _ := io.ReadAll(printed)
 				outputs <- string(rest)
@@ -69,4 +69,37 @@ func serveMembers(t *testing.T, address string) {
 		})}}
 	s.Start()
 	t.Cleanup(s.Close)
+}
+
+// restoreAlone restores m0 beside a silent m1, and returns the first line that it prints.
+func restoreAlone(t *testing.T, dir string, args ...string) string {
+	t.Setenv("ETCD_AUTOPILOT", "true")
+	me, other := "http://"+ports.Free(t), "http://"+ports.Free(t)
+	args = append(args, "--if-empty", "--name", "m0", "--data-dir", dir,
+		"--initial-advertise-peer-urls", me, "--initial-cluster", "m0="+me+",m1="+other)
+	r, w := io.Pipe()
+	go func() {
+		Program{Args: args, Stdout: w, Stderr: w}.RunRestore()
+		_ = w.Close()
+	}()
+	line, _ := bufio.NewReader(r).ReadString('\n')
+	require.NotContains(t, line, "Waiting for")
+	_, _ = io.Copy(io.Discard, r)
+	return line
+}
+
+func TestARestoreWithAutopilotLeavesAMemberOfAnExistingClusterEmpty(t *testing.T) {
+	t.Setenv("ETCD_INITIAL_CLUSTER_STATE", "existing")
+	dir := filepath.Join(t.TempDir(), "m0")
+	require.Contains(t, restoreAlone(t, dir, etcd34), "nothing was restored")
+	alone := []string{etcd34, "--data-dir", dir}
+	require.Contains(t, runAs(Program.RunRestore, append(alone, "--if-empty")...).out,
+		"restore without --if-empty")
+	require.NoDirExists(t, dir)
+	require.Contains(t, runAs(Program.RunRestore, alone...).out, "Restored revision 33")
+}
+
+func TestFinishWaitsForNoMember(t *testing.T) {
+	require.Contains(t, restoreAlone(t, t.TempDir(), t.TempDir(), "--follow", "--finish",
+		"--archive-key-file", "none"), "--finish needs the copy of a standby")
 }

@@ -40,40 +40,41 @@ func (r *RollCall) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 }
 
 // Ask asks all other members once. It returns the peer URL of one whose cluster has served
-// clients, or else the names of those that have never answered.
-func (r *RollCall) Ask(ctx context.Context) (servedAt string, silent []string) {
+// clients, or else the errors of those that have never answered, by name.
+func (r *RollCall) Ask(ctx context.Context) (servedAt string, silent map[string]error) {
 	others := slices.DeleteFunc(slices.Clone(r.Cluster.Members), func(m cluster.Member) bool {
 		return m.ID == r.Cluster.Me.ID
 	})
-	served := make([]string, len(others))
+	served, errs := make([]string, len(others)), make([]error, len(others))
 	var asking sync.WaitGroup
 	for i, m := range others {
-		asking.Go(func() { served[i] = r.ask(ctx, m) })
+		asking.Go(func() { served[i], errs[i] = r.ask(ctx, m) })
 	}
 	asking.Wait()
+	silent = map[string]error{}
 	for i, m := range others {
 		if served[i] != "" {
 			return served[i], nil
 		}
 		if _, ok := r.present.Load(m.ID); !ok {
-			silent = append(silent, m.Name)
+			silent[m.Name] = errs[i]
 		}
 	}
 	return "", silent
 }
 
-func (r *RollCall) ask(ctx context.Context, m cluster.Member) (servedAt string) {
-	answers, _ := askAll(ctx, r.Peers, m.PeerURLs, AskWithin)
+func (r *RollCall) ask(ctx context.Context, m cluster.Member) (servedAt string, err error) {
+	answers, err := askAll(ctx, r.Peers, m.PeerURLs, AskWithin)
 	for _, a := range answers {
 		if len(cluster.Published(a.members)) > 0 {
-			return a.url
+			return a.url, nil
 		}
 	}
 	restores := func(peerURL string) bool { return r.restoresAt(ctx, peerURL, m.ID) }
 	if len(answers) > 0 || slices.ContainsFunc(m.PeerURLs, restores) {
 		r.present.Store(m.ID, true)
 	}
-	return ""
+	return "", err
 }
 
 func (r *RollCall) restoresAt(ctx context.Context, peerURL string, id cluster.ID) bool {

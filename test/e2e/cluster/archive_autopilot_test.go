@@ -1,0 +1,90 @@
+//go:build e2e
+
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+const standbyFile = `name: %s
+data-dir: %s
+initial-advertise-peer-urls: %[3]s
+listen-peer-urls: %[3]s
+initial-cluster: %s
+autopilot: true
+peer-transport-security:
+  cert-file: %s
+  key-file: %s
+  trusted-ca-file: %s
+  client-cert-auth: true
+`
+
+// One standby is down during the promotion, and another one restarts without it.
+func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
+	t.Parallel()
+	a, ca := newArchive(t, t.TempDir()), certs.NewCA(t, "peers")
+	pair := ca.Issue(t, "peer", []string{"127.0.0.1"})
+	old := process.StartSingle(t, a.memberFlags()...)
+	a.await(mustPut(t, old.Connect(), "k", "v"), 1)
+	g := unstarted(t, "--peer-cert-file", pair.Cert, "--peer-key-file", pair.Key,
+		"--peer-trusted-ca-file", ca.File, "--peer-client-cert-auth")
+	for _, m := range g.Members {
+		m.PeerTLS = true
+	}
+	command := func(m *process.Member) []string {
+		return slices.Concat([]string{"restore", "--follow", "--if-empty",
+			"--config-file", m.Dir + ".yaml"}, a.flags)
+	}
+	var standbys [3]*exec.Cmd
+	launch := func(i int) *process.Output {
+		out := &process.Output{}
+		standbys[i] = exec.CommandContext(within(t, 3*patience), process.Binary,
+			command(g.Members[i])...)
+		standbys[i].Stderr = out
+		require.NoError(t, standbys[i].Start())
+		return out
+	}
+	var outputs []*process.Output
+	for i, m := range g.Members {
+		require.NoError(t, os.WriteFile(m.Dir+".yaml", fmt.Appendf(nil, standbyFile,
+			m.Name, m.Dir, m.PeerURL(), g.Initial(), pair.Cert, pair.Key, ca.File), 0o600))
+		outputs = append(outputs, launch(i))
+	}
+	for _, out := range outputs {
+		awaitText(t, out, "following: revision")
+	}
+	for _, cmd := range standbys[1:] {
+		require.NoError(t, cmd.Process.Kill())
+		require.Error(t, cmd.Wait())
+	}
+	awaitText(t, launch(1), "following: revision")
+
+	old.Stop()
+	a.run("archive", "promote", "--force")
+	flags := []string{"--autopilot", "--initial-cluster", g.Initial()}
+	for _, cmd := range standbys[:2] {
+		require.NoError(t, cmd.Wait(), "%s", cmd.Stderr)
+	}
+	g.Members[0].Launch(flags...)
+	g.Members[1].Start(flags...)
+	late := g.Members[2]
+	run(t, command(late)...)
+	late.Start(flags...)
+	g.Agree()
+	keys, _ := contents(t, late)
+	require.Equal(t, map[string]string{"k": "v"}, keys)
+
+	late.Kill()
+	require.NoError(t, os.RemoveAll(late.Dir))
+	require.Contains(t, run(t, command(late)...), "joins it by autopilot")
+	require.NoDirExists(t, late.Dir)
+}
