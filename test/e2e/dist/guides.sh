@@ -207,7 +207,7 @@ kubernetes() {
 		printed kubernetes "$command" | sed -n '/^helm/s/$/ --no-hooks/p' | bash -ex
 	done
 	helm get hooks my | kubectl create --dry-run=server -f -
-	[ "$(kubectl get statefulset my-cairn -o jsonpath='{.spec.replicas}')" = 4 ]
+	[ "$(kubectl get statefulset my-cairn -o jsonpath='{.spec.replicas}')" = 5 ]
 	kill $!
 }
 
