@@ -71,7 +71,7 @@ func TestCommandsOfTheClusterGuide(t *testing.T) {
 		"CLUSTER=$CLUSTER,f=http://$IP:2380\n"+start[2]))
 	sh(inBackground("g", "NAME=g IP=10.0.0.7 STATE=new\n"+start[1]+start[2]))
 	sh(serves("f") + until("cairn status | grep -q 'g waits: it is a spare'"))
-	require.Contains(t, sh(steps[2]), "The members are a, b, c.")
+	require.Contains(t, sh(until(steps[2])), "The members are a, b, c.")
 	require.Equal(t, 3, strings.Count(sh("cairn member list"), ", started,"))
 }
 

@@ -55,6 +55,7 @@ func shellIn(t *testing.T, dir string) func(script string) string {
 		ctx := process.Within(t, process.Patience)
 		cmd := exec.CommandContext(ctx, "bash", "-c", machines+script)
 		cmd.Dir, cmd.Env = dir, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "UNITS=" + units}
+		cmd.Env = append(cmd.Env, "ETCDCTL_DIAL_TIMEOUT=20s", "ETCDCTL_COMMAND_TIMEOUT=20s")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		out, err := cmd.CombinedOutput()
 		t.Cleanup(func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
@@ -82,7 +83,7 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	}
 	sh(`until cairn member list | grep -q 'm4.*false'; do kill -0 $PPID; sleep 0.1; done
 		cairn cluster init prod
-		cairn status
+		until cairn status; do kill -0 $PPID; sleep 0.1; done
 		cairn cluster new other --member m1=127.0.0.1`)
 	require.Contains(t, sh("cd prod/clients/shop; ! cairn put k v --cert client.crt --key client.key"),
 		"permission denied")

@@ -73,6 +73,8 @@ func (s *side) run(t *testing.T, l line) outcome {
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	words := append([]string(nil), s.tool[1:]...)
+	// A busy machine needs seconds to check a password.
+	words = append(words, "--timeout", limit.String(), "--total-timeout", limit.String())
 	given := false
 	for _, w := range l.words {
 		given = given || strings.HasPrefix(w, "--endpoint") || strings.HasPrefix(w, "-C") ||

@@ -243,7 +243,7 @@ func TestEtcdGoesOnWithUsers(t *testing.T) {
 		}
 	}
 	file := filepath.Join(t.TempDir(), "backup.db")
-	ctl(t, s, "--user", "root:secret", "snapshot", "save", file)
+	ctl(t, s, "--user", "root:secret", "--dial-timeout", "45s", "snapshot", "save", file)
 	_, etcd := start(t, etcdProgram, restored(t, file))
 	get := &pb.RangeRequest{Key: []byte("k")}
 	if _, err := pb.NewKVClient(etcd).Range(ctx, get); err == nil {

@@ -45,6 +45,21 @@ func advised(t *testing.T, out, words string) []string {
 	return strings.Fields(found[1])
 }
 
+// betweenElections repeats a command while it refuses because a member has no leader.
+func betweenElections(t *testing.T, code int, args ...string) string {
+	t.Helper()
+	var out []byte
+	until(t, "a leader", func(context.Context) error {
+		cmd := exec.Command(process.Binary, args...)
+		if out, _ = cmd.CombinedOutput(); strings.Contains(string(out), "has no leader") {
+			return fmt.Errorf("%s", out)
+		}
+		require.Equal(t, code, cmd.ProcessState.ExitCode(), "%s", out)
+		return nil
+	})
+	return string(out)
+}
+
 func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
 	t.Parallel()
 	previous := released(t, rollbackRelease)
@@ -67,7 +82,8 @@ func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
 		}
 	}
 	roll("", first)
-	require.Contains(t, report(first, "upgrade", "finish"), "upgrade the older one first")
+	require.Contains(t, betweenElections(t, 1, "upgrade", "finish", "--endpoints", first.URL()),
+		"upgrade the older one first")
 	roll("", c.Others(first)...)
 	awaitReport(t, first, "doctor", "the upgrade is not finished")
 	run(t, process.Binary, "member", "heal", "--endpoints", first.URL())
@@ -79,8 +95,8 @@ func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
 	roll("", c.Members...)
 
 	finish := advised(t, awaitReport(t, first, "status", "not finished"), "upgrade finish")
-	require.Contains(t, run(t, process.Binary, finish...), "cannot join any more")
-	require.Contains(t, run(t, process.Binary, finish...), "already")
+	require.Contains(t, betweenElections(t, 0, finish...), "cannot join any more")
+	require.Contains(t, betweenElections(t, 0, finish...), "already")
 	require.NotContains(t, report(first, "status")+report(first, "doctor"), "not finished")
 	c.writeEverywhere()
 

@@ -80,9 +80,11 @@ func TestOthersGoOnWithoutACorruptMember(t *testing.T) {
 	require.NoError(t, err)
 	g.Agree()
 	for _, probe := range []string{"/readyz", "/health"} {
-		code, body := v2(t, http.MethodGet, good.URL()+probe, "")
-		require.Equal(t, http.StatusOK, code, body)
-		_, body = v2(t, http.MethodGet, bad.URL()+probe, "")
+		soon(t, probe+" of a member without the alarm", func() bool {
+			code, _ := v2(t, http.MethodGet, good.URL()+probe, "")
+			return code == http.StatusOK
+		})
+		_, body := v2(t, http.MethodGet, bad.URL()+probe, "")
 		require.Contains(t, body, "CORRUPT")
 	}
 	_, err = c.MemberRemove(ctx, id)

@@ -61,7 +61,7 @@ func TestGrantedLeaseIsKnownEverywhere(t *testing.T) {
 // TestRenewalsOfOneStream: a client sends many renewals, and does not wait for their answers.
 func TestRenewalsOfOneStream(t *testing.T) {
 	t.Parallel()
-	g := process.NewGroup(t, 3)
+	g := process.NewGroup(t, 3, "--redirect-clients=false") // this client opens no second stream
 	lease, err := g.Connect().Grant(within(t, patience), 600)
 	require.NoError(t, err)
 	ids, ttls := []int64{int64(lease.ID), 1}, []int64{600, 0}

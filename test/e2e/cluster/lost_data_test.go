@@ -87,7 +87,8 @@ func TestWipedMemberEndsWithTheCommandThatReplacesIt(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
 	g.Agree()
-	complete, stale, lost := g.Leader(), g.Followers()[0], g.Followers()[1]
+	complete := g.Leader()
+	stale, lost := g.Others(complete)[0], g.Others(complete)[1]
 	stale.Stop()
 	putOrder(g, "paid")
 	complete.Kill()
@@ -119,16 +120,17 @@ func TestWipedMemberEndsWithTheCommandThatReplacesIt(t *testing.T) {
 func TestOlderCopyEndsOrWaits(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	leader, other, lost := g.Leader(), g.Followers()[0], g.Followers()[1]
+	leader := g.Leader()
+	other, lost := g.Others(leader)[0], g.Others(leader)[1]
 	lost.Stop()
 	putBack := coldCopy(lost)
 	putOrder(g, "open")
 	lost.Start()
 	g.Agree()
-	s := g.Status(lost)
-	seen := fmt.Sprintf(`{"member":%d,"term":%d,"index":%d}`, s.Header.MemberId, s.RaftTerm,
-		s.RaftAppliedIndex)
 	require.Eventually(t, func() bool {
+		s := g.Status(lost) // an election adds an entry
+		seen := fmt.Sprintf(`{"member":%d,"term":%d,"index":%d}`, s.Header.MemberId, s.RaftTerm,
+			s.RaftAppliedIndex)
 		b, _ := os.ReadFile(filepath.Join(other.Dir, "member", "progress"))
 		return strings.Contains(string(b), seen)
 	}, process.Patience, 50*time.Millisecond, "a follower saves what it knows of another one")

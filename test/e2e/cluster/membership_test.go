@@ -149,6 +149,7 @@ func TestCandidateIsPromotedOnceItHasCaughtUp(t *testing.T) {
 func TestLeadershipMoves(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
+	g.UseLongTimeouts()
 	lead, to := g.Leader(), g.Followers()[1]
 	id := g.Status(to).Header.MemberId
 	_, err := g.Connect(to).MoveLeader(within(t, patience), id)

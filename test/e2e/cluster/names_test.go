@@ -32,5 +32,10 @@ func TestCommandsTakeMembersByName(t *testing.T) {
 	require.Contains(t, cairn("member", "update", m.Name, "--peer-urls", m.PeerURL()),
 		id+" updated")
 	require.Contains(t, cairn("member", "remove", "nobody"), "member not found")
-	require.Contains(t, cairn("move-leader", m.Name), " to "+id)
+	var out string
+	soon(t, "a leader", func() bool {
+		out = cairn("move-leader", m.Name)
+		return !strings.Contains(out, "no leader") && !strings.Contains(out, "not leader")
+	})
+	require.Contains(t, out, " to "+id)
 }

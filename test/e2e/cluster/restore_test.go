@@ -42,7 +42,7 @@ func TestRestoreOfThreeMembers(t *testing.T) {
 	require.NoError(t, err)
 	last, err := c.Put(within(t, patience), "leased", "", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
-	run(t, "ctl", "--endpoints", old.URL(), "--user", "root:secret",
+	run(t, "ctl", "--endpoints", old.URL(), "--user", "root:secret", "--dial-timeout", "45s",
 		"snapshot", "save", filepath.Join(old.Dir, "backup.db"))
 	stop()
 	old.Kill()

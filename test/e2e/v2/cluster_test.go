@@ -49,7 +49,7 @@ func TestMembersComeAndGo(t *testing.T) {
 		{"member update " + id + " " + second.PeerURL(),
 			out("Updated member with ID " + id + " in cluster\n")},
 	})
-	r = c.run("", "cluster-health")
+	r = c.awaitHealthy(2)
 	require.Equal(t, 0, r.code, r.out+r.err)
 	require.Equal(t, 3, strings.Count(r.out, "is healthy"), r.out)
 	require.True(t, strings.HasSuffix(r.out, "cluster is healthy\n"), r.out)
@@ -69,12 +69,12 @@ func TestUnhealthyCluster(t *testing.T) {
 	leader := g.Leader()
 	others := g.Others(leader)
 	c := newTool(t, leader)
-	r := c.run("", "cluster-health")
+	r := c.awaitHealthy(3)
 	require.Equal(t, 0, r.code, r.out)
 	require.Equal(t, 3, strings.Count(r.out, " is healthy: got healthy result from http://"), r.out)
 
 	others[0].Kill()
-	r = c.run("", "cluster-health")
+	r = c.awaitHealthy(2)
 	require.Equal(t, 0, r.code, r.out)
 	require.Contains(t, r.out, "is unreachable: ["+others[0].URL()+"] are all unreachable\n")
 	require.Contains(t, r.out, "failed to check the health of member ")
@@ -90,4 +90,13 @@ func TestUnhealthyCluster(t *testing.T) {
 		return r.code != 0
 	}, process.Patience, poll)
 	require.Regexp(t, "^Failed to get leader:  client: etcd cluster is unavailable or misconfigured; error #0: ", r.err)
+}
+
+// awaitHealthy repeats cluster-health, because a member is not healthy while its leader stalls.
+func (c *tool) awaitHealthy(members int) (r result) {
+	require.Eventually(c.t, func() bool {
+		r = c.run("", "cluster-health")
+		return strings.Count(r.out, "got healthy result") == members
+	}, process.Patience, poll)
+	return r
 }
