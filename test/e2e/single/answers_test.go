@@ -130,7 +130,7 @@ func TestLargeAnswersTakeTurns(t *testing.T) {
 		if name == "json" && !*long {
 			n /= 4 // otherwise the test takes long
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+		ctx, cancel := context.WithCancel(t.Context())
 		began := time.Now()
 		p.forgetPeak()
 		before := p.megabytes("VmRSS")

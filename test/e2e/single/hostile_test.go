@@ -26,6 +26,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 )
 
 // rawCodec sends and receives encoded messages.
@@ -209,11 +211,30 @@ func TestHostileRequests(t *testing.T) {
 	p.Stop()
 }
 
+// locksOut reports whether a request is valid, and can make all later ones fail: a second voter
+// takes the quorum, and a user with the role root allows authentication.
+func (m method) locksOut(body []byte) bool {
+	switch m.name {
+	case pb.Cluster_MemberAdd_FullMethodName:
+		var q pb.MemberAddRequest
+		if proto.Unmarshal(body, &q) != nil || q.IsLearner {
+			return false
+		}
+		_, err := serverurl.Parse(strings.Join(q.PeerURLs, ","))
+		return err == nil && len(q.PeerURLs) > 0
+	case pb.Auth_UserGrantRole_FullMethodName:
+		var q pb.AuthUserGrantRoleRequest
+		return proto.Unmarshal(body, &q) == nil && q.User == "root" && q.Role == "root"
+	}
+	return false
+}
+
 func attack(ctx context.Context, conn *grpc.ClientConn, m method, r *rand.Rand) {
 	var answer []byte
 	if !m.stream {
-		body := m.body(r)
-		_ = conn.Invoke(ctx, m.name, &body, &answer)
+		if body := m.body(r); !m.locksOut(body) {
+			_ = conn.Invoke(ctx, m.name, &body, &answer)
+		}
 		return
 	}
 	st, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true},
