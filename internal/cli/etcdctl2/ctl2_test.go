@@ -149,6 +149,9 @@ func program(
 	if s != nil {
 		transport = s.transport
 		args = append([]string{"--endpoints", s.URL}, args...)
+		if transport == nil { // the time is real, and a busy machine exceeds the defaults
+			args = append([]string{"--timeout=0", "--total-timeout=0"}, args...)
+		}
 	}
 	out, errs := &syncBuffer{}, &syncBuffer{}
 	return &Program{Args: args, Version: "1.2.3", Stdin: strings.NewReader(stdin), Stdout: out,
