@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -162,6 +163,20 @@ func (r *recovery) diskSnapshots(newest *process.Member, pair []*process.Member)
 	r.boot(pair...) // a quorum, but one of them remembers that it has to wait
 	r.awaitOutput(pair[1].Out, "waits without a vote")
 	r.boot(newest)
+	for _, m := range pair { // until its next save, a crash would make it wait for all again
+		r.call(m, func(ctx context.Context, c *client.Client) error {
+			_, err := c.Get(ctx, "any")
+			return err
+		})
+		own := fmt.Sprintf(`{"member":%d,`, r.Status(m).Header.MemberId)
+		until(r.t, "end of the recovery", func(context.Context) error {
+			b, err := os.ReadFile(filepath.Join(m.Dir, "member", "progress"))
+			if strings.Contains(string(b), own) {
+				err = fmt.Errorf("%s still names itself: %s", m.Name, b)
+			}
+			return err
+		})
+	}
 }
 
 func (r *recovery) awaitSavedProgress(witness, of *process.Member) {
