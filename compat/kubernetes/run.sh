@@ -11,6 +11,7 @@
 # sources of the tests stay in the user's cache, because the Go build cache knows compiled packages by their directory.
 #
 # All tests pass. Kubernetes itself skips 4 of them, which its watch cache answers differently than its storage layer.
+# Run it on a quiet machine: TestCompact of Kubernetes gives a write only 100 ms.
 set -euo pipefail
 cd "$(dirname "$0")"
 root=$(cd ../.. && pwd)
