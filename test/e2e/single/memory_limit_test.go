@@ -108,7 +108,8 @@ func TestMemoryLimit(t *testing.T) {
 }
 
 func (l load) run(t *testing.T, m *process.Member) {
-	ctx, token, body := process.Within(t, 2*process.Patience), "", l.body()
+	// The heaviest load needs a minute of CPU time.
+	ctx, token, body := process.Within(t, 8*process.Patience), "", l.body()
 	if !l.anonymous {
 		login, err := m.Connect().Authenticate(ctx, "root", "secret")
 		require.NoError(t, err)
