@@ -56,7 +56,7 @@ func TestEveryRow(t *testing.T) {
 	for _, row := range rep.Rows {
 		works = append(works, row.Work)
 		etcds := 1
-		if strings.HasPrefix(row.Work, "archive: ") {
+		if strings.HasPrefix(row.Work, "archive: ") || strings.HasPrefix(row.Work, "autopilot: ") {
 			etcds = 0
 		}
 		if strings.HasPrefix(row.Work, "rivals: ") {
