@@ -38,6 +38,8 @@ type LocalConfig struct {
 	Dir      string
 	Keep     time.Duration // 0 for no files
 	MaxBytes int64
+	// Revision is that of the database before the member applies any entry.
+	Revision int64
 	// Spare returns the free bytes of the disk that the member does not need. It may be negative.
 	Spare  func() int64
 	Logger *slog.Logger
@@ -71,6 +73,7 @@ type Local struct {
 // NewLocal returns a local history that holds compactions back until Start.
 func NewLocal(c LocalConfig) *Local {
 	l := &Local{LocalConfig: c, wake: make(signal, 1), cause: "its local history began there"}
+	l.next = wire.Rev{Main: c.Revision + 1}
 	l.times.limit = int(max(c.Keep, day) / noteEvery * 5 / 4) // each file adds a period, too
 	return l
 }
@@ -78,7 +81,7 @@ func NewLocal(c LocalConfig) *Local {
 // Start begins the work. Without keepTimes and Keep there is none.
 func (l *Local) Start(m LocalMember, keepTimes bool) {
 	ctx, cancel := context.WithCancel(context.Background())
-	l.member, l.cancel, l.next = m, cancel, wire.Rev{Main: m.View().KV.Rev() + 1}
+	l.member, l.cancel = m, cancel
 	if keepTimes || l.Keep > 0 {
 		l.running.Go(func() {
 			for clock.Sleep(ctx, noteEvery) == nil {

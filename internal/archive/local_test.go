@@ -34,11 +34,15 @@ func (w *world) recorder(log *raftLog, dir string) *recorder {
 	return (&recorder{member: w.newMember(log, 2)}).run(dir, time.Hour)
 }
 
-func (r *recorder) run(dir string, keep time.Duration) *recorder {
+func (r *recorder) run(dir string, keep time.Duration, beforeStart ...func()) *recorder {
 	r.disk.Store(1 << 30)
 	r.local = NewLocal(LocalConfig{Dir: dir, Keep: keep, MaxBytes: 1 << 30,
-		Spare:  func() int64 { return r.disk.Load() - r.local.Bytes() },
-		Logger: slog.New(slog.DiscardHandler)})
+		Revision: r.View().KV.Rev(),
+		Spare:    func() int64 { return r.disk.Load() - r.local.Bytes() },
+		Logger:   slog.New(slog.DiscardHandler)})
+	for _, f := range beforeStart {
+		f()
+	}
 	r.local.Start(r, true)
 	r.local.Note(r.w.Context())
 	r.w.Cleanup(r.local.Stop)
@@ -325,5 +329,14 @@ func FuzzLocalChange(f *testing.F) {
 			require.Equal(t, c, again)
 			require.Equal(t, c.KV.Fields().Key, c.KV.Key())
 		}
+	})
+}
+
+func TestLocalHistoryHasWhatTheMemberAppliesBeforeItsStart(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := &recorder{member: w.newMember(namedLog(), 2)}
+		r.run(t.TempDir(), time.Hour, func() { r.work(5) })
+		r.compact()
+		require.Len(t, r.mustChanges(2), 5)
 	})
 }

@@ -19,11 +19,12 @@ const (
 )
 
 // newLocalHistory must run before the host starts, whose compactions wait for it.
-func (s *Server) newLocalHistory() *archive.Local {
+func (s *Server) newLocalHistory(revision int64) *archive.Local {
 	s.past = archive.NewLocal(archive.LocalConfig{
 		Dir:      s.cfg.Dir().LocalHistoryPath(),
 		Keep:     s.cfg.HistoryKeep,
 		MaxBytes: max(localHistoryBytes, s.cfg.QuotaBackendBytes),
+		Revision: revision,
 		Logger:   s.log,
 		Spare: func() int64 {
 			u, err := s.fs.GetDiskUsage(s.cfg.DataDir)

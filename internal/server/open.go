@@ -244,7 +244,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		Stores:    s.databases,
 		Witnesses: s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
 
-		LocalHistory: s.newLocalHistory(),
+		LocalHistory: s.newLocalHistory(data.machine.View().KV.Rev()),
 
 		Moves:       new(s.bootstrapOptions()).Moves,
 		RaiseFormat: cfg.Dir().RaiseFormat,

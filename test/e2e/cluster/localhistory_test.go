@@ -19,6 +19,9 @@ import (
 func TestLocalHistoryAfterACrashAHealAndARestore(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3, "--history-keep", "1h")
+	for _, m := range g.Members { // a new cluster may serve before its founding has ended
+		awaitLogged(t, m, "the data have a history")
+	}
 	leader := g.Leader()
 	absent, healed := g.Others(leader)[0], g.Others(leader)[1]
 	at := func(m *process.Member, args ...string) []string {
