@@ -56,9 +56,16 @@ func runMoreAtOnce() error {
 // that the server is linked once and not by each package of tests. "-exec echo" prints the path
 // instead of running the binary.
 func build() (string, error) {
+	// The module of a test may lack libraries of the server, or have other versions of them.
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/cairn-kv/cairn").
+		Output()
+	if err != nil {
+		return "", fmt.Errorf("find its module: %w", err)
+	}
 	var path string
 	for range 2 { // the run that links the binary prints a temporary path
 		cmd := exec.Command("go", "run", "-exec", "echo", "github.com/cairn-kv/cairn/cmd/cairn")
+		cmd.Dir = strings.TrimSpace(string(root))
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the packages
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
