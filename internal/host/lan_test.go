@@ -106,6 +106,13 @@ func (l *lan) deliver(m *raftpb.Message) {
 	}
 }
 
+// actAsEtcd sets what the members take each other for. It waits for the rounds that are under way:
+// they have seen a cairn lead, and a real leader does not become an etcd within its term.
+func (l *lan) actAsEtcd(etcd bool) {
+	l.etcd.Store(etcd)
+	synctest.Wait()
+}
+
 // keep sets the rule that holds messages back; nil holds none.
 func (l *lan) keep(hold func(*raftpb.Message) bool) {
 	l.mu.Lock()

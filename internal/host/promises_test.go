@@ -130,7 +130,7 @@ func TestStopDuringARenewal(t *testing.T) {
 // An etcd that led passes a proposal on to the next leader, while its maker has made it again.
 func TestOneEffectBesideAnEtcd(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
-		l.etcd.Store(true)
+		l.actAsEtcd(true)
 		var late *raftpb.Message
 		l.keep(func(m *raftpb.Message) bool {
 			first := m.GetType() == raftpb.MsgProp && late == nil
@@ -348,7 +348,7 @@ func TestReaderOfAReplacedDatabaseHoldsNothingUp(t *testing.T) {
 func TestLeasesOutliveALeadingEtcd(t *testing.T) {
 	for _, etcd := range []bool{false, true} {
 		inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
-			l.etcd.Store(etcd)
+			l.actAsEtcd(etcd)
 			grantLease(t, hs[0], 7, 5)
 			time.Sleep(4 * time.Second)
 			require.NoError(t, hs[0].MoveLeader(t.Context(), hs[1].MemberID()))
