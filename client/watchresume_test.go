@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 	"sync"
@@ -17,12 +18,21 @@ import (
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
-// distant is a connection on which each answer takes 20 ms.
+// distant is a connection on which each answer takes 20 ms. A read returns all that has arrived in
+// that time, however the server has cut it into writes.
 type distant struct{ net.Conn }
 
 func (c distant) Read(p []byte) (int, error) {
-	time.Sleep(20 * time.Millisecond)
-	return c.Conn.Read(p)
+	n, err := c.Conn.Read(p)
+	if err != nil {
+		return n, err
+	}
+	arrival := time.Now().Add(20 * time.Millisecond)
+	_ = c.SetReadDeadline(arrival)
+	more, _ := io.ReadFull(c.Conn, p[n:]) // the next read reports a closed connection
+	_ = c.SetReadDeadline(time.Time{})
+	time.Sleep(time.Until(arrival))
+	return n + more, nil
 }
 
 // After a reconnect, the client creates all watches without waiting for each answer.
