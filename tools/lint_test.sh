@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Tests lint.sh in a small repository: a fault fails in a new file, and passes in a moved old one.
-# Run "make lint" first: it installs Biome.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
+"$root/tools/lint.sh" web # installs Biome
 repo=$(mktemp -d)
 trap 'rm -rf "$repo"' EXIT
 cd "$repo"
