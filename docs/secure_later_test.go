@@ -80,3 +80,23 @@ func TestTheProxyFollowsItsCAFile(t *testing.T) {
 		curl -fs http://$proxy/metrics >/dev/null`, port, port+2))
 	require.Contains(t, out, "unknown authority")
 }
+
+func TestTheV2ProxyFollowsItsCAFile(t *testing.T) {
+	t.Parallel()
+	port, err := ports.Block(3)
+	require.NoError(t, err)
+	out := shellIn(t, t.TempDir())(fmt.Sprintf(await+`member=127.0.0.1:%d peer=127.0.0.1:%d
+		proxy=127.0.0.1:%d
+		for d in old new; do cairn cluster new $d --local --member m=$member; done
+		sed -i '/trusted-ca-file\|client-cert-auth\|allowed\|enable-v2/d' new/m/cairn.yaml
+		cairn --config-file new/m/cairn.yaml >log 2>&1 &
+		await "cairn put k v --endpoints $member --cacert new/m/ca.crt" OK
+		cat old/ca/ca.crt new/ca/peer-ca.crt >cas
+		cairn --proxy on --initial-cluster m=https://$peer --peer-trusted-ca-file cas \
+			--listen-client-urls http://$proxy --proxy-failure-wait 100 >proxy.log 2>&1 &
+		await "(curl -s http://$proxy/v2/members; cat proxy.log)" "unknown authority"
+		cat new/ca/ca.crt >>cas
+		await "curl -s http://$proxy/v2/members" clientURLs
+		await "cairn put k v --endpoints $proxy" OK`, port, port+1, port+2))
+	require.Contains(t, out, `"name":"m"`)
+}
