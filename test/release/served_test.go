@@ -165,11 +165,17 @@ var (
 	metricType  = regexp.MustCompile(`(?m)^# TYPE ((?:cairn|etcd|grpc|os)_\w+) (\w+)`)
 	metricRow   = regexp.MustCompile(`(?m)^((?:cairn|etcd|grpc|os)_\w+)(\{.*)`)
 	metricLabel = regexp.MustCompile(`[{,](\w+)="`)
+	// As in etcd, these appear only after a fault between members, which a busy machine can cause.
+	// A record must not have them: the next survey would miss them. addTexts covers their names.
+	metricOfAFault = regexp.MustCompile(`^etcd_network_(disconnected_peers|snapshot)_`)
 )
 
 // metrics reads pages until they have all recorded metrics: some appear after a timer.
 func (s *survey) metrics(server string, urls ...string) {
 	add := func(name, detail string) {
+		if metricOfAFault.MatchString(name) {
+			return
+		}
 		if server != "audit" || strings.Contains(name, "audit") {
 			s.found.add("metric", server, name, detail)
 		}
