@@ -44,7 +44,7 @@ func TestOperatorRounds(t *testing.T) {
 	etcd, _, err := etcds.Build(t.TempDir())
 	require.NoError(t, err)
 	programs := []string{"", etcd.Path}
-	for _, commit := range release.Commits {
+	for _, commit := range slices.Backward(release.Commits) { // a short run gets the newest ones
 		programs = append(programs, released(t, commit))
 	}
 	for n := range (*rounds + roundsPerCluster - 1) / roundsPerCluster {
