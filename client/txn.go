@@ -8,6 +8,9 @@ import (
 // Txn builds one transaction: If, Then and Else, each at most once and in that
 // order, then Commit. Calling them in another order panics. It is not for
 // concurrent use.
+//
+// As in etcd, a transaction with only comparisons is serializable: it can see old data. An OpGet
+// makes it linearizable.
 type Txn interface {
 	// If adds the comparisons. Without any, Then runs.
 	If(cs ...Cmp) Txn

@@ -93,7 +93,7 @@ func (h *Held) Run(ctx context.Context, f func(context.Context, *Held) error) er
 func (h *Held) owns() bool {
 	ctx, cancel := context.WithTimeout(h.s.Client().Ctx(), askWithin)
 	defer cancel()
-	resp, err := h.s.Client().Txn(ctx).If(h.owner).Commit()
+	resp, err := session.Check(ctx, h.s.Client(), h.owner)
 	return err != nil || resp.Succeeded
 }
 

@@ -234,8 +234,7 @@ func (s *Server) Compact(
 	return &pb.CompactionResponse{Header: s.header()}, nil
 }
 
-func (s *Server) holds(c *pb.Compare) bool {
-	kv := s.kvs[string(c.Key)]
+func holds(c *pb.Compare, kv *mvccpb.KeyValue) bool {
 	var have, want int64
 	switch c.Target {
 	case pb.Compare_VALUE:
@@ -267,8 +266,13 @@ func (s *Server) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, erro
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	resp := &pb.TxnResponse{Succeeded: true}
+	kvs := s.kvs
+	needsQuorum := func(op *pb.RequestOp) bool { return !op.GetRequestRange().GetSerializable() }
+	if s.Lagging && !slices.ContainsFunc(slices.Concat(r.Success, r.Failure), needsQuorum) {
+		kvs = nil
+	}
 	for _, c := range r.Compare {
-		resp.Succeeded = resp.Succeeded && s.holds(c)
+		resp.Succeeded = resp.Succeeded && holds(c, kvs[string(c.Key)])
 	}
 	ops := r.Success
 	if !resp.Succeeded {

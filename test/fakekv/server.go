@@ -36,6 +36,8 @@ const AddedID = 0xced000fda4d05edf
 type Server struct {
 	// Other makes the server a member of another cluster.
 	Other bool
+	// Lagging makes the comparisons of a serializable transaction find no keys.
+	Lagging bool
 
 	pb.UnimplementedKVServer
 	pb.UnimplementedWatchServer

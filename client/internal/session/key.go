@@ -22,6 +22,13 @@ func Transient(c *client.Client, err error) bool {
 		client.RateLimited(err) || client.OutcomeUnknown(err))
 }
 
+// Check evaluates a comparison linearizably. Without the get, the transaction would be
+// serializable, and a member that lags would not find a new key.
+func Check(ctx context.Context, c *client.Client, cmp client.Cmp) (*client.TxnResponse, error) {
+	get := client.OpGet(string(cmp.KeyBytes()), client.WithCountOnly())
+	return c.Txn(ctx).If(cmp).Then(get).Commit()
+}
+
 // AwaitLoss returns when a key is gone, or the session or ctx has ended. exists is a comparison of
 // the key that holds until then.
 func AwaitLoss(ctx context.Context, s *concurrency.Session, exists client.Cmp) {
@@ -44,7 +51,7 @@ func AwaitLoss(ctx context.Context, s *concurrency.Session, exists client.Cmp) {
 func watchKey(ctx context.Context, s *concurrency.Session, exists client.Cmp) (gone bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, s.TTL())
 	defer cancel()
-	resp, err := s.Client().Txn(ctx).If(exists).Commit()
+	resp, err := Check(ctx, s.Client(), exists)
 	if err != nil || !resp.Succeeded {
 		return err == nil, err
 	}

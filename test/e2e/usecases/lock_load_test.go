@@ -331,7 +331,7 @@ func TestLockDuringFaults(t *testing.T) {
 
 	holds := func() {
 		t.Helper()
-		r, err := c.Txn(within(t, patience)).If(ma.IsOwner()).Commit()
+		r, err := c.Txn(within(t, patience)).If(ma.IsOwner()).Then(clientv3.OpGet("k")).Commit()
 		require.NoError(t, err)
 		require.True(t, r.Succeeded, "A has the lock")
 		select {
@@ -372,7 +372,7 @@ func TestLockDuringFaults(t *testing.T) {
 	holdsSoon := func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
-		r, err := c.Txn(ctx).If(ma.IsOwner()).Commit()
+		r, err := c.Txn(ctx).If(ma.IsOwner()).Then(clientv3.OpGet("k")).Commit()
 		return err == nil && r.Succeeded
 	}
 	soon(t, holdsSoon, "A holds it again, as its lease had time left")
