@@ -22,6 +22,7 @@ var All = []Release{
 	{"0.1.0", "bf1506c9"},
 	{"0.2.0", "bc8fa494"},
 	{"0.3.0", "6b716841"},
+	{"0.4.0", "3568acf4"},
 }
 
 // Commits are the commits of All.
