@@ -8,42 +8,35 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/manual"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
 func TestMain(m *testing.M) { os.Exit(process.Main(m)) }
 
-// block is a fenced block of a page, with the comment above it, if any. These comments say how to
-// run a block of "sh", or what a block of "text" shows:
+// readBlocks returns the commands of a page, and the output that it shows. A comment above a block
+// of "sh" says how to run it:
 //
 //	<!-- build -->                     it builds cairn: the test puts its own binary in place
 //	<!-- background until COMMAND -->  it goes on; the next block follows when COMMAND succeeds.
 //	                                   $OUT is the file of the block's output
 //	<!-- until COMMAND -->             the next block follows when COMMAND succeeds
-//	<!-- background output -->         the text is part of the output of the last such block.
-//	                                   Other texts are the whole output of the block above them
-type block struct{ comment, language, text string }
-
-var blocks = regexp.MustCompile("(?m)(?:^<!-- (.*) -->\n)?^```(sh|text)\n((?s).*?)^```$")
-
-func readBlocks(t *testing.T, page string) (found []block) {
-	b, err := os.ReadFile(page)
+//
+// A block of "text" shows the output of the block above it. With "background output" in its
+// comment, it shows that of the last block in the background. See [manual.Block.Check].
+func readBlocks(t *testing.T, page string) []manual.Block {
+	blocks, err := manual.Read(page)
 	require.NoError(t, err)
-	for _, m := range blocks.FindAllStringSubmatch(string(b), -1) {
-		found = append(found, block{m[1], m[2], m[3]})
-	}
-	require.Len(t, found, strings.Count(string(b), "```sh")+strings.Count(string(b), "```text"),
-		"blocks of %s", page)
-	return found
+	return blocks
 }
 
 // The commands run as they stand on the page, one block after the other in one shell. Variables
@@ -135,29 +128,31 @@ func runPage(t *testing.T, page, before string) {
 
 	script := settle + here(before)
 	type expectation struct {
-		out, text string
-		part      bool
+		out   string
+		shown manual.Block
 	}
 	var expected []expectation
 	last, background := "", ""
 	for i, b := range readBlocks(t, page) {
 		out := filepath.Join(dir, fmt.Sprintf("out%d", i))
-		text := here(b.text)
-		condition, waits := strings.CutPrefix(here(b.comment), "background until ")
+		text := here(b.Text)
+		condition, waits := strings.CutPrefix(here(b.Comment), "background until ")
 		switch {
-		case b.language == "text" && b.comment == "background output":
-			expected = append(expected, expectation{background, text, true})
-		case b.language == "text":
-			expected = append(expected, expectation{last, text, false})
+		case b.Language == "text":
+			e := expectation{last, manual.Block{Comment: b.Comment, Text: text}}
+			if strings.HasPrefix(b.Comment, "background output") {
+				e.out = background
+			}
+			expected = append(expected, e)
 		case waits:
 			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1 &\nsettle '%s'\n", out, text, condition)
 			background, last = out, out
-		case strings.HasPrefix(b.comment, "until "):
+		case strings.HasPrefix(b.Comment, "until "):
 			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1\nsettle '%s'\n", out, text,
-				here(strings.TrimPrefix(b.comment, "until ")))
+				here(strings.TrimPrefix(b.Comment, "until ")))
 			last = out
 		default:
-			require.Contains(t, []string{"", "build"}, b.comment, "an unknown comment above a block")
+			require.Contains(t, []string{"", "build"}, b.Comment, "an unknown comment above a block")
 			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1\n", out, text)
 			last = out
 		}
@@ -190,21 +185,24 @@ func runPage(t *testing.T, page, before string) {
 	require.NoError(t, err, "%s\n%s", said, script)
 
 	for _, e := range expected {
-		read := func() string {
+		check := func() error {
 			b, err := os.ReadFile(e.out)
-			require.NoError(t, err)
-			return string(b)
+			if err != nil {
+				return err
+			}
+			return e.shown.Check(strings.ReplaceAll(string(b), dir, readersDir))
 		}
-		if !e.part {
-			require.Equal(t, e.text, read())
+		if !strings.HasPrefix(e.shown.Comment, "background output") {
+			assert.NoError(t, check())
 			continue
 		}
-		require.Eventually(t, func() bool {
-			return strings.Contains(read(), e.text)
-		}, process.Patience, 20*time.Millisecond,
-			"%q is not in the output:\n%s", e.text, read())
+		require.EventuallyWithT(t, func(c *assert.CollectT) { assert.NoError(c, check()) },
+			process.Patience, 20*time.Millisecond)
 	}
 }
+
+// readersDir is the working directory in the output on the pages.
+const readersDir = "/root"
 
 func atLocalhost(address string) string {
 	return "localhost" + address[strings.LastIndexByte(address, ':'):]

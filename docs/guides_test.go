@@ -79,7 +79,7 @@ func TestCommandsOfTheClusterGuide(t *testing.T) {
 // ports by loopback addresses and free ports.
 func onLoopback(t *testing.T, page string, n int) (sh func(string) string, steps []string) {
 	for _, b := range readBlocks(t, page) {
-		steps = append(steps, b.text)
+		steps = append(steps, b.Text)
 	}
 	require.Len(t, steps, n)
 	port, err := ports.Block(2)

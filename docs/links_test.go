@@ -81,17 +81,21 @@ func TestLinksHaveTargets(t *testing.T) {
 	}
 }
 
-// A newcomer finds every guide from the first page, in one step.
-func TestReadmeNamesAllGuides(t *testing.T) {
-	guides, err := filepath.Glob("guide/*.md")
-	require.NoError(t, err)
-	require.NotEmpty(t, guides)
-	for _, readme := range []string{"../README.md", "../README.zh-CN.md"} {
-		text, err := os.ReadFile(readme)
+// The index of the manual names every page for users. It is the menu of the site, too.
+func TestIndexNamesAllPages(t *testing.T) {
+	for _, index := range []string{"README.md", "zh/README.md"} {
+		text, err := os.ReadFile(index)
 		require.NoError(t, err)
-		named := strings.ReplaceAll(string(text), "docs/zh/", "docs/") // some guides are in Chinese
-		for _, g := range guides {
-			require.Contains(t, named, "docs/"+filepath.ToSlash(g), readme)
+		named := strings.ReplaceAll(string(text), "(../", "(") // pages without a translation
+		for _, pattern := range []string{"*.md", "guide/*.md", "cookbook/*.md"} {
+			pages, err := filepath.Glob(pattern)
+			require.NoError(t, err)
+			require.NotEmpty(t, pages)
+			for _, page := range pages {
+				if page != "README.md" && !strings.Contains(named, "("+filepath.ToSlash(page)+")") {
+					t.Errorf("add %s to docs/%s", page, index)
+				}
+			}
 		}
 	}
 }

@@ -72,7 +72,7 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	require.NoError(t, err)
 	var steps []string
 	for _, b := range readBlocks(t, "guide/secure.md") {
-		text := regexp.MustCompile(`--member \S+`).ReplaceAllString(b.text, fmt.Sprint("$0:", port))
+		text := regexp.MustCompile(`--member \S+`).ReplaceAllString(b.Text, fmt.Sprint("$0:", port))
 		steps = append(steps, strings.ReplaceAll(text, "10.0.0.", "127.0.0."))
 	}
 	require.Contains(t, sh(steps[0]), regexp.MustCompile(`'.*'`).FindString(steps[1]))

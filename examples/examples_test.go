@@ -99,7 +99,7 @@ func (p *process) kill() {
 
 func TestHello(t *testing.T) {
 	t.Parallel()
-	run(t, cairntest.New(t), "hello").prints("app/color is now green")
+	run(t, cairntest.New(t), "hello").prints("app/color is green")
 }
 
 func TestTour(t *testing.T) {

@@ -106,11 +106,13 @@ type view struct {
 	Rivals    []rivalTable
 	Sick      report.SickRun
 
-	Puts   *report.Figure
-	PutOne *report.Figure
-	Gets   *report.Figure
-	Killed *report.Figure
-	Silent *report.Figure
+	Puts       *report.Figure
+	PutOne     *report.Figure
+	Gets       *report.Figure
+	Killed     *report.Figure
+	Silent     *report.Figure
+	Defragment *report.Figure
+	IdleMemory *report.Figure
 }
 
 type line struct {
@@ -122,7 +124,8 @@ type line struct {
 func viewOf(run *report.Report) view {
 	first := func(r row) *report.Figure { return r.figure(run, r.metrics[0]) }
 	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), PutOne: first(putOne),
-		Gets: first(gets), Killed: first(killed), Silent: first(silent)}
+		Gets: first(gets), Killed: first(killed), Silent: first(silent),
+		Defragment: first(defragment), IdleMemory: idle.figure(run, report.Memory)}
 	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
 	for _, m := range putParts.metrics {
 		if f := putParts.figure(run, m); f != nil {

@@ -25,7 +25,7 @@ func TestPagesShowTheKeptRun(t *testing.T) {
 	}
 }
 
-// Each row selects one work of the plan, and the pages stay short when a run has all of them.
+// Each row selects one work of the plan, and the READMEs have all their rows then.
 func TestPagesOfACompleteRun(t *testing.T) {
 	run := &report.Report{}
 	for _, r := range slices.Concat(rows, rivalRows) {
@@ -46,10 +46,24 @@ func TestPagesOfACompleteRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, most := range map[string]int{page: 12_000, "README.md": 7000} {
-		if n := len(pages[name]); n >= most {
-			t.Errorf("%s has %d bytes, and must stay below %d", name, n, most)
+	for _, name := range []string{"README.md", "README.zh-CN.md"} {
+		if n := strings.Count(pages[name], "| 123,456/s | 123,456/s |"); n != 3 {
+			t.Errorf("%s has %d rows of throughput:\n%s", name, n, pages[name])
 		}
+	}
+}
+
+func TestTheReadmeNamesOnlyClearLosses(t *testing.T) {
+	pages, err := render(root, &report.Report{Rows: []*report.Row{{Work: "busy: large overwrites",
+		Etcd:  []report.Sample{{report.Throughput: 1, report.Size: 1}},
+		Cairn: []report.Sample{{report.Throughput: 2, report.Size: 2}},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "etcd also has a smaller database under large overwrites. "
+	if !strings.Contains(pages["README.md"], want) {
+		t.Errorf("no %q in:\n%s", want, pages["README.md"])
 	}
 }
 

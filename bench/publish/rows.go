@@ -18,7 +18,7 @@ func show(work, label string, metrics ...report.Metric) row {
 	return row{regexp.MustCompile("^" + work), label, metrics}
 }
 
-// The READMEs repeat the first figure of these rows.
+// The READMEs repeat one figure of these rows.
 var (
 	puts = show("put, 1000 c", "put, 1000 clients",
 		report.Throughput, report.P99, report.CPUPerOp)
@@ -28,6 +28,10 @@ var (
 		"3 members: no writes after the leader's process dies", report.Time)
 	silent = show("3 members: no writes .* silent",
 		"3 members: no writes after the leader goes silent", report.Time)
+	defragment = show("defragment", "large store: defragment after that compaction",
+		report.MaxWrite)
+	idle = show("3 members: an idle", "an idle member of 3",
+		report.CPUPerSecond, report.Memory, report.Private)
 )
 
 // putParts stands in the text, and not in a table.
@@ -53,9 +57,7 @@ var rows = []row{
 	show("3 members with TLS and users: kubernetes, 16 c",
 		"3 members, TLS and users: requests as in Kubernetes, 16 clients",
 		report.Throughput),
-	show("3 members: an idle", "an idle member of 3",
-		report.CPUPerSecond, report.Memory, report.Private),
-	killed, silent,
+	idle, killed, silent,
 	show("3 members: silent leader, cairn's", "silent leader: cairn's Go client with all endpoints",
 		report.Time, report.MaxWrite),
 	show("3 members: silent leader, etcd's", "silent leader: etcd's Go client with all endpoints",
@@ -69,7 +71,7 @@ var rows = []row{
 	show("a new member", "large store: puts while a new member joins", report.P99, report.MaxWrite),
 	show("compaction of", "large store: compact one revision of each key",
 		report.Time, report.MaxWrite),
-	show("defragment", "large store: defragment after that compaction", report.MaxWrite),
+	defragment,
 	show(`delete \d+ keys in one`, "large store: delete all keys", report.MaxWrite),
 	show("leased: revoke a lease with half", "large store: revoke a lease with half of the keys",
 		report.MaxWrite),

@@ -1,14 +1,13 @@
 package main
 
 import (
-	"strings"
-	"unicode"
-
 	"github.com/yuin/goldmark/ast"
-	east "github.com/yuin/goldmark/extension/ast"
 )
 
-// group is a row of the table of guides on the first page: a task, and the pages for it.
+// contents are the indexes of the manual. They are the menus.
+var contents = map[string]string{"en": "docs/README.md", "zh-CN": "docs/zh/README.md"}
+
+// group is a section of an index: its heading, and its pages.
 type group struct {
 	Title   string
 	Entries []entry
@@ -21,36 +20,25 @@ type entry struct {
 	Current bool
 }
 
-// menu returns the last table of the page. Links are those of the Markdown file.
+// menu returns a group for each heading of the second level, with the link at the beginning of
+// each item of its lists. Links are those of the Markdown file.
 func (p *page) menu() (groups []group) {
-	var table ast.Node
-	for n := p.doc.FirstChild(); n != nil; n = n.NextSibling() {
-		if n.Kind() == east.KindTable {
-			table = n
-		}
-	}
-	if table == nil {
-		return nil
-	}
-	for row := table.FirstChild().NextSibling(); row != nil; row = row.NextSibling() {
-		g := group{Title: capitalized(p.plain(row.FirstChild()))}
-		_ = ast.Walk(row.LastChild(), func(n ast.Node, entering bool) (ast.WalkStatus, error) {
-			if l, ok := n.(*ast.Link); ok && entering {
-				g.Entries = append(g.Entries, entry{Title: p.plain(l), Link: string(l.Destination)})
+	_ = ast.Walk(p.doc, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
+		switch n := n.(type) {
+		case *ast.Heading:
+			if entering && n.Level == 2 {
+				groups = append(groups, group{Title: p.plain(n)})
 			}
-			return ast.WalkContinue, nil
-		})
-		groups = append(groups, g)
-	}
+		case *ast.Link:
+			inItem := n.Parent().Parent().Kind() == ast.KindListItem
+			if entering && inItem && n.PreviousSibling() == nil && len(groups) > 0 {
+				g := &groups[len(groups)-1]
+				g.Entries = append(g.Entries, entry{Title: p.plain(n), Link: string(n.Destination)})
+			}
+		}
+		return ast.WalkContinue, nil
+	})
 	return groups
-}
-
-func capitalized(s string) string {
-	r := []rune(strings.TrimSpace(s))
-	if len(r) > 0 {
-		r[0] = unicode.ToUpper(r[0])
-	}
-	return string(r)
 }
 
 // menuOf returns the menu as p shows it. The group with p is open.
@@ -59,7 +47,7 @@ func (s *site) menuOf(p *page) (menu []group, err error) {
 	for _, g := range s.menus[p.lang] {
 		shown := group{Title: g.Title}
 		for _, e := range g.Entries {
-			target, err := s.resolve(start[p.lang], e.Link)
+			target, err := s.resolve(contents[p.lang], e.Link)
 			if err != nil {
 				return nil, err
 			}

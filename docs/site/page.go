@@ -75,6 +75,10 @@ func outputOf(source string) string {
 		return "index.html"
 	case "README.zh-CN.md":
 		return "zh/index.html"
+	case "docs/README.md":
+		return "manual.html"
+	case "docs/zh/README.md":
+		return "zh/manual.html"
 	}
 	name := strings.TrimSuffix(strings.TrimPrefix(source, "docs/"), ".md")
 	if path.Base(name) == "README" {

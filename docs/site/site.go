@@ -20,7 +20,7 @@ import (
 	"github.com/yuin/goldmark/ast"
 )
 
-// start are the first pages. Their tables of guides are the menus.
+// start are the first pages.
 var start = map[string]string{"en": "README.md", "zh-CN": "README.zh-CN.md"}
 
 // site is all that is written.
@@ -37,8 +37,8 @@ func load(repository fs.FS) (*site, error) {
 	s := &site{repository: repository, pages: map[string]*page{}, files: map[string]string{},
 		menus: map[string][]group{}}
 	var queue []string
-	for _, source := range start {
-		queue = append(queue, source)
+	for lang, source := range start {
+		queue = append(queue, source, contents[lang])
 	}
 	err := fs.WalkDir(repository, "docs", func(source string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && path.Ext(source) == ".md" {
@@ -173,7 +173,7 @@ func (p *page) eachLink(f func(destination string) string) {
 // link makes the menus, and turns the links between files into links between pages.
 func (s *site) link() error {
 	var broken []error
-	for lang, source := range start {
+	for lang, source := range contents {
 		s.menus[lang] = s.pages[source].menu()
 	}
 	for _, source := range slices.Sorted(maps.Keys(s.pages)) {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -83,9 +84,24 @@ func TestTheSiteHasNoBrokenLinks(t *testing.T) {
 
 func repository(readme string) fstest.MapFS {
 	return fstest.MapFS{
-		"README.md":       {Data: []byte(readme)},
-		"README.zh-CN.md": {Data: []byte("[English](README.md) · 简体中文\n\n# 首页\n")},
-		"docs/a.md":       {Data: []byte("# A\n\n## Two `words`\n")},
+		"README.md":         {Data: []byte(readme)},
+		"README.zh-CN.md":   {Data: []byte("[English](README.md) · 简体中文\n\n# 首页\n")},
+		"docs/a.md":         {Data: []byte("# A\n\n## Two `words`\n")},
+		"docs/zh/README.md": {Data: []byte("# 手册\n")},
+		"docs/README.md": {Data: []byte("# Manual\n\n[Home](../README.md)\n\n## Start\n\n" +
+			"- [First](a.md): see [more](a.md#two-words)\n")},
+	}
+}
+
+func TestTheMenuIsTheIndex(t *testing.T) {
+	s, err := load(repository("# Home\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	menu, err := s.menuOf(s.pages["README.md"])
+	want := []group{{Title: "Start", Entries: []entry{{Title: "First", Link: "a.html"}}}}
+	if err != nil || !reflect.DeepEqual(menu, want) {
+		t.Error(menu, err)
 	}
 }
 

@@ -1,4 +1,4 @@
-// Command hello writes a key, and prints every change below its prefix.
+// Command hello writes a key, and reads it.
 package main
 
 import (
@@ -6,8 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"os"
-	"os/signal"
+	"time"
 
 	"github.com/cairn-kv/cairn/client"
 )
@@ -15,26 +14,19 @@ import (
 func main() {
 	endpoint := flag.String("endpoint", "localhost:2379", "`address` of cairn")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
-	if err := run(ctx, *endpoint); err != nil && ctx.Err() == nil {
-		log.Fatal(err)
-	}
-}
-
-func run(ctx context.Context, endpoint string) error {
-	c, err := client.Connect(ctx, endpoint)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	c, err := client.Connect(ctx, *endpoint)
 	if err != nil {
-		return err
+		log.Fatal(err)
 	}
 	defer c.Close()
 	if _, err := c.Put(ctx, "app/color", "green"); err != nil {
-		return err
+		log.Fatal(err)
 	}
-	for w := range c.Watch(ctx, "app/", client.WithPrefix(), client.WithRev(1)) {
-		for _, e := range w.Events {
-			fmt.Printf("%s is now %s\n", e.Kv.Key, e.Kv.Value)
-		}
+	color, err := c.GetValue(ctx, "app/color")
+	if err != nil {
+		log.Fatal(err)
 	}
-	return ctx.Err()
+	fmt.Println("app/color is", color)
 }

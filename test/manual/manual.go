@@ -1,0 +1,83 @@
+// Package manual reads the commands of a page of the manual, and compares their output with the
+// output that the page shows.
+package manual
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Block is a fenced block of commands ("sh") or of output ("text"). It may stand in a list.
+type Block struct {
+	Comment  string // the HTML comment in the line above, which readers do not see
+	Language string
+	Text     string // without the indentation of the list
+}
+
+var fenced = regexp.MustCompile(
+	"(?m)(?:^ *<!-- (.*) -->\n)?^( *)```(sh|text)\n((?s).*?)^ *```$")
+
+// Read returns the blocks of a page in their order.
+func Read(page string) (blocks []Block, err error) {
+	b, err := os.ReadFile(page)
+	if err != nil {
+		return nil, err
+	}
+	text := string(b)
+	for _, m := range fenced.FindAllStringSubmatch(text, -1) {
+		content := strings.ReplaceAll("\n"+m[4], "\n"+m[2], "\n")[1:]
+		blocks = append(blocks, Block{Comment: m[1], Language: m[3], Text: content})
+	}
+	if n := strings.Count(text, "```sh") + strings.Count(text, "```text"); n != len(blocks) {
+		return nil, fmt.Errorf("%s begins %d blocks, but %d are well-formed", page, n, len(blocks))
+	}
+	return blocks, nil
+}
+
+// Check compares the output of a command with the block that shows it. They must be equal, unless
+// the comment of the block has one of these words:
+//
+//   - "background output": the command goes on, so the block is a part of its output.
+//   - "varies": each line of the block is a line of the output, in any order. Numbers, times, IDs
+//     and the role of a member may differ. A line "..." stands for lines that the page leaves out.
+func (b Block) Check(output string) error {
+	switch {
+	case strings.HasSuffix(b.Comment, "varies"):
+		var printed []string
+		for line := range strings.Lines(output) {
+			printed = append(printed, shape(line))
+		}
+		for line := range strings.Lines(b.Text) {
+			want := shape(line)
+			if i := slices.Index(printed, want); i >= 0 {
+				printed = slices.Delete(printed, i, i+1)
+			} else if want != "" && want != "..." {
+				return fmt.Errorf("the page shows the line\n%sbut the output is\n%s", line, output)
+			}
+		}
+		return nil
+	case b.Text == output, b.Comment == "background output" && strings.Contains(output, b.Text):
+		return nil
+	}
+	return fmt.Errorf("the page shows\n%sbut the output is\n%s", b.Text, output)
+}
+
+var (
+	// figure is a number with its unit, or an ID, a time, an address or a version.
+	figure = regexp.MustCompile(`\b(\d|[0-9a-f]{8})([\w.,:+-]*\w)?( (ms|µs|s|B|kB|MB)\b)?`)
+	role   = regexp.MustCompile(`\b(LEADER|leader|follower)\b`)
+	// list is a list of members. Commands print it in the order of the IDs.
+	list = regexp.MustCompile(`\w+=[^\s",]+(,\w+=[^\s",]+)+`)
+)
+
+// shape returns what is the same in each run of a line.
+func shape(line string) string {
+	line = list.ReplaceAllStringFunc(line, func(members string) string {
+		return strings.Join(slices.Sorted(strings.SplitSeq(members, ",")), " ")
+	})
+	line = role.ReplaceAllString(figure.ReplaceAllString(line, "#"), "role")
+	return strings.Join(strings.Fields(line), " ")
+}
