@@ -18,6 +18,9 @@ type Release struct {
 }
 
 // All are the releases, the oldest first. "make release" adds to it.
+//
+// 142012fa is released, too. Its program differs from 0.4.0 only in the number of the version, so
+// the fixtures and records of 3568acf4 stand for it.
 var All = []Release{
 	{"0.1.0", "bf1506c9"},
 	{"0.2.0", "bc8fa494"},
