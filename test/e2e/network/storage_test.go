@@ -79,19 +79,11 @@ func TestDiskIsSlow(t *testing.T) {
 			}
 
 			// The slow disk now belongs to a follower. The disks of all members are files on this
-			// machine's own disk. If that disk hangs, every write waits, and the figures say
-			// nothing about cairn.
-			var during []time.Duration
-			var longest time.Duration
-			steady := false
-			for try := 0; try < 3 && !steady; try++ {
-				from = s.now()
-				sync := longestSync(t, 3*time.Second)
-				during = s.load.writeTimes(from, s.now(), others...)
-				longest = s.load.gap(from, s.now(), others...)
-				steady = sync < 100*time.Millisecond
-				t.Logf("this machine's disk takes up to %v for a sync", sync)
-			}
+			// machine's own disk, so its syncs help to explain a missed bound.
+			from = s.now()
+			measured(t, "this machine's own disk: longest sync", 0, longestSync(t, 3*time.Second))
+			during := s.load.writeTimes(from, s.now(), others...)
+			longest := s.load.gap(from, s.now(), others...)
 			require.NotEqual(t, lead, s.Leader())
 			stop()
 			usual, now := percentile(before, .99), percentile(during, .99)
@@ -99,10 +91,6 @@ func TestDiskIsSlow(t *testing.T) {
 				percentile(during, .5))
 			measured(t, "all disks as they are: p99 of writes", 0, usual)
 			mostUsual, mostGap := max(2*usual, 50*time.Millisecond), 500*time.Millisecond
-			if !steady {
-				t.Log("SKIP: this machine's own disk is slow and decides how long writes take")
-				mostUsual, mostGap = 0, 0
-			}
 			measured(t, "follower's disk takes 200 ms ("+c.name+"): p99 of the others' writes", mostUsual, now)
 			measured(t, "follower's disk takes 200 ms ("+c.name+"): longest gap in the others' writes", mostGap, longest)
 			s.end()

@@ -4,7 +4,7 @@
 #
 #   test/e2e/usecases/run.sh                builds the server of this tree; CAIRN_BIN=... takes another binary
 #   test/e2e/usecases/run.sh -long          takes longer times and more rounds
-#   test/e2e/usecases/run.sh -run 'Lock|Scripts//lock'   runs some
+#   test/e2e/usecases/run.sh -run 'Lock|Scripts/lock'   runs some
 set -uo pipefail
 cd "$(dirname "$0")" || exit 1
 . ../packages.sh

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -20,33 +19,15 @@ import (
 )
 
 // TestScripts runs the use cases that are shell scripts, each with a cluster of its own.
-//
-// Clients of the scripts renew keys that live for some seconds. On a busy machine a client may be
-// late, and the script blames the server. So a script that fails beside others runs again when
-// nothing else does, and that result counts.
 func TestScripts(t *testing.T) {
 	scripts, err := filepath.Glob("*_*.sh")
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)
-	var mu sync.Mutex
-	var again []string
-	t.Run("together", func(t *testing.T) {
-		for _, script := range scripts {
-			t.Run(name(script), func(t *testing.T) {
-				if !slices.Contains(crowded, script) {
-					t.Parallel()
-				}
-				if out, err := runScript(t, script); err != nil {
-					t.Logf("it runs again alone: %v\n%s", err, out)
-					mu.Lock()
-					defer mu.Unlock()
-					again = append(again, script)
-				}
-			})
-		}
-	})
-	for _, script := range again {
+	for _, script := range scripts {
 		t.Run(name(script), func(t *testing.T) {
+			if !slices.Contains(crowded, script) {
+				t.Parallel()
+			}
 			out, err := runScript(t, script)
 			require.NoError(t, err, "%s", out)
 		})
