@@ -5,9 +5,8 @@ GO ?= go
 export CGO_ENABLED ?= 0
 FUZZTIME ?= 10s
 FUZZMINUTES ?= 30
-SOAKTIME ?= 1h
 ROUNDS ?= 200
-.PHONY: build check ci lint test race cluster fuzz fuzz-long sim soak network robustness kubernetes bench golden \
+.PHONY: build check ci lint test race cluster fuzz fuzz-long sim network robustness kubernetes bench golden \
 	golden-long generate picture clients usecases dist console
 # The commit and its date, for "cairn --version": the go command does not know them in a git worktree.
 BUILDINFO = github.com/cairn-kv/cairn/internal/base/buildinfo
@@ -73,17 +72,8 @@ long:
 # The simulator on all processors: planted defects, harsh plans, live runs, and SEEDS seeds from SEED on.
 sim:
 	GO=$(GO) test/sim/run.sh $(if $(SEEDS),-sim.seeds $(SEEDS)) $(if $(SEED),-sim.seed $(SEED))
-soak:
-	$(GO) test ./test/sim -run TestLiveCluster -v -sim.live 1000 -sim.seed $$(date +%s)0000 -timeout 30m
-	$(GO) test ./test/sim -run TestSeeds -v -sim.for $(SOAKTIME) -sim.seed $$(date +%s)0000 -timeout 0
 network:
 	test/e2e/network/run.sh
-# The limits on real time: failovers, requests during attacks, v2 writes. It needs a quiet machine, and root on Linux.
-.PHONY: timings
-timings:
-	$(GO) test -tags e2e -count 1 ./test/e2e/security -run OnMemory -strict
-	$(GO) test -tags e2e ./test/e2e/single -run none -bench V2Throughput
-	test/e2e/network/run.sh -strict
 # etcd's robustness suite: real clusters, failures, and etcd's own validators. A round takes about 10 s.
 robustness:
 	cd compat/robustness && $(GO) test . -v -run TestRounds -rounds $(ROUNDS) -timeout 0

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: make release VERSION=0.4.0 [CHECKS='JOB...'] [PLATFORMS=linux/amd64]
+# Usage: make release VERSION=0.4.0 [CHECKS=plain] [PLATFORMS=linux/amd64]
 #
 # Makes a release of the current commit: see CONTRIBUTING.md. It works in a temporary working
 # tree, so the branch and the tags change only when all steps have passed. It pushes nothing.
@@ -69,5 +69,5 @@ git tag --annotate --message "cairn $version" "v$version" "$commit"
 rm -rf "$root/dist"
 mv dist "$root/dist"
 step "$version is ready"
-echo "On a machine with the internet, run: .ci/run vulnerabilities"
+echo "On a quiet machine with the internet, run: .ci/run bench vulnerabilities"
 echo "Then publish the files in dist, and run: git push --follow-tags"

@@ -1,4 +1,5 @@
-# Each change gets the plain .ci/run. Each night, every other job of .ci/run gets its own machine.
+# Each change gets the plain .ci/run. Each night, every job of .ci/run gets its own machine, and so
+# does the search. The job bench needs a quiet machine, which a shared one is not.
 name: ci
 
 on:
@@ -33,7 +34,8 @@ jobs:
         run: |
           case $GITHUB_EVENT_NAME in
           push | pull_request) jobs='["plain"]' ;;
-          *) jobs=$(.ci/run list | jq -Rnc '[inputs]') ;;
+          *) jobs=$(.ci/run list | awk '$3 == "all" || $3 == "always" { print $1 }' | uniq |
+            jq -Rnc '[inputs, "vulnerabilities", "search 120"]') ;;
           esac
           echo "jobs=$jobs" >>"$GITHUB_OUTPUT"
 
@@ -66,4 +68,12 @@ jobs:
           JOB: ${{ matrix.job }}
         run: |
           git config --global --add safe.directory "$PWD"
-          .ci/run "$JOB"
+          read -ra words <<<"$JOB"
+          .ci/run "${words[@]}"
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.job }}
+          path: |
+            bin/ci
+            **/testdata/fuzz

@@ -18,12 +18,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
-var seeds = flag.Int("archive.seeds", 4, "number of seeds of TestShippersNeverMixLogs")
+var (
+	seeds     = flag.Int("archive.seeds", 4, "number of seeds of TestShippersNeverMixLogs")
+	firstSeed = flag.Uint64("archive.seed", 0, "the first of these seeds")
+)
 
 // Several members believe that they lead, copies of the cluster go their own ways, and the store
 // fails, loses answers and stores late.
 func TestShippersNeverMixLogs(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := *firstSeed; seed < *firstSeed+uint64(*seeds); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtual(t, func(_ *testing.T, w *world) { shipUnderFaults(w, seed) })
 		})

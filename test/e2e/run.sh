@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the tests that have the build tag e2e, and no others. Arguments go to "go test".
 # The folders kubernetes, network, sick and usecases need more tools, and have their own run.sh.
-# "make promises" runs test/release.
+# "make promises" runs test/release. EXCEPT='single|v2' leaves out more folders of test/e2e.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 go=${GO:-go}
@@ -17,6 +17,7 @@ while read -r file; do
 	*/test/e2e/kubernetes/*) continue ;;
 	*/test/e2e/network/* | */test/e2e/sick/* | */test/e2e/usecases/* | */test/release/*) continue ;;
 	esac
+	[[ -z ${EXCEPT:-} || ! $file =~ /test/e2e/($EXCEPT)/ ]] || continue
 	files+=("$file")
 	packages+=("${file%/*}")
 done < <(comm -13 <(test_files) <(test_files -tags e2e))

@@ -6,6 +6,7 @@
 #   test/fuzz/run.sh MINUTES [REGEXP of targets]
 #   EACH=10s test/fuzz/run.sh
 #   JOBS=2 EACH=10s test/fuzz/run.sh    two targets at the same time
+#   SOME=5 SEED=1 EACH=10s test/fuzz/run.sh    five targets, which the seed selects
 set -uo pipefail
 cd "$(dirname "$0")/../.."
 logs=$(mktemp -d)
@@ -13,6 +14,12 @@ trap 'rm -rf "$logs"' EXIT
 targets=$(grep -rl '^func Fuzz' --include='*_test.go' . | sort | while read -r file; do
 	sed -n 's/^func \(Fuzz[A-Za-z0-9]*\)(.*/\1/p' "$file" | sed "s|^|$(dirname "$file") |"
 done | grep -E "${2:-.}" | sort -u)
+[ -n "$targets" ] || { echo "no target matches ${2:-}" >&2 && exit 2; }
+if [ -n "${SOME:-}" ]; then
+	targets=$(while read -r target; do
+		echo "$(sha256sum <<<"${SEED:-0} $target" | cut -c 1-8) $target"
+	done <<<"$targets" | sort | sed -n "1,${SOME}s/^[^ ]* //p")
+fi
 count=$(echo "$targets" | wc -l)
 each=${EACH:-$((${1:?how many minutes?} * 60 / count))s}
 echo "$count targets, $each each"

@@ -21,7 +21,7 @@ import (
 var (
 	long      = flag.Bool("long", false, "run more rounds")
 	seed      = flag.Uint64("seed", 1, "the seed of the clients and the faults")
-	strict    = flag.Bool("strict", false, "check the measured times; it needs a quiet machine")
+	strict    = flag.Bool("strict", false, "check the measured times, for bench/timings.sh")
 	sweepOnly = flag.Bool("sweep", false, "only remove what runs with the prefix in CAIRN_NETWORK_PREFIX have left behind")
 )
 

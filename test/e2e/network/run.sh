@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests clusters while networks, disks and processes fail. Each of the three members has its own network namespace.
-# The tests need root on Linux. Arguments go to the tests: -long for more rounds, -seed N for other faults, -strict to
-# check times on a quiet machine, -test.run NAME for some tests, -test.run none -test.bench NAME for a measurement.
+# The tests need root on Linux. Arguments go to the tests: -long for more rounds, -seed N for other faults,
+# -test.run NAME for some tests, -test.run none -test.bench NAME for a measurement. bench/timings.sh checks the times.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../packages.sh
