@@ -44,7 +44,12 @@ type callStreams struct {
 // newCallStreams returns nil if the configuration needs a call of gRPC for each request:
 // interceptors have to see it, or gRPC has to check its size.
 func newCallStreams(c *Client) *callStreams {
-	if len(c.cfg.DialOptions) > 0 || c.cfg.MaxCallSendMsgSize < callstream.MaxMessage ||
+	for _, option := range c.cfg.DialOptions {
+		if _, blind := option.(callstream.Blind); !blind {
+			return nil
+		}
+	}
+	if c.cfg.MaxCallSendMsgSize < callstream.MaxMessage ||
 		c.cfg.MaxCallRecvMsgSize < defaultMaxRecvBytes {
 		return nil
 	}

@@ -233,6 +233,7 @@ type Config struct {
 	KeepEntries uint64
 
 	replaced []string // a warning for each value that Validate has replaced
+	env      Env
 }
 
 // DiscoveryConfig says where a member without data finds the first members of its cluster: in DNS

@@ -104,7 +104,9 @@ func (c *Config) RunsProxy() (bool, error) {
 }
 
 // Dir names the files of the data directory.
-func (c *Config) Dir() datadir.Dir { return datadir.Dir{Path: c.DataDir, WALPath: c.WALDir} }
+func (c *Config) Dir() datadir.Dir {
+	return datadir.Dir{FS: c.env.FS, Path: c.DataDir, WALPath: c.WALDir}
+}
 
 // ServesConsole reports whether the member has a web console. The console calls the JSON API.
 func (c *Config) ServesConsole() bool { return c.Console != console.Off && c.EnableGateway }

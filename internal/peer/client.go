@@ -42,6 +42,12 @@ func NewClient(tls func() *tls.Config, keys *clustersecret.Keys, timeout time.Du
 		tls: tls, dial: timeout, write: timeout, idle: renewalRequests + singleRequests})}
 }
 
+// Via makes a new client open its connections with dial, unless that is nil.
+func (c *Client) Via(dial Dialer) *Client {
+	c.transports.dial = dial
+	return c
+}
+
 // Close closes the idle connections.
 func (c *Client) Close() { c.transports.close() }
 

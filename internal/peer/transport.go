@@ -66,6 +66,8 @@ type Config struct {
 	// LocalAddr is the address from which this member connects to others. If nil: the system
 	// chooses one.
 	LocalAddr net.Addr
+	// Dial opens connections. If it is nil, the operating system does.
+	Dial Dialer
 
 	Logger  *slog.Logger // nil for no log
 	Metrics *Metrics     // nil for no metrics
@@ -144,7 +146,7 @@ func New(cfg Config) *Transport {
 	t.serving.init(cfg.Memory)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	common := transportsConfig{keys: cfg.Keys, tls: cfg.TLS, dial: cfg.DialTimeout,
-		from: cfg.LocalAddr, write: cfg.WriteTimeout}
+		from: cfg.LocalAddr, write: cfg.WriteTimeout, open: cfg.Dial}
 	streams := common
 	pipeline := common
 	streams.read, streams.readBuffer = cfg.ReadTimeout, readBuffer

@@ -31,9 +31,11 @@ const (
 type transports struct {
 	tcp  *http.Transport
 	unix *http.Transport
-	// dial replaces the network in tests.
-	dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	dial Dialer // nil for the operating system
 }
+
+// Dialer opens a connection.
+type Dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // transportsConfig configures a transports.
 type transportsConfig struct {
@@ -47,10 +49,11 @@ type transportsConfig struct {
 	idle       int           // connections to one member that are kept for further requests
 	answer     time.Duration // time from the end of a request to the response; 0 for no limit
 	readBuffer int
+	open       Dialer
 }
 
 func newTransports(c transportsConfig) *transports {
-	r := new(transports)
+	r := &transports{dial: c.open}
 	transport := func(network string) *http.Transport {
 		dialer := &net.Dialer{Timeout: c.dial, KeepAlive: keepAlive}
 		if network == "tcp" {
@@ -60,6 +63,11 @@ func newTransports(c transportsConfig) *transports {
 			open := dialer.DialContext
 			if r.dial != nil {
 				open = r.dial
+				if c.dial > 0 {
+					var cancel context.CancelFunc
+					ctx, cancel = context.WithTimeout(ctx, c.dial)
+					defer cancel()
+				}
 			}
 			conn, err := open(ctx, network, addr)
 			if err != nil {

@@ -148,13 +148,13 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 	if err != nil {
 		return err
 	}
-	o := clientOptions(own.clients, p.log, "h2", protocolHTTP1)
+	o := clientOptions(&cfg, own.clients, "h2", protocolHTTP1)
 	clients, err := listener.Listen(cfg.ListenClientURLs, o)
 	if err != nil {
 		return err
 	}
 	p.ls = clients
-	o = clientOptions(own.clients, p.log, protocolHTTP1)
+	o = clientOptions(&cfg, own.clients, protocolHTTP1)
 	metrics, err := listener.Listen(cfg.ListenMetricsURLs, o)
 	if err != nil {
 		return err
@@ -202,7 +202,7 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 
 // newGRPCProxy makes a proxy with the limits of the configuration.
 func newGRPCProxy(c *config.Config, to grpcproxy.Config) *grpcproxy.Proxy {
-	to.Logger = c.Logger
+	to.Logger, to.Dial = c.Logger, c.Env().Dial
 	to.MaxRecvBytes = cmp.Or(to.MaxRecvBytes, math.MaxInt32)
 	to.Server = connections(c).RPC(to.MaxSendBytes + v3.OverheadBytes)
 	to.Server.Logger = c.Logger

@@ -184,14 +184,14 @@ func (j *joining) serve(open *closers) error {
 	s, cfg := j.server, &j.server.cfg
 	clients, err := listener.Listen(
 		slices.Concat(cfg.ListenClientURLs, cfg.ListenClientHTTPURLs, cfg.ListenMetricsURLs),
-		clientOptions(s.tls.clients, s.log, protocolHTTP1))
+		clientOptions(cfg, s.tls.clients, protocolHTTP1))
 	if err != nil {
 		return err
 	}
 	var serving sync.WaitGroup
 	open.push(serving.Wait)
 	open.push(func() { listener.CloseAll(clients) })
-	peers, err := listener.Listen(cfg.ListenPeerURLs, peerOptions(s.tls.peers, s.keys, s.log))
+	peers, err := listener.Listen(cfg.ListenPeerURLs, peerOptions(cfg, s.tls.peers, s.keys))
 	if err != nil {
 		return err
 	}

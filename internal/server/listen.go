@@ -1,13 +1,13 @@
 package server
 
 import (
-	"log/slog"
 	"net/url"
 	"slices"
 
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 )
 
@@ -22,24 +22,24 @@ func (s *Server) listen() (clients clientListeners, peers []*listener.Listener, 
 	}()
 	cfg := &s.cfg
 	// A proxy that offers both protocols needs HTTP/2 for gRPC.
-	o := clientOptions(s.tls.clients, s.log, "h2", protocolHTTP1)
+	o := clientOptions(cfg, s.tls.clients, "h2", protocolHTTP1)
 	if clients.clients, err = listener.Listen(cfg.ListenClientURLs, o); err != nil {
 		return clients, nil, err
 	}
-	o = clientOptions(s.tls.clients, s.log, protocolHTTP1)
+	o = clientOptions(cfg, s.tls.clients, protocolHTTP1)
 	if clients.http, err = listener.Listen(cfg.ListenClientHTTPURLs, o); err != nil {
 		return clients, nil, err
 	}
 	if clients.metrics, err = listener.Listen(cfg.ListenMetricsURLs, o); err != nil {
 		return clients, nil, err
 	}
-	peers, err = listener.Listen(cfg.ListenPeerURLs, peerOptions(s.tls.peers, s.keys, s.log))
+	peers, err = listener.Listen(cfg.ListenPeerURLs, peerOptions(cfg, s.tls.peers, s.keys))
 	return clients, peers, err
 }
 
 // clientOptions returns the options of listeners for clients that speak one of the protocols.
-func clientOptions(tls *tlsfiles.Source, log *slog.Logger, protocols ...string) listener.Options {
-	o := listener.Options{Endpoint: "client", Logger: log}
+func clientOptions(c *config.Config, tls *tlsfiles.Source, protocols ...string) listener.Options {
+	o := listener.Options{Endpoint: "client", Logger: c.Logger, Bind: c.Env().Listen}
 	if tls != nil {
 		o.TLS = tls.Server(protocols...)
 	}
@@ -48,9 +48,9 @@ func clientOptions(tls *tlsfiles.Source, log *slog.Logger, protocols ...string) 
 
 // peerOptions returns the options of listeners for other members. If the cluster has a secret,
 // members prove it on each connection, and use TLS even for URLs without TLS.
-func peerOptions(tls *tlsfiles.Source, keys *clustersecret.Keys,
-	log *slog.Logger) listener.Options {
-	o := listener.Options{Endpoint: "peer", Logger: log}
+func peerOptions(c *config.Config, tls *tlsfiles.Source,
+	keys *clustersecret.Keys) listener.Options {
+	o := listener.Options{Endpoint: "peer", Logger: c.Logger, Bind: c.Env().Listen}
 	protocols := []string{protocolHTTP1}
 	if keys != nil {
 		protocols = []string{clustersecret.Protocol, protocolHTTP1}

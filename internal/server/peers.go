@@ -43,6 +43,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		ReadTimeout:       s.cfg.RaftReadTimeout,
 		WriteTimeout:      s.cfg.RaftWriteTimeout,
 		LocalAddr:         s.cfg.LocalAddr(),
+		Dial:              s.cfg.Env().Dial,
 		Logger:            s.log,
 		Metrics:           peer.NewMetrics(s.registry),
 	})

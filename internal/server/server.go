@@ -51,8 +51,8 @@ type Server struct {
 	log         *slog.Logger
 	closers     closers
 	host        *host.Host
-	fs          *vfs.Gradual // of the databases
-	logFS       *vfs.Gradual // the log must not wait for their files
+	fs          vfs.FS // of the databases
+	logFS       vfs.FS // the log must not wait for their files
 	databases   *datadir.Databases
 	peers       *peer.Transport
 	others      *peer.Client
@@ -102,16 +102,22 @@ func Start(ctx context.Context, cfg config.Config) (*Server, error) {
 		return nil, err
 	}
 	cfg.Warn(cfg.Logger)
-	homes := cfg.Dir().Homes()
-	s := &Server{cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(), started: time.Now(),
-		fs: vfs.NewGradualAs(homes...), logFS: vfs.NewGradualAs(homes...)}
+	s := &Server{cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(), started: time.Now()}
 	s.closers.pushErr(ownLog.Close)
-	s.closers.push(s.fs.Close)
-	s.closers.push(s.logFS.Close)
+	s.fs, s.logFS = s.openFS(), s.openFS()
 	if err := s.start(ctx); err != nil {
 		return nil, withReplacement(&cfg, s.closers.fail(err))
 	}
 	return s, nil
+}
+
+func (s *Server) openFS() vfs.FS {
+	if fs := s.cfg.Env().FS; fs != nil {
+		return fs
+	}
+	fs := vfs.NewGradualAs(s.cfg.Dir().Homes()...)
+	s.closers.push(fs.Close)
+	return fs
 }
 
 func (s *Server) start(ctx context.Context) (err error) {
@@ -155,7 +161,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.warnOfPeerRisks()
-	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
+	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin).Via(cfg.Env().Dial)
 	s.closers.push(s.others.Close)
 	if s.joined, err = s.awaitCluster(ctx); err != nil {
 		return err

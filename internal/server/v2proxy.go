@@ -73,7 +73,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 	p.others = peer.NewClient(p.tls.peers.Client, nil, bootstrap.AskWithin)
 	p.closers.push(p.others.Close)
 	urls := slices.Concat(p.cfg.ListenClientURLs, p.cfg.ListenClientHTTPURLs)
-	if p.ls, err = listener.Listen(urls, clientOptions(p.tls.clients, p.log,
+	if p.ls, err = listener.Listen(urls, clientOptions(&p.cfg, p.tls.clients,
 		"h2", protocolHTTP1)); err != nil {
 		return err
 	}

@@ -33,7 +33,8 @@ func (p *Proxy) Pages(mux *http.ServeMux, metrics http.Handler) {
 		writeHealth(w, r, reason)
 	})
 	mux.Handle("/proxy/metrics", metrics)
-	transport := &http.Transport{TLSClientConfig: p.cfg.TLS.Clone(), DisableKeepAlives: true}
+	transport := &http.Transport{TLSClientConfig: p.cfg.TLS.Clone(), DisableKeepAlives: true,
+		DialContext: p.cfg.Dial}
 	member := &http.Client{Transport: tlsfiles.Following(transport), Timeout: fetchWithin}
 	mux.HandleFunc("/metrics", func(w http.ResponseWriter, r *http.Request) {
 		p.memberMetrics(member, w, r)

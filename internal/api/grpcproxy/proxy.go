@@ -11,6 +11,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,8 @@ const watchBytes = 2 << 20
 type Config struct {
 	// TLS secures the connections to members; nil stands for Go's defaults.
 	TLS *tls.Config
+	// Dial opens these connections. If it is nil, the operating system does.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// AutoSyncInterval is the time between two updates of the endpoints from the member list. 0
 	// turns them off.
 	AutoSyncInterval time.Duration
@@ -129,6 +132,12 @@ func (p *Proxy) SetEndpoints(urls ...string) error {
 	}
 	if cfg.DialKeepAliveTime == 0 {
 		cfg.DialKeepAliveTime = -1
+	}
+	if p.cfg.Dial != nil {
+		cfg.DialOptions = []grpc.DialOption{grpc.WithContextDialer(
+			func(ctx context.Context, addr string) (net.Conn, error) {
+				return p.cfg.Dial(ctx, "tcp", addr)
+			})}
 	}
 	c, err := client.New(cfg)
 	if err != nil {

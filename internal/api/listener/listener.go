@@ -47,6 +47,8 @@ type Options struct {
 	Endpoint string
 	// Logger receives the reasons for which connections are rejected or closed.
 	Logger *slog.Logger
+	// Bind opens an address. If it is nil, the operating system does.
+	Bind func(network, addr string) (net.Listener, error)
 }
 
 // Listener accepts the connections of one address. It limits their number and secures them.
@@ -77,6 +79,9 @@ func (l *Listener) Connections() int {
 
 // Listen binds the addresses of the URLs. URLs that differ only in TLS share one Listener.
 func Listen(urls []url.URL, o Options) ([]*Listener, error) {
+	if o.Bind == nil {
+		o.Bind = bind
+	}
 	var out []*Listener
 	bound := map[string]*Listener{}
 	for _, u := range urls {
@@ -86,7 +91,7 @@ func Listen(urls []url.URL, o Options) ([]*Listener, error) {
 		}
 		l := bound[network+addr]
 		if l == nil {
-			socket, err := bind(network, addr)
+			socket, err := o.Bind(network, addr)
 			if err != nil {
 				CloseAll(out)
 				return nil, fmt.Errorf("cairn: cannot listen on %s: %w", u.String(), err)

@@ -1,0 +1,27 @@
+package config
+
+import (
+	"context"
+	"net"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// Env is the machine that a member or a gRPC proxy runs on. A field that is nil stands for the
+// operating system. Tests replace all fields to run whole members in virtual time, whose clock
+// stands still while a goroutine waits for a real socket.
+type Env struct {
+	// Listen opens the ports for clients and for peers.
+	Listen func(network, addr string) (net.Listener, error)
+	// Dial connects to members.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// FS has the log, the databases and the small files of the data directory. The local history,
+	// the archive and the certificates are always files of the operating system.
+	FS vfs.FS
+}
+
+// Env returns what SetEnv has set.
+func (c *Config) Env() Env { return c.env }
+
+// SetEnv is a method, because each exported field of Config is public API.
+func (c *Config) SetEnv(e Env) { c.env = e }
