@@ -43,6 +43,7 @@ type Engine struct {
 
 	committed      atomic.Uint64 // batches committed
 	committedBytes atomic.Uint64 // their size
+	committing     chan struct{} // see inTurn
 	flushMu        sync.Mutex    // one Flush at a time
 	flushed        uint64        // batches known durable; guarded by flushMu
 	size           sizer
@@ -73,7 +74,8 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %s: %w (%v)", dir, ErrLocked, err)
 	}
-	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{})}
+	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{}),
+		committing: make(chan struct{}, 1)}
 	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
 	e.defragmenter.garbage = garbage{minGrowth: o.MemTableSize, quota: o.Quota}
 	e.warnings.log = o.Log
@@ -214,13 +216,24 @@ func (e *Engine) apply(b *batch) error {
 	if b.b.Empty() {
 		return nil
 	}
-	if err := e.change(func() error { return e.db.Apply(b.b, pebble.NoSync) }); err != nil {
+	if err := e.change(e.inTurn(func() error { return e.db.Apply(b.b, pebble.NoSync) })); err != nil {
 		return e.wrap("commit", err)
 	}
 	e.committed.Add(1)
 	e.committedBytes.Add(uint64(b.bytes))
 	e.size.pending.Add(int64(b.bytes))
 	return nil
+}
+
+// inTurn is for the calls that take pebble's mutex for commits. Pebble keeps that mutex while it
+// waits for a slow disk. The next call waits for a channel instead, because a goroutine that waits
+// for a mutex stops virtual time, and no test could then let the disk hang.
+func (e *Engine) inTurn(call func() error) func() error {
+	return func() error {
+		e.committing <- struct{}{}
+		defer func() { <-e.committing }()
+		return call()
+	}
 }
 
 // change runs a call into pebble that changes the database, and may wait for merges.
@@ -284,10 +297,10 @@ func (e *Engine) flush() error {
 		return e.wrap("flush", err)
 	}
 	var done <-chan struct{}
-	err = e.fail.guard(func() (err error) {
+	err = e.fail.guard(e.inTurn(func() (err error) {
 		done, err = e.db.AsyncFlush()
 		return err
-	})
+	}))
 	if err != nil {
 		return e.wrap("flush", err)
 	}
