@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -183,6 +184,7 @@ func (l *lessor) Leases(ctx context.Context) (*LeaseLeasesResponse, error) {
 
 func (l *lessor) KeepAliveOnce(ctx context.Context, id LeaseID) (*LeaseKeepAliveResponse, error) {
 	for attempt := 0; ; attempt++ {
+		_, round := l.c.tokenRound()
 		resp, err := l.keepAliveOnce(ctx, id)
 		if err == nil {
 			if resp.TTL <= 0 {
@@ -190,12 +192,15 @@ func (l *lessor) KeepAliveOnce(ctx context.Context, id LeaseID) (*LeaseKeepAlive
 			}
 			return resp, err
 		}
-		if isHalt(ctx, err) {
+		if l.c != nil && l.c.tokens.refused(err) { // a member forgets its tokens when it restarts
+			err = l.c.tokens.refresh(ctx, round)
+		}
+		if err != nil && isHalt(ctx, err) {
 			return nil, ContextError(ctx, err)
 		}
 		wait := min(defaultBackoff<<min(attempt, 10), maxBackoff)
 		if clock.Sleep(ctx, wait) != nil {
-			return nil, ContextError(ctx, err)
+			return nil, ContextError(ctx, cmp.Or(err, ctx.Err()))
 		}
 	}
 }
