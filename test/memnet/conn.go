@@ -16,8 +16,9 @@ const window = 1 << 20
 
 // pipe is one direction of a connection.
 type pipe struct {
-	from, to netip.AddrPort
-	delay    time.Duration
+	from  netip.AddrPort
+	to    netip.AddrPort
+	delay time.Duration
 
 	mu         sync.Mutex
 	changed    sync.Cond
@@ -139,8 +140,9 @@ func (p *pipe) write(b []byte) (n int, _ error) {
 
 // conn is one end of a connection.
 type conn struct {
-	host    *Host
-	in, out *pipe
+	host *Host
+	in   *pipe
+	out  *pipe
 }
 
 func (h *Host) newConn(in, out *pipe) *conn {

@@ -156,7 +156,8 @@ func (h *Host) Dial(ctx context.Context, network, addr string) (net.Conn, error)
 		c, repaired, err = h.connect(to)
 	}
 	if err != nil {
-		return nil, &net.OpError{Op: "dial", Net: network, Addr: net.TCPAddrFromAddrPort(to), Err: err}
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err,
+			Addr: net.TCPAddrFromAddrPort(to)}
 	}
 	return c, nil
 }

@@ -21,7 +21,7 @@ import (
 const exemption = "// real time: "
 
 var (
-	notUnit = regexp.MustCompile(`^(bench|compat|docs|tools|test/e2e)/`)
+	notUnit = regexp.MustCompile(`^(bench|compat|docs|tools|test/e2e|test/virtual)/`)
 	e2eTag  = regexp.MustCompile(`(?m)^//go:build .*\be2e\b`)
 	// unsteady matches functions whose effect depends on the load of the machine, or on chance.
 	unsteady = regexp.MustCompile(`^(time\.(Sleep|Since|Until)|(require|assert)\.Never|` +

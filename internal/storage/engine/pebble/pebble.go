@@ -216,7 +216,8 @@ func (e *Engine) apply(b *batch) error {
 	if b.b.Empty() {
 		return nil
 	}
-	if err := e.change(e.inTurn(func() error { return e.db.Apply(b.b, pebble.NoSync) })); err != nil {
+	commit := e.inTurn(func() error { return e.db.Apply(b.b, pebble.NoSync) })
+	if err := e.change(commit); err != nil {
 		return e.wrap("commit", err)
 	}
 	e.committed.Add(1)

@@ -1,0 +1,57 @@
+package virtual
+
+import (
+	"runtime"
+	"runtime/debug"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+// Test runs f in virtual time.
+func Test(t *testing.T, f func(t *testing.T)) {
+	t.Helper()
+	// A channel must not leave its bubble, but pools of objects keep some for two collections.
+	runtime.GC()
+	runtime.GC()
+	var ticks atomic.Int64
+	done := make(chan struct{})
+	defer close(done)
+	go watchClock(t.Name(), &ticks, done)
+	synctest.Test(t, func(t *testing.T) {
+		ended := make(chan struct{})
+		go func() {
+			for tick := time.Tick(time.Second); ; ticks.Add(1) {
+				select {
+				case <-tick:
+				case <-ended:
+					return
+				}
+			}
+		}()
+		t.Cleanup(func() {
+			time.Sleep(time.Minute) // goroutines of closed connections wait for their last timers
+			close(ended)
+		})
+		f(t)
+	})
+}
+
+// watchClock ends the program if virtual time stands still. No timeout of the test could do that.
+func watchClock(name string, ticks *atomic.Int64, done <-chan struct{}) {
+	for last, moved := int64(0), time.Now(); time.Since(moved) < testtime.Patience; {
+		select {
+		case <-done:
+			return
+		case <-time.After(time.Second):
+		}
+		if now := ticks.Load(); now != last {
+			last, moved = now, time.Now()
+		}
+	}
+	debug.SetTraceback("all")
+	panic(name + ": virtual time stands still: look for a goroutine that is not \"durable\"")
+}

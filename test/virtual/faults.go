@@ -1,0 +1,64 @@
+package virtual
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+)
+
+// Cut stops the packets from one member to another, if drops returns true for the two. Clients
+// still reach all members. A cut replaces the previous one.
+func (c *Cluster) Cut(drops func(from, to *Member) bool) {
+	byAddress := map[netip.Addr]*Member{}
+	for _, m := range c.Members {
+		byAddress[m.addr] = m
+	}
+	c.net.Cut(func(from, to netip.AddrPort) bool {
+		a, b := byAddress[from.Addr()], byAddress[to.Addr()]
+		return a != nil && b != nil && drops(a, b)
+	})
+}
+
+// CutAll stops all traffic between members.
+func (c *Cluster) CutAll() { c.Cut(func(_, _ *Member) bool { return true }) }
+
+// Isolate stops the traffic between this member and the others.
+func (m *Member) Isolate() {
+	m.cluster.Cut(func(from, to *Member) bool { return from == m || to == m })
+}
+
+// Unplug stops all traffic of this member, also that of its clients.
+func (m *Member) Unplug() {
+	m.cluster.net.Cut(func(from, to netip.AddrPort) bool {
+		return from.Addr() == m.addr || to.Addr() == m.addr
+	})
+}
+
+// SlowLog delays each sync of the log. The delay may be Hang.
+func (m *Member) SlowLog(by time.Duration) { m.disk.delay(logFiles, by, vfstest.OpSync) }
+
+// SlowDatabase delays each new file and each sync of the database. The delay may be Hang. The
+// member notices that only when it flushes, or when its buffers are full.
+func (m *Member) SlowDatabase(by time.Duration) {
+	m.disk.delay(databaseFiles, by, vfstest.OpCreate, vfstest.OpSync)
+}
+
+// SlowDisk delays each sync of a file. The delay may be Hang.
+func (m *Member) SlowDisk(by time.Duration) { m.disk.delay("", by, vfstest.OpSync) }
+
+// Repair ends all cuts, and all delays of disks. It starts no member.
+func (c *Cluster) Repair() {
+	c.net.Cut(nil)
+	for _, m := range c.Members {
+		m.disk.repair()
+	}
+}
+
+// Stored returns the bytes on the disks of all members. They are part of the heap of the test.
+func (c *Cluster) Stored() (sum int64) {
+	for _, m := range c.Members {
+		sum += m.disk.bytes(c.dir)
+	}
+	return sum
+}

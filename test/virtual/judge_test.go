@@ -1,0 +1,253 @@
+package virtual_test
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// record is what has happened in a run.
+type record struct {
+	episodes []episode
+	outcomes []outcome
+	held     []span    // of the lock
+	wrong    []finding // of the checks of the data
+}
+
+// episode is a fault as it happened.
+type episode struct {
+	fault
+	victim   int
+	from, to time.Duration
+	over     time.Duration // the next fault begins
+	replaced bool          // autopilot has given the place of the victim to the spare
+	costs    []cost        // by user, until over
+	// heap and stored are how much the memory and the disks of all members have grown in the fault.
+	heap, stored int64
+}
+
+type cost struct{ logins, attempts int64 }
+
+type action string
+
+const (
+	read       action = "read"
+	write      action = "write"
+	renewal    action = "renewal"
+	newWatch   action = "new watch"
+	newSession action = "new session" // it has had no renewal
+	session    action = "session"
+	event      action = "event"
+)
+
+type outcome struct {
+	user       int
+	what       action
+	begin, end time.Duration
+	err        error
+}
+
+type span struct {
+	user     int
+	from, to time.Duration
+}
+
+type rule string
+
+const (
+	ruleHistory rule = "the history is linearizable"
+	ruleEvents  rule = "a watch gets each event once, in order, and soon"
+	ruleHolder  rule = "a lock has one holder"
+	ruleLease   rule = "a living client keeps its lease"
+	ruleCalls   rule = "calls work"
+	ruleLogins  rule = "logins are bounded"
+	ruleRetries rule = "retries are bounded"
+	ruleMemory  rule = "memory is bounded"
+	ruleMember  rule = "no member ends"
+)
+
+// finding is a broken rule. The other fields are set if they are known.
+type finding struct {
+	rule  rule
+	text  string
+	fault fault
+	user  user
+	what  action
+}
+
+func (f finding) String() string { return fmt.Sprintf("%s: %s", f.rule, f.text) }
+
+// The times that cairn promises, with the default election timeout.
+const (
+	// notice is the time in which the cluster notices a fault, and elects a leader. Calls that
+	// begin before its end may be under way on the sick member.
+	notice = 3 * time.Second
+	// settle is the time after a repair in which the cluster works again.
+	settle = 5 * time.Second
+	// outwaited is the rest of a fault that a call can wait for: its request timeout is 7 s.
+	outwaited = 2 * time.Second
+	// eventWithin is the time in which a watch leaves a sick member.
+	eventWithin = 6 * time.Second
+)
+
+// backAt is when all clients can reach the victim again. After a lost connection, gRPC waits
+// between its attempts for up to as long as the member was away.
+func (e episode) backAt() time.Duration {
+	if e.endsProcess() {
+		return e.to + (e.to - e.from) + time.Second
+	}
+	return e.to
+}
+
+// hits reports whether a user has no member to go to. For a user with one endpoint, that does not
+// depend on redirects: they must not cost it anything.
+func (e episode) hits(u user, p plan) bool {
+	switch {
+	case e.kind == slowAll:
+		return false
+	case e.ofAll():
+		return true
+	case u.route == routeOne:
+		return u.member == e.victim
+	}
+	return p.NoRedirects && !e.endsProcess()
+}
+
+// excuses reports whether the fault may cause this failure.
+func (e episode) excuses(o outcome, u user, p plan) bool {
+	hits := e.hits(u, p)
+	switch {
+	case o.end < e.from:
+		return false
+	case e.kind == slowAll: // a write takes up to 3 syncs, so a timeout is too short for two
+		twoSteps := o.what == newWatch || p.Passwords && (o.what == renewal || o.what == newSession)
+		return twoSteps && o.begin <= e.to
+	case o.what == event:
+		return hits && o.end <= e.backAt()+settle
+	case o.what == session:
+		return hits && e.backAt()-e.from >= leaseTTL/3 && o.end <= e.backAt()+leaseTTL
+	}
+	last := e.from + notice // the last call that may fail begins then
+	switch {
+	case hits && e.endsProcess():
+		last = e.backAt() + settle
+	case hits && p.NoRedirects && o.what != read: // as in etcd, a write may go to a lost leader
+		last = e.to + notice
+	case hits:
+		last = max(last, e.to-outwaited)
+	case e.kind == hangDatabase || e.kind == slowDatabase: // it shows at some time in the fault
+		last = e.to
+	}
+	return o.begin <= last
+}
+
+// stranded reports whether the only endpoint of a user has become a spare.
+func (r *record) stranded(u user, at time.Duration) bool {
+	return u.route == routeOne && slices.ContainsFunc(r.episodes, func(e episode) bool {
+		return e.replaced && e.victim == u.member && at >= e.from
+	})
+}
+
+// lastFault returns the last fault that began before a time.
+func (r *record) lastFault(before time.Duration) (f fault) {
+	for _, e := range r.episodes {
+		if e.from <= before {
+			f = e.fault
+		}
+	}
+	return f
+}
+
+// judge returns all that the clients of a run should not have got.
+func judge(p plan, r record) []finding {
+	return slices.Concat(r.wrong, judgeOutcomes(p, r), judgeHolders(p, r), judgeCosts(p, r))
+}
+
+func judgeOutcomes(p plan, r record) (found []finding) {
+	for _, o := range r.outcomes {
+		u := p.users[o.user]
+		if o.err == nil || r.stranded(u, o.end) ||
+			slices.ContainsFunc(r.episodes, func(e episode) bool { return e.excuses(o, u, p) }) {
+			continue
+		}
+		f := finding{rule: ruleCalls, fault: r.lastFault(o.end), user: u, what: o.what}
+		switch o.what {
+		case event:
+			f.rule = ruleEvents
+		case session, newSession:
+			f.rule = ruleLease
+		}
+		f.text = fmt.Sprintf("%s of %v from %v to %v, at %v: %v", o.what, u,
+			o.begin.Round(time.Millisecond), o.end.Round(time.Millisecond), f.fault, o.err)
+		found = append(found, f)
+	}
+	return found
+}
+
+func judgeHolders(p plan, r record) (found []finding) {
+	held := slices.SortedFunc(slices.Values(r.held), func(a, b span) int {
+		return cmp.Compare(a.from, b.from)
+	})
+	var last span // the one that ends last
+	for _, s := range held {
+		if s.from < last.to {
+			found = append(found, finding{rule: ruleHolder, text: fmt.Sprintf(
+				"%v got the lock at %v, and %v had it from %v to %v", p.users[s.user], s.from,
+				p.users[last.user], last.from, last.to)})
+		}
+		if s.to > last.to {
+			last = s
+		}
+	}
+	return found
+}
+
+// shortOutage is a loss of the quorum that costs etcd's clients no login.
+const shortOutage = 1500 * time.Millisecond
+
+// maxLogins bounds the logins of a user that keeps one watch and one session. etcd's client opens a
+// keep-alive stream twice a second at most, and needs a login for each stream.
+func (e episode) maxLogins(u user, p plan) int64 {
+	switch {
+	case e.kind == slowAll, e.kind == cutAll && e.lasts <= shortOutage:
+		return 0
+	case e.hits(u, p):
+		return 10 + 2*int64((e.backAt()-e.from).Seconds())
+	}
+	return 10
+}
+
+// maxAttempts bounds the attempts of such a user. It makes two calls a second. A call that has
+// somewhere to go needs a few attempts, and etcd's client ends the others after 100.
+func (e episode) maxAttempts(u user, p plan) int64 {
+	nowhere := min(notice, e.to-e.from)
+	if e.hits(u, p) {
+		nowhere = e.to - e.from
+	}
+	return int64(20*(e.over-e.from).Seconds() + 2*100*nowhere.Seconds())
+}
+
+// maxHeap bounds the growth of the memory. A put that has failed must leave nothing behind. It may
+// stay for its request timeout, and members keep a few copies of what they have stored.
+func (e episode) maxHeap() int64 { return 8*bulkWriters*bulkValue + 3*e.stored }
+
+func judgeCosts(p plan, r record) (found []finding) {
+	for _, e := range r.episodes {
+		limit := func(broken rule, u user, got, most int64) {
+			if got > most {
+				found = append(found, finding{rule: broken, fault: e.fault, user: u,
+					text: fmt.Sprintf("%d, not at most %d, for %v at %v", got, most, u, e.fault)})
+			}
+		}
+		limit(ruleMemory, user{library: plain, route: routeOne, member: e.victim}, e.heap,
+			e.maxHeap())
+		for i, u := range p.users {
+			if !u.busy && !r.stranded(u, e.over) {
+				limit(ruleLogins, u, e.costs[i].logins, e.maxLogins(u, p))
+				limit(ruleRetries, u, e.costs[i].attempts, e.maxAttempts(u, p))
+			}
+		}
+	}
+	return found
+}

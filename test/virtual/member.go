@@ -1,0 +1,192 @@
+package virtual
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/server"
+	"github.com/cairn-kv/cairn/test/memnet"
+)
+
+// Member is a machine with a disk, and the member that runs on it. Only the goroutine of the test
+// may start and stop it.
+type Member struct {
+	Name string
+
+	cluster *Cluster
+	addr    netip.Addr
+	tls     config.TLSConfig
+	joins   bool // the first start finds a cluster that runs
+	disk    *disk
+	dir     string // "" before the first start on this disk
+	starts  int
+	process *process       // nil while the member is down
+	running sync.WaitGroup // also counts crashed processes that still clean up
+}
+
+// process is one run of a member.
+type process struct {
+	host    *memnet.Host
+	stop    context.CancelFunc
+	started chan struct{} // closed when the member serves
+	ended   chan struct{}
+	err     error // why it has ended
+}
+
+// URL is the client URL.
+func (m *Member) URL() string { return m.cluster.url(m.addr, clientPort).String() }
+
+// PeerURL is the peer URL.
+func (m *Member) PeerURL() string { return m.cluster.url(m.addr, peerPort).String() }
+
+// Start starts the member. It does not wait, because a member serves only with a quorum.
+func (m *Member) Start() {
+	c := m.cluster
+	c.t.Helper()
+	require.Nil(c.t, m.process, "%s runs already", m.Name)
+	if m.dir == "" {
+		m.dir = m.nextDir()
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	p := &process{host: c.net.Host(m.addr), stop: stop, started: make(chan struct{}),
+		ended: make(chan struct{})}
+	cfg := c.options(m)
+	cfg.DataDir = m.dir
+	cfg.SetEnv(config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk})
+	m.process = p
+	m.running.Go(func() {
+		defer close(p.ended)
+		defer p.host.Kill()
+		p.err = p.run(ctx, cfg)
+	})
+}
+
+func (p *process) run(ctx context.Context, cfg config.Config) error {
+	s, err := server.Start(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	close(p.started)
+	select {
+	case <-ctx.Done():
+	case <-s.Done():
+		err = s.Err()
+	}
+	return errors.Join(err, s.Stop())
+}
+
+// nextDir makes a data directory in the operating system, for the files that are not in Env.FS.
+func (m *Member) nextDir() string {
+	m.starts++
+	dir := filepath.Join(m.cluster.dir, fmt.Sprint(m.Name, "-", m.starts))
+	require.NoError(m.cluster.t, os.Mkdir(dir, 0o700))
+	return dir
+}
+
+// Await waits until the member serves clients, or returns why it does not.
+func (m *Member) Await() error {
+	select {
+	case <-m.process.started:
+		return nil
+	case <-m.process.ended:
+		return fmt.Errorf("%s has ended: %w", m.Name, m.process.err)
+	case <-time.After(patience):
+		return fmt.Errorf("%s does not serve after %v", m.Name, patience)
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Serves reports whether the member has finished its start, and has not ended. A spare does not.
+func (m *Member) Serves() bool {
+	return m.process != nil && isClosed(m.process.started) && !isClosed(m.process.ended)
+}
+
+// Ended reports whether the member has ended by itself, and why. A removed member has no error.
+func (m *Member) Ended() (ended bool, why error) {
+	if m.process == nil || !isClosed(m.process.ended) {
+		return false, nil
+	}
+	return true, m.process.err
+}
+
+// Stop ends the member as SIGTERM does, and waits for its end.
+func (m *Member) Stop() error {
+	p := m.process
+	m.process = nil
+	p.stop()
+	<-p.ended
+	return p.err
+}
+
+// Crash ends the member at once. Its disk loses a random part of what was not synced.
+//
+// Nothing can kill goroutines. So the old process loses its network, and stops on a disk and in a
+// directory that nobody uses any more. The next start gets copies of both.
+func (m *Member) Crash() {
+	p, t := m.process, m.cluster.t
+	if p == nil {
+		return
+	}
+	time.Sleep(time.Nanosecond) // all other goroutines wait now, so the files do not change
+	old, oldDir := m.disk, m.dir
+	m.process, m.dir = nil, m.nextDir()
+	var err error
+	m.disk, err = old.crash(oldDir, m.dir)
+	p.host.Kill()
+	require.NoError(t, errors.Join(err, os.CopyFS(m.dir, os.DirFS(oldDir))))
+	old.repair()
+	p.stop()
+}
+
+// Wipe crashes the member, and gives it an empty disk. Without autopilot, replace the member in the
+// cluster before its next Start.
+func (m *Member) Wipe() {
+	m.Crash()
+	m.disk, m.dir, m.joins = newDisk(), "", true
+}
+
+// Get returns a page of the client port, such as /health or /metrics. The status is 0 if the member
+// does not answer within ten seconds.
+func (m *Member) Get(path string) (status int, body string) {
+	client := m.cluster.HTTP()
+	client.Timeout = 10 * time.Second
+	defer client.CloseIdleConnections()
+	response, err := client.Get(m.URL() + path)
+	if err != nil {
+		return 0, err.Error()
+	}
+	text, err := io.ReadAll(response.Body)
+	if err = errors.Join(err, response.Body.Close()); err != nil {
+		return 0, err.Error()
+	}
+	return response.StatusCode, string(text)
+}
+
+// Leads reports whether the member says that it is the leader.
+func (m *Member) Leads() bool {
+	if !m.Serves() {
+		return false
+	}
+	status, metrics := m.Get("/metrics")
+	return status == http.StatusOK && strings.Contains(metrics, "\netcd_server_is_leader 1\n")
+}

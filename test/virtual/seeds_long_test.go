@@ -1,0 +1,5 @@
+//go:build long
+
+package virtual_test
+
+func init() { fixedSeeds = 20 }
