@@ -11,9 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 
-	"github.com/cairn-kv/cairn/internal/base/child"
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 // Size is the number of members of a cluster.
@@ -53,7 +52,7 @@ type server struct {
 	dir     string
 	addr    string // for clients
 	command []string
-	run     child.Process
+	process.Server
 }
 
 // configure makes the folder of the server, with these files.
@@ -69,26 +68,14 @@ func (s *server) configure(files map[string]string) error {
 	return nil
 }
 
-func (s *server) Spawn() (err error) {
-	cmd := exec.Command(s.command[0], s.command[1:]...)
-	s.run, err = child.StartLogged(cmd, filepath.Join(s.dir, "log.txt"))
-	return err
+func (s *server) Spawn() error {
+	s.Log = filepath.Join(s.dir, "log.txt")
+	return s.Exec(s.command...)
 }
-
-func (s *server) Pause() error { return s.run.Cmd.Process.Signal(syscall.SIGSTOP) }
-func (s *server) Pid() int     { return s.run.Cmd.Process.Pid }
 
 func (s *server) Kill() error {
-	s.run.Kill()
+	s.Server.Kill()
 	return nil
-}
-
-func (s *server) LogTail() string {
-	b, err := os.ReadFile(filepath.Join(s.dir, "log.txt"))
-	if err != nil {
-		return err.Error()
-	}
-	return string(b[max(0, len(b)-2000):])
 }
 
 //go:embed fetch.sh

@@ -17,9 +17,11 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/compat/process"
 	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/test/workload"
 )
 
 // building prevents two tests from building the same server at the same time.
@@ -82,36 +84,16 @@ func (x *mix) remove() {
 	x.members, x.conns, x.ids = x.members[:last], x.conns[:last], x.ids[:last]
 }
 
-// load puts keys at one member until the returned function is called. That function returns the
-// number of acknowledged puts, and fails the test if one of them is lost.
+// load puts keys at one member until the returned function is called. That function fails the test
+// if one of them is lost.
 func (x *mix) load(at int) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	x.t.Cleanup(cancel)
-	done := make(chan int)
-	kv := pb.NewKVClient(x.conns[at])
-	go func() {
-		n := 0
-		for ctx.Err() == nil {
-			one, end := context.WithTimeout(ctx, patience)
-			if _, err := kv.Put(one, &pb.PutRequest{Key: fmt.Appendf(nil, "load/%06d",
-				n)}); err == nil {
-				n++
-			}
-			end()
-		}
-		done <- n
-	}()
-	return func() {
-		x.t.Helper()
-		cancel()
-		n := <-done
-		got, err := kv.Range(x.ctx(), &pb.RangeRequest{Key: []byte("load/"),
-			RangeEnd: []byte("load0"), CountOnly: true})
-		check(x.t, err)
-		if n == 0 || got.Count < int64(n) {
-			x.t.Fatalf("%d of %d acknowledged puts are there", got.Count, n)
-		}
-	}
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{x.members[at].Addr}})
+	check(x.t, err)
+	x.t.Cleanup(func() { _ = c.Close() })
+	l := workload.Start(x.t, workload.Config{Prefix: fmt.Sprint("load", x.revision(), "/"),
+		OnlyNew: true, Think: time.Microsecond})
+	l.Add("", workload.Etcd(c))
+	return func() { l.Finish(workload.Etcd(c)) }
 }
 
 // v2Put writes through the v2 API.

@@ -82,7 +82,7 @@ func restoreBackup(t *testing.T, etcd process.Program) (result string) {
 	x := start(t, etcd, etcd, etcd)
 	l := startLoad(t, "load", addresses(x.members))
 	x.write(rand.New(rand.NewPCG(1, 1)), 300, 0, 1, 2)
-	told := l.told()
+	told := l.Writes(0)
 	file := filepath.Join(t.TempDir(), "backup.db")
 	run(t, "ctl", "--endpoints", x.members[0].Addr, "snapshot", "save", file)
 	l.stop()
@@ -99,7 +99,6 @@ func restoreBackup(t *testing.T, etcd process.Program) (result string) {
 		check(t, m.Spawn())
 		t.Cleanup(func() { _ = m.Kill() })
 	}
-	l.unwatch() // its history is not in the new cluster
 	l.use(addresses(members))
 	cairns := &mix{t: t, members: members}
 	for _, m := range members {
@@ -115,9 +114,6 @@ func restoreBackup(t *testing.T, etcd process.Program) (result string) {
 	cairns.write(rand.New(rand.NewPCG(1, 1)), 300, 0, 1, 2)
 	again.finish(cairns)
 	cairns.agree()
-	for _, p := range l.problems {
-		t.Error(p)
-	}
 	return fmt.Sprintf("all %d writes before the backup", len(told))
 }
 
@@ -164,7 +160,7 @@ func switchMachines(t *testing.T, etcd process.Program, version string) (there, 
 	if version == "3.4" {
 		return there, "not possible: take 3.5"
 	}
-	told := l.told()
+	told := l.Writes(0)
 	x.goBack(etcd, version)
 	l.compare(x.conns[0], told)
 	l.keptLives(x.conns[0])
@@ -177,9 +173,6 @@ func switchMachines(t *testing.T, etcd process.Program, version string) (there, 
 	x.write(rand.New(rand.NewPCG(1, 1)), 100, 0, 1, 2)
 	again.finish(x)
 	x.agree()
-	for _, p := range l.problems {
-		t.Error(p)
-	}
 	return there, fmt.Sprintf("all %d writes", len(told))
 }
 
@@ -211,8 +204,8 @@ func replaceMembers(t *testing.T, etcd process.Program, version string) (there, 
 	}
 	there = l.finish(x)
 	// An etcd that hands leadership over drops the writes that it gets from other members.
-	if n := len(l.unknown); n > 3*loadWriters {
-		t.Errorf("%d writes failed: %v", n, l.unknown)
+	if n := len(l.Failed()); n > 3*loadWriters {
+		t.Errorf("%d writes failed: %v", n, l.Failed())
 	}
 	x.agree()
 	l = startLoad(t, "again", addresses(x.members))

@@ -3,12 +3,10 @@ package operator
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,9 +17,11 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/workload"
 )
 
 // The kinds of writes. An etcd accepts only the first two.
@@ -37,48 +37,27 @@ var allWrites = []string{v3Write, goWrite, v2Write, limitWrite}
 // attempt ends a call that a test repeats, or whose failure is no fault.
 const attempt = 3 * time.Second
 
-// load writes through all members, and remembers which writes were acknowledged.
+// load writes through all members.
 type load struct {
+	*workload.Load
 	t       *testing.T
 	clients map[*process.Member]*client.Client
-	stop    func()
-	limits  atomic.Int32 // set in the background
-
-	mu    sync.Mutex
-	next  int
-	acked []string
+	writes  atomic.Int32
+	notV3   atomic.Bool // the cluster has acknowledged a write that is no v3 key
 }
 
 // start begins to write in the background, with new clients.
 func (l *load) start(members []*process.Member) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var writers sync.WaitGroup
-	clients := map[*process.Member]*client.Client{}
-	l.clients = clients
-	l.stop = sync.OnceFunc(func() {
-		cancel()
-		writers.Wait()
-		for _, c := range clients {
-			_ = c.Close()
-		}
-	})
-	l.t.Cleanup(l.stop)
-	for _, m := range members {
-		clients[m] = connect(l.t, m)
+	if l.Load == nil {
+		l.Load = workload.Start(l.t, workload.Config{OnlyNew: true, Timeout: attempt,
+			Think: 40 * time.Millisecond})
 	}
+	l.clients = map[*process.Member]*client.Client{}
 	for _, m := range members {
-		writers.Go(func() {
-			pace := time.NewTicker(40 * time.Millisecond)
-			defer pace.Stop()
-			for i := 0; ctx.Err() == nil; i++ {
-				// A cluster takes 1000 limits. Writes fail because members come and go.
-				kind := allWrites[i%len(allWrites)]
-				if kind != limitWrite || l.limits.Add(1) < 700 {
-					_ = l.write(ctx, m, kind)
-				}
-				<-pace.C
-			}
-		})
+		c := connect(l.t, m)
+		l.t.Cleanup(func() { _ = c.Close() })
+		l.clients[m] = c
+		l.Add(m.Name, l.through(m, ""))
 	}
 }
 
@@ -92,33 +71,55 @@ func connect(t *testing.T, m *process.Member) *client.Client {
 	return c
 }
 
-// write makes one write with a new name.
-func (l *load) write(ctx context.Context, m *process.Member, kind string) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, attempt)
-	defer cancel()
-	l.mu.Lock()
-	l.next++
-	name := fmt.Sprintf("%s-%06d", kind, l.next)
-	l.mu.Unlock()
-	switch c := l.clients[m]; kind {
-	case v3Write:
-		_, err = pb.NewKVClient(c.ActiveConnection()).Put(ctx,
-			&pb.PutRequest{Key: []byte(name), Value: []byte(name)})
-	case goWrite:
-		_, err = c.Put(ctx, name, name)
-	case v2Write: // the name of an in-order key shows the index
-		_, err = request(ctx, http.MethodPost, m.URL()+"/v2/keys/queue?value="+name)
-	case limitWrite:
-		err = c.LimitSet(ctx, client.Limit{MaxKeys: 1,
-			LimitTarget: client.LimitTarget{Kind: client.LimitPrefix, Name: []byte(name)}})
+// writer is a client for the load. It stores each value with one kind of write, or with all kinds
+// in turn. It shows no revisions, because two kinds have none.
+type writer struct {
+	workload.Client
+	l    *load
+	m    *process.Member
+	c    *client.Client
+	kind string
+}
+
+func (l *load) through(m *process.Member, kind string) writer {
+	return writer{l: l, m: m, c: l.clients[m], kind: kind}
+}
+
+func (w writer) Do(ctx context.Context, op *workload.Op) (err error) {
+	if w.kind == "" {
+		n := int(w.l.writes.Add(1))
+		if w.kind = allWrites[n%4]; n > 4*700 { // a cluster takes 1000 limits
+			w.kind = allWrites[n%3]
+		}
 	}
-	if err == nil {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.acked = append(l.acked, name)
+	switch w.kind {
+	case v3Write:
+		_, err = pb.NewKVClient(w.c.ActiveConnection()).Put(ctx,
+			&pb.PutRequest{Key: []byte(op.Key), Value: []byte(op.Value)})
+	case goWrite:
+		_, err = w.c.Put(ctx, op.Key, op.Value)
+	case v2Write: // the name of an in-order key shows the index
+		_, err = request(ctx, http.MethodPost, w.m.URL()+"/v2/keys/queue?value="+op.Value)
+	case limitWrite:
+		err = w.c.LimitSet(ctx, client.Limit{MaxKeys: 1,
+			LimitTarget: client.LimitTarget{Kind: client.LimitPrefix, Name: []byte(op.Value)}})
+	}
+	if err == nil && (w.kind == v2Write || w.kind == limitWrite) {
+		w.l.notV3.Store(true)
 	}
 	return err
 }
+
+func (w writer) List(ctx context.Context, _ string) (kvs []*mvccpb.KeyValue, _ int64, _ error) {
+	has, err := w.content(ctx)
+	for value := range has {
+		kvs = append(kvs, &mvccpb.KeyValue{Key: []byte(w.l.keyOf(value)), Value: []byte(value)})
+	}
+	return kvs, 0, err
+}
+
+// keyOf returns the key of a value, as the workers of the load name it.
+func (l *load) keyOf(value string) string { return l.Prefix + "new/" + value }
 
 // succeed waits until a member has acknowledged a write of each kind.
 func (l *load) succeed(m *process.Member, kinds ...string) {
@@ -126,7 +127,9 @@ func (l *load) succeed(m *process.Member, kinds ...string) {
 	for _, kind := range kinds {
 		until(l.t, kind+" write through "+m.Name, func(ctx context.Context) error {
 			m.Alive()
-			return l.write(ctx, m, kind)
+			value := fmt.Sprint(kind, "-", l.writes.Add(1))
+			return l.Do(ctx, l.through(m, kind),
+				workload.Op{Kind: workload.Put, Key: l.keyOf(value), Value: value}).Err
 		})
 	}
 }
@@ -135,28 +138,17 @@ func (l *load) succeed(m *process.Member, kinds ...string) {
 // the member does not answer.
 func (l *load) check(ctx context.Context, m *process.Member) error {
 	l.t.Helper()
-	l.mu.Lock()
-	acked := slices.Clone(l.acked)
-	l.mu.Unlock()
-	all := slices.ContainsFunc(acked, func(name string) bool {
-		return strings.HasPrefix(name, v2Write) || strings.HasPrefix(name, limitWrite)
-	})
-	has, err := content(ctx, l.clients[m], m, all)
-	if err != nil {
-		return err
+	err := l.Verify(ctx, l.through(m, ""), "")
+	if !errors.Is(err, workload.ErrNoResponse) {
+		require.NoError(l.t, err, "member %s", m.Name)
 	}
-	lost := slices.DeleteFunc(acked, func(name string) bool { return has[name] != "" })
-	require.Empty(l.t, lost, "member %s has lost acknowledged writes", m.Name)
-	return nil
+	return err
 }
 
-// content returns the writes that a member has, each with its revision or index. Without all, it
-// reads only v3 keys.
-func content(
-	ctx context.Context, c *client.Client, m *process.Member, all bool,
-) (map[string]string, error) {
+// content returns the values that a member has, each with its revision or index.
+func (w writer) content(ctx context.Context) (map[string]string, error) {
 	has := map[string]string{}
-	keys, err := pb.NewKVClient(c.ActiveConnection()).Range(ctx,
+	keys, err := pb.NewKVClient(w.c.ActiveConnection()).Range(ctx,
 		&pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}, grpc.WaitForReady(false))
 	if err != nil {
 		return nil, err
@@ -164,17 +156,17 @@ func content(
 	for _, kv := range keys.Kvs {
 		has[string(kv.Value)] = fmt.Sprintf("%s %d %d", kv.Key, kv.ModRevision, kv.Version)
 	}
-	if !all {
+	if !w.l.notV3.Load() {
 		return has, nil
 	}
-	limits, err := c.LimitList(ctx)
+	limits, err := w.c.LimitList(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, limit := range limits.Limits {
 		has[string(limit.Name)] = fmt.Sprint(limit.MaxKeys)
 	}
-	body, err := request(ctx, http.MethodGet, m.URL()+"/v2/keys/?recursive=true&quorum=true")
+	body, err := request(ctx, http.MethodGet, w.m.URL()+"/v2/keys/?recursive=true&quorum=true")
 	if err != nil {
 		return nil, err
 	}
@@ -199,27 +191,23 @@ func (l *load) finish(g *process.Group) {
 	l.t.Helper()
 	for _, m := range g.Members {
 		l.succeed(m, allWrites...)
-		until(l.t, "read of "+m.Name, func(ctx context.Context) error { return l.check(ctx, m) })
 	}
-	l.stop()
+	l.Stop()
 	g.Agree()
 	var first map[string]string
 	for _, m := range g.Members {
-		c := connect(l.t, m)
-		l.t.Cleanup(func() { _ = c.Close() })
 		var has map[string]string
 		until(l.t, "read of "+m.Name, func(ctx context.Context) (err error) {
-			has, err = content(ctx, c, m, true)
-			return err
+			has, err = l.through(m, "").content(ctx)
+			return errors.Join(err, l.check(ctx, m))
 		})
 		if first == nil {
 			first = has
 		}
-		for _, name := range l.acked {
-			require.NotEmpty(l.t, has[name], "%s on member %s", name, m.Name)
-			require.Equal(l.t, first[name], has[name], "%s on member %s", name, m.Name)
+		for _, o := range l.Writes(0) {
+			require.Equal(l.t, first[o.Value], has[o.Value], "%s on member %s", o.Value, m.Name)
 		}
-		alarms, err := c.AlarmList(process.Within(l.t, process.Patience))
+		alarms, err := l.clients[m].AlarmList(process.Within(l.t, process.Patience))
 		require.NoError(l.t, err)
 		require.Empty(l.t, alarms.Alarms)
 	}

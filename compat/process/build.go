@@ -1,6 +1,5 @@
-// Package process builds servers, runs them as child processes, and reads their statistics from the
-// kernel. It must never know what is measured or compared: it only knows programs, directories,
-// ports and /proc.
+// Package process builds etcd and cairn, and prepares members of both in such a way that their
+// responses can be compared. The package test/process runs them.
 package process
 
 import (
@@ -11,6 +10,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 // Kind says which server a program is.
@@ -67,20 +68,8 @@ func Tool(name string) (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	for range 2 { // the run that links the program may print a temporary path
-		// "go tool" ignores the compiler flags in GOFLAGS, and would compile all packages again.
-		cmd := exec.Command("go", "run", "-exec", "echo", "go.etcd.io/etcd/"+name+"/v3")
-		cmd.Dir, cmd.Env, cmd.Stderr = root, append(os.Environ(), "GOWORK=off"), os.Stderr
-		out, err := cmd.Output()
-		if err != nil {
-			return "", fmt.Errorf("process: go run %s: %w", name, err)
-		}
-		path = string(bytes.TrimSpace(out))
-		if _, err := os.Stat(path); err == nil {
-			return path, nil
-		}
-	}
-	return "", fmt.Errorf("process: go run has not kept %s", path)
+	// "go tool" ignores the compiler flags in GOFLAGS, and would compile all packages again.
+	return process.Link(root, "go.etcd.io/etcd/"+name+"/v3", "GOWORK=off")
 }
 
 // BuildOldEtcd compiles the etcd of the previous minor version into dir.

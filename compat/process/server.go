@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -19,8 +18,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 // Server is one server on the loopback address. Only one goroutine at a time may use it.
@@ -29,13 +28,13 @@ type Server struct {
 	Dir     string   // folder of this server: it has data and log.txt
 	Args    []string // flags after those that Start sets
 	Addr    string   // host:port for clients
+	process.Server
 
 	name       string
 	peer       string // the address for other members
 	peerScheme string // http:// or https://
 	advertised string // advertised peer URL
 	initial    string // --initial-cluster
-	run        child.Process
 }
 
 // Advertised is the peer URL that both servers advertise, whatever ports they use. Their member and
@@ -141,17 +140,14 @@ func (s *Server) DataDir() string { return filepath.Join(s.Dir, "data") }
 func (s *Server) LogFile() string { return filepath.Join(s.Dir, "log.txt") }
 
 // Spawn starts the process, and does not wait until it serves.
-func (s *Server) Spawn() (err error) {
-	args := append([]string{
+func (s *Server) Spawn() error {
+	s.Log = s.LogFile()
+	return s.Exec(append([]string{s.Program.Path,
 		"--name", s.name, "--data-dir", s.DataDir(),
 		"--listen-client-urls", "http://" + s.Addr, "--advertise-client-urls", "http://127.0.0.1:2379",
 		"--listen-peer-urls", s.peerScheme + s.peer, "--initial-advertise-peer-urls", s.advertised,
 		"--initial-cluster", s.initial, "--log-level", "warn",
-	}, s.Args...)
-	cmd := exec.Command(s.Program.Path, args...)
-	cmd.Env = append(os.Environ(), "ETCD_UNSUPPORTED_ARCH=")
-	s.run, err = child.StartLogged(cmd, s.LogFile())
-	return err
+	}, s.Args...)...)
 }
 
 // Start starts the process, and waits until it answers a linearizable read. If it does not, the
@@ -173,7 +169,7 @@ func (s *Server) WaitReady(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case <-s.run.Ended:
+		case <-s.Ended:
 			return fmt.Errorf("process: %s ended before it served:\n%s", s.Program.Kind, s.LogTail())
 		case <-ctx.Done():
 			return fmt.Errorf("process: %s does not serve: %w\n%s", s.Program.Kind, ctx.Err(), s.LogTail())
@@ -237,48 +233,31 @@ func (s *Server) Dial(opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	}, opts...)...)
 }
 
-// Pid returns the process ID.
-func (s *Server) Pid() int { return s.run.Cmd.Process.Pid }
-
 // Exited returns a channel that is closed when the process has ended.
-func (s *Server) Exited() <-chan struct{} { return s.run.Ended }
+func (s *Server) Exited() <-chan struct{} { return s.Ended }
 
 // Kill kills the process, and waits until it has ended.
 func (s *Server) Kill() error {
-	s.run.Kill()
+	s.Server.Kill()
 	return nil
 }
 
 // Stop ends the process with SIGTERM, and kills it after a minute.
 func (s *Server) Stop() error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	s.run.Terminate(ctx)
+	s.End()
 	return nil
 }
 
-// LogTail returns the last lines of the server's output.
-func (s *Server) LogTail() string {
-	b, err := os.ReadFile(s.LogFile())
-	if err != nil {
-		return err.Error()
-	}
-	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
-	return strings.Join(lines[max(0, len(lines)-30):], "\n")
-}
-
-// Dump makes the process write the stacks of its goroutines into its log, and end.
-func (s *Server) Dump() { _ = s.run.Cmd.Process.Signal(syscall.SIGQUIT) }
-
-// Pause stops the process with SIGSTOP, so that it uses no processor time while another one is
-// measured.
-func (s *Server) Pause() error { return s.run.Cmd.Process.Signal(syscall.SIGSTOP) }
-
-// Resume continues a paused process. It does nothing if the process has ended.
-func (s *Server) Resume() error {
-	if err := s.run.Cmd.Process.Signal(syscall.SIGCONT); err != nil &&
-		!errors.Is(err, os.ErrProcessDone) {
-		return err
-	}
-	return nil
+// DiskBytes returns the size of all files in the server's data directory.
+func (s *Server) DiskBytes() (total int64, err error) {
+	err = filepath.WalkDir(s.DataDir(), func(_ string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return nil // the server may delete a file in the meantime
+		}
+		if fi, err := d.Info(); err == nil && fi.Mode().IsRegular() {
+			total += fi.Size()
+		}
+		return nil
+	})
+	return total, err
 }

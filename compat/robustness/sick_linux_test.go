@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/etcd/tests/v3/robustness/traffic"
 	"go.uber.org/zap"
 
-	"github.com/cairn-kv/cairn/test/faultlab"
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 var sickRounds = flag.Int("sick", 0, "how many rounds with a sick member to run; they need strace")
@@ -52,13 +52,13 @@ func (s sickness) Inject(ctx context.Context, _ *testing.T, _ *zap.Logger,
 		return nil, err
 	}
 	m := cluster.Procs[(leader+s.afterLeader)%len(cluster.Procs)]
-	process := m.Logs().(*expect.ExpectProcess)
-	undo, err := s.begin(m, process.Pid())
+	running := m.Logs().(*expect.ExpectProcess)
+	undo, err := s.begin(m, running.Pid())
 	if err != nil {
 		return nil, err
 	}
 	defer undo()
-	for !strings.Contains(strings.Join(process.Lines(), ""), "sends its clients") {
+	for !strings.Contains(strings.Join(running.Lines(), ""), "sends its clients") {
 		if time.Sleep(50 * time.Millisecond); ctx.Err() != nil {
 			return nil, fmt.Errorf("the member keeps its clients: %w", ctx.Err())
 		}
@@ -88,9 +88,9 @@ func leaderOf(ctx context.Context, endpoints []string) (int, error) {
 func (s sickness) begin(m e2e.EtcdProcess, pid int) (undo func(), err error) {
 	switch s.kind {
 	case "syncHangs":
-		return faultlab.ChangeSyncs("delay_enter=600s", pid)
+		return process.ChangeSyncs("delay_enter=600s", pid)
 	case "syncFails":
-		return faultlab.ChangeSyncs("error=EIO", pid)
+		return process.ChangeSyncs("error=EIO", pid)
 	}
 	p := m.PeerProxy()
 	p.BlackholeTx()

@@ -4,70 +4,52 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
-	"syscall"
 	"time"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
+
+// Isolate gives this program its own network, mounts and processes.
+func Isolate() error { return process.Isolate() }
 
 // Cluster has three members. Several clusters can run at once.
 type Cluster struct {
 	Members []*Member
-	table   string // of nftables
+	network process.Network
 	undo    []func()
 }
 
-// Member is a process with its own address, and its own disk in memory.
+// Member has its own machine, and its own disk in memory.
 type Member struct {
-	ip    string
-	disk  string
-	group uint32 // of its process; it also marks the connections that the member opens
-	args  []string
-	cmd   *exec.Cmd
-	ended chan struct{}
+	*process.Member
+	disk *process.Disk
 }
-
-var clusters atomic.Uint32
 
 // Start starts a cluster of a program with etcd's flags, and waits until all members are ready.
 func Start(ctx context.Context, program string, flags ...string) (_ *Cluster, err error) {
-	if !isolated() {
-		return nil, errors.New("faultlab: call Isolate first")
-	}
-	n := clusters.Add(1)
-	c := &Cluster{table: fmt.Sprint("ip lab", n)}
+	c, g := &Cluster{}, &process.Group{}
 	defer func() {
 		if err != nil {
 			c.Close()
 		}
 	}()
-	var peers []string
-	marks := ""
-	for i := range uint32(3) {
-		m := &Member{ip: fmt.Sprintf("127.%d.%d.%d", n/256, n%256, i+1), group: 100_000 + 3*n + i}
-		m.disk = filepath.Join(os.Getenv(dirVariable), m.ip)
-		c.Members, peers = append(c.Members, m), append(peers, m.ip+"="+m.peerURL())
-		marks += fmt.Sprintf("meta skgid %d ct direction original ct mark set %[1]d; ", m.group)
-	}
-	if err := command("nft", "table "+c.table+" { chain marks { type filter hook output priority 0; "+
-		marks+"}; chain cuts { type filter hook prerouting priority 0; }; }"); err != nil {
-		return nil, err
-	}
-	for _, m := range c.Members {
-		m.args = append([]string{program, "--name", m.ip, "--data-dir", m.disk + "/data",
-			"--listen-client-urls", m.URL(), "--advertise-client-urls", m.URL(),
-			"--listen-peer-urls", m.peerURL(), "--initial-advertise-peer-urls", m.peerURL(),
-			"--initial-cluster", strings.Join(peers, ",")}, flags...)
-		if err := errors.Join(os.Mkdir(m.disk, 0o700),
-			syscall.Mount("tmpfs", m.disk, "tmpfs", 0, "size=1g")); err != nil {
+	for _, name := range []string{"a", "b", "c"} {
+		disk, err := process.NewMemoryDisk(1 << 30)
+		if err != nil {
 			return nil, err
 		}
+		m := &process.Member{Name: name, Program: program, Dir: disk.Path + "/data",
+			Server: process.Server{Env: []string{}, Log: disk.Path + ".log"}}
+		c.Members, g.Members = append(c.Members, &Member{m, disk}), append(g.Members, m)
+		if err := c.network.Add(m); err != nil {
+			return nil, err
+		}
+	}
+	for _, m := range c.Members {
+		m.Flags = append([]string{"--initial-cluster", g.Initial()}, flags...)
 		if err := m.Start(); err != nil {
 			return nil, err
 		}
@@ -82,12 +64,9 @@ func Start(ctx context.Context, program string, flags ...string) (_ *Cluster, er
 
 // Close ends all members, and frees their disks.
 func (c *Cluster) Close() {
-	_ = c.Repair() // the rules concern no other cluster
+	_, _ = c.Repair(), c.network.Close() // what is left ends with the program
 	for _, m := range c.Members {
-		if m.cmd != nil {
-			m.stop(syscall.SIGKILL)
-		}
-		_ = syscall.Unmount(m.disk, syscall.MNT_DETACH) // or it ends with the program
+		_ = m.disk.Close()
 	}
 }
 
@@ -119,66 +98,29 @@ func (c *Cluster) Pick(ctx context.Context, leader bool) (*Member, error) {
 
 const pollEvery = 50 * time.Millisecond
 
-// URL is the client URL of the member.
-func (m *Member) URL() string { return "http://" + m.ip + ":2379" }
-
-func (m *Member) peerURL() string { return "http://" + m.ip + ":2380" }
-
 // Start starts a member that has ended.
-func (m *Member) Start() error {
-	log, err := os.OpenFile(m.disk+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	cmd, ended := exec.Command(m.args[0], m.args[1:]...), make(chan struct{})
-	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, []string{}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Gid: m.group}}
-	if err := errors.Join(cmd.Start(), log.Close()); err != nil {
-		return err
-	}
-	m.cmd, m.ended = cmd, ended
-	go func() {
-		_ = cmd.Wait() // see ExitCode
-		close(ended)
-	}()
-	return nil
-}
-
-func (m *Member) stop(s syscall.Signal) {
-	_ = m.cmd.Process.Signal(s) // it may have ended
-	<-m.ended
-}
+func (m *Member) Start() error { return m.Spawn() }
 
 // ExitCode waits until the member has ended.
 func (m *Member) ExitCode(ctx context.Context) (int, error) {
 	select {
-	case <-m.ended:
-		return m.cmd.ProcessState.ExitCode(), nil
+	case <-m.Ended:
+		return m.Cmd.ProcessState.ExitCode(), nil
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
 }
 
 // Log returns what the member has printed.
-func (m *Member) Log() string {
-	b, err := os.ReadFile(m.disk + ".log")
-	if err != nil {
-		return err.Error()
-	}
-	return string(b)
-}
+func (m *Member) Log() string { return m.Printed() }
 
 // Get returns a page of the member. The status is 0 if there is no response.
 func (m *Member) Get(path string) (status int, body string) {
-	r, err := (&http.Client{Timeout: 5 * time.Second}).Get(m.URL() + path)
+	r, body, err := m.Page(path, 5*time.Second)
 	if err != nil {
 		return 0, err.Error()
 	}
-	b, err := io.ReadAll(r.Body)
-	if err := errors.Join(err, r.Body.Close()); err != nil {
-		return 0, err.Error()
-	}
-	return r.StatusCode, string(b)
+	return r.StatusCode, body
 }
 
 // Await waits until a page has a status.

@@ -1,6 +1,6 @@
-// Package faultlab runs clusters of cairn or etcd in which one member is sick: clients reach it,
-// but it cannot serve them. Benchmarks and long tests use it.
+// Package faultlab names the faults that make one member of three sick: clients reach it, but it
+// cannot serve them. Benchmarks and long tests use it, for cairn and for etcd. Package process runs
+// the members and makes the faults.
 //
-// It needs root on Linux, ip, nft and strace. Call Isolate first. All traffic then stays on the
-// loopback of a new network namespace, and all members end with the program.
+// It needs root on Linux, ip and strace. Call Isolate first.
 package faultlab

@@ -2,13 +2,9 @@ package faultlab
 
 import (
 	"errors"
-	"fmt"
-	"os"
-	"os/exec"
-	"strings"
-	"sync"
-	"syscall"
 	"time"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 // Fault makes a member from Pick sick, until Repair.
@@ -20,128 +16,73 @@ func (c *Cluster) Repair() error {
 		undo()
 	}
 	c.undo = nil
-	return command("nft", "flush chain "+c.table+" cuts")
+	return c.network.Heal()
 }
 
-// drop drops the packets that match one of the rules. All rules begin at the same moment.
-func (c *Cluster) drop(rules ...string) error {
-	script := ""
-	for _, rule := range rules {
-		script += "add rule " + c.table + " cuts " + rule + " drop; "
+// untilRepair keeps the function that ends a fault.
+func (c *Cluster) untilRepair(undo func(), err error) error {
+	if err == nil {
+		c.undo = append(c.undo, undo)
 	}
-	return command("nft", script)
+	return err
+}
+
+func (c *Cluster) others(than *Member) (all []*process.Member) {
+	for _, m := range c.Members {
+		if m != than {
+			all = append(all, m.Member)
+		}
+	}
+	return all
 }
 
 // Isolated cuts a member from the other members.
-func Isolated(c *Cluster, m *Member) error {
-	return c.drop(fmt.Sprint("ct mark ", m.group), "ct mark != 0 ct original ip daddr "+m.ip)
-}
+func Isolated(c *Cluster, m *Member) error { return c.network.Part(m.Member, c.others(m)...) }
 
 // Deaf drops all packets from other members to a member.
-func Deaf(c *Cluster, m *Member) error {
-	return c.drop(fmt.Sprint("ct direction reply ct mark ", m.group), "ct mark != 0 ip daddr "+m.ip)
-}
+func Deaf(c *Cluster, m *Member) error { return c.network.Deafen(m.Member, c.others(m)...) }
 
 // PortBlocked blocks the peer port of a member. The connections that it opens still work.
-func PortBlocked(c *Cluster, m *Member) error { return c.drop("tcp dport 2380 ip daddr " + m.ip) }
+func PortBlocked(c *Cluster, m *Member) error { return c.network.Block(m.Member, 2380) }
 
 // LinkCut cuts a follower from the leader.
-func LinkCut(c *Cluster, m *Member) error {
-	const rule = "ct mark %d ct original ip daddr %s"
-	leader := c.Members[0]
-	return c.drop(fmt.Sprintf(rule, m.group, leader.ip), fmt.Sprintf(rule, leader.group, m.ip))
-}
+func LinkCut(c *Cluster, m *Member) error { return c.network.Part(m.Member, c.Members[0].Member) }
 
 // RestartsIsolated restarts a member, which then cannot reach the others.
 func RestartsIsolated(c *Cluster, m *Member) error {
-	m.stop(syscall.SIGTERM)
+	m.End()
 	return errors.Join(Isolated(c, m), m.Start())
 }
 
 // SyncHangs blocks all syncs of a member.
 func SyncHangs(c *Cluster, m *Member) error {
-	_, err := c.changeSyncs("delay_enter=600s", m)
-	return err
+	return c.untilRepair(process.ChangeSyncs("delay_enter=600s", m.Pid()))
 }
 
 // SyncFails lets the syncs of a member fail for one second.
 func SyncFails(c *Cluster, m *Member) error {
-	undo, err := c.changeSyncs("error=EIO", m)
+	undo, err := process.ChangeSyncs("error=EIO", m.Pid())
 	if err == nil {
 		time.AfterFunc(time.Second, undo)
 	}
-	return err
+	return c.untilRepair(undo, err)
 }
 
 // AllSyncsSlow lets each sync of each member take 1.2 s.
 func AllSyncsSlow(c *Cluster, _ *Member) error {
-	_, err := c.changeSyncs("delay_enter=1200ms", c.Members...)
-	return err
-}
-
-func (c *Cluster) changeSyncs(how string, of ...*Member) (undo func(), err error) {
 	var pids []int
-	for _, m := range of {
-		pids = append(pids, m.cmd.Process.Pid)
+	for _, m := range c.Members {
+		pids = append(pids, m.Pid())
 	}
-	if undo, err = ChangeSyncs(how, pids...); err == nil {
-		c.undo = append(c.undo, undo)
-	}
-	return undo, err
-}
-
-// ChangeSyncs applies an injection of strace to the syncs of child processes, until undo is called.
-// It does not need Isolate.
-func ChangeSyncs(how string, pids ...int) (undo func(), err error) {
-	strace := exec.Command("strace", "-f", "-qq", "-o", os.DevNull,
-		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+how)
-	for _, pid := range pids {
-		strace.Args = append(strace.Args, "-p", fmt.Sprint(pid))
-	}
-	strace.Stderr = os.Stderr
-	if err := strace.Start(); err != nil {
-		return nil, err
-	}
-	undo = sync.OnceFunc(func() {
-		_ = strace.Process.Kill() // it may have ended with the process
-		_ = strace.Wait()
-	})
-	for range 5000 {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pids[0])) // it may have ended
-		if !strings.Contains(string(status), "TracerPid:\t0\n") {
-			return undo, nil
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
-	undo()
-	return nil, errors.New("faultlab: strace does not attach")
+	return c.untilRepair(process.ChangeSyncs("delay_enter=1200ms", pids...))
 }
 
 // LittleDisk leaves 100 MiB of the disk of a member free.
 func LittleDisk(c *Cluster, m *Member) error {
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(m.disk, &disk); err != nil {
-		return err
-	}
-	f, err := os.Create(m.disk + "/ballast")
-	if err != nil {
-		return err
-	}
-	c.undo = append(c.undo, func() { _ = os.Remove(f.Name()) })
-	free := int64(disk.Bavail) * int64(disk.Bsize)
-	return errors.Join(syscall.Fallocate(int(f.Fd()), 0, 0, free-100<<20), f.Close())
+	return c.untilRepair(m.disk.Empty, m.disk.Fill(100<<20))
 }
 
 // FullCPU starts as many busy processes as the given number.
 func FullCPU(processes int) Fault {
-	return func(c *Cluster, _ *Member) error {
-		for range processes {
-			busy := exec.Command("sh", "-c", "while :; do :; done")
-			if err := busy.Start(); err != nil {
-				return err
-			}
-			c.undo = append(c.undo, func() { _, _ = busy.Process.Kill(), busy.Wait() })
-		}
-		return nil
-	}
+	return func(c *Cluster, _ *Member) error { return c.untilRepair(process.BurnCPU(processes)) }
 }

@@ -4,21 +4,19 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
+	"io"
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/cairn-kv/cairn/internal/base/child"
 )
 
 // Place is a network other than the test's own, such as a network namespace: it calls f where
@@ -26,7 +24,8 @@ import (
 // network.
 type Place func(f func() error) error
 
-func (p Place) do(f func() error) error {
+// Do calls f in this network.
+func (p Place) Do(f func() error) error {
 	if p == nil {
 		return f()
 	}
@@ -35,7 +34,7 @@ func (p Place) do(f func() error) error {
 
 // Dial connects to a TCP address.
 func (p Place) Dial(ctx context.Context, addr string) (conn net.Conn, err error) {
-	err = p.do(func() error {
+	err = p.Do(func() error {
 		var d net.Dialer
 		conn, err = d.DialContext(ctx, "tcp", addr)
 		return err
@@ -43,7 +42,8 @@ func (p Place) Dial(ctx context.Context, addr string) (conn net.Conn, err error)
 	return conn, err
 }
 
-// Member is one process and its data directory. A test may kill it and start it again.
+// Member is a server with etcd's flags, and its data directory. A test may kill it and start it
+// again. Methods without an error as their result fail the test T.
 type Member struct {
 	T       testing.TB
 	Name    string
@@ -53,11 +53,9 @@ type Member struct {
 	Peer    string      // address for other members
 	TLS     *tls.Config // for clients of this member; nil if it serves them over plain text
 	PeerTLS bool        // this member serves other members over TLS
-	Place   Place       // network that the process runs in
 	Flags   []string    // added to the command line at each start
 	Under   []string    // command that runs the binary, such as nice; usually empty
-	Out     *Output     // what the latest process has printed
-	child.Process
+	Server
 }
 
 // NewMember returns a member on free ports of this machine. It starts nothing.
@@ -102,27 +100,20 @@ func (m *Member) Launch(flags ...string) {
 	NoteSources()
 	_, err := os.Stat(Binary)
 	require.NoError(m.T, err)
-	m.Out = &Output{}
-	args := append(slices.Clone(m.Under), cmp.Or(m.Program, Binary),
-		"--name", m.Name, "--data-dir", m.Dir,
-		"--listen-client-urls", m.URL(), "--advertise-client-urls", m.URL(),
-		"--listen-peer-urls", m.PeerURL(), "--initial-advertise-peer-urls", m.PeerURL())
-	args = slices.Concat(args, m.Flags, flags)
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Stdout, cmd.Stderr = m.Out, m.Out
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
-		name, _, _ := strings.Cut(strings.ToLower(v), "=")
-		return strings.HasSuffix(name, "_proxy")
-	})
-	require.NoError(m.T, m.Place.do(func() error {
-		m.Process, err = child.Start(cmd)
-		return err
-	}))
+	require.NoError(m.T, m.Spawn(flags...))
 }
 
-// Await waits until the member serves.
-func (m *Member) Await() {
-	m.T.Helper()
+// Spawn is Launch for a caller without a test.
+func (m *Member) Spawn(flags ...string) error {
+	return m.Exec(slices.Concat(m.Under, []string{cmp.Or(m.Program, Binary),
+		"--name", m.Name, "--data-dir", m.Dir,
+		"--listen-client-urls", m.URL(), "--advertise-client-urls", m.URL(),
+		"--listen-peer-urls", m.PeerURL(), "--initial-advertise-peer-urls", m.PeerURL()},
+		m.Flags, flags)...)
+}
+
+// Page gets a page of the member, from the member's own network.
+func (m *Member) Page(path string, wait time.Duration) (_ *http.Response, body string, _ error) {
 	transport := &http.Transport{
 		DisableKeepAlives: true,
 		TLSClientConfig:   m.TLS,
@@ -130,13 +121,21 @@ func (m *Member) Await() {
 			return m.Place.Dial(ctx, addr)
 		},
 	}
-	c := http.Client{Transport: transport, Timeout: Patience}
+	resp, err := (&http.Client{Transport: transport, Timeout: wait}).Get(m.URL() + path)
+	if err != nil {
+		return nil, "", err
+	}
+	b, err := io.ReadAll(resp.Body)
+	return resp, string(b), errors.Join(err, resp.Body.Close())
+}
+
+// Await waits until the member serves.
+func (m *Member) Await() {
+	m.T.Helper()
 	for deadline := time.Now().Add(Patience); ; time.Sleep(10 * time.Millisecond) {
-		if resp, err := c.Get(m.URL() + "/health"); err == nil {
-			resp.Body.Close()
-			if resp.Header.Get("Retry-After") == "" { // else it has no leader yet
-				return
-			}
+		resp, _, err := m.Page("/health", Patience)
+		if err == nil && resp.Header.Get("Retry-After") == "" { // else it has no leader yet
+			return
 		}
 		m.Alive()
 		if time.Now().After(deadline) {

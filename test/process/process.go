@@ -1,5 +1,6 @@
-// Package process runs members of a cluster for tests, each the built binary in a process of its
-// own, and connects the official client to them.
+// Package process is the one harness for what needs a real process. It starts, stops and signals
+// members (cairn, a release or etcd), and connects the official client to them. On Linux, it also
+// makes the faults of the kernel: see Isolate, Network and Disk.
 package process
 
 import (
@@ -52,9 +53,7 @@ func runMoreAtOnce() error {
 	return flag.Set("test.parallel", strconv.Itoa(1+runtime.GOMAXPROCS(0)))
 }
 
-// build returns the path of the server's binary. "go run" keeps binaries in Go's build cache, so
-// that the server is linked once and not by each package of tests. "-exec echo" prints the path
-// instead of running the binary.
+// build returns the path of the server's binary.
 func build() (string, error) {
 	// The module of a test may lack libraries of the server, or have other versions of them.
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/cairn-kv/cairn").
@@ -62,15 +61,20 @@ func build() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("find its module: %w", err)
 	}
-	var path string
+	return Link(strings.TrimSpace(string(root)), "./cmd/cairn", "CGO_ENABLED=0") // as it ships
+}
+
+// Link returns the path of the program of a package, as the module in dir builds it. "go run" keeps
+// binaries in Go's build cache, so that a program is linked once and not by each package of tests.
+// "-exec echo" prints the path instead of running the binary.
+func Link(dir, pkg string, env ...string) (path string, err error) {
 	for range 2 { // the run that links the binary prints a temporary path
-		cmd := exec.Command("go", "run", "-exec", "echo", "github.com/cairn-kv/cairn/cmd/cairn")
-		cmd.Dir = strings.TrimSpace(string(root))
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the packages
+		cmd := exec.Command("go", "run", "-exec", "echo", pkg)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
 		if err != nil {
-			return "", err
+			return "", fmt.Errorf("go run %s: %w", pkg, err)
 		}
 		path = strings.TrimSpace(string(out))
 		if _, err := os.Stat(path); err == nil {

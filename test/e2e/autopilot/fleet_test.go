@@ -3,19 +3,14 @@
 package autopilot
 
 import (
-	"context"
 	"crypto/tls"
 	"flag"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +20,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/workload"
 )
 
 var (
@@ -173,15 +169,11 @@ func (f *fleet) shows(at *member, text string) {
 
 // get returns the status and the body of a page.
 func get(m *member, path string) string {
-	c := http.Client{Timeout: patience,
-		Transport: &http.Transport{TLSClientConfig: m.TLS, DisableKeepAlives: true}}
-	resp, err := c.Get(m.URL() + path)
+	resp, body, err := m.Page(path, patience)
 	if err != nil {
 		return err.Error()
 	}
-	defer func() { _ = resp.Body.Close() }()
-	body, _ := io.ReadAll(resp.Body)
-	return resp.Status + " " + string(body)
+	return resp.Status + " " + body
 }
 
 // awaitVoters waits until these processes are ready, and the only members.
@@ -212,52 +204,20 @@ func (f *fleet) load(at ...*member) (check func()) {
 	c, t := f.Connect(at...), f.t
 	lease, err := c.Grant(t.Context(), 60)
 	require.NoError(t, err)
-	leased, err := c.Put(t.Context(), "leased", "v", clientv3.WithLease(lease.ID))
+	_, err = c.Put(t.Context(), "leased", "v", clientv3.WithLease(lease.ID))
 	require.NoError(t, err)
 	_, err = c.KeepAlive(t.Context(), lease.ID)
 	require.NoError(t, err)
-	var acknowledged []string
-	var done atomic.Bool
-	var writer sync.WaitGroup
-	events := c.Watch(t.Context(), "k", clientv3.WithPrefix(),
-		clientv3.WithRev(leased.Header.Revision))
-	writer.Go(func() {
-		for i := 0; !done.Load() && t.Context().Err() == nil; i++ {
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-			if _, err := c.Put(ctx, fmt.Sprint("k", i), "v"); err == nil {
-				acknowledged = append(acknowledged, fmt.Sprint("k", i))
-			}
-			cancel()
-			time.Sleep(50 * time.Millisecond)
-		}
-	})
+	l := workload.Start(t, workload.Config{OnlyNew: true, Think: 50 * time.Millisecond,
+		Timeout: 5 * time.Second})
+	l.AddWatcher(workload.Etcd(c))
+	l.Add("", workload.Etcd(c))
 	return func() {
 		t.Helper()
-		done.Store(true)
-		writer.Wait()
-		all, err := c.Get(process.Within(t, patience), "", clientv3.WithPrefix())
+		leased, err := c.Get(process.Within(t, patience), "leased")
 		require.NoError(t, err)
-		versions, watched := map[string]int64{}, map[string]bool{}
-		for _, kv := range all.Kvs {
-			versions[string(kv.Key)] = kv.Version
-		}
-		require.NotEmpty(t, acknowledged)
-		require.Contains(t, versions, "leased")
-		for _, key := range acknowledged {
-			require.EqualValues(t, 1, versions[key], key)
-			for !watched[key] {
-				select {
-				case response, open := <-events:
-					require.NoError(t, response.Err())
-					require.True(t, open, "the watch has ended")
-					for _, e := range response.Events {
-						watched[string(e.Kv.Key)] = true
-					}
-				case <-time.After(patience):
-					t.Fatalf("the watch has missed %s", key)
-				}
-			}
-		}
+		require.Len(t, leased.Kvs, 1)
+		l.Finish(workload.Etcd(c))
 		f.Agree()
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/cairn-kv/cairn/internal/base/child"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -38,12 +37,7 @@ func (s *terminal) command(line string) *exec.Cmd {
 
 // launch makes a line the process of a member.
 func (s *terminal) launch(m *process.Member, line string) {
-	cmd := s.command(line)
-	m.Out = &process.Output{}
-	cmd.Stdout, cmd.Stderr = m.Out, m.Out
-	var err error
-	m.Process, err = child.Start(cmd)
-	require.NoError(s.t, err)
+	require.NoError(s.t, m.Run(s.command(line)))
 }
 
 // exits runs a line, and checks its exit code.

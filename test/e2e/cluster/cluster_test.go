@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/workload"
 )
 
 func TestEveryMemberWritesAndReads(t *testing.T) {
@@ -58,22 +59,21 @@ func TestLeaderIsKilledUnderLoad(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
 	g.UseLongTimeouts()
-	l := startLoad(t, g, 8)
+	l, all := startLoad(t, g, 8)
 	rounds := 2
 	if *long {
 		rounds = 20
 	}
 	for range rounds {
-		l.goesOn()
+		l.GoesOn(5, all...)
 		lead := g.Leader()
 		lead.Kill()
-		l.goesOn()
+		l.GoesOn(5, all...)
 		lead.Start()
 		_, err := lead.Connect().Get(within(t, patience), "any") // it follows the new leader
 		require.NoError(t, err)
 	}
-	l.stop(g)
-	t.Logf("%d calls, %d failed", l.calls, len(l.failed))
+	l.Finish(workload.Etcd(g.Connect()))
 	g.Agree()
 }
 
@@ -81,16 +81,16 @@ func TestLeaderIsKilledUnderLoad(t *testing.T) {
 func TestRollingRestartFailsNoCall(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	l := startLoad(t, g, 8)
+	l, all := startLoad(t, g, 8)
 	rounds := 1
 	if *long {
 		rounds = 10
 	}
 	for range rounds {
 		for _, m := range g.Members {
-			l.goesOn()
+			l.GoesOn(5, all...)
 			m.Stop()
-			l.goesOn()
+			l.GoesOn(5, all...)
 			m.Start()
 			require.Eventually(t, func() bool {
 				s := g.Status(m)
@@ -98,8 +98,8 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 			}, patience, 20*time.Millisecond)
 		}
 	}
-	l.stop(g)
-	require.Empty(t, l.failed)
+	l.Finish(workload.Etcd(g.Connect()))
+	require.Empty(t, l.Failed())
 	g.Agree()
 }
 

@@ -3,21 +3,27 @@
 package sick
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/test/faultlab"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
 // A sick voter keeps its place while any member reaches it.
 func TestASpareReplacesOnlyASilentVoter(t *testing.T) {
-	s := newScene(t, cairn, "--autopilot")
-	clients, peers := "http://"+process.FreeAddr(t), "http://"+process.FreeAddr(t)
-	spare := s.start(cairn, "--autopilot", "--replace-after=10s", "--cluster-size=3",
+	file := filepath.Join(t.TempDir(), "secret")
+	secret := "--cluster-secret-file=" + file
+	require.NoError(t, os.WriteFile(file, []byte(clustersecret.New().String()), 0o600))
+	s := newScene(t, cairn, "--autopilot", secret)
+	clients, peers := "http://"+process.FreeAddr(t), "http://"+process.Router+":2380"
+	spare := s.start(cairn, "--autopilot", secret, "--replace-after=10s", "--cluster-size=3",
 		"--join", strings.Replace(s.Members[0].URL(), ":2379", ":2380", 1),
 		"--data-dir", t.TempDir(),
 		"--listen-client-urls", clients, "--advertise-client-urls", clients,

@@ -4,7 +4,6 @@ package single
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"net"
@@ -210,32 +209,5 @@ func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 func TestStopUnderLoad(t *testing.T) {
 	t.Parallel()
 	p := start(t, process.LongTimeouts)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	ws := make([]*writer, 20)
-	ended := make(chan bool)
-	for i := range ws {
-		ws[i] = &writer{key: fmt.Sprintf("w%d", i)}
-		c := p.Connect(reconnectSoon)
-		go func() { ws[i].run(ctx, c); ended <- true }()
-	}
-	for range 3 {
-		awaitWrites(t, ws)
-		p.terminate()
-		p.Start()
-	}
-	awaitWrites(t, ws)
-	cancel()
-	for range ws {
-		<-ended
-	}
-	c := p.Connect()
-	for _, w := range ws {
-		require.NotEmpty(t, w.acks)
-		for _, a := range []ack{w.acks[0], w.acks[len(w.acks)/2], w.acks[len(w.acks)-1]} {
-			get, err := c.Get(within(t, patience), a.key, clientv3.WithRev(a.rev))
-			require.NoError(t, err)
-			require.Equal(t, a.value, string(get.Kvs[0].Value))
-		}
-	}
+	restartUnderLoad(t, p, 3, p.terminate)
 }

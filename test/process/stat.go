@@ -3,9 +3,7 @@ package process
 import (
 	"bytes"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -67,18 +65,4 @@ func (s *Server) Memory() (m Memory, err error) {
 // ResetPeak sets Peak to the present value.
 func (s *Server) ResetPeak() error {
 	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.Pid()), []byte("5"), 0)
-}
-
-// DiskBytes returns the size of all files in the server's data directory.
-func (s *Server) DiskBytes() (total int64, err error) {
-	err = filepath.WalkDir(s.DataDir(), func(_ string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return nil // the server may delete a file in the meantime
-		}
-		if fi, err := d.Info(); err == nil && fi.Mode().IsRegular() {
-			total += fi.Size()
-		}
-		return nil
-	})
-	return total, err
 }

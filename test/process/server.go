@@ -1,0 +1,96 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/child"
+)
+
+// Server is the process of any server. Its methods return errors, so benchmarks can use it, too.
+// The process ends with this program at the latest.
+type Server struct {
+	Place Place    // network that the process runs in
+	Env   []string // nil gives it the variables of this program, without proxies
+	Log   string   // file for the output of all runs; without one, the output goes to Out
+	Out   *Output  // what the latest process has printed
+	child.Process
+}
+
+// Exec starts a program, and does not wait until it serves.
+func (s *Server) Exec(command ...string) error {
+	cmd := exec.Command(command[0], command[1:]...)
+	if cmd.Env = s.Env; s.Env == nil {
+		cmd.Env = withoutProxies()
+	}
+	return s.Run(cmd)
+}
+
+// Run is Exec for a command that the caller has prepared.
+func (s *Server) Run(cmd *exec.Cmd) error {
+	return s.Place.Do(func() (err error) {
+		if s.Log != "" {
+			s.Process, err = child.StartLogged(cmd, s.Log)
+			return err
+		}
+		s.Out = &Output{}
+		cmd.Stdout, cmd.Stderr = s.Out, s.Out
+		s.Process, err = child.Start(cmd)
+		return err
+	})
+}
+
+func withoutProxies() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool {
+		name, _, _ := strings.Cut(strings.ToLower(v), "=")
+		return strings.HasSuffix(name, "_proxy")
+	})
+}
+
+// Pid returns the process ID.
+func (s *Server) Pid() int { return s.Cmd.Process.Pid }
+
+// End ends the process with SIGTERM, and kills it after a minute.
+func (s *Server) End() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	s.Terminate(ctx)
+}
+
+// Dump makes the process write the stacks of its goroutines, and end.
+func (s *Server) Dump() { _ = s.Cmd.Process.Signal(syscall.SIGQUIT) }
+
+// Pause stops the process with SIGSTOP.
+func (s *Server) Pause() error { return s.Cmd.Process.Signal(syscall.SIGSTOP) }
+
+// Resume continues a paused process. It does nothing if the process has ended.
+func (s *Server) Resume() error {
+	if err := s.Cmd.Process.Signal(syscall.SIGCONT); !errors.Is(err, os.ErrProcessDone) {
+		return err
+	}
+	return nil
+}
+
+// Printed returns the output of the server.
+func (s *Server) Printed() string {
+	if s.Log == "" {
+		return s.Out.String()
+	}
+	b, err := os.ReadFile(s.Log)
+	if err != nil {
+		return err.Error()
+	}
+	return string(b)
+}
+
+// LogTail returns the last lines of the output.
+func (s *Server) LogTail() string {
+	lines := strings.Split(strings.TrimSpace(s.Printed()), "\n")
+	return strings.Join(lines[max(0, len(lines)-30):], "\n")
+}
