@@ -214,8 +214,6 @@ func (p *Proposals) take(s node.Status, via Route, to []Answer) ([]queued, []Ans
 	for _, x := range p.queue {
 		t := x.ticket
 		switch {
-		case t != nil && t.over:
-			continue
 		case stale(x.onlyIn, s):
 			if t != nil {
 				to = p.open(t, ErrTermOver, to)
@@ -410,8 +408,18 @@ func (p *Proposals) Stats() Stats {
 func (p *Proposals) end(err error, to []Answer, which func(*Ticket) bool) []Answer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, t := range p.waiting(which) {
+	ended := p.waiting(which)
+	for _, t := range ended {
 		to = p.open(t, err, to)
+	}
+	if len(ended) > 0 { // without a quorum, nothing else empties the queue
+		p.queue = slices.DeleteFunc(p.queue, func(x queued) bool {
+			over := x.ticket != nil && x.ticket.over
+			if over {
+				p.bytes -= len(x.command)
+			}
+			return over
+		})
 	}
 	return to
 }

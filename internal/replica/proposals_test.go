@@ -171,3 +171,13 @@ func TestProposalsAreBounded(t *testing.T) {
 	}
 	require.Equal(t, wire.ErrTooManyRequests, p.Submit(nil, MaxQueue, nil, 0))
 }
+
+// A member without a quorum proposes nothing, so only the end of a wait can free a command.
+func TestACommandLeavesTheQueueWithItsCaller(t *testing.T) {
+	p := NewProposals()
+	require.NoError(t, p.Submit(&Ticket{Deadline: 5}, 1, []byte("given up"), 0))
+	require.NoError(t, p.Submit(&Ticket{Deadline: 9}, 2, []byte("waits"), 0))
+	require.Len(t, p.Expire(5, wire.ErrTimeout, nil), 1)
+	require.Len(t, p.queue, 1)
+	require.Equal(t, len("waits"), p.bytes)
+}
