@@ -111,5 +111,7 @@ func (n *Node) campaignEarly() {
 		e.next, e.term = e.next+3*turn, n.Term()
 		return
 	}
-	_ = n.raw.Campaign()
+	if !n.awaitsVotes() {
+		_ = n.raw.Campaign()
+	}
 }

@@ -118,6 +118,7 @@ type Node struct {
 	contact        contact
 	quorumContact  quorumContact
 	earlyElection  earlyElection
+	slowVote       slowVote
 	suspicion      suspicion
 	removedLeader  removedLeader
 	unsyncedCommit unsyncedCommit
@@ -221,7 +222,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.tickContact()
 	}
 	for n.nextTick <= now {
-		if !n.stalled || n.sole() {
+		if !n.stalled && !n.awaitsVotes() || n.sole() {
 			n.raw.Tick()
 		}
 		n.nextTick += n.cfg.Tick
@@ -455,6 +456,7 @@ func (n *Node) Appended(job *AppendJob) error {
 	if job.MustSync {
 		n.witness.durableTerm = max(n.witness.durableTerm, job.HardState.GetTerm())
 	}
+	n.slowVote.appended(job, n.now)
 	if n.unsyncedCommit.job == job {
 		n.unsyncedCommit.job = nil
 	}

@@ -135,6 +135,9 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 			if !raft.IsEmptySnap(m.GetSnapshot()) {
 				job.Snapshot = m.GetSnapshot()
 			}
+			if job.MustSync && n.lead == raft.None {
+				n.slowVote = slowVote{job: job, began: n.now}
+			}
 			out.Append = job
 			n.confChangeGate.noteEntries(job.Entries, n)
 		case raft.LocalApplyThread:
