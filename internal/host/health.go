@@ -9,8 +9,11 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// Health returns whether this member can serve its clients, and a channel that is closed when that
-// changes.
+// Verdict returns whether this member can serve its clients, whatever --redirect-clients says.
+func (h *Host) Verdict() wire.Verdict { return h.shared.Status().Verdict }
+
+// Health returns which clients this member sends away, and a channel that is closed when that or
+// the Verdict changes.
 func (h *Host) Health() (_ wire.Health, changed <-chan struct{}) {
 	changed = *h.healthChange.Load() // first, so that no change is missed
 	return h.shared.Status().Health, changed
@@ -26,11 +29,26 @@ func (h *Host) healthChanged(e *replica.HealthChanged) {
 	close(*h.healthChange.Swap(new(make(chan struct{}))))
 	switch from, to := e.From.Cause, e.To.Cause; {
 	case from == to || to == wire.CauseStarting:
+	case to != 0 && !e.Refuses:
+		h.cfg.Logger.Warn("this member cannot serve its clients", "cause", to.String(),
+			"reason", to.Text())
 	case to != 0:
 		h.cfg.Logger.Warn("this member sends its clients to other members", "cause", to.String(),
 			"reason", to.Text())
 	case from != wire.CauseStarting:
 		h.cfg.Logger.Info("this member serves its clients again")
+	}
+	if e.To.Slow && !e.From.Slow {
+		h.cfg.Logger.Warn("the disk of this member is steadily slower than those of a quorum")
+	}
+	if e.To.MustNotLead && !e.From.MustNotLead && e.To.Cause.Measured() {
+		h.cfg.Logger.Error("the log cannot be written: this member does not lead until it can")
+	}
+	if e.To.Sick() && !e.From.Sick() { // its clients need to know whether others serve
+		h.hearings.Range(func(_, g any) bool {
+			g.(*hearing).wake.raise()
+			return true
+		})
 	}
 }
 

@@ -25,11 +25,6 @@ func (h *Host) observe(e replica.Event) {
 		log.Info("leadership is handed over", "to", e.To.String(), "why", e.Why)
 	case *replica.HealthChanged:
 		h.healthChanged(e)
-	case *replica.LogStalled:
-		log.Error("the log cannot be written: this member does not lead until it can", "waiting",
-			e.Waiting.String())
-	case *replica.LogRecovered:
-		log.Info("the log can be written again")
 	case *replica.WritingEnded:
 		log.Error("the member has stopped writing and has to be restarted once the cause is removed", "error", e.Err.Error())
 	case *replica.WritingPaused:

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// hearEvery is the time between two questions to a witness, hearSoon before its first answer.
+	// hearEvery is the time between two questions to a witness, hearSoon before its first answer,
+	// and while this member is sick.
 	hearEvery = time.Second
 	hearSoon  = 200 * time.Millisecond
 	// holdWithin is how long the first message of a member waits for its answer as a witness. A
@@ -99,7 +100,9 @@ func (h *Host) hear(m cluster.Member, g *hearing) {
 				return
 			}
 			g.release()
-			pause = hearEvery
+			if pause = hearEvery; h.Verdict().Sick() {
+				pause = hearSoon
+			}
 		} else if h.inRound(h.life.ctx, notHeard) != nil {
 			return
 		} else if errors.Is(err, cluster.ErrStarting) {

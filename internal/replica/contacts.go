@@ -7,6 +7,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/autopilot"
+	"github.com/cairn-kv/cairn/internal/replica/health"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -69,6 +70,13 @@ func (r *Replica) tickContacts(now time.Duration) {
 			r.contact(p.ID).reached = now
 		}
 	}
+	r.judging.reports = r.judging.reports[:0]
+	for _, m := range r.view.Cluster.Members() {
+		if c := all.of[m.ID]; c != nil && !m.IsLearner && now < c.reportedUntil {
+			r.judging.reports = append(r.judging.reports, health.Report{
+				At: c.reportedUntil - reportLasts, Applied: c.applied, Serves: c.Healthy})
+		}
+	}
 }
 
 func (r *Replica) scanContacts() {
@@ -108,9 +116,7 @@ func (r *Replica) PeerStarts(id cluster.ID) {
 	r.contact(id).startingUntil = r.contacts.now + reportLasts
 }
 
-func (r *Replica) healthy() bool {
-	return r.open && !r.corrupt && r.failure() == nil && r.cause() == 0
-}
+func (r *Replica) healthy() bool { return r.open && !r.judging.verdict.Sick() }
 
 func (r *Replica) condition() *cluster.Condition {
 	cfg := &r.cfg.Autopilot

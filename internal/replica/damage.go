@@ -58,7 +58,6 @@ func (r *Replica) forgetDamage() {
 	halted := r.damage.halted != nil
 	if r.damage = (damage{}); halted {
 		r.check(r.node.SetHalted(false))
-		r.mayLead()
 	}
 }
 
@@ -83,7 +82,7 @@ var errNotAhead = errors.New("this member has halted, and needs a majority of ot
 func (r *Replica) InstallCopy(v *machine.View) error {
 	// The present leader has the entries of its own term, so raft's answer to it is true.
 	if r.damage.halted == nil || r.leader == 0 || r.leadTerm != 0 || v.Term != r.node.Term() ||
-		v.Applied <= r.node.LastAppended() || len(r.writes) > 0 ||
+		v.Applied <= r.node.LastAppended() || r.writing > 0 ||
 		slices.Contains(r.ready, v.Applied) {
 		return errNotAhead
 	}

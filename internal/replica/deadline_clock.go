@@ -53,7 +53,7 @@ func (r *Replica) noteLeaderMessage(m *raftpb.Message) {
 // see. Heartbeats alone do not show that: they go on while disks hang.
 func (r *Replica) tickLeaseClock(now time.Duration) {
 	s := &r.commitSigns
-	if r.view.Applied != s.applied || len(r.writes) == 0 && !r.node.HasUnapplied() {
+	if r.view.Applied != s.applied || r.writing == 0 && !r.node.HasUnapplied() {
 		s.progressAt = now
 	}
 	contact := s.heardLeader && r.view.Term == r.node.Term() ||

@@ -81,6 +81,5 @@ func (r *Replica) resumeWriting(now time.Duration) {
 	if r.paused != nil && now >= r.pausedUntil {
 		r.paused = nil
 		r.event(&WritingPaused{false})
-		r.mayLead()
 	}
 }

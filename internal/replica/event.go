@@ -32,10 +32,6 @@ type (
 		To  cluster.ID
 		Why string
 	}
-	// LogStalled tells that the log does not answer while those of other members do.
-	LogStalled struct{ Waiting time.Duration }
-	// LogRecovered tells that the log answers again.
-	LogRecovered struct{}
 	// WritingEnded tells that this member cannot write any more.
 	WritingEnded struct{ Err error }
 	// ReadsSlow and ReadsFailed tell of linearizable reads that waited for long, or in vain.
@@ -109,14 +105,6 @@ func (e *LeaderActs) String() string {
 func (e *TransferStarted) String() string {
 	type plain TransferStarted
 	return describe("TransferStarted", plain(*e))
-}
-func (e *LogStalled) String() string {
-	type plain LogStalled
-	return describe("LogStalled", plain(*e))
-}
-func (e *LogRecovered) String() string {
-	type plain LogRecovered
-	return describe("LogRecovered", plain(*e))
 }
 func (e *WritingEnded) String() string {
 	type plain WritingEnded

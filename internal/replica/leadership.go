@@ -33,7 +33,9 @@ type Status struct {
 	Published bool
 	// Failure is why this member cannot write now, nil if it can.
 	Failure *Failure
-	// Health is whether this member can serve its clients.
+	// Verdict is whether this member can serve its clients.
+	Verdict wire.Verdict
+	// Health says which clients it sends away. It is that of Verdict, unless they have to stay.
 	Health wire.Health
 }
 
@@ -87,7 +89,6 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 	r.leader = n.Leader
 	r.leadTerm = 0
 	r.newTerm = false
-	r.slow = slowness{}
 	if n.Leader != 0 && n.Leader != old {
 		r.leaderSince = now
 	}
@@ -175,7 +176,8 @@ func (r *Replica) status() Status {
 		Removed:     r.members.removed,
 		Published:   r.open,
 		Failure:     r.failure(),
-		Health:      r.serving.health,
+		Health:      r.judging.refusing,
+		Verdict:     r.judging.verdict.Verdict,
 	}
 }
 

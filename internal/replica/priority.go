@@ -46,7 +46,7 @@ type yielding struct{ to cluster.ID }
 // tickOffer runs at each tick, before tickContacts.
 func (r *Replica) tickOffer(now time.Duration) {
 	o := &r.offer
-	if !r.healthy() || now-r.contacts.now > r.electionTimeout() {
+	if !r.healthy() || r.judging.verdict.Slow || now-r.contacts.now > r.electionTimeout() {
 		o.healthySince = now
 	}
 	if o.led && r.leadTerm == 0 && now > o.yieldsUntil {

@@ -29,7 +29,7 @@ type reads struct {
 // Read answers t once the view holds everything that was acknowledged before.
 func (r *Replica) Read(t *Ticket) {
 	rs := &r.reads
-	err := redirect(t, r.serving.health)
+	err := redirect(t, r.judging.refusing)
 	if err == nil {
 		err = r.closed
 	}

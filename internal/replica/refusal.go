@@ -52,7 +52,7 @@ func (r *Replica) releaseCallers(now time.Duration, h wire.Health) {
 	r.release(wire.Redirect(h.Cause.Text()), func(t *Ticket) bool {
 		return t.caller() == wire.CallerRetries
 	})
-	if h.Unresponsive() && measured(h.Cause) {
+	if h.Unresponsive() && h.Cause.Measured() {
 		r.release(wire.Unavailable(h.Cause.Text()), func(t *Ticket) bool {
 			return now-t.Since >= r.electionTimeout() && t.caller() == wire.CallerUnknown
 		})
@@ -77,5 +77,5 @@ func (r *Replica) releaseAfterFailure() {
 // holdsProposals reports whether the leader would probably not get a proposal. A command that stays
 // in the queue can still be refused.
 func (r *Replica) holdsProposals() bool {
-	return r.serving.health.Cause == wire.CauseNoQuorum && r.node.LostContact()
+	return r.judging.refusing.Cause == wire.CauseNoQuorum && r.node.LostContact()
 }

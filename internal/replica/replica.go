@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/autopilot"
+	"github.com/cairn-kv/cairn/internal/replica/health"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -44,12 +46,12 @@ type Replica struct {
 	peers []PeerState
 
 	leadership
-	health
+	failures
 	flushing
 	snapshots
 	versions
 	comparisons
-	serving   serving
+	judging   judging
 	contacts  contacts
 	offer     offer
 	joiners   []joiner // at most maxJoiners
@@ -62,6 +64,7 @@ type Replica struct {
 	leases    leaseRequests
 	answers   []Answer // scratch
 	queued    bool     // the replica has queued a command that raft was not given yet
+	writing   int      // append jobs under way
 	wrote     bool     // a write of the log has ended since the last Work
 	lastScan  time.Duration
 	lastTask  time.Duration
@@ -121,11 +124,18 @@ func New(cfg Config) (*Replica, error) {
 	}
 	var err error
 	raft := cfg.node()
-	raft.Priority = func(id cluster.ID) int { return r.contact(id).Priority }
+	raft.Priority = func(id cluster.ID) int {
+		if r.reports(id) && !r.contact(id).Healthy {
+			return math.MinInt
+		}
+		return r.contact(id).Priority
+	}
 	if r.node, err = node.New(raft); err != nil {
 		return nil, err
 	}
 	r.contacts.of = map[cluster.ID]*contact{}
+	r.judging.tracker = health.New(health.Config{Tick: cfg.Tick,
+		ElectionTimeout: r.electionTimeout(), RequestTimeout: cfg.RequestTimeout})
 	r.flushed = applied
 	r.resetDeadlines(0)
 	r.runLeaseClock(0)
@@ -146,14 +156,15 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	}
 	r.node.Tick(now)
 	r.tickLeaseClock(now)
-	r.watchDisk(now)
-	r.measureProgress(now)
+	if r.judging.ticks != r.node.Ticks() {
+		r.node.Probe(r.shared.Waiting() > 0)
+	}
 	r.tickOffer(now)
 	r.tickContacts(now)
 	r.resumeWriting(now)
 	r.reportDamage(now)
 	r.expireTransfers(now)
-	if r.commit != nil && len(r.writes) == 0 {
+	if r.commit != nil && r.writing == 0 {
 		r.append(now, &AppendJob{}) // no entries have come that the commit index could ride with
 	}
 	r.scanLeases(now)
@@ -281,8 +292,10 @@ func (r *Replica) SnapshotSent(to cluster.ID, ok bool) {
 // Appended tells that an append job is durable. Report every job once, in order, but for those that
 // come after a failure of the log.
 func (r *Replica) Appended(now time.Duration, j *AppendJob) {
-	r.wrote = true
-	r.written(now)
+	r.writing, r.wrote = r.writing-1, true
+	if len(j.Entries) > 0 {
+		r.judging.tracker.WriteEnded(now)
+	}
 	r.check(r.node.Appended(j))
 }
 
@@ -302,7 +315,6 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	if e.NewTerm != 0 {
 		r.termBegan(now, e.NewTerm)
 	}
-	r.corruptOrNot()
 	r.deliver(r.shared.takeOwn())
 	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
 	r.check(r.node.Trim())
@@ -330,7 +342,6 @@ func (r *Replica) Replaced(now time.Duration, v *machine.View) {
 	r.marked = max(r.marked, v.Applied) // a heal flushes
 	r.resetDeadlines(now)
 	r.membersChanged()
-	r.corruptOrNot()
 	r.deliver(r.shared.Lose(wire.ErrTimeout, nil))
 	r.publish(now)
 }
@@ -356,13 +367,12 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 		for r.err == nil && r.drain(now) {
 		}
 		r.releaseReads()
+		r.judgeHealth(now)
 	}
 	r.wrote = false
 	r.askForFlush(now)
 	r.pending.Measure = r.measured.due(now, r.view.Applied) &&
 		!sabotage.On(r.cfg.Sabotage.MeasureOnce)
-	r.otherWritesCommitted(now)
-	r.decideHealth(now)
 	r.publishStatus()
 	r.silenceAfterLoss()
 	out.reset()
@@ -392,7 +402,7 @@ func (r *Replica) drain(now time.Duration) (again bool) {
 	}
 	switch j := d.Append; {
 	case j == nil:
-	case j.OnlyCommit() && (len(r.writes) == 0 && !r.logFailed || !j.HasResponses()):
+	case j.OnlyCommit() && (r.writing == 0 && !r.logFailed || !j.HasResponses()):
 		// The commit index need not be durable on its own, so it is written with the next entries.
 		// But responses must not overtake those of earlier writes.
 		r.commit = cmp.Or(j.HardState, r.commit)
@@ -425,14 +435,19 @@ func (r *Replica) append(now time.Duration, j *AppendJob) {
 		r.queued = true // raft has more to send
 	}
 	r.pending.Append = append(r.pending.Append, j)
-	r.writeBegan(now, j)
+	r.writing++
+	if n := len(j.Entries); n > 0 {
+		r.judging.tracker.WriteBegan(now, j.Entries[n-1].GetIndex())
+	}
 }
 
 // mayPropose reports whether commands go to raft now. They wait while the log is written, so that
 // many share the next write. But they wait for one write at most: entries from other members can
-// keep the log busy all the time.
+// keep the log busy all the time. They never wait for a write without entries. If that one hangs,
+// only new entries can show that the other disks work.
 func (r *Replica) mayPropose() bool {
-	return r.mayWrite() && !r.holdsProposals() && (len(r.writes) < r.cfg.MaxAppends || r.wrote)
+	return r.mayWrite() && !r.holdsProposals() &&
+		(r.judging.tracker.Writes() < r.cfg.MaxAppends || r.wrote)
 }
 
 // propose hands to raft what waits to be proposed.

@@ -32,7 +32,7 @@ type Sabotage struct {
 	ResetDeadlines bool
 	// CountOutages lets leases run down while the cluster cannot commit.
 	CountOutages bool
-	// StalledLeaders lets a member lead whose log does not answer.
+	// StalledLeaders lets a member lead whose verdict forbids it.
 	StalledLeaders bool
 	// TrustRenewals answers that a lease lasts when its renewal is in the log, even if the lease
 	// had ended before.

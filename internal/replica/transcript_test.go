@@ -46,7 +46,8 @@ import (
 //	check 1m                ... compare their present data so often while they lead
 //	spoil a                 some of a's data are wrong from now on
 //	load a 1m               ... to put a key every 300 ms; the answers are not shown
-//	disk a slow=100ms       writes of a's log take so long; slow=0s ends that
+//	disk a slow=100ms       syncs of a's log take so long; slow=0s ends that
+//	health                  changes of the verdicts on health are shown from now on
 //	cut a                   a is cut off from the others
 //	join a                  it is not any more
 //	hold a                  the next proposal of a stays on its way
@@ -83,6 +84,8 @@ type stage struct {
 	keep    replica.Retention
 	check   time.Duration
 	spoilt  map[cluster.ID]uint32 // hashes of members whose data are wrong
+
+	showsHealth bool
 }
 
 // actor is one member.
@@ -96,7 +99,7 @@ type actor struct {
 	inbox   []*raftpb.Message
 	writes  []write
 	written int           // number of writes so far
-	slow    time.Duration // how long a write takes
+	slow    time.Duration // how long a sync takes
 	cut     bool
 	holds   bool // its next proposal goes to held
 	held    *raftpb.Message
@@ -195,6 +198,8 @@ func (s *stage) command(cmd string, args []datadriven.CmdArg) {
 		d, err := time.ParseDuration(arg(0))
 		require.NoError(s.t, err)
 		s.check = d
+	case "health":
+		s.showsHealth = true
 	case "spoil":
 		s.spoilt[identity(arg(0)).ID] = 1
 	case "run":
@@ -367,7 +372,9 @@ func (a *actor) step() (busy bool) {
 	require.NoError(s.t, a.r.Work(s.now, &a.work))
 	out := &a.work
 	for _, e := range out.Events {
-		s.say(a.name, e.String())
+		if _, health := e.(*replica.HealthChanged); !health || s.showsHealth {
+			s.say(a.name, e.String())
+		}
 	}
 	for _, m := range out.Send {
 		if a.holds && m.GetType() == raftpb.MsgProp {
@@ -388,11 +395,14 @@ func (a *actor) step() (busy bool) {
 		a.r.SnapshotSent(cluster.ID(m.GetTo()), false)
 	}
 	for _, j := range out.Append {
-		begin := s.now
+		done := s.now
 		if n := len(a.writes); n > 0 {
-			begin = a.writes[n-1].done
+			done = a.writes[n-1].done
 		}
-		a.writes = append(a.writes, write{j, begin + a.slow})
+		if j.MustSync || j.Mark != nil {
+			done += a.slow
+		}
+		a.writes = append(a.writes, write{j, done})
 	}
 	for _, j := range out.Apply {
 		a.apply(j)

@@ -13,7 +13,27 @@ import (
 type Health struct {
 	Cause Cause
 	Stage Stage
+	// Elsewhere is set unless the stage is StageWell.
+	Elsewhere Elsewhere
 }
+
+// Verdict is all that a member knows of its own health.
+type Verdict struct {
+	Health
+	// Slow is set if its log is steadily slower than those of a quorum. It keeps its clients.
+	Slow bool
+}
+
+// Elsewhere says whether the clients of a sick member have a better place. It follows from what
+// the other voters have reported since the member fell sick.
+type Elsewhere uint8
+
+// The answers.
+const (
+	ElsewhereUnknown Elsewhere = iota // no voter reports
+	ElsewhereYes                      // another voter has a leader, and serves
+	ElsewhereNo                       // voters report, and none of them serves
+)
 
 // Sick reports whether the member cannot serve now.
 func (h Health) Sick() bool { return h.Stage >= StageSick }
@@ -63,6 +83,9 @@ var causes = [...]struct {
 
 // String returns the label of the cause in metrics.
 func (c Cause) String() string { return causes[c].label }
+
+// Measured reports whether a cause follows from delays. It may come and go, and calls wait for it.
+func (c Cause) Measured() bool { return c >= CauseNoQuorum }
 
 // Text describes the cause for people.
 func (c Cause) Text() string { return causes[c].text }

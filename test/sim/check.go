@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -118,9 +119,8 @@ func (m *member) checkFailed() {
 	}
 }
 
-// behindWithWriting returns since when the cluster has committed the oldest job that this member is
-// still writing to its log. It returns 0 if the cluster has not committed that job. It ignores jobs
-// without entries.
+// behindWithWriting returns since when, during the present write of this member's log, the cluster
+// has committed entries that wait for that log. It returns 0 if there are none.
 func (m *member) behindWithWriting() time.Duration {
 	if m.inProgress == nil {
 		return 0
@@ -128,9 +128,10 @@ func (m *member) behindWithWriting() time.Duration {
 	if m.aheadSince > 0 {
 		return m.aheadSince
 	}
-	entries := m.inProgress[0].Entries
-	if n := len(entries); n == 0 || entries[n-1].GetIndex() <= m.shared.Committed() {
-		m.aheadSince = m.w.now
+	for _, j := range slices.Concat(m.inProgress, m.jobs) {
+		if n := len(j.Entries); n > 0 && j.Entries[n-1].GetIndex() <= m.shared.Committed() {
+			m.aheadSince = m.w.now
+		}
 	}
 	return m.aheadSince
 }

@@ -73,7 +73,7 @@ func (m *member) steps(left []replica.Step) error {
 			return nil
 		}
 	}
-	if sync && m.s.plan.syncTime > 0 {
+	if (sync || s.Kind == replica.StepMark) && m.s.plan.syncTime > 0 {
 		m.stallUntil = m.w.now + m.s.plan.syncTime
 	}
 	m.afterDisk(func() error {
