@@ -4,12 +4,45 @@ package docs
 
 import "testing"
 
-// The page starts its own members, one after the other at the same address.
-func TestCommandsOfTheArchiveGuide(t *testing.T) {
-	t.Parallel()
-	runPage(t, "guide/archive.md", `
+// The pages about the archive start their own members, one after the other at the same address.
+const noServer = `
 make build
 export PATH="$PWD/bin:$PATH" TMPDIR=$PWD ETCD_LISTEN_PEER_URLS=http://localhost:2380
 export ETCD_LISTEN_CLIENT_URLS=http://localhost:2379 ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379
+`
+
+func TestCommandsOfTheArchiveGuide(t *testing.T) {
+	t.Parallel()
+	runPage(t, "guide/archive.md", noServer, `
+# The test copy starts without the archive, and an undo reaches the timeline before the restore.
+ETCD_ARCHIVE= ETCD_LISTEN_PEER_URLS=http://localhost:12380 ETCD_LISTEN_CLIENT_URLS=http://localhost:12379 \
+  ETCD_ADVERTISE_CLIENT_URLS=http://localhost:12379 cairn --data-dir practice 2>practice.log &
+settle 'grep -q "ready to serve" practice.log'
+cairn get app/color --endpoints localhost:12379 | grep blue
+cairn del app/color
+cairn undo app/ --at rev:2 --yes | grep "Done: 1 key"
+test -z "$(find . -name 'cairn-archive-*')"
 `)
+}
+
+func TestCommandsOfTheStandbyGuide(t *testing.T) {
+	t.Parallel()
+	runPage(t, "guide/standby.md", noServer+`
+cairn archive key archive.key
+mkdir archive
+export ETCD_ARCHIVE=$PWD/archive ETCD_ARCHIVE_KEY_FILE=$PWD/archive.key
+cairn --data-dir first 2>first.log & echo $! >first.pid
+settle 'ls archive/*/base/*/done'
+cairn put app/color blue
+`, "")
+}
+
+func TestCommandsOfTheUndoGuide(t *testing.T) {
+	t.Parallel()
+	runPage(t, "guide/undo.md", emptyServer, "")
+}
+
+func TestCommandsOfTheDumpGuide(t *testing.T) {
+	t.Parallel()
+	runPage(t, "guide/dump.md", runningServer+"cairn put app/size 10\n", "")
 }

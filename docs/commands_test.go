@@ -46,7 +46,7 @@ func TestCommandsOfTheFirstPages(t *testing.T) {
 	for _, page := range []string{"../README.md", "../README.zh-CN.md", "start.md", "zh/start.md"} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			runPage(t, page, "")
+			runPage(t, page, "", "")
 		})
 	}
 }
@@ -56,28 +56,26 @@ func TestCommandsOfGuides(t *testing.T) {
 	t.Parallel()
 	guides := []string{"guide/restore.md", "guide/proxy.md", "guide/languages.md",
 		"guide/concepts.md", "zh/guide/ctl2.md"}
-	for _, pattern := range []string{"cookbook/[a-z]*.md", "zh/cookbook/[a-z]*.md"} {
-		recipes, err := filepath.Glob(pattern)
-		require.NoError(t, err)
-		require.Len(t, recipes, 8)
-		guides = append(guides, recipes...)
-	}
-	for _, page := range guides {
+	recipes, err := filepath.Glob("cookbook/[a-z]*.md") // the Chinese ones have the same commands
+	require.NoError(t, err)
+	require.Len(t, recipes, 10)
+	for _, page := range append(guides, recipes...) {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			runPage(t, page, runningServer)
+			runPage(t, page, runningServer, "")
 		})
 	}
 }
 
-const runningServer = `
+const runningServer = emptyServer + "cairn put app/color blue\n"
+
+const emptyServer = `
 make build
 export PATH="$PWD/bin:$PATH"
 OUT=server
 cairn --listen-peer-urls http://localhost:2380 \
   --listen-client-urls http://localhost:2379 --advertise-client-urls http://localhost:2379 >$OUT 2>&1 &
 settle 'grep -q "ready to serve" "$OUT"'
-cairn put app/color blue
 `
 
 // The first commands of the page end the alarm of a full database. The last one on the page writes,
@@ -89,7 +87,7 @@ head -c 1000000 /dev/zero >big
 while etcdctl put big <big; do :; done
 if ETCDCTL_API=2 etcdctl set /app/color red; then exit 1; fi
 etcdctl alarm list | grep NOSPACE
-`)
+`, "")
 }
 
 // A Chinese page has the commands of the English one, and their output.
@@ -98,7 +96,8 @@ func TestChinesePagesHaveTheSameCommands(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, english)
 	for _, page := range append(english, "start.md", "why.md", "guide/errors.md",
-		"guide/cluster.md", "guide/restore.md") {
+		"guide/cluster.md", "guide/members.md", "guide/autopilot.md", "guide/restore.md",
+		"guide/undo.md", "guide/secure.md", "guide/recovery.md") {
 		require.Equal(t, readBlocks(t, page), readBlocks(t, "zh/"+page), page)
 	}
 }
@@ -114,8 +113,8 @@ settle() {
 }
 `
 
-// runPage runs the commands of a page after those of before.
-func runPage(t *testing.T, page, before string) {
+// runPage runs the commands of a page between those of before and after.
+func runPage(t *testing.T, page, before, after string) {
 	process.NoteSources()
 	dir := t.TempDir()
 	client, peer := ports.Free(t), ports.Free(t)
@@ -158,6 +157,7 @@ func runPage(t *testing.T, page, before string) {
 		}
 	}
 	require.NotEmpty(t, last, "the page has no commands")
+	script += here(after)
 
 	installMakefile(t, dir)
 	ctx, cancel := context.WithTimeout(context.Background(), process.Patience)

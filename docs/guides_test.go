@@ -42,46 +42,17 @@ func TestCommandsOfTheTLSGuide(t *testing.T) {
 	sh("! " + health)
 }
 
-func TestCommandsOfTheClusterGuide(t *testing.T) {
-	t.Parallel()
-	sh, steps := onLoopback(t, "guide/cluster.md", 6)
-	sh("cairn secret new >cluster.secret")
-	start := strings.SplitAfterN(steps[0], "\n", 3) // the member, the cluster, the command
-	sh(inBackground("a", steps[0]))
-	sh(inBackground("b", "NAME=b IP=10.0.0.2 STATE=new\n"+start[1]+start[2]))
-	sh(inBackground("c", "NAME=c IP=10.0.0.3 STATE=new\n"+start[1]+start[2]))
-	sh(serves("a") + serves("b") + serves("c") + steps[1])
-
-	join := func(step, name, ip string) string {
-		return sh(inBackground("add-"+name, step) + "change=$!\n" +
-			until("grep -q ^ETCD_INITIAL_CLUSTER= add-"+name) +
-			"eval $(sed -n s/^ETCD_INITIAL_CLUSTER=/CLUSTER=/p add-" + name + ")\n" +
-			inBackground(name, "NAME="+name+" IP="+ip+" STATE=existing\n"+start[2]) +
-			"wait $change || { cat add-*; exit 1; }\n" +
-			until("cairn member list | grep -q ', "+name+",.*false'") +
-			"cairn member list")
-	}
-	// Members count as healthy only after 5 s. Until then, the cluster refuses changes.
-	require.Equal(t, 4, strings.Count(join(until(steps[3]), "d", "10.0.0.4"), ", started,"))
-	require.NotContains(t, join(steps[4], "e", "10.0.0.5"), ", d,")
-	sh(until(steps[5]))
-
-	// A listed member joins by itself, and another one is a spare.
-	sh(inBackground("f", start[1]+"NAME=f IP=10.0.0.6 STATE=new\n"+
-		"CLUSTER=$CLUSTER,f=http://$IP:2380\n"+start[2]))
-	sh(inBackground("g", "NAME=g IP=10.0.0.7 STATE=new\n"+start[1]+start[2]))
-	sh(serves("f") + until("cairn status | grep -q 'g waits: it is a spare'"))
-	require.Contains(t, sh(until(steps[2])), "The members are a, b, c.")
-	require.Equal(t, 3, strings.Count(sh("cairn member list"), ", started,"))
-}
-
-// onLoopback returns the n blocks of a page, and a shell that replaces the page's machines and
-// ports by loopback addresses and free ports.
+// onLoopback returns the n blocks of a page, and a shell for them.
 func onLoopback(t *testing.T, page string, n int) (sh func(string) string, steps []string) {
 	for _, b := range readBlocks(t, page) {
 		steps = append(steps, b.Text)
 	}
 	require.Len(t, steps, n)
+	return loopbackShell(t), steps
+}
+
+// loopbackShell replaces the machines and ports of a page by loopback addresses and free ports.
+func loopbackShell(t *testing.T) func(string) string {
 	port, err := ports.Block(2)
 	require.NoError(t, err)
 	here := strings.NewReplacer("10.0.0.", "127.0.0.",
@@ -91,7 +62,7 @@ func onLoopback(t *testing.T, page string, n int) (sh func(string) string, steps
 	return func(script string) string {
 		t.Helper()
 		return run(here.Replace("export ETCDCTL_ENDPOINTS=127.0.0.1:2379\n" + script))
-	}, steps
+	}
 }
 
 func inBackground(log, script string) string {

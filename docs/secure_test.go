@@ -36,9 +36,12 @@ ssh() ( on "$1"; unset ${!ETCDCTL_*}; eval "$(moved <<<"$2")" )
 chown() { ls "${@:2}"; }
 unit() { exec $(moved "$UNITS/$1.service" | sed -n s/^ExecStart=//p); }
 systemctl() {
-  case ${!#} in
-  cairn) moved -i cairn.yaml backup.env; unit cairn >"$root/log" 2>&1 & ;;
-  cairn-backup) set -a; . "$root/etc/cairn/backup.env"; unit cairn-backup ;;
+  case "$1 ${!#}" in
+  "stop cairn") kill $(<"$root/pid"); while grep -qs '^State:.[^Z]' /proc/$(<"$root/pid")/status; do sleep 0.05; done ;;
+  "restart cairn") systemctl stop cairn; systemctl start cairn ;;
+  "enable cairn") moved -i cairn.yaml backup.env; systemctl start cairn ;;
+  "start cairn") unit cairn >"$root/log" 2>&1 & echo $! >"$root/pid" ;;
+  "start cairn-backup") set -a; . "$root/etc/cairn/backup.env"; unit cairn-backup ;;
   esac
 }
 [ ! -e prod ] || . prod/admin.env
@@ -64,23 +67,41 @@ func shellIn(t *testing.T, dir string) func(script string) string {
 	}
 }
 
-func TestCommandsOfTheSecureGuide(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	sh := shellIn(t, dir)
+// secureShell is for the pages about the cluster of guide/secure.md. Its machines get loopback
+// addresses and a free port. The output has the paths that a reader would see.
+func secureShell(t *testing.T) (sh func(string) string, dir string, port int) {
+	dir = t.TempDir()
+	run := shellIn(t, dir)
 	port, err := ports.Block(2)
 	require.NoError(t, err)
-	var steps []string
-	for _, b := range readBlocks(t, "guide/secure.md") {
-		text := regexp.MustCompile(`--member \S+`).ReplaceAllString(b.Text, fmt.Sprint("$0:", port))
-		steps = append(steps, strings.ReplaceAll(text, "10.0.0.", "127.0.0."))
-	}
-	require.Contains(t, sh(steps[0]), regexp.MustCompile(`'.*'`).FindString(steps[1]))
-	sh(steps[1])
+	host := regexp.MustCompile(`(--member m\d=10\.0\.0\.\d)|(https://10\.0\.0\.\d):2379`)
+	machine := regexp.MustCompile(regexp.QuoteMeta(dir) + `/127\.0\.0\.\d/`)
+	return func(script string) string {
+		t.Helper()
+		script = host.ReplaceAllString(script, fmt.Sprint("$1$2:", port))
+		out := machine.ReplaceAllString(run(strings.ReplaceAll(script, "10.0.0.", "127.0.0.")), "/")
+		return strings.ReplaceAll(out, dir, readersDir)
+	}, dir, port
+}
+
+func TestCommandsOfTheSecureGuide(t *testing.T) {
+	t.Parallel()
+	sh, dir, port := secureShell(t)
+	page := follow(t, sh, readBlocks(t, "guide/secure.md"))
+	printed, start := page.run("cluster new"), page.commands("for i in 1 2 3;")
+	require.Contains(t, printed, regexp.MustCompile(`'.*'`).FindString(start))
+	sh(start)
 	require.Contains(t, sh("! cairn cluster client prod shop --prefix a"), "authentication is off")
-	for _, step := range steps[2 : len(steps)-1] {
-		sh(step)
+	page.run("cluster init")
+	page.await("cairn status")
+	for _, step := range []string{"cairn-backup", "client prod shop", "get app/color",
+		"client prod web"} {
+		page.run(step)
 	}
+	require.Contains(t, page.run("auth/authenticate"), `"value":"Ymx1ZQ=="`)
+	page.run("cluster browser")
+	add := page.commands("cluster add")
+	page.shows("Added m4", sh(add))
 	sh(`until cairn member list | grep -q 'm4.*false'; do kill -0 $PPID; sleep 0.1; done
 		cairn cluster init prod
 		until cairn status; do kill -0 $PPID; sleep 0.1; done
@@ -123,7 +144,7 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 		return all
 	}
 	before := served()
-	require.Contains(t, sh(steps[len(steps)-1]), "/m4/*.crt root@127.0.0.4:/etc/cairn/")
+	require.Contains(t, page.run("cluster renew"), "/m4/*.crt root@127.0.0.4:/etc/cairn/")
 	for i, after := range served() {
 		require.NotNil(t, before[i])
 		require.NotNil(t, after)
@@ -140,8 +161,8 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 		! cairn cluster client prod ops --prefix app/`))
 	require.Contains(t, sh(`rm -r prod/clients/web
 		! cairn cluster client prod web --prefix app/ --with-password`), "keeps its password")
-	sh(strings.NewReplacer("m4", "m5", "127.0.0.4", "127.0.0.5", " add ", " add --spare ").
-		Replace(steps[len(steps)-2]))
+	sh(strings.NewReplacer("m4", "m5", "10.0.0.4", "10.0.0.5", " add ", " add --spare ").
+		Replace(add))
 	sh(until("cairn status | grep -q 'm5 waits: it is a spare: the cluster has 4 of 4'"))
 	require.NotContains(t, sh("mv prod/m2 prod/m2.old; cairn cluster renew prod"), "m2.old")
 }
@@ -189,6 +210,20 @@ func TestALocalClusterStartsAsPrinted(t *testing.T) {
 		cairn cluster add it* --member m2=127.0.0.2:%[1]d
 		grep 'initial-cluster-state: existing' it*/010/cairn.yaml`, port))
 	require.Contains(t, out, "Authentication Status: true")
+}
+
+func TestTheListOfCommandsIsComplete(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("guide/commands.md")
+	require.NoError(t, err)
+	help := shellIn(t, t.TempDir())("cairn help")
+	commands := regexp.MustCompile(`(?m)^  (cairn [a-z][\w-]*)`).FindAllStringSubmatch(help, -1)
+	require.Greater(t, len(commands), 30)
+	for _, m := range commands {
+		if !regexp.MustCompile("`" + m[1] + "[ `]").Match(page) {
+			t.Errorf("add %q to docs/guide/commands.md", m[1])
+		}
+	}
 }
 
 func TestHelpNamesTheTypedCommand(t *testing.T) {

@@ -17,15 +17,19 @@ import (
 // foreignFlags lists, by page, the flags of other programs and the examples of wrong flags.
 var foreignFlags = map[string]string{
 	"CONTRIBUTING.md": "watch",
+	"compose.md":      "wait volumes",
 	"from-etcd.md":    "etcd-servers",
 	"go-client.md":    "include",
 	"v2-etcdctl.md":   "x",
 	"install.md":      "now",
-	"kubernetes.md": "set set-literal reuse-values no-hooks all format patches etcd-prefix " +
+	"kubernetes.md":   "set set-literal reuse-values no-hooks all",
+	"control-plane.md": "format patches config " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
-	"member.md":  "system no-create-home now checksum delete",
-	"restore.md": "now no-block",
-	"secure.md":  "now no-block",
+	"undo-namespace.md": "etcd-prefix",
+	"recovery.md":       "no-block",
+	"member.md":         "system no-create-home now checksum delete",
+	"restore.md":        "now no-block",
+	"secure.md":         "now no-block",
 }
 
 func TestEachFlagOfTheManualExists(t *testing.T) {

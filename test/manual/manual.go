@@ -42,7 +42,7 @@ func Read(page string) (blocks []Block, err error) {
 //
 //   - "background output": the command goes on, so the block is a part of its output.
 //   - "varies": each line of the block is a line of the output, in any order. Numbers, times, IDs
-//     and the role of a member may differ. A line "..." stands for lines that the page leaves out.
+//     and the role of a member may differ. "..." stands for the rest of a line, or for whole lines.
 func (b Block) Check(output string) error {
 	switch {
 	case strings.HasSuffix(b.Comment, "varies"):
@@ -51,12 +51,17 @@ func (b Block) Check(output string) error {
 			printed = append(printed, shape(line))
 		}
 		for line := range strings.Lines(b.Text) {
-			want := shape(line)
-			if i := slices.Index(printed, want); i >= 0 {
-				printed = slices.Delete(printed, i, i+1)
-			} else if want != "" && want != "..." {
+			want, cut := strings.CutSuffix(shape(line), "...")
+			if want == "" {
+				continue
+			}
+			i := slices.IndexFunc(printed, func(p string) bool {
+				return p == want || cut && strings.HasPrefix(p, want)
+			})
+			if i < 0 {
 				return fmt.Errorf("the page shows the line\n%sbut the output is\n%s", line, output)
 			}
+			printed = slices.Delete(printed, i, i+1)
 		}
 		return nil
 	case b.Text == output, b.Comment == "background output" && strings.Contains(output, b.Text):

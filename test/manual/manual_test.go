@@ -32,6 +32,8 @@ func TestCheck(t *testing.T) {
 		{"varies", `L="a=http://1,b=http://2"` + "\n", `L="b=http://3,a=http://4"` + "\n", true},
 		{"varies", `L="a=http://1,b=http://2"` + "\n", `L="c=http://3,a=http://4"` + "\n", false},
 		{"varies", "m1 follower ok\n", "m1 learner ok\n", false},
+		{"varies", "written ...\n", "written now\n", true},
+		{"varies", "written ...\n", "lost now\n", false},
 		{"varies", "m1 ok\n", "m2 ok\n", false},
 		{"varies", "done\ndone\n", "done\n", false},
 	} {

@@ -1,5 +1,5 @@
-// Command failover makes the picture of the quick start: it runs "cairn dev --kill-leader", which kills
-// the leader of a cluster while clients write, and saves what it prints as an SVG image.
+// Command failover makes the picture of the quick start: it runs "cairn dev --kill-leader", which
+// kills the leader of a cluster while clients write, and saves what it prints as an SVG image.
 //
 //	make picture
 package main

@@ -35,10 +35,11 @@ cd "$packages"
 version=$(podman load -q -i cairn-*-image-amd64.tar | sed -n 's/.*:v/v/p')
 etcd_tag=$(podman inspect "cairn:$version" | jq -r '.[0].Labels["io.github.cairn-kv.etcd-tag"]')
 
-# printed GUIDE TEXT: prints the first block of commands with the text.
+# printed GUIDE TEXT: prints the first block of commands with the text, without the indentation of a list.
 printed() {
-	awk -v text="$2" '/^```/ { if (inside && index(block, text)) { printf "%s", block; found = 1; exit }
-		inside = !inside; block = ""; next } { block = block $0 "\n" } END { exit !found }' "$module/docs/guide/$1.md" |
+	awk -v text="$2" '/^ *```/ { if (inside && !output && index(block, text)) { printf "%s", block; found = 1; exit }
+		inside = !inside; output = /```text/; start = index($0, "`"); block = ""; next }
+		{ block = block substr($0, start) "\n" } END { exit !found }' "$module/docs/guide/$1.md" |
 		sed "s/ETCD_TAG/$etcd_tag/; s/VERSION/$version/; s/REGISTRY/registry.test/"
 }
 
@@ -179,9 +180,9 @@ kubernetes() {
 	ip link set node up
 	ip link set veth0 up
 	ip route add default via 10.0.0.2
-	printed kubernetes ClusterConfiguration >/run/kubeadm.yaml
+	printed control-plane ClusterConfiguration >/run/kubeadm.yaml
 	sed -i "/ClusterConfiguration/a kubernetesVersion: $(kubeadm version -o short)" /run/kubeadm.yaml
-	printed kubernetes runAsUser >/etc/kubernetes/patches/etcd+strategic.yaml
+	printed control-plane runAsUser >/etc/kubernetes/patches/etcd+strategic.yaml
 	for phase in 'certs all' 'kubeconfig super-admin' 'control-plane apiserver' 'etcd local'; do
 		# shellcheck disable=SC2086
 		kubeadm init phase $phase --config /run/kubeadm.yaml

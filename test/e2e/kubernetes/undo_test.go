@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/controlplane"
+	"github.com/cairn-kv/cairn/test/manual"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -32,6 +33,7 @@ func TestMain(m *testing.M) {
 }
 
 const (
+	guidePage    = "../../../docs/guide/undo-namespace.md"
 	managerLease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/" +
 		"kube-controller-manager"
 	bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
@@ -49,7 +51,7 @@ type site struct {
 }
 
 func newSite(t *testing.T) *site {
-	guide, err := os.ReadFile("../../../docs/guide/kubernetes.md")
+	guide, err := os.ReadFile(guidePage)
 	require.NoError(t, err)
 	s := &site{t: t, ctx: process.Within(t, 25*time.Minute), guide: string(guide)}
 	s.members = process.NewGroup(t, 3, regexp.MustCompile(`--history-keep=\w+`).FindString(s.guide),
@@ -86,11 +88,18 @@ func (s *site) shell(script string) string {
 	return string(out)
 }
 
-// followGuide runs all commands of the guide.
+// followGuide runs all commands of the guide. The page shows the output for the namespace shop.
 func (s *site) followGuide(ns string) (out string) {
-	blocks := regexp.MustCompile("(?s)```bash\n(.*?)```")
-	for _, block := range blocks.FindAllStringSubmatch(s.guide, -1) {
-		out += s.shell(strings.ReplaceAll(block[1], "shop", ns))
+	blocks, err := manual.Read(guidePage)
+	require.NoError(s.t, err)
+	last := ""
+	for _, b := range blocks {
+		if b.Language == "sh" {
+			last = s.shell(strings.ReplaceAll(b.Text, "shop", ns))
+			out += last
+		} else if ns == "shop" {
+			require.NoError(s.t, b.Check(last))
+		}
 	}
 	require.Contains(s.t, out, "(Namespace "+ns+": deletion began)")
 	require.Contains(s.t, out, "To undo the last deletion: cairn undo --namespace "+ns+"\n")
