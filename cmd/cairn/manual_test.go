@@ -16,7 +16,7 @@ import (
 
 // foreignFlags lists, by page, the flags of other programs and the examples of wrong flags.
 var foreignFlags = map[string]string{
-	"CONTRIBUTING.md": "watch",
+	"CONTRIBUTING.md": "watch resume",
 	"compose.md":      "wait volumes",
 	"from-etcd.md":    "etcd-servers",
 	"go-client.md":    "include",
