@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -143,7 +144,9 @@ func (s *authServer) checkPassword(ctx context.Context, v *auth.View,
 	}
 	right, err := s.cfg.Users.Passwords.Check(ctx, a)
 	switch {
-	case err == password.ErrTooMany:
+	case err == password.ErrBusy && retries(ctx):
+		return wire.ErrNoConnection // any other error would end the watches of a Go client
+	case errors.Is(err, password.ErrTooMany):
 		return wire.ErrTooManyRequests
 	case err == nil && !right:
 		return wire.ErrAuthFailed

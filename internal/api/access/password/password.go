@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"strings"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -21,6 +22,9 @@ import (
 
 // ErrTooMany means that too many passwords wait to be checked.
 var ErrTooMany = errors.New("password: too many passwords are being checked")
+
+// ErrBusy is the ErrTooMany of a client that has made no mistake. It may try again at once.
+var ErrBusy = fmt.Errorf("%w", ErrTooMany)
 
 const (
 	// remembered is the time for which a verified password is accepted without checking its hash
@@ -44,6 +48,7 @@ type Checker struct {
 	key    [32]byte
 	costs  func(cost int) // called for each comparison; only set by tests
 	checks queue
+	equal  equalChecks
 	// holds a token while a new password is hashed; this does not wait for logins
 	hashes   chan struct{}
 	verified *recent
@@ -160,10 +165,23 @@ func (c *Checker) Match(ctx context.Context, a Attempt, hashes ...string) (int, 
 		c.failures.punished(c.now(), client, freeForClient, mostForClient) {
 		return -1, ErrTooMany
 	}
-	if err := c.checks.enter(ctx, a.Client); err != nil {
+	leave, err := c.equal.join(ctx, c.mark(a, strings.Join(hashes, " "), true))
+	if err != nil {
+		return -1, err
+	}
+	defer leave()
+	if i, known := c.remembered(a, hashes); known {
+		return i, nil
+	}
+	if err := c.checks.enter(ctx, a.Client); err == ErrTooMany {
+		return -1, ErrBusy
+	} else if err != nil {
 		return -1, err
 	}
 	defer c.checks.leave()
+	if i, known := c.remembered(a, hashes); known { // the first of the equal logins has given up
+		return i, nil
+	}
 	cost := c.cost
 	if a.Cost != nil {
 		cost = max(cost, a.Cost())
