@@ -119,6 +119,7 @@ type Node struct {
 	quorumContact  quorumContact
 	earlyElection  earlyElection
 	slowVote       slowVote
+	unanswered     unanswered
 	suspicion      suspicion
 	removedLeader  removedLeader
 	unsyncedCommit unsyncedCommit
@@ -312,7 +313,7 @@ func (n *Node) Receive(m *raftpb.Message) error {
 		}
 	case raftpb.MsgApp:
 		// While a snapshot waits, an answer would make the leader send another one.
-		if n.snapshot != nil || n.mustDropEntries(m) {
+		if n.snapshot != nil || n.mustDropEntries(m) || n.unanswered.resent(m) {
 			return nil
 		}
 	case raftpb.MsgProp:
@@ -457,6 +458,7 @@ func (n *Node) Appended(job *AppendJob) error {
 		n.witness.durableTerm = max(n.witness.durableTerm, job.HardState.GetTerm())
 	}
 	n.slowVote.appended(job, n.now)
+	n.unanswered.ended(job)
 	if n.unsyncedCommit.job == job {
 		n.unsyncedCommit.job = nil
 	}

@@ -139,6 +139,7 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 				n.slowVote = slowVote{job: job, began: n.now}
 			}
 			out.Append = job
+			n.unanswered.began(job, n.Term())
 			n.confChangeGate.noteEntries(job.Entries, n)
 		case raft.LocalApplyThread:
 			out.Apply = &ApplyJob{Entries: m.GetEntries(), responses: m.GetResponses()}
