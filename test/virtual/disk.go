@@ -84,15 +84,3 @@ func (d *disk) crash(oldDir, newDir string) (*disk, error) {
 	}
 	return diskWith(files), err
 }
-
-// bytes returns the size of the files below a directory.
-func (d *disk) bytes(dir string) (sum int64) {
-	names, _ := d.files.List(dir) // a file has no entries
-	for _, name := range names {
-		path := filepath.Join(dir, name)
-		if info, err := d.files.Stat(path); err == nil {
-			sum += info.Size() + d.bytes(path)
-		}
-	}
-	return sum
-}

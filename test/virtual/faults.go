@@ -55,10 +55,11 @@ func (c *Cluster) Repair() {
 	}
 }
 
-// Stored returns the bytes on the disks of all members. They are part of the heap of the test.
-func (c *Cluster) Stored() (sum int64) {
+// Stored returns the bytes that all members have written, and the heap that their disks take.
+func (c *Cluster) Stored() (size, heap int64) {
 	for _, m := range c.Members {
-		sum += m.disk.bytes(c.dir)
+		s, h := m.disk.files.Usage()
+		size, heap = size+s, heap+h
 	}
-	return sum
+	return size, heap
 }

@@ -189,11 +189,18 @@ func (r *run) recycle(e *episode) {
 	}
 }
 
-func liveHeap() int64 {
+// heap returns the memory of all members and clients, without the disks.
+func (r *run) heap() int64 {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
+	_, disks := r.c.Stored()
+	return int64(m.HeapAlloc) - disks
+}
+
+func (r *run) stored() int64 {
+	size, _ := r.c.Stored()
+	return size
 }
 
 const (
@@ -203,23 +210,23 @@ const (
 
 // putBulk puts large values at one member. Puts that the cluster stores cost much CPU, so they end
 // after one round, or when they have filled the buffers of a sick database. The function that ends
-// the puts returns how much the heap has grown apart from the disks, and how much the disks have.
+// the puts returns how much the heap has grown apart from the disks, and what was written to those.
 func (r *run) putBulk(at *virtual.Member, f fault) (end func() (heap, stored int64)) {
 	if !r.bulk || f.endsProcess() || f.kind == slowAll {
 		return func() (int64, int64) { return 0, 0 }
 	}
 	k := r.newPlain(at.URL())
-	heap, stored := liveHeap(), r.c.Stored()
+	heap, stored := r.heap(), r.stored()
 	ctx, cancel := context.WithCancel(r.ctx)
 	put := &pb.PutRequest{Key: []byte("bulk"), Value: make([]byte, bulkValue)}
 	enough := int64(r.Voters) * bulkWriters * bulkValue / 2
 	if f.kind == hangDatabase || f.kind == slowDatabase {
-		enough *= 9 // four buffers of 8 MiB, and a half
+		enough *= 12 // four buffers of 8 MiB in each log, and some of it in the databases
 	}
 	var writers sync.WaitGroup
 	for range bulkWriters {
 		writers.Go(func() {
-			for sleep(ctx, time.Second) && r.c.Stored()-stored < enough {
+			for sleep(ctx, time.Second) && r.stored()-stored < enough {
 				short, cancel := context.WithTimeout(ctx, time.Second)
 				_ = k.call(short, func(ctx context.Context) error { // only the memory counts
 					_, err := k.kv.Put(ctx, put)
@@ -232,8 +239,7 @@ func (r *run) putBulk(at *virtual.Member, f fault) (end func() (heap, stored int
 	return func() (int64, int64) {
 		cancel()
 		writers.Wait()
-		grown := r.c.Stored() - stored
-		return liveHeap() - heap - grown, max(0, grown)
+		return r.heap() - heap, max(0, r.stored()-stored)
 	}
 }
 

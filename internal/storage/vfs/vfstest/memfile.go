@@ -192,6 +192,7 @@ func (f *memFile) writeAt(p []byte, off int64) (int, error) {
 		return 0, &os.PathError{Op: "write", Path: f.name, Err: os.ErrPermission}
 	}
 	n.write(p, int(off))
+	f.fs.written += int64(len(p))
 	n.modified = f.fs.ops
 	return len(p), nil
 }

@@ -21,10 +21,11 @@ import (
 // clock: times in it count operations. Locks are by path, and hold between
 // users of the same Memory. Like Windows, it does not rename, replace or remove what is open.
 type Memory struct {
-	mu    sync.Mutex
-	root  *node
-	locks map[string]struct{}
-	ops   int64 // the operations so far, the file system's time
+	mu      sync.Mutex
+	root    *node
+	locks   map[string]struct{}
+	ops     int64 // the operations so far, the file system's time
+	written int64 // bytes
 }
 
 var (
@@ -321,6 +322,27 @@ func (*Memory) PathJoin(elem ...string) string { return path.Join(elem...) }
 
 // PathDir implements FS.
 func (*Memory) PathDir(name string) string { return path.Dir(name) }
+
+// Usage returns the bytes of all writes so far, and the part of the heap that the files take.
+func (m *Memory) Usage() (written, heap int64) {
+	defer m.begin()()
+	seen := map[*node]bool{} // a file may have two names, or only one that a crash would bring back
+	var walk func(*node)
+	walk = func(n *node) {
+		if seen[n] {
+			return
+		}
+		seen[n] = true
+		heap += int64(cap(n.data))
+		for _, children := range []map[string]*node{n.children, n.syncedChildren} {
+			for _, child := range children {
+				walk(child)
+			}
+		}
+	}
+	walk(m.root)
+	return m.written, heap
+}
 
 // GetDiskUsage implements FS.
 func (*Memory) GetDiskUsage(string) (pebblevfs.DiskUsage, error) {
