@@ -78,6 +78,7 @@ func (r *Replica) judgeHealth(now time.Duration) {
 		NoQuorum: r.node.LostContact(), Backlog: commit > r.view.Applied+r.shared.applyGap,
 		Writing: r.writing > 0, Leads: r.leadTerm != 0, Term: r.node.Term(), Commit: commit,
 		AppliedTerm: r.appliedTerm, Applied: r.view.Applied, Reports: j.reports,
+		Voters: r.members.voters,
 	})
 	if v.MustNotLead != old.MustNotLead && !sabotage.On(r.cfg.Sabotage.StalledLeaders) {
 		r.node.SetStalled(v.MustNotLead)
@@ -106,8 +107,8 @@ func (r *Replica) judgeHealth(now time.Duration) {
 	if changed {
 		r.event(&HealthChanged{From: old, To: v, Refuses: refusing.Stage != wire.StageWell})
 	}
-	if refusing.Sick() && (changed || j.ticks != r.node.Ticks()) {
-		r.releaseCallers(now, refusing)
+	if refusing.Sick() && refusing.Redirects() && (changed || j.ticks != r.node.Ticks()) {
+		r.releaseCallers(refusing)
 	}
 	j.ticks = r.node.Ticks()
 }

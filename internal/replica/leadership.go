@@ -78,6 +78,7 @@ type leadership struct {
 type members struct {
 	alone     bool
 	onlyVoter bool
+	voters    int
 	removed   bool
 }
 
@@ -150,6 +151,7 @@ func (r *Replica) membersChanged() {
 	r.members = members{
 		alone:     len(all) == 1 && all[0].ID == r.cfg.ID,
 		onlyVoter: len(voters) == 1 && voters[0] == uint64(r.cfg.ID),
+		voters:    len(voters),
 		removed:   v.Removed(r.cfg.ID),
 	}
 	r.pending.Members = all

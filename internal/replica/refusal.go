@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"time"
-
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -23,7 +21,7 @@ func (t *Ticket) unsent() bool { return t.term == 0 && t.change == nil }
 
 // redirect returns the error for a new read or write that another member should serve, or nil.
 func redirect(t *Ticket, h wire.Health) error {
-	if h.Stage == wire.StageWell || t.caller() != wire.CallerRetries {
+	if !h.Redirects() || t.caller() != wire.CallerRetries {
 		return nil
 	}
 	return wire.Redirect(h.Cause.Text())
@@ -46,20 +44,10 @@ func (s *Shared) redirectWrite(t *Ticket, a *Attempt) error {
 
 var cannotWrite = wire.Health{Cause: wire.CauseCannotWrite, Stage: wire.StageLasting}
 
-// releaseCallers ends the waits of callers that should go to another member. Those that may not
-// retry wait as long as a short outage can last, and then for one more election timeout.
-func (r *Replica) releaseCallers(now time.Duration, h wire.Health) {
-	r.release(wire.Redirect(h.Cause.Text()), func(t *Ticket) bool {
-		return t.caller() == wire.CallerRetries
-	})
-	if h.Unresponsive() && h.Cause.Measured() {
-		r.release(wire.Unavailable(h.Cause.Text()), func(t *Ticket) bool {
-			return now-t.Since >= r.electionTimeout() && t.caller() == wire.CallerUnknown
-		})
-	}
-}
-
-func (r *Replica) release(err error, which func(*Ticket) bool) {
+// releaseCallers ends the waits of the callers that go to another member after a refusal.
+func (r *Replica) releaseCallers(h wire.Health) {
+	err := wire.Redirect(h.Cause.Text())
+	which := func(t *Ticket) bool { return t.caller() == wire.CallerRetries }
 	r.endAsked(err, which)
 	r.endReads(err, which)
 	r.deliver(r.shared.end(err, nil, func(t *Ticket) bool {
@@ -70,7 +58,7 @@ func (r *Replica) release(err error, which func(*Ticket) bool) {
 // releaseAfterFailure comes before the errors of a failure, which clients do not retry.
 func (r *Replica) releaseAfterFailure() {
 	if r.cfg.RedirectClients && !r.members.onlyVoter {
-		r.releaseCallers(0, cannotWrite)
+		r.releaseCallers(cannotWrite)
 	}
 }
 

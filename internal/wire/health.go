@@ -32,15 +32,17 @@ type Elsewhere uint8
 const (
 	ElsewhereUnknown Elsewhere = iota // no voter reports
 	ElsewhereYes                      // another voter has a leader, and serves
-	ElsewhereNo                       // voters report, and none of them serves
+	ElsewhereNo                       // too many voters report that they do not serve
 )
 
 // Sick reports whether the member cannot serve now.
 func (h Health) Sick() bool { return h.Stage >= StageSick }
 
-// Unresponsive reports whether clients that may not retry should leave, too. A member that is
-// behind still answers them, though late.
-func (h Health) Unresponsive() bool { return h.Stage == StageOverdue && h.Cause != CauseBehind }
+// Redirects reports whether the member sends clients away. It does not if it knows that they have
+// no better place, and if a wait may help: then they get what they would get without redirects.
+func (h Health) Redirects() bool {
+	return h.Stage != StageWell && (h.Elsewhere != ElsewhereNo || !h.Cause.Measured())
+}
 
 // Stage is for how long a member could not serve. Each stage sends more clients away.
 type Stage uint8
@@ -51,7 +53,6 @@ const (
 	StageRecovering       // it serves again, but it was sick twice in a short time
 	StageSick             // it refuses the calls of clients that retry
 	StageLasting          // it also ends their streams
-	StageOverdue          // the request timeout has passed: it sends all other clients away, too
 )
 
 // Cause is why a member cannot serve.
@@ -94,12 +95,11 @@ func (c Cause) Text() string { return causes[c].text }
 type Caller uint8
 
 const (
-	// CallerUnknown may give up at the first error.
-	CallerUnknown Caller = iota
+	// CallerStays needs the response of this member: it may give up at the first error, or it has
+	// no other endpoint.
+	CallerStays Caller = iota
 	// CallerRetries sends the call to its next endpoint after a Redirect.
 	CallerRetries
-	// CallerStays needs the response of this member.
-	CallerStays
 )
 
 // CallerKey is the key of a Caller in a context. It overrides what the call itself shows.

@@ -66,7 +66,7 @@ func TestASickMemberNoticesIt(t *testing.T) {
 				require.False(t, s.until(7*time.Second, func() bool {
 					return !m.health().Sick() || s.anySick(m)
 				}), "only this member is sick, and all the time")
-				require.Equal(t, wire.StageOverdue, m.health().Stage)
+				require.Equal(t, wire.StageLasting, m.health().Stage)
 				s.run(2 * time.Second)
 				require.False(t, s.anySick(nil))
 				require.NotEmpty(t, s.refusals)

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
 // record is what has happened in a run.
@@ -23,7 +26,7 @@ type episode struct {
 	over     time.Duration // the next fault begins
 	replaced bool          // autopilot has given the place of the victim to the spare
 	costs    []cost        // by user, until over
-	// heap and stored are how much the memory and the disks of all members have grown in the fault.
+	// heap and stored are how much the memory of all members has grown, and what they have written.
 	heap, stored int64
 }
 
@@ -48,6 +51,11 @@ type outcome struct {
 	err        error
 }
 
+// refusedEarly reports whether a redirect has ended a call that could have waited without it.
+func (o outcome) refusedEarly() bool {
+	return o.end-o.begin < requestTimeout && strings.Contains(o.err.Error(), refusal.Prefix)
+}
+
 type span struct {
 	user     int
 	from, to time.Duration
@@ -61,6 +69,7 @@ const (
 	ruleHolder  rule = "a lock has one holder"
 	ruleLease   rule = "a living client keeps its lease"
 	ruleCalls   rule = "calls work"
+	ruleNoWorse rule = "redirects cost a client with one endpoint nothing"
 	ruleLogins  rule = "logins are bounded"
 	ruleRetries rule = "retries are bounded"
 	ruleMemory  rule = "memory is bounded"
@@ -85,8 +94,10 @@ const (
 	notice = 3 * time.Second
 	// settle is the time after a repair in which the cluster works again.
 	settle = 5 * time.Second
-	// outwaited is the rest of a fault that a call can wait for: its request timeout is 7 s.
-	outwaited = 2 * time.Second
+	// requestTimeout is how long a member lets a call wait.
+	requestTimeout = 7 * time.Second
+	// outwaited is the rest of a fault that a call can wait for.
+	outwaited = requestTimeout - settle
 	// eventWithin is the time in which a watch leaves a sick member.
 	eventWithin = 6 * time.Second
 )
@@ -167,15 +178,17 @@ func judge(p plan, r record) []finding {
 func judgeOutcomes(p plan, r record) (found []finding) {
 	for _, o := range r.outcomes {
 		u := p.users[o.user]
-		if o.err == nil || r.stranded(u, o.end) ||
-			slices.ContainsFunc(r.episodes, func(e episode) bool { return e.excuses(o, u, p) }) {
-			continue
-		}
 		f := finding{rule: ruleCalls, fault: r.lastFault(o.end), user: u, what: o.what}
-		switch o.what {
-		case event:
+		switch {
+		case o.err == nil || r.stranded(u, o.end):
+			continue
+		case u.route != routeAll && o.refusedEarly():
+			f.rule = ruleNoWorse
+		case slices.ContainsFunc(r.episodes, func(e episode) bool { return e.excuses(o, u, p) }):
+			continue
+		case o.what == event:
 			f.rule = ruleEvents
-		case session, newSession:
+		case o.what == session || o.what == newSession:
 			f.rule = ruleLease
 		}
 		f.text = fmt.Sprintf("%s of %v from %v to %v, at %v: %v", o.what, u,

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync/atomic"
 
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -137,6 +139,20 @@ func (g *GRPC) UserName(call *Call) string {
 		return "" // the caller sent an invalid token, so its certificate does not count
 	}
 	return g.certificate(call)
+}
+
+// HasToken reports whether a call has the token of a login.
+func HasToken(ctx context.Context) bool { return tokenOf(ctx) != "" }
+
+// AwaitsLogin reports whether Identify would wait until this member has applied the caller's login.
+func (g *GRPC) AwaitsLogin(ctx context.Context) bool {
+	text := tokenOf(ctx)
+	if text == "" || g.Users == nil {
+		return false
+	}
+	_, err := g.Users.Tokens.Identify(ctx, text, g.View().Auth.Revision)
+	_, waits := errors.AsType[*token.NotApplied](err)
+	return waits
 }
 
 func tokenOf(ctx context.Context) string {

@@ -153,14 +153,11 @@ func (c *conn) drain() {
 	c.draining = true
 }
 
-// ConnectionAge is the time since the handshake of the connection of this call.
-func (c *Call) ConnectionAge() time.Duration { return time.Since(c.conn.began) }
-
 // DrainIfOlder asks the client to make its next calls on a new connection, if that of this call has
 // at least the given age. It returns false if the connection is younger, or drains already.
 func (c *Call) DrainIfOlder(age time.Duration) bool {
 	c.conn.mu.Lock()
-	due := !c.conn.draining && c.ConnectionAge() >= age
+	due := !c.conn.draining && time.Since(c.conn.began) >= age
 	c.conn.mu.Unlock()
 	if due {
 		c.conn.drain()

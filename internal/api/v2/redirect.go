@@ -11,10 +11,10 @@ func alwaysWell() (wire.Health, <-chan struct{}) { return wire.Health{}, nil }
 // redirect refuses a request on a sick member, if its client has asked for that.
 func (k *Keys) redirect(w http.ResponseWriter, r *http.Request) (refused bool) {
 	h, _ := k.Health()
-	if h.Stage == wire.StageOverdue {
+	if h.Stage == wire.StageLasting && h.Redirects() {
 		w.Header().Set("Connection", "close") // a load balancer may choose another member then
 	}
-	if !h.Sick() || r.Header.Get(wire.RetryHeader) == "" {
+	if !h.Sick() || !h.Redirects() || r.Header.Get(wire.RetryHeader) == "" {
 		return false
 	}
 	w.Header().Set(wire.RefusedHeader, h.Cause.String())
@@ -24,6 +24,6 @@ func (k *Keys) redirect(w http.ResponseWriter, r *http.Request) (refused bool) {
 
 // watchMustMove reports whether a watch should wait on another member.
 func watchMustMove(r *http.Request, h wire.Health) bool {
-	return h.Stage >= wire.StageLasting &&
+	return h.Stage >= wire.StageLasting && h.Redirects() &&
 		(h.Cause == wire.CauseCorrupt || r.Header.Get(wire.RetryHeader) != "")
 }

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
@@ -29,7 +30,7 @@ type interceptor struct {
 	busy        atomic.Int64
 	listings    chan struct{} // has an element for each running call of list
 	anonymous   streamCounts  // streams of callers without a user
-	refused     refusedCalls  // unary calls that were sent to other members
+	refused     refusedCalls  // calls that were sent to other members
 	reconnected refusedCalls  // see askToReconnect
 	movable     *movableStreams
 }
@@ -132,8 +133,8 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 	defer g.busy.Add(-1)
 	if err != nil {
 		resp = nil
-		if wire.IsRefusal(err) && !retries(c.ctx) {
-			g.askToReconnect(c.ctx)
+		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
+			g.afterTimeout(c.ctx)
 		}
 	} else {
 		m.sent.Inc()

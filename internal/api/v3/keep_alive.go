@@ -23,6 +23,7 @@ type keepAlives struct {
 	st      grpc.ServerStream
 	ctx     context.Context
 	from    access.Caller
+	movable *movableStream
 	request raw
 	wake    chan struct{} // gets a token when busy is set
 	room    chan struct{} // gets a token when the queue is no longer full
@@ -37,7 +38,7 @@ type keepAlives struct {
 func (s *leaseServer) keepAlive(st grpc.ServerStream) error {
 	ctx := st.Context()
 	k := &keepAlives{leaseServer: s, st: st, ctx: ctx, from: s.access.CallerOf(ctx),
-		wake: make(chan struct{}, 1), room: make(chan struct{}, 1)}
+		movable: movableIn(ctx), wake: make(chan struct{}, 1), room: make(chan struct{}, 1)}
 	for received := rpc.EachRequest(st, k.receive); ; {
 		select {
 		case <-k.wake:
@@ -164,6 +165,7 @@ func (k *keepAlives) respond(h wire.Header, id, ttlSeconds int64) error {
 	if ttlSeconds > 0 && k.cfg.Owners != nil {
 		k.cfg.Owners.Note(id, &k.from)
 	}
+	k.movable.renewed(ttlSeconds)
 	b := wire.NewBuilder(64)
 	appendHeader(b, h)
 	b.Uint(2, uint64(id))

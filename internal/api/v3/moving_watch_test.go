@@ -33,11 +33,16 @@ func (d *hangingDisk) Health() (wire.Health, <-chan struct{}) {
 	return d.health, d.changed
 }
 
+func (d *hangingDisk) Verdict() wire.Verdict {
+	h, _ := d.Health()
+	return wire.Verdict{Health: h}
+}
+
 func (d *hangingDisk) hang() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	close(d.changed)
-	d.health = wire.Health{Cause: wire.CauseLateLog, Stage: wire.StageOverdue}
+	d.health = wire.Health{Cause: wire.CauseLateLog, Stage: wire.StageLasting}
 	d.changed = make(chan struct{})
 }
 

@@ -28,6 +28,8 @@ import (
 type Health interface {
 	// Health also returns a channel that is closed at the next change.
 	Health() (_ wire.Health, changed <-chan struct{})
+	// Verdict is Health, but it does not depend on --redirect-clients.
+	Verdict() wire.Verdict
 	DiskFull() bool
 }
 
@@ -56,10 +58,7 @@ func CallerOf(ctx context.Context) wire.Caller {
 	if c, ok := ctx.Value(wire.CallerKey{}).(wire.Caller); ok {
 		return c
 	}
-	if !retries(ctx) {
-		return wire.CallerUnknown
-	}
-	if method, _ := grpc.Method(ctx); hasOneStep(method) {
+	if method, _ := grpc.Method(ctx); retries(ctx) && hasOneStep(method) {
 		return wire.CallerRetries
 	}
 	return wire.CallerStays
@@ -87,7 +86,7 @@ func isLockMethod(method string) bool {
 
 // callKey is the same for all attempts of a call. They may use several connections.
 type callKey struct {
-	connection connection // only of a stream, in place of host
+	connection connection // only of a keep-alive stream, in place of all else
 	host       string
 	method     string
 	request    uint64 // a hash
@@ -98,6 +97,15 @@ type callKey struct {
 type refusedCall struct {
 	count int
 	last  time.Time
+}
+
+// next returns the count after one more refusal. A quicker call than a retry is another one, with
+// the same key.
+func (r refusedCall) next() int {
+	if time.Since(r.last) < clientPause {
+		return r.count
+	}
+	return r.count + 1
 }
 
 // refusedCalls remembers the calls that were refused in the last moments.
@@ -185,10 +193,7 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 		resp, err := g.handle(wire.WithCaller(ctx, wire.CallerStays), c, handler)
 		return resp, loginError(method, err)
 	}
-	count := before.count
-	if time.Since(before.last) >= clientPause { // a quicker call is another one, with the same key
-		count++
-	}
+	count := before.next()
 	resp, err := g.tryWhileSick(ctx, c, handler, h)
 	if !wire.IsRefusal(err) {
 		return resp, err
@@ -209,11 +214,11 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 // all come before a call has any effect. The replica refuses reads and writes itself.
 func (g *interceptor) tryWhileSick(ctx context.Context, c *unaryCall, handler grpc.UnaryHandler,
 	h wire.Health) (any, error) {
-	if h.Stage == wire.StageWell {
+	if !h.Redirects() {
 		return g.handle(ctx, c, handler)
 	}
 	method := c.info.FullMethod
-	if isLockMethod(method) || needsLeader(c.ctx) && g.Leader() == 0 ||
+	if isLockMethod(method) || needsLeader(c.ctx) && g.Leader() == 0 || g.missesLogin(ctx) ||
 		h.Cause == wire.CauseCorrupt && !servedWhenCorrupt(method) {
 		return nil, wire.Redirect(h.Cause.Text())
 	}
@@ -229,6 +234,12 @@ func (g *interceptor) tryWhileSick(ctx context.Context, c *unaryCall, handler gr
 	return resp, err
 }
 
+// missesLogin reports whether the token of a call is of a login that this member has not applied.
+// The call would wait for that in vain, for longer than etcd's client waits for a first renewal.
+func (g *interceptor) missesLogin(ctx context.Context) bool {
+	return g.View().Auth.Enabled && g.access.AwaitsLogin(ctx)
+}
+
 // loginError replaces the errors of a login that would end the watches of its client.
 func loginError(method string, err error) error {
 	if code := status.Code(err); method == pb.Auth_Authenticate_FullMethodName &&
@@ -236,6 +247,17 @@ func loginError(method string, err error) error {
 		return wire.ErrNoConnection
 	}
 	return err
+}
+
+// afterTimeout gives a load balancer the chance to choose another member for a client that is never
+// refused.
+func (g *interceptor) afterTimeout(ctx context.Context) {
+	if g.cfg.Health == nil || retries(ctx) {
+		return
+	}
+	if h, _ := g.cfg.Health.Health(); h.Sick() && h.Redirects() {
+		g.askToReconnect(ctx)
+	}
 }
 
 // askToReconnect lets the calls of a connection finish, while its client opens a new one. If the

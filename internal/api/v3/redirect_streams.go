@@ -5,69 +5,99 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-const (
-	// A sick member refuses a new stream after firstHold. The time doubles when the client comes
-	// back within forgetStream. After holdDoublings, the client has no better endpoint.
-	firstHold     = 10 * time.Millisecond
-	holdDoublings = 7
-	forgetStream  = 2 * time.Second
-	// A proxy such as nginx opens a new connection for each attempt.
-	newConnection = 10 * time.Millisecond
-	// progressWithin is the time that a watch gets to send its revision before it ends.
-	progressWithin = 50 * time.Millisecond
-)
+// progressWithin is the time that a watch gets to send its revision before it ends.
+const progressWithin = 50 * time.Millisecond
 
-// movableStream is a watch or a keep-alive stream, which its client can resume on another member.
-type movableStream struct {
+// streamKind is what decides whether a watch or a keep-alive stream leaves a sick member.
+type streamKind struct {
 	keepAlive bool
 	resumes   bool // its client opens it again after an error
-	end       func(error)
-	// movableStreams.mu guards these.
-	progress func()    // sends the revision of a watch; may be nil
-	until    time.Time // before this time, the stream does not move
+	logsIn    bool // it has a token, and etcd's client logs in for each new stream
 }
 
-// movableOf returns nil for other methods.
-func movableOf(ctx context.Context, method string) *movableStream {
-	keepAlive := method == pb.Lease_LeaseKeepAlive_FullMethodName
-	if !keepAlive && method != pb.Watch_Watch_FullMethodName {
-		return nil
-	}
-	asks := len(rpc.Metadata(ctx, strings.ToLower(wire.RetryHeader))) > 0
-	return &movableStream{keepAlive: keepAlive, resumes: asks || retries(ctx)}
-}
-
-func (s *movableStream) mustMove(h wire.Health) bool {
+// needsAnother reports whether the stream is of no use on a member with this health, and whether
+// its client can take it elsewhere.
+func (s streamKind) needsAnother(h wire.Health) bool {
 	switch {
+	case h.Stage < wire.StageLasting || !h.Redirects():
+		return false // a slow election moves no stream, and neither does an outage of all members
 	case s.keepAlive && (h.Cause == wire.CauseLateLog || h.Cause == wire.CauseBehind):
 		return false // the leader renews leases
-	case s.resumes || h.Cause == wire.CauseCorrupt:
-		return h.Stage >= wire.StageLasting
 	}
-	return false // its client may have no other endpoint, and may lose the stream for good
+	// Another client may have no other endpoint, and may lose the stream for good.
+	return s.resumes || h.Cause == wire.CauseCorrupt
+}
+
+// patience returns how long after the beginning of a sickness an open stream stays. ttl is that of
+// its shortest lease, or 0.
+//
+// A member that hears nobody cannot know whether it is alone or all are out. A needless move costs
+// nothing, unless it costs a login: the logins of all clients at once can take longer than their
+// leases last. So these streams wait as long as etcd waits before it tells of a lost leader. A
+// client renews after a third of the TTL, and the member notices a fault within an election
+// timeout. The last third remains for the client to reach another member.
+func (s streamKind) patience(h wire.Health, electionTimeout, ttl time.Duration) time.Duration {
+	switch {
+	case !s.logsIn || h.Cause != wire.CauseNoQuorum || h.Elsewhere == wire.ElsewhereYes:
+		return 0
+	case ttl > 0:
+		return min(leaderlessLooks*electionTimeout, ttl/3-electionTimeout)
+	}
+	return leaderlessLooks * electionTimeout
+}
+
+// streamKindOf returns false for a method whose streams never move.
+func streamKindOf(ctx context.Context, method string) (_ streamKind, movable bool) {
+	keepAlive := method == pb.Lease_LeaseKeepAlive_FullMethodName
+	if !keepAlive && method != pb.Watch_Watch_FullMethodName {
+		return streamKind{}, false
+	}
+	asks := len(rpc.Metadata(ctx, strings.ToLower(wire.RetryHeader))) > 0
+	return streamKind{keepAlive, asks || retries(ctx), access.HasToken(ctx)}, true
+}
+
+// movableStream is an open stream that a sick member may end.
+type movableStream struct {
+	streamKind
+	end   func(error)
+	until time.Time // before this time, the stream does not move
+
+	progress    atomic.Pointer[func()] // sends the revision of a watch
+	shortestTTL atomic.Int64           // of the leases that it has renewed, in seconds
+}
+
+type movableKey struct{}
+
+// movableIn returns the stream of a context, or one that nobody looks at.
+func movableIn(ctx context.Context) *movableStream {
+	if s, ok := ctx.Value(movableKey{}).(*movableStream); ok {
+		return s
+	}
+	return new(movableStream)
+}
+
+func (s *movableStream) renewed(ttlSeconds int64) {
+	if old := s.shortestTTL.Load(); ttlSeconds > 0 && (old == 0 || ttlSeconds < old) {
+		s.shortestTTL.Store(ttlSeconds)
+	}
 }
 
 // movableStreams are the open streams that a sick member ends.
 type movableStreams struct {
-	refused refusedCalls
-
 	mu        sync.Mutex
 	open      map[*movableStream]struct{}
 	sickSince time.Time // zero while the member is well
-}
-
-func newMovableStreams() *movableStreams {
-	return &movableStreams{refused: refusedCalls{forget: forgetStream},
-		open: map[*movableStream]struct{}{}}
 }
 
 func (m *movableStreams) locked(f func()) {
@@ -89,16 +119,12 @@ func (m *movableStreams) sickFor() (d time.Duration) {
 
 // move ends the streams that must move. An idle watch first learns its revision. Otherwise it would
 // resume at that of its last event, which may be compacted.
-func (m *movableStreams) move(h wire.Health) {
+func (m *movableStreams) move(h wire.Health, electionTimeout time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
 	if !h.Sick() {
 		m.sickSince = time.Time{}
-		m.refused.clear()
-		for s := range m.open {
-			s.until = time.Time{}
-		}
 		return
 	}
 	if m.sickSince.IsZero() {
@@ -106,83 +132,75 @@ func (m *movableStreams) move(h wire.Health) {
 	}
 	err := wire.Unavailable(h.Cause.Text())
 	for s := range m.open {
-		if !s.mustMove(h) || now.Before(s.until) {
+		ttl := time.Duration(s.shortestTTL.Load()) * time.Second
+		if !s.needsAnother(h) || now.Before(s.until) ||
+			now.Sub(m.sickSince) < s.patience(h, electionTimeout, ttl) {
 			continue
 		}
 		delete(m.open, s)
-		if s.progress == nil || !s.resumes || h.Cause == wire.CauseCorrupt {
+		progress := s.progress.Load()
+		if progress == nil || !s.resumes || h.Cause == wire.CauseCorrupt {
 			s.end(err)
 			continue
 		}
-		s.progress()
+		(*progress)()
 		time.AfterFunc(progressWithin, func() { s.end(err) })
 	}
 }
 
 // redirectStream returns an error if the client should open a new stream on another member.
+//
+// A watch that keeps coming back has no other endpoint. It is admitted, because it can read the
+// history here. A keep-alive stream that is of no use here is never admitted: its client loses
+// nothing by trying again.
 func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 	if g.cfg.Health == nil {
 		return nil
 	}
 	h, changed := g.cfg.Health.Health()
-	if !h.Sick() {
+	if !h.Sick() || !h.Redirects() {
 		return nil
 	}
-	s := movableOf(ctx, method)
-	if s == nil || !s.resumes || !s.mustMove(h) {
+	s, movable := streamKindOf(ctx, method)
+	if !movable || !s.resumes || !s.needsAnother(h) && !g.missesLogin(ctx) {
 		return nil
 	}
-	key := callKey{connection: connectionOf(ctx), method: method}
-	if call := rpc.CallOf(ctx); call == nil || call.ConnectionAge() < newConnection {
-		key = callKey{host: hostOf(ctx), method: method}
+	table, key, reconnect := &g.refused, callKey{host: hostOf(ctx), method: method}, reconnectAfter
+	if s.keepAlive { // etcd's client pauses for half a second, so it has time for few attempts
+		table, key, reconnect = &g.reconnected, callKey{connection: connectionOf(ctx)}, 2
 	}
-	count := g.movable.refused.get(key).count
-	if count >= holdDoublings {
+	before := table.get(key)
+	count := before.next()
+	if count > stayAfter && !s.keepAlive {
+		table.set(key, 0)
 		return nil
 	}
-	if await(ctx, changed, firstHold<<count) {
-		if h, _ = g.cfg.Health.Health(); !s.mustMove(h) {
-			return nil
+	if count != before.count {
+		if table.set(key, count); count%reconnect == 0 {
+			g.askToReconnect(ctx)
 		}
 	}
-	if count++; s.keepAlive {
-		count++ // its client pauses for long between two attempts
-	}
-	if count >= reconnectAfter {
-		g.askToReconnect(ctx)
-	}
-	g.movable.refused.set(key, count)
+	await(ctx, changed, clientPause) // some clients retry without a pause of their own
 	return wire.Unavailable(h.Cause.Text())
 }
 
-// progressKey is the key of the function in a context that onMove calls.
-type progressKey struct{}
-
-// onMove registers the function that sends the revision of a watch before the watch moves.
-func onMove(ctx context.Context, progress func()) {
-	if set, ok := ctx.Value(progressKey{}).(func(func())); ok {
-		set(progress)
-	}
-}
-
 // runMovable is runEndable for a stream that a sick member may end. If the member is sick already,
-// the stream gets a request timeout: it can still read the history.
+// the stream gets a request timeout to read the history.
 func (g *interceptor) runMovable(ctx context.Context, method string,
 	run func(context.Context) error) error {
-	s, m := movableOf(ctx, method), g.movable
-	if s == nil || g.cfg.Health == nil {
+	kind, movable := streamKindOf(ctx, method)
+	if !movable || g.cfg.Health == nil {
 		return g.runEndable(ctx, run)
 	}
+	s, m := &movableStream{streamKind: kind}, g.movable
 	ctx, s.end = context.WithCancelCause(ctx)
 	defer s.end(nil)
-	if h, _ := g.cfg.Health.Health(); s.mustMove(h) && h.Cause != wire.CauseCorrupt {
+	if h, _ := g.cfg.Health.Health(); s.needsAnother(h) && h.Cause != wire.CauseCorrupt {
 		s.until = time.Now().Add(g.RequestTimeout())
 	}
 	m.locked(func() { m.open[s] = struct{}{} })
 	defer m.locked(func() { delete(m.open, s) })
-	err := g.runEndable(context.WithValue(ctx, progressKey{}, func(progress func()) {
-		m.locked(func() { s.progress = progress })
-	}), run)
+	err := g.runEndable(context.WithValue(ctx, movableKey{}, s), run)
 	if cause := context.Cause(ctx); err != nil && wire.IsRefusal(cause) {
 		if !retries(ctx) {
 			g.askToReconnect(ctx)
@@ -198,10 +216,10 @@ func (s *Server) followHealth(quit <-chan struct{}) {
 	for {
 		h, changed := g.cfg.Health.Health()
 		s.publishHealth()
-		g.movable.move(h)
-		var again <-chan time.Time // for the streams that begin meanwhile
+		g.movable.move(h, g.cfg.ElectionTimeout)
+		var again <-chan time.Time // for the streams that have stayed, or begin meanwhile
 		if h.Sick() {
-			again = time.After(g.cfg.ElectionTimeout / 2)
+			again = time.After(g.cfg.ElectionTimeout / 10)
 		} else if h.Stage == wire.StageWell {
 			g.refused.clear()
 		}
@@ -218,12 +236,12 @@ func (s *Server) followHealth(quit <-chan struct{}) {
 func (s *Server) publishHealth() {
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
-	var h wire.Health
+	var v wire.Verdict
 	if member := s.interceptor.cfg.Health; member != nil {
-		h, _ = member.Health()
+		v = member.Verdict()
 	}
 	state := grpc_health_v1.HealthCheckResponse_SERVING
-	if h.Stage != wire.StageWell || s.interceptor.checkReady() != nil {
+	if v.Stage != wire.StageWell || s.interceptor.checkReady() != nil {
 		state = grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	}
 	s.health.SetServingStatus("", state)

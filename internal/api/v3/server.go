@@ -110,7 +110,8 @@ func New(b Backend, cfg Config) *Server {
 		},
 	}
 	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls(),
-		refused: refusedCalls{forget: forgetCall}, movable: newMovableStreams(),
+		refused:     refusedCalls{forget: forgetCall},
+		movable:     &movableStreams{open: map[*movableStream]struct{}{}},
 		reconnected: refusedCalls{forget: forgetReconnects},
 		listings:    make(chan struct{}, cfg.Memory.Listings())}
 	s.Server = newTransport(&cfg, s.interceptor)

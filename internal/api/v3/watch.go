@@ -56,7 +56,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		},
 	})
 	out.permit = s.access.NewPermit(ctx, w.Ranges, cancel)
-	onMove(ctx, w.ProgressOfEach)
+	movableIn(ctx).progress.Store(new(w.ProgressOfEach))
 	failed := make(chan error, 1)
 	go func() {
 		if err := s.receive(st, w, out.permit); err != nil {

@@ -43,6 +43,7 @@ type Facts struct {
 	AppliedTerm uint64 // the last term whose first entry it has applied
 	Commit      uint64 // a quorum has stored the log up to this index
 	Applied     uint64
+	Voters      int
 	Reports     []Report
 }
 
@@ -121,7 +122,7 @@ func (t *Tracker) Observe(now time.Duration, f *Facts) (v Verdict) {
 
 	t.health = t.stage(now, t.cause(f), f)
 	if t.health.Stage != wire.StageWell {
-		t.health.Elsewhere = elsewhere(f.Reports, t.sickSince)
+		t.health.Elsewhere = elsewhere(f, t.sickSince)
 	}
 	v.Health, v.Slow = t.health, t.log.slow.steady(&t.cfg)
 	v.MustNotLead = f.Corrupt || f.CannotWrite ||
@@ -163,10 +164,7 @@ func (t *Tracker) stage(now time.Duration, cause wire.Cause, f *Facts) wire.Heal
 		if !old.Sick() {
 			t.sickSince, t.sickTerm = now, f.AppliedTerm
 		}
-		switch lasts := now - t.sickSince; {
-		case lasts >= t.cfg.RequestTimeout:
-			return wire.Health{Cause: cause, Stage: wire.StageOverdue}
-		case lasts >= t.cfg.patience() || !cause.Measured():
+		if now-t.sickSince >= t.cfg.patience() || !cause.Measured() {
 			return wire.Health{Cause: cause, Stage: wire.StageLasting}
 		}
 		return wire.Health{Cause: cause, Stage: wire.StageSick}
@@ -185,16 +183,20 @@ func (t *Tracker) stage(now time.Duration, cause wire.Cause, f *Facts) wire.Heal
 }
 
 // elsewhere ignores reports from before the sickness: the same fault may have hit their senders.
-func elsewhere(reports []Report, since time.Duration) wire.Elsewhere {
-	answer := wire.ElsewhereUnknown
-	for _, r := range reports {
+// A minority that is cut off hears only itself, so it must not conclude that nobody serves.
+func elsewhere(f *Facts, since time.Duration) wire.Elsewhere {
+	silent := f.Voters - 1
+	for _, r := range f.Reports {
 		switch {
 		case r.At < since:
 		case r.Serves:
 			return wire.ElsewhereYes
 		default:
-			answer = wire.ElsewhereNo
+			silent--
 		}
 	}
-	return answer
+	if silent > f.Voters/2 {
+		return wire.ElsewhereUnknown
+	}
+	return wire.ElsewhereNo
 }

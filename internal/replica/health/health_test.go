@@ -24,7 +24,7 @@ type member struct {
 }
 
 func newMember(leads bool) *member {
-	m := &member{Facts: Facts{Leads: leads}, Tracker: New(Config{Tick: 100 * ms,
+	m := &member{Facts: Facts{Leads: leads, Voters: 3}, Tracker: New(Config{Tick: 100 * ms,
 		ElectionTimeout: time.Second, RequestTimeout: 7 * time.Second})}
 	m.run(time.Second)
 	return m
@@ -105,7 +105,6 @@ func TestALogThatHangsGoesThroughTheStages(t *testing.T) {
 		{490 * ms, wire.StageWell, false},
 		{10 * ms, wire.StageSick, false},
 		{500 * ms, wire.StageLasting, true},
-		{6500 * ms, wire.StageOverdue, true},
 	} {
 		m.run(step.after)
 		require.Equal(t, step.stage, m.last.Stage)
@@ -241,4 +240,14 @@ func TestOnlyNewReportsShowABetterPlace(t *testing.T) {
 		m.run(0)
 		require.Equal(t, want, m.last.Elsewhere)
 	}
+}
+
+func TestAMinorityCannotKnowThatAllAreOut(t *testing.T) {
+	m := newMember(false)
+	m.NoQuorum, m.Voters, m.Reports = true, 5, []Report{{At: m.now}}
+	m.run(0)
+	require.Equal(t, wire.ElsewhereUnknown, m.last.Elsewhere)
+	m.Reports = append(m.Reports, Report{At: m.now})
+	m.run(0)
+	require.Equal(t, wire.ElsewhereNo, m.last.Elsewhere)
 }

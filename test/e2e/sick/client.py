@@ -6,5 +6,5 @@ import etcd3
 try:
     etcd3.client(host=sys.argv[1]).put("python", "")
     print("OK")
-except etcd3.exceptions.ConnectionFailedError:
-    print("unavailable")
+except etcd3.exceptions.ConnectionTimeoutError:
+    print("timeout")

@@ -45,17 +45,14 @@ func TestClientsThatDoNotRetryOutlastAShortFault(t *testing.T) {
 	require.ElementsMatch(t, []int{200, 201}, []int{<-statuses, <-statuses})
 }
 
-func TestOtherClientsLeaveInALongFault(t *testing.T) {
+// These clients are never refused. They wait for the request timeout, as in etcd.
+func TestOtherClientsLeaveAfterATimeout(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, cairn)
 	s.cause(faultlab.Isolated)
 	node := s.start("node", "client.js", s.sick.URL(), s.Members[0].URL(), s.Members[2].URL())
-	s.await("a v2 read is refused", func() bool {
-		_, body := s.sick.Get("/v2/keys/k?quorum=true")
-		return strings.Contains(body, "cannot serve now")
-	})
-	require.Equal(t, "unavailable\n", s.output(s.python()))
-	require.Equal(t, 503, post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`))
+	require.Equal(t, "timeout\n", s.output(s.python()))
+	require.Equal(t, 504, post(s.sick.URL()+"/v3/kv/put", `{"key": "aw=="}`))
 	require.Equal(t, 500, post(s.sick.URL()+"/v2/keys/k", "value=v"))
 	require.Contains(t, s.output(node), "version 30, events in order: true")
 	t.Log(node.String())
@@ -91,7 +88,7 @@ func TestOtherWatchesEndOnlyIfTheyAsk(t *testing.T) {
 	expect(movesV3, "cannot serve now")
 	_, err := movesV2.ReadByte()
 	require.ErrorIs(t, err, io.EOF)
-	s.await("a long fault", func() bool { return strings.Contains(python.String(), "refused") })
+	s.await("a long fault", func() bool { return strings.Contains(python.String(), "failed") })
 	require.Equal(t, 200, post(s.Members[0].URL()+"/v3/kv/put", `{"key":"aw==","value":"bmV3"}`))
 	require.Equal(t, 201, post(s.Members[0].URL()+"/v2/keys/k", "value=new"))
 	require.NoError(t, s.Repair())
@@ -109,7 +106,7 @@ func TestToolsWorkOnASickMember(t *testing.T) {
 	s.output(ask(etcdctl, "put", "k", "v"))
 	s.cause(faultlab.Isolated)
 	put := ask(etcdctl, "put", "k", "later", "--command-timeout=60s")
-	time.Sleep(8 * time.Second) // until the member sends all kinds of clients away
+	time.Sleep(8 * time.Second) // until the first attempt of the put has timed out
 	require.Contains(t, s.output(ask(etcdctl, "endpoint", "status")), "no leader")
 	require.Equal(t, "k\nv\n", s.output(ask(etcdctl, "get", "k", "--consistency=s")))
 	require.Contains(t, s.output(ask(etcdctl, "member", "list", "--consistency=s")), "started")

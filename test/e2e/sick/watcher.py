@@ -1,4 +1,4 @@
-"""python-etcd3 does not resume a watch. It reads until its member refuses, and then prints an event."""
+"""python-etcd3 does not resume a watch. It reads until its calls fail, and then prints an event."""
 import sys
 import time
 
@@ -14,5 +14,5 @@ for _ in range(3):
             time.sleep(0.1)
     except etcd3.exceptions.ConnectionFailedError:
         pass
-print("refused", flush=True)
+print("failed", flush=True)
 print(next(events).value.decode())

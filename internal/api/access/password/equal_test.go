@@ -22,7 +22,8 @@ func burst(t *testing.T, n int, attempt func(c *Checker, i int, a Attempt), mean
 		var logins sync.WaitGroup
 		for i := range n {
 			logins.Go(func() {
-				attempt(c, i, Attempt{User: "u", Client: fmt.Sprint(i), Password: "secret", Hash: hash})
+				attempt(c, i, Attempt{User: "u", Client: fmt.Sprint(i), Password: "secret",
+					Hash: hash})
 			})
 			synctest.Wait()
 		}

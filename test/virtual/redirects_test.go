@@ -1,0 +1,226 @@
+//go:build long
+
+package virtual_test
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+// crowd is clients of etcd with all endpoints. Each has a watch and a lease.
+type crowd struct {
+	counter
+	lost   atomic.Int32 // leases
+	events atomic.Int32
+}
+
+const crowdKey = "news"
+
+func newCrowd(t *testing.T, c *virtual.Cluster, clients int, ttl int64) *crowd {
+	all := new(crowd)
+	for range clients {
+		k, err := c.NewEtcd(clientv3.Config{Endpoints: c.URLs(), DialOptions: all.interceptors()})
+		require.NoError(t, err)
+		time.Sleep(13 * time.Millisecond) // the client connects, and renewals are not in step
+		lease, err := k.Grant(t.Context(), ttl)
+		require.NoError(t, err)
+		renewals, err := k.KeepAlive(t.Context(), lease.ID)
+		require.NoError(t, err)
+		go func() {
+			for range renewals {
+			}
+			all.lost.Add(1)
+		}()
+		watch := k.Watch(t.Context(), crowdKey)
+		go func() {
+			for r := range watch {
+				all.events.Add(int32(len(r.Events)))
+			}
+		}()
+	}
+	time.Sleep(time.Second)
+	all.logins.Store(0)
+	all.attempts.Store(0)
+	return all
+}
+
+func announce(t *testing.T, c *virtual.Cluster, at *virtual.Member) {
+	_, err := c.Cairn(at.URL()).Put(t.Context(), crowdKey, "")
+	require.NoError(t, err)
+}
+
+func TestAShortOutageOfAllMembersCostsNoLoginAndNoLease(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{Passwords: true})
+		all := newCrowd(t, c, 300, 10)
+		c.CutAll()
+		time.Sleep(shortOutage)
+		c.Repair()
+		time.Sleep(15 * time.Second)
+		announce(t, c, c.Leader())
+		time.Sleep(100 * time.Millisecond)
+		require.Zero(t, all.logins.Load())
+		require.Zero(t, all.lost.Load())
+		require.EqualValues(t, 300, all.events.Load())
+	})
+}
+
+// No election can end, and the members tell each other so.
+func TestWatchesStayWhileAllMembersAreOut(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{})
+		leader, followers := c.Leader(), c.Followers()
+		var sent counter
+		k, err := c.NewEtcd(clientv3.Config{Endpoints: []string{followers[0].URL()},
+			DialOptions: sent.interceptors()})
+		require.NoError(t, err)
+		watch := k.Watch(t.Context(), crowdKey)
+		for _, m := range followers {
+			m.SlowLog(virtual.Hang)
+		}
+		leader.Crash()
+		time.Sleep(2 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, err = k.Get(ctx, crowdKey)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		time.Sleep(20 * time.Second)
+		require.EqualValues(t, 2, sent.attempts.Load(), "one watch and one read")
+		c.Repair()
+		announce(t, c, followers[1])
+		require.Len(t, (<-watch).Events, 1)
+	})
+}
+
+// Two of five tell each other that they cannot serve. The other three can.
+func TestClientsLeaveAMinority(t *testing.T) {
+	for name, passwords := range map[string]bool{"open": false, "passwords": true} {
+		t.Run(name, func(t *testing.T) {
+			virtual.Test(t, func(t *testing.T) {
+				c := virtual.New(t, virtual.Features{Voters: 5, Passwords: passwords})
+				all := newCrowd(t, c, 30, 10)
+				leader, followers := c.Leader(), c.Followers()
+				apart := func(m *virtual.Member) bool {
+					return slices.Contains(followers[:2], m)
+				}
+				c.Cut(func(a, b *virtual.Member) bool { return apart(a) != apart(b) })
+				announce(t, c, leader)
+				time.Sleep(eventWithin)
+				require.EqualValues(t, 30, all.events.Load())
+				time.Sleep(20 * time.Second)
+				require.Zero(t, all.lost.Load())
+			})
+		})
+	}
+}
+
+// A login makes a stream stay longer, but not for longer than its lease allows.
+func TestShortLeasesWithPasswordsLeaveAnIsolatedMember(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{Passwords: true})
+		all := newCrowd(t, c, 150, 5)
+		c.Followers()[0].Isolate()
+		time.Sleep(20 * time.Second)
+		require.Zero(t, all.lost.Load())
+	})
+}
+
+// The member cannot apply the logins, so it does not know the tokens.
+func TestNewSessionsWithPasswordsAvoidAHangingDisk(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{Passwords: true})
+		leader := c.Leader()
+		c.Followers()[0].SlowLog(virtual.Hang)
+		announce(t, c, leader)
+		time.Sleep(notice)
+		began := time.Now()
+		all := newCrowd(t, c, 24, 10)
+		require.Less(t, time.Since(began), 5*time.Second, "a call has waited for its token")
+		time.Sleep(20 * time.Second)
+		require.Zero(t, all.lost.Load())
+	})
+}
+
+// Different streams of one client are not one stream that comes back.
+func TestSingleRenewalsAvoidAnIsolatedMember(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{})
+		k := c.Etcd(c.URLs()...)
+		lease, err := k.Grant(t.Context(), 600)
+		require.NoError(t, err)
+		c.Followers()[0].Isolate()
+		var calls sync.WaitGroup
+		for range 500 {
+			calls.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+				defer cancel()
+				_, err := k.KeepAliveOnce(ctx, lease.ID)
+				assert.NoError(t, err)
+			})
+			time.Sleep(30 * time.Millisecond)
+		}
+		calls.Wait()
+	})
+}
+
+func TestAClientWithOneEndpointReadsTheHistoryOfAnIsolatedMember(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{})
+		m := c.Followers()[0]
+		announce(t, c, m)
+		m.Isolate()
+		time.Sleep(notice)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.Len(t, (<-c.Etcd(m.URL()).Watch(ctx, crowdKey, clientv3.WithRev(1))).Events, 1)
+	})
+}
+
+// Each call begins 4 s before the end of an outage, and would succeed without redirects.
+func TestClientsThatDoNotRetryOutwaitAnOutage(t *testing.T) {
+	for _, lasts := range []time.Duration{5 * time.Second, 30 * time.Second} {
+		t.Run(lasts.String(), func(t *testing.T) {
+			virtual.Test(t, func(t *testing.T) {
+				c := virtual.New(t, virtual.Features{Proxy: true})
+				url := c.Followers()[0].URL()
+				c.CutAll()
+				time.Sleep(lasts - 4*time.Second)
+				var calls sync.WaitGroup
+				for _, endpoint := range []string{url, c.ProxyURL()} {
+					kv := pb.NewKVClient(c.Conn(endpoint))
+					calls.Go(func() {
+						_, err := kv.Put(t.Context(), &pb.PutRequest{Key: []byte("k")})
+						assert.NoError(t, err, endpoint)
+					})
+				}
+				for path, body := range map[string]string{
+					"/v3/kv/put": `{"key": "aw=="}`, "/v2/keys/k": "value=v"} {
+					calls.Go(func() {
+						r, err := c.HTTP().Post(url+path, "application/x-www-form-urlencoded",
+							strings.NewReader(body))
+						if assert.NoError(t, err) {
+							assert.Less(t, r.StatusCode, http.StatusMultipleChoices, path)
+							assert.NoError(t, r.Body.Close())
+						}
+					})
+				}
+				time.Sleep(4 * time.Second)
+				c.Repair()
+				calls.Wait()
+			})
+		})
+	}
+}
