@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,30 +24,64 @@ import (
 )
 
 type row struct {
-	name       string
-	fault      faultlab.Fault
-	mostFailed int // the target
+	name         string
+	fault        faultlab.Fault
+	mostFailed   int     // the target
+	watchSeconds float64 // the target, if it is not 2
+
+	// The other fields change the usual run. See measure.go for what their zero values stand for.
+	lasts     time.Duration
+	holders   int   // clients with a lease
+	ttl       int64 // of their leases, in seconds
+	passwords bool  // the holders log in, and each has a watch
+	aged      bool  // the members have forgotten that they have checked the password
+	late      bool  // the holders begin during the fault
+	calls     calls
+	bulk      bool // large puts fill the buffers of the database
 }
 
+// calls says what the client does 40 times a second.
+type calls int
+
+const (
+	putsAndGets calls = iota
+	onlyGets
+	singleRenewals
+)
+
 // healthy reports whether all members are equally slow. None may send its clients away then.
-func (r row) healthy() bool { return strings.HasPrefix(r.name, "all") }
+func (r row) healthy() bool { return strings.HasPrefix(r.name, "all:") }
 
 var rows = []row{
-	{"leader: isolated", faultlab.Isolated, 8},
-	{"follower: isolated", faultlab.Isolated, 8},
-	{"leader: one-way cut", faultlab.Deaf, 8},
-	{"follower: one-way cut", faultlab.Deaf, 8},
-	{"leader: peer port blocked", faultlab.PortBlocked, 8},
-	{"follower: peer port blocked", faultlab.PortBlocked, 8},
-	{"follower: cut from the leader", faultlab.LinkCut, 8},
-	{"leader: sync hangs", faultlab.SyncHangs, 8},
-	{"follower: sync hangs", faultlab.SyncHangs, 8},
-	{"leader: sync fails for 1 s", faultlab.SyncFails, 2},
-	{"follower: sync fails for 1 s", faultlab.SyncFails, 2},
-	{"follower: restarts isolated", faultlab.RestartsIsolated, 0},
-	{"follower: 100 MiB of disk left", faultlab.LittleDisk, 0},
-	{"all: a sync takes 1.2 s", faultlab.AllSyncsSlow, 0},
-	{"all: full CPU", faultlab.FullCPU(4 * runtime.NumCPU()), 0},
+	{name: "leader: isolated", fault: faultlab.Isolated, mostFailed: 8},
+	{name: "follower: isolated", fault: faultlab.Isolated, mostFailed: 8},
+	{name: "leader: one-way cut", fault: faultlab.Deaf, mostFailed: 8},
+	{name: "follower: one-way cut", fault: faultlab.Deaf, mostFailed: 8},
+	{name: "leader: peer port blocked", fault: faultlab.PortBlocked, mostFailed: 8},
+	{name: "follower: peer port blocked", fault: faultlab.PortBlocked, mostFailed: 8},
+	{name: "follower: cut from the leader", fault: faultlab.LinkCut, mostFailed: 8},
+	{name: "leader: sync hangs", fault: faultlab.SyncHangs, mostFailed: 8},
+	{name: "follower: sync hangs", fault: faultlab.SyncHangs, mostFailed: 8},
+	{name: "leader: sync fails for 1 s", fault: faultlab.SyncFails, mostFailed: 2},
+	{name: "follower: sync fails for 1 s", fault: faultlab.SyncFails, mostFailed: 2},
+	{name: "follower: restarts isolated", fault: faultlab.RestartsIsolated},
+	{name: "follower: 100 MiB of disk left", fault: faultlab.LittleDisk},
+	{name: "all: a sync takes 1.2 s", fault: faultlab.AllSyncsSlow},
+	{name: "all: full CPU", fault: faultlab.FullCPU(4 * runtime.NumCPU())},
+	{name: "all: a sync takes 1.2 s, for 2 min", fault: faultlab.AllSyncsSlow,
+		lasts: 2 * time.Minute},
+	{name: "all: a sync takes 1.2 s, for 2 min, no writer", fault: faultlab.AllSyncsSlow,
+		lasts: 2 * time.Minute, calls: onlyGets},
+	{name: "leader: database hangs; leases of 10 s", fault: faultlab.DatabaseHangs, ttl: 10,
+		lasts: 25 * time.Second, bulk: true,
+		mostFailed: 60, watchSeconds: 6}, // the member notices it after 4 s
+	{name: "follower: sync hangs; 24 new sessions with passwords", fault: faultlab.SyncHangs,
+		holders: 24, ttl: 10, passwords: true, late: true, mostFailed: 8},
+	{name: "follower: isolated; the calls are KeepAliveOnce", fault: faultlab.Isolated,
+		calls: singleRenewals, mostFailed: 8},
+	{name: "peers: all cut for 1.5 s; 300 clients with passwords and leases of 10 s",
+		fault: faultlab.AllCut, lasts: 1500 * time.Millisecond, holders: 300, ttl: 10,
+		passwords: true, aged: true, mostFailed: 30},
 }
 
 var (
@@ -133,7 +169,8 @@ func save(results *report.SickRun) error {
 func missed(results *report.SickRun) (err error) {
 	for i, r := range rows {
 		s := results.Rows[i].Cairn
-		if s.Failed > r.mostFailed || !r.healthy() && (s.LeasesLost > 0 || s.WatchSeconds > 2) {
+		if s.Failed > r.mostFailed || s.LeasesLost > 0 ||
+			!r.healthy() && s.WatchSeconds > cmp.Or(r.watchSeconds, 2) {
 			err = errors.Join(err, fmt.Errorf("%s: cairn misses a target: %+v", r.name, s))
 		}
 	}

@@ -2,6 +2,7 @@ package faultlab
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/cairn-kv/cairn/test/process"
@@ -45,6 +46,12 @@ func Deaf(c *Cluster, m *Member) error { return c.network.Deafen(m.Member, c.oth
 // PortBlocked blocks the peer port of a member. The connections that it opens still work.
 func PortBlocked(c *Cluster, m *Member) error { return c.network.Block(m.Member, 2380) }
 
+// AllCut stops all traffic between the members.
+func AllCut(c *Cluster, _ *Member) error {
+	a, b, third := c.Members[0].Member, c.Members[1].Member, c.Members[2].Member
+	return errors.Join(c.network.Part(a, b, third), c.network.Part(b, third))
+}
+
 // LinkCut cuts a follower from the leader.
 func LinkCut(c *Cluster, m *Member) error { return c.network.Part(m.Member, c.Members[0].Member) }
 
@@ -57,6 +64,16 @@ func RestartsIsolated(c *Cluster, m *Member) error {
 // SyncHangs blocks all syncs of a member.
 func SyncHangs(c *Cluster, m *Member) error {
 	return c.untilRepair(process.ChangeSyncs("delay_enter=600s", m.Pid()))
+}
+
+// DatabaseHangs blocks the syncs of etcd's database, or those of the first tables of cairn's. The
+// log of the member works.
+func DatabaseHangs(c *Cluster, m *Member) error {
+	files := []string{m.Dir + "/member/snap/db"}
+	for table := range 200 {
+		files = append(files, fmt.Sprintf("%s/member/db/%06d.sst", m.Dir, table))
+	}
+	return c.untilRepair(process.ChangeSyncsOf(files, "delay_enter=600s", m.Pid()))
 }
 
 // SyncFails lets the syncs of a member fail for one second.

@@ -10,8 +10,16 @@ import (
 
 // ChangeSyncs applies an injection of strace to the syncs of child processes, until undo is called.
 func ChangeSyncs(how string, pids ...int) (undo func(), err error) {
+	return ChangeSyncsOf(nil, how, pids...)
+}
+
+// ChangeSyncsOf is ChangeSyncs for some files, which need not exist yet. nil stands for all.
+func ChangeSyncsOf(files []string, how string, pids ...int) (undo func(), err error) {
 	command := []string{"strace", "-f", "-qq", "-o", os.DevNull,
 		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:" + how}
+	for _, file := range files {
+		command = append(command, "-P", file)
+	}
 	for _, pid := range pids {
 		command = append(command, "-p", fmt.Sprint(pid))
 	}
