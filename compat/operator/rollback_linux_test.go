@@ -15,8 +15,19 @@ import (
 	"github.com/cairn-kv/cairn/test/process"
 )
 
-// rollbackRelease is the last release with protocol level 2.
-const rollbackRelease = "0.3.0"
+// These are the last releases with the protocol levels 2 and 3.
+const level2Release, level3Release = "0.3.0", "0.4.0"
+
+// eachLevel runs a test for both of them.
+func eachLevel(t *testing.T, test func(t *testing.T, version string)) {
+	t.Parallel()
+	for _, version := range []string{level2Release, level3Release} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			test(t, version)
+		})
+	}
+}
 
 // report returns the output of a command whose exit code tells the state of the cluster.
 func report(m *process.Member, args ...string) string {
@@ -60,9 +71,10 @@ func betweenElections(t *testing.T, code int, args ...string) string {
 	return string(out)
 }
 
-func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
-	t.Parallel()
-	previous := released(t, rollbackRelease)
+func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) { eachLevel(t, rollBackUntilTheFinish) }
+
+func rollBackUntilTheFinish(t *testing.T, version string) {
+	previous := released(t, version)
 	c := newCluster(t, previous, func(m *process.Member) {
 		m.Flags = append(m.Flags, "--snapshot-catchup-entries", "5") // snapshots travel, too
 	})
@@ -89,8 +101,10 @@ func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
 	run(t, process.Binary, "member", "heal", "--endpoints", first.URL())
 	saved, err := filepath.Glob(filepath.Join(first.Dir, "before-heal-*.db"))
 	require.NoError(t, err)
-	require.Len(t, saved, 1, "nobody knows yet whether the source continues the old data")
-	run(t, process.Binary, "restore", saved[0], "--data-dir", filepath.Join(t.TempDir(), "old"))
+	if version == level2Release {
+		require.Len(t, saved, 1, "nobody knows yet whether the source continues the old data")
+		run(t, process.Binary, "restore", saved[0], "--data-dir", filepath.Join(t.TempDir(), "old"))
+	}
 	roll(previous, c.Members...)
 	roll("", c.Members...)
 
@@ -103,16 +117,17 @@ func TestRollbackUntilTheUpgradeIsFinished(t *testing.T) {
 	first.Kill()
 	first.Program = previous
 	before := checksums(t, first.Dir)
-	require.Contains(t, first.Refusal(), "has format 3")
+	require.Contains(t, first.Refusal(), "has format 4")
 	require.Equal(t, before, checksums(t, first.Dir))
 	roll("", first)
 	c.finish(c.Group)
 }
 
 // After "upgrade finish", a backup leads back. The next upgrade has a rollback again.
-func TestRollbackThroughABackup(t *testing.T) {
-	t.Parallel()
-	previous, m := released(t, rollbackRelease), process.StartSingle(t)
+func TestRollbackThroughABackup(t *testing.T) { eachLevel(t, rollBackThroughABackup) }
+
+func rollBackThroughABackup(t *testing.T, version string) {
+	previous, m := released(t, version), process.StartSingle(t)
 	require.NotContains(t, awaitReport(t, m, "status", "LEADER"), "not finished")
 	backup := filepath.Join(t.TempDir(), "backup.db")
 	run(t, process.Binary, "put", "colour", "green", "--endpoints", m.URL())
@@ -130,7 +145,7 @@ func TestRollbackThroughABackup(t *testing.T) {
 
 func TestUnfinishedClusterRefusesALearnerThatWouldSplitIt(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, released(t, rollbackRelease), func(*process.Member) {})
+	c := newCluster(t, released(t, level2Release), func(*process.Member) {})
 	last := c.Members[2]
 	last.Flags = append(last.Flags, "--max-learners", "2")
 	for _, m := range c.Members {

@@ -8,13 +8,14 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // The numbers of formats (docs/format/datadir.md). Those of 0 and 1 have no formatFile.
 const (
-	// Format is that of a directory whose state has a history.
-	Format = 3
-	// rollbackFormat is that of the previous release. A directory keeps it until RaiseFormat.
+	// Format is the newest one. From 3 on, a format has the number of the cluster's protocol level.
+	Format = int(wire.CurrentLevel)
+	// rollbackFormat is that of a state without a history. A directory keeps it until RaiseFormat.
 	rollbackFormat = 2
 )
 
@@ -71,8 +72,9 @@ func readFormat(fs vfs.FS, dir string) (int, error) {
 	return n, nil
 }
 
-// RaiseFormat gives the directory the newest format. The previous release refuses it then.
-func (d Dir) RaiseFormat() error { return d.stamp(Format) }
+// RaiseFormat gives the directory the format of a protocol level. Releases with a lower level
+// refuse it then.
+func (d Dir) RaiseFormat(level wire.Level) error { return d.stamp(int(level)) }
 
 // stamp gives the directory of the member a format, unless it has a higher one. From then on
 // neither an etcd nor a cairn of a lower format starts on it. It writes only what is missing.

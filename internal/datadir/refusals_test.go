@@ -114,9 +114,9 @@ func TestARefusalChangesNothing(t *testing.T) {
 		commands string
 		want     string // of the first command
 	}{
-		"newer format":   {used, writing("format", "4\nmore\n"), all, "has format 4"},
+		"newer format":   {used, writing("format", "5\nmore\n"), all, "has format 5"},
 		"damaged format": {used, writing("format", ""), all, "no format number"},
-		"newer, beside":  {format1, writing("format", "4\n"), all, "has format 4"},
+		"newer, beside":  {format1, writing("format", "5\n"), all, "has format 5"},
 		"bad current":    {used, writing("current", "x"), all, "which is no database"},
 		"lost marker":    {used, losing("marker.manifest"), all, "with its empty files"},
 		"lost manifest":  {used, losing("/MANIFEST"), all, "cannot be read"},

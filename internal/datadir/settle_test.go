@@ -121,7 +121,7 @@ func isSettled(t *testing.T, d Dir) {
 	start.Close()
 	format := "2\n"
 	if start.Holds.History != nil { // the member was restored
-		format = "3\n"
+		format = "4\n"
 	}
 	require.Equal(t, format, files["/data/member/format"])
 	require.Equal(t, "for a newer cairn: db\n", files["/data/member/current"])

@@ -57,7 +57,7 @@ type Config struct {
 
 	Witnesses Witnesses
 	// RaiseFormat keeps earlier releases out of the data directory. It may be nil.
-	RaiseFormat func() error
+	RaiseFormat func(wire.Level) error
 
 	// Probe and Sabotage are for tests. Probe may be nil.
 	Probe    Probe

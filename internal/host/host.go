@@ -33,6 +33,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/watch"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
@@ -77,7 +78,7 @@ type Host struct {
 	dataLoss     atomic.Pointer[error]
 	moves        map[cluster.ID][]string // of Config.Moves; it does not change
 	olderCopy    atomic.Pointer[replica.OlderCopy]
-	formatRaised bool // belongs to the applier
+	formatRaised wire.Level // belongs to the applier
 
 	healthChange atomic.Pointer[chan struct{}] // see Health
 	steps        *prometheus.CounterVec        // of autopilot

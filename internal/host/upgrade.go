@@ -13,14 +13,15 @@ func (h *Host) FinishUpgrade(ctx context.Context) error {
 	return err
 }
 
-// raiseFormat gives the data directory the format of a state with a history. After a failure, such
-// as a full disk, the next entries try again. Until then the other members refuse an older release.
+// raiseFormat gives the data directory the format of the cluster's level. After a failure, such as
+// a full disk, the next entries try again. Until then the other members refuse an older release.
 func (h *Host) raiseFormat(v *machine.View) {
-	if h.formatRaised || v.History == nil || h.cfg.RaiseFormat == nil {
+	if v.History == nil || h.formatRaised == v.Level() || h.cfg.RaiseFormat == nil {
 		return
 	}
-	if h.formatRaised = h.cfg.RaiseFormat() == nil; h.formatRaised {
-		h.cfg.Logger.Info("the data have a history, so releases before 0.4.0 do not start on them",
+	if h.cfg.RaiseFormat(v.Level()) == nil {
+		h.formatRaised = v.Level()
+		h.cfg.Logger.Info("releases with a lower protocol level do not start on these data",
 			"history", v.History.String(), "protocol-level", int(v.Level()))
 	}
 }

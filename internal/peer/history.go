@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"github.com/cairn-kv/cairn/internal/state/history"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // headerHistory is a header of level 3. It has the history.Position of the sender as JSON.
@@ -15,18 +14,17 @@ const headerHistory = "X-Cairn-History"
 
 var (
 	errOtherHistory = errors.New("history mismatch")
-	errOlderRelease = errors.New("the cluster needs cairn 0.4.0 or later: upgrade this member")
+	errOlderRelease = errors.New("the cluster needs a newer release of cairn: upgrade this member")
 )
 
 // greeting is what a member has said of its data.
 type greeting struct {
 	holds history.Position // empty for an etcd, which conflicts with nobody
-	older bool             // it runs a cairn that keeps no history
+	abilities
 }
 
 func readGreeting(h http.Header) (g greeting, err error) {
-	a := abilitiesOf(h)
-	g.older = a.cairn && a.level < wire.Level3
+	g.abilities = abilitiesOf(h)
 	if text := h.Get(headerHistory); text != "" {
 		if err := json.Unmarshal([]byte(text), &g.holds); err != nil {
 			return g, fmt.Errorf("peer: malformed history: %w", err)
@@ -38,7 +36,7 @@ func readGreeting(h http.Header) (g greeting, err error) {
 // check returns an error if a member must not exchange entries with the sender.
 func (g greeting) check(own history.Position) error {
 	switch {
-	case g.older && own.History != nil:
+	case g.cairn && own.History != nil && g.level < own.History.Level:
 		return errOlderRelease
 	case own.Conflicts(g.holds):
 		return errOtherHistory

@@ -319,7 +319,7 @@ func TestWithoutLimits(t *testing.T) {
 	come("3", nil)
 	expect(cluster.ID(3), false, true)
 	come("3", http.Header{headerV2: {"1"}, headerLimits: {"1"}})
-	require.EqualValues(t, 3, a.t.Level(2))
+	require.EqualValues(t, 4, a.t.Level(2))
 	require.EqualValues(t, 0, a.t.Level(3))
 	come("3", http.Header{headerV2: {"1"}, headerLimits: {"1"}, headerOrder: {"1"}})
 	require.EqualValues(t, 1, a.t.Level(3))

@@ -6,32 +6,33 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// The first history of a cluster also raises it to level 3: see docs/decisions/0034.
+// The record of the history holds the level of the cluster: see docs/decisions/0034.
 
-func (p PeerState) level3() bool { return p.Level >= wire.Level3 }
+func (p PeerState) level3() bool  { return p.Level >= wire.Level3 }
+func (p PeerState) current() bool { return p.Level >= wire.CurrentLevel }
 
 // foundHistory gives a new cluster its history, unless an older program is known to be a member. A
 // leader calls it before it proposes the first version, which ends the founding.
 func (r *Replica) foundHistory() {
-	if r.view.History == nil && r.view.Cluster.Version() == "" && r.majority(PeerState.level3) &&
-		r.allOthers(func(p PeerState) bool { return p.level3() || !p.Cairn && !p.Etcd }) {
-		r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.BeginHistory(histories.Founded))
+	if r.view.History == nil && r.view.Cluster.Version() == "" && r.majority(PeerState.current) &&
+		r.allOthers(func(p PeerState) bool { return p.current() || !p.Cairn && !p.Etcd }) {
+		r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.RaiseLevel(histories.Founded))
 	}
 }
 
 // FinishUpgrade raises the cluster to the level of this program if all members are connected and
 // have it. Otherwise it changes nothing. The view shows the result when t has its answer.
 func (r *Replica) FinishUpgrade(t *Ticket) {
-	ready := r.view.History == nil && r.allOthers(func(p PeerState) bool {
-		// A member that has a record will share it.
+	ready := r.view.Level() < wire.CurrentLevel && r.allOthers(func(p PeerState) bool {
+		// If only some members have a record, they share it first.
 		holds, heard := r.node.Hearing().Holds(p.ID)
-		return p.Active && p.level3() && heard && holds.History == nil
+		return p.Active && p.current() && heard && holds.History.Name() == r.view.History.Name()
 	})
 	if !ready {
 		r.deliver([]Answer{{Ticket: t}})
 		return
 	}
-	r.proposeBody(t, 0, wire.KindRange, machine.BeginHistory(histories.Upgraded))
+	r.proposeBody(t, 0, wire.KindRange, machine.RaiseLevel(histories.Upgraded))
 }
 
 // shareHistory notes an etcd in the history, and gives the record to the cairns that have got a

@@ -22,9 +22,12 @@ const (
 	// Level3 knows histories. From this level on, a cluster uses a level only after "upgrade
 	// finish": see machine.View.Level.
 	Level3
+	// Level4 knows that a leader renews leases in its memory. Lower levels count from the last
+	// renewal in the log.
+	Level4
 
 	// CurrentLevel is the level of this program.
-	CurrentLevel = Level3
+	CurrentLevel = Level4
 )
 
 const (

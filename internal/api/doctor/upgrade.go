@@ -58,7 +58,7 @@ func OpenRollback(visits []Visit) bool {
 
 // Unfinished says what OpenRollback means for the operator.
 const Unfinished = "the upgrade is not finished: the previous release can come back, and the " +
-	"members cannot tell histories apart yet"
+	"features that need a newer format are off"
 
 func (j *judge) upgrade() {
 	if now, supported, open := OpenUpgrade(j.visits); open {

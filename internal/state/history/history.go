@@ -157,7 +157,8 @@ func Prepend(parent Point, older []Point) []Point {
 	return append([]Point{parent}, older[:min(len(older), maxAncestors-1)]...)
 }
 
-// Restore returns the history that begins with restored data, at an index of a new log.
+// Restore returns the history that begins with restored data, at an index of a new log. It has the
+// lowest level, so that each release with histories can read it in a backup.
 func Restore(ancestors []Point, data ID, index uint64) *History {
 	return &History{Level: wire.Level3, Kind: Restored, Ancestors: ancestors,
 		Log: Log{Since: index, Data: data}}
@@ -172,12 +173,19 @@ func (h *History) Begin(kind Kind, at Mark, revision int64) *History {
 		next.Log = Log{Root: at.Sum, Since: at.Index}
 	case h != nil && kind == Forced && h.ID != at.Sum:
 		next.Ancestors = h.Line(Point{Index: at.Index - 1, Revision: revision})
-		next.Log = h.Log
+		next.Level, next.Log = h.Level, h.Log
 	default:
 		return h
 	}
 	next.Log.mark(at)
 	return next
+}
+
+// WithLevel returns the history of a cluster that uses a protocol level, or a higher one.
+func (h *History) WithLevel(level wire.Level) *History {
+	next := *h
+	next.Level = max(h.Level, level)
+	return &next
 }
 
 // Follow returns the history after a log entry. For nearly all entries, that is h itself.

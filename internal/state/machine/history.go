@@ -12,11 +12,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// The keys of Range commands of level 3, and those of the records (docs/format/history.md).
+// The keys of Range commands for histories, and those of the records (docs/format/history.md).
 const (
 	beginHistoryKey  = ownKeys + "history"
 	shareHistoryKey  = ownKeys + "history/etcd"
 	resumeHistoryKey = ownKeys + "history/cairn"
+	level4Key        = ownKeys + "level/4"
 
 	historyRecord = "cairnHistory"
 	// sourceRecord takes its place in a backup. An etcd or an older cairn that restores the backup
@@ -31,6 +32,12 @@ const summedRevisions = 1000
 // BeginHistory returns the body of a KindRange command that begins a history, and so level 3.
 func BeginHistory(kind history.Kind) []byte {
 	return wire.AppendString(wire.AppendString(nil, 1, beginHistoryKey), 2, string(kind))
+}
+
+// RaiseLevel returns the body of a KindRange command that raises the cluster to the level of this
+// program. It also begins a history of the kind, if there is none.
+func RaiseLevel(kind history.Kind) []byte {
+	return wire.AppendString(wire.AppendString(nil, 1, level4Key), 2, string(kind))
 }
 
 // ShareHistory returns the body of a KindRange command that notes an etcd in a named history. It
@@ -73,8 +80,10 @@ func knownHistoryCommand(key string, argument []byte) bool {
 		_, err := history.Parse(argument)
 		return err == nil
 	}
-	return key == resumeHistoryKey || key == beginHistoryKey && slices.Contains(
-		[]history.Kind{history.Founded, history.Upgraded, history.Forced}, history.Kind(argument))
+	kind := history.Kind(argument)
+	first := kind == history.Founded || kind == history.Upgraded
+	return key == resumeHistoryKey || key == level4Key && first ||
+		key == beginHistoryKey && (first || kind == history.Forced)
 }
 
 // historyAfter returns the history after an entry.
@@ -95,6 +104,8 @@ func historyAfter(h *history.History, e *raftpb.Entry, rev int64) *history.Histo
 	switch string(q.Key) {
 	case beginHistoryKey:
 		return h.Begin(history.Kind(q.End), at, rev)
+	case level4Key:
+		return h.Begin(history.Kind(q.End), at, rev).WithLevel(wire.Level4)
 	case resumeHistoryKey:
 		return h.WithoutEtcd(at)
 	}
@@ -176,7 +187,8 @@ func (m *Machine) RestoredByEtcd() error {
 }
 
 // beginRestored stores the history of a restore. Members that restore equal data get equal
-// checksums, even from different files.
+// checksums, even from different files. The level is part of the checksum, because all members of a
+// cluster must have the same one.
 func (m *Machine) beginRestored(ancestors []history.Point) error {
 	var parent history.ID
 	for _, p := range slices.Backward(ancestors) {
@@ -186,7 +198,8 @@ func (m *Machine) beginRestored(ancestors []history.Point) error {
 	}
 	rev, compacted := m.kv.Rev(), max(0, m.kv.CompactRev())
 	sum := sha256.New()
-	_, _ = fmt.Fprintln(sum, parent, rev, compacted, m.digest(), len(m.alarms.list()))
+	_, _ = fmt.Fprintln(sum, parent, rev, compacted, m.digest(), len(m.alarms.list()),
+		wire.CurrentLevel)
 	records := m.eng.View()
 	defer records.Release()
 	first := wire.AppendRevKey(nil, wire.Rev{Main: max(compacted, rev-summedRevisions) + 1}, false)
@@ -197,7 +210,8 @@ func (m *Machine) beginRestored(ancestors []history.Point) error {
 	}); err != nil {
 		return err
 	}
-	m.history = history.Restore(ancestors, history.Sum(sum.Sum(nil)), m.applied)
+	m.history = history.Restore(ancestors, history.Sum(sum.Sum(nil)), m.applied).
+		WithLevel(wire.CurrentLevel)
 	b := m.eng.NewBatch()
 	b.Delete(engine.Cluster, []byte(sourceRecord))
 	storeHistory(b, m.history)
