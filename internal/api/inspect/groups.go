@@ -64,7 +64,10 @@ func (s *Server) groups(
 	if len(ids) == 0 {
 		return page, nil
 	}
-	left := s.cfg.Left(ids)
+	left := s.cfg.Left(ids) // for a leader that does not answer, or does not know the question
+	if a, err := leftQuestion.askLeader(x.ctx, s, &ids); err == nil && len(*a) == len(ids) {
+		left = *a
+	}
 	var owners map[int64]string
 	if _, root, _ := s.caller(x.ctx); root {
 		owners = s.ownersOf(x.ctx, ids)

@@ -29,6 +29,14 @@ var leasesQuestion = question[leasesOf, leases]{
 	},
 }
 
+// leftQuestion asks the leader how long some leases have left.
+var leftQuestion = question[[]int64, []time.Duration]{
+	name: "left",
+	answer: func(s *Server, _ context.Context, ids *[]int64) (*[]time.Duration, error) {
+		return new(s.cfg.Left(*ids)), nil
+	},
+}
+
 // ownersQuestion asks a member who has renewed leases through it.
 var ownersQuestion = question[[]int64, map[int64]*access.Caller]{
 	name: "owners",
@@ -124,7 +132,7 @@ func (s *Server) Leases(
 	} else if err != nil {
 		return nil, err
 	}
-	found, err := s.askLeader(ctx, ask)
+	found, err := leasesQuestion.askLeader(ctx, s, ask)
 	if err != nil {
 		return nil, err
 	}
@@ -182,12 +190,12 @@ func (s *Server) ownersOf(ctx context.Context, ids []int64) map[int64]string {
 }
 
 // askLeader asks the leader for leases. Without a leader this member answers: then no lease ends.
-func (s *Server) askLeader(ctx context.Context, q *leasesOf) (*leases, error) {
+func (x question[Q, A]) askLeader(ctx context.Context, s *Server, q *Q) (*A, error) {
 	leader, ok := s.member.View().Cluster.Member(s.member.Leader())
 	if !ok {
 		leader = cluster.Member{ID: s.member.MemberID()}
 	}
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
-	return leasesQuestion.ask(ctx, s, leader, q)
+	return x.ask(ctx, s, leader, q)
 }

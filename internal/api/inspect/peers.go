@@ -51,6 +51,7 @@ var asked = map[string]interface {
 	authorsQuestion.name:  authorsQuestion,
 	watchersQuestion.name: watchersQuestion,
 	leasesQuestion.name:   leasesQuestion,
+	leftQuestion.name:     leftQuestion,
 	ownersQuestion.name:   ownersQuestion,
 	auditQuestion.name:    auditQuestion,
 	ratesQuestion.name:    ratesQuestion,

@@ -26,6 +26,7 @@ func FuzzQuestions(f *testing.F) {
 		`watchers {"range":{"lo":"YQ=="},"readable":[{}],"limit":-1}`,
 		`leases {"keyless":true,"readable":[{}],"limit":-5}`,
 		`owners [1,2]`,
+		`left [5,6]`,
 		`audit {"keys":{"lo":"YQ=="},"limit":-1}`,
 		`rates {"prefix":"YQ==","separator":"","rows":["YQ==",""],"readable":[{}],"more":-1}`,
 		`none {}`,
