@@ -1,11 +1,14 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
@@ -16,8 +19,8 @@ import (
 )
 
 // keepAlives is one stream of keep-alive requests. A client renews all its leases on one stream,
-// and in a cluster each renewal needs a commit. So the requests that come during one commit share
-// the next one. The responses have the order of the requests.
+// and in a cluster the leader asks a quorum for each renewal. So the requests that come during one
+// round share the next one. The responses have the order of the requests.
 type keepAlives struct {
 	*leaseServer
 	st      grpc.ServerStream
@@ -99,6 +102,12 @@ func (k *keepAlives) idle() bool {
 	return !k.busy
 }
 
+func (k *keepAlives) queued() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.queue) > 0
+}
+
 func (k *keepAlives) push(id int64) (full bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -128,14 +137,32 @@ const revokePause = 50 * time.Millisecond
 // renewQueued answers requests until the queue is empty. A lease that ends delays the later
 // responses until it is revoked. Up to wire.MaxRenewals of their leases stay alive meanwhile.
 func (k *keepAlives) renewQueued() error {
+	var sending errgroup.Group // the responses of the last round leave during the next one
 	lastAnswer := time.Now()
 	for ids := k.take(nil); len(ids) > 0; ids = k.take(ids) {
-		n, err := k.renew(ids)
-		switch ids = ids[n:]; {
-		case err != nil:
+		v := k.View()
+		before := k.header(v, v.KV.Rev())
+		ttls, err := k.Renew(k.ctx, ids) // it waits no longer than a request may
+		if err = cmp.Or(sending.Wait(), err); err != nil {
 			return err
-		case n > 0:
-			lastAnswer = time.Now()
+		}
+		if i := slices.Index(ttls, wire.LeaseEnding); i >= 0 {
+			ttls = ttls[:i]
+		}
+		renewed := ids[:len(ttls)]
+		send := func() (err error) {
+			for i := 0; i < len(ttls) && err == nil; i++ {
+				err = k.respond(before, renewed[i], ttls[i])
+			}
+			return err
+		}
+		switch ids = ids[len(ttls):]; {
+		case len(ttls) > 0:
+			if lastAnswer = time.Now(); k.queued() {
+				sending.Go(send)
+			} else if err := send(); err != nil {
+				return err
+			}
 		case time.Since(lastAnswer) > k.RequestTimeout():
 			return wire.ErrTimeout
 		default:
@@ -147,17 +174,6 @@ func (k *keepAlives) renewQueued() error {
 		}
 	}
 	return nil
-}
-
-// renew renews leases, and answers those before the first one that ends.
-func (k *keepAlives) renew(ids []int64) (answered int, _ error) {
-	v := k.View()
-	before := k.header(v, v.KV.Rev())
-	ttls, err := k.Renew(k.ctx, ids) // it waits no longer than a request may
-	for ; err == nil && answered < len(ids) && ttls[answered] != wire.LeaseEnding; answered++ {
-		err = k.respond(before, ids[answered], ttls[answered])
-	}
-	return answered, err
 }
 
 // respond sends a response. Its header must have the state before the renewal.

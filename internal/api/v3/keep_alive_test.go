@@ -34,7 +34,8 @@ type renewer struct {
 	failure  error // of Renew
 	ending   int   // so many more times, endingLease is not revoked yet
 	received atomic.Int64
-	answered int64
+	answered atomic.Int64
+	sendTime time.Duration // of each response
 }
 
 func (r *renewer) Context() context.Context           { return r.ctx }
@@ -43,7 +44,7 @@ func (r *renewer) RenewAtOnce(id int64) (int64, bool) { return id, id%2 == 1 }
 func (r *renewer) Renew(_ context.Context, ids []int64) ([]int64, error) {
 	time.Sleep(commitTime)
 	require.LessOrEqual(r.t, len(ids), wire.MaxRenewals)
-	require.LessOrEqual(r.t, r.received.Load()-r.answered, int64(2*wire.MaxRenewals))
+	require.LessOrEqual(r.t, r.received.Load()-r.answered.Load(), int64(3*wire.MaxRenewals))
 	ttls := slices.Clone(ids)
 	if i := slices.Index(ids, endingLease); i >= 0 && r.ending > 0 {
 		ttls[i], r.ending = wire.LeaseEnding, r.ending-1
@@ -63,8 +64,9 @@ func (r *renewer) RecvMsg(m any) (err error) {
 func (r *renewer) SendMsg(m any) error {
 	var a pb.LeaseKeepAliveResponse
 	err := proto.Unmarshal(m.(*wire.Frame).AppendTo(nil), &a)
-	if r.answered++; a.ID != r.answered || a.TTL != a.ID {
-		r.t.Errorf("response %d is %v", r.answered, &a)
+	time.Sleep(r.sendTime)
+	if n := r.answered.Add(1); a.ID != n || a.TTL != a.ID {
+		r.t.Errorf("response %d is %v", n, &a)
 	}
 	return err
 }
@@ -95,9 +97,26 @@ func TestRenewalsOfAStreamShareCommits(t *testing.T) {
 				server := leaseServer{Leases: r, service: &service{Member: r, access: s.access}}
 				began := time.Now()
 				require.Equal(t, tc.want, server.keepAlive(r))
-				require.Equal(t, tc.answered, r.answered)
+				require.Equal(t, tc.answered, r.answered.Load())
 				require.LessOrEqual(t, time.Since(began), time.Duration(tc.commits)*commitTime)
 			})
 		})
 	}
+}
+
+// The responses of a round take as long as the round. One after the other, they would take twice
+// the time.
+func TestResponsesLeaveDuringTheNextRound(t *testing.T) {
+	const rounds = 10
+	m := newMember(t)
+	s := newTestServer(t, m, nil).interceptor.service
+	synctest.Test(t, func(t *testing.T) {
+		r := &renewer{member: m, t: t, ctx: t.Context(), leases: rounds * wire.MaxRenewals,
+			end: io.EOF, sendTime: commitTime / wire.MaxRenewals}
+		server := leaseServer{Leases: r, service: &service{Member: r, access: s.access}}
+		began := time.Now()
+		require.NoError(t, server.keepAlive(r))
+		require.Equal(t, r.leases, r.answered.Load())
+		require.LessOrEqual(t, time.Since(began), (rounds+2)*commitTime)
+	})
 }
