@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -18,7 +17,7 @@ import (
 // them, which ends the stream of a client.
 const maxRenewing = replica.MaxLeaseRequests / 2
 
-// RenewAtOnce renews a lease if that needs no entry in the log. If ok is false, use Renew.
+// RenewAtOnce renews a lease if that needs no other member and no log. If ok is false, use Renew.
 func (h *Host) RenewAtOnce(id int64) (ttlSeconds int64, ok bool) {
 	if ttlSeconds, ok = h.shared.RenewLocally(h.now(), h.View().Leases, id); ok {
 		h.cfg.Metrics.LeaseRenewed.Inc()
@@ -47,32 +46,15 @@ func (h *Host) renewHere(ctx context.Context, ids []int64) (_ []int64, ask clust
 	if err := h.renewing.Acquire(ctx, int64(len(ids))); err != nil {
 		return nil, 0, err
 	}
-	release := func() { h.renewing.Release(1) }
-	tickets := make([]*ticket, len(ids))
-	for i := range tickets {
-		tickets[i] = h.ticket()
-		tickets[i].Notify(release) // the replica keeps a request also if its caller gives up
-	}
-	if !h.loopBox.put(onLoop{func(r *replica.Replica) {
-		for i, t := range tickets {
-			r.Renew(&t.Ticket, ids[i])
-		}
-	}}) {
-		h.renewing.Release(int64(len(ids)))
+	release := func() { h.renewing.Release(int64(len(ids))) }
+	t := h.ticket()
+	t.Notify(release) // the replica keeps a request also if its caller gives up
+	if !h.loopBox.put(onLoop{func(r *replica.Replica) { r.Renew(&t.Ticket, ids...) }}) {
+		release()
 		return nil, 0, wire.ErrStopped
 	}
-	ttls := make([]int64, len(ids))
-	for i, t := range tickets {
-		a, err := t.await(ctx)
-		if err != nil {
-			return nil, 0, err
-		}
-		ttls[i], ask = a.Seconds, cmp.Or(a.Ask, ask)
-	}
-	if ask != 0 {
-		return nil, ask, nil
-	}
-	return ttls, 0, nil
+	a, err := t.await(ctx)
+	return a.Seconds, a.Ask, err
 }
 
 // Remaining is how long a lease has left, negative once it is over. known is false for a lease that

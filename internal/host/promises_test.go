@@ -95,8 +95,8 @@ func TestRenewalThatComesAfterARevoke(t *testing.T) {
 // A leader decides to end a lease, and cannot propose it before another member leads.
 func TestRevokeOfAFormerLeaderIsDropped(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
-		grantLease(t, hs[0], 7, 5)
-		time.Sleep(4600 * time.Millisecond)
+		grantLease(t, hs[0], 7, 3) // it has no checkpoint, so the next leader prolongs it
+		time.Sleep(2600 * time.Millisecond)
 		disk := l.rigs[uint64(hs[0].MemberID())].fs
 		disk.Add(vfstest.Rule{Op: vfstest.OpSync, Path: "wal", Delay: 1800 * time.Millisecond,
 			Times: 1})
@@ -104,7 +104,7 @@ func TestRevokeOfAFormerLeaderIsDropped(t *testing.T) {
 		next := nextLeader(hs)
 		ttl, err := renew(t.Context(), next, 7)
 		require.NoError(t, err)
-		time.Sleep(3 * time.Second)
+		time.Sleep(2900 * time.Millisecond)
 		require.True(t, hasLease(next, 7), "renewed for %d s, gone after less than 3", ttl)
 	})
 }

@@ -247,7 +247,6 @@ func (t *Transport) serveLease(
 
 func timedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, wire.ErrTimeout) ||
-		errors.Is(err, wire.ErrTimeoutWaitAppliedIndex) ||
 		errors.Is(err, wire.ErrTimeoutDueToLeaderFail) ||
 		errors.Is(err, wire.ErrTimeoutDueToConnectionLost) ||
 		errors.Is(err, wire.ErrDeadlineExceeded)

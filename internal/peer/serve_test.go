@@ -34,7 +34,7 @@ func (m *testMember) answerAll() {
 		case 1:
 			return 60, nil
 		case 2:
-			return 0, wire.ErrTimeoutWaitAppliedIndex
+			return 0, wire.ErrTimeoutDueToLeaderFail
 		case 3:
 			return 0, wire.ErrNotLeader
 		case 4:

@@ -1,24 +1,23 @@
 package replica
 
 import (
+	"cmp"
 	"math"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// Deadlines watches when leases end. It is given the time. Every member watches, so that whoever
-// comes to lead knows; only a leader acts on it, by proposing what Tick hands back.
+// Deadlines watches when leases end (decision 8). Every member watches, but only a leader acts, by
+// proposing what Tick returns.
 //
-// What members see in the log they count from the moment they apply it. So where there are several
-// members a renewal goes through the log before it is answered. A member on its own renews without:
-// Renew tells when that is not enough.
-//
-// How long a lease has left survives a restart through checkpoints, which the leader proposes for
-// leases that nobody renews: a renewed lease is at its full TTL anyway and costs nothing. The
-// renewal of a lease that was checkpointed has to take the checkpoint back before it is answered,
-// or a crash could end the lease early.
+// A grant or a renewal in the log opens a lease. The leader may renew an open lease in its memory,
+// so the other members do not know its deadline. A checkpoint closes the lease, and so does the
+// first entry of a term. The leader renews a closed lease only through the log, so all members
+// count it down, and no election prolongs it.
 //
 // Methods take the time of the member. The table has times of the lease clock.
 type Deadlines struct {
@@ -30,16 +29,18 @@ type Deadlines struct {
 	// lease only the time of its last checkpoint, and never takes that back. So no checkpoint may
 	// hold a remaining time then, and those that do are taken back.
 	BesideEtcd bool
+
+	sabotage Sabotage
 }
 
 type deadline struct {
 	lease      lease.Lease
 	ends       time.Duration
 	checkpoint time.Duration // when the next one is due
-	retry      time.Duration // of a revoke under way, 0 if none
+	retry      time.Duration // of a revoke that was proposed in this term, 0 if none
 	pos        int32         // in deadlineTable.queue
 	proposed   int16         // checkpoints with a remaining time that are not applied yet
-	graced     bool          // it has had graceTime since its last renewal
+	open       bool          // as of the applied entries
 }
 
 const (
@@ -63,7 +64,9 @@ const (
 	checkpointRate = 2000
 	// Checkpoints are taken at multiples of checkpointStep, so that many share one entry.
 	checkpointStep = 500 * time.Millisecond
-	graceTime      = 500 * time.Millisecond
+	// minSilence is the least time from a grant or a renewal to a checkpoint. A client that renews
+	// a short lease on time must not need the log, also when a slow disk has delayed its grant.
+	minSilence = 3 * time.Second
 )
 
 // Checkpoint is what a leader says is left of a lease.
@@ -77,87 +80,82 @@ func NewDeadlines() *Deadlines {
 	return &Deadlines{group: MinRevokes, clock: leaseClock{stopsAt: math.MaxInt64}}
 }
 
-// Reset starts over with the leases of a machine that was just opened.
-func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool)) {
+// Reset starts over with the leases of a machine that was just opened. A leader whose database was
+// healed keeps what it knows: the database does not show what it has proposed.
+func (d *Deadlines) Reset(now time.Duration, each func(func(lease.Lease) bool), leads bool) {
+	old := d.leases
 	d.leases = deadlineTable{}
 	each(func(l lease.Lease) bool {
-		d.Set(now, l)
+		if e, ok := old.get(l.ID); ok && leads && e.lease.TTL == l.TTL {
+			d.leases.add(*e, e.next())
+		} else {
+			d.add(d.clock.at(now), l, l.RemainingSeconds == 0 && !leads)
+		}
 		return true
 	})
 }
 
-// Lead begins to act: this member has become the leader. A lease that is about to end is given
-// graceTime after delay, in which its holder may find the new leader. It gets that once, or quick
-// elections could keep it for ever.
-func (d *Deadlines) Lead(now, delay time.Duration) {
+func (d *Deadlines) add(now time.Duration, l lease.Lease, open bool) {
+	e := deadline{lease: l, ends: now + seconds(cmp.Or(max(0, l.RemainingSeconds), l.TTL)),
+		checkpoint: now + max(d.checkpointInterval(l.TTL), minSilence), open: open}
+	d.leases.add(e, e.next())
+}
+
+// Follow takes note of what entries have done to leases. afterEtcd tells that an etcd may have led
+// before a term that begins. An etcd renews closed leases in its memory, too.
+func (d *Deadlines) Follow(now time.Duration, events []machine.LeaseEvent, afterEtcd bool) {
 	now = d.clock.at(now)
-	d.leases.requeue(func(e *deadline) time.Duration {
-		if ends := now + delay + graceTime; e.ends < ends && !e.graced {
-			e.ends, e.graced = ends, true
+	for _, x := range events {
+		switch e, known := d.leases.get(x.Lease.ID); {
+		case x.What == machine.LeaseTermBegan:
+			d.closeAll(now, afterEtcd)
+		case x.What == machine.LeaseRevoked:
+			d.leases.remove(x.Lease.ID)
+		case !known:
+			d.add(now, x.Lease, x.Lease.RemainingSeconds == 0)
+		case x.What == machine.LeaseCheckpointed:
+			e.checkpointed(now, x.Lease)
+		default:
+			e.lease, e.open = x.Lease, true
+			e.renew(now)
 		}
-		e.checkpoint = now + d.checkpointInterval(e.lease.TTL)
-		e.retry, e.proposed = 0, 0
+	}
+}
+
+// closeAll begins a term. The last leader may have renewed each open lease a moment ago. A member
+// that restarts cannot know that a lease is closed, so the checkpoints follow soon.
+func (d *Deadlines) closeAll(now time.Duration, afterEtcd bool) {
+	bad := &d.sabotage
+	d.leases.requeue(func(e *deadline) time.Duration {
+		if e.open && !sabotage.On(bad.ForgetRenewals) || afterEtcd ||
+			sabotage.On(bad.ResetDeadlines) {
+			e.renew(now)
+		}
+		e.checkpoint = now + d.checkpointRound()
+		e.open, e.retry, e.proposed = e.open && sabotage.On(bad.KeepOpen), 0, 0
 		return e.next()
 	})
 }
 
-// RenewAll gives every lease its full TTL. A leader that is an etcd renews leases in its memory,
-// and the log does not tell. When it stops leading, each lease may have just been renewed.
-func (d *Deadlines) RenewAll(now time.Duration) {
-	for _, q := range d.leases.queue {
-		d.leases.at(q.slot).renew(d.clock.at(now))
+// checkpointed closes a lease. A later checkpoint can only shorten the deadline, so that the
+// rounding to seconds does not add up. That corrects a member whose clock stopped while it was cut
+// off.
+func (e *deadline) checkpointed(now time.Duration, l lease.Lease) {
+	switch ends := now + seconds(l.RemainingSeconds); {
+	case e.proposed > 0:
+		e.proposed-- // this member has written it, and may have renewed the lease since
+	case e.open:
+		e.ends = max(e.ends, ends)
+	default:
+		e.ends = min(e.ends, ends)
 	}
-}
-
-// Set takes note of a lease that was granted or checkpointed. The checkpoint of another member can
-// shorten a deadline: the clock here also stops while only this member is cut off.
-func (d *Deadlines) Set(now time.Duration, l lease.Lease) {
-	now = d.clock.at(now)
-	if e, ok := d.leases.get(l.ID); ok {
-		e.lease = l
-		switch {
-		case l.RemainingSeconds <= 0:
-		case e.proposed > 0:
-			e.proposed--
-		case !d.BesideEtcd: // an etcd may have renewed the lease since, without the log
-			e.ends = min(e.ends, now+seconds(l.RemainingSeconds))
-		}
-		return
-	}
-	left := l.TTL
-	if l.RemainingSeconds > 0 {
-		left = l.RemainingSeconds
-	}
-	e := deadline{lease: l, ends: now + seconds(left)}
-	e.checkpoint = now + d.checkpointInterval(l.TTL)
-	d.leases.add(e, e.next())
-}
-
-// Renewed takes note of a renewal that the log holds.
-func (d *Deadlines) Renewed(now time.Duration, l lease.Lease) {
-	d.Set(now, l)
-	e, _ := d.leases.get(l.ID)
-	e.renew(d.clock.at(now))
-}
-
-// Follow takes note of what entries have done to leases.
-func (d *Deadlines) Follow(now time.Duration, events []machine.LeaseEvent) {
-	for _, e := range events {
-		switch e.What {
-		case machine.LeaseRevoked:
-			d.Forget(e.Lease.ID)
-		case machine.LeaseRenewed:
-			d.Renewed(now, e.Lease)
-		default:
-			d.Set(now, e.Lease)
-		}
-	}
+	e.lease, e.open = l, false
 }
 
 // renew leaves the queue as it is: Tick finds out that there is nothing to do yet.
 func (e *deadline) renew(now time.Duration) {
-	e.ends, e.graced = max(e.ends, now+seconds(e.lease.TTL)), false
-	e.checkpoint = now + max(seconds(e.lease.TTL)/5*2, minCheckpoint)
+	e.ends = max(e.ends, now+seconds(e.lease.TTL))
+	e.checkpoint = now + max(seconds(e.lease.TTL)/2, minSilence)
 }
 
 // next is the time at which Tick may have something to do.
@@ -165,55 +163,24 @@ func (e *deadline) next() time.Duration {
 	return min(e.ends, (e.checkpoint + checkpointStep - 1).Truncate(checkpointStep))
 }
 
-// over reports whether the lease's time is over, or its end was asked for: a renewal that was under
-// way by then may be in the log before that, but no later one is of use.
-func (e *deadline) over(now time.Duration) bool { return now >= e.ends || now < e.retry }
+// over reports whether the lease's time is over, or its revoke was proposed. Nobody knows before
+// the next term that a revoke is lost.
+func (e *deadline) over(now time.Duration) bool { return now >= e.ends || e.retry != 0 }
 
-// Forget drops a lease that was revoked.
-func (d *Deadlines) Forget(id int64) { d.leases.remove(id) }
-
-// Renewal is the outcome of Renew.
-type Renewal struct {
-	TTLSeconds int64
-	Known      bool
-	Expired    bool // its time is over: the revoke is on its way
-	Reset      bool // a checkpoint has to be taken back before the renewal may be answered
-}
-
-// Renew gives a lease its full TTL again, on a member that is alone.
-func (d *Deadlines) Renew(now time.Duration, id int64) Renewal {
+// Renew gives a lease its full TTL again in this member's memory. It returns the TTL, 0 for an
+// unknown lease, or wire.LeaseEnding. If closed is set, the response has to wait until the log has
+// the renewal. Meanwhile the new deadline keeps a revoke or a checkpoint from contradicting it.
+func (d *Deadlines) Renew(now time.Duration, id int64) (ttlSeconds int64, closed bool) {
 	now = d.clock.at(now)
 	e, ok := d.leases.get(id)
 	if !ok {
-		return Renewal{}
+		return 0, false
 	}
 	if e.over(now) {
-		return Renewal{Known: true, Expired: true}
+		return wire.LeaseEnding, false
 	}
 	e.renew(now)
-	return Renewal{TTLSeconds: e.lease.TTL, Known: true,
-		Reset: e.lease.RemainingSeconds > 0 || e.proposed > 0}
-}
-
-// Alive tells of a lease that is about to be renewed through the log. Its time may be over. If it
-// is not, the lease has its full TTL again here: what this member asks for as the leader must not
-// come between the renewal and its answer. A member that leads no more by the time of the renewal
-// asks for nothing.
-func (d *Deadlines) Alive(now time.Duration, id int64) (r Renewal) {
-	now = d.clock.at(now)
-	if e, ok := d.leases.get(id); ok {
-		r = Renewal{TTLSeconds: e.lease.TTL, Known: true, Expired: e.over(now)}
-		if !r.Expired {
-			e.renew(now)
-		}
-	}
-	return r
-}
-
-// Ending reports whether a lease is gone or over, or its end was asked for.
-func (d *Deadlines) Ending(now time.Duration, id int64) bool {
-	e, ok := d.leases.get(id)
-	return !ok || e.over(d.clock.at(now))
+	return e.lease.TTL, !e.open || e.proposed > 0 && !sabotage.On(d.sabotage.OvertakeCheckpoints)
 }
 
 // Remaining is how long the lease has left, negative once it is over.
@@ -243,7 +210,7 @@ func (d *Deadlines) Tick(
 		e := d.leases.at(d.leases.queue[0].slot)
 		wake := e.next()
 		switch {
-		case e.ends <= now:
+		case e.over(now):
 			if e.retry <= now {
 				revoke = append(revoke, e.lease.ID)
 				keys += count(e.lease.ID, revokeKeys)
@@ -258,8 +225,7 @@ func (d *Deadlines) Tick(
 			if left > 0 || e.lease.RemainingSeconds > 0 {
 				checkpoints = append(checkpoints, Checkpoint{e.lease.ID, left})
 			}
-			// Noted at once: a renewal that comes before the entry is applied has to take it back
-			// as well. An earlier renewal may overwrite e.lease meanwhile.
+			// Noted at once: a renewal that comes before the entry is applied needs the log, too.
 			if e.lease.RemainingSeconds = left; left > 0 {
 				e.proposed++
 			}
@@ -296,8 +262,12 @@ func (d *Deadlines) due(leaseTime time.Duration) bool {
 }
 
 func (d *Deadlines) checkpointInterval(ttlSeconds int64) time.Duration {
-	return max(min(seconds(ttlSeconds)/32, maxCheckpoint), minCheckpoint,
-		time.Duration(d.Len())*time.Second/checkpointRate)
+	return max(min(seconds(ttlSeconds)/32, maxCheckpoint), minCheckpoint, d.checkpointRound())
+}
+
+// checkpointRound is the time in which each lease may get one checkpoint.
+func (d *Deadlines) checkpointRound() time.Duration {
+	return time.Duration(d.Len()) * time.Second / checkpointRate
 }
 
 // seconds converts a TTL. The largest TTL is some 285 years and fits, with room for the age of a

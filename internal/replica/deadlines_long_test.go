@@ -25,7 +25,7 @@ func TestManyLeasesEndInTime(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			d, now := NewDeadlines(), sec(2)
 			for id := range int64(leases) {
-				d.Set(0, lease.Lease{ID: id, TTL: 2})
+				d.grant(0, lease.Lease{ID: id, TTL: 2})
 			}
 			for n := 0; d.Due(now); n++ {
 				revoke, _ := d.Tick(now, noKeys)

@@ -8,43 +8,61 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/lease"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func sec(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
+func (d *Deadlines) applied(now time.Duration, what machine.LeaseChange, l lease.Lease) {
+	d.Follow(now, []machine.LeaseEvent{{Lease: l, What: what}}, false)
+}
+
+func (d *Deadlines) grant(now time.Duration, l lease.Lease) {
+	d.applied(now, machine.LeaseGranted, l)
+}
+
+// requireRenewal renews lease 1.
+func requireRenewal(t *testing.T, d *Deadlines, now time.Duration, ttl int64, needsLog bool) {
+	t.Helper()
+	got, closed := d.Renew(now, 1)
+	require.Equal(t, ttl, got)
+	require.Equal(t, needsLog, closed)
+}
+
 func TestLeaseIsRevokedWhenItsTimeIsOver(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(sec(10), lease.Lease{ID: 7, TTL: 5})
-	left, ok := d.Remaining(sec(12), 7)
+	d.grant(sec(10), lease.Lease{ID: 1, TTL: 5})
+	left, ok := d.Remaining(sec(12), 1)
 	require.True(t, ok)
 	require.Equal(t, sec(3), left)
 	revoke, _ := d.Tick(sec(14.9), noKeys)
 	require.Empty(t, revoke)
 	revoke, _ = d.Tick(sec(15), noKeys)
-	require.Equal(t, []int64{7}, revoke)
+	require.Equal(t, []int64{1}, revoke)
 	// The proposal may be lost: it is made again, but not all the time.
 	revoke, _ = d.Tick(sec(15.5), noKeys)
 	require.Empty(t, revoke)
 	revoke, _ = d.Tick(sec(15)+revokeRetry, noKeys)
-	require.Equal(t, []int64{7}, revoke)
-	require.Equal(t, Renewal{Known: true, Expired: true}, d.Renew(sec(23), 7))
-	d.Forget(7)
-	d.Forget(7)
+	require.Equal(t, []int64{1}, revoke)
+	requireRenewal(t, d, sec(23), wire.LeaseEnding, false)
+	d.applied(sec(23), machine.LeaseRevoked, lease.Lease{ID: 1})
+	d.applied(sec(23), machine.LeaseRevoked, lease.Lease{ID: 1})
 	require.Zero(t, d.Len())
 	revoke, _ = d.Tick(sec(1000), noKeys)
 	require.Empty(t, revoke)
-	require.Equal(t, Renewal{}, d.Renew(sec(1000), 7))
-	_, ok = d.Remaining(0, 7)
+	requireRenewal(t, d, sec(1000), 0, false)
+	_, ok = d.Remaining(0, 1)
 	require.False(t, ok)
 }
 
 func TestRenewalGivesTheWholeTimeAgain(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(0, lease.Lease{ID: 1, TTL: 10})
+	d.grant(0, lease.Lease{ID: 1, TTL: 10})
 	for now := 9.0; now < 100; now += 9 {
 		revoke, _ := d.Tick(sec(now), noKeys)
 		require.Empty(t, revoke, now)
-		require.Equal(t, int64(10), d.Renew(sec(now), 1).TTLSeconds)
+		requireRenewal(t, d, sec(now), 10, true)
 	}
 	revoke, _ := d.Tick(sec(108.9), noKeys)
 	require.Empty(t, revoke)
@@ -56,7 +74,7 @@ func TestExpiredTogetherAreRevokedInOrderAndInBounds(t *testing.T) {
 	d := NewDeadlines()
 	const n = 3*MinRevokes + 10
 	for i := range int64(n) {
-		d.Set(0, lease.Lease{ID: (i * 7919) % n, TTL: 2})
+		d.grant(0, lease.Lease{ID: (i * 7919) % n, TTL: 2})
 	}
 	var all []int64
 	for range 4 {
@@ -77,7 +95,7 @@ func TestRevokesAreBoundedByKeys(t *testing.T) {
 	d := NewDeadlines()
 	keys := []int{400, 400, 400, 50_000, 1, 1}
 	for id := range keys {
-		d.Set(0, lease.Lease{ID: int64(id), TTL: 2})
+		d.grant(0, lease.Lease{ID: int64(id), TTL: 2})
 	}
 	for _, want := range [][]int64{{0, 1, 2}, {3}, {4, 5}} {
 		revoke, _ := d.Tick(sec(2), func(id int64, limit int) int { return min(keys[id], limit) })
@@ -87,35 +105,35 @@ func TestRevokesAreBoundedByKeys(t *testing.T) {
 
 func TestLeaseThatNobodyRenewsIsCheckpointed(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(0, lease.Lease{ID: 1, TTL: 320})
+	d.grant(0, lease.Lease{ID: 1, TTL: 320})
 	var at []float64
 	var left []int64
 	for now := 0.0; now < 60; now += 0.5 {
 		_, cps := d.Tick(sec(now), noKeys)
 		for _, c := range cps {
 			at, left = append(at, now), append(left, c.RemainingSeconds)
-			d.Set(sec(now), lease.Lease{ID: 1, TTL: 320, RemainingSeconds: c.RemainingSeconds})
+			d.applied(sec(now), machine.LeaseCheckpointed,
+				lease.Lease{ID: 1, TTL: 320, RemainingSeconds: c.RemainingSeconds})
 		}
 	}
 	require.Equal(t, []float64{10, 20, 30, 40, 50}, at)
 	require.Equal(t, []int64{310, 300, 290, 280, 270}, left)
 
 	// Its renewal has to take the checkpoint back; once that is applied, the next one need not.
-	require.Equal(t, Renewal{TTLSeconds: 320, Known: true, Reset: true}, d.Renew(sec(60), 1))
-	d.Set(sec(60), lease.Lease{ID: 1, TTL: 320})
-	require.Equal(t, Renewal{TTLSeconds: 320, Known: true}, d.Renew(sec(61), 1))
-	// One that is renewed all the time costs nothing.
-	for now := 61.0; now < 2000; now += 100 {
+	requireRenewal(t, d, sec(60), 320, true)
+	d.applied(sec(60), machine.LeaseRenewed, lease.Lease{ID: 1, TTL: 320})
+	// One that is renewed within half of its TTL costs nothing.
+	for now := 61.0; now < 2000; now += 159 {
 		_, cps := d.Tick(sec(now), noKeys)
 		require.Empty(t, cps)
-		d.Renew(sec(now), 1)
+		requireRenewal(t, d, sec(now), 320, false)
 	}
 }
 
 func TestCheckpointsCarryDeadlinesOverARestart(t *testing.T) {
 	old := NewDeadlines()
-	old.Set(0, lease.Lease{ID: 1, TTL: 100})
-	old.Set(0, lease.Lease{ID: 2, TTL: 100})
+	old.grant(0, lease.Lease{ID: 1, TTL: 100})
+	old.grant(0, lease.Lease{ID: 2, TTL: 100})
 	left := map[int64]int64{}
 	for now := 0.0; now <= 50; now += 0.5 {
 		_, cps := old.Tick(sec(now), noKeys)
@@ -131,7 +149,7 @@ func TestCheckpointsCarryDeadlinesOverARestart(t *testing.T) {
 				return
 			}
 		}
-	})
+	}, false)
 	rest, _ := fresh.Remaining(sec(7), 1)
 	require.InDelta(t, 50, rest.Seconds(), 4) // the interval between checkpoints
 	require.GreaterOrEqual(t, rest.Seconds(), 50.0, "a restart never ends a lease early")
@@ -143,11 +161,11 @@ func TestCheckpointsCarryDeadlinesOverARestart(t *testing.T) {
 func TestCheckpointsAreBoundedAndAtLeastASecondApart(t *testing.T) {
 	d := NewDeadlines()
 	for i := range int64(2*MaxCheckpoints + 1) {
-		d.Set(0, lease.Lease{ID: i, TTL: 20})
+		d.grant(0, lease.Lease{ID: i, TTL: 20})
 	}
 	seen := map[int64]int{}
 	for range 5 {
-		_, cps := d.Tick(sec(1), noKeys)
+		_, cps := d.Tick(minSilence, noKeys)
 		require.LessOrEqual(t, len(cps), MaxCheckpoints)
 		for _, c := range cps {
 			seen[c.ID]++
@@ -161,70 +179,94 @@ func TestCheckpointsAreBoundedAndAtLeastASecondApart(t *testing.T) {
 
 func TestLongestTTLDoesNotOverflow(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(sec(3600*24*365*5), lease.Lease{ID: 1, TTL: lease.MaxTTL})
+	d.grant(sec(3600*24*365*5), lease.Lease{ID: 1, TTL: lease.MaxTTL})
 	left, _ := d.Remaining(sec(3600*24*365*5), 1)
 	require.Equal(t, time.Duration(lease.MaxTTL)*time.Second, left)
 	revoke, _ := d.Tick(sec(3600*24*365*6), noKeys)
 	require.Empty(t, revoke)
 }
 
-func TestFollowerKnowsTheDeadlinesWhenItComesToLead(t *testing.T) {
+func TestATermProlongsOnlyOpenLeasesAndClosesThem(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(0, lease.Lease{ID: 1, TTL: 60})
-	d.Set(0, lease.Lease{ID: 2, TTL: 60})
-	d.Set(0, lease.Lease{ID: 3, TTL: 10})
-	d.Renewed(sec(40), lease.Lease{ID: 2, TTL: 60}) // the log held it
-	d.Lead(sec(50), 0)
-	for id, want := range map[int64]time.Duration{1: sec(10), 2: sec(50), 3: graceTime} {
-		left, ok := d.Remaining(sec(50), id)
-		require.True(t, ok)
-		require.Equal(t, want, left, id)
+	for id := range int64(3) {
+		d.grant(0, lease.Lease{ID: id, TTL: 60})
 	}
-	revoke, _ := d.Tick(sec(50)+graceTime, noKeys)
-	require.Equal(t, []int64{3}, revoke)
-	// Checkpoints are due anew, and no renewal moves a deadline back.
+	// The leader has renewed leases 0 and 2 in its memory for long.
+	d.applied(sec(40), machine.LeaseCheckpointed, lease.Lease{ID: 1, TTL: 60, RemainingSeconds: 20})
+	d.applied(sec(45), machine.LeaseCheckpointed, lease.Lease{ID: 2, TTL: 60, RemainingSeconds: 30})
+	d.applied(sec(46.5), machine.LeaseCheckpointed,
+		lease.Lease{ID: 2, TTL: 60, RemainingSeconds: 29})
+	for _, now := range []time.Duration{sec(50), sec(50.3), sec(51)} {
+		d.applied(now, machine.LeaseTermBegan, lease.Lease{})
+		for id, ends := range []time.Duration{sec(110), sec(60), sec(75)} {
+			left, _ := d.Remaining(now, int64(id))
+			require.Equal(t, ends-now, left, id)
+		}
+	}
+	requireRenewal(t, d, sec(51), 60, true)
 	_, cps := d.Tick(sec(52), noKeys)
-	require.Equal(t, []Checkpoint{{1, 8}, {2, 48}}, cps)
-	require.Equal(t, Renewal{TTLSeconds: 60, Known: true}, d.Alive(sec(59), 1))
-	require.Equal(t, Renewal{TTLSeconds: 60, Known: true, Expired: true}, d.Alive(sec(100), 2))
-	require.Equal(t, Renewal{}, d.Alive(0, 9))
+	require.Equal(t, []Checkpoint{{0, 58}, {2, 23}}, cps, "a member that restarts needs them")
+}
+
+// One apply job can hold the end of a term and the beginning of the next one.
+func TestARenewalAfterTheFirstEntryOfATermOpensTheLease(t *testing.T) {
+	d, l := NewDeadlines(), lease.Lease{ID: 1, TTL: 10}
+	term := machine.LeaseEvent{What: machine.LeaseTermBegan}
+	d.Follow(0, []machine.LeaseEvent{{Lease: l}, term, {Lease: l, What: machine.LeaseRenewed}},
+		false)
+	d.Follow(sec(100), []machine.LeaseEvent{term}, false)
+	left, _ := d.Remaining(sec(100), 1)
+	require.Equal(t, sec(10), left)
 }
 
 // A renewal is held up until the leader has asked for the end of the lease. It comes first in the
-// log, but a later one would come behind the end.
+// log, but the revoke can still take effect, however late.
 func TestLeaseWhoseEndIsAskedForIsNotRenewed(t *testing.T) {
-	d := NewDeadlines()
-	d.Set(0, lease.Lease{ID: 1, TTL: 10})
-	require.False(t, d.Alive(sec(5), 1).Expired)
+	d, l := NewDeadlines(), lease.Lease{ID: 1, TTL: 10}
+	d.grant(0, l)
 	revoke, _ := d.Tick(sec(16), noKeys)
 	require.Equal(t, []int64{1}, revoke)
-	d.Renewed(sec(16), lease.Lease{ID: 1, TTL: 10})
-	require.True(t, d.Alive(sec(17), 1).Expired)
-	require.True(t, d.Renew(sec(17), 1).Expired)
-	// Nothing has come of the end: the proposal is lost by now.
-	require.False(t, d.Alive(sec(16)+revokeRetry, 1).Expired)
+	d.applied(sec(16), machine.LeaseRenewed, l)
+	requireRenewal(t, d, sec(17), wire.LeaseEnding, false)
+	requireRenewal(t, d, sec(16)+revokeRetry, wire.LeaseEnding, false)
+	revoke, _ = d.Tick(sec(16)+revokeRetry, noKeys)
+	require.Equal(t, []int64{1}, revoke)
+	d.applied(sec(24), machine.LeaseTermBegan, lease.Lease{}) // the revokes are lost
+	requireRenewal(t, d, sec(24), 10, true)
 }
 
-// While the renewal of a lease is on its way through the log, its end must not be asked for, nor a
-// checkpoint that says that little is left: either could come behind the renewal, which is answered
-// all the same.
+// While a renewal waits for its round, a revoke or a checkpoint with little time could come behind
+// it.
 func TestNothingOvertakesARenewal(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(0, lease.Lease{ID: 1, TTL: 10})
+	d.grant(0, lease.Lease{ID: 1, TTL: 10})
 	d.Tick(sec(9.4), noKeys)
-	require.False(t, d.Alive(sec(9.5), 1).Expired)
-	for now := 9.5; now < 13; now += 0.5 {
+	requireRenewal(t, d, sec(9.5), 10, true)
+	for now := 9.5; now < 14.5; now += 0.5 {
 		revoke, cps := d.Tick(sec(now), noKeys)
 		require.Empty(t, revoke)
 		require.Empty(t, cps)
 	}
 }
 
+// The healed database shows neither the checkpoint under way, nor that the term has closed a lease.
+func TestAHealedLeaderKeepsWhatItKnows(t *testing.T) {
+	d, l := NewDeadlines(), lease.Lease{ID: 1, TTL: 10}
+	d.grant(0, l)
+	_, checkpoints := d.Tick(sec(5), noKeys)
+	require.Len(t, checkpoints, 1)
+	d.Reset(sec(5), slices.Values([]lease.Lease{l, {ID: 2, TTL: 10}}), true)
+	d.applied(sec(5), machine.LeaseRenewed, l)
+	requireRenewal(t, d, sec(5), 10, true)
+	_, closed := d.Renew(sec(5), 2)
+	require.True(t, closed, "the other members may have closed a lease that was missing here")
+}
+
 // Beside an etcd no lease may have a remaining time in the log, and one that has is renewed once.
 func TestCheckpointsBesideAnEtcd(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(0, lease.Lease{ID: 1, TTL: 100})
-	d.Set(0, lease.Lease{ID: 2, TTL: 100, RemainingSeconds: 90})
+	d.grant(0, lease.Lease{ID: 1, TTL: 100})
+	d.grant(0, lease.Lease{ID: 2, TTL: 100, RemainingSeconds: 90})
 	d.BesideEtcd = true
 	var got []Checkpoint
 	for now := time.Duration(0); now < 80*time.Second; now += time.Second {
@@ -238,25 +280,21 @@ func TestCheckpointsBesideAnEtcd(t *testing.T) {
 	require.Equal(t, []Checkpoint{{1, 15}, {2, 5}}, got)
 }
 
-// An etcd that leads renews leases without the log.
-func TestRenewAll(t *testing.T) {
+func TestATermAfterAnEtcdProlongsClosedLeases(t *testing.T) {
 	d := NewDeadlines()
-	d.Set(0, lease.Lease{ID: 1, TTL: 10})
-	d.RenewAll(9 * time.Second)
-	d.Lead(9*time.Second, 0)
-	revoke, _ := d.Tick(18*time.Second, noKeys)
-	require.Empty(t, revoke)
-	revoke, _ = d.Tick(19*time.Second, noKeys)
-	require.Equal(t, []int64{1}, revoke)
+	d.grant(0, lease.Lease{ID: 1, TTL: 10, RemainingSeconds: 5})
+	d.Follow(sec(4), []machine.LeaseEvent{{What: machine.LeaseTermBegan}}, true)
+	left, _ := d.Remaining(sec(4), 1)
+	require.Equal(t, sec(10), left)
 }
 
 func TestCheckpointsOfLeasesGrantedAtOtherTimesShareATick(t *testing.T) {
 	d := NewDeadlines()
 	for i := range int64(5) {
-		d.Set(time.Duration(i+1)*checkpointStep/5, lease.Lease{ID: i, TTL: 20})
+		d.grant(time.Duration(i+1)*checkpointStep/5, lease.Lease{ID: i, TTL: 20})
 	}
-	require.False(t, d.Due(minCheckpoint+checkpointStep-1))
-	_, checkpoints := d.Tick(minCheckpoint+checkpointStep, noKeys)
+	require.False(t, d.Due(minSilence+checkpointStep-1))
+	_, checkpoints := d.Tick(minSilence+checkpointStep, noKeys)
 	require.Len(t, checkpoints, 5)
 }
 
@@ -264,22 +302,22 @@ func TestCheckpointsOfLeasesGrantedAtOtherTimesShareATick(t *testing.T) {
 func TestAnEarlierRenewalDoesNotHideACheckpoint(t *testing.T) {
 	d, l := NewDeadlines(), lease.Lease{ID: 1, TTL: 4}
 	now := 3 * time.Second
-	d.Set(0, l)
+	d.grant(0, l)
 	_, checkpoints := d.Tick(now, nil)
 	require.Len(t, checkpoints, 1)
-	d.Renewed(now, l)
-	require.True(t, d.Renew(now, 1).Reset)
-	d.Set(now, lease.Lease{ID: 1, TTL: 4, RemainingSeconds: 1})
-	d.Renewed(now, l)
-	require.False(t, d.Renew(now, 1).Reset)
+	d.applied(now, machine.LeaseRenewed, l)
+	requireRenewal(t, d, now, 4, true)
+	d.applied(now, machine.LeaseCheckpointed, lease.Lease{ID: 1, TTL: 4, RemainingSeconds: 1})
+	d.applied(now, machine.LeaseRenewed, l)
+	requireRenewal(t, d, now, 4, false)
 }
 
 func TestRenewalsDoNotWaitForADroppedCheckpoint(t *testing.T) {
 	d, l := NewDeadlines(), lease.Lease{ID: 1, TTL: 4}
 	now := 3 * time.Second
-	d.Set(0, l)
+	d.grant(0, l)
 	_, checkpoints := d.Tick(now, nil)
 	d.Dropped(checkpoints)
-	d.Renewed(now, l)
-	require.False(t, d.Renew(now, 1).Reset)
+	d.applied(now, machine.LeaseRenewed, l)
+	requireRenewal(t, d, now, 4, false)
 }

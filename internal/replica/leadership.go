@@ -56,8 +56,7 @@ func (s *Status) CutOff() error {
 type leadership struct {
 	leader      cluster.ID
 	leaderSince time.Duration
-	// leaderIsEtcd is set while the leader is not known to run cairn. It may renew leases without
-	// the log.
+	// leaderIsEtcd is set while the leader is not known to run cairn.
 	leaderIsEtcd bool
 	leadTerm     uint64
 	// the last term that this member led in and had applied everything before
@@ -69,9 +68,6 @@ type leadership struct {
 	members     members
 	transfers   []transfer
 	newTerm     bool // the tasks of a leader have not run in this term
-	// graceFrom is when the election timeout for a suspected leader ends. An early election must
-	// not shorten the time in which the holders of leases can find another member.
-	graceFrom time.Duration
 }
 
 // members is what the table of members says of this one.
@@ -98,15 +94,8 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 		r.won, r.everWon = now, true
 	}
 	r.event(&LeaderChanged{Leader: n.Leader, Term: n.Term, New: n.Leader != 0 && n.Leader != old})
-	if old != 0 && old != n.Leader && r.leaderIsEtcd {
-		r.shared.withDeadlines(func(d *Deadlines) { d.RenewAll(now) })
-	}
 	r.leaderIsEtcd = n.Leader != 0 && !r.runsCairn(n.Leader)
-	if x := r.leases.renewal; x != nil && !x.answered { // a renewal may take effect twice
-		r.leases.waiting, r.leases.renewal = append(r.leases.waiting, x.requests...), nil
-	}
-	r.leases.waiting = append(r.leases.waiting, r.leases.next...)
-	r.leases.next, r.leases.again = nil, true
+	r.dropLeaseRounds()
 	r.transfersDone()
 	r.publish(now)
 }
@@ -115,7 +104,6 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 // election timeout decides.
 func (r *Replica) watchLeader(now time.Duration) {
 	if silence := r.node.WatchLeader(now, !r.leaderIsEtcd && !r.besideEtcd()); silence > 0 {
-		r.graceFrom = now - silence + r.electionTimeout()
 		r.event(&LeaderSuspected{Leader: r.leader, Silence: silence})
 	}
 }
@@ -126,15 +114,8 @@ func (r *Replica) termBegan(now time.Duration, term uint64) {
 	r.runLeaseClock(now)
 	if term == r.leadTerm {
 		r.actingTerm = term
-		r.shared.withDeadlines(func(d *Deadlines) {
-			if sabotage.On(r.cfg.Sabotage.ResetDeadlines) {
-				d.Reset(now, fullTime(r.view.Leases))
-			}
-			d.Lead(now, max(0, r.graceFrom-now))
-		})
 		r.event(&LeaderActs{Term: term})
 		r.newTerm = true
-		r.leases.again = true
 	}
 	if sabotage.On(r.cfg.Sabotage.ProposeTwice) {
 		term++

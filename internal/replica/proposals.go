@@ -293,6 +293,7 @@ func (p *Proposals) Claim(results []machine.Result, applied uint64, to []Answer)
 			}
 			if t.own != nil {
 				res := results[i]
+				t.readIndex = applied
 				p.own = append(p.own, Answer{Ticket: t, Result: &res})
 				continue
 			}
@@ -302,12 +303,17 @@ func (p *Proposals) Claim(results []machine.Result, applied uint64, to []Answer)
 	return to
 }
 
-// takeOwn returns the answers to tickets of the replica itself.
-func (p *Proposals) takeOwn() []Answer {
+// takeOwn returns the answers to tickets of the replica itself, up to the log index applied. The
+// applier may be further, but the replica must know the effects before it acts on an answer.
+func (p *Proposals) takeOwn(applied uint64) []Answer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	own := p.own
-	p.own = nil
+	n := 0
+	for n < len(p.own) && p.own[n].Ticket.readIndex <= applied {
+		n++
+	}
+	own := slices.Clone(p.own[:n])
+	p.own = slices.Delete(p.own, 0, n)
 	return own
 }
 

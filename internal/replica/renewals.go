@@ -7,34 +7,43 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
-	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
-	// MaxLeaseRequests bounds the renewals and questions about leases that wait.
+	// MaxLeaseRequests bounds the requests about leases that wait for a leader.
 	MaxLeaseRequests = 100_000
-	// maxRenewals bounds the renewals of one entry of the log.
-	maxRenewals = 5000
-	// applyWait is how long a request may wait until a new leader has applied everything before its
-	// term.
-	applyWait = time.Second
 	// scanPause is the time between the parts of a scan of leases that has nothing to propose.
 	scanPause = time.Millisecond
 )
 
-// leaseRequest is a request that only the leader can serve: to renew a lease, or to tell how long
-// it has left.
+// leaseRequest is a request that only the leader can serve: to renew leases, or to tell how long
+// one has left.
 type leaseRequest struct {
 	ticket *Ticket
-	lease  int64
-	renew  bool
-	// checked is set once everything is applied here that was acknowledged before the request. Only
-	// then it is certain that an unknown lease does not exist: a member that has applied the grant
-	// earlier may have told the client of it.
-	checked bool
-	ttl     int64 // in seconds, while the renewal is in the log
+	leases []int64
+	ttls   []int64 // the answer to a renewal; nil for the other request
+	proof  proof   // what the request has passed
+}
+
+// proof is what a leader has done since a request came. A higher one includes the lower ones.
+type proof int
+
+const (
+	noProof proof = iota
+	// readProof is a linearizable read. It shows that no later leader was elected before the
+	// request, and that all grants and revokes are applied here that a client may know of.
+	readProof
+	// logProof is an applied entry that renews the leases.
+	logProof
+)
+
+// leaseRound gets one proof for several requests.
+type leaseRound struct {
+	proof    proof
+	requests []*leaseRequest
+	renewals []*pb.LeaseCheckpoint // the entry of a logProof
 }
 
 // leaseRequests are the requests that are not answered yet.
@@ -43,238 +52,185 @@ type leaseRequests struct {
 	scanning bool            // a leaseScan is under way
 	applied  *Ticket         // of the leaseScan that was just applied, or nil
 	resume   time.Duration   // when the scan goes on after a scanPause; 0 for never
-	fresh    []*leaseRequest // not looked at yet
-	waiting  []*leaseRequest // for a leader, or for what it has to apply
-	again    bool            // something has happened that they may have waited for
-	next     []*leaseRequest // for the next entry that renews leases
-	renewal  *renewal        // the entry under way, nil if there is none
+	queue    []*leaseRequest // for serveLeaseRequests
+	rounds   []*leaseRound   // under way
+	etcdTerm uint64          // the last term in which an etcd was seen among the members
 	revoked  []int64         // by the last scan; of Sabotage.RevokeTwice
 }
 
-func (ls *leaseRequests) count() int { return len(ls.fresh) + len(ls.waiting) + len(ls.next) }
-
-// renewal is one entry of the log that renews several leases. While it is under way, later requests
-// wait for the next one.
-type renewal struct {
-	requests []*leaseRequest
-	answered bool
-	err      error
-	missing  []int64 // leases that had ended before the entry took effect
-}
-
-// Renew gives a lease its full TTL again. The answer has the TTL in Seconds, or 0 if there is no
-// such lease. If the lease's time is over, Seconds is wire.LeaseEnding. If another member leads,
-// Ask names it.
-func (r *Replica) Renew(t *Ticket, lease int64) {
-	r.askLease(&leaseRequest{ticket: t, lease: lease, renew: true})
+// Renew gives leases their full TTL again. For each lease, the answer has the TTL in Seconds, 0 if
+// there is no such lease, or wire.LeaseEnding. If another member leads, Ask names it.
+func (r *Replica) Renew(t *Ticket, leases ...int64) {
+	r.askLease(&leaseRequest{ticket: t, leases: leases, ttls: make([]int64, len(leases))})
 }
 
 // TimeToLive answers how long a lease has left, in Left; that is negative once its time is over.
 // Found is false if there is no such lease. If another member leads, Ask names it.
 func (r *Replica) TimeToLive(t *Ticket, lease int64) {
-	r.askLease(&leaseRequest{ticket: t, lease: lease})
+	r.askLease(&leaseRequest{ticket: t, leases: []int64{lease}})
 }
 
 func (r *Replica) askLease(q *leaseRequest) {
 	switch {
 	case r.closed != nil:
 		r.answerLease(Answer{Ticket: q.ticket, Err: r.closed})
-	case r.leases.count() >= MaxLeaseRequests:
+	case len(r.leases.queue) >= MaxLeaseRequests:
 		r.answerLease(Answer{Ticket: q.ticket, Err: wire.ErrTooManyRequests})
 	default:
-		r.leases.fresh = append(r.leases.fresh, q)
+		r.leases.queue = append(r.leases.queue, q)
 	}
 }
 
-// serveLeaseRequests answers the requests that need not wait any more, and renews what it may.
+// leaseRequestsDue reports whether requests wait that this member can serve or send on.
+func (r *Replica) leaseRequestsDue() bool {
+	return len(r.leases.queue) > 0 && (r.acts() || r.leadTerm == 0 && r.leader != 0)
+}
+
+// serveLeaseRequests answers the requests that have their proof, and begins rounds for the others.
 func (r *Replica) serveLeaseRequests(now time.Duration) {
-	ls := &r.leases
-	if x := ls.renewal; x != nil && x.answered {
-		ls.renewal = nil
-		r.renewed(now, x)
-	}
-	all := ls.fresh
-	ls.fresh = nil
-	if ls.again {
-		all = append(ls.waiting, all...)
-		ls.waiting, ls.again = nil, false
-	}
-	for _, q := range all {
-		switch r.serveLease(now, q) {
-		case waits:
-			ls.waiting = append(ls.waiting, q)
-		case throughLog:
-			ls.next = append(ls.next, q)
-		}
-	}
-	if n := min(len(ls.next), maxRenewals); n > 0 && ls.renewal == nil {
-		r.renewThroughLog(now, ls.next[:n:n])
-		ls.next = slices.Clone(ls.next[n:])
-	}
-}
-
-// step is what becomes of a lease request for now.
-type step int
-
-const (
-	answered   step = iota
-	waits           // until something changes
-	throughLog      // the renewal has to be in the log before it is answered
-)
-
-func (r *Replica) serveLease(now time.Duration, q *leaseRequest) step {
-	if r.leadTerm == 0 {
-		if r.leader == 0 {
-			return waits
-		}
-		r.answerLease(Answer{Ticket: q.ticket, Ask: r.leader})
-		return answered
-	}
-	if !r.acts() {
-		return waits
-	}
-	// A member that is alone renews a lease in its memory. Otherwise the other members have to know
-	// of the renewal before the holder does.
-	local := r.node.KnowsAll() || sabotage.On(r.cfg.Sabotage.LocalRenewals)
-	var x Renewal
-	var left time.Duration
-	r.shared.withDeadlines(func(d *Deadlines) {
-		switch {
-		case !q.renew:
-			left, x.Known = d.Remaining(now, q.lease)
-		case local:
-			x = d.Renew(now, q.lease)
-		default:
-			x = d.Alive(now, q.lease)
-		}
-	})
-	switch {
-	case !x.Known && q.checked:
-		r.answerLease(Answer{Ticket: q.ticket})
-		return answered
-	case !x.Known:
-		t := &Ticket{Since: now, Deadline: q.ticket.Deadline, own: q}
-		r.Read(t)
-		return answered // noteOwn puts it back
-	case !q.renew:
-		r.answerLease(Answer{Ticket: q.ticket, Found: true, Left: left})
-		return answered
-	case x.Expired:
-		r.answerLease(Answer{Ticket: q.ticket, Seconds: wire.LeaseEnding})
-		return answered
-	case x.Reset || !local:
-		// Also for a member that is alone if the log holds a checkpoint: it would end the lease
-		// early after a crash.
-		q.ttl = x.TTLSeconds
-		return throughLog
-	}
-	r.event(&LeasesRenewed{Count: 1})
-	r.answerLease(Answer{Ticket: q.ticket, Found: true, Seconds: x.TTLSeconds})
-	return answered
-}
-
-func (r *Replica) answerLease(a Answer) { r.pending.Answers = append(r.pending.Answers, a) }
-
-// renewThroughLog proposes one entry that renews the leases of all requests.
-func (r *Replica) renewThroughLog(now time.Duration, all []*leaseRequest) {
-	x := &renewal{requests: all}
-	r.leases.renewal = x
-	q := &pb.LeaseCheckpointRequest{Checkpoints: make([]*pb.LeaseCheckpoint, len(all))}
-	for i, one := range all {
-		q.Checkpoints[i] = &pb.LeaseCheckpoint{ID: one.lease}
-	}
-	t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, own: x}
-	r.proposeOwn(t, r.leadTerm, wire.KindLeaseCheckpoint, q)
-}
-
-// renewed answers the requests of an entry that has taken effect, or has not.
-func (r *Replica) renewed(now time.Duration, x *renewal) {
-	if x.err == ErrTermOver {
-		r.leases.fresh = append(x.requests, r.leases.fresh...) // the next leader decides
+	if !r.leaseRequestsDue() {
 		return
 	}
-	if sabotage.On(r.cfg.Sabotage.TrustRenewals) {
-		x.missing = nil
-	}
-	slices.Sort(x.missing)
-	count := 0
-	for _, q := range x.requests {
-		_, gone := slices.BinarySearch(x.missing, q.lease)
-		ending := false
-		if x.err == nil && !gone {
-			r.shared.withDeadlines(func(d *Deadlines) { ending = d.Ending(now, q.lease) })
-			ending = ending && !sabotage.On(r.cfg.Sabotage.TrustRenewals)
-		}
+	queue := r.leases.queue
+	r.leases.queue = nil
+	read, logged := leaseRound{proof: readProof}, leaseRound{proof: logProof}
+	for _, q := range queue {
+		a, needs := r.serveLease(now, q)
 		switch {
-		case x.err != nil:
-			r.answerLease(Answer{Ticket: q.ticket, Err: x.err})
-		case gone:
-			r.answerLease(Answer{Ticket: q.ticket})
-		case ending:
-			// Its end was asked for while the renewal was on its way.
-			r.answerLease(Answer{Ticket: q.ticket, Seconds: wire.LeaseEnding})
+		case q.proof >= needs:
+			r.answerLease(a)
+		case needs == readProof:
+			read.requests = append(read.requests, q)
 		default:
-			count++
-			r.answerLease(Answer{Ticket: q.ticket, Found: true, Seconds: q.ttl})
+			if logged.add(q); len(logged.renewals) >= wire.MaxRenewals {
+				r.beginLeaseRound(now, logged)
+				logged = leaseRound{proof: logProof}
+			}
 		}
 	}
-	if count > 0 {
-		r.event(&LeasesRenewed{Count: count})
-	}
+	r.beginLeaseRound(now, read)
+	r.beginLeaseRound(now, logged)
 }
 
-// expireLeaseRequests ends the waits that have lasted too long.
-func (r *Replica) expireLeaseRequests(now time.Duration) {
-	r.leases.waiting = slices.DeleteFunc(r.leases.waiting, func(q *leaseRequest) bool {
-		err := wire.ErrTimeout
-		switch {
-		case q.ticket.Deadline <= now:
-		case r.leadTerm != 0 && !r.acts() && now-max(q.ticket.Since, r.won) >= applyWait:
-			err = wire.ErrTimeoutWaitAppliedIndex
-		default:
-			return false
+// serveLease returns the answer to a request as of now, and the proof that this answer needs. It
+// runs again after each round, because the leases may have changed meanwhile.
+func (r *Replica) serveLease(now time.Duration, q *leaseRequest) (a Answer, needs proof) {
+	if !r.acts() {
+		return Answer{Ticket: q.ticket, Ask: r.leader}, noProof
+	}
+	a, bad := Answer{Ticket: q.ticket, Seconds: q.ttls}, &r.cfg.Sabotage
+	if q.proof != noProof && q.ttls != nil && sabotage.On(bad.TrustRenewals) {
+		return a, noProof
+	}
+	alone := r.node.KnowsAll()
+	if !alone && !sabotage.On(bad.LocalRenewals) {
+		needs = readProof
+	}
+	// A member below level 4 counts from the last renewal in the log.
+	inMemory := alone || r.view.Level() >= wire.Level4 || sabotage.On(bad.IgnoreLevel)
+	r.shared.withDeadlines(func(d *Deadlines) {
+		if q.ttls == nil {
+			if a.Left, a.Found = d.Remaining(now, q.leases[0]); a.Found {
+				needs = noProof
+			}
 		}
-		r.answerLease(Answer{Ticket: q.ticket, Err: err})
-		return true
+		for i := range q.ttls {
+			if q.ttls[i] == wire.LeaseEnding {
+				continue // the entry of the round has left it out
+			}
+			var closed bool
+			if q.ttls[i], closed = d.Renew(now, q.leases[i]); closed || q.ttls[i] > 0 && !inMemory {
+				needs = logProof
+			}
+		}
 	})
+	return a, needs
 }
 
-func (r *Replica) failLeaseRequests(err error) {
-	all := slices.Concat(r.leases.fresh, r.leases.waiting, r.leases.next)
-	if x := r.leases.renewal; x != nil {
-		all = append(all, x.requests...)
+func (x *leaseRound) add(q *leaseRequest) {
+	x.requests = append(x.requests, q)
+	for i, id := range q.leases {
+		if q.ttls[i] != wire.LeaseEnding {
+			x.renewals = append(x.renewals, &pb.LeaseCheckpoint{ID: id})
+		}
 	}
-	r.leases = leaseRequests{}
-	for _, q := range all {
-		r.answerLease(Answer{Ticket: q.ticket, Err: err})
+}
+
+func (r *Replica) beginLeaseRound(now time.Duration, round leaseRound) {
+	if len(round.requests) == 0 {
+		return
 	}
+	x := new(round)
+	r.leases.rounds = append(r.leases.rounds, x)
+	t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, Background: true, own: x}
+	if x.proof == readProof {
+		r.Read(t)
+		return
+	}
+	r.proposeOwn(t, r.leadTerm, wire.KindLeaseCheckpoint,
+		&pb.LeaseCheckpointRequest{Checkpoints: x.renewals})
+}
+
+// endLeaseRound puts the requests of a round back into the queue, or answers them with its error.
+func (r *Replica) endLeaseRound(x *leaseRound, err error) {
+	r.leases.rounds = slices.DeleteFunc(r.leases.rounds, func(o *leaseRound) bool { return o == x })
+	for _, q := range x.requests {
+		switch err {
+		case nil:
+			q.proof = x.proof
+			fallthrough
+		case ErrTermOver: // the next leader decides
+			r.leases.queue = append(r.leases.queue, q)
+		default:
+			r.answerLease(Answer{Ticket: q.ticket, Err: err})
+		}
+	}
+	x.requests = nil
+}
+
+// dropLeaseRounds follows a change of the leader. The requests must not wait for this member's
+// disks, which may be the reason for the change. A renewal may take effect twice.
+func (r *Replica) dropLeaseRounds() {
+	rounds := r.leases.rounds
+	r.leases.rounds = nil
+	for _, x := range rounds {
+		r.endLeaseRound(x, ErrTermOver)
+	}
+}
+
+func (r *Replica) answerLease(a Answer) {
+	renewed := 0
+	for _, ttl := range a.Seconds {
+		if ttl > 0 {
+			renewed++
+		}
+	}
+	if renewed > 0 {
+		r.event(&LeasesRenewed{Count: renewed})
+	}
+	r.pending.Answers = append(r.pending.Answers, a)
+}
+
+// endLeaseRequests answers the queued requests whose deadline is at most until.
+func (r *Replica) endLeaseRequests(until time.Duration, err error) {
+	r.leases.queue = slices.DeleteFunc(r.leases.queue, func(q *leaseRequest) bool {
+		if q.ticket.Deadline <= until {
+			r.answerLease(Answer{Ticket: q.ticket, Err: err})
+		}
+		return q.ticket.Deadline <= until
+	})
 }
 
 // followLeases keeps the deadlines in step with the table of leases.
 func (r *Replica) followLeases(now time.Duration, events []machine.LeaseEvent) {
-	if len(events) == 0 {
-		return
+	if len(events) > 0 {
+		afterEtcd := r.besideEtcd() || r.leases.etcdTerm >= max(1, r.appliedTerm)
+		r.shared.withDeadlines(func(d *Deadlines) { d.Follow(now, events, afterEtcd) })
 	}
-	besideEtcd := r.leaderIsEtcd || r.besideEtcd()
-	r.shared.withDeadlines(func(d *Deadlines) {
-		d.BesideEtcd = besideEtcd
-		d.Follow(now, events)
-	})
 }
 
 func (r *Replica) resetDeadlines(now time.Duration) {
-	r.shared.withDeadlines(func(d *Deadlines) { d.Reset(now, r.view.Leases.Each) })
-	r.leases.again = true
-}
-
-// fullTime goes over leases as if no checkpoint had been taken of them.
-func fullTime(v lease.View) func(func(lease.Lease) bool) {
-	return func(each func(lease.Lease) bool) {
-		v.Each(func(l lease.Lease) bool {
-			l.RemainingSeconds = 0
-			return each(l)
-		})
-	}
+	r.shared.withDeadlines(func(d *Deadlines) { d.Reset(now, r.view.Leases.Each, r.acts()) })
 }
 
 // leaseScan is what the replica waits for if more leases are due than one scan takes. The next scan
@@ -288,10 +244,13 @@ func (r *Replica) scanLeases(now time.Duration) {
 		took = now - last.Since
 	}
 	r.leases.scan, r.leases.resume, r.leases.applied = false, 0, nil
+	besideEtcd := r.besideEtcd()
+	if besideEtcd {
+		r.leases.etcdTerm = r.node.Term()
+	}
 	if !r.acts() || r.failure() != nil || r.leases.scanning {
 		return
 	}
-	besideEtcd := r.besideEtcd()
 	r.shared.withDeadlines(func(d *Deadlines) {
 		// The lock is held until all is queued: a renewal of a member that is alone must not
 		// overtake a checkpoint.

@@ -184,7 +184,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	}
 	r.deliver(r.answers)
 	r.expireReads(now)
-	r.expireLeaseRequests(now)
+	r.endLeaseRequests(now, wire.ErrTimeout)
 	r.discardSnapshots()
 	r.publish(now)
 	r.compactHistory(now)
@@ -315,7 +315,7 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	if e.NewTerm != 0 {
 		r.termBegan(now, e.NewTerm)
 	}
-	r.deliver(r.shared.takeOwn())
+	r.deliver(r.shared.takeOwn(r.view.Applied))
 	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
 	r.check(r.node.Trim())
 	if len(e.Conf) > 0 && r.acts() {
@@ -357,8 +357,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 	if r.leases.scan {
 		r.scanLeases(now)
 	}
-	for again := true; again && r.err == nil; again = r.queued || r.leases.again ||
-		len(r.leases.fresh) > 0 {
+	for again := true; again && r.err == nil; again = r.queued || r.leaseRequestsDue() {
 		r.serveLeaseRequests(now)
 		r.queued = false
 		if r.mayPropose() {
@@ -508,13 +507,11 @@ func (r *Replica) deliver(all []Answer) {
 // next Work.
 func (r *Replica) noteOwn(a Answer) {
 	switch own := a.Ticket.own.(type) {
-	case *leaseRequest: // the read is over that shows whether a lease exists
-		if a.Err != nil {
-			r.answerLease(Answer{Ticket: own.ticket, Err: a.Err})
-			return
+	case *leaseRound:
+		if a.Result != nil {
+			a.Err = a.Result.Err
 		}
-		own.checked = true
-		r.leases.fresh = append(r.leases.fresh, own)
+		r.endLeaseRound(own, a.Err)
 	case leaseScan:
 		if r.leases.scan, r.leases.scanning = a.Err == nil, false; a.Err == nil {
 			r.leases.applied = a.Ticket
@@ -553,11 +550,6 @@ func (r *Replica) noteOwn(a Answer) {
 			err = a.Result.Err
 		}
 		r.event(&StepEnded{*own, err})
-	case *renewal:
-		own.answered, own.err = true, a.Err
-		if a.Result != nil {
-			own.err, own.missing = a.Result.Err, a.Result.MissingLeases
-		}
 	}
 }
 
@@ -582,7 +574,7 @@ func (r *Replica) Close(err error) {
 	}
 	r.deliver(r.shared.Close(err, nil))
 	r.failReads(err)
-	r.failLeaseRequests(err)
+	r.endLeaseRequests(math.MaxInt64, err)
 	r.endTransfers(err, func(transfer) bool { return true })
 	r.endRounds(err)
 }

@@ -26,16 +26,23 @@ type Sabotage struct {
 	RevokeTwice bool
 	// ForwardRevokes lets a former leader end leases through the next one.
 	ForwardRevokes bool
-	// LocalRenewals lets a leader renew leases without the log.
+	// LocalRenewals lets a leader renew leases without asking a quorum.
 	LocalRenewals bool
+	// IgnoreLevel lets a leader renew leases in its memory before the upgrade is finished.
+	IgnoreLevel bool
+	// OvertakeCheckpoints lets a leader renew a lease in memory while a checkpoint is under way.
+	OvertakeCheckpoints bool
+	// ForgetRenewals makes a new leader count an open lease from its last renewal in the log.
+	ForgetRenewals bool
+	// KeepOpen leaves leases open in a new term, so that each election prolongs them.
+	KeepOpen bool
 	// ResetDeadlines makes a new leader give all leases their full TTL.
 	ResetDeadlines bool
 	// CountOutages lets leases run down while the cluster cannot commit.
 	CountOutages bool
 	// StalledLeaders lets a member lead whose verdict forbids it.
 	StalledLeaders bool
-	// TrustRenewals answers that a lease lasts when its renewal is in the log, even if the lease
-	// had ended before.
+	// TrustRenewals answers a renewal after its round, without a second look at the lease.
 	TrustRenewals bool
 	// KeepSnapshots keeps databases of snapshots that raft has no use for.
 	KeepSnapshots bool

@@ -35,6 +35,7 @@ type Shared struct {
 
 func newShared(cfg *Config) *Shared {
 	s := &Shared{Proposals: NewProposals(), deadlines: NewDeadlines()}
+	s.deadlines.sabotage = cfg.Sabotage
 	s.status.Store(&Status{})
 	s.outlook.Store(&Outlook{})
 	s.lastID.Store(cfg.FirstID)
@@ -71,21 +72,24 @@ func (s *Shared) RenewLocally(
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.deadlines.Renew(now, id)
-	return r.TTLSeconds, r.Known && !r.Expired && !r.Reset
+	ttlSeconds, closed := s.deadlines.Renew(now, id)
+	return ttlSeconds, ttlSeconds > 0 && !closed
 }
 
 // leftAtOnce is the number of leases that Left looks up before it lets others have the lock.
 const leftAtOnce = 1000
 
 // Left tells how long leases have left, by the deadlines of this member. Only the leader's are
-// right. A lease that is over, or unknown, has 0.
+// right. On other members, an open lease has its TTL. A lease that is over, or unknown, has 0.
 func (s *Shared) Left(now time.Duration, ids []int64) []time.Duration {
-	out := make([]time.Duration, 0, len(ids))
+	out, leads := make([]time.Duration, 0, len(ids)), s.Status().Acts
 	for some := range slices.Chunk(ids, leftAtOnce) {
 		s.withDeadlines(func(d *Deadlines) {
 			for _, id := range some {
 				left, _ := d.Remaining(now, id)
+				if e, ok := d.leases.get(id); ok && e.open && !leads {
+					left = seconds(e.lease.TTL)
+				}
 				out = append(out, max(0, left))
 			}
 		})

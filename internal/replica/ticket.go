@@ -38,7 +38,7 @@ type Ticket struct {
 	once bool
 	// over is set when the caller has been told that the outcome is open.
 	over bool
-	// readIndex is what a read waits for to be applied.
+	// readIndex is what a read, or a command of the replica itself, waits for to be applied.
 	readIndex uint64
 	// own is what the replica itself waits for with the ticket, nil if a caller waits.
 	own any
@@ -55,7 +55,7 @@ type Answer struct {
 
 	// Answers to Renew and TimeToLive.
 	Found   bool          // the lease exists
-	Seconds int64         // the TTL of a lease that was renewed; else 0 or wire.LeaseEnding
+	Seconds []int64       // for each lease the TTL if it was renewed; else 0 or wire.LeaseEnding
 	Left    time.Duration // how long the lease has left
 	Ask     cluster.ID    // this member leads: ask it; 0 if the answer is here
 }

@@ -458,7 +458,7 @@ func (a *actor) answer(all []replica.Answer) {
 		case x.Ask != 0:
 			text = "ask the leader, " + a.s.name(x.Ask)
 		case strings.HasPrefix(x.Ticket.Owner.(string), "renew"):
-			text = fmt.Sprintf("%d s", x.Seconds)
+			text = fmt.Sprintf("%d s", x.Seconds[0])
 		}
 		if err != nil {
 			text = err.Error()

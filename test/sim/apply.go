@@ -7,7 +7,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
-	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
@@ -18,6 +17,7 @@ type applying struct {
 	notified uint64                  // the last applied index that was reported to the replica
 	sum      effectHashes            // hashes of all effects since the first entry
 	ends     map[int64]time.Duration // when each lease expires if no client renews it
+	open     map[int64]bool          // leases that the next election may prolong
 	asked    map[int64]bool          // leases that this leader has asked to revoke
 	renewing map[int64]int           // number of unanswered renewals of a lease on this member
 	hashed   *machine.KVHash         // hash for the compaction under way
@@ -182,45 +182,6 @@ func (m *member) keepIndex() error {
 		m.onLoop(m.replica.IndexSaved)
 	}
 	return err
-}
-
-// resetLeases computes the expected end of every lease in the machine.
-func (m *member) resetLeases() {
-	m.ends, m.asked = map[int64]time.Duration{}, map[int64]bool{}
-	m.machine.View().Leases.Each(func(l lease.Lease) bool {
-		m.expect(l)
-		return true
-	})
-}
-
-// expect records when a lease has to expire if no client renews it.
-func (m *member) expect(l lease.Lease) {
-	left := l.TTL
-	if l.RemainingSeconds > 0 {
-		left = l.RemainingSeconds
-	}
-	m.ends[l.ID] = m.w.now + m.takes(time.Duration(left)*time.Second)
-}
-
-// leaseEffects updates the expected ends of leases after entries were applied.
-func (m *member) leaseEffects(events []machine.LeaseEvent) {
-	for _, e := range events {
-		switch e.What {
-		case machine.LeaseRevoked:
-			delete(m.ends, e.Lease.ID)
-			delete(m.asked, e.Lease.ID)
-		case machine.LeaseRenewed:
-			m.renewed(e.Lease)
-		case machine.LeaseGranted:
-			m.expect(e.Lease)
-		}
-	}
-}
-
-// renewed records that a lease has its full TTL again.
-func (m *member) renewed(l lease.Lease) {
-	l.RemainingSeconds = 0
-	m.expect(l)
 }
 
 // replace puts another database into use. The old one stays open for a while, for its readers.

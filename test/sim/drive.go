@@ -7,9 +7,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
-	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // leading is what the checks know about leadership, from the replica's events.
@@ -20,7 +18,6 @@ type leading struct {
 	actingTerm uint64
 	led        time.Duration            // when it last began to lead
 	acted      time.Duration            // when it last became the acting leader
-	graceFrom  time.Duration            // when the election timeout for a suspect ends
 	resumed    time.Duration            // when the last pause ended
 	heard      map[uint64]time.Duration // when each member last answered
 	conf       *raftpb.ConfState        // the configuration that raft was last told
@@ -125,7 +122,7 @@ func (m *member) observePeers(now time.Duration) {
 		p := replica.PeerState{ID: x.ID, Cairn: !other.etcd(), Etcd: other.etcd(),
 			Active: other.up && m.s.net.connected(m, other)}
 		if p.Cairn {
-			p.Level = wire.CurrentLevel
+			p.Level = m.s.announcedLevel()
 		}
 		if !p.Active {
 			delete(m.active, x.ID)
@@ -147,9 +144,6 @@ func (m *member) observe(e replica.Event) {
 	switch e := e.(type) {
 	case *replica.LeaderChanged:
 		m.truth().leads(m, e.Leader, e.Term)
-		if old := m.s.member(uint64(m.lead)); old != nil && old.etcd() {
-			m.machine.View().Leases.Each(func(l lease.Lease) bool { m.renewed(l); return true })
-		}
 		m.lead, m.leadTerm = e.Leader, 0
 		if e.Leader == m.id.ID {
 			m.leadTerm, m.led = e.Term, m.w.now
@@ -160,12 +154,8 @@ func (m *member) observe(e replica.Event) {
 		m.s.handovers++
 	case *replica.LeaderSuspected:
 		m.s.rep.Suspicions++
-		m.graceFrom = m.w.now + m.takes(electionTicks*tick-e.Silence)
 	case *replica.LeaderActs:
 		m.actingTerm, m.acted = e.Term, m.w.now
-		for id, at := range m.ends {
-			m.ends[id] = max(at, max(m.w.now, m.graceFrom)+time.Second)
-		}
 	case *replica.LeaseExpired:
 		m.asked[e.ID] = true
 	case *replica.DataDiffers:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"syscall"
 	"testing/synctest"
 	"time"
@@ -306,8 +307,10 @@ func (p probe) Applied(entries []*raftpb.Entry, eff *machine.Effects) {
 	p.await(p.ctx, func(done func() error) {
 		m := p.m
 		m.checkEffects(entries, eff)
+		open := maps.Clone(m.open)
 		m.leaseEffects(eff.Leases)
 		m.onMachine(m.applyTime(), func() error {
+			m.open = open
 			m.leaseEffects(eff.Leases) // the replica counts from now
 			m.notify(m.machine.View(), len(eff.Conf) > 0)
 			return done()

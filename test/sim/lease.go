@@ -21,6 +21,8 @@ type leaseClient struct {
 	ask          int  // number of the last request; answers to earlier requests are ignored
 	busy         bool // a request waits for its answer
 	stopRenewing bool // the client lets the lease expire
+	// silentUntil is when the client renews again. Its renewal may meet the first checkpoint then.
+	silentUntil time.Duration
 }
 
 func (l *leaseClient) run() {
@@ -75,6 +77,8 @@ func (l *leaseClient) next(m *member) {
 		l.stopRenewing = true
 	}
 	switch p := l.w.rng.IntN(100); {
+	case p >= 95:
+		l.silentUntil = l.w.now + l.w.between(t.ttl/3, t.ttl*3/4)
 	case p < 10:
 		key := fmt.Sprintf("lease/%d/%d", l.lease, l.w.rng.IntN(2))
 		answered := l.begin()
@@ -97,7 +101,7 @@ func (l *leaseClient) next(m *member) {
 		// Do not reuse the ID of a lease that the client has revoked. A revoke request of the
 		// leader may still be on its way, and would end the new lease.
 		l.lease += 100
-	case p < 70 && !l.stopRenewing:
+	case p < 70 && !l.stopRenewing && l.w.now >= l.silentUntil:
 		l.renew(m)
 	}
 }
@@ -150,6 +154,7 @@ func (l *leaseClient) renew(m *member) {
 		l.w.traceOnly("lease %d was renewed through %v; requested at %v, TTL %v", l.lease, m, asked,
 			ttl)
 		l.s.truth.leases.promise(t, asked, jumped, ttl)
+		l.s.truth.leases.checkLogged(t, asked)
 	})
 }
 
@@ -183,8 +188,8 @@ func (m simulated) renew(id int64, done func(ttl time.Duration)) {
 					return l.pump()
 				})
 			})
-		case a.Err == nil && a.Seconds != wire.LeaseEnding: // otherwise the client asks again
-			done(time.Duration(a.Seconds) * time.Second)
+		case a.Err == nil && a.Seconds[0] != wire.LeaseEnding: // otherwise the client asks again
+			done(time.Duration(a.Seconds[0]) * time.Second)
 		}
 	})
 	m.onLoop(func() { m.replica.Renew(t, id) })

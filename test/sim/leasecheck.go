@@ -5,6 +5,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // leaseBook records all leases and what clients were told about them.
@@ -23,6 +24,7 @@ type leaseRecord struct {
 	ttl      time.Duration
 	granted  time.Duration
 	promised time.Duration // the lease must not expire before this time
+	logged   time.Duration // when a member first applied its last renewal
 	ended    time.Duration // 0 while the lease exists
 	asked    bool          // a client has asked to revoke it
 }
@@ -43,6 +45,7 @@ func (b *leaseBook) effects(eff *machine.Effects, before *machine.View) {
 			b.byRequest[request] = b.now[id]
 		case machine.LeaseRenewed:
 			b.byRequest[request] = b.now[id]
+			b.now[id].logged = b.s.w.now
 		case machine.LeaseRevoked:
 			t := b.now[id]
 			t.ended = b.s.w.now
@@ -86,6 +89,16 @@ func (b *leaseBook) check(t *leaseRecord) {
 	if t.ended > 0 && !t.asked && t.ended < t.promised-time.Millisecond {
 		fail("lease", "lease %d ended at %v, which is %v too early", t.id, t.ended,
 			t.promised-t.ended)
+	}
+}
+
+// checkLogged checks a renewal that got its response. Below level 4, a member may run a release
+// that counts from the last renewal in the log. A member that is alone has nobody to tell.
+func (b *leaseBook) checkLogged(t *leaseRecord, asked time.Duration) {
+	p := &b.s.plan
+	if b.s.truth.machine.View().Level() < wire.Level4 && p.voters > 1 && !p.membership &&
+		max(t.logged, t.granted) < asked {
+		fail("lease", "lease %d was renewed without the log before the upgrade was finished", t.id)
 	}
 }
 

@@ -67,7 +67,7 @@ func TestAnOutageDoesNotCountAgainstLeases(t *testing.T) {
 				s := scenario(t, seed, faultlessPlan(c.voters))
 				living, dead := s.grantLease(t, 1), s.grantLease(t, 2)
 				s.renewOnATimer(living.id)
-				s.run(2900 * time.Millisecond)
+				s.run(5900 * time.Millisecond) // the dead lease is closed, and a renewal is due
 				for _, m := range s.members {
 					if c.leaderToo || m != s.leader() {
 						c.harm(m)
@@ -106,10 +106,16 @@ func TestADeadClientsLeaseEndsUnderRepeatedElections(t *testing.T) {
 		"pauses": {2 * time.Second, func(_ *system, l *member) {
 			l.pause(1500 * time.Millisecond)
 		}},
+		// The next leader has always restarted, so it knows only what the checkpoints say.
+		"crashes": {2500 * time.Millisecond, func(_ *system, l *member) {
+			l.crash()
+		}},
 	} {
 		for seed := range uint64(3) {
 			s := suspicious(t, seed)
-			dead, elections := s.grantLease(t, 1), s.rep.Elections
+			dead := s.grantLease(t, 1)
+			s.renewFor(t, dead, time.Duration(seed)*testedTTL)
+			died, elections := s.w.now, s.rep.Elections
 			var harm func()
 			harm = func() {
 				if l := s.leader(); l != nil {
@@ -118,22 +124,64 @@ func TestADeadClientsLeaseEndsUnderRepeatedElections(t *testing.T) {
 				s.w.after(c.every, harm)
 			}
 			harm()
-			var leaderless time.Duration
-			for dead.ended == 0 && s.w.now < time.Minute {
+			// The first election gives the lease its full TTL, and no later one prolongs it.
+			require.True(t, s.until(testedTTL/2, func() bool {
+				return s.rep.Elections > elections && s.hasWorkingLeader()
+			}), name)
+			var counted time.Duration
+			for dead.ended == 0 && s.w.now < died+time.Minute {
 				before := s.w.now
 				s.run(time.Millisecond)
-				if !s.hasWorkingLeader() {
-					leaderless += s.w.now - before
+				if s.hasWorkingLeader() {
+					counted += s.w.now - before
 				}
 			}
-			lifetime := s.leaseLifetime(t, dead)
-			t.Log(name, lifetime, leaderless, s.rep.Elections-elections)
+			t.Log(name, dead.ended-died, counted, s.rep.Elections-elections)
 			require.GreaterOrEqual(t, s.rep.Elections-elections, 5, name)
-			require.Greater(t, lifetime, testedTTL, name)
-			// Each of the three members may give it a grace, and checkpoints have whole seconds.
-			require.Less(t, lifetime-leaderless, testedTTL+3*time.Second, name)
+			require.Greater(t, dead.ended-died, testedTTL, name)
+			// A member that was away counts from a checkpoint, which is old and has whole seconds.
+			require.Less(t, counted, testedTTL+3*time.Second, name)
 		}
 	}
+}
+
+// renewFor renews a lease through any member each second, for the time d.
+func (s *system) renewFor(t *testing.T, l *leaseRecord, d time.Duration) {
+	for end := s.w.now + d; s.w.now < end; {
+		s.run(time.Second)
+		m, asked, renewed := s.randomMember(nil), s.w.now, false
+		m.enter(m.life, func() error {
+			m.renew(l.id, func(ttl time.Duration) { renewed = ttl == l.ttl })
+			return nil
+		})
+		require.True(t, s.until(time.Second, func() bool { return renewed }))
+		s.truth.leases.promise(l, asked, s.jumped, l.ttl)
+	}
+}
+
+func TestRenewalsNeedTheLogOncePerTerm(t *testing.T) {
+	s := suspicious(t, 1)
+	living, l := s.grantLease(t, 1), s.leader()
+	s.renewFor(t, living, 3*testedTTL)
+	require.Zero(t, living.logged)
+	l.enter(l.life, func() error { return l.moveLeader(s.follower(t).id.ID) })
+	s.renewFor(t, living, time.Second)
+	first := living.logged
+	require.Greater(t, first, s.leader().acted)
+	s.renewFor(t, living, 3*testedTTL)
+	require.Equal(t, first, living.logged)
+}
+
+// The last renewal in the log is long ago, and only the old leader knew the later ones.
+func TestALeaseSurvivesTheLossOfAllMemory(t *testing.T) {
+	s := suspicious(t, 1)
+	l := s.grantLease(t, 1)
+	s.renewFor(t, l, 3*testedTTL)
+	for _, m := range s.members {
+		m.crash()
+	}
+	s.leaseLifetime(t, l)
+	require.Greater(t, l.ended, l.promised)
 }
 
 // The cluster could commit all the time, but this member could not see that.

@@ -31,19 +31,20 @@ type plan struct {
 	slowApply      float64       // percentage of apply jobs that take long
 	skew           float64       // largest error of the clocks' speed; 0.01 is one percent
 	membership     bool
-	etcd           bool     // one member handles proposals of others as etcd does
-	etcdMember     int      // the number of that member
-	strict         bool     // the cluster refuses membership changes that endanger the quorum
-	locks          bool     // a client creates a key and deletes it soon
-	spoil          bool     // records in databases go wrong, and an operator heals the members
-	users          bool     // users, roles and permissions change
-	mirror         bool     // the keys of the v2 API are mirrored in the keyspace
-	limits         bool     // quotas are set, changed and removed
-	repeats        bool     // clients send writes again that got no answer
-	quota          int64    // of each database, in bytes; 0 for none
-	applyGap       uint64   // a member refuses commands while more entries wait
-	priorities     []int    // of the first members, as leaders
-	fleetFaults    []string // of a run with autopilot
+	etcd           bool          // one member handles proposals of others as etcd does
+	etcdMember     int           // the number of that member
+	strict         bool          // the cluster refuses membership changes that endanger the quorum
+	locks          bool          // a client creates a key and deletes it soon
+	spoil          bool          // records in databases go wrong, and an operator heals the members
+	users          bool          // users, roles and permissions change
+	mirror         bool          // the keys of the v2 API are mirrored in the keyspace
+	limits         bool          // quotas are set, changed and removed
+	repeats        bool          // clients send writes again that got no answer
+	quota          int64         // of each database, in bytes; 0 for none
+	applyGap       uint64        // a member refuses commands while more entries wait
+	priorities     []int         // of the first members, as leaders
+	fleetFaults    []string      // of a run with autopilot
+	upgradeAt      time.Duration // when all members have the newest level; 0 if they begin with it
 	faults         []fault
 	faultInterval  time.Duration // average time between two faults
 	link           quality       // quality of every link without a fault
@@ -86,6 +87,9 @@ func newPlan(seed uint64, members int) plan {
 	p.preVote = !w.chance(15)
 	p.suspectEarly = seed%4 != 3
 	p.redirects = seed%5 != 4
+	if seed%7 == 6 {
+		p.upgradeAt = 10 * time.Second
+	}
 	if w.chance(40) {
 		p.slowApply = pick(w, []float64{1, 3, 15})
 	}

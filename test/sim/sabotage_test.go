@@ -88,8 +88,16 @@ var sabotages = []struct {
 		Sabotage{Replica: replica.Sabotage{RevokeTwice: true}}},
 	{"a leader of the past ends leases", moving, 171,
 		Sabotage{Replica: replica.Sabotage{ForwardRevokes: true}}},
-	{"leases are renewed without the log", three, 31,
+	{"leases are renewed without a quorum", three, 0,
 		Sabotage{Replica: replica.Sabotage{LocalRenewals: true}}},
+	{"leases are renewed without the log before the upgrade is finished", upgrading, 0,
+		Sabotage{Replica: replica.Sabotage{IgnoreLevel: true}}},
+	{"a renewal overtakes a checkpoint", renewingLate, 0,
+		Sabotage{Replica: replica.Sabotage{OvertakeCheckpoints: true}}},
+	{"a new leader counts from the last renewal in the log", moving, 0,
+		Sabotage{Replica: replica.Sabotage{ForgetRenewals: true}}},
+	{"each election prolongs a lease until its checkpoint", moving, 0,
+		Sabotage{Replica: replica.Sabotage{KeepOpen: true}}},
 	{"deadlines begin anew with each leader", three, 2,
 		Sabotage{Replica: replica.Sabotage{ResetDeadlines: true}}},
 	{"an outage counts against leases", three, 8,
@@ -227,6 +235,16 @@ func moving(p *plan) {
 	p.leaseClients = 12
 	p.faults = []fault{faultNamed("transfer"), faultNamed("stall"), faultNamed("pause"),
 		faultNamed("crash of the leader")}
+}
+
+// upgrading finishes an upgrade in the middle of the run.
+func upgrading(p *plan) { p.voters, p.membership, p.upgradeAt = 3, false, 10*time.Second }
+
+// renewingLate keeps checkpoints under way for long, while many clients renew leases.
+func renewingLate(p *plan) {
+	*p = faultlessPlan(3)
+	p.leaseClients, p.syncTime, p.faultInterval = 60, 300*time.Millisecond, 5*time.Second
+	p.faults = []fault{faultNamed("transfer")}
 }
 
 // mixed moves leadership away from an etcd member while clients write.

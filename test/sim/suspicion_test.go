@@ -125,7 +125,7 @@ func TestAFalseSuspicionMakesMembersPatient(t *testing.T) {
 	}
 }
 
-func TestAnEarlyElectionKeepsTheGraceOfLeases(t *testing.T) {
+func TestAnEarlyElectionLeavesTimeToRenew(t *testing.T) {
 	s := suspicious(t, 1)
 	s.do(t, s.leader(), func(done func(machine.Result)) {
 		s.leader().propose(wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 7, TTL: 2}, done)

@@ -117,6 +117,9 @@ func (s *system) start() {
 	if s.plan.membership {
 		s.w.after(s.w.between(200*time.Millisecond, 2*time.Second), s.changeMembers)
 	}
+	if s.plan.upgradeAt > 0 {
+		s.w.after(s.plan.upgradeAt, s.finishUpgrade)
+	}
 	if len(s.plan.faults) > 0 {
 		s.w.after(s.w.between(100*time.Millisecond, 3*time.Second), s.injectFaults)
 		s.creditOutages(s.w.now)

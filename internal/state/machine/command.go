@@ -111,7 +111,7 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 	case wire.KindLeaseCheckpoint:
 		var q pb.LeaseCheckpointRequest
 		if r.Err = unmarshal(c, &q); r.Err == nil {
-			r.MissingLeases = m.leaseCheckpoint(&q, eff)
+			m.leaseCheckpoint(&q, eff)
 		}
 	case wire.KindAlarm:
 		var q pb.AlarmRequest
@@ -248,12 +248,11 @@ func (m *Machine) leaseRevoke(id int64, eff *Effects) error {
 }
 
 // leaseCheckpoint stores how much time leases have left. A remaining time of 0 means that the lease
-// was renewed. It returns the leases that do not exist.
-func (m *Machine) leaseCheckpoint(q *pb.LeaseCheckpointRequest, eff *Effects) (missing []int64) {
+// was renewed. It ignores leases that do not exist.
+func (m *Machine) leaseCheckpoint(q *pb.LeaseCheckpointRequest, eff *Effects) {
 	for _, c := range q.Checkpoints {
 		l, ok := m.leases.Get(c.GetID())
 		if !ok {
-			missing = append(missing, c.GetID())
 			continue
 		}
 		left, what := max(0, min(c.GetRemaining_TTL(), l.TTL)), LeaseCheckpointed
@@ -266,7 +265,6 @@ func (m *Machine) leaseCheckpoint(q *pb.LeaseCheckpointRequest, eff *Effects) (m
 		}
 		eff.Leases = append(eff.Leases, LeaseEvent{l, what})
 	}
-	return missing
 }
 
 // followVersion sets the schema version of the database to the cluster version v. The schemas

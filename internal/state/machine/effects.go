@@ -44,16 +44,14 @@ type Result struct {
 	Rev  int64  // revision of the keyspace after the command
 	Term uint64 // term of the entry
 
-	Prev    wire.KV      // put: the previous record
-	Deleted int64        // delete range
-	PrevKVs *mvcc.Result // delete range: the deleted records, if the request asks for them
-	Txn     *TxnResult   // txn
-	Lease   lease.Lease  // lease grant
-	// MissingLeases has the leases of a lease checkpoint that do not exist any more.
-	MissingLeases []int64
-	Alarms        []Alarm       // alarm
-	CompactRev    int64         // compaction: the new compaction revision
-	Event         *v2tree.Event // v2: the change
+	Prev       wire.KV       // put: the previous record
+	Deleted    int64         // delete range
+	PrevKVs    *mvcc.Result  // delete range: the deleted records, if the request asks for them
+	Txn        *TxnResult    // txn
+	Lease      lease.Lease   // lease grant
+	Alarms     []Alarm       // alarm
+	CompactRev int64         // compaction: the new compaction revision
+	Event      *v2tree.Event // v2: the change
 
 	Token        string // authenticate: the new token, if the members keep tokens
 	AuthRevision uint64 // commands for users and roles: the auth revision after the command
@@ -97,10 +95,12 @@ const (
 	LeaseRenewed                  // the lease has its whole TTL again
 	LeaseCheckpointed             // the log has a new value for the remaining time
 	LeaseRevoked
+	// LeaseTermBegan concerns all leases. The events behind it belong to the new term.
+	LeaseTermBegan
 )
 
 func (c LeaseChange) String() string {
-	return [...]string{"granted", "renewed", "checkpointed", "revoked"}[c]
+	return [...]string{"granted", "renewed", "checkpointed", "revoked", "term began"}[c]
 }
 
 // KVHash is the hash of the keyspace at revision Rev, after the compaction at CompactRev.

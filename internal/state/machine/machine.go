@@ -323,6 +323,7 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 			// A refused membership change also leaves an empty entry, but without a new term.
 			if e.GetTerm() > m.term {
 				eff.NewTerm = e.GetTerm()
+				eff.Leases = append(eff.Leases, LeaseEvent{What: LeaseTermBegan})
 			}
 			return nil
 		}
