@@ -1,6 +1,3 @@
-// Package archive keeps the raft log of a cluster, and a snapshot now and then, in a store of
-// objects (docs/format/archive.md). The Shipper writes them. The Reader loads a snapshot and
-// replays the log up to a moment: restore, standby, verify, undo and history are uses of it.
 package archive
 
 import (
