@@ -62,16 +62,23 @@ func (h *Host) ticketFor(ctx context.Context) *ticket {
 }
 
 func (h *Host) registerHealth(reg prometheus.Registerer) {
-	for c := wire.CauseCorrupt; c <= wire.LastCause; c++ {
-		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name:        "cairn_redirecting_clients",
-			Help:        "1 while this member sends its clients to other members for this cause.",
-			ConstLabels: prometheus.Labels{"cause": c.String()},
-		}, func() float64 {
-			if h.shared.Status().Health.Cause == c {
+	flag := func(name, help string, labels prometheus.Labels, set func(*replica.Status) bool) {
+		opts := prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}
+		reg.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
+			if set(h.shared.Status()) {
 				return 1
 			}
 			return 0
 		}))
 	}
+	for c := wire.CauseCorrupt; c <= wire.LastCause; c++ {
+		cause := prometheus.Labels{"cause": c.String()}
+		flag("cairn_member_sick", "1 while this member cannot serve for this cause.", cause,
+			func(s *replica.Status) bool { return s.Verdict.Sick() && s.Verdict.Cause == c })
+		flag("cairn_redirecting_clients",
+			"1 while this member sends its clients to other members for this cause.", cause,
+			func(s *replica.Status) bool { return s.Health.Cause == c })
+	}
+	flag("cairn_member_slow", "1 while this member's disk is steadily slower than those of a quorum.",
+		nil, func(s *replica.Status) bool { return s.Verdict.Slow })
 }

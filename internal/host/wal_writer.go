@@ -23,7 +23,7 @@ type logWriter struct {
 	proposed  signal // commands wait; the replica proposes them after the present write
 	running   sync.WaitGroup
 	abandoned atomic.Bool  // the goroutine has ended before it has written everything
-	began     atomic.Int64 // of the append under way, as the time since the start; else 0
+	began     atomic.Int64 // of the step under way, as the time since the start; else 0
 }
 
 func newLogWriter(l *wal.Log) logWriter {
@@ -89,10 +89,12 @@ func (h *Host) write(w *replica.Write) error {
 }
 
 func (h *Host) step(s *replica.Step) error {
-	switch s.Kind {
-	case replica.StepAppend:
+	if s.Kind != replica.StepInstall { // that one waits for the applier, and not for the log
 		h.log.began.Store(int64(time.Since(h.start)))
 		defer h.log.began.Store(0)
+	}
+	switch s.Kind {
+	case replica.StepAppend:
 		return h.log.wal.Append(s.HardState, s.Entries, s.Sync &&
 			!sabotage.On(h.cfg.Sabotage.NoSync))
 	case replica.StepMark:

@@ -78,7 +78,7 @@ func (p *Pages) readOne(ctx context.Context, serializable bool) error {
 			return err
 		}
 		if p.cfg.Health != nil {
-			switch h, _ := p.cfg.Health.Health(); h.Cause {
+			switch h := p.cfg.Health.Verdict(); h.Cause {
 			case 0: // the read ends as soon as the member falls sick
 				ctx = wire.WithCaller(ctx, wire.CallerRetries)
 			case wire.CauseCorrupt: // the alarm has a check of its own, which a probe may exclude

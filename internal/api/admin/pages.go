@@ -49,7 +49,7 @@ type Config struct {
 
 // Health tells what the member knows of itself without a read.
 type Health interface {
-	Health() (_ wire.Health, changed <-chan struct{})
+	Verdict() wire.Verdict
 	// Broken returns an error that only a restart ends, or nil.
 	Broken() error
 }

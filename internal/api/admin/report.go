@@ -15,6 +15,7 @@ import (
 type Reported interface {
 	Backend
 	ClusterID() cluster.ID
+	Verdict() wire.Verdict
 	Size() engine.Sizes
 	Disk() (dir string, free, total uint64)
 }
@@ -54,6 +55,7 @@ func (p *Report) Make() *doctor.Report {
 	r.Size = size.Total
 	r.DiskDir, r.DiskFree, r.DiskSize = m.Disk()
 	r.DiskFull = m.DiskFull()
+	r.Health = doctor.HealthOf(m.Verdict())
 	if id := m.Leader(); id != 0 {
 		r.Leader = id.String()
 	}

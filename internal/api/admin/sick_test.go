@@ -15,7 +15,7 @@ type fixedHealth struct {
 	broken error
 }
 
-func (f fixedHealth) Health() (wire.Health, <-chan struct{}) { return f.health, nil }
+func (f fixedHealth) Verdict() wire.Verdict { return wire.Verdict{Health: f.health} }
 
 func (f fixedHealth) Broken() error { return f.broken }
 

@@ -61,9 +61,9 @@ func (j *judge) sync(r *Report) {
 		"longest":      fmt.Sprintf("%.0f", r.Sync.Longest*1000),
 	}
 	switch {
-	case r.Sync.Waiting > syncHangs:
+	case r.diskHangs():
 		j.hindered[r.Member] = true
-		seconds := fmt.Sprint(int(r.Sync.Waiting))
+		seconds := fmt.Sprint(max(1, int(r.Sync.Waiting)))
 		j.add(Finding{
 			Member: r.Member,
 			Code:   "disk-hangs",
@@ -86,6 +86,13 @@ func (j *judge) sync(r *Report) {
 				"package, that is wal-dir in cairn.yaml; the user cairn must own the directory, " +
 				"and the unit needs it in ReadWritePaths (docs/guide/member.md)",
 			Values: sync,
+		})
+	case r.Slow():
+		j.add(Finding{
+			Member: r.Member,
+			Code:   "slower-disk",
+			What:   "its latest writes were all slower than those of a quorum",
+			Advice: "its own clients wait longer. Take other load off this disk",
 		})
 	case r.Sync.P99 > syncUneasy:
 		j.add(Finding{

@@ -8,6 +8,8 @@ import (
 	"sort"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Finding is one problem, or a condition that will become one.
@@ -33,8 +35,7 @@ const (
 	roundTrip   = 0.05 // seconds, for a member that does not tell its heartbeat interval
 	quotaLimit  = 0.8  // part of the quota
 	diskLimit   = 1 << 30
-	applyLimit  = 5000 // entries
-	behindLimit = 5000
+	behindLimit = 5000 // entries, for a member without a verdict
 	certLimit   = 30 * 24 * time.Hour
 )
 
@@ -278,25 +279,30 @@ func (j *judge) member(r *Report) {
 		f.Member = r.Member
 		j.add(f)
 	}
-	explained := j.hindered[r.Member] || j.slow[r.Member]
-	if !explained && r.Commit > r.Applied+applyLimit {
-		explained = true
+	unapplied, missing := r.Commit-min(r.Commit, r.Applied), uint64(0)
+	for _, l := range j.reports {
+		if l.IsLeader && l.Applied > r.Applied {
+			missing = max(missing, l.Applied-r.Applied)
+		}
+	}
+	switch severe := r.Health.is(wire.CauseBehind); {
+	case j.hindered[r.Member] || j.slow[r.Member] || !r.isBehind(max(unapplied, missing)):
+	case 2*unapplied >= missing: // it has most of the entries
 		add(Finding{
 			Code:   "not-applied",
-			What:   fmt.Sprintf("has not applied %d committed entries yet", r.Commit-r.Applied),
+			Severe: severe,
+			What:   fmt.Sprintf("has not applied %d committed entries yet", unapplied),
 			Advice: "check whether its processors or its disk are overloaded",
-			Values: values{"entries": fmt.Sprint(r.Commit - r.Applied)},
+			Values: values{"entries": fmt.Sprint(unapplied)},
 		})
-	}
-	for _, l := range j.reports {
-		if !explained && l.IsLeader && l.Applied > r.Applied+behindLimit {
-			add(Finding{
-				Code:   "behind",
-				What:   fmt.Sprintf("is %d entries behind the leader", l.Applied-r.Applied),
-				Advice: "it may be catching up; if the number grows, it is too slow",
-				Values: values{"entries": fmt.Sprint(l.Applied - r.Applied)},
-			})
-		}
+	default:
+		add(Finding{
+			Code:   "behind",
+			Severe: severe,
+			What:   fmt.Sprintf("is %d entries behind the leader", missing),
+			Advice: "it may be catching up; if the number grows, it is too slow",
+			Values: values{"entries": fmt.Sprint(missing)},
+		})
 	}
 	for _, risk := range r.PeerRisks {
 		add(Finding{

@@ -152,7 +152,7 @@ func (j *judge) leader() {
 	for _, r := range j.reports {
 		switch {
 		case j.hindered[r.Member]:
-		case r.Leader != "":
+		case !r.Leaderless():
 			leaders[r.Leader] = append(leaders[r.Leader], j.name(r.Member))
 		default:
 			j.add(Finding{

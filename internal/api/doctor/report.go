@@ -52,6 +52,7 @@ type Report struct {
 	Commit   uint64 `json:"commit"`
 	Applied  uint64 `json:"applied"`
 
+	Health  *Health  `json:"health,omitempty"`  // nil for an etcd, and for 0.4.0 and earlier
 	Failure string   `json:"failure,omitempty"` // why the member cannot write
 	Alarms  []string `json:"alarms,omitempty"`  // as Alarm names them
 	// Downgrade is the version that the cluster goes back to; empty if it does not.

@@ -21,7 +21,7 @@ func (a *app) memberStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Prints one line for each member: role, version, data, and what is wrong",
 		Long: `Prints one line for each member. It finds the other members through the first
-one. The exit code is 1 if a member does not answer or cannot write.`,
+one. The exit code is 1 if a member does not answer or cannot serve.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return etcdctl.BadArgs("member status takes no arguments")
@@ -47,7 +47,7 @@ one. The exit code is 1 if a member does not answer or cannot write.`,
 	}
 }
 
-func hasTrouble(v doctor.Visit) bool { return troubleOf(v) != "" }
+func hasTrouble(v doctor.Visit) bool { return v.Trouble() != "" }
 
 // nameOf sorts members that do not answer behind the others.
 func nameOf(v doctor.Visit) string {
@@ -55,29 +55,6 @@ func nameOf(v doctor.Visit) string {
 		return "\xff" + v.Endpoint
 	}
 	return v.Report.Name
-}
-
-// troubleOf says what is wrong with a member, or "".
-func troubleOf(v doctor.Visit) string {
-	switch r := v.Report; {
-	case r == nil:
-		return doctor.Reason(v.Err)
-	case r.DiskFull:
-		return "disk full"
-	case r.Failure != "":
-		return r.Failure
-	case len(r.Alarms) > 0:
-		return "alarm " + strings.Join(r.Alarms, ", ")
-	case len(r.Awaited) > 0:
-		return "older copy: waits for all voters"
-	case r.Leader == "" && slices.ContainsFunc(r.Peers, func(p doctor.Peer) bool {
-		return p.OtherHistory != ""
-	}):
-		return "another history: holds " + r.Holds
-	case r.Leader == "":
-		return "no leader"
-	}
-	return ""
 }
 
 // programOf leaves out the commit of a build between releases, so that a line fits a terminal.
@@ -112,7 +89,7 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 			t.line("%s", paint(terminal.Dim, head+"STATE"))
 			var advice []string
 			for _, v := range visits {
-				r, colour, trouble := v.Report, "", troubleOf(v)
+				r, colour, trouble := v.Report, "", v.Trouble()
 				if r == nil {
 					f, known := doctor.Diagnose(visits, v, time.Now())
 					r = &doctor.Report{Name: cmp.Or(known, "?")}
@@ -134,6 +111,8 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 				state := "ok"
 				if trouble != "" {
 					state, colour = strings.TrimSpace(trouble), terminal.Red
+				} else if r.Slow() {
+					state, colour = "slow disk", terminal.Yellow
 				}
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
 					cut(address(v.Endpoint), endpoint), role,

@@ -1,0 +1,75 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Health is a member's verdict on itself.
+type Health struct {
+	// Cause is why the member cannot serve, as a label of its metrics. It is empty if it can.
+	Cause string `json:"cause,omitempty"`
+	// Reason is the cause for people. A later release may have causes that this one does not know.
+	Reason string `json:"reason,omitempty"`
+	// Slow is set if its disk is steadily slower than those of a quorum.
+	Slow bool `json:"slow,omitempty"`
+}
+
+// HealthOf returns a verdict as a report has it.
+func HealthOf(v wire.Verdict) *Health {
+	h := &Health{Slow: v.Slow}
+	if v.Sick() {
+		h.Cause, h.Reason = v.Cause.String(), v.Cause.Text()
+	}
+	return h
+}
+
+func (h *Health) is(c wire.Cause) bool { return h != nil && h.Cause == c.String() }
+
+// Slow reports whether the member serves, but says that its disk is slower than the others.
+func (r *Report) Slow() bool { return r.Health != nil && r.Health.Slow }
+
+// diskHangs also covers what no comparison can show: an only voter, or a hang of all disks.
+func (r *Report) diskHangs() bool {
+	return r.Health.is(wire.CauseLateLog) || r.Sync.Waiting > syncHangs
+}
+
+// Leaderless reports whether the member knows no leader, or does not reach the one that it knows.
+func (r *Report) Leaderless() bool { return r.Leader == "" || r.Health.is(wire.CauseNoQuorum) }
+
+// isBehind guesses from the missing entries only for a member without a verdict.
+func (r *Report) isBehind(entries uint64) bool {
+	if r.Health == nil {
+		return entries > behindLimit
+	}
+	return r.Health.is(wire.CauseBehind) || r.Health.is(wire.CauseStarting) && entries > 0
+}
+
+// Trouble says in a few words why a member does not work, or "".
+func (v Visit) Trouble() string {
+	switch r := v.Report; {
+	case r == nil:
+		return Reason(v.Err)
+	case r.DiskFull:
+		return "disk full"
+	case r.Failure != "":
+		return r.Failure
+	case len(r.Alarms) > 0:
+		return "alarm " + strings.Join(r.Alarms, ", ")
+	case len(r.Awaited) > 0:
+		return "older copy: waits for all voters"
+	case r.Leader == "" && slices.ContainsFunc(r.Peers, func(p Peer) bool {
+		return p.OtherHistory != ""
+	}):
+		return "another history: holds " + r.Holds
+	case r.Leaderless():
+		return "no leader"
+	case r.diskHangs():
+		return wire.CauseLateLog.Text()
+	case r.Health != nil:
+		return r.Health.Reason
+	}
+	return ""
+}
