@@ -14,7 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 )
 
-// diagnosis adds cause and remedy to a connection error, once in a run.
+// diagnosis adds cause and remedy to a connection error or a timeout, once in a run.
 type diagnosis struct {
 	print  func(client.Config) // nil for none
 	cfg    atomic.Pointer[client.Config]
@@ -27,7 +27,11 @@ func (s *Session) DiagnoseWith(f func(client.Config)) { s.app.diagnosis.print = 
 
 func (a *app) diagnoseAfter(err error) {
 	causes := []error{context.DeadlineExceeded, rpctypes.ErrUserEmpty, rpctypes.ErrPermissionDenied}
-	if a.diagnosis.wanted.Load() || status.Code(err) == codes.Unavailable ||
+	code := status.Code(err)
+	if own, ok := errors.AsType[rpctypes.EtcdError](err); ok { // such as a timeout at the member
+		code = own.Code()
+	}
+	if a.diagnosis.wanted.Load() || code == codes.Unavailable || code == codes.DeadlineExceeded ||
 		slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) }) {
 		a.diagnose()
 	}
