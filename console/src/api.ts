@@ -22,6 +22,9 @@ export class CallError extends Error {
   get unknown() {
     return this.code === 12;
   }
+  get timedOut() {
+    return this.code === 4;
+  }
   get unreachable() {
     return this.code === 14;
   }

@@ -14,6 +14,8 @@ export const trouble = signal<CallError | undefined>(undefined);
 export const reportedAt = signal(0);
 
 export const leader = computed(() => report.value?.members?.find((m) => m.leader));
+/** leaderless is true if the member answers, but reaches no leader. */
+export const leaderless = computed(() => !!report.value && !leader.value);
 export const here = computed(() => report.value?.members?.find((m) => m.id === report.value?.member));
 export const clusterName = computed(() => report.value?.name || settings.name || "cairn");
 export const clusterColor = computed(() => report.value?.color || settings.color || "stone");

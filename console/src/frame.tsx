@@ -8,7 +8,7 @@ import {
   clusterName,
   editing,
   here,
-  leader,
+  leaderless,
   mayEdit,
   report,
   reportedAt,
@@ -204,12 +204,11 @@ function Warnings() {
   const [now, setNow] = useState(Date.now());
   const r = report.value;
   const gone = trouble.value;
-  const leaderless = r && !gone && !leader.value;
   useEffect(() => {
-    if (!gone && !leaderless) return;
+    if (!gone) return;
     const timer = setInterval(() => setNow(Date.now()), 1000);
     return () => clearInterval(timer);
-  }, [!gone && !leaderless]);
+  }, [!gone]);
   if (needsLogin.value) return null;
   if (gone) {
     const others = (r?.members ?? [])
@@ -235,7 +234,7 @@ function Warnings() {
       </div>
     );
   }
-  return leaderless ? (
+  return leaderless.value ? (
     <div class="warning" role="alert">
       {t.noLeader}
     </div>

@@ -1,7 +1,8 @@
 // Reads and changes of single keys. Each change is a transaction: it happens only if the key is still at the
 // revision that the user has seen.
-import { call, num } from "./api.ts";
+import { type CallError, call, num } from "./api.ts";
 import { type Bytes, fromBase64, toBase64 } from "./bytes.ts";
+import { leaderless } from "./cluster.ts";
 import type { KeyValue, RangeAnswer } from "./types.ts";
 
 export interface Key {
@@ -11,6 +12,7 @@ export interface Key {
   modified: number; // revision; 0 if the key does not exist
   version: number;
   lease: string; // "0" without a lease
+  unconfirmed?: boolean; // the member has read its own copy, so the key may have changed since
 }
 
 export const noKey = (key: Bytes): Key => ({ key, value: "", created: 0, modified: 0, version: 0, lease: "0" });
@@ -26,10 +28,18 @@ function read(kv: KeyValue): Key {
   };
 }
 
-export async function getKey(key: Bytes, revision = 0, signal?: AbortSignal): Promise<Key> {
-  const body = { key: toBase64(key), ...(revision > 0 && { revision: String(revision) }) };
-  const { kvs } = await call<RangeAnswer>("v3/kv/range", body, signal);
-  return kvs?.[0] ? read(kvs[0]) : noKey(key);
+export async function getKey(key: Bytes, signal?: AbortSignal, serializable = false): Promise<Key> {
+  const { kvs } = await call<RangeAnswer>("v3/kv/range", { key: toBase64(key), serializable }, signal);
+  return { ...(kvs?.[0] ? read(kvs[0]) : noKey(key)), unconfirmed: serializable };
+}
+
+/** lookAt is getKey for showing a value. Without a quorum, it takes the member's own copy. */
+export async function lookAt(key: Bytes, signal: AbortSignal): Promise<Key> {
+  if (leaderless.value) return getKey(key, signal, true);
+  return getKey(key, signal).catch((e: CallError) => {
+    if (!e.unreachable && !e.timedOut) throw e;
+    return getKey(key, signal, true);
+  });
 }
 
 /** Outcome is the new revision, or the key as somebody else has left it. */

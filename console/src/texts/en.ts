@@ -224,6 +224,7 @@ export const en = {
   copyCommand: "Copy as a command",
   format: "Show as",
   formats: { kubernetes: "Kubernetes", json: "JSON", yaml: "YAML", text: "Text", hex: "Hex" },
+  mayBeOld: "This may be old. The member shows its own copy, which no quorum has confirmed.",
   decoded: "Decoded from protobuf. Change it with kubectl.",
   emptyValue: "The value is empty.",
   partShown: (n: string, of: string) => `${n} of ${of} are shown.`,

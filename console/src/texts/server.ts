@@ -126,6 +126,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `磁盘很慢：最近一分钟的 ${v.count} 次同步中，1 % 超过 ${v.milliseconds} 毫秒，最长 ${v.longest} 毫秒`,
     "请减少该磁盘上的其他负载；或者停止成员，把日志（member/wal）移到更快的磁盘，再用 --wal-dir 启动。",
   ],
+  "slower-disk": () => ["最近的写入都比多数派慢", "它自己的客户端会等待更久。请减少该磁盘上的其他负载。"],
   "two-voters": () => ["只有两个投票成员：任何一个故障都会使集群无法写入", "请添加第三个成员。"],
   "uneasy-disk": (v) => [
     `磁盘不够快：1 % 的同步超过 ${v.milliseconds} 毫秒`,

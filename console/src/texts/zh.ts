@@ -222,6 +222,7 @@ export const zh: Texts = {
   copyCommand: "复制为命令",
   format: "显示格式",
   formats: { kubernetes: "Kubernetes", json: "JSON", yaml: "YAML", text: "文本", hex: "十六进制" },
+  mayBeOld: "数据可能已过时：这是该成员自己的副本，未经多数派确认。",
   decoded: "由 protobuf 解码而来。请用 kubectl 修改。",
   emptyValue: "值为空。",
   partShown: (part, of) => `显示了 ${of} 中的 ${part}。`,

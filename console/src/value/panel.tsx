@@ -1,10 +1,10 @@
 // One key: its value, who changed it, who watches it, and who may.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { num } from "../api.ts";
 import { type Bytes, fromArray, shellQuote, show, toArray, toText } from "../bytes.ts";
-import { editing, report } from "../cluster.ts";
+import { editing, leaderless, report } from "../cluster.ts";
 import { count, size } from "../format.ts";
-import { type Key, deleteKey, getKey, putKey } from "../kv.ts";
+import { type Key, deleteKey, lookAt, putKey } from "../kv.ts";
 import { useLoad } from "../load.ts";
 import { LeaseLink, WatcherTable } from "../pages/live.tsx";
 import { MayI } from "../pages/access.tsx";
@@ -24,7 +24,13 @@ export function KeyPanel({ key_ }: { key_: Bytes }) {
   // The key is read again when something in the store has changed, at most once a second.
   const revision = num(report.value?.revision);
   const [asked, setAsked] = useState(revision);
-  const found = useLoad((signal) => getKey(key_, 0, signal), [key_]);
+  const found = useLoad((signal) => lookAt(key_, signal), [key_]);
+  // It is also read again when the quorum goes or comes back: no revision shows that.
+  const wasLeaderless = useRef(leaderless.value);
+  useEffect(() => {
+    if (wasLeaderless.current !== leaderless.value) found.refresh();
+    wasLeaderless.current = leaderless.value;
+  }, [leaderless.value]);
   useEffect(() => {
     if (revision === asked) return;
     const timer = setTimeout(() => {
@@ -60,7 +66,18 @@ export function KeyPanel({ key_ }: { key_: Bytes }) {
       ) : tab === "access" ? (
         <MayI key_={key_} />
       ) : (
-        <Load from={found}>{(k) => <Value k={k} changed={found.refresh} close={close} />}</Load>
+        <Load from={found}>
+          {(k) => (
+            <>
+              {k.unconfirmed && (
+                <p class="warning" role="status">
+                  {t.mayBeOld}
+                </p>
+              )}
+              <Value k={k} changed={found.refresh} close={close} />
+            </>
+          )}
+        </Load>
       )}
     </section>
   );

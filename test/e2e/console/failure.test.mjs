@@ -38,6 +38,7 @@ test("the leader is killed: its page leads to another member, and the pages of t
   await other.keyboard.insertText(" sky");
   await other.keyboard.press("Control+S");
   await other.locator(".value", { hasText: "blue sky" }).waitFor();
+  await other.getByText("This may be old.").waitFor({ state: "detached" });
   for (const p of pages) await p.context().close();
 });
 
@@ -48,4 +49,11 @@ test("without a majority, the page says that writes do not work", async () => {
   await page.getByRole("heading", { name: /^Writes do not work/ }).waitFor();
   await page.getByText("You can read, maybe a little behind.").waitFor();
   await picture(page, "no-majority");
+});
+
+test("without a majority, a key shows its value, marked as possibly old", async () => {
+  const page = await open("keys?k=app/color", { member: members[alive[0]], certificate });
+  await page.locator(".value", { hasText: "blue sky" }).waitFor();
+  await page.getByRole("status").filter({ hasText: "This may be old." }).waitFor();
+  await picture(page, "no-majority-value");
 });
