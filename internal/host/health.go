@@ -77,7 +77,7 @@ func (h *Host) registerHealth(reg prometheus.Registerer) {
 			func(s *replica.Status) bool { return s.Verdict.Sick() && s.Verdict.Cause == c })
 		flag("cairn_redirecting_clients",
 			"1 while this member sends its clients to other members for this cause.", cause,
-			func(s *replica.Status) bool { return s.Health.Cause == c })
+			func(s *replica.Status) bool { return s.Health.Redirects() && s.Health.Cause == c })
 	}
 	flag("cairn_member_slow", "1 while this member's disk is steadily slower than those of a quorum.",
 		nil, func(s *replica.Status) bool { return s.Verdict.Slow })

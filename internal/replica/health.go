@@ -105,7 +105,7 @@ func (r *Replica) judgeHealth(now time.Duration) {
 	changed := v != old || refusing != j.refusing
 	j.verdict, j.refusing = v, refusing
 	if changed {
-		r.event(&HealthChanged{From: old, To: v, Refuses: refusing.Stage != wire.StageWell})
+		r.event(&HealthChanged{From: old, To: v, Refuses: refusing.Redirects()})
 	}
 	if refusing.Sick() && refusing.Redirects() && (changed || j.ticks != r.node.Ticks()) {
 		r.releaseCallers(refusing)

@@ -117,7 +117,7 @@ func TestALogThatHangsGoesThroughTheStages(t *testing.T) {
 }
 
 func TestAWriteWithoutEntriesOnlyAsksForAComparison(t *testing.T) {
-	for usual, after := range map[time.Duration]time.Duration{ms: 500 * ms, time.Second: 2000 * ms} {
+	for usual, after := range map[time.Duration]time.Duration{ms: 500 * ms, 1000 * ms: 2000 * ms} {
 		m := newMember(true)
 		m.write(usual, usual)
 		m.Writing = true
