@@ -144,7 +144,10 @@ func TestEtcdReadsALongLog(t *testing.T) {
 	}
 	dir := copied(t, s)
 	segments, err := filepath.Glob(filepath.Join(walDir(dir), "*.wal"))
-	if err != nil || len(segments) < 2 {
+	// A flush may come just before the kill, and leave only the newest segment. Its name begins
+	// with the number of the segments before it.
+	if err != nil || len(segments) == 0 ||
+		filepath.Base(segments[len(segments)-1]) < fmt.Sprintf("%016x", 2) {
 		t.Errorf("segments %q %v", segments, err)
 	}
 	mark := newestMark(t, dir)
