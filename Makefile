@@ -69,6 +69,7 @@ fuzz-long:
 .PHONY: long
 long:
 	GO=$(GO) test/long.sh
+	$(GO) test -tags long ./test/virtual
 # The simulator on all processors: planted defects, harsh plans, live runs, and SEEDS seeds from SEED on.
 sim:
 	GO=$(GO) test/sim/run.sh $(if $(SEEDS),-sim.seeds $(SEEDS)) $(if $(SEED),-sim.seed $(SEED))
@@ -95,7 +96,7 @@ generate:
 # The web console: console/dist from console/src. It needs Node 20; nothing else does.
 console:
 	cd console && npm ci --ignore-scripts --no-audit --no-fund && npm run build && npm test
-# A leader is killed while clients write: the picture of the README.
+# A leader is killed while clients write: the picture of the quick start.
 picture: build
 	$(GO) run ./docs/images/failover -svg docs/images/failover.svg
 # The documentation as a web site, in docs/site/public.
