@@ -146,6 +146,10 @@ var errDropped = status.Error(codes.Unknown, "raft proposal dropped")
 var errCut = status.Error(codes.Unavailable,
 	"cairn: the member has not sent the whole answer: this client may have read too slowly")
 
+// refusedFor is the request timeout of a member. For so long, the refusals of sick members count as
+// no attempts: the call would have waited for that time if the member had kept it.
+const refusedFor = 7 * time.Second
+
 // maxCuts bounds the attempts that end with errCut. Each one holds up other clients.
 const maxCuts = 3
 
@@ -171,7 +175,8 @@ func (c *Client) unaryRetry(
 	cuts := 0
 	patient := c.servers.await(ctx)
 	defer func() { c.servers.ended(patient, err) }()
-	for attempt := range int(c.cfg.MaxUnaryRetries) {
+	var refusedSince time.Time
+	for attempt, limit := 0, int(c.cfg.MaxUnaryRetries); attempt < limit; attempt++ {
 		step := attempt
 		if attempt > quorum && refusal.Is(err) {
 			// The pause does not grow: a sick member serves a call that keeps coming back.
@@ -195,6 +200,14 @@ func (c *Client) unaryRetry(
 		if isCut(err) {
 			if err, cuts = errCut, cuts+1; cuts == maxCuts {
 				break
+			}
+		}
+		if refusal.Is(err) {
+			if refusedSince.IsZero() {
+				refusedSince = time.Now()
+			}
+			if time.Since(refusedSince) < refusedFor {
+				limit++
 			}
 		}
 		c.noteTransport(err)

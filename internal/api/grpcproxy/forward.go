@@ -17,8 +17,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 var (
@@ -67,35 +65,14 @@ func awaitMember(ctx context.Context, conn *grpc.ClientConn) {
 // callOptions are those of all calls to members. awaitMember has waited for a connection before.
 var callOptions = []grpc.CallOption{grpc.ForceCodecV2(codec{}), grpc.WaitForReady(false)}
 
-const (
-	// refusedFor is how long the proxy repeats a call that members refuse: their request timeout.
-	refusedFor = 7 * time.Second
-	// refusedPause is that of etcd's client. A sick member serves a call that keeps coming back.
-	refusedPause = 25 * time.Millisecond
-)
-
-// untilAccepted repeats a call that sick members refuse. They refuse it because the proxy says that
-// it retries. The client behind the proxy may not, and must not fail sooner than at a member.
-func untilAccepted(ctx context.Context, call func() error) error {
-	for began := time.Now(); ; {
-		err := call()
-		if !wire.IsRefusal(err) || time.Since(began) >= refusedFor ||
-			clock.Sleep(ctx, refusedPause) != nil {
-			return err
-		}
-	}
-}
-
 // forwardUnary forwards a call with one response. The client sends it again if that does no harm.
 func (p *Proxy) forwardUnary(ctx context.Context, c *client.Client, name string, req *message,
 	st grpc.ServerStream) error {
 	var header, trailer metadata.MD
 	resp := new(message)
 	invoke := func() error {
-		return untilAccepted(ctx, func() error {
-			return c.ActiveConnection().Invoke(outgoing(ctx), name, req, resp,
-				append(callOptions[:2:2], grpc.Header(&header), grpc.Trailer(&trailer))...)
-		})
+		return c.ActiveConnection().Invoke(outgoing(ctx), name, req, resp,
+			append(callOptions[:2:2], grpc.Header(&header), grpc.Trailer(&trailer))...)
 	}
 	err := invoke()
 	if err == nil && p.cfg.Ordered && p.isOld(name, req, resp) {

@@ -30,7 +30,7 @@ import (
 )
 
 // attempts limits how often a call is sent if members fail. It is a low number, because clients try
-// again, too.
+// again, too. The refusals of sick members do not count.
 const attempts = 3
 
 // watchBytes is the memory for events that wait for a slow client, for each watch. More events stay
