@@ -224,3 +224,23 @@ func TestClientsThatDoNotRetryOutwaitAnOutage(t *testing.T) {
 		})
 	}
 }
+
+// The member comes back as a learner, and the client has to log in before it resumes its watch.
+func TestAWatchWithAPasswordOutlivesTheDiskOfItsOnlyEndpoint(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{Passwords: true, Autopilot: true})
+		leader, m := c.Leader(), c.Followers()[0]
+		var watches []clientv3.WatchChan
+		for range 20 { // their attempts to connect come at different times
+			watches = append(watches, c.Etcd(m.URL()).Watch(t.Context(), crowdKey))
+		}
+		c.Members[3].Crash() // the spare
+		m.Wipe()
+		m.Start()
+		time.Sleep(time.Minute)
+		announce(t, c, leader)
+		for _, w := range watches {
+			require.Len(t, (<-w).Events, 1)
+		}
+	})
+}

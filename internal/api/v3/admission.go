@@ -88,9 +88,13 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 	if err := g.checkMethodServed(method); err != nil {
 		// Clients have the endpoint of a member that is being replaced. After the error of a
 		// learner, etcd's client retries a call at another member, but gives up a stream for good.
+		// With a password, each stream begins with a login.
 		me, _ := g.View().Cluster.Member(g.MemberID())
-		if !m.unary && (me.AutoPromote || me.SpareOf > 0) {
+		switch joins := me.AutoPromote || me.SpareOf > 0; {
+		case joins && !m.unary:
 			return notReady("it is a learner until it has all data")
+		case joins && method == pb.Auth_Authenticate_FullMethodName && retries(ctx):
+			return wire.ErrNoConnection
 		}
 		return err
 	}
