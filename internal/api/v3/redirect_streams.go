@@ -42,14 +42,14 @@ func (s streamKind) needsAnother(h wire.Health) bool {
 // patience returns how long after the beginning of a sickness an open stream stays. ttl is that of
 // its shortest lease, or 0.
 //
-// A member that hears nobody cannot know whether it is alone or all are out. A needless move costs
-// nothing, unless it costs a login: the logins of all clients at once can take longer than their
-// leases last. So these streams wait as long as etcd waits before it tells of a lost leader. A
-// client renews after a third of the TTL, and the member notices a fault within an election
+// A member without a quorum cannot know whether the next moment ends its outage. A needless move
+// costs nothing, unless it costs a login: the logins of all clients at once can take longer than
+// their leases last. So these streams wait as long as etcd waits before it tells of a lost leader.
+// A client renews after a third of the TTL, and the member notices a fault within an election
 // timeout. The last third remains for the client to reach another member.
 func (s streamKind) patience(h wire.Health, electionTimeout, ttl time.Duration) time.Duration {
 	switch {
-	case !s.logsIn || h.Cause != wire.CauseNoQuorum || h.Elsewhere == wire.ElsewhereYes:
+	case !s.logsIn || h.Cause != wire.CauseNoQuorum:
 		return 0
 	case ttl > 0:
 		return min(leaderlessLooks*electionTimeout, ttl/3-electionTimeout)
@@ -97,7 +97,7 @@ func (s *movableStream) renewed(ttlSeconds int64) {
 type movableStreams struct {
 	mu        sync.Mutex
 	open      map[*movableStream]struct{}
-	sickSince time.Time // zero while the member is well
+	sickSince time.Time // zero while the member keeps its clients
 }
 
 func (m *movableStreams) locked(f func()) {
@@ -106,7 +106,7 @@ func (m *movableStreams) locked(f func()) {
 	f()
 }
 
-// sickFor has no limit while the member is well.
+// sickFor has no limit while the member keeps its clients.
 func (m *movableStreams) sickFor() (d time.Duration) {
 	d = math.MaxInt64
 	m.locked(func() {
@@ -123,7 +123,7 @@ func (m *movableStreams) move(h wire.Health, electionTimeout time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	if !h.Sick() {
+	if !h.Sick() || !h.Redirects() {
 		m.sickSince = time.Time{}
 		return
 	}

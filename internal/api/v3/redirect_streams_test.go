@@ -32,7 +32,7 @@ func TestWhenAStreamLeavesASickMember(t *testing.T) {
 		"an election":                  {watch, election, 0, never},
 		"all are out":                  {watch, allOut, 0, never},
 		"a login, perhaps in vain":     {user, alone, 0, 3 * time.Second},
-		"a login that helps":           {user, othersServe, 0, 0},
+		"the end of an election":       {user, othersServe, 0, 3 * time.Second},
 		"a quorum has overtaken it":    {user, hangs, 0, 0},
 		"a long lease":                 {renewals, alone, time.Minute, 3 * time.Second},
 		"a short lease":                {renewals, alone, 6 * time.Second, time.Second},
