@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
+	"github.com/cairn-kv/cairn/test/virtual"
 )
 
 // record is what has happened in a run.
@@ -105,8 +107,11 @@ const (
 // backAt is when all clients can reach the victim again. After a lost connection, gRPC waits
 // between its attempts for up to as long as the member was away.
 func (e episode) backAt() time.Duration {
-	if e.endsProcess() {
-		return e.to + (e.to - e.from) + time.Second
+	switch away := e.to - e.from; {
+	case e.kind == loseDisk: // the member has to be admitted again, and is a learner at first
+		return e.to + 2*settle + away + time.Second
+	case e.endsProcess():
+		return e.to + away + time.Second
 	}
 	return e.to
 }
@@ -128,12 +133,14 @@ func (e episode) hits(u user, p plan) bool {
 // excuses reports whether the fault may cause this failure.
 func (e episode) excuses(o outcome, u user, p plan) bool {
 	hits := e.hits(u, p)
+	twoSteps := o.what == newWatch || p.Passwords && (o.what == renewal || o.what == newSession)
 	switch {
 	case o.end < e.from:
 		return false
-	case e.kind == slowAll: // a write takes up to 3 syncs, so a timeout is too short for two
-		twoSteps := o.what == newWatch || p.Passwords && (o.what == renewal || o.what == newSession)
-		return twoSteps && o.begin <= e.to
+	case twoSteps && o.begin <= e.to && (e.kind == slowAll || e.kind == slowLog):
+		return true // a member that is only slow keeps its clients, and a write takes up to 3 syncs
+	case e.kind == slowAll:
+		return false
 	case o.what == event:
 		return hits && o.end <= e.backAt()+settle
 	case o.what == session:
@@ -231,19 +238,21 @@ func (e episode) maxLogins(u user, p plan) int64 {
 	return 10
 }
 
-// maxAttempts bounds the attempts of such a user. It makes two calls a second. A call that has
-// somewhere to go needs a few attempts, and etcd's client ends the others after 100.
+// maxAttempts bounds the attempts of such a user. It makes up to four calls a second. A call that
+// has somewhere to go needs a few attempts, and etcd's client ends the others after 100.
 func (e episode) maxAttempts(u user, p plan) int64 {
 	nowhere := min(notice, e.to-e.from)
 	if e.hits(u, p) {
 		nowhere = e.to - e.from
 	}
-	return int64(20*(e.over-e.from).Seconds() + 2*100*nowhere.Seconds())
+	return int64(20*(e.over-e.from).Seconds() + 4*100*nowhere.Seconds())
 }
 
-// maxHeap bounds the growth of the memory. A put that has failed must leave nothing behind. It may
-// stay for its request timeout, and members keep a few copies of what they have stored.
-func (e episode) maxHeap() int64 { return 8*bulkWriters*bulkValue + 3*e.stored }
+// maxHeap bounds the growth of the memory. A put that has failed must leave nothing behind. Each
+// database may have got two more buffers, and members keep a few copies of what they have stored.
+func (e episode) maxHeap(p plan) int64 {
+	return int64(p.Voters+1)*2*memory.Limit(virtual.MemoryLimit).EngineBuffer() + 3*e.stored
+}
 
 func judgeCosts(p plan, r record) (found []finding) {
 	for _, e := range r.episodes {
@@ -254,7 +263,7 @@ func judgeCosts(p plan, r record) (found []finding) {
 			}
 		}
 		limit(ruleMemory, user{library: plain, route: routeOne, member: e.victim}, e.heap,
-			e.maxHeap())
+			e.maxHeap(p))
 		for i, u := range p.users {
 			if !u.busy && !r.stranded(u, e.over) {
 				limit(ruleLogins, u, e.costs[i].logins, e.maxLogins(u, p))

@@ -137,12 +137,13 @@ func draw(seed uint64) plan {
 		case slowAll: // it shows only after a flush
 			f.lasts = 40 * time.Second
 		case slowDatabase, hangDatabase: // they show only when the buffers are full
-			f.lasts, p.bulk, p.LittleMemory = 20*time.Second, true, true
+			f.lasts, p.bulk = 20*time.Second, true
 		case cutOneLink:
 			f.onLeader = false
 		}
 		p.faults = append(p.faults, f)
 	}
+	p.LittleMemory = p.LittleMemory || p.bulk
 	p.quiet = !p.bulk && oneIn(2)
 	p.idle = p.quiet && oneIn(2)
 	return p

@@ -165,27 +165,25 @@ func (r *run) replace(m *virtual.Member) {
 
 // recycle makes a spare of a member that autopilot has replaced. No other member may have ended.
 func (r *run) recycle(e *episode) {
-	for i, m := range r.c.Members {
-		if ended, why := m.Ended(); ended {
-			if !r.Autopilot || i != e.victim || e.lasts < virtual.ReplaceAfter {
-				r.note(ruleMember, fmt.Errorf("%s has ended: %v", m.Name, why))
+	for end := r.now() + 2*virtual.ReplaceAfter; ; time.Sleep(time.Second) {
+		serving := 0
+		for i, m := range r.c.Members {
+			if ended, why := m.Ended(); ended {
+				if !r.Autopilot || i != e.victim || e.lasts < virtual.ReplaceAfter {
+					r.note(ruleMember, fmt.Errorf("%s has ended: %v", m.Name, why))
+				}
+				m.Wipe()
+				m.Start()
 			}
-			m.Wipe()
-			m.Start()
-			e.replaced = true
-		}
-	}
-	e.replaced = e.replaced || r.Autopilot && !r.c.Members[e.victim].Serves()
-	serving := func() (n int) {
-		for _, m := range r.c.Members {
 			if m.Serves() {
-				n++
+				serving++
 			}
 		}
-		return n
-	}
-	for end := r.now() + 2*virtual.ReplaceAfter; serving() != r.Voters; time.Sleep(time.Second) {
-		require.Less(r.t, r.now(), end, "%d members serve after %v", serving(), e.fault)
+		e.replaced = e.replaced || !r.c.Members[e.victim].Serves()
+		if serving == r.Voters {
+			return
+		}
+		require.Less(r.t, r.now(), end, "%d members serve after %v", serving, e.fault)
 	}
 }
 
@@ -206,6 +204,8 @@ func (r *run) stored() int64 {
 const (
 	bulkWriters = 8
 	bulkValue   = 1 << 20
+	// measuredFault is the shortest fault after which the memory is measured.
+	measuredFault = 20 * time.Second
 )
 
 // putBulk puts large values at one member. Puts that the cluster stores cost much CPU, so they end
@@ -223,6 +223,9 @@ func (r *run) putBulk(at *virtual.Member, f fault) (end func() (heap, stored int
 	if f.kind == hangDatabase || f.kind == slowDatabase {
 		enough *= 12 // four buffers of 8 MiB in each log, and some of it in the databases
 	}
+	if f.lasts >= measuredFault { // the puts under way have timed out when the fault ends
+		time.AfterFunc(f.lasts-requestTimeout-time.Second, cancel)
+	}
 	var writers sync.WaitGroup
 	for range bulkWriters {
 		writers.Go(func() {
@@ -239,6 +242,9 @@ func (r *run) putBulk(at *virtual.Member, f fault) (end func() (heap, stored int
 	return func() (int64, int64) {
 		cancel()
 		writers.Wait()
+		if f.lasts < measuredFault {
+			return 0, 0
+		}
 		return r.heap() - heap, max(0, r.stored()-stored)
 	}
 }

@@ -42,12 +42,7 @@ func check(t *testing.T, p plan) (r record) {
 	seen := map[finding]int{}
 	for _, f := range judge(p, r) {
 		kind := finding{rule: f.rule, fault: f.fault, what: f.what}
-		if seen[kind]++; seen[kind] > 1 {
-			continue
-		}
-		if name := knownAs(p, f); name != "" {
-			t.Logf("known failure, %s: %v", name, f)
-		} else {
+		if seen[kind]++; seen[kind] == 1 {
 			t.Error(f)
 		}
 	}
