@@ -21,7 +21,7 @@ func (h *Host) raiseFormat(v *machine.View) {
 	}
 	if h.cfg.RaiseFormat(v.Level()) == nil {
 		h.formatRaised = v.Level()
-		h.cfg.Logger.Info("releases with a lower protocol level do not start on these data",
+		h.cfg.Logger.Info("the data have a history, so releases with a lower level refuse them",
 			"history", v.History.String(), "protocol-level", int(v.Level()))
 	}
 }
