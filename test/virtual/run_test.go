@@ -163,13 +163,14 @@ func (r *run) replace(m *virtual.Member) {
 	require.NoError(r.t, err)
 }
 
-// recycle makes a spare of a member that autopilot has replaced. No other member may have ended.
+// recycle makes a spare of a member that autopilot has removed: the victim, or a spare that came
+// too late to replace it. No other member may have ended.
 func (r *run) recycle(e *episode) {
-	for end := r.now() + 2*virtual.ReplaceAfter; ; time.Sleep(time.Second) {
+	for end := r.now() + 3*time.Minute; ; time.Sleep(time.Second) {
 		serving := 0
 		for i, m := range r.c.Members {
 			if ended, why := m.Ended(); ended {
-				if !r.Autopilot || i != e.victim || e.lasts < virtual.ReplaceAfter {
+				if !r.Autopilot || why != nil && i != e.victim || e.lasts < virtual.ReplaceAfter {
 					r.note(ruleMember, fmt.Errorf("%s has ended: %v", m.Name, why))
 				}
 				m.Wipe()
