@@ -172,6 +172,16 @@ func TestRenewalsNeedTheLogOncePerTerm(t *testing.T) {
 	require.Equal(t, first, living.logged)
 }
 
+func TestRenewalsLeaveTheLogWithTheFinishOfTheUpgrade(t *testing.T) {
+	const finish = 3 * testedTTL
+	s := suspicious(t, 1, func(p *plan) { p.upgradeAt = finish })
+	living := s.grantLease(t, 1)
+	s.renewFor(t, living, finish+2*testedTTL-s.w.now)
+	require.InDelta(t, finish.Seconds(), living.logged.Seconds(), 2)
+	s.leader().crash()
+	require.Greater(t, s.leaseLifetime(t, living), living.promised-living.granted)
+}
+
 // The last renewal in the log is long ago, and only the old leader knew the later ones.
 func TestALeaseSurvivesTheLossOfAllMemory(t *testing.T) {
 	s := suspicious(t, 1)
