@@ -47,12 +47,14 @@ type Op struct {
 	Mod     int64  // the revision that wrote Seen
 	Rev     int64  // the revision in the header of the response
 
-	Err       error         // if it is set, a write may take effect at any later time, or never
-	Call, Ret time.Duration // since the history began
+	Err  error         // if it is set, a write may take effect at any later time, or never
+	Call time.Duration // since the history began
+	Ret  time.Duration
 
 	// begin and end count the calls and returns of the history. The checks use them, because
 	// virtual time gives no order to the things that happen at one moment.
-	begin, end int64
+	begin int64
+	end   int64
 }
 
 // errOpen is the result of an operation that has not returned.

@@ -90,8 +90,9 @@ func (w *Watcher) Check(ctx context.Context) error {
 // checkEvents checks events against a history that has all operations that began before them.
 func checkEvents(ops []Op, events []Event, prefix string, from int64) error {
 	type change struct {
-		key, value string
-		rev        int64 // 0 for a write without a response
+		key   string
+		value string
+		rev   int64 // 0 for a write without a response
 	}
 	ours, unused := map[string]bool{}, map[change]int{}
 	for _, o := range ops {
