@@ -201,39 +201,15 @@ same() { [ "$1" = "$2" ] || fail "${3:-got} \"$1\", want \"$2\""; }
 
 # --- watches -----------------------------------------------------------------------------------------------------------
 
-# watch NAME PATH INDEX: starts one long poll in the background.
-watch() {
-	local sep='?'
-	[[ $2 == *\?* ]] && sep='&'
-	rm -f "$dir/$1.event"
-	(
-		curl -s -m 120 -w '\n%{http_code} %header{x-etcd-index}' "$K$2${sep}wait=true&waitIndex=$3" >"$dir/$1.poll"
-		mv "$dir/$1.poll" "$dir/$1.event"
-	) &
-	process[watch-$1]=$!
-}
-# event NAME: waits for the response to the poll, which want can then check. silent NAME...: checks that polls have
-# no response.
-event() {
-	eventually test -e "$dir/$1.event" || fail "the watch $1 has no event"
-	status="" index=""
-	read -r status index <<<"$(tail -n 1 "$dir/$1.event")"
-	body=$(head -n 1 "$dir/$1.event")
-}
-silent() {
-	local w
-	for w in "$@"; do [ ! -e "$dir/$w.event" ] || fail "the watch $w has an event: $(cat "$dir/$w.event")"; done
-}
 # watching N: waits until the members m1 to m3 have N watchers in all.
 watching() { eventually has_watchers "$1" || fail "the members do not have $1 watchers"; }
 has_watchers() {
 	local m
 	[ "$(for m in m1 m2 m3; do curl -s "${client[$m]}/v2/stats/store"; done | jq -s 'map(.watchers) | add')" = "$1" ]
 }
-answered() { [ -e "$dir/$1.event" ]; }
 
 # follow NAME PATH INDEX: watches PATH from INDEX on, with one poll after the other (section 7.4 of the API). It
-# writes a line "milliseconds response" for each event to $dir/NAME.events. unfollow ends it.
+# writes a line "milliseconds response" for each event to $dir/NAME.events.
 follow() {
 	local sep='?'
 	[[ $2 == *\?* ]] && sep='&'
@@ -257,7 +233,6 @@ follow() {
 	) &
 	process[follow-$1]=$!
 }
-unfollow() { end KILL "follow-$1"; }
 # events NAME [JQ]: prints the events of follow, one in each line; by default "action key value".
 events() { cut -d' ' -f2- "$dir/$1.events" | jq -r "${2:-"\"\\(.action) \\(.node.key) \\(.node.value // \"-\")\""}"; }
 count() { wc -l <"$dir/$1.events"; }

@@ -17,7 +17,6 @@ import (
 type Group struct {
 	T       testing.TB
 	Members []*Member
-	Place   Place // network of the clients
 }
 
 // NewGroup starts a cluster of n members on this machine, named a, b, c and so on.
@@ -57,7 +56,7 @@ func (g *Group) Connect(ms ...*Member) *clientv3.Client {
 	if len(ms) == 0 {
 		ms = g.Members
 	}
-	c := connect(g.T, g.Place, ms)
+	c := connect(g.T, nil, ms)
 	g.T.Cleanup(func() { _ = c.Close() })
 	return c
 }

@@ -203,7 +203,7 @@ func takeIn(image string) error {
 // away reduces the load that a stopped member will put on this machine after its next start, as if
 // it ran on another machine: its files move to memory, and its process gets a low priority.
 func away(t testing.TB, m *process.Member) {
-	dir := newMemory(t, "away")
+	dir := newMemory(t)
 	out, err := exec.Command("cp", "-a", m.Dir, dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	m.Dir = filepath.Join(dir, filepath.Base(m.Dir))

@@ -3,8 +3,6 @@
 package network
 
 import (
-	"fmt"
-	"strings"
 	"syscall"
 
 	"github.com/stretchr/testify/require"
@@ -13,12 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/test/release"
 )
 
-// firewall drops the packets from everywhere to one port of a member.
-func (l *lab) firewall(m *process.Member, port string) {
-	rule := fmt.Sprintf("to %s ipproto tcp dport %s blackhole", host(m), port)
-	l.cuts = append(l.cuts, rule)
-	l.ip(strings.Fields("-n " + l.router + " rule add " + rule)...)
-}
+const oldRelease = "bc8fa494"
 
 // join adds a member to the cluster, and starts it.
 func (p *patient) join(name, how string) {
@@ -86,8 +79,8 @@ var memberFailures = []failure{{
 	what: "^member c .*not connected to member a .*, member b", advice: "routes and firewalls",
 	cause: func(p *patient) func() {
 		s, m := p.inLab(nothing)
-		s.lab.part(m, p.Others(m)...)
-		return s.lab.heal
+		s.must(s.net.Part(m, p.Others(m)...))
+		return s.heal
 	},
 }, {
 	// TCP needs both directions, so neither member can connect.
@@ -95,24 +88,24 @@ var memberFailures = []failure{{
 	what: `^member a .*not connected to member c \(\w+\): the network`, advice: "both directions",
 	cause: func(p *patient) func() {
 		s, m := p.inLab(nothing)
-		s.lab.cut(m, p.Members[0])
-		return s.lab.heal
+		s.must(s.net.Mute(m, p.Members[0]))
+		return s.heal
 	},
 }, {
 	name: "one-way partition by a firewall", code: "one-way-network", severe: true,
 	what: "^member c .*cannot be reached by member a .*, member b", advice: "^open the peer port",
 	cause: func(p *patient) func() {
 		s, m := p.inLab(nothing)
-		s.lab.firewall(m, "2380")
-		return s.lab.heal
+		s.must(s.net.Block(m, 2380))
+		return s.heal
 	},
 }, {
 	name: "closed client port", code: "no-answer", severe: true,
 	what: ":2379: does not answer", advice: "still reach member c .*firewall",
 	cause: func(p *patient) func() {
 		s, m := p.inLab(nothing)
-		s.lab.firewall(m, "2379")
-		return s.lab.heal
+		s.must(s.net.Block(m, 2379))
+		return s.heal
 	},
 }, {
 	name: "clock skew", code: "clocks",
@@ -127,7 +120,7 @@ var memberFailures = []failure{{
 	name: "mixed versions", code: "several-versions",
 	what: `protocol 1.*: member c \(\w+\);`, advice: "^upgrade",
 	cause: func(p *patient) func() {
-		old, err := release.Build("bc8fa494")
+		old, err := release.Build(oldRelease)
 		require.NoError(p.t, err)
 		m := p.plan(3)
 		for _, each := range p.Members {

@@ -42,14 +42,14 @@ func (p *patient) writeMiB(n, step int) {
 
 func fullDisk(members int) func(*patient) func() {
 	return func(p *patient) func() {
-		var disks map[string]*disk
+		var disks map[string]*process.Disk
 		p.Group, disks = onSmallDisks(p.t, members, "data-dir", "wal-dir")
-		disks["small0"].fill()
+		require.NoError(p.t, disks["small0"].Fill(0))
 		c := p.Members[0].Connect()
 		p.await(func(t *assert.CollectT) {
 			require.ErrorIs(t, putMiB(p.t, c, 0), rpctypes.ErrNoSpace)
 		})
-		return disks["small0"].empty
+		return disks["small0"].Empty
 	}
 }
 
@@ -64,9 +64,9 @@ var storageFailures = []failure{{
 	what: `^member c .*disk is slow.* longest \d{4,} ms`, advice: "move its log .* --wal-dir",
 	cause: func(p *patient) func() {
 		s, m := p.inLab(everything)
-		fast := filepath.Join(newMemory(p.t, s.lab.name+"fast"), "wal")
+		fast := filepath.Join(newMemory(p.t), "wal")
 		p.t.Cleanup(m.Kill)
-		stop := s.disks[m].slow(2*time.Second, 20*time.Millisecond)
+		stop := s.slow(m, 2*time.Second, 20*time.Millisecond)
 		p.await(func(c *assert.CollectT) {
 			_, _ = p.cairn("put", "k", "v")
 			require.Contains(c, m.Out.String(), "slow fdatasync")
@@ -77,7 +77,7 @@ var storageFailures = []failure{{
 			_, err := p.execute("mv", filepath.Join(m.Dir, "member", "wal"), fast)
 			require.NoError(p.t, err)
 			m.Start("--wal-dir", fast)
-			s.disks[m].slow(2*time.Second, 20*time.Millisecond)
+			s.slow(m, 2*time.Second, 20*time.Millisecond)
 		}
 	},
 }, {
@@ -85,9 +85,9 @@ var storageFailures = []failure{{
 	what: "^member c .*disk does not answer", advice: "frozen file system",
 	cause: func(p *patient) func() {
 		s, m := p.inLab(everything)
-		s.disks[m].freeze()
+		s.must(s.disks[m].Freeze())
 		p.do("put", "k", "v")
-		return s.disks[m].thaw
+		return func() { s.must(s.disks[m].Thaw()) }
 	},
 }, {
 	name: "quota full of history", cheap: true, code: "alarm-nospace", severe: true,

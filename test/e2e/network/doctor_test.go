@@ -126,12 +126,7 @@ func (p *patient) execute(program string, args ...string) (string, error) {
 	cmd := exec.CommandContext(within(p.t, patience), program, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(p.typed), &stdout, &stderr
 	cmd.Env = []string{} // no proxy, and no settings of whoever runs the test
-	var err error
-	if p.Place != nil {
-		err = p.Place(cmd.Run)
-	} else {
-		err = cmd.Run()
-	}
+	err := cmd.Run()
 	if err != nil {
 		err = fmt.Errorf("%v: %w: %s", args, err, &stderr)
 	}

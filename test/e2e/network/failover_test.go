@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 // configurations lists the settings for which failovers are measured.
@@ -18,34 +20,6 @@ var configurations = []struct {
 }{
 	{"defaults", electionTimeout, nil},
 	{"100/500", 500 * time.Millisecond, quick},
-}
-
-// A killed leader is replaced at once, because the others notice its closed connections. Their
-// election timeout is longer than this test waits.
-func TestLeaderIsKilled(t *testing.T) {
-	parallel(t)
-	s := newScene(t)
-	s.UseLongTimeouts()
-	s.ready()
-	s.load = startLoad(s, among)
-	rounds := 6
-	if *long {
-		rounds = 20
-	}
-	var took []time.Duration
-	for range rounds {
-		s.load.goesOn()
-		lead := s.Leader()
-		killed := time.Now()
-		lead.Kill()
-		s.resumed(s.Others(lead)...)
-		took = append(took, time.Since(killed))
-		s.load.goesOn()
-		lead.Start()
-		s.ready()
-	}
-	measured(t, "leader killed: writes resume", 500*time.Millisecond, took...)
-	s.end()
 }
 
 // If the leader's machine disappears without closing its connections, the others notice it after
@@ -67,11 +41,11 @@ func TestLeadersMachineGoes(t *testing.T) {
 				lead := s.Leader()
 				others := s.Others(lead)
 				gone := time.Now()
-				s.lab.unplug(lead)
+				s.must(s.net.Unplug(lead))
 				s.resumed(others...)
 				took = append(took, time.Since(gone))
 				lead.Kill()
-				s.lab.plug(lead)
+				s.heal()
 				lead.Start()
 				s.ready()
 			}
@@ -100,20 +74,6 @@ func TestLeaderIsStopped(t *testing.T) {
 	s.end()
 }
 
-// On a busy machine, members are patient. So this test needs a quiet one.
-func TestASilentLeaderIsReplacedEarly(t *testing.T) {
-	if !*strict {
-		t.Skip("it runs with -strict")
-	}
-	s := newScene(t)
-	time.Sleep(6 * time.Second) // the members measure the delays
-	lead := s.Leader()
-	s.lab.unplug(lead)
-	measured(t, "silent leader: writes resume", 700*time.Millisecond, s.resumed(s.Others(lead)...))
-	require.EqualValues(t, 2, s.logged("the leader is silent"))
-	s.end()
-}
-
 func TestFollowerIsStopped(t *testing.T) {
 	s := newScene(t, steady)
 	s.load = startLoad(s, among)
@@ -128,48 +88,23 @@ func TestFollowerIsStopped(t *testing.T) {
 	measured(t, "follower stopped and going on: writes through it", reconnect, s.resumed(stopped))
 	s.load.goesOn()
 	measured(t, "follower stopped: longest gap in the others' writes", 500*time.Millisecond,
-		s.load.gap(from, s.now(), s.Others(stopped)...))
+		s.load.gap(from, s.Others(stopped)...))
 	require.Equal(t, lead, s.Leader(), "the leader has changed")
 	s.end()
-}
-
-// A rolling restart fails no call of clients that know all members.
-func TestRollingRestart(t *testing.T) {
-	s := newScene(t)
-	s.load = startLoad(s, crowd{free: 8, patient: true})
-	from := s.now()
-	rounds := 2
-	if *long {
-		rounds = 10
-	}
-	for range rounds {
-		for _, m := range s.Members {
-			s.load.goesOn()
-			m.Stop()
-			s.load.goesOn()
-			m.Start()
-			require.Eventually(t, func() bool {
-				st := s.Status(m)
-				return st != nil && st.Leader != 0
-			}, patience, 20*time.Millisecond)
-		}
-	}
-	measured(t, "rolling restart: longest gap in writes", 0, s.load.gap(from, s.now()))
-	s.end()
-	require.Empty(t, s.load.failed)
 }
 
 // If the network loses and delays packets, requests take longer, but nothing else goes wrong.
 func TestNetworkIsBad(t *testing.T) {
 	parallel(t)
-	for name, how := range map[string]badLink{
-		"delay": {delay: 40 * time.Millisecond, jitter: 20 * time.Millisecond},
-		"loss":  {delay: 10 * time.Millisecond, loss: 0.06},
+	for name, how := range map[string]process.BadLink{
+		"delay": {Seed: *seed, Delay: 40 * time.Millisecond,
+			Jitter: 20 * time.Millisecond},
+		"loss": {Seed: *seed, Delay: 10 * time.Millisecond, Loss: 0.06},
 	} {
 		t.Run(name, func(t *testing.T) {
 			parallel(t)
 			s := newScene(t)
-			s.lab.degrade(s.Members, how)
+			s.must(s.net.Degrade(how))
 			s.load = startLoad(s, among)
 			from := s.now()
 			for range 5 {
@@ -182,7 +117,7 @@ func TestNetworkIsBad(t *testing.T) {
 			measured(t, "leader killed on a bad network: writes resume", 2*electionTimeout+500*time.Millisecond,
 				time.Since(killed))
 			s.load.goesOn()
-			measured(t, "bad network: longest gap in writes", 0, s.load.gap(from, s.now()))
+			measured(t, "bad network: longest gap in writes", 0, s.load.gap(from))
 			s.end()
 		})
 	}

@@ -22,17 +22,17 @@ import (
 )
 
 // onSmallDisks starts members that have the directory of a flag on disks of 128 MiB.
-func onSmallDisks(t *testing.T, n int, flags ...string) (*process.Group, map[string]*disk) {
+func onSmallDisks(t *testing.T, n int, flags ...string) (*process.Group, map[string]*process.Disk) {
 	if unable != "" {
 		t.Skip("SKIP: " + unable)
 	}
-	g, disks := &process.Group{T: t}, map[string]*disk{}
+	g, disks := &process.Group{T: t}, map[string]*process.Disk{}
 	for i := range n {
 		name := fmt.Sprint("small", i)
-		disks[name] = newDisk(t, strings.ReplaceAll(t.Name(), "/", "-")+name, 128<<20)
+		disks[name] = newDisk(t, 128<<20)
 		m := process.NewMember(t, name, "--wal-dir", filepath.Join(t.TempDir(), "wal"))
 		for _, flag := range flags {
-			m.Flags = append(m.Flags, "--"+flag, filepath.Join(disks[name].path, flag))
+			m.Flags = append(m.Flags, "--"+flag, filepath.Join(disks[name].Path, flag))
 		}
 		g.Members = append(g.Members, m)
 	}
@@ -71,7 +71,7 @@ func TestOneDiskIsFull(t *testing.T) {
 			}
 			well := g.Others(full)[0]
 			c, own := well.Connect(), full.Connect()
-			disks[full.Name].fill()
+			require.NoError(t, disks[full.Name].Fill(0))
 			written := 0
 			for ; !strings.Contains(full.Out.String(), "the member waits for space"); written++ {
 				require.NoError(t, putMiB(t, c, written), "%s", full.Out)
@@ -86,9 +86,9 @@ func TestOneDiskIsFull(t *testing.T) {
 			require.Contains(t, health(t, full), "DISK FULL")
 			require.Contains(t, health(t, well), `"true"`)
 			out, _ := exec.Command(process.Binary, "doctor", "--endpoints", well.URL()).Output()
-			require.Contains(t, string(out), "MiB left ("+disks[full.Name].path)
+			require.Contains(t, string(out), "MiB left ("+disks[full.Name].Path)
 
-			disks[full.Name].empty()
+			disks[full.Name].Empty()
 			awaitWrites(t, full)
 			full.Kill()
 			full.Start()

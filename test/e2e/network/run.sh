@@ -10,25 +10,11 @@ fail() { skip "clusters in networks of their own: $*"; exit 77; } # the tests ca
 [ "$(id -u)" = 0 ] || fail "needs root: it makes network namespaces and mounts"
 need iproute2 mount util-linux e2fsprogs || true # other systems have the tools in other packages
 for tool in ip mount umount mkfs.ext4 fsfreeze; do command -v "$tool" >/dev/null || fail "needs $tool"; done
+unshare --net --mount --pid --fork true || fail "cannot make namespaces here"
 
-# The names of all namespaces and mounts begin with this prefix. They are removed at the end.
-export CAIRN_NETWORK_TESTS=1 CAIRN_NETWORK_PREFIX="cairn-$$-"
-ip netns add "${CAIRN_NETWORK_PREFIX}try" || fail "cannot make network namespaces here"
-ip netns del "${CAIRN_NETWORK_PREFIX}try"
-
+# The tests have namespaces of their own, which end with them. They cannot download modules there.
+${GO:-go} list -deps ../../../cmd/cairn >/dev/null
 dir=$(mktemp -d)
-tests=""
-finish() {
-	trap - EXIT INT TERM
-	[ -z "$tests" ] || { kill -TERM "$tests" && wait "$tests"; } 2>/dev/null || true
-	"$dir/network.test" -sweep || true
-	rm -rf "$dir"
-}
-trap finish EXIT
-trap 'exit 130' INT TERM
+trap 'rm -rf "$dir"' EXIT
 ${GO:-go} test -tags e2e -c -o "$dir/network.test" .
-"$dir/network.test" -test.v -test.timeout 30m "$@" &
-tests=$!
-wait "$tests" && code=0 || code=$?
-tests=""
-exit "$code"
+CAIRN_NETWORK_TESTS=1 "$dir/network.test" -test.v -test.timeout 30m "$@"

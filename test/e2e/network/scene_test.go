@@ -13,10 +13,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/workload"
 )
 
 const (
@@ -34,12 +36,13 @@ const steady = "--election-timeout=1000"
 type scene struct {
 	*process.Group
 	t     testing.TB
-	lab   *lab
+	net   process.Network
 	seed  uint64
 	rng   *rand.Rand
-	began time.Time
-	disks map[*process.Member]*disk
+	disks map[*process.Member]*process.Disk
 	load  *load
+
+	history *workload.History // of the load; it has the clock
 
 	// clients of each member: on its own machine, and on the router
 	inside, outside map[*process.Member]*clientv3.Client
@@ -66,24 +69,23 @@ func stage(t testing.TB, own onDisk, flags ...string) *scene {
 	if unable != "" {
 		t.Skip("SKIP: " + unable)
 	}
-	s := &scene{t: t, seed: *seed, began: time.Now(),
-		disks:   map[*process.Member]*disk{},
+	s := &scene{t: t, seed: *seed, history: workload.NewHistory(),
+		disks:   map[*process.Member]*process.Disk{},
 		inside:  map[*process.Member]*clientv3.Client{},
 		outside: map[*process.Member]*clientv3.Client{}}
 	s.rng = rand.New(rand.NewPCG(s.seed, 0))
-	s.lab = newLab(t)
-	s.Group = &process.Group{T: t, Place: place(s.lab.router)}
-	for i, name := range []string{"a", "b", "c"} {
+	s.Group = &process.Group{T: t}
+	for _, name := range []string{"a", "b", "c"} {
 		m := &process.Member{T: t, Name: name, Dir: filepath.Join(t.TempDir(), name), Flags: flags}
-		s.lab.machine(m, i+1)
+		s.must(s.net.Add(m))
 		if own != nothing {
-			s.disks[m] = newDisk(t, s.lab.name+name, diskBytes)
+			s.disks[m] = newDisk(t, diskBytes)
 		}
 		switch own {
 		case everything:
-			m.Dir = filepath.Join(s.disks[m].path, "data")
+			m.Dir = filepath.Join(s.disks[m].Path, "data")
 		case onlyLog:
-			m.Flags = append([]string{"--wal-dir", filepath.Join(s.disks[m].path, "wal")}, flags...)
+			m.Flags = append([]string{"--wal-dir", filepath.Join(s.disks[m].Path, "wal")}, flags...)
 		}
 		s.Members = append(s.Members, m)
 	}
@@ -99,13 +101,12 @@ func stage(t testing.TB, own onDisk, flags ...string) *scene {
 // clear ends all processes, even stopped or blocked ones.
 func (s *scene) clear() {
 	for _, d := range s.disks {
-		d.thaw()
+		assert.NoError(s.t, d.Thaw())
 	}
+	assert.NoError(s.t, s.net.Close())
 	for _, m := range s.Members {
-		m.Kill()
 		if s.t.Failed() && m.Out != nil {
-			name := strings.ReplaceAll(fmt.Sprintf("%s%s-%s.log", prefix, s.t.Name(), m.Name), "/",
-				"-")
+			name := strings.ReplaceAll(fmt.Sprintf("cairn-%s-%s.log", s.t.Name(), m.Name), "/", "-")
 			path := filepath.Join(os.TempDir(), name)
 			_ = os.WriteFile(path, []byte(m.Out.String()), 0o600)
 			s.t.Logf("the output of member %s is in %s", m.Name, path)
@@ -113,8 +114,38 @@ func (s *scene) clear() {
 	}
 }
 
+func (s *scene) must(err error) {
+	s.t.Helper()
+	require.NoError(s.t, err)
+}
+
+func (s *scene) heal() { s.must(s.net.Heal()) }
+
+// slow lets the disk of a member accept writes only for a short time in each interval.
+func (s *scene) slow(m *process.Member, apart, open time.Duration) (stop func()) {
+	end := s.disks[m].Slow(apart, open)
+	stop = func() { assert.NoError(s.t, end()) }
+	s.t.Cleanup(stop)
+	return stop
+}
+
+func newDisk(t testing.TB, bytes int64) *process.Disk {
+	d, err := process.NewDisk(bytes)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, d.Close()) })
+	return d
+}
+
+// newMemory mounts a file system in memory.
+func newMemory(t testing.TB) (path string) {
+	d, err := process.NewMemoryDisk(0)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, d.Close()) })
+	return d.Path
+}
+
 // now returns the time since the scene began.
-func (s *scene) now() time.Duration { return time.Since(s.began) }
+func (s *scene) now() time.Duration { return s.history.Now() }
 
 // ready waits until writes through every member succeed.
 func (s *scene) ready() {
@@ -206,11 +237,10 @@ func (s *scene) stop(m *process.Member) {
 // settle ends all faults and waits until all members work again.
 func (s *scene) settle() {
 	s.t.Helper()
-	s.lab.heal()
+	s.heal()
 	for _, m := range s.Members {
-		s.lab.plug(m)
 		if d := s.disks[m]; d != nil {
-			d.thaw()
+			s.must(d.Thaw())
 		}
 		select {
 		case <-m.Ended:
@@ -228,7 +258,8 @@ func (s *scene) end() {
 	s.settle()
 	if s.load != nil {
 		s.load.goesOn()
-		s.load.end()
+		s.load.Finish(workload.Etcd(s.Members[0].Connect()), workload.Etcd(s.Members[1].Connect()),
+			workload.Etcd(s.Members[2].Connect()))
 	}
 	s.Agree()
 	for _, m := range s.Members {

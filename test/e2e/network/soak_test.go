@@ -4,14 +4,14 @@ package network
 
 import (
 	"flag"
-	"fmt"
-	"os/exec"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/process"
 )
 
 var soakTime = flag.Duration("soak", 0, "how long TestNoMoreElectionsUnderLoad runs")
@@ -22,17 +22,15 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 	if *soakTime == 0 {
 		t.Skip("it runs with -soak 30m")
 	}
-	for range runtime.NumCPU() {
-		busy := exec.CommandContext(t.Context(), "bash", "-c",
-			fmt.Sprintf("while ((SECONDS < %.0f)); do :; done", (*soakTime+patience).Seconds()))
-		require.NoError(t, busy.Start())
-		t.Cleanup(func() { _ = busy.Wait() })
-	}
-	link := badLink{delay: 50 * time.Millisecond, jitter: 20 * time.Millisecond}
+	undo, err := process.BurnCPU(runtime.NumCPU())
+	require.NoError(t, err)
+	t.Cleanup(undo)
+	link := process.BadLink{Seed: *seed, Delay: 50 * time.Millisecond,
+		Jitter: 20 * time.Millisecond}
 	both := []*scene{stage(t, everything), stage(t, everything, steady)}
 	var first, elections [2]uint64
 	for i, s := range both {
-		s.lab.degrade(s.Members, link)
+		s.must(s.net.Degrade(link))
 		s.load = startLoad(s, crowd{free: 4, patient: true})
 		first[i] = s.term()
 	}
@@ -40,7 +38,7 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 	for i := range int(*soakTime / turn) {
 		var stops []func()
 		for _, s := range both {
-			stops = append(stops, s.disks[s.Members[i%3]].slow(100*time.Millisecond,
+			stops = append(stops, s.slow(s.Members[i%3], 100*time.Millisecond,
 				time.Millisecond))
 		}
 		time.Sleep(turn) // the length of the fault
@@ -50,15 +48,15 @@ func TestNoMoreElectionsUnderLoad(t *testing.T) {
 	}
 	for i, s := range both {
 		elections[i] = s.term() - first[i]
-		median := percentile(s.load.writeTimes(0, s.now()), .5)
+		median := percentile(s.load.writeTimes(0), .5)
 		t.Logf("flags %v: %d elections, %d hand-overs, %d suspicions; the median write takes %v",
 			s.Members[0].Flags, elections[i], s.logged("leadership is handed over"),
 			s.logged("the leader is silent"), median)
-		require.Greater(t, median, link.delay, "the network is not slow")
+		require.Greater(t, median, link.Delay, "the network is not slow")
 	}
 	for _, s := range both {
 		s.end()
-		require.Empty(t, s.load.failed)
+		require.Empty(t, s.load.Failed())
 	}
 	require.LessOrEqual(t, elections[0], elections[1])
 }

@@ -6,9 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -35,15 +32,15 @@ func TestLeadersDiskHangs(t *testing.T) {
 			others := s.Others(lead)
 			gaveUp := s.watchGaveUp(lead)
 			from := s.now()
-			s.disks[lead].freeze()
+			s.must(s.disks[lead].Freeze())
 			measured(t, "leader's disk hangs ("+c.name+"): it gives up", giveUp, gaveUp())
 			s.resumed(others...)
 			measured(t, "leader's disk hangs ("+c.name+"): writes resume", giveUp+500*time.Millisecond,
 				s.now()-from)
 			s.load.goesOn(others...)
 			measured(t, "leader's disk hangs ("+c.name+"): longest gap in the others' writes",
-				giveUp+500*time.Millisecond, s.load.gap(from, s.now(), others...))
-			s.disks[lead].thaw()
+				giveUp+500*time.Millisecond, s.load.gap(from, others...))
+			s.must(s.disks[lead].Thaw())
 			measured(t, "leader's disk hung, and answers: writes through it", time.Second, s.resumed(lead))
 			s.end()
 		})
@@ -63,9 +60,9 @@ func TestDiskIsSlow(t *testing.T) {
 			for range 10 {
 				s.load.goesOn()
 			}
-			before := s.load.writeTimes(from, s.now(), s.Members...)
+			before := s.load.writeTimes(from, s.Members...)
 			gaveUp := s.watchGaveUp(lead)
-			stop := s.disks[lead].slow(takes, 0)
+			stop := s.slow(lead, takes, 0)
 			measured(t, "leader's disk takes 200 ms ("+c.name+"): it hands over", giveUp, gaveUp())
 			s.resumed(others...)
 			s.load.goesOn()
@@ -82,8 +79,8 @@ func TestDiskIsSlow(t *testing.T) {
 			// machine's own disk, so its syncs help to explain a missed bound.
 			from = s.now()
 			measured(t, "this machine's own disk: longest sync", 0, longestSync(t, 3*time.Second))
-			during := s.load.writeTimes(from, s.now(), others...)
-			longest := s.load.gap(from, s.now(), others...)
+			during := s.load.writeTimes(from, others...)
+			longest := s.load.gap(from, others...)
 			require.NotEqual(t, lead, s.Leader())
 			stop()
 			usual, now := percentile(before, .99), percentile(during, .99)
@@ -124,7 +121,7 @@ func TestDiskIsFull(t *testing.T) {
 				full = s.Others(full)[0]
 			}
 			d := s.disks[full]
-			d.fill()
+			require.NoError(t, d.Fill(0))
 			outcomes := s.pour(s.Others(full)[0], full)
 			t.Logf("after the disk of %s was full: %v", full.Name, outcomes)
 			al, err := s.outside[s.Others(full)[0]].AlarmList(within(t, patience))
@@ -132,7 +129,7 @@ func TestDiskIsFull(t *testing.T) {
 			require.Empty(t, al.Alarms)
 			require.Contains(t, health(t, full), "DISK FULL")
 			s.resumed(s.Others(full)...)
-			d.empty()
+			d.Empty()
 			s.resumed(full)
 			s.end()
 		})
@@ -141,16 +138,9 @@ func TestDiskIsFull(t *testing.T) {
 
 // health returns the response of a member to /health.
 func health(t testing.TB, m *process.Member) string {
-	way := &http.Transport{DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-			return m.Place.Dial(ctx, addr)
-		}}
-	resp, err := (&http.Client{Transport: way, Timeout: patience}).Get(m.URL() + "/health")
+	_, body, err := m.Page("/health", patience)
 	require.NoError(t, err)
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	require.NoError(t, err)
-	return string(b)
+	return body
 }
 
 // pour writes large values through two members until one of them returns an error. It returns the

@@ -130,7 +130,9 @@ func interruptTransfer(t *testing.T, interrupt func(lead, behind *process.Member
 	s, lead, behind := farBehind(t, *transferMB, 10_000)
 	all := int64(*transferMB) * 1e6
 	partial := filepath.Join(behind.Dir, "member", "db-partial.tmp")
-	s.lab.limit(behind, all/5)
+	if err := s.net.Limit(behind, all/5); err != nil {
+		t.Skip("SKIP: the kernel cannot limit a link: ", err)
+	}
 	behind.Launch()
 	require.Eventually(t, func() bool { return bytesIn(partial) > all/2 }, 2*patience,
 		10*time.Millisecond)
