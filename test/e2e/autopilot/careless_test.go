@@ -54,7 +54,10 @@ func TestWrongMachinesStayOutside(t *testing.T) {
 
 	// The copy of a spare's disk is a member of its own.
 	spare, clone := f.spare("spare"), f.machine("clone", "--initial-cluster", f.Initial())
-	f.shows(first, "it is a spare")
+	f.shows(first, "spare waits: it is a spare")
+	out, err := f.run(first, "member shrink --keep m1,m2"+patient)
+	require.Error(t, err)
+	require.Contains(t, out, "would fill the cluster up to")
 	spare.Stop()
 	require.NoError(t, os.CopyFS(clone.Dir, os.DirFS(spare.Dir)))
 	spare.Launch("--cluster-size=5")
@@ -78,6 +81,7 @@ func TestARestoreMeanwhile(t *testing.T) {
 	f.empty(b)
 	launch(a, b)
 	f.logs(a, "without a majority")
+	f.shows(c, "autopilot does nothing without a majority")
 	out, err := restore()
 	require.Error(t, err)
 	require.Contains(t, out, "in use")

@@ -23,10 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/test/workload"
 )
 
-var (
-	long   = flag.Bool("long", false, "run all tests")
-	rounds = flag.Int("rounds", 1, "how many disks TestLostDisks empties")
-)
+var long = flag.Bool("long", false, "run all tests")
 
 func TestMain(m *testing.M) {
 	flag.Parse()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/workload"
 )
 
 // newSecret makes a cluster secret.
@@ -54,14 +56,19 @@ func TestSecretIsExchanged(t *testing.T) {
 		m.Start()
 	}
 	c := g.Connect()
-	finish := writeEverywhere(g)
+	l := workload.Start(t, workload.Config{Think: time.Millisecond, OnlyNew: true})
+	for _, m := range slices.Repeat(g.Members, 4) {
+		l.Add(m.Name, workload.Etcd(g.Connect(m)))
+	}
 	for round, lines := range [][]string{{first}, {first, second}, {second}} {
 		for _, m := range g.Members {
 			write(m, lines...)
 			read(m, round+1)
 		}
 	}
-	finish()
+	l.GoesOn(30, "a", "b", "c")
+	l.Finish(workload.Etcd(c))
+	require.Empty(t, l.Failed())
 	g.Agree()
 
 	// A member that joins without the secret gets a clear error.

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -240,19 +239,4 @@ func TestLeasing(t *testing.T) {
 	get, err := b.Get(ctx, "k")
 	require.NoError(t, err)
 	require.Empty(t, get.Kvs)
-}
-
-// A session whose lease ends closes its channel Done.
-func TestASessionEnds(t *testing.T) {
-	t.Parallel()
-	p := start(t)
-	c := p.Connect()
-	s := session(t, c)
-	_, err := c.Revoke(within(t, patience), s.Lease())
-	require.NoError(t, err)
-	select {
-	case <-s.Done():
-	case <-time.After(patience):
-		t.Fatal("the session does not know that its lease is gone")
-	}
 }

@@ -1,5 +1,4 @@
-// Package usecases runs typical applications of a cluster: service registries, configuration, load
-// balancing, task queues, locks, elections and monitoring. The shell scripts use curl and etcdctl,
-// mostly with the v2 API. The tests in Go use etcd's client of v3, or many clients at once. run.sh
-// runs all.
+// Package usecases runs typical applications with outside tools: curl, etcdctl, the v2 proxy, and
+// processes that hold a lock. run.sh runs all. The applications that need only an API run in
+// virtual time: see the stories in test/virtual.
 package usecases

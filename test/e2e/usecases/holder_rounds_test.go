@@ -235,15 +235,3 @@ func pauseFollowers(g *process.Group, d time.Duration) {
 	}
 	time.Sleep(d)
 }
-
-func TestALeaseOutlivesALostQuorum(t *testing.T) {
-	t.Parallel()
-	g := process.NewGroup(t, 3)
-	c := g.Connect()
-	id := grant(t, c, 15)
-	pauseFollowers(g, 16*time.Second)
-	g.Leader()
-	time.Sleep(2 * time.Second) // longer than the grace of an election
-	_, err := c.KeepAliveOnce(process.Within(t, patience), id)
-	require.NoError(t, err)
-}

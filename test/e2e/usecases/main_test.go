@@ -3,8 +3,6 @@
 package usecases
 
 import (
-	"bytes"
-	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -24,8 +22,6 @@ import (
 	// taking the result from its cache.
 	_ "github.com/cairn-kv/cairn"
 )
-
-var long = flag.Bool("long", false, "take longer times and more rounds")
 
 const patience = process.Patience
 
@@ -115,13 +111,6 @@ func run(t testing.TB, g *process.Group, args ...string) string {
 	return strings.TrimSuffix(c.out.String(), "\n")
 }
 
-func put(t testing.TB, c *clientv3.Client, k, v string, opts ...clientv3.OpOption) int64 {
-	t.Helper()
-	r, err := c.Put(within(t, patience), k, v, opts...)
-	require.NoError(t, err)
-	return r.Header.Revision
-}
-
 func get(t testing.TB, c *clientv3.Client, k string,
 	opts ...clientv3.OpOption) *clientv3.GetResponse {
 	t.Helper()
@@ -135,64 +124,4 @@ func grant(t testing.TB, c *clientv3.Client, ttl int64) clientv3.LeaseID {
 	r, err := c.Grant(within(t, patience), ttl)
 	require.NoError(t, err)
 	return r.ID
-}
-
-// events collects the events of a watch, each with the time of its arrival.
-type events struct {
-	t    testing.TB
-	ch   chan event
-	seen []event
-}
-
-type event struct {
-	*clientv3.Event
-	at time.Time
-}
-
-func (e event) String() string {
-	b := bytes.NewBufferString(e.Type.String() + " " + string(e.Kv.Key))
-	if e.Type == clientv3.EventTypePut {
-		b.WriteString("=" + string(e.Kv.Value))
-	}
-	return b.String()
-}
-
-func follow(t testing.TB, c *clientv3.Client, prefix string, rev int64,
-	opts ...clientv3.OpOption) *events {
-	e := &events{t: t, ch: make(chan event, 300_000)}
-	ctx, cancel := context.WithCancel(context.Background())
-	t.Cleanup(cancel)
-	w := c.Watch(ctx, prefix, append([]clientv3.OpOption{clientv3.WithPrefix(),
-		clientv3.WithRev(rev)}, opts...)...)
-	go func() {
-		for r := range w {
-			for _, ev := range r.Events {
-				e.ch <- event{ev, time.Now()}
-			}
-		}
-	}()
-	return e
-}
-
-// next returns the next event.
-func (e *events) next() event {
-	e.t.Helper()
-	select {
-	case ev := <-e.ch:
-		e.seen = append(e.seen, ev)
-		return ev
-	case <-time.After(patience):
-		e.t.Fatalf("no event after %v", e.seen)
-		panic("unreachable")
-	}
-}
-
-// none checks that no event comes for d.
-func (e *events) none(d time.Duration) {
-	e.t.Helper()
-	select {
-	case ev := <-e.ch:
-		e.t.Fatalf("unexpected event: %v", ev)
-	case <-time.After(d):
-	}
 }

@@ -1,9 +1,7 @@
 #!/usr/bin/env bash
-# Runs all use cases against clusters of real members and prints the result of each. It takes about eight minutes on two
-# cores.
+# Runs all use cases against clusters of real members and prints the result of each.
 #
 #   test/e2e/usecases/run.sh                builds the server of this tree; CAIRN_BIN=... takes another binary
-#   test/e2e/usecases/run.sh -long          takes longer times and more rounds
 #   test/e2e/usecases/run.sh -run 'Lock|Scripts/lock'   runs some
 set -uo pipefail
 cd "$(dirname "$0")" || exit 1

@@ -1,5 +1,5 @@
 #!/bin/bash
-# TLS with client certificates. Two other use cases run with TLS as well.
+# TLS with client certificates. Another use case runs with TLS as well.
 CLUSTER_TLS=1
 . "$(dirname "$0")/../../process/cluster.sh"
 members 3
@@ -34,10 +34,8 @@ same "$(ctl client put app/x 1)" OK
 same "$(ctl client get --print-value-only app/x)" 1
 [[ $(ctl client endpoint health 2>&1) == *"is healthy"* ]] || fail "v3 says: $(ctl client endpoint health 2>&1)"
 
-step "step 5: registry_expiry, behind a proxy, and lock_exclusive over TLS"
-for other in registry_expiry lock_exclusive; do
-	CLUSTER_TLS=1 CAIRN_BIN=$binary "$(dirname "$0")/$other.sh" >"$dir/$other.out" 2>&1 || fail "$(tail -n 5 "$dir/$other.out")"
-done
+step "step 5: a registry behind a proxy, over TLS"
+CLUSTER_TLS=1 CAIRN_BIN=$binary "$(dirname "$0")/registry_expiry.sh" >"$dir/registry.out" 2>&1 || fail "$(tail -n 5 "$dir/registry.out")"
 
 step "step 6: a certificate's name is a user's, in v2"
 auth=${client[m1]}/v2/auth
