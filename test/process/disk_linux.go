@@ -38,7 +38,7 @@ func NewDisk(bytes int64) (*Disk, error) {
 	})
 }
 
-// NewMemoryDisk mounts a file system in memory. It cannot freeze. The size 0 means no limit.
+// NewMemoryDisk mounts a file system in memory. It cannot freeze.
 func NewMemoryDisk(bytes int64) (*Disk, error) {
 	return mount(func(path string) error {
 		return unix.Mount("tmpfs", path, "tmpfs", 0, fmt.Sprint("mode=700,size=", bytes))

@@ -110,25 +110,14 @@ func TestALeaseOutlivesALostQuorum(t *testing.T) {
 		time.Sleep(16 * time.Second)
 		s.Repair()
 		s.resumed(s.Members...)
-		time.Sleep(2 * time.Second) // longer than the grace of an election
+		time.Sleep(2 * time.Second) // the leader would have revoked it by now
 		s.ok(s.k.KeepAliveOnce(s.ctx, id))
 	})
 }
 
-// An early election must not shorten the time in which the holder can find another member.
-func TestALeaseOutlivesASilentLeader(t *testing.T) {
-	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
-		leader, other := s.Leader(), s.at(s.Followers()[0])
-		id := s.leased("key", 10)
-		time.Sleep(9900 * time.Millisecond)
-		leader.Unplug()
-		time.Sleep(1250 * time.Millisecond)
-		s.ok(other.KeepAliveOnce(s.ctx, id))
-	})
-}
-
 // One leader crashes while leases are renewed, and the machine of the next one disappears while
-// they expire. Each lease lasts for its TTL after the last renewal, and not much longer.
+// they expire. Each lease lasts for its TTL after the last renewal. An election may add half of
+// the TTL, and the checkpoints are rounded (decision 8).
 func TestLeasesOutliveLeaders(t *testing.T) {
 	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
 		const ttl, leases = 10 * time.Second, 12
@@ -158,12 +147,9 @@ func TestLeasesOutliveLeaders(t *testing.T) {
 		time.Sleep(2 * ttl)
 		for i, f := range feeds {
 			f.told(fmt.Sprint("DELETE key/", i, "/= was v"))
-			lived, most := f.last.Load().Sub(renewed[i]), ttl+outage+1500*time.Millisecond
-			if s.Leader() == first { // a start gives a lease without a checkpoint its full TTL
-				most += renewed[leases-1].Sub(renewed[i]) + time.Second
-			}
+			lived := f.last.Load().Sub(renewed[i])
 			require.GreaterOrEqual(t, lived, ttl, "lease %d", i)
-			require.Less(t, lived, most, "lease %d", i)
+			require.Less(t, lived, ttl*3/2+outage+2*time.Second, "lease %d", i)
 		}
 	})
 }

@@ -138,7 +138,7 @@ func newDisk(t testing.TB, bytes int64) *process.Disk {
 
 // newMemory mounts a file system in memory.
 func newMemory(t testing.TB) (path string) {
-	d, err := process.NewMemoryDisk(0)
+	d, err := process.NewMemoryDisk(64 << 30)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, d.Close()) })
 	return d.Path
