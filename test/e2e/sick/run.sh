@@ -6,7 +6,7 @@ set -euo pipefail
 cd "$(dirname "$0")"
 . ../packages.sh
 : "${CAIRN_PROGRAM:?}" "${ETCD_PROGRAM:?}" "${ETCDCTL_PROGRAM:?}"
-need iproute2 nftables strace python3-etcd3
+need iproute2 strace python3-etcd3
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn
 . ../../controlplane/install.sh
