@@ -39,9 +39,9 @@ func TestCairnsClientLogsInAgainForEachStream(t *testing.T) {
 		require.Len(t, (<-k.Watch(ctx, "key", client.WithRev(put.Header.Revision))).Events, 1)
 
 		restart()
-		snapshot, err := k.Snapshot(ctx)
+		snapshot, err := k.SnapshotWithVersion(ctx)
 		require.NoError(t, err)
-		_, err = io.Copy(io.Discard, snapshot)
+		_, err = io.Copy(io.Discard, snapshot.Snapshot)
 		require.NoError(t, err)
 	})
 }
