@@ -457,7 +457,7 @@ func (n *Node) Appended(job *AppendJob) error {
 	if job.MustSync {
 		n.witness.durableTerm = max(n.witness.durableTerm, job.HardState.GetTerm())
 	}
-	n.slowVote.appended(job, n.now)
+	n.slowVote.appended(job, n.now, n.electionTimeout())
 	n.unanswered.ended(job)
 	if n.unsyncedCommit.job == job {
 		n.unsyncedCommit.job = nil
