@@ -146,10 +146,10 @@ func (r *Replica) observed(m cluster.Member) autopilot.Member {
 		o.Silent = now - max(c.reached, r.contacts.since)
 	}
 	// An etcd and an older cairn never report. Without autopilot, their answers to raft suffice.
-	mustReport := r.peer(m.ID).level3() && (r.cfg.Autopilot.Enabled || r.reports(m.ID))
-	o.Steady = r.peer(m.ID).Active && r.node.Steady(m.ID, steadyFor) &&
+	mustReport := r.roster().Peer(m.ID).Level3() && (r.cfg.Autopilot.Enabled || r.reports(m.ID))
+	o.Steady = r.roster().Peer(m.ID).Active && r.node.Steady(m.ID, steadyFor) &&
 		(!mustReport || r.reports(m.ID) && c.Healthy && c.caughtUp) &&
-		(!m.IsLearner || m.Name != "" && r.mayPromote(m.ID) == nil)
+		(!m.IsLearner || m.Name != "" && r.roster().MayPromote(m.ID) == nil)
 	return o
 }
 
@@ -158,7 +158,7 @@ func (r *Replica) failureTolerance() int {
 	voters, working := cluster.Voters(r.view.Cluster.Members()), 0
 	for _, id := range voters {
 		if id == r.cfg.ID && r.healthy() ||
-			r.peer(id).Active && (!r.reports(id) || r.contact(id).Healthy) {
+			r.roster().Peer(id).Active && (!r.reports(id) || r.contact(id).Healthy) {
 			working++
 		}
 	}

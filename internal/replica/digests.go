@@ -12,12 +12,12 @@ import (
 // users and limits. It reads no disk. Members below level 2 have no digest.
 func (r *Replica) compareDigests(now time.Duration, done func(time.Duration, Reply, verdict)) {
 	var able []cluster.ID
-	for _, id := range r.others() {
-		if r.peer(id).Level >= wire.Level2 {
+	for _, id := range r.roster().Others() {
+		if r.roster().Peer(id).Level >= wire.Level2 {
 			able = append(able, id)
 		}
 	}
-	everybody := r.allHave(wire.Level2)
+	everybody := r.roster().AllHave(wire.Level2)
 	q := Question{Kind: AskDigest, Index: r.view.Applied}
 	sum, _ := r.view.Digest(q.Index) // a view has its own digest
 	own := Reply{Question: q, Hash: machine.KVHash{Hash: sum, Rev: r.view.KV.Rev()}}

@@ -13,24 +13,10 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// besideEtcd reports whether an etcd is among the members. A member that was never connected is
-// taken for a cairn.
-func (r *Replica) besideEtcd() bool {
-	return slices.ContainsFunc(r.peers, func(p PeerState) bool { return p.Etcd })
-}
-
-// onlyCairns reports whether all other members that have ever started are known to run cairn.
-func (r *Replica) onlyCairns() bool {
-	return !slices.ContainsFunc(r.view.Cluster.Members(), func(m cluster.Member) bool {
-		p := r.peer(m.ID)
-		return m.ID != r.cfg.ID && (m.Name != "" || p.Etcd) && !p.Cairn
-	})
-}
-
 // startRequests has the members remember the request IDs of writes as soon as all of them are known
 // to have level 1. A new member ends that: see package once.
 func (r *Replica) startRequests() {
-	if r.view.Repeats || !r.allHave(wire.Level1) {
+	if r.view.Repeats || !r.roster().AllHave(wire.Level1) {
 		return
 	}
 	r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.StartRequests(r.view.Cluster))
@@ -43,7 +29,7 @@ type noEtcd struct{ term uint64 }
 // repeatAfterEtcds begins to propose again what the last etcds have lost. This member may be far
 // behind, so it has to ask the leader first.
 func (r *Replica) repeatAfterEtcds(now time.Duration) {
-	if r.shared.AwaitsNoEtcd(r.appliedTerm) && r.onlyCairns() {
+	if r.shared.AwaitsNoEtcd(r.appliedTerm) && r.roster().OnlyCairns() {
 		r.Read(&Ticket{Since: now, Deadline: now + r.electionTimeout(), own: noEtcd{r.appliedTerm}})
 	}
 }
@@ -53,23 +39,8 @@ func (r *Replica) repeatAfterEtcds(now time.Duration) {
 // On a leader they also wait while the members change, and until a majority of the voters is known
 // to run cairn.
 func (r *Replica) holdsV2() bool {
-	return r.besideEtcd() || r.node.Status().IsLeader &&
-		(r.node.ChangesMembers() || !r.majority(func(p PeerState) bool { return p.Cairn }))
-}
-
-// majority reports whether this member and the peers that ok selects are a majority of the voters.
-func (r *Replica) majority(ok func(PeerState) bool) bool {
-	voters, count := 0, 0
-	for _, m := range r.view.Cluster.Members() {
-		if m.IsLearner {
-			continue
-		}
-		voters++
-		if m.ID == r.cfg.ID || ok(r.peer(m.ID)) {
-			count++
-		}
-	}
-	return count > voters/2
+	return r.roster().BesideEtcd() || r.node.Status().IsLeader &&
+		(r.node.ChangesMembers() || !r.roster().Majority(func(p PeerState) bool { return p.Cairn }))
 }
 
 // withoutV2 removes the messages that would bring entries of the v2 API to an etcd. An etcd reads
@@ -85,23 +56,24 @@ func (r *Replica) majority(ok func(PeerState) bool) bool {
 func (r *Replica) withoutV2(now time.Duration, ms []*raftpb.Message) []*raftpb.Message {
 	return slices.DeleteFunc(ms, func(m *raftpb.Message) bool {
 		to := cluster.ID(m.GetTo())
-		if m.GetType() != raftpb.MsgApp || len(m.Entries) == 0 || r.peer(to).Level >= wire.Level1 {
+		if m.GetType() != raftpb.MsgApp || len(m.Entries) == 0 ||
+			r.roster().Peer(to).Level >= wire.Level1 {
 			return false
 		}
 		var committed uint64
 		var open, never bool
-		if r.runsCairn(to) {
+		if r.roster().RunsCairn(to) {
 			committed, open, never = unreadableOnLevel0(m, r.view)
 		} else {
 			committed, open = unreadable(m, r.view)
 			// The transport cannot translate for a member whose level it does not know yet.
-			never = open && !r.peer(to).Etcd
+			never = open && !r.roster().Peer(to).Etcd
 		}
 		if committed == 0 && !never && !(open && r.mayWithhold(now, m.GetCommit())) {
 			return false
 		}
 		r.node.Unreachable(to) // raft tries again after the next heartbeat
-		if committed > 0 && (r.peer(to).Etcd || r.runsCairn(to)) {
+		if committed > 0 && (r.roster().Peer(to).Etcd || r.roster().RunsCairn(to)) {
 			r.check(r.node.Forget(committed))
 		}
 		return true
@@ -120,7 +92,7 @@ func (r *Replica) mayWithhold(now time.Duration, commit uint64) bool {
 		r.withheld = withheld{commit, now}
 	}
 	return now-r.withheld.since < r.electionTimeout() &&
-		r.majority(func(p PeerState) bool { return p.Cairn && p.Active })
+		r.roster().Majority(func(p PeerState) bool { return p.Cairn && p.Active })
 }
 
 // unreadable looks for entries in a message that an etcd must not get: those of the v2 API, and

@@ -34,11 +34,11 @@ func twoMembers(t *testing.T) *Replica {
 // An etcd that has just joined has no name in the list of members yet.
 func TestEtcdWithoutAName(t *testing.T) {
 	r := twoMembers(t)
-	require.True(t, r.onlyCairns(), "the other member has never started")
+	require.True(t, r.roster().OnlyCairns(), "the other member has never started")
 	r.Peers([]PeerState{{ID: 2, Etcd: true}})
-	require.False(t, r.onlyCairns())
+	require.False(t, r.roster().OnlyCairns())
 	r.Peers([]PeerState{{ID: 2, Cairn: true}})
-	require.True(t, r.onlyCairns())
+	require.True(t, r.roster().OnlyCairns())
 }
 
 // After a downgrade to 3.6, an etcd 3.6 must not get the entry that has set the version 3.7: it

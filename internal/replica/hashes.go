@@ -161,7 +161,7 @@ func (r *Replica) endAlarmsOfRemoved() {
 }
 
 // mayRaiseCorrupt reports whether all members would follow the same rule after a CORRUPT alarm.
-func (r *Replica) mayRaiseCorrupt() bool { return r.view.BesideEtcd || !r.besideEtcd() }
+func (r *Replica) mayRaiseCorrupt() bool { return r.view.BesideEtcd || !r.roster().BesideEtcd() }
 
 func (r *Replica) alarmed(id cluster.ID) bool {
 	return slices.Contains(r.view.Alarms, machine.Alarm{Member: id, Type: pb.AlarmType_CORRUPT})
@@ -177,7 +177,7 @@ func (r *Replica) compareCompactions(now time.Duration) {
 	}
 	r.comparing, r.lastHashes = true, now
 	q := Question{Kind: AskHash, Rev: own.Rev, CompactRev: own.CompactRev}
-	r.ask(now, q, r.others(), func(_ time.Duration, all []Reply) {
+	r.ask(now, q, r.roster().Others(), func(_ time.Duration, all []Reply) {
 		r.comparing = false
 		v := r.judge(own, all)
 		r.accuse(v, own)
@@ -233,7 +233,8 @@ func (r *Replica) comparePresentData(
 	now time.Duration, tries int, done func(now time.Duration, own Reply, v verdict),
 ) {
 	q := Question{Kind: AskHash, Rev: r.view.KV.Rev(), CompactRev: r.view.KV.CompactRev()}
-	r.ask(now, q, slices.Insert(r.others(), 0, r.cfg.ID), func(now time.Duration, all []Reply) {
+	everybody := slices.Insert(r.roster().Others(), 0, r.cfg.ID)
+	r.ask(now, q, everybody, func(now time.Duration, all []Reply) {
 		var v verdict
 		if all[0].Err == nil {
 			v = r.judge(all[0].Hash, all[1:])

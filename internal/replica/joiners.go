@@ -111,13 +111,13 @@ func (r *Replica) plan() (*autopilot.Step, []autopilot.Wait) {
 		_, added := r.view.Cluster.Member(j.ID)
 		return added || now >= j.until || r.view.Cluster.Removed(j.ID)
 	})
-	voters, _ := r.voters()
+	voters, _ := r.roster().Voters()
 	learners := len(members) - voters
 	if learners+len(r.joiners) == 0 {
 		return nil, nil
 	}
 	c := autopilot.Cluster{Observed: now - r.contacts.since, Closed: r.closedToJoiners(),
-		LearnerFits: learners < r.view.MaxLearners && !r.learnerLimitsDisagree(),
+		LearnerFits: learners < r.view.MaxLearners && !r.roster().LearnerLimitsDisagree(),
 		KnowsSpares: r.view.Level() >= wire.Level3, Sabotage: r.cfg.Sabotage.Autopilot}
 	for _, m := range members {
 		c.Members = append(c.Members, r.observed(m))
@@ -138,7 +138,7 @@ func (r *Replica) plan() (*autopilot.Step, []autopilot.Wait) {
 // closedToJoiners returns why this member adds and removes nobody, or "".
 func (r *Replica) closedToJoiners() string {
 	for _, m := range r.view.Cluster.Members() {
-		if p := r.peer(m.ID); p.Active && (p.Etcd || p.Cairn && !p.level3()) {
+		if p := r.roster().Peer(m.ID); p.Active && (p.Etcd || p.Cairn && !p.Level3()) {
 			return fmt.Sprintf("member %s runs etcd, or a cairn without autopilot: upgrade it",
 				autopilot.Member{Member: m})
 		}

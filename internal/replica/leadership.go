@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -94,7 +93,7 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 		r.won, r.everWon = now, true
 	}
 	r.event(&LeaderChanged{Leader: n.Leader, Term: n.Term, New: n.Leader != 0 && n.Leader != old})
-	r.leaderIsEtcd = n.Leader != 0 && !r.runsCairn(n.Leader)
+	r.leaderIsEtcd = n.Leader != 0 && !r.roster().RunsCairn(n.Leader)
 	r.dropLeaseRounds()
 	r.transfersDone()
 	r.publish(now)
@@ -103,7 +102,8 @@ func (r *Replica) leaderChanged(now time.Duration, n node.Notice) {
 // watchLeader suspects a silent leader. Beside an etcd, an election makes calls fail, so the
 // election timeout decides.
 func (r *Replica) watchLeader(now time.Duration) {
-	if silence := r.node.WatchLeader(now, !r.leaderIsEtcd && !r.besideEtcd()); silence > 0 {
+	allowed := !r.leaderIsEtcd && !r.roster().BesideEtcd()
+	if silence := r.node.WatchLeader(now, allowed); silence > 0 {
 		r.event(&LeaderSuspected{Leader: r.leader, Silence: silence})
 	}
 }
@@ -190,29 +190,13 @@ func (r *Replica) timeoutError(since time.Duration) error {
 	}
 	switch {
 	case r.leadTerm != 0:
-		if !r.connectedToQuorum(since) {
+		if !r.roster().ConnectedToQuorum(since) {
 			return wire.ErrTimeoutDueToConnectionLost
 		}
 	case r.leader != 0 && r.cutOff() == nil:
-		if !r.connected(r.leader, since) {
+		if !r.roster().Connected(r.leader, since) {
 			return wire.ErrTimeoutDueToConnectionLost
 		}
 	}
 	return wire.ErrTimeout
-}
-
-// connected reports whether a member has been connected all the time since a moment.
-func (r *Replica) connected(id cluster.ID, since time.Duration) bool {
-	p := r.peer(id)
-	return id == r.cfg.ID || p.Active && p.ActiveSince <= since
-}
-
-// connectedToQuorum reports whether a majority of the voters was connected all the time since a
-// moment.
-func (r *Replica) connectedToQuorum(since time.Duration) bool {
-	voters := r.view.Cluster.ConfState().GetVoters()
-	lost := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool {
-		return r.connected(cluster.ID(id), since)
-	})
-	return len(voters)-len(lost) > len(voters)/2
 }

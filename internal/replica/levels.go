@@ -1,29 +1,12 @@
 package replica
 
 import (
-	"slices"
-
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
-
-// allOthers reports whether ok is true for each other member, also for one that never connected.
-func (r *Replica) allOthers(ok func(PeerState) bool) bool {
-	return !slices.ContainsFunc(r.view.Cluster.Members(), func(m cluster.Member) bool {
-		return m.ID != r.cfg.ID && !ok(r.peer(m.ID))
-	})
-}
-
-// allHave reports whether all members have announced a level above 0, or a higher one. Ask it
-// before you propose a form of entry that needs this level.
-func (r *Replica) allHave(level wire.Level) bool {
-	return r.allOthers(func(p PeerState) bool { return p.Level >= level })
-}
-
-func (p PeerState) level0() bool { return p.Cairn && p.Level == wire.Level0 }
 
 // besideLevel0 reports whether a member is known to have level 0.
 func (r *Replica) besideLevel0() bool { return r.shared.besideLevel0.Load() }
@@ -32,8 +15,8 @@ func (r *Replica) besideLevel0() bool { return r.shared.besideLevel0.Load() }
 // docs/decisions/0007. An etcd may lead, so every member calls it once a second.
 func (r *Replica) noteEtcd() {
 	r.shareHistory()
-	if r.leader != 0 && r.besideEtcd() && !r.view.BesideEtcd && !r.view.Repeats &&
-		r.allOthers(func(p PeerState) bool { return p.Etcd || p.Level >= wire.Level2 }) {
+	if r.leader != 0 && r.roster().BesideEtcd() && !r.view.BesideEtcd && !r.view.Repeats &&
+		r.roster().AllOthers(func(p PeerState) bool { return p.Etcd || p.Level >= wire.Level2 }) {
 		r.proposeBody(nil, 0, wire.KindRange, machine.BesideEtcd())
 	}
 }

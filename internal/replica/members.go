@@ -11,13 +11,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-const (
-	// connectedFor is how long a member must have been connected before the cluster may rely on it.
-	connectedFor = 5 * time.Second
-	// inSync is the part of the leader's log, in percent, that a learner must have to be promoted.
-	inSync = 90
-)
-
 // ErrNoLeader answers a request that only a leader can serve while none is known. Ask again soon.
 var ErrNoLeader = errors.New("no leader is known yet")
 
@@ -97,7 +90,7 @@ func (r *Replica) proposeChange(x *change) {
 
 func (r *Replica) confChange(c MemberChange) *raftpb.ConfChange {
 	change := cluster.Context{Member: c.Member, IsPromote: c.Promote,
-		CountsInV2: r.onlyCairns() || r.besideLevel0()}
+		CountsInV2: r.roster().OnlyCairns() || r.besideLevel0()}
 	if c.Type == raftpb.ConfChangeAddLearnerNode && r.view.Level() >= wire.Level3 {
 		change.MaxLearners = r.view.MaxLearners
 	}
@@ -113,105 +106,13 @@ func (r *Replica) mayChange(now time.Duration, c *MemberChange) error {
 		if r.leadTerm == 0 {
 			return nil // the leader checks it
 		}
-		return r.mayPromote(c.Member.ID)
+		return r.roster().MayPromote(c.Member.ID)
 	case c.Type == raftpb.ConfChangeAddNode, c.Type == raftpb.ConfChangeAddLearnerNode:
-		return r.mayAdd(now, c.Type == raftpb.ConfChangeAddLearnerNode)
+		return r.roster().MayAdd(now, c.Type == raftpb.ConfChangeAddLearnerNode)
 	case c.Type == raftpb.ConfChangeRemoveNode:
-		return r.mayRemove(now, c.Member.ID)
+		return r.roster().MayRemove(now, c.Member.ID)
 	}
 	return nil
-}
-
-// voters counts the voters, and those of them that have published a name.
-func (r *Replica) voters() (all, started int) {
-	for _, m := range r.view.Cluster.Members() {
-		if !m.IsLearner {
-			all++
-			if m.Name != "" {
-				started++
-			}
-		}
-	}
-	return all, started
-}
-
-// learnerLimitsDisagree is for a cluster below level 3, where each member applies its own limit.
-func (r *Replica) learnerLimitsDisagree() bool {
-	voters, _ := r.voters()
-	return r.view.Level() < wire.Level3 &&
-		r.node.Hearing().LimitsDisagree(len(r.view.Cluster.Members())-voters, r.view.MaxLearners)
-}
-
-func (r *Replica) mayAdd(now time.Duration, learner bool) error {
-	if learner && r.learnerLimitsDisagree() {
-		return wire.ErrTooManyLearners
-	}
-	if !r.cfg.StrictChecks {
-		return nil
-	}
-	all, started := r.voters()
-	if !learner {
-		n := all + 1
-		if started < n/2+1 && !(started == 1 && n == 2) {
-			return wire.ErrMemberNotEnoughStarted
-		}
-	}
-	if all > 1 && r.reliable(now) < (all+1)/2+1 {
-		return wire.ErrUnhealthy
-	}
-	return nil
-}
-
-func (r *Replica) mayRemove(now time.Duration, id cluster.ID) error {
-	m, ok := r.view.Cluster.Member(id)
-	if !r.cfg.StrictChecks || !ok || m.IsLearner {
-		return nil
-	}
-	all, started := r.voters()
-	if m.Name != "" {
-		started--
-	}
-	if started < (all-1)/2+1 {
-		return wire.ErrMemberNotEnoughStarted
-	}
-	if !r.connected(id, now) {
-		return nil
-	}
-	if r.reliable(now)-1 < 1+(all-1)/2 {
-		return wire.ErrUnhealthy
-	}
-	return nil
-}
-
-func (r *Replica) mayPromote(id cluster.ID) error {
-	m, ok := r.view.Cluster.Member(id)
-	switch {
-	case !ok:
-		return wire.ErrMemberNotFound
-	case !m.IsLearner:
-		return wire.ErrMemberNotLearner
-	}
-	if match, last, known := r.node.Progress(id); !known || match*100 < last*inSync ||
-		r.node.FarBehind(id) || !r.node.Answers(id) {
-		return wire.ErrLearnerNotReady
-	}
-	if r.cfg.StrictChecks {
-		if all, started := r.voters(); started+1 < (all+1)/2+1 {
-			return wire.ErrMemberNotEnoughStarted
-		}
-	}
-	return nil
-}
-
-// reliable is the number of voters that this member has been connected to for long enough, itself
-// included.
-func (r *Replica) reliable(now time.Duration) (n int) {
-	for _, m := range r.view.Cluster.Members() {
-		if !m.IsLearner && r.connected(m.ID, now-connectedFor) {
-			n++
-		}
-	}
-	return n
 }
 
 // Progress is how far a member's log is known to agree with this leader's, and how far the leader's

@@ -224,7 +224,7 @@ func (r *Replica) endLeaseRequests(until time.Duration, err error) {
 // followLeases keeps the deadlines in step with the table of leases.
 func (r *Replica) followLeases(now time.Duration, events []machine.LeaseEvent) {
 	if len(events) > 0 {
-		afterEtcd := r.besideEtcd() || r.leases.etcdTerm >= max(1, r.appliedTerm)
+		afterEtcd := r.roster().BesideEtcd() || r.leases.etcdTerm >= max(1, r.appliedTerm)
 		r.shared.withDeadlines(func(d *Deadlines) { d.Follow(now, events, afterEtcd) })
 	}
 }
@@ -244,7 +244,7 @@ func (r *Replica) scanLeases(now time.Duration) {
 		took = now - last.Since
 	}
 	r.leases.scan, r.leases.resume, r.leases.applied = false, 0, nil
-	besideEtcd := r.besideEtcd()
+	besideEtcd := r.roster().BesideEtcd()
 	if besideEtcd {
 		r.leases.etcdTerm = r.node.Term()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/autopilot"
 	"github.com/cairn-kv/cairn/internal/replica/health"
 	"github.com/cairn-kv/cairn/internal/replica/node"
+	"github.com/cairn-kv/cairn/internal/replica/roster"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -81,18 +82,7 @@ type Replica struct {
 }
 
 // PeerState is what is known of the connection with another member.
-type PeerState struct {
-	ID cluster.ID
-	// Cairn is set if the member is known to run cairn, Etcd if it is known not to. Neither is set
-	// before it has connected.
-	Cairn bool
-	Etcd  bool
-	// Level is the protocol level of a cairn, and 0 for other members.
-	Level wire.Level
-	// Active is set while the member is connected, and ActiveSince is since when.
-	Active      bool
-	ActiveSince time.Duration
-}
+type PeerState = roster.Peer
 
 // Report is the effect of an apply job. The replica keeps its slices.
 type Report struct {
@@ -228,7 +218,7 @@ func (r *Replica) NextTick() time.Duration {
 // change.
 func (r *Replica) Peers(all []PeerState) {
 	r.peers = append(r.peers[:0], all...)
-	r.shared.besideLevel0.Store(slices.ContainsFunc(all, PeerState.level0))
+	r.shared.besideLevel0.Store(slices.ContainsFunc(all, PeerState.Level0))
 	for _, p := range all {
 		if p.ID == r.leader {
 			r.leaderIsEtcd = !p.Cairn
@@ -236,17 +226,10 @@ func (r *Replica) Peers(all []PeerState) {
 	}
 }
 
-func (r *Replica) peer(id cluster.ID) (p PeerState) {
-	for _, p := range r.peers {
-		if p.ID == id {
-			return p
-		}
-	}
-	return p
+func (r *Replica) roster() roster.Roster {
+	return roster.Roster{ID: r.cfg.ID, View: r.view, Peers: r.peers, Node: r.node,
+		Strict: r.cfg.StrictChecks}
 }
-
-// runsCairn reports whether a member is known to run cairn.
-func (r *Replica) runsCairn(id cluster.ID) bool { return id == r.cfg.ID || r.peer(id).Cairn }
 
 // Receive takes a message of another member. The replica keeps it. A member that has failed takes
 // no entries: it can never apply them, so they would fill its memory.
@@ -258,7 +241,7 @@ func (r *Replica) Receive(m *raftpb.Message) {
 			return
 		}
 	}
-	if m.GetType() == raftpb.MsgProp && r.besideEtcd() {
+	if m.GetType() == raftpb.MsgProp && r.roster().BesideEtcd() {
 		// The peer may not know yet that an etcd has joined.
 		if dropV2(m); len(m.Entries) == 0 {
 			return
@@ -453,8 +436,9 @@ func (r *Replica) mayPropose() bool {
 func (r *Replica) propose() {
 	lead := r.node.Status().Leader
 	r.answers = r.shared.Propose(r.node, Route{
-		Etcd:     lead != 0 && !r.runsCairn(lead) && !sabotage.On(r.cfg.Sabotage.RepeatBesideEtcd),
-		Numbered: r.peer(lead).Level >= wire.Level1,
+		Etcd: lead != 0 && !r.roster().RunsCairn(lead) &&
+			!sabotage.On(r.cfg.Sabotage.RepeatBesideEtcd),
+		Numbered: r.roster().Peer(lead).Level >= wire.Level1,
 		HoldV2:   r.holdsV2(),
 	}, r.answers[:0])
 	r.deliver(r.answers)

@@ -109,13 +109,3 @@ func (r *Replica) Replied(now time.Duration, a Reply) {
 		x.done(now, x.replies)
 	}
 }
-
-// others are the IDs of the other members.
-func (r *Replica) others() (ids []cluster.ID) {
-	for _, m := range r.view.Cluster.Members() {
-		if m.ID != r.cfg.ID {
-			ids = append(ids, m.ID)
-		}
-	}
-	return ids
-}

@@ -8,14 +8,12 @@ import (
 
 // The record of the history holds the level of the cluster: see docs/decisions/0034.
 
-func (p PeerState) level3() bool  { return p.Level >= wire.Level3 }
-func (p PeerState) current() bool { return p.Level >= wire.CurrentLevel }
-
 // foundHistory gives a new cluster its history, unless an older program is known to be a member. A
 // leader calls it before it proposes the first version, which ends the founding.
 func (r *Replica) foundHistory() {
-	if r.view.History == nil && r.view.Cluster.Version() == "" && r.majority(PeerState.current) &&
-		r.allOthers(func(p PeerState) bool { return p.current() || !p.Cairn && !p.Etcd }) {
+	if r.view.History == nil && r.view.Cluster.Version() == "" &&
+		r.roster().Majority(PeerState.Current) &&
+		r.roster().AllOthers(func(p PeerState) bool { return p.Current() || !p.Cairn && !p.Etcd }) {
 		r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.RaiseLevel(histories.Founded))
 	}
 }
@@ -23,10 +21,10 @@ func (r *Replica) foundHistory() {
 // FinishUpgrade raises the cluster to the level of this program if all members are connected and
 // have it. Otherwise it changes nothing. The view shows the result when t has its answer.
 func (r *Replica) FinishUpgrade(t *Ticket) {
-	ready := r.view.Level() < wire.CurrentLevel && r.allOthers(func(p PeerState) bool {
+	ready := r.view.Level() < wire.CurrentLevel && r.roster().AllOthers(func(p PeerState) bool {
 		// If only some members have a record, they share it first.
 		holds, heard := r.node.Hearing().Holds(p.ID)
-		return p.Active && p.current() && heard && holds.History.Name() == r.view.History.Name()
+		return p.Active && p.Current() && heard && holds.History.Name() == r.view.History.Name()
 	})
 	if !ready {
 		r.deliver([]Answer{{Ticket: t}})
@@ -42,12 +40,12 @@ func (r *Replica) shareHistory() {
 	if r.leader == 0 || h.Name() == 0 {
 		return
 	}
-	allHave := r.allOthers(func(p PeerState) bool {
+	allHave := r.roster().AllOthers(func(p PeerState) bool {
 		holds, _ := r.node.Hearing().Holds(p.ID)
-		return !p.Active || !p.level3() || holds.History != nil || holds.Index < h.Log.Since ||
+		return !p.Active || !p.Level3() || holds.History != nil || holds.Index < h.Log.Since ||
 			holds.Conflicts(r.view.Position())
 	})
-	if !allHave || r.besideEtcd() && !h.Log.Etcd {
+	if !allHave || r.roster().BesideEtcd() && !h.Log.Etcd {
 		r.proposeBody(nil, 0, wire.KindRange, machine.ShareHistory(h))
 	} else if r.acts() {
 		r.resumeHistory()
@@ -57,9 +55,9 @@ func (r *Replica) shareHistory() {
 // resumeHistory makes the marks count again when the last etcd has left.
 func (r *Replica) resumeHistory() {
 	h := r.view.History
-	if h.Log.Etcd && r.allOthers(func(p PeerState) bool {
+	if h.Log.Etcd && r.roster().AllOthers(func(p PeerState) bool {
 		holds, _ := r.node.Hearing().Holds(p.ID)
-		return p.Active && p.level3() && holds.History.Name() == h.ID && holds.History.Log.Etcd
+		return p.Active && p.Level3() && holds.History.Name() == h.ID && holds.History.Log.Etcd
 	}) {
 		r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.ResumeHistory())
 	}
@@ -67,7 +65,8 @@ func (r *Replica) resumeHistory() {
 
 // meetEtcd notes an etcd without a delay: a cairn may take over its data at any moment.
 func (r *Replica) meetEtcd() {
-	met := r.leader != 0 && r.view.History.Name() != 0 && !r.view.History.Log.Etcd && r.besideEtcd()
+	met := r.leader != 0 && r.view.History.Name() != 0 && !r.view.History.Log.Etcd &&
+		r.roster().BesideEtcd()
 	if met && !r.metEtcd {
 		r.shareHistory()
 	}

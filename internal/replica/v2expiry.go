@@ -19,7 +19,7 @@ type v2Expiry struct {
 
 // expireV2 proposes the next entry of an expiry, if this member leads.
 func (r *Replica) expireV2(x v2Expiry) {
-	if !r.acts() || r.failure() != nil || !r.view.Tree.Due(x.wall) || r.besideEtcd() ||
+	if !r.acts() || r.failure() != nil || !r.view.Tree.Due(x.wall) || r.roster().BesideEtcd() ||
 		sabotage.On(r.cfg.Sabotage.NoTreeSync) {
 		return
 	}

@@ -41,7 +41,7 @@ func (r *Replica) agreeOnVersions(now time.Duration, first bool) {
 	if downgrade {
 		r.askedDowngrade = now
 	}
-	r.ask(now, Question{Kind: AskVersion}, r.others(), func(_ time.Duration, all []Reply) {
+	r.ask(now, Question{Kind: AskVersion}, r.roster().Others(), func(_ time.Duration, all []Reply) {
 		r.asking = false
 		if !r.acts() {
 			return
@@ -135,7 +135,7 @@ func (r *Replica) setMirror(now time.Duration) {
 	if want == nil || r.mirroring || *want == r.view.Mirror {
 		return
 	}
-	if r.besideEtcd() {
+	if r.roster().BesideEtcd() {
 		r.mirrored(errMirrorBesideEtcd)
 		return
 	}

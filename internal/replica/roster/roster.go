@@ -1,0 +1,127 @@
+// Package roster answers questions about the members of a cluster, as one of them sees them: who is
+// connected, which program each one runs, and whether a membership change is safe.
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/replica/node"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Roster is what a member knows at one moment. Its methods change nothing.
+type Roster struct {
+	ID    cluster.ID // of this member
+	View  *machine.View
+	Peers []Peer
+	Node  *node.Node
+	// Strict refuses membership changes that endanger the quorum (--strict-reconfig-check).
+	Strict bool
+}
+
+// Peer is what is known of the connection with another member.
+type Peer struct {
+	ID cluster.ID
+	// Cairn is set if the member is known to run cairn, Etcd if it is known not to. Neither is set
+	// before it has connected.
+	Cairn bool
+	Etcd  bool
+	// Level is the protocol level of a cairn, and 0 for other members.
+	Level wire.Level
+	// Active is set while the member is connected, and ActiveSince is since when.
+	Active      bool
+	ActiveSince time.Duration
+}
+
+// Level0 reports whether the member runs a cairn of protocol level 0.
+func (p Peer) Level0() bool { return p.Cairn && p.Level == wire.Level0 }
+
+// Level3 reports whether the member knows histories and autopilot.
+func (p Peer) Level3() bool { return p.Level >= wire.Level3 }
+
+// Current reports whether the member has the level of this program.
+func (p Peer) Current() bool { return p.Level >= wire.CurrentLevel }
+
+// Peer returns the connection with a member. It is the zero value for an unknown one.
+func (r Roster) Peer(id cluster.ID) (p Peer) {
+	for _, p := range r.Peers {
+		if p.ID == id {
+			return p
+		}
+	}
+	return p
+}
+
+// Others are the IDs of the other members.
+func (r Roster) Others() (ids []cluster.ID) {
+	for _, m := range r.View.Cluster.Members() {
+		if m.ID != r.ID {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// RunsCairn reports whether a member is known to run cairn.
+func (r Roster) RunsCairn(id cluster.ID) bool { return id == r.ID || r.Peer(id).Cairn }
+
+// BesideEtcd reports whether an etcd is among the members. A member that was never connected is
+// taken for a cairn.
+func (r Roster) BesideEtcd() bool {
+	return slices.ContainsFunc(r.Peers, func(p Peer) bool { return p.Etcd })
+}
+
+// OnlyCairns reports whether all other members that have ever started are known to run cairn.
+func (r Roster) OnlyCairns() bool {
+	return !slices.ContainsFunc(r.View.Cluster.Members(), func(m cluster.Member) bool {
+		p := r.Peer(m.ID)
+		return m.ID != r.ID && (m.Name != "" || p.Etcd) && !p.Cairn
+	})
+}
+
+// Majority reports whether this member and the peers that ok selects are a majority of the voters.
+func (r Roster) Majority(ok func(Peer) bool) bool {
+	voters, count := 0, 0
+	for _, m := range r.View.Cluster.Members() {
+		if m.IsLearner {
+			continue
+		}
+		voters++
+		if m.ID == r.ID || ok(r.Peer(m.ID)) {
+			count++
+		}
+	}
+	return count > voters/2
+}
+
+// AllOthers reports whether ok is true for each other member, also for one that never connected.
+func (r Roster) AllOthers(ok func(Peer) bool) bool {
+	return !slices.ContainsFunc(r.View.Cluster.Members(), func(m cluster.Member) bool {
+		return m.ID != r.ID && !ok(r.Peer(m.ID))
+	})
+}
+
+// AllHave reports whether all members have announced a level above 0, or a higher one. Ask it
+// before you propose a form of entry that needs this level.
+func (r Roster) AllHave(level wire.Level) bool {
+	return r.AllOthers(func(p Peer) bool { return p.Level >= level })
+}
+
+// Connected reports whether a member has been connected all the time since a moment.
+func (r Roster) Connected(id cluster.ID, since time.Duration) bool {
+	p := r.Peer(id)
+	return id == r.ID || p.Active && p.ActiveSince <= since
+}
+
+// ConnectedToQuorum reports whether a majority of the voters was connected all the time since a
+// moment.
+func (r Roster) ConnectedToQuorum(since time.Duration) bool {
+	voters := r.View.Cluster.ConfState().GetVoters()
+	lost := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool {
+		return r.Connected(cluster.ID(id), since)
+	})
+	return len(voters)-len(lost) > len(voters)/2
+}
