@@ -11,6 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/autopilot"
+	"github.com/cairn-kv/cairn/internal/replica/contacts"
 	"github.com/cairn-kv/cairn/internal/replica/health"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/replica/roster"
@@ -25,7 +26,7 @@ const (
 	tasksEvery = time.Second
 	// scanEvery is the time between two looks at v2 keys that expire, timeouts and the member's own
 	// announcement. Leases are scanned at each tick.
-	scanEvery = 500 * time.Millisecond
+	scanEvery = contacts.ScanEvery
 
 	// DefaultFlushBytes is the usual Config.FlushBytes.
 	DefaultFlushBytes = 48 << 20
@@ -53,9 +54,7 @@ type Replica struct {
 	versions
 	comparisons
 	judging   judging
-	contacts  contacts
-	offer     offer
-	joiners   []joiner // at most maxJoiners
+	contacts  *contacts.Book
 	measured  measurement
 	history   history
 	withheld  withheld
@@ -114,16 +113,12 @@ func New(cfg Config) (*Replica, error) {
 	}
 	var err error
 	raft := cfg.node()
-	raft.Priority = func(id cluster.ID) int {
-		if r.reports(id) && !r.contact(id).Healthy {
-			return math.MinInt
-		}
-		return r.contact(id).Priority
-	}
+	r.contacts = contacts.New(contacts.Config{Options: cfg.Autopilot, Name: cfg.Name,
+		ElectionTimeout: r.electionTimeout(), Sabotage: cfg.Sabotage.Autopilot})
+	raft.Priority = r.contacts.Priority
 	if r.node, err = node.New(raft); err != nil {
 		return nil, err
 	}
-	r.contacts.of = map[cluster.ID]*contact{}
 	r.judging.tracker = health.New(health.Config{Tick: cfg.Tick,
 		ElectionTimeout: r.electionTimeout(), RequestTimeout: cfg.RequestTimeout})
 	r.flushed = applied
@@ -149,8 +144,8 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	if r.judging.ticks != r.node.Ticks() {
 		r.node.Probe(r.shared.Waiting() > 0)
 	}
-	r.tickOffer(now)
-	r.tickContacts(now)
+	r.contacts.Tick(now, r.self())
+	r.judging.reports = r.contacts.Reports(r.self(), r.judging.reports[:0])
 	r.resumeWriting(now)
 	r.reportDamage(now)
 	r.expireTransfers(now)
@@ -266,10 +261,7 @@ func (r *Replica) Unreachable(id cluster.ID) { r.node.Unreachable(id) }
 // SnapshotSent tells that a snapshot has arrived at a member, or has not.
 func (r *Replica) SnapshotSent(to cluster.ID, ok bool) {
 	r.node.SnapshotSent(to, ok)
-	c := r.contact(to)
-	if c.failedSnapshots++; ok {
-		c.failedSnapshots = 0
-	}
+	r.contacts.SnapshotSent(to, ok)
 }
 
 // Appended tells that an append job is durable. Report every job once, in order, but for those that
@@ -526,7 +518,7 @@ func (r *Replica) noteOwn(a Answer) {
 		r.historyCompacted(own, err)
 	case yielding:
 		if a.Err != nil {
-			r.contact(own.to).transfers.begin(r.contacts.now)
+			r.contacts.TransferFailed(own.to)
 		}
 	case *autopilot.Step:
 		err := a.Err

@@ -36,7 +36,7 @@ func (r *Replica) Witness() cluster.Witness {
 	r.node.ForgetMembers(r.view.Cluster.Removed)
 	w := r.node.Witness(r.view.Position())
 	w.Published = cluster.Published(r.view.Cluster.Members())
-	w.MaxLearners, w.Condition = r.view.MaxLearners, r.condition()
+	w.MaxLearners, w.Condition = r.view.MaxLearners, r.contacts.Condition(r.self())
 	for _, m := range r.view.Cluster.Members() {
 		if w.Run != nil && !m.IsLearner {
 			w.Run.Voters = append(w.Run.Voters, cluster.Member{ID: m.ID, PeerURLs: m.PeerURLs})
@@ -52,7 +52,7 @@ func (r *Replica) Hear(w *cluster.Witness) {
 	foreign := hearing.Foreign(id)
 	r.node.Hear(holds, w)
 	if !hearing.Foreign(id) {
-		r.noteReport(w)
+		r.contacts.Hear(r.self(), w)
 	}
 	if !foreign && hearing.Foreign(id) {
 		r.event(&HistoryDiffers{Member: id, Own: holds, Other: w.Position()})
