@@ -58,7 +58,7 @@ func (h *Host) haltAt(err error) bool {
 
 func (h *Host) halted() bool { return h.life.halt.Load() != nil }
 
-// installCopy is the step replica.HealInstall.
+// installCopy is the step integrity.HealInstall.
 func (h *Host) installCopy(ctx context.Context, mc *machine.Machine) (err error) {
 	v := mc.View()
 	if stopped := h.onReplica(func(r *replica.Replica) {

@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -175,8 +176,8 @@ func TestOvertakenComparisonBeginsAgain(t *testing.T) {
 
 func TestSilenceIsNoAgreement(t *testing.T) {
 	inCluster(t, "a b c", func(t *testing.T, _ *lan, hs []*Host) {
-		require.Equal(t, replica.ErrNotCompared, compareData(t, hs[0]))
+		require.Equal(t, integrity.ErrNotCompared, compareData(t, hs[0]))
 		putKey(t, hs[0], "k")
-		require.Equal(t, replica.ErrNotCompared, compareData(t, hs[0]))
+		require.Equal(t, integrity.ErrNotCompared, compareData(t, hs[0]))
 	})
 }

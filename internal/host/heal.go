@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -39,10 +40,10 @@ func (h *Host) writeState(
 }
 
 // Heal replaces this member's database by a copy of another member's. It carries out the steps that
-// replica.Heal chooses.
+// integrity.Heal chooses.
 func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 	if h.cfg.Stores == nil {
-		return replica.ErrNoSource
+		return integrity.ErrNoSource
 	}
 	failed, halted := h.Failed, h.halted()
 	if halted {
@@ -52,7 +53,7 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 		return err
 	}
 	defer h.shared.HoldLog()()
-	heal := replica.NewHeal(replica.HealConfig{ID: h.cfg.MemberID, Leader: h.Leader(),
+	heal := integrity.NewHeal(integrity.HealConfig{ID: h.cfg.MemberID, Leader: h.Leader(),
 		Chunk: replayChunk, Halted: halted, Moves: h.moves}, h.View())
 	var resume func()
 	defer func() {
@@ -63,8 +64,8 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 	next := func(err error) {
 		heal.GiveUp(cmp.Or(failed(), ctx.Err()))
 		heal.Next(h.View(), err)
-		if replaces := heal.Step == replica.HealUse || heal.Step == replica.HealInstall; replaces &&
-			resume == nil && h.cfg.LocalHistory != nil {
+		replaces := heal.Step == integrity.HealUse || heal.Step == integrity.HealInstall
+		if replaces && resume == nil && h.cfg.LocalHistory != nil {
 			resume = h.cfg.LocalHistory.Forget()
 		}
 	}
@@ -74,8 +75,8 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 			next(h.healStep(ctx, heal, fetch))
 		}
 	}
-	for heal.Step != replica.HealDone {
-		if heal.Step != replica.HealPause {
+	for heal.Step != integrity.HealDone {
+		if heal.Step != integrity.HealPause {
 			next(h.healStep(ctx, heal, fetch))
 		} else if err := h.onApplier(ctx, paused); err != nil {
 			next(err)
@@ -84,36 +85,36 @@ func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
 	return heal.Err
 }
 
-func (h *Host) healStep(ctx context.Context, heal *replica.Heal, fetch Fetch) (err error) {
+func (h *Host) healStep(ctx context.Context, heal *integrity.Heal, fetch Fetch) (err error) {
 	switch mc := heal.Database; heal.Step {
-	case replica.HealFetch:
+	case integrity.HealFetch:
 		heal.Database, err = h.fetchFrom(ctx, fetch, heal.Source.URL)
-	case replica.HealAwait:
+	case integrity.HealAwait:
 		err = h.effective.await(ctx, h.life.stop, mc.Applied())
-	case replica.HealFollow:
+	case integrity.HealFollow:
 		var entries []*raftpb.Entry
 		if entries, err = heal.Entries(h.log.wal); err == nil {
 			err = mc.Replay(entries)
 		}
-	case replica.HealFlush:
+	case integrity.HealFlush:
 		err = mc.Engine().Flush()
-	case replica.HealUse:
+	case integrity.HealUse:
 		err = h.cfg.Stores.Use(mc)
-	case replica.HealReplace:
+	case integrity.HealReplace:
 		h.replace(mc)
 		h.cfg.Logger.Warn("the database was exchanged for that of another member",
 			"index", heal.Index, "revision", h.KV().Rev())
-	case replica.HealInstall:
+	case integrity.HealInstall:
 		err = h.installCopy(ctx, mc)
-	case replica.HealCompare:
+	case integrity.HealCompare:
 		_, err = h.request(ctx, func(r *replica.Replica, t *replica.Ticket) {
 			r.CompareData(h.now(), t)
 		})
-	case replica.HealEndAlarm:
+	case integrity.HealEndAlarm:
 		_, err = h.ProposeMessage(ctx, wire.KindAlarm, heal.Alarm())
-	case replica.HealFail:
+	case integrity.HealFail:
 		h.fail(false, engineError(heal.Err))
-	case replica.HealRemove:
+	case integrity.HealRemove:
 		h.remove(mc)
 	}
 	return err

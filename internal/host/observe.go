@@ -2,6 +2,7 @@ package host
 
 import (
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 )
 
 // observe writes a decision of the replica to the log and the metrics. A round calls it, and no
@@ -73,14 +74,14 @@ func (h *Host) observe(e replica.Event) {
 			return
 		}
 		log.Info("completed auto compaction", "revision", e.Revision)
-	case *replica.DataDiffers:
+	case *integrity.DataDiffers:
 		log.Error("members hold different data: raising the CORRUPT alarm", "alarmed-member-id",
 			e.Member.String(),
 			"revision", e.Rev, "compact-revision", e.CompactRev, "hash", e.Hash)
-	case *replica.AlarmPostponed:
+	case *integrity.AlarmPostponed:
 		log.Error("members hold different data: start and upgrade all members, so that the "+
 			"CORRUPT alarm can name the wrong one", "suspected-member-id", e.Member.String())
-	case *replica.NotCompared:
+	case *integrity.NotCompared:
 		log.Info("the database is not compared with those of other members at start",
 			"in-use-bytes", e.InUse)
 	case *replica.EtcdNoted:

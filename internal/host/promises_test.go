@@ -16,7 +16,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -310,7 +310,7 @@ func TestNobodyIsCorruptWhereNoKeyLives(t *testing.T) {
 		require.NoError(t, compareData(t, h))
 		putKey(t, hs[0], "k")
 		time.Sleep(time.Second)
-		require.Equal(t, replica.ErrDataDiffers, compareData(t, h))
+		require.Equal(t, integrity.ErrDataDiffers, compareData(t, h))
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -26,20 +27,20 @@ var errNotAsked = errors.New("host: this member cannot ask others")
 
 // ask asks a member what the replica wants to know, and brings back the answer. It has a goroutine
 // of its own; the replica asks each member one question of a kind at a time.
-func (h *Host) ask(q replica.Question) {
+func (h *Host) ask(q poll.Question) {
 	within := versionWithin
-	if q.Kind != replica.AskVersion {
+	if q.Kind != poll.AskVersion {
 		within = hashWithin + time.Duration(h.Size().InUse/hashRate)*time.Second
 	}
 	ctx, cancel := context.WithTimeout(h.life.ctx, within)
 	defer cancel()
-	a := replica.Reply{Question: q, Err: errNotAsked}
+	a := poll.Reply{Question: q, Err: errNotAsked}
 	switch {
-	case q.Kind == replica.AskHash && q.To == h.cfg.MemberID:
+	case q.Kind == poll.AskHash && q.To == h.cfg.MemberID:
 		a.Hash, a.Err = h.HashAfter(ctx, q.Rev, &q.CompactRev)
 	case h.cfg.Others != nil:
 		_, a.Err = h.askMember(ctx, q.To, func(ctx context.Context, url string) (err error) {
-			if q.Kind == replica.AskVersion {
+			if q.Kind == poll.AskVersion {
 				a.Version, _, err = h.cfg.Others.Version(ctx, url)
 				return err
 			}
@@ -53,11 +54,11 @@ func (h *Host) ask(q replica.Question) {
 // askHash asks another member for a hash. The revision is new, so the member may need a moment to
 // reach it.
 func (h *Host) askHash(
-	ctx context.Context, url string, q replica.Question,
+	ctx context.Context, url string, q poll.Question,
 ) (_ machine.KVHash, err error) {
 	for try := 0; ; try++ {
 		r := &pb.HashKVResponse{}
-		if q.Kind == replica.AskDigest {
+		if q.Kind == poll.AskDigest {
 			r.Hash, err = h.cfg.Others.Digest(ctx, url, h.cfg.ClusterID, q.Index)
 		} else {
 			r, err = h.cfg.Others.HashKV(ctx, url, h.cfg.ClusterID, q.Rev, &q.CompactRev)

@@ -1,13 +1,13 @@
 package replica
 
 import (
-	"errors"
 	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -37,7 +37,7 @@ func (e *DamageFound) String() string {
 // Damaged tells that a read has found damage. The member raises the alarm CORRUPT for itself.
 func (r *Replica) Damaged(err error) {
 	d := &r.damage
-	if !d.found || !d.alarmDue && !r.alarmed(r.cfg.ID) {
+	if !d.found || !d.alarmDue && !integrity.Alarmed(r.view, r.cfg.ID) {
 		r.event(&DamageFound{Err: err})
 		d.found, d.alarmDue = true, true
 	}
@@ -65,17 +65,15 @@ func (r *Replica) forgetDamage() {
 // soon beyond its log, and in their present term, as InstallCopy needs it.
 func (r *Replica) reportDamage(now time.Duration) {
 	d := &r.damage
-	d.alarmDue = d.alarmDue && (d.halted != nil || !r.alarmed(r.cfg.ID))
-	if !d.alarmDue || now < d.nextAlarm || r.leader == 0 || !r.mayWrite() || !r.mayRaiseCorrupt() {
+	d.alarmDue = d.alarmDue && (d.halted != nil || !integrity.Alarmed(r.view, r.cfg.ID))
+	if !d.alarmDue || now < d.nextAlarm || r.leader == 0 || !r.mayWrite() ||
+		!integrity.MayRaiseAlarm(r.roster()) {
 		return
 	}
 	d.nextAlarm = now + alarmAgain
 	r.proposeOwn(nil, 0, wire.KindAlarm, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE,
 		MemberID: uint64(r.cfg.ID), Alarm: pb.AlarmType_CORRUPT})
 }
-
-var errNotAhead = errors.New("this member has halted, and needs a majority of other members " +
-	"that has gone on without it: start those that are down, and try again in a few seconds")
 
 // InstallCopy gives raft the database that a heal has fetched for a halted member, as if the leader
 // had sent it. v is its state. Without an error, it is installed or discarded like any snapshot.
@@ -84,7 +82,7 @@ func (r *Replica) InstallCopy(v *machine.View) error {
 	if r.damage.halted == nil || r.leader == 0 || r.leadTerm != 0 || v.Term != r.node.Term() ||
 		v.Applied <= r.node.LastAppended() || r.writing > 0 ||
 		slices.Contains(r.ready, v.Applied) {
-		return errNotAhead
+		return integrity.ErrNotAhead
 	}
 	r.ready = append(r.ready, v.Applied)
 	r.Receive(&raftpb.Message{Type: raftpb.MsgSnap.Enum(), From: new(uint64(r.leader)),

@@ -64,18 +64,6 @@ type (
 		Revision int64
 		Err      error
 	}
-	// DataDiffers tells that a member holds other data than most, or that no majority agrees
-	// (Member 0).
-	DataDiffers struct {
-		Member     cluster.ID
-		Rev        int64
-		CompactRev int64
-		Hash       uint32
-	}
-	// AlarmPostponed is DataDiffers without an alarm, because some members cannot take part yet.
-	AlarmPostponed struct{ Member cluster.ID }
-	// NotCompared tells that this member's database is too large to be compared after a start.
-	NotCompared struct{ InUse int64 }
 	// EtcdNoted tells that all members follow etcd's rule for CORRUPT alarms from now on.
 	EtcdNoted struct{}
 	// Published tells that the cluster knows this member's name and URLs. Clients may come.
@@ -145,18 +133,6 @@ func (e *MirrorSet) String() string {
 func (e *HistoryCompacted) String() string {
 	type plain HistoryCompacted
 	return describe("HistoryCompacted", plain(*e))
-}
-func (e *DataDiffers) String() string {
-	type plain DataDiffers
-	return describe("DataDiffers", plain(*e))
-}
-func (e *AlarmPostponed) String() string {
-	type plain AlarmPostponed
-	return describe("AlarmPostponed", plain(*e))
-}
-func (e *NotCompared) String() string {
-	type plain NotCompared
-	return describe("NotCompared", plain(*e))
 }
 func (*EtcdNoted) String() string { return "EtcdNoted" }
 func (e *Published) String() string {

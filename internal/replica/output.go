@@ -4,6 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/replica/node"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
@@ -46,7 +47,7 @@ type Output struct {
 	// use.
 	Discard []uint64
 	// Ask are questions to members. Answer each with Replied.
-	Ask []Question
+	Ask []poll.Question
 	// Flush asks to make the database durable. Call Flushed when that is over.
 	Flush bool
 	// Measure asks how much space there is. Call Shared.Measured and Shared.MeasuredDisk, and

@@ -13,7 +13,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/autopilot"
 	"github.com/cairn-kv/cairn/internal/replica/contacts"
 	"github.com/cairn-kv/cairn/internal/replica/health"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/replica/node"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/replica/roster"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -52,22 +54,21 @@ type Replica struct {
 	flushing
 	snapshots
 	versions
-	comparisons
-	judging   judging
-	contacts  *contacts.Book
-	measured  measurement
-	history   history
-	withheld  withheld
-	rounds    []*round
-	lastRound uint64
-	reads     reads
-	leases    leaseRequests
-	answers   []Answer // scratch
-	queued    bool     // the replica has queued a command that raft was not given yet
-	writing   int      // append jobs under way
-	wrote     bool     // a write of the log has ended since the last Work
-	lastScan  time.Duration
-	lastTask  time.Duration
+	judging  judging
+	contacts *contacts.Book
+	measured measurement
+	history  history
+	withheld withheld
+	polls    poll.Polls
+	checker  *integrity.Checker
+	reads    reads
+	leases   leaseRequests
+	answers  []Answer // scratch
+	queued   bool     // the replica has queued a command that raft was not given yet
+	writing  int      // append jobs under way
+	wrote    bool     // a write of the log has ended since the last Work
+	lastScan time.Duration
+	lastTask time.Duration
 
 	newestProposal newestProposal
 	commitSigns    commitSigns
@@ -121,6 +122,7 @@ func New(cfg Config) (*Replica, error) {
 	}
 	r.judging.tracker = health.New(health.Config{Tick: cfg.Tick,
 		ElectionTimeout: r.electionTimeout(), RequestTimeout: cfg.RequestTimeout})
+	r.checker = newChecker(r)
 	r.flushed = applied
 	r.resetDeadlines(0)
 	r.runLeaseClock(0)
@@ -187,7 +189,7 @@ func (r *Replica) tasks(now time.Duration) {
 	r.lastTask = now
 	r.reportStorage()
 	r.noteEtcd()
-	r.compareAtStart(now)
+	r.checker.CompareAtStart(now)
 	if !r.acts() {
 		return
 	}
@@ -195,10 +197,8 @@ func (r *Replica) tasks(now time.Duration) {
 	r.newTerm = false
 	r.setMirror(now)
 	r.startRequests()
-	r.endAlarmsOfRemoved()
-	r.compareCompactions(now)
-	r.compareDigestsOften(now)
-	r.comparePresent(now)
+	r.checker.EndAlarmsOfRemoved()
+	r.checker.CompareAsLeader(now)
 }
 
 // NextTick is when Tick has something to do.
@@ -294,7 +294,7 @@ func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	r.check(r.node.Applied(j, r.sabotageConf(e.Conf)))
 	r.check(r.node.Trim())
 	if len(e.Conf) > 0 && r.acts() {
-		r.endAlarmsOfRemoved()
+		r.checker.EndAlarmsOfRemoved()
 	}
 	if !r.open || len(e.Conf) > 0 {
 		r.publish(now)
@@ -312,7 +312,7 @@ func (r *Replica) RefreshView(v *machine.View) {
 // Replaced tells that another database is in use: that of a snapshot, or one from another member.
 func (r *Replica) Replaced(now time.Duration, v *machine.View) {
 	r.setView(v)
-	r.forgetHashes()
+	r.checker.Replaced()
 	r.forgetDamage()
 	r.marked = max(r.marked, v.Applied) // a heal flushes
 	r.resetDeadlines(now)
@@ -349,6 +349,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 		!sabotage.On(r.cfg.Sabotage.MeasureOnce)
 	r.publishStatus()
 	r.silenceAfterLoss()
+	r.pending.Ask = r.polls.Unsent(r.pending.Ask)
 	out.reset()
 	*out, r.pending = r.pending, *out
 	err := r.err
@@ -552,7 +553,7 @@ func (r *Replica) Close(err error) {
 	r.failReads(err)
 	r.endLeaseRequests(math.MaxInt64, err)
 	r.endTransfers(err, func(transfer) bool { return true })
-	r.endRounds(err)
+	r.polls.Close(r.lastScan, err)
 }
 
 // check keeps the first error of raft for Work.

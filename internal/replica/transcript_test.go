@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
@@ -409,13 +410,13 @@ func (a *actor) step() (busy bool) {
 	}
 	a.answer(out.Answers)
 	for _, q := range out.Ask {
-		if q.Kind == replica.AskDigest {
+		if q.Kind == poll.AskDigest {
 			sum, err := s.actor(s.name(q.To)).machine.View().Digest(q.Index)
-			a.r.Replied(s.now, replica.Reply{Question: q, Err: err,
+			a.r.Replied(s.now, poll.Reply{Question: q, Err: err,
 				Hash: machine.KVHash{Hash: sum}})
 			continue
 		}
-		a.r.Replied(s.now, replica.Reply{Question: q, Version: "3.7.0",
+		a.r.Replied(s.now, poll.Reply{Question: q, Version: "3.7.0",
 			Hash: machine.KVHash{Rev: q.Rev, CompactRev: q.CompactRev, Hash: s.spoilt[q.To]}})
 	}
 	if out.Flush {

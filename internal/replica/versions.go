@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/membershippb"
 
+	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -41,7 +42,8 @@ func (r *Replica) agreeOnVersions(now time.Duration, first bool) {
 	if downgrade {
 		r.askedDowngrade = now
 	}
-	r.ask(now, Question{Kind: AskVersion}, r.roster().Others(), func(_ time.Duration, all []Reply) {
+	q := poll.Question{Kind: poll.AskVersion}
+	r.polls.Ask(now, q, r.roster().Others(), func(_ time.Duration, all []poll.Reply) {
 		r.asking = false
 		if !r.acts() {
 			return
@@ -59,7 +61,7 @@ func (r *Replica) agreeOnVersions(now time.Duration, first bool) {
 
 // rangeOfVersions returns the lowest and the highest minor version; known is false if a member has
 // not told its version.
-func (r *Replica) rangeOfVersions(others []Reply) (lowest, highest string, known bool) {
+func (r *Replica) rangeOfVersions(others []poll.Reply) (lowest, highest string, known bool) {
 	lowest = wire.MinorVersion(r.cfg.Version)
 	highest = lowest
 	for _, a := range others {

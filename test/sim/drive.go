@@ -6,6 +6,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
@@ -158,7 +160,7 @@ func (m *member) observe(e replica.Event) {
 		m.actingTerm, m.acted = e.Term, m.w.now
 	case *replica.LeaseExpired:
 		m.asked[e.ID] = true
-	case *replica.DataDiffers:
+	case *integrity.DataDiffers:
 		if m.s.rep.Spoilt == 0 {
 			fail("corrupt", "%v reports different data, but the data is equal: %v", m, e)
 		}
@@ -212,9 +214,9 @@ func (m *member) inspect() error {
 }
 
 // ask sends a question of the replica to another member and returns the reply to the replica.
-func (m *member) ask(q replica.Question) {
+func (m *member) ask(q poll.Question) {
 	life, answered := m.life, false
-	reply := func(a replica.Reply) {
+	reply := func(a poll.Reply) {
 		if !answered {
 			answered = true
 			m.onLoop(func() { m.replica.Replied(m.local(), a) })
@@ -235,18 +237,18 @@ func (m *member) ask(q replica.Question) {
 		})
 	})
 	m.later(time.Second, func() error {
-		reply(replica.Reply{Question: q, Err: errNoAnswer})
+		reply(poll.Reply{Question: q, Err: errNoAnswer})
 		return nil
 	})
 }
 
 // reply answers a question from another member.
-func (m *member) reply(q replica.Question) replica.Reply {
-	a := replica.Reply{Question: q, Version: serverVersion}
+func (m *member) reply(q poll.Question) poll.Reply {
+	a := poll.Reply{Question: q, Version: serverVersion}
 	switch q.Kind {
-	case replica.AskHash:
+	case poll.AskHash:
 		a.Hash, a.Err = m.hash(q.Rev, &q.CompactRev)
-	case replica.AskDigest:
+	case poll.AskDigest:
 		a.Hash.Hash, a.Err = m.machine.View().Digest(q.Index)
 	}
 	return a

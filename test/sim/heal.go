@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -130,12 +131,12 @@ func (s *system) endAlarm(a machine.Alarm) {
 	}
 }
 
-// heal carries out the steps of a replica.Heal. The operator may give up after any of them.
+// heal carries out the steps of a integrity.Heal. The operator may give up after any of them.
 func (m simulated) heal() error {
 	m.healing = true
 	m.w.note("%v heals", m)
-	h := replica.NewHeal(replica.HealConfig{ID: m.id.ID, Leader: m.lead, Chunk: healChunk,
-		Sabotage: m.s.sabotage.Replica}, m.machine.View())
+	h := integrity.NewHeal(integrity.HealConfig{ID: m.id.ID, Leader: m.lead, Chunk: healChunk,
+		RemovesInUse: m.s.sabotage.Replica.HealRemovesInUse}, m.machine.View())
 	release := m.shared.HoldLog()
 	var next func(error)
 	next = func(err error) {
@@ -144,7 +145,7 @@ func (m simulated) heal() error {
 		} else if m.w.chance(3) && !m.s.settling {
 			h.GiveUp(errGivenUp)
 		}
-		if h.Next(m.machine.View(), err); h.Step == replica.HealDone {
+		if h.Next(m.machine.View(), err); h.Step == integrity.HealDone {
 			release()
 		}
 		m.healStep(h, next)
@@ -154,46 +155,46 @@ func (m simulated) heal() error {
 }
 
 // healStep carries out one step, and calls done with its result. Steps of a pause take no time.
-func (m *member) healStep(h *replica.Heal, done func(error)) {
+func (m *member) healStep(h *integrity.Heal, done func(error)) {
 	switch mc := h.Database; h.Step {
-	case replica.HealFetch:
+	case integrity.HealFetch:
 		m.fetchImage(h, done)
-	case replica.HealAwait, replica.HealPause:
+	case integrity.HealAwait, integrity.HealPause:
 		m.onMachine(m.w.span(5*time.Millisecond), func() error { done(nil); return nil })
-	case replica.HealFollow:
+	case integrity.HealFollow:
 		entries, err := h.Entries(m.log)
 		if err == nil {
 			err = mc.Replay(entries)
 		}
 		done(err)
-	case replica.HealFlush:
+	case integrity.HealFlush:
 		done(mc.Engine().Flush())
-	case replica.HealUse:
+	case integrity.HealUse:
 		done(m.databases.Use(mc))
-	case replica.HealReplace:
+	case integrity.HealReplace:
 		must(m.replace(mc))
 		m.mayCrash()
 		done(nil)
-	case replica.HealCompare:
+	case integrity.HealCompare:
 		healthy := m.s.spoilt() == nil // another member may be healed while the data are compared
 		t := m.ticket(func(a replica.Answer) {
-			if errors.Is(a.Err, replica.ErrDataDiffers) && healthy && m.s.spoilt() == nil {
+			if errors.Is(a.Err, integrity.ErrDataDiffers) && healthy && m.s.spoilt() == nil {
 				fail("heal", "%v has healed, and its data differs", m)
 			}
 			done(a.Err)
 		})
 		m.onLoop(func() { m.replica.CompareData(m.local(), t) })
-	case replica.HealEndAlarm:
+	case integrity.HealEndAlarm:
 		m.onLoop(func() { m.propose(wire.KindAlarm, h.Alarm(), nil) })
 		done(nil)
-	case replica.HealFail:
+	case integrity.HealFail:
 		m.databaseFailed = true
 		m.fail(false, h.Err)
 		done(nil)
-	case replica.HealRemove:
+	case integrity.HealRemove:
 		m.remove(mc)
 		done(nil)
-	case replica.HealDone:
+	case integrity.HealDone:
 		m.healed(h.Err)
 	}
 }
@@ -208,7 +209,7 @@ func (m *member) healed(err error) {
 }
 
 // fetchImage makes a database of that of the heal's source.
-func (m *member) fetchImage(h *replica.Heal, done func(error)) {
+func (m *member) fetchImage(h *integrity.Heal, done func(error)) {
 	from := m.s.member(uint64(h.Source.ID))
 	if !from.up || from.isSpoilt() || !m.s.net.connected(m, from) || from.machine.Applied() == 0 {
 		done(errNoImage)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
-	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -153,7 +153,7 @@ func (p *hostedLink) Promote(
 
 func (p *hostedLink) Version(ctx context.Context, url string) (server, _ string, err error) {
 	server, err = ask(ctx, p.hosted, url, func(to *member, reply func(string, error)) {
-		reply(to.reply(replica.Question{Kind: replica.AskVersion}).Version, nil)
+		reply(to.reply(poll.Question{Kind: poll.AskVersion}).Version, nil)
 	})
 	return server, "", err
 }

@@ -1,4 +1,5 @@
-package replica
+// Package poll puts one question to several members, and collects their replies.
+package poll
 
 import (
 	"slices"
@@ -22,8 +23,8 @@ const (
 	AskDigest
 )
 
-// Question is a question to one member. Answer each one with Replied, also if the member was not
-// reached.
+// Question is a question to one member. Answer each one with Polls.Replied, also if the member
+// was not reached.
 type Question struct {
 	Round      uint64 // tells questions of different times apart
 	Kind       QuestionKind
@@ -46,51 +47,63 @@ type round struct {
 	id      uint64
 	missing int
 	replies []Reply
-	healed  []cluster.ID // members with another database since the question; 0 stands for all
 	done    func(now time.Duration, replies []Reply)
 }
 
-// ask puts a question to members. done is called when all have answered, with the answers in the
+// Polls are the rounds that wait for replies. The zero value has none.
+type Polls struct {
+	rounds []*round
+	last   uint64
+	unsent []Question
+	closed error
+}
+
+// Ask puts a question to members. done is called when all have answered, with the answers in the
 // order of the members.
-func (r *Replica) ask(
+func (p *Polls) Ask(
 	now time.Duration, q Question, to []cluster.ID, done func(time.Duration, []Reply),
 ) {
-	r.lastRound++
-	x := &round{id: r.lastRound, missing: len(to), replies: make([]Reply, len(to)), done: done}
+	p.last++
+	x := &round{id: p.last, missing: len(to), replies: make([]Reply, len(to)), done: done}
 	for i, id := range to {
 		q.Round, q.To = x.id, id
 		x.replies[i].Question = q
-		r.pending.Ask = append(r.pending.Ask, q)
+		p.unsent = append(p.unsent, q)
 	}
-	r.rounds = append(r.rounds, x)
-	switch {
-	case r.closed != nil:
-		r.endRounds(r.closed)
-	case len(to) == 0:
-		r.rounds = slices.Delete(r.rounds, len(r.rounds)-1, len(r.rounds))
+	if len(to) == 0 {
 		done(now, nil)
+		return
+	}
+	if p.rounds = append(p.rounds, x); p.closed != nil {
+		p.Close(now, p.closed)
 	}
 }
 
-// endRounds ends the questions that are open: no more answers will come.
-func (r *Replica) endRounds(err error) {
-	all := r.rounds
-	r.rounds = nil
+// Unsent appends the questions that have to be sent, and forgets them.
+func (p *Polls) Unsent(to []Question) []Question {
+	to, p.unsent = append(to, p.unsent...), p.unsent[:0]
+	return to
+}
+
+// Close ends the open rounds with an error, and those that begin later.
+func (p *Polls) Close(now time.Duration, err error) {
+	all := p.rounds
+	p.rounds, p.closed = nil, err
 	for _, x := range all {
 		for i := range x.replies {
 			x.replies[i].Err = err
 		}
-		x.done(r.lastScan, x.replies)
+		x.done(now, x.replies)
 	}
 }
 
 // Replied brings a member's answer.
-func (r *Replica) Replied(now time.Duration, a Reply) {
-	i := slices.IndexFunc(r.rounds, func(x *round) bool { return x.id == a.Round })
+func (p *Polls) Replied(now time.Duration, a Reply) {
+	i := slices.IndexFunc(p.rounds, func(x *round) bool { return x.id == a.Round })
 	if i < 0 {
 		return
 	}
-	x := r.rounds[i]
+	x := p.rounds[i]
 	for j := range x.replies {
 		if x.replies[j].To == a.To {
 			x.replies[j] = a
@@ -98,14 +111,7 @@ func (r *Replica) Replied(now time.Duration, a Reply) {
 		}
 	}
 	if x.missing == 0 {
-		r.rounds = slices.Delete(r.rounds, i, i+1)
-		anybody := slices.Contains(x.healed, 0)
-		for j, a := range x.replies {
-			if a.Kind != AskVersion && (anybody || slices.Contains(x.healed, a.To) ||
-				r.node.Hearing().Foreign(a.To)) {
-				x.replies[j].Err = ErrNotCompared
-			}
-		}
+		p.rounds = slices.Delete(p.rounds, i, i+1)
 		x.done(now, x.replies)
 	}
 }

@@ -1,4 +1,4 @@
-package replica
+package integrity
 
 import (
 	"errors"
@@ -16,6 +16,10 @@ import (
 
 // ErrNoSource ends a heal that has no member to ask.
 var ErrNoSource = errors.New("there is no other member to heal from")
+
+// ErrNotAhead refuses a copy for a halted member that the others have not overtaken yet.
+var ErrNotAhead = errors.New("this member has halted, and needs a majority of other members " +
+	"that has gone on without it: start those that are down, and try again in a few seconds")
 
 var errGap = errors.New("the log does not reach back to the image any more")
 
@@ -43,19 +47,20 @@ const (
 
 // HealConfig is what a heal starts with.
 type HealConfig struct {
-	ID       cluster.ID
-	Leader   cluster.ID
-	Chunk    uint64                  // how many entries one HealFollow applies at most
-	Halted   bool                    // the member applies no entries
-	Moves    map[cluster.ID][]string // more peer URLs of members
-	Sabotage Sabotage
+	ID     cluster.ID
+	Leader cluster.ID
+	Chunk  uint64                  // how many entries one HealFollow applies at most
+	Halted bool                    // the member applies no entries
+	Moves  map[cluster.ID][]string // more peer URLs of members
+	// RemovesInUse is a defect for tests: a heal that is given up removes the database in use.
+	RemovesInUse bool
 }
 
 // Heal replaces a member's database by a copy of another member's, and applies the entries that
 // came later. The log is the same on all members, so the result is what the others have.
 //
 // Carry out Step and call Next, until Step is HealDone. One goroutine at a time may use a Heal.
-// Hold the log meanwhile, with Shared.HoldLog.
+// Hold the log meanwhile, with replica.Shared.HoldLog.
 type Heal struct {
 	Step     HealStep
 	Source   Source
@@ -135,7 +140,7 @@ func (h *Heal) afterSuccess(v *machine.View) HealStep {
 		if h.givenUp == nil {
 			return HealCompare
 		}
-		if sabotage.On(h.cfg.Sabotage.HealRemovesInUse) {
+		if sabotage.On(h.cfg.RemovesInUse) {
 			return HealRemove
 		}
 	case HealCompare:
@@ -165,7 +170,7 @@ func (h *Heal) afterError(err error) HealStep {
 	case HealAwait, HealFollow, HealPause, HealFlush:
 		return h.abandon(err)
 	case HealInstall:
-		if errors.Is(err, errNotAhead) {
+		if errors.Is(err, ErrNotAhead) {
 			return HealRemove
 		}
 	case HealUse:

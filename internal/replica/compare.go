@@ -1,0 +1,56 @@
+package replica
+
+import (
+	"fmt"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/replica/integrity"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+func newChecker(r *Replica) *integrity.Checker {
+	cfg := integrity.Config{ID: r.cfg.ID, CompareEvery: r.cfg.CompareEvery,
+		CheckEvery: r.cfg.CheckEvery, CheckAtStart: r.cfg.CheckAtStart,
+		CompareUnsteady: r.cfg.Sabotage.CompareUnsteady}
+	return integrity.NewChecker(cfg, integrity.Member{
+		Self: func() integrity.Self {
+			return integrity.Self{Roster: r.roster(), Leader: r.leader, LeadTerm: r.leadTerm,
+				Open: r.open, Alone: r.members.alone, InUse: r.shared.InUse()}
+		},
+		Polls:  &r.polls,
+		Report: func(e fmt.Stringer) { r.event(e) },
+		Propose: func(term uint64, a *pb.AlarmRequest) {
+			r.proposeOwn(nil, term, wire.KindAlarm, a)
+		},
+	})
+}
+
+// Replied brings a member's answer to a question of Output.Ask.
+func (r *Replica) Replied(now time.Duration, a poll.Reply) { r.polls.Replied(now, a) }
+
+// Compacted tells that a compaction has left behind this hash of what was there before.
+func (r *Replica) Compacted(h machine.KVHash) { r.checker.Compacted(h) }
+
+// CompareData answers t with the result of [integrity.Checker.Compare]. The deadline of the ticket
+// does not count: each question has its own.
+func (r *Replica) CompareData(now time.Duration, t *Ticket) {
+	r.checker.Compare(now, func(err error) {
+		if r.closed != nil {
+			err = r.closed
+		}
+		r.deliver([]Answer{{Ticket: t, Err: err}})
+	})
+}
+
+// setView takes the next state.
+func (r *Replica) setView(next *machine.View) {
+	r.checker.AlarmsChanged(r.view.Alarms, next.Alarms)
+	if next.BesideEtcd && !r.view.BesideEtcd {
+		r.event(&EtcdNoted{})
+	}
+	r.view = next
+}

@@ -1,0 +1,129 @@
+// Package integrity finds members whose data differ from those of the others, and heals them. A
+// [Checker] compares hashes and raises the alarm CORRUPT. A [Heal] replaces a member's database.
+package integrity
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/replica/poll"
+	"github.com/cairn-kv/cairn/internal/replica/roster"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+)
+
+// Config has the options of the comparisons, as replica.Settings describes them.
+type Config struct {
+	ID           cluster.ID
+	CompareEvery time.Duration
+	CheckEvery   time.Duration
+	CheckAtStart int64
+	// CompareUnsteady is a defect for tests: hashes count where equal data may have different ones.
+	CompareUnsteady bool
+}
+
+// Self is the present state of the member.
+type Self struct {
+	roster.Roster
+	Leader   cluster.ID // 0 if it knows none
+	LeadTerm uint64     // 0 if it does not lead
+	Open     bool       // clients may come
+	Alone    bool
+	InUse    int64 // bytes of its database
+}
+
+// Member is all that a Checker uses of its replica. A comparison ends in a later round than it
+// begins, so the Checker asks for the state when it needs it.
+type Member struct {
+	Self    func() Self
+	Polls   *poll.Polls
+	Report  func(event fmt.Stringer)
+	Propose func(onlyInTerm uint64, alarm *pb.AlarmRequest)
+}
+
+// Checker compares the data of the members.
+type Checker struct {
+	Member
+	cfg Config
+	// healed has one list for each open question: the members that have got another database since
+	// it was asked. 0 stands for this member.
+	healed []*[]cluster.ID
+
+	newest     machine.KVHash // that a compaction has left behind here
+	comparedTo int64          // the revision of the last compaction that all members agree on
+	lastHashes time.Duration
+	comparing  bool
+	// comparingStart is set while this member's data is compared after its start.
+	comparingStart bool
+	startDone      bool // this member's data was compared after its start
+	nextStart      time.Duration
+	checking       bool // the members' present data are being compared
+	lastCheck      time.Duration
+
+	comparingDigests bool
+	lastDigests      time.Duration
+}
+
+// NewChecker returns the checker of a member that has just started.
+func NewChecker(cfg Config, m Member) *Checker { return &Checker{Member: m, cfg: cfg} }
+
+// CompareAsLeader begins the periodic comparisons that are due. A leader calls it once a second.
+func (c *Checker) CompareAsLeader(now time.Duration) {
+	c.compareCompactions(now)
+	c.compareDigestsOften(now)
+	c.comparePresent(now)
+}
+
+// Compacted tells that a compaction has left behind this hash of what was there before.
+func (c *Checker) Compacted(h machine.KVHash) { c.newest = h }
+
+// Replaced makes sure that no hash of this member's former database is compared.
+func (c *Checker) Replaced() {
+	c.newest = machine.KVHash{}
+	c.leaveOut(0)
+}
+
+// AlarmsChanged leaves the members whose alarms have ended out of all open comparisons: their
+// hashes may be those of their former databases.
+func (c *Checker) AlarmsChanged(before, now []machine.Alarm) {
+	for _, a := range before {
+		if a.Type == pb.AlarmType_CORRUPT && !slices.Contains(now, a) {
+			c.leaveOut(a.Member)
+		}
+	}
+}
+
+func (c *Checker) leaveOut(id cluster.ID) {
+	for _, healed := range c.healed {
+		*healed = append(*healed, id)
+	}
+}
+
+// ask is Polls.Ask, without the hashes of former databases and of other histories.
+func (c *Checker) ask(
+	now time.Duration, q poll.Question, to []cluster.ID, done func(time.Duration, []poll.Reply),
+) {
+	healed := new([]cluster.ID)
+	c.healed = append(c.healed, healed)
+	c.Polls.Ask(now, q, to, func(now time.Duration, all []poll.Reply) {
+		c.healed = slices.DeleteFunc(c.healed, func(h *[]cluster.ID) bool { return h == healed })
+		for i, a := range all {
+			if slices.Contains(*healed, 0) || slices.Contains(*healed, a.To) ||
+				c.Self().Node.Hearing().Foreign(a.To) {
+				all[i].Err = ErrNotCompared
+			}
+		}
+		done(now, all)
+	})
+}
+
+// MayRaiseAlarm reports whether all members would follow the same rule after a CORRUPT alarm.
+func MayRaiseAlarm(r roster.Roster) bool { return r.View.BesideEtcd || !r.BesideEtcd() }
+
+// Alarmed reports whether a member has the alarm CORRUPT.
+func Alarmed(v *machine.View, id cluster.ID) bool {
+	return slices.Contains(v.Alarms, machine.Alarm{Member: id, Type: pb.AlarmType_CORRUPT})
+}

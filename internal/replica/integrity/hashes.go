@@ -1,0 +1,217 @@
+package integrity
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/replica/poll"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+const (
+	// After a start, a comparison without a result is repeated. The pause is compareAgain, or
+	// pauseFactor times as long as the comparison took, if that is more.
+	compareAgain = 5 * time.Second
+	pauseFactor  = 4
+	// compareTries is how often a comparison begins if compactions overtake its revision.
+	compareTries = 3
+)
+
+// ErrNotCompared ends Compare if no other member gave a hash that can be compared.
+var ErrNotCompared = errors.New("no other member has confirmed this member's data")
+
+// ErrDataDiffers ends Compare if this member's data is not what most others hold.
+var ErrDataDiffers = errors.New("this member's data differs from what the others hold")
+
+// verdict is what the members' hashes say: which members differ from the majority. Without a
+// majority no member can be named.
+type verdict struct {
+	corrupt   []cluster.ID
+	unclear   bool
+	undecided bool // unclear, but only until more members answer
+	complete  bool // every member has answered
+	shared    bool // a majority of all members has the data of this one, and so has the leader
+	matched   bool // another member has the data of this one
+}
+
+// judge compares a hash of this member with the others' at the same revision, over the same
+// compaction. Where no key lives, equal data may have different hashes: every hash matches then.
+func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
+	v := verdict{complete: true}
+	type vote struct {
+		hash uint32
+		ids  []cluster.ID
+	}
+	votes := []vote{{own.Hash, []cluster.ID{c.cfg.ID}}}
+	n := 1
+	for _, a := range others {
+		if a.Err != nil || a.Hash.CompactRev != own.CompactRev {
+			v.complete = false
+			continue
+		}
+		n++
+		if own.Unsteady && !sabotage.On(c.cfg.CompareUnsteady) {
+			a.Hash.Hash = own.Hash
+		}
+		i := slices.IndexFunc(votes, func(x vote) bool { return x.hash == a.Hash.Hash })
+		if i < 0 {
+			i = len(votes)
+			votes = append(votes, vote{hash: a.Hash.Hash})
+		}
+		votes[i].ids = append(votes[i].ids, a.To)
+	}
+	same := votes[0].ids
+	v.matched = len(same) > 1
+	v.shared = 2*len(same) > 1+len(others) && slices.Contains(same, c.Self().Leader)
+	if len(votes) == 1 {
+		return v
+	}
+	v.unclear = !slices.ContainsFunc(votes, func(x vote) bool { return 2*len(x.ids) > n })
+	if !v.unclear {
+		for _, x := range votes {
+			if 2*len(x.ids) <= n {
+				v.corrupt = append(v.corrupt, x.ids...)
+			}
+		}
+	}
+	slices.Sort(v.corrupt)
+	return v
+}
+
+// accuse raises the CORRUPT alarm for the members that a verdict names, or for none in particular.
+func (c *Checker) accuse(v verdict, own machine.KVHash) {
+	ids := v.corrupt
+	if v.unclear {
+		ids = []cluster.ID{0}
+	}
+	for _, id := range ids {
+		if Alarmed(c.Self().View, id) {
+			continue
+		}
+		if v.undecided || !MayRaiseAlarm(c.Self().Roster) {
+			c.Report(&AlarmPostponed{Member: id})
+			continue
+		}
+		c.Report(&DataDiffers{Member: id, Rev: own.Rev, CompactRev: own.CompactRev, Hash: own.Hash})
+		c.Propose(0, &pb.AlarmRequest{
+			Action:   pb.AlarmRequest_ACTIVATE,
+			MemberID: uint64(id),
+			Alarm:    pb.AlarmType_CORRUPT,
+		})
+	}
+}
+
+// EndAlarmsOfRemoved ends the CORRUPT alarms of members that were removed. They would stop the
+// writes of all members, although the wrong data have gone. A leader calls it.
+func (c *Checker) EndAlarmsOfRemoved() {
+	for _, a := range c.Self().View.Alarms {
+		if a.Type == pb.AlarmType_CORRUPT && c.Self().View.Cluster.Removed(a.Member) {
+			c.Propose(c.Self().LeadTerm, &pb.AlarmRequest{
+				Action: pb.AlarmRequest_DEACTIVATE, MemberID: uint64(a.Member), Alarm: a.Type})
+		}
+	}
+}
+
+// compareCompactions compares the newest hash that a compaction has left behind. A leader calls it
+// once a second.
+func (c *Checker) compareCompactions(now time.Duration) {
+	own := c.newest
+	if c.cfg.CompareEvery <= 0 || c.comparing || now-c.lastHashes < c.cfg.CompareEvery ||
+		own.Rev <= c.comparedTo || c.Self().Alone {
+		return
+	}
+	c.comparing, c.lastHashes = true, now
+	q := poll.Question{Kind: poll.AskHash, Rev: own.Rev, CompactRev: own.CompactRev}
+	c.ask(now, q, c.Self().Others(), func(_ time.Duration, all []poll.Reply) {
+		c.comparing = false
+		v := c.judge(own, all)
+		c.accuse(v, own)
+		if v.complete {
+			c.comparedTo = own.Rev
+		}
+	})
+}
+
+// CompareAtStart compares what this member holds with what the others do, once after its start. The
+// others compare with a leader, so a leader need not. A member that is down compares at its own
+// start. Every member calls it once a second.
+func (c *Checker) CompareAtStart(now time.Duration) {
+	if c.startDone || c.comparingStart || !c.Self().Open || now < c.nextStart {
+		return
+	}
+	size := c.Self().InUse
+	if c.Self().Alone || c.Self().LeadTerm != 0 || size > c.cfg.CheckAtStart {
+		c.startDone = true
+		if !c.Self().Alone && c.Self().LeadTerm == 0 {
+			c.Report(&NotCompared{InUse: size})
+		}
+		return
+	}
+	c.comparingStart = true
+	c.compareState(now, func(end time.Duration, own poll.Reply, v verdict) {
+		c.comparingStart = false
+		c.nextStart = end + max(compareAgain, pauseFactor*(end-now))
+		c.accuse(v, own.Hash)
+		c.startDone = c.startDone || (v.complete || v.shared) && own.Kind == poll.AskHash &&
+			(MayRaiseAlarm(c.Self().Roster) || !v.unclear && len(v.corrupt) == 0)
+	})
+}
+
+// comparePresent compares the present data of all members from time to time. A leader calls it once
+// a second.
+func (c *Checker) comparePresent(now time.Duration) {
+	if c.cfg.CheckEvery <= 0 || c.checking || now-c.lastCheck < c.cfg.CheckEvery ||
+		c.Self().Alone {
+		return
+	}
+	c.checking = true
+	c.compareState(now, func(end time.Duration, own poll.Reply, v verdict) {
+		c.checking, c.lastCheck = false, end
+		c.accuse(v, own.Hash)
+	})
+}
+
+// comparePresentData asks all members for their hashes at this member's revision, and calls done
+// with the verdict, which is empty if this member has no hash. All members hash at the same time:
+// after a long scan here, the others may have compacted the revision.
+func (c *Checker) comparePresentData(
+	now time.Duration, tries int, done func(now time.Duration, own poll.Reply, v verdict),
+) {
+	kv := c.Self().View.KV
+	q := poll.Question{Kind: poll.AskHash, Rev: kv.Rev(), CompactRev: kv.CompactRev()}
+	everybody := slices.Insert(c.Self().Others(), 0, c.cfg.ID)
+	c.ask(now, q, everybody, func(now time.Duration, all []poll.Reply) {
+		var v verdict
+		if all[0].Err == nil {
+			v = c.judge(all[0].Hash, all[1:])
+		}
+		overtaken := slices.ContainsFunc(all, func(a poll.Reply) bool {
+			return errors.Is(a.Err, wire.ErrCompacted)
+		})
+		if overtaken && tries > 1 && c.Self().View.KV.CompactRev() != q.CompactRev {
+			c.comparePresentData(now, tries-1, done)
+			return
+		}
+		done(now, all[0], v)
+	})
+}
+
+// Compare compares this member's data with what the others hold. done gets ErrDataDiffers if it
+// differs, or if no majority agrees. Without a hash of another member it gets ErrNotCompared.
+func (c *Checker) Compare(now time.Duration, done func(error)) {
+	c.compareState(now, func(_ time.Duration, own poll.Reply, v verdict) {
+		err := own.Err
+		if v.unclear || slices.Contains(v.corrupt, c.cfg.ID) {
+			err = ErrDataDiffers
+		} else if err == nil && !v.matched {
+			err = ErrNotCompared
+		}
+		done(err)
+	})
+}
