@@ -47,6 +47,18 @@ func (s *story) resumed(through ...*virtual.Member) time.Duration {
 	return time.Since(began)
 }
 
+// keepReading reads through one member. Unlike a worker, it never waits for a write.
+func (s *story) keepReading(l *workload.Load, m *virtual.Member) {
+	k := workload.Etcd(s.at(m))
+	s.meanwhile(func(ctx context.Context) {
+		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+			one, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+			l.Do(one, k, workload.Op{Kind: workload.Get, Key: l.Prefix + "none", Via: m.Name})
+			cancel()
+		}
+	})
+}
+
 // A leader that loses its followers gives up, and they elect another one.
 func TestALeaderIsCutOff(t *testing.T) {
 	for name, drops := range map[string]func(sends, receives bool) bool{
@@ -58,6 +70,9 @@ func TestALeaderIsCutOff(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			tell(t, virtual.Features{}, func(t *testing.T, s *story) {
 				l := s.load(impatient, s.Members...)
+				for _, m := range s.Members {
+					s.keepReading(l, m)
+				}
 				for range 2 {
 					leader, from := s.Leader(), l.Now()
 					term := s.status(leader).RaftTerm
@@ -147,14 +162,18 @@ func TestWritesOutliveCrashesOfLeaders(t *testing.T) {
 	f.Distance = 5 * time.Millisecond
 	tell(t, f, func(t *testing.T, s *story) {
 		time.Sleep(10 * time.Second) // the members agree to remember request IDs
-		l, k := workload.Start(t, workload.Config{}), workload.Cairn(s.Cairn(s.URLs()...))
-		l.AddWatcher(k)
+		l := workload.Start(t, workload.Config{Think: 20 * time.Millisecond})
+		l.AddWatcher(workload.Cairn(s.Cairn(s.URLs()...)))
 		for i := range 6 {
-			l.Add("cairn", k)
-			l.Add("etcd", workload.Etcd(s.at(s.nth(i))))
+			k := s.Cairn(s.nth(i).URL(), s.nth(i+1).URL(), s.nth(i+2).URL())
+			l.Add("cairn", workload.Cairn(k))
+			own := workload.Etcd(s.at(s.nth(i)))
+			for range 4 { // some begin a write during the election
+				l.Add("etcd", own)
+			}
 		}
-		for range 5 {
-			l.GoesOn(50, "cairn")
+		for range 8 {
+			l.GoesOn(15, "cairn", "etcd")
 			leader := s.Leader()
 			leader.Crash()
 			require.Less(t, s.resumed(s.others(leader)...), 600*time.Millisecond)

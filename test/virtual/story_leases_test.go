@@ -106,6 +106,7 @@ func TestANewLeaseIsKnownEverywhere(t *testing.T) {
 func TestALeaseOutlivesALostQuorum(t *testing.T) {
 	tell(t, virtual.Features{}, func(t *testing.T, s *story) {
 		id := s.leased("key", 15)
+		time.Sleep(5 * time.Second) // after a checkpoint, no election gives it a new TTL
 		s.CutAll()
 		time.Sleep(16 * time.Second)
 		s.Repair()

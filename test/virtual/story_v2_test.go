@@ -238,16 +238,22 @@ func TestV2InACluster(t *testing.T) {
 // has 1000 events. A subscriber that was away for longer gets an error, and reads the keys again.
 func TestV2HistoryOutlivesASnapshot(t *testing.T) {
 	f := withOptions(func(c *config.Config) { c.SnapshotCatchupEntries = 50 })
+	f.NoRedirects = true // or the member would end its watches before
 	tell(t, f, func(t *testing.T, s *story) {
 		behind := s.Followers()[0]
 		ahead := slices.Index(s.Members, s.Leader())
 		s.v2(ahead, "PUT /d/_h?value=hidden&ttl=600", 201)
 		old := s.v2(ahead, "PUT /conf/level?value=info", 201).Index
-		behind.Crash()
+		open := s.v2Follow(slices.Index(s.Members, behind), "/conf", 0)
+		open.told()
+		behind.Unplug()
+		time.Sleep(6 * time.Second) // the leader gives the connections up
 		s.v2Fill(ahead, "/d", 1500)
 		now := s.v2(ahead, "PUT /conf/level?value=debug", 200).Index
-		s.start(behind)
+		s.Repair()
 		s.logged(behind, "installed a snapshot")
+		s.await("the snapshot ends the watch", func() bool { return len(open.events) > 0 })
+		require.Contains(t, <-open.events, "error 401")
 		s.v2Same("GET /?recursive=true&quorum=true", 200)
 		s.v2Same("GET /d/_h", 200)
 		s.v2Same(fmt.Sprint("GET /d?wait=true&recursive=true&waitIndex=", now-900), 200)
