@@ -36,7 +36,9 @@ var (
 	trailing  = regexp.MustCompile(`(?m)[ \t]+$`)
 	incorrect = regexp.MustCompile(`^Incorrect Usage[.:].*\n`)
 	setText   = regexp.MustCompile(`(?s)DESCRIPTION:.*OPTIONS:`)
-	dirIndex  = regexp.MustCompile(`("dir":true,.*?"modifiedIndex":)\d+`)
+	// dirIndex matches the index of a directory. It follows the list of children, if there is one.
+	dirIndex = regexp.MustCompile(
+		`((?:"dir":true,"value":"","nodes":null|\]),"createdIndex":\d+,"modifiedIndex":)\d+`)
 	// extendedDir matches a node without a value. Only ls prints a stored directory in this format.
 	extendedDir = regexp.MustCompile(`(Modified-Index: )\d+(\nTTL: \w+\nIndex: \d+\n\n\n)$`)
 )

@@ -329,6 +329,10 @@ func (g *generator) place(q *request, ps []param) {
 			query = append(query, param{p.name, g.one("1", "x")})
 		}
 	}
+	// cairn takes only 64 KiB of a request's first line and headers: see docs/compatibility.md.
+	for i, p := range query {
+		query[i].value = p.value[:min(len(p.value), 16<<10)]
+	}
 	text, body := encode(query), encode(form)
 	if g.chance(0.6) {
 		text += g.one("&", "%", "&%zz=1", ";a=b", "&a", "&=", "&&")
