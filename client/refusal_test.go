@@ -1,18 +1,32 @@
-package client
+package client_test
 
 import (
+	"context"
+	"math"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
-func TestARefusalDoesNotHideAnAttemptThatMayHaveTakenEffect(t *testing.T) {
-	refused := status.Error(codes.DeadlineExceeded, refusal.Prefix)
-	require.Equal(t, rpctypes.ErrGRPCTimeout, callError(refused, rpctypes.ErrGRPCTimeout))
-	require.Equal(t, refused, callError(refused, nil))
+// A call without a deadline has to end, too, if each member refuses it for ever.
+func TestRefusalsCountAsAttemptsOnlyAfterARequestTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, c := startInMemory(t, func(cfg *client.Config) { cfg.MaxUnaryRetries = 3 })
+		failing(s, "KV/Put", math.MaxInt32,
+			status.Error(codes.DeadlineExceeded, refusal.Prefix+"it is sick"))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began := time.Now()
+		_, err := c.Put(ctx, "a", "1")
+		require.ErrorContains(t, err, "it is sick")
+		require.GreaterOrEqual(t, time.Since(began), 7*time.Second)
+		require.Less(t, time.Since(began), 9*time.Second)
+	})
 }
