@@ -16,6 +16,8 @@ type AutopilotConfig struct {
 	// ClusterSize is the number of voters up to which this member joins. 0 stands for the number
 	// of names in InitialCluster.
 	ClusterSize int
+	// FoundUntil ends the permission to found a cluster. The zero time means that it never ends.
+	FoundUntil time.Time
 	// Join has more peer URLs to ask for the cluster.
 	Join []url.URL
 	// ReplaceAfter is how long a voter may be silent before this spare takes its place.

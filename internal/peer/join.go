@@ -3,7 +3,6 @@ package peer
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -19,8 +18,6 @@ const (
 	maxJoinBytes = 16 << 10
 	maxJoinURLs  = 16
 )
-
-var errNoAutopilot = errors.New("it runs etcd, or a cairn without autopilot")
 
 // JoinHandler serves PathJoin. join is nil on a process without data.
 func JoinHandler(presence func(context.Context) (cluster.Presence, error),
@@ -56,7 +53,7 @@ func validJoin(q cluster.JoinRequest) bool {
 		n > 0 && n <= maxJoinURLs && len(parseURLs(q.PeerURLs)) == n
 }
 
-// CallerURLs returns the peer URLs of the member that has sent a request for raft.
+// CallerURLs returns the peer URLs that a request names as those of its sender.
 func CallerURLs(r *http.Request) (urls []string) {
 	for _, u := range parseURLs(strings.SplitN(r.Header.Get(headerPeerURLs), ",", maxJoinURLs)) {
 		urls = append(urls, u.String())
@@ -64,10 +61,17 @@ func CallerURLs(r *http.Request) (urls []string) {
 	return urls
 }
 
-// Presence asks who runs at a URL.
-func (c *Client) Presence(ctx context.Context, url string) (p cluster.Presence, err error) {
-	if err = c.askJoin(ctx, http.MethodGet, url, nil, &p); err == nil && p.ID == 0 {
-		err = errNoAutopilot
+// Presence asks who runs at a URL. A caller that knows a cluster gives its own peer URLs, so that
+// a joiner asks it in return.
+func (c *Client) Presence(
+	ctx context.Context, url string, from ...string,
+) (p cluster.Presence, err error) {
+	var head http.Header
+	if len(from) > 0 {
+		head = http.Header{headerPeerURLs: {strings.Join(from, ",")}}
+	}
+	if err = c.askJoin(ctx, http.MethodGet, url, head, nil, &p); err == nil && p.ID == 0 {
+		err = cluster.ErrNoPresence
 	}
 	return p, err
 }
@@ -77,17 +81,19 @@ func (c *Client) Join(
 	ctx context.Context, url string, q cluster.JoinRequest,
 ) (r cluster.JoinResponse, err error) {
 	body, _ := json.Marshal(q) // it has only numbers and texts
-	err = c.askJoin(ctx, http.MethodPost, url, body, &r)
+	err = c.askJoin(ctx, http.MethodPost, url, nil, body, &r)
 	return r, err
 }
 
-func (c *Client) askJoin(ctx context.Context, method, url string, body []byte, into any) error {
-	a, err := c.ask(ctx, method, url, PathJoin, nil, body)
+func (c *Client) askJoin(
+	ctx context.Context, method, url string, head http.Header, body []byte, into any,
+) error {
+	a, err := c.ask(ctx, method, url, PathJoin, head, body)
 	switch {
 	case err != nil:
 		return err
 	case a.status == http.StatusNotFound:
-		return errNoAutopilot
+		return cluster.ErrNoPresence
 	case a.status == http.StatusUnauthorized:
 		return ErrSecret
 	case a.starting():

@@ -19,6 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/listener"
+	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/peer"
@@ -40,10 +41,15 @@ type joining struct {
 	saved  bootstrap.Memory
 	logged time.Time
 
+	archive     *archive.Archive // nil without --archive
+	archiveRead time.Time
+
 	mu       sync.Mutex
 	presence cluster.Presence
 	reason   string
 	callers  map[string]time.Time // the last call, by peer URL
+	order    bootstrap.Order
+	ordered  time.Time
 }
 
 func drawID() cluster.ID { return 1 + rand.N(cluster.MaxJoinerID) }
@@ -56,7 +62,9 @@ func (s *Server) newJoiner(ctx context.Context) (*bootstrap.Joiner, error) {
 }
 
 // awaitCluster finds the cluster of a member with --autopilot and without data. Others get nil.
-func (s *Server) awaitCluster(ctx context.Context) (c *bootstrap.Cluster, err error) {
+func (s *Server) awaitCluster(
+	ctx context.Context, archived *archive.Archive,
+) (c *bootstrap.Cluster, err error) {
 	dir := s.cfg.Dir()
 	if !s.cfg.Autopilot.Enabled || !dir.Empty() {
 		return nil, nil
@@ -73,6 +81,10 @@ func (s *Server) awaitCluster(ctx context.Context) (c *bootstrap.Cluster, err er
 		return nil, err
 	}
 	j.joiner.Memory = j.saved
+	if j.archive = archived; archived != nil {
+		j.joiner.Permit.Archive = "it has not read the archive yet"
+	}
+	j.updatePermit()
 	j.presence = j.joiner.Presence()
 	var open closers
 	defer func() { _ = open.close() }() // only ports and a lock
@@ -125,7 +137,16 @@ func (s *Server) recallMembers(ctx context.Context, log *wal.Recovered) []cluste
 
 func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Cluster, error) {
 	others, joiner := j.server.others, j.joiner
-	d := joiner.Decide(sight(ctx, others, joiner.URLs(j.recentCallers())), age)
+	var from []string
+	if joiner.Memory.Cluster != 0 { // a spare is in no list, so nobody would ask what it has seen
+		from = joiner.Me.PeerURLs
+	}
+	all := sight(ctx, others, joiner.URLs(j.recentCallers()), from...)
+	j.updatePermit()
+	d := joiner.Decide(all, age)
+	if d.Wait != "" && j.readArchive(ctx) {
+		return nil, ctx.Err() // the sightings are old now
+	}
 	if d.Start != nil || ctx.Err() != nil {
 		return d.Start, ctx.Err()
 	}
@@ -143,6 +164,10 @@ func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Clus
 	j.show(response)
 	if reflect.DeepEqual(j.saved, joiner.Memory) {
 		return nil, nil
+	}
+	if was, is := j.saved.Cluster, joiner.Memory.Cluster; was != 0 && is != 0 && was != is {
+		j.server.log.Warn("another cluster has taken the place of the one that this member has "+
+			"seen", "cluster-id", is.String(), "previous-cluster-id", was.String())
 	}
 	j.saved = joiner.Memory
 	return nil, j.server.cfg.Dir().SaveJoining(j.saved)
@@ -203,7 +228,7 @@ func (j *joining) serve(open *closers) error {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		return j.reason
-	}, promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})), s.log)
+	}, j.takeOrder, promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})), s.log)
 	open.pushErr(pages.Close)
 	for _, l := range clients {
 		serving.Go(func() { _ = l.ServeHTTP(pages) }) // it ends with its listener
@@ -218,10 +243,6 @@ func (j *joining) peerPages() http.Handler {
 		return j.presence, nil
 	}, nil)
 	pages := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == peer.PathJoin {
-			presence.ServeHTTP(w, r)
-			return
-		}
 		j.mu.Lock()
 		for _, url := range peer.CallerURLs(r) {
 			if len(j.callers) < maxCallers {
@@ -229,6 +250,10 @@ func (j *joining) peerPages() http.Handler {
 			}
 		}
 		j.mu.Unlock()
+		if r.URL.Path == peer.PathJoin {
+			presence.ServeHTTP(w, r)
+			return
+		}
 		http.Error(w, doctor.ErrJoiner.Error(), http.StatusServiceUnavailable)
 	})
 	none := func(*http.Request) bool { return false }

@@ -16,15 +16,17 @@ import (
 // sightWithin is how long a process may take to say who it is.
 const sightWithin = 2 * time.Second
 
-// sight asks at all URLs at the same time.
-func sight(ctx context.Context, others *peer.Client, urls []string) []bootstrap.Sighting {
+// sight asks at all URLs at the same time. from is that of peer.Client.Presence.
+func sight(
+	ctx context.Context, others *peer.Client, urls []string, from ...string,
+) []bootstrap.Sighting {
 	ctx, cancel := context.WithTimeout(ctx, sightWithin)
 	defer cancel()
 	all := make([]bootstrap.Sighting, len(urls))
 	var asking sync.WaitGroup
 	for i, url := range urls {
 		asking.Go(func() {
-			p, err := others.Presence(ctx, url)
+			p, err := others.Presence(ctx, url, from...)
 			all[i] = bootstrap.Sighting{URL: url, Presence: p, Err: err}
 		})
 	}
@@ -72,10 +74,13 @@ func (s *Server) autopilotReport() *doctor.Autopilot {
 	if !cfg.Enabled && len(outlook.Waits) == 0 {
 		return nil
 	}
-	founds := cfg.Enabled && (s.cfg.InitialCluster != "" || len(cfg.Join) == 0)
+	founds := cfg.Enabled && (s.cfg.InitialCluster != "" || len(cfg.Join) == 0) &&
+		!s.permissionEnded()
 	r := &doctor.Autopilot{Enabled: cfg.Enabled, Zone: cfg.Zone,
 		FailureTolerance: outlook.FailureTolerance}
-	r.OutgrownList = founds && new(s.bootstrapOptions()).Outgrown(s.host.View().Cluster.Members())
+	options := s.bootstrapOptions()
+	r.OutgrownList = founds && options.Outgrown(s.host.View().Cluster.Members())
+	r.MayFound = founds && cfg.FoundUntil.IsZero() && options.Founds()
 	for _, w := range outlook.Waits {
 		r.Waits = append(r.Waits, doctor.Wait{ID: w.ID.String(), Name: w.Name, Zone: w.Zone,
 			Spare: w.Spare, Reason: w.Reason, Size: w.Size})

@@ -149,6 +149,9 @@ func (s *Server) forceNewCluster(d *memberData, first bool) error {
 		s.log.Warn("forcing a new cluster of this member alone: " +
 			"all other members are removed from it")
 		v := d.machine.View()
+		if err := s.noteDropped(d); err != nil {
+			return err
+		}
 		if err := datadir.StandAlone(d.log, d.recovered, v.Cluster, v.Position()); err != nil {
 			return err
 		}
@@ -157,4 +160,19 @@ func (s *Server) forceNewCluster(d *memberData, first bool) error {
 			"from the file or the environment. It acts again after one start without it")
 	}
 	return s.cfg.Dir().SetForced(s.cfg.ForceNewCluster)
+}
+
+// noteDropped stores the addresses of all members before a forced recovery removes them.
+func (s *Server) noteDropped(d *memberData) error {
+	members, err := datadir.LastMembers(d.recovered, d.machine.View().Cluster)
+	if err != nil || !s.cfg.Autopilot.Enabled {
+		return err
+	}
+	s.dropped, _ = s.cfg.Dir().Dropped() // a damaged file must not stop a recovery
+	for _, m := range members {
+		if uint64(m.ID) != d.recovered.Metadata.NodeID {
+			s.dropped = append(s.dropped, m.PeerURLs...)
+		}
+	}
+	return s.cfg.Dir().SaveDropped(s.dropped)
 }

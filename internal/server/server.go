@@ -81,6 +81,7 @@ type Server struct {
 	saving      sync.Mutex      // of saveBeforeHeal
 	move        atomic.Pointer[doctor.Move]
 	joined      *bootstrap.Cluster // of autopilot, at the first start
+	dropped     []string           // peer URLs of the members that this start has removed by force
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
@@ -163,7 +164,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.warnOfPeerRisks()
 	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin).Via(cfg.Env().Dial)
 	s.closers.push(s.others.Close)
-	if s.joined, err = s.awaitCluster(ctx); err != nil {
+	if s.joined, err = s.awaitCluster(ctx, archived); err != nil {
 		return err
 	}
 	clients, peers, err := s.listen()
@@ -190,6 +191,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.startShipper(archived)
 	s.peerServing.setHandler(s.peerHandler())
 	s.watchAddress()
+	s.startCalling(ctx)
 	if err := s.serve(clients); err != nil {
 		return err
 	}

@@ -94,6 +94,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     "它的 --initial-cluster 不含多数投票成员：这些成员的磁盘丢失后，可能会建立第二个集群",
     "请列出所有投票成员，或设置 --initial-cluster-state=existing，然后重启。",
   ],
+  "may-found": (v) => [
+    `如果磁盘为空，这些成员会建立一个没有数据和用户的新集群：${v.members}`,
+    "请为每个成员设置 --initial-cluster-state=existing，然后逐个重启。使用 Helm chart 时，请设置 initialClusterState=existing。",
+  ],
   "waits-to-join": (v) => [`${v.name} 正在等待：${v.reason}`, "该原因消除后，autopilot 会自动继续。"],
   "peer-certificate": (v) => [
     `未连接到 ${v.peer}：成员间证书被拒绝（${v.error}）`,
@@ -101,7 +105,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   ],
   "not-initialized": () => [
     "认证未开启，任何客户端证书都拥有全部权限",
-    "请运行 cairn cluster init DIR，DIR 是 cairn cluster new 创建的目录。",
+    "如果成员丢失了数据，请先看 docs/guide/recovery.md。否则请运行 cairn cluster init DIR，DIR 是 cairn cluster new 创建的目录。",
   ],
   "prefix-quota": (v) =>
     v.prefix

@@ -39,6 +39,9 @@ remainingMembers: 0
 # "existing" if new members join a running cluster. With autopilot, it forbids empty members to found one.
 initialClusterState: new
 initialClusterToken: etcd-cluster-k8s
+# With autopilot, empty members found no cluster after this time, such as "2030-12-17T09:41:00Z".
+# If not set: one hour after "helm install". Only cairn has this.
+foundUntil: ""
 
 auth:
   rbac:

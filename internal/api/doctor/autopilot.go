@@ -21,6 +21,8 @@ type Autopilot struct {
 	Waits            []Wait `json:"waits,omitempty"`
 	// OutgrownList is set if its --initial-cluster could found a second cluster.
 	OutgrownList bool `json:"outgrownList,omitempty"`
+	// MayFound is set if its permission to found a cluster never ends.
+	MayFound bool `json:"mayFound,omitempty"`
 }
 
 // Wait is a process without data, or a learner, that waits to become a voter.
@@ -87,6 +89,7 @@ func (j *judge) autopilot() {
 				Advice: waitAdvice, Values: values{"name": w.Name, "reason": w.Reason}})
 		}
 	}
+	j.endlessPermission()
 	for _, r := range j.reports {
 		if r.Autopilot != nil && r.Autopilot.OutgrownList {
 			j.add(Finding{
@@ -97,5 +100,24 @@ func (j *judge) autopilot() {
 				Advice: "list all voters, or set --initial-cluster-state=existing, and restart it",
 			})
 		}
+	}
+}
+
+func (j *judge) endlessPermission() {
+	var names []string
+	for _, r := range j.reports {
+		if r.Autopilot != nil && r.Autopilot.MayFound {
+			names = append(names, j.plain(r.Member))
+		}
+	}
+	if list := strings.Join(slices.Sorted(slices.Values(names)), ", "); list != "" {
+		j.add(Finding{
+			Code: "may-found",
+			What: "on empty disks, these members would found a new cluster without data and " +
+				"users: " + list,
+			Advice: "set --initial-cluster-state=existing for each, and restart them one by one. " +
+				"In the Helm chart, set initialClusterState=existing",
+			Values: values{"members": list},
+		})
 	}
 }

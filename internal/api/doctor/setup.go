@@ -36,11 +36,20 @@ func (j *judge) newest() *Report {
 }
 
 func (j *judge) missingInit() {
-	if j.newest().NeedsInit {
-		j.add(Finding{
-			Code:   "not-initialized",
-			What:   "authentication is off, so each client certificate allows everything",
-			Advice: "run `cairn cluster init DIR`, with the directory of `cairn cluster new`",
-		})
+	if !j.newest().NeedsInit {
+		return
 	}
+	f := Finding{
+		Code:   "not-initialized",
+		What:   "authentication is off, so each client certificate allows everything",
+		Advice: "run `cairn cluster init DIR`, with the directory of `cairn cluster new`",
+	}
+	if slices.ContainsFunc(j.reports, func(r *Report) bool {
+		return r.Archive != nil && len(r.Archive.Forks) > 0
+	}) {
+		f.Severe = true
+		f.Advice = "the archive has an earlier cluster, so the members may have lost their data: " +
+			"see docs/guide/recovery.md. If this cluster is meant to be new, " + f.Advice
+	}
+	j.add(f)
 }

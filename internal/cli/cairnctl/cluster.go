@@ -31,6 +31,7 @@ type clusterSetup struct {
 	prefixes     []string
 	withPassword bool
 	spare        bool
+	anew         bool
 }
 
 // ClusterCommand returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
@@ -45,6 +46,8 @@ func ClusterCommand() *cobra.Command {
 		"run all members on this machine from DIR, without the Debian package")
 	users := s.command("init DIR", 1, s.initUsers,
 		"Turn on authentication, after the first start of the members")
+	users.Flags().BoolVar(&s.anew, "anew", false,
+		"found an empty cluster on empty members, although the cluster has run before")
 	add := s.command("add DIR --member NAME=HOST", 1, s.add,
 		"Add a member to the running cluster, and write its files")
 	add.Flags().BoolVar(&s.spare, "spare", false,

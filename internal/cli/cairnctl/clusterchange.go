@@ -65,22 +65,6 @@ func ensureUser(ctx context.Context, c *client.Client, user, password, role stri
 	return err
 }
 
-func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
-	return s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
-		for _, user := range []string{clusterdir.Admin, clusterdir.BackupUser} {
-			if err := ensureUser(ctx, c, user, "", "root"); err != nil {
-				return err
-			}
-		}
-		if _, err := c.AuthEnable(ctx); err != nil {
-			return err
-		}
-		s.line("Authentication is on. The users %s and %s log in with their certificates.",
-			clusterdir.Admin, clusterdir.BackupUser)
-		return nil
-	})
-}
-
 // grant lets a user read and write the prefixes. The role has a name of its own, because a role
 // with the user's name may exist, and belong to others.
 func (s *clusterSetup) grant(ctx context.Context, user, password string) error {

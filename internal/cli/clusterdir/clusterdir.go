@@ -33,6 +33,7 @@ const (
 	secretFile    = "cluster.secret"
 	localMark     = "local"     // an empty file in caFolder
 	autopilotMark = "autopilot" // another one; the directories of earlier releases lack it
+	foundedMark   = "founded"   // another one, which "cluster init" writes
 )
 
 // Dir is such a directory. Set Now and Days, then call Create or Open.

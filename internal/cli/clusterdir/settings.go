@@ -59,6 +59,9 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	line("initial-advertise-peer-urls: %q", m.PeerURL())
 	line("initial-cluster: %q", strings.Join(peers, ","))
 	line("initial-cluster-state: %s", state)
+	if state == "new" {
+		line("%s", foundUntil(d.Now.Add(foundWithin)))
+	}
 	line("initial-cluster-token: cairn-%.8x", d.peerCA.Leaf.SubjectKeyId)
 	line("\n# For an archive, give the key of \"cairn archive key\" to the user cairn,")
 	line("# and put the AWS_ variables into /etc/cairn/archive.env, with mode 600.")

@@ -1,11 +1,35 @@
 package flags
 
-import "github.com/cairn-kv/cairn/internal/config"
+import (
+	"errors"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/config"
+)
+
+// moment is a time in the form of RFC 3339. The empty text stands for the zero time.
+func moment(p *time.Time) value {
+	format := func(t time.Time) string {
+		if t.IsZero() {
+			return ""
+		}
+		return t.Format(time.RFC3339)
+	}
+	return bound(kindText, p, format, func(s string) (time.Time, error) {
+		t, err := time.Parse(time.RFC3339, s)
+		if err != nil && s != "" {
+			return t, errors.New("a time such as 2030-12-17T09:41:00Z is expected")
+		}
+		return t, nil
+	})
+}
 
 func (t *table) autopilot(c *config.AutopilotConfig) {
 	t.group = "Autopilot"
 	t.add("autopilot", boolean(&c.Enabled),
 		"Without data, found the cluster, join it, or wait as a spare. As leader, let others join.")
+	t.add("found-until", moment(&c.FoundUntil),
+		"With --autopilot, found no cluster after this time, such as 2030-12-17T09:41:00Z.")
 	t.add("cluster-size", number(&c.ClusterSize),
 		"Join while there are fewer voters. 0 means the number of names in --initial-cluster.")
 	t.add("join", optionalURLs(&c.Join), "More peer URLs to ask for the cluster.")

@@ -35,6 +35,10 @@ func (running) Version(context.Context, string) (server, cluster string, err err
 
 func (running) CheckSecret(context.Context, string) error { return nil }
 
+func (running) Presence(context.Context, string, ...string) (cluster.Presence, error) {
+	return cluster.Presence{Token: Checksum("test")}, nil
+}
+
 func added(id cluster.ID, url string) cluster.Member {
 	return cluster.Member{ID: id, PeerURLs: []string{url}}
 }
@@ -80,6 +84,19 @@ func TestFirstStartBesideRunningMembers(t *testing.T) {
 			require.NoError(t, err)
 			require.EqualValues(t, 1, found.Me.ID)
 		})
+	}
+}
+
+func TestOnlyANewTokenRebuildsACluster(t *testing.T) {
+	founder := served(cluster.MemberID([]string{urlB}, "first", 0), urlB)
+	old := running{{urlB, 7, []cluster.Member{served(1, urlA), founder}}}
+	for token, starts := range map[string]bool{
+		"new": true, "test": false, "first": false, defaultToken: false,
+	} {
+		o := optionsOf(t, three, old)
+		o.Token = token
+		_, err := Find(t.Context(), o)
+		require.Equal(t, starts, err == nil, "%s: %v", token, err)
 	}
 }
 

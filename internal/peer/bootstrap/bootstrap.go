@@ -61,6 +61,8 @@ type Peers interface {
 	Version(ctx context.Context, url string) (server, cluster string, err error)
 	// CheckSecret returns an error if a member refuses this one because of the cluster's secret.
 	CheckSecret(ctx context.Context, url string) error
+	// Presence asks who runs at a URL. from may have the peer URLs of the caller.
+	Presence(ctx context.Context, url string, from ...string) (cluster.Presence, error)
 }
 
 // Cluster is the cluster that a new member belongs to.
@@ -89,7 +91,7 @@ func Find(ctx context.Context, o Options) (*Cluster, error) {
 	c := o.first(members)
 	// A member that does not answer may be starting as well.
 	answers, _ := askAll(ctx, o.Peers, o.otherURLs(members), freshWithin)
-	return c, c.checkNew(answers)
+	return c, c.checkNew(o.withoutPredecessor(ctx, c, answers))
 }
 
 // First returns the new cluster that the options list. It asks no other member, so it can be used

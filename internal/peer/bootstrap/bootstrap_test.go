@@ -41,6 +41,10 @@ func (f *fakePeer) Version(_ context.Context, url string) (server, cluster strin
 
 func (f *fakePeer) CheckSecret(context.Context, string) error { return f.refuses }
 
+func (*fakePeer) Presence(context.Context, string, ...string) (cluster.Presence, error) {
+	return cluster.Presence{Token: Checksum("test")}, nil
+}
+
 func optionsOf(t *testing.T, initial string, ask Peers) Options {
 	own, err := serverurl.Parse("http://127.0.0.1:1")
 	require.NoError(t, err)

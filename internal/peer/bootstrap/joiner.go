@@ -16,9 +16,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
-// foundAfter is how long a joiner listens before it founds a cluster. The members of a cluster that
-// has outgrown its list call it in this time.
-const foundAfter = 2 * time.Second
+// foundAfter is how long a joiner listens before it founds a cluster. Each member or spare that
+// knows a cluster at its address calls it in this time.
+const foundAfter = 3 * time.Second
 
 // Joiner decides for a member with --autopilot that has no data (docs/decisions/0040). It has no
 // clock, disk or network: the server and the simulator drive it.
@@ -30,9 +30,14 @@ type Joiner struct {
 	Join     []string
 	Token    string
 	Existing bool
+	Permit   Permit
 	// Memory must be durable before the next request.
 	Memory   Memory
 	Sabotage Sabotage
+
+	// witnesses has the names of the joiners that have seen a cluster, by URL. Silence does not end
+	// that, or the restart of a spare would allow a founding.
+	witnesses map[string]string
 }
 
 // Memory is what a joiner keeps over a restart.
@@ -101,6 +106,21 @@ func (o *Options) Outgrown(members []cluster.Member) bool {
 	return err == nil && !o.Existing && voters > 1 && len(cluster.Voters(inList)) <= voters/2
 }
 
+// Founds reports whether the options let the member take part in a founding.
+func (o *Options) Founds() bool {
+	_, err := o.initialMembers()
+	return err == nil && !o.Existing
+}
+
+// ListedURLs returns all peer URLs of --initial-cluster.
+func (o *Options) ListedURLs() (all []string) {
+	listed, _ := parseMembers(o.InitialCluster) // a member with data starts with any list
+	for _, urls := range listed {
+		all = append(all, urls...)
+	}
+	return all
+}
+
 // Checksum stands for a token or a list in a cluster.Presence.
 func Checksum(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
 
@@ -108,8 +128,9 @@ func (j *Joiner) names() []string { return slices.Sorted(maps.Keys(j.Listed)) }
 
 // Presence returns what the joiner answers at its peer URLs.
 func (j *Joiner) Presence() cluster.Presence {
-	p := cluster.Presence{ID: j.Me.ID, Name: j.Me.Name, Token: Checksum(j.Token)}
-	if j.neverFounds() == "" {
+	p := cluster.Presence{ID: j.Me.ID, Name: j.Me.Name, Token: Checksum(j.Token),
+		Seen: j.Memory.Cluster}
+	if j.Founding().Refusal() == "" {
 		var list []string
 		for _, name := range j.names() {
 			list = append(list, formatMember(name, j.Listed[name]))
@@ -121,7 +142,8 @@ func (j *Joiner) Presence() cluster.Presence {
 
 // URLs returns where to ask. callers are the URLs of members that have called this address lately.
 func (j *Joiner) URLs(callers []string) []string {
-	all := slices.Concat(j.Me.PeerURLs, j.Join, j.Memory.URLs, callers)
+	all := slices.Concat(j.Me.PeerURLs, j.Join, j.Memory.URLs, callers,
+		slices.Collect(maps.Keys(j.witnesses)))
 	for _, urls := range j.Listed {
 		all = append(all, urls...)
 	}
@@ -139,6 +161,7 @@ func (j *Joiner) Request() cluster.JoinRequest {
 // Decide takes a sighting for each of the URLs, and updates the Memory. age is how long the joiner
 // had listened when it began to ask.
 func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
+	j.hear(all)
 	members := slices.DeleteFunc(slices.Clone(all), func(s Sighting) bool {
 		return s.Err != nil || s.Cluster == 0 || s.Token != Checksum(j.Token) || len(s.Members) == 0
 	})
@@ -238,18 +261,34 @@ func (j *Joiner) resumeFounding(c *Cluster, all []Sighting, age time.Duration) D
 	return Decision{Start: c}
 }
 
-// neverFounds returns why this joiner takes part in no founding, or "".
-func (j *Joiner) neverFounds() string {
-	switch {
-	case !j.Me.Listed:
-		return "it is not in --initial-cluster"
-	case j.Existing:
-		return "--initial-cluster-state is existing"
-	case j.Memory.Cluster != 0:
-		return fmt.Sprintf("it has seen cluster %s. If all data are lost, restore a backup, or "+
-			"start all members with empty data directories", j.Memory.Cluster)
+// hear notes who else has seen a cluster. After FoundAnew, the joiner forgets all of that.
+func (j *Joiner) hear(all []Sighting) {
+	if j.Permit.Order == FoundAnew {
+		j.Memory, j.witnesses = Memory{}, nil
+		return
 	}
-	return ""
+	if j.witnesses == nil {
+		j.witnesses = map[string]string{}
+	}
+	for _, s := range all {
+		switch {
+		case s.Err != nil:
+		case s.Seen != 0 && s.ID != j.Me.ID:
+			j.witnesses[s.URL] = s.Name
+		default:
+			delete(j.witnesses, s.URL)
+		}
+	}
+}
+
+// Founding returns what the joiner knows for and against a founding.
+func (j *Joiner) Founding() Founding {
+	f := Founding{Permit: j.Permit, Listed: j.Me.Listed, Existing: j.Existing,
+		Seen: j.Memory.Cluster}
+	if urls := slices.Sorted(maps.Keys(j.witnesses)); len(urls) > 0 {
+		f.Witness = j.witnesses[urls[0]] + " at " + urls[0]
+	}
+	return f
 }
 
 // obstacle returns "" if all URLs answer, and nobody has more than the first entries of begun.
@@ -273,8 +312,9 @@ func (j *Joiner) obstacle(all []Sighting, age time.Duration, begun cluster.ID) s
 			return s.URL + " belongs to a cluster, and waits for its data"
 		}
 	}
-	if never := j.neverFounds(); never != "" {
-		return cmp.Or(silent, "no member has data") + ", and it founds no cluster, because " + never
+	if why := j.Founding().Refusal(); why != "" {
+		return cmp.Or(silent, "no member has data") + ", and " + j.Me.Name +
+			" founds no cluster, because " + why
 	}
 	if silent != "" {
 		return silent + ", and only founds a cluster when all members answer"

@@ -15,6 +15,9 @@ const MaxJoinerID ID = 1<<63 - 1
 // ErrStarting is the response of a process that still reads its data.
 var ErrStarting = errors.New("the member is starting")
 
+// ErrNoPresence is the error for a process that does not know the question for its Presence.
+var ErrNoPresence = errors.New("it runs etcd, or a cairn without autopilot")
+
 // Presence is what the process at a peer URL tells a joiner, which is a process without data.
 type Presence struct {
 	ID   ID     `json:"id"`
@@ -23,6 +26,8 @@ type Presence struct {
 	Token string `json:"token"`
 	// List is a checksum of --initial-cluster, on a joiner that may found a cluster.
 	List string `json:"list,omitempty"`
+	// Seen is the cluster that a joiner has seen at work. Release 0.4.0 does not send it.
+	Seen ID `json:"seen,omitempty"`
 
 	// The other fields are empty on a joiner.
 	Cluster ID               `json:"cluster,omitempty"`

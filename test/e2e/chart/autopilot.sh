@@ -25,6 +25,23 @@ hook || fail "$(cat "$dir/hook.log")"
 same "$(ctl put greeting hello)" OK "a put of root"
 eventually compgen -G "$dir/archive/*/base/*/done" >/dev/null || fail "no base: $(tail "$dir/pod0.log")"
 
+step "only the installation permits a founding"
+found_until() { object StatefulSet '.spec.template.spec.containers[0].env[]' | jq -r 'select(.name == "ETCD_FOUND_UNTIL").value'; }
+until=$(found_until)
+same "$((($(date -d "$until" +%s) - $(date +%s)) / 1800))" 1 "half hours of the permission"
+render "$archive" --is-upgrade
+same "$(found_until)" "$until" "the permission after an upgrade"
+sed -i s/ETCD_FOUND_UNTIL/OF_AN_EARLIER_CHART/ "$dir/api/statefulsets.my-cairn"
+apply "$archive" --is-upgrade
+same "$(found_until)" 1970-01-01T00:00:00Z "the permission of an earlier installation"
+stop pod0
+mv "$dir/pod0" "$dir/unmounted"
+pod 0
+eventually grep -qs "permission has ended" "$dir/pod0.log" || fail "$(tail "$dir/pod0.log")"
+lose 0
+mv "$dir/unmounted" "$dir/pod0"
+pods 0
+
 step "the rollback of a growth that is half done keeps the quorum"
 revert=$(shrink_job revert)
 apply "$archive,replicaCount=3" --is-upgrade

@@ -79,3 +79,28 @@ yes
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{/*
+The end of the permission to found the cluster. An installation gives it for an hour. An upgrade keeps
+the time, or the pods would restart. It never ends with "helm template", which cannot tell the two
+apart, or without volumes.
+*/}}
+{{- define "cairn.foundUntil" -}}
+{{- $name := include "cairn.fullname" . -}}
+{{- if .Values.foundUntil -}}
+{{- .Values.foundUntil -}}
+{{- else if and .Values.persistence.enabled (include "cairn.live" .) -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | default dict -}}
+{{- $until := "1970-01-01T00:00:00Z" -}}
+{{- range dig "spec" "template" "spec" "containers" list $set -}}
+{{- range .env -}}
+{{- if eq .name "ETCD_FOUND_UNTIL" }}{{ $until = .value }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- $unused := not (or (int (include "cairn.presentReplicas" .)) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name))) -}}
+{{- if or .Release.IsInstall $unused -}}
+{{- $until = dateInZone "2006-01-02T15:04:05Z" (dateModify "1h" now) "UTC" -}}
+{{- end -}}
+{{- $until -}}
+{{- end -}}
+{{- end -}}

@@ -172,6 +172,10 @@ spec:
               value: {{ .Values.initialClusterToken | quote }}
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: {{ .Values.initialClusterState }}
+            {{- with and $autopilot (include "cairn.foundUntil" .) }}
+            - name: ETCD_FOUND_UNTIL
+              value: {{ . | quote }}
+            {{- end }}
             - name: ETCD_LOG_LEVEL
               value: {{ .Values.logLevel }}
             {{- with .Values.autoCompactionMode }}

@@ -1,0 +1,44 @@
+package clusterdir
+
+import (
+	"os"
+	"regexp"
+	"time"
+)
+
+// foundWithin is the time for copying the files of a new cluster, and for starting its members.
+const foundWithin = time.Hour
+
+var foundUntilLine = regexp.MustCompile(`(?m)^found-until: *["']?([^"'\s]+)["']?`)
+
+func foundUntil(t time.Time) string {
+	return `found-until: "` + t.UTC().Format(time.RFC3339) + `"`
+}
+
+// Founded reports whether MarkFounded has run.
+func (d *Dir) Founded() bool {
+	_, err := os.Stat(d.Path(caFolder, foundedMark))
+	return err == nil
+}
+
+// MarkFounded notes that the cluster has run, and ends the permission to found in the members'
+// files. until is its end in copies of the old files. It is zero if no file has changed.
+func (d *Dir) MarkFounded() (until time.Time, _ error) {
+	out := files{d.Path(caFolder, foundedMark): nil}
+	folders, err := os.ReadDir(d.root)
+	if err != nil {
+		return until, err
+	}
+	for _, folder := range folders {
+		path := d.Path(folder.Name(), "cairn.yaml")
+		text, _ := os.ReadFile(path) // other folders have no such file
+		found := foundUntilLine.FindSubmatch(text)
+		if found == nil {
+			continue
+		}
+		if t, err := time.Parse(time.RFC3339, string(found[1])); err == nil && t.After(d.Now) {
+			until, out[path] = t, foundUntilLine.ReplaceAllLiteral(text, []byte(foundUntil(d.Now)))
+		}
+	}
+	return until, out.replace()
+}

@@ -1,0 +1,136 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+// This file gets the facts for bootstrap.Founding, and gives them to the joiners of other machines.
+
+const (
+	// orderLasts is short, because "cairn cluster init" repeats its order while it waits.
+	orderLasts = 10 * time.Second
+	// archiveEvery is how often a joiner that could found a cluster looks into its archive.
+	archiveEvery = 10 * time.Second
+	callEvery    = time.Second
+)
+
+func (s *Server) permissionEnded() bool {
+	until := s.cfg.Autopilot.FoundUntil
+	return !until.IsZero() && !time.Now().Before(until)
+}
+
+// updatePermit runs before each decision.
+func (j *joining) updatePermit() {
+	p := &j.joiner.Permit
+	p.Ended, p.Order = j.server.permissionEnded(), bootstrap.NoOrder
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if time.Since(j.ordered) < orderLasts {
+		p.Order = j.order
+	}
+}
+
+// readArchive asks the store only if nothing else forbids a founding. So a store that is down
+// delays no member that joins. It reports whether it has asked.
+func (j *joining) readArchive(ctx context.Context) bool {
+	f := j.joiner.Founding()
+	f.Archive = ""
+	if j.archive == nil || f.Refusal() != "" || time.Since(j.archiveRead) < archiveEvery {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, archiveEvery)
+	defer cancel()
+	j.joiner.Permit.Archive, j.archiveRead = clusterIn(ctx, j.archive), time.Now()
+	return true
+}
+
+// clusterIn returns bootstrap.Permit.Archive.
+func clusterIn(ctx context.Context, a *archive.Archive) string {
+	all, err := a.Timelines(ctx)
+	if err != nil {
+		return fmt.Sprintf("it cannot read the archive %s, which may have a cluster (%v)",
+			a.URL, err)
+	}
+	if tips := a.Tips(all); len(tips) > 0 {
+		return "the archive has a cluster, in the timeline " + a.URLOf(tips[len(tips)-1].Name)
+	}
+	return ""
+}
+
+// takeOrder serves admin.FoundPath. There are no users yet, so only a certificate can name root.
+func (j *joining) takeOrder(w http.ResponseWriter, r *http.Request) {
+	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 || access.FromOtherSite(r) ||
+		r.TLS.VerifiedChains[0][0].Subject.CommonName != "root" {
+		http.Error(w, "only the client certificate of root may found a cluster",
+			http.StatusForbidden)
+		return
+	}
+	order := bootstrap.Found
+	if r.URL.Query().Has(admin.FoundAnew) {
+		order = bootstrap.FoundAnew
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if order != j.order || time.Since(j.ordered) >= orderLasts {
+		j.server.log.Warn("root permits the founding of a cluster", "from", r.RemoteAddr,
+			"anew", order == bootstrap.FoundAnew)
+	}
+	j.order, j.ordered = order, time.Now()
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// callOutsiders tells empty processes of the cluster, so that they join it, and found no second
+// one. Raft calls the members. This calls the other listed addresses, and those that a forced
+// recovery has removed.
+func (s *Server) callOutsiders(ctx context.Context) {
+	dir, own := s.cfg.Dir(), serverurl.Strings(s.cfg.InitialAdvertisePeerURLs)
+	listed := new(s.bootstrapOptions()).ListedURLs()
+	saved, err := dir.Dropped()
+	if err != nil {
+		s.log.Warn("ignoring the members that a recovery has removed", "error", err.Error())
+	}
+	dropped := slices.Clone(saved)
+	if s.dropped != nil { // the file may be missing, in a directory of an earlier format
+		dropped = s.dropped
+	}
+	for ; ctx.Err() == nil; _ = clock.Sleep(ctx, callEvery) { // the condition sees its error
+		isMember := func(url string) bool {
+			return slices.Contains(own, url) || slices.ContainsFunc(s.host.View().Cluster.Members(),
+				func(m cluster.Member) bool { return slices.Contains(m.PeerURLs, url) })
+		}
+		select {
+		case <-s.host.Ready(): // before that, the view may still have the removed members
+			dropped = slices.DeleteFunc(dropped, isMember)
+		default:
+		}
+		if len(dropped) < len(saved) && dir.SaveDropped(dropped) == nil {
+			saved = slices.Clone(dropped)
+		}
+		urls := slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, dropped))))
+		calling, cancel := context.WithTimeout(ctx, callEvery)
+		sight(calling, s.others, slices.DeleteFunc(urls, isMember), own...)
+		cancel()
+	}
+}
+
+// startCalling runs callOutsiders until the member stops. It needs no quorum.
+func (s *Server) startCalling(ctx context.Context) {
+	if !s.cfg.Autopilot.Enabled {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	s.closers.push(cancel)
+	s.background.Go(func() { s.callOutsiders(ctx) })
+}

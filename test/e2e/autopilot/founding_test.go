@@ -1,0 +1,134 @@
+//go:build e2e
+
+package autopilot
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// site is a directory of "cairn cluster new --local" with one member.
+type site struct {
+	fleet
+	dir, address string
+	member       *exec.Cmd
+	out          *process.Output
+}
+
+func (s *site) cairn(args ...string) (string, error) {
+	script := `. "$0"/admin.env; exec "$@"`
+	out, err := exec.Command("sh", append([]string{"-c", script, s.dir, process.Binary},
+		args...)...).CombinedOutput()
+	return string(out), err
+}
+
+func (s *site) does(args ...string) string {
+	s.t.Helper()
+	out, err := s.cairn(args...)
+	require.NoError(s.t, err, out)
+	return out
+}
+
+// startEmpty starts the member without data.
+func (s *site) startEmpty() {
+	s.kill()
+	require.NoError(s.t, os.RemoveAll(filepath.Join(s.dir, "m1", "data")))
+	s.member = exec.Command(process.Binary, "--config-file", s.dir+"/m1/cairn.yaml")
+	s.out = &process.Output{}
+	s.member.Stderr = s.out
+	require.NoError(s.t, s.member.Start())
+}
+
+func (s *site) kill() {
+	if s.member != nil {
+		require.NoError(s.t, s.member.Process.Kill())
+		require.Error(s.t, s.member.Wait())
+	}
+}
+
+func newSite(t *testing.T) *site {
+	s := &site{fleet: fleet{t: t}, dir: filepath.Join(t.TempDir(), "prod"),
+		address: process.FreeAddr(t)}
+	out, err := exec.Command(process.Binary, "cluster", "new", s.dir, "--local",
+		"--member", "m1="+s.address).CombinedOutput()
+	require.NoError(t, err, string(out))
+	// The port after a free one may be in use.
+	var port int
+	_, err = fmt.Sscanf(regexp.MustCompile(`\d+$`).FindString(s.address), "%d", &port)
+	require.NoError(t, err)
+	s.edit(fmt.Sprintf(`https://[\d.]+:%d`, port+1), "https://"+process.FreeAddr(t))
+	t.Cleanup(s.kill)
+	return s
+}
+
+func (s *site) edit(pattern, with string) {
+	file := s.dir + "/m1/cairn.yaml"
+	text, err := os.ReadFile(file)
+	require.NoError(s.t, err)
+	require.Regexp(s.t, pattern, string(text))
+	text = regexp.MustCompile(pattern).ReplaceAll(text, []byte(with))
+	require.NoError(s.t, os.WriteFile(file, text, 0o600))
+}
+
+func TestClusterInitEndsThePermissionToFound(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.startEmpty()
+	s.await("ready to serve", s.out.String) // as a script that waits before it runs init
+	s.does("cluster", "init", s.dir)
+	s.does("put", "k", "v")
+
+	s.startEmpty()
+	s.await("its permission has ended", s.out.String)
+	out, err := s.cairn("cluster", "init", s.dir)
+	require.Error(t, err)
+	require.Contains(t, out, "cairn cluster init "+s.dir+" --anew")
+	require.NoDirExists(t, s.dir+"/m1/data/member")
+
+	require.Contains(t, s.does("cluster", "init", s.dir, "--anew"), "Authentication is on")
+	require.Empty(t, s.does("get", "k"))
+}
+
+func TestClusterInitGivesThePermissionAgain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.edit(`found-until: .*`, "found-until: 2020-01-01T00:00:00Z")
+	s.startEmpty()
+	s.await("its permission has ended", s.out.String)
+
+	config, err := tlsfiles.Files{CA: s.dir + "/m1/ca.crt", Cert: s.dir + "/m1/backup.crt",
+		Key: s.dir + "/m1/backup.key"}.Config()
+	require.NoError(t, err)
+	q, err := http.NewRequest(http.MethodPut, "https://"+s.address+"/cairn/found/1", nil)
+	require.NoError(t, err)
+	response, err := (&http.Transport{TLSClientConfig: config}).RoundTrip(q)
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	require.Equal(t, http.StatusForbidden, response.StatusCode, "another user than root")
+
+	require.Contains(t, s.does("cluster", "init", s.dir), "Authentication is on")
+}
+
+func TestTheDoctorSaysHowToEndThePermission(t *testing.T) {
+	t.Parallel()
+	f := found(t, 1)
+	m := f.Members[0]
+	doctor := func() string { out, _ := f.run(m, "doctor"+patient); return out }
+	require.Contains(t, doctor(), "set --initial-cluster-state=existing")
+	m.Stop()
+	m.Start("--initial-cluster-state=existing")
+	require.NotContains(t, doctor(), "would found")
+	f.empty(m)
+	m.Launch("--initial-cluster-state=existing")
+	f.logs(m, "cairn restore")
+}
