@@ -70,7 +70,7 @@ func TestRenewalsAreLoggedUntilTheUpgradeIsFinished(t *testing.T) {
 	t.Parallel()
 	previous := released(t, level3Release)
 	c := newCluster(t, previous, func(*process.Member) {})
-	c.Load.Stop() // the writers would make entries
+	c.Stop() // the writers, because they would make entries
 	a, b, old := c.Members[0], c.Members[1], c.Members[2]
 	lease, err := c.clients[a].Grant(process.Within(t, process.Patience), longTTL)
 	require.NoError(t, err)

@@ -141,7 +141,7 @@ func (o operator) putCopyBack(m *process.Member) {
 // restore takes a backup, and replaces member/ of all members by it, as playbooks do. Clients pause
 // meanwhile: an older backup would lack their writes.
 func (o operator) restore(from *process.Member) {
-	o.load.Stop()
+	o.Stop() // the writers
 	ctl := func(args ...string) string {
 		return run(o.t, process.Binary, append([]string{"ctl", "--endpoints", from.URL(),
 			"--command-timeout", process.Patience.String()}, args...)...)

@@ -45,7 +45,7 @@ func (r Roster) MayAdd(now time.Duration, learner bool) error {
 	all, started := r.Voters()
 	if !learner {
 		n := all + 1
-		if started < n/2+1 && !(started == 1 && n == 2) {
+		if started < n/2+1 && (started != 1 || n != 2) {
 			return wire.ErrMemberNotEnoughStarted
 		}
 	}
