@@ -146,9 +146,10 @@ func describeEntry(e *raftpb.Entry) (*LogRecord, []wire.Range, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	out.Detail = machine.Purpose(&c)
 	if c.Kind == wire.KindV2 {
 		if q, err := wire.ParseV2Request(c.Body); err == nil {
-			out.Detail = q.Method
+			out.Detail = strings.TrimSpace(q.Method + " " + out.Detail)
 			if write, ok := machine.Repeated(&c, &q); ok {
 				c, out.Detail = write, "with a request ID"
 			}

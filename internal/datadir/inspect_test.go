@@ -162,3 +162,11 @@ func TestInspectKeys(t *testing.T) {
 	require.ErrorIs(t, InspectSnapshot(filepath.Join(t.TempDir(), "none"), Filter{}, nil),
 		os.ErrNotExist)
 }
+
+func TestInspectExplainsOwnCommands(t *testing.T) {
+	c := &wire.Command{Kind: wire.KindRange, Body: machine.BesideEtcd()}
+	r, _, err := describeEntry(&raftpb.Entry{Data: wire.AppendCommand(nil, c)})
+	require.NoError(t, err)
+	require.Equal(t, "range cairn/etcd: notes that an etcd is a member",
+		r.Command+" "+string(r.Key)+": "+r.Detail)
+}

@@ -68,6 +68,9 @@ func (s *Shared) Admit(t *Ticket, a *Attempt, m *machine.Machine) Verdict {
 	if verdict := s.checkSpace(int64(a.Cost), v, a.Done); verdict != (Verdict{}) {
 		return verdict
 	}
+	if err := v.CheckLevel(a.Kind, a.Body); err != nil {
+		return Verdict{Err: err}
+	}
 	kind, body, err := v.Carry(a.Kind, a.Body, a.Repeat)
 	if err != nil {
 		return Verdict{Err: err}

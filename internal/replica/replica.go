@@ -460,7 +460,10 @@ func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byt
 		AuthRevision: me.Revision}
 	b := wire.AppendCommand(make([]byte, 0, wire.CommandSize(&c)), &c)
 	r.queued = true
-	err := r.shared.Submit(t, c.ID, b, term)
+	err := r.view.CheckLevel(kind, body)
+	if err == nil {
+		err = r.shared.Submit(t, c.ID, b, term)
+	}
 	if err != nil && t != nil {
 		// A full queue drops a command that the replica does not wait for: the next scan makes it
 		// again.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -79,4 +80,16 @@ func TestALeaseEndsBehindManyRenewedOnes(t *testing.T) {
 		s.settle()
 	}
 	require.Equal(t, 5, parts)
+}
+
+// Each member would stop at this entry.
+func TestACommandWithoutARowStaysOutOfTheLog(t *testing.T) {
+	s, a := newCluster(t, 1)
+	before := a.machine.Applied()
+	attempt := &replica.Attempt{ID: a.r.Shared().NextID(), Done: replica.ReadAlarms}
+	attempt.Kind, attempt.Body = wire.KindRange, wire.AppendString(nil, 1, "cairn/next")
+	v := a.r.Shared().Admit(nil, attempt, a.machine)
+	require.ErrorContains(t, v.Err, "unknown command")
+	s.settle()
+	require.Equal(t, before, a.machine.Applied())
 }

@@ -1,6 +1,9 @@
 package machine
 
 import (
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -48,8 +51,53 @@ var recorded = map[string]string{
 }
 
 func TestOwnCommandsKeepTheirBytes(t *testing.T) {
-	for name, c := range samples(t) {
-		require.Equal(t, recorded[name], string(wire.AppendCommand(nil, c)), name)
-		require.True(t, Known(c), name)
+	all := samples(t)
+	require.Len(t, ownCommands, len(all))
+	for _, row := range ownCommands {
+		c := all[row.name]
+		require.NotNil(t, c, "add a sample of %s, and record its bytes", row.name)
+		require.Equal(t, recorded[row.name], string(wire.AppendCommand(nil, c)), row.name)
+		require.True(t, Known(c), row.name)
+		require.Equal(t, row.purpose, Purpose(c))
 	}
+}
+
+func TestEachRowIsComplete(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/format/peer.md")
+	require.NoError(t, err)
+	for _, row := range ownCommands {
+		inRange := strings.HasPrefix(row.name, ownKeys)
+		require.Equal(t, inRange, row.carrier == wire.KindRange, row.name)
+		require.Equal(t, inRange, row.apply != nil || row.history != nil, row.name)
+		require.Equal(t, !inRange, row.request != nil, row.name)
+		require.NotEmpty(t, row.purpose, row.name)
+		require.LessOrEqual(t, row.level, wire.CurrentLevel, row.name)
+		require.Regexp(t, fmt.Sprintf("(?m)^\\| %d \\|.*`%s`", row.level, row.name), string(page))
+	}
+}
+
+func TestACommandAboveTheLevelIsRefused(t *testing.T) {
+	m := newTrio(t)
+	refused := func() (names []string) {
+		for name, c := range samples(t) {
+			if m.View().CheckLevel(c.Kind, c.Body) != nil {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+	require.ElementsMatch(t, []string{"cairn/history", "cairn/history/etcd", "cairn/history/cairn"},
+		refused())
+	require.ErrorContains(t, m.View().CheckLevel(wire.KindRange, ResumeHistory()),
+		"cairn upgrade finish")
+	require.NoError(t, m.do(rangeEntry(BeginHistory(history.Upgraded))))
+	require.Equal(t, wire.Level3, m.View().Level())
+	require.Empty(t, refused())
+	require.NoError(t, m.do(rangeEntry(RaiseLevel(history.Upgraded))))
+	require.Empty(t, refused())
+
+	require.NoError(t, m.View().CheckLevel(wire.KindRange, nil))
+	require.NoError(t, m.View().CheckLevel(wire.KindV2, v2Entry(wire.V2Put, "/1/a", "").Body))
+	require.Error(t, m.View().CheckLevel(wire.KindRange, wire.AppendString(nil, 1, "cairn/next")))
+	require.Error(t, m.View().CheckLevel(wire.KindV2, v2Entry(wire.V2Put, "/3/next", "").Body))
 }

@@ -51,7 +51,7 @@ func ShareHistory(h *history.History) []byte {
 func ResumeHistory() []byte { return wire.AppendString(nil, 1, resumeHistoryKey) }
 
 // Level returns the highest protocol level whose formats the cluster may store and send. Ask it
-// before you write anything that the previous release cannot read.
+// before you write anything that the previous release cannot read. CheckLevel does so for commands.
 func (v *View) Level() wire.Level {
 	if v.History == nil {
 		return wire.Level2
@@ -74,18 +74,6 @@ func PositionAfter(p history.Position, entries []*raftpb.Entry, last uint64) his
 	return p
 }
 
-// knownHistoryCommand reports whether a Range is a command for the history that this version knows.
-func knownHistoryCommand(key string, argument []byte) bool {
-	if key == shareHistoryKey {
-		_, err := history.Parse(argument)
-		return err == nil
-	}
-	kind := history.Kind(argument)
-	first := kind == history.Founded || kind == history.Upgraded
-	return key == resumeHistoryKey || key == level4Key && first ||
-		key == beginHistoryKey && (first || kind == history.Forced)
-}
-
 // historyAfter returns the history after an entry.
 func historyAfter(h *history.History, e *raftpb.Entry, rev int64) *history.History {
 	h = h.Follow(e.GetIndex(), e.GetTerm(), e.GetData())
@@ -96,23 +84,45 @@ func historyAfter(h *history.History, e *raftpb.Entry, rev int64) *history.Histo
 	if err != nil || c.Kind != wire.KindRange {
 		return h
 	}
-	q, ok := wire.ParseRangeRequest(c.Body)
-	if !ok || !knownHistoryCommand(string(q.Key), q.End) {
+	row, argument, _ := findRange(c.Body)
+	if row == nil || row.history == nil {
 		return h
 	}
 	at := history.Mark{Index: e.GetIndex(), Term: e.GetTerm(), Sum: history.Sum(e.GetData())}
-	switch string(q.Key) {
-	case beginHistoryKey:
-		return h.Begin(history.Kind(q.End), at, rev)
-	case level4Key:
-		return h.Begin(history.Kind(q.End), at, rev).WithLevel(wire.Level4)
-	case resumeHistoryKey:
-		return h.WithoutEtcd(at)
-	}
+	return row.history(h, argument, at, rev)
+}
+
+func isFirstKind(argument []byte) bool {
+	kind := history.Kind(argument)
+	return kind == history.Founded || kind == history.Upgraded
+}
+
+func isKind(argument []byte) bool {
+	return isFirstKind(argument) || history.Kind(argument) == history.Forced
+}
+
+func isHistory(argument []byte) bool {
+	_, err := history.Parse(argument)
+	return err == nil
+}
+
+func beginHistory(h *history.History, kind []byte, at history.Mark, rev int64) *history.History {
+	return h.Begin(history.Kind(kind), at, rev)
+}
+
+func beginLevel4(h *history.History, kind []byte, at history.Mark, rev int64) *history.History {
+	return beginHistory(h, kind, at, rev).WithLevel(wire.Level4)
+}
+
+func shareHistory(h *history.History, record []byte, _ history.Mark, _ int64) *history.History {
 	if h == nil {
-		h, _ = history.Parse(q.End) // knownHistoryCommand has checked it
+		h, _ = history.Parse(record) // isHistory has checked it
 	}
 	return h.WithEtcd()
+}
+
+func resumeHistory(h *history.History, _ []byte, at history.Mark, _ int64) *history.History {
+	return h.WithoutEtcd(at)
 }
 
 func (m *Machine) setHistory(h *history.History) {

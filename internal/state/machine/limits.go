@@ -19,6 +19,11 @@ import (
 // would crash on an unknown command.
 const LimitsRecord = "/3/limits"
 
+func (m *Machine) limitsCommand(q ownRequest) (Result, error) {
+	q.result.Err = m.changeLimits(identity(&q.command), &q.V2Request)
+	return q.result, nil
+}
+
 func (m *Machine) changeLimits(who auth.Identity, q *wire.V2Request) error {
 	if err := m.auth.View().Admin(who); err != nil {
 		return err

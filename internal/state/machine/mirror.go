@@ -32,6 +32,15 @@ func openMirror(v *v2tree.View) string {
 	return prefix
 }
 
+func (m *Machine) mirrorCommand(q ownRequest) (Result, error) {
+	if q.Method == wire.V2Put {
+		q.result.Err = m.setMirror(q.Val)
+	} else {
+		m.v2(&q.V2Request, &q.result) // all releases treat it like any other path
+	}
+	return q.result, nil
+}
+
 // setMirror moves the mirror to another prefix. An empty prefix ends it.
 func (m *Machine) setMirror(prefix string) error {
 	if prefix == m.mirror {

@@ -25,6 +25,13 @@ func StartRequests(v *cluster.View) []byte {
 	return wire.AppendString(wire.AppendString(nil, 1, startKey), 2, memberList(v))
 }
 
+func (m *Machine) startRequests(members []byte) {
+	// The members may have changed since the leader has seen that they run cairn.
+	if string(members) == memberList(m.config.View()) {
+		m.requests.Start(m.batch, m.kv.Rev())
+	}
+}
+
 // Carry returns the command that brings a request of a client into the log. again tells that the
 // client has sent it before.
 //
@@ -84,6 +91,17 @@ func Repeated(c *wire.Command, q *wire.V2Request) (write wire.Command, ok bool) 
 	write, err := wire.ParseCommand([]byte(q.Val))
 	write.ID, write.User, write.AuthRevision = c.ID, c.User, c.AuthRevision
 	return write, err == nil
+}
+
+// carriesKnownWrite accepts a malformed write, too: repeat refuses it on all members alike.
+func carriesKnownWrite(value []byte) bool {
+	write, err := wire.ParseCommand(value)
+	return err != nil || write.Kind == wire.KindNone || write.Kind.Known()
+}
+
+func (m *Machine) repeatCommand(q ownRequest) (Result, error) {
+	err := m.repeat(&q.command, &q.V2Request, &q.result, q.effects)
+	return q.result, err
 }
 
 // repeat executes a write that a client may have sent before.

@@ -30,10 +30,6 @@ func (m *Machine) v2(q *wire.V2Request, r *Result) {
 }
 
 func (m *Machine) changeTree(q *wire.V2Request, r *Result) {
-	if q.Path == MirrorRecord && q.Method == wire.V2Put {
-		r.Err = m.setMirror(q.Val)
-		return
-	}
 	if q.Method == wire.V2Sync {
 		m.tree.Expire(m.batch, q.Time)
 		return
