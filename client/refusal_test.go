@@ -26,6 +26,11 @@ func TestRefusalsCountAsAttemptsOnlyAfterARequestTimeout(t *testing.T) {
 		began := time.Now()
 		_, err := c.Put(ctx, "a", "1")
 		require.ErrorContains(t, err, "it is sick")
+		require.Less(t, time.Since(began), time.Second, "the program has chosen 3 attempts")
+
+		began = time.Now()
+		_, err = c.Put(context.WithValue(ctx, refusal.Patient{}, true), "a", "1")
+		require.ErrorContains(t, err, "it is sick")
 		require.GreaterOrEqual(t, time.Since(began), 7*time.Second)
 		require.Less(t, time.Since(began), 9*time.Second)
 	})

@@ -147,7 +147,8 @@ var errCut = status.Error(codes.Unavailable,
 	"cairn: the member has not sent the whole answer: this client may have read too slowly")
 
 // refusedFor is the request timeout of a member. For so long, the refusals of sick members count as
-// no attempts: the call would have waited for that time if the member had kept it.
+// no attempts: the call would have waited for that time if the member had kept it. A program
+// that has chosen its own number of attempts keeps it.
 const refusedFor = 7 * time.Second
 
 // maxCuts bounds the attempts that end with errCut. Each one holds up other clients.
@@ -202,7 +203,8 @@ func (c *Client) unaryRetry(
 				break
 			}
 		}
-		if refusal.Is(err) {
+		if refusal.Is(err) && (c.cfg.MaxUnaryRetries == defaultMaxUnaryRetries ||
+			ctx.Value(refusal.Patient{}) != nil) {
 			if refusedSince.IsZero() {
 				refusedSince = time.Now()
 			}

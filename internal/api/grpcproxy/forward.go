@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
 var (
@@ -35,7 +36,8 @@ func outgoing(ctx context.Context) context.Context {
 			out[k] = v
 		}
 	}
-	return metadata.NewOutgoingContext(ctx, out)
+	// The client behind the proxy may not retry, and must not fail sooner than at a member.
+	return metadata.NewOutgoingContext(context.WithValue(ctx, refusal.Patient{}, true), out)
 }
 
 func remoteOf(ctx context.Context) string {

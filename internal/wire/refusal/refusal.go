@@ -15,6 +15,10 @@ const (
 	NoConnection = "there is no connection available"
 )
 
+// Patient is a key in the context of a call. With it, cairn's client counts no refusal as an
+// attempt for a request timeout, however few attempts it may make.
+type Patient struct{}
+
 // Is reports whether err is a refusal.
 func Is(err error) bool {
 	s, ok := status.FromError(err)
