@@ -244,3 +244,33 @@ func TestAWatchWithAPasswordOutlivesTheDiskOfItsOnlyEndpoint(t *testing.T) {
 		}
 	})
 }
+
+// A member that cannot apply a login does not know that its token is invalid. If it said so, the
+// watch of etcd's client would end for good. With redirects, this happens until it notices a fault.
+func TestANewWatchWithAPasswordOutlivesAHangingDisk(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{Passwords: true, NoRedirects: true})
+		leader, m := c.Leader(), c.Followers()[0]
+		var clients []*clientv3.Client
+		for range 12 {
+			clients = append(clients, c.Etcd(leader.URL(), m.URL()))
+		}
+		time.Sleep(time.Second)
+		m.SlowLog(virtual.Hang)
+		var watches sync.WaitGroup
+		for i, k := range clients {
+			watches.Go(func() {
+				for range i % 2 { // the client takes its endpoints in turn
+					_, _ = k.MemberList(t.Context(), clientv3.WithSerializable())
+				}
+				r := <-k.Watch(t.Context(), crowdKey, clientv3.WithRev(1))
+				assert.NoError(t, r.Err())
+				assert.Len(t, r.Events, 1)
+			})
+		}
+		time.Sleep(20 * time.Second)
+		c.Repair()
+		announce(t, c, leader)
+		watches.Wait()
+	})
+}

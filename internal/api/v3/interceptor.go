@@ -96,6 +96,9 @@ func (g *interceptor) begin(ctx context.Context, req any, info *grpc.UnaryServer
 		w.call = call
 		return w, nil
 	}
+	if err != nil {
+		err = loginError(call.ctx, info.FullMethod, err)
+	}
 	return call.end(resp, err)
 }
 

@@ -190,8 +190,7 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	before := g.refused.get(key)
 	if before.count >= stayAfter || before.count > 0 && h.Stage == wire.StageRecovering {
 		g.refused.set(key, 0)
-		resp, err := g.handle(wire.WithCaller(ctx, wire.CallerStays), c, handler)
-		return resp, loginError(method, err)
+		return g.handle(wire.WithCaller(ctx, wire.CallerStays), c, handler)
 	}
 	count := before.next()
 	resp, err := g.tryWhileSick(ctx, c, handler, h)
@@ -207,7 +206,7 @@ func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 		await(ctx, changed, g.RequestTimeout()/clientAttempts)
 	}
 	g.refused.set(key, count)
-	return nil, loginError(method, err)
+	return nil, err
 }
 
 // tryWhileSick returns a Redirect in place of the errors that another member would not have. They
@@ -240,9 +239,10 @@ func (g *interceptor) missesLogin(ctx context.Context) bool {
 	return g.View().Auth.Enabled && g.access.AwaitsLogin(ctx)
 }
 
-// loginError replaces the errors of a login that would end the watches of its client.
-func loginError(method string, err error) error {
-	if code := status.Code(err); method == pb.Auth_Authenticate_FullMethodName &&
+// loginError replaces the errors of a login that would end the watches of a Go client. A login can
+// time out on any member, also on one that is only slow.
+func loginError(ctx context.Context, method string, err error) error {
+	if code := status.Code(err); method == pb.Auth_Authenticate_FullMethodName && retries(ctx) &&
 		err != wire.ErrNoLeader && (code == codes.DeadlineExceeded || code == codes.Unavailable) {
 		return wire.ErrNoConnection
 	}

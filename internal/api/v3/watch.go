@@ -140,7 +140,9 @@ func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream, permit *acc
 				c := creation(r.CreateRequest)
 				var err error
 				if c.StartRevision >= 0 { // a negative revision is rejected first
-					if err = permit.Admit(c.Range); err != nil {
+					if err = s.admit(st.Context(), permit, c.Range); wire.IsRefusal(err) {
+						return err
+					} else if err != nil {
 						c.Refused = status.Convert(err).Err().Error() // as text with the code
 					}
 				}
@@ -163,6 +165,23 @@ func (s *watchServer) receive(st grpc.ServerStream, w *watch.Stream, permit *acc
 			w.Progress()
 		}
 	}
+}
+
+// admit is Permit.Admit, but it calls a token invalid only if this member knows all logins. That
+// error ends a watch of etcd's client for good, while the client resumes it after a refusal.
+func (s *watchServer) admit(ctx context.Context, permit *access.Permit, r wire.Range) error {
+	err := permit.Admit(r)
+	if err != wire.ErrInvalidAuthToken || !retries(ctx) || !s.access.AwaitsLogin(ctx) {
+		return err
+	}
+	if s.Read(ctx) != nil {
+		return wire.Unavailable("it has not applied the login")
+	}
+	if s.access.AwaitsLogin(ctx) {
+		return err
+	}
+	access.CallOf(ctx).NextRequest()
+	return permit.Admit(r)
 }
 
 func creation(q *pb.WatchCreateRequest) watch.Create {
