@@ -189,6 +189,25 @@ func TestWritesOutliveCrashesOfLeaders(t *testing.T) {
 	})
 }
 
+// A transaction has changed nothing, and its response is lost. The client sends it as a new one.
+func TestARepeatOfAFailedSwapGetsItsAnswer(t *testing.T) {
+	tell(t, virtual.Features{Distance: 20 * time.Millisecond}, func(t *testing.T, s *story) {
+		time.Sleep(10 * time.Second) // the members agree to remember request IDs
+		l, k := workload.NewHistory(), workload.Cairn(s.Cairn(s.URLs()...))
+		l.Do(s.ctx, k, workload.Op{Kind: workload.Put, Key: "k", Value: "a"})
+		s.meanwhile(func(context.Context) {
+			time.Sleep(10 * time.Millisecond)
+			s.CutClients()
+			time.Sleep(time.Second)
+			s.Repair()
+		})
+		o := l.Do(s.ctx, k, workload.Op{Kind: workload.Swap, Key: "k", Expect: "x", Value: "b"})
+		require.NoError(t, o.Err)
+		require.Greater(t, o.Ret-o.Call, time.Second)
+		require.Equal(t, "a", o.Seen)
+	})
+}
+
 // A rolling restart fails no call, and refuses no watch that requires a leader.
 func TestARollingRestartFailsNoCall(t *testing.T) {
 	f := longTimeouts

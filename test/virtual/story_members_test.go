@@ -84,6 +84,12 @@ func TestMembersComeAndGo(t *testing.T) {
 		_, err = s.k.MemberUpdate(s.ctx, id, []string{"nonsense"})
 		require.Error(t, err)
 
+		// Raft drops a change that comes before the last one is applied. So each one waits.
+		s.together(3, func(i int) {
+			m := s.nth(i)
+			s.ok(s.at(m).MemberUpdate(s.within(time.Second), s.id(m), []string{m.PeerURL()}))
+		})
+
 		// The leader hands its leadership over before it goes, so that no client waits.
 		time.Sleep(6 * time.Second)
 		s.ok(follower.MemberRemove(s.ctx, s.id(leader)))
