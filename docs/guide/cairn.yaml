@@ -193,7 +193,7 @@
 #archive-every: 1000000000 # 1s
 
 # Keep changed and deleted values on this member's disk for so long, such as 24h, so that cairn undo
-# works after a compaction. At most 7d. 0 deletes them.
+# works after a compaction. At most 7d. 0 keeps no more.
 #history-keep: 0s
 
 

@@ -56,5 +56,5 @@ func TestStoredFilesOfMembersAndStandbysStayReadable(t *testing.T) {
 		[]any{s.Timeline(), s.next, s.settings, s.timeline.NewRevision})
 	s.Archive.Only = "20261201T080000Z-c2"
 	_, err = s.Resume(t.Context())
-	require.ErrorContains(t, err, "To give up this copy")
+	require.ErrorContains(t, err, "To begin with a new copy")
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -23,6 +24,8 @@ const (
 	maxFiles   = 8 * usualFiles
 	// longestHold is how long a compaction waits for the local history.
 	longestHold = time.Minute
+	// longestKeep is the highest --history-keep. No file says for how long it was meant.
+	longestKeep = 7 * day
 )
 
 // LocalMember is what a local history needs of its member.
@@ -36,7 +39,7 @@ type LocalMember interface {
 // LocalConfig configures a local history.
 type LocalConfig struct {
 	Dir      string
-	Keep     time.Duration // 0 for no files
+	Keep     time.Duration // 0 for no new files
 	MaxBytes int64
 	// Revision is that of the database before the member applies any entry.
 	Revision int64
@@ -92,9 +95,29 @@ func (l *Local) Start(m LocalMember, keepTimes bool) {
 	if l.Keep > 0 {
 		l.running.Go(func() { l.run(ctx) })
 	} else if _, err := os.Stat(l.Dir); err == nil {
-		l.Logger.Warn("deleting the local history, because --history-keep is not set", "dir", l.Dir)
-		l.warn(os.RemoveAll(l.Dir))
+		l.Logger.Warn("--history-keep is not set, so the local history ends here. To use it, set "+
+			"the flag before the next compaction. Its files expire after 7 days", "dir", l.Dir)
+		l.running.Go(func() {
+			for l.expire() && clock.Sleep(ctx, time.Minute) == nil {
+			}
+		})
 	}
+}
+
+// expire is the step of a member without Keep. Such a start may be a mistake, perhaps during the
+// incident that needs the files. It reports whether some are left.
+func (l *Local) expire() bool {
+	l.mu.Lock()
+	defer l.unlock()
+	err := l.load()
+	if err == nil {
+		err = l.shorten((l.Spare() + l.Bytes()) / 2)
+	}
+	if err == nil && len(l.files) == 0 {
+		err = os.RemoveAll(l.Dir)
+	}
+	l.warn(err)
+	return len(l.files) > 0
 }
 
 // Stop saves the last changes. The member must still run.
@@ -282,7 +305,8 @@ func (l *Local) expired(f *localFile) bool {
 	if time.Until(f.Written) > widestPeriod && f.early.IsZero() {
 		f.early = time.Now()
 	}
-	return time.Since(f.Written) > l.Keep || !f.early.IsZero() && time.Since(f.early) > l.Keep
+	keep := cmp.Or(l.Keep, longestKeep)
+	return time.Since(f.Written) > keep || !f.early.IsZero() && time.Since(f.early) > keep
 }
 
 func (l *Local) shorten(budget int64) (err error) {

@@ -162,7 +162,10 @@ func TestLocalHistoryEndsAndSaysWhy(t *testing.T) {
 		},
 		"without --history-keep": func(r *recorder) {
 			r.local.Stop()
+			pass(longestKeep - time.Hour)
 			r.run(r.local.Dir, 0)
+			require.Len(r.w, r.fileNames(), 5)
+			pass(time.Hour + 2*time.Minute)
 		},
 		"missed changes": func(r *recorder) { // as if it got a snapshot
 			r.local.Stop()
@@ -189,6 +192,21 @@ func TestLocalHistoryEndsAndSaysWhy(t *testing.T) {
 			require.Empty(t, r.fileNames(), why)
 		})
 	}
+}
+
+func TestLocalHistoryOutlastsAStartWithoutTheFlag(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorder(namedLog(), t.TempDir())
+		r.work(15)
+		want := r.mustChanges(2)
+		r.compact()
+		for _, keep := range []time.Duration{0, time.Hour} {
+			r.local.Stop()
+			r.run(r.local.Dir, keep)
+			pass(2 * time.Minute)
+		}
+		require.Equal(t, want, r.mustChanges(2))
+	})
 }
 
 func TestLocalHistoryWaitsForTheUpgrade(t *testing.T) {

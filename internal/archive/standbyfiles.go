@@ -68,7 +68,8 @@ func (s *Standby) Resume(ctx context.Context) (found bool, _ error) {
 }
 
 func (s *Standby) howToBeginAgain() string {
-	return "To give up this copy, stop the standby and delete " + filepath.Dir(s.File)
+	return "This copy may be the last one. To begin with a new copy, stop the standby and move " +
+		filepath.Dir(s.File) + " to a safe place"
 }
 
 // Begin loads the newest base of a timeline into the empty engine.

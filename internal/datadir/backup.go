@@ -35,6 +35,9 @@ func Backup(from, to Dir) error {
 	}
 	b := &backup{from: from, to: to, fs: cmp.Or(from.FS, vfs.OS())}
 	b.to.FS = b.fs
+	if err := b.to.checkNoStandby(); err != nil {
+		return err
+	}
 	for _, dir := range []string{to.member(), to.WAL()} {
 		if names, err := b.fs.List(dir); err == nil && len(names) > 0 {
 			return fmt.Errorf("cairn: %s is not empty", dir)

@@ -178,7 +178,7 @@ func (d *Databases) checkPresent(name string, start uint64) error {
 		return nil
 	}
 	return fmt.Errorf("cairn: the database %s is missing, but the log continues it (%s): "+
-		"restore the data directory from a backup, or remove both and let the member join anew",
+		"restore the data directory from a backup, or move both away and let the member join anew",
 		d.path(name), d.dir.WAL())
 }
 

@@ -89,7 +89,7 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 	if err := d.checkExported(); err != nil && !d.exportBroke(to) {
 		return nil, err
 	}
-	if err := to.checkVacant(); err != nil {
+	if err := errors.Join(to.checkVacant(), to.checkNoStandby()); err != nil {
 		return nil, err
 	}
 	all := d.Databases(machine.Config{}, 0)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -24,6 +25,16 @@ func HashFile(path string, rev int64) (machine.KVHash, error) {
 		return machine.KVHash{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return m.View().HashKV(file.Engine().View(), rev)
+}
+
+// LineOfBackup returns where the data in a snapshot file come from.
+func LineOfBackup(path string) (history.Line, error) {
+	file, err := snapshot.OpenFile(vfs.OS(), path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return machine.LineOfBackup(file.Engine())
 }
 
 // readDatabase opens the database of a stopped member for reading.

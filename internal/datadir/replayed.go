@@ -27,6 +27,17 @@ func (d Dir) ArchiveJournalPath() string { return filepath.Join(d.member(), arch
 // HasStandby reports whether the directory has the copy of a standby.
 func (d Dir) HasStandby() bool { return exists(d.fs(), filepath.Join(d.unfinished(), ResumeFile)) }
 
+// checkNoStandby refuses to use a directory with the copy of a standby for anything else. After a
+// loss of production and its archive, no other copy exists.
+func (d Dir) checkNoStandby() error {
+	if !d.HasStandby() {
+		return nil
+	}
+	return fmt.Errorf("cairn: %s has the copy of a standby, which may be the last copy of the "+
+		"data. To make a member of it, run the standby's \"cairn restore --follow\" again, with "+
+		"--finish. For anything else, name another directory", d.Path)
+}
+
 // clearUnfinished deletes what an earlier run has left, except the copy of a standby.
 func (r *restore) clearUnfinished() error {
 	dir := r.dir.unfinished()
@@ -38,8 +49,7 @@ func (r *restore) clearUnfinished() error {
 	case r.Resume:
 		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, firstDatabase)
 	}
-	return fmt.Errorf("cairn: %s has the copy of a standby. To use it, restore with --follow "+
-		"--finish. Otherwise delete it, or name another --data-dir", dir)
+	return r.dir.checkNoStandby()
 }
 
 // Replay is a source of a restore that fills the empty database itself. It may keep temporary files

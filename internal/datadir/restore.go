@@ -166,6 +166,9 @@ func (d Dir) CheckNew() error {
 		if !isDir(d.fs(), d.unfinished()) {
 			return nil
 		}
+		if err := d.checkNoStandby(); err != nil {
+			return err
+		}
 		return fmt.Errorf("cairn: a restore or a backup into %s was interrupted: run it again, "+
 			"or delete %s", d.Path, d.unfinished())
 	}

@@ -29,6 +29,9 @@ func Verify(w io.Writer, d Dir) error {
 	if err := d.CheckFormat(); err != nil {
 		return err
 	}
+	if err := d.checkNoStandby(); err != nil && !d.HasMember() {
+		return err
+	}
 	v := &verifier{w: w, dir: d}
 	if err := v.log(); err != nil {
 		v.fault("%v", err)

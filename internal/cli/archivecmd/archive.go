@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -110,8 +111,8 @@ func createKey(cmd *cobra.Command, args []string) error {
 func Time(t time.Time) string { return t.UTC().Add(time.Second - 1).Format(time.DateTime) }
 
 // command returns another subcommand for a timeline, with the flags that open the archive.
-func (r run) command(name string, t *archive.Timeline) string {
-	return fmt.Sprintf("cairn archive %s %s%s", name, layout.ShellWord(r.archive.URLOf(t.Name)),
+func (r run) command(name, timeline string) string {
+	return fmt.Sprintf("cairn archive %s %s%s", name, layout.ShellWord(r.archive.URLOf(timeline)),
 		layout.GivenFlags(r.cmd.Flags(), "archive", "all", "force", "max-age"))
 }
 
@@ -140,11 +141,18 @@ func (r run) retire() error {
 	if err == nil {
 		err = r.archive.Retire(r.ctx, all[0])
 	}
-	if err == nil {
-		say(r.cmd, "Retired %s. Its URL still restores it.\n"+
-			"If its cluster still runs, the timeline comes back.", all[0].Name)
+	if err != nil {
+		return err
 	}
-	return err
+	say(r.cmd, "Retired %s. Its URL still restores it.\n"+
+		"If its cluster still runs, the timeline comes back.", all[0].Name)
+	// The retirement holds, also if the store fails now.
+	if all, err = r.archive.Timelines(r.ctx); err == nil {
+		all = slices.DeleteFunc(all, func(t *archive.Timeline) bool { return !t.IsTip() })
+		say(r.cmd, "A restore of the latest state now chooses from:%s",
+			cmp.Or(listTips(all), " no timeline"))
+	}
+	return nil
 }
 
 func (r run) promote(force bool) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -33,12 +34,20 @@ func (r run) status(maxAge time.Duration) error {
 	}
 	r.printKeys(all)
 	if len(tips) > 1 {
-		say(r.cmd, "The timelines fork, so a restore asks for one. Retire those that you do not need:")
-		for _, t := range tips {
-			say(r.cmd, "  %s", r.command("retire", t))
-		}
+		// A command for each timeline would be pasted, also the one for the only good timeline.
+		say(r.cmd, "These timelines fork, so a restore asks for one:%s\n"+
+			"Each may have the only copy of some writes. If nobody needs those of one, put its "+
+			"name in the place of TIMELINE:\n  %s", listTips(tips), r.command("retire", "TIMELINE"))
 	}
 	return errors.Join(failed...)
+}
+
+func listTips(tips []*archive.Timeline) string {
+	var b strings.Builder
+	for _, t := range tips {
+		_, _ = fmt.Fprintf(&b, "\n  %s, keys: %s", t.Name, humanize.Comma(int64(t.To.Keys)))
+	}
+	return b.String()
 }
 
 func (r run) printTable(all []*archive.Timeline) error {
@@ -79,7 +88,7 @@ func (r run) checkObjects(t *archive.Timeline) error {
 			say(r.cmd, "Hole: %v. Restores work again from %v.", h.Err, h.Until.Moment)
 		case t.IsTip():
 			err = fmt.Errorf("%w\nIf the cluster runs, this makes it restorable again:\n  %s", h.Err,
-				r.command("base", t))
+				r.command("base", t.Name))
 		default:
 			err = h.Err
 		}
@@ -125,7 +134,8 @@ func checkAge(tips []*archive.Timeline, maxAge time.Duration) (err error) {
 	for _, t := range tips {
 		if maxAge > 0 && time.Since(t.To.Time) > maxAge {
 			err = errors.Join(err, fmt.Errorf("%s ends at %v, more than %v ago: ask \"cairn "+
-				"doctor\", or retire the timeline if its cluster is gone", t.Name, t.To, maxAge))
+				"doctor\". If its cluster is gone, restore it, or retire the timeline if nobody "+
+				"needs its writes", t.Name, t.To, maxAge))
 		}
 	}
 	return err

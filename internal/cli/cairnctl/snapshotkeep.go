@@ -16,6 +16,8 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/snapshot"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/datadir"
+	histories "github.com/cairn-kv/cairn/internal/state/history"
 )
 
 const (
@@ -37,16 +39,19 @@ type backups struct {
 	every time.Duration
 	// answersIn is how long an endpoint may take to say its status, before the next one is asked.
 	answersIn time.Duration
+	// lineOf reads where the data in a backup come from.
+	lineOf func(path string) (histories.Line, error)
 }
 
 func (a *app) snapshotKeep() *cobra.Command {
-	b := &backups{app: a}
+	b := &backups{app: a, lineOf: datadir.LineOfBackup}
 	cmd := &cobra.Command{
 		Use:   "keep <directory>",
 		Short: "Saves a snapshot in a directory, and deletes the oldest ones there",
 		Long: `Saves a snapshot as backup-TIME.db in a directory, checks it, and deletes the
-oldest backups there. Without --every it does that once, for a timer of systemd
-or cron. It asks the first endpoint that answers.`,
+oldest backups there, but never the last one of a history. Without --every it
+does that once, for a timer of systemd or cron. It asks the first endpoint that
+answers.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return etcdctl.BadArgs("name one directory for the backups")
@@ -186,13 +191,40 @@ func (b *backups) prune(newest string) error {
 	}
 	all = slices.DeleteFunc(all, func(name string) bool {
 		if name > newest {
-			fmt.Fprintf(b.app.Stderr, "%s is from the future: delete it if its time is wrong\n", name)
+			fmt.Fprintf(b.app.Stderr, "%s is from the future: correct the time in its name\n", name)
 		}
 		return name > newest
 	})
 	slices.Sort(all)
-	for _, name := range all[:max(0, len(all)-b.keep)] {
-		err = errors.Join(err, b.remove(filepath.Join(b.dir, name)))
+	continued := b.continued(all)
+	for i, name := range all[:max(0, len(all)-b.keep)] {
+		if continued[i] {
+			err = errors.Join(err, b.remove(filepath.Join(b.dir, name)))
+		}
 	}
 	return err
+}
+
+// continued reports for each backup whether a newer one has grown from its data, and warns of the
+// others. After a loss of all disks, the new backups are those of an empty cluster.
+func (b *backups) continued(oldestFirst []string) []bool {
+	out := make([]bool, len(oldestFirst))
+	var newer []histories.Line
+	for i, name := range slices.Backward(oldestFirst) {
+		path := filepath.Join(b.dir, name)
+		line, err := b.lineOf(path)
+		if err != nil {
+			b.app.note("Warning: %s stays, because its history cannot be read: %v", path, err)
+			continue
+		}
+		out[i] = slices.ContainsFunc(newer, func(l histories.Line) bool {
+			return l.Continues(line[0])
+		})
+		if !out[i] && len(newer) > 0 {
+			b.app.note("Warning: %s stays, because no newer backup continues its data.\n"+
+				"If the cluster has lost them, restore this file: see docs/guide/restore.md", path)
+		}
+		newer = append(newer, line)
+	}
+	return out
 }

@@ -2,9 +2,11 @@ package cairnctl
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	histories "github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/test/fakekv"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
@@ -39,6 +42,7 @@ func testSnapshotKeep(t *testing.T) {
 		return 0
 	}
 	b := &backups{app: newApp(p), dir: dir, keep: 2, answersIn: time.Second,
+		lineOf: func(string) (histories.Line, error) { return histories.Line{{}}, nil },
 		cfg: client.Config{Endpoints: []string{dead, s.Addr}, DialTimeout: time.Second,
 			DialOptions: p.DialOptions}}
 	left := "backup-20261230T000000Z.db.1.part"
@@ -90,4 +94,47 @@ func TestSnapshotKeepEvery(t *testing.T) {
 	require.Equal(t, []time.Duration{time.Hour, time.Hour, time.Hour}, pauses)
 	require.Equal(t, 2, strings.Count(out.String(), "Backup saved at"))
 	require.Equal(t, 1, strings.Count(errs.String(), "Error: the backup is damaged"))
+}
+
+func TestPruningKeepsTheLastBackupOfEachHistory(t *testing.T) {
+	type lines = []histories.Line
+	at := func(id histories.ID, index uint64, older ...histories.Point) histories.Line {
+		return append(histories.Line{{History: id, Index: index}}, older...)
+	}
+	for name, c := range map[string]struct {
+		backups lines // nil for a file that cannot be read
+		stay    []int
+	}{
+		"one history":     {lines{at(1, 5), at(1, 5), at(1, 9)}, []int{2}},
+		"a new cluster":   {lines{at(1, 5), at(1, 9), at(2, 4), at(2, 99)}, []int{1, 3}},
+		"restored":        {lines{at(1, 9), at(2, 4), at(3, 4, at(1, 9)...)}, []int{1, 2}},
+		"restored, older": {lines{at(1, 5), at(1, 9), at(2, 40, at(1, 5)...)}, []int{1, 2}},
+		"older disks":     {lines{at(1, 9), at(1, 5), at(1, 6)}, []int{0, 2}},
+		"upgraded":        {lines{at(0, 5), at(0, 6), at(1, 9)}, []int{2}},
+		"a new etcd":      {lines{at(0, 90), at(0, 4), at(0, 5)}, []int{0, 2}},
+		"unreadable":      {lines{nil, at(1, 5), at(1, 6)}, []int{0, 2}},
+		"new, unreadable": {lines{at(1, 5), at(1, 6), nil}, []int{1, 2}},
+	} {
+		p, _, errs := program(t, fakekv.Start(t), "")
+		b := &backups{app: newApp(p), dir: t.TempDir(), keep: 1}
+		var paths, want []string
+		for i := range c.backups {
+			paths = append(paths, fmt.Sprintf("%s/backup-2027010%dT000000Z.db", b.dir, i+1))
+			require.NoError(t, os.WriteFile(paths[i], nil, 0o600))
+		}
+		b.lineOf = func(path string) (histories.Line, error) {
+			if line := c.backups[slices.Index(paths, path)]; line != nil {
+				return line, nil
+			}
+			return nil, io.ErrUnexpectedEOF
+		}
+		require.NoError(t, b.prune(filepath.Base(paths[len(paths)-1])))
+		for _, i := range c.stay {
+			want = append(want, paths[i])
+		}
+		left, err := filepath.Glob(b.dir + "/*")
+		require.NoError(t, err)
+		require.Equal(t, want, left, name)
+		require.Equal(t, len(want)-1, strings.Count(errs.String(), "Warning:"), name)
+	}
 }

@@ -24,7 +24,7 @@ func (t *table) archive(c *config.ArchiveConfig) {
 func (t *table) localHistory(c *config.Config) {
 	t.add("history-keep", days(&c.HistoryKeep),
 		"Keep changed and deleted values on this member's disk for so long, such as 24h, so that "+
-			"cairn undo works after a compaction. At most 7d. 0 deletes them.")
+			"cairn undo works after a compaction. At most 7d. 0 keeps no more.")
 }
 
 // days is a duration that may also be a number of days.

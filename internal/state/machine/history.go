@@ -169,6 +169,25 @@ func (v *View) ForBackup() map[engine.Space]map[string][]byte {
 		historyRecord: nil, sourceRecord: history.Restore(line, 0, 0).Bytes()}}
 }
 
+// LineOfBackup returns where the data in a backup come from. It reads no keys, so a point may lack
+// its revision. The line is never empty.
+func LineOfBackup(eng engine.Engine) (history.Line, error) {
+	index, err := metaNumber(eng, metaIndex)
+	if err != nil {
+		return nil, err
+	}
+	here := history.Point{Index: index}
+	saved, err := readHistory(eng, sourceRecord)
+	switch {
+	case saved == nil || len(saved.Ancestors) == 0:
+		return history.Line{here}, err
+	case saved.Ancestors[0].Index == index:
+		return saved.Ancestors, nil
+	}
+	// A program that keeps no record has restored an earlier backup, and has made this one.
+	return history.Prepend(here, saved.Ancestors), nil
+}
+
 // ancestors returns those of a cluster that is restored from the present state.
 func (m *Machine) ancestors(source string) ([]history.Point, error) {
 	here := history.Point{Index: m.applied, Revision: m.kv.Rev(), Source: source}

@@ -203,13 +203,14 @@ func (o *operator) followDoctor() {
 	diagnose(o.forked)
 	for o.forked { // a retired timeline may uncover the one that it has continued
 		status := o.shell.run(printed(o.t, out, "cairn archive status"))
-		lines := regexp.MustCompile("cairn archive retire.*").FindAllString(status, -1)
-		for _, line := range lines {
-			if !strings.Contains(line, o.prod.timeline) {
-				o.shell.run(line)
+		tips := regexp.MustCompile(`(?m)^  (\S+), keys: `).FindAllStringSubmatch(status, -1)
+		for _, tip := range tips {
+			if !strings.Contains(tip[1], o.prod.timeline) {
+				retire := printed(o.t, status, "cairn archive retire")
+				o.shell.run(strings.Replace(retire, "TIMELINE", tip[1], 1))
 			}
 		}
-		o.forked = len(lines) > 0
+		o.forked = len(tips) > 0
 	}
 	diagnose(false)
 	require.NotContains(o.t, out, "a restore will ask")

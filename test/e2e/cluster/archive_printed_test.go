@@ -229,6 +229,8 @@ func TestArchiveStandbyKeepsItsCopy(t *testing.T) {
 	m.Kill()
 	timeline := a.URLOf(a.await(1, 1)[0].Name)
 	require.Contains(t, shell.exits(1, restore+" --at latest"), "has the copy of a standby")
+	require.Contains(t, shell.exits(1, "cairn verify --data-dir "+m.Dir), "again, with --finish")
+	require.Contains(t, m.Refusal(), "again, with --finish")
 	require.NoError(t, os.RemoveAll(timeline+"/base"))
 	log, err := os.ReadDir(timeline + "/log/000000")
 	require.NoError(t, err)

@@ -1,0 +1,48 @@
+package datadir
+
+import (
+	"io"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+func TestNothingDeletesTheCopyOfAStandby(t *testing.T) {
+	fs, _ := withBackup(t)
+	member, standby := Dir{FS: fs, Path: "/member"}, Dir{FS: fs, Path: "/standby"}
+	r := restoration(newMembers("a")...)
+	_, err := member.Restore(t.Context(), r)
+	require.NoError(t, err)
+	require.NoError(t, MakeDir(fs, standby.unfinished()))
+	require.NoError(t, vfs.WriteFile(fs, filepath.Join(standby.unfinished(), ResumeFile), nil))
+
+	for name, use := range map[string]func() error{
+		"start":  standby.CheckNew,
+		"verify": func() error { return Verify(io.Discard, standby) },
+		"backup": func() error { return Backup(member, standby) },
+		"restore": func() error {
+			_, err := standby.Restore(t.Context(), r)
+			return err
+		},
+		"export": func() error {
+			_, err := member.Export(t.Context(), Export{To: standby.Path, Version: "3.7"})
+			return err
+		},
+	} {
+		err := use()
+		require.ErrorContains(t, err, "--finish", name)
+		require.NotContains(t, err.Error(), "delete", name)
+		require.True(t, standby.HasStandby(), name)
+	}
+}
+
+func TestTheBackupOfAnEtcdHasOnlyAnIndex(t *testing.T) {
+	line, err := LineOfBackup(etcd34)
+	require.NoError(t, err)
+	require.NotZero(t, line[0].Index)
+	require.Equal(t, history.Line{{Index: line[0].Index}}, line)
+}
