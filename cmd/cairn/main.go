@@ -163,8 +163,7 @@ func serve(opts *flags.Options) int {
 			reportFailure(cfg, "serving ended", err)
 			code = 1
 		} else {
-			announce(cfg, "the member has been permanently removed from the cluster; "+
-				"its data directory is of no use to it any more")
+			announce(cfg, afterRemoval(cfg))
 		}
 	}
 	tellSystemd(cfg.Logger, daemon.SdNotifyStopping, "stopping")
@@ -216,4 +215,15 @@ func onlyCanceled(err error) bool {
 		return true
 	}
 	return errors.Is(err, context.Canceled)
+}
+
+// afterRemoval is the last message of a removed member. It does not learn who has removed it.
+func afterRemoval(cfg cairn.Config) string {
+	const removed = "the member has been permanently removed from the cluster"
+	if !cfg.Autopilot.Enabled {
+		return removed + "; its data directory is of no use to it any more"
+	}
+	return removed + ". If it was silent, a spare may have taken its place. To let it join " +
+		"again, or wait as a spare, move the files in " + cfg.DataDir + " to a safe place, and " +
+		"start it again"
 }

@@ -33,7 +33,7 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 		if !belongsTo(name, s.Member.ClusterID()) || name == s.broken {
 			continue
 		}
-		h, err := s.openEnd(ctx, name)
+		h, err := s.Archive.openEnd(ctx, name)
 		if errors.Is(err, objects.ErrRefused) { // a new timeline helps only if that one is readable
 			if _, probeErr := s.Archive.Store.Get(ctx, objects.ProbeName); probeErr != nil {
 				return false, err
@@ -82,12 +82,12 @@ func (s *Shipper) sameHistory(h *header) bool {
 }
 
 // openEnd returns the header of the last object of a timeline, or nil if no object can follow it.
-func (s *Shipper) openEnd(ctx context.Context, timeline string) (*header, error) {
-	last, found, err := s.Archive.lastNumber(ctx, timeline)
+func (a *Archive) openEnd(ctx context.Context, timeline string) (*header, error) {
+	last, found, err := a.lastNumber(ctx, timeline)
 	if !found {
 		return nil, err
 	}
-	o, err := s.Archive.readLog(ctx, timeline, last)
+	o, err := a.readLog(ctx, timeline, last)
 	if err != nil || o.End > 0 {
 		return nil, err
 	}

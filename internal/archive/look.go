@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -112,6 +113,27 @@ func (s *Shipper) readAsFollower(ctx context.Context) {
 	}
 }
 
+// Ends returns the time in the last object of the newest timelines of a cluster. It is for a spare,
+// which has no log to compare them with. It writes nothing.
+func (a *Archive) Ends(ctx context.Context, of cluster.ID) (map[string]time.Time, error) {
+	names, _, err := a.top(ctx)
+	names = slices.DeleteFunc(names, func(n string) bool { return !belongsTo(n, of) })
+	ends := map[string]time.Time{}
+	for _, name := range slices.Backward(names[max(len(names)-readTimelines, 0):]) {
+		h, readErr := a.openEnd(ctx, name)
+		if len(ends) == 0 {
+			err = cmp.Or(err, readErr)
+		}
+		if h != nil {
+			ends[name] = h.Written
+		}
+	}
+	if err == nil && len(ends) == 0 {
+		err = fmt.Errorf("%s has no timeline of this cluster", a.URL)
+	}
+	return ends, err
+}
+
 // readEnds reads the last object of the newest timelines with the ID of this cluster.
 func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 	applied := s.Member.View().Applied
@@ -120,7 +142,7 @@ func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 		return !belongsTo(n, s.Member.ClusterID())
 	})
 	for _, name := range slices.Backward(names[max(len(names)-readTimelines, 0):]) {
-		h, readErr := s.openEnd(ctx, name)
+		h, readErr := s.Archive.openEnd(ctx, name)
 		newest := len(seen.Timelines) == 0
 		if newest {
 			err = cmp.Or(err, readErr)

@@ -38,6 +38,7 @@ const (
 type joining struct {
 	server *Server
 	joiner *bootstrap.Joiner
+	check  *selfCheck
 	saved  bootstrap.Memory
 	logged time.Time
 
@@ -88,6 +89,10 @@ func (s *Server) awaitCluster(
 	j.presence = j.joiner.Presence()
 	var open closers
 	defer func() { _ = open.close() }() // only ports and a lock
+	j.check = &selfCheck{server: s, archive: archived}
+	ctx, cancel := context.WithCancel(ctx)
+	defer j.check.reading.Wait()
+	defer cancel()
 	if err := j.serve(&open); err != nil {
 		return nil, err
 	}
@@ -153,7 +158,9 @@ func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Clus
 	response := cluster.JoinResponse{Reason: d.Wait}
 	if d.Ask != "" {
 		var err error
-		if response, err = others.Join(ctx, d.Ask, joiner.Request()); err != nil {
+		q := joiner.Request()
+		q.Readiness = j.check.readiness()
+		if response, err = others.Join(ctx, d.Ask, q); err != nil {
 			response.Reason = fmt.Sprintf("it cannot ask %s (%v)", d.Ask, err)
 		}
 	}
@@ -161,6 +168,7 @@ func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Clus
 		joiner.Me.ID = drawID()
 	}
 	joiner.Memory.Claim = cmp.Or(response.Claim, joiner.Memory.Claim)
+	j.check.heard(ctx, joiner.Request().Cluster, response.Spare)
 	j.show(response)
 	if reflect.DeepEqual(j.saved, joiner.Memory) {
 		return nil, nil
@@ -229,6 +237,7 @@ func (j *joining) serve(open *closers) error {
 		defer j.mu.Unlock()
 		return j.reason
 	}, j.takeOrder, promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})), s.log)
+	pages.Handler = j.check.mark(pages.Handler)
 	open.pushErr(pages.Close)
 	for _, l := range clients {
 		serving.Go(func() { _ = l.ServeHTTP(pages) }) // it ends with its listener

@@ -41,6 +41,7 @@ func (s *Server) joinPage() http.Handler {
 		p.Token = bootstrap.Checksum(s.cfg.InitialClusterToken)
 		return p, err
 	}, func(ctx context.Context, q cluster.JoinRequest) (cluster.JoinResponse, error) {
+		s.spares.note(q)
 		return s.host.Join(ctx, q, s.refusalOf(ctx, q))
 	})
 }
@@ -83,7 +84,7 @@ func (s *Server) autopilotReport() *doctor.Autopilot {
 	r.MayFound = founds && cfg.FoundUntil.IsZero() && options.Founds()
 	for _, w := range outlook.Waits {
 		r.Waits = append(r.Waits, doctor.Wait{ID: w.ID.String(), Name: w.Name, Zone: w.Zone,
-			Spare: w.Spare, Reason: w.Reason, Size: w.Size})
+			Spare: w.Spare, Reason: w.Reason, Size: w.Size, Readiness: s.spares.of(w.ID)})
 	}
 	return r
 }

@@ -112,7 +112,8 @@ func withReplacement(c *config.Config, err error) error {
 			"back from copies, or the others have no quorum, do not replace it: see \"A member " +
 			"has lost data\" in docs/guide/recovery.md"
 	} else if c.Autopilot.Enabled && errors.Is(err, admin.ErrRemoved) {
-		why = "To let it join again, or wait as a spare, replace it"
+		why = "If it was silent, a spare may have taken its place. " +
+			"To let it join again, or wait as a spare, replace it"
 		otherwise = "Otherwise stop it for good"
 	} else {
 		return err

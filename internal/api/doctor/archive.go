@@ -30,8 +30,16 @@ type Archive struct {
 	Forks       []string `json:"forks,omitempty"`       // other timelines that "latest" can mean
 }
 
+// archived reports whether any member or spare has --archive.
+func (j *judge) archived() bool {
+	return slices.ContainsFunc(j.reports, func(r *Report) bool { return r.Archive != nil }) ||
+		slices.ContainsFunc(j.examinedSpares(), func(w Wait) bool {
+			return w.Readiness.Archive != nil
+		})
+}
+
 func (j *judge) archive() {
-	if !slices.ContainsFunc(j.reports, func(r *Report) bool { return r.Archive != nil }) {
+	if !j.archived() {
 		return
 	}
 	for _, r := range j.reports {
@@ -40,6 +48,7 @@ func (j *judge) archive() {
 		case a == nil && r.IsLeader:
 			j.add(Finding{
 				Code:   "archive-late",
+				Severe: true,
 				Member: r.Member,
 				What:   "leads without --archive, so nobody writes the archive",
 				Advice: "give all members the same --archive, or let a member with it lead",
@@ -70,11 +79,30 @@ func (j *judge) archive() {
 		}
 		if a != nil && r.IsLeader {
 			j.archiveUpkeep(r)
-			for _, other := range j.reports {
-				if !other.IsLeader && other.Archive != nil {
-					j.sameArchive(a, other)
-				}
-			}
+		}
+		// An etcd has no such option, and a learner never leads.
+		if !r.IsLeader && (a != nil || r.Server != Etcd && !r.Learner) {
+			j.couldArchive(r)
+		}
+	}
+}
+
+// couldArchive checks that the archive would go on if a follower or a spare became the leader.
+func (j *judge) couldArchive(r *Report) {
+	if r.Archive == nil && j.archived() {
+		const reason = "it runs without --archive"
+		j.add(Finding{
+			Code:   "archive-differs",
+			Severe: true,
+			Member: r.Member,
+			What:   "the archive ends when it leads, because " + reason,
+			Advice: "give it the same --archive and --archive-key-file as the others, and restart it",
+			Values: values{"error": reason},
+		})
+	}
+	for _, leader := range j.reports {
+		if leader.IsLeader && leader.Archive != nil && r.Archive != nil {
+			j.sameArchive(leader.Archive, r)
 		}
 	}
 }

@@ -23,10 +23,12 @@ func TestArchiveFindings(t *testing.T) {
 	}
 	require.Empty(t, found(nil, nil))
 	require.Empty(t, found(&Archive{Delay: 59}, &Archive{}))
-	require.Regexp(t, "^archive-late true .* 60 s behind", found(&Archive{Delay: 60}, nil))
-	require.Regexp(t, "^archive-late false .*: denied", found(&Archive{LastError: "denied"}, nil))
-	require.Regexp(t, "^archive-late .* without --archive", found(nil, &Archive{}))
-	require.Regexp(t, "^archive-shared .* timeline T", found(&Archive{Shared: "T"}, nil))
+	require.Regexp(t, "^archive-late true .* 60 s behind", found(&Archive{Delay: 60}, &Archive{}))
+	require.Regexp(t, "^archive-late false .*: denied",
+		found(&Archive{LastError: "denied"}, &Archive{}))
+	require.Regexp(t, "^archive-late true .* without --archive", found(nil, &Archive{}))
+	require.Regexp(t, "^archive-differs true .* without --archive", found(&Archive{}, nil))
+	require.Regexp(t, "^archive-shared .* timeline T", found(&Archive{Shared: "T"}, &Archive{}))
 }
 
 func TestMembersMustHaveTheSameArchive(t *testing.T) {

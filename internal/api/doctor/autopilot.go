@@ -33,6 +33,8 @@ type Wait struct {
 	Spare  bool   `json:"spare,omitempty"`
 	Reason string `json:"reason"`
 	Size   int    `json:"size,omitempty"` // up to which it fills the cluster
+
+	Readiness *Readiness `json:"readiness,omitempty"` // nil if it is not known
 }
 
 // JoinerError returns ErrJoiner with its reason if a response comes from a joiner, or else nil.

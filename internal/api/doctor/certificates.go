@@ -24,31 +24,34 @@ func CertificateOf(flag string, c *x509.Certificate) Certificate {
 // certificates finds the first certificate of each member that ends soon.
 func (j *judge) certificates() {
 	for _, v := range j.visits {
-		r := v.Report
-		if r == nil {
-			continue
+		if v.Report != nil {
+			j.certificateOf(v)
 		}
-		// An etcd, an older release and a proxy in front of the member name no files.
-		all := slices.Concat(r.Certificates, []Certificate{{Ends: r.CertEnds}, {Ends: v.CertEnds}})
-		all = slices.DeleteFunc(all, func(c Certificate) bool {
-			return c.Ends.IsZero() || c.Ends.Sub(j.now) >= certLimit
-		})
-		if len(all) == 0 {
-			continue
-		}
-		first := slices.MinFunc(all, func(a, b Certificate) int { return a.Ends.Compare(b.Ends) })
-		var flags []string
-		for _, c := range all {
-			if c.Flag != "" && c.CA == first.CA && c.Ends.Sub(first.Ends) < time.Hour {
-				flags = append(flags, c.Flag)
-			}
-		}
-		first.Flag = strings.Join(flags, ", ")
-		f := j.ending(first)
-		f.Member = r.Member
-		j.expired[r.Member] = f.Severe
-		j.add(f)
 	}
+}
+
+func (j *judge) certificateOf(v Visit) {
+	r := v.Report
+	// An etcd, an older release and a proxy in front of the member name no files.
+	all := slices.Concat(r.Certificates, []Certificate{{Ends: r.CertEnds}, {Ends: v.CertEnds}})
+	all = slices.DeleteFunc(all, func(c Certificate) bool {
+		return c.Ends.IsZero() || c.Ends.Sub(j.now) >= certLimit
+	})
+	if len(all) == 0 {
+		return
+	}
+	first := slices.MinFunc(all, func(a, b Certificate) int { return a.Ends.Compare(b.Ends) })
+	var flags []string
+	for _, c := range all {
+		if c.Flag != "" && c.CA == first.CA && c.Ends.Sub(first.Ends) < time.Hour {
+			flags = append(flags, c.Flag)
+		}
+	}
+	first.Flag = strings.Join(flags, ", ")
+	f := j.ending(first)
+	f.Member = r.Member
+	j.expired[r.Member] = f.Severe
+	j.add(f)
 }
 
 func (j *judge) ending(c Certificate) Finding {

@@ -69,6 +69,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.upgrade()
 	j.archive()
 	j.autopilot()
+	j.spares()
 	j.quorum()
 	for _, r := range j.reports {
 		j.member(r)

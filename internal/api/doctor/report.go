@@ -144,6 +144,7 @@ type Visit struct {
 	Member   string  // ID of the member, if another member has asked it at its peer port
 	Report   *Report // nil if there was no response
 	Err      error   // reason for that
+	SpareOf  string  // ID of the cluster, if a spare has answered
 	// ClockLag is how far the member's clock is behind the clock of this computer. The error is at
 	// most half of Took, the duration of the request.
 	ClockLag time.Duration

@@ -21,6 +21,7 @@ type app struct{ *etcdctl.Session }
 func AddCommands(s *etcdctl.Session) {
 	a := &app{s}
 	s.DiagnoseWith(a.diagnose)
+	s.FindSparesWith(isSpare)
 	s.Add("", a.upgradeCommand(), a.doctorCommand())
 	s.Add("member", a.memberStatus(), a.memberTop(), a.memberBrowse(), a.migrateCommand())
 	s.Add("snapshot", a.snapshotKeep())

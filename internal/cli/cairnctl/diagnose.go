@@ -23,7 +23,7 @@ func (a *app) diagnose(cfg client.Config) {
 	cfg.Username, cfg.Password, cfg.Token = "", "", ""
 	ctx, cancel := context.WithTimeout(a.Context, diagnoseWithin)
 	defer cancel()
-	visits := a.visitAll(ctx, &cfg, cfg.Endpoints)
+	visits := doctor.WithoutSpares(a.visitAll(ctx, &cfg, cfg.Endpoints))
 	var found []doctor.Finding
 	for _, v := range visits {
 		if why := cannotServe(ctx, &cfg, v); why != "" {

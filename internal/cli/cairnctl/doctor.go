@@ -42,6 +42,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			if !alone {
 				visits = append(visits, a.visitAll(cmd.Context(), cfg, unvisited(visits))...)
 			}
+			visits = doctor.WithoutSpares(visits)
 			found := doctor.Merge(doctor.Judge(visits, time.Now()))
 			found = doctor.NamePrefixes(found, func() []doctor.PrefixUse {
 				return a.prefixUses(cmd, cfg)
@@ -95,12 +96,13 @@ func (a *app) visitAll(ctx context.Context, cfg *client.Config, endpoints []stri
 	return out
 }
 
-// everyMember asks all members once each, also those that only other members know.
+// everyMember asks all members once each, also those that only other members know. It leaves out
+// their spares.
 func (a *app) everyMember(ctx context.Context, cfg *client.Config) []doctor.Visit {
 	visits := a.visitAll(ctx, cfg, cfg.Endpoints)
 	visits = append(visits, a.visitAll(ctx, cfg, unvisited(visits))...)
 	seen := map[string]bool{}
-	return slices.DeleteFunc(visits, func(v doctor.Visit) bool {
+	return slices.DeleteFunc(doctor.WithoutSpares(visits), func(v doctor.Visit) bool {
 		if v.Report == nil {
 			return false
 		}
@@ -179,6 +181,7 @@ func visit(
 		v.CertEnds = resp.TLS.PeerCertificates[0].NotAfter
 	}
 	if v.Err = doctor.JoinerError(resp); v.Err != nil {
+		v.SpareOf = resp.Header.Get(doctor.SpareHeader)
 		return v
 	}
 	if resp.StatusCode != http.StatusOK && answersProbes(ctx, transport, base) {

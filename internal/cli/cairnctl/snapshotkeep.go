@@ -99,7 +99,7 @@ func (b *backups) take(ctx context.Context, now time.Time) error {
 	}
 	var errs error
 	saved := false
-	for _, ep := range b.cfg.Endpoints {
+	for _, ep := range b.app.WithoutSpares(ctx, &b.cfg) {
 		err := b.save(ctx, ep, path)
 		if saved = err == nil; saved {
 			break

@@ -66,8 +66,9 @@ func (m *migration) finish() error {
 				r.Name, r.Program(), first.Name, first.Program())
 		}
 	}
-	if version, done := finished(visits); done {
-		m.say("The cluster has version %s already.", version)
+	before, done := finished(visits)
+	if done {
+		m.say("The cluster has version %s already%s.", before, andLevel(visits))
 		return nil
 	}
 	if hasArchive(visits) {
@@ -89,12 +90,24 @@ func (m *migration) finish() error {
 		}
 		visits = m.look()
 		if version, done := finished(visits); done {
-			m.say("The cluster has version %s now. Older members cannot join any more.", version)
+			// Between two releases of cairn, only the level rises.
+			risen := "version " + version
+			if level := visits[0].Report.ClusterProtocol; version == before && level != 0 {
+				risen = fmt.Sprint("protocol level ", level)
+			}
+			m.say("The cluster has %s now. Older members cannot join any more.", risen)
 			return nil
 		}
 	}
 	return errors.New("the version has not risen yet. It rises when the leader reaches all " +
 		"members: run `cairn doctor`")
+}
+
+func andLevel(visits []doctor.Visit) string {
+	if level := visits[0].Report.ClusterProtocol; level != 0 {
+		return fmt.Sprint(", and protocol level ", level)
+	}
+	return ""
 }
 
 // finished reports whether each member confirms the highest version and protocol level.

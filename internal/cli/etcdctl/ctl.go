@@ -71,6 +71,7 @@ type app struct {
 	applied bool           // applyEnv has run
 
 	diagnosis diagnosis
+	isSpare   SpareTest // nil for none
 }
 
 // Run executes the program and returns its exit code.

@@ -68,6 +68,8 @@ func (a *app) setupEndpoints(
 	out, cfg, err := a.setup(cmd, formats)
 	if err == nil && *cluster {
 		err = a.clusterEndpoints(cmd.Context(), cfg)
+	} else if err == nil && a.Name != "" { // scripts for etcdctl expect a result for each endpoint
+		cfg.Endpoints = a.withoutSpares(cmd.Context(), cfg)
 	}
 	return out, cfg, err
 }

@@ -126,6 +126,7 @@ func (a *app) moveLeaderCommand() *cobra.Command {
 					return err
 				}
 			}
+			cfg.Endpoints = a.withoutSpares(cmd.Context(), cfg)
 			ctx, cancel := a.timed(cmd)
 			defer cancel()
 			c, leader, err := a.findLeader(ctx, cfg)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -55,6 +56,8 @@ type JoinRequest struct {
 	// Claim is the last JoinResponse.Claim, which the joiner has stored.
 	Claim               int   `json:"claim,omitempty"`
 	ReplaceAfterSeconds int64 `json:"replaceAfter"`
+	// Readiness is a doctor.Readiness. No decision depends on it, and release 0.4.0 ignores it.
+	Readiness json.RawMessage `json:"readiness,omitempty"`
 }
 
 // JoinResponse tells a joiner what it waits for.

@@ -1,0 +1,29 @@
+package cairnctl
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+)
+
+// isSpare asks for a page that needs no user, and that costs a member nothing.
+func isSpare(ctx context.Context, cfg *client.Config, endpoint string) bool {
+	base, dial := route(cfg, endpoint)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
+		strings.TrimSuffix(base, "/")+"/version", nil)
+	if err != nil {
+		return false
+	}
+	t := &http.Transport{TLSClientConfig: tlsfiles.Current(cfg.TLS), DialContext: dial}
+	defer t.CloseIdleConnections()
+	resp, err := t.RoundTrip(req)
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close() // only the header matters
+	return resp.Header.Get(doctor.SpareHeader) != ""
+}

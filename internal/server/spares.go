@@ -1,0 +1,131 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+const (
+	// A spare reads its archive as often as a follower does by default, and sooner after an error.
+	spareReadsEvery   = 30 * time.Second
+	spareRetriesAfter = 3 * time.Second
+	// maxReadiness keeps a request to join below the size that the leader takes.
+	maxReadiness = 8 << 10
+)
+
+// selfCheck is what a process without data finds out about itself, for the doctor.
+type selfCheck struct {
+	server  *Server
+	archive *archive.Archive // nil without --archive
+	reading sync.WaitGroup
+
+	mu      sync.Mutex
+	spareOf cluster.ID // 0 unless the leader has just called it a spare
+	busy    bool
+	read    time.Time // when the last complete look at the archive began
+	ends    map[string]time.Time
+	err     error
+}
+
+// readiness returns the doctor.Readiness for a request to join. It does not wait for the store.
+func (c *selfCheck) readiness() json.RawMessage {
+	r := doctor.Readiness{Certificates: append(certificatesOf("--", c.server.tls.clients),
+		certificatesOf("--peer-", c.server.tls.peers)...)}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if a := c.archive; a != nil {
+		r.Archive = &doctor.Archive{URL: a.URL, Keys: a.Keys.Fingerprints(), Timelines: c.ends}
+		if !c.read.IsZero() {
+			r.Archive.Age = time.Since(c.read).Seconds()
+		}
+		if c.err != nil {
+			r.Archive.ReadError = fmt.Sprintf("%.500s", c.err.Error())
+		}
+	}
+	if b, err := json.Marshal(r); err == nil && len(b) <= maxReadiness {
+		return b
+	}
+	return nil
+}
+
+// heard takes the result of a round. A spare looks at its archive until ctx ends.
+func (c *selfCheck) heard(ctx context.Context, of cluster.ID, spare bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.spareOf = 0; !spare {
+		return
+	}
+	c.spareOf = of
+	pause := spareReadsEvery
+	if c.err != nil {
+		pause = spareRetriesAfter
+	}
+	if c.archive == nil || c.busy || time.Since(c.read) < pause {
+		return
+	}
+	c.busy = true
+	c.reading.Go(func() {
+		began := time.Now()
+		ends, err := c.archive.Ends(ctx, of)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.busy, c.read, c.ends, c.err = false, began, ends, err
+	})
+}
+
+// mark lets commands tell a spare from a member that has a problem.
+func (c *selfCheck) mark(pages http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.mu.Lock()
+		if c.spareOf != 0 {
+			w.Header().Set(doctor.SpareHeader, c.spareOf.String())
+		}
+		c.mu.Unlock()
+		pages.ServeHTTP(w, r)
+	})
+}
+
+// toldReadiness is what the processes that ask this member for a place have said of themselves.
+// It has at most maxCallers entries.
+type toldReadiness struct {
+	mu   sync.Mutex
+	byID map[cluster.ID]toldOnce
+}
+
+type toldOnce struct {
+	readiness *doctor.Readiness
+	at        time.Time
+}
+
+func (t *toldReadiness) note(q cluster.JoinRequest) {
+	var r *doctor.Readiness
+	if json.Unmarshal(q.Readiness, &r) != nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byID == nil {
+		t.byID = map[cluster.ID]toldOnce{}
+	}
+	maps.DeleteFunc(t.byID, func(id cluster.ID, told toldOnce) bool {
+		return id == q.ID || time.Since(told.at) > callerLasts
+	})
+	if len(t.byID) < maxCallers {
+		t.byID[q.ID] = toldOnce{r, time.Now()}
+	}
+}
+
+func (t *toldReadiness) of(id cluster.ID) *doctor.Readiness {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.byID[id].readiness
+}
