@@ -274,3 +274,26 @@ func TestANewWatchWithAPasswordOutlivesAHangingDisk(t *testing.T) {
 		watches.Wait()
 	})
 }
+
+// etcd's client waits for 0.5 s before it opens a keep-alive stream again, and its other calls can
+// lead each attempt to the same member. So the refusal must be one that gRPC itself retries.
+func TestARefusedKeepAliveStreamCostsNoAttempt(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{})
+		var sent counter
+		k, err := c.NewEtcd(clientv3.Config{Endpoints: c.URLs(), DialOptions: sent.interceptors()})
+		require.NoError(t, err)
+		lease, err := k.Grant(t.Context(), 600)
+		require.NoError(t, err)
+		c.Followers()[0].Isolate()
+		time.Sleep(notice)
+		for range 2 { // the first round uses up the requests to reconnect, which shuffle the order
+			sent.attempts.Store(0)
+			for range 30 {
+				_, err := k.KeepAliveOnce(t.Context(), lease.ID)
+				require.NoError(t, err)
+			}
+		}
+		require.EqualValues(t, 30, sent.attempts.Load())
+	})
+}

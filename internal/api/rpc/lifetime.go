@@ -165,6 +165,17 @@ func (c *Call) DrainIfOlder(age time.Duration) bool {
 	return due
 }
 
+// Refuse resets a call whose handler has read nothing. gRPC's clients repeat such a call once by
+// themselves, at once and at their next endpoint. The error of the handler is then not sent.
+func (c *Call) Refuse() {
+	c.conn.mu.Lock()
+	defer c.conn.mu.Unlock()
+	if !c.headerSent {
+		c.conn.earnFrames(framesPerResponse + 1) // the reset is not the fault of the client
+		c.conn.resetStream((*stream)(c), http2.ErrCodeRefusedStream)
+	}
+}
+
 // announceStop asks the client to begin no more calls. Calls that are on their way arrive before
 // the answer to the ping, and are still served.
 func (c *conn) announceStop() {

@@ -181,6 +181,11 @@ func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 		}
 	}
 	await(ctx, changed, clientPause) // some clients retry without a pause of their own
+	// etcd's client takes its endpoints in turn, and its other calls may lead each attempt here
+	// again. The attempt that gRPC adds comes at once, and so goes to the next endpoint.
+	if call := rpc.CallOf(ctx); call != nil && s.keepAlive && retries(ctx) {
+		call.Refuse()
+	}
 	return wire.Unavailable(h.Cause.Text())
 }
 
