@@ -125,16 +125,13 @@ func TestCommandsOfTheRecoveryGuides(t *testing.T) {
 	blocks, _ := recoveryBlocks(t)
 	page := follow(t, sh, blocks)
 	page.await("cairn doctor")
-	page.run("systemctl stop")
-	page.run("cairn verify")
-	damaged.shows("The database had",
-		sh("ssh root@10.0.0.1 '"+damaged.commands("cairn restore")+"'"))
-	page.run("force-new-cluster: true")
-	page.await("member list")
+	page.run("cairn recover")
 	require.NotContains(t, sh("cairn member list"), "m2")
-	page.run("systemctl restart")
 	page.run("for i in 2 3")
 	page.await("cairn status")
+	sh("ssh root@10.0.0.1 'systemctl stop cairn'")
+	damaged.shows("The database had",
+		sh("ssh root@10.0.0.1 '"+damaged.commands("cairn restore")+"'"))
 }
 
 // ended waits for the end of a process. Nobody may be there to collect its exit code.

@@ -89,6 +89,8 @@ func (t *commandTree) addFileCommands() {
 		exportFlags(new(cairn.Config), new(cairn.Export))), printing(export))
 	t.add(describe("verify", "Check the data directory of a stopped member", "",
 		verifyFlags(new(datadir.Dir))), verify)
+	t.add(describe("recover", "Recover from the loss of a quorum", recoverUsage, recoverFlags()),
+		printing(recoverQuorum))
 	t.add(parentOf("config",
 		describe("check FILE", "Check a configuration file", configUsage, nil)), printing(checkConfig))
 	t.add(parentOf("secret",

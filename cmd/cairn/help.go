@@ -36,6 +36,7 @@ Look after a cluster
   cairn upgrade finish   end a rolling upgrade, when you need no rollback any more
   cairn top              show which prefixes are large, grow, or are used most
   cairn doctor           find problems, and what to do about them
+  cairn recover          after the loss of a quorum, continue with the data of one member
   cairn backup DIR       save a snapshot in a directory, and delete the oldest ones there
   cairn restore FILE     make the data directory of a new member from a snapshot, or from any second of an archive
   cairn archive          key, status, verify and promote for the archive

@@ -140,6 +140,13 @@ func serve(opts *flags.Options) int {
 	defer tuneRuntime(&serving, cfg.MemoryLimit)()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	return withRecovery(ctx, cfg, func(life context.Context, cfg cairn.Config) int {
+		return serveOnce(life, ctx, cfg, &serving)
+	})
+}
+
+// serveOnce runs the member until ctx ends. program ends, too, unless the member starts again.
+func serveOnce(ctx, program context.Context, cfg cairn.Config, serving *atomic.Bool) int {
 	tellSystemd(cfg.Logger, "", "starting: a member serves when a majority of the cluster has started")
 	cfg.Autopilot.Waiting = waitingForSystemd(cfg.Logger)
 	s, err := begin(ctx, cfg)
@@ -166,7 +173,9 @@ func serve(opts *flags.Options) int {
 			announce(cfg, afterRemoval(cfg))
 		}
 	}
-	tellSystemd(cfg.Logger, daemon.SdNotifyStopping, "stopping")
+	if ctx.Err() == nil || program.Err() != nil { // systemd kills a stopping service that goes on
+		tellSystemd(cfg.Logger, daemon.SdNotifyStopping, "stopping")
+	}
 	if err := s.Stop(); err != nil {
 		reportFailure(cfg, "while stopping", err)
 		code = 1

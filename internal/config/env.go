@@ -18,6 +18,11 @@ type Env struct {
 	// FS has the log, the databases and the small files of the data directory. The local history,
 	// the archive and the certificates are always files of the operating system.
 	FS vfs.FS
+	// Recover has the member stopped, and started again with Recovering. It must not wait for that.
+	// If it is nil, the member does not serve "cairn recover".
+	Recover func()
+	// Recovering makes this start remove all other members, unless they have a quorum again.
+	Recovering bool
 }
 
 // Env returns what SetEnv has set.

@@ -36,7 +36,12 @@ func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) erro
 		Me:      cluster.Member{ID: cluster.ID(rec.Metadata.NodeID)},
 		Members: members,
 	}
-	if s.forcesNewCluster() {
+	if s.cfg.Env().Recovering {
+		if s.recovers = c.CheckMajorityLost(ctx, s.others) == nil; s.recovers {
+			return nil
+		}
+		s.log.Warn("the cluster has a quorum again: starting without a recovery")
+	} else if s.forcesNewCluster() {
 		return c.CheckMajorityLost(ctx, s.others)
 	}
 	if err := s.checkPeersCanPass(len(cluster.Voters(members))); err != nil {
@@ -136,6 +141,9 @@ func withReplacement(c *config.Config, err error) error {
 
 // forcesNewCluster reports whether this start has to remove all other members.
 func (s *Server) forcesNewCluster() bool {
+	if s.cfg.Env().Recovering {
+		return s.recovers
+	}
 	if s.cfg.ForceNewClusterOnce && s.cfg.Dir().Forced() {
 		return false
 	}

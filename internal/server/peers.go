@@ -142,6 +142,7 @@ func (s *Server) peerHandler() http.Handler {
 		func(index uint64) (uint32, error) { return s.host.View().Digest(index) }))
 	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
 	mux.Handle(peer.PathJoin, s.joinPage())
+	mux.Handle(peer.PathRecover, s.recoverPage())
 	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
 	return access.PeerPages(s.audit, s.keys.Guard(mux, access.PeerPageForAnyone))
 }

@@ -87,6 +87,7 @@ type Server struct {
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
 	background  sync.WaitGroup // goroutines that end when quit is closed
+	recovers    bool           // this start follows "cairn recover", and the quorum is still lost
 	serves      bool           // the start has succeeded
 }
 

@@ -78,7 +78,9 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     v.missing
       ? [
           `已失去多数派，这些成员没有响应：${v.missing}`,
-          "请启动它们，或修复网络。只有确定它们永久丢失时，才按 docs/guide/recovery.md 使用 --force-new-cluster。",
+          v.emptied
+            ? "它们在运行但没有数据，等待无济于事。卷没有挂载时请挂载；只恢复了部分成员时请恢复其余成员；否则按 docs/guide/recovery.md 在幸存的成员上运行 cairn recover。"
+            : "请启动它们，或修复网络。只有确定它们永久丢失时，才按 docs/guide/recovery.md 在幸存的成员上运行 cairn recover。",
         ]
       : ["没有 Leader", "可能正在选主，请十秒后再看。如果持续存在，该成员的日志会说明它无法连接谁。"],
   "not-applied": (v) => [`还有 ${v.entries} 条已提交的日志尚未执行`, "请检查处理器或磁盘是否过载。"],
@@ -98,7 +100,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `如果磁盘为空，这些成员会建立一个没有数据和用户的新集群：${v.members}`,
     "请为每个成员设置 --initial-cluster-state=existing，然后逐个重启。使用 Helm chart 时，请设置 initialClusterState=existing。",
   ],
-  "waits-to-join": (v) => [`${v.name} 正在等待：${v.reason}`, "该原因消除后，autopilot 会自动继续。"],
+  "waits-to-join": (v) => [`${v.name} 正在等待：${v.reason}`, "集群有 Leader 且该原因消除后，autopilot 会继续。"],
   "peer-certificate": (v) => [
     `未连接到 ${v.peer}：成员间证书被拒绝（${v.error}）`,
     "--peer-cert-file 必须有效、包含该成员的地址，并由其他成员信任的 CA 签发。请替换错误的文件，无需重启。",

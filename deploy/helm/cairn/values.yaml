@@ -42,6 +42,9 @@ initialClusterToken: etcd-cluster-k8s
 # With autopilot, empty members found no cluster after this time, such as "2030-12-17T09:41:00Z".
 # If not set: one hour after "helm install". Only cairn has this.
 foundUntil: ""
+# After most volumes are lost: the pod that still has its data, such as my-cairn-0. The upgrade that sets
+# it removes all other members, and writes that this pod lacks are lost. Only cairn has this.
+recoverFrom: ""
 
 auth:
   rbac:

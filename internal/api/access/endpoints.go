@@ -309,6 +309,7 @@ var peerPages = map[string]peerPage{
 	"/cairn/image":       {Member, audit.Admin},
 	"/cairn/progress":    {Member, audit.None},
 	"/cairn/join/1":      {Member, audit.None},
+	"/cairn/recover/1":   {Member, audit.Admin},
 	"/cairn/digest":      {Member, audit.None},
 	"/cairn/inspect/":    {Member, audit.None},
 }

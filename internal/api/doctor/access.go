@@ -93,7 +93,7 @@ func (j *judge) silent(v Visit) Finding {
 			"--endpoints or ETCDCTL_ENDPOINTS; `cairn cluster remove DIR NAME` updates admin.env"
 	}
 	if errors.Is(v.Err, ErrJoiner) {
-		f.What, f.Advice = v.Err.Error(), waitAdvice
+		f.What, f.Advice = v.Err.Error(), j.adviceToJoiner()
 	}
 	return f
 }

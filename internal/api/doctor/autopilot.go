@@ -71,6 +71,25 @@ func Outlook(visits []Visit) (waits []Wait, tolerance *int) {
 
 const waitAdvice = "autopilot goes on by itself when this reason is gone: see docs/guide/cluster.md"
 
+// adviceToJoiner promises a joiner nothing unless a leader can let it in.
+func (j *judge) adviceToJoiner() string {
+	switch {
+	case len(j.reports) == 0:
+		return "it needs a member with data, and none responds. Start one, or name its endpoint. " +
+			"If there is none, see \"All members are empty\" in docs/guide/recovery.md"
+	case !slices.ContainsFunc(j.reports, func(r *Report) bool { return !r.Leaderless() }):
+		return "it cannot join a cluster without a leader: repair that first"
+	}
+	return waitAdvice
+}
+
+// runsEmpty reports whether a joiner has the place of a member that is silent for a reason.
+func (j *judge) runsEmpty(m Member, reason string) bool {
+	waits, _ := Outlook(j.visits)
+	return strings.Contains(reason, ErrJoiner.Error()) ||
+		slices.ContainsFunc(waits, func(w Wait) bool { return w.Name == m.Name })
+}
+
 // joins reports whether autopilot is about to make a learner a voter, or to remove it.
 func (j *judge) joins(id string) bool {
 	waits, _ := Outlook(j.visits)
@@ -88,7 +107,7 @@ func (j *judge) autopilot() {
 	for _, w := range waits {
 		if !w.Spare {
 			j.add(Finding{Code: "waits-to-join", What: w.Name + " waits: " + w.Reason,
-				Advice: waitAdvice, Values: values{"name": w.Name, "reason": w.Reason}})
+				Advice: j.adviceToJoiner(), Values: values{"name": w.Name, "reason": w.Reason}})
 		}
 	}
 	j.endlessPermission()

@@ -83,6 +83,7 @@ func (j *judge) absent() {
 	reasons := j.silentEndpoints()
 	var found []Finding
 	var voters []string
+	emptied := map[string]bool{}
 	for _, m := range j.members {
 		runs, reason := j.heardOf(m.ID)
 		if own, visited := reasons[m.ID]; visited {
@@ -92,12 +93,16 @@ func (j *judge) absent() {
 			continue
 		}
 		j.down[m.ID], j.hindered[m.ID] = true, true
+		emptied[m.ID] = j.runsEmpty(m, reason)
 		f := noAnswer(reason)
 		f.Advice = "start it, or repair its machine or network. If its data are lost, run " +
 			"`cairn member replace " + m.ID + " NAME --peer-urls URL`"
 		if j.piloted() && !m.Learner {
 			f.Advice = "start it, or repair its machine or network. Autopilot replaces it when it " +
 				"runs with an empty data directory, or by a spare"
+			if emptied[m.ID] {
+				f.Advice = waitAdvice
+			}
 		}
 		if m.Name == "" {
 			f = notStarted(m)
@@ -118,16 +123,25 @@ func (j *judge) absent() {
 		return
 	}
 	list := strings.Join(voters, ", ")
-	j.add(Finding{
+	f := Finding{
 		Code:   "no-leader",
 		Severe: true,
 		What: fmt.Sprintf("the majority is lost: no answer from %d of %d voting members: %s",
 			len(voters), len(j.voters()), list),
 		Advice: "start them, or repair the network to them. Only if they are gone for good, " +
-			"use --force-new-cluster as in docs/guide/recovery.md",
+			recoverAdvice,
 		Values: values{"missing": list},
-	})
+	}
+	if !j.majorityWithout(emptied) {
+		f.Values["emptied"] = "true"
+		f.Advice = "they run without data, so waiting does not help. If their volumes are not " +
+			"mounted, mount them. If you have restored only some members, restore the others. " +
+			"Otherwise " + recoverAdvice
+	}
+	j.add(f)
 }
+
+const recoverAdvice = "run `cairn recover` on a surviving member, as in docs/guide/recovery.md"
 
 func notStarted(m Member) Finding {
 	f := Finding{

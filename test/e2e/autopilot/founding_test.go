@@ -131,4 +131,5 @@ func TestTheDoctorSaysHowToEndThePermission(t *testing.T) {
 	f.empty(m)
 	m.Launch("--initial-cluster-state=existing")
 	f.logs(m, "cairn restore")
+	require.Contains(t, doctor(), "it needs a member with data")
 }

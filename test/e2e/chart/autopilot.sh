@@ -84,6 +84,22 @@ pods 0
 voters 3
 has_data 0 1 2
 
+step "one value recovers from two lost volumes, and acts once"
+lose 0
+lose 1
+pod 0
+pod 1
+eventually grep -qs "without a majority" "$dir/pod0.log" || fail "$(tail "$dir/pod0.log")"
+apply "$archive,replicaCount=3,recoverFrom=my-cairn-2" --is-upgrade
+out=$(container 3 "$(shrink_job recover)" 2>&1) || fail "$out"
+for i in 0 1; do
+	eventually curl -sf -m 2 -o /dev/null "http://10.0.0.1$i:9090/readyz" || fail "$(tail "$dir/pod$i.log")"
+done
+voters 3
+has_data 0 1 2
+apply "$archive,replicaCount=3,recoverFrom=my-cairn-2" --is-upgrade
+shrink_job recover && fail "a later upgrade recovers again"
+
 step "an installation from an archive does not fill a lost volume with old data"
 uninstall pod0 pod1 pod2
 helm_refuses replicaCount=5 "start it with replicaCount=3"

@@ -65,7 +65,7 @@ var memberFailures = []failure{{
 	},
 }, {
 	name: "majority lost for good", code: "no-leader", severe: true,
-	what: "majority is lost", advice: "--force-new-cluster .*docs/guide/recovery.md",
+	what: "majority is lost", advice: "cairn recover.*docs/guide/recovery.md",
 	cause: func(p *patient) func() {
 		p.start(3)
 		p.Members[1].Kill()

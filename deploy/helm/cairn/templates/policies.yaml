@@ -26,13 +26,17 @@ spec:
       {{- include "cairn.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Only members reach the peer port: it can change all data.
+    # Only members and the job of recoverFrom reach the peer port: it can change all data.
     - ports:
         - port: peer
       from:
         - podSelector:
             matchLabels:
               {{- include "cairn.selector" . | nindent 14 }}
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/instance: {{ .Release.Name }}
+              app.kubernetes.io/component: recover
     - ports:
         - port: metrics
     - ports:

@@ -5,7 +5,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "cairn.metadata" (dict "root" . "name" $fullname) | nindent 2 }}
+  {{- include "cairn.metadata" (dict "root" . "name" $fullname "annotations" (ternary (dict) (dict "cairn/recovered-from" .Values.recoverFrom) (empty .Values.recoverFrom))) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $fullname }}-headless

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/config/flags"
+	core "github.com/cairn-kv/cairn/internal/server"
+)
+
+const recoverUsage = `usage: cairn recover [--yes] [--config-file FILE | the flags of the member]
+
+Recovers from the loss of a quorum. Run it on the machine of a surviving member, while that member runs.
+The member removes all others, and serves again with its own data. Writes that it lacks are lost.
+The command reads the member's file, flags or variables. Without --yes, it only says what it would do.
+`
+
+// recoverFlags is for completions and manuals. The command takes all flags of a member.
+func recoverFlags() *flag.FlagSet {
+	fs := flag.NewFlagSet("cairn recover", flag.ContinueOnError)
+	fs.Bool("yes", false, "confirm that the data of the silent members are gone for good")
+	fs.String("config-file", "", "configuration file of the member")
+	return fs
+}
+
+// recoverQuorum runs the command recover.
+func recoverQuorum(args []string, stdout, stderr io.Writer) int {
+	if slices.Contains(args, "--help") || slices.Contains(args, "-h") {
+		_, _ = fmt.Fprint(stdout, recoverUsage)
+		return 0
+	}
+	rest := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == "--yes" })
+	opts, err := flags.Parse(rest, os.Environ(), stdout)
+	if err != nil {
+		_, _ = fmt.Fprintf(stderr, "cairn: %v\n%s", err, recoverUsage)
+		return 2
+	}
+	err = core.Recover(context.Background(), &opts.Config, len(rest) < len(args), stdout)
+	if err != nil {
+		_, _ = fmt.Fprintln(stderr, "cairn:", err)
+		return 1
+	}
+	return 0
+}
+
+// withRecovery calls run, and again after each "cairn recover". The request is only in memory, so
+// nothing stays armed for a later start.
+func withRecovery(
+	ctx context.Context, cfg cairn.Config, run func(context.Context, cairn.Config) int,
+) int {
+	for recovering := false; ; recovering = true {
+		life, restart := context.WithCancel(ctx)
+		(*config.Config)(&cfg).SetEnv(config.Env{Recover: restart, Recovering: recovering})
+		code := run(life, cfg)
+		requested := life.Err() != nil && ctx.Err() == nil
+		restart()
+		if !requested {
+			return code
+		}
+	}
+}

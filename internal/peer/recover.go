@@ -1,0 +1,68 @@
+package peer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+// PathRecover is where "cairn recover" reaches a member (docs/format/progress.md). It is on the
+// peer port, because a member without a quorum cannot log a user in. The number is the version.
+const PathRecover = "/cairn/recover/1"
+
+// Recovery is what a member says about a recovery of its cluster from its own data.
+type Recovery struct {
+	Name string `json:"name"`
+	// Removes has the members that the recovery removes.
+	Removes []cluster.Member `json:"removes"`
+	// Refusal says why the member does not recover. It is empty otherwise.
+	Refusal string `json:"refusal,omitempty"`
+}
+
+// RecoverHandler serves PathRecover. A GET only plans. A POST also calls begin, unless the plan has
+// a refusal.
+func RecoverHandler(plan func(context.Context) Recovery, begin func()) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost && !allowed(w, r, http.MethodGet) {
+			return
+		}
+		p := plan(r.Context())
+		if r.Context().Err() != nil { // the others only seem silent, and the operator has gone
+			return
+		}
+		// The response has to be complete before the restart closes the connection.
+		body, _ := json.Marshal(p) // it has only numbers and texts
+		w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+		_, _ = w.Write(body)
+		_ = http.NewResponseController(w).Flush()
+		if r.Method == http.MethodPost && p.Refusal == "" {
+			begin()
+		}
+	})
+}
+
+// Recover asks the member at a URL for its plan. With begin, that member also carries it out.
+func (c *Client) Recover(ctx context.Context, url string, begin bool) (r Recovery, err error) {
+	method := http.MethodGet
+	if begin {
+		method = http.MethodPost
+	}
+	switch a, err := c.ask(ctx, method, url, PathRecover, nil, nil); {
+	case err != nil:
+		return r, err
+	case a.status == http.StatusNotFound:
+		return r, errors.New("it runs etcd, an earlier cairn, or inside of another program")
+	case a.status == http.StatusUnauthorized:
+		return r, ErrSecret
+	case a.status != http.StatusOK:
+		return r, a.unexpected()
+	case json.Unmarshal(a.body, &r) != nil:
+		return r, fmt.Errorf("peer: malformed plan of a recovery: %.200q", a.body)
+	}
+	return r, nil
+}
