@@ -48,6 +48,8 @@ type Restoration struct {
 	Raise uint64
 	// Source names where the data come from, for history.Point. It may be empty.
 	Source string
+	// Offer leaves it to the member's start whether it uses the data: see Dir.Offer.
+	Offer bool
 	// Progress, if set, is told from time to time how many bytes are restored, and of how many.
 	Progress func(done, total int64)
 	// Log has the options of the new log.
@@ -73,6 +75,9 @@ type Restored struct {
 // limits of a database file. The directory must be empty or missing. A crash leaves it so, but for
 // a directory that no start reads and that the next Restore deletes. An error leaves nothing.
 func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
+	if err := d.replaceOffer(r); err != nil {
+		return nil, err
+	}
 	if err := d.checkVacant(); err != nil {
 		return nil, err
 	}
@@ -88,6 +93,10 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	defer release(&s.namesLock)
 	if err == nil {
 		err = d.in(filepath.Base(d.unfinished())).stamp(Format)
+	}
+	if err == nil && r.Offer {
+		err = d.saveOffer(d.unfinished(), cluster.Offer{Cluster: s.Cluster,
+			Me: s.Me, Members: s.Members, Archive: r.Replay != nil})
 	}
 	if err == nil {
 		s.committed, err = s.dir.finish()

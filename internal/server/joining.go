@@ -62,14 +62,33 @@ func (s *Server) newJoiner(ctx context.Context) (*bootstrap.Joiner, error) {
 	}, serverurl.Strings(a.Join))
 }
 
-// awaitCluster finds the cluster of a member with --autopilot and without data. Others get nil.
+// awaitCluster finds the cluster of a member with --autopilot and without data. Others get nil, and
+// so does a member that starts with the data of "restore --if-empty".
 func (s *Server) awaitCluster(
 	ctx context.Context, archived *archive.Archive,
 ) (c *bootstrap.Cluster, err error) {
 	dir := s.cfg.Dir()
-	if !s.cfg.Autopilot.Enabled || !dir.Empty() {
+	offer, err := dir.Offer()
+	if err != nil {
+		return nil, err
+	}
+	if !s.cfg.Autopilot.Enabled || offer == nil && !dir.Empty() {
 		return nil, nil
 	}
+	switch c, err = s.runJoiner(ctx, archived, offer); {
+	case err != nil || !dir.HasOffer():
+		return c, err
+	case c == nil: // a volume with an offer was mounted late
+		return s.awaitCluster(ctx, archived)
+	}
+	s.log.Warn("the cluster runs: deleting the data of \"restore --if-empty\", and joining it")
+	return c, dir.DropOffer()
+}
+
+func (s *Server) runJoiner(
+	ctx context.Context, archived *archive.Archive, offer *cluster.Offer,
+) (c *bootstrap.Cluster, err error) {
+	dir := s.cfg.Dir()
 	if risks := s.peerRisks(); len(risks) > 0 {
 		return nil, fmt.Errorf("--autopilot needs a protected peer port, but %s. Give all members "+
 			"the same --cluster-secret-file, made by \"cairn secret new\"", risks[0])
@@ -82,6 +101,7 @@ func (s *Server) awaitCluster(
 		return nil, err
 	}
 	j.joiner.Memory = j.saved
+	j.joiner.SetOffer(offer)
 	if j.archive = archived; archived != nil {
 		j.joiner.Permit.Archive = "it has not read the archive yet"
 	}
@@ -101,7 +121,8 @@ func (s *Server) awaitCluster(
 		return nil, err
 	}
 	open.pushErr(lock.Close)
-	for began := time.Now(); dir.Empty(); { // a volume with data may be mounted late
+	// A volume with data may be mounted late.
+	for began := time.Now(); dir.Empty() || offer != nil && dir.HasOffer(); {
 		if c, err = j.round(ctx, time.Since(began)); err != nil || c != nil {
 			return c, err
 		}
@@ -154,6 +175,9 @@ func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Clus
 	}
 	if d.Start != nil || ctx.Err() != nil {
 		return d.Start, ctx.Err()
+	}
+	if d.Restored {
+		return nil, j.server.cfg.Dir().AcceptOffer()
 	}
 	response := cluster.JoinResponse{Reason: d.Wait}
 	if d.Ask != "" {

@@ -42,6 +42,9 @@ func (s *Server) examineData(ctx context.Context) (*datadir.Start, error) {
 
 // commitData is the first change of the data directory. Every refusal of a start comes before it.
 func (s *Server) commitData(start *datadir.Start) error {
+	if err := s.cfg.Dir().AcceptOffer(); err != nil { // without autopilot, nobody has decided
+		return err
+	}
 	if err := start.Commit(); err != nil {
 		return err
 	}

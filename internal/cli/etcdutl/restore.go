@@ -161,6 +161,7 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		Cluster: first.ID,
 		Members: first.Members,
 		Raise:   r.bump,
+		Offer:   r.ifEmpty && !r.archive.Follow,
 		Progress: func(done, total int64) {
 			if bar == nil {
 				bar = layout.NewBar(a.Stderr, total)

@@ -33,7 +33,10 @@ func (r *restoreFlags) memberOption(name string) string {
 }
 
 // joinsByAutopilot reports whether this restore runs before each start of a member that can join.
-// It must not fill a lost disk with old data.
+//
+// The server decides whether it uses a backup (datadir.Dir.Offer). One look at the cluster only
+// saves the restore, which may take long, or fail because the backup is gone. A standby still needs
+// the answers of all: after its promotion, it has to start with a majority.
 func (r *restoreFlags) joinsByAutopilot() bool {
 	on, _ := strconv.ParseBool(r.memberOption("autopilot"))
 	return on && r.ifEmpty
@@ -41,7 +44,7 @@ func (r *restoreFlags) joinsByAutopilot() bool {
 
 // answerRollCall serves the other restores at the peer addresses, until stop.
 func (r *restoreFlags) answerRollCall(call *bootstrap.RollCall) (stop func(), err error) {
-	if len(call.Cluster.Members) == 1 {
+	if len(call.Cluster.Members) == 1 || !r.archive.Follow {
 		return func() {}, nil
 	}
 	urls, err := serverurl.Parse(cmp.Or(r.memberOption("listen-peer-urls"), r.peerURLs))
@@ -84,8 +87,8 @@ func (r *restoreFlags) reasonToJoin(
 	return "The cluster runs at " + url + joins + "\n", nil
 }
 
-// runningCluster returns the URL of a listed member whose cluster has served. It returns "" only
-// when all members have answered.
+// runningCluster returns the URL of a listed member whose cluster has served. For a standby, it
+// returns "" only when all members have answered.
 func (r *restoreFlags) runningCluster(ctx context.Context, call *bootstrap.RollCall, out io.Writer,
 ) (string, error) {
 	files := tlsfiles.Files{CA: r.memberOption("peer-trusted-ca-file")}
@@ -107,7 +110,7 @@ func (r *restoreFlags) runningCluster(ctx context.Context, call *bootstrap.RollC
 	var told []string
 	for {
 		url, silent := call.Ask(ctx)
-		if len(silent) == 0 {
+		if len(silent) == 0 || !r.archive.Follow {
 			return url, nil
 		}
 		if names := slices.Sorted(maps.Keys(silent)); !slices.Equal(names, told) {

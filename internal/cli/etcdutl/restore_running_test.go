@@ -8,54 +8,60 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/internal/datadir"
 )
 
-// Two of three members have empty disks. The third one decides what they do.
-func TestARestoreWithAutopilotWaitsForASilentMember(t *testing.T) {
+// The third member is silent, and may have newer data. So the server has to decide.
+func TestARestoreWithAutopilotOnlyOffersItsData(t *testing.T) {
 	t.Setenv("ETCD_AUTOPILOT", "true")
-	for third, want := range map[string]string{
-		"restores": "Restored revision 33", "has served": "nothing was restored",
-	} {
-		dir, at := t.TempDir(), []any{ports.Free(t), ports.Free(t), ports.Free(t)}
-		args := func(i int) []string {
-			name := fmt.Sprint("m", i)
-			return []string{etcd34, "--if-empty", "--name", name,
-				"--data-dir", filepath.Join(dir, name),
-				"--initial-advertise-peer-urls", fmt.Sprint("http://", at[i]),
-				"--initial-cluster", fmt.Sprintf("m0=http://%s,m1=http://%s,m2=http://%s", at...)}
-		}
-		outputs := make(chan string, 2)
-		for i := range 2 {
-			r, w := io.Pipe()
-			go func() {
-				Program{Args: args(i), Stdout: w, Stderr: w}.RunRestore()
-				_ = w.Close()
-			}()
-			printed := bufio.NewReader(r)
-			line, _ := printed.ReadString('\n')
-			require.Regexp(t, `^Waiting for .*m2 \(.*refused`, line)
-			go func() {
-				rest, _ := io.ReadAll(printed)
-				outputs <- string(rest)
-			}()
-		}
-		require.NoDirExists(t, filepath.Join(dir, "m0"))
-		advised := append(slices.Delete(args(0), 1, 2), "--data-dir", t.TempDir()) // no --if-empty
-		require.Contains(t, runAs(Program.RunRestore, advised...).out, "Restored revision 33")
-		if third == "restores" {
-			require.Contains(t, runAs(Program.RunRestore, args(2)...).out, want)
-		} else {
-			serveMembers(t, at[2].(string))
-		}
-		require.Contains(t, <-outputs, want)
-		require.Contains(t, <-outputs, want)
+	at := []any{ports.Free(t), ports.Free(t), ports.Free(t)}
+	restore := func(more ...string) (datadir.Dir, string) {
+		dir := datadir.Dir{Path: t.TempDir()}
+		return dir, runAs(Program.RunRestore, append(more, etcd34, "--name", "m0",
+			"--data-dir", dir.Path, "--initial-advertise-peer-urls", fmt.Sprint("http://", at[0]),
+			"--initial-cluster", fmt.Sprintf("m0=http://%s,m1=http://%s,m2=http://%s", at...))...).out
 	}
+	for _, flags := range [][]string{nil, {"--if-empty"}} {
+		dir, out := restore(flags...)
+		require.Contains(t, out, "Restored revision 33")
+		require.Equal(t, flags != nil, dir.HasOffer())
+	}
+	serveMembers(t, at[2].(string))
+	dir, out := restore("--if-empty")
+	require.Contains(t, out, "nothing was restored")
+	require.True(t, dir.Empty())
+}
+
+// Two of three standbys have empty disks. The third member decides what they do.
+func TestAStandbyWithAutopilotWaitsForASilentMember(t *testing.T) {
+	t.Setenv("ETCD_AUTOPILOT", "true")
+	at, outputs := []any{ports.Free(t), ports.Free(t), ports.Free(t)}, make(chan string, 2)
+	for i := range 2 {
+		args := []string{t.TempDir(), "--follow", "--archive-key-file", "none", "--if-empty",
+			"--name", fmt.Sprint("m", i), "--data-dir", t.TempDir(),
+			"--initial-advertise-peer-urls", fmt.Sprint("http://", at[i]),
+			"--initial-cluster", fmt.Sprintf("m0=http://%s,m1=http://%s,m2=http://%s", at...)}
+		r, w := io.Pipe()
+		go func() {
+			Program{Args: args, Stdout: w, Stderr: w}.RunRestore()
+			_ = w.Close()
+		}()
+		printed := bufio.NewReader(r)
+		line, _ := printed.ReadString('\n')
+		require.Regexp(t, `^Waiting for .*m2 \(.*refused`, line)
+		go func() {
+			rest, _ := io.ReadAll(printed)
+			outputs <- string(rest)
+		}()
+	}
+	serveMembers(t, at[2].(string))
+	require.Contains(t, <-outputs, "nothing was restored")
+	require.Contains(t, <-outputs, "nothing was restored")
 }
 
 func serveMembers(t *testing.T, address string) {

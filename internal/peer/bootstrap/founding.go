@@ -40,8 +40,8 @@ type Founding struct {
 }
 
 const restoreIt = "If the volumes are not mounted, mount them. If all data are lost, run " +
-	`"cairn restore" for each member. To begin an empty cluster, see "All members are empty" in ` +
-	"docs/guide/recovery.md"
+	`"cairn restore" for each member, without --if-empty. To begin an empty cluster, see "All ` +
+	`members are empty" in docs/guide/recovery.md`
 
 // Refusal returns why the joiner takes part in no founding, or "".
 func (f Founding) Refusal() string {

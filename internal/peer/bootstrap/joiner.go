@@ -38,6 +38,7 @@ type Joiner struct {
 	// witnesses has the names of the joiners that have seen a cluster, by URL. Silence does not end
 	// that, or the restart of a spare would allow a founding.
 	witnesses map[string]string
+	offer     *cluster.Offer
 }
 
 // Memory is what a joiner keeps over a restart.
@@ -65,6 +66,8 @@ type Sighting struct {
 type Decision struct {
 	// Start is the cluster for which it creates its log.
 	Start *Cluster
+	// Restored lets it start with the data of its offer.
+	Restored bool
 	// Ask is the URL that gets the Request.
 	Ask string
 	// Wait is the reason why it can do nothing.
@@ -135,6 +138,9 @@ func (j *Joiner) Presence() cluster.Presence {
 		for _, name := range j.names() {
 			list = append(list, formatMember(name, j.Listed[name]))
 		}
+		if j.offer != nil { // it follows from the list and the source
+			list = []string{j.offer.Cluster.String()}
+		}
 		p.List = Checksum(strings.Join(list, ","))
 	}
 	return p
@@ -190,6 +196,10 @@ func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
 		}
 	}
 	switch {
+	case j.offer != nil && j.placeIsFree(c, members):
+		return j.takePlace(all, leader.LeadTerm != 0)
+	case j.offer != nil && founding:
+		return Decision{Wait: "it has restored data, and the others have begun an empty cluster"}
 	case c.Me.ID == j.Me.ID, c.Me.ID != 0 && sabotage.On(j.Sabotage.TakeOldID):
 		return Decision{Start: c}
 	case j.announced(c, all, leader.LeadTerm != 0):
@@ -230,6 +240,9 @@ func (j *Joiner) remember(c *Cluster) {
 func (j *Joiner) found(all []Sighting, age time.Duration) Decision {
 	if why := j.obstacle(all, age, 0); why != "" {
 		return Decision{Wait: why}
+	}
+	if j.offer != nil {
+		return Decision{Restored: true}
 	}
 	names := j.names()
 	if names[0] != j.Me.Name {
@@ -285,6 +298,9 @@ func (j *Joiner) hear(all []Sighting) {
 func (j *Joiner) Founding() Founding {
 	f := Founding{Permit: j.Permit, Listed: j.Me.Listed, Existing: j.Existing,
 		Seen: j.Memory.Cluster}
+	if j.offer != nil && j.offer.Archive {
+		f.Archive = "" // it continues that cluster
+	}
 	if urls := slices.Sorted(maps.Keys(j.witnesses)); len(urls) > 0 {
 		f.Witness = j.witnesses[urls[0]] + " at " + urls[0]
 	}
@@ -307,7 +323,7 @@ func (j *Joiner) obstacle(all []Sighting, age time.Duration, begun cluster.ID) s
 		case own && s.ID != me.ID:
 			return "another process answers at its own peer URL " + s.URL
 		case s.List != "" && me.List != "" && s.List != me.List:
-			return s.Name + " has another --initial-cluster"
+			return s.Name + " has another --initial-cluster, or has restored another backup or none"
 		case s.Cluster != 0 && (s.Cluster != begun || !s.Founding):
 			return s.URL + " belongs to a cluster, and waits for its data"
 		}

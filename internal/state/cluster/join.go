@@ -42,6 +42,15 @@ type Presence struct {
 	Founding bool `json:"founding,omitempty"`
 }
 
+// Offer describes the data of "restore --if-empty", with which no member has started yet.
+type Offer struct {
+	Cluster ID       `json:"cluster"`
+	Me      ID       `json:"me"`
+	Members []Member `json:"members"`
+	// Archive is set if the data come from an archive.
+	Archive bool `json:"archive,omitempty"`
+}
+
 // JoinRequest asks the leader for a place in the cluster. A repetition has no second effect.
 type JoinRequest struct {
 	Cluster  ID       `json:"cluster"`

@@ -1,0 +1,139 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// offerFile marks the data of "restore --if-empty" until a member starts with them
+// (docs/format/progress.md). Until then they are only a copy of a backup, and may be deleted.
+const (
+	offerFile = "offer"
+	// offerDropped takes the place of the offer while the data are being deleted.
+	offerDropped = "dropped\n"
+)
+
+// offerHead names a log outside of the member's directory, so that no other one is deleted.
+func (d Dir) offerHead() string {
+	var log string
+	if d.outsideLog() {
+		log, _ = filepath.Abs(d.WAL()) // it fails only without a working directory
+	}
+	return fmt.Sprintf("cairn offer 1 %q\n", log)
+}
+
+func (d Dir) readOffer() (body []byte, err error) {
+	b, err := vfs.ReadFile(d.fs(), d.offerPath(), maxJoining)
+	body, ok := bytes.CutPrefix(b, []byte(d.offerHead()))
+	if err == nil && !ok {
+		err = d.badOffer()
+	}
+	return body, err
+}
+
+func (d Dir) badOffer() error {
+	return fmt.Errorf("cairn: %s is damaged, has an unknown version, or is for another --wal-dir: "+
+		"move the files in %s away, and restore again", d.offerPath(), d.Path)
+}
+
+func (d Dir) offerPath() string { return filepath.Join(d.member(), offerFile) }
+
+// saveOffer writes into home, which is the directory of the member or the unfinished one.
+func (d Dir) saveOffer(home string, o cluster.Offer) error {
+	body, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	return d.putFile(filepath.Join(home, offerFile), d.offerHead()+string(body)+"\n")
+}
+
+// HasOffer reports whether the data are those of a restore, which no member has accepted yet.
+func (d Dir) HasOffer() bool { return exists(d.fs(), d.offerPath()) }
+
+// Offer returns nil if there is none. It finishes a DropOffer that a crash has interrupted.
+func (d Dir) Offer() (*cluster.Offer, error) {
+	if !d.HasOffer() {
+		return nil, nil
+	}
+	body, err := d.readOffer()
+	if err != nil {
+		return nil, err
+	}
+	if string(body) == offerDropped {
+		return nil, d.DropOffer()
+	}
+	var o cluster.Offer
+	if json.Unmarshal(body, &o) != nil {
+		return nil, d.badOffer()
+	}
+	return &o, nil
+}
+
+// AcceptOffer makes the restored data those of the member. It has to be durable before the member
+// writes anything: a later start would take the member's data for a backup otherwise.
+func (d Dir) AcceptOffer() error {
+	if !d.HasOffer() {
+		return nil
+	}
+	if err := d.fs().Remove(d.offerPath()); err != nil {
+		return err
+	}
+	return vfs.SyncDir(d.fs(), d.member())
+}
+
+// DropOffer deletes restored data that no member has accepted. It deletes nothing else.
+func (d Dir) DropOffer() error {
+	if !d.HasOffer() {
+		return nil
+	}
+	lock, err := d.lockNames()
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.dropOffer(), lock.Close())
+}
+
+func (d Dir) dropOffer() error {
+	fs := d.fs()
+	if !d.HasOffer() { // a member has accepted it before this process got the lock
+		return nil
+	}
+	if _, err := d.readOffer(); err != nil {
+		return err
+	}
+	if err := d.putMemberFile(offerFile, d.offerHead()+offerDropped); err != nil {
+		return err
+	}
+	if exists(fs, d.WAL()) {
+		if err := fs.RemoveAll(d.WAL()); err != nil {
+			return err
+		}
+		if err := vfs.SyncDir(fs, filepath.Dir(d.WAL())); err != nil {
+			return err
+		}
+	}
+	if err := removeAllBut(fs, d.member(), offerFile); err != nil {
+		return err
+	}
+	if err := vfs.SyncDir(fs, d.member()); err != nil {
+		return err
+	}
+	if err := fs.RemoveAll(d.member()); err != nil {
+		return err
+	}
+	return vfs.SyncDir(fs, d.Path)
+}
+
+// replaceOffer makes room for another restore, unless its source is missing, or is in the way.
+func (d Dir) replaceOffer(r Restoration) error {
+	if _, inside := below(d.Path, r.File); r.Replay == nil && (inside || !exists(d.fs(), r.File)) {
+		return nil
+	}
+	return d.DropOffer()
+}

@@ -1,0 +1,68 @@
+package bootstrap
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+func TestABackupIsASourceForAFounding(t *testing.T) {
+	three := func() (all []cluster.Member) {
+		for i, name := range []string{"a", "b", "c"} {
+			all = append(all, cluster.Member{ID: cluster.ID(21 + i), Name: name,
+				PeerURLs: []string{name}})
+		}
+		return all
+	}
+	runs := func(s []Sighting) { s[0].Cluster, s[0].Members = 7, three() }
+	const starts, joins = "starts", "joins"
+	for name, c := range map[string]struct {
+		change func(*Joiner, []Sighting)
+		want   string
+	}{
+		"all have it":      {func(*Joiner, []Sighting) {}, starts},
+		"one is silent":    {func(_ *Joiner, s []Sighting) { s[2].Err = io.EOF }, "cannot ask c"},
+		"one has another":  {func(_ *Joiner, s []Sighting) { s[2].List = "x" }, "another backup"},
+		"no permission":    {func(j *Joiner, _ []Sighting) { j.Permit.Ended = true }, "has ended"},
+		"an archive knows": {func(j *Joiner, _ []Sighting) { j.Permit.Archive = "X" }, "cause X"},
+		"from the archive": {func(j *Joiner, _ []Sighting) {
+			j.Permit.Archive, j.offer.Archive = "it", true
+		}, starts},
+		"one has started": {func(_ *Joiner, s []Sighting) { runs(s) }, starts},
+		"one has started, and one is silent": {func(_ *Joiner, s []Sighting) {
+			runs(s)
+			s[2].Err = io.EOF
+		}, "when c answers"},
+		"it has run before": {func(_ *Joiner, s []Sighting) {
+			runs(s)
+			s[0].Met = []cluster.ID{22}
+		}, joins},
+		"it has served before": {func(_ *Joiner, s []Sighting) {
+			runs(s)
+			s[0].Members[1].ClientURLs = []string{"b"}
+		}, joins},
+		"another cluster runs": {func(_ *Joiner, s []Sighting) {
+			runs(s)
+			s[0].Cluster = 8
+		}, joins},
+	} {
+		joiners, all := emptyThree(1)
+		for i, j := range joiners {
+			j.SetOffer(&cluster.Offer{Cluster: 7, Me: cluster.ID(21 + i), Members: three()})
+			all[i].Presence = j.Presence()
+		}
+		c.change(joiners[1], all)
+		switch d := joiners[1].Decide(all, time.Hour); c.want {
+		case starts:
+			require.Equal(t, Decision{Restored: true}, d, name)
+		case joins:
+			require.Equal(t, Decision{Ask: "a"}, d, name)
+		default:
+			require.Contains(t, d.Wait, c.want, name)
+		}
+	}
+}
