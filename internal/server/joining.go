@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -90,6 +91,9 @@ func (s *Server) runJoiner(
 ) (c *bootstrap.Cluster, err error) {
 	dir := s.cfg.Dir()
 	if risks := s.peerRisks(); len(risks) > 0 {
+		if c := s.announcedPlace(ctx); c != nil {
+			return c, nil
+		}
 		return nil, fmt.Errorf("--autopilot needs a protected peer port, but %s. Give all members "+
 			"the same --cluster-secret-file, made by \"cairn secret new\"", risks[0])
 	}
@@ -133,6 +137,17 @@ func (s *Server) runJoiner(
 	return nil, nil
 }
 
+// announcedPlace joins as a member without autopilot does. That needs "member add", but neither a
+// protected peer port nor cairn on the other members. It returns nil if there is no such place.
+func (s *Server) announcedPlace(ctx context.Context) *bootstrap.Cluster {
+	if options := s.bootstrapOptions(); options.Existing {
+		if c, err := bootstrap.Find(ctx, options); err == nil {
+			return c
+		}
+	}
+	return nil
+}
+
 // firstCluster returns the cluster of a member without a log.
 func (s *Server) firstCluster(ctx context.Context) (*bootstrap.Cluster, error) {
 	switch {
@@ -170,7 +185,12 @@ func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Clus
 	all := sight(ctx, others, joiner.URLs(j.recentCallers()), from...)
 	j.updatePermit()
 	d := joiner.Decide(all, age)
-	if d.Wait != "" && j.readArchive(ctx) {
+	if d.Wait != "" && slices.ContainsFunc(all, func(s bootstrap.Sighting) bool {
+		return errors.Is(s.Err, cluster.ErrNoPresence)
+	}) {
+		d.Start = j.server.announcedPlace(ctx)
+	}
+	if d.Start == nil && d.Wait != "" && j.readArchive(ctx) {
 		return nil, ctx.Err() // the sightings are old now
 	}
 	if d.Start != nil || ctx.Err() != nil {

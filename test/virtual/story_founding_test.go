@@ -148,3 +148,29 @@ func TestARebuildUnderANewTokenWaitsForItsMajority(t *testing.T) {
 		require.Empty(t, s.get(s.at(s.nth(0)), "first").Kvs)
 	})
 }
+
+// "member add" prints no token. So the leader, or the member that loses its disk, may lack it.
+func TestAutopilotNeedsTheTokenOnlyOnce(t *testing.T) {
+	tell(t, piloted(3, func(m *virtual.Member, c *config.Config) {
+		if c.InitialClusterToken = "mine"; m.Name == "m5" {
+			c.InitialClusterToken = config.Default().InitialClusterToken
+			c.InitialCluster += ",m5=" + m.PeerURL()
+			c.InitialClusterState, c.Autopilot.LeaderPriority = config.ClusterExisting, 1
+		}
+	}), func(t *testing.T, s *story) {
+		s.Members[3].Crash()
+		added := s.Add()
+		voters := []*virtual.Member{s.nth(0), s.nth(1), s.nth(2), added}
+		s.await("the member is announced", func() bool {
+			_, err := s.k.MemberAdd(s.ctx, []string{added.PeerURL()})
+			return err == nil
+		})
+		added.Start()
+		s.awaitVoters(voters...)
+		s.await("it leads", added.Leads)
+		for _, m := range []*virtual.Member{s.nth(0), added} {
+			s.emptied(m)
+			s.awaitVoters(voters...)
+		}
+	})
+}

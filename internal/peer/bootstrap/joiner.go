@@ -169,7 +169,7 @@ func (j *Joiner) Request() cluster.JoinRequest {
 func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
 	j.hear(all)
 	members := slices.DeleteFunc(slices.Clone(all), func(s Sighting) bool {
-		return s.Err != nil || s.Cluster == 0 || s.Token != Checksum(j.Token) || len(s.Members) == 0
+		return s.Err != nil || len(s.Members) == 0 || !j.belongsTo(s.Cluster, all)
 	})
 	if len(members) == 0 {
 		return j.found(all, age)
@@ -209,6 +209,18 @@ func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
 	}
 	j.remember(c)
 	return Decision{Ask: leader.URL}
+}
+
+// belongsTo reports whether a cluster is that of the joiner. "member add" prints no token, and
+// etcd forgets it. So one member with the token speaks for its cluster. A joiner that was set up
+// without a token belongs to the cluster that has its address, or has had it.
+func (j *Joiner) belongsTo(id cluster.ID, all []Sighting) bool {
+	added := j.Existing && j.Token == defaultToken
+	hasAddress := func(m cluster.Member) bool { return sameTexts(m.PeerURLs, j.Me.PeerURLs) }
+	return id != 0 && slices.ContainsFunc(all, func(s Sighting) bool {
+		return s.Err == nil && s.Cluster == id && (s.Token == Checksum(j.Token) ||
+			added && (id == j.Memory.Cluster || slices.ContainsFunc(s.Members, hasAddress)))
+	})
 }
 
 // announced reports whether "member add" has made an ID for this process, and nobody has used it.

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/test/process"
 )
 
@@ -132,4 +133,33 @@ func TestTheDoctorSaysHowToEndThePermission(t *testing.T) {
 	m.Launch("--initial-cluster-state=existing")
 	f.logs(m, "cairn restore")
 	require.Contains(t, doctor(), "it needs a member with data")
+}
+
+// An open peer port stands for the line "none" in the secret, which a move from etcd needs.
+func TestAnAnnouncedMemberJoinsWithAnOpenPeerPort(t *testing.T) {
+	t.Parallel()
+	secret := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(secret, []byte("none\n"+clustersecret.New().String()), 0o600))
+	f := plan(t, 2)
+	old, added := f.Members[0], f.Members[1]
+	old.Start("--autopilot=false", "--cluster-secret-file=",
+		"--initial-cluster", old.Name+"="+old.PeerURL())
+	flags := []string{"--cluster-secret-file", secret, "--initial-cluster-state=existing"}
+	require.Contains(t, added.Refusal(flags...), "needs a protected peer port")
+	f.must(old, "ctl member add m2 --peer-urls "+added.PeerURL())
+	added.Launch(flags...)
+	f.awaitVoters(old, added)
+}
+
+func TestAnAnnouncedMemberJoinsAnEtcd(t *testing.T) {
+	heavy(t)
+	f := plan(t, 2)
+	etcd, added := f.Members[0], f.Members[1]
+	etcd.Program, etcd.Flags = os.Getenv("ETCD_PROGRAM"), f.common[2:]
+	require.NotEmpty(t, etcd.Program, "set ETCD_PROGRAM")
+	etcd.Start("--initial-cluster", etcd.Name+"="+etcd.PeerURL())
+	added.Launch("--cluster-secret-file=", "--initial-cluster-state=existing")
+	f.logs(added, "it runs etcd")
+	f.must(etcd, "ctl member add m2 --peer-urls "+added.PeerURL())
+	f.awaitVoters(etcd, added)
 }
