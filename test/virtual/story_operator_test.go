@@ -1,0 +1,199 @@
+//go:build long
+
+package virtual_test
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+var operatorSeeds = flag.Int("virtual.operators", 4, "number of seeds of TestAnOperatorsYears")
+
+// operator has five machines. Three are in the list, and each has one start command for good.
+type operator struct {
+	*story
+	chance *rand.Rand
+	size   int
+	forced *virtual.Member
+	backup []byte // it is older than all writes that are checked
+	writes int
+}
+
+// Each seed draws what happens to a cluster, in any order. With an even seed, the permission to
+// found has ended. With an odd one, it never ends, and only the archive knows the cluster.
+func TestAnOperatorsYears(t *testing.T) {
+	for seed := range *operatorSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			o := &operator{chance: rand.New(rand.NewPCG(uint64(seed), 0)), size: 3}
+			var until time.Time
+			f := piloted(3, func(m *virtual.Member, c *config.Config) {
+				if until.IsZero() && seed%2 == 0 {
+					until = time.Now().Add(10 * time.Second)
+				}
+				c.Autopilot.FoundUntil, c.Autopilot.ClusterSize = until, o.size
+				c.ForceNewCluster = m == o.forced
+			})
+			f.Archive = seed%2 == 1
+			tell(t, f, func(t *testing.T, s *story) {
+				o.story, s.ctx = s, t.Context()
+				o.begin()
+				time.Sleep(time.Until(until))
+				steps := []func(){o.loseDisk, o.loseMachine, o.grow, o.loseQuorum, o.unmount}
+				steps = append(steps, o.loseQuorum, o.unmount, steps[o.chance.IntN(len(steps))])
+				for _, i := range o.chance.Perm(len(steps)) {
+					steps[i]()
+					o.settle()
+				}
+			})
+		})
+	}
+}
+
+func (o *operator) begin() {
+	o.Add().Start()
+	stream, err := o.k.Snapshot(o.ctx)
+	require.NoError(o.t, err)
+	o.backup, err = io.ReadAll(stream)
+	require.NoError(o.t, err)
+	require.NoError(o.t, stream.Close())
+	o.await("the archive has a base", func() bool {
+		done, _ := filepath.Glob(o.ArchiveURL + "/*/base/*/done")
+		return !o.Archive || len(done) > 0
+	})
+	o.settle()
+}
+
+// boot starts machines in any order. Each may run "restore --if-empty" first.
+func (o *operator) boot(all ...*virtual.Member) {
+	often := []int{0, 50, 100}[o.chance.IntN(3)]
+	for _, i := range o.chance.Perm(len(all)) {
+		if slices.Index(o.Members, all[i]) < o.Voters && o.chance.IntN(100) < often {
+			all[i].RestoreIfEmpty(o.backup)
+		}
+		all[i].Start()
+		time.Sleep(time.Duration(o.chance.IntN(3)) * time.Second)
+	}
+}
+
+// ready returns the machines that serve, in a random order.
+func (o *operator) ready() (all []*virtual.Member) {
+	for _, i := range o.chance.Perm(len(o.Members)) {
+		if status, _ := o.Members[i].Get("/readyz"); status == http.StatusOK {
+			all = append(all, o.Members[i])
+		}
+	}
+	return all
+}
+
+// settle waits for a whole cluster. Each member must then have the users, all earlier writes, and
+// those that the other members take now.
+func (o *operator) settle() {
+	var all []*virtual.Member
+	o.await(fmt.Sprint(o.size, " voters serve"), func() bool {
+		if all = o.ready(); len(all) != o.size {
+			return false
+		}
+		k := o.at(all[0])
+		defer func() { _ = k.Close() }()
+		names := o.voters(k)
+		return len(names) == o.size && !strings.Contains(fmt.Sprint(names), "learns")
+	})
+	time.Sleep(5 * time.Second)
+	var clients []*clientv3.Client
+	for _, m := range all {
+		r, err := o.web.Post(m.URL()+"/v3/kv/put", "application/json",
+			strings.NewReader(`{"key":"YQ=="}`))
+		require.NoError(o.t, err)
+		refusal, _ := io.ReadAll(r.Body) // the next line checks it
+		require.Contains(o.t, string(refusal), rpctypes.ErrUserEmpty.Error(), m.Name)
+		require.NoError(o.t, r.Body.Close())
+		clients = append(clients, o.at(m))
+		o.writes++
+		o.ok(clients[len(clients)-1].Put(o.ctx, fmt.Sprint("w", o.writes), "v"))
+	}
+	for i, k := range clients {
+		require.Len(o.t, o.get(k, "w", clientv3.WithPrefix()).Kvs, o.writes, all[i].Name)
+		require.NoError(o.t, k.Close())
+	}
+}
+
+func (o *operator) nobodyServes() {
+	time.Sleep(20 * time.Second)
+	require.Empty(o.t, o.ready())
+}
+
+func (o *operator) loseDisk() {
+	m := o.ready()[0]
+	o.t.Log(m.Name, "loses its disk")
+	m.Wipe()
+	o.boot(m)
+}
+
+func (o *operator) loseMachine() {
+	m := o.ready()[0]
+	o.t.Log("a spare replaces", m.Name)
+	m.Wipe()
+	time.Sleep(virtual.ReplaceAfter)
+	o.settle()
+	o.boot(m)
+}
+
+func (o *operator) grow() {
+	o.t.Log("the cluster grows to four voters")
+	waiting := o.others(o.ready()...)
+	o.size = 4
+	for _, m := range waiting {
+		m.Crash()
+	}
+	o.boot(waiting...)
+}
+
+func (o *operator) loseQuorum() {
+	all := o.ready()
+	survivor, lost := all[0], all[1:]
+	o.t.Log("only", survivor.Name, "keeps its disk")
+	for _, m := range lost {
+		m.Wipe()
+	}
+	survivor.Crash()
+	early := o.chance.IntN(len(lost) + 1)
+	o.boot(lost[:early]...)
+	o.nobodyServes()
+	o.forced = survivor
+	o.start(survivor)
+	o.forced = nil
+	o.boot(lost[early:]...)
+}
+
+func (o *operator) unmount() {
+	all := o.Members
+	if o.chance.IntN(2) == 0 {
+		all = o.ready() // the spares go on
+	}
+	o.t.Log(len(all), "machines start without their volumes")
+	var mounts []func()
+	for _, m := range all {
+		mounts = append(mounts, m.Unmount())
+	}
+	o.boot(all...)
+	o.nobodyServes()
+	for _, mount := range mounts {
+		mount()
+	}
+	o.boot(all...)
+}
