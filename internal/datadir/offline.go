@@ -33,7 +33,7 @@ func LineOfBackup(path string) (history.Line, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
+	defer func() { _ = file.Close() }()
 	return machine.LineOfBackup(file.Engine())
 }
 

@@ -191,7 +191,7 @@ func (b *backups) prune(newest string) error {
 	}
 	all = slices.DeleteFunc(all, func(name string) bool {
 		if name > newest {
-			fmt.Fprintf(b.app.Stderr, "%s is from the future: correct the time in its name\n", name)
+			b.app.note("%s is from the future: correct the time in its name", name)
 		}
 		return name > newest
 	})
