@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/test/virtual"
 )
@@ -275,25 +276,45 @@ func TestANewWatchWithAPasswordOutlivesAHangingDisk(t *testing.T) {
 	})
 }
 
-// etcd's client waits for 0.5 s before it opens a keep-alive stream again, and its other calls can
-// lead each attempt to the same member. So the refusal must be one that gRPC itself retries.
-func TestARefusedKeepAliveStreamCostsNoAttempt(t *testing.T) {
+// With two calls between two attempts to open a keep-alive stream, the round robin of etcd's client
+// over three endpoints comes back to the same member each time.
+func TestSteadyCallsDoNotKeepASessionOnASickMember(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := virtual.New(t, virtual.Features{})
-		var sent counter
-		k, err := c.NewEtcd(clientv3.Config{Endpoints: c.URLs(), DialOptions: sent.interceptors()})
-		require.NoError(t, err)
-		lease, err := k.Grant(t.Context(), 600)
-		require.NoError(t, err)
-		c.Followers()[0].Isolate()
-		time.Sleep(notice)
-		for range 2 { // the first round uses up the requests to reconnect, which shuffle the order
-			sent.attempts.Store(0)
-			for range 30 {
-				_, err := k.KeepAliveOnce(t.Context(), lease.ID)
-				require.NoError(t, err)
-			}
+		var stuck atomic.Int32
+		for range 300 { // three requests to reconnect would save all but one client of 80
+			between := make(chan struct{}, 1)
+			k, err := c.NewEtcd(clientv3.Config{Endpoints: c.URLs(), DialOptions: []grpc.DialOption{
+				grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc,
+					c *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption,
+				) (grpc.ClientStream, error) {
+					defer func() { between <- struct{}{} }()
+					return open(ctx, d, c, method, o...)
+				})}})
+			require.NoError(t, err)
+			time.Sleep(13 * time.Millisecond)
+			lease, err := k.Grant(t.Context(), 30)
+			require.NoError(t, err)
+			renewals, err := k.KeepAlive(t.Context(), lease.ID)
+			require.NoError(t, err)
+			go func() {
+				for open, attempts := true, 0; open; {
+					select {
+					case _, open = <-renewals:
+					case <-between:
+						if attempts++; attempts == 18 { // by chance: one client of 100 million
+							stuck.Add(1)
+						}
+						time.Sleep(100 * time.Millisecond)
+						for range 2 {
+							_, _ = k.Get(t.Context(), "key", clientv3.WithSerializable())
+						}
+					}
+				}
+			}()
 		}
-		require.EqualValues(t, 30, sent.attempts.Load())
+		c.Followers()[0].Isolate()
+		time.Sleep(15 * time.Second)
+		require.Zero(t, stuck.Load())
 	})
 }

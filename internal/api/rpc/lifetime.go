@@ -153,27 +153,19 @@ func (c *conn) drain() {
 	c.draining = true
 }
 
+// ConnectionAge is the time since the handshake of the connection of this call.
+func (c *Call) ConnectionAge() time.Duration { return time.Since(c.conn.began) }
+
 // DrainIfOlder asks the client to make its next calls on a new connection, if that of this call has
 // at least the given age. It returns false if the connection is younger, or drains already.
 func (c *Call) DrainIfOlder(age time.Duration) bool {
 	c.conn.mu.Lock()
-	due := !c.conn.draining && time.Since(c.conn.began) >= age
+	due := !c.conn.draining && c.ConnectionAge() >= age
 	c.conn.mu.Unlock()
 	if due {
 		c.conn.drain()
 	}
 	return due
-}
-
-// Refuse resets a call whose handler has read nothing. gRPC's clients repeat such a call once by
-// themselves, at once and at their next endpoint. The error of the handler is then not sent.
-func (c *Call) Refuse() {
-	c.conn.mu.Lock()
-	defer c.conn.mu.Unlock()
-	if !c.headerSent {
-		c.conn.earnFrames(framesPerResponse + 1) // the reset is not the fault of the client
-		c.conn.resetStream((*stream)(c), http2.ErrCodeRefusedStream)
-	}
 }
 
 // announceStop asks the client to begin no more calls. Calls that are on their way arrive before

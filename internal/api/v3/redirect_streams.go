@@ -165,28 +165,44 @@ func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 	if !movable || !s.resumes || !s.needsAnother(h) && !g.missesLogin(ctx) {
 		return nil
 	}
-	table, key, reconnect := &g.refused, callKey{host: hostOf(ctx), method: method}, reconnectAfter
-	if s.keepAlive { // etcd's client pauses for half a second, so it has time for few attempts
-		table, key, reconnect = &g.reconnected, callKey{connection: connectionOf(ctx)}, 2
-	}
-	before := table.get(key)
-	count := before.next()
-	if count > stayAfter && !s.keepAlive {
-		table.set(key, 0)
+	if s.keepAlive {
+		g.shuffleEndpoints(ctx)
+	} else if g.hasComeBack(ctx, callKey{host: hostOf(ctx), method: method}) {
 		return nil
 	}
-	if count != before.count {
-		if table.set(key, count); count%reconnect == 0 {
+	await(ctx, changed, clientPause) // some clients retry without a pause of their own
+	return wire.Unavailable(h.Cause.Text())
+}
+
+// hasComeBack counts the refusal of a watch, and reports whether it is one too many.
+func (g *interceptor) hasComeBack(ctx context.Context, key callKey) bool {
+	before := g.refused.get(key)
+	switch count := before.next(); {
+	case count > stayAfter:
+		g.refused.set(key, 0)
+		return true
+	case count != before.count:
+		if g.refused.set(key, count); count%reconnectAfter == 0 {
 			g.askToReconnect(ctx)
 		}
 	}
-	await(ctx, changed, clientPause) // some clients retry without a pause of their own
-	// etcd's client takes its endpoints in turn, and its other calls may lead each attempt here
-	// again. The attempt that gRPC adds comes at once, and so goes to the next endpoint.
-	if call := rpc.CallOf(ctx); call != nil && s.keepAlive && retries(ctx) {
-		call.Refuse()
+	return false
+}
+
+// shuffleEndpoints asks the client of a refused keep-alive stream to reconnect, unless this is its
+// first refusal. etcd's client makes two attempts a second, and takes its endpoints in turn. If it
+// makes other calls at a steady rate, each attempt can come here, until the lease is lost. After a
+// new connection, it begins at a random endpoint, and a load balancer chooses anew.
+func (g *interceptor) shuffleEndpoints(ctx context.Context) {
+	call, key := rpc.CallOf(ctx), callKey{connection: connectionOf(ctx)}
+	if call == nil {
+		return
 	}
-	return wire.Unavailable(h.Cause.Text())
+	if g.reconnected.get(key).count > 0 || call.ConnectionAge() < g.movable.sickFor() {
+		call.DrainIfOlder(forgetCall) // KeepAliveOnce comes back sooner, and needs no help
+	} else {
+		g.reconnected.set(key, 1)
+	}
 }
 
 // runMovable is runEndable for a stream that a sick member may end. If the member is sick already,
