@@ -106,7 +106,7 @@ func (m *migration) run() error {
 		old = etcds(visits)
 	}
 	m.say("All members run cairn. The files of the etcds are still in `member` of each data " +
-		"directory.\nThe way back: docs/guide/from-etcd.md")
+		"directory.\nThe way back: docs/guide/back-to-etcd.md")
 	m.sayUpgrade(visits)
 	return nil
 }
