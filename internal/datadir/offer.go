@@ -8,7 +8,9 @@ import (
 	"path/filepath"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 // offerFile marks the data of "restore --if-empty" until a member starts with them
@@ -107,6 +109,9 @@ func (d Dir) dropOffer() error {
 	if _, err := d.readOffer(); err != nil {
 		return err
 	}
+	if err := d.checkLogUnused(); err != nil {
+		return err
+	}
 	if err := d.putMemberFile(offerFile, d.offerHead()+offerDropped); err != nil {
 		return err
 	}
@@ -118,16 +123,38 @@ func (d Dir) dropOffer() error {
 			return err
 		}
 	}
-	if err := removeAllBut(fs, d.member(), offerFile); err != nil {
-		return err
-	}
-	if err := vfs.SyncDir(fs, d.member()); err != nil {
-		return err
+	// The format outlasts the mark. An earlier release would start beside the mark, and leave it
+	// there, and the next upgrade would delete the data of that member.
+	for _, keep := range [][]string{{offerFile, formatFile}, {formatFile}} {
+		if err := removeAllBut(fs, d.member(), keep...); err != nil {
+			return err
+		}
+		if err := vfs.SyncDir(fs, d.member()); err != nil {
+			return err
+		}
 	}
 	if err := fs.RemoveAll(d.member()); err != nil {
 		return err
 	}
 	return vfs.SyncDir(fs, d.Path)
+}
+
+// checkLogUnused refuses a log that the restore has not made. A log outside of the member's
+// directory may be on a volume that was mounted after the restore.
+func (d Dir) checkLogUnused() error {
+	if !d.outsideLog() || !d.HasLog() {
+		return nil
+	}
+	log, err := wal.Load(d.fs(), d.WAL())
+	if err == nil && (len(log.Entries) > 0 || log.HardState.GetTerm() > machine.FoundingTerm) {
+		err = errors.New("a member has used it")
+	}
+	if err != nil {
+		return fmt.Errorf("cairn: %s has the data of \"restore --if-empty\", but the log in %s is "+
+			"not theirs (%w): mount the volume with the data of that log, or move both "+
+			"directories to a safe place", d.Path, d.WAL(), err)
+	}
+	return nil
 }
 
 // replaceOffer makes room for another restore, unless its source is missing, or is in the way.

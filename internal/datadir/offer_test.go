@@ -7,8 +7,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 func TestOnlyAnOfferIsDropped(t *testing.T) {
@@ -46,4 +49,24 @@ func TestOnlyAnOfferIsDropped(t *testing.T) {
 	require.NoError(t, err)
 	require.Nil(t, got)
 	require.NoError(t, d.checkVacant())
+}
+
+// The volume of the log may be mounted after the restore has run.
+func TestAnOfferTakesNoUsedLogWithIt(t *testing.T) {
+	for term, used := range map[uint64]bool{machine.FoundingTerm: false, 5: true} {
+		d := Dir{Path: t.TempDir(), WALPath: filepath.Join(t.TempDir(), "log")}
+		require.NoError(t, os.Mkdir(d.member(), 0o700))
+		require.NoError(t, d.saveOffer(d.member(), cluster.Offer{Cluster: 7, Me: 1}))
+		log, err := wal.CreateFrom(d.fs(), d.WALPath, wal.Metadata{NodeID: 1, ClusterID: 7},
+			wal.Beginning{Short: true, State: &raftpb.HardState{Term: &term}}, wal.Options{})
+		require.NoError(t, err)
+		require.NoError(t, log.Close())
+
+		err = d.DropOffer()
+		require.Equal(t, used, d.HasLog())
+		require.Equal(t, used, err != nil, err)
+		offer, err := d.Offer()
+		require.NoError(t, err)
+		require.Equal(t, used, offer != nil)
+	}
 }
