@@ -90,7 +90,8 @@ func (s *Server) runJoiner(
 	ctx context.Context, archived *archive.Archive, offer *cluster.Offer,
 ) (c *bootstrap.Cluster, err error) {
 	dir := s.cfg.Dir()
-	if risks := s.peerRisks(); len(risks) > 0 {
+	// Restored data start with an open peer port, as all data do. The leader decides about a join.
+	if risks := s.peerRisks(); len(risks) > 0 && offer == nil {
 		if c := s.announcedPlace(ctx); c != nil {
 			return c, nil
 		}

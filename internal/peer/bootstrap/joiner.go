@@ -138,8 +138,11 @@ func (j *Joiner) Presence() cluster.Presence {
 		for _, name := range j.names() {
 			list = append(list, formatMember(name, j.Listed[name]))
 		}
-		if j.offer != nil { // it follows from the list and the source
+		if j.offer != nil { // it follows from the list and the token of the restore
 			list = []string{j.offer.Cluster.String()}
+			if len(j.offer.Members) == 1 { // each joiner would be a cluster of its own
+				list = append(list, j.Me.Name)
+			}
 		}
 		p.List = Checksum(strings.Join(list, ","))
 	}

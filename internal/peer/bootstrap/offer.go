@@ -31,7 +31,8 @@ func (j *Joiner) placeIsFree(c *Cluster, members []Sighting) bool {
 	return c.ID == j.offer.Cluster &&
 		slices.ContainsFunc(c.Members, func(m cluster.Member) bool { return m.ID == me }) &&
 		!slices.ContainsFunc(members, func(s Sighting) bool {
-			return slices.Contains(s.Met, me) || slices.Contains(cluster.Published(s.Members), me)
+			return s.ID == me || slices.Contains(s.Met, me) ||
+				slices.Contains(cluster.Published(s.Members), me)
 		})
 }
 

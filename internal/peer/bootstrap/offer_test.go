@@ -66,3 +66,20 @@ func TestABackupIsASourceForAFounding(t *testing.T) {
 		}
 	}
 }
+
+// Restores without a list have the same default URL, and so the same IDs on each machine.
+func TestRestoresOfOneMemberFoundNoThreeClusters(t *testing.T) {
+	one := []cluster.Member{{ID: 21, Name: "default", PeerURLs: []string{"localhost"}}}
+	joiners, all := emptyThree(1)
+	for i, j := range joiners {
+		j.SetOffer(&cluster.Offer{Cluster: 7, Me: 21, Members: one})
+		all[i].Presence = j.Presence()
+	}
+	for _, j := range joiners {
+		require.Contains(t, j.Decide(all, time.Hour).Wait, "another --initial-cluster")
+	}
+
+	// The first one runs, and has not published its URLs yet.
+	all[0].ID, all[0].Cluster, all[0].Members, all[0].LeadTerm = 21, 7, one, 2
+	require.Equal(t, Decision{Ask: "a"}, joiners[1].Decide(all, time.Hour))
+}

@@ -3,6 +3,7 @@
 package autopilot
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -69,5 +70,25 @@ func TestTheServerDecidesAboutARestoreIfEmpty(t *testing.T) {
 	}
 	launch(a, b, c)
 	f.awaitVoters(a, b, c)
+	f.hasFirstKey(a)
+}
+
+// Release 0.4.0 starts on restored data with a warning. Only a member that joins needs protection.
+func TestARestoreIfEmptyStartsWithAnOpenPeerPort(t *testing.T) {
+	t.Parallel()
+	f := found(t, 1)
+	a := f.Members[0]
+	backup, secret := filepath.Join(t.TempDir(), "backup.db"), filepath.Join(t.TempDir(), "secret")
+	f.must(a, "ctl snapshot save "+backup)
+	f.empty(a)
+	out, err := exec.Command(process.Binary, "restore", backup, "--if-empty", "--name", a.Name,
+		"--data-dir", a.Dir, "--initial-advertise-peer-urls", a.PeerURL()).CombinedOutput()
+	require.NoError(t, err, string(out))
+	out, err = exec.Command(process.Binary, "secret", "new").Output()
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(secret, append(out, "none\n"...), 0o600))
+	a.Flags = append(a.Flags, "--cluster-secret-file="+secret)
+	a.Start()
+	f.logs(a, "the peer port is not protected")
 	f.hasFirstKey(a)
 }
