@@ -31,6 +31,11 @@ func RecoverHandler(plan func(context.Context) Recovery, begin func()) http.Hand
 		if r.Method != http.MethodPost && !allowed(w, r, http.MethodGet) {
 			return
 		}
+		// A web page can send a POST without a body to any port, also to one on loopback.
+		if r.Header.Get("Origin") != "" {
+			http.Error(w, `a web page must not do this: run "cairn recover"`, http.StatusForbidden)
+			return
+		}
 		p := plan(r.Context())
 		if r.Context().Err() != nil { // the others only seem silent, and the operator has gone
 			return

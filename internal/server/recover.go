@@ -52,6 +52,8 @@ func (s *Server) planRecovery(ctx context.Context) peer.Recovery {
 			r.Removes, urls = append(r.Removes, m), append(urls, m.PeerURLs...)
 		}
 	}
+	// This comes first: a survivor that got the same command is silent while it restarts.
+	survivors := sight(ctx, s.others, urls)
 	switch {
 	case v.Position().Index == 0:
 		r.Refusal = "it has no data yet. Run the command on a member that has them"
@@ -61,10 +63,19 @@ func (s *Server) planRecovery(ctx context.Context) peer.Recovery {
 			`"cairn doctor"`
 		return r
 	}
-	for _, at := range sight(ctx, s.others, urls) {
-		if at.Err == nil && at.Cluster == c.ID && at.Holds.Index > v.Position().Index {
-			r.Refusal = at.Name + " has newer data. Run the command there"
+	// All survivors choose the same one, or two commands at once would make two clusters.
+	best := cluster.Presence{ID: c.Me.ID, Name: r.Name, Holds: v.Position()}
+	for _, at := range survivors {
+		if at.Err == nil && at.Cluster == c.ID && cmp.Or(cmp.Compare(best.Holds.Index,
+			at.Holds.Index), cmp.Compare(at.Name, best.Name), cmp.Compare(at.ID, best.ID)) < 0 {
+			best = at.Presence
 		}
+	}
+	if best.Holds.Index > v.Position().Index {
+		r.Refusal = best.Name + " has newer data. Run the command there"
+	} else if best.ID != c.Me.ID {
+		r.Refusal = best.Name + " has the same data, and only one survivor may recover. Run the " +
+			"command there, or stop that member for good"
 	}
 	return r
 }

@@ -5,6 +5,8 @@ package autopilot
 import (
 	"os/exec"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -67,4 +69,24 @@ func TestOneCommandRecoversALostQuorum(t *testing.T) {
 	require.NotContains(t, c.Out.String(), "forcing a new cluster")
 	f.awaitVoters(a, b, c)
 	f.Agree()
+}
+
+func TestOnlyOneOfTwoSurvivorsRecovers(t *testing.T) {
+	t.Parallel()
+	f := found(t, 5)
+	for _, m := range f.Members[2:] {
+		m.Kill()
+	}
+	f.await("Run the command there", func() string {
+		first, _ := recoverAt(f.Members[0])
+		second, _ := recoverAt(f.Members[1])
+		return first + second
+	})
+	var outs [2]string
+	var running sync.WaitGroup
+	for i := range outs {
+		running.Go(func() { outs[i], _ = recoverAt(f.Members[i], "--yes") })
+	}
+	running.Wait()
+	require.Equal(t, 1, strings.Count(outs[0]+outs[1], "leads the cluster"), outs)
 }
