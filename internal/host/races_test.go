@@ -18,6 +18,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/testtime"
 )
 
@@ -113,8 +114,11 @@ func TestBackupOfAFailedMember(t *testing.T) {
 		r := newRig(t)
 		defer func() { _ = r.h.Stop() }()
 		require.NoError(t, r.put("k", "v"))
-		_, err := r.h.Propose(t.Context(), machine.Request{Kind: 4242})
-		require.Error(t, err)
+		// A member refuses to propose such a command. Only a newer one could put it into the log.
+		newer := wire.Command{ID: r.h.shared.NextID(), Kind: 4242}
+		require.NoError(t, r.h.shared.Submit(nil, newer.ID, wire.AppendCommand(nil, &newer), 0))
+		r.h.log.proposed.raise()
+		time.Sleep(time.Second)
 		require.ErrorContains(t, r.h.Failed(), "has a kind that this version does not know (4242)")
 		records, state, err := r.h.Snapshot(t.Context())
 		require.NoError(t, err)
