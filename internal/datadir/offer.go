@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
@@ -157,10 +158,26 @@ func (d Dir) checkLogUnused() error {
 	return nil
 }
 
-// replaceOffer makes room for another restore, unless its source is missing, or is in the way.
+// replaceOffer makes room for another restore, unless its source is missing, is damaged, or is in
+// the way. The offer may then be the last good copy.
 func (d Dir) replaceOffer(r Restoration) error {
-	if _, inside := below(d.Path, r.File); r.Replay == nil && (inside || !exists(d.fs(), r.File)) {
+	if !exists(d.fs(), d.offerPath()) {
+		return nil
+	}
+	if _, inside := below(d.Path, r.File); r.Replay == nil && (inside || !d.canRestore(r)) {
 		return nil
 	}
 	return d.DropOffer()
+}
+
+func (d Dir) canRestore(r Restoration) bool {
+	if isDir(d.fs(), r.File) {
+		return Dir{FS: d.FS, Path: r.File}.HasMember()
+	}
+	file, err := snapshot.OpenFile(d.fs(), r.File)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	return r.SkipSum || file.CheckSum() == nil
 }

@@ -70,3 +70,18 @@ func TestAnOfferTakesNoUsedLogWithIt(t *testing.T) {
 		require.Equal(t, used, offer != nil)
 	}
 }
+
+func TestADamagedBackupReplacesNoOffer(t *testing.T) {
+	d := Dir{Path: t.TempDir()}
+	require.NoError(t, os.MkdirAll(filepath.Join(d.member(), firstDatabase), 0o700))
+	require.NoError(t, d.saveOffer(d.member(), cluster.Offer{Cluster: 7, Me: 1}))
+	damaged := filepath.Join(t.TempDir(), "backup.db")
+	require.NoError(t, os.WriteFile(damaged, []byte("half a download"), 0o600))
+	for _, source := range []string{damaged, damaged + ".missing", t.TempDir()} {
+		_, err := d.Restore(t.Context(), Restoration{File: source, Offer: true})
+		require.Error(t, err)
+		offer, err := d.Offer()
+		require.NoError(t, err)
+		require.NotNil(t, offer, source)
+	}
+}
