@@ -109,9 +109,8 @@ git checkout -q source
 commit
 for signal in INT TERM; do
 	rm -f "$TRACE.pid"
-	set -m # otherwise a command in the background ignores SIGINT
-	LANES=1 ./run other hangs small >"$dir/out" 2>&1 &
-	set +m
+	# A command in the background ignores SIGINT, and so do all its children, perhaps this test.
+	LANES=1 env --default-signal=INT ./run other hangs small >"$dir/out" 2>&1 &
 	until [ -s "$TRACE.pid" ]; do sleep 0.1; done
 	kill -$signal $!
 	if wait $!; then fail "an interrupted run has passed"; fi
