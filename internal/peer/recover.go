@@ -25,10 +25,12 @@ type Recovery struct {
 }
 
 // RecoverHandler serves PathRecover. A GET only plans. A POST also calls begin, unless the plan has
-// a refusal.
-func RecoverHandler(plan func(context.Context) Recovery, begin func()) http.Handler {
+// a refusal. With a PUT, another survivor tells that it recovers, and the handler calls yield.
+func RecoverHandler(plan func(_ context.Context, begins bool) Recovery,
+	begin, yield func()) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodPost && !allowed(w, r, http.MethodGet) {
+		if r.Method != http.MethodPost && r.Method != http.MethodPut &&
+			!allowed(w, r, http.MethodGet) {
 			return
 		}
 		// A web page can send a POST without a body to any port, also to one on loopback.
@@ -36,7 +38,11 @@ func RecoverHandler(plan func(context.Context) Recovery, begin func()) http.Hand
 			http.Error(w, `a web page must not do this: run "cairn recover"`, http.StatusForbidden)
 			return
 		}
-		p := plan(r.Context())
+		if r.Method == http.MethodPut {
+			yield()
+			return
+		}
+		p := plan(r.Context(), r.Method == http.MethodPost)
 		if r.Context().Err() != nil { // the others only seem silent, and the operator has gone
 			return
 		}
@@ -49,6 +55,16 @@ func RecoverHandler(plan func(context.Context) Recovery, begin func()) http.Hand
 			begin()
 		}
 	})
+}
+
+// AnnounceRecovery tells another survivor that it must not recover, because this member does.
+func (c *Client) AnnounceRecovery(ctx context.Context, url string) error {
+	a, err := c.ask(ctx, http.MethodPut, url, PathRecover, nil, nil)
+	if err == nil && a.status != http.StatusOK &&
+		a.status != http.StatusNotFound { // that member has no "cairn recover"
+		return a.unexpected()
+	}
+	return err
 }
 
 // Recover asks the member at a URL for its plan. With begin, that member also carries it out.

@@ -21,8 +21,8 @@ func TestNoWebPageBeginsARecovery(t *testing.T) {
 			r.Header.Set("Origin", origin)
 		}
 		var begun bool
-		RecoverHandler(func(context.Context) Recovery { return Recovery{} },
-			func() { begun = true }).ServeHTTP(httptest.NewRecorder(), r)
+		RecoverHandler(func(context.Context, bool) Recovery { return Recovery{} },
+			func() { begun = true }, nil).ServeHTTP(httptest.NewRecorder(), r)
 		require.Equal(t, want, begun, origin)
 	}
 }

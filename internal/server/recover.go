@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
@@ -35,13 +36,22 @@ func (s *Server) recoverPage() http.Handler {
 	if restart == nil {
 		return http.NotFoundHandler()
 	}
-	return peer.RecoverHandler(s.planRecovery, func() {
+	var yielded atomic.Bool
+	return peer.RecoverHandler(func(ctx context.Context, begins bool) peer.Recovery {
+		r := s.planRecovery(ctx, begins)
+		// This comes last: a survivor is silent while it restarts, but it has told this one before.
+		if yielded.Load() {
+			r.Refusal = "another survivor has begun to recover. If it has failed, stop it for " +
+				"good, restart this member, and run the command again"
+		}
+		return r
+	}, func() {
 		s.log.Warn(`restarting as the only member, because of "cairn recover"`)
 		restart()
-	})
+	}, func() { yielded.Store(true) })
 }
 
-func (s *Server) planRecovery(ctx context.Context) peer.Recovery {
+func (s *Server) planRecovery(ctx context.Context, begins bool) peer.Recovery {
 	v := s.host.View()
 	c := bootstrap.Cluster{ID: s.host.ClusterID(), Me: cluster.Member{ID: s.host.MemberID()},
 		Members: v.Cluster.Members()}
@@ -52,7 +62,6 @@ func (s *Server) planRecovery(ctx context.Context) peer.Recovery {
 			r.Removes, urls = append(r.Removes, m), append(urls, m.PeerURLs...)
 		}
 	}
-	// This comes first: a survivor that got the same command is silent while it restarts.
 	survivors := sight(ctx, s.others, urls)
 	switch {
 	case v.Position().Index == 0:
@@ -76,6 +85,15 @@ func (s *Server) planRecovery(ctx context.Context) peer.Recovery {
 	} else if best.ID != c.Me.ID {
 		r.Refusal = best.Name + " has the same data, and only one survivor may recover. Run the " +
 			"command there, or stop that member for good"
+	}
+	for _, at := range survivors {
+		if !begins || r.Refusal != "" || at.Err != nil || at.Cluster != c.ID {
+			continue
+		}
+		if err := s.others.AnnounceRecovery(ctx, at.URL); err != nil {
+			r.Refusal = fmt.Sprintf("it cannot tell the survivor %s (%v). Run the command again",
+				at.Name, err)
+		}
 	}
 	return r
 }

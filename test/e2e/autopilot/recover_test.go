@@ -90,3 +90,23 @@ func TestOnlyOneOfTwoSurvivorsRecovers(t *testing.T) {
 	running.Wait()
 	require.Equal(t, 1, strings.Count(outs[0]+outs[1], "leads the cluster"), outs)
 }
+
+// The first survivor does not answer while it restarts. The second one must not take it for lost.
+func TestASurvivorRemembersThatAnotherOneHasRecovered(t *testing.T) {
+	t.Parallel()
+	f := found(t, 5)
+	for _, m := range f.Members[2:] {
+		m.Kill()
+	}
+	var first int
+	f.await("leads the cluster", func() (out string) {
+		first = 1 - first
+		out, _ = recoverAt(f.Members[first], "--yes")
+		if strings.Contains(out, "leads the cluster") {
+			f.Members[first].Kill()
+		}
+		return out
+	})
+	out, err := recoverAt(f.Members[1-first], "--yes")
+	require.Error(t, err, out)
+}
