@@ -74,7 +74,8 @@ var rows = []row{
 		lasts: 2 * time.Minute, calls: onlyGets},
 	{name: "leader: database hangs; leases of 10 s", fault: faultlab.DatabaseHangs, ttl: 10,
 		lasts: 25 * time.Second, bulk: true,
-		mostFailed: 60, watchSeconds: 6}, // the member notices it after 4 s
+		// The member notices it after 4 to 6 s, and gets a third of the calls until then.
+		mostFailed: 80, watchSeconds: 6},
 	{name: "follower: sync hangs; 24 new sessions with passwords", fault: faultlab.SyncHangs,
 		holders: 24, ttl: 10, passwords: true, late: true, mostFailed: 8},
 	{name: "follower: isolated; the calls are KeepAliveOnce", fault: faultlab.Isolated,
