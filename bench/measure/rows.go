@@ -62,6 +62,8 @@ func scenes(p *Plan) []*scene {
 		secureClusterScene(),
 		rivalScene(p),
 		distantScene(),
+		farScene(p),
+		idleStreamsScene(p),
 		jsonScene(loadPage),
 		v2Scene(p),
 		kubernetesScene(p),
