@@ -26,7 +26,7 @@ test("a wrong line is named", () => {
 });
 
 test("dumps are read, but not a cut one or plain text", () => {
-  const dump = (n) => readFileSync(new URL(`../../internal/cli/cairnctl/testdata/dump${n}.jsonl`, import.meta.url));
+  const dump = (n) => readFileSync(new URL(`../../internal/cli/dump/testdata/dump${n}.jsonl`, import.meta.url));
   assert.deepEqual(readExport(dump(2)), readExport(dump(1)));
   assert.throws(() => readExport(dump(2).subarray(0, dump(2).indexOf("\n"))), /last line/);
   assert.throws(() => readExport(Buffer.from('{"key":"/app/tls","value":"true"}')), /plain text/);

@@ -4,14 +4,15 @@
 package cairnctl
 
 import (
-	"bytes"
-	"encoding/json"
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/dump"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/cli/screens"
+	"github.com/cairn-kv/cairn/internal/cli/undo"
 )
 
 // app is one run of the command line.
@@ -20,44 +21,41 @@ type app struct{ *etcdctl.Session }
 // AddCommands is the value for etcdctl.Program.Extend.
 func AddCommands(s *etcdctl.Session) {
 	a := &app{s}
+	shared := a.shared()
 	s.DiagnoseWith(a.diagnose)
 	s.FindSparesWith(isSpare)
 	s.Add("", a.upgradeCommand(), a.doctorCommand())
-	s.Add("member", a.memberStatus(), a.memberTop(), a.memberBrowse(), a.migrateCommand())
+	s.Add("member", a.memberStatus(), a.migrateCommand())
+	s.Add("member", screens.Top(shared), screens.Browse(shared))
 	s.Add("snapshot", a.snapshotKeep())
 	// These exist only as "cairn NAME". In etcdctl, "lo" must remain short for "lock".
 	if len(s.Short) > 0 {
-		s.Add("", a.undoCommand(), a.historyCommand(), a.dumpCommand(), a.loadCommand())
+		s.Add("", undo.Command(shared), past.HistoryCommand(shared))
+		s.Add("", dump.Command(shared), dump.LoadCommand(shared))
 		s.Add("", lockListing.command(a), serviceListing.command(a))
 	}
 }
 
-// open creates a client for all endpoints. The caller closes it.
+// The commands of this package use these short forms of package command.
+
 func (a *app) open(cmd *cobra.Command, formats etcdctl.Formats) (*client.Client, error) {
-	cfg, err := a.Configure(cmd, formats)
-	if err != nil {
-		return nil, err
-	}
-	return a.Connect(*cfg)
+	return a.shared().Open(cmd, formats)
 }
 
-// view is one result, for people and as JSON.
+func (a *app) shared() *command.App { return &command.App{Session: a.Session} }
+
 type view struct {
 	simple func(*text)
 	json   any
 }
 
-type text struct{ bytes.Buffer }
+type text command.Text
 
-func (t *text) line(format string, args ...any) { _, _ = fmt.Fprintf(t, format+"\n", args...) }
+func (t *text) line(format string, args ...any) { (*command.Text)(t).Line(format, args...) }
 
-// print prints a view in the format that the user has chosen.
 func (a *app) print(v view) error {
-	if a.WantsJSON() {
-		return json.NewEncoder(a.Stdout).Encode(v.json)
-	}
-	var t text
-	v.simple(&t)
-	_, err := t.WriteTo(a.Stdout)
-	return err
+	simple := func(t *command.Text) { v.simple((*text)(t)) }
+	return a.shared().Print(command.View{Simple: simple, JSON: v.json})
 }
+
+func (a *app) note(format string, args ...any) { a.shared().Note(format, args...) }

@@ -1,0 +1,134 @@
+package bulk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+)
+
+// A txn of this size fits the default limits of a member. A larger write is sent alone.
+const (
+	txnOps   = 128
+	txnBytes = 512 << 10
+)
+
+// Outcome counts what has become of the writes of a plan.
+type Outcome struct {
+	Written   int64
+	Conflicts int64 // the key was not as the plan has seen it
+	Expired   int64 // the lease has ended
+	Denied    int64 // the lease also holds a key that the user may not write
+}
+
+// batcher sends writes in order, in as few txns as the member accepts.
+type batcher struct {
+	Outcome
+	kv      client.KV
+	guarded bool
+	maxOps  int
+	refused *Spool // gets the keys of the conflicts; may be nil
+	pending []Write
+	bytes   int
+}
+
+func (b *batcher) add(ctx context.Context, w Write) error {
+	if len(b.pending) >= b.maxOps || b.bytes+w.size() > txnBytes {
+		if err := b.flush(ctx); err != nil {
+			return err
+		}
+	}
+	b.pending, b.bytes = append(b.pending, w), b.bytes+w.size()
+	return nil
+}
+
+func (b *batcher) flush(ctx context.Context) error {
+	writes := b.pending
+	b.pending, b.bytes = nil, 0
+	return b.send(ctx, writes)
+}
+
+func (b *batcher) send(ctx context.Context, writes []Write) error {
+	n := len(writes)
+	if n == 0 {
+		return nil
+	}
+	resp, err := b.kv.Do(ctx, b.txn(writes))
+	expired := errors.Is(err, rpctypes.ErrLeaseNotFound)
+	tooMany := errors.Is(err, rpctypes.ErrTooManyOps)
+	denied := errors.Is(err, rpctypes.ErrPermissionDenied) &&
+		slices.ContainsFunc(writes, func(w Write) bool { return w.Lease != 0 })
+	switch {
+	case err == nil && resp.Txn().Succeeded:
+		b.Written += int64(n)
+	case err == nil:
+		rest := unchanged(writes, resp.Txn())
+		b.Conflicts += int64(n - len(rest))
+		for _, w := range writes {
+			if b.refused != nil && !slices.Contains(rest, w) {
+				if err := b.refused.Add(Write{Key: w.Key}); err != nil {
+					return err
+				}
+			}
+		}
+		return b.send(ctx, rest)
+	case n > 1 && (expired || denied || tooMany || tooLarge(err) ||
+		errors.Is(err, rpctypes.ErrDuplicateKey)):
+		if tooMany {
+			b.maxOps = n / 2
+		}
+		if err := b.send(ctx, writes[:n/2]); err != nil {
+			return err
+		}
+		return b.send(ctx, writes[n/2:])
+	case expired:
+		b.Expired++
+	case denied:
+		b.Denied++
+	default:
+		return fmt.Errorf("write %s from %q on: %w", layout.Counted(int64(n), "key"), writes[0].Key, err)
+	}
+	return nil
+}
+
+// txn returns a txn that does all writes or none. If several fail, it reads which keys differ.
+func (b *batcher) txn(writes []Write) client.Op {
+	var compares []client.Cmp
+	var ops, reads []client.Op
+	for _, w := range writes {
+		ops = append(ops, w.op())
+		if b.guarded {
+			compares = append(compares, client.Compare(client.ModRevision(w.Key), "=", w.Seen))
+			if len(writes) > 1 {
+				reads = append(reads, client.OpGet(w.Key, client.WithKeysOnly()))
+			}
+		}
+	}
+	return client.OpTxn(compares, ops, reads)
+}
+
+// unchanged returns the writes of a failed txn that were not the cause.
+func unchanged(writes []Write, failed *client.TxnResponse) (rest []Write) {
+	for i, r := range failed.Responses {
+		now := int64(0)
+		if kvs := r.GetResponseRange().GetKvs(); len(kvs) > 0 {
+			now = kvs[0].ModRevision
+		}
+		if now == writes[i].Seen {
+			rest = append(rest, writes[i])
+		}
+	}
+	return rest
+}
+
+// tooLarge reports whether the member, or gRPC before it, has refused the size of a request.
+func tooLarge(err error) bool {
+	return errors.Is(err, rpctypes.ErrRequestTooLarge) ||
+		err != nil && strings.Contains(err.Error(), "message larger than max")
+}

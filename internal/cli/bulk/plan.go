@@ -1,0 +1,143 @@
+// Package bulk plans, sorts and sends any number of writes, within a bound on memory.
+package bulk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Write is one put or deletion of a plan.
+type Write struct {
+	Key    string
+	Value  string
+	Lease  int64
+	Delete bool
+	// Seen is the revision of the last change that the key must still have; 0 for "no such key".
+	Seen int64
+	// Created is the revision that has created the key. Older keys are written first.
+	Created int64
+	MayEnd  bool // it is no failure if the key is gone afterwards
+}
+
+func (w Write) size() int { return 2*len(w.Key) + len(w.Value) } // the compare has the key, too
+
+func (w Write) op() client.Op {
+	if w.Delete {
+		return client.OpDelete(w.Key)
+	}
+	return client.OpPut(w.Key, w.Value, client.WithLease(client.LeaseID(w.Lease)))
+}
+
+// Plan collects all writes of a command before the first one is sent. So an error in the input
+// changes nothing, and a compaction cannot take the old values away half-way.
+type Plan struct {
+	app     *command.App
+	Client  *client.Client
+	guarded bool                    // each write checks Seen
+	access  *inspectpb.AccessAnswer // nil if the server does not tell
+	Count   int64
+	largest Write
+	Again   string // the command that does the rest; empty if it is the same one
+	writes  Spool
+	Refused *Spool // see batcher
+}
+
+func NewPlan(ctx context.Context, a *command.App, c *client.Client, guarded bool) (*Plan, error) {
+	p := &Plan{app: a, Client: c, guarded: guarded, writes: Spool{Order: byCreation}}
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout())
+	defer cancel()
+	var err error
+	p.access, err = inspectpb.NewInspectClient(c.ActiveConnection()).Access(ctx,
+		&inspectpb.AccessRequest{})
+	if err != nil && status.Code(err) != codes.Unimplemented {
+		return nil, client.ContextError(ctx, err)
+	}
+	return p, nil
+}
+
+func (p *Plan) Add(w Write) error {
+	covers := func(i *inspectpb.Interval) bool {
+		return wire.ParseRange(i.Key, i.RangeEnd).Contains(w.Key)
+	}
+	switch {
+	case p.access == nil:
+	case !slices.ContainsFunc(p.access.Writable, covers):
+		return fmt.Errorf("%w: this user may not write %q", rpctypes.ErrPermissionDenied, w.Key)
+	case p.guarded && !slices.ContainsFunc(p.access.Readable, covers):
+		return fmt.Errorf("%w: this user may not read %q, to see whether it exists",
+			rpctypes.ErrPermissionDenied, w.Key)
+	}
+	p.Count++
+	if w.size() > p.largest.size() {
+		p.largest = w
+	}
+	return p.writes.Add(w)
+}
+
+func (p *Plan) Close() { p.writes.Close() }
+
+// CheckLargest sends the largest write in a branch that never runs. A member checks size and
+// permissions of both branches.
+func (p *Plan) CheckLargest(ctx context.Context) error {
+	w, ops := p.largest, []client.Op{p.largest.op()}
+	txn := client.OpTxn(nil, nil, ops)
+	if p.guarded {
+		never := client.Compare(client.ModRevision(w.Key), "<", 0)
+		txn = client.OpTxn([]client.Cmp{never}, ops, nil)
+	}
+	_, err := p.Client.Do(ctx, txn)
+	if w.Lease != 0 && errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return nil // the batcher leaves out such a key
+	}
+	if tooLarge(err) {
+		return fmt.Errorf("%w: the value of %q has %s. Raise --max-request-bytes of the members",
+			err, w.Key, layout.Size(int64(len(w.Value))))
+	}
+	return err
+}
+
+// Run sends the writes. An error says how far it has come.
+func (p *Plan) Run(ctx context.Context) (Outcome, error) {
+	if p.Count == 0 {
+		return Outcome{}, nil
+	}
+	if err := p.CheckLargest(ctx); err != nil {
+		return Outcome{}, NothingWritten(err)
+	}
+	b := &batcher{kv: p.Client, guarded: p.guarded, maxOps: txnOps, refused: p.Refused}
+	if err := p.send(ctx, b); err != nil {
+		next := "The same command does the rest"
+		if p.Again != "" {
+			next = "This does the rest: " + p.Again
+		}
+		return b.Outcome, fmt.Errorf("%w\nStopped after %d of %s. %s", err, b.Written,
+			layout.Counted(p.Count, "write"), next)
+	}
+	return b.Outcome, nil
+}
+
+func (p *Plan) send(ctx context.Context, b *batcher) error {
+	progress := p.app.NewProgress("writing: %s of " + layout.Counted(p.Count, "key"))
+	defer progress.Clear()
+	if err := p.writes.Each(func(w Write) error {
+		progress.Set(b.Written)
+		return b.add(ctx, w)
+	}); err != nil {
+		return err
+	}
+	return b.flush(ctx)
+}
+
+func NothingWritten(err error) error { return errors.Join(err, errors.New("nothing was written")) }

@@ -1,0 +1,138 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// WithCluster runs work that may take any number of requests. Its context ends when the user stops
+// the command.
+func (a *App) WithCluster(
+	cmd *cobra.Command, formats etcdctl.Formats, work func(context.Context, *client.Client) error,
+) error {
+	cfg, err := a.Configure(cmd, formats)
+	if err != nil {
+		return err
+	}
+	return a.WithClient(cmd, cfg, work)
+}
+
+// NamesCluster reports whether the user has named a cluster. Call it after Configure.
+func NamesCluster(cmd *cobra.Command) bool {
+	return cmd.Flag("endpoints").Changed || cmd.Flag("discovery-srv").Changed
+}
+
+// WithClient is withCluster after Configure. Without cfg, work gets no client.
+func (a *App) WithClient(
+	cmd *cobra.Command, cfg *client.Config, work func(context.Context, *client.Client) error,
+) (err error) {
+	var c *client.Client
+	if cfg != nil {
+		cfg.MaxCallSendMsgSize = cmp.Or(cfg.MaxCallSendMsgSize, math.MaxInt32) // the member decides
+		if c, err = a.Connect(*cfg); err != nil {
+			return err
+		}
+		defer func() { _ = c.Close() }()
+		c.KV = a.Paced(c.KV)
+	}
+	ctx, stop := a.Interruptible(cmd.Context())
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal ends the process
+	return work(ctx, c)
+}
+
+// Paced makes each call of Do a paced one.
+func (a *App) Paced(kv client.KV) client.KV { return pacedKV{kv, a} }
+
+type pacedKV struct {
+	client.KV
+	app *App
+}
+
+const (
+	rateLimitPause   = 200 * time.Millisecond
+	rateLimitRetries = 1500 // a txn of 128 writes uses up two minutes of the lowest rate
+)
+
+func (kv pacedKV) Do(ctx context.Context, op client.Op) (client.OpResponse, error) {
+	return Pace(ctx, kv.app, func(ctx context.Context) (client.OpResponse, error) {
+		return kv.KV.Do(ctx, op)
+	})
+}
+
+// Pace gives a request its own time limit, and waits when it meets a rate limit.
+func Pace[T any](ctx context.Context, a *App, call func(context.Context) (T, error)) (T, error) {
+	for try := 0; ; try++ {
+		one, cancel := context.WithTimeout(ctx, a.Timeout())
+		resp, err := call(one)
+		cancel()
+		if !client.RateLimited(err) || try == rateLimitRetries {
+			return resp, err
+		}
+		if err := a.Sleep(ctx, rateLimitPause); err != nil {
+			return resp, err
+		}
+	}
+}
+
+// KeysOf returns the keys that a get reads.
+func KeysOf(get client.Op) wire.Range { return wire.ParseRange(get.KeyBytes(), get.RangeBytes()) }
+
+// CheckRead checks that the user can read some keys at a revision, which may be 0. It returns the
+// current revision.
+func CheckRead(
+	ctx context.Context, c *client.Client, key string, rev int64, opts ...client.OpOption,
+) (int64, error) {
+	opts = append(opts, client.WithRev(rev), client.WithKeysOnly(), client.WithLimit(1))
+	resp, err := c.Do(ctx, client.OpGet(key, opts...))
+	switch {
+	case err == nil:
+		return resp.Get().Header.Revision, nil
+	case errors.Is(err, rpctypes.ErrCompacted):
+		return 0, fmt.Errorf("compaction has removed revision %d from the cluster (%w). "+
+			"`cairn history` shows what is left. Only an archive or a backup has more", rev, err)
+	case errors.Is(err, rpctypes.ErrFutureRev):
+		return 0, fmt.Errorf("the cluster has not reached revision %d (%w). "+
+			"`cairn history` shows its revisions", rev, err)
+	case errors.Is(err, rpctypes.ErrPermissionDenied):
+		return 0, fmt.Errorf("%w: this user may not read all of %q. "+
+			"Name a prefix that its roles cover", err, key)
+	case errors.Is(err, rpctypes.ErrUserEmpty):
+		return 0, fmt.Errorf("%w: give --user", err)
+	}
+	return 0, err
+}
+
+// Say prints a line of the result.
+func (a *App) Say(format string, args ...any) { _, _ = fmt.Fprintf(a.Stdout, format+"\n", args...) }
+
+// Note prints a line that must stay out of a pipe.
+func (a *App) Note(format string, args ...any) {
+	_, _ = fmt.Fprintf(a.Stderr, format+"\n", args...)
+}
+
+// Progress shows on stderr how far long work has come. Short work prints nothing.
+type Progress struct {
+	line   *archivecmd.StatusLine
+	format string // with one %s for the number
+}
+
+func (a *App) NewProgress(format string) *Progress {
+	return &Progress{archivecmd.NewStatusLine(a.Stderr, 10*time.Second), format}
+}
+
+func (p *Progress) Set(n int64) { p.line.Set(p.format, humanize.Comma(n)) }
+func (p *Progress) Clear()      { p.line.Clear() }

@@ -1,0 +1,108 @@
+package dump
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/test/clitest"
+)
+
+func dumpOf(pairs ...string) string {
+	var b strings.Builder
+	w := &dumpWriter{out: bufio.NewWriter(&b)}
+	for pair := range slices.Chunk(pairs, 2) {
+		_ = w.add([]byte(pair[0]), []byte(pair[1]), 0) // a Builder does not fail
+	}
+	_ = w.finish()
+	return b.String()
+}
+
+func mustRevision(m *clitest.Member) int64 {
+	rev, err := command.CheckRead(m.T.Context(), m.Client, "any", 0)
+	require.NoError(m.T, err)
+	return rev
+}
+
+func TestLoadKeepsExistingKeysAndChecksFirst(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(m.NewLease(), "a", "old", "b", "")
+	file := m.OK("get '' --prefix -w json")
+	m.OK("del b")
+	m.Put(0, "a", "new")
+	for bad, want := range map[string]string{
+		file + "{": "line 2: the file ends in the middle",
+		file + dumpOf("c", strings.Repeat("x", 400_000)): `the value of "c" has 400 kB`,
+		file + dumpOf("c", strings.Repeat("x", 900_000)): `the value of "c" has 900 kB`,
+		"\n": "has no keys",
+	} {
+		_, stderr := m.Run(1, bad, "load - --overwrite")
+		require.Contains(t, stderr, want)
+		require.Equal(t, map[string]string{"a": "new"}, m.All())
+	}
+	stdout, stderr := m.Run(0, file, "load -")
+	require.Contains(t, stdout, "Loaded 1 key.\nLeft alone: 1 existing key")
+	require.Contains(t, stderr, "2 keys had a lease")
+	require.Equal(t, map[string]string{"a": "new", "b": ""}, m.All())
+	m.Run(0, file+dumpOf("b", "twice"), "load - --overwrite")
+	require.Equal(t, map[string]string{"a": "old", "b": "twice"}, m.All())
+}
+
+func rewrite(in io.Reader) (string, error) {
+	var pairs []string
+	r := &dumpReader{each: func(key, value []byte) error {
+		pairs = append(pairs, string(key), string(value))
+		return nil
+	}}
+	err := r.read(in)
+	return dumpOf(pairs...), err
+}
+
+func TestDumpsAsPeopleSaveThem(t *testing.T) {
+	want := dumpOf("a", "\x00\xff", "b", "")
+	windows := strings.ReplaceAll(want+"\n", "\n", "\r\n")
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
+	require.NoError(t, err)
+	const list = `[{"value": "AP8=", "key": "YQ==", "version": "1"},` + "\n" + `{"key": "Yg=="}]`
+	for _, file := range []string{strings.TrimSpace(want), "\ufeff" + windows, utf16, list,
+		`{"header":{}} {"header":{"revision":3},"kvs":` + list + `,"count":2}`} {
+		got, err := rewrite(strings.NewReader(file))
+		require.NoError(t, err, file)
+		require.Equal(t, want, got)
+	}
+	for line, message := range map[string]string{
+		`{"key":"app/color"}`:          `the key "app/color" is not base64`,
+		`{"key":"YQ==","value":1}`:     "the value is not a string",
+		`{"key":"YQ==","vale":"YQ=="}`: `unknown field "vale"`,
+		`{"value":"YQ=="}`:             "the key is missing",
+		`{"kvs":[{"key":"YQ=="}`:       "the file ends in the middle",
+		"app/color\nblue\n":            "invalid character 'a'",
+		incompleteDump:                 "the program that wrote the file has failed",
+	} {
+		_, err := rewrite(strings.NewReader(want + line))
+		require.ErrorContains(t, err, "line 3: "+message)
+	}
+}
+
+func FuzzReadDump(f *testing.F) {
+	f.Add([]byte(dumpOf("a", "b", "c", "")))
+	f.Add([]byte(`{"header":{},"kvs":[{"key":"YQ==","lease":7}],"more":true}`))
+	f.Add([]byte("\ufeff" + `[[{"key":"a\\","flags":0,"value":"true"}]]`))
+	f.Fuzz(func(t *testing.T, file []byte) {
+		whole, err := rewrite(bytes.NewReader(file))
+		pieces, errOfPieces := rewrite(iotest.OneByteReader(bytes.NewReader(file)))
+		require.Equal(t, whole, pieces)
+		require.Equal(t, err == nil, errOfPieces == nil)
+		again, err := rewrite(strings.NewReader(whole))
+		require.NoError(t, err)
+		require.Equal(t, whole, again)
+	})
+}

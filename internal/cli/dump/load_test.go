@@ -1,0 +1,182 @@
+package dump
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/clitest"
+)
+
+func TestAListOfKeysErasesNoValues(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a", "1")
+	keys := m.OK("get a --keys-only -w json")
+	_, stderr := m.Run(1, keys, "load - --overwrite")
+	require.Contains(t, stderr, "--keys-only")
+	require.Equal(t, map[string]string{"a": "1"}, m.All())
+	_, stderr = m.Run(0, keys, "load -")
+	require.Contains(t, stderr, "--keys-only")
+	m.Run(0, dumpOf("a", ""), "load - --overwrite")
+	require.Equal(t, map[string]string{"a": ""}, m.All())
+}
+
+func TestOnlyAKnownValueEmptiesAKey(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a", "", "b", "2")
+	whole, keys := m.OK("get '' --prefix -w json"), m.OK("get a --keys-only -w json")
+	const null = `{"key":"YQ==","value":null}`
+	m.Run(0, null+dumpOf("b", "2"), "load - --overwrite") // it is empty already
+	m.Put(0, "a", "1")
+	for _, file := range []string{null, null + dumpOf("b", "3"), whole + keys, keys + whole} {
+		_, stderr := m.Run(1, file, "load - --overwrite")
+		require.Contains(t, stderr, `the key "a" has no value`)
+		require.Equal(t, map[string]string{"a": "1", "b": "2"}, m.All())
+	}
+	m.Run(0, whole, "load - --overwrite")
+	require.Equal(t, map[string]string{"a": "", "b": "2"}, m.All())
+}
+
+func gzipped(t *testing.T, text string) string {
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	_, err := w.Write([]byte(text))
+	require.NoError(t, err)
+	require.NoError(t, w.Close())
+	return b.String()
+}
+
+func TestFormsThatLoad(t *testing.T) {
+	a, b := dumpOf("shop/tax", "EUR"), dumpOf("\"\ufeff", "")
+	const consul = `[{"key":"shop/tax","flags":0,"value":"RVVS"},` +
+		`{"LockIndex":0,"Key":"\"` + "\ufeff" + `","Flags":0,"Value":null}]`
+	for _, file := range []string{
+		gzipped(t, a+b), gzipped(t, a) + gzipped(t, "\ufeff"+b),
+		"\ufeff" + a + "\ufeff" + b + "\x1a",
+		`[{"header":{},"kvs":[` + a + `]},{"kvs":[` + b + `]}]`, a + `{"kvs":` + b + `}`,
+		consul, "[" + consul + "]",
+	} {
+		got, err := rewrite(strings.NewReader(file))
+		require.NoError(t, err, file)
+		require.Equal(t, dumpOf("shop/tax", "EUR", "\"\ufeff", ""), got)
+	}
+}
+
+func TestOtherFormsAreNamed(t *testing.T) {
+	for _, tc := range [][2]string{
+		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed", "cairn restore"},
+		{gzipped(t, "meta.json\x00"), "consul kv export"},
+		{"\x28\xb5\x2f\xfd", "zstd"},
+		{`{"action":"get","node":{"key":"/app","value":"true"}}`, "migrate-v2"},
+		{`[{"key":"/app","value":"true","modifiedIndex":4}]`, "migrate-v2"},
+		{`{"app":{"tls":"true"}}`, "etcdtool"},
+		{`{"Header":{},"Events":[]}`, "watch"},
+		{`{"key":"YQ==","value":"","dump_begin":3}`, "newer cairn"},
+		{`{"key":"YQ==","value":"","key":"Yg==","value":""}`, "twice"},
+		{"{\"key\":\"caf\xe9\",\"flags\":0}", "not UTF-8"},
+		{strings.Repeat("[", 1000), "expected"},
+		{`{"key":"PORT","value":""}`, `"PORT" may be plain text`},
+		{`{"key":"YQ==","value":"true"}`, `"true" may be plain text`},
+		{dumpOf("a", "1") + `{"key":"/app/tls","value":""}`, `"/app/tls" may be plain text`},
+		{strings.Replace(dumpOf("a", "\xff", "b", "1"), "MQ==", "5432", 1), `line 2: "5432" may`},
+	} {
+		_, err := rewrite(strings.NewReader(tc[0]))
+		require.ErrorContains(t, err, tc[1], tc[0])
+	}
+}
+
+func TestEachCutOfADumpIsNoticed(t *testing.T) {
+	dump := dumpOf("a", "1", "b", "", "c", "3")
+	for _, file := range []string{strings.TrimSpace(dump), gzipped(t, dump)} {
+		for n := 1; n < len(file); n++ {
+			for _, cut := range []string{file[:n], file[:n] + file, file + file[:n]} {
+				_, err := rewrite(strings.NewReader(cut))
+				require.Error(t, err, "%q", cut)
+			}
+		}
+	}
+	lines := slices.Collect(strings.Lines(dump))
+	got, err := rewrite(strings.NewReader(lines[2] + lines[0])) // sorted and filtered
+	require.NoError(t, err)
+	require.Equal(t, dumpOf("c", "3", "a", "1"), got)
+}
+
+func TestTheFlagsThatLoadAdvises(t *testing.T) {
+	m := clitest.Start(t, commands)
+	const plain = `[{"key":"/app","value":"true"}]`
+	cut, _, _ := strings.Cut(dumpOf("a", "1", "b", "2"), "\n")
+	for _, tc := range []struct{ file, flag, key, value string }{
+		{plain, "--encoding text", "/app", "true"},
+		{plain, "--encoding base64", "\xfd\xaa\x69", "\xb6\xbb\x9e"},
+		{`{"key":"a b","value":"é"}`, "--encoding text", "a b", "é"},
+		{`{"key":"/app","flags":0,"value":"true"}`, "--encoding base64", "/app", "\xb6\xbb\x9e"},
+		{cut, "--partial", "a", "1"},
+	} {
+		_, stderr := m.Run(1, tc.file, "load -")
+		require.Contains(t, stderr, tc.flag)
+		require.Empty(t, m.All())
+		m.Run(0, tc.file, "load - "+tc.flag)
+		require.Equal(t, map[string]string{tc.key: tc.value}, m.All())
+		dump, _ := m.Run(0, "", "dump ''")
+		m.Run(0, dump, "load -") // a dump needs no flag
+		m.OK("del '' --prefix")
+	}
+
+	m.Put(0, "a", "1")
+	m.Put(m.NewLease(), "lock/1", "")
+	dump, stderr := m.Run(0, "", "dump ''")
+	require.Contains(t, stderr, "--skip-leased")
+	m.OK("del '' --prefix")
+	stdout, _ := m.Run(0, dump, "load - --skip-leased")
+	require.Equal(t, "Loaded 1 key.\nLeft out: 1 key with a lease.\n", stdout)
+	require.Equal(t, map[string]string{"a": "1"}, m.All())
+}
+
+// The files do not change. A script that knows only key and value reads the same as load.
+func TestStoredDumpsLoad(t *testing.T) {
+	for _, name := range []string{"testdata/dump1.jsonl", "testdata/dump2.jsonl"} {
+		file, err := os.ReadFile(name)
+		require.NoError(t, err)
+		var pairs []string
+		for line := range bytes.Lines(file) {
+			var record struct{ Key, Value []byte }
+			require.NoError(t, json.Unmarshal(line, &record))
+			pairs = append(pairs, string(record.Key), string(record.Value))
+		}
+		require.Len(t, pairs, 10)
+		got, err := rewrite(bytes.NewReader(file))
+		require.NoError(t, err)
+		require.Equal(t, dumpOf(pairs...), got)
+	}
+}
+
+func TestEditedAndPartialFilesAreRefused(t *testing.T) {
+	m := clitest.Start(t, commands)
+	dump := dumpOf("a", "\xff", "b", "1")
+	_, tail, _ := strings.Cut(dump, "\n")
+	const format1 = `{"key":"YQ==","value":"/w=="}`
+	for _, tc := range [][3]string{
+		{dump, "--encoding text", "leave out --encoding text"},
+		{`{"key":"a","flags":0,"value":"MQ=="}`, "--encoding text", "leave out --encoding text"},
+		{strings.Replace(dump, "MQ==", "hello world", 1), "", "write your changes in base64"},
+		{strings.Replace(dump, "MQ==", "myValue1", 1), "", `"myValue1" may be plain text`},
+		{dump + `{"key":"myAppKey","value":"myValue1"}`, "", `"myAppKey" may be plain text`},
+		{format1 + `{"key":"Yg==","value":"true"}`, "--overwrite", `"true" may be plain text`},
+		{format1, "--skip-leased", "does not tell which keys had a lease"},
+		{tail + `{"key":"Yw==","value":"MQ=="}`, "", "--partial"}, // sorted, and then cut
+	} {
+		_, stderr := m.Run(1, tc[0], strings.TrimSpace("load - "+tc[1]))
+		require.Contains(t, stderr, tc[2])
+		require.Empty(t, m.All())
+	}
+
+	_, stderr := m.Run(0, tail, "load -") // only a filter removes the first line
+	require.Contains(t, stderr, "only a part of a dump")
+	require.Equal(t, map[string]string{"b": "1"}, m.All())
+}

@@ -1,0 +1,269 @@
+package past
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// Revision is what one write has done to the keys of a history.
+type Revision struct {
+	Revision int64     `json:"revision"`
+	Time     time.Time `json:"time,omitzero"`
+	User     string    `json:"user,omitempty"`
+	Timeline string    `json:"timeline,omitempty"` // set if the history has several
+	Put      keySpan   `json:"put,omitzero"`
+	Deleted  keySpan   `json:"deleted,omitzero"`
+	// Values is set with --values. It is no larger than one request.
+	Values []*client.KeyValue `json:"kvs,omitempty"`
+	// Object is set if the only key is an object of Kubernetes.
+	Object   *storedObject `json:"object,omitempty"`
+	deletion deletion
+}
+
+// keySpan sums up any number of keys.
+type keySpan struct {
+	Keys  int64  `json:"keys"`
+	First []byte `json:"first"`
+	Last  []byte `json:"last"`
+	Bytes int64  `json:"bytes,omitempty"` // of the values
+}
+
+func (s *keySpan) add(kv *client.KeyValue) {
+	if s.Keys == 0 || bytes.Compare(kv.Key, s.First) < 0 {
+		s.First = kv.Key
+	}
+	if bytes.Compare(kv.Key, s.Last) > 0 {
+		s.Last = kv.Key
+	}
+	s.Keys++
+	s.Bytes += int64(len(kv.Value))
+}
+
+func (s keySpan) String() string {
+	first, last := layout.Shown(string(s.First)), layout.Shown(string(s.Last))
+	if s.Keys == 1 {
+		return first
+	}
+	return fmt.Sprintf("%s: %s ... %s", layout.Counted(s.Keys, "key"), first, last)
+}
+
+// history is one run of `cairn history`. It groups changes by revision, and prints the last ones.
+type history struct {
+	*command.App
+	Selection
+	since       archive.At
+	archive     archivecmd.Flags
+	limit       int
+	values      bool
+	deletesOnly bool
+	undoFlags   string
+	noNoise     bool
+	kubernetes  bool // the keys may be objects, whose changes need the previous values
+	quiet       bool // no notes
+	sink        func(Change) error
+	gone        *archive.GoneError // set if the cluster lacks the oldest changes
+	// noUndo, if set, takes the place of the command that undoes the last deletion.
+	noUndo string
+
+	// describe completes a revision before it is printed.
+	describe func(*Revision)
+	waiting  []*Revision // at most limit, or one; the last one may get more changes
+	omitted  int64
+	printed  *Revision        // the last one
+	deletion deletion         // the last printed one
+	marked   map[string]int64 // the start of each unfinished deletion, by key
+}
+
+func HistoryCommand(a *command.App) *cobra.Command {
+	h := &history{App: a, describe: func(*Revision) {}, marked: map[string]int64{}}
+	h.sink = h.add
+	var prefix bool
+	var since string
+	cmd := &cobra.Command{
+		Use:   "history KEY",
+		Short: "Lists the changes of a key or of a prefix",
+		Long: `Lists the changes of a key or of a prefix, one line for each revision. With an
+archive it needs no cluster, and compaction does not limit it. Add --endpoints to see
+only the past of that cluster, up to its last write. Without an archive it reads
+the cluster's own history, which knows users only from an audit log.
+It does not list keys of the v2 API.`,
+		Example: `  cairn history app/ --prefix --deleted
+  cairn history app/config --values
+  cairn history --namespace shop --no-noise`,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			const usage = "name one key, or a prefix with --prefix"
+			if err := h.Take(cmd.Flags(), args, usage); err != nil {
+				return err
+			}
+			if h.Exact = !prefix && h.Namespace == ""; h.Exact && h.Prefix == "" {
+				return etcdctl.BadArgs(usage)
+			}
+			if h.limit < 0 {
+				return etcdctl.BadArgs("--limit must not be negative")
+			}
+			h.undoFlags = RepeatedFlags(cmd, "prefix", "since", "limit", "deleted", "values",
+				"write-out", "no-noise")
+			h.kubernetes = command.KeysOf(h.get()).Overlaps(wire.Prefix(string(h.Root())))
+			usual := "rev:1"
+			if h.archive.URL != "" {
+				usual = "1h"
+			}
+			if h.since, err = archive.ParseAt(cmp.Or(since, usual), time.Now()); err != nil {
+				return etcdctl.BadArgs("--since: %w", err)
+			}
+			if h.since.Revision == 0 && h.since.Time.IsZero() {
+				return etcdctl.BadArgs("--since takes rev:N, a time, or 2h (ago)")
+			}
+			if h.archive.URL == "" {
+				return a.WithCluster(cmd, etcdctl.TextOrJSON, h.fromCluster)
+			}
+			cfg, err := a.Configure(cmd, etcdctl.TextOrJSON)
+			if err != nil {
+				return err
+			}
+			ctx, stop := a.Interruptible(cmd.Context())
+			defer stop()
+			context.AfterFunc(ctx, stop)
+			if !command.NamesCluster(cmd) {
+				cfg = nil
+			}
+			return h.fromArchive(ctx, cfg)
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&prefix, "prefix", false, "all keys that begin with KEY")
+	f.StringVar(&since, "since", "",
+		"begin after rev:N, a time in UTC, or 2h (ago). The default is 1h with an archive, else all")
+	f.IntVar(&h.limit, "limit", 100, "print only so many of the newest revisions; 0 prints all")
+	f.BoolVar(&h.deletesOnly, "deleted", false, "print only deletions")
+	f.BoolVar(&h.values, "values", false, "also print the values; -w json has their exact bytes")
+	f.BoolVar(&h.noNoise, "no-noise", false, "leave out the Leases and Events of Kubernetes")
+	h.AddFlags(f)
+	h.archive.Add(f)
+	return cmd
+}
+
+// add takes the next change.
+func (h *history) add(c Change) error {
+	in, kv := c.In, c.Kv
+	if key := string(kv.Key); !h.has(key) || h.noNoise && h.Root().Parse(key).IsNoise() {
+		return nil
+	}
+	object := objectOf(c)
+	ends := h.follow(c, object)
+	if h.deletesOnly && ends.began == 0 {
+		return nil
+	}
+	n := len(h.waiting)
+	if n == 0 || h.waiting[n-1].Revision != in.Revision || h.waiting[n-1].Timeline != in.Timeline {
+		switch h.limit {
+		case 0:
+			if err := h.flush(); err != nil {
+				return err
+			}
+		case n:
+			h.waiting, h.omitted = h.waiting[1:], h.omitted+1
+		}
+		h.waiting = append(h.waiting, new(in))
+	}
+	r := h.waiting[len(h.waiting)-1]
+	if r.Object = object; r.Put.Keys+r.Deleted.Keys > 0 {
+		r.Object, ends = nil, deletion{}
+		if c.Deleted || r.Deleted.Keys > 0 {
+			ends.began = in.Revision
+		}
+	}
+	if r.deletion = ends; c.Deleted {
+		r.Deleted.add(kv)
+		return nil
+	}
+	r.Put.add(kv)
+	if h.values {
+		r.Values = append(r.Values, kv)
+	}
+	return nil
+}
+
+// flush prints the revisions that wait.
+func (h *history) flush() error {
+	list := h.waiting
+	for i, r := range h.waiting {
+		if h.describe(r); !r.Time.IsZero() && r.Time.Before(h.since.Time) {
+			list, h.omitted = h.waiting[i+1:], 0
+		}
+	}
+	h.waiting = nil
+	for _, r := range list {
+		if err := h.Print(command.View{Simple: func(t *command.Text) { h.lines(t, r) },
+			JSON: r}); err != nil {
+			return err
+		}
+		if h.printed = r; r.deletion.began > 0 {
+			h.deletion = r.deletion
+		}
+	}
+	return nil
+}
+
+func (h *history) lines(t *command.Text, r *Revision) {
+	const row = "%-19s  %10v  %-10s  %s"
+	if h.printed == nil {
+		t.Line(row, "TIME (UTC)", "REVISION", "USER", "CHANGE")
+	}
+	if r.Timeline != "" && (h.printed == nil || h.printed.Timeline != r.Timeline) {
+		t.Line("timeline %s", r.Timeline)
+	}
+	var changes []string
+	if r.Put.Keys > 0 {
+		changes = append(changes, fmt.Sprintf("put %v, %s", r.Put, layout.Size(r.Put.Bytes)))
+	}
+	if r.Deleted.Keys > 0 {
+		changes = append(changes, fmt.Sprintf("deleted %v", r.Deleted))
+	}
+	if r.Object != nil {
+		changes[0] += fmt.Sprintf(" (%v)", r.Object)
+	}
+	when := "-"
+	if !r.Time.IsZero() {
+		when = r.Time.UTC().Format(time.DateTime)
+	}
+	t.Line(row, when, r.Revision, cmp.Or(layout.Shown(r.User), "-"), strings.Join(changes, "; "))
+	for _, kv := range r.Values {
+		t.Line("    %s = %s", layout.Shown(string(kv.Key)), readable(kv.Value))
+	}
+}
+
+// finish prints the rest, and what the user can do next.
+func (h *history) finish() error {
+	if err := h.flush(); err != nil {
+		return err
+	}
+	if h.printed == nil {
+		h.Note("Found no change of %q since %v. Keys of the v2 API are not listed.", h.Prefix,
+			h.since)
+		if h.Exact {
+			h.Note("Add --prefix for all keys that begin with it.")
+		}
+	}
+	if h.omitted > 0 {
+		h.Note("Not shown: %s. Add --limit 0, or --deleted.", layout.Counted(h.omitted, "older revision"))
+	}
+	if h.deletion.began > 0 && !h.WantsJSON() {
+		h.Note("%s", cmp.Or(h.noUndo, "To undo the last deletion: "+h.advice()))
+	}
+	return nil
+}

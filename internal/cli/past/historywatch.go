@@ -1,0 +1,153 @@
+package past
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+)
+
+// progressEvery is how often a watch asks whether it has everything. A member ignores the question
+// while the watch is behind.
+const progressEvery = 20 * time.Millisecond
+
+// fromCluster prints the history that the members have, up to the current revision.
+func (h *history) fromCluster(ctx context.Context, c *client.Client) error {
+	if err := h.readCluster(ctx, c); err != nil {
+		return err
+	}
+	return h.finish()
+}
+
+// Search calls each for the changes that the cluster has. While found is false, it goes on with
+// older and older parts of the archive. gone is set if the oldest changes are missing.
+func (o *OldKeys) Search(
+	ctx context.Context, c *client.Client, each func(Change) error, found func() bool,
+) (gone *archive.GoneError, err error) {
+	h := &history{App: o.App, Selection: o.Selection, archive: o.Archive, kubernetes: true,
+		quiet: true, sink: each}
+	if err = h.readCluster(ctx, c); err == nil && !found() && o.Archive.URL != "" {
+		return nil, h.searchArchive(ctx, c, found)
+	}
+	return h.gone, err
+}
+
+func (h *history) readCluster(ctx context.Context, c *client.Client) error {
+	to, err := command.CheckRead(ctx, c, h.Prefix, 0, h.Options()...)
+	if err != nil {
+		return err
+	}
+	past, err := dialPast(h.App, c)
+	if err != nil {
+		return err
+	}
+	defer past.close()
+	progress := h.NewProgress("reading: revision %s")
+	h.describe = func(r *Revision) {
+		progress.Clear()
+		if h.askAuthor(ctx, c, r) != nil { // such as an etcd: the list is of use without times
+			h.describe = func(*Revision) { progress.Clear() }
+		}
+	}
+	after := h.since.Revision
+	if !h.since.Time.IsZero() {
+		after, _ = past.revisionAt(ctx, h.get(), h.since.Time) // or else flush leaves out old ones
+	}
+	for after = max(after, 1); after < to; after = h.gone.Oldest {
+		q := &inspectpb.ChangesRequest{From: after + 1, To: to, Previous: h.kubernetes,
+			Deletions: h.deletesOnly && !h.kubernetes}
+		err := past.changes(ctx, h.get(), q, progress, h.sink)
+		if errors.Is(err, errNoPast) && q.FromSub == 0 {
+			err = h.watch(ctx, c, q, progress)
+			progress.Clear()
+		}
+		gone, ok := errors.AsType[*archive.GoneError](err)
+		if !ok {
+			return client.ContextError(ctx, err)
+		}
+		if h.gone = gone; !h.quiet {
+			h.Note("Compaction has removed the history up to revision %d. The member has no more, "+
+				"because %s.", gone.Oldest, layout.Shown(gone.Why))
+		} else if q.From > after+1 { // the gap may hide what the caller looks for
+			return gone
+		}
+	}
+	return nil
+}
+
+// watch is pastClient.changes for a server without that service. It reads the bare stream:
+// client.Watch would hold a deletion of millions of keys in memory.
+func (h *history) watch(
+	ctx context.Context, c *client.Client, q *inspectpb.ChangesRequest, progress *command.Progress,
+) error {
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
+	if err != nil {
+		return err
+	}
+	create := &pb.WatchCreateRequest{Key: q.Key, RangeEnd: q.RangeEnd,
+		StartRevision: q.From, PrevKv: q.Previous, Fragment: true}
+	if q.Deletions {
+		create.Filters = []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT}
+	}
+	sender.Go(func() { // Recv reports the errors of Send
+		q := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}
+		for stream.Send(q) == nil && h.Sleep(ctx, progressEvery) == nil {
+			q = &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
+				ProgressRequest: &pb.WatchProgressRequest{}}}
+		}
+	})
+	for {
+		resp, err := stream.Recv()
+		switch {
+		case err != nil:
+			return err
+		case resp.CompactRevision > 0:
+			return &archive.GoneError{Oldest: resp.CompactRevision, Why: "it is an etcd, or an older cairn"}
+		case resp.Canceled:
+			return fmt.Errorf("the member has ended the watch: %s", resp.CancelReason)
+		case !resp.Created && len(resp.Events) == 0 && resp.Header.GetRevision() >= q.To:
+			return nil
+		}
+		for _, e := range resp.Events {
+			in := Revision{Revision: e.Kv.ModRevision}
+			if in.Revision > q.To {
+				return nil
+			}
+			deleted := e.Type == client.EventTypeDelete
+			if err := h.sink(Change{in, e.Kv, e.PrevKv, deleted}); err != nil {
+				return err
+			}
+			progress.Set(in.Revision)
+		}
+	}
+}
+
+// askAuthor fills in time and user, as far as the members know them and the caller may see them.
+func (h *history) askAuthor(ctx context.Context, c *client.Client, r *Revision) error {
+	q := &inspectpb.HistoryRequest{Before: r.Revision + 1, Limit: 1,
+		Key: []byte(cmp.Or(string(r.Put.First), string(r.Deleted.First)))}
+	page, err := command.Pace(ctx, h.App,
+		func(ctx context.Context) (*inspectpb.HistoryPage, error) {
+			return inspectpb.NewInspectClient(c.ActiveConnection()).History(ctx, q)
+		})
+	for _, v := range page.GetVersions() {
+		if v.Revision == r.Revision && v.Time > 0 {
+			r.Time, r.User = time.UnixMilli(v.Time).UTC(), v.User
+		}
+	}
+	return err
+}

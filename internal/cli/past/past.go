@@ -1,0 +1,258 @@
+// Package past reads earlier moments and changes of keys, from a cluster or from an archive. It has
+// the command history.
+package past
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
+	"github.com/cairn-kv/cairn/internal/cli/bulk"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+)
+
+// errNoPast is the response of an etcd, and of cairn before 0.4.0.
+var errNoPast = errors.New("the server is an etcd, or an older cairn")
+
+// pastClient calls the service Past. Members differ in what they remember, so it tries each one.
+type pastClient struct {
+	*command.App
+	conns []*grpc.ClientConn
+	names []string
+	good  int // the one that has answered last
+}
+
+func dialPast(a *command.App, c *client.Client) (*pastClient, error) {
+	p := &pastClient{App: a, names: c.Endpoints()}
+	for _, endpoint := range p.names {
+		conn, err := c.Dial(endpoint)
+		if err != nil {
+			p.close()
+			return nil, err
+		}
+		p.conns = append(p.conns, conn)
+	}
+	return p, nil
+}
+
+func (p *pastClient) close() {
+	for _, conn := range p.conns {
+		_ = conn.Close()
+	}
+}
+
+// ask returns nil if one member succeeds, and else the error that tells most.
+func (p *pastClient) ask(
+	ctx context.Context, call func(context.Context, inspectpb.PastClient) error,
+) (best error) {
+	rank := func(err error) int64 {
+		if gone, ok := errors.AsType[*archive.GoneError](err); ok {
+			return math.MaxInt64 - gone.Oldest
+		}
+		return map[codes.Code]int64{codes.OutOfRange: 2, codes.Unimplemented: 1}[status.Code(err)]
+	}
+	var silent []string
+	for range p.conns {
+		_, err := command.Pace(ctx, p.App, func(ctx context.Context) (any, error) {
+			return nil, call(ctx, inspectpb.NewPastClient(p.conns[p.good]))
+		})
+		if err == nil {
+			return nil
+		}
+		if rank(err) == 0 {
+			silent = append(silent, p.names[p.good])
+		}
+		if best == nil || rank(err) > rank(best) {
+			best = err
+		}
+		p.good = (p.good + 1) % len(p.conns)
+	}
+	if rank(best) > 0 && silent != nil {
+		p.Note("Warning: %s did not respond, and may have more history. If so, try again.",
+			strings.Join(silent, ", "))
+	}
+	switch status.Code(best) {
+	case codes.Unimplemented:
+		return errNoPast
+	case codes.OutOfRange:
+		return errors.New(status.Convert(best).Message())
+	}
+	return client.ContextError(ctx, best)
+}
+
+func (p *pastClient) revisionAt(ctx context.Context, get client.Op, t time.Time) (int64, error) {
+	var answer *inspectpb.RevisionAnswer
+	err := p.ask(ctx, func(ctx context.Context, c inspectpb.PastClient) (err error) {
+		answer, err = c.Revision(ctx, &inspectpb.RevisionRequest{Key: get.KeyBytes(),
+			RangeEnd: get.RangeBytes(), Time: t.UnixMilli()}, grpc.WaitForReady(false))
+		return err
+	})
+	return answer.GetRevision(), err
+}
+
+// Change is one change of one key.
+type Change struct {
+	In       Revision // what the source knows about its revision
+	Kv       *client.KeyValue
+	Previous *client.KeyValue // nil if the key was new, or if the source does not tell
+	Deleted  bool
+}
+
+// changes reads all pages, and moves the request forward. Its error may be an *archive.GoneError.
+func (p *pastClient) changes(
+	ctx context.Context, get client.Op, q *inspectpb.ChangesRequest, progress *command.Progress,
+	each func(Change) error,
+) error {
+	defer progress.Clear()
+	for q.Key, q.RangeEnd = get.KeyBytes(), get.RangeBytes(); q.From > 0; {
+		var page *inspectpb.ChangesPage
+		if err := p.ask(ctx, func(ctx context.Context, c inspectpb.PastClient) (err error) {
+			page, err = c.Changes(ctx, q, grpc.WaitForReady(false))
+			if page.GetOldest() > 0 {
+				return &archive.GoneError{Oldest: page.Oldest, Why: page.Why}
+			}
+			return err
+		}); err != nil {
+			return err
+		}
+		for _, one := range page.Changes {
+			c, err := changeOf(one)
+			if err == nil {
+				err = each(c)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		progress.Set(q.From)
+		q.From, q.FromSub = page.Next, page.NextSub
+	}
+	return nil
+}
+
+func changeOf(m *inspectpb.PastChange) (c Change, err error) {
+	c = Change{In: Revision{Revision: m.Revision}, Kv: &client.KeyValue{}, Deleted: m.Deleted}
+	if m.Time > 0 {
+		c.In.Time = time.UnixMilli(m.Time).UTC()
+	}
+	if len(m.Previous) > 0 {
+		c.Previous = &client.KeyValue{}
+		err = proto.Unmarshal(m.Previous, c.Previous)
+	}
+	return c, errors.Join(err, proto.Unmarshal(m.Kv, c.Kv))
+}
+
+// OldKeys is some keys at an earlier moment. They come from the archive if the user has named one,
+// and else from the cluster.
+type OldKeys struct {
+	*command.App
+	Selection
+	At       archive.At
+	Archive  archivecmd.Flags
+	Revision int64 // that at means; known when the stream has begun
+}
+
+const AtHelp = "rev:N, 10m (ago), or a time in UTC; with an archive also entry:N and latest"
+
+func (o *OldKeys) ParseAt(text string) (err error) {
+	if o.At, err = archive.ParseAt(text, time.Now()); err != nil {
+		return etcdctl.BadArgs("--at: %w", err)
+	}
+	if o.Archive.URL == "" && o.At.Revision == 0 && o.At.Time.IsZero() {
+		return etcdctl.BadArgs("without --archive, --at takes rev:N, 10m (ago), or a time")
+	}
+	return nil
+}
+
+// Stream returns the keys. With an archive, c may be nil.
+func (o *OldKeys) Stream(ctx context.Context, c *client.Client) bulk.KeyStream {
+	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
+		if o.Archive.URL != "" {
+			return o.fromArchive(ctx, c, each)
+		}
+		return o.fromCluster(ctx, c, each)
+	})
+}
+
+func (o *OldKeys) fromCluster(
+	ctx context.Context, c *client.Client, each func(*client.KeyValue) error,
+) error {
+	latest, err := command.CheckRead(ctx, c, o.Prefix, 0, o.Options()...)
+	if err != nil {
+		return err
+	}
+	past, err := dialPast(o.App, c)
+	if err != nil {
+		return err
+	}
+	defer past.close()
+	if o.Revision = o.At.Revision; !o.At.Time.IsZero() {
+		if o.Revision, err = past.revisionAt(ctx, o.get(), o.At.Time); err != nil {
+			return fmt.Errorf("the revision at %v is not known: %w. Give --at rev:N, which "+
+				"`cairn history` finds", o.At, err)
+		}
+		o.Note("At %v, the cluster had rev:%d.", o.At, o.Revision)
+	} else if o.Revision == 0 {
+		o.Revision = latest
+	}
+	_, compacted := command.CheckRead(ctx, c, o.Prefix, o.Revision, o.Options()...)
+	if compacted == nil {
+		return bulk.EachKey(o.Read(ctx, c, client.WithRev(o.Revision)), each)
+	}
+	if !errors.Is(compacted, rpctypes.ErrCompacted) {
+		return compacted
+	}
+	err = o.rewind(ctx, c, past, latest, each)
+	if _, gone := errors.AsType[*archive.GoneError](err); gone {
+		return fmt.Errorf("compaction has removed revision %d, and %w. %s", o.Revision, err, WhoHasMore)
+	} else if errors.Is(err, errNoPast) {
+		return compacted
+	}
+	return err
+}
+
+const WhoHasMore = "Another member (--endpoints), an archive (--archive) or a backup may have more"
+
+// rewind finds the keys of a compacted revision. Each of them is unchanged since, or a later change
+// has replaced it.
+func (o *OldKeys) rewind(
+	ctx context.Context, c *client.Client, past *pastClient, latest int64,
+	each func(*client.KeyValue) error,
+) error {
+	replaced := &bulk.Spool{Order: bulk.ByKey}
+	defer replaced.Close()
+	q := &inspectpb.ChangesRequest{From: o.Revision + 1, To: latest, ExistedAt: o.Revision}
+	if err := past.changes(ctx, o.get(), q, o.NewProgress("reading: revision %s"),
+		func(c Change) error {
+			if c.Previous == nil || !o.has(string(c.Previous.Key)) {
+				return nil
+			}
+			return replaced.Add(bulk.Restoring(c.Previous))
+		}); err != nil {
+		return err
+	}
+	return bulk.JoinKeys(replaced.Keys(), o.Read(ctx, c, client.WithRev(latest)),
+		func(then, now *client.KeyValue) error {
+			switch {
+			case then != nil:
+				return each(then)
+			case now.ModRevision <= o.Revision:
+				return each(now)
+			}
+			return nil
+		})
+}

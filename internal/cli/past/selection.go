@@ -1,0 +1,160 @@
+package past
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/bulk"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+)
+
+// Selection is the keys that a command works on.
+type Selection struct {
+	Prefix    string
+	Exact     bool // the prefix is one key
+	include   []string
+	exclude   []string
+	Namespace string // of Kubernetes; the prefix is its root then
+}
+
+func (s *Selection) AddFlags(f *pflag.FlagSet) {
+	f.StringArrayVar(&s.include, "include", nil,
+		"only keys that match this `pattern`, in which * is any text; can be repeated")
+	f.StringArrayVar(&s.exclude, "exclude", nil, "no keys that match this `pattern`; can be repeated")
+	f.StringVar(&s.Namespace, "namespace", "",
+		"only this namespace of Kubernetes. The prefix is then /registry/ by default")
+}
+
+// PatternFlags repeats the patterns for another command.
+func (s *Selection) PatternFlags() (text string) {
+	for _, pattern := range s.include {
+		text += " --include " + layout.ShellKey(pattern)
+	}
+	for _, pattern := range s.exclude {
+		text += " --exclude " + layout.ShellKey(pattern)
+	}
+	return text
+}
+
+// Take reads the arguments. usage is the error for a wrong number of them.
+func (s *Selection) Take(f *pflag.FlagSet, args []string, usage string) error {
+	named := f.Changed("namespace") // an empty variable of a script must not select all keys
+	switch {
+	case named && !kube.ValidNamespace(s.Namespace):
+		return etcdctl.BadArgs("--namespace: %q is not the name of a namespace", s.Namespace)
+	case named && len(args) == 0:
+		s.Prefix = string(kube.DefaultRoot)
+	case len(args) != 1:
+		return etcdctl.BadArgs("%s", usage)
+	case named:
+		s.Prefix = string(kube.RootOf(args[0]))
+	default:
+		s.Prefix = args[0]
+	}
+	for _, pattern := range slices.Concat(s.include, s.exclude) {
+		parts := literalsOf(pattern)
+		if !strings.HasPrefix(parts[0], s.Prefix) &&
+			(len(parts) == 1 || !strings.HasPrefix(s.Prefix, parts[0])) {
+			return etcdctl.BadArgs("%q can match no key that begins with %q. A pattern must match "+
+				"the whole key, such as %q", pattern, s.Prefix, "*"+strings.Trim(pattern, "*")+"*")
+		}
+	}
+	return nil
+}
+
+func (s *Selection) Root() kube.Root {
+	if s.Namespace == "" {
+		return kube.DefaultRoot
+	}
+	return kube.Root(s.Prefix)
+}
+
+// has reports whether a key of the prefix is selected. Patterns do not leave out the namespace
+// itself, because its objects need it.
+func (s *Selection) has(key string) bool {
+	if s.Namespace != "" {
+		if k := s.Root().Parse(key); !k.In(s.Namespace) || k.IsNamespace() {
+			return k.In(s.Namespace)
+		}
+	}
+	fits := func(pattern string) bool { return matches(pattern, key) }
+	return (s.include == nil || slices.ContainsFunc(s.include, fits)) &&
+		!slices.ContainsFunc(s.exclude, fits)
+}
+
+// literalsOf returns the texts around the stars of a pattern. A backslash quotes the next byte.
+func literalsOf(pattern string) (parts []string) {
+	var part []byte
+	for i := 0; i < len(pattern); i++ {
+		if pattern[i] == '*' {
+			parts, part = append(parts, string(part)), part[:0]
+			continue
+		}
+		if pattern[i] == '\\' && i+1 < len(pattern) {
+			i++
+		}
+		part = append(part, pattern[i])
+	}
+	return append(parts, string(part))
+}
+
+func matches(pattern, key string) bool {
+	parts := literalsOf(pattern)
+	rest, ok := strings.CutPrefix(key, parts[0])
+	if len(parts) == 1 {
+		return ok && rest == ""
+	}
+	for i := 1; ok && i < len(parts)-1; i++ {
+		_, rest, ok = strings.Cut(rest, parts[i])
+	}
+	return ok && strings.HasSuffix(rest, parts[len(parts)-1])
+}
+
+// Options returns those of a get of the keys.
+func (s *Selection) Options() []client.OpOption {
+	if s.Exact {
+		return nil
+	}
+	return []client.OpOption{client.WithPrefix()}
+}
+
+func (s *Selection) get() client.Op { return client.OpGet(s.Prefix, s.Options()...) }
+
+// Read returns the keys from the cluster.
+func (s *Selection) Read(
+	ctx context.Context, c *client.Client, o ...client.OpOption,
+) bulk.KeyStream {
+	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
+		selected := func(kv *client.KeyValue) error {
+			if kv == nil || !s.has(string(kv.Key)) {
+				return nil
+			}
+			return each(kv)
+		}
+		if !s.Exact {
+			return bulk.EachKey(c.Prefix(ctx, s.Prefix, o...), selected)
+		}
+		kv, err := GetOne(ctx, c, s.Prefix, o...)
+		if err != nil {
+			return err
+		}
+		return selected(kv)
+	})
+}
+
+// GetOne returns nil for a key that does not exist.
+func GetOne(
+	ctx context.Context, c *client.Client, key string, o ...client.OpOption,
+) (*client.KeyValue, error) {
+	resp, err := c.Do(ctx, client.OpGet(key, o...))
+	if err != nil || len(resp.Get().Kvs) == 0 {
+		return nil, err
+	}
+	return resp.Get().Kvs[0], nil
+}

@@ -1,0 +1,46 @@
+package past
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+)
+
+// RepeatedFlags returns the flags on the command line, without a password: the next command asks
+// for it. It leaves out those of a selection. Call it before Configure, after which variables look
+// like flags.
+func RepeatedFlags(cmd *cobra.Command, except ...string) string {
+	flags := layout.GivenFlags(cmd.Flags(), append(except, "user", "password", "auth-jwt-token",
+		"include", "exclude", "namespace")...)
+	if user := cmd.Flag("user"); user.Changed {
+		name := user.Value.String()
+		if !cmd.Flag("password").Changed {
+			name, _, _ = strings.Cut(name, ":")
+		}
+		flags += " --user " + layout.ShellWord(name)
+	}
+	if cmd.Flags().Changed("auth-jwt-token") {
+		flags += ` --auth-jwt-token "${TOKEN:?}"`
+	}
+	return flags
+}
+
+// UndoLine returns an undo for the user to paste. A revision, unlike "10m", means the same later.
+func UndoLine(key string, revision int64, flags string) string {
+	if strings.HasPrefix(key, "-") {
+		return fmt.Sprintf("cairn undo --at rev:%d%s -- %s", revision, flags, layout.ShellKey(key))
+	}
+	return fmt.Sprintf("cairn undo %s --at rev:%d%s", layout.ShellKey(key), revision, flags)
+}
+
+// NamespaceLine is undoLine for a namespace of Kubernetes.
+func NamespaceLine(root kube.Root, namespace, flags string) string {
+	if root != kube.DefaultRoot {
+		flags = " " + layout.ShellKey(string(root)) + flags
+	}
+	return "cairn undo --namespace " + layout.ShellKey(namespace) + flags
+}

@@ -1,0 +1,303 @@
+// Package undo has the command that brings back the keys of an earlier moment.
+package undo
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/bulk"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+)
+
+const (
+	previewLines = 20
+	maxLeases    = 100_000 // whose state an undo remembers
+)
+
+// undo is one run of `cairn undo`.
+type undo struct {
+	past.OldKeys
+	flags         string // for a command that repeats this one
+	connection    string // the part of them that any undo takes
+	atGiven       bool
+	pause         bool
+	yes           bool
+	listAll       bool
+	resetChanged  bool
+	deleteCreated bool
+
+	plan     *bulk.Plan
+	expected bulk.Spool // the keys that the plan puts, without values
+	refused  bulk.Spool // the keys that have changed between plan and write
+	progress *command.Progress
+	alive    map[int64]bool // by lease
+	found    differences
+}
+
+// differences counts the keys that are not as they were.
+type differences struct {
+	deleted   int64
+	changed   int64
+	created   int64
+	expired   int64  // deleted or changed, and the old lease has ended
+	marked    int64  // objects of Kubernetes that come back with a deletionTimestamp
+	namespace string // of Kubernetes, among the deleted keys
+}
+
+func Command(a *command.App) *cobra.Command {
+	u := &undo{OldKeys: past.OldKeys{App: a}, alive: map[int64]bool{}}
+	var at string
+	var prefix bool
+	cmd := &cobra.Command{
+		Use:   "undo PREFIX --at MOMENT",
+		Short: "Brings back the keys that a prefix had at an earlier moment",
+		Long: `Brings back the keys that a prefix had at an earlier moment. Without --yes it only
+shows the changes: + comes back, ~ is reset, - is deleted. "cairn history" finds the
+moment. The old keys come from the archive, or else from the cluster's own history.
+
+Each write checks that nobody has changed the key meanwhile. A key whose lease has
+ended does not come back. Older keys are written first, and all are read again at the
+end. A large undo is not atomic, and can be run again.
+
+--namespace brings back a deleted namespace of Kubernetes, and finds the moment itself.`,
+		Example: `  cairn undo app/ --at rev:88122
+  cairn undo app/ --at 10m --exclude 'app/cache/*' --yes
+  cairn undo --namespace shop`,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := u.Take(cmd.Flags(), args, `name one prefix, or "" for all keys`); err != nil {
+				return err
+			}
+			u.flags = past.RepeatedFlags(cmd, "at", "yes", "pause-controllers") + u.PatternFlags()
+			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created")
+			switch u.atGiven = cmd.Flags().Changed("at"); {
+			case u.Exact && (prefix || u.Prefix == ""):
+				return etcdctl.BadArgs("--exact needs one key, and no --prefix")
+			case u.Namespace != "" && (u.Exact || u.deleteCreated):
+				return etcdctl.BadArgs("--namespace takes neither --exact nor --created")
+			case u.Namespace == "" && u.pause:
+				return etcdctl.BadArgs("--pause-controllers needs --namespace")
+			case u.Namespace == "" && at == "":
+				return etcdctl.BadArgs("give --at rev:N or --at 10m, a moment before the mistake. " +
+					"`cairn history PREFIX --prefix` finds the revision")
+			case u.atGiven:
+				if err := u.ParseAt(at); err != nil {
+					return err
+				}
+			}
+			if u.Namespace != "" {
+				return a.WithCluster(cmd, etcdctl.TextOnly, u.runNamespace)
+			}
+			return a.WithCluster(cmd, etcdctl.TextOnly, u.run)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&at, "at", "", past.AtHelp)
+	f.BoolVar(&u.Exact, "exact", false, "only this key, not all keys that begin with it")
+	f.BoolVar(&prefix, "prefix", false, "has no effect: that is the default")
+	f.BoolVar(&u.yes, "yes", false, "write the changes")
+	f.BoolVar(&u.resetChanged, "changed", false, "also reset keys that were changed since")
+	f.BoolVar(&u.deleteCreated, "created", false, "also delete keys that were created since")
+	f.BoolVar(&u.listAll, "list", false, fmt.Sprint("list all changes, not only ", previewLines))
+	f.BoolVar(&u.pause, "pause-controllers", false,
+		"with --namespace: pause kube-controller-manager, for the whole cluster, during the undo")
+	u.AddFlags(f)
+	u.Archive.Add(f)
+	return cmd
+}
+
+// begin starts with an empty plan.
+func (u *undo) begin(ctx context.Context, c *client.Client) (err error) {
+	u.close()
+	u.found, u.expected, u.refused = differences{}, bulk.Spool{Order: bulk.ByKey},
+		bulk.Spool{Order: bulk.ByKey}
+	u.progress = u.NewProgress("comparing: %s keys")
+	if u.plan, err = bulk.NewPlan(ctx, u.App, c, true); err == nil {
+		u.plan.Refused = &u.refused
+	}
+	return err
+}
+
+func (u *undo) close() {
+	u.refused.Close()
+	if u.expected.Close(); u.plan != nil {
+		u.plan.Close()
+	}
+}
+
+func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
+	if _, err := command.CheckRead(ctx, c, u.Prefix, 0, u.Options()...); err != nil {
+		return err
+	}
+	if err := u.begin(ctx, c); err != nil {
+		return err
+	}
+	defer u.close()
+	var keys int64
+	err = bulk.JoinKeys(u.Stream(ctx, c), u.Read(ctx, c), func(then, now *client.KeyValue) error {
+		keys++
+		u.progress.Set(keys)
+		return u.compare(ctx, then, now)
+	})
+	u.progress.Clear()
+	if err != nil {
+		return bulk.NothingWritten(err)
+	}
+	u.summarize(keys)
+	if u.plan.Count == 0 {
+		return nil
+	}
+	u.plan.Again = past.UndoLine(u.Prefix, u.Revision, u.flags+" --yes")
+	if !u.yes {
+		if u.At.Revision > 0 {
+			u.Say("Nothing was written. Add --yes to do it.")
+		} else {
+			u.Say("Nothing was written. To do it: %s", u.plan.Again)
+		}
+		return nil
+	}
+	done, err := u.plan.Run(ctx)
+	if err != nil {
+		return err
+	}
+	return u.finish(ctx, done, u.Read(ctx, c, client.WithKeysOnly()), "key")
+}
+
+func (u *undo) finish(
+	ctx context.Context, done bulk.Outcome, present bulk.KeyStream, noun string,
+) error {
+	if err := u.check(ctx, done, present, noun); err != nil {
+		return err
+	}
+	u.Say("Done: %s.", layout.Counted(done.Written, noun))
+	if done.Conflicts+done.Expired > 0 {
+		u.Say("Left alone: %d changed meanwhile, %d whose lease has ended meanwhile.",
+			done.Conflicts, done.Expired)
+	}
+	if done.Denied > 0 {
+		return fmt.Errorf("left out %s whose lease also holds a key that this user may not write. "+
+			"Repeat the undo with --at rev:%d as a user who may", layout.Counted(done.Denied, "key"),
+			u.Revision)
+	}
+	return nil
+}
+
+// compare decides what happens to one key.
+func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
+	if then == nil {
+		if u.found.created++; !u.deleteCreated {
+			return nil
+		}
+		return u.add('-', bulk.Write{Key: string(now.Key), Delete: true, Seen: now.ModRevision,
+			Created: now.CreateRevision}, now)
+	}
+	if now != nil && now.Lease == then.Lease && bytes.Equal(now.Value, then.Value) {
+		return nil
+	}
+	if alive, err := u.leaseAlive(ctx, then.Lease); err != nil || !alive {
+		u.found.expired++
+		return err
+	}
+	w := bulk.Restoring(then)
+	if w.Seen = now.GetModRevision(); now == nil {
+		if k := u.Root().Parse(w.Key); k.IsNamespace() {
+			u.found.namespace = k.Name
+		}
+		if u.Root().Parse(w.Key).Folder != "" && kube.Decode(then.Value).Deleting {
+			u.found.marked++
+		}
+		u.found.deleted++
+		return u.add('+', w, then)
+	}
+	if u.found.changed++; !u.resetChanged {
+		return nil
+	}
+	return u.add('~', w, then)
+}
+
+func (u *undo) add(mark rune, w bulk.Write, kv *client.KeyValue) error {
+	if u.listAll || u.Namespace == "" && u.plan.Count < previewLines {
+		u.progress.Clear()
+		u.Say("%c %s  %s", mark, layout.Shown(w.Key), layout.Size(int64(len(kv.Value))))
+	}
+	if !w.Delete && !w.MayEnd {
+		if err := u.expected.Add(bulk.Write{Key: w.Key, Lease: w.Lease}); err != nil {
+			return err
+		}
+	}
+	return u.plan.Add(w)
+}
+
+func (u *undo) leaseAlive(ctx context.Context, id int64) (bool, error) {
+	if alive, known := u.alive[id]; known || id == 0 {
+		return alive || id == 0, nil
+	}
+	resp, err := command.Pace(ctx, u.App,
+		func(ctx context.Context) (*client.LeaseTimeToLiveResponse, error) {
+			return u.plan.Client.TimeToLive(ctx, client.LeaseID(id))
+		})
+	if err != nil {
+		return false, err
+	}
+	if len(u.alive) == maxLeases {
+		clear(u.alive)
+	}
+	u.alive[id] = resp.TTL >= 0
+	return u.alive[id], nil
+}
+
+func (u *undo) summarize(keys int64) {
+	if more := u.plan.Count - previewLines; more > 0 && !u.listAll {
+		u.Say("  ... %s more (--list shows all)", humanize.Comma(more))
+	}
+	var planned, left []string
+	for _, kind := range []struct {
+		keys    int64
+		wanted  bool
+		planned string
+		left    string
+	}{
+		{u.found.deleted, true, "to bring back", ""},
+		{u.found.expired, false, "", "whose lease has ended"},
+		{u.found.changed, u.resetChanged, "to reset", "changed since (--changed resets them)"},
+		{u.found.created, u.deleteCreated, "to delete", "created since (--created deletes them)"},
+	} {
+		if kind.keys > 0 && kind.wanted {
+			planned = append(planned, layout.Counted(kind.keys, "key")+" "+kind.planned)
+		} else if kind.keys > 0 {
+			left = append(left, humanize.Comma(kind.keys)+" "+kind.left)
+		}
+	}
+	switch {
+	case len(planned) > 0:
+		u.Say("%s.", strings.Join(planned, ", "))
+	case keys == 0 && u.PatternFlags() != "":
+		u.Say("The patterns select no key at %v. A pattern must match the whole key.", u.At)
+	case keys == 0 && u.Exact:
+		u.Say("There was no key %q at %v. Name a moment before the deletion.", u.Prefix, u.At)
+	case keys == 0:
+		u.Say("No key began with %q at %v. Name a moment before the deletion.", u.Prefix, u.At)
+	default:
+		u.Say("Nothing to bring back from %v.", u.At)
+	}
+	if len(left) > 0 {
+		u.Say("Left alone: %s.", strings.Join(left, ", "))
+	}
+	if u.found.marked > 0 {
+		u.Note("Warning: at that moment, Kubernetes was deleting %s already, and will go on. Name a "+
+			`moment before the line "deletion began" of cairn history.`, layout.Counted(u.found.marked, "object"))
+	}
+	if u.found.namespace != "" {
+		u.Note("Warning: these keys have a namespace of Kubernetes. To bring it back whole, and "+
+			"nothing else: %s", past.NamespaceLine(u.Root(), u.found.namespace, u.connection))
+	}
+}
