@@ -8,6 +8,7 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"iter"
 )
@@ -78,6 +79,13 @@ type Importer interface {
 	Import(s Space, pairs func(add func(key, value []byte) error) error) error
 }
 
+// Weigher is an engine that does not know the size of a record when it deletes it.
+type Weigher interface {
+	// Weigh makes Sizes.InUse leave out the records that were deleted before the call, or before
+	// the engine was opened. It may flush, and read a part of the content.
+	Weigh(context.Context) error
+}
+
 // Batch collects changes that Commit applies together, in the order in which
 // they were added. It copies its arguments. It is used by one goroutine and is
 // dead after Commit. A mistake (ErrSpace, ErrEmptyKey, ErrBatchTooLarge) is
@@ -116,6 +124,7 @@ type View interface {
 type Sizes struct {
 	// Total is the storage taken, with garbage not yet collected.
 	Total int64
-	// InUse is an estimate of the part of Total that live content takes, without Index.
+	// InUse is an estimate of the part of Total that live content takes, without Index. Deleted
+	// records count until a Weigher has weighed them.
 	InUse int64
 }

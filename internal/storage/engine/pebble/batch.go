@@ -19,6 +19,8 @@ type batch struct {
 	err    error
 	series []series      // are not in b yet
 	then   []func(error) // see backlog.then; guarded by the lock of the backlog
+
+	deletesRecords bool
 }
 
 // series is a call of SetAll.
@@ -94,6 +96,7 @@ func (b *batch) Delete(s engine.Space, key []byte) {
 	if !b.okKey(s, key, len(key)) {
 		return
 	}
+	b.deletesRecords = b.deletesRecords || s == engine.Key
 	op := b.b.DeleteDeferred(1 + len(key))
 	op.Key[0] = byte(s)
 	copy(op.Key[1:], key)

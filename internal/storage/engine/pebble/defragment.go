@@ -166,7 +166,8 @@ func (t *defragmenter) next(
 func (e *Engine) runDefragmenter(ctx context.Context) {
 	defer e.defragmenter.wg.Done()
 	for {
-		b, run, ok := e.defragmenter.next(ctx, e.Size().InUse, e.denseDeletions())
+		sizes, _ := e.sizes()
+		b, run, ok := e.defragmenter.next(ctx, sizes.InUse, e.denseDeletions())
 		if !ok {
 			return
 		}
@@ -177,6 +178,8 @@ func (e *Engine) runDefragmenter(ctx context.Context) {
 		err := e.merge(ctx, b, run == nil)
 		if err != nil {
 			e.defragmenter.putOff(b)
+		} else {
+			e.weighAgain(ctx)
 		}
 		if run != nil {
 			run.end(err)
@@ -205,7 +208,7 @@ var errYielded = errors.New("pebble: a merge has yielded to Defragment")
 // merge merges a range down to the lowest level, in steps. It stops at the first error. With yield,
 // it also stops for a call of Defragment, which covers the same range.
 func (e *Engine) merge(ctx context.Context, b bounds, yield bool) error {
-	cuts, err := e.cuts(b)
+	cuts, err := e.cuts(b, stepBytes)
 	for i := 0; i+1 < len(cuts) && err == nil; i++ {
 		if yield && e.defragmenter.isAsked() {
 			return errYielded
@@ -249,7 +252,9 @@ func (e *Engine) findRecords() {
 	t := &e.defragmenter
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.garbage.find(records)
+	if t.garbage.find(records); t.garbage.deleted.hi != nil {
+		e.scale.deleted.Store(true)
+	}
 }
 
 // moveFresh moves the tables of new records out of level 0.
@@ -291,8 +296,8 @@ func (e *Engine) compact(ctx context.Context, lo, hi []byte) error {
 	return nil
 }
 
-// cuts divides a range into ranges of about stepBytes.
-func (e *Engine) cuts(b bounds) (cuts [][]byte, err error) {
+// cuts divides a range into ranges of about step bytes.
+func (e *Engine) cuts(b bounds, step uint64) (cuts [][]byte, err error) {
 	tables, err := e.tables(b)
 	if err != nil {
 		return nil, err
@@ -304,7 +309,7 @@ func (e *Engine) cuts(b bounds) (cuts [][]byte, err error) {
 	sum := uint64(0)
 	for i := range tables {
 		lo := tables[i].Smallest.UserKey
-		if sum >= stepBytes && bytes.Compare(lo, cuts[len(cuts)-1]) > 0 {
+		if sum >= step && bytes.Compare(lo, cuts[len(cuts)-1]) > 0 {
 			cuts, sum = append(cuts, slices.Clone(lo)), 0
 		}
 		sum += tables[i].Size

@@ -21,7 +21,7 @@ const (
 // garbage decides when deletions of records are merged down, which frees the space of the records.
 //
 // Pebble leaves deletions in level 0 until several of their tables overlap. That takes as many
-// compactions of the history, and meanwhile the deleted records count against the quota. But to
+// compactions of the history, and meanwhile the deleted records take space on the disk. But to
 // merge each deletion at once could copy a large database for a few records.
 type garbage struct {
 	deleted   bounds // covers the deletions since the last merge

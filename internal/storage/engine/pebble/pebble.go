@@ -47,6 +47,7 @@ type Engine struct {
 	flushMu        sync.Mutex    // one Flush at a time
 	flushed        uint64        // batches known durable; guarded by flushMu
 	size           sizer
+	scale          scale
 	splitter       splitter
 	backlog        backlog
 	defragmenter   defragmenter
@@ -78,6 +79,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 		committing: make(chan struct{}, 1)}
 	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
 	e.defragmenter.garbage = garbage{minGrowth: o.MemTableSize, quota: o.Quota}
+	e.scale.turn = make(chan struct{}, 1)
 	e.warnings.log = o.Log
 	e.fail = newFailure(func() {
 		e.mu.Lock()
@@ -178,6 +180,9 @@ func (e *Engine) Commit(eb engine.Batch) error {
 	if err := cmp.Or(b.err, e.writable()); err != nil {
 		e.leave()
 		return err
+	}
+	if b.deletesRecords {
+		defer e.scale.deleted.Store(true)
 	}
 	taken, start, err := e.backlog.add(b)
 	if start {

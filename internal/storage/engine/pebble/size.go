@@ -15,7 +15,8 @@ type sizer struct {
 
 	mu    sync.Mutex
 	total int64
-	inUse int64
+	inUse int64 // with deleted records
+	dead  int64 // of these
 }
 
 // flushed records that a table of about n bytes was written.
@@ -31,6 +32,13 @@ func (s *sizer) flushed(n int64) {
 
 // Size implements engine.Engine.
 func (e *Engine) Size() engine.Sizes {
+	sizes, dead := e.sizes()
+	sizes.InUse -= dead
+	return sizes
+}
+
+// sizes counts deleted records as in use. dead is how many bytes they are known to take.
+func (e *Engine) sizes() (_ engine.Sizes, dead int64) {
 	s := &e.size
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,8 +54,9 @@ func (e *Engine) Size() engine.Sizes {
 			[]byte{byte(engine.Index) + 1}); err == nil {
 			s.inUse = max(0, s.inUse-int64(n))
 		}
+		s.dead = min(s.inUse, e.deadBytes())
 		e.leave()
 	}
 	pending := s.pending.Load()
-	return engine.Sizes{Total: s.total + pending, InUse: s.inUse + pending}
+	return engine.Sizes{Total: s.total + pending, InUse: s.inUse + pending}, s.dead
 }

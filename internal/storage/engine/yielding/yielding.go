@@ -37,6 +37,14 @@ func (e Engine) Defragment(ctx context.Context) error {
 	return nil
 }
 
+// Weigh implements engine.Weigher.
+func (e Engine) Weigh(ctx context.Context) error {
+	if w, ok := e.Engine.(engine.Weigher); ok {
+		return w.Weigh(ctx)
+	}
+	return nil
+}
+
 // NewBatch implements engine.Engine.
 func (e Engine) NewBatch() engine.Batch { return &batch{Batch: e.Engine.NewBatch()} }
 
