@@ -1,0 +1,48 @@
+package datadir
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/notes"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+)
+
+func TestNotesFile(t *testing.T) {
+	fixture, err := os.ReadFile("testdata/notes-1")
+	require.NoError(t, err)
+	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
+	require.NoError(t, d.Create())
+	got, err := d.Notes(7)
+	require.NoError(t, err)
+	require.Zero(t, got, "there is no file")
+
+	want := notes.Notes{Revisions: []notes.Revision{{Revision: 5, AgeMillis: 61_000}},
+		RaisedNoSpace: true}
+	require.NoError(t, d.SaveNotes(7, want))
+	path := filepath.Join(d.member(), notesFile)
+	b, err := vfs.ReadFile(d.FS, path, maxNotes)
+	require.NoError(t, err)
+	require.Equal(t, string(fixture), string(b))
+	got, err = d.Notes(7)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	got, err = d.Notes(8)
+	require.NoError(t, err)
+	require.Zero(t, got, "of another cluster")
+
+	// A wrong number would compact too much.
+	for i := range fixture {
+		damaged := slices.Clone(fixture)
+		damaged[i] ^= 1
+		require.NoError(t, vfs.WriteFile(d.FS, path, damaged))
+		got, err = d.Notes(7)
+		require.ErrorContains(t, err, "damaged", "byte %d", i)
+		require.Zero(t, got)
+	}
+}

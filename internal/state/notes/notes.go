@@ -1,0 +1,25 @@
+// Package notes has what a member remembers across a restart for its own upkeep. Notes are not
+// replicated. A member that loses them compacts later, and leaves its alarm to the operator.
+package notes
+
+import "slices"
+
+// Notes are stored as JSON: see docs/format/datadir.md.
+type Notes struct {
+	// Revisions are for automatic compaction, the oldest first.
+	Revisions []Revision `json:"revisions,omitempty"`
+	// RaisedNoSpace is set if the member's alarm NOSPACE comes from its full database, and not
+	// from an operator.
+	RaisedNoSpace bool `json:"raisedNoSpace,omitempty"`
+}
+
+// Revision says that the keyspace had reached a revision at least so long ago.
+type Revision struct {
+	Revision  int64 `json:"revision"`
+	AgeMillis int64 `json:"ageMillis"`
+}
+
+// Equal reports whether two notes say the same.
+func (n Notes) Equal(other Notes) bool {
+	return n.RaisedNoSpace == other.RaisedNoSpace && slices.Equal(n.Revisions, other.Revisions)
+}
