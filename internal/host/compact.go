@@ -55,15 +55,27 @@ func (c *compactions) hash(rev int64, compacted *int64) (machine.KVHash, bool) {
 	return c.hashes.At(rev, compacted)
 }
 
-// AwaitCompaction waits until the old records of the compaction at rev are removed, durably.
+// AwaitCompaction waits until the old records of the compaction at rev are removed, durably, and
+// the size in use leaves them out.
 func (h *Host) AwaitCompaction(ctx context.Context, rev int64) error {
+	err := h.awaitRemoval(ctx, rev)
+	if err == nil {
+		err = h.machine().Engine().Flush()
+	}
+	if err == nil {
+		h.weigh(ctx)
+	}
+	return err
+}
+
+func (h *Host) awaitRemoval(ctx context.Context, rev int64) error {
 	c := &h.compactions
 	for {
 		c.mu.Lock()
 		finished, moved := c.finished, c.moved
 		c.mu.Unlock()
 		if finished >= rev {
-			return h.machine().Engine().Flush()
+			return nil
 		}
 		select {
 		case <-moved:
@@ -138,6 +150,7 @@ func (c *compactor) run() error {
 		h.cfg.Logger.Info("finished scheduled compaction", "compact-revision",
 			h.machine().Compacted(), "took", took.String(), "removed", c.removed)
 		h.compactions.done(c.result, h.machine().Compacted())
+		h.flushes.weigh.raise()
 		if hash := c.result; hash != nil {
 			h.loopBox.put(onLoop{func(r *replica.Replica) { r.Compacted(*hash) }})
 		}

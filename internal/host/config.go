@@ -56,6 +56,7 @@ type Config struct {
 	Moves func(me cluster.ID, members []cluster.Member) map[cluster.ID][]string
 
 	Witnesses Witnesses
+	Notebook  Notebook
 	// RaiseFormat keeps earlier releases out of the data directory. It may be nil.
 	RaiseFormat func(wire.Level) error
 

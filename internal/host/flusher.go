@@ -10,9 +10,12 @@ import (
 type flushRequests struct {
 	flush   signal // the replica asks for one at a time
 	measure signal
+	weigh   signal // a compaction has ended
 }
 
-func newFlushRequests() flushRequests { return flushRequests{newSignal(), newSignal()} }
+func newFlushRequests() flushRequests {
+	return flushRequests{newSignal(), newSignal(), newSignal()}
+}
 
 // request passes on what the replica asks for.
 func (f flushRequests) request(out *replica.Output) {
@@ -38,6 +41,9 @@ func (h *Host) flusher() {
 			h.measure()
 			h.checkDisk()
 			h.pruneLog()
+			h.saveNotes()
+		case <-h.flushes.weigh:
+			h.weigh(h.life.ctx)
 		}
 	}
 }

@@ -154,6 +154,7 @@ func Start(cfg Config) (*Host, error) {
 	h.life.spawn(h.rounds.loop)
 	h.life.spawn(h.applier)
 	h.life.spawn(h.answerReader)
+	h.flushes.weigh.raise() // the last run may have left deleted records
 	h.life.spawn(h.flusher)
 	h.life.spawn(h.indexOldLog)
 	h.log.start(h.walWriter)
@@ -173,6 +174,7 @@ func (h *Host) newReplica(rec *wal.Recovered) (*replica.Replica, error) {
 		HardState:      rec.HardState,
 		Entries:        rec.Entries,
 		Remembered:     cfg.Witnesses.Remembered,
+		Notes:          cfg.Notebook.Saved,
 		Start:          replica.Position{Index: rec.Start.Index, Term: rec.Start.Term},
 		View:           h.View(),
 		FirstID:        firstID(cfg.MemberID, h.start),

@@ -3,6 +3,7 @@ package host
 import (
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/replica/integrity"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
 // observe writes a decision of the replica to the log and the metrics. A round calls it, and no
@@ -36,6 +37,11 @@ func (h *Host) observe(e replica.Event) {
 		dir, _, _ := h.Disk()
 		log.Error("the disk is full: the member waits for space", "dir", dir)
 	case *replica.DamageFound:
+		if h.Guest() {
+			log.Error("the database is damaged: remove this learner, and add it again without its "+
+				"data; it raises no alarm beside an etcd", "halted", e.Halted, "error", e.Err.Error())
+			return
+		}
 		log.Error("the database is damaged: run `cairn member heal` on this member, "+
 			"or restore a backup if it is alone", "halted", e.Halted, "error", e.Err.Error())
 	case *replica.ReadsSlow:
@@ -81,6 +87,12 @@ func (h *Host) observe(e replica.Event) {
 	case *integrity.AlarmPostponed:
 		log.Error("members hold different data: start and upgrade all members, so that the "+
 			"CORRUPT alarm can name the wrong one", "suspected-member-id", e.Member.String())
+	case *integrity.GuestDiffers:
+		log.Error("members hold different data: run `cairn ctl check --against`; a learner raises no "+
+			"alarm beside an etcd", "suspected-member-ids", cluster.Join(e.Members), "revision", e.Rev)
+	case *replica.AlarmWithdrawn:
+		log.Info("the database has room again: withdrawing the alarm NOSPACE", "size", e.InUse,
+			"quota", h.cfg.QuotaBytes)
 	case *integrity.NotCompared:
 		log.Info("the database is not compared with those of other members at start",
 			"in-use-bytes", e.InUse)

@@ -37,7 +37,7 @@ func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, 
 		case replica.MeasureDisk:
 			h.checkDisk()
 		case replica.MeasureDatabase:
-			h.measure()
+			err = h.makeRoom(ctx, a.Cost)
 		case replica.ReadAlarms:
 			err = h.Read(ctx)
 		default:

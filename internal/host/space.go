@@ -19,6 +19,47 @@ type space struct {
 	size    atomic.Int64         // of the files of the database
 	disk    atomic.Pointer[disk] // nil if not known
 	telling atomic.Bool          // an alarm NOSPACE is being raised
+	merged  atomic.Int64         // the records of the compaction at this revision take no space
+}
+
+// weigh measures the database without the records that compactions have removed.
+func (h *Host) weigh(ctx context.Context) {
+	if w, ok := h.machine().Engine().(engine.Weigher); ok {
+		_ = w.Weigh(ctx) // the records count for longer then; the engine reports its own trouble
+	}
+	h.measure()
+}
+
+// makeRoom is the check replica.MeasureDatabase. The size in use is an estimate, and lags behind a
+// compaction. So a write that does not fit waits until the compacted records are really gone. If
+// that takes too long, the write fails without an alarm, and the work goes on.
+func (h *Host) makeRoom(ctx context.Context, cost int) error {
+	h.measure()
+	rev := h.KV().CompactRev()
+	if h.shared.Fits(int64(cost)) || rev <= h.space.merged.Load() || h.View().NoSpace() ||
+		h.Failed() != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.RequestTimeout()/2)
+	defer cancel()
+	if h.awaitRemoval(ctx, rev) == nil {
+		_ = h.merge(ctx) // a database that cannot shrink is full
+	}
+	h.measure()
+	if ctx.Err() == nil {
+		h.space.merged.Store(rev)
+	} else if !h.shared.Fits(int64(cost)) {
+		return wire.ErrNoSpace
+	}
+	return nil
+}
+
+// merge has the engine free the space of all that is deleted.
+func (h *Host) merge(ctx context.Context) error {
+	if t, ok := h.machine().Engine().(interface{ Defragment(context.Context) error }); ok {
+		return t.Defragment(ctx)
+	}
+	return nil
 }
 
 // tellFull proposes an alarm NOSPACE, unless it is nil or another one is on its way.
@@ -39,10 +80,7 @@ func (h *Host) tellFull(ctx context.Context, alarm *pb.AlarmRequest) {
 // size is what is left, or when the context ends; the work goes on then.
 func (h *Host) Defragment(ctx context.Context) error {
 	h.awaitRemovals(ctx)
-	var err error
-	if t, ok := h.machine().Engine().(interface{ Defragment(context.Context) error }); ok {
-		err = t.Defragment(ctx)
-	}
+	err := h.merge(ctx)
 	if fs, ok := h.cfg.FS.(interface{ Drain() }); ok && ctx.Err() == nil {
 		fs.Drain()
 	}

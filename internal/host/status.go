@@ -58,6 +58,11 @@ func (h *Host) Departed() <-chan struct{} { return h.life.departed }
 // IsLeader reports whether this member leads.
 func (h *Host) IsLeader() bool { return h.shared.Status().LeadTerm != 0 }
 
+// Guest and Damaged return the fields of replica.Status.
+func (h *Host) Guest() bool { return h.shared.Status().Guest }
+
+func (h *Host) Damaged() bool { return h.shared.Status().Damaged }
+
 // Committed is the last committed log index this member knows of.
 func (h *Host) Committed() uint64 { return max(h.shared.Committed(), h.machine().View().Applied) }
 

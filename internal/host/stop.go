@@ -19,6 +19,7 @@ func (h *Host) Stop() error {
 		h.life.wait()
 		h.log.drain()
 		h.saveProgress(h.rounds.r.Witness().Others)
+		h.saveNotes()
 		if err = h.finish(); vfs.IsNoSpace(err) {
 			err = nil // the next start replays the log
 		}

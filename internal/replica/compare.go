@@ -52,5 +52,8 @@ func (r *Replica) setView(next *machine.View) {
 	if next.BesideEtcd && !r.view.BesideEtcd {
 		r.event(&EtcdNoted{})
 	}
+	if r.shared.hasNoSpace(r.view) && !r.shared.hasNoSpace(next) {
+		r.shared.raised.Store(false) // the next alarm may be that of an operator
+	}
 	r.view = next
 }

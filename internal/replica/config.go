@@ -9,6 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/notes"
 )
 
 // Raft has the options of raft.
@@ -69,6 +70,8 @@ type Config struct {
 	Start     Position
 	// Remembered is the progress of the other members, from an earlier Witness.
 	Remembered []cluster.Progress
+	// Notes are those of the last run, from Shared.Notes.
+	Notes notes.Notes
 
 	// View is the state of the machine after the log was replayed up to Applied.
 	View *machine.View

@@ -26,6 +26,10 @@ type Status struct {
 	OnlyVoter bool
 	// Alone is set if there is no other member, not even a learner.
 	Alone bool
+	// Guest is set if this member is a learner beside an etcd: see roster.Roster.Guest.
+	Guest bool
+	// Damaged is set if it has found that its data are wrong. A guest raises no alarm for that.
+	Damaged bool
 	// Removed is set if this member was removed from the cluster.
 	Removed bool
 	// Published is set if the cluster knows this member's name and URLs, and clients may come.
@@ -73,6 +77,7 @@ type leadership struct {
 type members struct {
 	alone     bool
 	onlyVoter bool
+	learner   bool
 	voters    int
 	removed   bool
 }
@@ -129,9 +134,11 @@ func (r *Replica) membersChanged() {
 	v := r.view.Cluster
 	all, voters := v.Members(), v.ConfState().GetVoters()
 	was := r.members.removed
+	me, _ := v.Member(r.cfg.ID)
 	r.members = members{
 		alone:     len(all) == 1 && all[0].ID == r.cfg.ID,
 		onlyVoter: len(voters) == 1 && voters[0] == uint64(r.cfg.ID),
+		learner:   me.IsLearner,
 		voters:    len(voters),
 		removed:   v.Removed(r.cfg.ID),
 	}
@@ -156,6 +163,8 @@ func (r *Replica) status() Status {
 		Acts:        r.acts(),
 		OnlyVoter:   r.acts() && r.members.onlyVoter,
 		Alone:       r.members.alone,
+		Guest:       r.members.learner && r.roster().Guest(),
+		Damaged:     r.damage.found || r.checker.Differs(),
 		Removed:     r.members.removed,
 		Published:   r.open,
 		Failure:     r.failure(),

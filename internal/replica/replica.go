@@ -16,6 +16,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/integrity"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/replica/poll"
+	"github.com/cairn-kv/cairn/internal/replica/quota"
+	"github.com/cairn-kv/cairn/internal/replica/retention"
 	"github.com/cairn-kv/cairn/internal/replica/roster"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -57,7 +59,7 @@ type Replica struct {
 	judging  judging
 	contacts *contacts.Book
 	measured measurement
-	history  history
+	history  *retention.Schedule
 	withheld withheld
 	polls    poll.Polls
 	checker  *integrity.Checker
@@ -69,6 +71,9 @@ type Replica struct {
 	wrote    bool     // a write of the log has ended since the last Work
 	lastScan time.Duration
 	lastTask time.Duration
+
+	compacting bool // an automatic compaction has no answer yet
+	spaceWatch quota.Watch
 
 	newestProposal newestProposal
 	commitSigns    commitSigns
@@ -123,6 +128,7 @@ func New(cfg Config) (*Replica, error) {
 	r.judging.tracker = health.New(health.Config{Tick: cfg.Tick,
 		ElectionTimeout: r.electionTimeout(), RequestTimeout: cfg.RequestTimeout})
 	r.checker = newChecker(r)
+	r.history = retention.New(cfg.Retention, cfg.Notes.Revisions)
 	r.flushed = applied
 	r.resetDeadlines(0)
 	r.runLeaseClock(0)
@@ -175,6 +181,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	r.discardSnapshots()
 	r.publish(now)
 	r.compactHistory(now)
+	r.withdrawNoSpace(now)
 	r.steer(now)
 	if now-r.lastTask >= tasksEvery {
 		r.tasks(now)

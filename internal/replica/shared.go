@@ -9,6 +9,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/lease"
+	"github.com/cairn-kv/cairn/internal/state/notes"
 )
 
 // Shared is the part of a replica that any goroutine may use. Its locks are held for a moment only.
@@ -29,6 +30,8 @@ type Shared struct {
 
 	besideLevel0 atomic.Bool // a member has protocol level 0
 
+	revisions atomic.Pointer[[]notes.Revision] // for Notes
+
 	mu        sync.Mutex
 	deadlines *Deadlines
 }
@@ -39,6 +42,8 @@ func newShared(cfg *Config) *Shared {
 	s.status.Store(&Status{})
 	s.outlook.Store(&Outlook{})
 	s.lastID.Store(cfg.FirstID)
+	s.revisions.Store(new(cfg.Notes.Revisions))
+	s.raised.Store(cfg.Notes.RaisedNoSpace)
 	s.archived, s.redirects = cfg.Archived, cfg.RedirectClients
 	s.id, s.quota, s.maxRequest = cfg.ID, cfg.QuotaBytes, cfg.MaxRequestBytes
 	s.applyGap, s.sabotage = cmp.Or(cfg.ApplyGap, MaxApplyGap), cfg.Sabotage
@@ -47,6 +52,11 @@ func newShared(cfg *Config) *Shared {
 
 // Status returns what this member knows of the leader and of itself.
 func (s *Shared) Status() *Status { return s.status.Load() }
+
+// Notes returns what to store for Config.Notes. Ask for them with each measurement, and at the end.
+func (s *Shared) Notes() notes.Notes {
+	return notes.Notes{Revisions: *s.revisions.Load(), RaisedNoSpace: s.raised.Load()}
+}
 
 // Committed is the last committed log index that this member knows of.
 func (s *Shared) Committed() uint64 { return s.committed.Load() }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -8,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/replica/quota"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -24,6 +26,7 @@ type space struct {
 	quota      int64
 	maxRequest int
 	inUse      atomic.Int64
+	raised     atomic.Bool // quota.Facts.Own
 	diskSpace
 	sabotage Sabotage
 }
@@ -36,7 +39,7 @@ func (s *space) InUse() int64 { return s.inUse.Load() }
 
 // checkSpace decides about a write that lets the database grow by cost bytes.
 func (s *Shared) checkSpace(cost int64, v *machine.View, done Check) Verdict {
-	switch fits := s.fits(cost); {
+	switch fits := s.Fits(cost); {
 	case cost == 0:
 	case done < MeasureDisk && s.spendDisk(cost):
 		return Verdict{Needs: MeasureDisk}
@@ -54,26 +57,54 @@ func (s *Shared) checkSpace(cost int64, v *machine.View, done Check) Verdict {
 	return Verdict{}
 }
 
-// fits reports whether the database may grow by cost bytes. It compares the quota with the bytes in
-// use, not with the size of the files: the engine deletes obsolete files a little later.
-func (s *space) fits(cost int64) bool {
-	return s.quota <= 0 || s.inUse.Load()+cost < s.quota || sabotage.On(s.sabotage.IgnoreQuota)
+// room has the bytes in use, not the size of the files: the engine frees the space of deleted
+// records later.
+func (s *space) room() quota.Room {
+	return quota.Room{Quota: s.quota, MaxRequest: int64(s.maxRequest), InUse: s.inUse.Load()}
+}
+
+// Fits reports whether the database may grow by cost bytes.
+func (s *space) Fits(cost int64) bool {
+	return s.room().Fits(cost) || sabotage.On(s.sabotage.IgnoreQuota)
 }
 
 // noSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
-//
-// The alarm stops all writes of the cluster, so one large write is no reason for it. The quota must
-// have no space for a request of the largest size. Where requests may be large beside the quota, a
-// quarter of the quota is space enough.
 func (s *Shared) noSpaceAlarm(v *machine.View) *pb.AlarmRequest {
-	if s.fits(min(int64(s.maxRequest), s.quota/4)) && !sabotage.On(s.sabotage.EagerAlarm) ||
-		slices.Contains(v.Alarms, machine.Alarm{Member: s.id, Type: pb.AlarmType_NOSPACE}) {
+	if !s.room().Full() && !sabotage.On(s.sabotage.EagerAlarm) || s.hasNoSpace(v) ||
+		s.Status().Guest {
 		return nil
 	}
+	s.raised.Store(true)
 	return &pb.AlarmRequest{
 		Action:   pb.AlarmRequest_ACTIVATE,
 		MemberID: uint64(s.id),
 		Alarm:    pb.AlarmType_NOSPACE,
+	}
+}
+
+// hasNoSpace reports whether there is an alarm NOSPACE with the ID of this member.
+func (s *Shared) hasNoSpace(v *machine.View) bool {
+	return slices.Contains(v.Alarms, machine.Alarm{Member: s.id, Type: pb.AlarmType_NOSPACE})
+}
+
+// AlarmWithdrawn is the event that the member proposes the end of its alarm NOSPACE.
+type AlarmWithdrawn struct{ InUse int64 }
+
+func (e *AlarmWithdrawn) String() string { return fmt.Sprint("AlarmWithdrawn InUse:", e.InUse) }
+
+// withdrawNoSpace ends this member's alarm when its cause has gone.
+func (r *Replica) withdrawNoSpace(now time.Duration) {
+	s := r.shared
+	f := quota.Facts{Room: s.room(), DiskFull: s.DiskFull() || r.failure() != nil,
+		Active: s.hasNoSpace(r.view), Own: s.raised.Load()}
+	own, withdraw := r.spaceWatch.Observe(now, f)
+	if own != f.Own {
+		s.raised.Store(own)
+	}
+	if withdraw && r.leader != 0 && !r.roster().Guest() {
+		r.event(&AlarmWithdrawn{InUse: f.InUse})
+		r.proposeOwn(nil, 0, wire.KindAlarm, &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE,
+			MemberID: uint64(s.id), Alarm: pb.AlarmType_NOSPACE})
 	}
 }
 

@@ -13,8 +13,8 @@ func TestQuotaAndItsAlarm(t *testing.T) {
 	s, v := newShared(&Config{ID: 7,
 		Settings: Settings{QuotaBytes: 1000, MaxRequestBytes: 900}}), &machine.View{}
 	s.Measured(700)
-	require.True(t, s.fits(299))
-	require.False(t, s.fits(300))
+	require.True(t, s.Fits(299))
+	require.False(t, s.Fits(300))
 	require.Nil(t, s.noSpaceAlarm(v), "more than a quarter is free")
 	s.Measured(750)
 	alarm := s.noSpaceAlarm(v)

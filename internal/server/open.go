@@ -243,6 +243,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		Others:    s.others,
 		Stores:    s.databases,
 		Witnesses: s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
+		Notebook:  s.notebook(cluster.ID(data.recovered.Metadata.ClusterID)),
 
 		LocalHistory: s.newLocalHistory(data.machine.View().KV.Rev()),
 

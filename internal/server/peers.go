@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -83,9 +84,22 @@ func (p peerService) TimeToLive(
 	return r, err
 }
 
+// errGuest takes the place of a hash. If that differed, an etcd would stop all writes, or refuse to
+// start. It leaves a member that gives no hash out of its checks.
+var errGuest = errors.New("cairn: a learner beside an etcd takes no part in checks of hashes")
+
+// isGuest also covers a new member that has not read yet whether it is a learner.
+func (p peerService) isGuest() bool {
+	_, listed := p.host.View().Cluster.Member(p.host.MemberID())
+	return !listed || p.host.Guest()
+}
+
 func (p peerService) HashKV(
 	ctx context.Context, rev int64, compacted *int64,
 ) (*pb.HashKVResponse, error) {
+	if p.isGuest() {
+		return nil, errGuest
+	}
 	h, err := p.host.HashAfter(ctx, rev, compacted)
 	if err != nil {
 		return nil, err
@@ -96,6 +110,13 @@ func (p peerService) HashKV(
 		CompactRevision: h.CompactRev,
 		HashRevision:    h.Rev,
 	}, nil
+}
+
+func (p peerService) digest(index uint64) (uint32, error) {
+	if p.isGuest() {
+		return 0, errGuest
+	}
+	return p.host.View().Digest(index)
 }
 
 // DowngradeEnabled reports whether the cluster still has to reach the version of a downgrade. An
@@ -139,7 +160,7 @@ func (s *Server) peerHandler() http.Handler {
 	mux.Handle("/", s.peers.Handler())
 	mux.Handle("GET "+admin.ImagePath, admin.Image{Source: s.host})
 	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
-		func(index uint64) (uint32, error) { return s.host.View().Digest(index) }))
+		peerService{s.host}.digest))
 	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
 	mux.Handle(peer.PathJoin, s.joinPage())
 	mux.Handle(peer.PathRecover, s.recoverPage())

@@ -125,6 +125,8 @@ func (s *Server) ownReport() doctor.Report {
 	r.Heartbeat = s.cfg.HeartbeatInterval.Seconds()
 	r.Certificates = append(certificatesOf("--", s.tls.clients),
 		certificatesOf("--peer-", s.tls.peers)...)
+	// Before its first leader, a learner may not know yet what the voters run.
+	r.Guest, r.Damaged = s.host.Guest() && !s.host.LeaderSince().IsZero(), s.host.Damaged()
 	r.History = s.historyReport()
 	r.Autopilot = s.autopilotReport()
 	view := s.host.View()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/replica/quota"
 	"github.com/cairn-kv/cairn/internal/wire/refusal"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
@@ -112,6 +113,8 @@ func (e episode) backAt() time.Duration {
 		return e.to + 2*settle + away + time.Second
 	case e.endsProcess():
 		return e.to + away + time.Second
+	case e.kind == fullDatabase:
+		return e.to + quota.Calm
 	}
 	return e.to
 }
@@ -120,7 +123,7 @@ func (e episode) backAt() time.Duration {
 // depend on redirects: they must not cost it anything.
 func (e episode) hits(u user, p plan) bool {
 	switch {
-	case e.kind == slowAll:
+	case e.kind == slowAll, e.kind == fullDatabase:
 		return false
 	case e.ofAll():
 		return true
@@ -137,6 +140,8 @@ func (e episode) excuses(o outcome, u user, p plan) bool {
 	switch {
 	case o.end < e.from:
 		return false
+	case e.kind == fullDatabase: // reads, watches and renewals go on
+		return o.foundNoSpace(u) && o.begin <= e.backAt()+settle
 	case twoSteps && o.begin <= e.to && (e.kind == slowAll || e.kind == slowLog):
 		return true // a member that is only slow keeps its clients, and a write takes up to 3 syncs
 	case e.kind == slowAll:

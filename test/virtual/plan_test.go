@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -74,6 +75,7 @@ const (
 	cutAll       faultKind = "cut-all"
 	crashAll     faultKind = "crash-all"
 	slowAll      faultKind = "slow-all"
+	fullDatabase faultKind = "full-database"
 )
 
 // faultKinds repeats a kind if it has more lengths or targets that matter.
@@ -146,6 +148,12 @@ func draw(seed uint64) plan {
 	p.LittleMemory = p.LittleMemory || p.bulk
 	p.quiet = !p.bulk && oneIn(2)
 	p.idle = p.quiet && oneIn(2)
+	// It comes last: after its compaction, a watcher that connects again may have lost its place.
+	if !p.bulk && oneIn(3) {
+		p.faults = append(p.faults, fault{kind: fullDatabase, onLeader: oneIn(2),
+			lasts: pick(r, 3*time.Second, 15*time.Second)})
+		p.Configure = func(_ *virtual.Member, cfg *config.Config) { withSmallQuota(cfg) }
+	}
 	return p
 }
 

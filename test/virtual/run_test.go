@@ -120,6 +120,8 @@ func (r *run) cause(f fault, victim, leader *virtual.Member) {
 		victim.SlowDatabase(slowSync)
 	case hangDatabase:
 		victim.SlowDatabase(virtual.Hang)
+	case fullDatabase:
+		r.fillDatabase(victim)
 	}
 	for _, m := range r.c.Members {
 		switch f.kind {
@@ -142,6 +144,8 @@ func (r *run) startAgain(f fault, victim *virtual.Member) {
 		victim.Start()
 	case f.endsProcess():
 		victim.Start()
+	case f.kind == fullDatabase:
+		r.compact(victim)
 	}
 }
 

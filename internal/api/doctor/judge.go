@@ -51,6 +51,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	// A step may explain what a later one would find.
 	j.disks()
 	j.alarms()
+	j.damagedLearners()
 	j.failures()
 	j.syncs()
 	j.refusedFiles()
@@ -257,6 +258,9 @@ func (j *judge) quorum() {
 func (j *judge) versions() {
 	servers := map[string][]string{}
 	for _, r := range j.reports {
+		if j.besideEtcd(r) {
+			continue
+		}
 		version := r.Program()
 		servers[version] = append(servers[version], j.name(r.Member))
 	}
@@ -315,14 +319,7 @@ func (j *judge) member(r *Report) {
 			Commands: []string{"cairn secret new"},
 		})
 	}
-	if r.Learner && !j.hindered[r.Member] && !j.joins(r.Member) {
-		add(Finding{
-			Code:     "learner",
-			What:     "is a learner: it has no vote",
-			Advice:   "promote it with `member promote` when it has caught up",
-			Commands: []string{"cairn member promote " + r.Member},
-		})
-	}
+	j.learner(r)
 }
 
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)

@@ -52,6 +52,11 @@ type Report struct {
 	Commit   uint64 `json:"commit"`
 	Applied  uint64 `json:"applied"`
 
+	// Guest is set for a learner beside an etcd. It raises no alarm, so Damaged tells that it has
+	// found its data to be wrong. 0.4.0 and earlier send neither.
+	Guest   bool `json:"guest,omitempty"`
+	Damaged bool `json:"damaged,omitempty"`
+
 	Health  *Health  `json:"health,omitempty"`  // nil for an etcd, and for 0.4.0 and earlier
 	Failure string   `json:"failure,omitempty"` // why the member cannot write
 	Alarms  []string `json:"alarms,omitempty"`  // as Alarm names them

@@ -44,10 +44,11 @@ func (r *Report) oldBytes() int64 {
 
 // space gives at most one finding, because all members have the same keys.
 func (j *judge) space() {
-	if len(j.reports) == 0 {
-		return
+	limiting := slices.DeleteFunc(slices.Clone(j.reports), func(r *Report) bool { return r.Guest })
+	if len(limiting) == 0 {
+		return // the quota of a learner beside etcd stops no write
 	}
-	r := slices.MaxFunc(j.reports, func(a, b *Report) int {
+	r := slices.MaxFunc(limiting, func(a, b *Report) int {
 		return cmp.Compare(a.filled(), b.filled())
 	})
 	for _, other := range j.reports {

@@ -60,6 +60,8 @@ type Checker struct {
 	comparingStart bool
 	startDone      bool // this member's data was compared after its start
 	nextStart      time.Duration
+	differs        bool // see Differs
+	postponed      bool // it has found a difference as a guest, and compares again as a voter
 	checking       bool // the members' present data are being compared
 	lastCheck      time.Duration
 
@@ -82,7 +84,7 @@ func (c *Checker) Compacted(h machine.KVHash) { c.newest = h }
 
 // Replaced makes sure that no hash of this member's former database is compared.
 func (c *Checker) Replaced() {
-	c.newest = machine.KVHash{}
+	c.newest, c.differs, c.postponed = machine.KVHash{}, false, false
 	c.leaveOut(0)
 }
 
@@ -102,10 +104,16 @@ func (c *Checker) leaveOut(id cluster.ID) {
 	}
 }
 
-// ask is Polls.Ask, without the hashes of former databases and of other histories.
+// ask is Polls.Ask, without the hashes of guests, of former databases and of other histories.
 func (c *Checker) ask(
 	now time.Duration, q poll.Question, to []cluster.ID, done func(time.Duration, []poll.Reply),
 ) {
+	if me := c.Self(); me.WithEtcd() {
+		to = slices.DeleteFunc(to, func(id cluster.ID) bool {
+			m, _ := me.View.Cluster.Member(id)
+			return m.IsLearner && id != c.cfg.ID
+		})
+	}
 	healed := new([]cluster.ID)
 	c.healed = append(c.healed, healed)
 	c.Polls.Ask(now, q, to, func(now time.Duration, all []poll.Reply) {
@@ -120,8 +128,14 @@ func (c *Checker) ask(
 	})
 }
 
-// MayRaiseAlarm reports whether all members would follow the same rule after a CORRUPT alarm.
-func MayRaiseAlarm(r roster.Roster) bool { return r.View.BesideEtcd || !r.BesideEtcd() }
+// MayRaiseAlarm reports whether all members would follow the same rule after a CORRUPT alarm, and
+// this one is no guest.
+func MayRaiseAlarm(r roster.Roster) bool {
+	return (r.View.BesideEtcd || !r.BesideEtcd()) && !r.Guest()
+}
+
+// Differs reports whether this member has found, as a guest, that its data are not the voters'.
+func (c *Checker) Differs() bool { return c.differs }
 
 // Alarmed reports whether a member has the alarm CORRUPT.
 func Alarmed(v *machine.View, id cluster.ID) bool {

@@ -29,3 +29,13 @@ func (e *AlarmPostponed) String() string { return fmt.Sprint("AlarmPostponed Mem
 type NotCompared struct{ InUse int64 }
 
 func (e *NotCompared) String() string { return fmt.Sprint("NotCompared InUse:", e.InUse) }
+
+// GuestDiffers is DataDiffers on a learner beside an etcd, which raises no alarm.
+type GuestDiffers struct {
+	Members []cluster.ID
+	Rev     int64
+}
+
+func (e *GuestDiffers) String() string {
+	return fmt.Sprintf("GuestDiffers Members:%s Rev:%d", cluster.Join(e.Members), e.Rev)
+}

@@ -90,6 +90,12 @@ func (c *Checker) accuse(v verdict, own machine.KVHash) {
 	if v.unclear {
 		ids = []cluster.ID{0}
 	}
+	if c.Self().Guest() && len(ids) > 0 {
+		// Each further comparison would have all voters read all their data.
+		c.postponed, c.differs = true, v.unclear || slices.Contains(ids, c.cfg.ID)
+		c.Report(&GuestDiffers{Members: ids, Rev: own.Rev})
+		return
+	}
 	for _, id := range ids {
 		if Alarmed(c.Self().View, id) {
 			continue
@@ -142,7 +148,8 @@ func (c *Checker) compareCompactions(now time.Duration) {
 // others compare with a leader, so a leader need not. A member that is down compares at its own
 // start. Every member calls it once a second.
 func (c *Checker) CompareAtStart(now time.Duration) {
-	if c.startDone || c.comparingStart || !c.Self().Open || now < c.nextStart {
+	if c.startDone || c.comparingStart || !c.Self().Open || now < c.nextStart ||
+		c.postponed && c.Self().Guest() {
 		return
 	}
 	size := c.Self().InUse
@@ -157,6 +164,7 @@ func (c *Checker) CompareAtStart(now time.Duration) {
 	c.compareState(now, func(end time.Duration, own poll.Reply, v verdict) {
 		c.comparingStart = false
 		c.nextStart = end + max(compareAgain, pauseFactor*(end-now))
+		c.differs = false
 		c.accuse(v, own.Hash)
 		c.startDone = c.startDone || (v.complete || v.shared) && own.Kind == poll.AskHash &&
 			(MayRaiseAlarm(c.Self().Roster) || !v.unclear && len(v.corrupt) == 0)

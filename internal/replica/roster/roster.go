@@ -74,6 +74,20 @@ func (r Roster) BesideEtcd() bool {
 	return slices.ContainsFunc(r.Peers, func(p Peer) bool { return p.Etcd })
 }
 
+// WithEtcd reports whether an etcd is connected, or the log says that one is a member.
+func (r Roster) WithEtcd() bool { return r.BesideEtcd() || r.View.BesideEtcd }
+
+// Guest reports whether this member is a learner beside an etcd. There, each alarm stops all
+// writes, so a guest causes none: see docs/decisions/0047. A learner that knows no voter yet counts
+// as one.
+func (r Roster) Guest() bool {
+	me, _ := r.View.Cluster.Member(r.ID)
+	return me.IsLearner && (r.WithEtcd() || !slices.ContainsFunc(r.Peers, func(p Peer) bool {
+		m, _ := r.View.Cluster.Member(p.ID)
+		return p.Cairn && !m.IsLearner
+	}))
+}
+
 // OnlyCairns reports whether all other members that have ever started are known to run cairn.
 func (r Roster) OnlyCairns() bool {
 	return !slices.ContainsFunc(r.View.Cluster.Members(), func(m cluster.Member) bool {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/test/damage"
@@ -114,9 +115,11 @@ var storageFailures = []failure{{
 	name: "forgotten alarm", code: "alarm-nospace", severe: true,
 	what: "NOSPACE", advice: "^there is space again",
 	cause: func(p *patient) func() {
-		p.start(1, smallQuota)
-		p.exceedQuota(1)
-		p.restart("--quota-backend-bytes=100000000")
+		m := p.start(1, smallQuota) // a member would end an alarm of its own
+		c := pb.NewMaintenanceClient(m.Connect().ActiveConnection())
+		_, err := c.Alarm(within(p.t, patience),
+			&pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE})
+		require.NoError(p.t, err)
 		return nil
 	},
 }, {
