@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -41,7 +42,8 @@ func (a *app) checkAgainst(cmd *cobra.Command) {
 
 compares keys, values, revisions, leases, users and roles, and prints each
 difference. It reads both clusters at one revision each, so they may be in use.
-Both need the same credentials. The exit code is 1 if there is a difference.`
+Both need the same credentials. The exit code is 1 if there is a difference.
+If one side is a learner, the command compares only the keys.`
 	help := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(against) == 0 {
@@ -51,26 +53,17 @@ Both need the same credentials. The exit code is 1 if there is a difference.`
 		if err != nil {
 			return err
 		}
-		mine, err := a.connect(*cfg)
+		sides, err := a.connectSides(cmd.Context(), *cfg, against)
+		for _, s := range sides {
+			if s.Client != nil {
+				defer s.Close()
+			}
+		}
 		if err != nil {
 			return err
 		}
-		defer mine.Close()
-		other := *cfg
-		other.Endpoints = against
-		theirs, err := a.connect(other)
-		if err != nil {
-			return err
-		}
-		defer theirs.Close()
-		c := &comparison{
-			sides: [2]side{
-				{mine, strings.Join(cfg.Endpoints, ",")},
-				{theirs, strings.Join(against, ",")},
-			},
-			valuesOnly: valuesOnly,
-			out:        a.Stdout,
-		}
+		c := &comparison{sides: sides, valuesOnly: valuesOnly, out: a.Stdout,
+			patience: a.flags.commandTimeout, sleep: a.Sleep}
 		return c.run(cmd.Context())
 	}
 }
@@ -78,7 +71,8 @@ Both need the same credentials. The exit code is 1 if there is a difference.`
 // side is one of the two clusters.
 type side struct {
 	*client.Client
-	name string
+	name    string
+	learner bool // known after revision
 }
 
 // comparison is one run of check --against.
@@ -88,11 +82,18 @@ type comparison struct {
 	out         io.Writer
 	keys        int // that were compared
 	differences int
+
+	patience time.Duration // for a learner that is behind
+	sleep    func(context.Context, time.Duration) error
 }
 
 func (c *comparison) run(ctx context.Context) error {
-	parts := []func(context.Context) error{c.compareKeys}
-	if !c.valuesOnly {
+	if err := c.compareKeys(ctx); err != nil {
+		return err
+	}
+	var parts []func(context.Context) error
+	learner := slices.IndexFunc(c.sides[:], func(s side) bool { return s.learner })
+	if !c.valuesOnly && learner < 0 {
 		parts = append(parts, c.compareLeases, c.compareUsers, c.compareRoles)
 	}
 	for _, compare := range parts {
@@ -102,6 +103,10 @@ func (c *comparison) run(ctx context.Context) error {
 	}
 	if more := c.differences - mostDifferences; more > 0 {
 		fmt.Fprintf(c.out, "and %d more\n", more)
+	}
+	if !c.valuesOnly && learner >= 0 {
+		fmt.Fprintf(c.out, "%s is a learner, which shows only its keys: leases, users and roles are "+
+			"not compared\n", c.sides[learner].name)
 	}
 	if c.differences > 0 {
 		fmt.Fprintf(c.out, "%d differences, keys compared: %d\n", c.differences, c.keys)
@@ -157,19 +162,23 @@ func (c *cursor) skip() { c.page = c.page[1:] }
 // the same revision.
 func (c *comparison) cursors(ctx context.Context) (out [2]*cursor, err error) {
 	var clusters [2]uint64
-	for i, s := range c.sides {
-		r, err := s.Get(ctx, "\x00", client.WithCountOnly())
-		if err != nil {
-			return out, fmt.Errorf("%s: %w", s.name, err)
+	for i := range c.sides {
+		out[i] = &cursor{client: c.sides[i].Client, next: "\x00"}
+		if out[i].rev, clusters[i], err = c.sides[i].revision(ctx); err != nil {
+			return out, err
 		}
-		out[i] = &cursor{client: s.Client, rev: r.Header.GetRevision(), next: "\x00"}
-		clusters[i] = r.Header.GetClusterId()
 	}
-	if clusters[0] == clusters[1] {
+	switch {
+	case clusters[0] != clusters[1]:
+	case c.sides[0].learner == c.sides[1].learner:
 		rev := min(out[0].rev, out[1].rev)
 		out[0].rev, out[1].rev = rev, rev
+	case c.sides[0].learner:
+		err = c.meet(ctx, out, 0)
+	default:
+		err = c.meet(ctx, out, 1)
 	}
-	return out, nil
+	return out, err
 }
 
 func (c *comparison) compareKeys(ctx context.Context) error {

@@ -1,0 +1,109 @@
+package etcdctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+// A learner answers only serializable reads of keys. It takes no login, and may be behind.
+
+// learnerPause is the time between two looks at the revision of a learner.
+const learnerPause = 50 * time.Millisecond
+
+func refusedByLearner(err error) bool {
+	return err != nil &&
+		strings.Contains(err.Error(), rpctypes.ErrorDesc(rpctypes.ErrGRPCNotSupportedForLearner))
+}
+
+// connectSides connects with both sides of a comparison. The caller closes each client that is not
+// nil. A learner gets a token from the other side: it reads each login in the log.
+func (a *app) connectSides(
+	ctx context.Context, cfg client.Config, against []string,
+) (sides [2]side, err error) {
+	ctx, cancel := context.WithTimeout(ctx, a.flags.commandTimeout+2*cfg.DialTimeout)
+	defer cancel()
+	endpoints, learner := [2][]string{cfg.Endpoints, against}, -1
+	for i := range sides {
+		cfg.Endpoints, sides[i].name = endpoints[i], strings.Join(endpoints[i], ",")
+		if sides[i].Client, err = a.connect(cfg); refusedByLearner(err) && learner < 0 {
+			learner = i
+		} else if err != nil {
+			return sides, err
+		}
+	}
+	if learner < 0 {
+		return sides, nil
+	}
+	login, err := sides[1-learner].Authenticate(ctx, cfg.Username, cfg.Password)
+	if err != nil {
+		return sides, fmt.Errorf("%s: %w", sides[1-learner].name, err)
+	}
+	cfg.Endpoints, cfg.Username, cfg.Password, cfg.Token = endpoints[learner], "", "", login.Token
+	s := &sides[learner]
+	if s.Client, err = a.connect(cfg); err != nil {
+		return sides, err
+	}
+	if _, _, err = s.revision(ctx); errors.Is(err, rpctypes.ErrInvalidAuthToken) {
+		_ = s.Close()
+		cfg.Token = tokenOfCairn(cfg.Token)
+		s.Client, err = a.connect(cfg)
+	}
+	return sides, err
+}
+
+// tokenOfCairn translates a simple token of an etcd. It ends with the index of the log entry before
+// the login, and cairn's with that of the login.
+func tokenOfCairn(token string) string {
+	prefix, index, _ := strings.Cut(token, ".")
+	n, err := strconv.ParseUint(index, 10, 64)
+	if err != nil {
+		return token
+	}
+	return fmt.Sprint(prefix, ".", n+1)
+}
+
+// revision returns the revision of a side and the ID of its cluster. It notes if it is a learner.
+func (s *side) revision(ctx context.Context) (rev int64, cluster uint64, err error) {
+	options := []client.OpOption{client.WithCountOnly()}
+	if s.learner {
+		options = append(options, client.WithSerializable())
+	}
+	r, err := s.Get(ctx, "\x00", options...)
+	if refusedByLearner(err) && !s.learner {
+		s.learner = true
+		return s.revision(ctx)
+	}
+	if err != nil {
+		return 0, 0, fmt.Errorf("%s: %w", s.name, err)
+	}
+	return r.Header.GetRevision(), r.Header.GetClusterId(), nil
+}
+
+// meet brings the cursors of a learner and a voter to one revision. They stay apart if the learner
+// does not reach the voter in time, or is ahead of it: equal old data would hide that.
+func (c *comparison) meet(ctx context.Context, cs [2]*cursor, learner int) (err error) {
+	own, voter := cs[learner], cs[1-learner]
+	for waited := time.Duration(0); own.rev < voter.rev; waited += learnerPause {
+		if waited >= c.patience {
+			return nil
+		}
+		if err = c.sleep(ctx, learnerPause); err != nil {
+			return err
+		}
+		if own.rev, _, err = c.sides[learner].revision(ctx); err != nil {
+			return err
+		}
+	}
+	if voter.rev, _, err = c.sides[1-learner].revision(ctx); err == nil && own.rev <= voter.rev {
+		voter.rev = own.rev
+	}
+	return err
+}
