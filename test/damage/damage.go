@@ -3,6 +3,8 @@ package damage
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"path/filepath"
 	"testing"
 
@@ -17,10 +19,17 @@ import (
 // Value changes a byte of a value in the database of a stopped member.
 func Value(t *testing.T, m *process.Member, value string) {
 	t.Helper()
-	eng, err := pebble.Open(vfs.OS(), filepath.Join(m.Dir, "member", "db"), pebble.Options{})
-	require.NoError(t, err)
+	require.NoError(t, ValueIn(m.Dir, value))
+}
+
+// ValueIn is Value for a data directory.
+func ValueIn(dir, value string) error {
+	eng, err := pebble.Open(vfs.OS(), filepath.Join(dir, "member", "db"), pebble.Options{})
+	if err != nil {
+		return err
+	}
 	b := eng.NewBatch()
-	require.NoError(t, eng.Scan(engine.Key, nil, nil, func(k, v []byte) bool {
+	err = eng.Scan(engine.Key, nil, nil, func(k, v []byte) bool {
 		at := bytes.Index(v, []byte(value))
 		if at < 0 {
 			return true
@@ -29,9 +38,9 @@ func Value(t *testing.T, m *process.Member, value string) {
 		v[at]++
 		b.Set(engine.Key, k, v)
 		return false
-	}))
-	require.Equal(t, 1, b.Len(), "the database has the value")
-	require.NoError(t, eng.Commit(b))
-	require.NoError(t, eng.Flush())
-	require.NoError(t, eng.Close())
+	})
+	if err == nil && b.Len() == 0 {
+		err = fmt.Errorf("the database does not have the value %q", value)
+	}
+	return errors.Join(err, eng.Commit(b), eng.Flush(), eng.Close())
 }
