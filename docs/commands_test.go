@@ -97,7 +97,7 @@ func TestChinesePagesHaveTheSameCommands(t *testing.T) {
 	require.NotEmpty(t, english)
 	for _, page := range append(english, "start.md", "why.md", "guide/errors.md",
 		"guide/cluster.md", "guide/members.md", "guide/autopilot.md", "guide/restore.md",
-		"guide/undo.md", "guide/secure.md", "guide/recovery.md") {
+		"guide/undo.md", "guide/secure.md", "guide/recovery.md", "guide/beside-etcd.md") {
 		require.Equal(t, readBlocks(t, page), readBlocks(t, "zh/"+page), page)
 	}
 }
