@@ -55,7 +55,7 @@ func (r *run) compact(at *virtual.Member) {
 	require.NoError(r.t, err)
 }
 
-func (o outcome) foundNoSpace(u user) bool {
-	writes := o.what == write || o.what == newWatch && u.library == cairnGo // see watchBriefly
+func (o outcome) foundNoSpace() bool {
+	writes := o.what == write || o.what == newWatch // watchBriefly puts a key
 	return writes && strings.Contains(o.err.Error(), rpctypes.ErrNoSpace.Error())
 }

@@ -141,7 +141,7 @@ func (e episode) excuses(o outcome, u user, p plan) bool {
 	case o.end < e.from:
 		return false
 	case e.kind == fullDatabase: // reads, watches and renewals go on
-		return o.foundNoSpace(u) && o.begin <= e.backAt()+settle
+		return o.foundNoSpace() && o.begin <= e.backAt()+settle
 	case twoSteps && o.begin <= e.to && (e.kind == slowAll || e.kind == slowLog):
 		return true // a member that is only slow keeps its clients, and a write takes up to 3 syncs
 	case e.kind == slowAll:
