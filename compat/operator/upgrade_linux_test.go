@@ -1,6 +1,10 @@
 package operator
 
 import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
 	"os/exec"
 	"testing"
 
@@ -18,8 +22,25 @@ func eachRelease(t *testing.T, test func(*testing.T, cluster), flags ...string) 
 				m.Flags = append(m.Flags, flags...)
 			})
 			c.writeEverywhere()
+			c.awaitFounded()
 			test(t, c)
 			c.finish(c.Group)
+		})
+	}
+}
+
+// awaitFounded waits until each member has applied the last change of the founding, which sets the
+// cluster's version. The manual asks for that before an upgrade from 0.1.0: the log does not say
+// which release has written such a change, and 0.1.0 counts it in the v2 index.
+func (c cluster) awaitFounded() {
+	c.t.Helper()
+	for _, m := range c.Members {
+		until(c.t, "cluster version at "+m.Name, func(ctx context.Context) error {
+			body, err := request(ctx, http.MethodGet, m.URL()+"/version")
+			if err == nil && !bytes.Contains(body, []byte(`"etcdcluster":"3.7.`)) {
+				err = fmt.Errorf("the versions are %s", body)
+			}
+			return err
 		})
 	}
 }
