@@ -1,14 +1,11 @@
 package v3
 
 import (
-	"cmp"
 	"context"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
@@ -16,6 +13,15 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+const (
+	// maxKeepAlives bounds the requests of a stream that have no response yet.
+	maxKeepAlives = 4 * wire.MaxRenewals
+	// overlapFrom is the number of requests from which a round does not wait for the earlier ones.
+	overlapFrom = wire.MaxRenewals / 4
+	// revokePause is the time between two renewals of a lease that waits for its revoke.
+	revokePause = 50 * time.Millisecond
 )
 
 // keepAlives is one stream of keep-alive requests. A client renews all its leases on one stream,
@@ -28,12 +34,12 @@ type keepAlives struct {
 	from    access.Caller
 	movable *movableStream
 	request raw
-	wake    chan struct{} // gets a token when busy is set
+	wake    chan struct{} // gets a token when a round may be due
 	room    chan struct{} // gets a token when the queue is no longer full
 
 	mu    sync.Mutex
-	queue []int64 // IDs of leases; at most wire.MaxRenewals
-	busy  bool    // a request from the queue has no response yet
+	queue []int64 // the leases of the requests that have no response yet
+	asked int     // so many of them are in a round
 }
 
 // keepAlive returns when the context of the call ends, also while it waits for the next request.
@@ -99,70 +105,95 @@ func (k *keepAlives) receive() error {
 func (k *keepAlives) idle() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !k.busy
-}
-
-func (k *keepAlives) queued() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return len(k.queue) > 0
+	return len(k.queue) == 0
 }
 
 func (k *keepAlives) push(id int64) (full bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.queue = append(k.queue, id); !k.busy {
-		k.busy = true
-		k.wake <- struct{}{}
+	if k.queue = append(k.queue, id); len(k.queue) == 1 || len(k.queue)-k.asked == overlapFrom {
+		select {
+		case k.wake <- struct{}{}:
+		default:
+		}
 	}
-	return len(k.queue) == wire.MaxRenewals
+	return len(k.queue) == maxKeepAlives
 }
 
-// take moves IDs from the queue to ids, until ids has wire.MaxRenewals elements.
-func (k *keepAlives) take(ids []int64) []int64 {
+// take returns the leases of the next round, or none if no round is due.
+func (k *keepAlives) take() []int64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	n := min(len(k.queue), wire.MaxRenewals-len(ids))
-	if n > 0 && len(k.queue) == wire.MaxRenewals {
-		k.room <- struct{}{}
+	n := min(len(k.queue)-k.asked, wire.MaxRenewals)
+	if k.asked > 0 && n < overlapFrom {
+		return nil
 	}
-	ids, k.queue = append(ids, k.queue[:n]...), k.queue[n:]
-	k.busy = len(ids) > 0
-	return ids
+	k.asked += n
+	return k.queue[k.asked-n : k.asked]
 }
 
-// revokePause is the time between two renewals of a lease that waits for its revoke.
-const revokePause = 50 * time.Millisecond
+// pop removes n requests that have their responses. With again, all others need a new round.
+func (k *keepAlives) pop(n int, again bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if n > 0 && len(k.queue) == maxKeepAlives {
+		k.room <- struct{}{}
+	}
+	if k.queue, k.asked = k.queue[n:], k.asked-n; again {
+		k.asked = 0
+	}
+}
+
+// renewalRound is one request to the leader.
+type renewalRound struct {
+	before    wire.Header
+	ids, ttls []int64
+	err       error
+	done      chan struct{}
+}
+
+func (k *keepAlives) begin(ids []int64) *renewalRound {
+	v := k.View()
+	r := &renewalRound{before: k.header(v, v.KV.Rev()), ids: ids, done: make(chan struct{})}
+	go func() {
+		defer close(r.done)
+		r.ttls, r.err = k.Renew(k.ctx, ids) // it waits no longer than a request may
+	}()
+	return r
+}
 
 // renewQueued answers requests until the queue is empty. A lease that ends delays the later
-// responses until it is revoked. Up to wire.MaxRenewals of their leases stay alive meanwhile.
+// responses until it is revoked. Their leases are renewed again and again meanwhile.
 func (k *keepAlives) renewQueued() error {
-	var sending errgroup.Group // the responses of the last round leave during the next one
-	lastAnswer := time.Now()
-	for ids := k.take(nil); len(ids) > 0; ids = k.take(ids) {
-		v := k.View()
-		before := k.header(v, v.KV.Rev())
-		ttls, err := k.Renew(k.ctx, ids) // it waits no longer than a request may
-		if err = cmp.Or(sending.Wait(), err); err != nil {
+	var rounds []*renewalRound
+	for lastAnswer := time.Now(); ; {
+		for ids := k.take(); len(ids) > 0; ids = k.take() {
+			rounds = append(rounds, k.begin(ids))
+		}
+		if len(rounds) == 0 {
+			return nil
+		}
+		r := rounds[0]
+		select {
+		case <-k.wake:
+			continue
+		case <-r.done:
+			rounds = rounds[1:]
+		}
+		err, n := r.err, 0
+		for ; err == nil && n < len(r.ids) && r.ttls[n] != wire.LeaseEnding; n++ {
+			err = k.respond(r.before, r.ids[n], r.ttls[n])
+		}
+		if err != nil {
 			return err
 		}
-		if i := slices.Index(ttls, wire.LeaseEnding); i >= 0 {
-			ttls = ttls[:i]
+		ending := n < len(r.ids)
+		for ; ending && len(rounds) > 0; rounds = rounds[1:] {
+			<-rounds[0].done // its TTLs would be outdated when their turn comes
 		}
-		renewed := ids[:len(ttls)]
-		send := func() (err error) {
-			for i := 0; i < len(ttls) && err == nil; i++ {
-				err = k.respond(before, renewed[i], ttls[i])
-			}
-			return err
-		}
-		switch ids = ids[len(ttls):]; {
-		case len(ttls) > 0:
-			if lastAnswer = time.Now(); k.queued() {
-				sending.Go(send)
-			} else if err := send(); err != nil {
-				return err
-			}
+		switch k.pop(n, ending); {
+		case n > 0:
+			lastAnswer = time.Now()
 		case time.Since(lastAnswer) > k.RequestTimeout():
 			return wire.ErrTimeout
 		default:
@@ -173,7 +204,6 @@ func (k *keepAlives) renewQueued() error {
 			}
 		}
 	}
-	return nil
 }
 
 // respond sends a response. Its header must have the state before the renewal.

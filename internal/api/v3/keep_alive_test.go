@@ -44,7 +44,7 @@ func (r *renewer) RenewAtOnce(id int64) (int64, bool) { return id, id%2 == 1 }
 func (r *renewer) Renew(_ context.Context, ids []int64) ([]int64, error) {
 	time.Sleep(commitTime)
 	require.LessOrEqual(r.t, len(ids), wire.MaxRenewals)
-	require.LessOrEqual(r.t, r.received.Load()-r.answered.Load(), int64(3*wire.MaxRenewals))
+	require.LessOrEqual(r.t, r.received.Load()-r.answered.Load(), int64(maxKeepAlives))
 	ttls := slices.Clone(ids)
 	if i := slices.Index(ids, endingLease); i >= 0 && r.ending > 0 {
 		ttls[i], r.ending = wire.LeaseEnding, r.ending-1
@@ -82,8 +82,8 @@ func TestRenewalsOfAStreamShareCommits(t *testing.T) {
 		answered int64
 		commits  int // the time of so many at most
 	}{
-		{"the client closes", io.EOF, nil, 0, nil, leases, 6},
-		{"a refusal", wire.ErrPermissionDenied, nil, 0, wire.ErrPermissionDenied, leases, 6},
+		{"the client closes", io.EOF, nil, 0, nil, leases, 3},
+		{"a refusal", wire.ErrPermissionDenied, nil, 0, wire.ErrPermissionDenied, leases, 3},
 		{"a commit fails", io.EOF, wire.ErrTimeout, 0, wire.ErrTimeout, 1, 1},
 		{"a lease ends", io.EOF, nil, 3, nil, leases, 17},
 		{"its revoke never comes", io.EOF, nil, 1000, wire.ErrTimeout, endingLease - 1, 60},
