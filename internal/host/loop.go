@@ -170,7 +170,7 @@ func (l *looper) round() {
 		h.fail(true, fmt.Errorf("cairn: raft refused its own work: %w", err))
 	}
 	l.carryOut(&l.out)
-	if at := l.r.NextTick(); at != l.timerAt || at <= now {
+	if at := l.r.NextWork(); at != l.timerAt || at <= now {
 		l.timerAt = at
 		l.timer.Reset(at - l.now())
 	}

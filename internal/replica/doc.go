@@ -10,7 +10,7 @@
 // One goroutine at a time runs a round:
 //
 //	for {
-//		// Wait for a message, a report, a new command, or r.NextTick(). Then:
+//		// Wait for a message, a report, a new command, or r.NextWork(). Then:
 //		r.Peers(connections)
 //		r.Receive(message)          // for each message of another member
 //		r.Appended(now, job)        // for each job that the log has made durable

@@ -33,7 +33,7 @@ func drain(t *testing.T, n *node.Node) (entries []string) {
 	t.Helper()
 	for range 4 {
 		var out node.Output
-		n.Drain(&out)
+		n.Drain(0, &out)
 		if out.Append != nil {
 			for _, e := range out.Append.Entries {
 				entries = append(entries, string(e.GetData()))
@@ -137,7 +137,7 @@ func TestFollowerCutsLargeProposals(t *testing.T) {
 	}
 	require.Empty(t, p.Propose(n, Route{Numbered: true}, nil))
 	var out node.Output
-	n.Drain(&out)
+	n.Drain(0, &out)
 	var sent []uint64 // the number of each command's proposal
 	for _, m := range out.Send {
 		sent = append(sent, slices.Repeat([]uint64{m.GetIndex()}, len(m.Entries))...)

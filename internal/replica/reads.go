@@ -20,8 +20,7 @@ const (
 type reads struct {
 	// asked wait for a read index, the oldest first. An entry is nil once its read has timed out.
 	asked    []*Ticket
-	first    node.ReadTicket // of asked[0]
-	timedOut int             // how many of asked are nil
+	timedOut int // how many of asked are nil
 	// behind have a read index that is not applied yet.
 	behind []*Ticket
 }
@@ -43,8 +42,16 @@ func (r *Replica) Read(t *Ticket) {
 		r.deliver([]Answer{{Ticket: t, Err: err}})
 		return
 	}
-	r.node.Read(rs.first + node.ReadTicket(len(rs.asked)))
+	r.node.Read()
 	rs.asked = append(rs.asked, t)
+}
+
+// NextWork is when Work has something to do without a new input.
+func (r *Replica) NextWork() time.Duration {
+	if at, wait := r.node.ReadsDue(); wait {
+		return min(at, r.NextTick())
+	}
+	return r.NextTick()
 }
 
 // readsDone takes the read indexes that the leader has confirmed.
@@ -52,7 +59,7 @@ func (r *Replica) readsDone(now time.Duration, rounds []node.ReadsDone) {
 	rs := &r.reads
 	slow := 0
 	for _, round := range rounds {
-		for _, t := range rs.asked[:len(round.Tickets)] {
+		for _, t := range rs.asked[:round.Count] {
 			if t == nil {
 				rs.timedOut--
 				continue
@@ -63,8 +70,7 @@ func (r *Replica) readsDone(now time.Duration, rounds []node.ReadsDone) {
 			t.readIndex = round.Index
 			rs.behind = append(rs.behind, t)
 		}
-		rs.first += node.ReadTicket(len(round.Tickets))
-		rs.asked = slices.Delete(rs.asked, 0, len(round.Tickets))
+		rs.asked = slices.Delete(rs.asked, 0, round.Count)
 	}
 	if slow > 0 {
 		r.event(&ReadsSlow{Count: slow})

@@ -369,7 +369,7 @@ func (r *Replica) drain(now time.Duration) (again bool) {
 	d, out := &r.drained, &r.pending
 	r.node.PreferEntries(r.shared.InUse() >= cmp.Or(r.cfg.LargeBytes, largeDatabase))
 	held := r.holdsProposals()
-	r.node.Drain(d)
+	r.node.Drain(now, d)
 	r.queued = r.queued || held && !r.holdsProposals()
 	r.shared.catchingUp.Store(r.node.CatchingUp())
 	for _, n := range d.Notices {

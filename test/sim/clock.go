@@ -81,7 +81,7 @@ func (m *member) resume() {
 
 // arm schedules an event for the replica's next tick.
 func (m *member) arm() {
-	at := m.replica.NextTick()
+	at := m.replica.NextWork()
 	if at == m.armed {
 		return
 	}

@@ -145,7 +145,7 @@ func TestAFollowerBoundsTheEntriesThatItHasNotApplied(t *testing.T) {
 			Entries: []*raftpb.Entry{{Term: &term, Index: &index, Data: data}}}))
 		for range 2 {
 			var out Output
-			if n.Drain(&out); out.Append != nil {
+			if n.Drain(n.now, &out); out.Append != nil {
 				require.NoError(t, n.Appended(out.Append))
 			}
 			if out.Apply != nil {
@@ -182,7 +182,7 @@ func TestDroppedEntriesAreRepeatedOnceInATick(t *testing.T) {
 			require.NoError(t, n.Receive(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(),
 				From: &other, Term: new(n.Term())}))
 			var out Output
-			n.Drain(&out)
+			n.Drain(n.now, &out)
 			for _, m := range out.Send {
 				if m.GetTo() == other {
 					copies += len(m.Entries)

@@ -38,7 +38,7 @@ func (n *Node) Probe(writesWait bool) {
 		return
 	}
 	c.quietTicks++
-	if writesWait || len(n.readsInFlight) > 0 || c.probes > 0 ||
+	if writesWait || len(n.reads.rounds) > 0 || c.probes > 0 ||
 		c.quietTicks >= n.cfg.ElectionTicks {
 		c.probes++
 		n.sendProbe()
@@ -85,7 +85,7 @@ func (n *Node) contactNewLeader() {
 		n.ResetContact()
 	} else if n.contact.probes > 0 {
 		n.sendProbe()
-		n.readAgain = true
+		n.reads.again = true
 	}
 }
 

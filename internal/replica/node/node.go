@@ -6,7 +6,6 @@
 package node
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
 	"slices"
@@ -65,9 +64,6 @@ type Position struct {
 	Index uint64
 	Term  uint64
 }
-
-// ReadTicket identifies a linearizable read. The caller chooses it.
-type ReadTicket uint64
 
 const (
 	maxMessageBytes   = 1 << 20
@@ -129,12 +125,7 @@ type Node struct {
 	// confCommit is the commit index at the time when raft got the present configuration.
 	confCommit uint64
 
-	readsNext     []ReadTicket
-	readsInFlight []ReadTicket
-	readID        uint64
-	readSent      time.Duration
-	readDelayed   bool // the read waits until canAnswerReads holds
-	readAgain     bool // the last Drain has asked raft again
+	reads reads
 
 	halted  bool // see SetHalted
 	stalled bool // the disk fails to write the log in time
@@ -169,7 +160,7 @@ func New(cfg Config) (*Node, error) {
 		cfg.KeepEntries = keepBehindApplied
 	}
 	n := &Node{cfg: cfg, log: log, conf: cfg.ConfState, applied: cfg.Applied,
-		trimmed: cfg.Start.Index, readID: cfg.FirstRead,
+		trimmed: cfg.Start.Index, reads: reads{lastID: cfg.FirstRead},
 		quorumContact: quorumContact{lastHeard: map[uint64]time.Duration{}}}
 	n.startWitness()
 	n.cfg.Entries = nil // the log has them, until it is trimmed
@@ -233,7 +224,7 @@ func (n *Node) Tick(now time.Duration) {
 	n.campaignEarly()
 	n.tickCatchUps()
 	n.sentLarge = n.sentLarge[:0]
-	if len(n.readsInFlight) > 0 && now-n.readSent >= readRetry {
+	if len(n.reads.rounds) > 0 && now-n.reads.sent >= readRetry {
 		n.sendRead()
 	}
 }
@@ -386,32 +377,6 @@ func (n *Node) ExpectsSnapshot(index uint64) bool {
 		return true
 	}
 	return n.applied < index && index <= n.raw.BasicStatus().GetCommit()
-}
-
-// Read requests the index that a linearizable read has to wait for. Reads that arrive during a
-// round share the next round, because a round must start after the read arrives.
-func (n *Node) Read(t ReadTicket) { n.readsNext = append(n.readsNext, t) }
-
-// sendRead asks raft for the index of the reads in flight.
-func (n *Node) sendRead() {
-	n.readSent = n.now
-	if n.readDelayed = !n.canAnswerReads(); n.readDelayed {
-		return
-	}
-	n.raw.ReadIndex(binary.BigEndian.AppendUint64(nil, n.readID))
-}
-
-// canAnswerReads reports whether this member's commit index covers every acknowledged write. A sole
-// voter answers reads without asking other members. Directly after a restart its commit index may
-// be too low: it is not synced on its own. So the sole voter first has to commit an entry of its
-// own term. With several voters, raft checks this itself.
-func (n *Node) canAnswerReads() bool {
-	s := n.raw.BasicStatus()
-	if s.RaftState != raft.StateLeader || !n.sole() {
-		return true
-	}
-	term, err := n.log.Term(s.GetCommit())
-	return err == nil && term == s.GetTerm()
 }
 
 // KnowsAll reports whether every acknowledged write is applied here, so that a linearizable read

@@ -49,7 +49,7 @@ func (m *member) work() {
 	m.t.Helper()
 	for range 100 {
 		var out Output
-		m.node.Drain(&out)
+		m.node.Drain(m.node.now, &out)
 		m.out = append(m.out, out.Send...)
 		m.snapshots = append(m.snapshots, out.Snapshots...)
 		for _, q := range out.LogReads {
@@ -153,7 +153,7 @@ func TestSoleVoterAnswersNoReadBeforeItKnowsWhatItAcknowledged(t *testing.T) {
 	m.last = wrote - 1
 	m.start(5, voters(5))
 	m.held = true
-	m.node.Read(1)
+	m.node.Read()
 	m.work()
 	require.NoError(t, m.node.Receive(&raftpb.Message{Type: raftpb.MsgReadIndex.Enum(),
 		From:    new(uint64(6)),
@@ -308,7 +308,7 @@ func TestSnapshotWaitsForMembershipChangesUnderWay(t *testing.T) {
 	drain := func() (snapshot *raftpb.Snapshot) {
 		for range 3 {
 			var out Output
-			m.node.Drain(&out)
+			m.node.Drain(m.node.now, &out)
 			if out.Apply != nil {
 				apply = out.Apply
 			}
@@ -437,12 +437,12 @@ func TestReadsShareRoundsAndOutliveTheLeader(t *testing.T) {
 	c := newTrio(t)
 	c.run(5 * time.Second)
 	l := c.leader()
-	for i := range ReadTicket(10) {
-		l.node.Read(i)
+	for range 10 {
+		l.node.Read()
 	}
 	c.settle()
 	require.Len(t, l.reads, 1)
-	require.Len(t, l.reads[0].Tickets, 10)
+	require.Equal(t, 10, l.reads[0].Count)
 	require.LessOrEqual(t, l.reads[0].Index, l.last)
 
 	// A read that begins before a write is acknowledged may miss it. A later read must see it.
@@ -451,7 +451,7 @@ func TestReadsShareRoundsAndOutliveTheLeader(t *testing.T) {
 	wrote := l.last
 	for id := uint64(1); id <= 3; id++ {
 		c.m[id].reads = nil
-		c.m[id].node.Read(99)
+		c.m[id].node.Read()
 	}
 	c.settle()
 	for id, m := range c.m {
@@ -462,13 +462,13 @@ func TestReadsShareRoundsAndOutliveTheLeader(t *testing.T) {
 	// A leader that is cut off must not answer reads from its own state.
 	l.reads = nil
 	c.cut[uint64(l.node.Status().ID)] = true
-	l.node.Read(100)
+	l.node.Read()
 	c.run(5 * time.Second)
 	require.Empty(t, l.reads)
 	c.cut = map[uint64]bool{}
 	c.run(5 * time.Second)
 	require.Len(t, l.reads, 1)
-	require.Equal(t, []ReadTicket{100}, l.reads[0].Tickets)
+	require.Equal(t, 1, l.reads[0].Count)
 }
 
 // A follower forwards a proposal to the leader of an earlier term, and the message is late. No

@@ -1,9 +1,9 @@
 package node
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -57,12 +57,6 @@ type ApplyJob struct {
 	responses []*raftpb.Message
 }
 
-// ReadsDone names reads that may be answered as soon as the machine has applied Index.
-type ReadsDone struct {
-	Tickets []ReadTicket
-	Index   uint64
-}
-
 // Notice reports a new leader, or that there is none.
 type Notice struct {
 	Leader cluster.ID // 0 if there is none
@@ -70,20 +64,13 @@ type Notice struct {
 }
 
 // HasWork reports whether the last Drain has caused more work.
-func (n *Node) HasWork() bool { return n.readAgain }
+func (n *Node) HasWork() bool { return n.reads.again }
 
 // Drain moves all work that is ready into out. It empties out first.
-func (n *Node) Drain(out *Output) {
-	n.readAgain = false
+func (n *Node) Drain(now time.Duration, out *Output) {
 	clear(out.Send) // a message keeps all entries that raft had in memory with it
 	*out = Output{Send: out.Send[:0], Reads: out.Reads[:0], Notices: out.Notices[:0]}
-	if len(n.readsInFlight) == 0 && len(n.readsNext) > 0 {
-		n.readsInFlight, n.readsNext = n.readsNext, nil
-		n.readID++
-		n.sendRead()
-	} else if n.readDelayed && n.canAnswerReads() {
-		n.sendRead()
-	}
+	n.beginReads(now)
 	if n.raw.HasReady() {
 		n.take(n.raw.Ready(), out)
 	}
@@ -109,17 +96,15 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 		if n.lead != raft.None {
 			n.contactNewLeader()
 		}
-		if n.lead != raft.None && len(n.readsInFlight) > 0 {
+		if n.lead != raft.None && len(n.reads.rounds) > 0 {
 			n.sendRead() // the member that was asked may be down
-			n.readAgain = true
+			n.reads.again = true
 		}
 	}
 	for _, rs := range rd.ReadStates {
 		n.noteReadIndex(rs.Index)
-		if len(rs.RequestCtx) == 8 && binary.BigEndian.Uint64(rs.RequestCtx) == n.readID &&
-			len(n.readsInFlight) > 0 {
-			out.Reads = append(out.Reads, ReadsDone{Tickets: n.readsInFlight, Index: rs.Index})
-			n.readsInFlight = nil
+		if count := n.reads.confirm(rs.RequestCtx); count > 0 {
+			out.Reads = append(out.Reads, ReadsDone{Count: count, Index: rs.Index})
 		}
 	}
 	var requests []*raftpb.Message

@@ -1,0 +1,111 @@
+package node
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+)
+
+// A round asks the leader for a read index, and must begin after its reads have come. Between near
+// members, one round at a time costs the least CPU. Between distant ones, a read would then wait
+// for the rest of a round and for its own. So rounds overlap if they take longer than minReadGap.
+const (
+	minReadGap = 2 * time.Millisecond
+	// readOverlap is about the number of rounds that begin during one round trip.
+	readOverlap = 8
+)
+
+// ReadsDone says that the Count oldest reads may be answered once the machine has applied Index.
+type ReadsDone struct {
+	Count int
+	Index uint64
+}
+
+// reads are the linearizable reads that have no read index yet.
+type reads struct {
+	waiting int // reads that are in no round
+	// rounds are under way, the oldest first. The gaps between them grow with the age of the oldest
+	// one, so a day without a response leaves fewer than 200.
+	rounds  []readRound
+	lastID  uint64        // of the newest round; the IDs of the rounds follow each other
+	sent    time.Duration // when raft was last asked
+	delayed bool          // the newest round waits until canAnswerReads holds
+	again   bool          // the last Drain has asked raft again
+}
+
+type readRound struct {
+	count int
+	began time.Duration
+}
+
+// due returns when the next round may begin.
+func (r *reads) due() time.Duration {
+	if len(r.rounds) == 0 {
+		return 0
+	}
+	oldest, newest := r.rounds[0].began, r.rounds[len(r.rounds)-1].began
+	return newest + max(minReadGap, (newest-oldest)/readOverlap)
+}
+
+// confirm ends the round that has the given context, and returns how many reads that frees. The
+// reads of earlier rounds came before it began, so its index is also right for them.
+func (r *reads) confirm(context []byte) (count int) {
+	if len(context) != 8 {
+		return 0
+	}
+	later := r.lastID - binary.BigEndian.Uint64(context)
+	if later >= uint64(len(r.rounds)) {
+		return 0
+	}
+	ended := len(r.rounds) - int(later)
+	for _, round := range r.rounds[:ended] {
+		count += round.count
+	}
+	r.rounds = slices.Delete(r.rounds, 0, ended)
+	return count
+}
+
+// Read requests the index that a linearizable read has to wait for.
+func (n *Node) Read() { n.reads.waiting++ }
+
+// ReadsDue returns when Drain will begin a round, if reads wait for that.
+func (n *Node) ReadsDue() (at time.Duration, wait bool) {
+	return n.reads.due(), n.reads.waiting > 0
+}
+
+// beginReads begins a round for the reads that wait, if one is due.
+func (n *Node) beginReads(now time.Duration) {
+	r := &n.reads
+	r.again = false
+	if r.waiting > 0 && now >= r.due() {
+		r.rounds = append(r.rounds, readRound{count: r.waiting, began: now})
+		r.waiting = 0
+		r.lastID++
+		n.sendRead()
+	} else if r.delayed {
+		n.sendRead()
+	}
+}
+
+// sendRead asks raft for the index of the newest round.
+func (n *Node) sendRead() {
+	n.reads.sent = n.now
+	if n.reads.delayed = !n.canAnswerReads(); !n.reads.delayed {
+		n.raw.ReadIndex(binary.BigEndian.AppendUint64(nil, n.reads.lastID))
+	}
+}
+
+// canAnswerReads reports whether this member's commit index covers every acknowledged write. A sole
+// voter answers reads without asking other members. Directly after a restart its commit index may
+// be too low: it is not synced on its own. So the sole voter first has to commit an entry of its
+// own term. With several voters, raft checks this itself.
+func (n *Node) canAnswerReads() bool {
+	s := n.raw.BasicStatus()
+	if s.RaftState != raft.StateLeader || !n.sole() {
+		return true
+	}
+	term, err := n.log.Term(s.GetCommit())
+	return err == nil && term == s.GetTerm()
+}
