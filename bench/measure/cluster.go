@@ -59,7 +59,8 @@ func quietScene() *scene {
 // distantScene shows what it costs that the leader asks a quorum before it answers a renewal.
 func distantScene() *scene {
 	return &scene{members: 3, roundTrip: 5 * time.Millisecond, rows: []row{
-		{work: "5 ms apart: keep-alive at the leader, one stream", measure: keepAlivesOfOneClient},
+		{work: "5 ms apart: keep-alive at the leader, one stream", measure: keepAlivesOfOneClient,
+			targets: targets{{Metric: report.Throughput, Bound: report.TimesAtLeast, Value: 1}}},
 	}}
 }
 
