@@ -146,10 +146,11 @@ func (k *keepAlives) pop(n int, again bool) {
 
 // renewalRound is one request to the leader.
 type renewalRound struct {
-	before    wire.Header
-	ids, ttls []int64
-	err       error
-	done      chan struct{}
+	before wire.Header
+	ids    []int64
+	ttls   []int64
+	err    error
+	done   chan struct{}
 }
 
 func (k *keepAlives) begin(ids []int64) *renewalRound {
