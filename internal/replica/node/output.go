@@ -72,7 +72,7 @@ func (n *Node) Drain(now time.Duration, out *Output) {
 	*out = Output{Send: out.Send[:0], Reads: out.Reads[:0], Notices: out.Notices[:0]}
 	n.beginReads(now)
 	if n.raw.HasReady() {
-		n.take(n.raw.Ready(), out)
+		n.take(now, n.raw.Ready(), out)
 	}
 	n.reportLeader(out)
 	n.hide(out)
@@ -84,7 +84,7 @@ func (n *Node) Drain(now time.Duration, out *Output) {
 }
 
 // take converts raft's Ready to the work in out.
-func (n *Node) take(rd raft.Ready, out *Output) {
+func (n *Node) take(now time.Duration, rd raft.Ready, out *Output) {
 	if rd.SoftState != nil && rd.SoftState.RaftState != n.role {
 		n.role = rd.SoftState.RaftState
 		if n.role == raft.StateLeader {
@@ -92,7 +92,7 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 		}
 	}
 	if rd.SoftState != nil && rd.SoftState.Lead != n.lead {
-		n.lead = rd.SoftState.Lead
+		n.lead, n.reads.quickest = rd.SoftState.Lead, 0
 		if n.lead != raft.None {
 			n.contactNewLeader()
 		}
@@ -103,7 +103,7 @@ func (n *Node) take(rd raft.Ready, out *Output) {
 	}
 	for _, rs := range rd.ReadStates {
 		n.noteReadIndex(rs.Index)
-		if count := n.reads.confirm(rs.RequestCtx); count > 0 {
+		if count := n.reads.confirm(now, rs.RequestCtx); count > 0 {
 			out.Reads = append(out.Reads, ReadsDone{Count: count, Index: rs.Index})
 		}
 	}

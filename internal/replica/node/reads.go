@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 	"time"
 
@@ -10,7 +12,8 @@ import (
 
 // A round asks the leader for a read index, and must begin after its reads have come. Between near
 // members, one round at a time costs the least CPU. Between distant ones, a read would then wait
-// for the rest of a round and for its own. So rounds overlap if they take longer than minReadGap.
+// for the rest of a round and for its own. So rounds overlap if even the quickest one has taken
+// longer than minReadGap. The last one would not do: under load, near members are that slow, too.
 const (
 	minReadGap = 2 * time.Millisecond
 	// readOverlap is about the number of rounds that begin during one round trip.
@@ -28,11 +31,12 @@ type reads struct {
 	waiting int // reads that are in no round
 	// rounds are under way, the oldest first. The gaps between them grow with the age of the oldest
 	// one, so a day without a response leaves fewer than 200.
-	rounds  []readRound
-	lastID  uint64        // of the newest round; the IDs of the rounds follow each other
-	sent    time.Duration // when raft was last asked
-	delayed bool          // the newest round waits until canAnswerReads holds
-	again   bool          // the last Drain has asked raft again
+	rounds   []readRound
+	lastID   uint64        // of the newest round; the IDs of the rounds follow each other
+	quickest time.Duration // of the rounds with this leader and these members; 0 before the first
+	sent     time.Duration // when raft was last asked
+	delayed  bool          // the newest round waits until canAnswerReads holds
+	again    bool          // the last Drain has asked raft again
 }
 
 type readRound struct {
@@ -45,13 +49,16 @@ func (r *reads) due() time.Duration {
 	if len(r.rounds) == 0 {
 		return 0
 	}
+	if r.quickest <= minReadGap {
+		return math.MaxInt64
+	}
 	oldest, newest := r.rounds[0].began, r.rounds[len(r.rounds)-1].began
 	return newest + max(minReadGap, (newest-oldest)/readOverlap)
 }
 
 // confirm ends the round that has the given context, and returns how many reads that frees. The
 // reads of earlier rounds came before it began, so its index is also right for them.
-func (r *reads) confirm(context []byte) (count int) {
+func (r *reads) confirm(now time.Duration, context []byte) (count int) {
 	if len(context) != 8 {
 		return 0
 	}
@@ -60,6 +67,8 @@ func (r *reads) confirm(context []byte) (count int) {
 		return 0
 	}
 	ended := len(r.rounds) - int(later)
+	took := max(1, now-r.rounds[ended-1].began)
+	r.quickest = min(took, cmp.Or(r.quickest, took))
 	for _, round := range r.rounds[:ended] {
 		count += round.count
 	}

@@ -16,10 +16,16 @@ type asker struct {
 	done  []ReadsDone
 }
 
-func newAsker(t *testing.T) *asker {
+// newAsker returns a follower whose first round has taken the given time.
+func newAsker(t *testing.T, roundTrip time.Duration) *asker {
 	c := newTrio(t)
 	c.run(5 * time.Second)
-	return &asker{Node: c.m[uint64(c.leader().node.Status().ID)%3+1].node}
+	a := &asker{Node: c.m[uint64(c.leader().node.Status().ID)%3+1].node}
+	a.Read()
+	a.drain(-roundTrip)
+	a.answer(t, a.asked[0], 1)
+	a.asked, a.done = nil, nil
+	return a
 }
 
 func (a *asker) drain(after time.Duration) {
@@ -40,13 +46,13 @@ func (a *asker) answer(t *testing.T, q *raftpb.Message, index uint64) {
 }
 
 func TestRoundsOfReadsOverlap(t *testing.T) {
-	a := newAsker(t)
+	a := newAsker(t, 35*time.Millisecond)
 	a.Read()
 	a.drain(0)
 	a.Read()
 	a.Read()
 	a.drain(minReadGap - 1)
-	require.Len(t, a.asked, 1, "between near members, reads share the next round")
+	require.Len(t, a.asked, 1, "reads that come together share a round")
 	at, wait := a.ReadsDue()
 	require.True(t, wait)
 	require.Equal(t, a.now+minReadGap, at)
@@ -73,11 +79,26 @@ func TestRoundsOfReadsOverlap(t *testing.T) {
 }
 
 func TestRoundsWithoutResponseStayFew(t *testing.T) {
-	a := newAsker(t)
+	a := newAsker(t, 35*time.Millisecond)
 	for after := time.Duration(0); after < 24*time.Hour && len(a.asked) < 200; {
 		a.Read()
 		a.drain(after)
 		after = a.reads.due() - a.now
 	}
 	require.Less(t, len(a.asked), 200)
+}
+
+func TestRoundsOfNearMembersNeverOverlap(t *testing.T) {
+	a := newAsker(t, time.Millisecond)
+	a.Read()
+	a.drain(-50 * time.Millisecond)
+	a.answer(t, a.asked[0], 10) // a round under load
+	for _, after := range []time.Duration{0, 100 * time.Millisecond} {
+		a.Read()
+		a.drain(after)
+	}
+	require.Len(t, a.asked, 2)
+	a.answer(t, a.asked[1], 20)
+	a.drain(0)
+	require.Len(t, a.asked, 3)
 }
