@@ -2,7 +2,6 @@
 package dump
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -74,7 +73,7 @@ cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
 
 func dump(ctx context.Context, c *client.Client, o *past.OldKeys) error {
 	a := o.App
-	out := &dumpWriter{out: bufio.NewWriterSize(a.Stdout, 64<<10)}
+	out := &dumpWriter{out: a.Stdout}
 	progress, onScreen := a.NewProgress("reading: %s keys"), terminal.Is(a.Stdout)
 	defer progress.Clear()
 	var leased int64
@@ -163,7 +162,7 @@ are. A large load is not atomic, and can be run again.`,
 	f := cmd.Flags()
 	f.BoolVar(&o.overwrite, "overwrite", false, "also replace keys that exist")
 	f.BoolVar(&o.skipLeased, "skip-leased", false, "leave out keys that had a lease, such as locks")
-	f.BoolVar(&o.partial, "partial", false, "accept a dump without its last line")
+	f.BoolVar(&o.partial, "partial", false, "accept a dump without its last line, and do not warn of it")
 	f.StringVar(&o.encoding, "encoding", "",
 		"base64 or text, for all keys and values of a file that does not tell")
 	return cmd
@@ -242,6 +241,10 @@ func noteLosses(a *command.App, file *dumpReader) {
 	}
 	if file.flagged > 0 {
 		a.Note("%s had flags in Consul. A loaded key has none.", layout.Counted(file.flagged, "key"))
+	}
+	if file.lacksEnd() {
+		a.Note("Warning: the last line of the dump is missing. If no filter has removed it, the " +
+			"file is cut short, and keys are missing. --partial turns this warning off.")
 	}
 	if file.unended < 0 {
 		a.Note("The file is only a part of a dump: its first line is missing.")

@@ -1,7 +1,6 @@
 package dump
 
 import (
-	"bufio"
 	"bytes"
 	"io"
 	"slices"
@@ -18,7 +17,7 @@ import (
 
 func dumpOf(pairs ...string) string {
 	var b strings.Builder
-	w := &dumpWriter{out: bufio.NewWriter(&b)}
+	w := &dumpWriter{out: &b}
 	for pair := range slices.Chunk(pairs, 2) {
 		_ = w.add([]byte(pair[0]), []byte(pair[1]), 0) // a Builder does not fail
 	}

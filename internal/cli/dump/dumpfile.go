@@ -53,6 +53,7 @@ type dumpReader struct {
 	json   *json.Decoder
 	lines  int  // line ends that the decoder has got
 	unused int  // bytes that it has got since the last record
+	inLine bool // the last line that it has got has no end
 	atLast bool // the latest record has ended a dump
 }
 
@@ -75,9 +76,8 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 			return fmt.Errorf("line %d: %w", line, explainSyntax(err))
 		}
 	}
-	// A sorted dump can have its first line at the end.
-	if cut := r.unended > 0 || r.unended < 0 && !r.atLast; cut && !r.partial {
-		return errors.New("the dump is cut short: its end is missing. Copy or " +
+	if r.lacksEnd() && r.inLine {
+		return errors.New("the dump is cut short: it ends within a line. Copy or " +
 			"dump it again. If you have removed lines on purpose, add --partial")
 	}
 	if r.skipLeased && !r.tellsLeases {
@@ -85,6 +85,12 @@ func (r *dumpReader) read(file io.Reader) (err error) {
 			"dump them again with this release, or leave out --skip-leased")
 	}
 	return cmp.Or(r.doubts.judge(r.overwrite), r.unvalued.err)
+}
+
+// lacksEnd reports whether the last line of a dump is missing, and the user has not announced that.
+// A sorted dump can have its first line at the end.
+func (r *dumpReader) lacksEnd() bool {
+	return !r.partial && (r.unended > 0 || r.unended < 0 && !r.atLast)
 }
 
 // Read feeds the decoder.
@@ -95,6 +101,9 @@ func (r *dumpReader) Read(p []byte) (int, error) {
 	n, err := r.in.Read(p)
 	r.lines += bytes.Count(p[:n], []byte("\n"))
 	r.unused += n
+	if text := bytes.TrimRight(p[:n], " \r"); len(text) > 0 {
+		r.inLine = text[len(text)-1] != '\n'
+	}
 	return n, err
 }
 

@@ -1,25 +1,33 @@
 package dump
 
 import (
-	"bufio"
+	"bytes"
 	"fmt"
+	"io"
 )
 
 // dumpFormat is the newest format of docs/format/dump.md.
 const dumpFormat = 2
 
 // incompleteDump ends a dump that has failed, so that no reader takes it for a whole one.
-const incompleteDump = `{"error":"the dump is incomplete"}` + "\n"
+const incompleteDump = `{"error":"the dump is incomplete"}`
+
+// pieceBytes is the largest write that a pipe of Linux takes whole or not at all.
+const pieceBytes = 4096
 
 // dumpWriter marks the beginning and the end of a dump in its first and last record. So each line
 // is a key, as scripts and earlier releases expect. A record stays open until the next call.
+//
+// Only the last write ends with a whole record. So load can tell the output of a killed dump from
+// one that a script has filtered.
 type dumpWriter struct {
-	out  *bufio.Writer
-	keys int64
+	out     io.Writer
+	pending []byte
+	keys    int64
 }
 
 func (w *dumpWriter) add(key, value []byte, lease int64) error {
-	b := w.out.AvailableBuffer()
+	b := w.pending
 	if w.keys > 0 {
 		b = append(b, "}\n"...)
 	}
@@ -35,21 +43,25 @@ func (w *dumpWriter) add(key, value []byte, lease int64) error {
 		b = fmt.Appendf(b, `,"dump_begin":%d`, dumpFormat)
 	}
 	w.keys++
-	_, err := w.out.Write(b)
-	return err
+	for len(b) >= pieceBytes {
+		n, err := w.out.Write(bytes.TrimRight(b[:pieceBytes], "}\n"))
+		if err != nil {
+			return err
+		}
+		b = b[n:]
+	}
+	w.pending = b
+	return nil
 }
 
 func (w *dumpWriter) finish() error {
-	if w.keys > 0 {
-		_, _ = w.out.WriteString(`,"dump_end":true}` + "\n") // Flush returns the error
+	if w.keys == 0 {
+		return nil
 	}
-	return w.out.Flush()
+	_, err := w.out.Write(append(w.pending, `,"dump_end":true}`+"\n"...))
+	return err
 }
 
 func (w *dumpWriter) abort() {
-	if w.keys > 0 {
-		_, _ = w.out.WriteString("}\n")
-	}
-	_, _ = w.out.WriteString(incompleteDump)
-	_ = w.out.Flush()
+	_, _ = w.out.Write(append(w.pending, "}\n"+incompleteDump...)) // the caller has an error
 }

@@ -96,8 +96,10 @@ func TestEachCutOfADumpIsNoticed(t *testing.T) {
 	for _, file := range []string{strings.TrimSpace(dump), gzipped(t, dump)} {
 		for n := 1; n < len(file); n++ {
 			for _, cut := range []string{file[:n], file[:n] + file, file + file[:n]} {
-				_, err := rewrite(strings.NewReader(cut))
-				require.Error(t, err, "%q", cut)
+				r := &dumpReader{each: func(_, _ []byte) error { return nil }}
+				err := r.read(strings.NewReader(cut))
+				warns := r.lacksEnd() && strings.HasSuffix(cut, "}\n")
+				require.True(t, err != nil || warns, "%q", cut)
 			}
 		}
 	}
@@ -179,4 +181,31 @@ func TestEditedAndPartialFilesAreRefused(t *testing.T) {
 	_, stderr := m.Run(0, tail, "load -") // only a filter removes the first line
 	require.Contains(t, stderr, "only a part of a dump")
 	require.Equal(t, map[string]string{"b": "1"}, m.All())
+}
+
+func TestAFilteredDumpLoadsWithAWarning(t *testing.T) {
+	m := clitest.Start(t, commands)
+	lines := slices.Collect(strings.Lines(dumpOf("a", "1", "b", "2", "c", "3")))
+	stdout, stderr := m.Run(0, lines[0]+lines[1], "load -")
+	require.Equal(t, "Loaded 2 keys.\n", stdout)
+	require.Contains(t, stderr, "Warning: the last line of the dump is missing")
+	require.Equal(t, map[string]string{"a": "1", "b": "2"}, m.All())
+	_, stderr = m.Run(0, lines[0]+lines[1], "load - --partial")
+	require.Empty(t, stderr)
+}
+
+func TestAKilledDumpEndsWithinALine(t *testing.T) {
+	for size := range 3 * 64 { // the ends of lines meet the end of a piece
+		var written strings.Builder
+		w := &dumpWriter{out: clitest.OnOutput(func(piece string) {
+			written.WriteString(piece)
+			require.LessOrEqual(t, len(piece), pieceBytes)
+			require.NotContains(t, "}\n", piece[len(piece)-1:])
+		})}
+		for written.Len() < 2*pieceBytes {
+			require.NoError(t, w.add([]byte("k"), bytes.Repeat([]byte("v"), size), int64(size)))
+		}
+		_, err := rewrite(strings.NewReader(written.String() + "\n")) // grep adds a line end
+		require.Error(t, err)
+	}
 }
