@@ -1881,11 +1881,14 @@ func (x *Hit) GetInValue() bool {
 }
 
 type HistoryRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Before        int64                  `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"` // revisions below this one; all if 0
-	Limit         int32                  `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`   // 20 if 0, at most 100
-	Values        bool                   `protobuf:"varint,4,opt,name=values,proto3" json:"values,omitempty"` // with values, at most 4 MiB in all
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Key    []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Before int64                  `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"` // revisions below this one; all if 0
+	Limit  int32                  `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`   // 20 if 0, at most 100
+	Values bool                   `protobuf:"varint,4,opt,name=values,proto3" json:"values,omitempty"` // with values, at most 4 MiB in all
+	// If set, the page has these versions, with their times and authors. Give revision and deleted, of at
+	// most 100. Past.Changes finds the versions that a compaction has removed.
+	Of            []*Version `protobuf:"bytes,5,rep,name=of,proto3" json:"of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1946,6 +1949,13 @@ func (x *HistoryRequest) GetValues() bool {
 		return x.Values
 	}
 	return false
+}
+
+func (x *HistoryRequest) GetOf() []*Version {
+	if x != nil {
+		return x.Of
+	}
+	return nil
 }
 
 type HistoryPage struct {
@@ -3438,12 +3448,13 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x03Hit\x12'\n" +
 	"\x03row\x18\x01 \x01(\v2\x15.cairn.inspect.v1.RowR\x03row\x12\x18\n" +
 	"\aexcerpt\x18\x02 \x01(\tR\aexcerpt\x12\x19\n" +
-	"\bin_value\x18\x03 \x01(\bR\ainValue\"h\n" +
+	"\bin_value\x18\x03 \x01(\bR\ainValue\"\x93\x01\n" +
 	"\x0eHistoryRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\x03R\x06before\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12\x16\n" +
-	"\x06values\x18\x04 \x01(\bR\x06values\"v\n" +
+	"\x06values\x18\x04 \x01(\bR\x06values\x12)\n" +
+	"\x02of\x18\x05 \x03(\v2\x19.cairn.inspect.v1.VersionR\x02of\"v\n" +
 	"\vHistoryPage\x125\n" +
 	"\bversions\x18\x01 \x03(\v2\x19.cairn.inspect.v1.VersionR\bversions\x12\x1c\n" +
 	"\tcompacted\x18\x02 \x01(\x03R\tcompacted\x12\x12\n" +
@@ -3648,41 +3659,42 @@ var file_api_inspect_v1_inspect_proto_depIdxs = []int32{
 	16, // 15: cairn.inspect.v1.KeysPage.rows:type_name -> cairn.inspect.v1.Row
 	19, // 16: cairn.inspect.v1.SearchBatch.hits:type_name -> cairn.inspect.v1.Hit
 	16, // 17: cairn.inspect.v1.Hit.row:type_name -> cairn.inspect.v1.Row
-	22, // 18: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
-	25, // 19: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
-	28, // 20: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
-	30, // 21: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
-	32, // 22: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
-	36, // 23: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
-	35, // 24: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
-	30, // 25: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
-	30, // 26: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
-	36, // 27: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
-	1,  // 28: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
-	10, // 29: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
-	14, // 30: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
-	17, // 31: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
-	20, // 32: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
-	23, // 33: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
-	26, // 34: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
-	29, // 35: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
-	33, // 36: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
-	37, // 37: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
-	2,  // 38: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
-	11, // 39: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
-	15, // 40: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
-	18, // 41: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
-	21, // 42: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
-	24, // 43: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
-	27, // 44: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
-	31, // 45: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
-	34, // 46: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
-	38, // 47: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
-	38, // [38:48] is the sub-list for method output_type
-	28, // [28:38] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	22, // 18: cairn.inspect.v1.HistoryRequest.of:type_name -> cairn.inspect.v1.Version
+	22, // 19: cairn.inspect.v1.HistoryPage.versions:type_name -> cairn.inspect.v1.Version
+	25, // 20: cairn.inspect.v1.WatchersPage.watchers:type_name -> cairn.inspect.v1.Watcher
+	28, // 21: cairn.inspect.v1.LeasesPage.leases:type_name -> cairn.inspect.v1.Lease
+	30, // 22: cairn.inspect.v1.EventsRequest.ranges:type_name -> cairn.inspect.v1.Interval
+	32, // 23: cairn.inspect.v1.EventBatch.changes:type_name -> cairn.inspect.v1.Change
+	36, // 24: cairn.inspect.v1.AccessAnswer.by:type_name -> cairn.inspect.v1.Grant
+	35, // 25: cairn.inspect.v1.AccessAnswer.users:type_name -> cairn.inspect.v1.UserGrant
+	30, // 26: cairn.inspect.v1.AccessAnswer.readable:type_name -> cairn.inspect.v1.Interval
+	30, // 27: cairn.inspect.v1.AccessAnswer.writable:type_name -> cairn.inspect.v1.Interval
+	36, // 28: cairn.inspect.v1.UserGrant.by:type_name -> cairn.inspect.v1.Grant
+	1,  // 29: cairn.inspect.v1.Inspect.Cluster:input_type -> cairn.inspect.v1.ClusterRequest
+	10, // 30: cairn.inspect.v1.Inspect.Tree:input_type -> cairn.inspect.v1.TreeRequest
+	14, // 31: cairn.inspect.v1.Inspect.Keys:input_type -> cairn.inspect.v1.KeysRequest
+	17, // 32: cairn.inspect.v1.Inspect.Search:input_type -> cairn.inspect.v1.SearchRequest
+	20, // 33: cairn.inspect.v1.Inspect.History:input_type -> cairn.inspect.v1.HistoryRequest
+	23, // 34: cairn.inspect.v1.Inspect.Watchers:input_type -> cairn.inspect.v1.WatchersRequest
+	26, // 35: cairn.inspect.v1.Inspect.Leases:input_type -> cairn.inspect.v1.LeasesRequest
+	29, // 36: cairn.inspect.v1.Inspect.Events:input_type -> cairn.inspect.v1.EventsRequest
+	33, // 37: cairn.inspect.v1.Inspect.Access:input_type -> cairn.inspect.v1.AccessRequest
+	37, // 38: cairn.inspect.v1.Inspect.Audit:input_type -> cairn.inspect.v1.AuditRequest
+	2,  // 39: cairn.inspect.v1.Inspect.Cluster:output_type -> cairn.inspect.v1.ClusterReport
+	11, // 40: cairn.inspect.v1.Inspect.Tree:output_type -> cairn.inspect.v1.TreePage
+	15, // 41: cairn.inspect.v1.Inspect.Keys:output_type -> cairn.inspect.v1.KeysPage
+	18, // 42: cairn.inspect.v1.Inspect.Search:output_type -> cairn.inspect.v1.SearchBatch
+	21, // 43: cairn.inspect.v1.Inspect.History:output_type -> cairn.inspect.v1.HistoryPage
+	24, // 44: cairn.inspect.v1.Inspect.Watchers:output_type -> cairn.inspect.v1.WatchersPage
+	27, // 45: cairn.inspect.v1.Inspect.Leases:output_type -> cairn.inspect.v1.LeasesPage
+	31, // 46: cairn.inspect.v1.Inspect.Events:output_type -> cairn.inspect.v1.EventBatch
+	34, // 47: cairn.inspect.v1.Inspect.Access:output_type -> cairn.inspect.v1.AccessAnswer
+	38, // 48: cairn.inspect.v1.Inspect.Audit:output_type -> cairn.inspect.v1.AuditPage
+	39, // [39:49] is the sub-list for method output_type
+	29, // [29:39] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_api_inspect_v1_inspect_proto_init() }

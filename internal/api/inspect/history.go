@@ -51,8 +51,15 @@ func (s *Server) History(
 	if before <= 0 {
 		before = math.MaxInt64
 	}
-	page := &inspectpb.HistoryPage{Compacted: max(0, k.kv.CompactRev()), More: true}
+	page := &inspectpb.HistoryPage{Compacted: max(0, k.kv.CompactRev()), More: len(q.Of) == 0}
 	ask := &authorsOf{Key: q.Key, Deleted: map[int64]bool{}}
+	for _, v := range first(q.Of, mostVersions) {
+		if v.Revision > 0 && v.Revision <= k.kv.Rev() {
+			ask.Deleted[v.Revision] = v.Deleted
+			page.Versions = append(page.Versions, &inspectpb.Version{Revision: v.Revision,
+				Deleted: v.Deleted, Time: s.timeOf(v.Revision)})
+		}
+	}
 	size := 0
 	for left := atMost(q.Limit, usualVersions, mostVersions); left > 0 && page.More; {
 		some, more, err := k.kv.Versions(string(q.Key), before, min(left, versionsAtOnce))
