@@ -16,6 +16,7 @@ var (
 	envelopeType   = field{number: 1}
 	envelopeObject = field{number: 2}
 	spec           = field{2, "spec"}
+	status         = field{3, "status"}
 	leaseHolder    = field{1, "holderIdentity"}
 )
 
@@ -42,11 +43,9 @@ type Owner struct {
 	Controller bool   `json:"controller,omitempty"`
 }
 
-// IsEncrypted reports whether the API server has encrypted a value.
-func IsEncrypted(value []byte) bool { return bytes.HasPrefix(value, []byte("k8s:enc:")) }
-
 // Decode reads a value.
 func Decode(value []byte) Object {
+	value = Expand(value)
 	o := Object{body: node{value, true}}
 	kind := o.body
 	if rest, ok := bytes.CutPrefix(value, []byte(magic)); ok {

@@ -14,6 +14,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
@@ -264,6 +265,9 @@ func (m *browseScreen) value(rows int) []string {
 
 // valueLines returns a value as what it is: JSON, text or bytes.
 func valueLines(b []byte) []string {
+	if kube.IsStored(b) {
+		b = kube.Expand(b)
+	}
 	more := ""
 	if len(b) > browseValue {
 		b, more = b[:browseValue], "... and more"
