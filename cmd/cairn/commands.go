@@ -168,6 +168,7 @@ func runCommand(args []string, stdout, stderr io.Writer) (code int) {
 		explainUnknown(args[0], stderr)
 		return 1
 	}
+	warnOfRepeatedFlags(args, stderr)
 	otherSyntax := strings.HasSuffix(args[0], "ctl") && os.Getenv("ETCDCTL_API") == "2"
 	t.root.SetArgs(args)
 	if run := t.runners[c]; run != nil {

@@ -2,6 +2,7 @@ package layout
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"unicode"
@@ -46,4 +47,33 @@ func ShellKey(key string) string {
 		}
 	}
 	return "$'" + escaped.String() + "'"
+}
+
+// WarnOfRepeatedFlag tells that a value is dropped. It shows no value, which may be a password.
+func WarnOfRepeatedFlag(stderr io.Writer, name string) {
+	_, _ = fmt.Fprintf(stderr, "Warning: --%s takes one value. Only the last one counts.\n", name)
+}
+
+// Repeated is the value of a flag that takes one text each time. It keeps all of them.
+type Repeated []string
+
+// Set implements pflag.Value.
+func (r *Repeated) Set(text string) error { return r.Append(text) }
+
+// String implements pflag.Value.
+func (r *Repeated) String() string { return strings.Join(*r, ",") }
+
+// Type implements pflag.Value.
+func (*Repeated) Type() string { return "string" }
+
+// GetSlice implements pflag.SliceValue.
+func (r *Repeated) GetSlice() []string { return *r }
+
+// Append implements pflag.SliceValue.
+func (r *Repeated) Append(text string) error { return r.Replace(append(*r, text)) }
+
+// Replace implements pflag.SliceValue.
+func (r *Repeated) Replace(all []string) error {
+	*r = all
+	return nil
 }

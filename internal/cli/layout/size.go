@@ -1,6 +1,8 @@
 package layout
 
-import "fmt"
+import (
+	"fmt"
+)
 
 // Size returns a size in decimal units, with one decimal digit for numbers below ten.
 func Size(bytes int64) string {
