@@ -37,7 +37,7 @@ cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
   cairn dump app/ --at 2h --archive s3://backups/prod > old.jsonl`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f := cmd.Flags()
-			if err := o.Take(f, args, `name one prefix, or "" for all keys`); err != nil {
+			if err := o.Take(args, `name one prefix, or "" for all keys`); err != nil {
 				return err
 			}
 			switch {

@@ -218,8 +218,15 @@ func (h *history) searchArchive(ctx context.Context, c *client.Client, found fun
 	if err != nil {
 		return withoutArchive(err)
 	}
+	since := h.since
 	for _, t := range slices.Backward(past.Timelines()) {
-		for _, h.since = range []archive.At{{Time: t.To.Time.Add(-2 * time.Hour)}, {Revision: 1}} {
+		starts := []archive.At{{Time: t.To.Time.Add(-2 * time.Hour)}, {Revision: 1}}
+		if h.since = since; h.before(t.To) {
+			return nil
+		} else if since != (archive.At{}) {
+			starts = []archive.At{since}
+		}
+		for _, h.since = range starts {
 			if !t.Restorable() { // it may have a later deletion than its ancestors
 				return fmt.Errorf("%s has no usable base: give --at", a.URLOf(t.Name))
 			}

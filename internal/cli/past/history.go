@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,7 @@ type Revision struct {
 	// Object is set if the only key is an object of Kubernetes.
 	Object   *storedObject `json:"object,omitempty"`
 	deletion deletion
+	latest   time.Time // of the printed revisions up to this one
 }
 
 // keySpan sums up any number of keys.
@@ -76,6 +78,7 @@ type history struct {
 	quiet       bool // no notes
 	sink        func(Change) error
 	gone        *archive.GoneError // set if the cluster lacks the oldest changes
+	exists      bool               // the key of the last change is there, and is not being deleted
 	// noUndo, if set, takes the place of the command that undoes the last deletion.
 	noUndo string
 
@@ -83,13 +86,15 @@ type history struct {
 	describe func(*Revision)
 	waiting  []*Revision // at most limit, or one; the last one may get more changes
 	omitted  int64
-	printed  *Revision        // the last one
-	deletion deletion         // the last printed one
-	marked   map[string]int64 // the start of each unfinished deletion, by key
+	printed  *Revision           // the last one
+	deletion deletion            // the last printed one
+	marked   map[string]deletion // the unfinished ones, by key
+	owners   map[string]deletion // those that the garbage collector continues, by UID
 }
 
 func HistoryCommand(a *command.App) *cobra.Command {
-	h := &history{App: a, describe: func(*Revision) {}, marked: map[string]int64{}}
+	h := &history{App: a, describe: func(*Revision) {}, marked: map[string]deletion{},
+		owners: map[string]deletion{}}
 	h.sink = h.add
 	var prefix bool
 	var since string
@@ -106,10 +111,10 @@ It does not list keys of the v2 API.`,
   cairn history --namespace shop --no-noise`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			const usage = "name one key, or a prefix with --prefix"
-			if err := h.Take(cmd.Flags(), args, usage); err != nil {
+			if err := h.Take(args, usage); err != nil {
 				return err
 			}
-			if h.Exact = !prefix && h.Namespace == ""; h.Exact && h.Prefix == "" {
+			if h.Exact = !prefix && h.Namespaces == nil; h.Exact && h.Prefix == "" {
 				return etcdctl.BadArgs(usage)
 			}
 			if h.limit < 0 {
@@ -164,6 +169,7 @@ func (h *history) add(c Change) error {
 		return nil
 	}
 	object := objectOf(c)
+	h.exists = !c.Deleted && (object == nil || !object.Deleting)
 	ends := h.follow(c, object)
 	if h.deletesOnly && ends.began == 0 {
 		return nil
@@ -201,8 +207,12 @@ func (h *history) add(c Change) error {
 // flush prints the revisions that wait.
 func (h *history) flush() error {
 	list := h.waiting
+	for _, r := range h.waiting {
+		h.describe(r)
+	}
+	orderTimes(h.printed, h.waiting)
 	for i, r := range h.waiting {
-		if h.describe(r); !r.Time.IsZero() && r.Time.Before(h.since.Time) {
+		if !r.Time.IsZero() && r.Time.Before(h.since.Time) {
 			list, h.omitted = h.waiting[i+1:], 0
 		}
 	}
@@ -212,11 +222,32 @@ func (h *history) flush() error {
 			JSON: r}); err != nil {
 			return err
 		}
+		if r.latest = r.Time; r.Time.IsZero() && h.printed != nil {
+			r.latest = h.printed.latest
+		}
 		if h.printed = r; r.deletion.began > 0 {
 			h.deletion = r.deletion
 		}
 	}
 	return nil
+}
+
+// orderTimes keeps times from running backwards in a timeline. A time from an audit log is exact,
+// but the others may be some seconds late, and the clocks of members differ.
+func orderTimes(printed *Revision, list []*Revision) {
+	var next *Revision
+	for _, r := range slices.Backward(list) {
+		if r.Time.IsZero() {
+			continue
+		}
+		if next != nil && next.Timeline == r.Timeline && next.Time.Before(r.Time) {
+			r.Time = next.Time
+		}
+		if printed != nil && printed.Timeline == r.Timeline && r.Time.Before(printed.latest) {
+			r.Time = printed.latest
+		}
+		next = r
+	}
 }
 
 func (h *history) lines(t *command.Text, r *Revision) {
@@ -262,7 +293,7 @@ func (h *history) finish() error {
 	if h.omitted > 0 {
 		h.Note("Not shown: %s. Add --limit 0, or --deleted.", layout.Counted(h.omitted, "older revision"))
 	}
-	if h.deletion.began > 0 && !h.WantsJSON() {
+	if h.deletion.began > 0 && !h.WantsJSON() && (!h.Exact || !h.exists) {
 		h.Note("%s", cmp.Or(h.noUndo, "To undo the last deletion: "+h.advice()))
 	}
 	return nil

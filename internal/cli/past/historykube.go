@@ -1,6 +1,7 @@
 package past
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -47,37 +48,55 @@ func objectOf(c Change) *storedObject {
 }
 
 // deletion is what an undo needs to know of one. Kubernetes first marks an object, and deletes its
-// key later. Between the two, it deletes the objects of a namespace.
+// key later. Between the two, it deletes the objects of a namespace or a CRD. The garbage collector
+// then deletes what all these have owned.
 type deletion struct {
 	began      int64  // revision
-	key        string // set if it is an object of Kubernetes
+	key        string // of the object of Kubernetes with which it began
 	unfinished bool
-	namespace  string // set if it is a part of the deletion of a namespace
 }
 
-// follow returns the deletion that a change begins or ends, if any.
+// follow returns the deletion that a change begins, continues or ends, if any.
 func (h *history) follow(c Change, o *storedObject) (d deletion) {
 	key := string(c.Kv.Key)
-	switch {
-	case o != nil && o.DeletionBegan:
-		if d.began, d.unfinished = c.In.Revision, true; len(h.marked) < maxDeletions {
-			h.marked[key] = d.began
+	if !c.Deleted && (o == nil || !o.DeletionBegan) {
+		if o == nil || !o.Deleting {
+			delete(h.marked, key)
 		}
-	case c.Deleted:
-		if d.began = h.marked[key]; d.began == 0 {
-			d.began = c.In.Revision
+		if o != nil && !o.Deleting {
+			delete(h.owners, o.UID) // an undo has brought it back
 		}
-		delete(h.marked, key)
-	case o == nil || !o.Deleting:
-		delete(h.marked, key)
+		return d
 	}
-	if o != nil || kube.IsEncrypted(c.Previous.GetValue()) {
-		d.key = key
+	if d = h.cause(key, o); d.began == 0 {
+		if d.began = c.In.Revision; o != nil || kube.IsEncrypted(c.Previous.GetValue()) {
+			d.key = key
+		}
 	}
-	if k := h.Root().Parse(key); k.IsNamespace() && kube.ValidNamespace(k.Name) {
-		d.namespace = k.Name
-	} else if h.marked[h.Root().Key("namespaces", k.Namespace)] > 0 {
-		d.namespace = k.Namespace
+	if d.key == key {
+		d.unfinished = !c.Deleted
+	}
+	if delete(h.marked, key); !c.Deleted && len(h.marked) < maxDeletions {
+		h.marked[key] = d
+	}
+	if len(h.owners) == maxDeletions {
+		clear(h.owners) // the collector follows an owner soon
+	}
+	if o != nil && o.UID != "" {
+		h.owners[o.UID] = d
+	}
+	return d
+}
+
+// cause returns the earlier deletion that has led to that of a key, if any.
+func (h *history) cause(key string, o *storedObject) deletion {
+	root := h.Root()
+	k := root.Parse(key)
+	definition, _ := k.Definition()
+	d := cmp.Or(h.marked[root.Key(kube.Namespaces, k.Namespace)], h.marked[root.Of(definition)],
+		h.marked[key])
+	for i := 0; o != nil && i < len(o.Owners); i++ {
+		d = cmp.Or(d, h.owners[o.Owners[i].UID])
 	}
 	return d
 }
@@ -85,15 +104,19 @@ func (h *history) follow(c Change, o *storedObject) (d deletion) {
 // advice returns the command that undoes the last deletion.
 func (h *history) advice() string {
 	flags, d := h.undoFlags+h.PatternFlags(), h.deletion
+	k := h.Root().Parse(d.key)
+	_, custom := k.Definition()
 	switch {
-	case d.namespace != "":
-		return NamespaceLine(h.Root(), d.namespace, h.undoFlags)
+	case k.IsNamespace() && kube.ValidNamespace(k.Name):
+		return NamespaceLine(h.Root(), []string{k.Name}, h.undoFlags)
+	case custom || k.Folder == kube.Definitions: // no built-in controller makes their objects anew
+		return UndoLine(d.key, d.began-1, " --cascade"+h.undoFlags)
 	case d.unfinished:
 		return UndoLine(d.key, d.began-1, " --exact --changed"+h.undoFlags)
 	case d.key != "": // the prefix would bring back what others have deleted since it began
 		return UndoLine(d.key, d.began-1, " --exact"+h.undoFlags)
-	case h.Namespace != "":
-		return NamespaceLine(h.Root(), h.Namespace, fmt.Sprint(" --at rev:", d.began-1, flags))
+	case h.Namespaces != nil:
+		return NamespaceLine(h.Root(), h.Namespaces, fmt.Sprint(" --at rev:", d.began-1, flags))
 	case h.Exact:
 		flags = " --exact" + flags
 	}
@@ -104,6 +127,9 @@ func (h *history) advice() string {
 func readable(value []byte) string {
 	if kube.IsEncrypted(value) {
 		return "(encrypted by Kubernetes, " + layout.Size(int64(len(value))) + ")"
+	}
+	if kube.IsStored(value) {
+		value = kube.Expand(value)
 	}
 	if o := kube.Decode(value); o.Kind != "" && !json.Valid(value) {
 		metadata, _ := json.Marshal(o) // it has only texts

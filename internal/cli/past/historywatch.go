@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
@@ -25,6 +26,13 @@ const progressEvery = 20 * time.Millisecond
 func (h *history) fromCluster(ctx context.Context, c *client.Client) error {
 	if err := h.readCluster(ctx, c); err != nil {
 		return err
+	}
+	if h.Exact { // with --deleted, the puts were not read
+		now, err := GetOne(ctx, c, h.Prefix)
+		if err != nil {
+			return err
+		}
+		h.exists = now != nil && !kube.Decode(now.Value).Deleting
 	}
 	return h.finish()
 }
@@ -40,6 +48,28 @@ func (o *OldKeys) Search(
 		return nil, h.searchArchive(ctx, c, found)
 	}
 	return h.gone, err
+}
+
+// Since calls each for the changes after the moment, as far as the cluster or the archive has them.
+// It may repeat some.
+func (o *OldKeys) Since(ctx context.Context, c *client.Client, each func(Change) error) error {
+	h := &history{App: o.App, Selection: o.Selection, archive: o.Archive, kubernetes: true,
+		quiet: true, sink: each, since: o.At}
+	if o.Revision > 0 {
+		h.since = archive.At{Revision: o.Revision}
+	}
+	err := h.readCluster(ctx, c)
+	if h.gone == nil {
+		return err
+	}
+	if o.Archive.URL == "" {
+		return nil
+	}
+	err = h.searchArchive(ctx, c, func() bool { return false })
+	if errors.Is(err, archive.ErrForeign) {
+		return nil // it has the past of another cluster
+	}
+	return err
 }
 
 func (h *history) readCluster(ctx context.Context, c *client.Client) error {
@@ -139,7 +169,8 @@ func (h *history) watch(
 // askAuthor fills in time and user, as far as the members know them and the caller may see them.
 func (h *history) askAuthor(ctx context.Context, c *client.Client, r *Revision) error {
 	q := &inspectpb.HistoryRequest{Before: r.Revision + 1, Limit: 1,
-		Key: []byte(cmp.Or(string(r.Put.First), string(r.Deleted.First)))}
+		Key: []byte(cmp.Or(string(r.Put.First), string(r.Deleted.First))),
+		Of:  []*inspectpb.Version{{Revision: r.Revision, Deleted: r.Put.Keys == 0}}}
 	page, err := command.Pace(ctx, h.App,
 		func(ctx context.Context) (*inspectpb.HistoryPage, error) {
 			return inspectpb.NewInspectClient(c.ActiveConnection()).History(ctx, q)

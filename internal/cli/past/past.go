@@ -178,6 +178,15 @@ func (o *OldKeys) ParseAt(text string) (err error) {
 	return nil
 }
 
+// Below returns other keys at the same moment. If a stream has begun, they have its revision.
+func (o *OldKeys) Below(prefix string) *OldKeys {
+	other := *o
+	if other.Selection = (Selection{Prefix: prefix}); o.Revision > 0 && o.Archive.URL == "" {
+		other.At = archive.At{Revision: o.Revision}
+	}
+	return &other
+}
+
 // Stream returns the keys. With an archive, c may be nil.
 func (o *OldKeys) Stream(ctx context.Context, c *client.Client) bulk.KeyStream {
 	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {

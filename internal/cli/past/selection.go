@@ -16,19 +16,19 @@ import (
 
 // Selection is the keys that a command works on.
 type Selection struct {
-	Prefix    string
-	Exact     bool // the prefix is one key
-	include   []string
-	exclude   []string
-	Namespace string // of Kubernetes; the prefix is its root then
+	Prefix     string
+	Exact      bool // the prefix is one key
+	include    []string
+	exclude    []string
+	Namespaces layout.Repeated // of Kubernetes; the prefix is their root then
 }
 
 func (s *Selection) AddFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.include, "include", nil,
 		"only keys that match this `pattern`, in which * is any text; can be repeated")
 	f.StringArrayVar(&s.exclude, "exclude", nil, "no keys that match this `pattern`; can be repeated")
-	f.StringVar(&s.Namespace, "namespace", "",
-		"only this namespace of Kubernetes. The prefix is then /registry/ by default")
+	f.Var(&s.Namespaces, "namespace",
+		"only this namespace of Kubernetes; can be repeated. The prefix is then /registry/ by default")
 }
 
 // PatternFlags repeats the patterns for another command.
@@ -43,11 +43,13 @@ func (s *Selection) PatternFlags() (text string) {
 }
 
 // Take reads the arguments. usage is the error for a wrong number of them.
-func (s *Selection) Take(f *pflag.FlagSet, args []string, usage string) error {
-	named := f.Changed("namespace") // an empty variable of a script must not select all keys
-	switch {
-	case named && !kube.ValidNamespace(s.Namespace):
-		return etcdctl.BadArgs("--namespace: %q is not the name of a namespace", s.Namespace)
+func (s *Selection) Take(args []string, usage string) error {
+	for _, name := range s.Namespaces { // an empty variable of a script must not select all keys
+		if !kube.ValidNamespace(name) {
+			return etcdctl.BadArgs("--namespace: %q is not the name of a namespace", name)
+		}
+	}
+	switch named := s.Namespaces != nil; {
 	case named && len(args) == 0:
 		s.Prefix = string(kube.DefaultRoot)
 	case len(args) != 1:
@@ -69,7 +71,7 @@ func (s *Selection) Take(f *pflag.FlagSet, args []string, usage string) error {
 }
 
 func (s *Selection) Root() kube.Root {
-	if s.Namespace == "" {
+	if s.Namespaces == nil {
 		return kube.DefaultRoot
 	}
 	return kube.Root(s.Prefix)
@@ -78,11 +80,17 @@ func (s *Selection) Root() kube.Root {
 // has reports whether a key of the prefix is selected. Patterns do not leave out the namespace
 // itself, because its objects need it.
 func (s *Selection) has(key string) bool {
-	if s.Namespace != "" {
-		if k := s.Root().Parse(key); !k.In(s.Namespace) || k.IsNamespace() {
-			return k.In(s.Namespace)
+	if s.Namespaces != nil {
+		k := s.Root().Parse(key)
+		if in := slices.ContainsFunc(s.Namespaces, k.In); !in || k.IsNamespace() {
+			return in
 		}
 	}
+	return s.Matches(key)
+}
+
+// Matches reports whether the patterns select a key.
+func (s *Selection) Matches(key string) bool {
 	fits := func(pattern string) bool { return matches(pattern, key) }
 	return (s.include == nil || slices.ContainsFunc(s.include, fits)) &&
 		!slices.ContainsFunc(s.exclude, fits)

@@ -37,10 +37,10 @@ func UndoLine(key string, revision int64, flags string) string {
 	return fmt.Sprintf("cairn undo %s --at rev:%d%s", layout.ShellKey(key), revision, flags)
 }
 
-// NamespaceLine is undoLine for a namespace of Kubernetes.
-func NamespaceLine(root kube.Root, namespace, flags string) string {
+// NamespaceLine is undoLine for namespaces of Kubernetes.
+func NamespaceLine(root kube.Root, namespaces []string, flags string) string {
 	if root != kube.DefaultRoot {
 		flags = " " + layout.ShellKey(string(root)) + flags
 	}
-	return "cairn undo --namespace " + layout.ShellKey(namespace) + flags
+	return "cairn undo --namespace " + strings.Join(namespaces, " --namespace ") + flags
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -125,7 +126,7 @@ func spoiledUndo(
 	require.Zero(m.T, p.Run())
 	m.KV = spoiler{m.KV, after}
 	return &undo{OldKeys: past.OldKeys{App: a, Selection: s, At: archive.At{Revision: at}},
-		atGiven: true, yes: true, alive: map[int64]bool{}}, stderr
+		ats: []archive.At{{Revision: at}}, yes: true, alive: map[int64]bool{}}, stderr
 }
 
 func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {
@@ -146,4 +147,29 @@ func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {
 func adviceIn(text string) string {
 	line, _, _ := strings.Cut(text[strings.LastIndex(text, "cairn undo")+len("cairn "):], "\n")
 	return line
+}
+
+func TestHistoryKeepsTheUserAfterACompaction(t *testing.T) {
+	m := clitest.Start(t, commands, withLocalHistory, func(c *cairn.Config) {
+		c.AuditLog.File = filepath.Join(t.TempDir(), "audit.log")
+	})
+	for _, line := range []string{"user add root:r", "user add ann:a", "user add bob:b",
+		"role add r", "user grant-role ann r", "user grant-role bob r",
+		"role grant-permission r readwrite k", "user grant-role root root", "auth enable",
+		"put k v --user root:r", "del k --user ann:a", "put other v --user root:r"} {
+		m.OK(line)
+	}
+	before := m.OK("history k --user root:r")
+	require.Regexp(t, `2  root +put k.*\n.* 3  ann +deleted k`, before)
+	m.OK("compaction --physical 4 --user root:r")
+	require.Equal(t, before, m.OK("history k --user root:r"))
+	require.NotRegexp(t, "ann|root", m.OK("history k --user bob:b"))
+}
+
+func TestHistoryAdvisesNoUndoOfAKeyThatExists(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "k", "v")
+	m.OK("del k")
+	m.OK(adviceIn(m.OK("history k")) + " --yes")
+	require.NotContains(t, m.OK("history k")+m.OK("history k --deleted"), "undo")
 }

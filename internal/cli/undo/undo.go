@@ -3,14 +3,18 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
@@ -27,9 +31,13 @@ const (
 // undo is one run of `cairn undo`.
 type undo struct {
 	past.OldKeys
-	flags         string // for a command that repeats this one
-	connection    string // the part of them that any undo takes
-	atGiven       bool
+	flags         string          // for a command that repeats this one
+	connection    string          // the part of them that any undo takes
+	moments       layout.Repeated // the values of --at
+	ats           []archive.At    // the same, parsed
+	cascade       bool
+	replanned     bool   // the user has seen a preview
+	previewLine   string // the same undo without --yes
 	pause         bool
 	yes           bool
 	listAll       bool
@@ -42,21 +50,27 @@ type undo struct {
 	progress *command.Progress
 	alive    map[int64]bool // by lease
 	found    differences
+	roots    map[kube.Root]bool // whether an API server has a prefix
+	reviews  map[kube.Root]*review
+	reported []string // findings
 }
 
 // differences counts the keys that are not as they were.
 type differences struct {
-	deleted   int64
-	changed   int64
-	created   int64
-	expired   int64  // deleted or changed, and the old lease has ended
-	marked    int64  // objects of Kubernetes that come back with a deletionTimestamp
-	namespace string // of Kubernetes, among the deleted keys
+	deleted int64
+	reset   int64
+	changed int64 // and left alone
+	created int64
+	expired int64  // deleted or changed, and the old lease has ended
+	marked  int64  // objects of Kubernetes that come back with a deletionTimestamp
+	objects int64  // of Kubernetes, among the writes
+	whole   string // a command for a namespace or a CRD among the deleted keys
 }
 
+// Command returns `cairn undo`.
 func Command(a *command.App) *cobra.Command {
-	u := &undo{OldKeys: past.OldKeys{App: a}, alive: map[int64]bool{}}
-	var at string
+	u := &undo{OldKeys: past.OldKeys{App: a}, alive: map[int64]bool{},
+		roots: map[kube.Root]bool{}}
 	var prefix bool
 	cmd := &cobra.Command{
 		Use:   "undo PREFIX --at MOMENT",
@@ -69,39 +83,46 @@ Each write checks that nobody has changed the key meanwhile. A key whose lease h
 ended does not come back. Older keys are written first, and all are read again at the
 end. A large undo is not atomic, and can be run again.
 
---namespace brings back a deleted namespace of Kubernetes, and finds the moment itself.`,
+For Kubernetes, --namespace brings back deleted namespaces, and --cascade one object, such
+as a CRD, with all that was deleted with it. Both find the moment themselves. Each undo
+leaves out the objects that would destroy data or break the cluster, and names them.`,
 		Example: `  cairn undo app/ --at rev:88122
   cairn undo app/ --at 10m --exclude 'app/cache/*' --yes
-  cairn undo --namespace shop`,
+  cairn undo --namespace shop --namespace pay`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := u.Take(cmd.Flags(), args, `name one prefix, or "" for all keys`); err != nil {
+			if err := u.Take(args, `name one prefix, or "" for all keys`); err != nil {
 				return err
 			}
 			u.flags = past.RepeatedFlags(cmd, "at", "yes", "pause-controllers") + u.PatternFlags()
-			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created")
-			switch u.atGiven = cmd.Flags().Changed("at"); {
+			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
+				"cascade", "pause-controllers")
+			objects := u.byKind()
+			switch {
 			case u.Exact && (prefix || u.Prefix == ""):
 				return etcdctl.BadArgs("--exact needs one key, and no --prefix")
-			case u.Namespace != "" && (u.Exact || u.deleteCreated):
+			case u.Namespaces != nil && (u.Exact || u.deleteCreated):
 				return etcdctl.BadArgs("--namespace takes neither --exact nor --created")
-			case u.Namespace == "" && u.pause:
-				return etcdctl.BadArgs("--pause-controllers needs --namespace")
-			case u.Namespace == "" && at == "":
+			case u.cascade && (u.Namespaces != nil || prefix || u.deleteCreated):
+				return etcdctl.BadArgs("--cascade takes one key, and no --namespace, --prefix or --created")
+			case !objects && u.pause:
+				return etcdctl.BadArgs("--pause-controllers needs --namespace or --cascade")
+			case !objects && u.moments.String() == "":
 				return etcdctl.BadArgs("give --at rev:N or --at 10m, a moment before the mistake. " +
 					"`cairn history PREFIX --prefix` finds the revision")
-			case u.atGiven:
-				if err := u.ParseAt(at); err != nil {
-					return err
-				}
 			}
-			if u.Namespace != "" {
-				return a.WithCluster(cmd, etcdctl.TextOnly, u.runNamespace)
+			if err := u.takeMoments(); err != nil {
+				return err
+			}
+			if objects {
+				return a.WithCluster(cmd, etcdctl.TextOnly, u.runObjects)
 			}
 			return a.WithCluster(cmd, etcdctl.TextOnly, u.run)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&at, "at", "", past.AtHelp)
+	f.Var(&u.moments, "at", past.AtHelp+"; once, or once for each --namespace")
+	f.BoolVar(&u.cascade, "cascade", false,
+		"this object of Kubernetes, and all that its deletion has taken with it")
 	f.BoolVar(&u.Exact, "exact", false, "only this key, not all keys that begin with it")
 	f.BoolVar(&prefix, "prefix", false, "has no effect: that is the default")
 	f.BoolVar(&u.yes, "yes", false, "write the changes")
@@ -109,10 +130,27 @@ end. A large undo is not atomic, and can be run again.
 	f.BoolVar(&u.deleteCreated, "created", false, "also delete keys that were created since")
 	f.BoolVar(&u.listAll, "list", false, fmt.Sprint("list all changes, not only ", previewLines))
 	f.BoolVar(&u.pause, "pause-controllers", false,
-		"with --namespace: pause kube-controller-manager, for the whole cluster, during the undo")
+		"with --namespace or --cascade: pause kube-controller-manager, for the whole cluster")
 	u.AddFlags(f)
 	u.Archive.Add(f)
 	return cmd
+}
+
+// takeMoments reads --at. Namespaces that were deleted one after the other need a moment each.
+func (u *undo) takeMoments() error {
+	if n := len(u.moments); n > 1 && n != len(u.Namespaces) {
+		if len(slices.Compact(slices.Clone(u.moments))) > 1 {
+			layout.WarnOfRepeatedFlag(u.Stderr, "at")
+		}
+		u.moments = u.moments[n-1:]
+	}
+	for _, text := range u.moments {
+		if err := u.ParseAt(text); err != nil {
+			return err
+		}
+		u.ats = append(u.ats, u.At)
+	}
+	return nil
 }
 
 // begin starts with an empty plan.
@@ -120,6 +158,7 @@ func (u *undo) begin(ctx context.Context, c *client.Client) (err error) {
 	u.close()
 	u.found, u.expected, u.refused = differences{}, bulk.Spool{Order: bulk.ByKey},
 		bulk.Spool{Order: bulk.ByKey}
+	u.reviews = map[kube.Root]*review{}
 	u.progress = u.NewProgress("comparing: %s keys")
 	if u.plan, err = bulk.NewPlan(ctx, u.App, c, true); err == nil {
 		u.plan.Refused = &u.refused
@@ -128,6 +167,9 @@ func (u *undo) begin(ctx context.Context, c *client.Client) (err error) {
 }
 
 func (u *undo) close() {
+	for _, r := range u.reviews {
+		r.writes.Close()
+	}
 	u.refused.Close()
 	if u.expected.Close(); u.plan != nil {
 		u.plan.Close()
@@ -148,14 +190,22 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		u.progress.Set(keys)
 		return u.compare(ctx, then, now)
 	})
+	for _, root := range slices.Sorted(maps.Keys(u.reviews)) {
+		if err == nil {
+			err = u.reviews[root].judge(func(k kube.Key, w bulk.Write) error {
+				return u.addObject(root, k, w)
+			})
+		}
+	}
 	u.progress.Clear()
 	if err != nil {
 		return bulk.NothingWritten(err)
 	}
 	u.summarize(keys)
 	if u.plan.Count == 0 {
-		return nil
+		return u.incomplete()
 	}
+	u.previewLine = past.UndoLine(u.Prefix, u.Revision, u.flags)
 	u.plan.Again = past.UndoLine(u.Prefix, u.Revision, u.flags+" --yes")
 	if !u.yes {
 		if u.At.Revision > 0 {
@@ -169,16 +219,20 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 	if err != nil {
 		return err
 	}
-	return u.finish(ctx, done, u.Read(ctx, c, client.WithKeysOnly()), "key")
+	return u.finish(ctx, done, u.Read(ctx, c, client.WithKeysOnly()), "key", u.found.objects == 0)
 }
 
 func (u *undo) finish(
-	ctx context.Context, done bulk.Outcome, present bulk.KeyStream, noun string,
+	ctx context.Context, done bulk.Outcome, present bulk.KeyStream, noun string, checked bool,
 ) error {
 	if err := u.check(ctx, done, present, noun); err != nil {
 		return err
 	}
 	u.Say("Done: %s.", layout.Counted(done.Written, noun))
+	if !checked {
+		u.Say("The result is unchecked: the controllers of Kubernetes may not have seen it yet. "+
+			"When they have, this lists what is missing: %s", u.previewLine)
+	}
 	if done.Conflicts+done.Expired > 0 {
 		u.Say("Left alone: %d changed meanwhile, %d whose lease has ended meanwhile.",
 			done.Conflicts, done.Expired)
@@ -188,46 +242,83 @@ func (u *undo) finish(
 			"Repeat the undo with --at rev:%d as a user who may", layout.Counted(done.Denied, "key"),
 			u.Revision)
 	}
-	return nil
+	return u.incomplete()
 }
 
 // compare decides what happens to one key.
 func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
-	if then == nil {
-		if u.found.created++; !u.deleteCreated {
+	if then == nil && !u.deleteCreated {
+		u.found.created++
+		return nil
+	}
+	w := bulk.Write{Key: string(now.GetKey()), Delete: true, Created: now.GetCreateRevision()}
+	if then != nil {
+		if now != nil && now.Lease == then.Lease && bytes.Equal(now.Value, then.Value) {
 			return nil
 		}
-		return u.add('-', bulk.Write{Key: string(now.Key), Delete: true, Seen: now.ModRevision,
-			Created: now.CreateRevision}, now)
-	}
-	if now != nil && now.Lease == then.Lease && bytes.Equal(now.Value, then.Value) {
-		return nil
-	}
-	if alive, err := u.leaseAlive(ctx, then.Lease); err != nil || !alive {
-		u.found.expired++
-		return err
-	}
-	w := bulk.Restoring(then)
-	if w.Seen = now.GetModRevision(); now == nil {
-		if k := u.Root().Parse(w.Key); k.IsNamespace() {
-			u.found.namespace = k.Name
+		if alive, err := u.leaseAlive(ctx, then.Lease); err != nil || !alive {
+			u.found.expired++
+			return err
 		}
-		if u.Root().Parse(w.Key).Folder != "" && kube.Decode(then.Value).Deleting {
-			u.found.marked++
+		w = bulk.Restoring(then)
+	}
+	w.Seen = now.GetModRevision()
+	var objects *review
+	value := cmp.Or(then, now).Value
+	if kube.IsStored(value) {
+		root, err := u.rootOf(ctx, u.plan.Client, w.Key)
+		if err != nil {
+			return err
 		}
-		u.found.deleted++
-		return u.add('+', w, then)
+		if root != "" {
+			objects = u.reviewOf(ctx, root)
+		}
 	}
-	if u.found.changed++; !u.resetChanged {
+	switch {
+	case then != nil && now != nil && !u.resetChanged:
+		if u.found.changed++; objects != nil {
+			objects.keep(then, now)
+		}
 		return nil
+	case objects != nil:
+		w.Value = string(value) // for the size in the preview, if it is a deletion
+		return objects.add(w)
 	}
-	return u.add('~', w, then)
+	return u.add(w, len(value))
 }
 
-func (u *undo) add(mark rune, w bulk.Write, kv *client.KeyValue) error {
-	if u.listAll || u.Namespace == "" && u.plan.Count < previewLines {
+// addObject adds an object of Kubernetes that has passed the checks.
+func (u *undo) addObject(root kube.Root, k kube.Key, w bulk.Write) error {
+	size := len(w.Value)
+	if w.Delete {
+		w.Value = ""
+	}
+	if u.found.objects++; w.Seen == 0 {
+		if kube.Decode([]byte(w.Value)).Deleting {
+			u.found.marked++
+		}
+		if k.IsNamespace() && kube.ValidNamespace(k.Name) {
+			u.found.whole = "a namespace of Kubernetes. To bring it back whole, and nothing else: " +
+				past.NamespaceLine(root, []string{k.Name}, u.connection)
+		} else if k.Folder == kube.Definitions {
+			u.found.whole = "a CRD. To bring it back with its objects, and nothing else: " +
+				past.UndoLine(w.Key, u.Revision, " --cascade"+u.connection)
+		}
+	}
+	return u.add(w, size)
+}
+
+// add puts a write into the plan. size is that of the value which it writes or deletes.
+func (u *undo) add(w bulk.Write, size int) error {
+	mark, count := '+', &u.found.deleted
+	if w.Delete {
+		mark, count = '-', &u.found.created
+	} else if w.Seen != 0 {
+		mark, count = '~', &u.found.reset
+	}
+	if *count++; u.listAll && !u.replanned || !u.byKind() && u.plan.Count < previewLines {
 		u.progress.Clear()
-		u.Say("%c %s  %s", mark, layout.Shown(w.Key), layout.Size(int64(len(kv.Value))))
+		u.Say("%c %s  %s", mark, layout.Shown(w.Key), layout.Size(int64(size)))
 	}
 	if !w.Delete && !w.MayEnd {
 		if err := u.expected.Add(bulk.Write{Key: w.Key, Lease: w.Lease}); err != nil {
@@ -236,6 +327,9 @@ func (u *undo) add(mark rune, w bulk.Write, kv *client.KeyValue) error {
 	}
 	return u.plan.Add(w)
 }
+
+// byKind reports whether the undo is one of whole objects, whose preview counts them by kind.
+func (u *undo) byKind() bool { return u.Namespaces != nil || u.cascade }
 
 func (u *undo) leaseAlive(ctx context.Context, id int64) (bool, error) {
 	if alive, known := u.alive[id]; known || id == 0 {
@@ -268,7 +362,8 @@ func (u *undo) summarize(keys int64) {
 	}{
 		{u.found.deleted, true, "to bring back", ""},
 		{u.found.expired, false, "", "whose lease has ended"},
-		{u.found.changed, u.resetChanged, "to reset", "changed since (--changed resets them)"},
+		{u.found.reset, true, "to reset", ""},
+		{u.found.changed, false, "", "changed since (--changed resets them)"},
 		{u.found.created, u.deleteCreated, "to delete", "created since (--created deletes them)"},
 	} {
 		if kind.keys > 0 && kind.wanted {
@@ -296,8 +391,13 @@ func (u *undo) summarize(keys int64) {
 		u.Note("Warning: at that moment, Kubernetes was deleting %s already, and will go on. Name a "+
 			`moment before the line "deletion began" of cairn history.`, layout.Counted(u.found.marked, "object"))
 	}
-	if u.found.namespace != "" {
-		u.Note("Warning: these keys have a namespace of Kubernetes. To bring it back whole, and "+
-			"nothing else: %s", past.NamespaceLine(u.Root(), u.found.namespace, u.connection))
+	u.report()
+	if u.found.whole != "" {
+		u.Note("Warning: these keys have %s", u.found.whole)
+	} else if slices.ContainsFunc(slices.Collect(maps.Values(u.reviews)), func(r *review) bool {
+		return r.needsPause
+	}) {
+		u.Note("Warning: some of these objects come back with their owners. The garbage collector " +
+			"may delete them again. To prevent that, undo the owner with --cascade.")
 	}
 }

@@ -17,7 +17,7 @@ func (u *undo) wanted() bulk.KeyStream {
 	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
 		return bulk.JoinKeys(u.expected.Keys(), u.refused.Keys(),
 			func(kv, lost *client.KeyValue) error {
-				if kv == nil || lost != nil && u.Namespace == "" {
+				if kv == nil || lost != nil && !u.byKind() {
 					return nil
 				}
 				return each(kv)
@@ -61,7 +61,7 @@ func (u *undo) check(
 // unsureResets returns flags that select the objects which the undo could not write, and whose
 // deletionTimestamp it cannot see.
 func (u *undo) unsureResets(present bulk.KeyStream) (flags string, err error) {
-	if u.Namespace == "" {
+	if !u.byKind() {
 		return "", nil
 	}
 	err = bulk.JoinKeys(u.refused.Keys(), present, func(refused, now *client.KeyValue) error {

@@ -9,30 +9,28 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/bulk"
-	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/cli/undo/checks"
 )
 
-// namespaceUndo is one run of `cairn undo --namespace`.
-type namespaceUndo struct {
+// objectUndo is one run of `cairn undo --namespace` or `--cascade`.
+type objectUndo struct {
 	*undo
-	client *client.Client
-	key    string // of the namespace
-	value  []byte // of the namespace at the moment
+	client  *client.Client
+	root    kube.Root
+	targets []*target
 
-	old     bulk.Spool       // the objects at the moment
-	folders []past.Selection // that have them, in order
-	remade  map[string]bool  // UIDs of objects that controllers make anew
+	old     bulk.Spool        // the objects, each at the moment of its target
+	folders []past.Selection  // that have them, in order
+	above   map[kube.Key]bool // the owners of the targets, and their CRDs
+	remade  map[string]bool   // UIDs of objects that controllers make anew
 	kinds   map[string]kindCount
 	leftOut map[string]int64 // by resource
-	needs   outsideNeeds
 }
 
 type kindCount struct {
@@ -40,83 +38,101 @@ type kindCount struct {
 	reset int64
 }
 
-func (u *undo) runNamespace(ctx context.Context, c *client.Client) error {
-	n := &namespaceUndo{undo: u, client: c, key: u.Root().Key("namespaces", u.Namespace),
-		old: bulk.Spool{Order: bulk.ByKey}, remade: map[string]bool{}}
+func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
+	n := &objectUndo{undo: u, client: c, old: bulk.Spool{Order: bulk.ByKey},
+		above: map[kube.Key]bool{}, remade: map[string]bool{}}
 	defer n.old.Close()
 	defer u.close()
 	if err := n.preview(ctx); err != nil {
 		return bulk.NothingWritten(err)
 	}
 	if u.plan.Count == 0 {
-		return nil
+		return u.incomplete()
 	}
+	u.previewLine, u.replanned = n.line(""), true
 	paused := n.line(" --yes --pause-controllers")
-	if !u.yes {
+	needsPause := n.targets[0].key.IsNamespace() || u.reviews[n.root].needsPause
+	if !u.yes && needsPause {
 		u.Say("Nothing was written. %s\n  %s", stopControllers, paused)
+		return nil
+	} else if !u.yes {
+		u.Say("Nothing was written. To do it: %s", n.line(" --yes"))
 		return nil
 	}
 	if err := u.plan.CheckLargest(ctx); err != nil {
 		return bulk.NothingWritten(err)
 	}
 	manager := &controllerManager{App: u.App, client: c,
-		key: u.Root().Key("leases", "kube-system", "kube-controller-manager")}
+		key: n.root.Key("leases", "kube-system", "kube-controller-manager")}
 	var done bulk.Outcome
 	restore := func(ctx context.Context) (err error) {
 		if err := n.makePlan(ctx); err != nil { // the deletion may have gone on
 			return bulk.NothingWritten(err)
 		}
+		u.report()
 		if u.plan.Again = n.line(" --yes"); u.pause {
 			u.plan.Again = paused
 		}
 		done, err = u.plan.Run(ctx)
 		return err
 	}
-	u.listAll = false
 	var err error
 	if u.pause {
 		err = manager.whilePaused(ctx, restore)
+	} else if !needsPause {
+		err = restore(ctx)
 	} else if err = manager.checkStopped(ctx); errors.Is(err, errManagerRuns) {
 		err = bulk.NothingWritten(fmt.Errorf("%w. %s\n  %s", err, stopControllers, paused))
 	} else if err == nil {
+		defer u.Say("Start kube-controller-manager again.")
 		err = restore(ctx)
 	}
-	if err != nil {
+	if errors.Is(err, errUnchecked) {
+		return fmt.Errorf("wrote %s, but %w\nWhen the controllers run, this lists what is missing: %s",
+			layout.Counted(done.Written, "object"), err, u.previewLine)
+	} else if err != nil {
 		return err
 	}
-	if err = u.finish(ctx, done, n.present(ctx), "object"); !u.pause {
-		u.Say("Start kube-controller-manager again.")
-	}
-	return err
+	return u.finish(ctx, done, n.present(ctx), "object", u.pause)
 }
 
 const stopControllers = "Kubernetes deletes restored objects again while its controllers run.\n" +
 	"Stop kube-controller-manager on each machine, and use --yes. Or let this command pause the\n" +
-	"controllers of the whole cluster, for about half a minute:"
+	"controllers of the whole cluster. The manager then exits, so the pause takes about half a\n" +
+	"minute, and up to 5 minutes more if it has exited in the last 10 minutes: its kubelet doubles\n" +
+	"the delay each time. So name all namespaces in one command:"
 
 // line returns the command with further flags.
-func (n *namespaceUndo) line(flags string) string {
-	flags = fmt.Sprint(" --at rev:", n.Revision, n.flags, flags)
-	return past.NamespaceLine(n.Root(), n.Namespace, flags)
+func (n *objectUndo) line(flags string) string {
+	if n.cascade {
+		return past.UndoLine(n.Prefix, n.targets[0].Revision, n.flags+flags)
+	}
+	moments := ""
+	for _, t := range n.targets {
+		moments += fmt.Sprint(" --at rev:", t.Revision)
+	}
+	return past.NamespaceLine(n.root, n.Namespaces, moments+n.flags+flags)
 }
 
-func (n *namespaceUndo) preview(ctx context.Context) error {
-	if _, err := command.CheckRead(ctx, n.client, n.Prefix, 0, n.Options()...); err != nil {
-		return err
-	}
-	for _, step := range []func(context.Context) error{n.findMoment, n.readOld, n.makePlan} {
+func (n *objectUndo) preview(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{n.findTargets, n.readOld, n.makePlan} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
+	var moments []string
+	for _, t := range n.targets {
+		moments = append(moments, fmt.Sprint("rev:", t.Revision))
+	}
+	from := strings.Join(slices.Compact(moments), ", ")
 	if n.plan.Count == 0 {
-		n.Say("Nothing to bring back from rev:%d.", n.Revision)
+		n.Say("Nothing to bring back from %s.", from)
 	} else {
 		n.Say("%10s  %5s  %s", "BRING BACK", "RESET", "KIND")
 		for _, kind := range slices.Sorted(maps.Keys(n.kinds)) {
 			n.Say("%10d  %5d  %s", n.kinds[kind].back, n.kinds[kind].reset, layout.Shown(kind))
 		}
-		n.Say("%s from rev:%d.", layout.Counted(n.plan.Count, "object"), n.Revision)
+		n.Say("%s from %s.", layout.Counted(n.plan.Count, "object"), from)
 	}
 	var left []string
 	for _, kind := range slices.Sorted(maps.Keys(n.leftOut)) {
@@ -129,86 +145,33 @@ func (n *namespaceUndo) preview(ctx context.Context) error {
 		n.Say("Left alone: %s changed or created again since (--changed resets them).",
 			layout.Counted(n.found.changed, "object"))
 	}
-	return n.warn(ctx)
+	n.report()
+	return nil
 }
 
-// findMoment finds the revision before the last deletion of the namespace has begun.
-func (n *namespaceUndo) findMoment(ctx context.Context) error {
-	if n.atGiven {
-		return nil
-	}
-	var began past.Revision
-	encrypted := false
-	each := func(c past.Change) error {
-		before := kube.Decode(c.Previous.GetValue())
-		encrypted = encrypted || kube.IsEncrypted(c.Previous.GetValue())
-		ends := c.Deleted || kube.Decode(c.Kv.Value).Deleting
-		if ends && before.Kind != "" && !before.Deleting {
-			began = c.In
+func (n *objectUndo) readOld(ctx context.Context) error {
+	oldestFirst := slices.SortedStableFunc(slices.Values(n.targets), func(a, b *target) int {
+		return cmp.Compare(a.Revision, b.Revision) // a shared owner is whole at the earlier moment
+	})
+	for _, t := range oldestFirst {
+		if err := n.collect(ctx, t); err != nil {
+			return err
 		}
-		return nil
 	}
-	namespace := past.OldKeys{App: n.App, Selection: past.Selection{Prefix: n.key, Exact: true},
-		Archive: n.Archive}
-	gone, err := namespace.Search(ctx, n.client, each, func() bool { return began.Revision > 0 })
-	switch {
-	case err != nil:
-		return err
-	case began.Revision > 0:
-		when := ""
-		if !began.Time.IsZero() {
-			when = began.Time.UTC().Format(time.DateTime) + " UTC, "
-		}
-		n.Say("The deletion of namespace %s began at %srev:%d.", n.Namespace, when, began.Revision)
-		n.At, n.Revision = archive.At{Revision: began.Revision - 1}, began.Revision-1
-		return n.checkStillDeleted(ctx)
-	case encrypted:
-		return fmt.Errorf("the namespace is encrypted, so the start of its deletion is not known. "+
-			"Give --at with a moment before it: `cairn history %s` lists its changes", n.key)
-	}
-	err = fmt.Errorf("found no start of a deletion of namespace %s. Check the name. If only its "+
-		"objects were deleted, give --at, such as --at 10m", n.Namespace)
-	if gone != nil {
-		err = fmt.Errorf("%w\nThe deletion may be too old: %w. %s", err, gone, past.WhoHasMore)
-	}
-	return err
-}
-
-// checkStillDeleted keeps an old deletion from bringing back what was deleted on purpose since.
-func (n *namespaceUndo) checkStillDeleted(ctx context.Context) error {
-	now, err := past.GetOne(ctx, n.client, n.key)
-	if now == nil || kube.Decode(now.Value).Deleting {
-		return err
-	}
-	return fmt.Errorf("namespace %s exists again. For objects that were deleted later, give --at, "+
-		"such as --at 10m. For all that it had before that deletion: %s", n.Namespace, n.line(""))
-}
-
-func (n *namespaceUndo) readOld(ctx context.Context) error {
-	problem := "did not exist"
-	err := bulk.EachKey(n.Stream(ctx, n.client), func(kv *client.KeyValue) error {
-		k := n.Root().Parse(string(kv.Key))
-		folder := past.Selection{Prefix: n.Root().Key(k.Folder, k.Namespace, "")}
-		switch k.Folder {
-		case "namespaces":
-			folder, problem = past.Selection{Prefix: n.key, Exact: true}, ""
-			if n.value = kv.Value; kube.Decode(kv.Value).Deleting {
-				problem = "was being deleted already"
-			}
-		case "pods", "endpointslices": // their containers and addresses are gone
-			if o := kube.Decode(kv.Value); o.Controlled() {
+	n.At, n.Revision = oldestFirst[0].At, oldestFirst[0].Revision
+	err := n.old.Each(func(w bulk.Write) error {
+		k := n.root.Parse(w.Key)
+		if k.Folder == "pods" || k.Folder == "endpointslices" { // containers and addresses are gone
+			if o := kube.Decode([]byte(w.Value)); o.Controlled() {
 				n.remade[o.UID] = true
 			}
 		}
+		folder := past.Selection{Prefix: strings.TrimSuffix(w.Key, k.Name)}
 		if last := len(n.folders) - 1; last < 0 || n.folders[last].Prefix != folder.Prefix {
 			n.folders = append(n.folders, folder)
 		}
-		return n.old.Add(bulk.Restoring(kv))
+		return nil
 	})
-	if err == nil && problem != "" {
-		return fmt.Errorf("namespace %s %s at %v. Without --at, the command finds the moment "+
-			"before its deletion", n.Namespace, problem, n.At)
-	}
 	for known := 0; err == nil && known < len(n.remade); { // one level of owners in each round
 		known = len(n.remade)
 		err = n.old.Each(func(w bulk.Write) error {
@@ -221,8 +184,8 @@ func (n *namespaceUndo) readOld(ctx context.Context) error {
 	return err
 }
 
-// present returns the objects that the namespace has now, of the kinds that it had.
-func (n *namespaceUndo) present(ctx context.Context) bulk.KeyStream {
+// present returns the objects that the folders of the old ones have now.
+func (n *objectUndo) present(ctx context.Context) bulk.KeyStream {
 	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
 		for _, folder := range n.folders {
 			if err := bulk.EachKey(folder.Read(ctx, n.client), each); err != nil {
@@ -233,55 +196,86 @@ func (n *namespaceUndo) present(ctx context.Context) bulk.KeyStream {
 	})
 }
 
-func (n *namespaceUndo) makePlan(ctx context.Context) error {
-	namespace, err := past.GetOne(ctx, n.client, n.key)
-	if err = cmp.Or(err, n.begin(ctx, n.client)); err != nil {
+func (n *objectUndo) makePlan(ctx context.Context) (err error) {
+	for _, t := range n.targets {
+		if t.now, err = past.GetOne(ctx, n.client, n.root.Of(t.key)); err != nil {
+			return err
+		}
+	}
+	if err := n.begin(ctx, n.client); err != nil {
 		return err
 	}
-	n.kinds, n.leftOut, n.needs = map[string]kindCount{}, map[string]int64{}, newOutsideNeeds()
-	terminating := namespace == nil || kube.Decode(namespace.Value).Deleting
-	resumed := bytes.Equal(namespace.GetValue(), n.value) // an undo writes the namespace first
-	return bulk.JoinKeys(n.old.Keys(), n.present(ctx), func(then, now *client.KeyValue) error {
+	n.kinds, n.leftOut = map[string]kindCount{}, map[string]int64{}
+	r := n.reviewOf(ctx, n.root)
+	if err := bulk.JoinKeys(n.old.Keys(), n.present(ctx), func(then, now *client.KeyValue) error {
 		if then == nil || now != nil && bytes.Equal(then.Value, now.Value) {
 			return nil
 		}
-		k, was, is := n.Root().Parse(string(then.Key)), kube.Decode(then.Value), kube.Object{}
-		if k.Folder == "events" || n.isRemade(was) {
-			n.leftOut[k.Resource()]++
-			if k.Folder == "persistentvolumeclaims" {
-				n.needs.ephemeral = append(n.needs.ephemeral, k)
+		return n.compareObject(r, then, now)
+	}); err != nil {
+		return err
+	}
+	for _, t := range n.targets {
+		for _, k := range t.hidden {
+			if !r.Live(k).Exists() {
+				r.note(k, []checks.Finding{{Verdict: checks.Skip, Text: checks.Subject +
+					": deleted since, but encrypted, so the owner is not known. If it belongs to these objects: " +
+					past.UndoLine(n.root.Of(k), t.Revision, " --exact"+n.connection)}})
 			}
-			return nil
 		}
-		// An encrypted value hides its mark. It has one if the deletion has changed it.
-		if is = kube.Decode(now.GetValue()); now != nil && is.Kind == "" {
-			is.Deleting = now.CreateRevision == then.CreateRevision &&
-				(terminating || resumed && now.ModRevision < namespace.ModRevision)
-		}
-		count, mark := n.kinds[k.Resource()], '+'
-		switch {
-		case now == nil:
+	}
+	return cmp.Or(r.judge(func(k kube.Key, w bulk.Write) error {
+		count := n.kinds[k.Resource()]
+		if w.Seen == 0 {
 			count.back++
-		case n.resetChanged || is.Deleting && !was.Deleting:
-			count.reset, mark = count.reset+1, '~'
-		case k.IsNamespace() && is.Kind == "":
-			return errors.New("the namespace is encrypted, and has changed, so it may be " +
-				"Terminating. Add --changed, which resets all changed objects")
-		default:
-			n.found.changed++
-			n.needs.noteKept(k, was, is)
-			return nil
+		} else {
+			count.reset++
 		}
-		n.kinds[k.Resource()] = count
-		n.needs.add(k, was, now == nil)
-		w := bulk.Restoring(then)
-		w.Seen, w.MayEnd = now.GetModRevision(), was.Deleting
-		return n.add(mark, w, then)
-	})
+		if n.kinds[k.Resource()] = count; n.above[k] {
+			r.note(k, []checks.Finding{{Text: checks.Subject + " comes back, too, but not the other " +
+				"objects that were deleted with it. For those: " +
+				past.UndoLine(w.Key, n.Revision, " --cascade"+n.connection)}})
+		}
+		return n.add(w, len(w.Value))
+	}), r.err)
+}
+
+// compareObject decides what happens to an object that is not as it was.
+func (n *objectUndo) compareObject(r *review, then, now *client.KeyValue) error {
+	k := n.root.Parse(string(then.Key))
+	was, is := kube.Decode(then.Value), kube.Decode(now.GetValue())
+	if k.Folder == "events" || n.isRemade(was) {
+		if n.leftOut[k.Resource()]++; k.Folder == kube.Claims {
+			r.note(k, []checks.Finding{{Text: checks.Subject + " belongs to a Pod that is left out. " +
+				"The new Pod gets an empty volume"}})
+		}
+		return nil
+	}
+	// An encrypted value hides its mark. It has one if the deletion has changed it.
+	if now != nil && is.Kind == "" {
+		is.Deleting = now.CreateRevision == then.CreateRevision &&
+			n.targetOf(k).wasDeletingAt(now.ModRevision)
+	}
+	switch {
+	case now == nil || is.Deleting && !was.Deleting:
+	case n.above[k] && is.UID == was.UID:
+		return nil // it was not deleted, and the user has not asked for it
+	case n.resetChanged:
+	case k.IsNamespace() && is.Kind == "":
+		return errors.New("the namespace is encrypted, and has changed, so it may be " +
+			"Terminating. Add --changed, which resets all changed objects")
+	default:
+		n.found.changed++
+		r.keep(then, now)
+		return nil
+	}
+	w := bulk.Restoring(then)
+	w.Seen = now.GetModRevision()
+	return r.add(w)
 }
 
 // isRemade is also true of an object that the garbage collector deletes without such objects.
-func (n *namespaceUndo) isRemade(o kube.Object) bool {
+func (n *objectUndo) isRemade(o kube.Object) bool {
 	stays := func(owner kube.Owner) bool { return !n.remade[owner.UID] }
 	return len(o.Owners) > 0 && (n.remade[o.UID] || !slices.ContainsFunc(o.Owners, stays))
 }

@@ -32,14 +32,24 @@ func store(m *clitest.Member, key, kind, metadata, spec string) {
 		kind, path.Base(key), key, metadata, spec))
 }
 
+// define writes a CRD whose objects have this version.
+func define(m *clitest.Member, plural, scope, version string) {
+	name := plural + ".example.com"
+	m.Put(0, "/registry/"+kube.Definitions+"/"+name, fmt.Sprintf(`{"apiVersion":"apiextensions.k8s.io/v1beta1",`+
+		`"kind":"CustomResourceDefinition","metadata":{"name":%q,"uid":%[1]q},"spec":{"scope":%q,`+
+		`"versions":[{"name":%q}]},"status":{"storedVersions":[%[3]q]}}`, name, scope, version))
+}
+
 func ownedBy(key string) string {
-	return `,"ownerReferences":[{"controller":true,"uid":"` + key + `"}]`
+	return `,"ownerReferences":[{"controller":true,"kind":"Thing","name":"` + path.Base(key) + `","uid":"` + key + `"}]`
 }
 
 // loseShop leaves a namespace in Terminating, and returns the keys that an undo must lead to.
 func loseShop(m *clitest.Member) map[string]string {
 	store(m, "namespaces/shop", "Namespace", "", "")
 	store(m, "example.com/widgets/shop/w", "Widget", "", "")
+	define(m, "widgets", "Namespaced", "v1")
+	m.Put(0, "/registry/secrets/other/live", "k8s:enc:0")
 	store(m, "pods/shop/alone", "Pod", "", "")
 	store(m, "services/specs/shop/web", "Service", "", `"ports":[{"nodePort":30001}]`)
 	store(m, "services/specs/shop2/rival", "Service", "", `"ports":[{"nodePort":30001}]`)
@@ -65,10 +75,10 @@ func TestUndoOfANamespace(t *testing.T) {
 	m := clitest.Start(t, commands, withLocalHistory)
 	want := loseShop(m)
 	history := m.OK("history --namespace shop --no-noise")
-	require.Regexp(t, ` 14 .*\(Namespace shop: deletion began\)\n(.*\n)*.* is being deleted`, history)
+	require.Regexp(t, ` 16 .*\(Namespace shop: deletion began\)\n(.*\n)*.* is being deleted`, history)
 	require.NotRegexp(t, "events|shop2", history)
 	stdout, stderr := m.Run(0, "", adviceIn(history))
-	require.Contains(t, stdout, `rev:14.
+	require.Contains(t, stdout, `rev:16.
 BRING BACK  RESET  KIND
          0      1  namespaces
          1      0  persistentvolumeclaims
@@ -76,16 +86,16 @@ BRING BACK  RESET  KIND
          0      1  secrets
          1      0  services
          1      0  widgets.example.com
-6 objects from rev:13.
+6 objects from rev:15.
 Left out, because Kubernetes makes new ones: 1 configmaps, 1 events, 1 pods, 1 resourceclaims.
 Nothing was written.`)
-	require.Regexp(t, "(?s)widgets.example.com is gone.*30001 of services/web is taken by "+
+	require.Regexp(t, "(?s)30001 of services/web is taken by "+
 		"services/rival.*volume v of persistentvolumeclaims/data is gone", stderr)
 	for line, text := range map[string]string{
 		adviceIn(stdout):          "has no Lease",
 		undoShop + "2":            "found no start of a deletion",
 		undoShop + " --at rev:1":  "did not exist",
-		undoShop + " --at rev:14": "was being deleted already",
+		undoShop + " --at rev:16": "was being deleted already",
 	} {
 		_, stderr := m.Run(1, "", line)
 		require.Regexp(t, text+".*\nnothing was written", stderr)
@@ -98,7 +108,7 @@ Nothing was written.`)
 	require.Equal(t, want, m.All())
 	m.Put(0, "/registry/secrets/shop/held", "k8s:enc:3")
 	require.Regexp(t, "(?s)Nothing to bring back.*Left alone: 1 object", m.OK(rest))
-	require.Regexp(t, `NAMESPACE .*\n shop +5 .*\n shop2 +1 .*\n all others +1 `,
+	require.Regexp(t, `NAMESPACE .*\n shop +5 .*\n shop2 +1 .*\n other +1 .*\n all others +2 `,
 		m.OK("member top --namespaces --once"))
 	require.Contains(t, m.OK("member top --once"), " persistentvolumeclaims/ ")
 }
@@ -122,7 +132,7 @@ func TestUndoOfANamespaceFromAnArchive(t *testing.T) {
 	m.OK(undoShop + " --yes --archive " + dir)
 	require.Equal(t, want, m.All())
 	now, _ := m.Run(0, "", "dump --namespace shop")
-	then, _ := dump("--namespace", "shop", "--at", "rev:8")
+	then, _ := dump("--namespace", "shop", "--at", "rev:10")
 	require.Equal(t, now, then)
 }
 
@@ -218,12 +228,12 @@ func TestUndoDoubtsAnEncryptedObjectThatChangesMeanwhile(t *testing.T) {
 		store(m, fmt.Sprint("pods/shop/p", i), "Pod", "", "")
 	}
 	want := loseShop(m)
-	u, _ := spoiledUndo(m, past.Selection{Prefix: "/registry/", Namespace: "shop"}, 74,
+	u, _ := spoiledUndo(m, past.Selection{Prefix: "/registry/", Namespaces: []string{"shop"}}, 76,
 		func() error {
 			m.OK("put /registry/secrets/shop/held k8s:enc:3")
 			return nil
 		})
-	err := u.runNamespace(t.Context(), m.Client)
+	err := u.runObjects(t.Context(), m.Client)
 	require.ErrorContains(t, err, "may still be Terminating")
 	require.Contains(t, m.OK(adviceIn(err.Error())), "Done: 1 object.")
 	require.Equal(t, want, m.All())

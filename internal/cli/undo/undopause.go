@@ -20,11 +20,13 @@ const (
 	usualLease  = 15 * time.Second // of a controller manager
 	leaseSteps  = 10               // renewals of the Lease, or looks at it, in its duration
 	// returnLeases is how long a kubelet may need to start the manager again, in such durations.
-	returnLeases = 8
+	// Its back-off ends at 5 minutes.
+	returnLeases = 24
 )
 
 var (
 	errManagerRuns = errors.New("kube-controller-manager is running")
+	errUnchecked   = errors.New("the result is unchecked")
 	errLeaseLost   = errors.New("somebody else has changed the Lease of kube-controller-manager")
 )
 
@@ -182,17 +184,17 @@ func (m *controllerManager) whilePaused(
 }
 
 func (m *controllerManager) awaitReturn(ctx context.Context) error {
-	m.Note("The objects are written, and the pause is over. Waiting for the controllers.")
+	m.Note("The objects are written, and the Lease is free. Waiting for the controllers, " +
+		"which their kubelet may delay by up to 5 minutes.")
 	back, err := m.renewed(ctx, returnLeases)
 	if back {
 		err = m.Sleep(ctx, m.duration)
 	} else if err == nil {
-		m.Note("Warning: no kube-controller-manager has come back in %v. Start it.",
+		err = fmt.Errorf("no kube-controller-manager has come back in %v. Start it",
 			returnLeases*m.duration)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nThe objects are not checked. Without --yes, the same command "+
-			"lists what is missing", err)
+		return fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	return nil
 }

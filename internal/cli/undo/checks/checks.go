@@ -1,0 +1,131 @@
+// Package checks decides which objects of Kubernetes an undo may write. An undo writes below the
+// API server, so nothing else checks them. See docs/decisions/0048-an-undo-checks-its-plan.md.
+package checks
+
+import (
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/cli/kube"
+)
+
+// Value is what a key holds. Kind is empty if it is missing, encrypted or damaged.
+type Value struct {
+	kube.Object
+	Form kube.Form // empty if the key is missing
+}
+
+// Read decodes a value. nil stands for a missing key.
+func Read(value []byte) Value {
+	if value == nil {
+		return Value{}
+	}
+	return Value{kube.Decode(value), kube.FormOf(value)}
+}
+
+// Exists reports whether there is a key.
+func (v Value) Exists() bool { return v.Form != "" }
+
+// Stays reports whether the object exists, and is not known to be in deletion.
+func (v Value) Stays() bool { return v.Exists() && !v.Deleting }
+
+func (v Value) hidden() bool { return v.Exists() && v.Kind == "" }
+
+// Change is one write of an undo.
+type Change struct {
+	Key  kube.Key
+	Old  Value // is written; missing if the undo deletes the key
+	Live Value // is replaced
+	// SameKey is set if the key was not deleted since. Then encrypted values are of one object.
+	SameKey bool
+}
+
+// Cluster has the facts beside one change. It changes nothing.
+type Cluster interface {
+	// Before returns an object at the moment of the undo.
+	Before(kube.Key) Value
+	// Live returns it as it is now.
+	Live(kube.Key) Value
+	// After returns it as it will be after the undo.
+	After(kube.Key) Value
+	// Uses reports whether a live object of a folder has a form, or exists at all if that is empty.
+	Uses(folder string, form kube.Form) bool
+	// Restarted is false only if the API servers are certainly the processes of the moment.
+	Restarted() bool
+	// HasOwner reports whether an owner of an object stays after the undo.
+	HasOwner(of kube.Key, owner kube.Owner) bool
+	// Dependents returns the objects that belong to a UID after the undo, also through others.
+	Dependents(uid string) []kube.Key
+	// Finished reports whether the history has the end of a Job or a Pod.
+	Finished(k kube.Key, uid string) bool
+	// Reserver returns another live Service that has an address or a port of Reserved.
+	Reserver(what string, except kube.Key) (kube.Key, bool)
+}
+
+// Verdict says what happens to a change.
+type Verdict int
+
+// These are the verdicts.
+const (
+	Write  Verdict = iota // with a warning, if the finding has a text
+	Skip                  // the result is right without the change
+	Refuse                // the change would do harm, so the undo stays incomplete
+)
+
+// Subject stands for the names of the objects in a text. So equal findings can share a line.
+const Subject = "OBJECT"
+
+// Finding is the result of a check.
+type Finding struct {
+	Verdict Verdict
+	Text    string
+	MayEnd  bool // it is no failure if Kubernetes deletes the object again
+}
+
+func find(v Verdict, parts ...string) []Finding {
+	return []Finding{{Verdict: v, Text: strings.Join(parts, "")}}
+}
+
+// table has all checks. One without a folder is for each kind.
+var table = []struct {
+	folder string
+	check  func(Change, Cluster) []Finding
+}{
+	// Can today's API server read it?
+	{"", readableForm},
+	{"", builtInVersion},
+	{"", customVersion},
+	{kube.Definitions, keepsStoredVersions},
+	{"", hasBackends},
+	// What does it displace?
+	{"", startsNoDeletion},
+	{kube.Claims, displacedClaim},
+	{"", displacedOwner},
+	{kube.Volumes, keepsVolume},
+	// Will it be collected again?
+	{"", hasNamespace},
+	{"", hasOwner},
+	// What will it start, and what does it lack?
+	{"jobs", startsJob},
+	{"cronjobs", startsCronJob},
+	{"pods", startsPod},
+	{"rolebindings", grantsAccess},
+	{"clusterrolebindings", grantsAccess},
+	{kube.Claims, findsVolume},
+	{kube.Services, findsAddresses},
+}
+
+// Judge returns the finding that leaves a change out, or else all findings.
+func Judge(c Change, in Cluster) (all []Finding) {
+	for _, row := range table {
+		if row.folder != "" && row.folder != c.Key.Folder {
+			continue
+		}
+		for _, f := range row.check(c, in) {
+			if f.Verdict != Write {
+				return []Finding{f}
+			}
+			all = append(all, f)
+		}
+	}
+	return all
+}

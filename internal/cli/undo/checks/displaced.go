@@ -1,0 +1,123 @@
+package checks
+
+import (
+	"cmp"
+
+	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+)
+
+// displaces reports whether the live object may be another one than the old one.
+func (c Change) displaces() bool {
+	return c.Live.Exists() && (c.Live.UID != c.Old.UID || c.Live.hidden() && !c.SameKey)
+}
+
+func startsNoDeletion(c Change, _ Cluster) []Finding {
+	if c.Old.Deleting && c.Live.Stays() {
+		return find(Refuse, Subject, ": the old object was being deleted, so Kubernetes would ",
+			"delete the live one. Name an earlier moment")
+	}
+	return nil
+}
+
+// endangered says why the end of a live claim would destroy data, or returns "".
+func endangered(claim Value, in Cluster) string {
+	if claim.hidden() {
+		return "the live claim is encrypted, so its volume is not known. Set that volume to Retain, " +
+			"delete the claim, and repeat the undo"
+	}
+	if claim.Volume() == "" {
+		return ""
+	}
+	volume := in.After(kube.Key{Folder: kube.Volumes, Name: claim.Volume()})
+	if _, retained := volume.Claim(); retained || !volume.Exists() {
+		return ""
+	}
+	return "Kubernetes would delete the volume " + claim.Volume() + ", which is in use. To keep " +
+		"it, run this, and repeat the undo: kubectl patch persistentvolume " +
+		layout.ShellWord(claim.Volume()) + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
+}
+
+func displacedClaim(c Change, in Cluster) []Finding {
+	if !c.displaces() {
+		return nil
+	}
+	old := ""
+	if c.Old.Volume() != "" {
+		old = " (its old volume is " + c.Old.Volume() + ")"
+	}
+	if why := endangered(c.Live, in); why != "" {
+		return find(Refuse, Subject, old, ": ", why)
+	}
+	if c.Live.Volume() == "" {
+		return nil
+	}
+	return find(Write, Subject, old, " gives up the volume ", c.Live.Volume(), ". Its Pods use that ",
+		"until you delete them")
+}
+
+// Kept returns what the user must know of an object that has changed, and that the undo leaves.
+func Kept(c Change) []Finding {
+	if old := c.Old.Volume(); c.Key.Folder == kube.Claims && old != "" && old != c.Live.Volume() {
+		return find(Write, Subject, " was created again, and has the volume ",
+			cmp.Or(c.Live.Volume(), "(none)"), ". The old data were on the volume ", old)
+	}
+	return nil
+}
+
+// displacedOwner follows the garbage collector, which deletes what a replaced object has owned.
+func displacedOwner(c Change, in Cluster) []Finding {
+	switch {
+	case !c.displaces():
+		return nil
+	case c.Live.hidden() && (c.Key.Folder == "secrets" || c.Key.Folder == "configmaps"):
+		return nil // they own no volumes
+	case c.Live.hidden():
+		return find(Refuse, Subject, ": the live object is encrypted, so cairn cannot tell what ",
+			"Kubernetes would delete with it. Delete it with kubectl, and repeat the undo")
+	}
+	lost := in.Dependents(c.Live.UID)
+	for _, k := range lost {
+		why := ""
+		switch k.Folder {
+		case kube.Claims:
+			why = endangered(in.Live(k), in)
+		case kube.Namespaces, kube.Definitions, kube.Volumes:
+			why = "Kubernetes would delete that with all that it holds. Remove its ownerReferences, " +
+				"and repeat the undo"
+		}
+		if why != "" {
+			return find(Refuse, Subject, ": the live object owns ", k.String(), ", and ", why)
+		}
+	}
+	if lost == nil {
+		return nil
+	}
+	return find(Write, "Kubernetes deletes the objects that belong to the live ", Subject)
+}
+
+// keepsVolume covers a PersistentVolume itself. Kubernetes deletes the data of one whose claim is
+// gone, unless its policy is Retain.
+func keepsVolume(c Change, in Cluster) []Finding {
+	bound := func(volume Value) bool {
+		uid, _ := volume.Claim()
+		return uid != "" && in.After(volume.ClaimKey()).UID == uid
+	}
+	oldClaim, retained := c.Old.Claim()
+	liveClaim, _ := c.Live.Claim()
+	switch {
+	case c.Old.hidden() || c.Live.hidden():
+		return find(Refuse, Subject, ": the value is encrypted, so its claim and its reclaim policy ",
+			"are not known. Change the volume with kubectl")
+	case liveClaim != oldClaim && bound(c.Live):
+		return find(Refuse, Subject, ": ", c.Live.ClaimKey().String(), " uses it now. Delete that ",
+			"claim first, after you have set the volume to Retain")
+	case oldClaim != "" && !retained && !bound(c.Old):
+		return find(Refuse, Subject, ": its claim is gone, so Kubernetes would delete its data. ",
+			"Bring back ", c.Old.ClaimKey().String(), " in namespace ",
+			c.Old.ClaimKey().Namespace, " first")
+	case oldClaim != "" && !retained && !c.Live.Exists():
+		return find(Write, "the data of ", Subject, " may be gone. An undo brings back only the object")
+	}
+	return nil
+}

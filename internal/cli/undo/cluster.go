@@ -1,0 +1,211 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/bulk"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/cli/undo/checks"
+)
+
+// cluster gives the checks their facts. It reads each one when a check first asks for it. After an
+// error, its answers mean nothing.
+type cluster struct {
+	ctx    context.Context
+	client *client.Client
+	root   kube.Root
+	moment past.OldKeys
+	err    error
+
+	planned   map[kube.Key]checks.Value // the changes that no check has left out
+	live      map[kube.Key]checks.Value
+	before    map[string]map[kube.Key]checks.Value // by prefix
+	uses      map[[2]string]bool                   // by folder and form
+	finished  map[string]map[string]bool           // UIDs, by prefix
+	reserved  map[string][]kube.Key
+	names     map[string][]kube.Key // of the planned objects
+	index     *liveIndex
+	restarted *bool
+}
+
+// liveIndex is what the garbage collector knows. It costs a read of all objects.
+type liveIndex struct {
+	byName     map[string][]kube.Key
+	dependents map[string][]kube.Key // by the UID of the owner
+}
+
+func newCluster(
+	ctx context.Context, c *client.Client, root kube.Root, moment past.OldKeys,
+) *cluster {
+	return &cluster{ctx: ctx, client: c, root: root, moment: moment,
+		planned: map[kube.Key]checks.Value{}, live: map[kube.Key]checks.Value{},
+		before: map[string]map[kube.Key]checks.Value{}, uses: map[[2]string]bool{},
+		finished: map[string]map[string]bool{}, names: map[string][]kube.Key{}}
+}
+
+// brief drops the body of an object, unless checks of other objects read it.
+func brief(k kube.Key, v checks.Value) checks.Value {
+	if !slices.Contains([]string{kube.Definitions, kube.APIServices, kube.Volumes, kube.Claims,
+		"leases"}, k.Folder) {
+		v.Object = v.Metadata()
+	}
+	return v
+}
+
+// each calls fn for the objects of a stream, until it returns false.
+func (c *cluster) each(keys bulk.KeyStream, fn func(kube.Key, []byte) bool) {
+	for kv, err := range keys {
+		if c.err = cmp.Or(c.err, err); c.err != nil || !fn(c.root.Parse(string(kv.Key)), kv.Value) {
+			return
+		}
+	}
+}
+
+// read returns a live object with its body.
+func (c *cluster) read(k kube.Key) checks.Value {
+	kv, err := past.GetOne(c.ctx, c.client, c.root.Of(k))
+	c.err = cmp.Or(c.err, err)
+	return checks.Read(kv.GetValue())
+}
+
+func (c *cluster) Live(k kube.Key) checks.Value {
+	if _, known := c.live[k]; !known {
+		c.live[k] = brief(k, c.read(k))
+	}
+	return c.live[k]
+}
+
+func (c *cluster) After(k kube.Key) checks.Value {
+	if v, ok := c.planned[k]; ok {
+		return v
+	}
+	return c.Live(k)
+}
+
+func (c *cluster) Before(k kube.Key) checks.Value { return c.old(c.root.Of(k))[k] }
+
+func (c *cluster) old(prefix string) map[kube.Key]checks.Value {
+	if c.before[prefix] == nil {
+		c.before[prefix] = map[kube.Key]checks.Value{}
+		c.each(c.moment.Below(prefix).Stream(c.ctx, c.client), func(k kube.Key, value []byte) bool {
+			c.before[prefix][k] = brief(k, checks.Read(value))
+			return true
+		})
+	}
+	return c.before[prefix]
+}
+
+func (c *cluster) Uses(folder string, form kube.Form) bool {
+	question := [2]string{folder, string(form)}
+	if _, known := c.uses[question]; !known {
+		c.uses[question] = false
+		c.each(c.client.Prefix(c.ctx, c.root.Key(folder, "")), func(_ kube.Key, value []byte) bool {
+			c.uses[question] = form == "" || kube.FormOf(value) == form
+			return !c.uses[question]
+		})
+	}
+	return c.uses[question]
+}
+
+// Restarted compares the Leases of the API servers. Each process has a new holder.
+func (c *cluster) Restarted() bool {
+	if c.restarted != nil {
+		return *c.restarted
+	}
+	prefix := c.root.Key("leases", "kube-system", "apiserver-")
+	restarted := true
+	c.each(c.client.Prefix(c.ctx, prefix), func(k kube.Key, value []byte) bool {
+		now, _ := kube.Decode(value).Holder()
+		then, _ := c.old(prefix)[k].Holder()
+		restarted = now == "" || now != then
+		return !restarted
+	})
+	c.restarted = &restarted
+	return restarted
+}
+
+func (c *cluster) liveIndex() *liveIndex {
+	if c.index == nil {
+		c.index = &liveIndex{map[string][]kube.Key{}, map[string][]kube.Key{}}
+		c.each(c.client.Prefix(c.ctx, string(c.root)), func(k kube.Key, value []byte) bool {
+			if !k.IsNoise() {
+				c.index.byName[k.Name] = append(c.index.byName[k.Name], k)
+				for _, owner := range kube.Decode(value).Owners {
+					c.index.dependents[owner.UID] = append(c.index.dependents[owner.UID], k)
+				}
+			}
+			return true
+		})
+	}
+	return c.index
+}
+
+func (c *cluster) HasOwner(of kube.Key, owner kube.Owner) bool {
+	is := func(k kube.Key) bool {
+		if k.Namespace != "" && k.Namespace != of.Namespace {
+			return false
+		}
+		v := c.After(k)
+		if v.Form.Encrypted() { // only the key tells what it is: a Policy is among the policies
+			stem := strings.TrimSuffix(strings.ToLower(owner.Kind), "y")
+			return strings.HasPrefix(k.Resource(), stem)
+		}
+		return v.Stays() && v.UID == owner.UID
+	}
+	return slices.ContainsFunc(c.names[owner.Name], is) ||
+		slices.ContainsFunc(c.liveIndex().byName[owner.Name], is)
+}
+
+func (c *cluster) Dependents(uid string) (all []kube.Key) {
+	seen := map[kube.Key]bool{}
+	for next := []string{uid}; len(next) > 0; next = next[1:] {
+		for _, k := range c.liveIndex().dependents[next[0]] {
+			v := c.After(k) // the undo may give it back to its old owner
+			owns := func(o kube.Owner) bool { return o.UID == next[0] }
+			if !seen[k] && slices.ContainsFunc(v.Owners, owns) {
+				seen[k], all, next = true, append(all, k), append(next, v.UID)
+			}
+		}
+	}
+	return all
+}
+
+func (c *cluster) Finished(k kube.Key, uid string) bool {
+	prefix := c.root.Key(k.Folder, k.Namespace, "")
+	if c.finished[prefix] == nil {
+		c.finished[prefix] = map[string]bool{}
+		err := c.moment.Below(prefix).Since(c.ctx, c.client, func(one past.Change) error {
+			// The kubelet gives each Pod that is being deleted a last phase.
+			if o := kube.Decode(one.Kv.Value); o.Finished() && (o.Kind != "Pod" || !o.Deleting) {
+				c.finished[prefix][o.UID] = true
+			}
+			return nil
+		})
+		c.err = cmp.Or(c.err, err)
+	}
+	return c.finished[prefix][uid]
+}
+
+func (c *cluster) Reserver(what string, except kube.Key) (kube.Key, bool) {
+	if c.reserved == nil {
+		c.reserved = map[string][]kube.Key{}
+		services := c.client.Prefix(c.ctx, c.root.Key(kube.Services, ""))
+		c.each(services, func(k kube.Key, value []byte) bool {
+			for _, what := range checks.Reserved(kube.Decode(value)) {
+				c.reserved[what] = append(c.reserved[what], k)
+			}
+			return true
+		})
+	}
+	for _, k := range c.reserved[what] {
+		if k != except {
+			return k, true
+		}
+	}
+	return kube.Key{}, false
+}

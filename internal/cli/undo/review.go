@@ -1,0 +1,213 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/bulk"
+	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/cli/undo/checks"
+)
+
+// namesInLine is how many objects one finding names without --list.
+const namesInLine = 10
+
+// review holds the writes of objects of Kubernetes back until all are known, and checks them.
+type review struct {
+	*cluster
+	writes     bulk.Spool
+	findings   map[checks.Finding][]kube.Key
+	needsPause bool // a running garbage collector may delete a written object again
+}
+
+func newReview(c *cluster) *review {
+	return &review{cluster: c, writes: bulk.Spool{Order: bulk.ByKey},
+		findings: map[checks.Finding][]kube.Key{}}
+}
+
+func written(w bulk.Write) checks.Value {
+	if w.Delete {
+		return checks.Value{}
+	}
+	return checks.Read([]byte(w.Value))
+}
+
+func (r *review) add(w bulk.Write) error {
+	k := r.root.Parse(w.Key)
+	r.planned[k], r.names[k.Name] = brief(k, written(w)), append(r.names[k.Name], k)
+	return r.writes.Add(w)
+}
+
+// keep takes an object that has changed, and that the undo leaves as it is.
+func (r *review) keep(then, now *client.KeyValue) {
+	k := r.root.Parse(string(then.Key))
+	r.note(k, checks.Kept(checks.Change{Key: k, Old: checks.Read(then.Value),
+		Live: checks.Read(now.Value)}))
+}
+
+func (r *review) note(k kube.Key, findings []checks.Finding) {
+	for _, f := range findings {
+		if f.Text != "" {
+			r.findings[f] = append(r.findings[f], k)
+		}
+	}
+}
+
+// eachPlanned calls fn for the writes that no check has left out.
+func (r *review) eachPlanned(fn func(kube.Key, bulk.Write) error) error {
+	return r.writes.Each(func(w bulk.Write) error {
+		k := r.root.Parse(w.Key)
+		if _, ok := r.planned[k]; !ok {
+			return nil
+		}
+		return fn(k, w)
+	})
+}
+
+// judge calls accept for the writes that pass all checks. An object that is left out may be the
+// owner or the definition of another one, so the checks repeat until nothing changes.
+func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
+	warnings := map[kube.Key][]checks.Finding{}
+	for before := -1; before != len(r.planned); {
+		before = len(r.planned)
+		if err := r.eachPlanned(func(k kube.Key, w bulk.Write) error {
+			change := checks.Change{Key: k, Old: written(w)}
+			if w.Seen != 0 {
+				now, err := past.GetOne(r.ctx, r.client, w.Key)
+				r.err = cmp.Or(r.err, err)
+				change.Live = checks.Read(now.GetValue())
+				change.SameKey = !w.Delete && now.GetCreateRevision() == w.Created
+			}
+			found := checks.Judge(change, r.cluster)
+			if warnings[k] = found; found != nil && found[0].Verdict != checks.Write {
+				delete(r.planned, k)
+				r.note(k, found)
+			}
+			return r.err
+		}); err != nil {
+			return fmt.Errorf("check the objects of Kubernetes: %w", err)
+		}
+	}
+	return r.eachPlanned(func(k kube.Key, w bulk.Write) error {
+		r.note(k, warnings[k])
+		w.MayEnd = r.planned[k].Deleting ||
+			slices.ContainsFunc(warnings[k], func(f checks.Finding) bool { return f.MayEnd })
+		for _, owner := range r.planned[k].Owners { // the collector remembers the deleted ones
+			for _, o := range r.names[owner.Name] {
+				if v := r.planned[o]; v.UID == owner.UID || v.Form.Encrypted() && o != k {
+					r.needsPause = true
+				}
+			}
+		}
+		return accept(k, w)
+	})
+}
+
+// refusals counts the objects that the undo should write, and must not.
+func (r *review) refusals() (n int64) {
+	for f, keys := range r.findings {
+		if f.Verdict == checks.Refuse {
+			n += int64(len(keys))
+		}
+	}
+	return n
+}
+
+// lines returns the findings. Objects of the namespace home need no further name.
+func (r *review) lines(home string, listAll bool) (all []string) {
+	for f, keys := range r.findings {
+		var names []string
+		for i, k := range keys {
+			if i == namesInLine && !listAll {
+				names = append(names, fmt.Sprint("and ", len(keys)-i, " more (--list names all)"))
+				break
+			}
+			if names = append(names, k.String()); k.Namespace != "" && k.Namespace != home {
+				names[i] += " in " + k.Namespace
+			}
+		}
+		line := strings.Replace(f.Text, checks.Subject, strings.Join(names, ", "), 1)
+		if !strings.Contains(line, ": kubectl ") && !strings.Contains(line, ": cairn ") {
+			line += "." // not after a command
+		}
+		if f.Verdict == checks.Write {
+			all = append(all, "Warning: "+layout.Shown(line))
+		} else {
+			all = append(all, "Left out: "+layout.Shown(line))
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// rootOf finds the --etcd-prefix of the API server that has written a key, or returns "". With
+// another than the usual one, it needs the namespace kube-system as proof.
+func (u *undo) rootOf(ctx context.Context, c *client.Client, key string) (kube.Root, error) {
+	if kube.DefaultRoot.Parse(key).Folder != "" {
+		return kube.DefaultRoot, nil
+	}
+	for i, b := range []byte(key) {
+		root := kube.Root(key[:i+1])
+		if b != '/' || root.Parse(key).Folder == "" {
+			continue
+		}
+		if _, known := u.roots[root]; !known {
+			kv, err := past.GetOne(ctx, c, root.Key(kube.Namespaces, "kube-system"))
+			if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
+				return "", err
+			}
+			u.roots[root] = kv != nil
+		}
+		if u.roots[root] {
+			return root, nil
+		}
+	}
+	return "", nil
+}
+
+// reviewOf returns the review of the objects below a root.
+func (u *undo) reviewOf(ctx context.Context, root kube.Root) *review {
+	if u.reviews[root] == nil {
+		u.reviews[root] = newReview(newCluster(ctx, u.plan.Client, root, u.OldKeys))
+	}
+	return u.reviews[root]
+}
+
+// report prints the findings that the user has not seen yet.
+func (u *undo) report() {
+	home := ""
+	if len(u.Namespaces) == 1 {
+		home = u.Namespaces[0]
+	}
+	for _, root := range slices.Sorted(maps.Keys(u.reviews)) {
+		for _, line := range u.reviews[root].lines(home, u.listAll) {
+			if !slices.Contains(u.reported, line) {
+				u.reported = append(u.reported, line)
+				u.Note("%s", line)
+			}
+		}
+	}
+}
+
+// incomplete returns an error if the checks have refused objects.
+func (u *undo) incomplete() error {
+	var n int64
+	for _, r := range u.reviews {
+		n += r.refusals()
+	}
+	if n == 0 || !u.yes {
+		return nil
+	}
+	return fmt.Errorf(`left out %s. The lines "Left out:" say why, and what to do`,
+		layout.Counted(n, "object"))
+}
