@@ -72,12 +72,21 @@ func Open(file, text string, log *slog.Logger) (*Keys, error) {
 	if k.set, k.read, err = readFile(file); err != nil {
 		return nil, err
 	}
-	if k.read.Mode().Perm()&0o077 != 0 {
+	if othersMayRead(k.read.Mode(), ownedByRoot(k.read)) {
 		log.Warn("others on this machine may read the cluster secret", "file", file, "advice",
 			"chmod 600 "+file)
 	}
 	go k.watch()
 	return k, nil
+}
+
+// othersMayRead accepts a file of root that its group may read. Kubernetes and administrators give
+// a secret to a service in this way, and with the mode 600, the member could not read it.
+func othersMayRead(mode os.FileMode, ofRoot bool) bool {
+	if ofRoot {
+		mode &^= 0o040
+	}
+	return mode.Perm()&0o077 != 0
 }
 
 func readFile(name string) (set Set, fi os.FileInfo, err error) {
