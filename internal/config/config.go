@@ -168,6 +168,9 @@ type Config struct {
 	AuthTokenTTL int
 	// BcryptCost is the cost of hashing a password.
 	BcryptCost int
+	// RootPassword, if it is set, makes a member that starts turn authentication on before it
+	// serves clients. If there is no user root, it creates one with this password.
+	RootPassword string
 	// AuditLog configures the log of all calls.
 	AuditLog AuditConfig
 	// Archive configures the archive.

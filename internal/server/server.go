@@ -188,6 +188,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.closers.pushErr(s.host.Stop)
+	s.expectUsers()
 	s.reportAutopilot()
 	s.startLocalHistory()
 	s.startShipper(archived)

@@ -23,6 +23,8 @@ const (
 	clientsWaitWithin = 5 * time.Second
 	// logReasonEvery is the time between two log lines about what a member waits for.
 	logReasonEvery = 5 * time.Second
+	// prepareEvery is the time between two calls of Readiness.Prepare.
+	prepareEvery = time.Second
 )
 
 // ErrRemoved is the error of Wait for a member that is no longer in its cluster.
@@ -48,6 +50,11 @@ type Connections interface {
 // Readiness knows whether a member serves its clients yet. A member cannot do that before it has
 // heard of a leader.
 type Readiness struct {
+	// Prepare, if it is set before Wait, has to succeed before the member serves. Wait calls it
+	// when the member has a quorum, and again after each error.
+	Prepare    func(context.Context) error
+	unprepared atomic.Pointer[string] // its last error
+
 	member Starting
 	peers  Connections
 	first  []cluster.Member
@@ -75,11 +82,17 @@ func (r *Readiness) Wait(ctx context.Context, log *slog.Logger) error {
 	defer r.endWait()
 	t := time.NewTicker(logReasonEvery)
 	defer t.Stop()
-	for {
+	var again <-chan time.Time
+	for ready := r.member.Ready(); ; {
 		select {
-		case <-r.member.Ready():
-			r.ready.Store(true)
-			return nil
+		case <-ready:
+			if r.prepare(ctx) {
+				r.ready.Store(true)
+				return nil
+			}
+			ready, again = nil, time.After(prepareEvery)
+		case <-again:
+			ready = r.member.Ready()
 		case <-r.member.Departed():
 			return ErrRemoved
 		case <-ctx.Done():
@@ -88,6 +101,17 @@ func (r *Readiness) Wait(ctx context.Context, log *slog.Logger) error {
 			log.Warn("this member does not serve clients yet", "reason", r.Reason())
 		}
 	}
+}
+
+func (r *Readiness) prepare(ctx context.Context) bool {
+	if r.Prepare == nil {
+		return true
+	}
+	err := r.Prepare(ctx)
+	if err != nil {
+		r.unprepared.Store(new(err.Error()))
+	}
+	return err == nil
 }
 
 // Reason returns why the member does not serve its clients yet, "" if it does.
@@ -118,6 +142,8 @@ func (r *Readiness) Reason() string {
 			need, voters, strings.Join(missing, ", "))
 	case r.member.Leader() == 0:
 		return "waiting for the members to elect a leader"
+	case r.unprepared.Load() != nil:
+		return *r.unprepared.Load()
 	}
 	return "waiting for the leader's answer"
 }

@@ -121,6 +121,9 @@ func (g *interceptor) checkMethodServed(method string) error {
 	case pb.Maintenance_Status_FullMethodName:
 		return nil
 	case pb.KV_Range_FullMethodName:
+		if g.expectsUsers && !g.View().Auth.Enabled {
+			return g.checkReady()
+		}
 		return nil // the handler calls checkServing when it has parsed the request
 	case access.HealthCheckMethod, access.HealthListMethod, access.HealthWatchMethod:
 		return g.checkLearner()
@@ -129,6 +132,10 @@ func (g *interceptor) checkMethodServed(method string) error {
 	}
 	return g.checkServing()
 }
+
+// ExpectUsers says that the member turns authentication on before it is ready. Until then, it also
+// refuses serializable reads, which otherwise need no quorum. Call it before Serve.
+func (s *Server) ExpectUsers() { s.interceptor.expectsUsers = true }
 
 // checkServing returns an error if this member is not ready to serve, or is a learner.
 func (s *service) checkServing() error {

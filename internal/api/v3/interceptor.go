@@ -33,6 +33,8 @@ type interceptor struct {
 	refused     refusedCalls  // calls that were sent to other members
 	reconnected refusedCalls  // see askToReconnect
 	movable     *movableStreams
+	// expectsUsers is set by Server.ExpectUsers.
+	expectsUsers bool
 }
 
 // unaryLater is unary, but it may return an rpc.Later.

@@ -71,6 +71,10 @@ func (o *Options) Log(log *slog.Logger) {
 // machine can read command lines.
 const secretVariable = "CAIRN_CLUSTER_SECRET"
 
+// rootVariable holds Config.RootPassword, for the same reason. It is not ETCD_ROOT_PASSWORD,
+// because members of earlier releases run with that variable, and ignore it.
+const rootVariable = "CAIRN_ROOT_PASSWORD"
+
 // Parse reads the options of a member. If a configuration file is named, it is the only source:
 // flags and variables are ignored. Help goes to out. With an error, it returns the options that it
 // has read, because they say where the error is logged.
@@ -121,6 +125,12 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 	for _, e := range environ {
 		if v, ok := strings.CutPrefix(e, secretVariable+"="); ok {
 			p.result.Config.ClusterSecret = v
+		}
+		if v, ok := strings.CutPrefix(e, rootVariable+"="); ok && v == "" {
+			return p.result, errors.New(rootVariable + " is empty: set it to the password for " +
+				"the user root, or remove it for a cluster without users")
+		} else if ok {
+			p.result.Config.RootPassword = v
 		}
 	}
 	return p.result, nil

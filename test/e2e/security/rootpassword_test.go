@@ -1,0 +1,85 @@
+//go:build e2e
+
+package security
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+func setRootPassword(password string, members ...*process.Member) {
+	for _, m := range members {
+		m.Env = []string{"CAIRN_ROOT_PASSWORD=" + password}
+	}
+}
+
+func withRootPassword(c *clientv3.Config) { c.Username, c.Password = "root", rootPassword }
+
+// readLocally needs no quorum. It has no user, and does not retry.
+func readLocally(t *testing.T, m *process.Member) error {
+	t.Helper()
+	conn, err := grpc.NewClient(m.Client, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	require.NoError(t, err)
+	defer func() { _ = conn.Close() }()
+	q := &pb.RangeRequest{
+		Key:          []byte("secret"),
+		Serializable: true,
+	}
+	_, err = pb.NewKVClient(conn).Range(process.Within(t, patience), q, grpc.WaitForReady(true))
+	return rpctypes.Error(err)
+}
+
+func TestMembersWithARootPasswordAreNeverOpen(t *testing.T) {
+	t.Parallel()
+	g := process.NewGroup(t, 3, "--bcrypt-cost", "4")
+	_, err := g.Members[0].Connect().Put(process.Within(t, patience), "secret", treasure)
+	require.NoError(t, err)
+	for _, m := range g.Members {
+		m.Stop()
+	}
+
+	setRootPassword(rootPassword, g.Members...)
+	first := g.Members[0]
+	first.Launch()
+	require.ErrorContains(t, readLocally(t, first), "waiting for 1 more of 3 members")
+	g.Members[1].Launch()
+	g.Members[2].Launch()
+	for _, m := range g.Members {
+		m.Await()
+		require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
+	}
+
+	// A member never changes the password.
+	first.Stop()
+	setRootPassword("another", first)
+	first.Start()
+	got, err := first.Connect(withRootPassword).Get(process.Within(t, patience), "secret")
+	require.NoError(t, err)
+	require.Equal(t, treasure, string(got.Kvs[0].Value))
+}
+
+func TestAMemberWithABadRootPasswordStaysClosed(t *testing.T) {
+	t.Parallel()
+	m := process.NewMember(t, "a")
+	initial := []string{"--initial-cluster", "a=" + m.PeerURL()}
+	setRootPassword("", m)
+	require.Contains(t, m.Refusal(initial...), "CAIRN_ROOT_PASSWORD is empty")
+
+	setRootPassword(strings.Repeat("x", 73), m)
+	m.Launch(initial...)
+	require.Eventually(t, func() bool {
+		_, body, _ := m.Page("/readyz", patience)
+		return strings.Contains(body, "cannot turn authentication on")
+	}, patience, 10*time.Millisecond)
+	require.ErrorContains(t, readLocally(t, m), "cannot turn authentication on")
+}
