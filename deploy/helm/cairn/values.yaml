@@ -40,7 +40,8 @@ remainingMembers: 0
 initialClusterState: new
 initialClusterToken: etcd-cluster-k8s
 # With autopilot, empty members found no cluster after this time, such as "2030-12-17T09:41:00Z".
-# If not set: one hour after "helm install". Only cairn has this.
+# If not set: one hour after "helm install", and never with "helm template" or without persistence.
+# Only cairn has this.
 foundUntil: ""
 # After most volumes are lost: the pod that still has its data, such as my-cairn-0. The upgrade that sets
 # it removes all other members, and writes that this pod lacks are lost. Only cairn has this.
@@ -48,7 +49,7 @@ recoverFrom: ""
 
 auth:
   rbac:
-    # Creates the user root after the installation, and turns authentication on.
+    # The members create the user root and turn authentication on, before they serve a client.
     create: true
     # If not set: a random password, which upgrades and reinstallations keep.
     rootPassword: ""
@@ -147,11 +148,14 @@ readinessProbe:
 customStartupProbe: {}
 customLivenessProbe: {}
 customReadinessProbe: {}
+# Without a preStop of your own, a pod serves for 5 more seconds, until the service has dropped it.
+# That needs Kubernetes 1.30.
 lifecycleHooks: {}
 
 initContainers: []
 sidecars: []
 extraVolumes: []
+# /tmp is an emptyDir, unless you mount something else there.
 extraVolumeMounts: []
 podAnnotations: {}
 podLabels: {}

@@ -31,6 +31,10 @@ until=$(found_until)
 same "$((($(date -d "$until" +%s) - $(date +%s)) / 1800))" 1 "half hours of the permission"
 render "$archive" --is-upgrade
 same "$(found_until)" "$until" "the permission after an upgrade"
+render "$archive,startFromSnapshot.enabled=true" --is-upgrade
+same "$(found_until)" 1970-01-01T00:00:00Z "the permission after the upgrade that ends a restore"
+render "$archive,persistence.enabled=false" --is-upgrade
+same "$(found_until)" "" "the limit for pods that lose their data at each restart"
 sed -i s/ETCD_FOUND_UNTIL/OF_AN_EARLIER_CHART/ "$dir/api/statefulsets.my-cairn"
 apply "$archive" --is-upgrade
 same "$(found_until)" 1970-01-01T00:00:00Z "the permission of an earlier installation"

@@ -93,7 +93,9 @@ pod_refuses() {
 	says "pod$1" "$2"
 	same "$(ls "$dir/pod$1")" "" "the files of a pod that refuses"
 }
-hook() { (container 0 "$(object Job .spec.template.spec)") >"$dir/hook.log" 2>&1; }
+hook() {
+	(container 0 "$(jq -c 'select(.metadata.name == "my-cairn-auth").spec.template.spec' "$dir/objects")") >"$dir/hook.log" 2>&1
+}
 # The login has the dial timeout. On a busy machine, the check of a password takes more than its default of 2 s.
 ctl() { "$binary" ctl --dial-timeout "${PATIENCE}s" --command-timeout "${PATIENCE}s" --endpoints "${at:-my-cairn}:2379" --user "root:$password" "$@" 2>&1; }
 add() { ctl member add "my-cairn-$1" --auto-promote --peer-urls "http://my-cairn-$1.$domain:2380" >"$dir/add.log" || ! sleep 1; }

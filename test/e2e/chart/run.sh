@@ -47,13 +47,32 @@ restore=startFromSnapshot.enabled=true,startFromSnapshot.existingClaim=c,startFr
 claims() { "$HELM" template my "$chart" --set "$restore" "$@" 2>"$dir/helm.log" | grep -c 'claimName: c$'; }
 same "$(claims) $(claims --is-upgrade)" "1 0" "claims at the installation and at an upgrade"
 
+step "what the chart adds to a pod gives way to the values of the user"
+# pod_has QUERY VALUES [KUBERNETES]
+pod_has() {
+	"$HELM" template my "$chart" --kube-version "${3:-1.30.0-eks}" --set "$2" |
+		yq -c "select(.kind == \"StatefulSet\").spec.template.spec.containers[0] | $1"
+}
+same "$(pod_has .lifecycle lifecycleHooks=null)" '{"preStop":{"sleep":{"seconds":5}}}' "the default"
+same "$(pod_has .lifecycle logLevel=info 1.29.9)" null "a Kubernetes without sleep"
+same "$(pod_has .lifecycle.preStop.sleep.seconds terminationGracePeriodSeconds=4)" 2 "a short grace period"
+same "$(pod_has .lifecycle 'lifecycleHooks.preStop.exec.command={x}')" '{"preStop":{"exec":{"command":["x"]}}}' "an own hook"
+same "$(pod_has '[.volumeMounts[].name]' 'extraVolumeMounts[0].name=own,extraVolumeMounts[0].mountPath=/tmp/')" \
+	'["data","own"]' "an own /tmp"
+same "$(pod_has '[.env[].name | select(test("ROOT"))]' auth.rbac.create=false)" '[]' "a release without users"
+
+step "helm template gives the same pods at each run, so it limits the founding only if the values do"
+until='[.env[] | select(.name == "ETCD_FOUND_UNTIL").value]' piloted=autopilot=true,auth.clusterSecret.existingSecret=s
+same "$(pod_has "$until" $piloted)" '[]' "the default"
+same "$(pod_has "$until" $piloted,foundUntil=2030-12-17T09:41:00Z)" '["2030-12-17T09:41:00Z"]' "with foundUntil"
+
 step "the archive needs a key, and a standby outlasts an upgrade"
 "$HELM" template my "$chart" --set archive.url=s3://bucket,archive.encrypt=null 2>&1 | grep -q "cairn archive key" ||
 	fail "an archive without a key"
 render archive=null startFromArchive=null >/dev/null # the reused values of an earlier chart
 standby=archive.url=s3://bucket,archive.existingSecret=key,archive.credentialsSecret=aws,startFromArchive.url=s3://bucket
 "$HELM" template my "$chart" --is-upgrade --set "$standby,startFromArchive.follow=true" | yq -c . >"$dir/objects"
-same "$(object StatefulSet | jq -c '.spec.template.spec | [.volumes[].secret.secretName, .initContainers[0].command[4],
+same "$(object StatefulSet | jq -c '.spec.template.spec | [.volumes[].secret.secretName // empty, .initContainers[0].command[4],
 	((.initContainers + .containers)[] | .envFrom[0].secretRef.name, .volumeMounts[1].mountPath)]')" \
 	'["key","--follow","aws","/certs/archive","aws","/certs/archive"]' "the pod of a standby"
 

@@ -83,7 +83,8 @@ yes
 {{/*
 The end of the permission to found the cluster. An installation gives it for an hour. An upgrade keeps
 the time, or the pods would restart. It never ends with "helm template", which cannot tell the two
-apart, or without volumes.
+apart, or without volumes. An upgrade takes the restore of startFromSnapshot away, so it ends the
+permission: the pods would begin without the backup.
 */}}
 {{- define "cairn.foundUntil" -}}
 {{- $name := include "cairn.fullname" . -}}
@@ -91,7 +92,8 @@ apart, or without volumes.
 {{- .Values.foundUntil -}}
 {{- else if and .Values.persistence.enabled (include "cairn.live" .) -}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | default dict -}}
-{{- $until := "1970-01-01T00:00:00Z" -}}
+{{- $ended := "1970-01-01T00:00:00Z" -}}
+{{- $until := $ended -}}
 {{- range dig "spec" "template" "spec" "containers" list $set -}}
 {{- range .env -}}
 {{- if eq .name "ETCD_FOUND_UNTIL" }}{{ $until = .value }}{{ end -}}
@@ -101,6 +103,7 @@ apart, or without volumes.
 {{- if or .Release.IsInstall $unused -}}
 {{- $until = dateInZone "2006-01-02T15:04:05Z" (dateModify "1h" now) "UTC" -}}
 {{- end -}}
+{{- if and .Values.startFromSnapshot.enabled (not .Release.IsInstall) }}{{ $until = $ended }}{{ end -}}
 {{- $until -}}
 {{- end -}}
 {{- end -}}

@@ -184,10 +184,27 @@ volumes:
 
 {{- define "cairn.rootPasswordEnv" -}}
 - name: ETCD_ROOT_PASSWORD
-  valueFrom:
-    secretKeyRef:
-      name: {{ include "cairn.rootSecret" . }}
-      key: {{ .Values.auth.rbac.existingSecretPasswordKey | default "etcd-root-password" }}
+  {{- include "cairn.rootPassword" . | nindent 2 }}
+{{- end -}}
+
+{{- define "cairn.rootPassword" -}}
+valueFrom:
+  secretKeyRef:
+    name: {{ include "cairn.rootSecret" . }}
+    key: {{ .Values.auth.rbac.existingSecretPasswordKey | default "etcd-root-password" }}
+{{- end -}}
+
+{{/*
+A pod that is to end serves on until the nodes have taken it out of the service. This is no default in
+values.yaml, because Helm would merge it with a preStop of the user, and skip it with --reuse-values.
+*/}}
+{{- define "cairn.lifecycle" -}}
+{{- $hooks := deepCopy (.Values.lifecycleHooks | default dict) -}}
+{{- $seconds := min 5 (div (.Values.terminationGracePeriodSeconds | default 30) 2) -}}
+{{- if and $seconds (not $hooks.preStop) (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) -}}
+{{- $_ := set $hooks "preStop" (dict "sleep" (dict "seconds" $seconds)) -}}
+{{- end -}}
+{{- toYaml $hooks -}}
 {{- end -}}
 
 {{/* Certificates and keys from secrets: the volumes, or where they are mounted. */}}

@@ -27,7 +27,8 @@ data:
   {{ $file }}: {{ dig "data" $file "" $old | default (genPrivateKey "rsa" | b64enc) }}
 ---
 {{ end -}}
-# Creates the user root and turns authentication on, unless it is on already. It fails if root has another password.
+# Fails if root has another password. The members turn authentication on themselves, but an image before
+# 0.5.0 does not: then this job does.
 apiVersion: batch/v1
 kind: Job
 metadata:

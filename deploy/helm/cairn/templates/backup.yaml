@@ -1,3 +1,29 @@
+{{- /* The pod of a job with the volume of the backups. Call it with a dict of root and command. */ -}}
+{{- define "cairn.backupPod" -}}
+{{- $root := .root -}}
+{{- $command := .command -}}
+{{- with $root.Values.disasterRecovery -}}
+metadata:
+  labels:
+    app.kubernetes.io/instance: {{ $root.Release.Name }}
+    app.kubernetes.io/component: snapshotter
+    {{- with .cronjob.podLabels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  {{- with .cronjob.podAnnotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- $env := ternary (list (dict "name" "ETCDCTL_USER" "value" "root:$(ETCD_ROOT_PASSWORD)")) list $root.Values.auth.rbac.create }}
+  {{- $mount := dict "name" "snapshots" "mountPath" .cronjob.snapshotsDir }}
+  {{- with .pvc.subPath }}{{ $_ := set $mount "subPath" . }}{{ end }}
+  {{- $claim := tpl (.pvc.existingClaim | default (printf "%s-snapshotter" (include "cairn.fullname" $root))) $root }}
+  {{- $volume := dict "name" "snapshots" "persistentVolumeClaim" (dict "claimName" $claim) }}
+  {{- include "cairn.jobPod" (dict "root" $root "job" .cronjob "env" $env "mounts" (list $mount) "volumes" (list $volume) "command" $command) | nindent 2 }}
+{{- end }}
+{{- end -}}
+
 {{- with .Values.disasterRecovery }}
 {{- if .enabled }}
 {{- $name := printf "%s-snapshotter" (include "cairn.fullname" $) -}}
@@ -12,23 +38,7 @@ spec:
   jobTemplate:
     spec:
       template:
-        metadata:
-          labels:
-            app.kubernetes.io/instance: {{ $.Release.Name }}
-            app.kubernetes.io/component: snapshotter
-            {{- with .cronjob.podLabels }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-          {{- with .cronjob.podAnnotations }}
-          annotations:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-        spec:
-          {{- $env := ternary (list (dict "name" "ETCDCTL_USER" "value" "root:$(ETCD_ROOT_PASSWORD)")) list $.Values.auth.rbac.create }}
-          {{- $mount := dict "name" "snapshots" "mountPath" .cronjob.snapshotsDir }}
-          {{- with .pvc.subPath }}{{ $_ := set $mount "subPath" . }}{{ end }}
-          {{- $volume := dict "name" "snapshots" "persistentVolumeClaim" (dict "claimName" (tpl (.pvc.existingClaim | default $name) $)) }}
-          {{- include "cairn.jobPod" (dict "root" $ "job" .cronjob "env" $env "mounts" (list $mount) "volumes" (list $volume) "command" (list "cairn" "backup" .cronjob.snapshotsDir (printf "--keep=%v" .cronjob.snapshotHistoryLimit))) | nindent 10 }}
+        {{- include "cairn.backupPod" (dict "root" $ "command" (list "cairn" "backup" .cronjob.snapshotsDir (printf "--keep=%v" .cronjob.snapshotHistoryLimit))) | nindent 8 }}
 {{- if not .pvc.existingClaim }}
 ---
 apiVersion: v1
@@ -42,6 +52,20 @@ spec:
     requests:
       storage: {{ .pvc.size }}
   {{- include "cairn.storageClass" (default $.Values.global.defaultStorageClass .pvc.storageClassName) | nindent 2 }}
+{{- if ne (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $name | default dict | dig "status" "phase" "") "Bound" }}
+{{- $pod := include "cairn.backupPod" (dict "root" $ "command" (list "cairn" "--version")) }}
+---
+# Many storage classes bind a claim only for a pod, and "helm --wait" waits until it is bound. This job is
+# that pod. It is no hook, because hooks run before the claim exists, or after the wait.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # The pod of a job cannot be changed, so another pod gets another name.
+  {{- include "cairn.metadata" (dict "root" $ "name" (printf "%s-bind-%s" (include "cairn.fullname" $) (sha256sum $pod | trunc 8))) | nindent 2 }}
+spec:
+  template:
+    {{- $pod | nindent 4 }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

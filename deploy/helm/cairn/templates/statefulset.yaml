@@ -2,6 +2,11 @@
 {{- $ports := .Values.containerPorts -}}
 {{- $auth := .Values.auth -}}
 {{- $autopilot := include "cairn.autopilot" . -}}
+{{- /* Commands such as "cairn undo" need /tmp, and the root file system is read-only. */ -}}
+{{- $tmp := true -}}
+{{- range tpl (toYaml (.Values.extraVolumeMounts | default list)) . | fromYamlArray -}}
+{{- if eq (clean .mountPath) "/tmp" }}{{ $tmp = false }}{{ end -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -30,7 +35,9 @@ spec:
         {{- with merge (dict) .Values.podLabels .Values.commonLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with merge (dict) .Values.podAnnotations (ternary .Values.metrics.podAnnotations (dict) .Values.metrics.enabled) }}
+      {{- /* Otherwise the emptyDir would keep the autoscaler from removing the node. */}}
+      {{- $evictable := ternary (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "cairn-tmp") (dict) $tmp }}
+      {{- with merge (dict) .Values.podAnnotations (ternary .Values.metrics.podAnnotations (dict) .Values.metrics.enabled) $evictable }}
       annotations:
         {{- tpl (toYaml .) $ | nindent 8 }}
       {{- end }}
@@ -225,6 +232,11 @@ spec:
             - name: ETCD_CLUSTER_SECRET_FILE
               value: /certs/cluster/{{ $auth.clusterSecret.key }}
             {{- end }}
+            {{- if $auth.rbac.create }}
+            # With it, a member serves nobody until authentication is on.
+            - name: CAIRN_ROOT_PASSWORD
+              {{- include "cairn.rootPassword" . | nindent 14 }}
+            {{- end }}
             {{- if and $auth.rbac.create (eq $auth.token.type "jwt") }}
             - name: ETCD_AUTH_TOKEN
               value: jwt,priv-key=/certs/token/{{ $auth.token.privateKey.filename }},sign-method={{ $auth.token.signMethod }},ttl={{ $auth.token.ttl }}
@@ -271,7 +283,7 @@ spec:
             {{- omit $values "enabled" | toYaml | nindent 12 }}
           {{- end }}
           {{- end }}
-          {{- with .Values.lifecycleHooks }}
+          {{- with include "cairn.lifecycle" . | fromYaml }}
           lifecycle:
             {{- tpl (toYaml .) $ | nindent 12 }}
           {{- end }}
@@ -284,6 +296,10 @@ spec:
               mountPath: /bitnami/etcd
             {{- include "cairn.secretMounts" . | nindent 12 }}
             {{- include "cairn.archiveMounts" . | nindent 12 }}
+            {{- if $tmp }}
+            - name: cairn-tmp
+              mountPath: /tmp
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- tpl (toYaml .) $ | nindent 12 }}
             {{- end }}
@@ -302,6 +318,10 @@ spec:
         {{- end }}
         {{- include "cairn.secretVolumes" . | nindent 8 }}
         {{- include "cairn.archiveVolumes" . | nindent 8 }}
+        {{- if $tmp }}
+        - name: cairn-tmp
+          emptyDir: {}
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- tpl (toYaml .) $ | nindent 8 }}
         {{- end }}
