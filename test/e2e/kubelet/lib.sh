@@ -1,0 +1,90 @@
+# shellcheck shell=bash
+# For the parts. A part runs beside the machines: kubectl, helm and cairn work, and it reaches the
+# addresses of pods and services. It can write to $TMPDIR. The image registry.test/busybox:1 is there.
+set -euo pipefail
+shopt -s inherit_errexit
+
+fail() {
+	echo "FAIL: $*" >&2
+	exit 1
+}
+
+# same GOT WANT WHAT
+same() { [ "$1" = "$2" ] || fail "$3: got \"$1\", want \"$2\""; }
+
+# contains TEXT PART WHAT
+contains() { [[ $1 == *"$2"* ]] || fail "$3: no \"$2\" in: $1"; }
+
+# eventually COMMAND... repeats a command until it succeeds. If that takes too long, it prints the
+# last output and fails.
+eventually() {
+	local out end=$((SECONDS + PATIENCE))
+	until out=$("$@" 2>&1); do
+		if [ $SECONDS -ge $end ]; then
+			echo "gave up on \"$*\": $out" >&2
+			return 1
+		fi
+		sleep 1
+	done
+}
+
+# on N COMMAND... runs a command on the machine nN.
+on() {
+	local parent init
+	parent=$(<"$LAB/n$1/pid")
+	init=$(grep -ls "^PPid:.$parent\$" /proc/[0-9]*/status | cut -d / -f 3) || true
+	nsenter --target "$init" --mount --uts --ipc --net --pid --cgroup \
+		env HOME=/root KUBECONFIG=/etc/kubernetes/admin.conf "${@:2}"
+}
+
+# store COMMAND... runs a command of cairn in the pod of the control plane's store on n1.
+store() {
+	local pki=/etc/kubernetes/pki/etcd
+	kubectl -n kube-system exec etcd-n1 -- cairn "$@" --endpoints https://127.0.0.1:2379 \
+		--cacert $pki/ca.crt --cert $pki/server.crt --key $pki/server.key
+}
+
+# use_namespace NAME creates a namespace, and makes it the default of kubectl and helm in this part.
+use_namespace() {
+	kubectl create namespace "$1" >/dev/null
+	KUBECONFIG=$(mktemp)
+	cp "$LAB/n1/etc/kubernetes/admin.conf" "$KUBECONFIG"
+	kubectl config set-context --current --namespace "$1" >/dev/null
+	eventually kubectl get serviceaccount default
+}
+
+# volume_of CLAIM prints the directory of a claim's volume.
+volume_of() { echo "$LAB/n1/lib/volumes/$(kubectl get pvc "$1" -o jsonpath='{.spec.volumeName}')"; }
+
+# check WHAT COMMAND... runs a command in a subshell that ends at the first error. After a failure,
+# it shows the state of the namespace. The part goes on then, and fails at its end.
+check() {
+	local out status began=$SECONDS
+	out=$(mktemp)
+	set +e
+	(
+		set -eE
+		trap '[ $BASHPID != "$checker" ] || echo "FAIL: line $LINENO: $BASH_COMMAND" >&2' ERR
+		checker=$BASHPID
+		"${@:2}"
+	) >"$out" 2>&1
+	status=$?
+	set -e
+	if [ $status = 0 ]; then
+		echo "PASS $1 ($((SECONDS - began)) s)"
+		return
+	fi
+	trap 'exit 1' EXIT
+	echo "FAIL $1 ($((SECONDS - began)) s)"
+	tail -n 40 "$out"
+	show_namespace || true
+}
+
+show_namespace() {
+	local pod
+	kubectl get pods,jobs,pvc
+	kubectl get events --field-selector type=Warning --sort-by lastTimestamp | tail -n 10
+	for pod in $(kubectl get pods -o name); do
+		kubectl logs "$pod" --all-containers --prefix --tail 12
+	done
+}

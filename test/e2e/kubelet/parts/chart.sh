@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# The life of a release with three members, while a client writes through the service.
+# Needs: dns
+# shellcheck source=../release.sh
+. "$(dirname "$0")/../release.sh"
+written=$(mktemp) failed=$(mktemp)
+
+# write_on uses a new connection for each call, and no retry. So it notices each lost call.
+write_on() {
+	local i out login url
+	url=http://$(service)/v3 login="{\"name\": \"root\", \"password\": \"$(password)\"}"
+	for ((i = 0; ; i++)); do
+		if out=$(curl -sS -m 30 --fail-with-body "$url/auth/authenticate" -d "$login" 2>&1) &&
+			[[ $out =~ \"token\":\"([^\"]+) ]] &&
+			out=$(curl -sS -m 30 --fail-with-body "$url/kv/put" \
+				-H "Authorization: ${BASH_REMATCH[1]}" \
+				-d "{\"key\": \"$(printf %s "w/$1/$i" | base64)\"}" 2>&1); then
+			echo "w/$1/$i" >>"$written"
+		else
+			echo "$(date +%T) $out" >>"$failed"
+		fi
+		sleep 0.1
+	done
+}
+
+# while_writing NAME COMMAND...
+while_writing() {
+	: >"$failed"
+	write_on "$1" &
+	# shellcheck disable=SC2064 # the ID of this writer
+	trap "kill $!" EXIT
+	"${@:2}"
+	grep -q "^w/$1/" "$written" || fail "no write has succeeded: $(tail "$failed")"
+}
+
+no_call_fails() {
+	while_writing "$@"
+	[ ! -s "$failed" ] || fail "$(wc -l <"$failed") calls have failed: $(cat "$failed")"
+}
+
+install_with_backups() {
+	install --set replicaCount=3,disasterRecovery.enabled=true
+	ctl put greeting hello
+	whole 3
+}
+
+roll_back() {
+	helm rollback my --wait --timeout "${PATIENCE}s"
+	rolled_out
+}
+
+resize() {
+	while_writing "to$1" upgrade --set "replicaCount=$1"
+	whole "$1"
+}
+
+nothing_is_lost() {
+	local stored
+	stored=$(ctl get w/ --prefix --keys-only | sort)
+	same "$(sort "$written" | comm -23 - <(echo "$stored"))" "" "the lost writes"
+}
+
+check "helm install --wait works with backups" install_with_backups
+check "an upgrade fails no call" no_call_fails upgrade upgrade --set maxProcs=2
+check "a rollback fails no call" no_call_fails rollback roll_back
+check "3 members become 5" resize 5
+check "5 members become 3" resize 3
+check "no acknowledged write is lost" nothing_is_lost
