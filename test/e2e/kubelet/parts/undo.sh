@@ -39,8 +39,8 @@ bring_back() {
 	store undo --namespace shop --yes --pause-controllers
 	eventually has_started 2
 	eventually kubectl exec bare -- true
-	same "$(kubectl get pods -l job-name=once -o jsonpath='{.items[*].status.phase}')" Succeeded \
-		"the pods of the finished job"
+	kubectl wait --for condition=complete job/once --timeout 0
+	same "$(kubectl get pods -l job-name=once -o name)" "" "the new pods of the finished job"
 }
 
 check "a namespace has running pods" open_shop
