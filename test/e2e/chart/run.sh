@@ -50,7 +50,7 @@ same "$(claims) $(claims --is-upgrade)" "1 0" "claims at the installation and at
 step "what the chart adds to a pod gives way to the values of the user"
 # pod_has QUERY VALUES [KUBERNETES]
 pod_has() {
-	"$HELM" template my "$chart" --kube-version "${3:-1.30.0-eks}" --set "$2" |
+	"$HELM" template my "$chart" --kube-version "${3:-1.30.0-eks}" --set "$2" 2>"$dir/helm.log" |
 		yq -c "select(.kind == \"StatefulSet\").spec.template.spec.containers[0] | $1"
 }
 same "$(pod_has .lifecycle lifecycleHooks=null)" '{"preStop":{"sleep":{"seconds":5}}}' "the default"
