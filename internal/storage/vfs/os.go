@@ -22,11 +22,7 @@ func (o osFS) private(name string, f File, err error) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(name, FileMode); err != nil {
-		_ = f.Close()
-		return nil, err
-	}
-	o.owner.take(name)
+	o.adopt(name)
 	return f, nil
 }
 
@@ -45,16 +41,19 @@ func (o osFS) OpenReadWrite(name string, c WriteCategory, opts ...vfs.OpenOption
 }
 
 func (o osFS) Lock(name string) (io.Closer, error) {
+	_, statErr := os.Lstat(name)
 	l, err := o.FS.Lock(name)
-	if err != nil {
-		return nil, err
+	if err == nil && statErr != nil { // an existing file keeps what its owner has allowed
+		o.adopt(name)
 	}
-	if err := os.Chmod(name, FileMode); err != nil {
-		_ = l.Close()
-		return nil, err
-	}
-	o.owner.take(name)
-	return l, nil
+	return l, err
+}
+
+// adopt gives a new file its mode and its owner. The mode is only a precaution: the directory
+// protects the file, too, and some file systems have no modes.
+func (o osFS) adopt(name string) {
+	_ = os.Chmod(name, FileMode)
+	o.owner.take(name, FileMode)
 }
 
 // Truncate implements Truncater.

@@ -8,8 +8,9 @@ import (
 )
 
 // OSAs is OS for files of another user. If root runs the process, everything that it creates gets
-// the owner of the first of these paths that exists and is not root's. So that user can go on with
-// the files, however the process ends.
+// the owner of the first of these paths that exists and is not root's. If another user of its group
+// runs the process, the group gets the owner's rights. So that user can go on with the files,
+// however the process ends.
 func OSAs(paths ...string) FS { return osFS{vfs.Default, ownerOf(paths)} }
 
 // NewGradualAs is NewGradual with the owner of OSAs.
@@ -23,10 +24,17 @@ func NewGradualAs(paths ...string) *Gradual {
 type owner struct {
 	user  int
 	group int
+	// shared is set if the process cannot give files away, and shares them with the group instead.
+	shared bool
 }
 
-func (o owner) take(name string) {
-	if o.user != 0 {
+func (o owner) take(name string, mode os.FileMode) {
+	switch {
+	case o.shared:
+		if os.Lchown(name, -1, o.group) == nil { // another group must not get the rights
+			_ = os.Chmod(name, mode|mode&0o700>>3)
+		}
+	case o.user != 0:
 		_ = os.Lchown(name, o.user, o.group) // root in a container may lack the right
 	}
 }
@@ -41,7 +49,7 @@ func (o osFS) MkdirAll(dir string, mode os.FileMode) error {
 	}
 	err := o.FS.MkdirAll(dir, mode)
 	for _, name := range made {
-		o.owner.take(name)
+		o.owner.take(name, mode)
 	}
 	return err
 }

@@ -2,21 +2,20 @@
 
 package vfs
 
-import (
-	"os"
-	"syscall"
-)
+import "os"
 
 func ownerOf(paths []string) owner {
-	if os.Geteuid() != 0 {
-		return owner{}
-	}
+	me := os.Geteuid()
 	for _, path := range paths {
-		if info, err := os.Stat(path); err == nil {
-			if s, ok := info.Sys().(*syscall.Stat_t); ok && s.Uid != 0 {
-				return owner{int(s.Uid), int(s.Gid)}
-			}
+		info, err := os.Stat(path)
+		if err != nil || statOf(info).Uid == 0 {
+			continue
 		}
+		o := owner{user: int(statOf(info).Uid), group: int(statOf(info).Gid), shared: me != 0}
+		if o.shared && (o.user == me || info.Mode()&0o020 == 0) {
+			break
+		}
+		return o
 	}
 	return owner{}
 }

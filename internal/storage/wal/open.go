@@ -3,7 +3,6 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -62,8 +61,11 @@ func CreateFrom(fs vfs.FS, dir string, meta Metadata, first Beginning, o Options
 		return nil, err
 	}
 	tmp := strings.TrimRight(dir, "/") + tempSuffix
-	if isVolume(fs, dir) {
-		tmp = fs.PathJoin(dir, unfinishedDir)
+	if _, err := fs.Stat(dir); err == nil {
+		if err := checkUnused(fs, dir); err != nil {
+			return nil, fmt.Errorf("wal: create %s: %w", dir, err)
+		}
+		tmp = fs.PathJoin(dir, UnfinishedDir)
 	}
 	if err := create(fs, dir, tmp, meta, first, o); err != nil {
 		return nil, fmt.Errorf("wal: create %s: %w", dir, errors.Join(err, fs.RemoveAll(tmp)))
@@ -72,22 +74,28 @@ func CreateFrom(fs vfs.FS, dir string, meta Metadata, first Beginning, o Options
 	return l, err
 }
 
-// unfinishedDir is where the first segment is written in a directory that cannot be replaced.
-const unfinishedDir = "unfinished"
+// UnfinishedDir is where the first segment is written in a directory that exists. That directory is
+// never replaced: it may be a link or a mount point, or have a read-only parent.
+const UnfinishedDir = "unfinished"
 
-// isVolume reports whether dir is the root of a new file system.
-func isVolume(fs vfs.FS, dir string) bool {
-	names, _ := fs.List(dir)
-	names = slices.DeleteFunc(names, func(n string) bool { return n == unfinishedDir })
-	return slices.Equal(names, []string{"lost+found"})
+// checkUnused returns an error unless dir is as empty as the root of a new file system.
+func checkUnused(fs vfs.FS, dir string) error {
+	if fi, err := fs.Stat(dir); err == nil && !fi.IsDir() {
+		return errors.New("not a directory")
+	}
+	names, err := fs.List(dir)
+	for _, n := range names {
+		if n != UnfinishedDir && n != "lost+found" {
+			return fmt.Errorf("the directory is not empty, it has %s: move that away, or name a "+
+				"directory below it", n)
+		}
+	}
+	return err
 }
 
 func create(
 	fs vfs.FS, dir, tmp string, meta Metadata, first Beginning, o Options,
 ) error {
-	if fi, err := fs.Stat(dir); err == nil && !fi.IsDir() {
-		return errors.New("not a directory") // an empty one would be replaced below
-	}
 	if err := fs.RemoveAll(tmp); err != nil {
 		return err
 	}
@@ -129,18 +137,12 @@ func create(
 	if err := vfs.SyncDir(fs, tmp); err != nil {
 		return err
 	}
-	if tmp == fs.PathJoin(dir, unfinishedDir) {
+	if tmp == fs.PathJoin(dir, UnfinishedDir) {
 		name := segmentName(0, 0)
 		if err := fs.Rename(fs.PathJoin(tmp, name), fs.PathJoin(dir, name)); err != nil {
 			return err
 		}
 		return errors.Join(vfs.SyncDir(fs, dir), fs.Remove(tmp))
-	}
-	// An empty directory may be there already; nothing else may.
-	if _, err := fs.Stat(dir); err == nil {
-		if err := fs.Remove(dir); err != nil {
-			return fmt.Errorf("%w: if it is a mount point, name a directory below it", err)
-		}
 	}
 	if err := fs.Rename(tmp, dir); err != nil {
 		return err
@@ -160,7 +162,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Log, *Recovered, error) {
 	}
 	lock, err := fs.Lock(fs.PathJoin(dir, lockName))
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %s (%v)", ErrLocked, dir, err)
+		return nil, nil, LockError(dir, err)
 	}
 	l := &Log{fs: fs, dir: dir, opts: o, lock: lock}
 	rec, err := l.open()
@@ -234,7 +236,7 @@ func (l *Log) openTail(noted int64) error {
 		return fail(err)
 	}
 	if err := lockFile(l.file); err != nil {
-		return fmt.Errorf("%w: %s (%v)", ErrLocked, path, err)
+		return LockError(path, err)
 	}
 	if err := l.restoreSize(noted); err != nil {
 		return fail(err)
@@ -246,6 +248,14 @@ func (l *Log) openTail(noted int64) error {
 		return fail(err)
 	}
 	return removeTemp(l.fs, l.dir)
+}
+
+// LockError describes why a log cannot be locked. It wraps ErrLocked only if the lock is held.
+func LockError(path string, err error) error {
+	if vfs.IsLocked(err) {
+		return fmt.Errorf("%w: %s (%v)", ErrLocked, path, err)
+	}
+	return fmt.Errorf("wal: cannot lock %s: %w", path, err)
 }
 
 // RemoveLock deletes the lock file of a closed log. The next Open makes a new one.

@@ -10,7 +10,7 @@ import (
 
 func TestLogOnANewVolume(t *testing.T) {
 	fs := newFS(t)
-	for _, dir := range []string{"lost+found", unfinishedDir} { // a crash has left the second
+	for _, dir := range []string{"lost+found", UnfinishedDir} { // a crash has left the second
 		require.NoError(t, fs.MkdirAll("/m/wal/"+dir, vfs.DirMode))
 	}
 	require.NoError(t, mustCreate(t, fs, Options{SegmentSize: 4096}).Close())
@@ -20,5 +20,5 @@ func TestLogOnANewVolume(t *testing.T) {
 	names, err := fs.List("/m/wal")
 	require.NoError(t, err)
 	require.Contains(t, names, "lost+found")
-	require.NotContains(t, names, unfinishedDir)
+	require.NotContains(t, names, UnfinishedDir)
 }

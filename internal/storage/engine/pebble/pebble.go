@@ -72,8 +72,11 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	}
 	keeper := &lockKeeper{FS: fs}
 	lock, err := pebble.LockDirectory(dir, keeper)
-	if err != nil {
+	if vfs.IsLocked(err) {
 		return nil, fmt.Errorf("engine: %s: %w (%v)", dir, ErrLocked, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("engine: cannot lock %s: %w", dir, err)
 	}
 	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{}),
 		committing: make(chan struct{}, 1)}
