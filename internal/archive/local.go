@@ -114,7 +114,7 @@ func (l *Local) expire() bool {
 		err = l.shorten((l.Spare() + l.Bytes()) / 2)
 	}
 	if err == nil && len(l.files) == 0 {
-		err = os.RemoveAll(l.Dir)
+		err = l.removeAll()
 	}
 	l.warn(err)
 	return len(l.files) > 0
@@ -297,7 +297,7 @@ func (l *Local) restart(after int64, cause string) error {
 	}
 	l.files, l.next, l.cause = nil, wire.Rev{Main: after + 1}, cause
 	l.bytes.Store(0)
-	return os.RemoveAll(l.Dir)
+	return l.removeAll()
 }
 
 // expired gives a file from the future the whole time to keep: the clock may not be set yet.

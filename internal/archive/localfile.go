@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -112,8 +113,8 @@ func (l *Local) load() error {
 	if l.loaded {
 		return nil
 	}
-	names, err := os.ReadDir(l.Dir)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	names, err := l.ownFiles()
+	if err != nil {
 		return err
 	}
 	var files []*localFile
@@ -137,6 +138,32 @@ func (l *Local) load() error {
 	}
 	l.files, l.loaded = files, true
 	return nil
+}
+
+// localName matches the name of a file of the history, also while it is being written.
+var localName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{8}`)
+
+// ownFiles lists the directory. It may be a volume, with other things in it.
+func (l *Local) ownFiles() ([]os.DirEntry, error) {
+	names, err := os.ReadDir(l.Dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	return slices.DeleteFunc(names, func(e os.DirEntry) bool {
+		return e.IsDir() || !localName.MatchString(e.Name())
+	}), err
+}
+
+// removeAll deletes the files, and the directory unless the operator has put it on a disk.
+func (l *Local) removeAll() error {
+	if !vfs.PlaceOf(vfs.OS(), l.Dir).Pinned() {
+		return os.RemoveAll(l.Dir)
+	}
+	names, err := l.ownFiles()
+	for _, name := range names {
+		err = errors.Join(err, os.Remove(filepath.Join(l.Dir, name.Name())))
+	}
+	return err
 }
 
 // readLocalHeader returns nil for a file that is damaged, or from a later release.

@@ -93,7 +93,7 @@ func (c *Config) CompareEvery() time.Duration {
 // options decide.
 func (c *Config) RunsProxy() (bool, error) {
 	dir := c.Dir()
-	member, was := dir.HasMember(), dir.HasProxy()
+	member, was := dir.HasMemberDir(), dir.HasProxy()
 	switch {
 	case member && was:
 		return false, fmt.Errorf("cairn: invalid datadir %s: both member and proxy directories exist; move one of them away", c.DataDir)

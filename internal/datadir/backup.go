@@ -33,15 +33,19 @@ func Backup(from, to Dir) error {
 	if err := from.CheckForeign(); err != nil {
 		return err
 	}
-	b := &backup{from: from, to: to, fs: cmp.Or(from.FS, vfs.OS())}
+	b := &backup{from: from, to: to, fs: cmp.Or(from.FS, vfs.OSAs(to.Homes()...))}
 	b.to.FS = b.fs
 	if err := b.to.checkNoStandby(); err != nil {
 		return err
 	}
-	for _, dir := range []string{to.member(), to.WAL()} {
-		if names, err := b.fs.List(dir); err == nil && len(names) > 0 {
-			return fmt.Errorf("cairn: %s is not empty", dir)
-		}
+	if err := cmp.Or(from.checkLinks(), b.to.checkLinks(), b.to.checkNoDatabaseDir()); err != nil {
+		return err
+	}
+	if b.to.HasMember() {
+		return fmt.Errorf("cairn: %s is not empty", to.member())
+	}
+	if !b.to.logVacant() {
+		return fmt.Errorf("cairn: %s is not empty", to.WAL())
 	}
 	if !from.HasLog() {
 		return fmt.Errorf("cairn: there is no member's log in %s", from.WAL())
@@ -56,12 +60,15 @@ func Backup(from, to Dir) error {
 		if err = b.copy(); err == nil {
 			return nil
 		}
-		if b.fingerprint() == before {
+		if b.fingerprint() == before || b.to.HasMember() {
 			break // no member is running: another try would fail in the same way
 		}
 		time.Sleep(backupPause)
 	}
-	err = errors.Join(err, b.fs.RemoveAll(b.tmp()))
+	if b.to.HasMember() {
+		return err
+	}
+	err = errors.Join(err, b.to.dropUnfinished())
 	removeEmpty(b.fs, missing)
 	return err
 }
@@ -73,7 +80,7 @@ type backup struct {
 }
 
 // tmp is the directory of the unfinished copy.
-func (b *backup) tmp() string { return b.to.member() + tmpSuffix }
+func (b *backup) tmp() string { return b.to.unfinished() }
 
 // fingerprint changes when a file of the source changes: it has the names, sizes and times of all.
 func (b *backup) fingerprint() string {
@@ -93,7 +100,7 @@ func (b *backup) fingerprint() string {
 }
 
 func (b *backup) copy() error {
-	if err := b.fs.RemoveAll(b.tmp()); err != nil {
+	if err := b.to.dropUnfinished(); err != nil {
 		return err
 	}
 	source := filepath.Join(b.tmp(), "log") // the log as the member wrote it
@@ -143,44 +150,32 @@ func (b *backup) copy() error {
 
 // finish writes the new log and gives the copy its final name.
 func (b *backup) finish(view *machine.View, rec *wal.Recovered) error {
-	dir := b.to.WAL()
-	if dir == filepath.Join(b.to.member(), "wal") {
-		dir = filepath.Join(b.tmp(), "wal") // it gets its name together with the rest
-	} else if err := MakeDir(b.fs, filepath.Dir(dir)); err != nil {
-		return err
-	}
-	if err := b.writeLog(dir, view, rec); err != nil {
+	if err := b.writeLog(view, rec); err != nil {
 		return err
 	}
 	format, err := readFormat(b.fs, b.from.member())
 	if err != nil {
 		return err
 	}
-	if err := b.to.in(filepath.Base(b.tmp())).stamp(max(format, rollbackFormat)); err != nil {
+	if err := b.to.staged().stamp(max(format, rollbackFormat)); err != nil {
 		return err
 	}
-	if _, err := b.fs.Stat(b.to.member()); err == nil {
-		if err := b.fs.Remove(b.to.member()); err != nil { // it is empty
-			return err
-		}
-	}
-	if err := b.fs.Rename(b.tmp(), b.to.member()); err != nil {
-		return err
-	}
-	return vfs.SyncDir(b.fs, b.to.Path)
+	_, err = b.to.finish()
+	return err
 }
 
 // writeLog makes a log that begins where the database ends.
-func (b *backup) writeLog(dir string, view *machine.View, rec *wal.Recovered) error {
-	if err := b.fs.RemoveAll(dir); err != nil { // left by an earlier try
-		return err
-	}
+func (b *backup) writeLog(view *machine.View, rec *wal.Recovered) error {
 	meta, err := newIdentity()
 	if err != nil {
 		return err
 	}
 	begin := continued(rec, view.Applied, view.Term, view.Cluster.ConfState())
 	begin.State.Vote = new(uint64(0)) // that of another member
+	dir, err := b.to.placeLog(begin.Entries)
+	if err != nil {
+		return err
+	}
 	log, err := wal.CreateFrom(b.fs, dir, meta, begin, wal.Options{})
 	if err != nil {
 		return err

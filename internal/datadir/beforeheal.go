@@ -14,23 +14,27 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// SaveBeforeHeal writes a backup of a state into the data directory, and returns its path. It never
-// replaces an earlier one.
+// SaveBeforeHeal writes a backup of a state onto the disk of the data, and returns its path. It
+// never replaces an earlier one.
 func (d Dir) SaveBeforeHeal(
 	ctx context.Context, records engine.View, v *machine.View, size int64,
 ) (string, error) {
-	fs, path := d.fs(), filepath.Join(d.Path, fmt.Sprintf("before-heal-%d.db", v.Applied))
+	dir := d.Path
+	if d.keepsName(d.member()) {
+		dir = d.member()
+	}
+	fs, path := d.fs(), filepath.Join(dir, fmt.Sprintf("before-heal-%d.db", v.Applied))
 	if exists(fs, path) {
 		return path, nil
 	}
 	image, err := snapshot.Plan(ctx, records, snapshot.Options{All: true, Replace: v.ForBackup()})
 	if err == nil {
-		err = checkSpace(fs, d.Path, 2*size) // the heal needs as much again
+		err = checkSpace(fs, dir, 2*size) // the heal needs as much again
 	}
 	if err != nil {
 		return "", err
 	}
-	tmp := filepath.Join(d.Path, "before-heal"+tmpSuffix)
+	tmp := filepath.Join(dir, "before-heal"+tmpSuffix)
 	f, err := fs.Create(tmp, vfs.Unspecified)
 	if err != nil {
 		return "", err
@@ -45,5 +49,5 @@ func (d Dir) SaveBeforeHeal(
 	if err != nil {
 		return "", errors.Join(err, fs.Remove(tmp))
 	}
-	return path, vfs.SyncDir(fs, d.Path)
+	return path, vfs.SyncDir(fs, dir)
 }

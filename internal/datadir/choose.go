@@ -35,6 +35,11 @@ func (d Dir) choose(choice string) (use source, etcd *Etcd, err error) {
 		use, err = d.chooseTaken(etcd, choice)
 	case etcd == nil, etcd.empty() && (own || !hasLog(d.fs(), d.etcdLog())):
 		return ownData, etcd, nil
+	case !own && choice != Again && exists(d.fs(), filepath.Join(d.etcdSnap(), takenMark)):
+		err = fmt.Errorf("cairn: the files of the etcd in %s were taken over before, and lack all "+
+			"later writes. The member kept its data in %s or beside a link, and they are not "+
+			"there now: bring them back. Or start once with --take-over=again to lose these writes",
+			d.etcdMember(), filepath.Join(d.Path, takenDir))
 	case !own || choice == Again:
 		use = etcdData
 	case choice != Keep && !etcd.withinLog():

@@ -221,7 +221,7 @@ func (d *Databases) removeAllBut(inUse string) error {
 	for _, n := range names {
 		left := n == firstDatabase || strings.HasPrefix(n, databasePrefix) || n == receivedFile
 		if left && n != inUse {
-			if err := d.fs.RemoveAll(d.path(n)); err != nil {
+			if err := d.delete(n); err != nil {
 				return err
 			}
 		}
@@ -353,6 +353,9 @@ func (d *Databases) Remove(m *machine.Machine) error {
 	if name == inUse {
 		return fmt.Errorf("cairn: %s is in use and was not deleted", d.path(inUse))
 	}
+	if vfs.PlaceOf(d.fs, d.path(name)).Mount != "" { // no start goes back to an earlier database
+		return d.delete(name)
+	}
 	gone := d.path(removedPrefix + name)
 	if err := d.fs.Rename(d.path(name), gone); err != nil {
 		return err
@@ -361,6 +364,14 @@ func (d *Databases) Remove(m *machine.Machine) error {
 		return err
 	}
 	return d.fs.RemoveAll(gone)
+}
+
+// delete empties a database that is a mount point. Of a link, it deletes only the link.
+func (d *Databases) delete(name string) error {
+	if p := vfs.PlaceOf(d.fs, d.path(name)); p.Mount != "" && p.Link == "" {
+		return d.dir.removeDir(d.path(name))
+	}
+	return d.fs.RemoveAll(d.path(name))
 }
 
 // database is an engine that knows its name in the directory.

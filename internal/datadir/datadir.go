@@ -13,7 +13,8 @@
 //	fixtures/NAME/    a certificate that the server has made for itself
 //
 // During a take-over, and after one in format 1, the member is in cairn/. If --wal-dir names the
-// directory of the etcd's log, the log of the member is in the directory cairn in it.
+// directory of the etcd's log, the log of the member is in the directory cairn in it. A directory
+// that is a link or a mount point is filled in its place: see places.go.
 //
 // A name that ends in .tmp belongs to something unfinished, which no start reads.
 package datadir
@@ -111,8 +112,29 @@ func (d Dir) ProxyCluster() string { return filepath.Join(d.proxy(), "cluster") 
 // "client" or "peer".
 func (d Dir) Certificates(side string) string { return filepath.Join(d.Path, "fixtures", side) }
 
-// HasMember reports whether a member has used this data directory.
-func (d Dir) HasMember() bool { return isDir(d.fs(), d.member()) }
+// DataDisk returns the directory for whose disk the operator has to provide space.
+func (d Dir) DataDisk() string {
+	if d.chosenDir(d.member()) {
+		return d.member()
+	}
+	return d.Path
+}
+
+// HasMemberDir reports whether the data directory is meant for a member, even an empty one.
+func (d Dir) HasMemberDir() bool { return isDir(d.fs(), d.member()) }
+
+// HasMember reports whether a member has used this data directory. An empty member/ does not count:
+// it may be a new volume.
+func (d Dir) HasMember() bool {
+	switch fs := d.fs(); {
+	case !isDir(fs, d.member()):
+		return false
+	case isDir(fs, d.unfinished()): // the database is the last thing that finish moves
+		return d.hasDatabase() || d.hasEtcd() || d.switching()
+	default:
+		return !vacant(fs, d.member())
+	}
+}
 
 // HasProxy reports whether a proxy has used this data directory.
 func (d Dir) HasProxy() bool {
@@ -143,8 +165,9 @@ func hasLog(fs vfs.FS, dir string) bool {
 func (d Dir) hasDatabase() bool {
 	names, _ := d.fs().List(d.member())
 	return slices.ContainsFunc(names, func(n string) bool {
+		dir := filepath.Join(d.member(), n)
 		return (n == firstDatabase || strings.HasPrefix(n, databasePrefix)) &&
-			isDir(d.fs(), filepath.Join(d.member(), n))
+			isDir(d.fs(), dir) && !d.newVolume(dir)
 	})
 }
 
@@ -152,6 +175,9 @@ func (d Dir) hasDatabase() bool {
 // that no member has taken over.
 func (d Dir) CheckForeign() error {
 	if err := d.CheckFormat(); err != nil {
+		return err
+	}
+	if err := d.checkNotSwitching(); err != nil {
 		return err
 	}
 	if d.hasEtcd() && !d.taken() && !d.hasDatabase() {

@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -50,7 +51,7 @@ func (d *Databases) examine(log *wal.Recovered) (*machine.Machine, error) {
 func (d *Databases) read(name string, mayBeNew bool) (*machine.Machine, error) {
 	var eng engine.Engine
 	eng, err := openReadOnly(d.fs, d.path(name), d.openFiles)
-	if errors.Is(err, pebble.ErrLocked) {
+	if errors.Is(err, pebble.ErrLocked) || errors.Is(err, os.ErrPermission) { // it is not damaged
 		return nil, err
 	}
 	if err != nil && mayBeNew {
@@ -73,11 +74,12 @@ func (d *Databases) read(name string, mayBeNew bool) (*machine.Machine, error) {
 // reopen gives a machine of examine, whose engine is closed, an engine that can write.
 func (d *Databases) reopen(m *machine.Machine, name string) (*machine.Machine, error) {
 	eng, err := d.engine(d.fs, d.path(name))
-	if err != nil && !errors.Is(err, pebble.ErrLocked) && m.Applied() == 0 {
+	if err != nil && !errors.Is(err, pebble.ErrLocked) && !errors.Is(err, os.ErrPermission) &&
+		m.Applied() == 0 {
 		// A damaged database without tables holds nothing, and the log has all entries.
 		names, listErr := d.fs.List(d.path(name))
 		if listErr == nil && !slices.ContainsFunc(names, isTable) {
-			if err = d.fs.RemoveAll(d.path(name)); err == nil {
+			if err = d.dir.removeDir(d.path(name)); err == nil {
 				eng, err = d.engine(d.fs, d.path(name))
 			}
 		}

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,8 +30,8 @@ var EtcdVersions = []string{"3.5", "3.6", "3.7"}
 type Export struct {
 	// To is the data directory of the etcd. It must be empty or missing.
 	To string
-	// WALDir is the directory of the etcd's log. It must be missing. It is needed if the log of the
-	// member is not in its data directory.
+	// WALDir is the directory of the etcd's log. It must be empty or missing. It is needed if the
+	// log of the member is not in its data directory.
 	WALDir string
 	// Version is that of the etcd, one of EtcdVersions. All members must have the same.
 	Version string
@@ -54,7 +55,7 @@ type Exported struct {
 // must never be one member. An error before that leaves nothing, and after a crash the same export
 // can run again.
 func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
-	if err := d.checkOneVersion(); err != nil {
+	if err := cmp.Or(d.checkLinks(), d.checkOneVersion()); err != nil {
 		return nil, err
 	}
 	if !d.HasLog() {
@@ -91,6 +92,10 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 	}
 	if err := errors.Join(to.checkVacant(), to.checkNoStandby()); err != nil {
 		return nil, err
+	}
+	if exists(d.fs(), to.etcdSnap()) {
+		return nil, fmt.Errorf("cairn: %s exists, and an export cannot fill it in one step: "+
+			"export to another directory, and copy the files", to.etcdSnap())
 	}
 	all := d.Databases(machine.Config{}, 0)
 	m, err := all.examine(rec)
@@ -175,7 +180,7 @@ func (d Dir) checkExported() error {
 func (d Dir) exportBroke(to Dir) bool {
 	b, err := vfs.ReadFile(d.fs(), d.exported(), maxPath)
 	return err == nil && strings.TrimSpace(string(b)) == to.Path &&
-		isDir(d.fs(), to.unfinished()) && !isDir(d.fs(), to.etcdMember())
+		isDir(d.fs(), to.unfinished()) && !to.HasMember()
 }
 
 // export is one run of Export.
@@ -235,7 +240,7 @@ func (x *export) begin() error {
 	} else if !vfs.IsNotExist(err) {
 		return err
 	}
-	return errors.Join(x.to.dropLog(), x.fs.RemoveAll(x.to.unfinished()))
+	return x.to.dropUnfinished()
 }
 
 // write makes everything but the final name. The mark is the last thing: after a crash at most one
@@ -317,11 +322,7 @@ func (x *export) snap() ([]byte, error) {
 func (x *export) writeLog() error {
 	v := x.view
 	begin := continued(x.log, v.Applied, v.Term, v.Cluster.ConfState())
-	last := uint64(0)
-	if n := len(begin.Entries); n > 0 {
-		last = begin.Entries[n-1].GetIndex()
-	}
-	dir, err := x.to.placeLog(last)
+	dir, err := x.to.placeLog(begin.Entries)
 	if err != nil {
 		return err
 	}

@@ -31,8 +31,12 @@ const (
 		"\"cairn export\" writes them for an etcd. \"cairn restore\" restores a backup.\n"
 )
 
-// CheckFormat returns an error if this build does not know the format of the directory.
+// CheckFormat returns an error if this build does not know the format of the directory, or cannot
+// reach it.
 func (d Dir) CheckFormat() error {
+	if err := d.checkReachable(d.etcdMember()); err != nil {
+		return err
+	}
 	for _, dir := range []string{d.etcdMember(), d.member()} {
 		if _, err := readFormat(d.fs(), dir); err != nil {
 			return err
@@ -102,7 +106,7 @@ func (d Dir) stamp(format int) error {
 
 func (d Dir) keepEtcdOut() error {
 	fs, note := d.fs(), filepath.Join(d.member(), "snap")
-	if mountBelow(note) != "" { // it has to stay a directory, so etcd's file becomes one, too
+	if d.chosenDir(note) { // it has to stay a directory, so etcd's file becomes one, too
 		db := filepath.Join(note, "db")
 		if isDir(fs, db) {
 			return nil

@@ -31,6 +31,15 @@ func (d Dir) Reserve() (io.Closer, error) {
 	return d.lockNames()
 }
 
+// joiningPath is in member/ only if the data directory itself is read-only.
+func (d Dir) joiningPath() string {
+	if isDir(d.fs(), d.etcdMember()) && vfs.PlaceOf(d.fs(), d.etcdMember()).FixedParent &&
+		!exists(d.fs(), filepath.Join(d.Path, joiningFile)) {
+		return filepath.Join(d.etcdMember(), joiningFile)
+	}
+	return filepath.Join(d.Path, joiningFile)
+}
+
 func joiningHead(body []byte) string {
 	sum := crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli))
 	return fmt.Sprintf("cairn joining 1 %08x", sum)
@@ -38,7 +47,7 @@ func joiningHead(body []byte) string {
 
 // ReadJoining reads what SaveJoining has stored, if anything.
 func (d Dir) ReadJoining(memory any) error {
-	path := filepath.Join(d.Path, joiningFile)
+	path := d.joiningPath()
 	b, err := vfs.ReadFile(d.fs(), path, maxJoining)
 	if vfs.IsNotExist(err) {
 		return nil
@@ -57,12 +66,12 @@ func (d Dir) SaveJoining(memory any) error {
 	if err != nil {
 		return err
 	}
-	return d.putFile(filepath.Join(d.Path, joiningFile), joiningHead(body)+"\n"+string(body))
+	return d.putFile(d.joiningPath(), joiningHead(body)+"\n"+string(body))
 }
 
 // EndJoining deletes that memory. Call it when the member has a log.
 func (d Dir) EndJoining() error {
-	if path := filepath.Join(d.Path, joiningFile); exists(d.fs(), path) {
+	if path := d.joiningPath(); exists(d.fs(), path) {
 		return d.fs().Remove(path)
 	}
 	return nil

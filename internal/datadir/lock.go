@@ -15,6 +15,8 @@ import (
 // lockFile is in the directory of a log, and in that of a database.
 const lockFile = "LOCK"
 
+var errInUse = errors.New("is in use by another process")
+
 type noLock struct{}
 
 func (noLock) Close() error { return nil }
@@ -42,7 +44,7 @@ func openReadOnly(fs vfs.FS, dir string, openFiles int) (*pebble.Engine, error) 
 func (d Dir) lockLog() (io.Closer, error) {
 	lock, err := reading{d.fs()}.Lock(filepath.Join(d.WAL(), lockFile))
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s (%v)", wal.ErrLocked, d.WAL(), err)
+		return nil, wal.LockError(d.WAL(), err)
 	}
 	return lock, nil
 }
@@ -50,13 +52,16 @@ func (d Dir) lockLog() (io.Closer, error) {
 // lockNames lets one process at a time rename what is in the data directory. It locks the directory
 // itself: that needs no file, and Windows cannot rename a directory with a locked file in it.
 func (d Dir) lockNames() (io.Closer, error) {
-	f, err := d.fs().OpenDir(d.Path)
+	dir := d.Path
+	if d.keepsName(d.etcdMember()) { // two containers may share only this directory
+		dir = d.etcdMember()
+	}
+	f, err := d.fs().OpenDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	if lockedByOther(f) {
-		return nil, errors.Join(fmt.Errorf("cairn: %s is in use by another process", d.Path),
-			f.Close())
+		return nil, errors.Join(fmt.Errorf("cairn: %s %w", d.Path, errInUse), f.Close())
 	}
 	return f, nil
 }

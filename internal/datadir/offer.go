@@ -99,9 +99,14 @@ func (d Dir) DropOffer() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.dropOffer(), lock.Close())
+	if err = d.dropOffer(); err == nil && isDir(d.fs(), d.unfinished()) && !d.HasMember() &&
+		!d.HasStandby() {
+		err = d.dropUnfinished() // a crash has interrupted the restore of the offer
+	}
+	return errors.Join(err, lock.Close())
 }
 
+// dropOffer keeps the unfinished directory: a restore may be running in it.
 func (d Dir) dropOffer() error {
 	fs := d.fs()
 	if !d.HasOffer() { // a member has accepted it before this process got the lock
@@ -117,33 +122,27 @@ func (d Dir) dropOffer() error {
 		return err
 	}
 	if exists(fs, d.WAL()) {
-		if err := fs.RemoveAll(d.WAL()); err != nil {
-			return err
-		}
-		if err := vfs.SyncDir(fs, filepath.Dir(d.WAL())); err != nil {
+		if err := d.removeDir(d.WAL()); err != nil {
 			return err
 		}
 	}
 	// The format outlasts the mark. An earlier release would start beside the mark, and leave it
 	// there, and the next upgrade would delete the data of that member.
-	for _, keep := range [][]string{{offerFile, formatFile}, {formatFile}} {
-		if err := removeAllBut(fs, d.member(), keep...); err != nil {
-			return err
-		}
-		if err := vfs.SyncDir(fs, d.member()); err != nil {
+	for _, keep := range [][]string{{offerFile, formatFile}, {formatFile}, nil} {
+		if err := d.emptyDir(d.member(), append(keep, memberDir+tmpSuffix)...); err != nil {
 			return err
 		}
 	}
-	if err := fs.RemoveAll(d.member()); err != nil {
-		return err
+	if isDir(fs, d.unfinished()) {
+		return nil
 	}
-	return vfs.SyncDir(fs, d.Path)
+	return d.removeDir(d.member())
 }
 
-// checkLogUnused refuses a log that the restore has not made. A log outside of the member's
-// directory may be on a volume that was mounted after the restore.
+// checkLogUnused refuses a log that the restore has not made. A log with a place of its own may be
+// on a volume that was mounted after the restore.
 func (d Dir) checkLogUnused() error {
-	if !d.outsideLog() || !d.HasLog() {
+	if !d.outsideLog() && !d.chosenDir(d.WAL()) || !d.HasLog() {
 		return nil
 	}
 	log, err := wal.Load(d.fs(), d.WAL())
@@ -164,7 +163,8 @@ func (d Dir) replaceOffer(r Restoration) error {
 	if !exists(d.fs(), d.offerPath()) {
 		return nil
 	}
-	if _, inside := below(d.Path, r.File); r.Replay == nil && (inside || !d.canRestore(r)) {
+	if _, inside := within(d.Path, r.File); r.Replay == nil &&
+		(inside || contains(d.member(), r.File) || !d.canRestore(r)) {
 		return nil
 	}
 	return d.DropOffer()

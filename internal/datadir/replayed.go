@@ -25,7 +25,10 @@ const (
 func (d Dir) ArchiveJournalPath() string { return filepath.Join(d.member(), archiveJournal) }
 
 // HasStandby reports whether the directory has the copy of a standby.
-func (d Dir) HasStandby() bool { return exists(d.fs(), filepath.Join(d.unfinished(), ResumeFile)) }
+func (d Dir) HasStandby() bool {
+	return exists(d.fs(), filepath.Join(d.unfinished(), ResumeFile)) &&
+		(!d.HasMember() || d.HasOffer())
+}
 
 // checkNoStandby refuses to use a directory with the copy of a standby for anything else. After a
 // loss of production and its archive, no other copy exists.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -61,11 +62,16 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 		return nil, err
 	}
 	r := &rescue{from: d.Databases(machine.Config{}, 0)}
-	if r.lock, err = d.lockLog(); err != nil {
+	if r.lock, err = d.lockLog(); errors.Is(err, wal.ErrLocked) {
 		return nil, fmt.Errorf("%w: stop the member, or use \"cairn backup\"", err)
+	} else if err != nil {
+		return nil, err
 	}
 	var start uint64
-	if log, err := wal.Load(fs, d.WAL()); err != nil {
+	if log, err := wal.Load(fs, d.WAL()); errors.Is(err, os.ErrPermission) { // it is not lost
+		release(&r.lock)
+		return nil, err
+	} else if err != nil {
 		r.logErr = err
 	} else {
 		start = log.Start.Index

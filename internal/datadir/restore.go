@@ -75,6 +75,9 @@ type Restored struct {
 // limits of a database file. The directory must be empty or missing. A crash leaves it so, but for
 // a directory that no start reads and that the next Restore deletes. An error leaves nothing.
 func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
+	if d.FS == nil { // root often restores into the empty directories of a service
+		d.FS = vfs.OSAs(d.etcdMember(), d.Path, d.WALPath)
+	}
 	if err := d.replaceOffer(r); err != nil {
 		return nil, err
 	}
@@ -92,7 +95,7 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	release(&s.lock) // Windows cannot rename or delete its directory otherwise
 	defer release(&s.namesLock)
 	if err == nil {
-		err = d.in(filepath.Base(d.unfinished())).stamp(Format)
+		err = d.staged().stamp(Format)
 	}
 	if err == nil && r.Offer {
 		err = d.saveOffer(d.unfinished(), cluster.Offer{Cluster: s.Cluster,
@@ -131,7 +134,7 @@ func (r *restore) fromFile(ctx context.Context) (err error) {
 	if err := machine.CheckVersion(r.file.Engine()); err != nil {
 		return fmt.Errorf("%s: %w", r.File, err)
 	}
-	if err := checkSpace(r.fs, r.dir.Path, r.file.Length()); err != nil {
+	if err := checkSpace(r.fs, r.dir.member(), r.file.Length()); err != nil {
 		return err
 	}
 	if !r.begun {
@@ -171,18 +174,15 @@ func (r *restore) fromMember(ctx context.Context) error {
 // CheckNew returns an error if a new member must not begin in the directory: because a restore or a
 // backup was interrupted, or because the directory has the database of a member with another log.
 func (d Dir) CheckNew() error {
+	if err := d.checkNotSwitching(); err != nil {
+		return err
+	}
 	if !d.HasMember() {
-		if !isDir(d.fs(), d.unfinished()) {
-			return nil
-		}
-		if err := d.checkNoStandby(); err != nil {
-			return err
-		}
-		return fmt.Errorf("cairn: a restore or a backup into %s was interrupted: run it again, "+
-			"or delete %s", d.Path, d.unfinished())
+		return d.checkNotInterrupted()
 	}
 	all := d.Databases(machine.Config{}, 0)
-	if name, err := all.current(); err != nil || all.exists(name) {
+	if name, err := all.current(); err != nil ||
+		all.exists(name) && !d.newVolume(all.path(name)) {
 		return errors.Join(err, fmt.Errorf("cairn: %s has a database, but there is no log in %s: "+
 			"give the --wal-dir of the member, or use another --data-dir. Is the log lost? %s",
 			d.member(), d.WAL(), d.withoutLog()))
@@ -247,11 +247,18 @@ func (r *restore) begin() error {
 	if r.namesLock, err = r.dir.lockNames(); err == nil {
 		r.lock, err = r.fs.Lock(filepath.Join(tmp, restoreLock))
 	}
-	if err != nil {
+	if errors.Is(err, errInUse) || vfs.IsLocked(err) {
 		return fmt.Errorf("cairn: another restore into %s is running (%w)", r.dir.Path, err)
 	}
+	if err != nil {
+		return err
+	}
+	if r.dir.HasMember() && !r.dir.HasOffer() { // another restore has ended since checkVacant
+		return errors.Join(fmt.Errorf("cairn: %s has got data meanwhile", r.dir.Path),
+			r.fs.RemoveAll(tmp))
+	}
 	r.begun = true
-	if err := r.dir.dropLog(); err != nil {
+	if err := r.dir.dropPlaced(); err != nil {
 		return err
 	}
 	return r.clearUnfinished()
@@ -269,7 +276,7 @@ func (r *restore) removeFiles() error {
 	if !r.begun || r.dir.HasStandby() {
 		return nil // the files are those of another restore, or of the next run
 	}
-	return errors.Join(r.dir.dropLog(), r.fs.RemoveAll(r.dir.unfinished()))
+	return r.dir.dropUnfinished()
 }
 
 // write makes the database and the log.
@@ -370,7 +377,7 @@ func (r *restore) giveToCluster(m *machine.Machine) error {
 
 // writeLog makes a log that begins behind the entries that add the first members.
 func (r *restore) writeLog() error {
-	dir, err := r.dir.placeLog(0)
+	dir, err := r.dir.placeLog(nil)
 	if err != nil {
 		return err
 	}

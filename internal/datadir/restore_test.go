@@ -206,6 +206,7 @@ func TestRestoreRefuses(t *testing.T) {
 			"/backup.db: it was written by etcd 3.9.0, and this cairn reads files up to 3.8.0"},
 		"other data": {good, func(fs *vfstest.Memory, d *Dir, _ *Restoration) {
 			require.NoError(t, fs.MkdirAll("/data/member", vfs.DirMode))
+			require.NoError(t, vfs.WriteFile(fs, "/data/member/x", nil))
 		}, `data-dir "/data" not empty or could not be read`},
 		"a file in the way": {good, func(_ *vfstest.Memory, d *Dir, _ *Restoration) {
 			d.Path = "/backup.db"
@@ -214,6 +215,7 @@ func TestRestoreRefuses(t *testing.T) {
 		"another log": {good, func(fs *vfstest.Memory, d *Dir, _ *Restoration) {
 			d.WALPath = "/wal"
 			require.NoError(t, fs.MkdirAll("/wal", vfs.DirMode))
+			require.NoError(t, vfs.WriteFile(fs, "/wal/x", nil))
 		}, `wal-dir "/wal" exists`},
 		"another restore": {good, func(fs *vfstest.Memory, d *Dir, _ *Restoration) {
 			require.NoError(t, fs.MkdirAll("/data/member.tmp", vfs.DirMode))

@@ -2,9 +2,7 @@ package datadir
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
@@ -79,11 +77,15 @@ func moveAside(fs vfs.FS, from, to string) error {
 	if !exists(fs, from) {
 		return nil
 	}
-	free := to
+	return rename(fs, from, freeName(fs, to))
+}
+
+func freeName(fs vfs.FS, name string) string {
+	free := name
 	for n := 2; exists(fs, free); n++ {
-		free = fmt.Sprintf("%s-%d", to, n)
+		free = fmt.Sprintf("%s-%d", name, n)
 	}
-	return rename(fs, from, free)
+	return free
 }
 
 // rename is durable when it returns.
@@ -96,28 +98,6 @@ func rename(fs vfs.FS, from, to string) error {
 		return err
 	}
 	return vfs.SyncDir(fs, filepath.Dir(from))
-}
-
-// mountTable lists the mount points of Linux.
-var mountTable = "/proc/self/mounts"
-
-// mountBelow returns a mount point at or below a directory, "" if it knows of none. Such a
-// directory must keep its name: the next mount would hide what has taken its place.
-func mountBelow(dir string) string {
-	dir, err := filepath.EvalSymlinks(dir)
-	if err != nil {
-		return ""
-	}
-	table, _ := os.ReadFile(mountTable)
-	for line := range strings.Lines(string(table)) {
-		if f := strings.Fields(line); len(f) > 1 {
-			point := strings.ReplaceAll(f[1], `\040`, " ")
-			if _, ok := below(dir, point); ok {
-				return point
-			}
-		}
-	}
-	return ""
 }
 
 // guard keeps an etcd from starting on its old data while they are in member/. An etcd refuses a

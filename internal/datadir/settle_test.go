@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,7 +14,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
-	"github.com/cairn-kv/cairn/internal/storage/wal"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -174,26 +172,86 @@ func TestScriptsFindTheDataInMember(t *testing.T) {
 	require.Equal(t, 30, keys(d))
 }
 
-// A volume at member/wal would hide the log of the member after the next boot.
-func TestAMountPointKeepsItsName(t *testing.T) {
-	root, err := filepath.EvalSymlinks(t.TempDir())
-	require.NoError(t, err)
-	d := Dir{Path: filepath.Join(root, "data")}
-	require.NoError(t, os.CopyFS(d.etcdMember(), os.DirFS(etcds[1])))
-	defer func(was string) { mountTable = was }(mountTable)
-	mountTable = filepath.Join(root, "mounts")
-	require.NoError(t, os.WriteFile(mountTable, []byte("disk "+d.etcdLog()+" ext4\n"), 0o600))
-	for range 2 {
-		s, err := d.Examine(t.Context(), smallLog)
-		require.NoError(t, err)
-		_, err = d.Examine(t.Context(), smallLog)
-		require.ErrorContains(t, err, "in use by another process")
-		require.NoError(t, s.Commit())
-		s.Close()
-		require.Contains(t, fmt.Sprint(s.Warnings), "is a mount point")
-		require.DirExists(t, d.proxy())
-		require.Equal(t, 40, running(t, d).KV.Keys())
+// volumes is a file system in which some directories are mount points.
+type volumes struct {
+	vfs.FS
+	points []string
+}
+
+func (v volumes) Place(name string) vfs.Place {
+	for _, point := range v.points {
+		if _, ok := below(name, point); ok {
+			return vfs.Place{Mount: point}
+		}
 	}
-	_, err = wal.Load(d.fs(), d.etcdLog())
-	require.NoError(t, err)
+	return vfs.Place{}
+}
+
+// volume is the longest mount point above a name.
+func (v volumes) volume(name string) (found string) {
+	for _, point := range v.points {
+		if strings.HasPrefix(name, point+"/") && len(point) > len(found) {
+			found = point
+		}
+	}
+	return found
+}
+
+func (v volumes) Rename(from, to string) error {
+	if v.Place(from).Pinned() || v.Place(to).Pinned() || v.volume(from) != v.volume(to) {
+		return fmt.Errorf("%s cannot become %s", from, to)
+	}
+	return v.FS.Rename(from, to)
+}
+
+func (v volumes) Remove(name string) error {
+	if v.Place(name).Pinned() {
+		return fmt.Errorf("%s is a mount point", name)
+	}
+	return v.FS.Remove(name)
+}
+
+func (v volumes) RemoveAll(name string) error {
+	if v.Place(name).Pinned() {
+		return fmt.Errorf("%s is a mount point", name)
+	}
+	return v.FS.RemoveAll(name)
+}
+
+// Earlier releases have left the member beside a volume at member/.
+func TestAMemberBesideAVolume(t *testing.T) {
+	for _, walPath := range []string{"", "/disk/wal"} {
+		d, fs := inFormat1(t, walPath)
+		d.FS = volumes{fs, []string{"/data/member"}}
+		for range 2 {
+			s, err := d.Examine(t.Context(), smallLog)
+			require.NoError(t, err)
+			require.NoError(t, s.Commit())
+			s.Close()
+			require.Contains(t, fmt.Sprint(s.Warnings), "stay in /data/cairn")
+			require.True(t, isDir(fs, d.proxy()))
+			require.Equal(t, 41, running(t, d).KV.Keys())
+		}
+
+		anew := d // a new container has only the volume
+		anew.FS = volumes{durable(fs), []string{"/data/member"}}
+		deleting("/data/cairn", "/data/proxy")(t, anew)
+		_, err := takeOver(t, anew, smallLog)
+		require.ErrorContains(t, err, "were taken over before")
+		if walPath == "" {
+			_, err = takeOver(t, anew, choosing(Again))
+			require.NoError(t, err)
+			require.Equal(t, 40, running(t, anew).KV.Keys())
+		}
+
+		require.NoError(t, removeAllBut(fs, "/data/member")) // as the warning says
+		names, err := fs.List("/data/cairn")
+		require.NoError(t, err)
+		for _, n := range names {
+			require.NoError(t, fs.Rename("/data/cairn/"+n, "/data/member/"+n))
+		}
+		_, err = takeOver(t, d, smallLog)
+		require.NoError(t, err)
+		require.Equal(t, 41, running(t, d).KV.Keys())
+	}
 }

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +44,8 @@ type Start struct {
 }
 
 // Examine reads the log and the database. It converts the data of an etcd into a temporary
-// directory. After an error, and after a Close without a Commit, all files are as they were.
+// directory. After an error, and after a Close without a Commit, all files are as they were. But it
+// first completes a take-over in place that a crash has interrupted.
 func (d Dir) Examine(ctx context.Context, o TakeOver) (*Start, error) {
 	d.FS = d.fs()
 	s := &Start{dir: d, keep: o.Choice == Keep}
@@ -61,8 +61,16 @@ func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 	if err := d.CheckFormat(); err != nil {
 		return err
 	}
-	if d.taken() || d.hasEtcd() {
+	if err := d.checkLinks(); err != nil {
+		return err
+	}
+	if d.taken() || d.hasEtcd() || d.switching() {
 		if s.namesLock, err = d.lockNames(); err != nil {
+			return err
+		}
+	}
+	if d.switching() {
+		if err := d.finishSwitch(); err != nil {
 			return err
 		}
 	}
@@ -77,7 +85,8 @@ func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 		s.Taken = &Taken{}
 		s.takeover = &takeover{TakeOver: o, dir: s.dir, fs: d.FS, etcd: s.etcd, result: s.Taken}
 		s.Log, err = s.takeover.convert(ctx)
-	case !d.HasLog():
+		d = s.dir.in(s.takeover.home())
+	case !d.HasLog(), !d.HasMember() && d.leftLog():
 		return d.CheckNew()
 	default:
 		if err = d.checkExported(); err == nil {
@@ -99,12 +108,9 @@ func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 	return errors.Join(checkKnown(s.Log, s.machine.Applied()), s.machine.Engine().Close())
 }
 
-// chosen is the directory with the data that the start will use, until Commit.
+// chosen is the directory with the data of a cairn that the start will use, until Commit.
 func (s *Start) chosen() Dir {
-	switch s.use {
-	case etcdData:
-		return s.dir.in(takenDir + tmpSuffix)
-	case restoredData:
+	if s.use == restoredData {
 		return s.dir.in(memberDir)
 	}
 	return s.dir
@@ -167,6 +173,9 @@ func (s *Start) Commit() (err error) {
 			"them", d.Path, etcdSuffix)
 	}
 	s.closeEtcd()
+	if err == nil && s.use == etcdData && s.takeover.inPlace {
+		err = d.switchInPlace()
+	}
 	if err != nil {
 		return err
 	}
@@ -181,6 +190,15 @@ func (s *Start) Commit() (err error) {
 			return err
 		}
 	}
+	for _, left := range []string{d.unfinished(), d.ready()} { // of a crash after the last step
+		if exists(d.FS, left) && d.hasDatabase() &&
+			!exists(d.FS, filepath.Join(left, firstDatabase)) {
+			if err := d.FS.RemoveAll(left); err != nil {
+				return err
+			}
+		}
+	}
+	s.warnOfOtherDisks()
 	return d.unguard()
 }
 
@@ -192,16 +210,20 @@ func (s *Start) settle() error {
 		return err
 	}
 	missing := !exists(d.FS, to)
-	var err error
-	if point := cmp.Or(mountBelow(from), mountBelow(to)); point != "" {
-		err = fmt.Errorf("%s is a mount point: %w", point, syscall.EBUSY)
-	} else {
+	var err error = syscall.EBUSY
+	if !d.keepsName(from) && !d.memberKeepsName() {
 		err = d.settle()
 	}
 	switch {
 	case errors.Is(err, syscall.EBUSY), errors.Is(err, syscall.EXDEV):
-		s.warn("the data of this member stay in %s (%v): scripts that copy or delete %s miss "+
-			"them. Mount the volume at %s instead", from, err, to, d.Path)
+		s.warn("the data of this member stay in %s, because a link or a mount point keeps it from "+
+			"becoming %s. They may be on another disk, and scripts that copy or delete %[2]s miss "+
+			"them. Stop the member, move etcd's files out of %[2]s, move the files of %[1]s into "+
+			"it, and start again", from, to)
+		s.markTaken(d.etcdSnap())
+		if d.WALPath != "" && exists(d.FS, d.WALPath) { // they would take priority after that move
+			return hideSegments(d.FS, d.WALPath)
+		}
 	case err != nil:
 		return err
 	case missing:

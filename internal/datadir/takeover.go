@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -77,13 +78,28 @@ type takeover struct {
 	conf   *raftpb.ConfState
 	result *Taken
 	begun  bool // tmp is that of this run
+	// inPlace is set if member/ keeps its name: see takeover_inplace.go.
+	inPlace bool
 }
 
-func (t *takeover) tmp() string { return filepath.Join(t.dir.Path, takenDir+tmpSuffix) }
+// home is the directory of the conversion, as seen from the data directory.
+func (t *takeover) home() string {
+	if t.inPlace {
+		return filepath.Join(memberDir, takenDir+tmpSuffix)
+	}
+	return takenDir + tmpSuffix
+}
+
+func (t *takeover) tmp() string { return filepath.Join(t.dir.Path, t.home()) }
 
 // convert makes the database in tmp, and returns what the log will have.
 func (t *takeover) convert(ctx context.Context) (*wal.Recovered, error) {
-	if other := filepath.Join(t.dir.Path, takenDir); !t.dir.taken() && exists(t.fs, other) {
+	if err := t.dir.checkDatabaseDisk(); err != nil {
+		return nil, err
+	}
+	t.inPlace = t.dir.memberKeepsName()
+	other := filepath.Join(t.dir.Path, takenDir)
+	if !t.inPlace && !t.dir.taken() && exists(t.fs, other) {
 		return nil, fmt.Errorf("cairn: the data of the etcd in %s are taken over into %s, but "+
 			"there is another directory of this name: move it away", t.dir.Path, other)
 	}
@@ -101,7 +117,7 @@ func (t *takeover) convert(ctx context.Context) (*wal.Recovered, error) {
 	if s.db != t.etcd.db {
 		defer s.db.Close()
 	}
-	if err := checkSpace(t.fs, t.dir.Path, s.db.Length()); err != nil {
+	if err := checkSpace(t.fs, t.tmp(), s.db.Length()); err != nil {
 		return nil, err
 	}
 	t.begun = true
@@ -135,6 +151,9 @@ func (t *takeover) byHand() string {
 // read finds out which of the etcd's files belong together.
 func (t *takeover) read() error {
 	log, err := wal.Load(t.fs, t.dir.etcdLog())
+	if errors.Is(err, os.ErrPermission) { // the log is not lost
+		return fmt.Errorf("cairn: the log of the etcd in %s: %w", t.dir.Path, err)
+	}
 	if err != nil {
 		return fmt.Errorf("cairn: the log of the etcd in %s: %w. %s", t.dir.Path, err, t.byHand())
 	}
@@ -362,7 +381,7 @@ func (t *takeover) adopt(eng engine.Engine, b engine.Batch) (*cluster.View, erro
 func (t *takeover) writeLog() error {
 	s := &t.state
 	dir := filepath.Join(t.tmp(), "wal")
-	if t.dir.WALPath != "" {
+	if t.dir.WALPath != "" || t.inPlace {
 		dir = t.outside(tmpSuffix)
 		if err := t.fs.RemoveAll(dir); err != nil {
 			return err

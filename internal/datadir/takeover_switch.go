@@ -13,6 +13,9 @@ func (t *takeover) commit() error {
 	if err := writeOrigin(t.fs, t.tmp(), o); err != nil {
 		return err
 	}
+	if t.inPlace {
+		return t.getReady()
+	}
 	if err := t.dir.guard(); err != nil {
 		return err
 	}
@@ -31,9 +34,9 @@ func (t *takeover) commit() error {
 	return rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, takenDir))
 }
 
-// outside is the directory of a log that is not in the data directory.
+// outside is the directory of a new log that stays in the directory of the etcd's log.
 func (t *takeover) outside(suffix string) string {
-	return filepath.Join(t.dir.WALPath, takenDir+suffix)
+	return filepath.Join(t.dir.etcdLog(), takenDir+suffix)
 }
 
 // retire moves a member in takenDir away, because the operator has chosen Again.

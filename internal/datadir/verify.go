@@ -29,10 +29,13 @@ func Verify(w io.Writer, d Dir) error {
 	if err := d.CheckFormat(); err != nil {
 		return err
 	}
-	if err := d.checkNoStandby(); err != nil && !d.HasMember() {
+	if err := d.checkNoStandby(); err != nil {
 		return err
 	}
 	v := &verifier{w: w, dir: d}
+	if err := d.checkLinks(); err != nil {
+		v.fault("%v", err)
+	}
 	if err := v.log(); err != nil {
 		v.fault("%v", err)
 	}

@@ -27,7 +27,7 @@ func (s *Server) newLocalHistory(revision int64) *archive.Local {
 		Revision: revision,
 		Logger:   s.log,
 		Spare: func() int64 {
-			u, err := s.fs.GetDiskUsage(s.cfg.DataDir)
+			u, err := s.fs.GetDiskUsage(s.cfg.Dir().LocalHistoryDisk())
 			if err != nil {
 				return math.MaxInt64 / 2
 			}

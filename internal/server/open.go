@@ -228,7 +228,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 	s.host, err = host.Start(host.Config{
 		MemberID:  cluster.ID(data.recovered.Metadata.NodeID),
 		ClusterID: cluster.ID(data.recovered.Metadata.ClusterID),
-		DataDir:   cfg.DataDir,
+		DataDir:   cfg.Dir().DataDisk(),
 		FS:        s.fs,
 		SlowApply: cfg.WarningApplyDuration,
 		Sessions:  s.tokens,

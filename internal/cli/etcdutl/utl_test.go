@@ -55,6 +55,7 @@ func TestFormats(t *testing.T) {
 func TestMistakes(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "full", "x"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "full", "x", "y"), nil, 0o600))
 	none := filepath.Join(dir, "none")
 	for line, want := range map[string]struct {
 		code int

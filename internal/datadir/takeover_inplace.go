@@ -1,0 +1,157 @@
+package datadir
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// If member/ keeps its name, a take-over exchanges the files in it. The new database waits in
+// member/cairn.new, and the new log in cairn.tmp in the directory of the etcd's log. One rename
+// decides: that of the etcd's snap/ into cairn.new/etcd.old. Before it, the etcd's data are whole,
+// and a start converts them again. After it, a start does the remaining steps.
+
+// ready has a converted database, until its files have moved up.
+func (d Dir) ready() string { return filepath.Join(d.etcdMember(), takenDir+".new") }
+
+// switching reports whether a take-over in place is decided, but not complete.
+func (d Dir) switching() bool {
+	return exists(d.fs(), filepath.Join(d.ready(), etcdAside, "snap"))
+}
+
+func (d Dir) checkNotSwitching() error {
+	if !d.switching() {
+		return nil
+	}
+	return fmt.Errorf("cairn: the take-over of the etcd in %s was interrupted: start the member, "+
+		"which completes it", d.Path)
+}
+
+// getReady does the steps before the decision, while the etcd's database is locked.
+func (t *takeover) getReady() error {
+	d, fs := t.dir, t.fs
+	if !vfs.PlaceOf(fs, d.etcdMember()).FixedParent {
+		if err := d.guard(); err != nil {
+			return err
+		}
+	}
+	if d.taken() { // the operator has chosen Again
+		if err := d.retire(); err != nil {
+			return err
+		}
+	}
+	if err := d.retireInPlace(); err != nil {
+		return err
+	}
+	if err := fs.RemoveAll(d.ready()); err != nil {
+		return err
+	}
+	if err := MakeDir(fs, filepath.Join(t.tmp(), etcdAside)); err != nil {
+		return err
+	}
+	return rename(fs, t.tmp(), d.ready())
+}
+
+// switchInPlace decides. The etcd's database must be closed: Windows cannot move it otherwise.
+func (d Dir) switchInPlace() error {
+	err := rename(d.fs(), d.etcdSnap(), filepath.Join(d.ready(), etcdAside, "snap"))
+	if err != nil {
+		return err
+	}
+	return d.finishSwitch()
+}
+
+// retireInPlace moves the files of an earlier cairn out of the way. The format goes last, so a
+// start after a crash moves the rest.
+func (d Dir) retireInPlace() error {
+	fs, home := d.fs(), d.etcdMember()
+	if !d.hasDatabase() && !exists(fs, filepath.Join(home, formatFile)) {
+		return nil
+	}
+	names, err := fs.List(home)
+	if err != nil {
+		return err
+	}
+	old := freeName(fs, filepath.Join(home, takenDir+oldSuffix))
+	if err := MakeDir(fs, old); err != nil {
+		return err
+	}
+	for _, n := range names {
+		path := filepath.Join(home, n)
+		if n == "snap" || n == formatFile || n == lostAndFound || isSegment(n) ||
+			strings.HasPrefix(n, takenDir+".") || contains(path, d.etcdLog()) ||
+			vfs.PlaceOf(fs, path).Mount != "" {
+			continue
+		}
+		if err := rename(fs, path, filepath.Join(old, n)); err != nil {
+			return err
+		}
+	}
+	return moveAside(fs, filepath.Join(home, formatFile), filepath.Join(old, formatFile))
+}
+
+// finishSwitch does the steps after the decision. Each of them can be repeated.
+func (d Dir) finishSwitch() error {
+	fs, home, ready := d.fs(), d.etcdMember(), d.ready()
+	if exists(fs, filepath.Join(ready, firstDatabase)) && (d.hasEtcd() || d.hasDatabase()) {
+		return fmt.Errorf("cairn: the take-over of the etcd in %s was interrupted, and another "+
+			"server has made a database there since. If that server has served, move %s away. "+
+			"Otherwise move the directory snap or db out of %s", d.Path, ready, home)
+	}
+	if err := d.keepEtcdOut(); err != nil {
+		return err
+	}
+	if err := d.switchLog(); err != nil {
+		return err
+	}
+	for _, n := range []string{firstDatabase, originFile, etcdAside} {
+		if err := moveAside(fs, filepath.Join(ready, n), filepath.Join(home, n)); err != nil {
+			return err
+		}
+	}
+	return fs.RemoveAll(ready)
+}
+
+// switchLog replaces the segments of the etcd by the one segment of the new log. They stay on their
+// disk: in etcd.old if that is the same disk, and otherwise under another name.
+func (d Dir) switchLog() error {
+	fs, dir := d.fs(), d.etcdLog()
+	staged := filepath.Join(dir, takenDir+tmpSuffix)
+	if !hasLog(fs, staged) && !hasLog(fs, dir) {
+		return fmt.Errorf("cairn: the take-over of the etcd in %s was interrupted, and there is "+
+			"no log in %s: start with the same --wal-dir as before", d.Path, dir)
+	}
+	if hasLog(fs, staged) {
+		var err error
+		if rel, _ := within(d.etcdMember(), dir); rel == "wal" && !d.chosenDir(dir) {
+			err = moveSegments(fs, dir, filepath.Join(d.ready(), etcdAside, rel))
+		} else {
+			err = hideSegments(fs, dir)
+		}
+		if err == nil {
+			err = moveSegments(fs, staged, dir)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := fs.RemoveAll(staged); err != nil {
+		return err
+	}
+	return vfs.SyncDir(fs, dir)
+}
+
+func moveSegments(fs vfs.FS, from, to string) error {
+	if err := MakeDir(fs, to); err != nil {
+		return err
+	}
+	names, err := fs.List(from)
+	for _, n := range names {
+		if err == nil && isSegment(n) {
+			err = moveAside(fs, filepath.Join(from, n), filepath.Join(to, n))
+		}
+	}
+	return err
+}
