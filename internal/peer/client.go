@@ -57,20 +57,6 @@ func (c *Client) Open(req *http.Request) (*http.Response, error) {
 	return c.transports.RoundTrip(req)
 }
 
-// answer is the response of a member.
-type answer struct {
-	status int
-	head   http.Header
-	body   []byte
-}
-
-// unexpected returns the error for a status that the client does not know.
-func (a answer) unexpected() error {
-	return fmt.Errorf("peer: unexpected answer %d: %.200q", a.status, bytes.TrimSpace(a.body))
-}
-
-func (a answer) says(text string) bool { return bytes.Contains(a.body, []byte(text)) }
-
 func (c *Client) ask(
 	ctx context.Context, method, url, path string, head http.Header, body []byte,
 ) (answer, error) {
@@ -99,7 +85,7 @@ func (c *Client) askLong(
 		return a, err
 	}
 	defer resp.Body.Close()
-	a.status, a.head = resp.StatusCode, resp.Header
+	a = c.transports.answerOf(req, resp)
 	a.body, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	if err == nil && len(a.body) > maxAnswer {
 		err = errTooLarge
@@ -122,6 +108,9 @@ func (c *Client) Members(ctx context.Context, url string) (cluster.ID, []cluster
 	if err != nil {
 		return 0, nil, err
 	}
+	if !a.ofMember() {
+		return 0, nil, a.stranger()
+	}
 	id, err := parseID(a.head.Get(headerCluster))
 	if err != nil {
 		return 0, nil, fmt.Errorf("peer: malformed cluster ID %.50q", a.head.Get(headerCluster))
@@ -138,7 +127,7 @@ var ErrSecret = errors.New("the cluster has a secret: start this member with the
 func (c *Client) CheckSecret(ctx context.Context, url string) error {
 	// The path takes only POST. The answer to a GET still shows whether the secret is missing.
 	a, err := c.ask(ctx, http.MethodGet, url, pathRaft, nil, nil)
-	if err == nil && a.status == http.StatusUnauthorized {
+	if err == nil && a.lacksSecret() {
 		return ErrSecret
 	}
 	return nil
@@ -161,6 +150,9 @@ func (c *Client) Version(ctx context.Context, url string) (server, agreed string
 	var v versions
 	if err := json.Unmarshal(a.body, &v); err != nil {
 		return "", "", fmt.Errorf("peer: malformed versions: %w", err)
+	}
+	if v.Server == "" {
+		return "", "", a.stranger()
 	}
 	if v.Cluster == undecided {
 		v.Cluster = ""
@@ -267,6 +259,8 @@ func (c *Client) HashKV(
 		return nil, err
 	}
 	switch {
+	case a.status == http.StatusOK && !a.ofMember(): // its hash would raise the alarm CORRUPT
+		return nil, a.stranger()
 	case a.status == http.StatusOK:
 	case a.status == http.StatusBadRequest && a.says("mvcc: required revision has been compacted"):
 		return nil, wire.ErrCompacted

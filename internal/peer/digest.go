@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -32,6 +33,7 @@ func DigestHandler(of cluster.ID, digest func(index uint64) (uint32, error)) htt
 		case err != nil:
 			http.Error(w, "the entry is too old", http.StatusConflict)
 		default:
+			w.Header().Set(headerCluster, r.Header.Get(headerCluster))
 			_, _ = io.WriteString(w, strconv.FormatUint(uint64(sum), 10))
 		}
 	}
@@ -51,6 +53,13 @@ func (c *Client) Digest(
 		return 0, wire.ErrFutureRev
 	case a.status != http.StatusOK:
 		return 0, a.unexpected()
+	}
+	// The number of a web page must not raise the alarm CORRUPT. Up to 0.4.0, only the list of
+	// members names the cluster.
+	if !a.ofMember() {
+		if id, _, err := c.Members(ctx, url); err != nil || id != of {
+			return 0, cmp.Or(err, errOtherCluster)
+		}
 	}
 	sum, err := strconv.ParseUint(string(a.body), 10, 32)
 	return uint32(sum), err

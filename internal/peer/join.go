@@ -93,8 +93,8 @@ func (c *Client) askJoin(
 	case err != nil:
 		return err
 	case a.status == http.StatusNotFound:
-		return cluster.ErrNoPresence
-	case a.status == http.StatusUnauthorized:
+		return viaProxy(cluster.ErrNoPresence, a.proxy)
+	case a.lacksSecret():
 		return ErrSecret
 	case a.starting():
 		return cluster.ErrStarting
@@ -102,7 +102,7 @@ func (c *Client) askJoin(
 		return a.unexpected()
 	}
 	if err := json.Unmarshal(a.body, into); err != nil {
-		return fmt.Errorf("peer: malformed response to a joiner: %w", err)
+		return viaProxy(fmt.Errorf("peer: malformed response to a joiner: %w", err), a.proxy)
 	}
 	return nil
 }

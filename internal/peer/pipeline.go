@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -182,23 +181,18 @@ func (p *peer) exchange(
 		return 0, err
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxHeaderBytes))
-	status = resp.StatusCode
+	a := way.answerOf(req, resp)
+	if a.body, err = io.ReadAll(io.LimitReader(resp.Body, maxHeaderBytes)); err == nil {
+		status, err = a.status, p.judge(a)
+	}
 	switch {
+	case err != nil && status/100 == 2:
+		status = http.StatusMisdirectedRequest // the success of a stranger has stored nothing
 	case err != nil:
-		status = 0
 	case status == http.StatusNoContent || status == http.StatusAccepted && path == pathPiece:
 		return status, nil
-	case bytes.Contains(text, []byte(textMismatch)):
-		// Another member listens at this address now. An etcd says so with 403.
-		err = errOtherMember
-	case status == http.StatusForbidden:
-		p.reportRemoved()
-		err = errRemoved
-	case status == http.StatusPreconditionFailed:
-		err = precondition(text)
 	default:
-		err = fmt.Errorf("peer: unexpected status %s: %.200q", resp.Status, bytes.TrimSpace(text))
+		err = a.unexpected()
 	}
 	p.connectFailed(u, false, contactCount)
 	return status, err

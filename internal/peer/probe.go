@@ -86,13 +86,13 @@ func (p *peer) ask() (rtt time.Duration, now time.Time, err error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return 0, now, fmt.Errorf("peer: unexpected status %s", resp.Status)
+		return 0, now, p.t.pipeline.answerOf(req, resp).unexpected()
 	}
 	var h health
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxHeaderBytes)).Decode(&h); err != nil {
 		return 0, now, err
 	}
-	if !h.OK {
+	if !h.OK || h.Now.IsZero() {
 		return 0, now, fmt.Errorf("peer: the peer reports that it is not healthy")
 	}
 	// The body is read to its end, so that the connection can be used again.

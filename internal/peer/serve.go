@@ -37,6 +37,8 @@ const (
 const (
 	textRemoved  = "cannot process message from removed member"
 	textMismatch = "cannot process message to mismatch member"
+	// textRemovedStream has the status 410.
+	textRemovedStream = "removed member"
 )
 
 // limits limits the requests that need much memory or disk. Further requests are refused, and their

@@ -34,7 +34,7 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 	if t.cfg.Raft.Removed(from) {
 		t.problems.Warn("rejected stream from remote peer because it was removed", "remote-peer-id-from",
 			from.String())
-		http.Error(w, "removed member", http.StatusGone)
+		http.Error(w, textRemovedStream, http.StatusGone)
 		return
 	}
 	p := t.peer(from)

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -87,7 +88,8 @@ func (in *streamReader) open(attempt int) (io.ReadCloser, error) {
 			contactCount)
 		return nil, err
 	}
-	if resp.StatusCode == http.StatusOK {
+	a := p.t.streams.answerOf(req, resp)
+	if a.status == http.StatusOK && p.judge(a) == nil {
 		err := p.readStreamHead(u, resp.Header)
 		if err == nil {
 			in.greeting, err = readGreeting(resp.Header)
@@ -102,19 +104,14 @@ func (in *streamReader) open(attempt int) (io.ReadCloser, error) {
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxHeaderBytes))
-	p.connectFailed(u, false, contactCount)
-	switch resp.StatusCode {
-	case http.StatusGone:
-		p.reportRemoved()
-		return nil, errRemoved
-	case http.StatusNotFound:
-		return nil, errNotKnown
-	case http.StatusPreconditionFailed:
-		return nil, precondition(text)
+	if a.status != http.StatusOK { // the stream of a stranger may never end
+		a.body, _ = io.ReadAll(io.LimitReader(resp.Body, maxHeaderBytes))
 	}
-	return nil, fmt.Errorf("peer: unexpected status %s: %.200q", resp.Status,
-		strings.TrimSpace(string(text)))
+	p.connectFailed(u, false, contactCount)
+	if a.status == http.StatusNotFound && a.ofMember() {
+		return nil, errNotKnown
+	}
+	return nil, cmp.Or(p.judge(a), a.unexpected())
 }
 
 // precondition returns the error for the body of a response with status 412.

@@ -111,6 +111,7 @@ func TestTransferNoticesAMissingPiece(t *testing.T) {
 	a, b := transferPair(t, func(n int64, next http.Handler, w http.ResponseWriter,
 		r *http.Request) {
 		if n == 3 {
+			w.Header().Set(headerCluster, r.Header.Get(headerCluster))
 			w.WriteHeader(http.StatusAccepted)
 			return
 		}

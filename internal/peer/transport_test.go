@@ -466,7 +466,8 @@ func testSilentPeer(t *testing.T) {
 			}
 			opened.Add(1)
 			_, _ = http.ReadRequest(bufio.NewReader(c))
-			_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+			_, _ = io.WriteString(c, "HTTP/1.1 200 OK\r\n"+headerCluster+": "+
+				cluster.ID(testCluster).String()+"\r\nTransfer-Encoding: chunked\r\n\r\n")
 			t.Cleanup(func() { _ = c.Close() })
 		}
 	}()

@@ -126,7 +126,11 @@ func newTransports(c transportsConfig) *transports {
 func (r *transports) RoundTrip(req *http.Request) (*http.Response, error) {
 	scheme, found := strings.CutPrefix(req.URL.Scheme, "unix")
 	if !found {
-		return r.tcp.RoundTrip(req)
+		resp, err := r.tcp.RoundTrip(req)
+		if err != nil {
+			err = viaProxy(err, r.proxyOf(req))
+		}
+		return resp, err
 	}
 	req = req.Clone(req.Context())
 	req.URL.Scheme = "http" + scheme

@@ -90,6 +90,8 @@ type fault struct {
 	kind     faultKind
 	onLeader bool
 	lasts    time.Duration
+	// stranger is the status of a web server that has the peer address meanwhile, or 0.
+	stranger int
 }
 
 func (f fault) ofAll() bool { return f.kind == cutAll || f.kind == crashAll || f.kind == slowAll }
@@ -105,6 +107,9 @@ func (f fault) String() string {
 		on = ""
 	} else if f.onLeader {
 		on = " of the leader"
+	}
+	if f.stranger != 0 {
+		on += fmt.Sprint(" with a stranger that answers ", f.stranger)
 	}
 	return fmt.Sprint(f.kind, on, " for ", f.lasts)
 }
@@ -153,6 +158,12 @@ func draw(seed uint64) plan {
 		p.faults = append(p.faults, fault{kind: fullDatabase, onLeader: oneIn(2),
 			lasts: pick(r, 3*time.Second, 15*time.Second)})
 		p.Configure = func(_ *virtual.Member, cfg *config.Config) { withSmallQuota(cfg) }
+	}
+	for i, f := range p.faults {
+		// In the place of a leader, an open port also delays the election, as a cut does.
+		if f.endsProcess() && !f.ofAll() && !f.onLeader {
+			p.faults[i].stranger = pick(r, 0, 0, 200, 204, 401, 403, 403, 404, 410, 412, 503)
+		}
 	}
 	return p
 }

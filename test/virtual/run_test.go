@@ -18,6 +18,8 @@ import (
 
 // run carries out a plan, and records what the clients get. It judges nothing.
 type run struct {
+	stopStranger func()
+
 	plan
 	t       *testing.T
 	c       *virtual.Cluster
@@ -123,6 +125,9 @@ func (r *run) cause(f fault, victim, leader *virtual.Member) {
 	case fullDatabase:
 		r.fillDatabase(victim)
 	}
+	if f.stranger != 0 {
+		r.stopStranger = victim.Impersonate(f.stranger, "cannot process message from removed member")
+	}
 	for _, m := range r.c.Members {
 		switch f.kind {
 		case crashAll:
@@ -134,6 +139,9 @@ func (r *run) cause(f fault, victim, leader *virtual.Member) {
 }
 
 func (r *run) startAgain(f fault, victim *virtual.Member) {
+	if f.stranger != 0 {
+		r.stopStranger()
+	}
 	switch {
 	case f.kind == crashAll:
 		for _, m := range r.c.Members {

@@ -27,7 +27,7 @@ func (j *judge) heardOf(id string) (runs bool, reason string) {
 	for _, r := range j.reports {
 		for _, p := range r.Peers {
 			if p.ID == id {
-				runs = runs || p.Active || faultOf(p.LastError) > unreachable
+				runs = runs || p.Active || faultOf(p.LastError) > proxied
 				reason = cmp.Or(p.LastError, reason, "no connection")
 			}
 		}

@@ -15,6 +15,8 @@ const (
 	far
 	oneWay
 	unreachable
+	stranger
+	proxied
 	badCertificate
 	otherSecret
 	otherCluster
@@ -22,13 +24,22 @@ const (
 
 // faultOf reads the error of a connection. Reports have only its text.
 func faultOf(text string) fault {
+	viaProxy := containsAny(text, "through the proxy")
+	// Such an error quotes a web page, whose words must not count.
+	foreign := containsAny(text, "no member answers")
 	switch {
-	case containsAny(text, "cluster ID mismatch"):
+	case foreign && viaProxy:
+		return proxied
+	case foreign:
+		return stranger
+	case strings.HasSuffix(text, "cluster ID mismatch"):
 		return otherCluster
 	case containsAny(text, "cluster secret"):
 		return otherSecret
 	case containsAny(text, "x509: ", "tls: ", "certificate"):
 		return badCertificate
+	case viaProxy:
+		return proxied
 	}
 	return unreachable
 }
@@ -95,7 +106,7 @@ func (j *judge) network() {
 	}
 	for _, links := range slices.Backward(groups[:]) {
 		links = slices.DeleteFunc(links, func(l link) bool {
-			if l.fault == oneWay || l.fault == unreachable {
+			if l.fault == oneWay || l.fault == unreachable || l.fault == stranger {
 				return j.listsDiffer || j.hasMoved(l.ID)
 			}
 			return l.fault == badCertificate && (j.expired[l.from] || j.expired[l.ID])
@@ -154,6 +165,15 @@ func (j *judge) aboutLinks(links []link) Finding {
 		f.Advice = "each --peer-cert-file must be valid, have the address of its member, and " +
 			"come from a CA in the --peer-trusted-ca-file of the others. Replace the wrong " +
 			"file; that needs no restart"
+	case proxied:
+		f.Code = "not-connected"
+		f.What += ": the requests go through a proxy of the environment"
+		f.Advice = "add the addresses of all members to NO_PROXY, or remove HTTP_PROXY and " +
+			"HTTPS_PROXY from the environment of the member, and restart it"
+	case stranger:
+		f.Code = "not-connected"
+		f.What += ": something else answers at a peer URL"
+		f.Advice = "check which program listens there, and the peer URLs in `cairn member list`"
 	case oneWay:
 		f.Code = "one-way-network"
 		switch member {
