@@ -7,7 +7,6 @@ import (
 	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/textfile"
@@ -15,7 +14,7 @@ import (
 
 // ReadPEM returns the text of a PEM file in the form that encoding/pem needs.
 func ReadPEM(name string) ([]byte, error) {
-	b, err := os.ReadFile(name)
+	b, err := readFile(name)
 	if err != nil {
 		return nil, err
 	}
