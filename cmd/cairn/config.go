@@ -12,7 +12,7 @@ const configUsage = `usage: cairn config check FILE
 
 Checks the syntax of a configuration file, its values, and which options fit together, as a server does at
 its start. It opens no certificates, log files or addresses. Files of etcd are accepted, too.
-An unknown key is an error here, and only a warning at a start.
+An unknown key or an empty file is an error here, and only a warning at a start.
 `
 
 // checkConfig runs the command config. The exit code is 0 if a server would read the whole file,
@@ -33,6 +33,11 @@ func checkConfig(args []string, stdout, stderr io.Writer) int {
 	}
 	if err != nil {
 		fmt.Fprintf(stderr, "cairn: %v\n", err)
+		return 1
+	}
+	if opts.EmptyFile {
+		fmt.Fprintf(stderr, "cairn: %s is empty, as a failed template leaves it. A member would "+
+			"found a new cluster with the defaults. If you want that, write {} into it\n", args[1])
 		return 1
 	}
 	// Warnings, such as unknown keys and options that have no effect.

@@ -19,6 +19,9 @@ func TestConfigCheck(t *testing.T) {
 		{"snapshot-count: many", "snapshot-count", 1},
 		{"heartbeat-interval: 900", "election-timeout", 1},
 		{"nmae: a", "nmae", 1},
+		{"", "is empty", 1},
+		{"# made by a template\n---\n", "is empty", 1},
+		{"{}", "", 0},
 		{"Max-Txn-Ops: 0", "each transaction", 0},
 	} {
 		require.NoError(t, os.WriteFile(file, []byte(c.text), 0o600))

@@ -41,6 +41,8 @@ type Options struct {
 	Config config.Config
 	// Unread lists the keys of the file that are unknown, or were ignored for their value.
 	Unread []string
+	// EmptyFile is set if the configuration file has nothing but comments.
+	EmptyFile bool
 	notes  []note
 }
 
