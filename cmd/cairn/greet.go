@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 )
 
@@ -15,7 +16,9 @@ import (
 // standard output, such as systemd, Docker or a log shipper, gets nothing there.
 func greet(p process) {
 	if terminal.Is(os.Stdout) {
-		p.greet(os.Stdout)
+		var text strings.Builder
+		p.greet(&text)
+		logging.Tell(os.Stdout, text.String())
 	}
 }
 

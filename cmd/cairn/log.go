@@ -48,7 +48,7 @@ func onlyJSON(cfg cairn.Config) bool {
 // tellPerson repeats as plain text why the server ends: the reason can have commands to paste.
 func tellPerson(cfg cairn.Config, what string, cause error) {
 	if !onlyJSON(cfg) {
-		fmt.Fprintf(os.Stderr, "cairn: %s: %v\n", what, cause)
+		logging.Tell(os.Stderr, fmt.Sprintf("cairn: %s: %v\n", what, cause))
 	}
 }
 

@@ -164,6 +164,7 @@ func (p *GRPCProxy) start(cfg config.Config, to GRPCProxyConfig) error {
 	files.LimitConnections(clients, metrics, nil, p.log)
 
 	registry := prometheus.NewRegistry()
+	registry.MustRegister(droppedLines())
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(
 		collectors.ProcessCollectorOpts{}))
 	forward := newGRPCProxy(&cfg, grpcproxy.Config{

@@ -138,6 +138,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.closers.push(s.tracer.Close)
+	s.registry.MustRegister(droppedLines())
 	s.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(
 		collectors.ProcessCollectorOpts{}), buildMetric(buildinfo.Read()),
 		config.FeatureMetric(cfg))

@@ -97,6 +97,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		return err
 	}
 	registry := prometheus.NewRegistry()
+	registry.MustRegister(droppedLines())
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(
 		collectors.ProcessCollectorOpts{}))
 	o := p.cfg.Proxy

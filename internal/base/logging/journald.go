@@ -9,20 +9,21 @@ import (
 )
 
 // journald writes lines to systemd's journal. A line that the journal refuses goes to stderr.
-type journald struct{}
+type journald struct{ stderr io.Writer }
 
 // openJournal returns stderr on a machine without a journal.
 func openJournal() io.Writer {
+	stderr := withoutSignal(os.Stderr)
 	if !journal.Enabled() {
-		return os.Stderr
+		return stderr
 	}
-	return journald{}
+	return journald{stderr}
 }
 
-func (journald) Write(p []byte) (int, error) {
+func (j journald) Write(p []byte) (int, error) {
 	line := string(bytes.TrimSuffix(p, []byte("\n")))
 	if journal.Send(line, priority(p), map[string]string{"SYSLOG_IDENTIFIER": "cairn"}) != nil {
-		return os.Stderr.Write(p)
+		return j.stderr.Write(p)
 	}
 	return len(p), nil
 }

@@ -46,44 +46,52 @@ type Config struct {
 // Log is an open log.
 type Log struct {
 	*slog.Logger
-	Level *slog.LevelVar // may be changed at any time
-	files []io.Closer
+	Level  *slog.LevelVar // may be changed at any time
+	files  []io.Closer
+	queues []*queue // one for each output, so that one that hangs holds up no other
 }
 
 // Open opens all outputs. Files are appended to.
 func Open(c Config) (*Log, error) {
 	l := &Log{Level: new(slog.LevelVar)}
 	l.Level.Set(c.Level)
+	if len(c.Outputs) == 0 {
+		c.Outputs = []string{Stderr}
+	}
 	var out outputs
 	for _, name := range c.Outputs {
 		w, err := l.open(name, c.Rotate)
 		if err != nil {
 			return nil, errors.Join(err, l.Close())
 		}
-		out = append(out, w)
-	}
-	if len(out) == 0 {
-		out = outputs{os.Stderr}
+		q := &queue{out: w, resumed: func(lost int) {
+			l.Warn("dropped log lines, because their output hung or failed", "output", name,
+				"lines", lost)
+		}}
+		out, l.queues = append(out, q), append(l.queues, q)
 	}
 	opts := &slog.HandlerOptions{Level: l.Level, ReplaceAttr: zapNames}
 	switch {
-	case c.Person && len(out) == 1 && terminal.Is(out[0]):
-		l.Logger = slog.New(newPersonHandler(out[0], l.Level))
+	case c.Person && len(out) == 1 && terminal.Is(l.queues[0].out):
+		h := newPersonHandler(l.queues[0].out, l.Level)
+		h.out = out
+		l.Logger = slog.New(h)
 	case c.Console:
 		l.Logger = slog.New(slog.NewTextHandler(out, opts))
 	default:
 		opts.AddSource = true
 		l.Logger = slog.New(slog.NewJSONHandler(out, opts))
 	}
+	open.Store(l, nil)
 	return l, nil
 }
 
 func (l *Log) open(name string, rotate *Rotation) (io.Writer, error) {
 	switch name {
 	case Default, Stderr:
-		return os.Stderr, nil
+		return withoutSignal(os.Stderr), nil
 	case Stdout:
-		return os.Stdout, nil
+		return withoutSignal(os.Stdout), nil
 	case Journal:
 		return openJournal(), nil
 	}
@@ -112,10 +120,25 @@ func (l *Log) open(name string, rotate *Rotation) (io.Writer, error) {
 	return rotated, nil
 }
 
-// Close closes the files.
+// flush reports whether all lines are written.
+func (l *Log) flush() bool {
+	done := true
+	for _, q := range l.queues {
+		done = q.flush() && done
+	}
+	return done
+}
+
+// Close writes the last lines, unless their output hangs, and closes the files.
 func (l *Log) Close() error {
+	open.Delete(l)
+	flushed := l.flush()
 	var errs []error
 	for _, f := range l.files {
+		if !flushed { // Close may wait for the write that hangs
+			go func() { _ = f.Close() }()
+			continue
+		}
 		errs = append(errs, f.Close())
 	}
 	return errors.Join(errs...)
