@@ -131,6 +131,7 @@ func TestBackupRefuses(t *testing.T) {
 	refuse("cairn: "+dir+"/etcd has the data of an etcd: .*", "--data-dir", dir+"/etcd", "--backup-dir",
 		dir+"/copy")
 	require.NoError(t, os.MkdirAll(dir+"/full/member/wal", 0o700))
+	require.NoError(t, os.WriteFile(dir+"/full/member/wal/x.wal", nil, 0o600))
 	refuse("cairn: "+dir+"/full/member is not empty", "--data-dir", dir+"/none", "--backup-dir",
 		dir+"/full")
 	require.NoDirExists(t, dir+"/copy")
