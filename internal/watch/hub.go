@@ -46,7 +46,8 @@ type Hub struct {
 	keys    map[string][]*sub
 	ranges  rangeIndex
 	streams map[*Stream]struct{}
-	tap     Tap // nil for none
+	woken   []*Stream // have got work from the present call of Publish or Jump
+	tap     Tap       // nil for none
 }
 
 // Tap receives everything that is published. Writers wait for it, so it must be quick. After a
@@ -106,9 +107,6 @@ func (h *Hub) Publish(rev int64, changes []wire.Change) {
 	if h.tap != nil {
 		h.tap.Published(rev, changes)
 	}
-	if len(h.streams) == 0 {
-		return
-	}
 	if len(h.keys) > 0 || !h.ranges.empty() {
 		for len(changes) > 0 {
 			n := 1
@@ -119,9 +117,17 @@ func (h *Hub) Publish(rev int64, changes []wire.Change) {
 			changes = changes[n:]
 		}
 	}
-	for s := range h.streams {
-		s.settle(rev)
+	h.wake()
+}
+
+// wake starts the streams that have got work. Idle streams cost a writer nothing. The caller holds
+// h.mu.
+func (h *Hub) wake() {
+	for _, s := range h.woken {
+		s.signal()
 	}
+	clear(h.woken)
+	h.woken = h.woken[:0]
 }
 
 // revision passes the changes of one revision to the streams. A stream gets either all changes of a
@@ -260,9 +266,7 @@ func (h *Hub) Jump(rev int64) {
 		}
 	}
 	h.rev = rev
-	for s := range h.streams {
-		s.settle(rev)
-	}
+	h.wake()
 }
 
 // rewind goes back to a lower revision after a heal. Clients know revisions that will now get other
@@ -274,7 +278,7 @@ func (h *Hub) rewind(rev int64) {
 		h.tap.Published(rev, nil)
 	}
 	for s := range h.streams {
-		s.settled, s.rewound = rev, true
+		s.rewound = true
 		s.signal()
 	}
 }

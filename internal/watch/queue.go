@@ -21,6 +21,9 @@ func (s *Stream) push(to *sub, ev *Event) {
 		s.lag(ev.change.Rev.Main)
 		return
 	}
+	if len(s.queue) == 0 {
+		s.hub.woken = append(s.hub.woken, s)
+	}
 	s.queue = append(s.queue, entry{to, ev})
 	s.bytes += n
 }
@@ -29,18 +32,11 @@ func (s *Stream) push(to *sub, ev *Event) {
 // on. The caller holds the hub's mutex.
 func (s *Stream) lag(rev int64) {
 	s.lagFrom = rev
+	s.hub.woken = append(s.hub.woken, s)
 	s.hold.begin(rev)
 	for n := len(s.queue); n > 0 && s.queue[n-1].ev.change.Rev.Main == rev; n-- {
 		s.queue[n-1] = entry{}
 		s.queue = s.queue[:n-1]
-	}
-}
-
-// settle records that all changes up to rev are published. The caller holds the hub's mutex.
-func (s *Stream) settle(rev int64) {
-	s.settled = rev
-	if len(s.queue) > 0 || s.lagging() {
-		s.signal()
 	}
 }
 
@@ -54,7 +50,7 @@ func (s *Stream) take() (rev, lag int64, rewound bool) {
 	s.bytes = 0
 	lag, s.lagFrom = s.lagFrom, 0
 	rewound, s.rewound = s.rewound, false
-	return s.settled, lag, rewound
+	return h.rev, lag, rewound
 }
 
 // deliver sends the events from the queue to the watchers that are up to date.

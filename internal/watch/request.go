@@ -57,7 +57,7 @@ func (s *Stream) Create(c Create) {
 		c.Refused = ReasonNoMemory
 	}
 	if c.Refused != "" {
-		s.control = append(s.control, s.refusal(s.settledRev(), c.Refused))
+		s.control = append(s.control, s.refusal(s.hub.Rev(), c.Refused))
 		return
 	}
 	w := &watcher{id: c.ID, noPut: c.NoPut, noDelete: c.NoDelete, prior: c.PrevKV,
@@ -113,7 +113,7 @@ func (s *Stream) Cancel(id int64) {
 		delete(s.subs, sb.r)
 		s.hub.unsubscribe(sb)
 	}
-	s.control = append(s.control, s.canceled(s.settledRev(), w.id))
+	s.control = append(s.control, s.canceled(s.hub.Rev(), w.id))
 	s.signal()
 }
 

@@ -70,7 +70,6 @@ type Stream struct {
 	queue   []entry
 	bytes   int
 	lagFrom int64 // first revision that did not fit the queue, 0 if the queue is complete
-	settled int64 // revision up to which all changes were published
 	rewound bool  // the revision has gone back, so the next round ends all watchers
 	hold    hold
 	wake    chan struct{}
@@ -140,7 +139,6 @@ func (h *Hub) NewStream(cfg Config) *Stream {
 	s.space = sync.NewCond(&s.mu)
 	h.mu.Lock()
 	h.streams[s] = struct{}{}
-	s.settled = h.rev
 	s.delivered = h.rev
 	h.mu.Unlock()
 	return s
@@ -287,12 +285,6 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 		}
 	}
 	return nil
-}
-
-func (s *Stream) settledRev() int64 {
-	s.hub.mu.Lock()
-	defer s.hub.mu.Unlock()
-	return s.settled
 }
 
 func (s *Stream) fragmentSize(w *watcher) int {
