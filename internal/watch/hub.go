@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/watch/prompt"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -39,6 +40,7 @@ type Hub struct {
 	entries int // queueEntries, or less in tests
 	big     int
 	history *history
+	unasked prompt.Budget
 
 	mu      sync.Mutex
 	rev     int64
@@ -46,8 +48,9 @@ type Hub struct {
 	keys    map[string][]*sub
 	ranges  rangeIndex
 	streams map[*Stream]struct{}
-	woken   []*Stream // have got work from the present call of Publish or Jump
-	tap     Tap       // nil for none
+	woken   []*Stream            // have got work from the present call of Publish or Jump
+	curious map[*Stream]struct{} // wait for any new revision: see wakeAfter
+	tap     Tap                  // nil for none
 }
 
 // Tap receives everything that is published. Writers wait for it, so it must be quick. After a
@@ -69,7 +72,8 @@ func (h *Hub) SetTap(t Tap) (rev int64) {
 // NewHub returns a hub for a state at revision rev.
 func NewHub(source Source, rev int64) *Hub {
 	return &Hub{source: source, entries: queueEntries, big: bigRevision, rev: rev,
-		history: newHistory(), keys: map[string][]*sub{}, streams: map[*Stream]struct{}{}}
+		history: newHistory(), keys: map[string][]*sub{}, streams: map[*Stream]struct{}{},
+		curious: map[*Stream]struct{}{}}
 }
 
 // sub is a range that a stream watches. All watchers of the stream with this range share it.
@@ -128,6 +132,12 @@ func (h *Hub) wake() {
 	}
 	clear(h.woken)
 	h.woken = h.woken[:0]
+	if len(h.curious) > 0 {
+		for s := range h.curious {
+			s.signal()
+		}
+		h.curious = map[*Stream]struct{}{} // a map that was large once stays slow to visit
+	}
 }
 
 // revision passes the changes of one revision to the streams. A stream gets either all changes of a

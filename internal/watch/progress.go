@@ -61,15 +61,20 @@ func (w *watcher) reached(rev int64) bool {
 	return !w.behind && !w.dead && w.from <= rev+1 && w.start <= rev
 }
 
-func (s *Stream) allSynced(rev int64) bool {
+// everyWatcher reports whether the stream has watchers, and ok holds for all of them.
+func (s *Stream) everyWatcher(ok func(*watcher) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range s.watchers {
-		// A watcher that was created after the request counts, too. It may suppress the response,
-		// which a progress request allows.
-		if !w.reached(rev) {
+		if !ok(w) {
 			return false
 		}
 	}
 	return len(s.watchers) > 0
+}
+
+// sendProgress tells the client that all watchers have reached rev.
+func (s *Stream) sendProgress(rev int64) error {
+	s.unasked.told = rev
+	return s.cfg.Send(s.response(rev, progressID, 0, payload{}))
 }

@@ -106,6 +106,9 @@ func (s *Stream) deliverTo(sb *sub, evs []*Event) error {
 		} else {
 			parts = pack(w.wanted(evs), w.prior, s.fragmentSize(w))
 		}
+		if len(parts) > 0 {
+			w.lastEvent = parts[len(parts)-1].rev
+		}
 		if err := s.send(w, parts); err != nil {
 			return err
 		}

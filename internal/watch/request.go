@@ -118,7 +118,7 @@ func (s *Stream) Cancel(id int64) {
 }
 
 // Progress asks for one progress response for the whole stream. It is sent only if no watcher is
-// behind.
+// behind. More may follow: see sendUnasked.
 func (s *Stream) Progress() {
 	s.mu.Lock()
 	s.progress = true
@@ -150,6 +150,7 @@ func (s *Stream) close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.streams, s)
+	delete(h.curious, s)
 	s.queue = nil
 }
 

@@ -96,6 +96,7 @@ type Stream struct {
 	claim      *claim          // nil if no watcher waits for memory
 	holding    bool            // it has set watchers back, and has not ended the hold
 	catchingUp bool            // the hub's history counts this stream
+	unasked    unasked
 	taken      []entry
 	audience   []*watcher
 	touched    []*sub
@@ -109,22 +110,23 @@ type Stream struct {
 }
 
 type watcher struct {
-	id       int64
-	sub      *sub
-	noPut    bool
-	noDelete bool
-	prior    bool
-	fragment bool
-	notify   bool  // send progress periodically
-	start    int64 // the requested first revision; no earlier progress is sent
-	from     int64 // first revision that the watcher still needs
-	behind   bool  // the watcher reads from history, beginning with from
-	setBack  bool  // it was up to date before it fell behind
-	dead     bool  // ended by a compaction; its ID stays in use until the client cancels it
-	sent     bool  // events were sent since the last periodic progress
-	since    int64 // Unix time at which it was created
-	shown    int64 // while behind: the revision up to which it was sent everything
-	large    int64 // while behind: size of the response for revision from, if it needs a claim
+	id        int64
+	sub       *sub
+	noPut     bool
+	noDelete  bool
+	prior     bool
+	fragment  bool
+	notify    bool  // send progress periodically
+	start     int64 // the requested first revision; no earlier progress is sent
+	from      int64 // first revision that the watcher still needs
+	behind    bool  // the watcher reads from history, beginning with from
+	setBack   bool  // it was up to date before it fell behind
+	dead      bool  // ended by a compaction; its ID stays in use until the client cancels it
+	sent      bool  // events were sent since the last periodic progress
+	lastEvent int64 // revision of the last event that it got from the queue
+	since     int64 // Unix time at which it was created
+	shown     int64 // while behind: the revision up to which it was sent everything
+	large     int64 // while behind: size of the response for revision from, if it needs a claim
 }
 
 // NewStream adds a stream to the hub. The caller must call Run, which removes it at its end.
@@ -198,6 +200,9 @@ func (s *Stream) Run(ctx context.Context) error {
 		if more, err = s.Round(); err != nil {
 			return err
 		}
+		if err := s.sendUnasked(); err != nil {
+			return err
+		}
 	}
 }
 
@@ -251,8 +256,11 @@ func (s *Stream) Round() (more bool, err error) {
 			return false, err
 		}
 	}
-	if progress && s.allSynced(rev) {
-		if err := s.cfg.Send(s.response(rev, progressID, 0, payload{})); err != nil {
+	s.unasked.asked = s.unasked.asked || progress
+	// A watcher that was created after the request counts, too. It may suppress the response, which
+	// a progress request allows.
+	if progress && s.everyWatcher(func(w *watcher) bool { return w.reached(rev) }) {
+		if err := s.sendProgress(rev); err != nil {
 			return false, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -16,6 +17,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/watch/prompt"
 )
 
 // How watches are shared. Each watch of a client begins with a watch of its own in the cluster, its
@@ -27,8 +29,9 @@ import (
 
 // watches has the sources of all clients.
 type watches struct {
-	p  *Proxy
-	wg sync.WaitGroup // the goroutines of the sources
+	p       *Proxy
+	wg      sync.WaitGroup // the goroutines of the sources
+	unasked prompt.Budget
 
 	mu     sync.Mutex
 	shared map[watchKey]*source
@@ -65,8 +68,7 @@ type source struct {
 func (ws *watches) add(w *watcher) {
 	src := &source{ws: ws, key: w.key, crowded: make(chan struct{}), next: w.next,
 		watchers: map[*watcher]struct{}{w: {}}}
-	_, md := identityOf(w.s.ctx)
-	ctx, cancel := context.WithCancel(withMetadata(ws.p.ctx, md))
+	ctx, cancel := context.WithCancel(withMetadata(ws.p.ctx, w.s.upstream(w.progress)))
 	src.cancel = cancel
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -141,8 +143,7 @@ func (ws *watches) unshare(src *source) {
 }
 
 func (ws *watches) requestProgress(ctx context.Context) error {
-	_, md := identityOf(ctx)
-	err := ws.p.client.Load().RequestProgress(withMetadata(ctx, md))
+	err := ws.p.client.Load().RequestProgress(ctx)
 	if errors.Is(err, client.ErrWatcherClosed) {
 		return errStopping
 	}
@@ -227,7 +228,9 @@ func (src *source) give(w *watcher, resp *client.WatchResponse, events []*mvccpb
 	case d.notice && resp.Header.Revision+1 < w.next:
 		return true // the client knows more
 	case d.notice:
-		w.s.out.push(d)
+		if w.takesNotice(time.Now()) {
+			w.s.out.push(d)
+		}
 		w.next = resp.Header.Revision + 1
 		return true
 	case w.next == 0:

@@ -7,6 +7,8 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -15,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/watch/prompt"
 )
 
 // watchStream is the watch stream of one client. One goroutine reads requests, one sends
@@ -25,7 +28,8 @@ type watchStream struct {
 	st       grpc.ServerStream
 	identity string
 	out      *queue
-	failed   chan error // has space for one error
+	failed   chan error                // has space for one error
+	asked    atomic.Pointer[time.Time] // of the last progress request, or nil
 
 	mu       sync.Mutex
 	watchers map[int64]*watcher
@@ -37,6 +41,10 @@ type watchStream struct {
 	answered []*watcher         // those that it no longer waits for
 	reached  *pb.ResponseHeader // the lowest revision of these
 	header   *pb.ResponseHeader // of the last response
+
+	held     map[*watcher]*pb.ResponseHeader // notices that wait for the turn of the stream
+	schedule prompt.Schedule
+	turn     *time.Timer
 }
 
 // watcher is one watch of a client.
@@ -53,9 +61,10 @@ type watcher struct {
 	told int64 // the revision of the last event or notice
 
 	// for the goroutine of its source
-	confirmed bool  // the client has a response to its request
-	refused   bool  // this response is a refusal
-	next      int64 // the client has all events before this revision
+	confirmed bool      // the client has a response to its request
+	refused   bool      // this response is a refusal
+	next      int64     // the client has all events before this revision
+	noticed   time.Time // when it took its last notice
 
 	cancelled bool // guarded by watches.mu
 }
@@ -74,7 +83,9 @@ func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &watchStream{p: ws.p, ctx: ctx, st: st,
 		out: newQueue(), failed: make(chan error, 1),
-		watchers: map[int64]*watcher{}, header: &pb.ResponseHeader{}}
+		watchers: map[int64]*watcher{}, header: &pb.ResponseHeader{},
+		held: map[*watcher]*pb.ResponseHeader{}, turn: time.NewTimer(0)}
+	defer s.turn.Stop()
 	s.identity, _ = identityOf(ctx)
 	defer func() {
 		cancel()
@@ -90,6 +101,10 @@ func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
 		select {
 		case <-s.out.ready:
 			if err := s.send(s.out.pop()); err != nil {
+				return err
+			}
+		case <-s.turn.C:
+			if err := s.sendNotices(); err != nil {
 				return err
 			}
 		case err := <-s.failed:
@@ -211,6 +226,7 @@ func (s *watchStream) send(d delivery) error {
 	case d.w.over:
 		return nil // its source did not know yet that the client has cancelled the watch
 	}
+	delete(s.held, d.w) // after this response, the notice would go back
 	if d.resp.Header == nil {
 		d.resp.Header = s.header
 	}
@@ -223,9 +239,10 @@ func (s *watchStream) send(d delivery) error {
 		if s.progress[d.w] {
 			return s.noteProgress(d.w, d.resp.Header)
 		}
-		if !d.w.progress {
-			return nil
+		if d.w.progress {
+			s.held[d.w] = d.resp.Header
 		}
+		return s.sendNotices()
 	}
 	if d.resp.WatchId != client.InvalidWatchID {
 		d.resp.WatchId = d.w.id
@@ -266,14 +283,20 @@ func (s *watchStream) end(w *watcher) {
 func (s *watchStream) askProgress() error {
 	s.mu.Lock()
 	s.progress, s.answered, s.reached = map[*watcher]bool{}, nil, nil
+	kinds := map[bool]struct{}{} // with and without notifications
 	for _, w := range s.watchers {
-		s.progress[w] = true
+		s.progress[w], kinds[w.progress] = true, struct{}{}
 	}
 	s.mu.Unlock()
-	if len(s.progress) == 0 {
-		return nil
+	now := time.Now()
+	s.asked.Store(&now)
+	s.schedule.Asked(now)
+	for notify := range kinds {
+		if err := s.p.watches.requestProgress(withMetadata(s.ctx, s.upstream(notify))); err != nil {
+			return err
+		}
 	}
-	return s.p.watches.requestProgress(s.ctx)
+	return nil
 }
 
 func (s *watchStream) noteProgress(w *watcher, h *pb.ResponseHeader) error {

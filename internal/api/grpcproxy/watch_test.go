@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/watch/prompt"
 )
 
 // watchCluster gives each response to all watches. The test answers the progress requests.
@@ -35,7 +37,11 @@ func (c *watchCluster) Watch(ctx context.Context, _ string, _ ...client.OpOption
 
 func (*watchCluster) RequestProgress(context.Context) error { return nil }
 
-func (c *watchCluster) progress(rev int64) { c.respond(rev) }
+// progress lets so much time pass that each client takes the notice.
+func (c *watchCluster) progress(rev int64) {
+	time.Sleep(prompt.Window)
+	c.respond(rev)
+}
 
 func (c *watchCluster) put(rev int64) {
 	c.respond(rev, &mvccpb.Event{Kv: &mvccpb.KeyValue{ModRevision: rev}})

@@ -1,0 +1,168 @@
+package watch
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/watch/prompt"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// drain returns the responses that the stream sends without any time passing.
+func (c *client) drain() (all []*pb.WatchResponse) {
+	for synctest.Wait(); len(c.got) > 0; {
+		all = append(all, <-c.got)
+	}
+	return all
+}
+
+// progress is drain for responses that must all be progress of the whole stream.
+func (c *client) progress() (revisions []int64) {
+	for _, r := range c.drain() {
+		require.EqualValues(c.t, progressID, r.WatchId)
+		require.Empty(c.t, r.Events)
+		require.False(c.t, r.Created || r.Canceled)
+		revisions = append(revisions, r.Header.Revision)
+	}
+	return revisions
+}
+
+// asking returns a stream with these watchers that has just asked for progress.
+func (k *keyspace) asking(watchers ...Create) *client {
+	c := k.connect(Config{})
+	for _, w := range watchers {
+		c.stream.Create(w)
+	}
+	c.stream.Progress()
+	c.drain()
+	return c
+}
+
+var notified = Create{Range: wire.One("a"), Progress: true}
+
+func TestProgressComesUnaskedAfterARequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		c := k.asking(notified)
+		k.put("other", "")
+		require.Equal(t, []int64{2}, c.progress())
+		time.Sleep(prompt.Window / 2)
+		require.Empty(t, c.progress(), "the revision has not moved")
+		k.put("a", "")
+		got := c.drain()
+		require.Len(t, got, 1, "the event tells the revision")
+		require.Len(t, got[0].Events, 1)
+		k.put("other", "")
+		require.Equal(t, []int64{4}, c.progress())
+		time.Sleep(prompt.Window / 2)
+		k.put("other", "")
+		c.nothing()
+		require.Empty(t, k.hub.curious, "the stream costs writers nothing any more")
+	})
+}
+
+func TestOtherStreamsGetNoProgressUnasked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		plain := Create{Range: wire.One("b")}
+		silent, later := k.connect(Config{}), k.asking(notified)
+		silent.stream.Create(notified)
+		later.stream.Create(plain)
+		all := []*client{silent, later, k.asking(), k.asking(plain), k.asking(notified, plain)}
+		silent.drain()
+		later.drain()
+		k.put("other", "")
+		for _, c := range all {
+			require.Empty(t, c.drain())
+		}
+	})
+}
+
+// Kubernetes watches from the revision after its list. No server answers before that one exists.
+func TestUnaskedProgressWaitsForTheFirstRevisionOfAWatcher(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		c := k.asking(Create{Range: wire.One("a"), Progress: true, StartRevision: 3})
+		time.Sleep(time.Millisecond)
+		k.put("other", "")
+		require.Empty(t, c.progress())
+		time.Sleep(time.Millisecond)
+		k.put("other", "")
+		require.Equal(t, []int64{3}, c.progress())
+	})
+}
+
+func TestUnaskedProgressHasOneRateForAllStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const windows = 5
+		k := newKeyspace(t)
+		streams := make([]*client, 10)
+		for i := range streams {
+			streams[i] = k.asking(notified)
+		}
+		for range windows {
+			for _, c := range streams {
+				c.stream.Progress()
+			}
+			for range prompt.Window / time.Millisecond {
+				k.put("other", "")
+				time.Sleep(time.Millisecond)
+			}
+		}
+		const turns = windows * int(prompt.Window/prompt.Spacing)
+		sum := 0
+		for _, c := range streams {
+			unasked := len(c.progress()) - windows
+			require.GreaterOrEqual(t, unasked, turns/len(streams)/2)
+			sum += unasked
+		}
+		require.LessOrEqual(t, sum, turns+int(prompt.Window/prompt.Spacing))
+	})
+}
+
+// Kubernetes needs this order for its bookmarks: progress never goes back, and each event is above
+// all progress before it. The queue is so short that watchers also read from history.
+func TestUnaskedProgressPassesNoEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, r := newKeyspace(t), rand.New(rand.NewPCG(1, 2))
+		k.hub.entries, k.hub.big = 4, 2
+		c := k.asking(Create{Range: wire.One("0"), Progress: true},
+			Create{Range: wire.One("1"), Progress: true})
+		want, requests := 0, 0
+		for range 200 {
+			if r.IntN(10) == 0 {
+				c.stream.Progress()
+				requests++
+			}
+			for range r.IntN(20) {
+				key := r.IntN(4)
+				if k.put(fmt.Sprint(key), ""); key < 2 {
+					want++
+				}
+			}
+			time.Sleep(time.Duration(r.IntN(3)) * time.Millisecond)
+		}
+		var known [2]int64
+		events, notices := 0, 0
+		for _, resp := range c.drain() {
+			for _, e := range resp.Events {
+				require.Greater(t, e.Kv.ModRevision, known[resp.WatchId])
+				known[resp.WatchId] = e.Kv.ModRevision
+				events++
+			}
+			if rev := resp.Header.Revision; len(resp.Events) == 0 {
+				require.GreaterOrEqual(t, rev, max(known[0], known[1]))
+				known = [2]int64{rev, rev}
+				notices++
+			}
+		}
+		require.Equal(t, want, events)
+		require.Greater(t, notices, requests)
+	})
+}
