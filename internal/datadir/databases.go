@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
@@ -58,7 +59,8 @@ func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
 	all := d.DatabasesOn(func(fs vfs.FS, dir string) (engine.Engine, error) {
 		return pebble.Open(fs, dir,
 			pebble.Options{OpenFiles: openFiles, Quota: d.QuotaBytes, Log: d.Logger,
-				CacheSize: d.Memory.EngineBuffer(), MemTableSize: d.Memory.EngineBuffer()})
+				CacheSize: d.Memory.EngineBuffer(), MemTableSize: d.Memory.EngineBuffer(),
+				Merges: d.Memory.Merges(runtime.GOMAXPROCS(0))})
 	}, cfg)
 	all.openFiles = openFiles
 	return all

@@ -20,6 +20,9 @@ type Options struct {
 	MemTableSize int64
 	// OpenFiles bounds the tables that are kept open (1024).
 	OpenFiles int
+	// Merges bounds the merges that run at once (1). Pebble runs more than one only while it is
+	// behind.
+	Merges int
 	// Quota is the size at which the caller stops writing; 0 or less means no quota. Near this
 	// size, the engine frees the space of deleted records sooner.
 	Quota int64
@@ -60,7 +63,7 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		LBaseMaxBytes:               64 << 20,
 		MaxManifestFileSize:         16 << 20,
 		MaxOpenFiles:                cmp.Or(o.OpenFiles, defaultOpenFiles),
-		CompactionConcurrencyRange:  func() (int, int) { return 1, 1 },
+		CompactionConcurrencyRange:  func() (int, int) { return 1, max(1, o.Merges) },
 		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{collectValues},
 	}
 	// The defragmenter merges dense deletions. Pebble compares them only with the next level, which
@@ -81,7 +84,7 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 }
 
 // tableSizes returns the sizes of new tables: for flushes, for merges out of level 0, and for each
-// later merge. Only one merge runs at a time, and these sizes keep it short.
+// later merge. Often only one merge may run at a time, and these sizes keep it short.
 //
 // When pebble merges the small tables of Meta out of level 0, it adds the new tables of records
 // beside them, up to 25 times sizes[1]. If that is large, then a merge copies all records

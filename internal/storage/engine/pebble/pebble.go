@@ -23,8 +23,8 @@ import (
 var ErrLocked = errors.New("directory is in use by another process")
 
 // Engine is an engine.Engine in one directory. Any goroutine may use it. The
-// goroutines behind it (at most one writing a table, two merging tables, one
-// asking for that, one for the backlog, and one for a warning) end with Close.
+// goroutines behind it (at most one writing a table, Options.Merges merging tables, one
+// deleting them, one asking for merges, one for the backlog, and one for a warning) end with Close.
 type Engine struct {
 	db    *pebble.DB
 	cache *pebble.Cache

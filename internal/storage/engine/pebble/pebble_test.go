@@ -14,7 +14,7 @@ import (
 )
 
 // small makes tables of a few kilobytes, so that a test sees many of them.
-var small = pebble.Options{CacheSize: 1 << 20, MemTableSize: 64 << 10}
+var small = pebble.Options{CacheSize: 1 << 20, MemTableSize: 64 << 10, Merges: 3}
 
 type harness struct{ fs *vfstest.Memory }
 

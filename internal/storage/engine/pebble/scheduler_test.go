@@ -86,6 +86,8 @@ type lateMerge struct {
 	offers    int // calls of Schedule
 }
 
+func (*lateMerge) GetAllowedWithoutPermission() int { return 1 }
+
 func (db *lateMerge) Schedule(pebble.CompactionGrantHandle) bool {
 	if db.offers++; db.offers == 1 {
 		db.scheduler.TrySchedule()
@@ -101,6 +103,7 @@ func TestARefusedMergeGetsThePermit(t *testing.T) {
 	}
 	db := &lateMerge{scheduler: &s}
 	s.Register(1, db)
+	require.False(t, granted(), "nothing has changed")
 	s.start()
 	require.Equal(t, 2, db.offers)
 	require.False(t, granted(), "a merge runs")
