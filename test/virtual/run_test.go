@@ -45,6 +45,7 @@ func carryOut(t *testing.T, p plan) record {
 	for i, u := range p.users {
 		r.people = append(r.people, r.newPerson(i, u))
 	}
+	checkCaches := r.keepCaches()
 	time.Sleep(3 * time.Second)
 	for _, f := range p.faults {
 		r.suffer(f)
@@ -52,6 +53,7 @@ func carryOut(t *testing.T, p plan) record {
 	r.checkWatchers()
 	stop()
 	r.working.Wait()
+	checkCaches()
 	r.checkData()
 	return r.record
 }
