@@ -22,6 +22,10 @@ export class CallError extends Error {
   get unknown() {
     return this.code === 12;
   }
+  /** The response does not fit into the memory of the member. A smaller page may. */
+  get tooLarge() {
+    return this.code === 8 && this.message.includes("read them in pages");
+  }
   get timedOut() {
     return this.code === 4;
   }

@@ -44,7 +44,9 @@ export function reveal(text: string, keep = ""): string {
   return out;
 }
 
-const escaped = (n: number) => (n < 256 ? `\\x${hex(n, 2)}` : `\\u${hex(n, 4)}`);
+// \x stands for one byte. A character from U+0080 on has several bytes, so it needs \u.
+const escaped = (n: number) => (n < 0x80 ? escapedByte(n) : `\\u${hex(n, 4)}`);
+const escapedByte = (n: number) => `\\x${hex(n, 2)}`;
 const hex = (n: number, width: number) => n.toString(16).padStart(width, "0");
 
 /** show returns bytes as a person can read and type them. typed is its inverse. */
@@ -57,7 +59,7 @@ export function show(b: Bytes): string {
   for (let i = 0; i < b.length; ) {
     const n = lengthAt(b, i);
     const text = n > 0 ? toText(b.slice(i, i + n)) : undefined;
-    out += text === undefined ? escaped(b.charCodeAt(i)) : readable(text);
+    out += text === undefined ? escapedByte(b.charCodeAt(i)) : readable(text);
     i += text === undefined ? 1 : n;
   }
   return out;
@@ -79,6 +81,9 @@ export function typed(text: string): Bytes {
   }
   return out;
 }
+
+/** asName returns bytes for a field that takes only text, such as the name of a user or of a v2 key. */
+export const asName = (b: Bytes): string => toText(b) ?? show(b);
 
 /** prefixEnd returns the end of the range of all keys that begin with a prefix; "\0" means "no end". */
 export function prefixEnd(prefix: Bytes): Bytes {

@@ -21,6 +21,15 @@ interface Hit {
   to: string;
 }
 
+/** Deep is the state of a search in names and values. */
+interface Deep {
+  prefix: Bytes;
+  hits: Hit[];
+  progress: string;
+  done: boolean;
+  complete?: boolean; // it has looked at each key below the prefix
+}
+
 const keyHit = (key: Bytes, detail?: string): Hit => ({
   kind: t.key,
   name: show(key),
@@ -48,7 +57,7 @@ function instant(text: string): Hit[] {
 export function Search() {
   const [text, setText] = useState("");
   const [keys, setKeys] = useState<Hit[]>([]);
-  const [deep, setDeep] = useState<{ hits: Hit[]; progress: string; done: boolean } | undefined>();
+  const [deep, setDeep] = useState<Deep | undefined>();
   const [active, setActive] = useState(0);
   const stop = useRef<AbortController | undefined>(undefined);
   const close = () => (searching.value = false);
@@ -58,6 +67,7 @@ export function Search() {
   // At once: later, it would stop a search that Tab has begun for the new text.
   useLayoutEffect(() => {
     stop.current?.abort();
+    stop.current = undefined;
     setDeep(undefined);
     setActive(0);
     if (!text) return setKeys([]);
@@ -74,29 +84,33 @@ export function Search() {
     };
   }, [text]);
 
-  const searchDeep = async () => {
+  const searchDeep = async (prefix: Bytes) => {
     stop.current?.abort();
     const ended = new AbortController();
     stop.current = ended;
     let hits: Hit[] = [];
     setActive(0);
-    setDeep({ hits, progress: "", done: false });
-    const body = { ...range(below), text, values: true, limit: 100 };
+    setDeep({ prefix, hits, progress: "", done: false });
+    const body = { ...range(prefix), text, values: true, limit: 100 };
     try {
       await stream<SearchBatch>("search", body, ended.signal, (batch) => {
         hits = [
           ...hits,
           ...(batch.hits ?? []).map((h) => keyHit(fromBase64(h.row.key), h.in_value ? h.excerpt : undefined)),
         ];
+        const searched = t.searched(count(num(batch.searched)), count(num(batch.count)));
         setDeep({
+          prefix,
           hits,
-          progress: t.searched(count(num(batch.searched)), count(num(batch.count))),
+          progress: batch.next ? `${searched} · ${t.searchEndedEarly}` : searched,
           done: !!batch.done,
+          complete: batch.done && !batch.next,
         });
       });
       setDeep((d) => d && { ...d, done: true });
     } catch (e) {
-      setDeep({ hits, progress: ended.signal.aborted ? t.stopped : (e as Error).message, done: true });
+      if (stop.current !== ended) return; // the text or the prefix has changed
+      setDeep({ prefix, hits, progress: ended.signal.aborted ? t.stopped : (e as Error).message, done: true });
     }
   };
 
@@ -104,7 +118,7 @@ export function Search() {
   const key = (e: KeyboardEvent) => {
     if (e.key === "ArrowDown") setActive(Math.min(hits.length - 1, active + 1));
     else if (e.key === "ArrowUp") setActive(Math.max(0, active - 1));
-    else if (e.key === "Tab" && !e.shiftKey && text && !deep) searchDeep();
+    else if (e.key === "Tab" && !e.shiftKey && text && !deep) searchDeep(below);
     else if (e.key === "Enter" && hits[active]) {
       location.hash = hits[active].to;
       close();
@@ -137,15 +151,20 @@ export function Search() {
       </ul>
       <footer class="between">
         {text && !deep && (
-          <button type="button" class="link" onClick={searchDeep}>
+          <button type="button" class="link" onClick={() => searchDeep(below)}>
             <kbd>Tab</kbd> {t.searchDeep(below ? show(below) : t.everything)}
           </button>
         )}
         {deep && (
           <span class="quiet" role="status">
-            {deep.progress}
-            {deep.done && hits.length === 0 && ` · ${t.nothingFound}`}
+            {deep.prefix ? t.searchedBelow(show(deep.prefix)) : t.searchedAll} {deep.progress}
+            {deep.complete && hits.length === 0 && ` · ${t.nothingFound}`}
           </span>
+        )}
+        {deep?.prefix && (
+          <button type="button" onClick={() => searchDeep("")}>
+            {t.searchAllKeys}
+          </button>
         )}
         {deep && !deep.done && (
           <button type="button" onClick={() => stop.current?.abort()}>

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { load } from "./load.mjs";
 
-const { fromText, percent, prefixEnd, shellQuote, show, toText, typed, unpercent } = await load("bytes.ts");
+const { asName, fromText, percent, prefixEnd, shellQuote, show, toText, typed, unpercent } = await load("bytes.ts");
 const route = await load("route.ts");
 
 // Random bytes of the kinds that go wrong: controls, backslashes, parts of UTF-8.
@@ -42,6 +42,18 @@ test("what is shown can be typed again", () => {
   }
   assert.equal(show("a\x1b[31m\xff"), "a\\x1b[31m\\xff");
   assert.equal(show(fromText("名字\u202e")), "名字\\u202e");
+});
+
+test("each character keeps its bytes, also beside a byte that is no text", () => {
+  for (let n = 0; n < 0x10000; n++) {
+    if (n >= 0xd800 && n < 0xe000) continue; // no characters
+    const b = fromText(String.fromCharCode(n));
+    assert.equal(typed(show(b)), b);
+    assert.equal(typed(show(`${b}\xad`)), `${b}\xad`);
+  }
+  assert.equal(show(fromText("Donau\u00addampf")), "Donau\\u00addampf");
+  assert.equal(show("Donau\xaddampf"), "Donau\\xaddampf");
+  assert.equal(asName(typed(show(fromText("corp\\ann\u00ad")))), "corp\\ann\u00ad");
 });
 
 test("an address keeps every byte", () => {

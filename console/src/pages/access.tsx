@@ -1,6 +1,6 @@
 // Access: may X read Y? Who may?
 import { inspect, num } from "../api.ts";
-import { type Bytes, range, show, toBase64, typed } from "../bytes.ts";
+import { type Bytes, typed, asName, range, show, toBase64 } from "../bytes.ts";
 import { report } from "../cluster.ts";
 import { useLoad } from "../load.ts";
 import { Choice, Command, Load, Tabs } from "../parts/small.tsx";
@@ -49,7 +49,7 @@ function Question() {
   const write = verb === "write";
   const wanted = k ? rangeOf(show(k)) : range("");
   const one = useLoad(
-    (signal) => inspect<AccessAnswer>("access", { user: show(user), ...wanted, write }, signal),
+    (signal) => inspect<AccessAnswer>("access", { user: asName(user), ...wanted, write }, signal),
     [user, write, k],
   );
   const all = useLoad(

@@ -1,7 +1,7 @@
 // Audit: who did what, the newest first. The members read their audit logs.
 import { useState } from "preact/hooks";
 import { inspect } from "../api.ts";
-import { fromBase64, fromText, range, reveal, show } from "../bytes.ts";
+import { asName, fromBase64, fromText, range, reveal, show, typed } from "../bytes.ts";
 import { clock, count } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Scroll } from "../parts/scroll.tsx";
@@ -31,7 +31,7 @@ export function Audit() {
   const { p = "", user = "", class: kind = "", from = "" } = route.value.params;
   const [limit, setLimit] = useState(100);
   const since = Math.floor(Date.parse(from) / 1000) || 0;
-  const body = { ...(p && range(p)), user: show(user), class: kind, from: String(since), limit };
+  const body = { ...(p && range(p)), user: asName(user), class: kind, from: String(since), limit };
   const found = useLoad((signal) => inspect<AuditPage>("audit", body, signal), [p, user, kind, since, limit]);
   return (
     <>
@@ -41,7 +41,7 @@ export function Audit() {
           aria-label={t.user}
           placeholder={t.anyUser}
           value={show(user)}
-          onChange={(e) => change({ user: fromText(e.currentTarget.value) || undefined }, true)}
+          onChange={(e) => change({ user: typed(e.currentTarget.value) || undefined }, true)}
         />
         <Choice
           label={t.kind}

@@ -2,7 +2,7 @@
 // gives the vote. So the user can close the page and go on later.
 import { useState } from "preact/hooks";
 import { callWith } from "../api.ts";
-import { fromText, shellQuote, show } from "../bytes.ts";
+import { asName, fromText, shellQuote } from "../bytes.ts";
 import { here, refreshCluster, settings } from "../cluster.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { Command } from "../parts/small.tsx";
@@ -123,7 +123,7 @@ export function Joining({ r }: { r: ClusterReport }) {
   const members = r.members ?? [];
   const fresh = members.find((m) => m.id === params.id);
   if (!fresh) return null;
-  const name = fresh.name || show(params.name ?? fresh.id);
+  const name = fresh.name || asName(params.name ?? fresh.id);
   const old = members.find((m) => m.id === params.old);
   return (
     <section class="joining" aria-label={t.joining(name)}>

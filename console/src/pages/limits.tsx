@@ -1,7 +1,7 @@
 // Limits: who may use how much, and how much of it is used.
 import { useState } from "preact/hooks";
 import { call } from "../api.ts";
-import { type Bytes, fromBase64, fromText, show, toBase64, typed } from "../bytes.ts";
+import { type Bytes, typed, fromBase64, show, toBase64 } from "../bytes.ts";
 import { editing } from "../cluster.ts";
 import { count, percentOf, size } from "../format.ts";
 import { useLoad } from "../load.ts";
@@ -122,8 +122,7 @@ function LimitForm({ rule, onClose, onSaved }: { rule: Partial<Rule>; onClose: (
     e.preventDefault();
     const form = new FormData(e.currentTarget as HTMLFormElement);
     const kind = String(form.get("kind"));
-    const text = String(form.get("name"));
-    const name: Bytes = kind === "prefix" ? typed(text) : fromText(text);
+    const name: Bytes = typed(String(form.get("name")));
     const numbers = figures.map((f) => [f, Number(form.get(f))]).filter(([, n]) => Number(n) > 0);
     try {
       const next: Partial<Rule> = { kind: kind as Rule["kind"], name: toBase64(name), ...Object.fromEntries(numbers) };

@@ -3,7 +3,7 @@ import { hierarchy, treemap, treemapResquarify } from "d3-hierarchy";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { inspect, num } from "../api.ts";
 import { available } from "../pages.ts";
-import { type Bytes, fromBase64, show, toBase64 } from "../bytes.ts";
+import { type Bytes, fromBase64, reveal, show, toBase64 } from "../bytes.ts";
 import { count, growth, percentOf, rate, size, span } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Scroll } from "../parts/scroll.tsx";
@@ -254,12 +254,15 @@ const perSecond = (r?: Rate) => {
   );
 };
 
+const topUser = (e: Entry) => e.writes?.top_user || e.reads?.top_user || "";
+
 function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; over: number; sep: Bytes }) {
   const [held, setHeld] = useState<Bytes[] | undefined>(); // the order while somebody points at the table
   const sorted = [...entries].sort((a, b) => +!!a.rest - +!!b.rest || amounts[order](b) - amounts[order](a));
   if (held) sorted.sort((a, b) => place(held, a) - place(held, b));
   const hold = () => setHeld(sorted.map((e) => e.prefix));
   const whole = sorted.reduce((n, e) => n + num(e.bytes), 0);
+  const withUsers = sorted.some(topUser);
   return (
     <Scroll label={t.pages.prefixes} onMouseEnter={hold} onMouseLeave={() => setHeld(undefined)}>
       <table>
@@ -277,7 +280,8 @@ function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; ove
                 </button>
               </th>
             ))}
-            <th>{t.mostlyBy}</th>
+            {withUsers && <th>{t.mostlyBy}</th>}
+            <td />
           </tr>
         </thead>
         <tbody>
@@ -304,8 +308,8 @@ function Table({ entries, order, over, sep }: { entries: Entry[]; order: By; ove
               <td class="n">{perSecond(e.writes)}</td>
               <td class="n">{perSecond(e.reads)}</td>
               <td class="n">{count(num(e.watchers))}</td>
+              {withUsers && <td>{reveal(topUser(e))}</td>}
               <td>
-                {e.writes?.top_user || e.reads?.top_user || ""}
                 {!e.rest && (
                   <button
                     type="button"

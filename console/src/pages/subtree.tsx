@@ -2,7 +2,7 @@
 // transaction that does nothing if one of its keys has changed since then.
 import { signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
-import { call, inspect, num } from "../api.ts";
+import { inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, show, toBase64, typed } from "../bytes.ts";
 import { editing } from "../cluster.ts";
 import { count, size } from "../format.ts";
@@ -10,12 +10,12 @@ import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
 import type { Action } from "../parts/small.tsx";
 import { change } from "../route.ts";
 import { t } from "../texts/texts.ts";
-import type { KeyValue, KeysPage, RangeAnswer, Row, WatchersPage } from "../types.ts";
+import type { KeyValue, KeysPage, Row, WatchersPage } from "../types.ts";
 import { download } from "../value/view.tsx";
 import { DeletedKeys } from "./deleted.tsx";
 import { readExport } from "./exportfile.ts";
-import { readableParts } from "./ranges.ts";
 import { inSteps, unmade } from "./steps.ts";
+import { valuesOf } from "./values.ts";
 
 type Job = "delete" | "copy" | "rename";
 const job = signal<{ kind: Job; prefix: Bytes; keys: number } | undefined>(undefined);
@@ -41,27 +41,6 @@ export function subtreeActions(prefix: Bytes, keys: number): Action[] {
         ]
       : []),
   ];
-}
-
-const atOnce = 500; // keys of a page of values
-
-/** valuesOf gives the readable keys below a prefix with their values, at one revision. */
-async function* valuesOf(prefix: Bytes, revision = 0): AsyncGenerator<KeyValue[]> {
-  for (const all of await readableParts(prefix)) {
-    for (let from = all.key; ; ) {
-      const a: RangeAnswer & { more?: boolean } = await call("v3/kv/range", {
-        key: from,
-        range_end: all.range_end,
-        limit: String(atOnce),
-        revision: String(revision),
-      });
-      revision ||= num(a.header.revision);
-      const kvs = a.kvs ?? [];
-      if (kvs.length > 0) yield kvs;
-      if (!a.more) break;
-      from = toBase64(`${fromBase64(kvs.at(-1)!.key)}\0`);
-    }
-  }
 }
 
 /** The file has one JSON object per line, with key and value in base64. */

@@ -1,7 +1,7 @@
 // Keys of the v2 API: directories, keys with a time to live, and keys in order.
 import { useState } from "preact/hooks";
 import { v2 } from "../api.ts";
-import { type Bytes, fromText, reveal, show, toText } from "../bytes.ts";
+import { type Bytes, typed, asName, fromText, reveal, show, toText } from "../bytes.ts";
 import { editing } from "../cluster.ts";
 import { count } from "../format.ts";
 import { useLoad } from "../load.ts";
@@ -150,7 +150,8 @@ function NodeForm({ node, onClose, onSaved }: { node: Node; onClose: () => void;
     else body.set("prevExist", "false");
     try {
       const headers = { "Content-Type": "application/x-www-form-urlencoded" };
-      await v2(url(String(form.get("key") ?? node.key)), { method: "PUT", body, headers });
+      const key = old ? node.key! : asName(typed(String(form.get("key"))));
+      await v2(url(key), { method: "PUT", body, headers });
       tell(t.done);
       onSaved();
       onClose();

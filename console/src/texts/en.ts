@@ -106,6 +106,10 @@ export const en = {
   searchHint: "Key, page, member or lease",
   searchDeep: (below: string) => `Search names and values below ${below}`,
   searched: (n: string, of: string) => `${n} of ${counted(of, "key")} searched`,
+  searchedBelow: (below: string) => `Below ${below}:`,
+  searchedAll: "In all keys:",
+  searchAllKeys: "Search all keys",
+  searchEndedEarly: "The search has ended early. Use a longer text, or open a prefix.",
   page: "page",
   everything: "all keys",
 

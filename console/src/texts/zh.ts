@@ -106,6 +106,10 @@ export const zh: Texts = {
   searchHint: "键、页面、成员或租约",
   searchDeep: (below) => `在 ${below} 中搜索键名和值`,
   searched: (done, of) => `已搜索 ${done} / ${of} 个键`,
+  searchedBelow: (below) => `在 ${below} 中：`,
+  searchedAll: "在所有键中：",
+  searchAllKeys: "搜索所有键",
+  searchEndedEarly: "搜索已提前结束。请输入更长的文本，或先打开一个前缀。",
   page: "页面",
   everything: "全部键",
 

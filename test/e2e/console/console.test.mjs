@@ -228,6 +228,19 @@ test("search finds a text in a value", async () => {
   await page.locator(".value", { hasText: "a needle" }).waitFor();
 });
 
+test("a search says where it has looked, and can go on in all keys", async () => {
+  await put("barn/1", "straw");
+  await put("field/1", "a pitchfork");
+  const page = await open("keys?p=barn/");
+  await page.getByRole("button", { name: "Search everywhere" }).click();
+  await page.getByRole("dialog").getByRole("searchbox").fill("pitchfork");
+  await page.keyboard.press("Tab");
+  await page.getByText("Below barn/: 1 of 1 key searched · Nothing found.").waitFor();
+  await page.getByRole("button", { name: "Search all keys" }).click();
+  await page.getByText("In all keys:").waitFor();
+  await page.locator(".hits a", { hasText: "field/1" }).waitFor();
+});
+
 test("the tree takes another separator", async () => {
   for (const key of ["user:7:name", "user:7:mail", "user:8:name"]) await put(key, key);
   const page = await open("keys?p=user:");

@@ -34,6 +34,18 @@ test("keys are moved, and deleted after their list was shown", async () => {
   await has("new", 0);
 });
 
+test("a move keeps the bytes of a name with a hidden character", async () => {
+  await put("shop/Donau\u00addampf/price", "3");
+  const page = await open("keys?p=shop/Donau%C2%ADdampf/");
+  await editing(page);
+  await menu(page, "Move to another prefix");
+  const field = page.getByLabel("New prefix");
+  await field.fill((await field.inputValue()).replace("shop", "sale"));
+  await confirm(page, "Move to another prefix");
+  await has("shop", 0);
+  assert.equal((await get("sale/Donau\u00addampf/price")).value.toString(), "3");
+});
+
 test("values that do not fit into one request are copied, exported and imported", async () => {
   const values = [Buffer.alloc(300_000, "a"), Buffer.alloc(1_400_000, "b"), Buffer.from([0, 0xff]), Buffer.alloc(0)];
   const complete = async (dir) => {
