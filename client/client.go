@@ -56,6 +56,8 @@ type Client struct {
 	callOptions []grpc.CallOption
 	owned       sync.WaitGroup // autoSync, and the watch over the servers
 
+	ownAttempts bool // the program has set MaxUnaryRetries
+
 	transportErr atomic.Pointer[string]
 
 	mu        sync.RWMutex
@@ -75,6 +77,7 @@ func WithLog(lg *slog.Logger) Option { return func(c *Client) { c.log.Store(lg) 
 // RejectOldCluster is set. Errors: ErrNoAvailableEndpoints, ErrMixedEndpoints,
 // ErrMutuallyExclusiveCfg, ErrOldCluster, or that of authentication.
 func New(cfg Config) (*Client, error) {
+	ownAttempts := cfg.MaxUnaryRetries != 0
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -86,7 +89,7 @@ func New(cfg Config) (*Client, error) {
 	ctx, cancel := context.WithCancel(cfg.Context)
 	c := &Client{
 		Username: cfg.Username, Password: cfg.Password, Token: cfg.Token,
-		cfg: cfg, ctx: ctx, cancel: cancel,
+		cfg: cfg, ctx: ctx, cancel: cancel, ownAttempts: ownAttempts,
 		tokens:    newTokenSource(cfg.Username, cfg.Password, cfg.Token),
 		writes:    newWrites(),
 		endpoints: slices.Clone(cfg.Endpoints),

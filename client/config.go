@@ -83,8 +83,8 @@ type Config struct {
 	// PermitWithoutStream sends pings on connections without active calls.
 	PermitWithoutStream bool `json:"permit-without-stream"`
 
-	// MaxUnaryRetries bounds the attempts of one call, 0 means 100. With 100, the attempts that a
-	// sick member refuses in the first 7 s do not count.
+	// MaxUnaryRetries bounds the attempts of one call, and 1 fails at once. 0 means 100, and then
+	// the attempts that a sick member refuses in the first 7 s do not count.
 	MaxUnaryRetries uint `json:"max-unary-retries"`
 	// BackoffWaitBetween is the first wait between rounds of attempts over
 	// the endpoints, 0 means 25 ms; it doubles per round up to 500 ms.

@@ -35,3 +35,18 @@ func TestRefusalsCountAsAttemptsOnlyAfterARequestTimeout(t *testing.T) {
 		require.Less(t, time.Since(began), 9*time.Second)
 	})
 }
+
+func TestAProgramGetsTheAttemptsThatItHasChosen(t *testing.T) {
+	for _, attempts := range []int{1, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			s, c := startInMemory(t, func(cfg *client.Config) {
+				cfg.MaxUnaryRetries = uint(attempts)
+			})
+			failing(s, "KV/Put", math.MaxInt32,
+				status.Error(codes.DeadlineExceeded, refusal.Prefix+"it is sick"))
+			_, err := c.Put(t.Context(), "a", "1")
+			require.ErrorContains(t, err, "it is sick")
+			require.Len(t, s.Calls("KV/Put"), attempts)
+		})
+	}
+}

@@ -203,8 +203,7 @@ func (c *Client) unaryRetry(
 				break
 			}
 		}
-		if refusal.Is(err) && (c.cfg.MaxUnaryRetries == defaultMaxUnaryRetries ||
-			ctx.Value(refusal.Patient{}) != nil) {
+		if refusal.Is(err) && (!c.ownAttempts || ctx.Value(refusal.Patient{}) != nil) {
 			if refusedSince.IsZero() {
 				refusedSince = time.Now()
 			}
