@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -282,9 +281,11 @@ func (s *servers) warn(now time.Time) {
 	s.warned = outage
 	var reasons []string
 	for _, sv := range s.all {
+		reason := "no answer" // such as a frozen process, whose port still accepts connections
 		if sv.err != nil {
-			reasons = append(reasons, fmt.Sprintf("%s: %v", sv.addr, sv.err))
+			reason = sv.err.Error()
 		}
+		reasons = append(reasons, sv.addr+": "+reason)
 	}
 	slices.Sort(reasons)
 	s.c.logger().Warn("no endpoint answers, and calls without a deadline wait",

@@ -161,3 +161,15 @@ func TestTheProbeOfAUserReadsNoKey(t *testing.T) {
 		require.NotEmpty(t, works.Calls("Cluster/MemberList"))
 	})
 }
+
+func TestTheWarningNamesAnEndpointThatIsFrozen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log logText
+		s := fakekv.StartOn(t, memnet.Listen)
+		defer stuck(s)()
+		c := dial(t, s, func(cfg *client.Config) { cfg.Log = log.logger() })
+		go func() { _, _ = c.Put(context.Background(), "a", "1") }()
+		require.Eventually(t, func() bool { return log.String() != "" }, limit, tick)
+		require.Contains(t, log.String(), `reasons="`+s.Addr+`: no answer"`)
+	})
+}
