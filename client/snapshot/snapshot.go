@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 
 	"go.uber.org/zap"
 
@@ -46,17 +48,21 @@ func SaveWithVersion(
 }
 
 // Save saves a snapshot from an endpoint of c, and calls fetch to copy the data. It writes a new
-// file beside path, and renames it when it is complete and durable.
+// file beside path, and renames it when it is complete and durable. It removes the files that killed
+// processes have left for the same path.
 func Save(
 	ctx context.Context, c *client.Client, path string,
 	fetch func(*os.File, *client.SnapshotResponse) (int64, error),
 ) (version string, err error) {
+	removeAbandoned(path)
 	// The file must not exist before, so nobody can have placed a link there.
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+PartSuffix)
 	if err != nil {
 		return "", fmt.Errorf("could not make a file beside %s (%w)", path, err)
 	}
 	part := f.Name()
+	release, _ := hold(part) // without locks, others leave the file alone, too
+	defer release()
 	defer func() {
 		if err != nil {
 			f.Close()
@@ -82,4 +88,24 @@ func Save(
 		return "", fmt.Errorf("could not rename %s to %s (%w)", part, path, err)
 	}
 	return resp.Version, nil
+}
+
+// removeAbandoned removes the unfinished files for path that no process writes any more. A file
+// that stays does not keep the new snapshot from being saved.
+func removeAbandoned(path string) {
+	dir := filepath.Dir(path)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		rest, ours := strings.CutPrefix(e.Name(), filepath.Base(path)+".")
+		number, unfinished := strings.CutSuffix(rest, PartSuffix)
+		_, err := strconv.ParseUint(number, 10, 64)
+		if !ours || !unfinished || err != nil || !e.Type().IsRegular() {
+			continue
+		}
+		part := filepath.Join(dir, e.Name())
+		if release, ok := hold(part); ok {
+			_ = os.Remove(part)
+			release()
+		}
+	}
 }
