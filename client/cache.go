@@ -2,8 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,7 +26,8 @@ type Cache[T any] struct {
 	ended  sync.WaitGroup
 
 	state     atomic.Pointer[sorted[T]]
-	confirmed atomic.Int64 // when a server last said that the copy is complete
+	invalid   atomic.Pointer[sorted[error]] // the keys whose stored value is not a T
+	confirmed atomic.Int64                  // when a server last said that the copy is complete
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when the revision grows
@@ -34,12 +35,15 @@ type Cache[T any] struct {
 }
 
 // Cache copies the table into memory and keeps the copy up to date until Close. It returns when the
-// copy is complete; ctx limits the time until then. Values that are not a T are left out, with a
-// warning in the log.
+// copy is complete; ctx limits the time until then.
+//
+// If somebody stores a value that is not a T, the key keeps its last good value in the copy. A key
+// without such a value is left out. Cache.Err returns the error, and the log has a warning.
 func (t Table[T]) Cache(ctx context.Context) (*Cache[T], error) {
 	c := &Cache[T]{t: t, changed: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(t.Client.Ctx())
 	c.state.Store(&sorted[T]{})
+	c.invalid.Store(&sorted[error]{})
 	first := make(chan error, 1)
 	c.ended.Go(func() { c.follow(first) })
 	c.ended.Go(c.stayConfirmed)
@@ -58,8 +62,10 @@ func (t Table[T]) Cache(ctx context.Context) (*Cache[T], error) {
 
 // follow keeps the copy up to date. It sends the result of the first copy to first.
 func (c *Cache[T]) follow(first chan<- error) {
-	building := (&sorted[T]{}).edit()
 	for c.ctx.Err() == nil {
+		// Each loop gives all keys, and no deletions before.
+		building := draft[T]{values: (&sorted[T]{}).edit(), invalid: (&sorted[error]{}).edit(),
+			before: c.state.Load()}
 		for s, err := range c.t.Client.follow(c.ctx, c.t.Prefix) {
 			if err != nil {
 				if first != nil {
@@ -77,36 +83,50 @@ func (c *Cache[T]) follow(first chan<- error) {
 				continue
 			}
 			c.publish(building, s.rev)
-			building = c.state.Load().edit()
+			building = draft[T]{values: c.state.Load().edit(), invalid: c.invalid.Load().edit(),
+				before: &sorted[T]{}}
 			if first != nil {
 				first <- nil
 				first = nil
 			}
 		}
 		_ = clock.Sleep(c.ctx, followRetry)
-		// The next loop gives all keys, and no deletions before.
-		building = (&sorted[T]{}).edit()
 	}
 }
 
-func (c *Cache[T]) apply(e *edit[T], s step) {
+// draft is the next state of a Cache.
+type draft[T any] struct {
+	values  *edit[T]
+	invalid *edit[error]
+	before  *sorted[T] // the last good values, while values is filled anew
+}
+
+func (c *Cache[T]) apply(d draft[T], s step) {
 	for _, ch := range s.changes {
 		change, err := c.t.change(ch)
-		if err != nil {
-			c.t.Client.logger().Warn("a cache leaves out a value", "error", err)
-		}
-		if err != nil || change.Deleted {
-			e.delete(strings.TrimPrefix(string(ch.kv.Key), c.t.Prefix))
-		} else {
-			e.set(change.Key, change.Value)
+		switch {
+		case err != nil:
+			c.t.Client.logger().Warn("a cache keeps the last good value, if it has one",
+				"error", err)
+			d.invalid.set(change.Key, err)
+			if good, found := d.before.get(change.Key); found {
+				d.values.set(change.Key, good)
+			}
+		case change.Deleted:
+			d.invalid.delete(change.Key)
+			d.values.delete(change.Key)
+		default:
+			d.invalid.delete(change.Key)
+			d.values.set(change.Key, change.Value)
 		}
 	}
 }
 
-func (c *Cache[T]) publish(e *edit[T], rev int64) {
-	e.next.rev = rev
-	next := e.next
-	c.state.Store(&next)
+func (c *Cache[T]) publish(d draft[T], rev int64) {
+	values, invalid := d.values.next, d.invalid.next
+	values.rev = rev
+	c.invalid.Store(&invalid)
+	c.state.Store(&values)
 	c.confirmed.Store(time.Now().UnixNano())
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,6 +161,16 @@ func (c *Cache[T]) confirmByRead() {
 
 // Get returns a value from memory. It takes no lock.
 func (c *Cache[T]) Get(key string) (value T, found bool) { return c.state.Load().get(key) }
+
+// Err returns nil if each stored value is a T. Otherwise it joins a *DecodeError for each of the
+// other keys, in key order. The error of a key ends when the key is repaired or deleted.
+func (c *Cache[T]) Err() error {
+	var all []error
+	for _, err := range c.invalid.Load().all() {
+		all = append(all, err)
+	}
+	return errors.Join(all...)
+}
 
 // All iterates over all entries in key order, as they were at one revision.
 func (c *Cache[T]) All() iter.Seq2[string, T] { return c.state.Load().all() }

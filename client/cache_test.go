@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"maps"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
@@ -97,5 +99,50 @@ func TestCacheWaitAsksSoonAndThenMoreSlowly(t *testing.T) {
 		}
 		require.ErrorIs(t, cache.Wait(ctx, 100), context.DeadlineExceeded)
 		require.InDelta(t, 25, s.asked.Load(), 5)
+	})
+}
+
+func TestACacheKeepsTheLastGoodValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type settings struct{ Level string }
+		s, c := startInMemory(t, func(cfg *client.Config) { cfg.Log = new(logText).logger() })
+		var denied atomic.Bool
+		s.Hook = func(context.Context, string, any) error {
+			if denied.Load() {
+				return rpctypes.ErrGRPCPermissionDenied
+			}
+			return nil
+		}
+		cache, err := client.Table[settings]{Client: c, Prefix: "t/"}.Cache(t.Context())
+		require.NoError(t, err)
+		defer func() { _ = cache.Close() }()
+		after := func(op client.Op) map[string]settings {
+			_, err := c.Do(t.Context(), op)
+			require.NoError(t, err)
+			require.NoError(t, cache.Wait(timeout(t), s.Rev()))
+			return maps.Collect(cache.All())
+		}
+		good := map[string]settings{"a": {"info"}}
+		require.Equal(t, good, after(client.OpPut("t/a", `{"Level":"info"}`)))
+		require.NoError(t, cache.Err())
+
+		require.Equal(t, good, after(client.OpPut("t/a", `{level: debug}`)))
+		var bad *client.DecodeError
+		require.ErrorAs(t, cache.Err(), &bad)
+		require.Equal(t, "t/a", bad.Key)
+		require.Equal(t, good, after(client.OpPut("t/b", `{"Level":3}`)), "b was never good")
+		require.ErrorContains(t, cache.Err(), `"t/b"`)
+
+		denied.Store(true) // the cache has to read all keys again
+		s.Stop()
+		s.Restart(t)
+		time.Sleep(10 * time.Second)
+		denied.Store(false)
+		require.Equal(t, good, after(client.OpDelete("t/b")))
+		require.ErrorContains(t, cache.Err(), `"t/a"`)
+		require.NotContains(t, cache.Err().Error(), `"t/b"`)
+
+		require.Equal(t, "debug", after(client.OpPut("t/a", `{"Level":"debug"}`))["a"].Level)
+		require.NoError(t, cache.Err())
 	})
 }

@@ -142,6 +142,7 @@ func (t Table[T]) All(ctx context.Context, opts ...OpOption) iter.Seq2[Entry[T],
 
 // Update stores what f makes of the old value. If somebody else was faster, it calls f again with
 // the new value, so f must have no other effect. If f returns an error, nothing is stored.
+// If the old value is not a T, Update returns a *DecodeError: Put replaces such a value.
 func (t Table[T]) Update(
 	ctx context.Context, key string, f func(old T, found bool) (T, error),
 ) error {
@@ -156,7 +157,7 @@ func (t Table[T]) Update(
 		var old Entry[T]
 		if len(kvs) > 0 {
 			if old, err = t.entry(kvs[0]); err != nil {
-				return fmt.Errorf("%s: %w", what, err)
+				return fmt.Errorf("%s: %w (Put can replace it)", what, err)
 			}
 		}
 		value, err := f(old.Value, len(kvs) > 0)

@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -45,6 +46,8 @@ func settings(c *client.Client) client.Table[string] {
 func follow(ctx context.Context, c *client.Client) error {
 	for change, err := range settings(c).Follow(ctx) {
 		switch {
+		case errors.As(err, new(*client.DecodeError)): // a typo in a Table of structs
+			fmt.Println(change.Key, "keeps its last good value:", err)
 		case err != nil:
 			return err
 		case change.Synced:
