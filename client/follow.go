@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/wire/paging"
 )
 
 // followRetry is the longest pause after a list that could not be read.
@@ -147,7 +148,7 @@ func (f *follower) list(ctx context.Context) error {
 			continue
 		}
 		s.changes = append(s.changes, kvChange{kv: kv})
-		if !f.synced && len(s.changes) == firstPage { // the reader gets the first list page by page
+		if !f.synced && len(s.changes) == paging.First { // the first list comes page by page
 			if err := f.give(s); err != nil {
 				return err
 			}

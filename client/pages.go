@@ -9,17 +9,12 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/wire/paging"
 )
 
-// A long list comes in pages. Their size follows the size of the values, so that a page of small
-// values costs few requests, and one of large values little memory.
 const (
-	firstPage     = 100
-	largestPage   = 10_000
-	bytesInPage   = 1 << 20
 	lastKeySuffix = "\x00" // makes the next key after one
 	ratePause     = 200 * time.Millisecond
 )
@@ -64,13 +59,13 @@ func (c *Client) pages(ctx context.Context, what string, op Op) iter.Seq2[*KeyVa
 			yield(nil, fmt.Errorf("%s: only the order of the keys is possible", what))
 			return
 		}
-		size, pinned := int64(firstPage), false
+		size, pinned := int64(paging.First), false
 		for op := op; ; {
 			op.limit = size
 			if most > 0 {
 				op.limit = min(size, most)
 			}
-			r, err := c.KV.Do(ctx, op)
+			page, err := c.page(ctx, op)
 			switch {
 			case err == nil:
 			case op.serializable && pinned && errors.Is(err, rpctypes.ErrFutureRev) &&
@@ -78,11 +73,14 @@ func (c *Client) pages(ctx context.Context, what string, op Op) iter.Seq2[*KeyVa
 				continue // this member lags behind the one that has answered before
 			case op.rev > 0 && RateLimited(err) && clock.Sleep(ctx, ratePause) == nil:
 				continue // otherwise a long list would never come to its end
+			case op.limit > paging.First && errors.Is(err, context.DeadlineExceeded) &&
+				ctx.Err() == nil:
+				size = 1 // c.KV limits each request, and large values may have followed small ones
+				continue
 			default:
 				yield(nil, c.explain(err, what))
 				return
 			}
-			page := r.Get()
 			for _, kv := range page.Kvs {
 				if !yield(kv, nil) {
 					return
@@ -102,23 +100,23 @@ func (c *Client) pages(ctx context.Context, what string, op Op) iter.Seq2[*KeyVa
 			} else {
 				op.key = append(last[:len(last):len(last)], lastKeySuffix...)
 			}
-			size = nextPage(page)
+			size = paging.Next(page.Kvs)
 		}
 	}
 }
 
-// nextPage returns the number of keys for the next page from the size of one.
-func nextPage(page *GetResponse) int64 {
-	bytes := 1
-	for _, kv := range page.Kvs {
-		bytes += proto.Size(kv)
-	}
-	fits := int64(len(page.Kvs)) * bytesInPage / int64(bytes)
-	return min(max(fits, 1), largestPage)
+// page reads the first keys of op. They are fewer than its limit if their values are too large.
+func (c *Client) page(ctx context.Context, op Op) (*GetResponse, error) {
+	return paging.Read(op.limit, func(limit int64) (*GetResponse, error) {
+		op.limit = limit
+		r, err := c.KV.Do(ctx, op)
+		return r.Get(), err
+	})
 }
 
 // Page reads the keys of one page, for a web page that shows them. Pass next to the following call.
-// It is "" after the last page. Each page shows the present state.
+// It is "" after the last page. Each page shows the present state. A page has fewer keys than
+// limit if the member cannot send so many large values at once.
 func (c *Client) Page(
 	ctx context.Context, prefix, token string, limit int,
 ) (page []*KeyValue, next string, err error) {
@@ -131,12 +129,12 @@ func (c *Client) Page(
 		op.key = append([]byte(prefix), after...)
 		op.key = append(op.key, lastKeySuffix...)
 	}
-	r, err := c.KV.Do(ctx, op)
+	r, err := c.page(ctx, op)
 	if err != nil {
 		return nil, "", c.explain(err, fmt.Sprintf("read a page of %q", prefix))
 	}
-	page = r.Get().Kvs
-	if r.Get().More && len(page) > 0 {
+	page = r.Kvs
+	if r.More && len(page) > 0 {
 		next = base64.RawURLEncoding.EncodeToString(page[len(page)-1].Key[len(prefix):])
 	}
 	return page, next, nil

@@ -5,9 +5,10 @@ import (
 	"context"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/wire/paging"
 )
 
-// pageSize is the number of keys in one response.
+// pageSize is the largest number of keys in one response.
 const pageSize = 1000
 
 // Syncer copies keys.
@@ -33,7 +34,7 @@ func NewSyncer(c *client.Client, prefix string, rev int64) Syncer { return &sync
 func (s *syncer) SyncBase(ctx context.Context) (<-chan *client.GetResponse, chan error) {
 	pages, failed := make(chan *client.GetResponse, 1), make(chan error, 1)
 	// The first page sets the revision, before SyncUpdates can ask for it.
-	first, err := s.page(ctx, s.prefix)
+	first, err := s.page(ctx, s.prefix, pageSize)
 	if err != nil {
 		failed <- err
 		close(pages)
@@ -53,12 +54,12 @@ func (s *syncer) SyncBase(ctx context.Context) (<-chan *client.GetResponse, chan
 				failed <- ctx.Err()
 				return
 			}
-			if !page.More {
+			if !page.More || len(page.Kvs) == 0 {
 				return
 			}
-			last := page.Kvs[len(page.Kvs)-1].Key
+			last, limit := page.Kvs[len(page.Kvs)-1].Key, min(paging.Next(page.Kvs), pageSize)
 			var err error
-			if page, err = s.page(ctx, string(last)+"\x00"); err != nil {
+			if page, err = s.page(ctx, string(last)+"\x00", limit); err != nil {
 				failed <- err
 				return
 			}
@@ -68,14 +69,14 @@ func (s *syncer) SyncBase(ctx context.Context) (<-chan *client.GetResponse, chan
 }
 
 // page reads the next keys of the prefix.
-func (s *syncer) page(ctx context.Context, from string) (*client.GetResponse, error) {
-	opts := []client.OpOption{client.WithLimit(pageSize), client.WithRev(s.rev)}
+func (s *syncer) page(ctx context.Context, from string, limit int64) (*client.GetResponse, error) {
+	end := client.WithRange(client.GetPrefixRangeEnd(s.prefix))
 	if s.prefix == "" {
-		opts = append(opts, client.WithFromKey())
-	} else {
-		opts = append(opts, client.WithRange(client.GetPrefixRangeEnd(s.prefix)))
+		end = client.WithFromKey()
 	}
-	return s.c.Get(ctx, from, opts...)
+	return paging.Read(limit, func(limit int64) (*client.GetResponse, error) {
+		return s.c.Get(ctx, from, end, client.WithLimit(limit), client.WithRev(s.rev))
+	})
 }
 
 func (s *syncer) SyncUpdates(ctx context.Context) client.WatchChan {

@@ -1,6 +1,7 @@
 package etcdctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,12 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	source "github.com/cairn-kv/cairn/client/mirror"
 )
 
-const (
-	mirrorPage   = 1000             // keys per read while the existing keys are copied
-	mirrorReport = 30 * time.Second // interval at which the total is printed
-)
+const mirrorReport = 30 * time.Second // interval at which the total is printed
 
 // mirrorOptions has the flags of make-mirror.
 type mirrorOptions struct {
@@ -156,31 +155,20 @@ func (m *mirror) target(key []byte) string {
 
 // copyBase copies all existing keys and returns the revision at which it has read them.
 func (m *mirror) copyBase(ctx context.Context) (int64, error) {
-	next, end := m.opts.prefix, client.GetPrefixRangeEnd(m.opts.prefix)
-	if next == "" {
-		next, end = "\x00", "\x00"
-	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	rev := int64(0)
-	for {
-		page, err := m.src.Get(ctx, next, client.WithRange(end), client.WithLimit(mirrorPage),
-			client.WithRev(rev))
-		if err != nil {
-			return 0, err
-		}
-		if rev == 0 {
-			rev = page.Header.GetRevision()
-		}
+	pages, failed := source.NewSyncer(m.src, m.opts.prefix, 0).SyncBase(ctx)
+	for page := range pages {
+		rev = cmp.Or(rev, page.Header.GetRevision())
 		for _, kv := range page.Kvs {
 			if _, err := m.dst.Put(ctx, m.target(kv.Key), string(kv.Value)); err != nil {
 				return 0, err
 			}
 			m.total.Add(1)
 		}
-		if !page.More || len(page.Kvs) == 0 {
-			return rev, nil
-		}
-		next = string(page.Kvs[len(page.Kvs)-1].Key) + "\x00"
 	}
+	return rev, <-failed
 }
 
 // followFrom copies all changes from revision rev on. It writes the changes of one revision in one

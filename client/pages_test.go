@@ -1,0 +1,94 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/mirror"
+	"github.com/cairn-kv/cairn/client/queue"
+)
+
+// Large values follow small ones, and only three of them fit into a response.
+func TestEachReaderOfPagesCopesWithLargeValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c := startInMemory(t, func(cfg *client.Config) { cfg.MaxCallRecvMsgSize = 35_000 })
+		ctx := timeout(t)
+		var all []string
+		for i := range 150 {
+			value := "small"
+			if i >= 110 {
+				value = strings.Repeat("x", 10_000)
+			}
+			all = append(all, fmt.Sprintf("p/%04d", i))
+			_, err := c.Put(ctx, all[i], value)
+			require.NoError(t, err)
+		}
+		require.Equal(t, all, keysOf(t, c.Prefix(ctx, "p/")))
+		require.Equal(t, all[120:], keysOf(t, c.Range(ctx, all[120], "")))
+		require.Equal(t, all[:130], keysOf(t, c.Prefix(ctx, "p/", client.WithLimit(130))))
+		require.Len(t, keysOf(t, c.Prefix(ctx, "p/", client.Reverse())), len(all))
+
+		var followed, paged, mirrored []string
+		for ch, err := range (client.Table[string]{Client: c, Prefix: "p/"}).Follow(ctx) {
+			require.NoError(t, err)
+			if ch.Synced {
+				break
+			}
+			followed = append(followed, "p/"+ch.Key)
+		}
+		require.Equal(t, all, followed)
+
+		for token := ""; token != "" || paged == nil; {
+			page, next, err := c.Page(ctx, "p/", token, 50)
+			require.NoError(t, err)
+			for _, kv := range page {
+				paged = append(paged, string(kv.Key))
+			}
+			token = next
+		}
+		require.Equal(t, all, paged)
+
+		pages, failed := mirror.NewSyncer(c, "p/", 0).SyncBase(ctx)
+		for page := range pages {
+			for _, kv := range page.Kvs {
+				mirrored = append(mirrored, string(kv.Key))
+			}
+		}
+		require.NoError(t, <-failed)
+		require.Equal(t, all, mirrored)
+
+		_, err := c.Delete(ctx, all[0], client.WithRange(all[110]))
+		require.NoError(t, err)
+		for task, err := range (queue.Queue{Client: c, Name: "p"}).Tasks(ctx) {
+			require.NoError(t, err)
+			require.Equal(t, "0110", task.ID)
+			break
+		}
+	})
+}
+
+// slowPages is a KV with a time limit for each request, which only a short page keeps.
+type slowPages struct{ client.KV }
+
+func (kv slowPages) Do(ctx context.Context, op client.Op) (client.OpResponse, error) {
+	r, err := kv.KV.Do(ctx, op)
+	if err == nil && len(r.Get().Kvs) > 100 {
+		return client.OpResponse{}, context.DeadlineExceeded
+	}
+	return r, err
+}
+
+func TestALongPageThatTakesTooLongIsAskedForAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c := startInMemory(t)
+		all := fill(t, c, 205)
+		c.KV = slowPages{c.KV}
+		require.Equal(t, all, keysOf(t, c.Prefix(timeout(t), "p/")))
+	})
+}
