@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,8 @@ import (
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/test/manual"
 )
 
 var programs string // the folder with the built programs
@@ -164,6 +167,40 @@ func TestBalancing(t *testing.T) {
 	for range 3 {
 		caller.prints("answer of " + second)
 	}
+}
+
+// The commands are those of the cookbook.
+func TestDraining(t *testing.T) {
+	t.Parallel()
+	s := cairntest.New(t)
+	first, second := ports.Free(t), ports.Free(t)
+	blocks, err := manual.Read("../docs/cookbook/load-balancing.md")
+	require.NoError(t, err)
+	blocks = slices.DeleteFunc(blocks, func(b manual.Block) bool {
+		return !strings.Contains(b.Text, "/drained")
+	})
+	require.Len(t, blocks, 2)
+	do := func(b manual.Block) {
+		words := strings.Fields(strings.ReplaceAll(b.Text, "127.0.0.1:9001", first))
+		p := etcdctl.Program{Args: append(words[1:], "--endpoints", s.Endpoint()),
+			Environ: []string{"ETCDCTL_COMMAND_TIMEOUT=" + patience.String()}, Stdout: t.Output()}
+		require.Zero(t, p.Run())
+	}
+	run(t, s, "balancing", first).prints("serving")
+	run(t, s, "balancing", second).prints("serving")
+	caller := run(t, s, "balancing")
+	caller.prints(first)
+	caller.prints(second)
+
+	do(blocks[0])
+	for calls, inARow := 0, 0; inARow < 4; calls++ { // two servers would take turns
+		require.Less(t, calls, int(patience.Seconds()), "the drained server still gets calls")
+		if inARow++; !strings.Contains(caller.prints("answer of"), second) {
+			inARow = 0
+		}
+	}
+	do(blocks[1])
+	caller.prints(first)
 }
 
 func TestNotification(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/client/concurrency"
 	"github.com/cairn-kv/cairn/client/internal/session"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/wire/paging"
 )
 
 // ErrTaken is returned by Task.Done if another process has the task, or has done it.
@@ -53,6 +54,9 @@ type Task struct {
 
 // Add adds a task.
 func (q Queue) Add(ctx context.Context, value string) error {
+	if err := session.Validate(q.Name, 0); err != nil {
+		return fmt.Errorf("queue %q: %w", q.Name, err)
+	}
 	for {
 		key := fmt.Sprintf("%s/%d", q.Name, time.Now().UnixNano())
 		resp, err := q.Client.Txn(ctx).If(client.Compare(client.Version(key), "=", 0)).
@@ -71,6 +75,10 @@ func (q Queue) Add(ctx context.Context, value string) error {
 // loop goes on with a new lease.
 func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 	return func(yield func(*Task, error) bool) {
+		if err := session.Validate(q.Name, q.TTL); err != nil {
+			yield(nil, fmt.Errorf("queue %q: %w", q.Name, err))
+			return
+		}
 		for started := false; ; {
 			s, err := session.New(ctx, q.Client, q.TTL)
 			if err == nil {
@@ -135,9 +143,10 @@ func (q Queue) takeIfFree(ctx context.Context, lease client.LeaseID) (_ *Task, r
 	prefix := q.Name + "/"
 	toEnd := client.WithRange(client.GetPrefixRangeEnd(prefix))
 	for from, limit := prefix, firstTasks; ; {
-		resp, err := q.Client.Txn(ctx).Then(
-			client.OpGet(from, toEnd, client.WithLimit(int64(limit))),
-			client.OpGet(q.Name+claims, client.WithPrefix(), client.WithKeysOnly())).Commit()
+		resp, err := paging.Read(int64(limit), func(limit int64) (*client.TxnResponse, error) {
+			return q.Client.Txn(ctx).Then(client.OpGet(from, toEnd, client.WithLimit(limit)),
+				client.OpGet(q.Name+claims, client.WithPrefix(), client.WithKeysOnly())).Commit()
+		})
 		if err != nil {
 			return nil, 0, err
 		}

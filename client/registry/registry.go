@@ -6,11 +6,14 @@ package registry
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
 	"sync"
 	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/concurrency"
@@ -42,11 +45,27 @@ type Registration struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	ended   sync.WaitGroup
+	mark    mark // as the last registration has found it
 }
+
+// mark is the state of the key that drains an instance.
+type mark int
+
+const (
+	unmarked mark = iota
+	drained
+	unreadable // the user has no permission for the key, so nobody can drain the instance
+)
 
 // Register announces an instance until Close, or until the process dies. If its key is deleted or
 // its lease is lost, it registers again. ctx limits only the first registration.
+//
+// An operator drains the instance with the key NAME/ADDRESS/drained. While that key exists, the
+// instance is not announced, also after a restart of the process.
 func (s Service) Register(ctx context.Context, in Instance) (*Registration, error) {
+	if err := session.Validate(s.Name, s.TTL); err != nil {
+		return nil, fmt.Errorf("service %q: %w", s.Name, err)
+	}
 	r := &Registration{service: s, in: in}
 	current, err := r.register(ctx)
 	if err != nil {
@@ -63,6 +82,19 @@ func (r *Registration) register(ctx context.Context) (*concurrency.Session, erro
 		return nil, err
 	}
 	return session.For(ctx, r.service.Client, r.service.TTL, func(s *concurrency.Session) error {
+		switch found, err := r.service.Client.Get(ctx, r.markKey(), client.WithCountOnly()); {
+		case errors.Is(err, rpctypes.ErrPermissionDenied):
+			r.mark = unreadable
+		case err != nil:
+			return err
+		case found.Count > 0:
+			r.mark = drained
+			r.service.Client.GetLogger().Sugar().Warnw(
+				"the instance is drained: delete the key to announce it again", "key", r.markKey())
+			return nil
+		default:
+			r.mark = unmarked
+		}
 		return m.AddEndpoint(ctx, r.key(),
 			endpoints.Endpoint{Addr: r.in.Addr, Metadata: r.in.Metadata},
 			client.WithLease(s.Lease()))
@@ -71,16 +103,40 @@ func (r *Registration) register(ctx context.Context) (*concurrency.Session, erro
 
 func (r *Registration) key() string { return r.service.Name + "/" + r.in.Addr }
 
-// stay registers again when the key or the session is lost. Another process with the same address
-// may take the key over: to take it back would never end.
+func (r *Registration) markKey() string { return r.key() + keylayout.DrainSuffix }
+
+// awaitChange returns when the registration is out of date, or closed. Another process with the
+// same address may take the key over: to take it back would never end.
+func (r *Registration) awaitChange(current *concurrency.Session) (marked bool) {
+	key := r.key()
+	if r.mark == drained {
+		key = r.markKey()
+	}
+	var watching sync.WaitGroup
+	ctx, cancel := context.WithCancel(r.ctx)
+	if r.mark == unmarked {
+		watching.Go(func() {
+			session.AwaitKey(ctx, current, r.markKey())
+			marked = ctx.Err() == nil && current.Ctx().Err() == nil
+			cancel()
+		})
+	}
+	session.AwaitLoss(ctx, current, client.Compare(client.CreateRevision(key), ">", 0))
+	cancel()
+	watching.Wait()
+	return marked
+}
+
+// stay registers again when the key or the session is lost, and when the mark comes or goes.
 func (r *Registration) stay(current *concurrency.Session) {
 	for {
-		session.AwaitLoss(r.ctx, current, client.Compare(client.CreateRevision(r.key()), ">", 0))
-		if r.ctx.Err() != nil {
+		if marked := r.awaitChange(current); marked || r.ctx.Err() != nil {
 			_ = session.End(current) // otherwise the instance goes with its lease
-			return
 		}
 		current.Orphan()
+		if r.ctx.Err() != nil {
+			return
+		}
 		for {
 			next, err := r.register(r.ctx)
 			if err == nil {

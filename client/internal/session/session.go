@@ -4,6 +4,7 @@ package session
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -19,6 +20,18 @@ const (
 	// the lease expires by itself.
 	endWithin = 5 * time.Second
 )
+
+// Validate checks the fields Name and TTL of a lock, an election, a queue or a service. etcd's
+// client takes a TTL in seconds, so people write a bare number, which means nanoseconds here.
+func Validate(name string, life time.Duration) error {
+	switch {
+	case name == "":
+		return errors.New("the field Name is empty: give it a name")
+	case life > 0 && life < time.Millisecond:
+		return fmt.Errorf("the field TTL is %v: for seconds, write %d * time.Second", life, life)
+	}
+	return nil
+}
 
 // New begins a session with a TTL of whole seconds, 15 s if it is 0. ctx limits only the begin.
 func New(

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
 )
 
 // Endpoint is an instance of a service.
@@ -160,7 +161,11 @@ func (m *manager) list(
 // parse reads a value. Keys of others may be in the way: they do not count.
 func (m *manager) parse(kv *mvccpb.KeyValue) (Endpoint, bool) {
 	var v stored
-	if err := json.Unmarshal(kv.Value, &v); err != nil {
+	err := json.Unmarshal(kv.Value, &v)
+	if v.Addr == "" && strings.HasSuffix(string(kv.Key), keylayout.DrainSuffix) {
+		return Endpoint{}, false
+	}
+	if err != nil {
 		m.c.GetLogger().Sugar().Warnw("a key of the service is not an endpoint", "key", string(kv.Key),
 			"error", err)
 		return Endpoint{}, false

@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"encoding/json"
 	"strings"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
@@ -31,7 +30,8 @@ type lockLayout struct{ *groupSearch }
 
 func (l lockLayout) nameOf(e mvcc.Entry) (string, bool) {
 	if name, ok := keylayout.QueueOf(e.Key(), e.LeaseID()); ok {
-		if name == l.lastService && name != "" || !l.wants(name) {
+		// A key without a value waits for the lock, also behind instances.
+		if name == l.lastService && name != "" && e.Meta().ValueSize > 0 || !l.wants(name) {
 			return "", false
 		}
 		if e.Meta().ValueSize > 0 && (!l.mayRead(&l.reads.likely) || l.addressOf(e) != "") {
@@ -142,9 +142,5 @@ func (x *groupSearch) valueOf(e mvcc.Entry) string {
 
 // addressOf returns the address in a value of package naming/endpoints, and "" for other values.
 func (x *groupSearch) addressOf(e mvcc.Entry) string {
-	var instance struct{ Addr string }
-	if json.Unmarshal([]byte(x.valueOf(e)), &instance) != nil {
-		return ""
-	}
-	return instance.Addr
+	return keylayout.AddressOf(x.valueOf(e))
 }

@@ -3,6 +3,7 @@
 package keylayout
 
 import (
+	"encoding/json"
 	"strconv"
 	"strings"
 )
@@ -32,12 +33,23 @@ func ReadWriteLockOf(key string) (name string, reader, ok bool) {
 	return name, false, ok
 }
 
-// instancePrefix begins each value that package naming/endpoints writes.
-const instancePrefix = `{"Op":0,"Addr":`
+// AddressOf returns the address in the value of an instance of a service, and "" for other values.
+func AddressOf(value string) string {
+	var instance struct{ Addr string }
+	if json.Unmarshal([]byte(value), &instance) != nil {
+		return ""
+	}
+	return instance.Addr
+}
+
+// DrainSuffix makes the key of a mark from the key of an instance. While the mark exists, package
+// registry does not announce the instance.
+const DrainSuffix = "/drained"
 
 // InQueue reports whether a key below name/ holds that lock, or waits for it. Each key with a lease
 // does, unless it is known to be an instance of a service, or to belong to another lock: a/b must
-// not block a.
+// not block a. The key NAME/LEASE takes part with any value: a candidate may announce its address,
+// and to skip it would elect a second leader.
 func InQueue(name, key string, lease int64, value func() string) bool {
 	if queue, ok := QueueOf(key, lease); ok {
 		return queue == name
@@ -45,7 +57,7 @@ func InQueue(name, key string, lease int64, value func() string) bool {
 	if queue, _, ok := ReadWriteLockOf(key); ok && queue != name {
 		return false
 	}
-	return lease != 0 && !strings.HasPrefix(value(), instancePrefix)
+	return lease != 0 && AddressOf(value()) == ""
 }
 
 // ServiceOf returns the name of a service from the key NAME/ADDRESS or NAME/ID of an instance. An
