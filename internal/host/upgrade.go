@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -20,8 +21,13 @@ func (h *Host) raiseFormat(v *machine.View) {
 		return
 	}
 	if h.cfg.RaiseFormat(v.Level()) == nil {
+		level := slog.LevelDebug // at a start, and in a new cluster, no rollback ends
+		if h.formatRaised != 0 && v.KV.Rev() > 1 {
+			level = slog.LevelInfo
+		}
 		h.formatRaised = v.Level()
-		h.cfg.Logger.Info("the data have a history, so releases with a lower level refuse them",
+		h.cfg.Logger.Log(context.Background(), level,
+			"the data have a history, so releases with a lower level refuse them",
 			"history", v.History.String(), "protocol-level", int(v.Level()))
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 func TestBackupsOfAnEmptyClusterLeaveTheGoodOne(t *testing.T) {
 	t.Parallel()
-	shell, dir, m := newTerminal(t), t.TempDir(), process.StartSingle(t)
+	shell, dir, m := newTerminal(t), t.TempDir(), process.StartSingle(t, "--log-level", "debug")
 	// The names have only seconds, so each backup gets an earlier name before the next one.
 	backUp := func(day string) (out, path string) {
 		soon(t, "a history", func() bool {
@@ -41,7 +41,7 @@ func TestBackupsOfAnEmptyClusterLeaveTheGoodOne(t *testing.T) {
 
 	m.Kill()
 	require.NoError(t, os.RemoveAll(m.Dir))
-	m = process.StartSingle(t)
+	m = process.StartSingle(t, "--log-level", "debug")
 	for range 10 { // its log gets longer than that of the good backup
 		mustPut(t, m.Connect(), "other", "v")
 	}
@@ -50,7 +50,7 @@ func TestBackupsOfAnEmptyClusterLeaveTheGoodOne(t *testing.T) {
 	require.Contains(t, out, good+" stays, because no newer backup continues its data")
 	require.Equal(t, []string{good, empty}, files())
 
-	m = process.NewMember(t, "restored")
+	m = process.NewMember(t, "restored", "--log-level", "debug")
 	shell.run("cairn restore " + good + " " + strings.Join(identity(m), " "))
 	m.Start()
 	require.Equal(t, "k\nv\n", shell.run("cairn get k --command-timeout "+patience.String()+

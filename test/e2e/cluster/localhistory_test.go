@@ -18,7 +18,7 @@ import (
 
 func TestLocalHistoryAfterACrashAHealAndARestore(t *testing.T) {
 	t.Parallel()
-	g := process.NewGroup(t, 3, "--history-keep", "1h")
+	g := process.NewGroup(t, 3, "--history-keep", "1h", "--log-level", "debug")
 	for _, m := range g.Members { // a new cluster may serve before its founding has ended
 		awaitLogged(t, m, "the data have a history")
 	}
