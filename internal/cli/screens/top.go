@@ -63,7 +63,8 @@ It needs a server that runs cairn, and does not count keys of the v2 API.`,
 			defer c.Close()
 			// Scripts get the level that they ask for.
 			m.descend = len(args) == 0 && !namespaces && !a.WantsJSON()
-			t := &top{topScreen: m, client: inspectpb.NewInspectClient(c.ActiveConnection())}
+			t := &top{topScreen: m, client: inspectpb.NewInspectClient(c.ActiveConnection()),
+				within: a.Timeout()}
 			if !once && !a.WantsJSON() && terminal.Is(a.Stdin) && terminal.Is(a.Stdout) {
 				ctx, cancel := a.Interruptible(cmd.Context())
 				defer cancel()
@@ -105,6 +106,7 @@ func asText(m proto.Message) json.RawMessage {
 type top struct {
 	*topScreen
 	client inspectpb.InspectClient
+	within time.Duration // for one look
 }
 
 // look is what one look at the cluster has found.
@@ -118,9 +120,9 @@ type look struct {
 
 // look asks the member. With descend, it goes down to the first level at which the keys branch.
 func (t *top) look(ctx context.Context, q *inspectpb.TreeRequest, descend bool) look {
-	within := topWithin
+	within := cmp.Or(t.within, topWithin)
 	if t.namespaces {
-		within = time.Minute // it needs a call for each resource
+		within *= 12 // it needs a call for each resource
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

@@ -90,9 +90,10 @@ func TestTopScreen(t *testing.T) {
 func TestHeadlines(t *testing.T) {
 	leader := []*inspectpb.Member{{Leader: true}}
 	for want, r := range map[string]*inspectpb.ClusterReport{
-		"Works.":                       {Members: leader},
-		"Works. One thing to do (d)":   {Members: leader, Findings: []*inspectpb.Finding{{}}},
-		"Works. 2 things to do (d)":    {Members: leader, Findings: []*inspectpb.Finding{{}, {}}},
+		"Works.":                     {Members: leader},
+		"Works. One thing to do (d)": {Members: leader, Findings: []*inspectpb.Finding{{}}},
+		"Works. 2 things to do (d)": {Members: leader, Findings: []*inspectpb.Finding{
+			{Code: "slow-disk", Where: "m1"}, {Code: "slow-disk", Where: "m2"}, {Code: "clock"}}},
 		"Writes do not work: there is": {},
 		"Writes do not work: the quota": {Members: leader, Findings: []*inspectpb.Finding{
 			{Code: "alarm-nospace", Severe: true}}},

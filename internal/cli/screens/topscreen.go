@@ -206,13 +206,15 @@ func (m *topScreen) paint(colour, text string) string {
 // headline says in one sentence how the cluster is.
 func headline(r *inspectpb.ClusterReport) (text, colour string) {
 	codes := map[string]bool{}
+	things := map[[2]string]bool{} // as in the console, a problem of all members counts once
 	severe := false
 	for _, f := range r.Findings {
+		things[[2]string{f.Code, f.Advice}] = true
 		codes[f.Code] = codes[f.Code] || f.Severe
 		severe = severe || f.Severe
 	}
 	leads := slices.ContainsFunc(r.Members, func(m *inspectpb.Member) bool { return m.Leader })
-	switch n := len(r.Findings); {
+	switch n := len(things); {
 	case !leads:
 		return "Writes do not work: there is no leader (d)", terminal.Red
 	case codes["alarm-nospace"]:
@@ -318,7 +320,7 @@ func (m *topScreen) findings() (out []string) {
 const (
 	keysWidth  = 11
 	barWidth   = 6
-	widestName = 256
+	widestName = 50 // of the first column in a pipe: one long name must not widen each line
 )
 
 // table draws the rows. At most most lines fit, or any number if the screen has no height.

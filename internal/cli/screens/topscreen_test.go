@@ -89,3 +89,14 @@ func TestTopCutsNeitherClockNorFindings(t *testing.T) {
 		require.Contains(t, m.lines()[6], "j shows more")
 	}
 }
+
+func TestOneLongNameDoesNotWidenEachLine(t *testing.T) {
+	m := &topScreen{width: 80}
+	l := topLook(m.question(0))
+	l.tree.Children[0].Name = []byte(strings.Repeat("k", 900))
+	m.take(l)
+	require.Contains(t, strings.Join(m.lines(), "\n"), "kkk…")
+	for _, line := range m.lines() {
+		require.LessOrEqual(t, runewidth.StringWidth(line), 120, line)
+	}
+}
