@@ -31,8 +31,9 @@ func TestStart(t *testing.T) {
 	deadline := time.AfterFunc(process.Patience, func() { _ = cmd.Process.Kill() })
 	defer deadline.Stop()
 
-	var endpoints string
+	var endpoints, greeting string
 	for lines := bufio.NewScanner(printed); lines.Scan(); {
+		greeting += lines.Text()
 		if _, list, ok := strings.Cut(lines.Text(), "ETCDCTL_ENDPOINTS="); ok {
 			endpoints = list
 		}
@@ -41,6 +42,7 @@ func TestStart(t *testing.T) {
 		}
 	}
 	require.Len(t, strings.Split(endpoints, ","), 3)
+	require.Regexp(t, `Open http://\S+/ui/ in a browser`, greeting)
 	out, err := exec.Command(process.Binary, "ctl", "--endpoints", endpoints, "put", "greeting",
 		"hello").CombinedOutput()
 	require.NoError(t, err, "%s", out)

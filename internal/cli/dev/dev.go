@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/signal"
 	"strings"
@@ -87,7 +88,7 @@ func (o *options) run(ctx context.Context, flags []string, out io.Writer) (err e
 		}
 		return err
 	}
-	o.greet(c, out)
+	o.greet(soon, c, out)
 	ended := c.Ended()
 	for running := len(c.Members); running > 0; running-- {
 		select {
@@ -102,10 +103,13 @@ func (o *options) run(ctx context.Context, flags []string, out io.Writer) (err e
 	return nil
 }
 
-func (o *options) greet(c *Cluster, out io.Writer) {
+func (o *options) greet(ctx context.Context, c *Cluster, out io.Writer) {
 	fmt.Fprintf(out, "A cluster runs on this machine:\n\n")
 	for _, m := range c.Members {
 		fmt.Fprintf(out, "  %s  http://%s\n", m.Name, m.Client)
+	}
+	if url := "http://" + c.Members[0].Client + "/ui/"; serves(ctx, url) {
+		fmt.Fprintf(out, "\nOpen %s in a browser for the console.\n", url)
 	}
 	fmt.Fprintf(out, `
 Try it in a second terminal:
@@ -118,4 +122,19 @@ Try it in a second terminal:
 Data and logs are in %s.
 Press Ctrl-C to stop the members and to delete their data.
 `, strings.Join(c.Endpoints(), ","), o.self, c.Dir)
+}
+
+// serves reports whether a page exists. The flags of the members may turn the console off.
+func serves(ctx context.Context, url string) bool {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return false
+	}
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return false
+	}
+	_ = resp.Body.Close()
+	return resp.StatusCode == http.StatusOK
 }
