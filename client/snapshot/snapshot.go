@@ -48,8 +48,8 @@ func SaveWithVersion(
 }
 
 // Save saves a snapshot from an endpoint of c, and calls fetch to copy the data. It writes a new
-// file beside path, and renames it when it is complete and durable. It removes the files that killed
-// processes have left for the same path.
+// file beside path, and renames it when it is complete and durable. It removes the files that
+// killed processes have left for the same path.
 func Save(
 	ctx context.Context, c *client.Client, path string,
 	fetch func(*os.File, *client.SnapshotResponse) (int64, error),

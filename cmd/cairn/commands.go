@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl2"
 	"github.com/cairn-kv/cairn/internal/cli/etcdutl"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
@@ -48,7 +49,10 @@ func newCommandTree() *commandTree {
 	t.root.AddCommand(inspectCommand(), gatewayCommand(), grpcProxyCommand(), archivecmd.Command(),
 		cairnctl.ClusterCommand(), dev.Command(callAgain(os.Args[0])), manCommand())
 	t.addFileCommands()
-	t.add(describe("version", "Print the version", "", nil), func([]string) int {
+	t.add(describe("version", "Print the version", "", nil), func(args []string) int {
+		if !slices.Contains(args, "--help") {
+			unused.After(os.Stderr, 0, args)
+		}
 		printVersion(os.Stdout)
 		return 0
 	})
@@ -163,6 +167,7 @@ func runCommand(args []string, stdout, stderr io.Writer) (code int) {
 	t.root.SetOut(stdout)
 	t.root.SetErr(stderr)
 	t.root.InitDefaultCompletionCmd() // it keeps the output that is set now
+	unused.RefuseUnknownCommands(t.root)
 	c := t.find(args[0])
 	if c == nil && !strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
 		explainUnknown(args[0], stderr)

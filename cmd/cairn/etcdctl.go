@@ -17,7 +17,15 @@ import (
 // runEtcdctl runs the command line of the API that ETCDCTL_API names. Programs that commands start
 // do not see the variable. If name stands for a single command, short has that command.
 func runEtcdctl(name string, args []string, short ...string) int {
-	p := etcdctl.Program{
+	p := etcdctlProgram(name, args, short)
+	if err := os.Unsetenv("ETCDCTL_API"); err != nil {
+		panic(err) // it has a name
+	}
+	return p.Run()
+}
+
+func etcdctlProgram(name string, args, short []string) *etcdctl.Program {
+	return &etcdctl.Program{
 		Name:         name,
 		Short:        short,
 		Args:         args,
@@ -27,10 +35,6 @@ func runEtcdctl(name string, args []string, short ...string) int {
 		RemoveBackup: vfs.RemoveGradually,
 		Extend:       cairnctl.AddCommands,
 	}
-	if err := os.Unsetenv("ETCDCTL_API"); err != nil {
-		panic(err) // it has a name
-	}
-	return p.Run()
 }
 
 // etcdctl2As returns the command line of the v2 API. name is for its help.

@@ -39,6 +39,10 @@ func run(args []string) int {
 	if len(args) > 1 && !strings.HasPrefix(args[1], "-") {
 		return runCommand(args[1:], os.Stdout, os.Stderr)
 	}
+	if asksForVersion(args[1:], os.Environ()) {
+		printVersion(os.Stdout)
+		return 0
+	}
 	return member(args[1:])
 }
 

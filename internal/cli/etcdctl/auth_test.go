@@ -82,7 +82,8 @@ func TestUser(t *testing.T) {
 			want: result{err: "Password of alice: \nError: failed to ask password: EOF\n",
 				code: 128}},
 		{args: "user add alice --interactive=false", stdin: " pw x",
-			want: result{out: "User alice created\n"}},
+			want: result{out: "User alice created\n", err: "Warning: the text after the first " +
+				"space is ignored: --interactive=false reads one word as the password\n"}},
 		{args: "user add alice --interactive=false", stdin: "\n",
 			want: result{out: "User alice created\n", err: emptyPassword}},
 		{args: "user add alice --interactive=false", stdin: "\nx\n",

@@ -68,10 +68,11 @@ func loadName(load string) (string, error) {
 
 // checkRun writes random pairs below a prefix, and deletes them at the end.
 type checkRun struct {
-	a      *app
-	flags  *checkFlags
-	cfg    client.Config
-	writes *client.Client
+	a       *app
+	flags   *checkFlags
+	cfg     client.Config
+	writes  *client.Client
+	stalled atomic.Bool // no write has had a response for --command-timeout
 }
 
 // beginCheck creates the client. It returns an error if there are keys below the prefix.
@@ -156,6 +157,14 @@ func (r *checkRun) write(
 	ctx context.Context, clients, total, rate int, pair func() (string, string), bar func(),
 ) *tally {
 	t := &tally{errors: make(map[string]int)}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	// A single write may take long: the check measures that. Only silence ends it.
+	silence := time.AfterFunc(r.a.flags.commandTimeout, func() {
+		r.stalled.Store(true)
+		cancel()
+	})
+	defer silence.Stop()
 	var issued atomic.Int64
 	var workers sync.WaitGroup
 	began := time.Now()
@@ -179,6 +188,7 @@ func (r *checkRun) write(
 				if ctx.Err() != nil {
 					return
 				}
+				silence.Reset(r.a.flags.commandTimeout)
 				t.add(time.Since(start), err)
 				bar()
 			}
@@ -192,11 +202,19 @@ func (r *checkRun) write(
 // It also works after an interrupt.
 func (r *checkRun) cleanUp() error {
 	defer r.writes.Close()
-	ctx, cancel := context.WithTimeout(r.a.Context, checkCleanup)
+	within := checkCleanup
+	if r.stalled.Load() {
+		within = r.a.flags.commandTimeout
+	}
+	ctx, cancel := context.WithTimeout(r.a.Context, within)
 	defer cancel()
 	resp, err := r.writes.Delete(ctx, r.flags.prefix, client.WithPrefix())
 	if err != nil {
-		return err
+		return fmt.Errorf("the keys below %q may be left: %w", r.flags.prefix, err)
+	}
+	if r.stalled.Load() {
+		return fmt.Errorf("no write had a response for %v, so the check has ended. "+
+			"--command-timeout sets that time", within)
 	}
 	out := r.a.Stdout
 	if r.flags.autoCompact {

@@ -24,7 +24,7 @@ import (
 // checking returns a check without its command.
 func checking(t *testing.T, s *fakekv.Server) (*checkRun, *syncBuffer) {
 	p, out, _ := program(t, s, "")
-	a := &app{Program: p}
+	a := &app{Program: p, flags: globals{commandTimeout: limit}}
 	cfg := client.Config{Endpoints: []string{s.Addr}, DialOptions: p.DialOptions}
 	c, err := client.New(cfg)
 	require.NoError(t, err)

@@ -73,6 +73,9 @@ func (r *checkRun) scale(ctx context.Context, load scaleLoad) error {
 		return r.flags.prefix + randomText(checkKeyBytes), randomText(checkValueBytes)
 	}, step)
 	end()
+	if r.stalled.Load() {
+		return r.cleanUp()
+	}
 	after, memErr := r.memory(ctx)
 	if err := r.cleanUp(); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 // setup does what every command needs before it connects: it reads the environment, builds the
@@ -80,6 +81,9 @@ func (a *app) config() (*client.Config, error) {
 		cfg.TLS.ServerName = g.discoverySRV
 	}
 	if g.jwtToken != "" {
+		if g.user != "" {
+			unused.Warn(a.Stderr, "--user", "the command uses --auth-jwt-token")
+		}
 		cfg.Token = g.jwtToken
 		return cfg, nil
 	}
@@ -137,6 +141,9 @@ func (a *app) credentials(
 ) (string, string, error) {
 	switch name, pw, ok := strings.Cut(user, ":"); {
 	case user == "":
+		if password != "" {
+			unused.Warn(a.Stderr, "the password", "the command has no name of a user for it")
+		}
 		return "", "", nil
 	case apart:
 		return user, password, nil

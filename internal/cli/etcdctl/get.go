@@ -2,12 +2,14 @@ package etcdctl
 
 import (
 	"context"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 // getOptions has the flags of get. Requests of txn have the same flags.
@@ -50,7 +52,7 @@ func (o *getOptions) addTo(f *pflag.FlagSet) {
 }
 
 // parse returns the key and the options of the request.
-func (o *getOptions) parse(args []string) (string, []client.OpOption, error) {
+func (o *getOptions) parse(args []string, stderr io.Writer) (string, []client.OpOption, error) {
 	if len(args) == 0 {
 		return "", nil,
 			badArgs("get command needs one argument as key and an optional argument as range_end")
@@ -77,6 +79,7 @@ func (o *getOptions) parse(args []string) (string, []client.OpOption, error) {
 			badArgs(
 				"too many arguments, only accept one argument when `--prefix` or `--from-key` is set")
 	case len(args) > 1:
+		unused.After(stderr, 2, args)
 		opts = append(opts, client.WithRange(args[1]))
 	case o.prefix:
 		opts = append(opts, client.WithPrefix())
@@ -150,7 +153,7 @@ func (a *app) getCommand() *cobra.Command {
 		Use:   "get [options] <key> [range_end]",
 		Short: "Gets the key or a range of keys",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key, opts, err := o.parse(args)
+			key, opts, err := o.parse(args, a.Stderr)
 			if err != nil {
 				return err
 			}

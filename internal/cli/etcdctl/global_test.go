@@ -200,7 +200,8 @@ func TestCredentials(t *testing.T) {
 		{"--user u:wrong snapshot save /tmp/never", "",
 			result{err: "Error: etcdserver: authentication failed, invalid user ID or password\n",
 				code: 5}},
-		{"--password w get k", "", result{}},
+		{"--password w get k", "", result{
+			err: "Warning: the password is ignored: the command has no name of a user for it\n"}},
 		{"--user u: get k", "", result{}},
 	} {
 		require.Equal(t, tc.want, run(t, s, tc.stdin, strings.Fields(tc.args)...), tc.args)

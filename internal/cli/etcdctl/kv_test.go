@@ -129,7 +129,8 @@ func TestPut(t *testing.T) {
 		{setup: foobar, args: "put foo new --prev-kv -w fields",
 			want: result{out: at(fieldHeader, "3") +
 				"\"PrevKey\" : \"foo\"\n\"PrevCreateRevision\" : 2\n\"PrevModRevision\" : 2\n\"PrevVersion\" : 1\n\"PrevValue\" : \"bar\"\n\"PrevLease\" : 0\n"}},
-		{args: "put foo bar extra", want: result{out: "OK\n"}},
+		{args: "put city New York", want: result{code: 128, err: "Error: put takes a key and one " +
+			"value, and got 3 words: put quotes around a value with spaces\n"}},
 		{args: "put foo -- -1", want: result{out: "OK\n"}},
 		{args: "put foo ''", want: result{out: "OK\n"}},
 		{args: "put foo bar --ignore-value",

@@ -228,7 +228,9 @@ func (a *app) leaseKeepAlive() *cobra.Command {
 			}
 			defer c.Close()
 			if once {
-				resp, err := c.KeepAliveOnce(cmd.Context(), id)
+				ctx, cancel := a.timed(cmd)
+				defer cancel()
+				resp, err := c.KeepAliveOnce(ctx, id)
 				if err != nil {
 					return withCode(exitBadConnection, err)
 				}

@@ -2,11 +2,14 @@ package etcdctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/client"
 
@@ -129,12 +132,11 @@ func (a *app) moveLeaderCommand() *cobra.Command {
 			cfg.Endpoints = a.withoutSpares(cmd.Context(), cfg)
 			ctx, cancel := a.timed(cmd)
 			defer cancel()
-			c, leader, err := a.findLeader(ctx, cfg)
-			if err != nil {
-				return err
+			move := a.moveAtLeader
+			if a.Name != "" {
+				move = a.moveFromAnywhere
 			}
-			defer c.Close()
-			r, err := c.MoveLeader(ctx, target)
+			r, leader, err := move(ctx, cfg, target)
 			if err != nil {
 				return err
 			}
@@ -150,23 +152,61 @@ func (a *app) moveLeaderCommand() *cobra.Command {
 	}
 }
 
-// findLeader asks each endpoint whether its member leads, and returns a client for the leader.
-func (a *app) findLeader(ctx context.Context, cfg *client.Config) (*client.Client, uint64, error) {
+// moveAtLeader asks each endpoint whether its member leads, and sends the call to that one, as
+// etcd's tool does. It also returns the old leader.
+func (a *app) moveAtLeader(
+	ctx context.Context, cfg *client.Config, target uint64,
+) (*client.MoveLeaderResponse, uint64, error) {
 	for _, ep := range cfg.Endpoints {
 		c, err := a.connectTo(cfg, ep)
 		if err != nil {
 			return nil, 0, err
 		}
+		defer c.Close()
 		st, err := c.Status(ctx, "")
-		if err == nil && st.Leader == st.Header.GetMemberId() {
-			return c, st.Leader, nil
-		}
-		c.Close()
 		if err != nil {
 			return nil, 0, err
 		}
+		if st.Leader == st.Header.GetMemberId() {
+			r, err := c.MoveLeader(ctx, target)
+			return r, st.Leader, err
+		}
 	}
 	return nil, 0, badArgs("no leader endpoint given at %v", cfg.Endpoints)
+}
+
+// moveFromAnywhere is moveAtLeader for any endpoints. A cairn passes the call on, which also works
+// if this machine cannot reach the leader. An etcd or a learner only tells where the leader is.
+func (a *app) moveFromAnywhere(
+	ctx context.Context, cfg *client.Config, target uint64,
+) (*client.MoveLeaderResponse, uint64, error) {
+	c, err := a.connect(*cfg)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer c.Close()
+	st, err := c.Status(ctx, "")
+	if err != nil {
+		return nil, 0, err
+	}
+	if st.Leader == 0 {
+		return nil, 0, rpctypes.ErrNoLeader
+	}
+	r, err := c.MoveLeader(metadata.AppendToOutgoingContext(ctx, "cairn-forward", "true"), target)
+	if !errors.Is(err, rpctypes.ErrNotLeader) &&
+		!errors.Is(err, rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)) {
+		return r, st.Leader, err
+	}
+	if moved, old, err := a.moveAtLeader(ctx, cfg, target); err == nil {
+		return moved, old, nil
+	}
+	list, err := c.MemberList(ctx, client.WithSerializable())
+	if err != nil {
+		return nil, 0, err
+	}
+	atLeader := *cfg
+	atLeader.Endpoints = find(list.Members, st.Leader).GetClientURLs()
+	return a.moveAtLeader(ctx, &atLeader, target)
 }
 
 func (a *app) downgradeCommand() *cobra.Command {

@@ -3,15 +3,20 @@ package etcdctl
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/test/fakekv"
+	"github.com/cairn-kv/cairn/test/memnet"
 )
 
 func TestAlarm(t *testing.T) {
@@ -59,7 +64,8 @@ func TestMoveLeaderAndDowngrade(t *testing.T) {
 			want: result{out: "Downgrade validate success, cluster version 3.7\n"}},
 		{args: "downgrade enable 3.6 -w json", want: result{out: head}},
 		{args: "downgrade cancel ignored",
-			want: result{out: "Downgrade cancel success, cluster version 3.7\n"}},
+			want: result{out: "Downgrade cancel success, cluster version 3.7\n",
+				err: "Warning: the argument \"ignored\" is ignored: the command takes no arguments\n"}},
 		{args: "downgrade enable 3.1",
 			want: result{err: "Error: etcdserver: invalid downgrade target version\n", code: 1}},
 		{args: "downgrade validate", want: result{err: "Error: TARGET_VERSION not provided\n",
@@ -132,4 +138,63 @@ func TestSnapshotSave(t *testing.T) {
 			err:  "Error: snapshot must be requested to one selected node, not multiple [a:1 b:1]\n",
 			code: 5},
 		run(t, nil, "", "--endpoints", "a:1,b:1", "snapshot", "save", cut))
+}
+
+func TestAnInterruptedSnapshotLeavesNoPile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hangs, works := fakekv.StartOn(t, memnet.Listen), fakekv.StartOn(t, memnet.Listen)
+		works.Blob = make([]byte, 512+32)
+		hangs.Hook = func(ctx context.Context, _ string, _ any) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		dir := t.TempDir()
+		path := filepath.Join(dir, "a.db")
+		files := func() []string {
+			all, err := fs.Glob(os.DirFS(dir), "*")
+			require.NoError(t, err)
+			return all
+		}
+		p, _, _ := program(t, hangs, "", "snapshot", "save", path)
+		signals, code := make(chan os.Signal), make(chan int)
+		p.Signals = signals
+		go func() { code <- p.Run() }()
+		synctest.Wait()
+		running := files()
+		require.Len(t, running, 1)
+
+		stay := []string{"a.db", "a.db.mine.part", "b.db.1.part"}
+		for _, name := range append([]string{"a.db.1.part", "a.db.22.part"}, stay...) {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+		}
+		require.Zero(t, run(t, works, "", "snapshot", "save", path).code)
+		require.ElementsMatch(t, append(running, stay...), files(), "those of killed runs are gone")
+
+		signals <- syscall.SIGTERM
+		require.Equal(t, exitInterrupted, <-code)
+		require.Equal(t, stay, files())
+	})
+}
+
+func TestCairnFindsTheLeaderToMove(t *testing.T) {
+	for _, forwards := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			follower, leader := fakekv.StartOn(t, memnet.Listen), fakekv.StartOn(t, memnet.Listen)
+			follower.StatusResponse = &pb.StatusResponse{Leader: 1}
+			follower.SetMembers(&pb.Member{ID: 1, ClientURLs: []string{"http://" + leader.Addr}},
+				&pb.Member{ID: 2, Name: "m2"})
+			follower.Hook = func(ctx context.Context, method string, _ any) error {
+				asked := len(metadata.ValueFromIncomingContext(ctx, "cairn-forward")) > 0
+				if method == "Maintenance/MoveLeader" && (!forwards || !asked) {
+					return rpctypes.ErrGRPCNotLeader
+				}
+				return nil
+			}
+			p, out, errs := program(t, follower, "", "m2")
+			p.Name, p.Short = "cairn move-leader", []string{"move-leader"}
+			require.Zero(t, p.Run(), errs.String())
+			require.Contains(t, out.String(), " to 2\n")
+			require.Equal(t, forwards, len(leader.Calls("Maintenance/MoveLeader")) == 0)
+		})
+	}
 }

@@ -1,6 +1,8 @@
 package etcdctl
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -241,8 +243,13 @@ func (a *app) memberHeal() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			// This takes long if there is much data. The command timeout is only for short
-			// commands.
+			// The copy takes long if there is much data. So the timeout is only for a sign of life,
+			// which may be an error of the damaged member.
+			ctx, cancel := a.timed(cmd)
+			defer cancel()
+			if _, err := c.Status(ctx, ""); errors.Is(err, context.DeadlineExceeded) {
+				return err
+			}
 			if err := c.ActiveConnection().Invoke(cmd.Context(), "/cairn.Repair/Heal",
 				new(emptypb.Empty), new(emptypb.Empty)); err != nil {
 				return err

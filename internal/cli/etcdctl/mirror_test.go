@@ -110,6 +110,7 @@ func TestMirrorKeepsARevisionInOneTxn(t *testing.T) {
 }
 
 func TestMirrorPagesTheBaseCopy(t *testing.T) {
+	const mirrorPage = 1000
 	src := fakekv.Start(t)
 	for i := range mirrorPage + 10 {
 		src.Set(fmt.Sprintf("k%05d=v", i))

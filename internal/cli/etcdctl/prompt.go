@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/cli/prompt"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 // askPassword prints the question on stderr, so that stdout has only the command's output.
@@ -16,12 +17,16 @@ func (a *app) askPassword(question string) (string, error) {
 
 // readWord reads one line of r and returns its first word. The word is empty if the line is
 // empty or if the input has ended.
-func readWord(r io.Reader) (string, error) {
+func readWord(r io.Reader, stderr io.Writer) (string, error) {
 	line, err := prompt.Line(r)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return "", err
 	}
 	if words := strings.Fields(line); len(words) > 0 {
+		if len(words) > 1 {
+			unused.Warn(stderr, "the text after the first space",
+				"--interactive=false reads one word as the password")
+		}
 		return words[0], nil
 	}
 	return "", nil

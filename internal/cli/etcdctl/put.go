@@ -3,11 +3,13 @@ package etcdctl
 import (
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 // putOptions has the flags of put. Requests of txn have the same flags.
@@ -27,7 +29,7 @@ func (o *putOptions) addTo(f *pflag.FlagSet) {
 
 // parse returns the operation. If the arguments have no value, the value is the whole standard
 // input, including a line end. It is an error if stdin is nil then.
-func (o *putOptions) parse(args []string, stdin io.Reader) (client.Op, error) {
+func (o *putOptions) parse(args []string, stdin io.Reader, stderr io.Writer) (client.Op, error) {
 	errNumber := badArgs("put command needs 1 argument and input from stdin or 2 arguments")
 	if len(args) == 0 {
 		return client.Op{}, errNumber
@@ -39,7 +41,15 @@ func (o *putOptions) parse(args []string, stdin io.Reader) (client.Op, error) {
 			return client.Op{},
 				badArgs("put command needs only 1 argument when 'ignore-value' is set")
 		}
+	case len(args) > 2 && strings.Join(args[2:], "") != "": // etcd stores the first word alone
+		code := exitBadArgs
+		if stdin == nil {
+			code = exitInvalidInput
+		}
+		return client.Op{}, fail(code, "put takes a key and one value, and got %d words: "+
+			"put quotes around a value with spaces", len(args))
 	case len(args) > 1:
+		unused.After(stderr, 2, args)
 		value = args[1]
 	case stdin == nil:
 		return client.Op{}, fail(exitInvalidInput, "put command needs a value here")
@@ -88,7 +98,7 @@ Without a value, all of stdin is the value, the last newline included:
 
   printf %s "$value" | etcdctl put key`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			op, err := o.parse(args, a.Stdin)
+			op, err := o.parse(args, a.Stdin, a.Stderr)
 			if err != nil {
 				return err
 			}

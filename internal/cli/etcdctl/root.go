@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 // The groups of commands in the help text, in this order.
@@ -80,8 +82,19 @@ func (a *app) rootCommand() *cobra.Command {
 			c.Aliases = append(c.Aliases, aliases...)
 		}
 	}
+	for _, path := range withoutArguments {
+		if c, rest, err := root.Find(strings.Fields(path)); err == nil && len(rest) == 0 {
+			c.Args = unused.Args
+		}
+	}
 	return root
 }
+
+// withoutArguments are the commands that accept arguments, and use none. All others refuse an
+// argument too many.
+var withoutArguments = []string{"check datascale", "check perf", "defrag", "doctor",
+	"downgrade cancel", "endpoint hashkv", "endpoint health", "endpoint status", "lease list",
+	"member list", "options", "version"}
 
 // abbreviations work with etcd's tool. The commands that cairn adds would make them ambiguous.
 var abbreviations = map[string][]string{

@@ -79,11 +79,13 @@ func (a *app) snapshotSave() *cobra.Command {
 					"snapshot must be requested to one selected node, not multiple %v",
 					cfg.Endpoints)
 			}
-			ctx, cancel := context.WithCancel(cmd.Context())
+			ctx, stop := a.interruptible(cmd.Context()) // the unfinished file has to be removed
+			defer stop()
 			if a.changed("command-timeout") {
-				ctx, cancel = context.WithTimeout(cmd.Context(), a.flags.commandTimeout)
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, a.flags.commandTimeout)
+				defer cancel()
 			}
-			defer cancel()
 			version, err := a.saveSnapshot(ctx, *cfg, args[0])
 			if err != nil {
 				return withCode(exitInterrupted, err)

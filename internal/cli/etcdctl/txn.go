@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/base/textfile"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 func (a *app) txnCommand() *cobra.Command {
@@ -98,5 +101,53 @@ func (a *app) readTxn(ctx context.Context, interactive bool) (client.Op, error) 
 			return client.Op{}, err
 		}
 	}
-	return client.OpTxn(cmps, branches[0], branches[1]), nil
+	return client.OpTxn(cmps, branches[0], branches[1]), a.checkRest(restOf(in, a.Stdin))
+}
+
+const (
+	restWithin  = 250 * time.Millisecond
+	longestRest = 64 << 10 // bytes
+)
+
+// restOf returns the input after the third section. It does not wait for the end of the input: a
+// person or a program may wait for the result first.
+func restOf(in *bufio.Reader, stdin io.Reader) string {
+	arrived := make([]byte, in.Buffered())
+	_, _ = in.Read(arrived) // from the buffer
+	if terminal.Is(stdin) {
+		return string(arrived)
+	}
+	later := make(chan []byte, 1)
+	go func() { // a blocked read ends with the process
+		b, _ := io.ReadAll(io.LimitReader(in, longestRest))
+		later <- b
+	}()
+	select {
+	case b := <-later:
+		return string(arrived) + string(b)
+	case <-time.After(restWithin):
+		return string(arrived)
+	}
+}
+
+// checkRest refuses a transaction that would run without some of its requests or conditions.
+func (a *app) checkRest(rest string) error {
+	other := false
+	for line := range strings.Lines(rest) {
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		line = strings.TrimSpace(line)
+		_, noCompare := parseCompare(line)
+		if noCompare == nil || len(words) > 1 && byPrefix(words[0], "get", "put", "del") != "" {
+			return fail(exitInvalidInput, "the line %q follows the third section, so nothing "+
+				"was done. Each empty line ends a section: remove the one too many", line)
+		}
+		other = true
+	}
+	if other {
+		unused.Warn(a.Stderr, "the text after the third section", "a transaction has only three")
+	}
+	return nil
 }

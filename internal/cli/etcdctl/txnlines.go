@@ -90,7 +90,7 @@ func (a *app) parseRequest(ctx context.Context, line string) (client.Op, error) 
 		if f.Parse(words[1:]) != nil {
 			return client.Op{}, invalid
 		}
-		key, opts, err := o.parse(f.Args())
+		key, opts, err := o.parse(f.Args(), a.Stderr)
 		if err != nil {
 			return client.Op{}, err
 		}
@@ -101,7 +101,7 @@ func (a *app) parseRequest(ctx context.Context, line string) (client.Op, error) 
 		if f.Parse(words[1:]) != nil {
 			return client.Op{}, invalid
 		}
-		return o.parse(f.Args(), nil)
+		return o.parse(f.Args(), nil, a.Stderr)
 	case "del":
 		var o delOptions
 		o.addTo(f)

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
@@ -106,6 +107,8 @@ func (a *app) userAdd() *cobra.Command {
 			password := newPassword
 			known := true
 			switch before, after, split := strings.Cut(args[0], ":"); {
+			case noPassword && newPassword != "":
+				unused.Warn(a.Stderr, "--new-user-password", "the user gets --no-password")
 			case noPassword, newPassword != "":
 			case split:
 				if before == "" {
@@ -146,7 +149,7 @@ func (a *app) userAdd() *cobra.Command {
 // As in etcdctl, an empty line is an empty password.
 func (a *app) newPassword(user string, interactive bool) (string, error) {
 	if !interactive {
-		word, err := readWord(a.Stdin)
+		word, err := readWord(a.Stdin, a.Stderr)
 		if err != nil {
 			return "", badArgs("failed to read password: %w", err)
 		}

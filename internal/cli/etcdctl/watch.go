@@ -11,6 +11,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/textfile"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 func (a *app) watchCommand() *cobra.Command {
@@ -25,6 +26,10 @@ func (a *app) watchCommand() *cobra.Command {
 				return err
 			}
 			if interactive {
+				if o != (watchOptions{}) {
+					unused.Warn(a.Stderr, "each flag for the watch beside -i",
+						"write it into the line of the watch")
+				}
 				return a.watchInteractively(cmd, args, env)
 			}
 			w, err := parseWatch(args, cmd.ArgsLenAtDash(), env)

@@ -2,6 +2,9 @@ package etcdctl2
 
 import (
 	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 )
 
 // command is a command or a group of commands.
@@ -117,5 +120,16 @@ func (a *app) choose(g *command, words []string) error {
 	if err := a.g.check(); err != nil {
 		return err
 	}
+	if n, lenient := c.uses(); lenient && g.name == "" { // the commands of groups refuse more
+		unused.After(a.Stderr, n, args)
+	}
 	return c.run(args)
+}
+
+// uses returns how many arguments the command uses, unless it takes any number.
+func (c *command) uses() (n int, limited bool) {
+	if c.name == "updatedir" {
+		return 1, true // its help names a value, as etcd's does
+	}
+	return len(strings.Fields(c.args)), !strings.Contains(c.args, "...")
 }

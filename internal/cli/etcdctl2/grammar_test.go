@@ -38,12 +38,15 @@ func TestGrammar(t *testing.T) {
 		"--timeout 1m30s --total-timeout 2m set foo bar": "PUT /v2/keys/foo value=bar",
 	} {
 		r := run(t, s, "", words(line)...)
-		require.Equal(t, result{out: "v\n"}, r, line)
+		require.Equal(t, result{out: "v\n"}, result{out: r.out, code: r.code}, line)
+		tooMany := strings.HasSuffix(line, " more") || strings.HasSuffix(line, "7 foo bar --ttl 5")
+		require.Equal(t, tooMany, r.err != "", "%s: %s", line, r.err)
 		require.Equal(t, []string{want}, s.requests(), line)
 	}
 	// G-14
 	s.on("GET /v2/keys/foo", ok(event("set", node("/foo", "v", ""))))
-	require.Equal(t, result{out: "v\n"},
+	require.Equal(t, result{out: "v\n", err: "Warning: the argument \"--no-sync\" is ignored: " +
+		"the command takes no further arguments\n"},
 		run(t, s, "", words("watch --after-index=1 foo --no-sync")...))
 }
 

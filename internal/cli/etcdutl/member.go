@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -16,6 +17,7 @@ func (a *app) defragCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "defrag",
 		Short: "Frees unused disk space of a stopped member",
+		Args:  unused.Args,
 		RunE: a.do(func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := interruptible(cmd.Context())
 			defer stop()
@@ -58,6 +60,7 @@ func (a *app) migrateCommand() *cobra.Command {
 
 cairn's data directories need no migration, and an etcd cannot use them. The error for
 another version says how an etcd gets the data.`,
+		Args: unused.Args,
 		RunE: a.do(func(cmd *cobra.Command, _ []string) error {
 			if err := checkTarget(target); err != nil {
 				return &exitError{exitBadArgs, err}

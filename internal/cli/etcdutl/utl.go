@@ -15,6 +15,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/unused"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 )
@@ -64,6 +65,7 @@ func (p Program) RunRestore() int {
 func (p Program) run(command func(*app) *cobra.Command) int {
 	a := &app{Program: p}
 	c := command(a)
+	unused.RefuseUnknownCommands(c)
 	c.SilenceErrors, c.SilenceUsage = true, true
 	if a.Name != "" {
 		c.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: a.Name}
@@ -106,6 +108,7 @@ func (a *app) rootCommand() *cobra.Command {
 		&cobra.Command{
 			Use:   "version",
 			Short: "Prints the version of etcdutl",
+			Args:  unused.Args,
 			Run: func(*cobra.Command, []string) {
 				fmt.Fprintf(a.Stdout, "etcdutl version: %s\nAPI version: %s\n", etcdctl.Version,
 					etcdctl.APIVersion)
