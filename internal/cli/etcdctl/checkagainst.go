@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -19,11 +20,8 @@ import (
 	"github.com/cairn-kv/cairn/client"
 )
 
-const (
-	comparePage = 1000 // keys per read
-	// mostDifferences is how many differences are printed. Further ones are only counted.
-	mostDifferences = 100
-)
+// mostDifferences is how many differences are printed. Further ones are only counted.
+const mostDifferences = 100
 
 // checkAgainst makes the command check compare two clusters if --against is set.
 func (a *app) checkAgainst(cmd *cobra.Command) {
@@ -64,7 +62,11 @@ If one side is a learner, the command compares only the keys.`
 		}
 		c := &comparison{sides: sides, valuesOnly: valuesOnly, out: a.Stdout,
 			patience: a.flags.commandTimeout, sleep: a.Sleep}
-		return c.run(cmd.Context())
+		for _, s := range c.sides {
+			limitReads(s.Client, a.flags.commandTimeout)
+		}
+		err = c.run(cmd.Context())
+		return WithReason(c.sides[0].Client, WithReason(c.sides[1].Client, err))
 	}
 }
 
@@ -130,33 +132,28 @@ func (c *comparison) only(what string, of int) {
 type cursor struct {
 	client *client.Client
 	rev    int64
-	next   string
-	page   []*mvccpb.KeyValue
-	done   bool
+	next   string // the first key
+	pull   func() (*mvccpb.KeyValue, error, bool)
+	head   *mvccpb.KeyValue // nil if the next pair is not read yet
+}
+
+// open begins the reading, and returns the function that ends it.
+func (c *cursor) open(ctx context.Context) (stop func()) {
+	// A serializable read shows the data of this member, also if all endpoints are of one cluster.
+	c.pull, stop = iter.Pull2(c.client.Range(ctx, c.next, "", client.WithRev(c.rev),
+		client.WithSerializable()))
+	return stop
 }
 
 // peek returns the next pair, nil at the end.
-func (c *cursor) peek(ctx context.Context) (*mvccpb.KeyValue, error) {
-	if len(c.page) == 0 && !c.done {
-		// A serializable read shows the data of this member, also if all endpoints are of one
-		// cluster.
-		r, err := c.client.Get(ctx, c.next, client.WithFromKey(), client.WithLimit(comparePage),
-			client.WithRev(c.rev), client.WithSerializable())
-		if err != nil {
-			return nil, err
-		}
-		c.page, c.done = r.Kvs, !r.More
-		if n := len(r.Kvs); n > 0 {
-			c.next = string(r.Kvs[n-1].Key) + "\x00"
-		}
+func (c *cursor) peek() (_ *mvccpb.KeyValue, err error) {
+	if c.head == nil {
+		c.head, err, _ = c.pull()
 	}
-	if len(c.page) == 0 {
-		return nil, nil
-	}
-	return c.page[0], nil
+	return c.head, err
 }
 
-func (c *cursor) skip() { c.page = c.page[1:] }
+func (c *cursor) skip() { c.head = nil }
 
 // cursors returns cursors at the present revisions. If both sides are the same cluster, they have
 // the same revision.
@@ -186,6 +183,8 @@ func (c *comparison) compareKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer cs[0].open(ctx)()
+	defer cs[1].open(ctx)()
 	if !c.valuesOnly && cs[0].rev != cs[1].rev {
 		c.differ("revision: %d in %s, %d in %s", cs[0].rev, c.sides[0].name, cs[1].rev,
 			c.sides[1].name)
@@ -193,7 +192,7 @@ func (c *comparison) compareKeys(ctx context.Context) error {
 	for ; ; c.keys++ {
 		var kv [2]*mvccpb.KeyValue
 		for i := range cs {
-			if kv[i], err = cs[i].peek(ctx); err != nil {
+			if kv[i], err = cs[i].peek(); err != nil {
 				return fmt.Errorf("%s: %w", c.sides[i].name, err)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 
 func TestCheckAgainst(t *testing.T) {
 	var same []string
-	for i := range 2*comparePage + 7 {
+	for i := range 2007 {
 		same = append(same, fmt.Sprintf("key/%05d=v", i))
 	}
 	for name, tc := range map[string]struct {
