@@ -71,7 +71,15 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `到 ${v.peer} 的往返时间为 ${v.milliseconds} 毫秒`,
     "把 --heartbeat-interval 设为略大于往返时间，--election-timeout 设为其十倍。",
   ],
-  learner: () => ["是 Learner，没有投票权", "追上数据后，可升级为投票成员。"],
+  learner: (v) =>
+    v.cause === "damaged"
+      ? [
+          "是 Learner，它的数据已损坏，或与投票成员不同",
+          "投票成员不受影响。请检查它的磁盘并移除它；清空数据目录后可以重新加入。",
+        ]
+      : v.cause === "beside-etcd"
+        ? ["是 etcd 旁边的 Learner，没有投票权，也不会触发告警", "请把它与投票成员比较，试用结束后移除它。"]
+        : ["是 Learner，没有投票权", "追上数据后，可升级为投票成员。"],
   "no-answer": (v) => [`没有响应：${v.error}`, "请检查进程是否在运行，以及网络是否可达。"],
   "no-compaction": (v) => [`数据库从未压缩过${history(v)}`, makeRoom(v)],
   "no-leader": (v) =>
