@@ -40,7 +40,8 @@ var arguments = map[string]string{
 	"user revoke-role": "u r", "role add": "r", "role delete": "r", "role get": "r",
 	"role grant-permission": "r read k", "role revoke-permission": "r k",
 	"limit set": "--prefix p --max-keys 1", "limit remove": "--prefix p",
-	"undo": "k --at rev:1 --yes", "dump": "k",
+	"check": "--against SERVER", "undo": "k --at rev:1 --yes", "history": "k",
+	"dump": "k",
 	"load": "DIR/dump", "completion": "bash",
 }
 
@@ -133,7 +134,7 @@ func TestEachCommandEndsAtItsTimeout(t *testing.T) {
 			continue
 		}
 		t.Run(path, func(t *testing.T) {
-			for answers := range int64(8) {
+			for answers := range int64(12) {
 				o := runUntilHang(t, answers, path)
 				t.Logf("%d answers: %+v", answers, o)
 				if o.calls <= answers || path == "snapshot keep" && answers > 0 { // a download

@@ -13,6 +13,7 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
@@ -122,11 +123,19 @@ func (h *history) watch(
 ) error {
 	var sender sync.WaitGroup
 	defer sender.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	sender.Go(func() { // a watch that is behind is silent, too: a read shows if the member hangs
+		for clock.Sleep(ctx, h.Timeout()) == nil {
+			_, err := c.Do(ctx, client.OpGet(string(q.Key), client.WithCountOnly()))
+			if errors.Is(err, context.DeadlineExceeded) {
+				cancel(err)
+			}
+		}
+	})
 	stream, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
 	if err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	create := &pb.WatchCreateRequest{Key: q.Key, RangeEnd: q.RangeEnd,
 		StartRevision: q.From, PrevKv: q.Previous, Fragment: true}
@@ -144,7 +153,7 @@ func (h *history) watch(
 		resp, err := stream.Recv()
 		switch {
 		case err != nil:
-			return err
+			return cmp.Or(context.Cause(ctx), err)
 		case resp.CompactRevision > 0:
 			return &archive.GoneError{Oldest: resp.CompactRevision, Why: "it is an etcd, or an older cairn"}
 		case resp.Canceled:
