@@ -196,35 +196,34 @@ func (b *backups) prune(newest string) error {
 		return name > newest
 	})
 	slices.Sort(all)
-	continued := b.continued(all)
+	fates := b.fates(all)
 	for i, name := range all[:max(0, len(all)-b.keep)] {
-		if continued[i] {
+		if fates[i] == histories.Continued {
 			err = errors.Join(err, b.remove(filepath.Join(b.dir, name)))
 		}
 	}
 	return err
 }
 
-// continued reports for each backup whether a newer one has grown from its data, and warns of the
-// others. After a loss of all disks, the new backups are those of an empty cluster.
-func (b *backups) continued(oldestFirst []string) []bool {
-	out := make([]bool, len(oldestFirst))
-	var newer []histories.Line
-	for i, name := range slices.Backward(oldestFirst) {
+// fates reads the backups, and warns of those that stay beyond their time.
+func (b *backups) fates(oldestFirst []string) []histories.Fate {
+	lines := make([]histories.Line, len(oldestFirst))
+	for i, name := range oldestFirst {
 		path := filepath.Join(b.dir, name)
 		line, err := b.lineOf(path)
 		if err != nil {
 			b.app.note("Warning: %s stays, because its history cannot be read: %v", path, err)
 			continue
 		}
-		out[i] = slices.ContainsFunc(newer, func(l histories.Line) bool {
-			return l.Continues(line[0])
-		})
-		if !out[i] && len(newer) > 0 {
-			b.app.note("Warning: %s stays, because no newer backup continues its data.\n"+
-				"If the cluster has lost them, restore this file: see docs/guide/restore.md", path)
-		}
-		newer = append(newer, line)
+		lines[i] = line
 	}
-	return out
+	fates := histories.Fates(lines)
+	for i, fate := range fates {
+		if fate == histories.Last {
+			b.app.note("Warning: %s stays, because no newer backup continues its data.\n"+
+				"If the cluster has lost them, restore this file: see docs/guide/restore.md",
+				filepath.Join(b.dir, oldestFirst[i]))
+		}
+	}
+	return fates
 }

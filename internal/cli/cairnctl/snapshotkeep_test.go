@@ -105,15 +105,18 @@ func TestPruningKeepsTheLastBackupOfEachHistory(t *testing.T) {
 		backups lines // nil for a file that cannot be read
 		stay    []int
 	}{
-		"one history":     {lines{at(1, 5), at(1, 5), at(1, 9)}, []int{2}},
-		"a new cluster":   {lines{at(1, 5), at(1, 9), at(2, 4), at(2, 99)}, []int{1, 3}},
-		"restored":        {lines{at(1, 9), at(2, 4), at(3, 4, at(1, 9)...)}, []int{1, 2}},
-		"restored, older": {lines{at(1, 5), at(1, 9), at(2, 40, at(1, 5)...)}, []int{1, 2}},
-		"older disks":     {lines{at(1, 9), at(1, 5), at(1, 6)}, []int{0, 2}},
-		"upgraded":        {lines{at(0, 5), at(0, 6), at(1, 9)}, []int{2}},
-		"a new etcd":      {lines{at(0, 90), at(0, 4), at(0, 5)}, []int{0, 2}},
-		"unreadable":      {lines{nil, at(1, 5), at(1, 6)}, []int{0, 2}},
-		"new, unreadable": {lines{at(1, 5), at(1, 6), nil}, []int{1, 2}},
+		"one history":      {lines{at(1, 5), at(1, 5), at(1, 9)}, []int{2}},
+		"a new cluster":    {lines{at(1, 5), at(1, 9), at(2, 4), at(2, 99)}, []int{1, 3}},
+		"restored":         {lines{at(1, 9), at(2, 4), at(3, 4, at(1, 9)...)}, []int{1, 2}},
+		"restored, older":  {lines{at(1, 5), at(1, 9), at(2, 40, at(1, 5)...)}, []int{1, 2}},
+		"older disks":      {lines{at(1, 9), at(1, 5), at(1, 6)}, []int{0, 2}},
+		"upgraded":         {lines{at(0, 5), at(0, 6), at(1, 9)}, []int{2}},
+		"a new etcd":       {lines{at(0, 90), at(0, 4), at(0, 5)}, []int{0, 1, 2}},
+		"a busy new etcd":  {lines{at(0, 90), at(0, 4), at(0, 50), at(0, 99)}, []int{0, 1, 3}},
+		"a new cairn":      {lines{at(0, 90), at(1, 4), at(1, 50), at(1, 99)}, []int{0, 1, 3}},
+		"an etcd restored": {lines{at(0, 90), at(1, 4), at(2, 5, at(0, 90)...)}, []int{1, 2}},
+		"unreadable":       {lines{nil, at(1, 5), at(1, 6)}, []int{0, 2}},
+		"new, unreadable":  {lines{at(1, 5), at(1, 6), nil}, []int{1, 2}},
 	} {
 		p, _, errs := program(t, fakekv.Start(t), "")
 		b := &backups{app: newApp(p), dir: t.TempDir(), keep: 1}
@@ -135,6 +138,10 @@ func TestPruningKeepsTheLastBackupOfEachHistory(t *testing.T) {
 		left, err := filepath.Glob(b.dir + "/*")
 		require.NoError(t, err)
 		require.Equal(t, want, left, name)
-		require.Equal(t, len(want)-1, strings.Count(errs.String(), "Warning:"), name)
+		warnings := len(want) - 1
+		if first := c.backups[0]; first != nil && first[0].History == 0 && c.stay[0] == 0 {
+			warnings-- // the second backup only shows the break
+		}
+		require.Equal(t, warnings, strings.Count(errs.String(), "Warning:"), name)
 	}
 }
