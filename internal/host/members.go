@@ -35,9 +35,19 @@ func (h *Host) AddMember(
 
 // RemoveMember removes a member for good.
 func (h *Host) RemoveMember(ctx context.Context, id cluster.ID) error {
+	return h.removeMember(ctx, id, cluster.Shrinks)
+}
+
+// RemoveForGood is RemoveMember, after which no list with this member grows the cluster again.
+func (h *Host) RemoveForGood(ctx context.Context, id cluster.ID) error {
+	return h.removeMember(ctx, id, cluster.ForGood)
+}
+
+func (h *Host) removeMember(ctx context.Context, id cluster.ID, how cluster.Removal) error {
 	return h.changeMember(ctx, replica.MemberChange{
-		Type:   raftpb.ConfChangeRemoveNode,
-		Member: cluster.Member{ID: id},
+		Type:    raftpb.ConfChangeRemoveNode,
+		Member:  cluster.Member{ID: id},
+		Removal: how,
 	})
 }
 

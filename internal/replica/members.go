@@ -22,6 +22,8 @@ type MemberChange struct {
 	// Promote makes a voter of a learner. Only the leader knows whether the learner is ready: if
 	// another member leads, the answer names it in Ask.
 	Promote bool
+	// Removal is set if an operator removes the member.
+	Removal cluster.Removal
 }
 
 // change is a membership change on its way.
@@ -93,6 +95,9 @@ func (r *Replica) confChange(c MemberChange) *raftpb.ConfChange {
 		CountsInV2: r.roster().OnlyCairns() || r.besideLevel0()}
 	if c.Type == raftpb.ConfChangeAddLearnerNode && r.view.Level() >= wire.Level3 {
 		change.MaxLearners = r.view.MaxLearners
+	}
+	if r.view.Cluster.Charter().Size > 0 {
+		change.Removal = c.Removal
 	}
 	context, _ := json.Marshal(change) // it has only numbers and texts
 	return &raftpb.ConfChange{Id: new(r.shared.NextID()), Type: c.Type.Enum(),

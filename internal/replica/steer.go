@@ -10,6 +10,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/contacts"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Autopilot has the options for the changes that a leader makes by itself.
@@ -49,8 +50,11 @@ func (r *Replica) Presence() cluster.Presence {
 	for _, p := range r.node.Witness(v.Position()).Others {
 		met = append(met, p.Member)
 	}
+	log := r.node.Self(v.Position()).Log
 	return cluster.Presence{ID: r.cfg.ID, Name: r.cfg.Name, Members: v.Cluster.Members(),
 		Holds: v.Position(), LeadTerm: r.leadTerm, Met: met,
+		ClusterToken: v.Cluster.Charter().Token,
+		Last:         cluster.Progress{Member: r.cfg.ID, Term: log.LastTerm, Index: log.LastIndex},
 		Founding: r.node.Term() <= machine.FoundingTerm && v.History == nil &&
 			v.Cluster.Version() == "" && v.KV.Rev() <= 1}
 }
@@ -76,6 +80,9 @@ func (r *Replica) steer(now time.Duration) {
 	r.contacts.Scan(me)
 	step, waits := r.contacts.Plan(me)
 	r.shared.outlook.Store(&Outlook{r.contacts.FailureTolerance(me), waits})
+	if token, due := r.contacts.CharterDue(me); due && r.closed == nil && r.mayWrite() {
+		r.proposeBody(nil, 0, wire.KindRange, machine.NoteCharter(token))
+	}
 	switch {
 	case !r.acts() || r.closed != nil || r.failure() != nil || r.node.ChangesMembers():
 	case step == nil:

@@ -15,10 +15,14 @@ import (
 // new learner when it has caught up. Etcd's messages have no field for this.
 const AutoPromoteKey = "cairn-auto-promote"
 
+// forGoodKey is a metadata key for MemberRemove. The value true stands for cluster.ForGood.
+const forGoodKey = "cairn-for-good"
+
 // Membership changes the members of the cluster.
 type Membership interface {
 	AddMember(ctx context.Context, peerURLs []string, as cluster.Kind) (cluster.Member, error)
 	RemoveMember(ctx context.Context, id cluster.ID) error
+	RemoveForGood(ctx context.Context, id cluster.ID) error
 	UpdateMember(ctx context.Context, id cluster.ID, peerURLs []string) error
 	PromoteMember(ctx context.Context, id cluster.ID) error
 }
@@ -94,7 +98,11 @@ func (s *clusterServer) MemberRemove(
 	ctx context.Context,
 	q *pb.MemberRemoveRequest,
 ) (*pb.MemberRemoveResponse, error) {
-	if err := s.RemoveMember(ctx, cluster.ID(q.ID)); err != nil {
+	remove := s.RemoveMember
+	if v := metadata.ValueFromIncomingContext(ctx, forGoodKey); len(v) > 0 && v[0] == "true" {
+		remove = s.RemoveForGood
+	}
+	if err := remove(ctx, cluster.ID(q.ID)); err != nil {
 		return nil, err
 	}
 	return &pb.MemberRemoveResponse{Header: s.clusterHeader(), Members: s.members()}, nil

@@ -11,11 +11,18 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 )
+
+// ForGood keeps autopilot from filling the place of the member that a call removes, whatever the
+// lists of other machines say. etcd ignores this, and so does a cluster below level 4.
+func ForGood(ctx context.Context) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, "cairn-for-good", "true")
+}
 
 func (a *app) memberShrink() *cobra.Command {
 	var keep []string
@@ -50,12 +57,18 @@ func (a *app) memberShrink() *cobra.Command {
 			if len(kept) == 0 {
 				return errors.New("--keep names no member")
 			}
+			// A hook, such as that of the chart, also changes all lists. A later list with the same
+			// addresses is not outdated then: it has to grow the cluster again.
+			if !cmd.Flags().Changed("if-running") {
+				cmd.SetContext(ForGood(cmd.Context()))
+			}
 			return (&replacement{app: a, cmd: cmd, c: c}).shrink(members, kept, len(keep))
 		},
 	}
 	cmd.Flags().StringSliceVar(&keep, "keep", nil, "names or IDs of the members that stay")
 	cmd.Flags().BoolVar(&ifRunning, "if-running", false,
-		"for hooks: succeed if the cluster does not answer, and ignore unknown names")
+		"for hooks: succeed if the cluster does not answer, and ignore unknown names. With "+
+			"either value, a longer --initial-cluster may add the members again")
 	return cmd
 }
 
@@ -99,8 +112,7 @@ func (r *replacement) shrink(members, kept []*pb.Member, size int) (err error) {
 	}
 	slices.Sort(names)
 	_, err = fmt.Fprintf(r.app.Stdout, "The members are %s. Take all others out of "+
-		"--initial-cluster: with --autopilot, an empty member fills the cluster up to its list.\n",
-		strings.Join(names, ", "))
+		"--initial-cluster, because a restore uses that list.\n", strings.Join(names, ", "))
 	return err
 }
 

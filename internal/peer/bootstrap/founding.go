@@ -48,10 +48,10 @@ func (f Founding) Refusal() string {
 	switch {
 	case !f.Listed:
 		return "it is not in --initial-cluster"
+	case f.Order == FoundAnew: // also for a member that "cluster add" has put into all lists
+		return ""
 	case f.Existing:
 		return "--initial-cluster-state is existing. " + restoreIt
-	case f.Order == FoundAnew:
-		return ""
 	case f.Seen != 0:
 		return fmt.Sprintf("it has seen cluster %s. %s", f.Seen, restoreIt)
 	case f.Witness != "":

@@ -19,7 +19,7 @@ func TestWhoMayFound(t *testing.T) {
 	}{
 		{Founding{Listed: true}, [3]string{}},
 		{Founding{}, [3]string{"not in", "not in", "not in"}},
-		{Founding{Listed: true, Existing: true}, [3]string{"existing", "existing", "existing"}},
+		{Founding{Listed: true, Existing: true}, [3]string{"existing", "existing"}},
 		{Founding{Listed: true, Permit: Permit{Ended: true}}, [3]string{ended}},
 		{Founding{Listed: true, Seen: 7}, [3]string{"seen cluster 7", "seen cluster 7"}},
 		{Founding{Listed: true, Witness: "d"}, [3]string{"d has seen", "d has seen"}},

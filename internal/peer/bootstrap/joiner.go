@@ -88,6 +88,9 @@ func NewJoiner(ctx context.Context, o Options, me cluster.JoinRequest, join []st
 	if err != nil {
 		return nil, err
 	}
+	if me.Size == 0 {
+		me.SizeFrom = slices.Sorted(slices.Values(o.ListedURLs()))
+	}
 	me.Name, me.PeerURLs, me.Size = o.Name, listed[o.Name], cmp.Or(me.Size, len(listed))
 	if me.Listed = me.PeerURLs != nil; !me.Listed {
 		me.PeerURLs = slices.Sorted(slices.Values(serverurl.Strings(o.PeerURLs)))
@@ -127,6 +130,14 @@ func (o *Options) ListedURLs() (all []string) {
 // Checksum stands for a token or a list in a cluster.Presence.
 func Checksum(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
 
+// CharterToken returns what a member with these options adds to the cluster.Charter.
+func (o *Options) CharterToken() string {
+	if o.Token == defaultToken {
+		return ""
+	}
+	return Checksum(o.Token)
+}
+
 func (j *Joiner) names() []string { return slices.Sorted(maps.Keys(j.Listed)) }
 
 // Presence returns what the joiner answers at its peer URLs.
@@ -138,8 +149,8 @@ func (j *Joiner) Presence() cluster.Presence {
 		for _, name := range j.names() {
 			list = append(list, formatMember(name, j.Listed[name]))
 		}
-		if j.offer != nil { // it follows from the list and the token of the restore
-			list = []string{j.offer.Cluster.String()}
+		if j.offer != nil { // its cluster follows from the list and the token of the restore
+			list = []string{j.offer.Cluster.String(), j.offer.Data.String()}
 			if len(j.offer.Members) == 1 { // each joiner would be a cluster of its own
 				list = append(list, j.Me.Name)
 			}
@@ -215,13 +226,14 @@ func (j *Joiner) Decide(all []Sighting, age time.Duration) Decision {
 }
 
 // belongsTo reports whether a cluster is that of the joiner. "member add" prints no token, and
-// etcd forgets it. So one member with the token speaks for its cluster. A joiner that was set up
-// without a token belongs to the cluster that has its address, or has had it.
+// etcd forgets it. So the charter, or one member with the token, speaks for the cluster. A joiner
+// that was set up without a token belongs to the cluster that has its address, or has had it.
 func (j *Joiner) belongsTo(id cluster.ID, all []Sighting) bool {
 	added := j.Existing && j.Token == defaultToken
 	hasAddress := func(m cluster.Member) bool { return sameTexts(m.PeerURLs, j.Me.PeerURLs) }
 	return id != 0 && slices.ContainsFunc(all, func(s Sighting) bool {
 		return s.Err == nil && s.Cluster == id && (s.Token == Checksum(j.Token) ||
+			s.ClusterToken == Checksum(j.Token) ||
 			added && (id == j.Memory.Cluster || slices.ContainsFunc(s.Members, hasAddress)))
 	})
 }

@@ -31,7 +31,9 @@ func (j *Joiner) placeIsFree(c *Cluster, members []Sighting) bool {
 	return c.ID == j.offer.Cluster &&
 		slices.ContainsFunc(c.Members, func(m cluster.Member) bool { return m.ID == me }) &&
 		!slices.ContainsFunc(members, func(s Sighting) bool {
-			return s.ID == me || slices.Contains(s.Met, me) ||
+			h := s.Holds.History
+			return h != nil && h.Log.Data != j.offer.Data ||
+				s.ID == me || slices.Contains(s.Met, me) ||
 				slices.Contains(cluster.Published(s.Members), me)
 		})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
 )
 
 func TestABackupIsASourceForAFounding(t *testing.T) {
@@ -24,9 +25,14 @@ func TestABackupIsASourceForAFounding(t *testing.T) {
 		change func(*Joiner, []Sighting)
 		want   string
 	}{
-		"all have it":      {func(*Joiner, []Sighting) {}, starts},
-		"one is silent":    {func(_ *Joiner, s []Sighting) { s[2].Err = io.EOF }, "cannot ask c"},
-		"one has another":  {func(_ *Joiner, s []Sighting) { s[2].List = "x" }, "another backup"},
+		"all have it":       {func(*Joiner, []Sighting) {}, starts},
+		"one is silent":     {func(_ *Joiner, s []Sighting) { s[2].Err = io.EOF }, "cannot ask c"},
+		"one has another":   {func(_ *Joiner, s []Sighting) { s[2].List = "x" }, "another backup"},
+		"it has other data": {func(j *Joiner, _ []Sighting) { j.offer.Data = 5 }, "another backup"},
+		"one runs with other data": {func(_ *Joiner, s []Sighting) {
+			runs(s)
+			s[0].Holds.History = history.Restore(nil, 5, 3)
+		}, joins},
 		"no permission":    {func(j *Joiner, _ []Sighting) { j.Permit.Ended = true }, "has ended"},
 		"an archive knows": {func(j *Joiner, _ []Sighting) { j.Permit.Archive = "X" }, "cause X"},
 		"from the archive": {func(j *Joiner, _ []Sighting) {

@@ -21,6 +21,7 @@ const MinSilence = 5 * time.Second
 type Cluster struct {
 	Members []Member
 	Joiners []cluster.JoinRequest
+	Charter cluster.Charter
 	// Observed is how long the leader has watched the members without a gap.
 	Observed time.Duration
 	// Closed is the reason why the leader may only promote, or "".
@@ -75,7 +76,7 @@ type Wait struct {
 	ID   cluster.ID
 	Name string
 	Zone string
-	Size int // up to which a joiner fills the cluster
+	Size int // up to which a joiner fills the cluster, whatever the charter says
 }
 
 // Sabotage breaks the rules on purpose, as replica.Sabotage does.
@@ -137,10 +138,22 @@ func (c *Cluster) Plan() (next *Step, waits []Wait) {
 		return cmp.Or(cmp.Compare(c.rank(a), c.rank(b)), cmp.Compare(a.ID, b.ID))
 	})
 	for _, j := range c.Joiners {
-		take(Wait{ID: j.ID, Name: j.Name, Zone: j.Zone, Size: max(j.Size, j.Claim)},
-			c.planJoiner(j))
+		take(Wait{ID: j.ID, Name: j.Name, Zone: j.Zone, Size: c.asked(j)}, c.planJoiner(j))
 	}
 	return next, waits
+}
+
+// outdated reports whether the list of a joiner is from before the cluster was made smaller.
+func (c *Cluster) outdated(j cluster.JoinRequest) bool {
+	return cluster.ShareURL(j.SizeFrom, c.Charter.Left)
+}
+
+// asked returns the size that a joiner asks for. A longer list grows the cluster.
+func (c *Cluster) asked(j cluster.JoinRequest) int {
+	if c.outdated(j) {
+		return j.Claim
+	}
+	return max(j.Size, j.Claim)
 }
 
 // rank orders the joiners. One whose predecessor is removed comes first, and spares come last.
@@ -189,7 +202,7 @@ func (c *Cluster) planJoiner(j cluster.JoinRequest) verdict {
 	}); twin != nil {
 		return wait("member %s has the name %s, too: start with another --name", twin.ID, j.Name)
 	}
-	voters, size := len(c.voters()), max(j.Size, j.Claim)
+	voters, size := len(c.voters()), max(c.Charter.Size, c.asked(j))
 	switch isSpare := !j.Listed && j.Claim == 0; {
 	case voters >= size:
 		return c.planSpare(j)
@@ -231,8 +244,11 @@ func (c *Cluster) planSpare(j cluster.JoinRequest) verdict {
 		return spare(`a spare replaces nobody before "cairn upgrade finish"`)
 	case longest.Silent < MinSilence && starts != nil:
 		return spare("%s still reads its data: to have it replaced, stop it", starts)
+	case longest.Silent < MinSilence && j.Listed && j.Size > len(voters) && c.outdated(j):
+		return spare("it is a spare: the cluster was made smaller than its list, and has %d "+
+			`voters. To add it, run "cairn member add", or give it a --cluster-size`, len(voters))
 	case longest.Silent < MinSilence:
-		return spare("it is a spare: the cluster has %d of %d voters", len(voters), j.Size)
+		return spare("it is a spare: the cluster has %d of %[1]d voters", len(voters))
 	case gone.Silent < MinSilence && longest.Zone == "":
 		return spare("the zone of %s is unknown, so zone %s might get a majority: to accept that, "+
 			"start without --zone", longest, j.Zone)

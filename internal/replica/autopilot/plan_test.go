@@ -88,3 +88,29 @@ func TestPlan(t *testing.T) {
 		require.Equal(t, x.want == "promote l", step != nil, x.want)
 	}
 }
+
+func TestTheCharterHasTheSize(t *testing.T) {
+	listing := func(urls ...string) cluster.JoinRequest {
+		j := joiner("d", "", len(urls), 0)
+		j.SizeFrom, j.Listed = urls, true
+		return j
+	}
+	shrunk := cluster.Charter{Size: 3, Left: []string{"e"}}
+	for _, x := range []struct {
+		charter cluster.Charter
+		joiner  cluster.JoinRequest
+		want    string
+	}{
+		{cluster.Charter{Size: 5}, listing("d"), "add d: the cluster has 3 of 5"},
+		{cluster.Charter{Size: 3}, listing("d"), "it is a spare: the cluster has 3 of 3"},
+		{shrunk, listing("a", "b", "c", "d", "e"), "smaller than its list"},
+		{shrunk, listing("a", "b", "c", "d"), "add d: the cluster has 3 of 4"},
+		{shrunk, joiner("e", "", 4, 0), "add e"}, // by --cluster-size
+	} {
+		c := Cluster{Members: []Member{voter("a"), voter("b"), voter("c")}, Charter: x.charter,
+			Joiners: []cluster.JoinRequest{x.joiner}, Observed: time.Hour, KnowsSpares: true,
+			LearnerFits: true}
+		_, waits := c.Plan()
+		require.Contains(t, waits[0].Reason, x.want)
+	}
+}

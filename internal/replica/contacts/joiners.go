@@ -22,6 +22,16 @@ type Options struct {
 	Zone         string
 	Priority     int
 	ReplaceAfter time.Duration
+	// Token is the checksum of this member's token, or "" if that is the default.
+	Token string
+}
+
+// CharterDue reports whether this member has to complete the charter. Any member may be the only
+// one with the token, because "member add" prints none.
+func (b *Book) CharterDue(me Self) (token string, due bool) {
+	return b.cfg.Token, b.cfg.Enabled && me.Healthy && me.Leader != 0 &&
+		(me.Acts || b.cfg.Token != "") && me.View.Level() >= wire.Level4 &&
+		me.View.Cluster.Charter().Lacks(b.cfg.Token)
 }
 
 // joiner is a process without data that has asked this member.
@@ -75,7 +85,8 @@ func (b *Book) Plan(me Self) (*autopilot.Step, []autopilot.Wait) {
 	}
 	c := autopilot.Cluster{Observed: now - b.since, Closed: b.closedToJoiners(me),
 		LearnerFits: learners < me.View.MaxLearners && !me.LearnerLimitsDisagree(),
-		KnowsSpares: me.View.Level() >= wire.Level3, Sabotage: b.cfg.Sabotage}
+		KnowsSpares: me.View.Level() >= wire.Level3, Sabotage: b.cfg.Sabotage,
+		Charter: me.View.Cluster.Charter()}
 	for _, m := range members {
 		c.Members = append(c.Members, b.observed(me, m))
 	}

@@ -113,6 +113,7 @@ type Table struct {
 	members     map[ID]Member
 	removed     map[ID]bool
 	version     string
+	charter     Charter
 	view        *View
 }
 
@@ -121,6 +122,7 @@ type View struct {
 	members []Member // in the order of IDs
 	removed map[ID]bool
 	version string
+	charter Charter
 }
 
 // Open reads the table from the engine.
@@ -158,6 +160,9 @@ func Open(eng engine.Engine) (*Table, error) {
 		err = bad
 	}
 	if err != nil {
+		return nil, err
+	}
+	if t.charter, err = readCharter(eng); err != nil {
 		return nil, err
 	}
 	v, _, err := eng.Get(engine.Cluster, []byte(VersionKey))
@@ -228,6 +233,7 @@ func (t *Table) Apply(b engine.Batch, cc *raftpb.ConfChange) error {
 	t.view = nil
 	id := ID(cc.GetNodeId())
 	m := t.members[id]
+	defer t.amendCharter(b, cc, m)
 	ctx := Member{}
 	promote := false
 	err := error(nil)
@@ -273,6 +279,7 @@ func (t *Table) Found(b engine.Batch, members []Member) error {
 	t.view = nil
 	clear(t.members)
 	clear(t.removed)
+	t.setCharter(b, Charter{})
 	b.DeleteRange(engine.Members, nil, nil)
 	b.DeleteRange(engine.MembersRemoved, nil, nil)
 	for _, m := range members {
@@ -323,7 +330,8 @@ func (t *Table) learners() (n int) {
 // View returns the present table.
 func (t *Table) View() *View {
 	if t.view == nil {
-		v := &View{version: t.version, removed: make(map[ID]bool, len(t.removed))}
+		v := &View{version: t.version, charter: t.charter,
+			removed: make(map[ID]bool, len(t.removed))}
 		for id := range t.removed {
 			v.removed[id] = true
 		}
@@ -421,6 +429,8 @@ type Context struct {
 	// MaxLearners is the limit of the member that proposes the change, from level 3 on. Without it,
 	// each member uses its own limit, as an etcd does.
 	MaxLearners int `json:"maxLearners,omitempty"`
+	// Removal is set if an operator removes the member from a cluster with a Charter.
+	Removal Removal `json:"removal,omitempty"`
 }
 
 func (t *Table) maxLearners(cc *raftpb.ConfChange) int {

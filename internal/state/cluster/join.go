@@ -34,6 +34,10 @@ type Presence struct {
 	Cluster ID               `json:"cluster,omitempty"`
 	Members []Member         `json:"members,omitempty"`
 	Holds   history.Position `json:"holds,omitzero"`
+	// ClusterToken is Charter.Token. Release 0.4.0 does not send it.
+	ClusterToken string `json:"clusterToken,omitempty"`
+	// Last is the last entry in the log, committed or not. Release 0.4.0 does not send it.
+	Last Progress `json:"last,omitzero"`
 	// Met are the members of which it knows that they have had a log.
 	Met []ID `json:"met,omitempty"`
 	// LeadTerm is 0 unless this member leads.
@@ -47,6 +51,8 @@ type Offer struct {
 	Cluster ID       `json:"cluster"`
 	Me      ID       `json:"me"`
 	Members []Member `json:"members"`
+	// Data is the checksum of the restored data: history.Log.Data.
+	Data history.ID `json:"data,omitempty"`
 	// Archive is set if the data come from an archive.
 	Archive bool `json:"archive,omitempty"`
 }
@@ -60,8 +66,10 @@ type JoinRequest struct {
 	Zone     string   `json:"zone,omitempty"`
 	// Listed is set if the joiner is in its own --initial-cluster.
 	Listed bool `json:"listed,omitempty"`
-	// Size is the number of voters up to which it joins.
+	// Size is the number of voters up to which it joins, also beyond Charter.Size.
 	Size int `json:"size"`
+	// SizeFrom has the peer URLs in its list, if that has given the Size. Release 0.4.0 ignores it.
+	SizeFrom []string `json:"sizeFrom,omitempty"`
 	// Claim is the last JoinResponse.Claim, which the joiner has stored.
 	Claim               int   `json:"claim,omitempty"`
 	ReplaceAfterSeconds int64 `json:"replaceAfter"`

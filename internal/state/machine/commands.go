@@ -89,6 +89,9 @@ func init() {
 		{carrier: wire.KindRange, name: level4Key, level: wire.Level4, raises: true,
 			purpose: "raises the cluster to protocol level 4",
 			accepts: isFirstKind, history: beginLevel4},
+		{carrier: wire.KindRange, name: charterKey, level: wire.Level4,
+			purpose: "notes the size and the token of the cluster",
+			apply:   (*Machine).noteCharter},
 	}
 }
 

@@ -8,8 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/limits"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -29,6 +31,7 @@ func samples(t *testing.T) map[string]*wire.Command {
 		"cairn/history/etcd":  rangeEntry(ShareHistory(founded)),
 		"cairn/history/cairn": rangeEntry(ResumeHistory()),
 		"cairn/level/4":       rangeEntry(RaiseLevel(history.Upgraded)),
+		"cairn/charter":       rangeEntry(NoteCharter("0123456789abcdef")),
 	}
 }
 
@@ -48,6 +51,7 @@ var recorded = map[string]string{
 		"\xa2\x06\x00",
 	"cairn/history/cairn": "\x1a\x15\n\x13cairn/history/cairn\xa2\x06\x00",
 	"cairn/level/4":       "\x1a\x19\n\rcairn/level/4\x12\bupgraded\xa2\x06\x00",
+	"cairn/charter":       "\x1a!\n\rcairn/charter\x12\x100123456789abcdef\xa2\x06\x00",
 }
 
 func TestOwnCommandsKeepTheirBytes(t *testing.T) {
@@ -86,13 +90,13 @@ func TestACommandAboveTheLevelIsRefused(t *testing.T) {
 		}
 		return names
 	}
-	require.ElementsMatch(t, []string{"cairn/history", "cairn/history/etcd", "cairn/history/cairn"},
-		refused())
+	require.ElementsMatch(t, []string{"cairn/history", "cairn/history/etcd", "cairn/history/cairn",
+		"cairn/charter"}, refused())
 	require.ErrorContains(t, m.View().CheckLevel(wire.KindRange, ResumeHistory()),
 		"cairn upgrade finish")
 	require.NoError(t, m.do(rangeEntry(BeginHistory(history.Upgraded))))
 	require.Equal(t, wire.Level3, m.View().Level())
-	require.Empty(t, refused())
+	require.Equal(t, []string{"cairn/charter"}, refused())
 	require.NoError(t, m.do(rangeEntry(RaiseLevel(history.Upgraded))))
 	require.Empty(t, refused())
 
@@ -100,4 +104,13 @@ func TestACommandAboveTheLevelIsRefused(t *testing.T) {
 	require.NoError(t, m.View().CheckLevel(wire.KindV2, v2Entry(wire.V2Put, "/1/a", "").Body))
 	require.Error(t, m.View().CheckLevel(wire.KindRange, wire.AppendString(nil, 1, "cairn/next")))
 	require.Error(t, m.View().CheckLevel(wire.KindV2, v2Entry(wire.V2Put, "/3/next", "").Body))
+}
+
+func TestNoBackupHasTheCharter(t *testing.T) {
+	m := newTrio(t)
+	require.NoError(t, m.do(rangeEntry(RaiseLevel(history.Upgraded))))
+	require.NoError(t, m.do(rangeEntry(NoteCharter("t"))))
+	require.Equal(t, cluster.Charter{Size: 3, Token: "t"}, m.View().Cluster.Charter())
+	record, differs := m.View().ForBackup()[engine.Cluster][cluster.CharterKey]
+	require.True(t, differs && record == nil)
 }

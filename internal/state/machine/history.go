@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -165,7 +166,7 @@ func (v *View) ForBackup() map[engine.Space]map[string][]byte {
 		return nil
 	}
 	line := v.History.Line(history.Point{Index: v.Applied, Revision: v.KV.Rev()})
-	return map[engine.Space]map[string][]byte{engine.Cluster: {
+	return map[engine.Space]map[string][]byte{engine.Cluster: {cluster.CharterKey: nil,
 		historyRecord: nil, sourceRecord: history.Restore(line, 0, 0).Bytes()}}
 }
 

@@ -130,6 +130,36 @@ func TestBesideAnOlderReleaseAndBack(t *testing.T) {
 	check()
 }
 
+// Level 4 adds fields to the messages of joiners. Each release joins under a leader of the other.
+func TestJoinersBesideRelease040(t *testing.T) {
+	heavy(t)
+	old, err := release.Build("3568acf4")
+	require.NoError(t, err)
+	f := plan(t, 3)
+	for _, m := range f.Members {
+		m.Program = old
+		m.Launch()
+	}
+	f.begin()
+	a, b := f.Members[0], f.Members[1]
+	spare := f.spare("spare")
+	f.logs(spare, "it is a spare")
+	spare.Stop()
+	f.empty(a)
+	a.Program = ""
+	a.Launch("--leader-priority=1")
+	f.awaitVoters(f.Members...)
+	f.await("etcd_server_is_leader 1", func() string { return get(a, "/metrics") })
+	f.empty(b)
+	b.Launch()
+	f.awaitVoters(f.Members...)
+	a.Stop() // nothing has ended the rollback
+	a.Program = old
+	a.Start()
+	f.hasFirstKey(a)
+	f.Agree()
+}
+
 func TestBesideAnEtcd(t *testing.T) {
 	heavy(t)
 	f := plan(t, 2)
