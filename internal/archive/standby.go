@@ -35,7 +35,9 @@ type Standby struct {
 
 	*Reader
 	// Ending is set after End, also in a later run. The Reader must not move then.
-	Ending  *Ending
+	Ending *Ending
+	// Late is set if the copy was begun after the promotion. Its machine may have been a member.
+	Late    bool
 	base    *Base // in the BaseFile
 	saved   time.Time
 	looked  time.Time

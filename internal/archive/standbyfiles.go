@@ -32,6 +32,7 @@ type position struct {
 	NewRevision int64   `json:"newRevision"`
 	Base        *Base   `json:"base,omitempty"` // describes the BaseFile, if that exists
 	Ending      *Ending `json:"ending,omitempty"`
+	Late        bool    `json:"late,omitempty"`
 }
 
 // Ending is where a standby has stopped for good, and what its member adds to the revision.
@@ -57,6 +58,7 @@ func (s *Standby) Resume(ctx context.Context) (found bool, _ error) {
 	if err != nil {
 		return false, fmt.Errorf("%s: %w. %s", s.File, err, s.howToBeginAgain())
 	}
+	s.Late = p.Late
 	s.Reader = &Reader{archive: s.Archive, options: s.Options.complete(), engine: s.Options.Engine,
 		timeline: &Timeline{Name: p.Timeline, NewRevision: p.NewRevision},
 		next:     p.Next, time: p.Time}
@@ -77,7 +79,7 @@ func (s *Standby) Begin(ctx context.Context, t *Timeline) (err error) {
 	if s.Reader, err = s.retrying().openBase(ctx, t, t.Bases, s.Options); err != nil {
 		return err
 	}
-	s.archive, s.looked = s.Archive, time.Now()
+	s.archive, s.looked, s.Late = s.Archive, time.Now(), t.End > 0
 	return errors.Join(s.Close(), s.save()) // only the empty temporary directory goes
 }
 
@@ -86,7 +88,7 @@ func (s *Standby) save() error {
 		return err
 	}
 	p := position{positionFormat, s.timeline.Name, s.Archive.Only, s.next, s.time, s.settings,
-		s.timeline.NewRevision, s.base, s.Ending}
+		s.timeline.NewRevision, s.base, s.Ending, s.Late}
 	if o := s.object; o != nil && (o.End > 0 || o.Last > s.machine.Applied()) {
 		p.Next = o.Number
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
@@ -157,27 +156,20 @@ func (d Dir) checkLogUnused() error {
 	return nil
 }
 
-// replaceOffer makes room for another restore, unless its source is missing, is damaged, or is in
-// the way. The offer may then be the last good copy.
-func (d Dir) replaceOffer(r Restoration) error {
-	if !exists(d.fs(), d.offerPath()) {
-		return nil
-	}
-	if _, inside := within(d.Path, r.File); r.Replay == nil &&
-		(inside || contains(d.member(), r.File) || !d.canRestore(r)) {
-		return nil
-	}
-	return d.DropOffer()
+// replacesOffer reports whether a restore may take the place of an offer. It deletes the offer only
+// when it has read its whole source, because the offer may be the last good copy.
+func (d Dir) replacesOffer(r Restoration) bool {
+	_, inside := within(d.Path, r.File)
+	return d.HasOffer() && (r.Replay != nil || !inside && !contains(d.member(), r.File))
 }
 
-func (d Dir) canRestore(r Restoration) bool {
-	if isDir(d.fs(), r.File) {
-		return Dir{FS: d.FS, Path: r.File}.HasMember()
+// dropReplaced runs while the restore has the lock of the names.
+func (r *restore) dropReplaced() error {
+	if !r.replaces {
+		return nil
 	}
-	file, err := snapshot.OpenFile(d.fs(), r.File)
-	if err != nil {
-		return false
+	if err := r.dir.dropOffer(); err != nil {
+		return err
 	}
-	defer func() { _ = file.Close() }() // it was only read
-	return r.SkipSum || file.CheckSum() == nil
+	return r.dir.checkVacant() // a member may have accepted the offer before the lock
 }

@@ -1,9 +1,13 @@
 package datadir
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,13 +15,15 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 func TestOnlyAnOfferIsDropped(t *testing.T) {
 	const body = `{"cluster":7,"me":1,"members":[{"id":1,"peerURLs":["u"],"name":"a"}],` +
-		`"archive":true}` + "\n"
-	want := cluster.Offer{Cluster: 7, Me: 1, Archive: true,
+		`"data":"0000000000000009","archive":true}` + "\n"
+	want := cluster.Offer{Cluster: 7, Me: 1, Data: 9, Archive: true,
 		Members: []cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{"u"}}}}
 	d := Dir{Path: t.TempDir(), WALPath: filepath.Join(t.TempDir(), "log")}
 	require.NoError(t, os.Mkdir(d.WALPath, 0o700))
@@ -84,4 +90,81 @@ func TestADamagedBackupReplacesNoOffer(t *testing.T) {
 		require.NoError(t, err)
 		require.NotNil(t, offer, source)
 	}
+}
+
+func TestAnArchiveReplacesAnOfferOnlyAfterItWasRead(t *testing.T) {
+	for _, log := range []string{"", filepath.Join(t.TempDir(), "log")} {
+		d := Dir{Path: t.TempDir(), WALPath: log}
+		restore := func(id cluster.ID, fault error) error {
+			_, err := d.Restore(t.Context(), Restoration{Me: 1, Offer: true,
+				Members: []cluster.Member{{ID: 1, PeerURLs: []string{"u"}}},
+				Replay: func(_ context.Context, _ string, eng engine.Engine) (Replayed, error) {
+					m, err := machine.Open(machine.Config{}, eng)
+					return Replayed{Machine: m, Cluster: id}, cmp.Or(err, fault)
+				}})
+			return err
+		}
+		offered := func() cluster.ID {
+			offer, err := d.Offer()
+			require.NoError(t, err)
+			require.NotNil(t, offer)
+			require.NotZero(t, offer.Data)
+			require.True(t, d.HasLog())
+			return offer.Cluster
+		}
+		require.NoError(t, restore(7, nil))
+		require.ErrorIs(t, restore(8, io.ErrUnexpectedEOF), io.ErrUnexpectedEOF)
+		require.EqualValues(t, 7, offered())
+		require.NoError(t, restore(8, nil))
+		require.EqualValues(t, 8, offered())
+		require.NoError(t, d.AcceptOffer())
+		require.ErrorContains(t, restore(9, nil), "not empty")
+	}
+}
+
+// memberWith returns a directory in memory with one file and a database.
+func memberWith(t *testing.T, name, content string) Dir {
+	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
+	require.NoError(t, MakeDir(d.FS, filepath.Join(d.member(), firstDatabase)))
+	require.NoError(t, d.stamp(Format))
+	require.NoError(t, d.putMemberFile(name, content))
+	return d
+}
+
+// Whatever the file has, only the mark of an interrupted deletion lets a start delete the data.
+func FuzzOffer(f *testing.F) {
+	const head = "cairn offer 1 \"\"\n"
+	f.Add(head + `{"cluster":7,"me":1,"members":[{"id":1,"peerURLs":["u"]}],"archive":true}`)
+	f.Add(head + offerDropped)
+	f.Add("cairn offer 2 \"\"\n" + offerDropped)
+	f.Fuzz(func(t *testing.T, content string) {
+		d := memberWith(t, offerFile, content)
+		offer, err := d.Offer()
+		require.Equal(t, content != head+offerDropped, d.HasMember())
+		require.Equal(t, d.HasMember(), offer != nil || err != nil)
+		if offer != nil {
+			require.NoError(t, d.saveOffer(d.member(), *offer))
+			again, err := d.Offer()
+			require.NoError(t, err)
+			require.Equal(t, fmt.Sprint(*offer), fmt.Sprint(*again))
+		}
+	})
+}
+
+func FuzzDropped(f *testing.F) {
+	f.Add(droppedHead + "http://a:2380\nhttp://b:2380\n")
+	f.Add("cairn dropped 2\nhttp://a:2380\n")
+	f.Fuzz(func(t *testing.T, content string) {
+		d := memberWith(t, droppedFile, content)
+		urls, err := d.Dropped()
+		if err != nil {
+			require.Empty(t, urls)
+			return
+		}
+		require.True(t, strings.HasPrefix(content, droppedHead))
+		require.NoError(t, d.SaveDropped(urls))
+		again, err := d.Dropped()
+		require.NoError(t, err)
+		require.Equal(t, urls, again)
+	})
 }

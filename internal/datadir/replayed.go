@@ -66,6 +66,8 @@ type Replayed struct {
 	Cluster cluster.ID
 	Raise   uint64
 	Source  string
+	// Promoted says that an operator has chosen these very data, so they are no offer.
+	Promoted bool
 }
 
 func (r *restore) fromReplay(ctx context.Context) error {
@@ -78,6 +80,7 @@ func (r *restore) fromReplay(ctx context.Context) error {
 			return err
 		}
 		r.Cluster, r.Raise, r.Source = got.Cluster, got.Raise, got.Source
+		r.Offer = r.Offer && !got.Promoted
 		r.result = &Restored{Keys: got.Machine.View().KV.Keys()}
 		return r.giveToCluster(got.Machine)
 	})

@@ -78,13 +78,10 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	if d.FS == nil { // root often restores into the empty directories of a service
 		d.FS = vfs.OSAs(d.etcdMember(), d.Path, d.WALPath)
 	}
-	if err := d.replaceOffer(r); err != nil {
+	s := &restore{Restoration: r, dir: d, fs: d.fs(), replaces: d.replacesOffer(r)}
+	if err := d.checkVacantBeside(s.replaces); err != nil {
 		return nil, err
 	}
-	if err := d.checkVacant(); err != nil {
-		return nil, err
-	}
-	s := &restore{Restoration: r, dir: d, fs: d.fs()}
 	run := s.fromFile
 	if r.Replay != nil {
 		run = s.fromReplay
@@ -97,9 +94,10 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	if err == nil {
 		err = d.staged().stamp(Format)
 	}
-	if err == nil && r.Offer {
+	if err == nil && s.Offer {
 		err = d.saveOffer(d.unfinished(), cluster.Offer{Cluster: s.Cluster,
-			Me: s.Me, Members: s.Members, Archive: r.Replay != nil})
+			Me: s.Me, Members: s.Members, Data: s.result.History.Log.Data,
+			Archive: r.Replay != nil})
 	}
 	if err == nil {
 		s.committed, err = s.dir.finish()
@@ -200,6 +198,7 @@ type restore struct {
 	namesLock io.Closer
 	begun     bool     // the unfinished directory is that of this run
 	missing   []string // directories that were not there, the inner ones first
+	replaces  bool     // the directory has an offer
 	committed bool
 	records   census
 	conf      *raftpb.ConfState
@@ -290,6 +289,9 @@ func (r *restore) write(fill func(engine.Engine) error) error {
 		err = eng.Flush()
 	}
 	if err = errors.Join(err, eng.Close()); err != nil {
+		return err
+	}
+	if err := r.dropReplaced(); err != nil {
 		return err
 	}
 	return r.writeLog()

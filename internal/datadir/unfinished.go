@@ -84,7 +84,10 @@ func below(dir, path string) (rel string, ok bool) {
 }
 
 // checkVacant returns an error if there is other data at the places of a new member.
-func (d Dir) checkVacant() error {
+func (d Dir) checkVacant() error { return d.checkVacantBeside(false) }
+
+// checkVacantBeside can overlook the data and the log of an offer.
+func (d Dir) checkVacantBeside(offer bool) error {
 	if err := cmp.Or(d.checkLinks(), d.checkNoDatabaseDir()); err != nil {
 		return err
 	}
@@ -94,6 +97,7 @@ func (d Dir) checkVacant() error {
 		switch {
 		case n == memberDir+tmpSuffix && !d.fillsInPlace():
 		case n == memberDir && d.fillsInPlace() && !d.in(memberDir).HasMember():
+		case offer && (n == memberDir || contains(filepath.Join(d.Path, n), d.WAL())):
 		case strings.TrimSuffix(n, tmpSuffix) == joiningFile:
 		case n == lostAndFound:
 		case strings.HasPrefix(n, takenDir+oldSuffix):
@@ -107,7 +111,7 @@ func (d Dir) checkVacant() error {
 	if err != nil && !vfs.IsNotExist(err) {
 		return fmt.Errorf("data-dir %q not empty or could not be read (%w)", d.Path, err)
 	}
-	if !d.logVacant() {
+	if !offer && !d.logVacant() {
 		return fmt.Errorf("wal-dir %q exists", d.WAL())
 	}
 	if contains(d.WAL(), d.member()) {

@@ -35,7 +35,9 @@ type Restore struct {
 	Finish bool   // a standby waits for no promotion
 	Listen string // address of a standby's /health and /metrics; may be empty
 	// Bump is added to the revision. If it is nil, Run sets it, so that no revision comes twice.
-	Bump   *uint64
+	Bump *uint64
+	// Joins is set if the member can join a cluster by itself. A standby may then return ErrServed.
+	Joins  bool
 	Stderr io.Writer
 
 	// Run sets these to what it has restored.

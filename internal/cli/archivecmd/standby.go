@@ -1,10 +1,13 @@
 package archivecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/archive"
@@ -27,6 +30,9 @@ type standby struct {
 
 // errNotYet marks a failure to get the first copy. The standby tries again.
 var errNotYet = errors.New("the standby has no data yet, and waits")
+
+// ErrServed says that the standby would follow the cluster that its own promotion has made.
+var ErrServed = errors.New("the archive shows that the standbys were promoted, and have served")
 
 func (r *Restore) standBy(
 	ctx context.Context, dir datadir.Dir, to datadir.Restoration,
@@ -85,7 +91,10 @@ func (s *standby) replay(
 			return none, err
 		}
 	}
-	return s.result(s.archive, copied.Reader, *copied.Ending, s.to), nil
+	got := s.result(s.archive, copied.Reader, *copied.Ending, s.to)
+	// A failover must not wait for a dead standby. But a later copy may stand on a lost disk.
+	got.Promoted = s.Finish || !copied.Late
+	return got, nil
 }
 
 // follow brings the copy to its end.
@@ -112,7 +121,10 @@ func (s *standby) begin(ctx context.Context, copied *archive.Standby) error {
 		return errors.New("--finish needs the copy of a standby in --data-dir: check the " +
 			"directory, or restore with --at")
 	}
-	t, _, err := s.find(ctx, s.archive, s.to)
+	t, all, err := s.find(ctx, s.archive, s.to)
+	if err == nil && s.Joins && s.isOwn(t, all) {
+		return ErrServed
+	}
 	if err == nil {
 		err = copied.Begin(ctx, t)
 	}
@@ -120,4 +132,13 @@ func (s *standby) begin(ctx context.Context, copied *archive.Standby) error {
 		return fmt.Errorf("%w: %w", errNotYet, err)
 	}
 	return err
+}
+
+// isOwn reports whether a timeline is that of the cluster which this restore makes at a promotion.
+func (s *standby) isOwn(t *archive.Timeline, all []*archive.Timeline) bool {
+	return slices.ContainsFunc(all, func(ended *archive.Timeline) bool {
+		bump := *cmp.Or(s.Bump, new(uint64(ended.End-ended.To.Revision)))
+		id := clusterID(s.to, ended.Name, ended.LastEntry(), bump)
+		return ended.End > 0 && strings.HasSuffix(t.Name, "-"+id.String())
+	})
 }

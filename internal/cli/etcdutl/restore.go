@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
@@ -130,14 +131,8 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprintf(a.Stdout, "%s has data already: nothing was restored.\n", dir.Path)
 		return nil
 	}
-	if r.joinsByAutopilot() {
-		call := &bootstrap.RollCall{Cluster: first}
-		stop, err := r.answerRollCall(call)
-		if err != nil {
-			return err
-		}
-		defer stop()
-		if why, err := r.reasonToJoin(ctx, call, dir, a.Stderr); why != "" || err != nil {
+	if r.archive.Joins = r.joinsByAutopilot(); r.archive.Joins {
+		if why, err := r.reasonToJoin(ctx, first, dir); why != "" || err != nil {
 			fmt.Fprint(a.Stdout, why)
 			return err
 		}
@@ -161,7 +156,7 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		Cluster: first.ID,
 		Members: first.Members,
 		Raise:   r.bump,
-		Offer:   r.ifEmpty && !r.archive.Follow,
+		Offer:   r.ifEmpty,
 		Progress: func(done, total int64) {
 			if bar == nil {
 				bar = layout.NewBar(a.Stderr, total)
@@ -171,6 +166,10 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 	})
 	if bar != nil {
 		bar.End()
+	}
+	if errors.Is(err, archivecmd.ErrServed) {
+		fmt.Fprintln(a.Stdout, "The archive has the cluster of this standby"+joins)
+		return nil
 	}
 	if errors.Is(err, context.Canceled) {
 		return errors.New("interrupted: nothing was restored")

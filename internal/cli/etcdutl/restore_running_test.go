@@ -37,33 +37,6 @@ func TestARestoreWithAutopilotOnlyOffersItsData(t *testing.T) {
 	require.True(t, dir.Empty())
 }
 
-// Two of three standbys have empty disks. The third member decides what they do.
-func TestAStandbyWithAutopilotWaitsForASilentMember(t *testing.T) {
-	t.Setenv("ETCD_AUTOPILOT", "true")
-	at, outputs := []any{ports.Free(t), ports.Free(t), ports.Free(t)}, make(chan string, 2)
-	for i := range 2 {
-		args := []string{t.TempDir(), "--follow", "--archive-key-file", "none", "--if-empty",
-			"--name", fmt.Sprint("m", i), "--data-dir", t.TempDir(),
-			"--initial-advertise-peer-urls", fmt.Sprint("http://", at[i]),
-			"--initial-cluster", fmt.Sprintf("m0=http://%s,m1=http://%s,m2=http://%s", at...)}
-		r, w := io.Pipe()
-		go func() {
-			Program{Args: args, Stdout: w, Stderr: w}.RunRestore()
-			_ = w.Close()
-		}()
-		printed := bufio.NewReader(r)
-		line, _ := printed.ReadString('\n')
-		require.Regexp(t, `^Waiting for .*m2 \(.*refused`, line)
-		go func() {
-			rest, _ := io.ReadAll(printed)
-			outputs <- string(rest)
-		}()
-	}
-	serveMembers(t, at[2].(string))
-	require.Contains(t, <-outputs, "nothing was restored")
-	require.Contains(t, <-outputs, "nothing was restored")
-}
-
 func serveMembers(t *testing.T, address string) {
 	l, err := net.Listen("tcp", address)
 	require.NoError(t, err)

@@ -87,4 +87,42 @@ func TestStandbysWithAutopilotNeedOnlyAMajority(t *testing.T) {
 	require.NoError(t, os.RemoveAll(late.Dir))
 	require.Contains(t, run(t, command(late)...), "joins it by autopilot")
 	require.NoDirExists(t, late.Dir)
+
+	// Two members have lost their disks, and the third one is silent. The same command gives them
+	// the data of the promotion again. They must not serve these without the later writes.
+	survivor, lost := g.Members[0], g.Members[1:]
+	mustPut(t, survivor.Connect(), "later", "v")
+	survivor.Kill()
+	lost[0].Kill()
+	require.NoError(t, os.RemoveAll(lost[0].Dir))
+	for _, m := range lost {
+		require.Contains(t, run(t, command(m)...), "Restored")
+		m.Launch(flags...)
+	}
+	awaitText(t, lost[0].Out, "only founds a cluster when all members answer")
+	survivor.Launch(flags...)
+	awaitText(t, lost[0].Out, "autopilot does nothing without a majority")
+}
+
+// The promoted cluster writes to the same archive. A member on a lost disk must not follow it.
+func TestAStandbyDoesNotFollowItsOwnCluster(t *testing.T) {
+	t.Parallel()
+	a := newArchive(t, t.TempDir())
+	old := process.StartSingle(t, a.memberFlags()...)
+	a.await(mustPut(t, old.Connect(), "k", "v"), 1)
+	old.Stop()
+	a.run("archive", "promote", "--force")
+	m := process.NewMember(t, "standby", append(a.memberFlags(), "--autopilot")...)
+	require.NoError(t, os.WriteFile(m.Dir+".yaml", fmt.Appendf(nil, "name: %s\ndata-dir: %s\n"+
+		"initial-advertise-peer-urls: %s\nautopilot: true\n", m.Name, m.Dir, m.PeerURL()), 0o600))
+	restore := append([]string{"restore", "--follow", "--if-empty", "--config-file",
+		m.Dir + ".yaml"}, a.flags...)
+	require.Contains(t, run(t, restore...), "Restored")
+	m.Start()
+	a.await(mustPut(t, m.Connect(), "later", "v"), 1)
+	m.Stop()
+	require.NoError(t, os.RemoveAll(m.Dir))
+	require.Contains(t, run(t, restore...), "The archive has the cluster of this standby")
+	m.Launch()
+	awaitText(t, m.Out, "the archive has a cluster")
 }
