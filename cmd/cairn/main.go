@@ -238,5 +238,6 @@ func afterRemoval(cfg cairn.Config) string {
 	}
 	return removed + ". If it was silent, a spare may have taken its place. To let it join " +
 		"again, or wait as a spare, move the files in " + cfg.DataDir + " to a safe place, and " +
-		"start it again"
+		"start it again. If a recovery has removed it while it ran, these files may be the only " +
+		"copy of some writes"
 }

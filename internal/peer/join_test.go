@@ -24,10 +24,20 @@ const (
 		`"replaceAfter":600}`
 )
 
+// The fields that protocol level 4 adds to version 1. Release 0.4.0 ignores them.
+const (
+	joinRequest4 = `{"cluster":7,"id":2,"name":"m","peerURLs":["u"],"size":3,"replaceAfter":600,` +
+		`"sizeFrom":["u"],"readiness":{"archive":{"url":"a"}}}`
+	presence4 = `{"id":2,"name":"m","token":"t","seen":7,"clusterToken":"c",` +
+		`"last":{"member":2,"term":3,"index":40}}`
+	recovery4 = `{"name":"m","cluster":7,"removes":[{"id":3,"peerURLs":["u"]}],"refusal":"r"}`
+)
+
 func TestMessagesOfAutopilotKeepTheirForm(t *testing.T) {
 	for text, message := range map[string]any{joinRequest1: &cluster.JoinRequest{},
 		joinResponse1: &cluster.JoinResponse{}, presence1: &cluster.Presence{},
-		condition1: &cluster.Condition{}} {
+		condition1: &cluster.Condition{}, joinRequest4: &cluster.JoinRequest{},
+		presence4: &cluster.Presence{}, recovery4: &Recovery{}} {
 		require.NoError(t, json.Unmarshal([]byte(text), message))
 		again, err := json.Marshal(message)
 		require.NoError(t, err)

@@ -17,7 +17,8 @@ const PathRecover = "/cairn/recover/1"
 
 // Recovery is what a member says about a recovery of its cluster from its own data.
 type Recovery struct {
-	Name string `json:"name"`
+	Name    string     `json:"name"`
+	Cluster cluster.ID `json:"cluster"`
 	// Removes has the members that the recovery removes.
 	Removes []cluster.Member `json:"removes"`
 	// Refusal says why the member does not recover. It is empty otherwise.

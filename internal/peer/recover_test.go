@@ -2,8 +2,10 @@ package peer
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,4 +27,28 @@ func TestNoWebPageBeginsARecovery(t *testing.T) {
 			func() { begun = true }, nil).ServeHTTP(httptest.NewRecorder(), r)
 		require.Equal(t, want, begun, origin)
 	}
+}
+
+// Only a POST without an Origin begins a recovery, and only if the plan has no refusal.
+func FuzzRecoverHandler(f *testing.F) {
+	f.Add(http.MethodPost, "", "")
+	f.Add(http.MethodPost, "", "it has a quorum")
+	f.Add(http.MethodPut, "null", "")
+	f.Add(http.MethodGet, "", "<\u2028")
+	f.Fuzz(func(t *testing.T, method, origin, refusal string) {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, PathRecover, nil)
+		r.Method, refusal = method, strings.ToValidUTF8(refusal, "?")
+		r.Header.Set("Origin", origin)
+		var begun, yielded bool
+		w := httptest.NewRecorder()
+		RecoverHandler(func(context.Context, bool) Recovery { return Recovery{Refusal: refusal} },
+			func() { begun = true }, func() { yielded = true }).ServeHTTP(w, r)
+		require.Equal(t, method == http.MethodPost && origin == "" && refusal == "", begun)
+		require.Equal(t, method == http.MethodPut && origin == "", yielded)
+		if w.Code == http.StatusOK && !yielded {
+			var got Recovery
+			require.NoError(t, json.Unmarshal(w.Body.Bytes(), &got))
+			require.Equal(t, refusal, got.Refusal)
+		}
+	})
 }

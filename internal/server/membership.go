@@ -119,7 +119,8 @@ func withReplacement(c *config.Config, err error) error {
 	} else if c.Autopilot.Enabled && errors.Is(err, admin.ErrRemoved) {
 		why = "If it was silent, a spare may have taken its place. " +
 			"To let it join again, or wait as a spare, replace it"
-		otherwise = "Otherwise stop it for good"
+		otherwise = "Otherwise stop it for good. If a recovery has removed it while it ran, its " +
+			"files may be the only copy of some writes: see docs/guide/recovery.md"
 	} else {
 		return err
 	}

@@ -139,15 +139,14 @@ secure() (
 	soon cairn doctor
 
 	# The steps of "Recover from loss of quorum".
-	each '1 2 3 4' 'systemctl stop cairn'
-	each 1 'cairn verify --data-dir /var/lib/cairn
-		echo "force-new-cluster: true" >>/etc/cairn/cairn.yaml; systemctl start cairn
-		sed -i /^force-new-cluster/d /etc/cairn/cairn.yaml; systemctl restart cairn'
-	rm -r prod/m[234]
-	each 4 'rm -r /var/lib/cairn/*'
-	eval "$(printed secure 'cluster add')" </dev/null
+	each '2 3 4' 'systemctl stop cairn; rm -r /var/lib/cairn/*'
+	soon eval "$(printed recovery 'cairn recover') </dev/null"
+	each 4 'systemctl start --no-block cairn'
 	soon voters 2
 	color_is blue
+	for m in m2 m3; do cairn cluster remove prod $m; done # for the lists of the restore
+	# shellcheck source=/dev/null
+	. prod/admin.env
 
 	# A restore of a backup, and then of the archive.
 	cairn put app/color red
