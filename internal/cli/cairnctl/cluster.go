@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
@@ -187,7 +188,7 @@ func (s *clusterSetup) browser(_ context.Context, args []string) error {
 	return nil
 }
 
-func (s *clusterSetup) renew(context.Context, []string) error {
+func (s *clusterSetup) renew(ctx context.Context, _ []string) error {
 	names, err := s.dir.Renew()
 	if err != nil {
 		return err
@@ -204,6 +205,14 @@ func (s *clusterSetup) renew(context.Context, []string) error {
 		if user := path.Base(folder); file == "client.crt" && user != clusterdir.Admin {
 			s.line("Copy %s/*.crt to the client %s.", s.word(folder), user)
 		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	defer cancel()
+	if err := s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
+		s.keepCurrent(ctx, c, "")
+		return nil
+	}); err != nil {
+		s.warnOfOldFiles(err)
 	}
 	return nil
 }

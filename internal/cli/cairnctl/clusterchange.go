@@ -1,6 +1,7 @@
 package cairnctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,11 @@ func (s *clusterSetup) asAdmin(
 	cfg := client.Config{Log: slog.New(slog.DiscardHandler)}
 	if cfg.Endpoints, err = s.dir.Endpoints(); err != nil {
 		return err
+	}
+	for _, m := range s.dir.Folders() { // after a recovery, a former spare may be the only member
+		if s.dir.IsSpare(m.Name) && !slices.Contains(cfg.Endpoints, m.ClientURL()) {
+			cfg.Endpoints = append(cfg.Endpoints, m.ClientURL())
+		}
 	}
 	if cfg.TLS, err = s.dir.ClientFiles(clusterdir.Admin).Config(); err != nil {
 		return err
@@ -91,6 +97,7 @@ func (s *clusterSetup) grant(ctx context.Context, user, password string) error {
 			}
 			s.line("The role %s lets the user %s read and write the prefix %q.", role, user, p)
 		}
+		s.keepCurrent(ctx, c, "")
 		return nil
 	})
 }
@@ -162,13 +169,14 @@ func (s *clusterSetup) addSpare(
 			return x.IsLearner && x.Name == o.Name
 		})
 	})
-	if err := s.dir.AddSpare(m, voters); err != nil {
+	inherited, err := s.dir.AddSpare(m, voters)
+	if err != nil {
 		return err
 	}
 	s.line("Wrote the spare %s. It replaces a voter that is silent for 10 minutes.", m.Name)
+	s.tellInherited(m, inherited)
 	s.tellExpiry()
 	s.tellStart(m)
-	s.line("\nGive your clients the endpoint %s, too.", m.ClientURL())
 	return nil
 }
 
@@ -190,31 +198,50 @@ func (s *clusterSetup) add(ctx context.Context, _ []string) error {
 			return err
 		}
 		if s.spare {
-			return s.addSpare(m, others, list.Members)
+			err = s.addSpare(m, others, list.Members)
+		} else {
+			err = s.addVoter(ctx, c, m, others, len(others) == len(list.Members))
 		}
-		var commit func() error
-		if len(others) == len(list.Members) {
-			commit = func() error { return addLearner(ctx, c, m.PeerURL()) }
-		}
-		if err := s.dir.AddMember(m, others, commit); err != nil {
+		if err != nil {
 			return err
 		}
-		s.line("Added %s. It votes as soon as it has all data.", m.Name)
-		s.tellExpiry()
-		s.tellStart(m)
-		if len(others) == 1 { // with a list of one, a single lost disk would be enough
-			if changed, err := s.dir.EndFounding(others[0]); err != nil {
-				return err
-			} else if changed && !s.dir.Local {
-				s.line("\nSo that %s never founds a second cluster, copy its new settings:",
-					others[0].Name)
-				s.tellCopy(others[0], "cairn.yaml")
-			}
+		if err := s.dir.AddEndpoint(m); err != nil {
+			return err
 		}
+		s.keepCurrent(ctx, c, "")
 		s.line("\nThen give your clients the endpoint %s, and read your settings again:", m.ClientURL())
 		s.line("  . %s", s.word(clusterdir.AdminSettings))
-		return s.dir.SetEndpoints(append(others, m))
+		return nil
 	})
+}
+
+// addVoter announces the member to the cluster if it is new there.
+func (s *clusterSetup) addVoter(
+	ctx context.Context, c *client.Client, m clusterdir.Member, others []clusterdir.Member,
+	isNew bool,
+) error {
+	var commit func() error
+	if isNew {
+		commit = func() error { return addLearner(ctx, c, m.PeerURL()) }
+	}
+	inherited, err := s.dir.AddMember(m, others, commit)
+	if err != nil {
+		return err
+	}
+	s.line("Added %s. It votes as soon as it has all data.", m.Name)
+	s.tellInherited(m, inherited)
+	s.tellExpiry()
+	s.tellStart(m)
+	if len(others) == 1 { // until its machine has the new list, a single lost disk would be enough
+		return s.dir.EndFounding(others[0])
+	}
+	return nil
+}
+
+// startedMember fails for a member that has not published its name and its address.
+func startedMember(listed *pb.Member) (clusterdir.Member, error) {
+	return clusterdir.ParseMember(listed.Name + "=" +
+		strings.TrimPrefix(cmp.Or(listed.ClientURLs...), "https://"))
 }
 
 // membersBeside leaves out m if an earlier try, or "member replace", has added it already.
@@ -224,6 +251,10 @@ func membersBeside(m clusterdir.Member, all []*pb.Member) (others []clusterdir.M
 			if slices.Equal(listed.PeerURLs, []string{m.PeerURL()}) {
 				continue
 			}
+			if listed.Name != "" { // only autopilot adds a member with its name
+				return nil, fmt.Errorf(`%s is just joining: run the command again when "cairn `+
+					`status" shows it as a follower`, listed.Name)
+			}
 			return nil, fmt.Errorf("the member at %s has not started yet: start it, or run "+
 				"\"cairn member remove %x\"", strings.Join(listed.PeerURLs, ","), listed.ID)
 		}
@@ -231,8 +262,7 @@ func membersBeside(m clusterdir.Member, all []*pb.Member) (others []clusterdir.M
 			return nil, fmt.Errorf("%s is a member already: choose another name. If it is lost, "+
 				"first run \"cairn member remove %x\"", m.Name, listed.ID)
 		}
-		o, err := clusterdir.ParseMember(listed.Name + "=" +
-			strings.TrimPrefix(listed.ClientURLs[0], "https://"))
+		o, err := startedMember(listed)
 		if err != nil {
 			return nil, err
 		}

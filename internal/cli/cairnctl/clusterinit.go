@@ -63,6 +63,7 @@ func (s *clusterSetup) enableAuth(ctx context.Context, c *client.Client, again b
 		s.line("Warning: it was on before. If nobody has turned it off, the members have lost " +
 			"their data: stop the backups, and see docs/guide/recovery.md.")
 	}
+	s.keepCurrent(ctx, c, "")
 	return nil
 }
 

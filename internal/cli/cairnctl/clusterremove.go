@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 )
 
 // remove also finishes the work after "member remove", or after an earlier try.
@@ -42,11 +43,13 @@ func (s *clusterSetup) remove(ctx context.Context, args []string) error {
 			return fmt.Errorf(`%q is no member, and has no folder: see "cairn member list"`, name)
 		case len(others) == 0:
 			return fmt.Errorf("%s is the only started member, and cannot be removed", name)
+		case leaving == nil && s.dir.IsSpare(name):
+			s.line("%s is no member. If it waits as a spare, it can join until you stop it.", name)
 		case leaving == nil:
 			s.line("%s is no member any more.", name)
 		default:
 			c.SetEndpoints(others...) // the member itself may stop before it responds
-			if err := removeMember(ctx, c, leaving.ID); err != nil {
+			if err := removeMember(etcdctl.ForGood(ctx), c, leaving.ID); err != nil {
 				return err
 			}
 			s.line("Removed %s.", name)
@@ -55,6 +58,7 @@ func (s *clusterSetup) remove(ctx context.Context, args []string) error {
 		if err := s.dir.RemoveEndpoints(gone, others); err != nil {
 			return err
 		}
+		s.keepCurrent(ctx, c, name)
 		s.line("Its keys stay valid. Stop it, and erase its data, its copy of the keys, and %s.",
 			s.word(name))
 		s.line("Take %s out of the endpoints of your clients, and read your settings again:", gone[0])

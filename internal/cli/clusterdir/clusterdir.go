@@ -119,30 +119,31 @@ func (d *Dir) Open(path string) error {
 }
 
 // AddMember writes the folder of a member that joins the others. It stays only if commit succeeds.
-func (d *Dir) AddMember(m Member, others []Member, commit func() error) error {
+func (d *Dir) AddMember(m Member, others []Member, commit func() error) (Inherited, error) {
 	return d.add(m, others, append([]Member{m}, others...), commit)
 }
 
 // AddSpare writes the folder of a member that waits until one of the voters is gone.
-func (d *Dir) AddSpare(m Member, voters []Member) error {
+func (d *Dir) AddSpare(m Member, voters []Member) (none Inherited, _ error) {
 	if !d.autopilot {
-		return fmt.Errorf(`a spare needs autopilot: restart each member with "autopilot: true" in `+
-			"its cairn.yaml, and create the empty file %s", d.Path(caFolder, autopilotMark))
+		return none, fmt.Errorf(`a spare needs autopilot: restart each member with "autopilot: `+
+			`true" in its cairn.yaml, and create the empty file %s`, d.Path(caFolder, autopilotMark))
 	}
 	return d.add(m, voters, voters, nil)
 }
 
-func (d *Dir) add(m Member, others, listed []Member, commit func() error) error {
+func (d *Dir) add(m Member, others, listed []Member, commit func() error) (got Inherited, _ error) {
 	if err := m.checkBeside(others, d.Local); err != nil {
-		return err
+		return got, err
 	}
 	secret, err := os.ReadFile(d.Path(caFolder, secretFile))
 	out := files{}
 	if err := errors.Join(err, checkFree(d.Path(m.Name)),
 		d.member(out, m, secret, d.config(m, listed, "existing"))); err != nil {
-		return err
+		return got, err
 	}
-	return out.create(commit)
+	got = d.inherit(out, m, others)
+	return got, out.create(commit)
 }
 
 // AddClient writes the folder of a client. It stays only if commit succeeds, or is nil. The

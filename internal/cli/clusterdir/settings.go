@@ -29,16 +29,6 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 		line("  trusted-ca-file: %q", d.installed(m, ca))
 		line("  client-cert-auth: true")
 	}
-	var peers []string
-	for _, o := range all {
-		if o.PeerURLs == nil {
-			o.PeerURLs = []string{o.PeerURL()}
-		}
-		for _, url := range o.PeerURLs {
-			peers = append(peers, o.Name+"="+url)
-		}
-	}
-	slices.Sort(peers)
 	data := "/var/lib/cairn"
 	if d.Local {
 		data = d.Path(m.Name, "data")
@@ -57,7 +47,7 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	}
 	line("\n# A start without data and a restore use these.")
 	line("initial-advertise-peer-urls: %q", m.PeerURL())
-	line("initial-cluster: %q", strings.Join(peers, ","))
+	line("initial-cluster: %q", listOf(all))
 	line("initial-cluster-state: %s", state)
 	if state == "new" {
 		line("%s", foundUntil(d.Now.Add(foundWithin)))
@@ -74,17 +64,16 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	return text
 }
 
-// EndFounding keeps a member from founding a second cluster after it has lost its disk. It reports
-// whether that has changed its cairn.yaml.
-func (d *Dir) EndFounding(m Member) (bool, error) {
+// EndFounding keeps a member from founding a second cluster after it has lost its disk.
+func (d *Dir) EndFounding(m Member) error {
 	const state = "\ninitial-cluster-state: "
 	path := d.Path(m.Name, "cairn.yaml")
 	text, _ := os.ReadFile(path) // the operator may have moved the folder
 	before, after, found := strings.Cut(string(text), state+"new")
 	if !found || !d.autopilot {
-		return false, nil
+		return nil
 	}
-	return true, files{path: []byte(before + state + "existing" + after)}.replace()
+	return files{path: []byte(before + state + "existing" + after)}.replace()
 }
 
 func variables(prefix, endpoints, ca, cert, key string) (text []byte) {
@@ -131,9 +120,16 @@ func (d *Dir) Endpoints() ([]string, error) {
 	return strings.Split(strings.Trim(string(found[1]), `'"`), ","), nil
 }
 
-// SetEndpoints changes them, and keeps all other lines.
-func (d *Dir) SetEndpoints(members []Member) error {
-	return d.setEndpoints(clientURLs(members))
+// AddEndpoint adds that of a new member, and takes out those that no folder has any more.
+func (d *Dir) AddEndpoint(m Member) error {
+	old, err := d.Endpoints()
+	if err != nil {
+		return err
+	}
+	kept := slices.DeleteFunc(d.Folders(), func(o Member) bool {
+		return o.ClientURL() == m.ClientURL() || !slices.Contains(old, o.ClientURL())
+	})
+	return d.setEndpoints(clientURLs(append(kept, m)))
 }
 
 // RemoveEndpoints takes out some of them. If none would be left, it writes those of the others.

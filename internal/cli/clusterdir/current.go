@@ -1,0 +1,104 @@
+package clusterdir
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file keeps the folders and the administrator's settings current. Autopilot and "cairn
+// member" change the members without this directory.
+
+const (
+	configFile = "cairn.yaml"
+	listIs     = "initial-cluster: "
+)
+
+var listLine = regexp.MustCompile(`(?m)^` + listIs + `(\S.*)$`)
+
+// Folders returns the members and spares that have one.
+func (d *Dir) Folders() (all []Member) {
+	entries, _ := os.ReadDir(d.root) // Open has read from this directory
+	for _, e := range entries {
+		if m, ok := d.Member(e.Name()); ok {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// IsSpare reports whether the list in a folder lacks its own member.
+func (d *Dir) IsSpare(folder string) bool {
+	text, _ := os.ReadFile(d.Path(folder, configFile)) // without a file, it is no spare
+	found := listLine.FindSubmatch(text)
+	return found != nil &&
+		!strings.Contains(","+strings.Trim(string(found[1]), `"'`), ","+folder+"=")
+}
+
+// listOf returns the value of --initial-cluster.
+func listOf(all []Member) string {
+	var peers []string
+	for _, o := range all {
+		if o.PeerURLs == nil {
+			o.PeerURLs = []string{o.PeerURL()}
+		}
+		for _, url := range o.PeerURLs {
+			peers = append(peers, o.Name+"="+url)
+		}
+	}
+	slices.Sort(peers)
+	return strings.Join(peers, ",")
+}
+
+// SetLists writes the members into the list of each folder, and returns the folders that have
+// changed. Without autopilot, a list has to stay that of the member's first start.
+func (d *Dir) SetLists(members []Member) (changed []Member, _ error) {
+	if !d.autopilot {
+		return nil, nil
+	}
+	out, line := files{}, []byte(listIs+strconv.Quote(listOf(members)))
+	for _, m := range d.Folders() {
+		path := d.Path(m.Name, configFile)
+		old, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		if text := listLine.ReplaceAllLiteral(old, line); !bytes.Equal(old, text) {
+			out[path], changed = text, append(changed, m)
+		}
+	}
+	return changed, out.replace()
+}
+
+// KeepEndpoints gives the administrator the endpoints of the members and the spares, and takes out
+// those of all other folders. It reports whether that has changed the file.
+func (d *Dir) KeepEndpoints(current []Member) (changed bool, _ error) {
+	old, err := d.Endpoints()
+	if err != nil {
+		return false, err
+	}
+	isOf := func(all []Member) func(string) bool {
+		return func(url string) bool {
+			return slices.ContainsFunc(all, func(m Member) bool { return m.ClientURL() == url })
+		}
+	}
+	isCurrent, hasFolder := isOf(current), isOf(d.Folders())
+	if !slices.ContainsFunc(old, isOf(slices.Concat(current, d.Folders()))) {
+		return false, nil // the operator reaches the cluster through a proxy or a tunnel
+	}
+	urls := slices.DeleteFunc(slices.Clone(old), func(url string) bool {
+		return hasFolder(url) && !isCurrent(url)
+	})
+	for _, m := range current {
+		if !slices.Contains(urls, m.ClientURL()) {
+			urls = append(urls, m.ClientURL())
+		}
+	}
+	if slices.Equal(old, urls) {
+		return false, nil
+	}
+	return true, d.setEndpoints(strings.Join(urls, ","))
+}
