@@ -42,7 +42,9 @@ func (s *Server) joinPage() http.Handler {
 		return p, err
 	}, func(ctx context.Context, q cluster.JoinRequest) (cluster.JoinResponse, error) {
 		s.spares.note(q)
-		return s.host.Join(ctx, q, s.refusalOf(ctx, q))
+		response, err := s.host.Join(ctx, q, s.refusalOf(ctx, q))
+		s.knownSpares.note(q, response.Spare)
+		return response, err
 	})
 }
 
@@ -79,6 +81,9 @@ func (s *Server) autopilotReport() *doctor.Autopilot {
 		!s.permissionEnded()
 	r := &doctor.Autopilot{Enabled: cfg.Enabled, Zone: cfg.Zone,
 		FailureTolerance: outlook.FailureTolerance}
+	if s.host.Leader() == s.host.MemberID() { // spares ask only the leader
+		r.SilentSpares = s.knownSpares.silent(s.host.View().Cluster)
+	}
 	options := s.bootstrapOptions()
 	r.OutgrownList = founds && options.Outgrown(s.host.View().Cluster.Members())
 	r.MayFound = founds && cfg.FoundUntil.IsZero() && options.Founds()

@@ -83,6 +83,7 @@ type Server struct {
 	joined      *bootstrap.Cluster // of autopilot, at the first start
 	dropped     []string           // peer URLs of the members that this start has removed by force
 	spares      toldReadiness
+	knownSpares knownSpares
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop

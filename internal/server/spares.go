@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	spareRetriesAfter = 3 * time.Second
 	// maxReadiness keeps a request to join below the size that the leader takes.
 	maxReadiness = 8 << 10
+	// spareMissedFor ends the finding about a spare that was stopped on purpose.
+	spareMissedFor = 24 * time.Hour
 )
 
 // selfCheck is what a process without data finds out about itself, for the doctor.
@@ -128,4 +131,46 @@ func (t *toldReadiness) of(id cluster.ID) *doctor.Readiness {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.byID[id].readiness
+}
+
+// knownSpares remembers the spares that have waited at this member, so that the doctor can miss
+// one. It has at most maxCallers entries.
+type knownSpares struct {
+	mu     sync.Mutex
+	byName map[string]knownSpare
+}
+
+type knownSpare struct {
+	id    cluster.ID
+	asked time.Time
+}
+
+func (k *knownSpares) note(q cluster.JoinRequest, spare bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.byName == nil {
+		k.byName = map[string]knownSpare{}
+	}
+	maps.DeleteFunc(k.byName, func(name string, s knownSpare) bool {
+		return name == q.Name || time.Since(s.asked) > spareMissedFor
+	})
+	if spare && len(k.byName) < maxCallers {
+		k.byName[q.Name] = knownSpare{q.ID, time.Now()}
+	}
+}
+
+// silent returns the names of those that have stopped asking, and have not become members.
+func (k *knownSpares) silent(v *cluster.View) (names []string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for name, s := range k.byName {
+		joined := v.Removed(s.id) ||
+			slices.ContainsFunc(v.Members(), func(m cluster.Member) bool { return m.Name == name })
+		if silence := time.Since(s.asked); !joined && silence > callerLasts &&
+			silence <= spareMissedFor {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

@@ -19,6 +19,8 @@ type Autopilot struct {
 	Zone             string `json:"zone,omitempty"`
 	FailureTolerance int    `json:"failureTolerance"`
 	Waits            []Wait `json:"waits,omitempty"`
+	// SilentSpares names those that have stopped asking this leader.
+	SilentSpares []string `json:"silentSpares,omitempty"`
 	// OutgrownList is set if its --initial-cluster could found a second cluster.
 	OutgrownList bool `json:"outgrownList,omitempty"`
 	// MayFound is set if its permission to found a cluster never ends.
@@ -69,7 +71,8 @@ func Outlook(visits []Visit) (waits []Wait, tolerance *int) {
 	return slices.CompactFunc(waits, func(a, b Wait) bool { return a.ID == b.ID }), tolerance
 }
 
-const waitAdvice = "autopilot goes on by itself when this reason is gone: see docs/guide/cluster.md"
+const waitAdvice = "autopilot goes on by itself when this reason is gone: " +
+	"see docs/guide/autopilot.md"
 
 // adviceToJoiner promises a joiner nothing unless a leader can let it in.
 func (j *judge) adviceToJoiner() string {
