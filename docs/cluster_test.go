@@ -33,8 +33,12 @@ func startFlagCluster(t *testing.T, autopilot bool) flagCluster {
 		status := page.take("sh", "cairn status", true)
 		require.Len(t, status, 2) // only autopilot tells how many failures a cluster tolerates
 	}
-	sh(c.list + c.start("a", "new") + c.start("b", "new") + c.start("c", "new") +
-		serves("a") + serves("b") + serves("c"))
+	if autopilot && *afterSpare {
+		c.foundWithSpare()
+	} else {
+		sh(c.list + c.start("a", "new") + c.start("b", "new") + c.start("c", "new") +
+			serves("a") + serves("b") + serves("c"))
+	}
 	if autopilot {
 		page.await("cairn status")
 	}

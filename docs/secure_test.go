@@ -76,12 +76,16 @@ func secureShell(t *testing.T) (sh func(string) string, dir string, port int) {
 	require.NoError(t, err)
 	host := regexp.MustCompile(`(--member m\d=10\.0\.0\.\d)|(https://10\.0\.0\.\d):2379`)
 	machine := regexp.MustCompile(regexp.QuoteMeta(dir) + `/127\.0\.0\.\d/`)
-	return func(script string) string {
+	sh = func(script string) string {
 		t.Helper()
 		script = host.ReplaceAllString(script, fmt.Sprint("$1$2:", port))
 		out := machine.ReplaceAllString(run(strings.ReplaceAll(script, "10.0.0.", "127.0.0.")), "/")
 		return strings.ReplaceAll(out, dir, readersDir)
-	}, dir, port
+	}
+	if *afterSpare {
+		sh = secureAfterSpare(sh)
+	}
+	return sh, dir, port
 }
 
 func TestCommandsOfTheSecureGuide(t *testing.T) {
@@ -164,6 +168,12 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	sh(strings.NewReplacer("m4", "m5", "10.0.0.4", "10.0.0.5", " add ", " add --spare ").
 		Replace(add))
 	sh(until("cairn status | grep -q 'm5 waits: it is a spare: the cluster has 4 of 4'"))
+	// The spare does not take the place that the operator is about to fill.
+	sh(until("cairn cluster remove prod m4") +
+		until(". prod/admin.env; cairn status | grep -q 'the cluster has 3 of 3'"))
+	require.Equal(t, "1\n", sh(`grep -h ^initial-cluster: prod/m*/cairn.yaml | uniq | wc -l`))
+	require.Regexp(t, `^\S+\.1:\d+,\S+\.2:\d+,\S+\.3:\d+,\S+\.5:\d+\n$`,
+		sh("echo $ETCDCTL_ENDPOINTS"))
 	require.NotContains(t, sh("mv prod/m2 prod/m2.old; cairn cluster renew prod"), "m2.old")
 }
 

@@ -64,12 +64,20 @@ func (m *Member) Start() {
 		ended: make(chan struct{})}
 	cfg := c.options(m)
 	cfg.DataDir = m.dir
-	cfg.SetEnv(config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk})
+	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk}
 	m.process = p
 	m.running.Go(func() {
 		defer close(p.ended)
 		defer p.host.Kill()
-		p.err = p.run(ctx, cfg)
+		// As the program does, it starts again after each "cairn recover".
+		for again := true; again; env.Recovering = true {
+			life, restart := context.WithCancel(ctx)
+			env.Recover = restart
+			cfg.SetEnv(env)
+			p.err = p.run(life, cfg)
+			again = life.Err() != nil && ctx.Err() == nil
+			restart()
+		}
 	})
 }
 
@@ -78,13 +86,28 @@ func (p *process) run(ctx context.Context, cfg config.Config) error {
 	if err != nil {
 		return err
 	}
-	close(p.started)
+	if !isClosed(p.started) {
+		close(p.started)
+	}
 	select {
 	case <-ctx.Done():
 	case <-s.Done():
 		err = s.Err()
 	}
 	return errors.Join(err, s.Stop())
+}
+
+// Recover runs "cairn recover --yes" for the member, on the machine of a member that runs. nil
+// stands for the machine of a client.
+func (m *Member) Recover(on *Member) (output string, err error) {
+	cfg, host := m.cluster.options(m), m.cluster.newHost()
+	if on != nil {
+		host = on.process.host
+	}
+	cfg.SetEnv(config.Env{Dial: host.Dial})
+	var out strings.Builder
+	err = server.Recover(context.Background(), &cfg, true, &out)
+	return out.String(), err
 }
 
 // nextDir makes a data directory in the operating system, for the files that are not in Env.FS.

@@ -3,11 +3,13 @@
 package virtual_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,10 +21,12 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
-var operatorSeeds = flag.Int("virtual.operators", 4, "number of seeds of TestAnOperatorsYears")
+var operatorSeeds = flag.Int("virtual.operators", 2, "number of seeds of TestAnOperatorsYears")
 
 // operator has five machines. Three are in the list, and each has one start command for good.
 type operator struct {
@@ -30,8 +34,18 @@ type operator struct {
 	chance *rand.Rand
 	size   int
 	forced *virtual.Member
-	backup []byte // it is older than all writes that are checked
+	grower *virtual.Member // only it is told the new size, and only for one start
+	anew   bool            // the operator permits an empty cluster
+	backup []byte          // it is older than all writes that are checked
+	kept   []keptBackup    // the oldest first
 	writes int
+}
+
+// keptBackup is a file of "cairn backup --keep 1".
+type keptBackup struct {
+	data   []byte
+	line   history.Line
+	writes int // 0 for an empty cluster
 }
 
 // Each seed draws what happens to a cluster, in any order. With an even seed, the permission to
@@ -45,16 +59,23 @@ func TestAnOperatorsYears(t *testing.T) {
 				if until.IsZero() && seed%2 == 0 {
 					until = time.Now().Add(10 * time.Second)
 				}
-				c.Autopilot.FoundUntil, c.Autopilot.ClusterSize = until, o.size
-				c.ForceNewCluster = m == o.forced
+				c.Autopilot.FoundUntil, c.ForceNewCluster = until, m == o.forced
+				if m == o.grower {
+					c.Autopilot.ClusterSize = o.size
+				}
+				if o.anew {
+					c.Autopilot.FoundUntil, c.Archive = time.Time{}, config.Default().Archive
+				}
 			})
 			f.Archive = seed%2 == 1
 			tell(t, f, func(t *testing.T, s *story) {
 				o.story, s.ctx = s, t.Context()
 				o.begin()
 				time.Sleep(time.Until(until))
-				steps := []func(){o.loseDisk, o.loseMachine, o.grow, o.loseQuorum, o.unmount}
-				steps = append(steps, o.loseQuorum, o.unmount, steps[o.chance.IntN(len(steps))])
+				steps := []func(){o.loseDisk, o.loseMachine, o.resize, o.loseQuorum, o.unmount,
+					o.loseAll}
+				steps = append(steps, o.loseQuorum, steps[o.chance.IntN(len(steps))],
+					[]func(){o.resize, o.unmount}[o.chance.IntN(2)])
 				for _, i := range o.chance.Perm(len(steps)) {
 					steps[i]()
 					o.settle()
@@ -66,11 +87,7 @@ func TestAnOperatorsYears(t *testing.T) {
 
 func (o *operator) begin() {
 	o.Add().Start()
-	stream, err := o.k.Snapshot(o.ctx)
-	require.NoError(o.t, err)
-	o.backup, err = io.ReadAll(stream)
-	require.NoError(o.t, err)
-	require.NoError(o.t, stream.Close())
+	o.backup = o.snapshot(o.nth(0))
 	o.await("the archive has a base", func() bool {
 		done, _ := filepath.Glob(o.ArchiveURL + "/*/base/*/done")
 		return !o.Archive || len(done) > 0
@@ -78,12 +95,52 @@ func (o *operator) begin() {
 	o.settle()
 }
 
+func (o *operator) snapshot(m *virtual.Member) []byte {
+	k := o.at(m)
+	defer func() { _ = k.Close() }()
+	stream, err := k.Snapshot(o.ctx)
+	require.NoError(o.t, err)
+	data, err := io.ReadAll(stream)
+	require.NoError(o.t, errors.Join(err, stream.Close()))
+	return data
+}
+
+// backUp saves a backup, and deletes all older ones that the command would delete.
+func (o *operator) backUp(m *virtual.Member, writes int) {
+	b, file := keptBackup{data: o.snapshot(m), writes: writes}, filepath.Join(o.t.TempDir(), "db")
+	require.NoError(o.t, os.WriteFile(file, b.data, 0o600))
+	var err error
+	b.line, err = datadir.LineOfBackup(file)
+	require.NoError(o.t, err)
+	all := append(o.kept, b)
+	var lines []history.Line
+	for _, b := range all {
+		lines = append(lines, b.line)
+	}
+	o.kept = nil
+	for i, fate := range history.Fates(lines) {
+		if fate != history.Continued {
+			o.kept = append(o.kept, all[i])
+		}
+	}
+	o.goodBackup()
+}
+
+// goodBackup returns the one with all writes. No older one of these data may be left.
+func (o *operator) goodBackup() []byte {
+	good := slices.DeleteFunc(slices.Clone(o.kept),
+		func(b keptBackup) bool { return b.writes == 0 })
+	require.Len(o.t, good, 1)
+	require.Equal(o.t, o.writes, good[0].writes)
+	return good[0].data
+}
+
 // boot starts machines in any order. Each may run "restore --if-empty" first.
 func (o *operator) boot(all ...*virtual.Member) {
 	often := []int{0, 50, 100}[o.chance.IntN(3)]
 	for _, i := range o.chance.Perm(len(all)) {
 		if slices.Index(o.Members, all[i]) < o.Voters && o.chance.IntN(100) < often {
-			all[i].RestoreIfEmpty(o.backup)
+			all[i].Restore(o.backup, true)
 		}
 		all[i].Start()
 		time.Sleep(time.Duration(o.chance.IntN(3)) * time.Second)
@@ -130,6 +187,8 @@ func (o *operator) settle() {
 		require.Len(o.t, o.get(k, "w", clientv3.WithPrefix()).Kvs, o.writes, all[i].Name)
 		require.NoError(o.t, k.Close())
 	}
+	require.Len(o.t, o.ready(), o.size, "a spare has joined")
+	o.backUp(all[0], o.writes)
 }
 
 func (o *operator) nobodyServes() {
@@ -153,14 +212,45 @@ func (o *operator) loseMachine() {
 	o.boot(m)
 }
 
-func (o *operator) grow() {
-	o.t.Log("the cluster grows to four voters")
-	waiting := o.others(o.ready()...)
-	o.size = 4
-	for _, m := range waiting {
-		m.Crash()
+func (o *operator) resize() {
+	voters := o.ready()
+	if o.size == 4 {
+		o.t.Log("the cluster shrinks by", voters[0].Name)
+		o.size = 3
+		o.remove(voters[0], voters[1], o.chance.IntN(2) == 0)
+		voters[0].Wipe()
+		o.boot(voters[0])
+		return
 	}
-	o.boot(waiting...)
+	o.size, o.grower = 4, o.others(voters...)[o.chance.IntN(2)]
+	o.t.Log("the cluster grows by", o.grower.Name)
+	o.grower.Crash()
+	o.boot(o.grower)
+	o.grower = nil
+}
+
+// loseAll ends with a restore. Before that, the operator begins an empty cluster by mistake, and
+// the job goes on with its backups.
+func (o *operator) loseAll() {
+	o.t.Log("all disks are lost")
+	o.emptied(o.Members...)
+	o.nobodyServes()
+	o.anew = true
+	o.emptied(o.Members...)
+	o.anew = false
+	o.awaitVoters(o.Members[:3]...)
+	for range 3 {
+		o.ok(o.at(o.nth(0)).Put(o.ctx, "w", "of the empty cluster"))
+		o.backUp(o.nth(0), 0)
+	}
+	for _, m := range o.Members {
+		m.Wipe()
+	}
+	for _, m := range o.Members[:3] {
+		m.Restore(o.goodBackup(), false)
+	}
+	o.size = 3
+	o.boot(o.Members...)
 }
 
 func (o *operator) loseQuorum() {
@@ -174,9 +264,15 @@ func (o *operator) loseQuorum() {
 	early := o.chance.IntN(len(lost) + 1)
 	o.boot(lost[:early]...)
 	o.nobodyServes()
-	o.forced = survivor
-	o.start(survivor)
-	o.forced = nil
+	if o.chance.IntN(2) == 0 {
+		o.forced = survivor
+		o.start(survivor)
+		o.forced = nil
+	} else {
+		survivor.Start()
+		o.nobodyServes()
+		o.recover(survivor)
+	}
 	o.boot(lost[early:]...)
 }
 

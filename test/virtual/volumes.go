@@ -23,15 +23,15 @@ func (m *Member) Unmount() (mount func()) {
 	}
 }
 
-// RestoreIfEmpty does what "cairn restore --if-empty" does if it does not know of autopilot. The
-// member must be one of the first voters, and must not run.
-func (m *Member) RestoreIfEmpty(backup []byte) {
+// Restore does what "cairn restore" does if it does not know of autopilot. The member must be one
+// of the first voters, and must not run.
+func (m *Member) Restore(backup []byte, ifEmpty bool) {
 	t, cfg := m.cluster.t, m.cluster.options(m)
 	if m.dir == "" {
 		m.dir = m.nextDir()
 	}
 	dir := datadir.Dir{Path: m.dir, FS: m.disk}
-	if dir.HasMember() {
+	if ifEmpty && dir.HasMember() {
 		return
 	}
 	first, err := bootstrap.First(context.Background(), bootstrap.Options{Name: m.Name,
@@ -41,7 +41,7 @@ func (m *Member) RestoreIfEmpty(backup []byte) {
 	file := filepath.Join(m.cluster.dir, "backup.db")
 	require.NoError(t, datadir.MakeDir(m.disk, m.cluster.dir))
 	require.NoError(t, vfs.WriteFile(m.disk, file, backup))
-	_, err = dir.Restore(context.Background(), datadir.Restoration{File: file, Offer: true,
+	_, err = dir.Restore(context.Background(), datadir.Restoration{File: file, Offer: ifEmpty,
 		Me: first.Me.ID, Cluster: first.ID, Members: first.Members})
 	require.NoError(t, err)
 }

@@ -1,0 +1,74 @@
+//go:build long
+
+package virtual_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+// recover runs "cairn recover --yes" as soon as the survivor has noticed its loss.
+func (s *story) recover(survivor *virtual.Member) (output string) {
+	s.t.Helper()
+	s.await(survivor.Name+" recovers", func() bool {
+		var err error
+		output, err = survivor.Recover(survivor)
+		return err == nil
+	})
+	return output
+}
+
+// cutOff is Isolate, but a command on the machine still reaches its member.
+func (s *story) cutOff(m *virtual.Member) {
+	s.Cut(func(from, to *virtual.Member) bool { return (from == m) != (to == m) })
+}
+
+func TestNoRecoveryBesideAQuorumThatAnybodyReaches(t *testing.T) {
+	f := piloted(5, nil)
+	f.TLS = false // or the members would check the address of the command
+	tell(t, f, func(t *testing.T, s *story) {
+		s.Members[5].Crash()
+		cut, neighbour := s.Followers()[0], s.Followers()[1]
+		refuses := func(on *virtual.Member) {
+			t.Helper()
+			time.Sleep(10 * time.Second)
+			_, err := cut.Recover(on)
+			require.ErrorContains(t, err, "still works with a quorum")
+		}
+		s.Cut(func(from, to *virtual.Member) bool {
+			return (from == cut || to == cut) && from != to && from != neighbour && to != neighbour
+		})
+		refuses(cut)
+		s.cutOff(cut)
+		refuses(nil) // as the job of the chart
+		s.Repair()
+		s.awaitVoters(s.Members[:5]...)
+	})
+}
+
+// Nobody can know of the others. The command says so, and neither side loses its data later.
+func TestARecoveryBehindABrokenNetworkDestroysNothing(t *testing.T) {
+	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
+		s.Members[3].Crash()
+		cut := s.nth(0)
+		s.cutOff(cut)
+		require.Contains(t, s.recover(cut), "whether these members have stopped: m2, m3")
+		minority, majority := s.at(cut), s.at(s.nth(1), s.nth(2))
+		s.ok(minority.Put(s.ctx, "side", "minority"))
+		s.ok(majority.Put(s.ctx, "side", "majority"))
+		s.Repair()
+		for _, m := range s.Members[1:3] { // as in etcd, they learn that they were removed
+			require.NoError(t, s.ended(m))
+		}
+		require.Equal(t, "minority", string(s.get(minority, "side").Kvs[0].Value))
+		s.nth(1).Start()
+		require.ErrorContains(t, s.ended(s.nth(1)), "only copy")
+		cut.Crash()
+		s.start(s.Members[1:3]...)
+		require.Equal(t, "majority", string(s.get(s.at(s.nth(1)), "side").Kvs[0].Value))
+	})
+}

@@ -1,0 +1,117 @@
+//go:build long
+
+package virtual_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+// remove takes a voter out as "member remove" does, or as "member shrink" and "cluster remove" do.
+func (s *story) remove(m, at *virtual.Member, forGood bool) {
+	s.t.Helper()
+	id, k := s.id(m), s.at(at)
+	defer func() { _ = k.Close() }()
+	voters := len(s.voters(k))
+	s.await(m.Name+" is removed", func() bool {
+		ctx := s.within(5 * time.Second)
+		if forGood {
+			ctx = metadata.AppendToOutgoingContext(ctx, "cairn-for-good", "true")
+		}
+		_, _ = k.MemberRemove(ctx, id) // the next line has the result
+		return len(s.voters(k)) < voters
+	})
+}
+
+// The lists have 3, 3, 3, 4 and 5 members, as after two additions.
+func TestTheClusterKnowsItsSize(t *testing.T) {
+	var fourth string
+	tell(t, piloted(3, func(m *virtual.Member, c *config.Config) {
+		switch m.Name {
+		case "m4":
+			fourth = ",m4=" + m.PeerURL()
+			c.InitialCluster += fourth
+		case "m5":
+			c.InitialCluster += fourth + ",m5=" + m.PeerURL()
+		}
+	}), func(t *testing.T, s *story) {
+		s.awaitVoters(s.Members...)
+		s.Add().Start()
+		all := s.Members
+		s.awaitVoters(all...)
+
+		s.emptied(all[1:]...)
+		s.recover(all[0])
+		s.awaitVoters(all...)
+
+		for _, m := range all[3:] {
+			s.remove(m, all[0], true)
+		}
+		s.emptied(all[3:]...)
+		s.logged(all[4], "smaller than its list")
+		time.Sleep(30 * time.Second)
+		s.awaitVoters(all[:3]...)
+	})
+}
+
+func TestASpareFillsNoPlaceThatWasGivenUp(t *testing.T) {
+	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
+		m1, m2, m3, m4 := s.Members[0], s.Members[1], s.Members[2], s.Members[3]
+		s.remove(m3, m1, false) // as in release 0.4.0
+		s.awaitVoters(m1, m2, m4)
+		s.emptied(m3)
+		s.logged(m3, "it is a spare")
+		s.remove(m2, m1, true)
+		time.Sleep(30 * time.Second)
+		s.awaitVoters(m1, m4)
+	})
+}
+
+// Members of "member add" have no token. Only the cluster remembers it when its last founder has
+// lost its disk.
+func TestTheClusterKnowsItsToken(t *testing.T) {
+	founded := false
+	tell(t, piloted(3, func(m *virtual.Member, c *config.Config) {
+		if !founded || m.Name == "m1" {
+			c.InitialClusterToken = "mine"
+		}
+	}), func(t *testing.T, s *story) {
+		s.Members[3].Crash()
+		time.Sleep(2 * time.Second)
+		founded = true
+		for _, m := range s.Members[1:3] {
+			m.Crash()
+			s.start(m)
+		}
+		s.emptied(s.nth(0))
+		s.awaitVoters(s.Members[:3]...)
+	})
+}
+
+func TestTheDoctorMissesASpareThatHasStopped(t *testing.T) {
+	f := piloted(3, nil)
+	f.Passwords = false
+	tell(t, f, func(t *testing.T, s *story) {
+		missed := func() bool {
+			_, report := s.Leader().Get("/cairn/report")
+			return strings.Contains(report, `"silentSpares":["m4"]`)
+		}
+		spare := s.Members[3]
+		s.logged(spare, "it is a spare")
+		spare.Crash()
+		s.await("the spare is missed", missed)
+		spare.Start()
+		s.await("the spare is back", func() bool { return !missed() })
+		s.nth(0).Crash()
+		s.awaitVoters(s.Members[1:]...)
+		time.Sleep(20 * time.Second)
+		require.False(t, missed())
+	})
+}
