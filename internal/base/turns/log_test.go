@@ -1,0 +1,87 @@
+package turns
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// cluster is a model of a log that takes idle for each trip, and works off rate bytes in a second.
+// Each member has a client that always has calls waiting.
+type cluster struct {
+	members []*Log
+	idle    time.Duration
+	rate    int64
+	cost    int64
+	now     time.Duration
+}
+
+func newCluster(members int, idle time.Duration, rate, cost int64) *cluster {
+	c := &cluster{idle: idle, rate: rate, cost: cost}
+	for range members {
+		c.members = append(c.members, new(NewLog(1<<40)))
+	}
+	return c
+}
+
+// trips returns the duration of the last of n trips, and the part of the rate that it has used.
+func (c *cluster) trips(n int) (took time.Duration, used float64) {
+	for range n {
+		sent, entries := make([][]*Call, len(c.members)), 0
+		for i, l := range c.members {
+			for x := l.Next(); x != nil; x = l.Next() {
+				sent[i] = append(sent[i], x)
+			}
+			for x := call("a", "", c.cost); l.Add(x) == Start; x = call("a", "", c.cost) {
+				sent[i] = append(sent[i], x)
+			}
+			l.Sent(c.now, sent[i][len(sent[i])-1])
+			entries += len(sent[i])
+		}
+		work := time.Duration(int64(entries) * c.cost * int64(time.Second) / c.rate)
+		took = c.idle + work
+		c.now, used = c.now+took, float64(work)/float64(took)
+		for i, l := range c.members {
+			for _, x := range sent[i] {
+				l.Done(x)
+			}
+			l.Applied(c.now, entries, int64(entries)*(c.cost-Change))
+		}
+	}
+	return took, used
+}
+
+func TestTheWindowIsWhatTheLogFinishesSoon(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]*cluster{
+		"one member":         newCluster(1, 2*ms, 20e6, 2000),
+		"five members":       newCluster(5, 2*ms, 20e6, 2000),
+		"distant members":    newCluster(3, 70*ms, 20e6, 2000),
+		"slow disks":         newCluster(3, 1200*ms, 20e6, 20_000),
+		"large, and distant": newCluster(1, 200*ms, 50e6, 1e6),
+	} {
+		t.Run(name, func(t *testing.T) {
+			took, used := c.trips(200)
+			require.LessOrEqual(t, took, 2*c.idle+2*Slack, "also after a long time")
+			require.Greater(t, used, 0.4)
+		})
+	}
+}
+
+func TestTheWindowFollowsTheDisk(t *testing.T) {
+	c := newCluster(3, time.Millisecond, 20e6, 2000)
+	c.trips(10)
+	c.idle = 300 * time.Millisecond
+	_, used := c.trips(20)
+	require.Greater(t, used, 0.4)
+	c.idle, c.members[0].idle = time.Millisecond, time.Second
+	for _, l := range c.members { // a pause of the clients
+		x := l.Next()
+		l.Sent(c.now, x)
+		l.Done(x)
+		l.Applied(c.now+c.idle, 1, 0)
+	}
+	took, _ := c.trips(20)
+	require.LessOrEqual(t, took, 2*Slack)
+}
