@@ -18,6 +18,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	MakeNoiseIfAsked()
 	dir, err := os.MkdirTemp("", "measure-bin-")
 	if err == nil {
 		etcdProgram, cairnProgram, err = process.Build(dir)

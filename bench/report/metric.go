@@ -28,6 +28,13 @@ const (
 	Growth     Metric = "resident, growth"
 	Size       Metric = "size"
 
+	PutP50    Metric = "modest put, p50"
+	PutP99    Metric = "modest put, p99"
+	GetP50    Metric = "modest get, p50"
+	GetP99    Metric = "modest get, p99"
+	Lost      Metric = "leases lost"
+	Elections Metric = "elections"
+
 	CPUPerSecond Metric = "CPU in a second"
 	Private      Metric = "resident without files"
 
@@ -44,6 +51,7 @@ const (
 )
 
 var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
+	PutP50, PutP99, GetP50, GetP99, Lost, Elections,
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply}
 
@@ -53,7 +61,7 @@ func (m Metric) unit() string {
 		return "1/s"
 	case Rate:
 		return "bytes/s"
-	case Failed:
+	case Failed, Lost, Elections:
 		return "calls"
 	case Kept, Slowed, OfBackup, MemberGrew, RestoreGrew:
 		return "ratio"
