@@ -398,10 +398,17 @@ func TestFarBehindRefusesWrites(t *testing.T) {
 		require.NoError(t, r.put("k", "v"))
 		release := holdApplier(r.h)
 		for range replica.MaxApplyGap + 1 {
-			go func() { _ = r.put("k", "v") }()
+			// The writes of this member's clients would wait for their turns.
+			c := wire.Command{ID: r.h.shared.NextID(), Kind: wire.KindRange}
+			require.NoError(t, r.h.shared.Submit(nil, c.ID, wire.AppendCommand(nil, &c), 0))
 		}
+		r.h.log.proposed.raise()
 		time.Sleep(time.Second)
 		require.Equal(t, wire.ErrTooManyRequests, r.put("k", "v"))
+		revoke := machine.Request{Kind: wire.KindLeaseRevoke}
+		revoke.From.Urgent = true
+		_, err := r.h.Submit(t.Context(), revoke)
+		require.NoError(t, err)
 		release()
 		time.Sleep(time.Second)
 		require.NoError(t, r.put("k", "v"))

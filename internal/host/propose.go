@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -27,6 +28,7 @@ func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, 
 	for err == nil {
 		a.Peers, a.Failed = h.abilities(), h.Failed()
 		t := h.ticketFor(ctx)
+		t.ctx, t.Gone = ctx, t.askGone
 		v := h.shared.Admit(&t.Ticket, &a, h.machine())
 		if v == (replica.Verdict{}) {
 			h.log.proposed.raise()
@@ -47,6 +49,9 @@ func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, 
 	}
 	return nil, err
 }
+
+// Turns returns whose writes wait for a turn.
+func (h *Host) Turns() turns.Stats { return h.shared.Turns(h.now()) }
 
 func (h *Host) abilities() (a replica.Abilities) {
 	if id, silent, found := h.transport.WithoutLimits(); found {

@@ -22,12 +22,14 @@ type ticket struct {
 
 	ctx       context.Context    // of ticketFor
 	askCaller func() wire.Caller // made once, for Ticket.Caller
+	askGone   func() bool        // the same for Ticket.Gone
 }
 
 func newTicket() any {
 	t := &ticket{done: make(chan struct{}, 1)}
 	t.Owner = t
 	t.askCaller = func() wire.Caller { return t.host.cfg.Caller(t.ctx) }
+	t.askGone = func() bool { return t.ctx.Err() != nil }
 	return t
 }
 

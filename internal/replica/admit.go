@@ -15,7 +15,7 @@ import (
 )
 
 // MaxApplyGap is the number of committed and not yet applied entries above which requests are
-// refused.
+// refused, unless they are urgent.
 const MaxApplyGap = 5000
 
 // Abilities tells what the other members cannot do. An ID of 0 means that there is no such member.
@@ -77,18 +77,16 @@ func (s *Shared) Admit(t *Ticket, a *Attempt, m *machine.Machine) Verdict {
 	}
 	c := wire.Command{ID: a.ID, Kind: kind, Body: body, User: a.Identity.User,
 		AuthRevision: a.Identity.Revision}
-	command, err := s.encode(&c, m, a.Peers, a.Failed)
+	command, err := s.encode(&c, m, a)
 	if err == nil {
-		err = s.Submit(t, a.ID, command, 0)
+		err = s.submitInTurn(t, a, command)
 	}
 	return Verdict{Err: err}
 }
 
 // encode returns the bytes of a command, or the reason why it must not reach the log.
-func (s *Shared) encode(
-	c *wire.Command, m *machine.Machine, peers Abilities, failed error,
-) ([]byte, error) {
-	limit, bad := s.maxRequest, &s.sabotage
+func (s *Shared) encode(c *wire.Command, m *machine.Machine, a *Attempt) ([]byte, error) {
+	limit, bad, peers, failed := s.maxRequest, &s.sabotage, a.Peers, a.Failed
 	if c.Kind == wire.KindV2 {
 		if id := peers.Etcd; id != 0 && !sabotage.On(bad.AdmitV2) {
 			if machine.IsRepeat(c) {
@@ -120,7 +118,8 @@ func (s *Shared) encode(
 	case failed != nil && !sabotage.On(bad.AdmitFailed):
 		return nil, failed
 		// An older view would widen the gap.
-	case s.Committed() > m.View().Applied+s.applyGap && !sabotage.On(bad.AdmitBehind):
+	case s.Committed() > m.View().Applied+s.applyGap && !a.From.Urgent &&
+		!sabotage.On(bad.AdmitBehind):
 		return nil, wire.ErrTooManyRequests
 	}
 	return wire.AppendCommand(make([]byte, 0, n), c), nil

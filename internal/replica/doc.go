@@ -46,8 +46,8 @@
 // # Callers
 //
 // [Shared] is the part that any goroutine may use. A write enters through [Shared.Admit], and waits
-// in a queue while the log is busy. The next Work gives the whole queue to raft. A caller waits
-// with a [Ticket], and gets one [Answer].
+// in a queue while the log is busy. The next Work gives raft all writes whose turn it is (package
+// turns). A caller waits with a [Ticket], and gets one [Answer].
 //
 // An error of Admit means that the command has no effect. An error in an Answer to a command means
 // that its outcome is not known, unless it is a refusal or wire.ErrTimeoutUnsent.

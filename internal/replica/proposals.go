@@ -10,14 +10,15 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/replica/node"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
-	// MaxQueue and MaxQueueBytes bound the commands that wait to be proposed, those of this member
-	// and those of its peers each.
+	// MaxQueue and MaxQueueBytes bound the commands that wait to be proposed, those of clients,
+	// of this member and of its peers each.
 	MaxQueue      = 100_000
 	MaxQueueBytes = 256 << 20
 	// A follower begins a new message to the leader when one has proposalBytes of commands.
@@ -32,7 +33,8 @@ var ErrTermOver = errors.New("this member does not lead in that term any more")
 // name theirs.
 type Proposals struct {
 	mu      sync.Mutex
-	queue   []queued
+	turns   turns.Log          // commands of clients, until they have had their effect
+	queue   []queued           // for the next proposal
 	bytes   int                // of queue
 	changes []*Ticket          // membership changes without an effect yet, in order
 	tickets map[uint64]*Ticket // by the ID of the command
@@ -64,10 +66,56 @@ type queued struct {
 }
 
 // NewProposals returns an empty queue.
-func NewProposals() *Proposals { return &Proposals{tickets: map[uint64]*Ticket{}} }
+func NewProposals() *Proposals {
+	return &Proposals{tickets: map[uint64]*Ticket{}, turns: turns.NewLog(MaxQueueBytes)}
+}
 
-// Submit queues a command. t is nil if no caller waits for the effect. The command belongs to the
-// term onlyIn, or to none if that is 0. An error is a refusal: the command has no effect.
+// submitInTurn is Submit for the command of a client, which may have to wait for its turn.
+func (p *Proposals) submitInTurn(t *Ticket, a *Attempt, command []byte) error {
+	if t == nil {
+		return p.Submit(nil, a.ID, command, 0)
+	}
+	n := int64(len(command))
+	t.turn = turns.Call{Who: a.From, Cost: n + turns.Change + a.Work,
+		Size: max(n, MaxQueueBytes/MaxQueue), Since: t.Since, Owner: t}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed != nil {
+		return p.closed
+	}
+	verdict := p.turns.Add(&t.turn)
+	if verdict == turns.Full {
+		return wire.ErrTooManyRequests
+	}
+	t.id, t.command, p.tickets[a.ID] = a.ID, command, t
+	if verdict == turns.Start {
+		p.push(queued{command: command, ticket: t})
+	}
+	return nil
+}
+
+func (p *Proposals) push(x queued) {
+	p.queue = append(p.queue, x)
+	p.bytes += len(x.command)
+}
+
+// Turns returns who waits for a turn.
+func (p *Proposals) Turns(now time.Duration) turns.Stats {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.turns.Stats(now)
+}
+
+// noteApplied tells the turns how fast the log is. Call it after Claim.
+func (p *Proposals) noteApplied(now time.Duration, entries int, bytes int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.turns.Applied(now, entries, bytes)
+}
+
+// Submit queues a command before all that wait for their turn. t is nil if no caller waits for the
+// effect. The command belongs to the term onlyIn, or to none if that is 0. An error is a refusal:
+// the command has no effect.
 func (p *Proposals) Submit(t *Ticket, id uint64, command []byte, onlyIn uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,8 +125,7 @@ func (p *Proposals) Submit(t *Ticket, id uint64, command []byte, onlyIn uint64) 
 	if len(p.queue) >= MaxQueue || p.bytes+len(command) > MaxQueueBytes {
 		return wire.ErrTooManyRequests
 	}
-	p.queue = append(p.queue, queued{command, t, onlyIn})
-	p.bytes += len(command)
+	p.push(queued{command, t, onlyIn})
 	if t != nil {
 		t.id = id
 		t.command = command
@@ -168,9 +215,11 @@ type Route struct {
 	Etcd     bool // the leader is another member, which may be an etcd
 	Numbered bool // the leader is another member, which keeps numbered proposals in order
 	HoldV2   bool // writes of the v2 API have to wait
+
+	Now time.Duration // when they set out
 }
 
-// Propose steps all that waits. What raft does not take goes on waiting: there is no leader, or
+// Propose steps all that is due. What raft does not take goes on waiting: there is no leader, or
 // leadership is moving. Propose appends answers to to: those of commands that belong to a term
 // which is over. The goroutine that owns the node calls it.
 func (p *Proposals) Propose(n *node.Node, via Route, to []Answer) []Answer {
@@ -208,6 +257,14 @@ func (p *Proposals) Propose(n *node.Node, via Route, to []Answer) []Answer {
 func (p *Proposals) take(s node.Status, via Route, to []Answer) ([]queued, []Answer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for c := p.turns.Next(); c != nil; c = p.turns.Next() {
+		if t := c.Owner.(*Ticket); !c.Urgent && t.Gone != nil && t.Gone() {
+			to = p.open(t, wire.ErrTimeoutUnsent, to)
+		} else {
+			p.push(queued{command: t.command, ticket: t})
+		}
+	}
+	var last *Ticket // of a client
 	batch := p.queue[:0]
 	var held []queued
 	heldBytes := 0
@@ -226,9 +283,14 @@ func (p *Proposals) take(s node.Status, via Route, to []Answer) ([]queued, []Ans
 			}
 			continue
 		case t != nil:
-			t.term, t.once = s.Term, via.Etcd
+			if t.term, t.once = s.Term, via.Etcd; t.turn.Owner != nil {
+				last = t
+			}
 		}
 		batch = append(batch, x)
+	}
+	if last != nil && s.Leader != 0 {
+		p.turns.Sent(via.Now, &last.turn)
 	}
 	clear(p.queue[len(batch):])
 	p.queue, p.bytes = held, heldBytes
@@ -336,6 +398,8 @@ func (p *Proposals) NewTerm(term uint64, to []Answer) []Answer {
 			to = p.open(t, ErrTermOver, to)
 		case !t.once:
 			p.again(t)
+		default:
+			p.turns.Done(&t.turn) // it is probably lost, so others must not wait for it
 		}
 	}
 	return to
@@ -369,8 +433,7 @@ func passedOn(term uint64) func(*Ticket) bool {
 func (p *Proposals) again(t *Ticket) {
 	t.term, t.number, t.once = 0, 0, false
 	if t.change == nil {
-		p.queue = append(p.queue, queued{command: t.command, ticket: t})
-		p.bytes += len(t.command)
+		p.push(queued{command: t.command, ticket: t})
 		p.stats.Again++
 	}
 }
@@ -455,6 +518,7 @@ func (p *Proposals) open(t *Ticket, err error, to []Answer) []Answer {
 
 func (p *Proposals) forget(t *Ticket) {
 	delete(p.tickets, t.id)
+	p.turns.Done(&t.turn)
 	if t.change != nil && !sabotage.On(p.keepChanges) {
 		p.changes = slices.DeleteFunc(p.changes, func(c *Ticket) bool { return c == t })
 	}

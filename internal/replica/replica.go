@@ -285,9 +285,12 @@ func (r *Replica) Appended(now time.Duration, j *AppendJob) {
 // the callers of Claim are told: they may ask for what the job has changed.
 func (r *Replica) Applied(now time.Duration, j *ApplyJob, e Report) {
 	r.setView(e.View)
+	var bytes int64
 	for _, entry := range j.Entries {
-		r.unflushed += int64(len(entry.GetData()))
+		bytes += int64(len(entry.GetData()))
 	}
+	r.unflushed += bytes
+	r.shared.noteApplied(now, len(j.Entries), bytes)
 	if len(e.Conf) > 0 {
 		// Before raft knows of a new member, which may apply entries earlier than this one.
 		r.shared.local.Store(false)
@@ -343,7 +346,7 @@ func (r *Replica) Work(now time.Duration, out *Output) error {
 		r.serveLeaseRequests(now)
 		r.queued = false
 		if r.mayPropose() {
-			r.propose()
+			r.propose(now)
 		}
 		for r.err == nil && r.drain(now) {
 		}
@@ -433,13 +436,14 @@ func (r *Replica) mayPropose() bool {
 }
 
 // propose hands to raft what waits to be proposed.
-func (r *Replica) propose() {
+func (r *Replica) propose(now time.Duration) {
 	lead := r.node.Status().Leader
 	r.answers = r.shared.Propose(r.node, Route{
 		Etcd: lead != 0 && !r.roster().RunsCairn(lead) &&
 			!sabotage.On(r.cfg.Sabotage.RepeatBesideEtcd),
 		Numbered: r.roster().Peer(lead).Level >= wire.Level1,
 		HoldV2:   r.holdsV2(),
+		Now:      now,
 	}, r.answers[:0])
 	r.deliver(r.answers)
 }

@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -19,9 +20,13 @@ type Ticket struct {
 	Deadline time.Duration // when it ends at the latest
 	// Caller is asked only while the member cannot serve. nil stands for wire.CallerStays.
 	Caller func() wire.Caller
+	// Gone is asked when a command has waited for its turn. It reports whether nobody needs the
+	// effect any more. nil stands for false.
+	Gone func() bool
 	// Background marks a read for which no client waits. It does not count as slow or failed.
 	Background bool
 
+	turn    turns.Call // of a client's command
 	id      uint64
 	command []byte             // nil for a membership change
 	change  *raftpb.ConfChange // nil for a command

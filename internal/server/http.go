@@ -102,7 +102,7 @@ func (s *Server) v2(next http.Handler, allow *access.HTTP) (all, ofKeys http.Han
 	id := s.host.ClusterID().String()
 	router := v2.NewRouter(allow, next)
 	keys := v2.NewKeys(s.host, s.host, allow, id)
-	keys.Health = s.host.Health
+	keys.Health, keys.Processors = s.host.Health, s.rpc.Processors()
 	keys.Register(s.registry)
 	keys.Chart(s.latencies)
 	// an escaped byte of a form takes three bytes

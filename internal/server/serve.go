@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/api/gateway"
 	"github.com/cairn-kv/cairn/internal/api/http1"
 	"github.com/cairn-kv/cairn/internal/api/listener"
@@ -59,6 +60,7 @@ type serving struct {
 
 // serve starts the servers of all client listeners.
 func (s *Server) serve(ls clientListeners) error {
+	s.registry.MustRegister(fair.Collector(s.queues))
 	w, err := s.web()
 	if err != nil {
 		return err

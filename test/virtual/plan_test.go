@@ -17,6 +17,8 @@ type plan struct {
 	faults []fault
 	// bulk adds a plain client that puts large values during each fault.
 	bulk bool
+	// noisy adds a plain client that sends bursts of costly txns during each fault.
+	noisy bool
 	// quiet leaves out the calls that write during a fault. idle also leaves out all sessions.
 	quiet, idle bool
 }
@@ -165,6 +167,7 @@ func draw(seed uint64) plan {
 			p.faults[i].stranger = pick(r, 0, 0, 200, 204, 401, 403, 403, 404, 410, 412, 503)
 		}
 	}
+	p.noisy = !p.quiet && oneIn(2)
 	return p
 }
 
@@ -176,7 +179,7 @@ func (p plan) String() string {
 	}{{"passwords", p.Passwords}, {"TLS", p.TLS}, {"no redirects", p.NoRedirects},
 		{"autopilot", p.Autopilot}, {"archive", p.Archive}, {"local history", p.LocalHistory},
 		{"proxy", p.Proxy}, {"little memory", p.LittleMemory}, {"bulk", p.bulk}, {"quiet", p.quiet},
-		{"idle", p.idle},
+		{"idle", p.idle}, {"noisy", p.noisy},
 	} {
 		if f.on {
 			on = append(on, f.name)

@@ -29,6 +29,7 @@ type run struct {
 	faulty  atomic.Bool
 	calls   atomic.Int64
 	people  []*person
+	noise   noise
 
 	mu sync.Mutex
 	record
@@ -73,8 +74,10 @@ func (r *run) suffer(f fault) {
 	costs := r.costs()
 	r.faulty.Store(true)
 	endBulk := r.putBulk(victim, f)
+	endNoise := r.makeNoise(victim)
 	r.cause(f, victim, leader)
 	time.Sleep(f.lasts)
+	endNoise()
 	e.heap, e.stored = endBulk()
 	r.c.Repair()
 	r.startAgain(f, victim)
@@ -308,6 +311,9 @@ func (r *run) checkData() {
 		if m.Serves() {
 			r.note(ruleHistory, r.history.Verify(ctx, workload.Etcd(r.c.Etcd(m.URL())), keyPrefix))
 		}
+	}
+	if r.noisy {
+		r.note(ruleHistory, r.noise.check(ctx, r.c.Etcd(r.c.Leader().URL())))
 	}
 }
 

@@ -34,6 +34,9 @@ type KeyRequest struct {
 	// below the prefix.
 	Mirrored func(prefix string) []auth.Need
 
+	// User is set by AllowKey. It is "" for nobody.
+	User string
+
 	// The last check has found caller in these tables.
 	checked userTables
 	caller  httpCaller
@@ -43,6 +46,7 @@ type KeyRequest struct {
 // for, and has not sent too many requests.
 func (h *HTTP) AllowKey(r *http.Request, q *KeyRequest) error {
 	user, err := h.mayUseKey(r, q)
+	q.User = user
 	v := h.view()
 	if err != nil || v.Limits == nil || q.Waits {
 		return err

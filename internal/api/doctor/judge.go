@@ -64,6 +64,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.leader()
 	j.space()
 	j.prefixQuotas()
+	j.waits()
 	j.missingInit()
 	j.clocks()
 	j.versions()

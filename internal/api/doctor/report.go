@@ -84,6 +84,8 @@ type Report struct {
 
 	Autopilot *Autopilot `json:"autopilot,omitempty"`
 
+	Waiting []Waiting `json:"waiting,omitempty"` // for each queue, the longest first
+
 	// RefusedFiles has the errors of changed files that the member cannot use, by their kind.
 	RefusedFiles map[string]string `json:"refusedFiles,omitempty"`
 	// NeedsInit is set while a cluster of "cairn cluster new" has no authentication.

@@ -218,11 +218,19 @@ const (
 // neither the connection nor its end. So the address gives access to both.
 type Address struct {
 	net.Addr
-	conn *Conn
+	conn   *Conn
+	format sync.Once
+	text   string
 
 	mu    sync.Mutex
 	ended bool
 	then  map[*func()]struct{}
+}
+
+// String is cheap: each write asks for it.
+func (a *Address) String() string {
+	a.format.Do(func() { a.text = a.Addr.String() })
+	return a.text
 }
 
 // Busy adds to the number of open streams.

@@ -13,6 +13,8 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
+	"github.com/cairn-kv/cairn/internal/api/fair"
+	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/v2tree"
@@ -41,6 +43,8 @@ type Keys struct {
 	MaxForm int64
 	// Health returns whether the member can serve, and a channel that is closed at the next change.
 	Health func() (wire.Health, <-chan struct{})
+	// Processors lets listings take turns. It must not change while requests are served.
+	Processors *fair.Processors
 
 	reads   readCounts
 	metrics *keyMetrics
@@ -100,6 +104,8 @@ func NewKeys(b Backend, l Log, a *access.HTTP, clusterID string) *Keys {
 		now:     time.Now,
 		id:      clusterID,
 		metrics: newKeyMetrics(),
+
+		Processors: fair.NewProcessors(b.RequestTimeout()),
 	}
 }
 
@@ -149,10 +155,11 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	end := k.metrics.begun(r.Method, q.quorum)
+	who := fair.Sender(need.User, r.RemoteAddr)
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		err = k.get(w, r, q)
+		err = k.get(w, r, q, who)
 	} else {
-		err = k.change(w, r, q)
+		err = k.change(w, r, q, who)
 	}
 	if end(err); err != nil {
 		keyError(w, err)
@@ -213,7 +220,7 @@ func (k *Keys) head(w http.ResponseWriter, index uint64) {
 	h.Set("X-Raft-Term", strconv.FormatUint(k.log.Term(), 10))
 }
 
-func (k *Keys) get(w http.ResponseWriter, r *http.Request, q *keyRequest) error {
+func (k *Keys) get(w http.ResponseWriter, r *http.Request, q *keyRequest, who turns.Who) error {
 	if q.quorum {
 		ctx, cancel := context.WithTimeout(r.Context(), k.RequestTimeout())
 		defer cancel()
@@ -227,6 +234,22 @@ func (k *Keys) get(w http.ResponseWriter, r *http.Request, q *keyRequest) error 
 	if err != nil {
 		return err
 	}
+	// A listing takes a turn for each part, and has none while it waits for its client.
+	leave := func() {}
+	defer func() { leave() }()
+	enter := func() error {
+		if !n.Dir {
+			return nil
+		}
+		turn, err := k.Processors.Enter(r.Context(), who, passFrom)
+		if err == nil {
+			leave = func() { k.Processors.Leave(turn) }
+		}
+		return err
+	}
+	if err := enter(); err != nil {
+		return failure(err)
+	}
 	passed := false
 	l := listing{v: v, recursive: q.recursive, now: k.now().UnixNano()}
 	l.out.write = func(b []byte) error {
@@ -234,11 +257,17 @@ func (k *Keys) get(w http.ResponseWriter, r *http.Request, q *keyRequest) error 
 			passed = true
 			k.head(w, v.Index)
 		}
-		_, err := w.Write(b)
-		return err
+		leave()
+		if _, err := w.Write(b); err != nil {
+			return err
+		}
+		if enter() != nil {
+			panic(http.ErrAbortHandler) // the client must not take a part for the whole
+		}
+		return nil
 	}
 	b := l.appendGet(make([]byte, 0, 256), n)
-	if l.out.err != nil {
+	if leave(); l.out.err != nil {
 		return nil // the client has left
 	}
 	if !passed {
@@ -249,7 +278,7 @@ func (k *Keys) get(w http.ResponseWriter, r *http.Request, q *keyRequest) error 
 	return nil
 }
 
-func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest) error {
+func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest, who turns.Who) error {
 	c := wire.V2Request{
 		Method:     q.method,
 		Path:       treePrefix + q.path,
@@ -276,7 +305,7 @@ func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest) err
 		return &refusal{codeInvalidForm, "cairn: the key is too deep: use fewer directories"}
 	}
 	res, err := k.log.Propose(r.Context(), machine.Request{Kind: wire.KindV2, Cost: growth(&c),
-		Body: c.Append(make([]byte, 0, 64+len(c.Path)+len(c.Val)))})
+		Body: c.Append(make([]byte, 0, 64+len(c.Path)+len(c.Val))), From: who, Work: k.work(q)})
 	if err != nil {
 		return failure(err)
 	}
@@ -293,6 +322,21 @@ func (k *Keys) change(w http.ResponseWriter, r *http.Request, q *keyRequest) err
 	}
 	_, _ = w.Write(b)
 	return nil
+}
+
+// work returns the cost of the nodes that a change deletes or creates besides its own.
+func (k *Keys) work(q *keyRequest) int64 {
+	if q.method != http.MethodDelete {
+		return v2tree.ParentBytes(q.path)
+	}
+	var cost int64
+	if q.recursive {
+		k.View().Tree.Each(q.path, true, func(*v2tree.Node, int) bool {
+			cost += turns.Change
+			return cost < turns.MaxCost
+		})
+	}
+	return cost
 }
 
 // maxParentBytes bounds the paths of the directories that one write can create. It allows 256

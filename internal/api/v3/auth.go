@@ -115,7 +115,8 @@ func (s *service) login(
 		if err != nil {
 			return nil, err
 		}
-		res, err := s.await(s.Submit(ctx, machine.Request{Kind: wire.KindAuthenticate, Body: body}))
+		res, err := s.await(s.Submit(ctx, machine.Request{Kind: wire.KindAuthenticate, Body: body,
+			From: sender(ctx, user)}))
 		switch {
 		case err != nil:
 			return nil, err

@@ -35,6 +35,7 @@ type interceptor struct {
 	movable     *movableStreams
 	// expectsUsers is set by Server.ExpectUsers.
 	expectsUsers bool
+	slow         slowCalls
 }
 
 // unaryLater is unary, but it may return an rpc.Later.
@@ -153,21 +154,9 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 		m.handling.Observe(took.Seconds())
 	}
 	if took > cmp.Or(g.cfg.SlowRequest, slowRequest) {
-		g.warnOfSlowCall(c.ctx, c.req, c.info.FullMethod, c.began, took)
+		g.slow.warn(g.cfg.Logger, c, took)
 	}
 	return resp, err
-}
-
-// slowRequest is the default of Config.SlowRequest.
-const slowRequest = 300 * time.Millisecond
-
-// warnOfSlowCall logs a call that took long, in the words that operators of etcd search for.
-func (g *interceptor) warnOfSlowCall(ctx context.Context, req any, method string, began time.Time,
-	took time.Duration) {
-	from, _ := access.Source(ctx)
-	size := requestSize(req)
-	g.cfg.Logger.Warn("request stats", "start time", began.UTC().Format(time.RFC3339Nano),
-		"time spent", took.String(), "remote", from, "response type", method, "request size", size)
 }
 
 func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamServerInfo,

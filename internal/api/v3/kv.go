@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -58,7 +59,8 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	}
 	var res mvcc.Result
 	var read mvcc.Moment
-	v, reserved, err := s.readView(ctx, func(v *machine.View, kv mvcc.View) (int64, error) {
+	cost := fair.RangeCost(s.View().KV, &q)
+	v, reserved, err := s.readView(ctx, cost, func(v *machine.View, kv mvcc.View) (int64, error) {
 		err := mayRead(v, id, &q)
 		if err != nil {
 			return 0, err
@@ -111,7 +113,7 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 		}
 	}
 	w, err := s.write(ctx, wire.KindPut, body, putCost+len(p.Key)+len(p.Value),
-		s.expectedPrevious(p.PrevKV || p.IgnoreValue, p.Key, nil))
+		fair.PutCost(s.View().KV, &p), s.expectedPrevious(p.PrevKV || p.IgnoreValue, p.Key, nil))
 	if err == nil {
 		s.cfg.Metrics.countPut(&p)
 	}
@@ -155,7 +157,8 @@ func (s *kvServer) deleteRange(ctx context.Context, body []byte) (any, error) {
 		return nil, err
 	}
 	s.cfg.Metrics.deletes.Inc()
-	return s.write(ctx, wire.KindDeleteRange, body, 0, s.expectedPrevious(d.PrevKV, d.Key, d.End))
+	return s.write(ctx, wire.KindDeleteRange, body, 0, fair.DeleteCost(s.View().KV, &d),
+		s.expectedPrevious(d.PrevKV, d.Key, d.End))
 }
 
 func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
@@ -196,7 +199,8 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 	if limit := max(s.cfg.Memory.KeptValues(), int64(s.cfg.MaxRequestBytes)); kept > limit {
 		return nil, keepsTooMuch(limit)
 	}
-	return s.write(ctx, wire.KindTxn, body, txnCost(t), kept+s.expectedTxn(t))
+	return s.write(ctx, wire.KindTxn, body, txnCost(t), fair.TxnCost(s.View().KV, t),
+		kept+s.expectedTxn(t))
 }
 
 // readTxn answers a transaction without writes from a view. It does not use the log.
@@ -217,7 +221,7 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 		return nil, err
 	}
 	var res *machine.TxnResult
-	v, reserved, err := s.readView(ctx, func(v *machine.View, kv mvcc.View) (_ int64, err error) {
+	read := func(v *machine.View, kv mvcc.View) (_ int64, err error) {
 		if v.Auth.Enabled {
 			if err := v.Auth.Allow(id, machine.TxnNeeds(nil, t, v.Leases)...); err != nil {
 				return 0, err
@@ -232,7 +236,8 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 		var f footprint
 		f.addTxn(res)
 		return s.sizeOf(ctx, f)
-	}, func() { res = nil })
+	}
+	v, reserved, err := s.readView(ctx, fair.TxnCost(s.View().KV, t), read, func() { res = nil })
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +250,7 @@ func (s *kvServer) compact(ctx context.Context, body []byte) (*wire.Frame, error
 	if proto.Unmarshal(body, &q) != nil {
 		return nil, wire.Malformed()
 	}
-	res, err := s.propose(ctx, wire.KindCompaction, &q, 0)
+	res, err := s.proposeFirst(ctx, wire.KindCompaction, &q, 0)
 	if q.Physical && res.CompactRev > 0 {
 		// The client waits for the storage even if the compaction is rejected: it may have been
 		// requested before.

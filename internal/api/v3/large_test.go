@@ -133,7 +133,8 @@ func TestStreamSortedByValueReservesMemory(t *testing.T) {
 // The reservation for a list of records is not enough for their response.
 func TestReservationGrowsToTheResponse(t *testing.T) {
 	s := &service{Member: newMember(t), responses: budgetOf(0)}
-	_, reserved, err := s.readView(t.Context(), func(_ *machine.View, kv mvcc.View) (int64, error) {
+	ctx := t.Context()
+	_, reserved, err := s.readView(ctx, 0, func(_ *machine.View, kv mvcc.View) (int64, error) {
 		a := kv.Allowance()
 		if a.Needed = 2 << 20; a.Needed > a.Bytes {
 			return 0, mvcc.ErrAllowance

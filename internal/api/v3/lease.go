@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -64,7 +65,7 @@ func (s *leaseServer) LeaseRevoke(
 	}); err != nil {
 		return nil, err
 	}
-	res, err := s.propose(ctx, wire.KindLeaseRevoke, q, 0)
+	res, err := s.proposeFirst(ctx, wire.KindLeaseRevoke, q, fair.RevokeCost(s.View().Leases, q.ID))
 	if err != nil {
 		return nil, err
 	}

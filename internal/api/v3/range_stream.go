@@ -1,6 +1,7 @@
 package v3
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -10,7 +11,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/base/memory"
+	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -59,13 +62,19 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 	}
 	h := s.header(v, v.KV.Rev())
 	if q.CountOnly {
-		res, err := v.KV.Range(&q)
+		res, err := s.rangeInTurn(st.Context(), v.KV, &q)
 		if err != nil {
 			return err
 		}
 		return st.SendMsg(wrapRange(rangeFrame(h, &res)))
 	}
 	return s.chunks(st, v.KV, &q, h)
+}
+
+func (s *service) rangeInTurn(ctx context.Context, kv mvcc.View, q *wire.RangeRequest) (
+	res mvcc.Result, err error) {
+	refused := s.inTurn(ctx, fair.RangeCost(kv, q), func() { res, err = kv.Range(q) })
+	return res, cmp.Or(refused, err)
 }
 
 const (
@@ -91,23 +100,29 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 	}
 	held := holdPages(kv, pages, s.pinnedViews.newest, abort)
 	defer held.release()
-	for limit := firstChunk; ; {
-		res, last, err := held.next(limit)
-		if err != nil {
+	size := 0 // of the last chunk. The next one will be similar
+	for limit, last := firstChunk, false; ; {
+		var f *wire.Frame
+		refused := s.inTurn(st.Context(), int64(size+limit*turns.Visit), func() {
+			var res mvcc.Result
+			if res, last, err = held.next(limit); last {
+				f = rangeFrame(h, &res)
+			} else {
+				res.Count, res.More = 0, false
+				f = rangeFrame(wire.Header{}, &res)
+			}
+		})
+		if err := cmp.Or(refused, err); err != nil {
 			return err
 		}
-		if last {
-			return s.sendChunk(st, rangeFrame(h, &res))
-		}
-		res.Count, res.More = 0, false
-		f := rangeFrame(wire.Header{}, &res)
-		if err := s.sendChunk(st, f); err != nil {
+		size = f.Size
+		if err := s.sendChunk(st, f); err != nil || last {
 			return err
 		}
 		switch half := min(s.cfg.MaxRequestBytes, int(s.cfg.Memory.Page())) / 2; {
-		case f.Size < half:
+		case size < half:
 			limit = min(2*limit, 1<<24)
-		case f.Size > 2*half:
+		case size > 2*half:
 			limit = max(1, limit/2)
 		}
 	}
@@ -209,7 +224,7 @@ func pageOf(kv mvcc.View, q *wire.RangeRequest, pageBytes int64) (mvcc.Result, e
 // many values are only on the disk, it reads these page by page.
 func (s *service) pagesOfAll(ctx context.Context, kv mvcc.View, q *wire.RangeRequest) (
 	pageFunc, error) {
-	all, err := kv.Within(&mvcc.Allowance{Bytes: s.smallResponse()}).Range(q)
+	all, err := s.rangeInTurn(ctx, kv.Within(&mvcc.Allowance{Bytes: s.smallResponse()}), q)
 	later := mvcc.Exceeds(err)
 	if later {
 		all, err = s.keysOf(ctx, kv, *q)
@@ -240,10 +255,11 @@ func (s *service) pagesOfAll(ctx context.Context, kv mvcc.View, q *wire.RangeReq
 func (s *service) keysOf(ctx context.Context, kv mvcc.View, q wire.RangeRequest) (
 	all mvcc.Result, err error) {
 	q.KeysOnly = true
-	_, reserved, err := s.readView(ctx, func(_ *machine.View, now mvcc.View) (_ int64, err error) {
+	read := func(_ *machine.View, now mvcc.View) (_ int64, err error) {
 		all, err = kv.Within(now.Allowance()).Range(&q)
 		return 0, err
-	}, func() {})
+	}
+	_, reserved, err := s.readView(ctx, fair.RangeCost(kv, &q), read, func() {})
 	if q.Target == wire.SortByValue {
 		for i, record := range all.KVs {
 			all.KVs[i] = wire.MakeKV(withoutValue(record))

@@ -34,7 +34,7 @@ func TestPagesOfEvictedValues(t *testing.T) {
 		}
 		fill()
 		q := wire.RangeRequest{Key: []byte{0}, End: []byte{0}, Limit: 1000}
-		s := &service{Member: newMember(t)}
+		s := newTestServer(t, newMember(t), func(*Config) {}).interceptor.service
 		pages, err := s.pagesOfAll(t.Context(), newest(), &q)
 		require.NoError(t, err)
 		held := holdPages(newest(), pages, newest, nil)

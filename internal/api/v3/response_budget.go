@@ -74,7 +74,7 @@ func (b *responseBudget) cost(ctx context.Context, n int64) int64 {
 
 func (b *responseBudget) newReservation(ctx context.Context) *reservation {
 	_, gateway := access.Source(ctx)
-	return &reservation{Grant: b.NewGrant("", nil), budget: b, gateway: gateway,
+	return &reservation{Grant: b.NewGrant(hostOf(ctx), nil), budget: b, gateway: gateway,
 		waiter: waiter{conn: connectionOf(ctx)}}
 }
 
@@ -254,15 +254,20 @@ const maxStaleReads = 3
 
 // readView calls read with the newest view, and reserves the memory for its response. read must
 // take keys from kv, and return the size of the response. If the call has to wait for memory, drop
-// frees the result, and read is called again afterwards.
-func (s *service) readView(ctx context.Context,
+// frees the result, and read is called again afterwards. Each call of read takes a turn.
+func (s *service) readView(ctx context.Context, cost int64,
 	read func(v *machine.View, kv mvcc.View) (int64, error), drop func(),
 ) (v *machine.View, reserved *reservation, err error) {
 	disk := &mvcc.Allowance{Bytes: s.smallResponse()}
 	enough := disk.Bytes // a larger response needs another reservation
 	for stale := 0; ; {
-		v, disk.Needed = s.View(), 0
-		n, err := read(v, v.KV.Within(disk))
+		var n int64
+		if err := s.inTurn(ctx, cost, func() {
+			v, disk.Needed = s.View(), 0
+			n, err = read(v, v.KV.Within(disk))
+		}); err != nil {
+			return nil, nil, reserved.fail(err)
+		}
 		switch {
 		case err == mvcc.ErrAllowance:
 			// The values are in memory twice: as they are read, and in the response.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
+	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
@@ -102,6 +103,7 @@ func New(b Backend, cfg Config) *Server {
 		cfg:         cfg,
 		pinnedViews: &pinnedViews{newest: func() mvcc.View { return b.View().KV }},
 		responses:   newResponseBudget(&cfg.Pools.Responses),
+		processors:  fair.NewProcessors(b.RequestTimeout()),
 		access: &access.GRPC{
 			State:        b,
 			Users:        cfg.Users,
@@ -144,6 +146,9 @@ func (s *Server) Register(d *grpc.ServiceDesc, srv any) {
 
 // Access finds out who calls, for services that are added.
 func (s *Server) Access() *access.GRPC { return s.interceptor.access }
+
+// Processors is the queue of reads, which the v2 API shares.
+func (s *Server) Processors() *fair.Processors { return s.interceptor.processors }
 
 // Owners knows who has renewed leases at this member. It is nil if they are not kept.
 func (s *Server) Owners() *access.Owners { return s.interceptor.cfg.Owners }
@@ -201,6 +206,7 @@ type service struct {
 	access      *access.GRPC
 	pinnedViews *pinnedViews
 	responses   *responseBudget
+	processors  *fair.Processors
 	streamed    bool // the calls come over a stream of calls
 	// unlimited is set for the steps of calls that have been charged as a whole: the steps are
 	// not charged again.

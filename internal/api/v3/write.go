@@ -45,8 +45,9 @@ type pendingWrite struct {
 
 // write is the end of each writeHandler. expected is the size of the stored values that the write
 // will read. It waits for that memory first: afterwards it would wait with the values in memory.
+// cost and work are those of a machine.Request.
 func (s *service) write(ctx context.Context, kind wire.Kind, body []byte, cost int,
-	expected int64) (any, error) {
+	work, expected int64) (any, error) {
 	id, err := s.access.Identify(ctx)
 	if err != nil {
 		return nil, err
@@ -58,7 +59,7 @@ func (s *service) write(ctx context.Context, kind wire.Kind, body []byte, cost i
 		}
 	}
 	p, err := s.Submit(ctx, machine.Request{Kind: kind, Body: body, Identity: id, Cost: cost,
-		Repeat: ctx.Value(repeated{}) != nil})
+		Repeat: ctx.Value(repeated{}) != nil, From: sender(ctx, id.User), Work: work})
 	if err != nil {
 		return nil, reserved.fail(err)
 	}

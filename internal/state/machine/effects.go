@@ -3,6 +3,7 @@ package machine
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/lease"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -174,6 +175,9 @@ type Request struct {
 	Cost int
 	// Repeat means that the client has sent this write before.
 	Repeat bool
+	// From is who takes turns for it. Work is its cost there, beyond its bytes and one key.
+	From turns.Who
+	Work int64
 }
 
 // Pending is the Result of a command that is on its way through the log.
