@@ -34,6 +34,17 @@ func topLook(q *inspectpb.TreeRequest) look {
 			}}}
 }
 
+func TestTopNamesWhoWaits(t *testing.T) {
+	m := &topScreen{width: 80}
+	l := topLook(m.question(0))
+	for _, calls := range []string{"700", "600"} {
+		l.cluster.Findings = append(l.cluster.Findings, &inspectpb.Finding{Code: "calls-wait",
+			Values: map[string]string{"queue": "writes", "client": "batch", "calls": calls}})
+	}
+	m.take(l)
+	require.Contains(t, m.lines(), " waiting: 1,300 writes of batch")
+}
+
 func TestTopScreen(t *testing.T) {
 	m := &topScreen{prefix: "registry/", width: 80, height: 11}
 	require.True(t, m.sortBy("writes"))

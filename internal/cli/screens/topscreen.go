@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
@@ -269,6 +270,7 @@ func (m *topScreen) head() []string {
 	if colour != "" {
 		out[0] = m.paint(colour, out[0])
 	}
+	out = append(out, m.waiting()...)
 	where := "all keys"
 	if m.prefix != "" {
 		where = "below " + layout.Shown(m.prefix)
@@ -284,6 +286,28 @@ func (m *topScreen) head() []string {
 		return append(out, fit(sums, m.width-1), fit(" "+where, m.width-1))
 	}
 	return append(out, spread(sums, where, m.width))
+}
+
+// waiting names the clients whose calls wait for their turn, with the sums of all members.
+func (m *topScreen) waiting() (out []string) {
+	calls := map[[2]string]int64{} // by queue and client
+	var order [][2]string
+	for _, f := range m.last.cluster.GetFindings() {
+		if f.Code != doctor.CallsWait {
+			continue
+		}
+		who := [2]string{f.Values["queue"], f.Values["client"]}
+		if _, known := calls[who]; !known {
+			order = append(order, who)
+		}
+		n, _ := strconv.ParseInt(f.Values["calls"], 10, 64) // 0 after an error
+		calls[who] += n
+	}
+	for _, who := range order {
+		out = append(out, m.paint(terminal.Yellow, fit(fmt.Sprintf(" waiting: %s %s of %s",
+			grouped(calls[who]), layout.Shown(who[0]), layout.Shown(who[1])), m.width-1)))
+	}
+	return out
 }
 
 // scroll returns the lines that the user has scrolled to, if more than most do not fit.
