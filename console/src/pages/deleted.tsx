@@ -29,7 +29,9 @@ function Preview({ found, prefix, onClose }: Props & { found: Deletions }) {
   const [closed] = useState(new AbortController());
   useEffect(() => () => closed.abort(), [closed]);
   const chosen = found.keys.filter((k) => k.revision >= since);
-  const back = chosen.filter((k) => !k.expired);
+  const back = chosen.filter((k) => !k.expired && !k.object);
+  const undo = (revision: number) =>
+    `cairn undo --at rev:${revision - 1} ${prefix[0] === "-" ? "-- " : ""}${shellQuote(prefix)}`;
   const keysSince = new Map(found.keys.map((k, i) => [k.revision, i + 1]));
 
   const run = async () => {
@@ -72,10 +74,14 @@ function Preview({ found, prefix, onClose }: Props & { found: Deletions }) {
           </p>
         </>
       )}
+      {chosen.some((k) => k.object) && (
+        <p class="text">
+          {t.objectsNeedUndo} <code>{undo(since)}</code>
+        </p>
+      )}
       {found.omitted > 0 && (
         <p class="text">
-          {t.moreDeleted(count(maxDeleted))}{" "}
-          <code>{`cairn undo --at rev:${found.omitted - 1} ${prefix[0] === "-" ? "-- " : ""}${shellQuote(prefix)}`}</code>
+          {t.moreDeleted(count(maxDeleted))} <code>{undo(found.omitted)}</code>
         </p>
       )}
       {found.compacted > 0 && <p class="text quiet">{t.compactedBefore(count(found.compacted))}</p>}

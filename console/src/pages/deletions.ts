@@ -1,7 +1,9 @@
-// Finds the deleted keys of a prefix in the history that compaction has left, and brings them back.
+// Finds the deleted keys of a prefix in the history and in the local history, and brings them back.
 import { CallError, call, type Int64, num, socket } from "../api.ts";
-import { type Bytes, fromBase64 } from "../bytes.ts";
+import { type Bytes, fromBase64, toBase64 } from "../bytes.ts";
+import { type Change, eachChange, recordOf } from "../past.ts";
 import type { Interval, KeyValue, RangeAnswer } from "../types.ts";
+import { isStored } from "../value/expand.ts";
 import { readableParts } from "./ranges.ts";
 import { inSteps, steps, unmade } from "./steps.ts";
 
@@ -12,6 +14,8 @@ export interface Deleted {
   excerpt: Bytes;
   lease: Int64;
   expired?: boolean; // its lease has ended, so it stays deleted
+  object: boolean; // of Kubernetes: only `cairn undo` checks that it does no harm
+  local?: Interval; // set if only the local history has its value: the range that the user may read
 }
 
 export interface Deletions {
@@ -24,6 +28,8 @@ export const maxDeleted = 10_000;
 const excerptChars = 80; // of base64
 const askEvery = 100; // milliseconds
 
+type Old = Pick<KeyValue, "key" | "value" | "lease">;
+
 interface WatchAnswer {
   header: { revision: Int64 };
   created?: boolean;
@@ -31,6 +37,33 @@ interface WatchAnswer {
   cancel_reason?: string;
   compact_revision?: Int64;
   events?: { kv: KeyValue; prev_kv?: KeyValue }[];
+}
+
+function deletedOf(old: Old, revision: number): Deleted {
+  const size = fromBase64(old.value).length;
+  const excerpt = fromBase64(old.value?.slice(0, excerptChars));
+  return { key: old.key, revision, size, excerpt, lease: old.lease, object: isStored(fromBase64(old.key), excerpt) };
+}
+
+/** addCompacted adds the deletions that only the local history has. */
+async function addCompacted(part: Interval, newer: Deletions, signal: AbortSignal): Promise<Deletions> {
+  if (newer.omitted > 0) return newer;
+  const keys = new Map<string, Deleted>(); // the oldest first
+  const oldest = keys.values();
+  let omitted = 0;
+  const add = (k: Deleted) => {
+    keys.delete(k.key);
+    keys.set(k.key, k);
+    const drop = keys.size > maxDeleted && oldest.next().value;
+    if (drop) {
+      keys.delete(drop.key);
+      omitted = drop.revision;
+    }
+  };
+  const take = (c: Change) => c.previous && add({ ...deletedOf(recordOf(c.previous), num(c.revision)), local: part });
+  const compacted = await eachChange({ ...part, to: newer.compacted, deletions: true, previous: true }, take, signal);
+  newer.keys.forEach(add);
+  return { keys: [...keys.values()], compacted, omitted };
 }
 
 /** replay watches the deletions after a revision, until the member says that it has sent all. */
@@ -54,9 +87,7 @@ async function replay(part: Interval, compacted: number, signal: AbortSignal): P
     for (const { kv, prev_kv: old } of a.events ?? []) {
       keys.delete(kv.key);
       if (!old) continue; // a compaction has just removed it
-      const size = fromBase64(old.value).length;
-      const excerpt = fromBase64(old.value?.slice(0, excerptChars));
-      keys.set(kv.key, { key: kv.key, revision: num(kv.mod_revision), size, excerpt, lease: old.lease });
+      keys.set(kv.key, deletedOf(old, num(kv.mod_revision)));
       const drop = keys.size > maxDeleted && oldest.next().value;
       if (drop) {
         keys.delete(drop.key);
@@ -92,7 +123,7 @@ async function markExpired(keys: Deleted[], signal?: AbortSignal): Promise<Delet
 export async function findDeleted(prefix: Bytes, signal: AbortSignal): Promise<Deletions> {
   const found: Deletions = { keys: [], compacted: 0, omitted: 0 };
   for (const part of await readableParts(prefix, signal)) {
-    const next = await replay(part, found.compacted, signal);
+    const next = await addCompacted(part, await replay(part, 0, signal), signal);
     const all = [...found.keys, ...next.keys].sort((a, b) => b.revision - a.revision);
     found.keys = all.slice(0, maxDeleted);
     found.compacted = next.compacted;
@@ -108,13 +139,31 @@ export async function findDeleted(prefix: Bytes, signal: AbortSignal): Promise<D
   return { ...found, keys };
 }
 
+/** lastValues reads the values that some deletions have removed. */
+async function lastValues(keys: Deleted[]): Promise<Old[]> {
+  const stored = keys.filter((k) => !k.local).map(({ key, revision }) => ({ key, revision: String(revision - 1) }));
+  const found: Old[] = [];
+  if (stored.length > 0) found.push(...(await readAll(stored)).filter((kv) => kv !== undefined));
+  for (let rest = keys.filter((k) => k.local); rest.length > 0; ) {
+    const { revision, local } = rest[0];
+    const together = rest.filter((k) => k.revision === revision && k.local === local);
+    rest = rest.filter((k) => !together.includes(k));
+    const names = together.map((k) => fromBase64(k.key)).sort();
+    const range = { key: toBase64(names[0]), range_end: toBase64(`${names.at(-1)}\0`) };
+    await eachChange({ ...range, from: revision, to: revision, deletions: true, previous: true }, (c) => {
+      const old = recordOf(c.previous);
+      if (together.some((k) => k.key === old.key)) found.push(old);
+    });
+  }
+  return found;
+}
+
 /** bringBack writes the last value of each key, unless it exists again. It gives the count of each step. */
 export async function* bringBack(keys: Deleted[]): AsyncGenerator<number> {
   for (const part of steps(keys, (k) => k.key.length + k.size)) {
     const alive = (await markExpired(part)).filter((k) => !k.expired);
     if (alive.length === 0) continue;
-    const old = await readAll(alive.map(({ key, revision }) => ({ key, revision: String(revision - 1) })));
-    const kvs = old.filter((kv) => kv !== undefined);
+    const kvs = await lastValues(alive);
     const left = await inSteps(
       kvs,
       ({ key, value, lease }) => [{ request_put: { key, value, lease } }],

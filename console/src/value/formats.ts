@@ -1,12 +1,12 @@
 // A value is shown as what it is. Another choice changes the view, never the bytes.
 import { type Bytes, toText } from "../bytes.ts";
-import { kubernetes } from "./kubernetes.ts";
+import { kubernetes, kubernetesJSON } from "./kubernetes.ts";
 
 export type Format = "kubernetes" | "json" | "yaml" | "text" | "hex";
 export const formats: Format[] = ["json", "yaml", "text", "hex"];
 
 export function detect(value: Bytes): Format {
-  if (kubernetes(value)) return "kubernetes";
+  if (kubernetes(value) || kubernetesJSON(value)) return "kubernetes";
   const text = toText(value);
   if (text === undefined || /[\0-\x08\x0e-\x1a]/.test(text)) return "hex";
   if (/^\s*[[{]/.test(text) && isJSON(text)) return "json";

@@ -8,6 +8,7 @@ import { useLoad } from "../load.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { Scroll } from "../parts/scroll.tsx";
 import { Empty, Load, Time } from "../parts/small.tsx";
+import { inOrder, withCompacted } from "../past.ts";
 import { t } from "../texts/texts.ts";
 import type { HistoryPage, Version } from "../types.ts";
 import { Compare } from "./compare.tsx";
@@ -43,6 +44,8 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
     (signal) => inspect<HistoryPage>("history", { key: toBase64(key_), limit, values: true }, signal),
     [key_, limit],
   );
+  // The local history can be long, so its versions come later.
+  const whole = useLoad(async (signal) => found.data && withCompacted(key_, found.data, limit, signal), [found.data]);
   const mark = (v: Version) => {
     const rest = marked.filter((r) => r !== v.revision);
     setMarked(rest.length < marked.length ? rest : [...rest.slice(-1), v.revision]);
@@ -53,13 +56,14 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
   };
   return (
     <Load from={found}>
-      {(page) => {
-        const versions = page.versions ?? [];
+      {(stored) => {
+        const page = whole.data ?? stored;
+        const versions = inOrder(page.versions ?? []);
         const pair = versions.filter((v) => marked.includes(v.revision)); // the newest first
         const who = versions.some((v) => v.user || v.address);
         return (
           <>
-            {versions.length === 0 && <Empty>{t.noHistory}</Empty>}
+            {versions.length === 0 && whole.data && <Empty>{t.noHistory}</Empty>}
             {versions.length > 0 && (
               <Scroll label={t.history}>
                 <table>
@@ -123,7 +127,10 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
                 </button>
               )}
               <span class="quiet">
-                {num(page.compacted) > 0 && t.compactedBefore(count(num(page.compacted)))}
+                {num(page.compacted) > 0 &&
+                  (whole.data
+                    ? t.compactedBefore(count(num(page.compacted)))
+                    : (whole.error?.message ?? t.readingPast))}
                 {revision > 0 && versions.length > 0 && !who && ` ${t.noAuditLog}`}
               </span>
             </p>

@@ -1,10 +1,12 @@
 // Kubernetes stores most objects as protobuf behind the bytes "k8s\0". This reads what every object has: its kind and
 // its names. The fields of each kind need its definition; kubectl has them all.
 import { type Bytes, toText } from "../bytes.ts";
+import { cborAsJSON, unframe } from "./expand.ts";
 
 interface Field {
   number: number;
   value: Bytes | number;
+  varint?: Bytes; // the bytes of a number, which may be too large for the type number
 }
 
 /** fields reads the fields of a protobuf message, or returns undefined for other bytes. */
@@ -26,7 +28,8 @@ export function fields(message: Bytes): Field[] | undefined {
     const kind = tag % 8;
     if (Number.isNaN(tag) || number === 0) return undefined;
     if (kind === 0) {
-      out.push({ number, value: varint() });
+      const start = at;
+      out.push({ number, value: varint(), varint: message.slice(start, at) });
     } else {
       const length = kind === 2 ? varint() : kind === 1 ? 8 : kind === 5 ? 4 : Number.NaN;
       if (Number.isNaN(length) || at + length > message.length) return undefined;
@@ -37,7 +40,7 @@ export function fields(message: Bytes): Field[] | undefined {
   return out;
 }
 
-const bytesOf = (of: Field[] | undefined, number: number): Bytes =>
+export const bytesOf = (of: Field[] | undefined, number: number): Bytes =>
   String(of?.find((f) => f.number === number && typeof f.value === "string")?.value ?? "");
 const textOf = (of: Field[] | undefined, number: number) => toText(bytesOf(of, number)) ?? "";
 
@@ -49,8 +52,9 @@ export interface KubernetesObject {
 }
 
 /** kubernetes returns the head of an object of Kubernetes, or undefined for other values. */
-export function kubernetes(value: Bytes): KubernetesObject | undefined {
-  if (!value.startsWith("k8s\0")) return undefined;
+export function kubernetes(stored: Bytes): KubernetesObject | undefined {
+  const value = unframe(stored);
+  if (!value?.startsWith("k8s\0")) return undefined;
   const frame = fields(value.slice(4));
   const type = fields(bytesOf(frame, 1));
   const raw = bytesOf(frame, 2);
@@ -79,6 +83,12 @@ export function kubernetes(value: Bytes): KubernetesObject | undefined {
     metadata: metadata.filter(([, v]) => v.length > 0),
     raw,
   };
+}
+
+/** kubernetesJSON returns the text of an object in CBOR or in compressed JSON, or undefined for other values. */
+export function kubernetesJSON(stored: Bytes): string | undefined {
+  const value = unframe(stored) ?? "";
+  return value !== stored && value.startsWith("{") ? toText(value) : cborAsJSON(value);
 }
 
 /** strings finds the texts of a message and of those inside it, in their order. */

@@ -4,14 +4,17 @@ import { type Bytes, reveal, toArray, toText } from "../bytes.ts";
 import { size } from "../format.ts";
 import { t } from "../texts/texts.ts";
 import { colour, type Format, hexLines, isJSON, tidy } from "./formats.ts";
-import { kubernetes, kubernetesText } from "./kubernetes.ts";
+import { kubernetes, kubernetesJSON, kubernetesText } from "./kubernetes.ts";
 
 const shownFirst = 64 << 10;
 
 function linesOf(value: Bytes, format: Format, all: boolean): string[] {
   const cut = all ? value : value.slice(0, format === "hex" ? shownFirst / 4 : shownFirst);
   if (format === "hex") return hexLines(cut);
-  if (format === "kubernetes") return kubernetesText(kubernetes(value)!).split("\n");
+  if (format === "kubernetes") {
+    const object = kubernetes(value);
+    return (object ? kubernetesText(object) : tidy(kubernetesJSON(value) ?? "")).split("\n");
+  }
   // The cut can be inside of a character.
   const text = toText(cut) ?? toText(cut.slice(0, -1)) ?? toText(cut.slice(0, -2)) ?? toText(cut.slice(0, -3));
   if (text === undefined) return new TextDecoder().decode(toArray(cut)).split("\n");

@@ -1,7 +1,7 @@
 // The deleted keys of a prefix.
 import assert from "node:assert/strict";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, confirm, editing, fill, get, noErrors, open, picture, put } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, fill, get, members, noErrors, open, picture, put } from "./browser.mjs";
 
 afterEach(noErrors);
 after(() => browser.close());
@@ -61,4 +61,29 @@ test("an empty prefix leads to its deleted keys, and says what the list lacks", 
   await page.getByRole("dialog").getByText("压缩").waitFor();
   assert.ok(await page.getByRole("button", { name: "找回", exact: true }).isDisabled(), "editing is off");
   await picture(page, "deleted-zh");
+});
+
+test("the local history has what a compaction has removed", async () => {
+  const lease = (await call("v3/lease/grant", { TTL: 3600 })).ID;
+  await put("past/k", "first");
+  await put("past/k", "second", lease);
+  await put("past/object", "k8s:enc:aescbc:v1:key1:x");
+  await remove("past");
+  await put("later", "x");
+  await call("v3/kv/compaction", { revision: await remove("past"), physical: true });
+
+  const history = await open("keys?p=past/&k=past/k&tab=history", { member: members[1] });
+  await history.getByRole("row", { name: "first → second" }).getByText("root").waitFor();
+  await history.getByRole("row", { name: "deleted" }).getByText("root").waitFor();
+
+  const page = await open("keys?p=past/", { member: members[1] });
+  await editing(page);
+  await page.getByRole("button", { name: "Deleted keys" }).click();
+  await page.getByText(/cairn undo --at rev:\d+ past/).waitFor();
+  await confirm(page, "Bring back");
+  await page.getByText("Keys brought back: 1.").waitFor();
+  assert.equal((await get("past/k")).value.toString(), "second");
+  assert.equal((await get("past/k")).lease, lease);
+  assert.equal(await get("past/object"), undefined);
+  await remove("past");
 });

@@ -39,7 +39,7 @@ days=6 issue ending /O=cairn "subjectAltName=IP:127.0.0.1" "extendedKeyUsage=ser
 issue ann /CN=ann "extendedKeyUsage=clientAuth"
 usual="--cert-file $dir/server.pem --key-file $dir/server-key.pem"
 flags[m1]=$usual
-flags[m2]="$usual --max-txn-ops 10000" # the tests fill the store here; the console meets the default limits at m1
+flags[m2]="$usual --history-keep 1h --max-txn-ops 10000" # the tests fill the store here; the console meets the default limits at m1
 flags[m3]="--cert-file $dir/ending.pem --key-file $dir/ending-key.pem --client-cert-auth --trusted-ca-file $dir/ca.pem"
 for m in m1 m2 m3; do
 	address $m
