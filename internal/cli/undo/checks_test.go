@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/test/clitest"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -91,18 +93,34 @@ func TestUndoWritesNothingUnreadable(t *testing.T) {
 	require.Contains(t, m.OK(undoShop+" --yes --exclude *damaged --at "+at), "Done: 3 objects.")
 }
 
+// awaitTimes waits until the member knows the times of its new revisions.
+func awaitTimes(m *clitest.Member) {
+	require.Eventually(m.T, func() bool {
+		m.Put(0, "k", "")
+		return !strings.Contains(m.OK("history k --limit 1"), "\n-")
+	}, testtime.Patience, 10*time.Millisecond)
+}
+
 func TestTheLastSecretComesBackUntilAnAPIServerRestarts(t *testing.T) {
 	m := clitest.Start(t, commands)
-	const lease, key = "/k/leases/kube-system/apiserver-a", "/k/secrets/kube-system/s"
-	const held = `{"apiVersion":"v1","kind":"Lease","metadata":{},"spec":{"holderIdentity":"%d"}}`
-	undo := "undo " + key + " --yes --at " + m.Put(0, "/k/namespaces/kube-system", "k8s:enc:",
-		lease, fmt.Sprintf(held, 1), key, "k8s:enc:aesgcm:v1:k:x")
-	m.OK("del " + key)
-	require.Regexp(t, "(?s)Done: 1 key.*It has not restarted since", m.OK(undo))
-	m.OK("del " + key)
-	m.Put(0, lease, fmt.Sprintf(held, 2))
-	_, stderr := m.Run(1, "", undo)
+	const key = "/k/secrets/kube-system/s"
+	awaitTimes(m)
+	undo := func() string {
+		at := m.Put(0, "/k/namespaces/kube-system", "k8s:enc:", key, "k8s:enc:aesgcm:v1:k:x")
+		m.OK("del " + key)
+		return "undo " + key + " --yes --at " + at
+	}
+	_, stderr := m.Run(1, "", undo())
 	require.Contains(t, stderr, "may have lost it")
+	<-m.Watch(t.Context(), "/k/namespaces/", client.WithPrefix(), client.WithCreatedNotify())
+	require.Regexp(t, "(?s)Done: 1 key.*It has not restarted since", m.OK(undo()))
+
+	page := &inspectpb.WatchersPage{Count: 2,
+		Watchers: []*inspectpb.Watcher{{Since: 1}, {Since: 9}}}
+	require.True(t, allBefore(page, 9000))
+	require.False(t, allBefore(page, 8000))
+	page.Missing = []string{"m2"}
+	require.False(t, allBefore(page, 9000))
 }
 
 func TestOtherKeysBelowRegistryAreNotChecked(t *testing.T) {
@@ -197,10 +215,7 @@ func TestSeveralNamespacesHaveTheirOwnMoments(t *testing.T) {
 
 func TestUndoNamesDeletionsJustBeforeThatOfTheNamespace(t *testing.T) {
 	m := clitest.Start(t, commands)
-	require.Eventually(t, func() bool { // until the member knows the times of its revisions
-		m.Put(0, "k", "")
-		return !strings.Contains(m.OK("history k --limit 1"), "\n-")
-	}, testtime.Patience, 10*time.Millisecond)
+	awaitTimes(m)
 	store(m, "namespaces/shop", "Namespace", "", "")
 	store(m, "configmaps/shop/c", "ConfigMap", "", "")
 	want := m.All()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/kube"
@@ -24,9 +25,9 @@ type cluster struct {
 
 	planned   map[kube.Key]checks.Value // the changes that no check has left out
 	live      map[kube.Key]checks.Value
-	before    map[string]map[kube.Key]checks.Value // by prefix
-	uses      map[[2]string]bool                   // by folder and form
-	finished  map[string]map[string]bool           // UIDs, by prefix
+	before    map[kube.Key]checks.Value
+	uses      map[[2]string]bool         // by folder and form
+	finished  map[string]map[string]bool // UIDs, by prefix
 	reserved  map[string][]kube.Key
 	names     map[string][]kube.Key // of the planned objects
 	index     *liveIndex
@@ -44,14 +45,14 @@ func newCluster(
 ) *cluster {
 	return &cluster{ctx: ctx, client: c, root: root, moment: moment,
 		planned: map[kube.Key]checks.Value{}, live: map[kube.Key]checks.Value{},
-		before: map[string]map[kube.Key]checks.Value{}, uses: map[[2]string]bool{},
+		before: map[kube.Key]checks.Value{}, uses: map[[2]string]bool{},
 		finished: map[string]map[string]bool{}, names: map[string][]kube.Key{}}
 }
 
 // brief drops the body of an object, unless checks of other objects read it.
 func brief(k kube.Key, v checks.Value) checks.Value {
-	if !slices.Contains([]string{kube.Definitions, kube.APIServices, kube.Volumes, kube.Claims,
-		"leases"}, k.Folder) {
+	if !slices.Contains([]string{kube.Definitions, kube.APIServices, kube.Volumes, kube.Claims},
+		k.Folder) {
 		v.Object = v.Metadata()
 	}
 	return v
@@ -87,17 +88,16 @@ func (c *cluster) After(k kube.Key) checks.Value {
 	return c.Live(k)
 }
 
-func (c *cluster) Before(k kube.Key) checks.Value { return c.old(c.root.Of(k))[k] }
-
-func (c *cluster) old(prefix string) map[kube.Key]checks.Value {
-	if c.before[prefix] == nil {
-		c.before[prefix] = map[kube.Key]checks.Value{}
-		c.each(c.moment.Below(prefix).Stream(c.ctx, c.client), func(k kube.Key, value []byte) bool {
-			c.before[prefix][k] = brief(k, checks.Read(value))
+func (c *cluster) Before(k kube.Key) checks.Value {
+	if _, known := c.before[k]; !known {
+		old := c.moment.Below(c.root.Of(k))
+		old.Exact, c.before[k] = true, checks.Value{}
+		c.each(old.Stream(c.ctx, c.client), func(_ kube.Key, value []byte) bool {
+			c.before[k] = brief(k, checks.Read(value))
 			return true
 		})
 	}
-	return c.before[prefix]
+	return c.before[k]
 }
 
 func (c *cluster) Uses(folder string, form kube.Form) bool {
@@ -112,21 +112,34 @@ func (c *cluster) Uses(folder string, form kube.Form) bool {
 	return c.uses[question]
 }
 
-// Restarted compares the Leases of the API servers. Each process has a new holder.
+// Restarted looks at the watches of the API servers, which no process outlives. Their Leases prove
+// nothing: a new process leaves the old holder in them.
 func (c *cluster) Restarted() bool {
-	if c.restarted != nil {
-		return *c.restarted
+	if c.restarted == nil {
+		c.restarted = new(c.moment.Archive.URL != "" || !c.watchedSinceTheMoment())
 	}
-	prefix := c.root.Key("leases", "kube-system", "apiserver-")
-	restarted := true
-	c.each(c.client.Prefix(c.ctx, prefix), func(k kube.Key, value []byte) bool {
-		now, _ := kube.Decode(value).Holder()
-		then, _ := c.old(prefix)[k].Holder()
-		restarted = now == "" || now != then
-		return !restarted
-	})
-	c.restarted = &restarted
-	return restarted
+	return *c.restarted
+}
+
+// watchedSinceTheMoment is false after an error, such as that of an etcd.
+func (c *cluster) watchedSinceTheMoment() bool {
+	ctx, cancel := context.WithTimeout(c.ctx, c.moment.Timeout())
+	defer cancel()
+	inspect := inspectpb.NewInspectClient(c.client.ActiveConnection())
+	prefix := c.root.Key(kube.Namespaces, "")
+	watchers, _ := inspect.Watchers(ctx, &inspectpb.WatchersRequest{Key: []byte(prefix),
+		RangeEnd: []byte(client.GetPrefixRangeEnd(prefix))})
+	moment, _ := inspect.History(ctx, &inspectpb.HistoryRequest{Key: []byte(prefix),
+		Of: []*inspectpb.Version{{Revision: c.moment.Revision}}})
+	return len(moment.GetVersions()) == 1 && moment.Versions[0].Revision == c.moment.Revision &&
+		allBefore(watchers, moment.Versions[0].Time)
+}
+
+// allBefore reports whether there are watchers, and all have begun by a time in milliseconds.
+func allBefore(page *inspectpb.WatchersPage, by int64) bool {
+	later := func(w *inspectpb.Watcher) bool { return w.Since*1000 > by }
+	return page.GetCount() > 0 && page.Count == int64(len(page.Watchers)) && page.Missing == nil &&
+		!slices.ContainsFunc(page.Watchers, later)
 }
 
 func (c *cluster) liveIndex() *liveIndex {

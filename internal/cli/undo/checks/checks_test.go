@@ -65,7 +65,7 @@ func TestVerdicts(t *testing.T) {
 	in := facts{objects: map[kube.Key]string{}}
 	for key, text := range map[string]string{
 		kube.Definitions + "/as.x.io":     crd("Namespaced", "v2"),
-		kube.APIServices + "/v1beta1.a.b": object("APIService", `"spec":{}`),
+		kube.APIServices + "/v1alpha4.a.b": object("APIService", `"spec":{}`),
 		"x.io/as/n/live":                  secret,
 		"secrets/n/live":                  secret,
 		"persistentvolumeclaims/n/c":      claim("u", "kept"),
@@ -86,6 +86,7 @@ func TestVerdicts(t *testing.T) {
 		{"secrets/n/a", object("Secret", `"data":{}`), "", Refuse, "identity"},
 		{"secrets/n/a", "k8s\x00damaged", "", Refuse, "damaged"},
 		{"things/a", object("T", `"apiVersion":"a.b/v1beta1"`), "", Write, ""},
+		{"things/a", object("T", `"apiVersion":"a.b/v1alpha4"`), "", Write, ""},
 		{"things/a", object("T", `"apiVersion":"a.b/v1alpha3"`), "", Refuse, "no longer serves"},
 		{"x.io/as/n/a", secret, "", Write, ""},
 		{"x.io/as/a", secret, "", Refuse, "scope"},

@@ -45,11 +45,12 @@ func apiService(apiVersion string, in Cluster) Value {
 	return in.After(kube.Key{Folder: kube.APIServices, Name: version + "." + group})
 }
 
-// builtInVersion covers an upgrade of Kubernetes, which removes alpha and beta versions.
+// builtInVersion covers an upgrade of Kubernetes, which removes alpha versions. A beta version
+// stays readable, and may even be stored while only v1 is served.
 func builtInVersion(c Change, in Cluster) []Finding {
 	v := c.Old.APIVersion
 	if strings.Contains(c.Key.Folder, ".") || v == c.Live.APIVersion ||
-		!strings.Contains(v, "alpha") && !strings.Contains(v, "beta") ||
+		!strings.Contains(v, "alpha") ||
 		apiService(v, in).Exists() || !in.Restarted() {
 		return nil
 	}
