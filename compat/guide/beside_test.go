@@ -53,7 +53,7 @@ etcd --user root:secret auth disable
 
 kill $learner; wait $learner || true
 DAMAGE=trial "$3"
-ETCD_QUOTA_BACKEND_BYTES=1 learner
+ETCD_MEMORY_LIMIT=256MiB ETCD_QUOTA_BACKEND_BYTES=1 learner # it flushes early
 await 'grep "members hold different data" trial.log'
 curl -s -X PUT -d value=v http://10.0.0.4:2379/v2/keys/k | grep 'space exceeded'
 checked 'finished peer corruption check'
@@ -68,6 +68,20 @@ kill -0 $(<c/pid)
 etcd put app/size 11
 if { %[5]s} >differs.out; then exit 1; fi
 if { %[6]s} >doctor.out; then exit 1; fi
+
+# A table breaks while the learner runs. The hash of a compaction reads it. One bit flips, from a to
+# c, near the start of a block: Pebble would search long for any other damage in a large block.
+{ yes a | tr -d '\n' | head -c 1000; head -c 1000000 /dev/urandom; } >large
+for i in $(seq 10); do etcd put large/$i <large >/dev/null; done
+await 'find trial -name "*.sst" -size +2M | grep .'
+for table in $(find trial -name '*.sst' -size +2M); do
+  printf c | dd of=$table bs=1 seek=500 conv=notrunc status=none
+done
+await 'etcd compaction $(etcd put app/size 12 -w fields | awk "/Revision/ {print \$3}") &&
+  grep "damaged: remove this learner" trial.log'
+checked 'finished peer corruption check'
+[ -z "$(etcd alarm list)" ]
+etcd put app/size 13
 { %[7]s} >remove.out
 wait $learner
 `
