@@ -64,7 +64,9 @@ answers.`,
 				return err
 			}
 			b.cfg, b.dir, b.answersIn = *cfg, args[0], a.Timeout()
-			return b.run(cmd.Context())
+			ctx, stop := a.Interruptible(cmd.Context()) // the unfinished file has to be removed
+			defer stop()
+			return b.run(ctx)
 		},
 	}
 	cmd.Flags().IntVar(&b.keep, "keep", 7, "number of backups to keep")
