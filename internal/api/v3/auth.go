@@ -194,11 +194,11 @@ func (s *authServer) UserChangePassword(
 	q *pb.AuthUserChangePasswordRequest,
 ) (*pb.AuthUserChangePasswordResponse, error) {
 	in := &pb.AuthUserChangePasswordRequest{Name: q.Name}
+	err := s.checkMayHavePassword(ctx, q.Name)
+	if err != nil {
+		return nil, err
+	}
 	if q.Password != "" {
-		err := s.checkMayHavePassword(ctx, q.Name)
-		if err != nil {
-			return nil, err
-		}
 		if in.HashedPassword, err = s.hash(ctx, q.Password); err != nil {
 			return nil, err
 		}

@@ -2,6 +2,7 @@ package v3
 
 import (
 	"context"
+	"errors"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -140,7 +142,21 @@ func (c *service) checkQuota(ctx context.Context, judge func(*machine.View) erro
 	}
 	err := judge(c.View())
 	c.cfg.Metrics.RefusedBy(err)
-	return err
+	return c.withoutForeignCount(ctx, err)
+}
+
+// withoutForeignCount removes the count from the error of a quota, unless the caller may read all
+// keys that it counts.
+func (c *service) withoutForeignCount(ctx context.Context, err error) error {
+	e, ok := errors.AsType[*limits.Exceeded](err)
+	if !ok || e.Would == 0 {
+		return err
+	}
+	id, unknown := c.access.Identify(ctx)
+	if unknown == nil && c.View().Auth.Allow(id, auth.Read(e.Rule.Range())) == nil {
+		return err
+	}
+	return &limits.Exceeded{Rule: e.Rule, What: e.What}
 }
 
 // allow rejects a request that would exceed a limit of operations per second, and counts the

@@ -79,7 +79,7 @@ func (w *pendingWrite) response() (*wire.Frame, error) {
 		w.cfg.Metrics.writeTxns.observe(time.Since(w.began), err)
 	}
 	if err != nil {
-		return nil, w.reserved.fail(err)
+		return nil, w.reserved.fail(w.withoutForeignCount(w.ctx, err))
 	}
 	var f footprint
 	f.addRecord(res.Prev)

@@ -20,7 +20,7 @@ const (
 type Exceeded struct {
 	Rule  *Rule
 	What  string // Writes, Reads, Keys or Bytes
-	Would int64  // for a quota: the number or size that would result
+	Would int64  // for a quota: the number or size that would result; 0 if it is hidden
 }
 
 func (e *Exceeded) Error() string {
@@ -30,13 +30,15 @@ func (e *Exceeded) Error() string {
 		return fmt.Sprintf("cairn: rate of %v is %d writes per second with a burst of %d, and is exceeded", &r.Target, r.WritesPerSecond, r.WriteBurst)
 	case Reads:
 		return fmt.Sprintf("cairn: rate of %v is %d reads per second with a burst of %d, and is exceeded", &r.Target, r.ReadsPerSecond, r.ReadBurst)
-	case Keys:
-		return fmt.Sprintf("cairn: quota of %v is %d keys, and there would be %d", &r.Target,
-			r.MaxKeys, e.Would)
-	default:
-		return fmt.Sprintf("cairn: quota of %v is %d bytes, and there would be %d", &r.Target,
-			r.MaxBytes, e.Would)
 	}
+	most, outcome := r.MaxBytes, "would be exceeded"
+	if e.What == Keys {
+		most = r.MaxKeys
+	}
+	if e.Would > 0 {
+		outcome = fmt.Sprintf("there would be %d", e.Would)
+	}
+	return fmt.Sprintf("cairn: quota of %v is %d %s, and %s", &r.Target, most, e.What, outcome)
 }
 
 // GRPCStatus returns the status that gRPC sends to the client.
