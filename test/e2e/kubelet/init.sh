@@ -9,6 +9,10 @@ kind: ClusterConfiguration
 kubernetesVersion: $(kubeadm version -o short)
 imageRepository: registry.test
 controlPlaneEndpoint: 10.9.0.1:6443
+controllerManager:
+  extraArgs:
+    # In a large cluster, the nodes learn late that a pod ends. Here they would be first by luck.
+    - {name: endpointslice-updates-batch-period, value: 1s}
 etcd:
   local:
     imageRepository: registry.test

@@ -3,13 +3,14 @@
 # Needs: dns
 # shellcheck source=../release.sh
 . "$(dirname "$0")/../release.sh"
-written=$(mktemp) failed=$(mktemp)
+written=$(mktemp) failed=$(mktemp) writing=$(mktemp)
 
 # write_on uses a new connection for each call, and no retry. So it notices each lost call.
 write_on() {
 	local i out login url
 	url=http://$(service)/v3 login="{\"name\": \"root\", \"password\": \"$(password)\"}"
 	for ((i = 0; ; i++)); do
+		[ -e "$writing" ] || return 0
 		if out=$(curl -sS -m 30 --fail-with-body "$url/auth/authenticate" -d "$login" 2>&1) &&
 			[[ $out =~ \"token\":\"([^\"]+) ]] &&
 			out=$(curl -sS -m 30 --fail-with-body "$url/kv/put" \
@@ -26,10 +27,12 @@ write_on() {
 # while_writing NAME COMMAND...
 while_writing() {
 	: >"$failed"
+	: >"$writing"
+	trap 'rm -f "$writing"' EXIT
 	write_on "$1" &
-	# shellcheck disable=SC2064 # the ID of this writer
-	trap "kill $!" EXIT
 	"${@:2}"
+	rm "$writing"
+	wait # a call to a pod that is gone fails only at its timeout
 	grep -q "^w/$1/" "$written" || fail "no write has succeeded: $(tail "$failed")"
 }
 
