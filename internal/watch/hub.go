@@ -10,6 +10,7 @@
 package watch
 
 import (
+	"runtime"
 	"slices"
 	"sync"
 
@@ -31,6 +32,9 @@ const (
 	// Behind so many events, a queue gets copies. A record of the keyspace keeps its whole slab in
 	// memory, and a client may stop reading for any time.
 	copyAfter = 256
+	// wakeAtOnce is the number of streams that start together. Go's scheduler runs goroutines in
+	// order, so each step of every other call would wait for all streams that are ready to run.
+	wakeAtOnce = 32
 )
 
 // Hub knows which streams watch which keys. The goroutine that applies entries calls Publish.
@@ -49,6 +53,8 @@ type Hub struct {
 	ranges  rangeIndex
 	streams map[*Stream]struct{}
 	woken   []*Stream            // have got work from the present call of Publish or Jump
+	later   []*Stream            // wait for wakeLater; about one element for each stream
+	waking  bool                 // wakeLater runs
 	curious map[*Stream]struct{} // wait for any new revision: see wakeAfter
 	tap     Tap                  // nil for none
 }
@@ -127,8 +133,13 @@ func (h *Hub) Publish(rev int64, changes []wire.Change) {
 // wake starts the streams that have got work. Idle streams cost a writer nothing. The caller holds
 // h.mu.
 func (h *Hub) wake() {
-	for _, s := range h.woken {
+	n := min(len(h.woken), wakeAtOnce)
+	for _, s := range h.woken[:n] {
 		s.signal()
+	}
+	if h.later = append(h.later, h.woken[n:]...); len(h.later) > 0 && !h.waking {
+		h.waking = true
+		go h.wakeLater()
 	}
 	clear(h.woken)
 	h.woken = h.woken[:0]
@@ -137,6 +148,23 @@ func (h *Hub) wake() {
 			s.signal()
 		}
 		h.curious = map[*Stream]struct{}{} // a map that was large once stays slow to visit
+	}
+}
+
+// wakeLater starts streams in groups, and lets others run in between. It ends when none is left.
+func (h *Hub) wakeLater() {
+	for more := true; more; {
+		runtime.Gosched()
+		h.mu.Lock()
+		n := min(len(h.later), wakeAtOnce)
+		for _, s := range h.later[:n] {
+			s.signal()
+		}
+		clear(h.later[:n])
+		h.later = h.later[n:]
+		more = len(h.later) > 0
+		h.waking = more
+		h.mu.Unlock()
 	}
 }
 

@@ -212,6 +212,26 @@ func TestCreateCancelAndIDs(t *testing.T) {
 }
 
 // The number of watchers in a stream is limited. A cancelled watcher makes space for a new one.
+func TestStreamsBeyondTheFirstGroupAreWoken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		var all []*client
+		for range 2*wakeAtOnce + 1 {
+			c := k.connect(Config{})
+			c.stream.Create(Create{Range: wire.One("k")})
+			require.True(t, c.next().Created)
+			all = append(all, c)
+		}
+		for _, value := range []string{"1", "2"} {
+			synctest.Wait()
+			k.put("k", value)
+			for _, c := range all {
+				require.Equal(t, value, string(c.next().Events[0].Kv.Value))
+			}
+		}
+	})
+}
+
 func TestWatchersAreBounded(t *testing.T) {
 	k := newKeyspace(t)
 	c := k.connect(Config{MaxWatchers: 2})
