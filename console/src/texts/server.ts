@@ -50,6 +50,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     "请检查成员是否有权写入和删除对象；Leader 会自动重试。",
   ],
   behind: (v) => [`落后 Leader ${v.entries} 条日志`, "可能正在追赶；如果差距继续扩大，说明该成员太慢。"],
+  "calls-wait": (v) => [
+    `${v.client} 有 ${v.calls} 个${v.queue === "writes" ? "写" : "读"}请求在排队，最长 ${v.seconds} 秒，多数来自 ${v.connection}`,
+    "该客户端的请求超出了成员的处理能力，其他客户端会排在它前面。请让它减少请求，或使用开销更小的请求。",
+  ],
   "cannot-write": (v) => [`无法写入：${v.error}`, "排除原因后重启该成员。"],
   "certificate-ends": (v) => [
     (v.ca ? "CA 证书" : "证书") +

@@ -14,9 +14,6 @@ type Waiting struct {
 	Seconds    float64 `json:"seconds"` // that the oldest call has waited
 }
 
-// CallsWait is the code of the finding that names a client whose calls wait.
-const CallsWait = "calls-wait"
-
 // noticeableWait is in seconds. Shorter waits come with every burst of calls.
 const noticeableWait = 0.1
 
@@ -38,7 +35,7 @@ func (j *judge) waits() {
 				"calls": fmt.Sprint(w.Calls), "seconds": fmt.Sprintf("%.1f", w.Seconds)}
 			j.add(Finding{
 				Member: r.Member,
-				Code:   CallsWait,
+				Code:   "calls-wait",
 				What: fmt.Sprintf("%d %s of %q wait for their turn, for up to %s s, most of them "+
 					"from %s", w.Calls, queue, w.Client, v["seconds"], w.Connection),
 				Advice: "this client asks for more than the member can do, and other clients pass " +

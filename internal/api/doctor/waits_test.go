@@ -21,6 +21,6 @@ func TestTheDoctorNamesWhoWaits(t *testing.T) {
 
 	v[1].Report.Sync.Waiting = 10
 	for _, f := range Judge(v, now) {
-		require.NotEqual(t, CallsWait, f.Code, "the disk is the cause")
+		require.NotEqual(t, "calls-wait", f.Code, "the disk is the cause")
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
@@ -293,7 +292,7 @@ func (m *topScreen) waiting() (out []string) {
 	calls := map[[2]string]int64{} // by queue and client
 	var order [][2]string
 	for _, f := range m.last.cluster.GetFindings() {
-		if f.Code != doctor.CallsWait {
+		if f.Code != "calls-wait" {
 			continue
 		}
 		who := [2]string{f.Values["queue"], f.Values["client"]}
