@@ -47,6 +47,33 @@ func drain(t *testing.T, n *node.Node) (entries []string) {
 	return entries
 }
 
+// Only a write that was never proposed may be dropped: its client is told to retry.
+func TestTurnsAcrossAnElection(t *testing.T) {
+	n, p := leader(t), NewProposals()
+	var tickets []*Ticket
+	for i, command := range []string{"sent", "gone", "waits", "late"} {
+		x := &Ticket{Deadline: time.Duration(9 - i), Gone: func() bool { return i < 2 }}
+		a := &Attempt{ID: uint64(i + 1), Request: machine.Request{Work: 1 << 30}}
+		require.NoError(t, p.submitInTurn(x, a, []byte(command)))
+		tickets = append(tickets, x)
+	}
+	require.NoError(t, p.Submit(nil, 9, []byte("renewal"), 0))
+	require.Empty(t, p.Propose(n, Route{}, nil))
+	require.Equal(t, []string{"sent", "renewal"}, drain(t, n))
+
+	require.Len(t, p.Expire(6, wire.ErrTimeout, nil), 1)
+	require.True(t, tickets[3].unsent())
+	require.Empty(t, p.NewTerm(n.Term()+1, nil))
+	require.Empty(t, p.Propose(n, Route{}, nil))
+	require.Equal(t, []string{"sent"}, drain(t, n), "it keeps its turn")
+
+	require.Len(t, p.Claim([]machine.Result{{ID: 1}}, 1, nil), 1)
+	require.Equal(t, []Answer{{Ticket: tickets[1], Err: wire.ErrTimeoutUnsent}},
+		p.Propose(n, Route{}, nil))
+	require.Equal(t, []string{"waits"}, drain(t, n))
+	require.Zero(t, p.Turns(0).Waiting)
+}
+
 func TestWhatIsProposedAgain(t *testing.T) {
 	n := leader(t)
 	term := n.Term()

@@ -4,12 +4,12 @@ import "time"
 
 const (
 	// Slack is how much longer than two idle trips through the log a write may take under load.
-	Slack = 20 * time.Millisecond
+	Slack = 10 * time.Millisecond
 
 	firstWindow = 256 << 10
 	minWindow   = 32 << 10
 	maxWindow   = 16 << 20
-	// quiet is little enough work to take less than Slack. It has room for the smallest windows of
+	// quiet is so little work that it takes about Slack. It has room for the smallest windows of
 	// all members, so members that have slowed down get to see how fast the log is by itself.
 	quiet = 6 * minWindow
 )
