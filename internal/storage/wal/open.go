@@ -164,7 +164,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Log, *Recovered, error) {
 	if err != nil {
 		return nil, nil, LockError(dir, err)
 	}
-	l := &Log{fs: fs, dir: dir, opts: o, lock: lock}
+	l := &Log{fs: fs, dir: dir, opts: o, lock: lock, mu: newTurn()}
 	rec, err := l.open()
 	if err != nil {
 		if l.file != nil {

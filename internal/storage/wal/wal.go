@@ -96,7 +96,7 @@ type Log struct {
 	placesMu sync.Mutex
 	places   places
 
-	mu        sync.Mutex
+	mu        turn
 	err       error // the first failure, or ErrClosed
 	segments  []segment
 	file      vfs.File // the last segment

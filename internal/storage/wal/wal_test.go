@@ -354,8 +354,7 @@ func TestSyncsAreOnePerAppend(t *testing.T) {
 	var told int
 	var l *Log
 	l = mustCreate(t, faults, Options{SegmentSize: 1 << 20, OnSync: func(time.Duration) {
-		require.True(t, l.mu.TryLock(), "the log is locked")
-		l.mu.Unlock()
+		require.Empty(t, l.mu, "the log is locked")
 		told++
 	}})
 	syncs, writes := faults.Count(vfstest.OpSync), faults.Count(vfstest.OpWrite)
