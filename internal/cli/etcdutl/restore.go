@@ -168,8 +168,8 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		bar.End()
 	}
 	if errors.Is(err, archivecmd.ErrServed) {
-		fmt.Fprintln(a.Stdout, "The archive has the cluster of this standby"+joins)
-		return nil
+		_, err = fmt.Fprintln(a.Stdout, "The archive has the cluster of this standby"+joins)
+		return err
 	}
 	if errors.Is(err, context.Canceled) {
 		return errors.New("interrupted: nothing was restored")
