@@ -20,6 +20,9 @@ const (
 	maxKeepAlives = 4 * wire.MaxRenewals
 	// overlapFrom is the number of requests from which a round does not wait for the earlier ones.
 	overlapFrom = wire.MaxRenewals / 4
+	// maxOvertake is how long the result of a round may wait for an earlier round. etcd's client
+	// counts the TTL from the response, so an older result would promise too much.
+	maxOvertake = 250 * time.Millisecond
 	// revokePause is the time between two renewals of a lease that waits for its revoke.
 	revokePause = 50 * time.Millisecond
 )
@@ -150,17 +153,37 @@ type renewalRound struct {
 	ids    []int64
 	ttls   []int64
 	err    error
+	ended  time.Time
 	done   chan struct{}
 }
 
 func (k *keepAlives) begin(ids []int64) *renewalRound {
 	v := k.View()
-	r := &renewalRound{before: k.header(v, v.KV.Rev()), ids: ids, done: make(chan struct{})}
+	return k.ask(k.header(v, v.KV.Rev()), ids)
+}
+
+func (k *keepAlives) ask(before wire.Header, ids []int64) *renewalRound {
+	r := &renewalRound{before: before, ids: ids, done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
 		r.ttls, r.err = k.Renew(k.ctx, ids) // it waits no longer than a request may
+		r.ended = time.Now()
 	}()
 	return r
+}
+
+// repeatOvertakers begins those of the later rounds again that have ended long before r. They keep
+// their headers, so that the revision of the responses does not go back.
+func (k *keepAlives) repeatOvertakers(r *renewalRound, later []*renewalRound) {
+	for i, l := range later {
+		select {
+		case <-l.done:
+			if r.ended.Sub(l.ended) > maxOvertake {
+				later[i] = k.ask(l.before, l.ids)
+			}
+		default:
+		}
+	}
 }
 
 // renewQueued answers requests until the queue is empty. A lease that ends delays the later
@@ -181,6 +204,7 @@ func (k *keepAlives) renewQueued() error {
 		case <-r.done:
 			rounds = rounds[1:]
 		}
+		k.repeatOvertakers(r, rounds)
 		err, n := r.err, 0
 		for ; err == nil && n < len(r.ids) && r.ttls[n] != wire.LeaseEnding; n++ {
 			err = k.respond(r.before, r.ids[n], r.ttls[n])

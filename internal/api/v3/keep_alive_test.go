@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -119,4 +120,57 @@ func TestResponsesLeaveDuringTheNextRound(t *testing.T) {
 		require.Equal(t, r.leases, r.answered.Load())
 		require.LessOrEqual(t, time.Since(began), (rounds+2)*commitTime)
 	})
+}
+
+// overtaker is a renewer whose first round is slow, like one that needs the log of a slow disk.
+type overtaker struct {
+	*renewer
+	delay   time.Duration
+	renewed sync.Map // the time of the last renewal of each lease
+	count   atomic.Int64
+	oldest  time.Duration // the longest time from a renewal to its response
+}
+
+func (*overtaker) RenewAtOnce(int64) (int64, bool) { return 0, false }
+
+func (o *overtaker) Renew(ctx context.Context, ids []int64) ([]int64, error) {
+	if ids[0] == 1 {
+		time.Sleep(o.delay)
+	}
+	ttls, err := o.renewer.Renew(ctx, ids)
+	for _, id := range ids {
+		o.renewed.Store(id, time.Now())
+	}
+	o.count.Add(int64(len(ids)))
+	return ttls, err
+}
+
+func (o *overtaker) SendMsg(m any) error {
+	at, _ := o.renewed.Load(o.answered.Load() + 1)
+	o.oldest = max(o.oldest, time.Since(at.(time.Time)))
+	return o.renewer.SendMsg(m)
+}
+
+// etcd's client counts the TTL from the response, and renews again after a third of it. So it would
+// lose a lease whose response has waited for long behind an earlier round.
+func TestResponsesBehindASlowRoundAreNotOutdated(t *testing.T) {
+	const leases = 3 * wire.MaxRenewals
+	for delay, again := range map[time.Duration]bool{commitTime: false, 4 * time.Second: true} {
+		t.Run(delay.String(), func(t *testing.T) {
+			m := newMember(t)
+			s := newTestServer(t, m, nil).interceptor.service
+			synctest.Test(t, func(t *testing.T) {
+				o := &overtaker{delay: delay, renewer: &renewer{member: m, t: t, ctx: t.Context(),
+					leases: leases, end: io.EOF}}
+				server := leaseServer{Leases: o, service: &service{Member: o, access: s.access}}
+				began := time.Now()
+				require.NoError(t, server.keepAlive(o))
+				require.EqualValues(t, leases, o.answered.Load())
+				require.LessOrEqual(t, o.oldest, commitTime)
+				require.Equal(t, again, o.count.Load() > leases, "leases are renewed twice")
+				// The slow round, all repeated ones at once, and a rest of less than overlapFrom.
+				require.LessOrEqual(t, time.Since(began), delay+3*commitTime)
+			})
+		})
+	}
 }
