@@ -17,6 +17,13 @@ func (c *watchClient) ask() {
 	synctest.Wait()
 }
 
+// watch asks for a watch without notifications.
+func (c *watchClient) watch(key string) {
+	c.requests <- &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		CreateRequest: &pb.WatchCreateRequest{Key: []byte(key)}}}
+	synctest.Wait()
+}
+
 func TestOnlyTheClientThatAskedGetsPromptProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, asking, other := sharedWatch(t)
@@ -57,5 +64,45 @@ func TestNoticesWaitForTheirTurnAndPassNoEvent(t *testing.T) {
 		require.Equal(t, []int64{111}, asking.read(), "the event replaces the notice")
 		require.True(t, slices.IsSorted(got))
 		require.Equal(t, []int64{2, 111}, other.read())
+	})
+}
+
+// The response waits for the new watch, too. So its stream to the cluster must get the request.
+func TestAProgressRequestReachesTheStreamOfANewWatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, c, _ := sharedWatch(t)
+		c.ask()
+		for _, key := range []string{"a", "b"} {
+			c.watch(key)
+			require.Len(t, c.read(), 1)
+		}
+		var streams []string
+		for _, name := range cluster.watches.Range {
+			streams = append(streams, name.(string))
+		}
+		slices.Sort(streams)
+		streams = slices.Compact(streams)
+		require.Len(t, streams, 2, "watches with notifications have a stream of their own")
+		require.ElementsMatch(t, streams, cluster.asked)
+		cluster.respond(2)
+		require.Equal(t, []int64{2}, c.read())
+
+		cluster.asked = nil
+		c.ask()
+		require.ElementsMatch(t, streams, cluster.asked)
+	})
+}
+
+func TestProgressDoesNotWaitForAWatchThatTheClusterLacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, c, _ := sharedWatch(t)
+		cluster.gate = make(chan struct{})
+		defer close(cluster.gate)
+		cluster.put(2) // the request waits behind this response
+		c.ask()
+		c.watch("a")
+		require.Equal(t, []int64{2}, c.read())
+		cluster.respond(3)
+		require.Equal(t, []int64{3}, c.read())
 	})
 }

@@ -38,6 +38,7 @@ type watchStream struct {
 
 	// for the goroutine that sends
 	progress map[*watcher]bool  // watchers that a requested progress response still waits for
+	kinds    map[bool]bool      // the streams to the cluster that have got it: see upstream
 	answered []*watcher         // those that it no longer waits for
 	reached  *pb.ResponseHeader // the lowest revision of these
 	header   *pb.ResponseHeader // of the last response
@@ -57,8 +58,9 @@ type watcher struct {
 	settled  chan struct{} // closed by confirm
 
 	// for the goroutine that sends
-	over bool  // its last response was sent
-	told int64 // the revision of the last event or notice
+	over    bool  // its last response was sent
+	told    int64 // the revision of the last event or notice
+	created bool  // the client has got the ID
 
 	// for the goroutine of its source
 	confirmed bool      // the client has a response to its request
@@ -245,9 +247,12 @@ func (s *watchStream) send(d delivery) error {
 		return s.sendNotices()
 	}
 	if d.resp.WatchId != client.InvalidWatchID {
-		d.resp.WatchId = d.w.id
+		d.resp.WatchId, d.w.created = d.w.id, true
 		if d.resp.Created && len(s.progress) > 0 {
 			s.progress[d.w] = true // it may begin in the past, and lag behind the others
+			if err := s.askCluster(d.w.progress); err != nil {
+				return err
+			}
 		}
 	}
 	// A watch that a compaction has ended keeps its ID until the client cancels it.
@@ -283,20 +288,32 @@ func (s *watchStream) end(w *watcher) {
 func (s *watchStream) askProgress() error {
 	s.mu.Lock()
 	s.progress, s.answered, s.reached = map[*watcher]bool{}, nil, nil
-	kinds := map[bool]struct{}{} // with and without notifications
+	s.kinds = map[bool]bool{}
 	for _, w := range s.watchers {
-		s.progress[w], kinds[w.progress] = true, struct{}{}
+		if w.created { // the cluster would ignore a request for the others
+			s.progress[w] = true
+		}
 	}
 	s.mu.Unlock()
 	now := time.Now()
 	s.asked.Store(&now)
 	s.schedule.Asked(now)
-	for notify := range kinds {
-		if err := s.p.watches.requestProgress(withMetadata(s.ctx, s.upstream(notify))); err != nil {
+	for w := range s.progress {
+		if err := s.askCluster(w.progress); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// askCluster passes the progress request on to the stream of the watches with or without
+// notifications, unless that stream has got it.
+func (s *watchStream) askCluster(notify bool) error {
+	if s.kinds[notify] {
+		return nil
+	}
+	s.kinds[notify] = true
+	return s.p.watches.requestProgress(withMetadata(s.ctx, s.upstream(notify)))
 }
 
 func (s *watchStream) noteProgress(w *watcher, h *pb.ResponseHeader) error {

@@ -2,6 +2,7 @@ package grpcproxy
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -21,13 +23,18 @@ import (
 // watchCluster gives each response to all watches. The test answers the progress requests.
 type watchCluster struct {
 	client.Watcher
-	watches sync.Map // the keys are the channels of the open watches
+	watches sync.Map      // the keys are the channels of the open watches, the values their streams
+	asked   []string      // the streams that have got a progress request
+	gate    chan struct{} // unless it is nil, Watch waits until it is closed
 }
 
 func (c *watchCluster) Watch(ctx context.Context, _ string, _ ...client.OpOption) client.WatchChan {
+	if c.gate != nil {
+		<-c.gate
+	}
 	ch := make(chan client.WatchResponse, 1000)
 	ch <- client.WatchResponse{Header: &pb.ResponseHeader{Revision: 1}, Created: true}
-	c.watches.Store(ch, nil)
+	c.watches.Store(ch, streamOf(ctx))
 	context.AfterFunc(ctx, func() {
 		c.watches.Delete(ch)
 		close(ch)
@@ -35,7 +42,16 @@ func (c *watchCluster) Watch(ctx context.Context, _ string, _ ...client.OpOption
 	return ch
 }
 
-func (*watchCluster) RequestProgress(context.Context) error { return nil }
+func (c *watchCluster) RequestProgress(ctx context.Context) error {
+	c.asked = append(c.asked, streamOf(ctx))
+	return nil
+}
+
+// streamOf names the stream to the cluster. Package client has one for each set of metadata.
+func streamOf(ctx context.Context) string {
+	md, _ := metadata.FromOutgoingContext(ctx)
+	return fmt.Sprint(md)
+}
 
 // progress lets so much time pass that each client takes the notice.
 func (c *watchCluster) progress(rev int64) {
