@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
@@ -80,6 +81,27 @@ func TestTheNextRoundOfReadsFollowsAtOnce(t *testing.T) {
 		began := time.Now()
 		require.NoError(t, hs[1].Read(t.Context()))
 		require.LessOrEqual(t, time.Since(began), 8*lanDelay)
+	})
+}
+
+// Between distant members, the loop wakes up for the next round before the last one has ended.
+func TestADistantReadDoesNotWaitForAnEarlierRound(t *testing.T) {
+	inCluster(t, "a b c", func(t *testing.T, l *lan, hs []*Host) {
+		const distance = 20 * time.Millisecond
+		l.keep(func(m *raftpb.Message) bool {
+			late := m.GetType() == raftpb.MsgReadIndexResp && m.GetTo() == uint64(hs[1].MemberID())
+			if late {
+				time.AfterFunc(distance, func() { _ = hs[1].Process(t.Context(), m) })
+			}
+			return late
+		})
+		time.Sleep(10 * time.Millisecond)           // between two ticks
+		require.NoError(t, hs[1].Read(t.Context())) // it shows the distance
+		go func() { _ = hs[1].Read(t.Context()) }()
+		time.Sleep(5 * lanDelay)
+		began := time.Now()
+		require.NoError(t, hs[1].Read(t.Context()))
+		require.Less(t, time.Since(began), distance+distance/4)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/watch/prompt"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -164,5 +165,63 @@ func TestUnaskedProgressPassesNoEvent(t *testing.T) {
 		}
 		require.Equal(t, want, events)
 		require.Greater(t, notices, requests)
+	})
+}
+
+// stepped returns a stream without Run, and the revisions of the progress that it has sent.
+func (k *keyspace) stepped() (*Stream, *[]int64) {
+	var progress []int64
+	return k.hub.NewStream(Config{Term: func() uint64 { return 1 },
+		Send: func(f *wire.Frame) error {
+			var r pb.WatchResponse
+			err := proto.Unmarshal(f.AppendTo(nil), &r)
+			if r.WatchId == progressID {
+				progress = append(progress, r.Header.Revision)
+			}
+			return err
+		}}), &progress
+}
+
+// step is one pass of the loop in Run. between runs after the round.
+func step(t *testing.T, s *Stream, between func()) (more bool) {
+	select {
+	case <-s.wake:
+	default:
+	}
+	more, err := s.Round()
+	require.NoError(t, err)
+	between()
+	require.NoError(t, s.sendUnasked())
+	return more
+}
+
+func TestUnaskedProgressWaitsForWatchersThatAreBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		k.put("a", "")
+		k.put("other", "")
+		s, progress := k.stepped()
+		for range catchUpPerRun + 1 {
+			s.Create(Create{Range: wire.One("a"), Progress: true, StartRevision: 2})
+		}
+		s.Progress()
+		require.True(t, step(t, s, func() {}))
+		require.Empty(t, *progress)
+		time.Sleep(prompt.Window / 2)
+		require.False(t, step(t, s, func() {}))
+		require.Equal(t, []int64{3}, *progress)
+	})
+}
+
+func TestAWriteBetweenARoundAndItsProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		s, progress := k.stepped()
+		s.Create(notified)
+		s.Progress()
+		step(t, s, func() { k.put("other", "") })
+		require.Len(t, s.wake, 1, "the stream has to look at the new revision")
+		step(t, s, func() { k.put("a", "") })
+		require.Equal(t, []int64{1, 2}, *progress, "the event of revision 3 is still in the queue")
 	})
 }

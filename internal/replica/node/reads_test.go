@@ -102,3 +102,20 @@ func TestRoundsOfNearMembersNeverOverlap(t *testing.T) {
 	a.drain(0)
 	require.Len(t, a.asked, 3)
 }
+
+func TestRoundsOverlapWhenADistantLeaderFollowsANearOne(t *testing.T) {
+	a := newAsker(t, time.Millisecond)
+	s := a.raw.BasicStatus()
+	require.NoError(t, a.Receive(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(),
+		From: new(1 + 2 + 3 - s.ID - s.Lead), To: &s.ID, Term: new(a.Term() + 1)}))
+	a.drain(0)
+	a.Read()
+	a.drain(-35 * time.Millisecond)
+	a.answer(t, a.asked[len(a.asked)-1], 10)
+	a.asked = nil
+	for _, after := range []time.Duration{0, minReadGap} {
+		a.Read()
+		a.drain(after)
+	}
+	require.Len(t, a.asked, 2)
+}
