@@ -34,6 +34,7 @@ type renewer struct {
 	end      error // of the requests
 	failure  error // of Renew
 	ending   int   // so many more times, endingLease is not revoked yet
+	repeated bool  // endingLease has been in a round
 	received atomic.Int64
 	answered atomic.Int64
 	sendTime time.Duration // of each response
@@ -49,7 +50,9 @@ func (r *renewer) Renew(_ context.Context, ids []int64) ([]int64, error) {
 	ttls := slices.Clone(ids)
 	if i := slices.Index(ids, endingLease); i >= 0 && r.ending > 0 {
 		ttls[i], r.ending = wire.LeaseEnding, r.ending-1
-		require.True(r.t, i > 0 || len(ids) == wire.MaxRenewals, "later leases are renewed, too")
+		// The first round with this lease begins and ends by chance.
+		require.True(r.t, !r.repeated || len(ids) == wire.MaxRenewals, "later leases are renewed")
+		r.repeated = true
 	}
 	return ttls, r.failure
 }
