@@ -138,6 +138,10 @@ func create(
 		return err
 	}
 	if tmp == fs.PathJoin(dir, UnfinishedDir) {
+		// The rename would replace the segment of a process that has been faster.
+		if err := checkUnused(fs, dir); err != nil {
+			return err
+		}
 		name := segmentName(0, 0)
 		if err := fs.Rename(fs.PathJoin(tmp, name), fs.PathJoin(dir, name)); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"path"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,4 +22,29 @@ func TestLogOnANewVolume(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, names, "lost+found")
 	require.NotContains(t, names, UnfinishedDir)
+}
+
+// overtaken calls first before it deletes the directory for the first segment.
+type overtaken struct {
+	vfs.FS
+	first func()
+}
+
+func (o *overtaken) RemoveAll(name string) error {
+	if first := o.first; first != nil && path.Base(name) == UnfinishedDir {
+		o.first = nil
+		first()
+	}
+	return o.FS.RemoveAll(name)
+}
+
+func TestASecondCreateReplacesNoLog(t *testing.T) {
+	fs, o := newFS(t), Options{SegmentSize: 4096}
+	require.NoError(t, fs.MkdirAll("/m/wal", vfs.DirMode))
+	slow := &overtaken{fs, func() { require.NoError(t, mustCreate(t, fs, o).Close()) }}
+	_, err := Create(slow, "/m/wal", Metadata{NodeID: 77, ClusterID: 78}, o)
+	require.ErrorContains(t, err, "not empty")
+	rec, err := Load(fs, "/m/wal")
+	require.NoError(t, err)
+	require.Equal(t, testMeta, rec.Metadata)
 }
