@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -35,7 +36,7 @@ func (d Dir) choose(choice string) (use source, etcd *Etcd, err error) {
 		use, err = d.chooseTaken(etcd, choice)
 	case etcd == nil, etcd.empty() && (own || !hasLog(d.fs(), d.etcdLog())):
 		return ownData, etcd, nil
-	case !own && choice != Again && exists(d.fs(), filepath.Join(d.etcdSnap(), takenMark)):
+	case !own && choice != Again && etcd.takenBefore():
 		err = fmt.Errorf("cairn: the files of the etcd in %s were taken over before, and lack all "+
 			"later writes. The member kept its data in %s or beside a link, and they are not "+
 			"there now: bring them back. Or start once with --take-over=again to lose these writes",
@@ -49,6 +50,28 @@ func (d Dir) choose(choice string) (use source, etcd *Etcd, err error) {
 			d.member(), filepath.Join(d.etcdSnap(), "db"))
 	}
 	return use, etcd, err
+}
+
+// takenBefore reports whether a cairn has served beside these files. The releases up to 0.4.0 wrote
+// no mark, but their log may have outlasted the container in --wal-dir.
+func (e *Etcd) takenBefore() bool {
+	d := e.dir
+	if exists(d.fs(), filepath.Join(d.etcdSnap(), takenMark)) {
+		return true
+	}
+	if d.WALPath == "" || !d.memberKeepsName() {
+		return false
+	}
+	later, err := wal.Load(d.fs(), filepath.Join(d.WALPath, takenDir))
+	if err != nil {
+		return false
+	}
+	log, err := wal.Load(d.fs(), d.WALPath)
+	if err != nil || log.Metadata != later.Metadata {
+		return false
+	}
+	return cmp.Or(cmp.Compare(later.HardState.GetTerm(), log.HardState.GetTerm()),
+		cmp.Compare(lastIndex(later), max(lastIndex(log), e.applied()))) > 0
 }
 
 // chooseTaken is choose for a member in cairn/.

@@ -70,6 +70,9 @@ func (d Dir) Offer() (*cluster.Offer, error) {
 	if string(body) == offerDropped {
 		return nil, d.DropOffer()
 	}
+	if !d.HasMember() { // the mark moves up before the database
+		return nil, d.checkNotInterrupted()
+	}
 	var o cluster.Offer
 	if json.Unmarshal(body, &o) != nil {
 		return nil, d.badOffer()

@@ -191,11 +191,24 @@ func (s *Start) warnOfOtherDisks() {
 	}
 	// The releases up to 0.4.0 have moved a link aside together with the files of the etcd.
 	old := filepath.Join(home, etcdAside)
-	for _, dir := range []string{old, filepath.Join(old, "snap"), filepath.Join(old, "wal")} {
-		if to := vfs.PlaceOf(d.FS, dir).Link; to != "" {
-			s.warn("the etcd had data in %s, but a take-over has left those of this member in "+
-				"%s, which may be on another disk. Stop the member, move them, and delete the "+
-				"link %s", to, home, dir)
+	for _, n := range []string{"", "snap", "wal"} {
+		link := filepath.Join(old, n)
+		to := vfs.PlaceOf(d.FS, link).Link
+		if to == "" {
+			continue
+		}
+		if !filepath.IsAbs(to) { // it was meant for the place that the link had before
+			to = filepath.Join(resolved(filepath.Dir(filepath.Join(home, n))), to)
+		}
+		s.warn("the etcd had data in %s, but a take-over has left those of this member in "+
+			"%s, which may be on another disk. Stop the member, move them, and delete the "+
+			"link %s", to, home, link)
+		switch n {
+		case "":
+			s.markTaken(filepath.Join(to, "snap"))
+		case "snap":
+			s.markTaken(to)
+		default:
 			s.markTaken(filepath.Join(old, "snap"))
 		}
 	}

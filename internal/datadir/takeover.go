@@ -85,7 +85,8 @@ type takeover struct {
 // home is the directory of the conversion, as seen from the data directory.
 func (t *takeover) home() string {
 	if t.inPlace {
-		return filepath.Join(memberDir, takenDir+tmpSuffix)
+		// The new log has the name cairn.tmp, and --wal-dir may be member/ itself.
+		return filepath.Join(memberDir, readyDir+tmpSuffix)
 	}
 	return takenDir + tmpSuffix
 }

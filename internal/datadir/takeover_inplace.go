@@ -13,8 +13,10 @@ import (
 // decides: that of the etcd's snap/ into cairn.new/etcd.old. Before it, the etcd's data are whole,
 // and a start converts them again. After it, a start does the remaining steps.
 
-// ready has a converted database, until its files have moved up.
-func (d Dir) ready() string { return filepath.Join(d.etcdMember(), takenDir+".new") }
+// readyDir has a converted database, until its files have moved up.
+const readyDir = takenDir + ".new"
+
+func (d Dir) ready() string { return filepath.Join(d.etcdMember(), readyDir) }
 
 // switching reports whether a take-over in place is decided, but not complete.
 func (d Dir) switching() bool {
@@ -124,7 +126,12 @@ func (d Dir) switchLog() error {
 			"no log in %s: start with the same --wal-dir as before", d.Path, dir)
 	}
 	if hasLog(fs, staged) {
-		var err error
+		// A start would use the log of an earlier take-over if the segments were ever deleted.
+		earlier := filepath.Join(dir, takenDir)
+		err := moveAside(fs, earlier, earlier+oldSuffix)
+		if err != nil {
+			return err
+		}
 		if rel, _ := within(d.etcdMember(), dir); rel == "wal" && !d.chosenDir(dir) {
 			err = moveSegments(fs, dir, filepath.Join(d.ready(), etcdAside, rel))
 		} else {

@@ -213,7 +213,10 @@ var smallFiles = []string{formatFile, currentFile, offerFile}
 
 // dropPlaced deletes what an unfinished member has at its final place already.
 func (d Dir) dropPlaced() error {
-	if d.fillsInPlace() && isDir(d.fs(), d.unfinished()) && !d.HasMember() {
+	if d.HasMember() { // the last run had ended, and the files are those of its member
+		return nil
+	}
+	if d.fillsInPlace() && isDir(d.fs(), d.unfinished()) {
 		for _, n := range append([]string{"snap"}, smallFiles...) {
 			if path := filepath.Join(d.member(), n); exists(d.fs(), path) && !isDir(d.fs(), path) {
 				if err := d.fs().Remove(path); err != nil {

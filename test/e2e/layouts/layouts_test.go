@@ -259,3 +259,23 @@ func TestHealAmongVolumes(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, m.strays())
 }
+
+func TestRecoverAmongVolumes(t *testing.T) {
+	for name, layout := range layouts {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newMachine(t, layout)
+			m.serves("", "new")
+			m.Start()
+			lost := process.NewMember(t, "lost") // it never starts, so the quorum is gone
+			m.cairn("ctl", "--endpoints", m.URL(), "member", "add", "lost", "--peer-urls",
+				lost.PeerURL())
+			require.Contains(t, m.cairn("recover", "--initial-advertise-peer-urls", m.PeerURL(),
+				"--yes"), "leads the cluster")
+			m.Stop()
+			require.Empty(t, m.strays())
+			m.anew()
+			m.serves("new", "newer")
+		})
+	}
+}
