@@ -261,6 +261,8 @@ func (c *Client) HashKV(
 	switch {
 	case a.status == http.StatusOK && !a.ofMember(): // its hash would raise the alarm CORRUPT
 		return nil, a.stranger()
+	case a.status == http.StatusOK && a.head.Get(headerCluster) != clusterID.String():
+		return nil, wire.ErrClusterIDMismatch // etcd 3.4 does not check who asks
 	case a.status == http.StatusOK:
 	case a.status == http.StatusBadRequest && a.says("mvcc: required revision has been compacted"):
 		return nil, wire.ErrCompacted

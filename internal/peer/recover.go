@@ -79,12 +79,14 @@ func (c *Client) Recover(ctx context.Context, url string, begin bool) (r Recover
 		return r, err
 	case a.status == http.StatusNotFound:
 		return r, errors.New("it runs etcd, an earlier cairn, or inside of another program")
-	case a.status == http.StatusUnauthorized:
+	case a.lacksSecret():
 		return r, ErrSecret
 	case a.status != http.StatusOK:
 		return r, a.unexpected()
 	case json.Unmarshal(a.body, &r) != nil:
 		return r, fmt.Errorf("peer: malformed plan of a recovery: %.200q", a.body)
+	case r.Cluster == 0:
+		return Recovery{}, a.stranger()
 	}
 	return r, nil
 }

@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -110,6 +111,29 @@ func asksStranger(t *testing.T, at string) {
 	_, err = c.Presence(ctx, at)
 	require.Error(t, err)
 	require.NotErrorIs(t, err, ErrSecret)
+	_, err = c.Recover(ctx, at, false)
+	require.Error(t, err)
+	require.NotErrorIs(t, err, ErrSecret)
+}
+
+// A member of another cluster answers without a look at the request, as etcd 3.4 does.
+func TestChecksumsOfAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mux := http.NewServeMux()
+		mux.Handle("/", newMemoryMember(t, 1, nil).handler())
+		mux.Handle(DigestPath, answering(200, "7"))
+		mux.HandleFunc(pathHashKV, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(headerCluster, cluster.ID(testCluster).String())
+			_, _ = io.WriteString(w, `{"hash":7}`)
+		})
+		at := memnet.HTTPServer(t, mux).URL
+		c := NewClient(nil, nil, time.Second).Via(memnet.DialContext)
+		defer c.Close()
+		_, err := c.Digest(t.Context(), at, testCluster+1, 1)
+		require.ErrorIs(t, err, errOtherCluster)
+		_, err = c.HashKV(t.Context(), at, testCluster+1, 1, nil)
+		require.ErrorIs(t, err, wire.ErrClusterIDMismatch)
+	})
 }
 
 // Up to 0.4.0, a digest does not name the cluster.
