@@ -5,6 +5,7 @@ package tlsfiles
 import (
 	"fmt"
 	"os"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +35,27 @@ func TestCertificateFromAPipe(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, pair.TLS(t).Certificate, got.Certificate)
 	}
+}
+
+func TestANamedPipeRenewsItsContent(t *testing.T) {
+	name := t.TempDir() + "/cert"
+	require.NoError(t, syscall.Mkfifo(name, 0o600))
+	has := func(want string) {
+		t.Helper()
+		for range 2 { // the second time, there is no writer
+			got, err := readFile(name)
+			require.NoError(t, err)
+			require.Equal(t, want, string(got))
+		}
+	}
+	written := make(chan error, 1)
+	go func() { written <- os.WriteFile(name, []byte("first"), 0o600) }()
+	has("first")
+	require.NoError(t, <-written)
+
+	keeper, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // so the writer can end
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = keeper.Close() })
+	require.NoError(t, os.WriteFile(name, []byte("renewed"), 0o600))
+	has("renewed")
 }
