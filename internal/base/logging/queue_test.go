@@ -78,3 +78,16 @@ func TestFailedWritesAreCounted(t *testing.T) {
 		require.Equal(t, []string{"line", "lost 2"}, r.lines)
 	})
 }
+
+func TestCloseWaitsForTheLastLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := Open(Config{Outputs: []string{t.TempDir() + "/log"}})
+		require.NoError(t, err)
+		r := &reader{gate: make(chan struct{})}
+		l.queues[0].out = r
+		l.Error("last words")
+		time.AfterFunc(flushWithin/2, func() { close(r.gate) })
+		require.NoError(t, l.Close())
+		require.Len(t, r.lines, 1)
+	})
+}
