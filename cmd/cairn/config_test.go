@@ -20,7 +20,8 @@ func TestConfigCheck(t *testing.T) {
 		{"heartbeat-interval: 900", "election-timeout", 1},
 		{"nmae: a", "nmae", 1},
 		{"", "is empty", 1},
-		{"# made by a template\n---\n", "is empty", 1},
+		{" \n", "is empty", 1},
+		{"# name: default\n---\n", "all options have their defaults", 0},
 		{"{}", "", 0},
 		{"Max-Txn-Ops: 0", "each transaction", 0},
 	} {

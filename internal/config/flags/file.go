@@ -29,7 +29,8 @@ func (p *parser) readFile(name string) error {
 		return fmt.Errorf("%s: %w%s", name, err, syntaxHint(string(b)))
 	}
 	p.note(slog.LevelInfo, "loaded server configuration, other configuration command line flags and environment variables will be ignored if provided", "path", name)
-	if p.result.EmptyFile = len(root.Content) == 0 || isNull(root.Content[0]); p.result.EmptyFile {
+	p.result.EmptyFile = strings.TrimSpace(string(b)) == ""
+	if len(root.Content) == 0 || isNull(root.Content[0]) {
 		p.note(slog.LevelWarn, "the configuration file is empty: all options have their defaults",
 			"path", name)
 	}

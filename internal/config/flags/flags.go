@@ -41,9 +41,10 @@ type Options struct {
 	Config config.Config
 	// Unread lists the keys of the file that are unknown, or were ignored for their value.
 	Unread []string
-	// EmptyFile is set if the configuration file has nothing but comments.
+	// EmptyFile is set if the configuration file has nothing but white space. Comments show
+	// that somebody wants the defaults.
 	EmptyFile bool
-	notes  []note
+	notes     []note
 }
 
 // Settings returns the value of each option that has an effect, by the name of its flag.
