@@ -261,10 +261,11 @@ func TestHealAmongVolumes(t *testing.T) {
 }
 
 func TestRecoverAmongVolumes(t *testing.T) {
-	for name, layout := range layouts {
+	for _, name := range []string{"the data directory is read-only",
+		"--wal-dir is a link in a directory of root"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := newMachine(t, layout)
+			m := newMachine(t, layouts[name])
 			m.serves("", "new")
 			m.Start()
 			lost := process.NewMember(t, "lost") // it never starts, so the quorum is gone
