@@ -48,7 +48,10 @@ type noisyLoad struct {
 	make    func(*noise)
 }
 
-const fifteenth = 0.066 // rounded down, for the table
+const (
+	fifteenth = 0.066 // rounded down, for the table
+	loginLoad = "logins"
+)
 
 var noisyLoads = []noisyLoad{
 	{"lists", fifteenth, withBigKeys, func(n *noise) { n.ranges(48, &pb.RangeRequest{}) }},
@@ -71,7 +74,7 @@ var noisyLoads = []noisyLoad{
 		n.repeat(5000, func(c conn, _ int) error { return n.watch(c, noisePrefix, 0, 1<<50) })
 		n.puts(4, bigValue)
 	}},
-	{"logins", fifteenth, withLogins, func(n *noise) {
+	{loginLoad, fifteenth, addUsers, func(n *noise) {
 		n.calls(200, "/etcdserverpb.Auth/Authenticate",
 			&pb.AuthenticateRequest{Name: userName, Password: userPassword})
 	}},

@@ -46,14 +46,12 @@ func withBigKeys(ctx context.Context, s *subject) error {
 	return s.loadSized(ctx, bigPrefix, bigKeys(s.plan), bigValue)
 }
 
-func withLogins(ctx context.Context, s *subject) error {
-	if err := addUsers(ctx, s); err != nil {
-		return err
-	}
-	return s.become(ctx, userRoot)
-}
-
 func (l noisyLoad) measure(ctx context.Context, s *subject) (report.Sample, error) {
+	if l.name == loginLoad { // not earlier: the search for the leader has no user
+		if err := s.become(ctx, userRoot); err != nil {
+			return nil, err
+		}
+	}
 	cs, err := s.dial(ctx, len(s.members))
 	if err != nil {
 		return nil, err
