@@ -174,6 +174,8 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	require.Equal(t, "1\n", sh(`grep -h ^initial-cluster: prod/m*/cairn.yaml | uniq | wc -l`))
 	require.Regexp(t, `^\S+\.1:\d+,\S+\.2:\d+,\S+\.3:\d+,\S+\.5:\d+\n$`,
 		sh("echo $ETCDCTL_ENDPOINTS"))
+	sh("ssh root@10.0.0.5 'systemctl stop cairn'\n" +
+		until("cairn doctor | grep -q 'the spare m5 has stopped'"))
 	require.NotContains(t, sh("mv prod/m2 prod/m2.old; cairn cluster renew prod"), "m2.old")
 }
 

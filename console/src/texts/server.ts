@@ -112,6 +112,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `如果磁盘为空，这些成员会建立一个没有数据和用户的新集群：${v.members}`,
     "请为每个成员设置 --initial-cluster-state=existing，然后逐个重启。使用 Helm chart 时，请设置 initialClusterState=existing。",
   ],
+  "spare-silent": (v) => [
+    `备用成员 ${v.name} 已停止申请加入，因此不会替换任何成员`,
+    "请启动它，或修复到它的网络。如果是有意停止的，这条提示会在一天后消失。",
+  ],
   "waits-to-join": (v) => [`${v.name} 正在等待：${v.reason}`, "集群有 Leader 且该原因消除后，autopilot 会继续。"],
   "peer-certificate": (v) => [
     `未连接到 ${v.peer}：成员间证书被拒绝（${v.error}）`,

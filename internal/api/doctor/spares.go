@@ -30,6 +30,7 @@ func (j *judge) examinedSpares() []Wait {
 
 // spares applies the rules for a follower to each spare.
 func (j *judge) spares() {
+	j.silentSpares()
 	for _, w := range j.examinedSpares() {
 		first := len(j.found)
 		r := &Report{Member: w.ID, Certificates: w.Readiness.Certificates,
@@ -38,6 +39,23 @@ func (j *judge) spares() {
 		j.couldArchive(r)
 		for i := first; i < len(j.found); i++ {
 			j.found[i].Where, j.found[i].Member = "spare "+w.Name, ""
+		}
+	}
+}
+
+func (j *judge) silentSpares() {
+	for _, r := range j.reports {
+		if r.Autopilot == nil {
+			continue
+		}
+		for _, name := range r.Autopilot.SilentSpares {
+			j.add(Finding{
+				Code: "spare-silent",
+				What: "the spare " + name + " has stopped asking for a place, so it replaces nobody",
+				Advice: "start it, or repair the network to it. If you have stopped it for good, " +
+					"this note ends after a day",
+				Values: values{"name": name},
+			})
 		}
 	}
 }
