@@ -1,11 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -17,6 +19,9 @@ import (
 const (
 	lastKeySuffix = "\x00" // makes the next key after one
 	ratePause     = 200 * time.Millisecond
+	// afterPrefix is the token of Page after the key that is the prefix itself. The base64 of
+	// that key's rest is "", which stands for the end.
+	afterPrefix = "-"
 )
 
 // Reverse makes Prefix, Range and Table.All begin with the last key. On an etcd, each page then
@@ -59,7 +64,7 @@ func (c *Client) pages(ctx context.Context, what string, op Op) iter.Seq2[*KeyVa
 			yield(nil, fmt.Errorf("%s: only the order of the keys is possible", what))
 			return
 		}
-		size, pinned := int64(paging.First), false
+		size, largest, pinned := int64(paging.First), int64(math.MaxInt64), false
 		for op := op; ; {
 			op.limit = size
 			if most > 0 {
@@ -75,7 +80,9 @@ func (c *Client) pages(ctx context.Context, what string, op Op) iter.Seq2[*KeyVa
 				continue // otherwise a long list would never come to its end
 			case op.limit > paging.First && errors.Is(err, context.DeadlineExceeded) &&
 				ctx.Err() == nil:
-				size = 1 // c.KV limits each request, and large values may have followed small ones
+				// c.KV limits each request, and large values may have followed small ones. Pages
+				// stay shorter, or each of the remaining small values would cost another timeout.
+				size, largest = 1, paging.Shorter(op.limit)
 				continue
 			default:
 				yield(nil, c.explain(err, what))
@@ -100,7 +107,7 @@ func (c *Client) pages(ctx context.Context, what string, op Op) iter.Seq2[*KeyVa
 			} else {
 				op.key = append(last[:len(last):len(last)], lastKeySuffix...)
 			}
-			size = paging.Next(page.Kvs)
+			size = min(paging.Next(page.Kvs), largest)
 		}
 	}
 }
@@ -121,11 +128,11 @@ func (c *Client) Page(
 	ctx context.Context, prefix, token string, limit int,
 ) (page []*KeyValue, next string, err error) {
 	after, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil {
+	if err != nil && token != afterPrefix {
 		return nil, "", fmt.Errorf("read a page of %q: the token %q is not from Page", prefix, token)
 	}
 	op := OpGet(prefix, WithPrefix(), WithLimit(int64(limit)))
-	if len(after) > 0 {
+	if token != "" {
 		op.key = append([]byte(prefix), after...)
 		op.key = append(op.key, lastKeySuffix...)
 	}
@@ -135,7 +142,8 @@ func (c *Client) Page(
 	}
 	page = r.Kvs
 	if r.More && len(page) > 0 {
-		next = base64.RawURLEncoding.EncodeToString(page[len(page)-1].Key[len(prefix):])
+		rest := page[len(page)-1].Key[len(prefix):]
+		next = cmp.Or(base64.RawURLEncoding.EncodeToString(rest), afterPrefix)
 	}
 	return page, next, nil
 }

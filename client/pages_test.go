@@ -74,11 +74,15 @@ func TestEachReaderOfPagesCopesWithLargeValues(t *testing.T) {
 }
 
 // slowPages is a KV with a time limit for each request, which only a short page keeps.
-type slowPages struct{ client.KV }
+type slowPages struct {
+	client.KV
+	timeouts *int
+}
 
 func (kv slowPages) Do(ctx context.Context, op client.Op) (client.OpResponse, error) {
 	r, err := kv.KV.Do(ctx, op)
 	if err == nil && len(r.Get().Kvs) > 100 {
+		*kv.timeouts++
 		return client.OpResponse{}, context.DeadlineExceeded
 	}
 	return r, err
@@ -87,8 +91,29 @@ func (kv slowPages) Do(ctx context.Context, op client.Op) (client.OpResponse, er
 func TestALongPageThatTakesTooLongIsAskedForAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := startInMemory(t)
-		all := fill(t, c, 205)
-		c.KV = slowPages{c.KV}
+		all, timeouts := fill(t, c, 400), 0
+		c.KV = slowPages{c.KV, &timeouts}
 		require.Equal(t, all, keysOf(t, c.Prefix(timeout(t), "p/")))
+		require.LessOrEqual(t, timeouts, 3)
+	})
+}
+
+func TestAPageMayEndWithThePrefixItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c := startInMemory(t, func(cfg *client.Config) { cfg.MaxCallRecvMsgSize = 15_000 })
+		all := []string{"p/", "p/\x00", "p/a"}
+		for _, key := range all {
+			_, err := c.Put(timeout(t), key, strings.Repeat("x", 10_000))
+			require.NoError(t, err)
+		}
+		token := ""
+		for i, key := range all {
+			page, next, err := c.Page(timeout(t), "p/", token, 50)
+			require.NoError(t, err)
+			require.Len(t, page, 1)
+			require.Equal(t, key, string(page[0].Key))
+			require.Equal(t, i == len(all)-1, next == "", "the token after %q", key)
+			token = next
+		}
 	})
 }

@@ -30,10 +30,13 @@ func Read[P any](limit int64, read func(limit int64) (P, error)) (P, error) {
 		case limit <= 0:
 			limit = First
 		default:
-			limit = max(limit/shrinkBy, 1)
+			limit = Shorter(limit)
 		}
 	}
 }
+
+// Shorter returns the limit to try after one that was too high.
+func Shorter(limit int64) int64 { return max(limit/shrinkBy, 1) }
 
 // tooLarge reports whether a response has not fit into the memory of a member, or into a message
 // of gRPC. The errors of rate limits have the same code.
