@@ -55,13 +55,11 @@ func Save(
 	fetch func(*os.File, *client.SnapshotResponse) (int64, error),
 ) (version string, err error) {
 	removeAbandoned(path)
-	// The file must not exist before, so nobody can have placed a link there.
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+PartSuffix)
+	f, release, err := createPart(path)
 	if err != nil {
 		return "", fmt.Errorf("could not make a file beside %s (%w)", path, err)
 	}
 	part := f.Name()
-	release, _ := hold(part) // without locks, others leave the file alone, too
 	defer release()
 	defer func() {
 		if err != nil {
@@ -90,6 +88,24 @@ func Save(
 	return resp.Version, nil
 }
 
+// createPart makes the unfinished file for path, and holds it until release.
+func createPart(path string) (f *os.File, release func(), err error) {
+	for {
+		// The file must not exist before, so nobody can have placed a link there.
+		f, err = os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+PartSuffix)
+		if err != nil {
+			return nil, nil, err
+		}
+		release, _ = hold(f.Name(), true) // without locks, others leave the file alone, too
+		if _, err := os.Lstat(f.Name()); !errors.Is(err, os.ErrNotExist) {
+			return f, release, nil
+		}
+		// Another run has seen the file before the lock, and has taken it for an abandoned one.
+		release()
+		_ = f.Close()
+	}
+}
+
 // removeAbandoned removes the unfinished files for path that no process writes any more. A file
 // that stays does not keep the new snapshot from being saved.
 func removeAbandoned(path string) {
@@ -103,7 +119,7 @@ func removeAbandoned(path string) {
 			continue
 		}
 		part := filepath.Join(dir, e.Name())
-		if release, ok := hold(part); ok {
+		if release, ok := hold(part, false); ok {
 			_ = os.Remove(part)
 			release()
 		}
