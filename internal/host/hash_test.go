@@ -35,7 +35,9 @@ func (e rigEngine) Size() engine.Sizes {
 	if e.r.scans.large.Load() {
 		return engine.Sizes{Total: 100 << 30, InUse: 100 << 30}
 	}
-	return e.Engine.Size()
+	s := e.Engine.Size()
+	s.InUse += e.r.live.Load() + e.r.dead.Load()
+	return s
 }
 
 func (v slowView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte) bool) error {

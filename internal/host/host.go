@@ -128,6 +128,7 @@ func Start(cfg Config) (*Host, error) {
 	h.paths = watch.NewPaths(h, v.Tree.Index)
 	h.effective.reach(v.Applied)
 	h.compactions.init(h.machine().Compacted())
+	h.shared.SetUnweighed(true)
 	h.measure()
 	h.own(h.machine().Engine().Monitor())
 	cfg.Log.WaitForSpace(h.awaitSpace)

@@ -44,6 +44,9 @@ type rig struct {
 	backlog       atomic.Bool // what the engine's HasBacklog returns
 	scans         slowScans
 	h             *Host
+	// Bytes that the engine adds to its size. Weigh leaves out the dead ones.
+	live, dead atomic.Int64
+	quota      int64
 	// Whom the host asks, if anybody.
 	others Others
 	// What connects it to others, if anything.
@@ -108,7 +111,7 @@ func (r *rig) start() {
 		Settings: replica.Settings{Raft: replica.Raft{Tick: 100 * time.Millisecond,
 			ElectionTicks: 10, PreVote: true},
 			Name: "a", ClientURLs: []string{"http://a:2379"},
-			Version: "3.7.0", MaxRequestBytes: 1 << 20}})
+			Version: "3.7.0", MaxRequestBytes: 1 << 20, QuotaBytes: r.quota}})
 	require.NoError(r.t, err)
 }
 

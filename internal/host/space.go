@@ -28,6 +28,7 @@ func (h *Host) weigh(ctx context.Context) {
 		_ = w.Weigh(ctx) // the records count for longer then; the engine reports its own trouble
 	}
 	h.measure()
+	h.shared.SetUnweighed(false)
 }
 
 // makeRoom is the check replica.MeasureDatabase. The size in use is an estimate, and lags behind a

@@ -27,12 +27,16 @@ type space struct {
 	maxRequest int
 	inUse      atomic.Int64
 	raised     atomic.Bool // quota.Facts.Own
+	unweighed  atomic.Bool // quota.Facts.Unweighed
 	diskSpace
 	sabotage Sabotage
 }
 
 // Measured tells how many bytes of the database are in use.
 func (s *space) Measured(inUse int64) { s.inUse.Store(inUse) }
+
+// SetUnweighed tells whether Measured may count the records that an earlier run has compacted.
+func (s *space) SetUnweighed(unweighed bool) { s.unweighed.Store(unweighed) }
 
 // InUse is what Measured was told last.
 func (s *space) InUse() int64 { return s.inUse.Load() }
@@ -95,8 +99,9 @@ func (e *AlarmWithdrawn) String() string { return fmt.Sprint("AlarmWithdrawn InU
 // withdrawNoSpace ends this member's alarm when its cause has gone.
 func (r *Replica) withdrawNoSpace(now time.Duration) {
 	s := r.shared
+	unweighed := s.unweighed.Load() // before the size, which changes first
 	f := quota.Facts{Room: s.room(), DiskFull: s.DiskFull() || r.failure() != nil,
-		Active: s.hasNoSpace(r.view), Own: s.raised.Load()}
+		Active: s.hasNoSpace(r.view), Own: s.raised.Load(), Unweighed: unweighed}
 	own, withdraw := r.spaceWatch.Observe(now, f)
 	if own != f.Own {
 		s.raised.Store(own)

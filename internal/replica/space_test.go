@@ -56,3 +56,11 @@ func TestCheckSpace(t *testing.T) {
 	require.Equal(t, Verdict{Needs: ReadAlarms}, s.checkSpace(1, v, MeasureDisk))
 	require.Equal(t, Verdict{Err: wire.ErrNoSpace}, s.checkSpace(1, v, ReadAlarms))
 }
+
+func TestAFullGuestRefusesWritesWithoutAnAlarm(t *testing.T) {
+	s := newShared(&Config{ID: 7, Settings: Settings{QuotaBytes: 1000}})
+	s.status.Store(&Status{Guest: true})
+	s.Measured(1000)
+	require.Equal(t, Verdict{Err: wire.ErrNoSpace},
+		s.checkSpace(1, &machine.View{}, MeasureDatabase))
+}

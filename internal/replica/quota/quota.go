@@ -34,6 +34,8 @@ func (r Room) Ample() bool { return r.Fits(r.reserve() + (r.Quota-r.reserve())/5
 type Facts struct {
 	Room
 	DiskFull bool
+	// Unweighed is set after a start, while InUse may count records that are long compacted.
+	Unweighed bool
 	// Active is set if the cluster has an alarm NOSPACE with the ID of this member.
 	Active bool
 	// Own is set if the member has asked for it. An operator can raise the same alarm to stop all
@@ -49,7 +51,7 @@ func (w *Watch) Observe(now time.Duration, f Facts) (own, withdraw bool) {
 	if !f.Ample() || f.DiskFull {
 		w.since = now
 		// The member would have raised it itself. It may come from an etcd or an older release.
-		return f.Own || f.Active && f.Full(), false
+		return f.Own || f.Active && f.Full() && !f.Unweighed, false
 	}
 	if now-w.since < Calm {
 		return f.Own, false

@@ -75,3 +75,10 @@ func TestWhenTheAlarmIsWithdrawn(t *testing.T) {
 		})
 	}
 }
+
+func TestASizeWithCompactedRecordsMakesNoAlarmTheMembersOwn(t *testing.T) {
+	var w Watch
+	own, _ := w.Observe(time.Second, Facts{Room: Room{1100, 100, 1000}, Unweighed: true,
+		Active: true})
+	require.False(t, own)
+}
