@@ -337,14 +337,20 @@ func findByIDOrName(members []*pb.Member, word string) (uint64, error) {
 }
 
 // await waits until the new member is a voter. A limit of 0 means none: a large database can
-// take hours.
+// take hours. But the cluster has to answer meanwhile.
 func (r *replacement) await(id uint64, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(r.cmd.Context(), cmp.Or(limit, math.MaxInt64))
 	defer cancel()
 	fmt.Fprintf(r.app.Stdout, "\nWaiting for member %16x to be started and to catch up ...\n", id)
+	answered := time.Now()
 	for tries := 1; ; tries++ {
 		members, err := r.members()
+		if silence := r.app.longestSilence(); err != nil && time.Since(answered) >= silence {
+			return fmt.Errorf("the cluster has not answered for %v: when it is back, promote %x "+
+				"with `member promote`, then remove %x: %w", silence, id, r.old, err)
+		}
 		if err == nil {
+			answered = time.Now()
 			switch m := find(members, id); {
 			case m == nil:
 				return fmt.Errorf("member %x was removed meanwhile", id)

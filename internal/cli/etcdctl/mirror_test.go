@@ -123,6 +123,25 @@ func TestMirrorPagesTheBaseCopy(t *testing.T) {
 		"the second page is of the first one's revision")
 }
 
+// Changes during the copy are in no page, so the watch has to bring them.
+func TestTheCopyEndsWithTheRevisionOfItsFirstPage(t *testing.T) {
+	src := fakekv.Start(t)
+	src.Set("a=1", "b=1")
+	before := src.Rev()
+	src.Hook = func(_ context.Context, _ string, request any) error {
+		q := request.(*pb.RangeRequest)
+		if q.Limit = 1; q.Revision > 0 {
+			src.Set("a=new")
+		}
+		return nil
+	}
+	m := &mirror{src: connected(t, src), dst: connected(t, fakekv.Start(t))}
+	rev, err := m.copyBase(t.Context())
+	require.NoError(t, err)
+	require.Greater(t, src.Rev(), before)
+	require.Equal(t, before, rev)
+}
+
 func TestMirrorEndsWithTheError(t *testing.T) {
 	src, dst := fakekv.Start(t), fakekv.Start(t)
 	src.Set("a=1", "a=2", "a=3")

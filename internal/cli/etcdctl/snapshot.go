@@ -2,6 +2,7 @@ package etcdctl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -110,10 +111,17 @@ func (a *app) saveSnapshot(
 	}
 	a.use(c)
 	defer c.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := a.longestSilence()
+	silent := fmt.Errorf("the member has sent no data for %v: run `cairn doctor`, or take the "+
+		"snapshot from another member", limit)
 	version, err = snapshot.Save(ctx, c, path, func(f *os.File, r *client.SnapshotResponse) (int64,
 		error) {
 		a.debugLine("created temporary db file", "path", f.Name())
 		a.debugLine("fetching snapshot", "endpoint", cfg.Endpoints[0])
+		// The limit begins only now: a member reads its whole database before the first byte.
+		r.Snapshot = impatientReader{r.Snapshot, limit, func() { cancel(silent) }}
 		n, err := a.copyWithBar(steadily(f), r)
 		if err == nil {
 			a.debugLine("fetched snapshot", "endpoint", cfg.Endpoints[0], "size", n, "etcd-version",
@@ -123,6 +131,8 @@ func (a *app) saveSnapshot(
 	})
 	if err == nil {
 		a.debugLine("saved", "path", path)
+	} else if errors.Is(context.Cause(ctx), silent) {
+		err = silent
 	}
 	return version, err
 }
