@@ -14,7 +14,7 @@ var afterSpare = flag.Bool("after-spare", false,
 
 // succeeds waits until the second member votes in the place of the first one.
 func succeeds(gone, spare string) string {
-	return until("cairn member list | grep -q ', " + spare + ",.*false'") +
+	return until("cairn member list | grep -q ', "+spare+",.*false'") +
 		"test -z \"$(cairn member list | grep ', " + gone + ",')\"\n"
 }
 

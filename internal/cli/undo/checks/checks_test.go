@@ -64,13 +64,13 @@ func TestVerdicts(t *testing.T) {
 	}
 	in := facts{objects: map[kube.Key]string{}}
 	for key, text := range map[string]string{
-		kube.Definitions + "/as.x.io":     crd("Namespaced", "v2"),
+		kube.Definitions + "/as.x.io":      crd("Namespaced", "v2"),
 		kube.APIServices + "/v1alpha4.a.b": object("APIService", `"spec":{}`),
-		"x.io/as/n/live":                  secret,
-		"secrets/n/live":                  secret,
-		"persistentvolumeclaims/n/c":      claim("u", "kept"),
-		"persistentvolumes/kept":          volume("u", "Retain"),
-		"minions/node":                    object("Node", `"spec":{}`),
+		"x.io/as/n/live":                   secret,
+		"secrets/n/live":                   secret,
+		"persistentvolumeclaims/n/c":       claim("u", "kept"),
+		"persistentvolumes/kept":           volume("u", "Retain"),
+		"minions/node":                     object("Node", `"spec":{}`),
 	} {
 		in.objects[kube.Root("").Parse(key)] = text
 	}
