@@ -126,8 +126,7 @@ func (f *flow) share(amount int64) int64 {
 func (q *Queue) Add(c *Call) Verdict {
 	c.Cost = min(max(c.Cost, 1), MaxCost)
 	f := q.root.child(name{c.Client, c.Urgent}).child(name{text: c.Connection})
-	all := q.root.size + c.Size
-	full := all > q.Limit && (f.size+c.Size > f.share(q.Limit) || all > q.Limit+q.Limit/4)
+	full := q.root.size+c.Size > q.limitFor(f, c.Size)
 	c.flow = f
 	for x := f; x != nil; x = x.parent {
 		x.calls++
@@ -148,6 +147,16 @@ func (q *Queue) Add(c *Call) Verdict {
 		return Wait
 	}
 	return Start
+}
+
+// limitFor returns the limit for a new call of a connection. Each level that stays within its share
+// opens a reserve. So a noisy client cannot use up the reserve of others with more connections.
+func (q *Queue) limitFor(f *flow, size int64) int64 {
+	limit := q.Limit
+	for ; f.parent != nil && f.size+size <= f.share(q.Limit); f = f.parent {
+		limit += q.Limit / 8
+	}
+	return limit
 }
 
 // Next starts the call whose turn it is. It returns nil if none waits, or if the window is full.

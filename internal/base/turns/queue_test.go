@@ -110,11 +110,12 @@ func TestAFullQueueRefusesTheLongest(t *testing.T) {
 	q.Limit = 100
 	flood(t, q, 99, "noisy", "0", 1000)
 	require.Equal(t, Full, q.Add(call("noisy", "0", 1000)))
-	flood(t, q, 20, "modest", "1", 1000)
-	flood(t, q, 5, "noisy", "2", 1000)
+	flood(t, q, 12, "noisy", "2", 1000)
+	require.Equal(t, Full, q.Add(call("noisy", "3", 1000)), "the rest is for other clients")
+	flood(t, q, 12, "modest", "1", 1000)
 	require.Equal(t, Full, q.Add(call("third", "3", 1000)), "the bound holds for everybody")
-	require.Equal(t, Stats{Waiting: 124, Waited: 124, Refused: 2, Longest: []Waiter{
-		{"noisy", "0", 104, time.Second}, {"modest", "1", 20, time.Second},
+	require.Equal(t, Stats{Waiting: 123, Waited: 123, Refused: 3, Longest: []Waiter{
+		{"noisy", "0", 111, time.Second}, {"modest", "1", 12, time.Second},
 	}}, q.Stats(time.Second))
 }
 
