@@ -70,10 +70,11 @@ func NewProposals() *Proposals {
 	return &Proposals{tickets: map[uint64]*Ticket{}, turns: turns.NewLog(MaxQueueBytes)}
 }
 
-// submitInTurn is Submit for the command of a client, which may have to wait for its turn.
+// submitInTurn is Submit for the command of a client, which may have to wait for its turn. An alarm
+// without a sender is the member's own, and no client may delay it.
 func (p *Proposals) submitInTurn(t *Ticket, a *Attempt, command []byte) error {
-	if t == nil {
-		return p.Submit(nil, a.ID, command, 0)
+	if t == nil || a.Kind == wire.KindAlarm && a.From == (turns.Who{}) {
+		return p.Submit(t, a.ID, command, 0)
 	}
 	n := int64(len(command))
 	t.turn = turns.Call{Who: a.From, Cost: n + turns.Change + a.Work,
