@@ -1,8 +1,11 @@
 package v2
 
 import (
+	"context"
 	"net/http"
+	"net/http/httptest"
 	"runtime"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -35,5 +38,40 @@ func TestListingsAndDeletionsTakeTurns(t *testing.T) {
 		require.Equal(t, 1, s.keys.Processors.Stats().Waiting)
 		s.keys.Processors.Leave(turn)
 		require.Equal(t, http.StatusOK, <-listed)
+	})
+}
+
+// lateReader is a client that reads nothing until reads is closed.
+type lateReader struct {
+	*httptest.ResponseRecorder
+	reads chan struct{}
+}
+
+func (w lateReader) Write(b []byte) (int, error) {
+	<-w.reads
+	return w.ResponseRecorder.Write(b)
+}
+
+func TestAListingHasNoSeatWhileItsClientDoesNotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newV2Site(t)
+		for _, key := range []string{"a", "b", "c"} {
+			require.Equal(t, http.StatusCreated, s.send("PUT", "/v2/keys/d/"+key,
+				"application/x-www-form-urlencoded", "value="+strings.Repeat("v", passFrom)).Code)
+		}
+		w := lateReader{httptest.NewRecorder(), make(chan struct{})}
+		defer close(w.reads)
+		r := httptest.NewRequestWithContext(context.Background(), "GET", "/v2/keys/d", nil)
+		go s.handler.ServeHTTP(w, r)
+		synctest.Wait()
+		var seats []*turns.Call
+		for range max(runtime.GOMAXPROCS(0)-1, 1) {
+			turn, err := s.keys.Processors.Enter(t.Context(), fair.Sender("", ""), 2*fair.Seat)
+			require.NoError(t, err)
+			seats = append(seats, turn)
+		}
+		for _, turn := range seats {
+			s.keys.Processors.Leave(turn)
+		}
 	})
 }

@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"fmt"
+	"net"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/fair"
@@ -125,4 +127,42 @@ func TestTheLogOfSlowCallsIsBounded(t *testing.T) {
 	omitted, ok := s.take(now.Add(time.Second))
 	require.True(t, ok)
 	require.Equal(t, 1000-slowCallsPerSecond, omitted)
+}
+
+func TestAUserTakesTurnsByName(t *testing.T) {
+	b := newMember(t)
+	b.addUsers(t)
+	s := *newTestServer(t, b, nil).interceptor.service
+	log := &submitted{Member: s.Member}
+	s.Member = log
+	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9), Port: 2}
+	ctx := peer.NewContext(calledAs(t.Context(), "ann"), &peer.Peer{Addr: from})
+	err := call(ctx, waiting((&kvServer{&s}).put), &pb.PutRequest{Key: []byte("a/1")}, nil)
+	require.Equal(t, wire.ErrStopped, err)
+	require.Equal(t, turns.Who{Client: "ann", Connection: "127.0.0.9:2"}, log.last.From)
+}
+
+func TestAStreamTakesATurnForEachChunk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestServer(t, withKeys(t), nil)
+		st := &queuedStream{codec: codec{s.interceptor.cfg.Metrics}, ctx: t.Context(),
+			queue:   make(chan queued),
+			request: &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}}
+		ended := make(chan error)
+		go func() { ended <- (&kvServer{s.interceptor.service}).rangeStream(st) }()
+		synctest.Wait() // the client does not read the first chunk, and the stream has no seat
+		for range max(runtime.GOMAXPROCS(0)-1, 1) {
+			_, err := s.Processors().Enter(t.Context(), fair.Sender("", ""), fair.Seat)
+			require.NoError(t, err)
+		}
+		require.Zero(t, s.Processors().Stats().Waited)
+		for {
+			select {
+			case <-st.queue:
+			case err := <-ended:
+				require.Equal(t, wire.ErrTimeout, err)
+				return
+			}
+		}
+	})
 }
