@@ -129,7 +129,7 @@ func (s *Server) ownReport() doctor.Report {
 	r.Guest, r.Damaged = s.host.Guest() && !s.host.LeaderSince().IsZero(), s.host.Damaged()
 	r.History = s.historyReport()
 	r.Autopilot = s.autopilotReport()
-	r.Waiting = s.waitingReport()
+	r.Waiting = waitingReport(s.queues())
 	view := s.host.View()
 	r.Holds, r.ClusterProtocol, r.Move = view.Position().String(), int(view.Level()), s.openMove()
 	r.RefusedFiles, r.LastBackup = s.refusedFiles(), s.calls.LastBackup()

@@ -14,11 +14,15 @@ func (s *Server) queues() []fair.Queue {
 	return all
 }
 
-func (s *Server) waitingReport() (all []doctor.Waiting) {
-	for _, q := range s.queues() {
+func waitingReport(queues []fair.Queue) (all []doctor.Waiting) {
+	for _, q := range queues {
 		for _, w := range q.Longest {
-			all = append(all, doctor.Waiting{Queue: q.Name, Client: w.Client,
-				Connection: w.Connection, Calls: w.Calls, Seconds: w.Longest.Seconds()})
+			x := doctor.Waiting{Queue: q.Name, Client: fair.Host(w.Connection),
+				Connection: w.Connection, Calls: w.Calls, Seconds: w.Longest.Seconds()}
+			if w.Client != x.Client {
+				x.User = w.Client
+			}
+			all = append(all, x)
 		}
 	}
 	return all

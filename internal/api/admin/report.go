@@ -29,7 +29,11 @@ type Report struct {
 
 // ServeHTTP implements http.Handler.
 func (p *Report) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	b, err := json.Marshal(p.Make())
+	r := p.Make()
+	for i := range r.Waiting {
+		r.Waiting[i].User = "" // this page is not only for root
+	}
+	b, err := json.Marshal(r)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

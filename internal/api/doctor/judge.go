@@ -24,6 +24,8 @@ type Finding struct {
 	Values map[string]string `json:"values,omitempty"`
 	// Commands repair the problem, or do its first step. Each can be pasted into a shell.
 	Commands []string `json:"commands,omitempty"`
+
+	user string // for NameUsers
 }
 
 // Limits from which on a value is a problem.

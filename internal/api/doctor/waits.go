@@ -2,16 +2,19 @@ package doctor
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
 
 // Waiting is a client whose calls wait for their turn at a member.
 type Waiting struct {
 	Queue      string  `json:"queue"`      // "reads" or "writes"
-	Client     string  `json:"client"`     // a user, or an address
+	Client     string  `json:"client"`     // the address of Connection, without its port
 	Connection string  `json:"connection"` // the one with the most waiting calls
 	Calls      int     `json:"calls"`
 	Seconds    float64 `json:"seconds"` // that the oldest call has waited
+	// User is "" without authentication. Members tell it each other, and only root may see it.
+	User string `json:"user,omitempty"`
 }
 
 // noticeableWait is in seconds. Shorter waits come with every burst of calls.
@@ -36,12 +39,31 @@ func (j *judge) waits() {
 			j.add(Finding{
 				Member: r.Member,
 				Code:   "calls-wait",
-				What: fmt.Sprintf("%d %s of %q wait for their turn, for up to %s s, most of them "+
-					"from %s", w.Calls, queue, w.Client, v["seconds"], w.Connection),
+				What:   whoWaits(v),
 				Advice: "this client asks for more than the member can do, and other clients pass " +
 					"its calls. Let it send fewer or cheaper calls (docs/guide/noisy-client.md)",
 				Values: v,
+				user:   w.User,
 			})
 		}
 	}
+}
+
+func whoWaits(v values) string {
+	return fmt.Sprintf("%s %s of %q wait for their turn, for up to %s s, most of them from %s",
+		v["calls"], v["queue"], v["client"], v["seconds"], v["connection"])
+}
+
+// NameUsers returns the findings for a user who may see all users: a client whose calls wait has
+// its name in place of its address. It does not change found.
+func NameUsers(found []Finding) []Finding {
+	found = slices.Clone(found)
+	for i, f := range found {
+		if f.user != "" {
+			v := maps.Clone(f.Values)
+			v["client"] = f.user
+			found[i].What, found[i].Values = whoWaits(v), v
+		}
+	}
+	return found
 }

@@ -3,6 +3,7 @@
 package fair
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"strings"
@@ -16,12 +17,16 @@ import (
 // Sender returns who takes turns for a call from an address. user is "" without authentication.
 func Sender(user, address string) turns.Who {
 	if user == "" {
-		user = strings.Trim(address[:max(strings.LastIndexByte(address, ':'), 0)], "[]")
-	}
-	if user == "" {
-		user = "local" // a Unix socket, or a program that embeds the member
+		user = Host(address)
 	}
 	return turns.Who{Client: user, Connection: address}
+}
+
+// Host returns an address without its port. It is "local" for a Unix socket, and for a program that
+// embeds the member.
+func Host(address string) string {
+	host := address[:max(strings.LastIndexByte(address, ':'), 0)]
+	return cmp.Or(strings.Trim(host, "[]"), "local")
 }
 
 const (

@@ -26,7 +26,7 @@ var (
 		"Reads or writes that were refused because too many calls of their client waited.",
 		[]string{"queue"}, nil)
 	ofClient = prometheus.NewDesc("cairn_turn_client_waiting_calls",
-		"Waiting calls of a user or address. Only the five clients with the most calls are shown.",
+		"Waiting calls of the five clients with the most calls, by the address of each.",
 		[]string{"queue", "client"}, nil)
 )
 
@@ -45,8 +45,8 @@ func (c Collector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(waited, counter, float64(q.Waited), q.Name)
 		to <- prometheus.MustNewConstMetric(refused, counter, float64(q.Refused), q.Name)
 		calls := map[string]int{}
-		for _, w := range q.Longest { // the name of a v2 user may be any bytes
-			calls[strings.ToValidUTF8(w.Client, "?")] += w.Calls
+		for _, w := range q.Longest { // metrics need no user, so they show no user's name
+			calls[strings.ToValidUTF8(Host(w.Connection), "?")] += w.Calls
 		}
 		for client, n := range calls {
 			to <- prometheus.MustNewConstMetric(ofClient, gauge, float64(n), q.Name, client)

@@ -55,6 +55,7 @@ func (s *Server) Cluster(
 	keys := v.KV.Keys()
 	if root {
 		found = doctor.NamePrefixes(found, func() []doctor.PrefixUse { return PrefixUses(v) })
+		found = doctor.NameUsers(found)
 	} else {
 		readable, _ := v.Auth.Ranges(who, false) // none after an error
 		keys = newKeyspace(v, readable, wire.Range{}).keys
