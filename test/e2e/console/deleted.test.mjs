@@ -1,5 +1,6 @@
 // The deleted keys of a prefix.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { after, afterEach, test } from "node:test";
 import { base64, browser, call, confirm, editing, fill, get, members, noErrors, open, picture, put } from "./browser.mjs";
 
@@ -9,6 +10,18 @@ after(() => browser.close());
 async function remove(dir) {
   const { header } = await call("v3/kv/deleterange", { key: base64(`${dir}/`), range_end: base64(`${dir}0`) });
   return header.revision;
+}
+
+/** paste runs a line of the console in a shell, with --yes. */
+function paste(line) {
+  const env = {
+    CAIRN: process.env.SERVER.split(" ")[0],
+    ETCDCTL_ENDPOINTS: members[1],
+    ETCDCTL_CACERT: `${process.env.FILES}/ca.pem`,
+    ETCDCTL_USER: "root:stone",
+  };
+  const script = `cairn() { "$CAIRN" "$1" --yes "\${@:2}"; }; ${line}`;
+  return execFileSync("/bin/bash", ["-c", script], { env, encoding: "utf8" });
 }
 
 test("deleted keys come back after a preview, and newer keys stay", async () => {
@@ -79,11 +92,25 @@ test("the local history has what a compaction has removed", async () => {
   const page = await open("keys?p=past/", { member: members[1] });
   await editing(page);
   await page.getByRole("button", { name: "Deleted keys" }).click();
-  await page.getByText(/cairn undo --at rev:\d+ past/).waitFor();
+  const line = await page.getByText(/^cairn undo --at rev:\d+ past/).textContent();
   await confirm(page, "Bring back");
   await page.getByText("Keys brought back: 1.").waitFor();
   assert.equal((await get("past/k")).value.toString(), "second");
   assert.equal((await get("past/k")).lease, lease);
   assert.equal(await get("past/object"), undefined);
+  assert.match(paste(line), /Done: 1 key/);
+  assert.equal((await get("past/object")).value.toString(), "k8s:enc:aescbc:v1:key1:x");
   await remove("past");
+});
+
+test("a shell can run the undo for a prefix with a dash, a quote and other scripts", async () => {
+  for (const dir of ["-it's $HOME", "价格's"]) {
+    await put(`${dir}/object`, "k8s:enc:x");
+    await remove(dir);
+    const page = await open(`keys?p=${encodeURIComponent(dir)}/`);
+    await page.getByRole("button", { name: "Deleted keys" }).click();
+    assert.match(paste(await page.getByText(/^cairn undo /).textContent()), /Done: 1 key/);
+    assert.equal((await get(`${dir}/object`)).value.toString(), "k8s:enc:x");
+    await remove(dir);
+  }
 });
