@@ -33,7 +33,8 @@ type batcher struct {
 	kv      client.KV
 	guarded bool
 	maxOps  int
-	refused *Spool // gets the keys of the conflicts; may be nil
+	refused *Spool          // gets the keys of the conflicts; may be nil
+	lost    map[string]bool // whether a key that another write needs has had a conflict
 	pending []Write
 	bytes   int
 }
@@ -55,6 +56,12 @@ func (b *batcher) flush(ctx context.Context) error {
 }
 
 func (b *batcher) send(ctx context.Context, writes []Write) error {
+	if i := slices.IndexFunc(writes, func(w Write) bool { return b.lost[w.Needs] }); i >= 0 {
+		if err := b.conflict(writes[i]); err != nil {
+			return err
+		}
+		return b.send(ctx, slices.Concat(writes[:i], writes[i+1:]))
+	}
 	n := len(writes)
 	if n == 0 {
 		return nil
@@ -69,10 +76,9 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 		b.Written += int64(n)
 	case err == nil:
 		rest := unchanged(writes, resp.Txn())
-		b.Conflicts += int64(n - len(rest))
 		for _, w := range writes {
-			if b.refused != nil && !slices.Contains(rest, w) {
-				if err := b.refused.Add(Write{Key: w.Key}); err != nil {
+			if !slices.Contains(rest, w) {
+				if err := b.conflict(w); err != nil {
 					return err
 				}
 			}
@@ -95,6 +101,17 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 		return fmt.Errorf("write %s from %q on: %w", layout.Counted(int64(n), "key"), writes[0].Key, err)
 	}
 	return nil
+}
+
+// conflict records a write that is left out.
+func (b *batcher) conflict(w Write) error {
+	if _, needed := b.lost[w.Key]; needed {
+		b.lost[w.Key] = true
+	}
+	if b.Conflicts++; b.refused == nil {
+		return nil
+	}
+	return b.refused.Add(Write{Key: w.Key})
 }
 
 // txn returns a txn that does all writes or none. If several fail, it reads which keys differ.

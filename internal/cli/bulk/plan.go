@@ -29,6 +29,8 @@ type Write struct {
 	// Created is the revision that has created the key. Older keys are written first.
 	Created int64
 	MayEnd  bool // it is no failure if the key is gone afterwards
+	// Needs is a key that the plan writes earlier. A conflict of that one counts for this one, too.
+	Needs string
 }
 
 func (w Write) size() int { return 2*len(w.Key) + len(w.Value) } // the compare has the key, too
@@ -51,11 +53,13 @@ type Plan struct {
 	largest Write
 	Again   string // the command that does the rest; empty if it is the same one
 	writes  Spool
-	Refused *Spool // see batcher
+	Refused *Spool          // see batcher
+	lost    map[string]bool // see batcher
 }
 
 func NewPlan(ctx context.Context, a *command.App, c *client.Client, guarded bool) (*Plan, error) {
-	p := &Plan{app: a, Client: c, guarded: guarded, writes: Spool{Order: byCreation}}
+	p := &Plan{app: a, Client: c, guarded: guarded, writes: Spool{Order: byCreation},
+		lost: map[string]bool{}}
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout())
 	defer cancel()
 	var err error
@@ -79,7 +83,9 @@ func (p *Plan) Add(w Write) error {
 		return fmt.Errorf("%w: this user may not read %q, to see whether it exists",
 			rpctypes.ErrPermissionDenied, w.Key)
 	}
-	p.Count++
+	if p.Count++; w.Needs != "" {
+		p.lost[w.Needs] = false
+	}
 	if w.size() > p.largest.size() {
 		p.largest = w
 	}
@@ -116,7 +122,8 @@ func (p *Plan) Run(ctx context.Context) (Outcome, error) {
 	if err := p.CheckLargest(ctx); err != nil {
 		return Outcome{}, NothingWritten(err)
 	}
-	b := &batcher{kv: p.Client, guarded: p.guarded, maxOps: txnOps, refused: p.Refused}
+	b := &batcher{kv: p.Client, guarded: p.guarded, maxOps: txnOps, refused: p.Refused,
+		lost: p.lost}
 	if err := p.send(ctx, b); err != nil {
 		next := "The same command does the rest"
 		if p.Again != "" {

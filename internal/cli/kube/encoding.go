@@ -16,6 +16,7 @@ import (
 // An API server encodes an object, may compress it, and may then encrypt it.
 const (
 	encryptionMagic = "k8s:enc:"
+	kmsMagic        = encryptionMagic + "kms:v2:"
 	frameMagic      = "\x00k8s"
 	cborMagic       = "\xd9\xd9\xf7"
 
@@ -45,7 +46,12 @@ func FormOf(value []byte) Form {
 	switch {
 	case IsEncrypted(value):
 		parts := bytes.SplitAfterN(value, []byte(":"), 6)
-		return Form(value[:len(value)-len(parts[len(parts)-1])])
+		data := parts[len(parts)-1]
+		form := Form(value[:len(value)-len(data)])
+		if bytes.HasPrefix(value, []byte(kmsMagic)) { // one plugin has many keys
+			form += Form(node{data: data}.get(field{2, "keyID"}).text())
+		}
+		return form
 	case bytes.HasPrefix(value, []byte(frameMagic)):
 		return Compressed
 	}
@@ -55,7 +61,7 @@ func FormOf(value []byte) Form {
 // IsStored reports whether a value looks like one of an API server, also if it is not readable.
 func IsStored(value []byte) bool {
 	return FormOf(value) != Plain || bytes.HasPrefix(value, []byte(magic)) ||
-		Decode(value).Kind != ""
+		bytes.HasPrefix(value, []byte(cborMagic)) || Decode(value).Kind != ""
 }
 
 // Expand returns a value without compression, and CBOR as JSON. It returns all others, and damaged

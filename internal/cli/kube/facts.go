@@ -120,3 +120,12 @@ func (o Object) RestartPolicy() string {
 
 // Node returns the name of the node of a Pod, or "" if it has none yet.
 func (o Object) Node() string { return o.body.get(spec).get(field{10, "nodeName"}).text() }
+
+// Replicas returns the number of Pods that a StatefulSet should have.
+func (o Object) Replicas() uint64 { return o.body.get(spec).get(field{1, "replicas"}).number() }
+
+// DeletesScaledClaims reports whether a StatefulSet deletes the claims of a replica that it loses.
+func (o Object) DeletesScaledClaims() bool {
+	policy := o.body.get(spec).get(field{10, "persistentVolumeClaimRetentionPolicy"})
+	return policy.get(field{2, "whenScaled"}).text() == "Delete"
+}

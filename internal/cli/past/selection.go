@@ -18,6 +18,7 @@ import (
 type Selection struct {
 	Prefix     string
 	Exact      bool // the prefix is one key
+	Spreads    bool // the patterns are for other keys that belong to this one
 	include    []string
 	exclude    []string
 	Namespaces layout.Repeated // of Kubernetes; the prefix is their root then
@@ -61,7 +62,7 @@ func (s *Selection) Take(args []string, usage string) error {
 	}
 	for _, pattern := range slices.Concat(s.include, s.exclude) {
 		parts := literalsOf(pattern)
-		if !strings.HasPrefix(parts[0], s.Prefix) &&
+		if !s.Spreads && !strings.HasPrefix(parts[0], s.Prefix) &&
 			(len(parts) == 1 || !strings.HasPrefix(s.Prefix, parts[0])) {
 			return etcdctl.BadArgs("%q can match no key that begins with %q. A pattern must match "+
 				"the whole key, such as %q", pattern, s.Prefix, "*"+strings.Trim(pattern, "*")+"*")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -77,6 +78,13 @@ func (r *review) eachPlanned(fn func(kube.Key, bulk.Write) error) error {
 // judge calls accept for the writes that pass all checks. An object that is left out may be the
 // owner or the definition of another one, so the checks repeat until nothing changes.
 func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
+	judge := func(c checks.Change) []checks.Finding { return checks.Judge(c, r.cluster) }
+	_, err := past.GetOne(r.ctx, r.client, string(r.root), client.WithPrefix(), client.WithLimit(1))
+	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		judge = checks.JudgeAlone
+	} else if err != nil {
+		return err
+	}
 	warnings := map[kube.Key][]checks.Finding{}
 	for before := -1; before != len(r.planned); {
 		before = len(r.planned)
@@ -88,7 +96,7 @@ func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
 				change.Live = checks.Read(now.GetValue())
 				change.SameKey = !w.Delete && now.GetCreateRevision() == w.Created
 			}
-			found := checks.Judge(change, r.cluster)
+			found := judge(change)
 			if warnings[k] = found; found != nil && found[0].Verdict != checks.Write {
 				delete(r.planned, k)
 				r.note(k, found)
@@ -108,6 +116,11 @@ func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
 					r.needsPause = true
 				}
 			}
+		}
+		uid, retained := r.planned[k].Claim()
+		if k.Folder == kube.Volumes && uid != "" && !retained {
+			// Kubernetes deletes the data of a volume that it sees without its claim.
+			w.Created, w.Needs = math.MaxInt64, r.root.Of(r.planned[k].ClaimKey())
 		}
 		return accept(k, w)
 	})
@@ -161,18 +174,40 @@ func (u *undo) rootOf(ctx context.Context, c *client.Client, key string) (kube.R
 		if b != '/' || root.Parse(key).Folder == "" {
 			continue
 		}
-		if _, known := u.roots[root]; !known {
-			kv, err := past.GetOne(ctx, c, root.Key(kube.Namespaces, "kube-system"))
-			if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
-				return "", err
-			}
-			u.roots[root] = kv != nil
-		}
-		if u.roots[root] {
-			return root, nil
+		if found, err := u.proven(ctx, c, root); found != "" || err != nil {
+			return found, err
 		}
 	}
 	return "", nil
+}
+
+// proven returns a root if it has the namespace kube-system, and else "".
+func (u *undo) proven(ctx context.Context, c *client.Client, root kube.Root) (kube.Root, error) {
+	if _, known := u.roots[root]; !known {
+		kv, err := past.GetOne(ctx, c, root.Key(kube.Namespaces, "kube-system"))
+		if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
+			return "", err
+		}
+		u.roots[root] = kv != nil
+	}
+	if !u.roots[root] {
+		return "", nil
+	}
+	return root, nil
+}
+
+// reviewFor returns the review for a key with two values, or nil if no API server reads the key.
+func (u *undo) reviewFor(ctx context.Context, key string, then, now []byte) (_ *review, err error) {
+	var root kube.Root
+	if kube.IsStored(then) || kube.IsStored(now) {
+		root, err = u.rootOf(ctx, u.plan.Client, key)
+	} else if kube.DefaultRoot.Parse(key).Folder != "" { // a foreign value breaks lists
+		root, err = u.proven(ctx, u.plan.Client, kube.DefaultRoot)
+	}
+	if root == "" {
+		return nil, err
+	}
+	return u.reviewOf(ctx, root), nil
 }
 
 // reviewOf returns the review of the objects below a root.

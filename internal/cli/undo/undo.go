@@ -90,12 +90,13 @@ leaves out the objects that would destroy data or break the cluster, and names t
   cairn undo app/ --at 10m --exclude 'app/cache/*' --yes
   cairn undo --namespace shop --namespace pay`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			u.Spreads = u.cascade
 			if err := u.Take(args, `name one prefix, or "" for all keys`); err != nil {
 				return err
 			}
 			u.flags = past.RepeatedFlags(cmd, "at", "yes", "pause-controllers") + u.PatternFlags()
 			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
-				"cascade", "pause-controllers")
+				"cascade", "prefix", "pause-controllers")
 			objects := u.byKind()
 			switch {
 			case u.Exact && (prefix || u.Prefix == ""):
@@ -263,18 +264,11 @@ func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
 		w = bulk.Restoring(then)
 	}
 	w.Seen = now.GetModRevision()
-	var objects *review
 	value := cmp.Or(then, now).Value
-	if kube.IsStored(value) {
-		root, err := u.rootOf(ctx, u.plan.Client, w.Key)
-		if err != nil {
-			return err
-		}
-		if root != "" {
-			objects = u.reviewOf(ctx, root)
-		}
-	}
+	objects, err := u.reviewFor(ctx, w.Key, then.GetValue(), now.GetValue())
 	switch {
+	case err != nil:
+		return err
 	case then != nil && now != nil && !u.resetChanged:
 		if u.found.changed++; objects != nil {
 			objects.keep(then, now)

@@ -150,15 +150,17 @@ func (n *objectUndo) preview(ctx context.Context) error {
 }
 
 func (n *objectUndo) readOld(ctx context.Context) error {
-	oldestFirst := slices.SortedStableFunc(slices.Values(n.targets), func(a, b *target) int {
-		return cmp.Compare(a.Revision, b.Revision) // a shared owner is whole at the earlier moment
-	})
-	for _, t := range oldestFirst {
+	byMoment := func(a, b *target) int { // the revision of a time is known only after collect
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.At.Time.Compare(b.At.Time))
+	}
+	// A shared owner is whole at the earlier moment.
+	for _, t := range slices.SortedStableFunc(slices.Values(n.targets), byMoment) {
 		if err := n.collect(ctx, t); err != nil {
 			return err
 		}
 	}
-	n.At, n.Revision = oldestFirst[0].At, oldestFirst[0].Revision
+	oldest := slices.MinFunc(n.targets, byMoment)
+	n.At, n.Revision = oldest.At, oldest.Revision
 	err := n.old.Each(func(w bulk.Write) error {
 		k := n.root.Parse(w.Key)
 		if k.Folder == "pods" || k.Folder == "endpointslices" { // containers and addresses are gone

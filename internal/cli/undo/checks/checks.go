@@ -100,6 +100,7 @@ var table = []struct {
 	{"", startsNoDeletion},
 	{kube.Claims, displacedClaim},
 	{"", displacedOwner},
+	{"statefulsets", keepsReplicas},
 	{kube.Volumes, keepsVolume},
 	// Will it be collected again?
 	{"", hasNamespace},
@@ -128,4 +129,16 @@ func Judge(c Change, in Cluster) (all []Finding) {
 		}
 	}
 	return all
+}
+
+// JudgeAlone is Judge for a user who may not read the other objects. It lets only a readable object
+// pass that displaces no other one.
+func JudgeAlone(c Change) []Finding {
+	const why = "this user may not read all objects of Kubernetes"
+	if c.Old.Kind == "" || c.displaces() || c.Key.Folder == kube.Volumes ||
+		startsNoDeletion(c, nil) != nil || keepsReplicas(c, nil) != nil {
+		return find(Refuse, Subject, ": the change may do harm, and cairn cannot check that, because ",
+			why, ". Repeat the undo as a user who may")
+	}
+	return find(Write, "cairn cannot check ", Subject, ", because ", why)
 }

@@ -15,9 +15,15 @@ type facts struct {
 	objects map[kube.Key]string
 }
 
-func (f facts) Live(k kube.Key) Value   { return value(f.objects[k]) }
-func (f facts) Before(k kube.Key) Value { return f.Live(k) }
-func (f facts) After(k kube.Key) Value  { return f.Live(k) }
+func (f facts) Live(k kube.Key) Value  { return value(f.objects[k]) }
+func (f facts) After(k kube.Key) Value { return f.Live(k) }
+
+func (f facts) Before(k kube.Key) Value {
+	if k.Name == "bs.x.io" { // it was deleted since
+		return value(object("CustomResourceDefinition", `"spec":{}`))
+	}
+	return f.Live(k)
+}
 
 func (facts) Restarted() bool                { return true }
 func (facts) Dependents(string) []kube.Key   { return nil }
@@ -62,11 +68,16 @@ func TestVerdicts(t *testing.T) {
 		return object("PersistentVolumeClaim",
 			fmt.Sprintf(`"metadata":{"uid":%q},"spec":{"volumeName":%q}`, uid, volume))
 	}
+	set := func(replicas int, whenScaled string) string {
+		return object("StatefulSet", fmt.Sprintf(`"spec":{"replicas":%d,`+
+			`"persistentVolumeClaimRetentionPolicy":{"whenScaled":%q}}`, replicas, whenScaled))
+	}
 	in := facts{objects: map[kube.Key]string{}}
 	for key, text := range map[string]string{
 		kube.Definitions + "/as.x.io":      crd("Namespaced", "v2"),
 		kube.APIServices + "/v1alpha4.a.b": object("APIService", `"spec":{}`),
 		"x.io/as/n/live":                   secret,
+		"secrets/n/rotated":                "k8s:enc:kms:v2:plugin:\x0a\x01x\x12\x02k2",
 		"secrets/n/live":                   secret,
 		"persistentvolumeclaims/n/c":       claim("u", "kept"),
 		"persistentvolumes/kept":           volume("u", "Retain"),
@@ -83,6 +94,12 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{"secrets/n/a", secret, "", Write, ""},
 		{"secrets/n/a", "k8s:enc:kms:v2:other:data", "", Refuse, "k8s:enc:kms:v2:other:,"},
+		{"secrets/n/a", "k8s:enc:kms:v2:plugin:\x0a\x01:\x12\x02k1", "", Refuse, "v2:plugin:k1,"},
+		{"secrets/n/a", "k8s:enc:kms:v2:plugin:\x0a\x01:\x12\x02k2", "", Write, ""},
+		{"y.io/aggregated/a", object("A", `"spec":{}`), "", Write, ""},
+		{"statefulsets/n/a", set(3, "Delete"), set(5, "Retain"), Refuse, "fewer replicas"},
+		{"statefulsets/n/a", set(3, "Retain"), set(5, "Delete"), Write, ""},
+		{"statefulsets/n/a", set(3, "Delete"), set(3, "Delete"), Write, ""},
 		{"secrets/n/a", object("Secret", `"data":{}`), "", Refuse, "identity"},
 		{"secrets/n/a", "k8s\x00damaged", "", Refuse, "damaged"},
 		{"things/a", object("T", `"apiVersion":"a.b/v1beta1"`), "", Write, ""},
@@ -129,4 +146,19 @@ func TestAnExpiredJobMayEnd(t *testing.T) {
 		`"status":{"conditions":[{"type":"Complete","status":"True"}]}`)
 	require.Equal(t, []Finding{{MayEnd: true}},
 		Judge(Change{Key: kube.Key{Folder: "jobs", Name: "a"}, Old: value(job)}, facts{}))
+}
+
+func TestEncryptedValuesAreNotAssumedToBeHarmless(t *testing.T) {
+	const secret = "k8s:enc:aescbc:v1:key1:data"
+	in := facts{objects: map[kube.Key]string{{Folder: kube.Claims, Name: "c"}: secret}}
+	for _, folder := range []string{"statefulsets", "validatingwebhookconfigurations"} {
+		found := Judge(Change{kube.Key{Folder: folder}, value(secret), value(secret), true}, in)
+		require.Len(t, found, 1)
+		require.Contains(t, found[0].Text, "is encrypted")
+	}
+	found := Judge(Change{Key: kube.Key{Folder: "statefulsets"},
+		Old:  value(object("StatefulSet", `"spec":{}`)),
+		Live: value(object("StatefulSet", `"metadata":{"uid":"new"}`))}, in)
+	require.Len(t, found, 1)
+	require.Equal(t, Refuse, found[0].Verdict, "the live object may own the encrypted claim")
 }

@@ -29,8 +29,13 @@ func endangered(claim Value, in Cluster) string {
 	if claim.Volume() == "" {
 		return ""
 	}
-	volume := in.After(kube.Key{Folder: kube.Volumes, Name: claim.Volume()})
-	if _, retained := volume.Claim(); retained || !volume.Exists() {
+	safe := func(volume Value) bool {
+		_, retained := volume.Claim()
+		return retained || !volume.Exists()
+	}
+	// An undo is not atomic: Kubernetes may see the claim change before the volume.
+	key := kube.Key{Folder: kube.Volumes, Name: claim.Volume()}
+	if safe(in.Live(key)) && safe(in.After(key)) {
 		return ""
 	}
 	return "Kubernetes would delete the volume " + claim.Volume() + ", which is in use. To keep " +
@@ -67,14 +72,15 @@ func Kept(c Change) []Finding {
 
 // displacedOwner follows the garbage collector, which deletes what a replaced object has owned.
 func displacedOwner(c Change, in Cluster) []Finding {
-	switch {
-	case !c.displaces():
+	if !c.displaces() {
 		return nil
-	case c.Live.hidden() && (c.Key.Folder == "secrets" || c.Key.Folder == "configmaps"):
-		return nil // they own no volumes
-	case c.Live.hidden():
-		return find(Refuse, Subject, ": the live object is encrypted, so cairn cannot tell what ",
-			"Kubernetes would delete with it. Delete it with kubectl, and repeat the undo")
+	}
+	if c.Live.hidden() || encryptsAll(kube.Claims, in) {
+		if c.Key.Folder == "secrets" || c.Key.Folder == "configmaps" {
+			return nil // they own no volumes
+		}
+		return find(Refuse, Subject, ": the live object or the claims are encrypted, so cairn cannot ",
+			"tell what Kubernetes would delete with it. Delete it with kubectl, and repeat the undo")
 	}
 	lost := in.Dependents(c.Live.UID)
 	for _, k := range lost {
@@ -96,6 +102,22 @@ func displacedOwner(c Change, in Cluster) []Finding {
 	return find(Write, "Kubernetes deletes the objects that belong to the live ", Subject)
 }
 
+// keepsReplicas covers a StatefulSet that deletes the claims of the replicas which it loses.
+func keepsReplicas(c Change, _ Cluster) []Finding {
+	switch {
+	case !c.Old.Exists() || !c.Live.Exists():
+		return nil
+	case c.Old.hidden() || c.Live.hidden() && c.Old.DeletesScaledClaims():
+		return find(Write, Subject, " is encrypted. If the old object has fewer replicas, and its ",
+			"whenScaled is Delete, Kubernetes deletes the claims of the other replicas")
+	case c.Old.DeletesScaledClaims() && c.Old.Replicas() < c.Live.Replicas():
+		return find(Refuse, Subject, ": the old object has fewer replicas, and its whenScaled is ",
+			"Delete, so Kubernetes would delete claims that are in use. If you want that, scale it ",
+			"down with kubectl, and repeat the undo")
+	}
+	return nil
+}
+
 // keepsVolume covers a PersistentVolume itself. Kubernetes deletes the data of one whose claim is
 // gone, unless its policy is Retain.
 func keepsVolume(c Change, in Cluster) []Finding {
@@ -112,9 +134,9 @@ func keepsVolume(c Change, in Cluster) []Finding {
 	case liveClaim != oldClaim && bound(c.Live):
 		return find(Refuse, Subject, ": ", c.Live.ClaimKey().String(), " uses it now. Delete that ",
 			"claim first, after you have set the volume to Retain")
-	case oldClaim != "" && !retained && !bound(c.Old):
-		return find(Refuse, Subject, ": its claim is gone, so Kubernetes would delete its data. ",
-			"Bring back ", c.Old.ClaimKey().String(), " in namespace ",
+	case oldClaim != "" && !retained && (!bound(c.Old) || in.After(c.Old.ClaimKey()).Deleting):
+		return find(Refuse, Subject, ": its claim is gone or is being deleted, so Kubernetes would ",
+			"delete its data. Bring back ", c.Old.ClaimKey().String(), " in namespace ",
 			c.Old.ClaimKey().Namespace, " first")
 	case oldClaim != "" && !retained && !c.Live.Exists():
 		return find(Write, "the data of ", Subject, " may be gone. An undo brings back only the object")

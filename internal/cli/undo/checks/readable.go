@@ -21,6 +21,10 @@ func readableForm(c Change, in Cluster) []Finding {
 			"not know. Create the object again with kubectl")
 	case !c.Old.Exists() || form == c.Live.Form || in.Uses(folder, form):
 		return nil
+	case form.Encrypted() && !in.Uses(folder, "") && !in.Uses(kube.Namespaces, ""):
+		// A running API server creates namespaces, so this is the restore of a whole cluster.
+		return find(Write, "this store has no API server yet. Give it the key ", string(form), " for ",
+			Subject)
 	case form.Encrypted() && !in.Uses(folder, "") && !in.Restarted():
 		return find(Write, "no live object shows that the API server still has the key of ", Subject,
 			". It has not restarted since. If it reloads its keys by itself, check that it has ", string(form))
@@ -28,7 +32,7 @@ func readableForm(c Change, in Cluster) []Finding {
 		return find(Refuse, Subject, ": no live object of this kind has the key ", string(form),
 			", so the API server may have lost it. Make it the first key of the encryption ",
 			"configuration, create any object of this kind, and repeat the undo")
-	case !in.Uses(folder, kube.Plain) && !in.Uses(folder, kube.Compressed) && in.Uses(folder, ""):
+	case encryptsAll(folder, in):
 		return find(Refuse, Subject, ": the old value is not encrypted, but all live ones are, so ",
 			"the API server may refuse it. Make identity the first provider of the encryption ",
 			"configuration, create any object of this kind, and repeat the undo")
@@ -37,6 +41,11 @@ func readableForm(c Change, in Cluster) []Finding {
 			"value of ", Subject)
 	}
 	return nil
+}
+
+// encryptsAll reports whether a kind has live objects, and all of them are encrypted.
+func encryptsAll(folder string, in Cluster) bool {
+	return !in.Uses(folder, kube.Plain) && !in.Uses(folder, kube.Compressed) && in.Uses(folder, "")
 }
 
 // apiService returns the object that exists while the API server serves a version of a group.
@@ -66,8 +75,8 @@ func customVersion(c Change, in Cluster) []Finding {
 	crd := in.After(key)
 	needed := []string{path.Base(c.Old.APIVersion)}
 	switch {
-	case !crd.Exists() && apiService(c.Old.APIVersion, in).Backends() != nil:
-		return nil // an aggregated API server shares the store
+	case !crd.Exists() && !in.Before(key).Exists():
+		return nil // it is no custom resource, but belongs to an aggregated API server
 	case !crd.Stays():
 		return find(Refuse, Subject, ": the CustomResourceDefinition ", key.Name, " is gone. ",
 			"Create it, or undo its deletion, and repeat this undo")
@@ -119,6 +128,10 @@ func keepsStoredVersions(c Change, in Cluster) []Finding {
 // hasBackends keeps the API server from calling a Service that is gone. Each request that needs
 // the call would fail.
 func hasBackends(c Change, in Cluster) []Finding {
+	if c.Old.hidden() && strings.HasSuffix(c.Key.Folder, "webhookconfigurations") {
+		return find(Write, Subject, " is encrypted. Check yourself that its Services exist: ",
+			"without them, the API server may refuse requests")
+	}
 	for _, service := range c.Old.Backends() {
 		if !in.After(service).Stays() {
 			return find(Refuse, Subject, ": the API server would call ", service.String(),
