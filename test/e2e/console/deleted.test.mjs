@@ -21,7 +21,7 @@ function paste(line) {
     ETCDCTL_USER: "root:stone",
   };
   const script = `cairn() { "$CAIRN" "$1" --yes "\${@:2}"; }; ${line}`;
-  return execFileSync("/bin/bash", ["-c", script], { env, encoding: "utf8" });
+  return execFileSync("/bin/bash", ["--norc", "-c", script], { env, encoding: "utf8" });
 }
 
 test("deleted keys come back after a preview, and newer keys stay", async () => {
