@@ -171,6 +171,9 @@ type Config struct {
 	// RootPassword, if it is set, makes a member that starts turn authentication on before it
 	// serves clients. If there is no user root, it creates one with this password.
 	RootPassword string
+	// RootPasswordFile stands for an empty RootPassword. A member reads the file only if it has to
+	// turn authentication on, and waits until it can.
+	RootPasswordFile string
 	// AuditLog configures the log of all calls.
 	AuditLog AuditConfig
 	// Archive configures the archive.

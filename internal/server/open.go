@@ -127,6 +127,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	if err != nil {
 		return nil, err
 	}
+	s.founds = !begin.Joining && recovered.HardState.GetTerm() <= machine.FoundingTerm
 	data := &memberData{log: log, recovered: recovered, first: begin.Members}
 	if r := recovered.Repaired; r != nil {
 		s.log.Warn("repaired a torn write at the end of the log", "repair", fmt.Sprint(*r))

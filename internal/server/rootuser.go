@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -14,29 +16,64 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// expectUsers keeps a member with Config.RootPassword closed until authentication is on. The member
+// rootCreated is the revision of a table in which only enableAuth has made changes. "auth enable"
+// does not raise the revision, but "auth disable" does.
+const rootCreated = 4
+
+// turnedOff reports whether an operator has chosen to run without authentication. The alternative
+// is that enableAuth is not complete.
+func turnedOff(v *auth.View) bool {
+	root, ok := v.User(auth.Root)
+	return ok && slices.Contains(root.Roles, auth.Root) && v.Revision > rootCreated
+}
+
+// expectUsers keeps a member with a password for root closed until authentication is on. The member
 // turns it on itself, because a later step of an installation may never run.
 func (s *Server) expectUsers() {
-	if s.cfg.RootPassword == "" {
+	if s.cfg.RootPassword == "" && s.cfg.RootPasswordFile == "" {
 		return
 	}
 	s.rpc.ExpectUsers()
 	s.readiness.Prepare = func(ctx context.Context) error {
-		if s.host.View().Auth.Enabled {
+		switch users := s.host.View().Auth; {
+		case users.Enabled:
+			return nil
+		case !s.founds && turnedOff(users): // a restart must not lock the clients out
+			s.log.Warn(`authentication stays off, because root exists and the cluster has run ` +
+				`before. To turn it on, run "cairn ctl auth enable"`)
 			return nil
 		}
 		// All members do this at once. After the first one has succeeded, the others are refused.
 		if err := s.enableAuth(ctx); err != nil && !s.host.View().Auth.Enabled {
-			return fmt.Errorf("cannot turn authentication on with CAIRN_ROOT_PASSWORD: %w", err)
+			return fmt.Errorf("cannot turn authentication on: %w", err)
 		}
-		s.log.Info("authentication is on now, because CAIRN_ROOT_PASSWORD is set")
+		s.log.Info("authentication is on now, because the member has a password for root")
 		return nil
 	}
 }
 
+// rootPassword reads the file at each attempt, because a secret of Kubernetes may appear late.
+func (s *Server) rootPassword() (string, error) {
+	if s.cfg.RootPassword != "" {
+		return s.cfg.RootPassword, nil
+	}
+	password, err := os.ReadFile(s.cfg.RootPasswordFile)
+	if err == nil && len(password) == 0 {
+		err = errors.New(s.cfg.RootPasswordFile + " is empty")
+	}
+	if err != nil {
+		return "", fmt.Errorf("CAIRN_ROOT_PASSWORD_FILE needs the password for root: %w", err)
+	}
+	return string(password), nil
+}
+
 // enableAuth proposes the commands of "auth enable --create-root". Each may have been done before.
 func (s *Server) enableAuth(ctx context.Context) error {
-	hash, err := s.users.Passwords.Hash(ctx, s.cfg.RootPassword)
+	password, err := s.rootPassword()
+	if err != nil {
+		return err
+	}
+	hash, err := s.users.Passwords.Hash(ctx, password)
 	if err != nil {
 		return err
 	}

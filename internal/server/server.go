@@ -88,6 +88,7 @@ type Server struct {
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
 	background  sync.WaitGroup // goroutines that end when quit is closed
+	founds      bool           // the member starts with a new or a restored cluster
 	recovers    bool           // this start follows "cairn recover", and the quorum is still lost
 	serves      bool           // the start has succeeded
 }

@@ -135,6 +135,12 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 		} else if ok {
 			p.result.Config.RootPassword = v
 		}
+		if v, ok := strings.CutPrefix(e, rootVariable+"_FILE="); ok && v == "" {
+			return p.result, errors.New(rootVariable + "_FILE is empty: set it to a path, or " +
+				"remove it for a cluster without users")
+		} else if ok {
+			p.result.Config.RootPasswordFile = v
+		}
 	}
 	return p.result, nil
 }

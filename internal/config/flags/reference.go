@@ -29,7 +29,7 @@ A member reads its options from the command line, from environment variables, or
 | configuration file | ` + "`cairn --config-file cairn.yaml`, with the line `data-dir: /var/lib/cairn`" + ` |
 
 - Flags and variables can be combined, but the same option must not be set by both. Commas separate the items of a list.
-- With a configuration file, all other flags and variables are ignored, except CAIRN_CLUSTER_SECRET and [CAIRN_ROOT_PASSWORD](auth.md#start-with-authentication-on).
+- With a configuration file, all other flags and variables are ignored, except CAIRN_CLUSTER_SECRET, [CAIRN_ROOT_PASSWORD and CAIRN_ROOT_PASSWORD_FILE](auth.md#start-with-authentication-on).
 - The [sample file](cairn.yaml) has all keys with their defaults. A duration in the file is a string such
   as 10m or, as in the files of etcd, a number of nanoseconds. Check a file with ` + "`cairn config check FILE`" + `.
 - Keys match in any letter case. Of a repeated key, the last one counts. A string stays as it is written. A boolean can also be

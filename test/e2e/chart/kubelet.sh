@@ -42,6 +42,7 @@ apply() {
 	render "$@" || fail "$(cat "$dir/helm.log")"
 	object StatefulSet >"$dir/api/statefulsets.my-cairn"
 	object Secret >"$dir/api/secrets.my-cairn"
+	printf %s "$(secret)" >"$dir/certs/password"
 	local own
 	if own=$(jq -ces 'map(select(.metadata.name == "my-cairn-autopilot"))[0]' "$dir/objects"); then
 		echo "$own" >"$dir/api/secrets.my-cairn-autopilot"
@@ -63,7 +64,7 @@ container() {
 	mapfile -t vars < <(jq -r --arg name "$name" --arg secret "$(secret)" --arg volume "$dir/pod$1" '.containers[0].env[] |
 		"\(.name)=\(.value // (if .valueFrom.secretKeyRef then $secret else $name end))" |
 		gsub("[$][(]MY_POD_NAME[)]"; $name) | gsub("[$][(]ETCD_ROOT_PASSWORD[)]"; $secret) |
-		sub("/bitnami/etcd"; $volume) | sub("/certs/cluster"; $volume + "/../certs")' <<<"$2")
+		sub("/bitnami/etcd"; $volume) | sub("/certs/(cluster|root)"; $volume + "/../certs")' <<<"$2")
 	mapfile -t words < <(jq -r --arg name "$name" --arg volume "$dir/pod$1" '.containers[0] | (.command + (.args // []))[1:][] |
 		gsub("[$][(]MY_POD_NAME[)]"; $name) | sub("/bitnami/etcd"; $volume)' <<<"$2")
 	exec nsenter --net="/run/netns/pod$1" env -i "${vars[@]}" "$binary" "${words[@]}"

@@ -58,8 +58,11 @@ same "$(pod_has .lifecycle logLevel=info 1.29.9)" null "a Kubernetes without sle
 same "$(pod_has .lifecycle.preStop.sleep.seconds terminationGracePeriodSeconds=4)" 2 "a short grace period"
 same "$(pod_has .lifecycle 'lifecycleHooks.preStop.exec.command={x}')" '{"preStop":{"exec":{"command":["x"]}}}' "an own hook"
 same "$(pod_has '[.volumeMounts[].name]' 'extraVolumeMounts[0].name=own,extraVolumeMounts[0].mountPath=/tmp/')" \
-	'["data","own"]' "an own /tmp"
+	'["data","cairn-root-password","own"]' "an own /tmp"
 same "$(pod_has '[.env[].name | select(test("ROOT"))]' auth.rbac.create=false)" '[]' "a release without users"
+render logLevel=info >"$dir/objects"
+same "$(object StatefulSet | jq -c '[.. | objects | (.secretKeyRef // .secret // empty).optional]')" '[true]' \
+	"whether a pod starts without the secret of root"
 
 step "helm template gives the same pods at each run, so it limits the founding only if the values do"
 until='[.env[] | select(.name == "ETCD_FOUND_UNTIL").value]' piloted=autopilot=true,auth.clusterSecret.existingSecret=s
@@ -74,7 +77,7 @@ standby=archive.url=s3://bucket,archive.existingSecret=key,archive.credentialsSe
 "$HELM" template my "$chart" --is-upgrade --set "$standby,startFromArchive.follow=true" | yq -c . >"$dir/objects"
 same "$(object StatefulSet | jq -c '.spec.template.spec | [.volumes[].secret.secretName // empty, .initContainers[0].command[4],
 	((.initContainers + .containers)[] | .envFrom[0].secretRef.name, .volumeMounts[1].mountPath)]')" \
-	'["key","--follow","aws","/certs/archive","aws","/certs/archive"]' "the pod of a standby"
+	'["key","my-cairn","--follow","aws","/certs/archive","aws","/certs/archive"]' "the pod of a standby"
 
 if need iproute2 python3 && unshare --map-root-user --net --mount true; then
 	CAIRN_BIN=$binary HELM=$HELM "$module/test/e2e/chart/${1:-pods}.sh" || fail "the pods"

@@ -3,6 +3,9 @@
 package security
 
 import (
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -82,4 +85,75 @@ func TestAMemberWithABadRootPasswordStaysClosed(t *testing.T) {
 		return strings.Contains(body, "cannot turn authentication on")
 	}, patience, 10*time.Millisecond)
 	require.ErrorContains(t, readLocally(t, m), "cannot turn authentication on")
+}
+
+func TestOnlyTheFirstStartNeedsTheFileWithTheRootPassword(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "password")
+	m := process.NewMember(t, "a")
+	m.Env = []string{"CAIRN_ROOT_PASSWORD_FILE=" + file}
+	waits := func(reason string) {
+		t.Helper()
+		require.Eventually(t, func() bool {
+			_, body, _ := m.Page("/readyz", patience)
+			return strings.Contains(body, reason)
+		}, patience, 10*time.Millisecond)
+		require.ErrorContains(t, readLocally(t, m), "cannot turn authentication on")
+	}
+	m.Launch("--initial-cluster", "a="+m.PeerURL(), "--bcrypt-cost", "4")
+	waits("no such file")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	waits("is empty")
+	require.NoError(t, os.WriteFile(file, []byte(rootPassword), 0o600))
+	m.Await()
+	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
+
+	m.Stop()
+	require.NoError(t, os.Remove(file))
+	m.Start()
+	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
+	_, err := m.Connect(withRootPassword).Get(process.Within(t, patience), "secret")
+	require.NoError(t, err)
+}
+
+func TestOnlyARestoreUndoesAuthDisable(t *testing.T) {
+	t.Parallel()
+	m := process.NewMember(t, "a")
+	initial := []string{"--initial-cluster", "a=" + m.PeerURL(), "--bcrypt-cost", "4"}
+	ctx := process.Within(t, 3*patience)
+
+	// A crash can leave this state, and so can another member that is just turning it on.
+	m.Start(initial...)
+	c := m.Connect()
+	_, err := c.UserAdd(ctx, "root", rootPassword)
+	require.NoError(t, err)
+	_, err = c.RoleAdd(ctx, "root")
+	require.NoError(t, err)
+	_, err = c.UserGrantRole(ctx, "root", "root")
+	require.NoError(t, err)
+	m.Stop()
+	setRootPassword(rootPassword, m)
+	m.Start()
+	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
+
+	_, err = m.Connect(withRootPassword).AuthDisable(ctx)
+	require.NoError(t, err)
+	m.Kill()
+	m.Start()
+	require.NoError(t, readLocally(t, m))
+	require.Contains(t, m.Out.String(), "authentication stays off")
+
+	backup := filepath.Join(t.TempDir(), "backup.db")
+	run := func(args ...string) {
+		t.Helper()
+		out, err := exec.CommandContext(ctx, process.Binary, args...).CombinedOutput()
+		require.NoError(t, err, string(out))
+	}
+	run("ctl", "--endpoints", m.Client, "snapshot", "save", backup)
+	m.Stop()
+	require.NoError(t, os.RemoveAll(m.Dir))
+	run("restore", backup, "--data-dir", m.Dir, "--name", "a", initial[0], initial[1],
+		"--initial-advertise-peer-urls", m.PeerURL())
+	m.Start()
+	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
 }

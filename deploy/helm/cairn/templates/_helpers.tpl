@@ -184,14 +184,10 @@ volumes:
 
 {{- define "cairn.rootPasswordEnv" -}}
 - name: ETCD_ROOT_PASSWORD
-  {{- include "cairn.rootPassword" . | nindent 2 }}
-{{- end -}}
-
-{{- define "cairn.rootPassword" -}}
-valueFrom:
-  secretKeyRef:
-    name: {{ include "cairn.rootSecret" . }}
-    key: {{ .Values.auth.rbac.existingSecretPasswordKey | default "etcd-root-password" }}
+  valueFrom:
+    secretKeyRef:
+      name: {{ include "cairn.rootSecret" . }}
+      key: {{ .Values.auth.rbac.existingSecretPasswordKey | default "etcd-root-password" }}
 {{- end -}}
 
 {{/*

@@ -234,8 +234,8 @@ spec:
             {{- end }}
             {{- if $auth.rbac.create }}
             # With it, a member serves nobody until authentication is on.
-            - name: CAIRN_ROOT_PASSWORD
-              {{- include "cairn.rootPassword" . | nindent 14 }}
+            - name: CAIRN_ROOT_PASSWORD_FILE
+              value: /certs/root/password
             {{- end }}
             {{- if and $auth.rbac.create (eq $auth.token.type "jwt") }}
             - name: ETCD_AUTH_TOKEN
@@ -296,6 +296,11 @@ spec:
               mountPath: /bitnami/etcd
             {{- include "cairn.secretMounts" . | nindent 12 }}
             {{- include "cairn.archiveMounts" . | nindent 12 }}
+            {{- if $auth.rbac.create }}
+            - name: cairn-root-password
+              mountPath: /certs/root
+              readOnly: true
+            {{- end }}
             {{- if $tmp }}
             - name: cairn-tmp
               mountPath: /tmp
@@ -318,6 +323,16 @@ spec:
         {{- end }}
         {{- include "cairn.secretVolumes" . | nindent 8 }}
         {{- include "cairn.archiveVolumes" . | nindent 8 }}
+        {{- if $auth.rbac.create }}
+        # Once authentication is on, a pod has to start without the secret.
+        - name: cairn-root-password
+          secret:
+            secretName: {{ include "cairn.rootSecret" . }}
+            optional: true
+            items:
+              - key: {{ $auth.rbac.existingSecretPasswordKey | default "etcd-root-password" }}
+                path: password
+        {{- end }}
         {{- if $tmp }}
         - name: cairn-tmp
           emptyDir: {}
