@@ -84,14 +84,14 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 	if err != nil {
 		return err
 	}
-	changed, err := s.dir.SetLists(listed)
+	changed, err := s.setLists(listed, gone != "")
 	changed = slices.DeleteFunc(changed, func(m clusterdir.Member) bool {
 		return !slices.ContainsFunc(reached,
 			func(o clusterdir.Member) bool { return o.Name == m.Name })
 	})
 	if len(changed) > 0 && !s.dir.Local {
-		s.line("\nThese files have a new initial-cluster, which a restore needs. Copy them, or that " +
-			"line. No member needs a restart:")
+		s.line("\nThese files have a new initial-cluster, which a restore needs. Copy them, or " +
+			"their lines that begin with initial-cluster. No member needs a restart:")
 		for _, m := range changed {
 			s.tellCopy(m, "cairn.yaml")
 		}
@@ -101,6 +101,22 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 		s.line("  . %s", s.word(clusterdir.AdminSettings))
 	}
 	return err
+}
+
+// setLists is careful with a list of one, with which an empty member founds a cluster by itself.
+// After a recovery, the survivor is alone only until the others join, so their lists have to stay.
+func (s *clusterSetup) setLists(
+	listed []clusterdir.Member, removed bool,
+) ([]clusterdir.Member, error) {
+	if len(listed) == 1 {
+		if !removed {
+			return nil, nil
+		}
+		if err := s.dir.EndFounding(listed[0]); err != nil {
+			return nil, err
+		}
+	}
+	return s.dir.SetLists(listed)
 }
 
 func (s *clusterSetup) tellInherited(m clusterdir.Member, got clusterdir.Inherited) {

@@ -63,6 +63,22 @@ func TestFilesFollowASpareThatHasReplacedAMember(t *testing.T) {
 	require.Contains(t, s.String(), "the member f has no folder")
 }
 
+func TestNoListOfOneFoundsASecondCluster(t *testing.T) {
+	s, _ := threeFolders(t)
+	survivor := []*pb.Member{{
+		Name:       "a",
+		PeerURLs:   []string{"https://a:2380"},
+		ClientURLs: []string{"https://a:2379"},
+	}}
+	before := filesHere(t)
+	require.NoError(t, s.writeCurrent(survivor, nil, ""))
+	require.Equal(t, before, filesHere(t), "the others are about to join the survivor")
+
+	require.NoError(t, s.writeCurrent(survivor, nil, "b"))
+	require.Contains(t, filesHere(t)["a/cairn.yaml"],
+		"initial-cluster: \"a=https://a:2380\"\ninitial-cluster-state: existing\n")
+}
+
 func TestANewMemberGetsTheOptionsThatTheOthersShare(t *testing.T) {
 	s, first := threeFolders(t)
 	for _, m := range first {
