@@ -109,7 +109,7 @@ func TestPruningKeepsTheLastBackupOfEachHistory(t *testing.T) {
 		"a new cluster":    {lines{at(1, 5), at(1, 9), at(2, 4), at(2, 99)}, []int{1, 3}},
 		"restored":         {lines{at(1, 9), at(2, 4), at(3, 4, at(1, 9)...)}, []int{1, 2}},
 		"restored, older":  {lines{at(1, 5), at(1, 9), at(2, 40, at(1, 5)...)}, []int{1, 2}},
-		"older disks":      {lines{at(1, 9), at(1, 5), at(1, 6)}, []int{0, 2}},
+		"older disks":      {lines{at(1, 9), at(1, 5), at(1, 6), at(1, 99)}, []int{0, 1, 3}},
 		"upgraded":         {lines{at(0, 5), at(0, 6), at(1, 9)}, []int{2}},
 		"a new etcd":       {lines{at(0, 90), at(0, 4), at(0, 5)}, []int{0, 1, 2}},
 		"a busy new etcd":  {lines{at(0, 90), at(0, 4), at(0, 50), at(0, 99)}, []int{0, 1, 3}},
@@ -139,7 +139,7 @@ func TestPruningKeepsTheLastBackupOfEachHistory(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, left, name)
 		warnings := len(want) - 1
-		if first := c.backups[0]; first != nil && first[0].History == 0 && c.stay[0] == 0 {
+		if c.backups[0] != nil && c.stay[0] == 0 {
 			warnings-- // the second backup only shows the break
 		}
 		require.Equal(t, warnings, strings.Count(errs.String(), "Warning:"), name)

@@ -31,9 +31,9 @@ func Fates(oldestFirst []Line) []Fate {
 		case next < 0:
 		case restored, oldestFirst[next].Continues(line[0]):
 			fates[i] = Continued
-		case line[0].History == 0:
-			// Such data have only their index, and a new cluster soon gets beyond it. So the next
-			// backup decides, and has to stay.
+		case line[0].History == 0, line[0].History == oldestFirst[next][0].History:
+			// Only the index shows this break, and a new cluster, or one on older disks, soon gets
+			// beyond it. So the next backup decides, and has to stay.
 			if fates[i] = Last; fates[next] == Continued {
 				fates[next] = Needed
 			}
