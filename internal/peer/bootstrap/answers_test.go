@@ -36,7 +36,7 @@ func (running) Version(context.Context, string) (server, cluster string, err err
 func (running) CheckSecret(context.Context, string) error { return nil }
 
 func (running) Presence(context.Context, string, ...string) (cluster.Presence, error) {
-	return cluster.Presence{Token: Checksum("test")}, nil
+	return cluster.Presence{Token: Checksum("test"), ClusterToken: Checksum("charter")}, nil
 }
 
 func added(id cluster.ID, url string) cluster.Member {
@@ -91,7 +91,7 @@ func TestOnlyANewTokenRebuildsACluster(t *testing.T) {
 	founder := served(cluster.MemberID([]string{urlB}, "first", 0), urlB)
 	old := running{{urlB, 7, []cluster.Member{served(1, urlA), founder}}}
 	for token, starts := range map[string]bool{
-		"new": true, "test": false, "first": false, defaultToken: false,
+		"new": true, "test": false, "first": false, "charter": false, defaultToken: false,
 	} {
 		o := optionsOf(t, three, old)
 		o.Token = token

@@ -47,5 +47,5 @@ func (o *Options) sharesToken(ctx context.Context, a answer) bool {
 	if err != nil { // a member that could tell its token, and fails to, may have this one
 		return !errors.Is(err, cluster.ErrNoPresence)
 	}
-	return p.Token == Checksum(o.Token)
+	return p.Token == Checksum(o.Token) || p.ClusterToken == Checksum(o.Token)
 }
