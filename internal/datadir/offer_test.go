@@ -77,6 +77,23 @@ func TestAnOfferTakesNoUsedLogWithIt(t *testing.T) {
 	}
 }
 
+func TestAnOfferTakesNoUsedLogBehindALink(t *testing.T) {
+	d, volume := Dir{Path: t.TempDir()}, filepath.Join(t.TempDir(), "log")
+	require.NoError(t, os.Mkdir(d.member(), 0o700))
+	require.NoError(t, d.saveOffer(d.member(), cluster.Offer{}))
+	used := wal.Beginning{
+		Short: true,
+		State: &raftpb.HardState{Term: new(uint64(5))},
+	}
+	log, err := wal.CreateFrom(d.fs(), volume, wal.Metadata{NodeID: 1}, used, wal.Options{})
+	require.NoError(t, err)
+	require.NoError(t, log.Close())
+	require.NoError(t, os.Symlink(volume, d.WAL()))
+
+	require.ErrorContains(t, d.DropOffer(), "a member has used it")
+	require.True(t, d.HasLog())
+}
+
 func TestADamagedBackupReplacesNoOffer(t *testing.T) {
 	d := Dir{Path: t.TempDir()}
 	require.NoError(t, os.MkdirAll(filepath.Join(d.member(), firstDatabase), 0o700))

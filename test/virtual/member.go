@@ -65,6 +65,7 @@ func (m *Member) Start() {
 	cfg := c.options(m)
 	cfg.DataDir = m.dir
 	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk}
+	env.Recovering = cfg.Env().Recovering // a test may begin between the command and the restart
 	m.process = p
 	m.running.Go(func() {
 		defer close(p.ended)

@@ -3,6 +3,7 @@
 package virtual_test
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -77,6 +78,22 @@ func TestNobodyFoundsWhileTheArchiveHasTheCluster(t *testing.T) {
 		})
 		s.emptied(s.Members[:3]...)
 		s.waitFor("the archive has a cluster", s.Members[:3]...)
+	})
+}
+
+func TestNobodyFoundsWhileTheArchiveCannotBeRead(t *testing.T) {
+	f := piloted(1, nil)
+	f.Archive = true
+	tell(t, f, func(t *testing.T, s *story) {
+		for _, m := range s.Members {
+			m.Wipe()
+		}
+		require.NoError(t, os.RemoveAll(s.ArchiveURL))
+		require.NoError(t, os.Symlink(s.ArchiveURL, s.ArchiveURL)) // also root cannot read a loop
+		s.nth(0).Start()
+		s.waitFor("cannot read the archive", s.nth(0))
+		require.NoError(t, os.Remove(s.ArchiveURL))
+		require.NoError(t, s.nth(0).Await())
 	})
 }
 

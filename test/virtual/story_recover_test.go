@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -47,6 +48,20 @@ func TestNoRecoveryBesideAQuorumThatAnybodyReaches(t *testing.T) {
 		refuses(nil) // as the job of the chart
 		s.Repair()
 		s.awaitVoters(s.Members[:5]...)
+	})
+}
+
+func TestNoRecoveryIfTheQuorumReturnsDuringTheRestart(t *testing.T) {
+	var survivor *virtual.Member
+	tell(t, piloted(3, func(m *virtual.Member, c *config.Config) {
+		c.SetEnv(config.Env{Recovering: m == survivor})
+	}), func(t *testing.T, s *story) {
+		s.Members[3].Crash()
+		survivor = s.Followers()[0]
+		require.NoError(t, survivor.Stop())
+		s.start(survivor)
+		require.Len(t, s.voters(s.at(survivor)), 3)
+		require.Contains(t, s.log(survivor).String(), "starting without a recovery")
 	})
 }
 

@@ -38,3 +38,10 @@ func TestTheSurvivorWithTheLongestLogRecovers(t *testing.T) {
 		require.Equal(t, c.want == "", got == "", got)
 	}
 }
+
+func TestAMemberOfAnotherClusterIsNoSurvivor(t *testing.T) {
+	var me, stranger Sighting
+	me.ID, me.Cluster = 1, 7
+	stranger.ID, stranger.Cluster, stranger.Holds.Index = 2, 8, 99
+	require.Empty(t, OtherSurvivor(me.Presence, []Sighting{stranger}))
+}

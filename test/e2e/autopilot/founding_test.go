@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -118,6 +119,22 @@ func TestClusterInitGivesThePermissionAgain(t *testing.T) {
 	require.Equal(t, http.StatusForbidden, response.StatusCode, "another user than root")
 
 	require.Contains(t, s.does("cluster", "init", s.dir), "Authentication is on")
+}
+
+func TestOnlyAnewOverrulesThatTheClusterExists(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.edit(`initial-cluster-state: new`, "initial-cluster-state: existing")
+	s.startEmpty()
+	order := exec.Command(process.Binary, "cluster", "init", s.dir)
+	require.NoError(t, order.Start())
+	defer func() { _, _ = order.Process.Kill(), order.Wait() }() // it would wait for 30 s
+	s.await("root permits the founding", s.out.String)
+	require.Never(t, func() bool {
+		_, err := os.Stat(s.dir + "/m1/data/member")
+		return err == nil
+	}, 5*time.Second, 100*time.Millisecond, "a joiner listens for 3 s before it founds")
+	require.Contains(t, s.does("cluster", "init", s.dir, "--anew"), "Authentication is on")
 }
 
 func TestTheDoctorSaysHowToEndThePermission(t *testing.T) {

@@ -92,3 +92,30 @@ func TestARestoreIfEmptyStartsWithAnOpenPeerPort(t *testing.T) {
 	f.logs(a, "the peer port is not protected")
 	f.hasFirstKey(a)
 }
+
+// Otherwise a later restore, or a later start with autopilot, would delete the member's writes.
+func TestAStartWithoutAutopilotOwnsTheRestoredData(t *testing.T) {
+	t.Parallel()
+	m := process.NewMember(t, "a")
+	list := "--initial-cluster=a=" + m.PeerURL()
+	backup := filepath.Join(t.TempDir(), "backup.db")
+	run := func(args ...string) (string, error) {
+		out, err := exec.Command(process.Binary, args...).CombinedOutput()
+		return string(out), err
+	}
+	m.Start(list)
+	out, err := run("ctl", "--endpoints", m.Client, "snapshot", "save", backup)
+	require.NoError(t, err, out)
+	m.Stop()
+	require.NoError(t, os.RemoveAll(m.Dir))
+	restore := []string{"restore", backup, "--name=a", "--data-dir", m.Dir, list,
+		"--initial-advertise-peer-urls", m.PeerURL()}
+	out, err = run(append(restore, "--if-empty")...)
+	require.NoError(t, err, out)
+	m.Start()
+	m.Stop()
+
+	out, err = run(restore...)
+	require.Error(t, err, out)
+	require.Contains(t, out, "not empty")
+}
