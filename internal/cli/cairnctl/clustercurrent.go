@@ -73,10 +73,12 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 		}
 		reached = append(reached, m)
 	}
+	// After a recovery, the survivor is alone only until the others join.
+	recovered := len(listed) == 1 && gone == ""
 	// A spare that has stopped keeps its endpoint, so that the doctor misses it.
 	for _, m := range folders {
 		if m.Name != gone && (slices.Contains(waiting, m.Name) ||
-			s.dir.IsSpare(m.Name) && slices.Contains(endpoints, m.ClientURL())) {
+			(recovered || s.dir.IsSpare(m.Name)) && slices.Contains(endpoints, m.ClientURL())) {
 			reached = append(reached, m)
 		}
 	}
@@ -84,7 +86,10 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 	if err != nil {
 		return err
 	}
-	changed, err := s.setLists(listed, gone != "")
+	var changed []clusterdir.Member
+	if !recovered {
+		changed, err = s.setLists(listed)
+	}
 	changed = slices.DeleteFunc(changed, func(m clusterdir.Member) bool {
 		return !slices.ContainsFunc(reached,
 			func(o clusterdir.Member) bool { return o.Name == m.Name })
@@ -103,15 +108,8 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 	return err
 }
 
-// setLists is careful with a list of one, with which an empty member founds a cluster by itself.
-// After a recovery, the survivor is alone only until the others join, so their lists have to stay.
-func (s *clusterSetup) setLists(
-	listed []clusterdir.Member, removed bool,
-) ([]clusterdir.Member, error) {
-	if len(listed) == 1 {
-		if !removed {
-			return nil, nil
-		}
+func (s *clusterSetup) setLists(listed []clusterdir.Member) ([]clusterdir.Member, error) {
+	if len(listed) == 1 { // with this list, a single lost disk would found a second cluster
 		if err := s.dir.EndFounding(listed[0]); err != nil {
 			return nil, err
 		}

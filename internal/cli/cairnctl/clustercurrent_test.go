@@ -73,6 +73,7 @@ func TestNoListOfOneFoundsASecondCluster(t *testing.T) {
 	before := filesHere(t)
 	require.NoError(t, s.writeCurrent(survivor, nil, ""))
 	require.Equal(t, before, filesHere(t), "the others are about to join the survivor")
+	require.Empty(t, s.String())
 
 	require.NoError(t, s.writeCurrent(survivor, nil, "b"))
 	require.Contains(t, filesHere(t)["a/cairn.yaml"],
