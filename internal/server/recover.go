@@ -54,7 +54,10 @@ func (s *Server) planRecovery(ctx context.Context, begins bool) peer.Recovery {
 		r.Refusal = fmt.Sprintf("it cannot read its own state (%v)", err)
 	case v.Position().Index == 0:
 		r.Refusal = "it has no data yet. Run the command on a member that has them"
-	case len(r.Removes) == 0, s.confirmsLeader(ctx), c.CheckMajorityLost(ctx, s.others) != nil:
+	case len(r.Removes) == 0:
+		r.Refusal = "it is the only member, and needs no recovery. If an earlier run has made it " +
+			"so, bring the others back as in docs/guide/recovery.md"
+	case s.confirmsLeader(ctx), c.CheckMajorityLost(ctx, s.others) != nil:
 		r.Refusal = `the cluster has a quorum, and needs no recovery. If it does not work, run ` +
 			`"cairn doctor"`
 	default:
