@@ -36,6 +36,7 @@ var (
 	trailing  = regexp.MustCompile(`(?m)[ \t]+$`)
 	incorrect = regexp.MustCompile(`^Incorrect Usage[.:].*\n`)
 	setText   = regexp.MustCompile(`(?s)DESCRIPTION:.*OPTIONS:`)
+	ignored   = regexp.MustCompile(`(?m)^Warning: the argument .* ignored: the command takes no .*\n`)
 	// dirIndex matches the index of a directory. It follows the list of children, if there is one.
 	dirIndex = regexp.MustCompile(
 		`((?:"dir":true,"value":"","nodes":null|\]),"createdIndex":\d+,"modifiedIndex":)\d+`)
@@ -46,6 +47,9 @@ var (
 // knownDifferences has the differences between etcdctl 3.4 and cairn's command line, which has the
 // texts of 3.1.5, and between the servers.
 var knownDifferences = []known{
+	{name: "cairn warns of an argument that it ignores", same: errs(func(s string) string {
+		return ignored.ReplaceAllString(s, "")
+	})},
 	{name: "the version is the tool's own", same: out(func(s string) string {
 		return version.ReplaceAllString(s, "VERSION")
 	})},
