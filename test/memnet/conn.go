@@ -2,6 +2,7 @@ package memnet
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"net/netip"
@@ -60,6 +61,19 @@ func (p *pipe) change(f func()) {
 }
 
 func (p *pipe) hold(held bool) { p.change(func() { p.held = held }) }
+
+// reset lets the reader see the end at once, as with a socket on which a write has failed. gRPC's
+// client repeats its calls without a pause until then, so virtual time would stand still.
+func (p *pipe) reset() {
+	p.change(func() {
+		if p.held {
+			p.packets, p.held = []packet{{}}, false
+		}
+		for i := range p.packets {
+			p.packets[i].arrives = time.Time{}
+		}
+	})
+}
 
 func (p *pipe) set(a *alarm, at time.Time) {
 	switch a.at = at; {
@@ -166,6 +180,9 @@ func (c *conn) Read(b []byte) (int, error) {
 
 func (c *conn) Write(b []byte) (int, error) {
 	n, err := c.out.write(b)
+	if errors.Is(err, syscall.EPIPE) {
+		c.in.reset()
+	}
 	return n, c.asTCP("write", err)
 }
 
