@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/cairn-kv/cairn/client/election"
 	"github.com/cairn-kv/cairn/client/lock"
@@ -14,7 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/client/registry"
 )
 
-func TestRecipesRefuseAnEmptyNameAndATTLWithoutAUnit(t *testing.T) {
+func TestRecipesReportAnEmptyNameAndATTLWithoutAUnit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := startInMemory(t)
 		ctx, work := timeout(t), func(context.Context, *lock.Held) error { return nil }
@@ -25,18 +27,23 @@ func TestRecipesRefuseAnEmptyNameAndATTLWithoutAUnit(t *testing.T) {
 		}{{"", 0, "Name is empty"}, {"a", 10, "write 10 * time.Second"}} {
 			l := lock.Lock{Client: c, Name: bad.name, TTL: bad.ttl}
 			require.ErrorContains(t, l.Do(ctx, work), bad.want)
-			e := election.Election{Client: c, Name: bad.name, TTL: bad.ttl}
-			require.ErrorContains(t, e.Run(ctx, work), bad.want)
-			service := registry.Service{Client: c, Name: bad.name, TTL: bad.ttl}
-			_, err := service.Register(ctx, registry.Instance{Addr: "a:1"})
-			require.ErrorContains(t, err, bad.want)
-			for _, err = range (queue.Queue{Client: c, Name: bad.name, TTL: bad.ttl}).Tasks(ctx) {
-				break
-			}
-			require.ErrorContains(t, err, bad.want)
 		}
-		require.ErrorContains(t, queue.Queue{Client: c}.Add(ctx, "task"), "Name is empty")
 		require.Empty(t, s.Calls("Lease/LeaseGrant"))
+
+		core, logs := observer.New(zap.WarnLevel)
+		c.WithLogger(zap.New(core))
+		r, err := registry.Service{Client: c, Name: "a", TTL: 10}.Register(ctx,
+			registry.Instance{Addr: "a:1"})
+		require.NoError(t, err)
+		require.NoError(t, r.Close())
+		ended, end := context.WithCancel(ctx)
+		end()
+		require.ErrorIs(t, election.Election{Client: c}.Run(ended, work), context.Canceled)
+		for _, err := range (queue.Queue{Client: c}).Tasks(ended) {
+			require.ErrorIs(t, err, context.Canceled)
+		}
+		require.Equal(t, 1, logs.FilterMessageSnippet("write 10 * time.Second").Len())
+		require.Equal(t, 2, logs.FilterMessageSnippet("Name is empty").Len())
 		require.NoError(t, lock.Lock{Client: c, Name: "a", TTL: time.Second / 2}.Do(ctx, work))
 	})
 }

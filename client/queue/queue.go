@@ -54,9 +54,6 @@ type Task struct {
 
 // Add adds a task.
 func (q Queue) Add(ctx context.Context, value string) error {
-	if err := session.Validate(q.Name, 0); err != nil {
-		return fmt.Errorf("queue %q: %w", q.Name, err)
-	}
 	for {
 		key := fmt.Sprintf("%s/%d", q.Name, time.Now().UnixNano())
 		resp, err := q.Client.Txn(ctx).If(client.Compare(client.Version(key), "=", 0)).
@@ -75,10 +72,7 @@ func (q Queue) Add(ctx context.Context, value string) error {
 // loop goes on with a new lease.
 func (q Queue) Tasks(ctx context.Context) iter.Seq2[*Task, error] {
 	return func(yield func(*Task, error) bool) {
-		if err := session.Validate(q.Name, q.TTL); err != nil {
-			yield(nil, fmt.Errorf("queue %q: %w", q.Name, err))
-			return
-		}
+		session.Warn(q.Client, "queue", q.Name, q.TTL)
 		for started := false; ; {
 			s, err := session.New(ctx, q.Client, q.TTL)
 			if err == nil {

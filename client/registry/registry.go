@@ -6,7 +6,6 @@ package registry
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -63,9 +62,7 @@ const (
 // An operator drains the instance with the key NAME/ADDRESS/drained. While that key exists, the
 // instance is not announced, also after a restart of the process.
 func (s Service) Register(ctx context.Context, in Instance) (*Registration, error) {
-	if err := session.Validate(s.Name, s.TTL); err != nil {
-		return nil, fmt.Errorf("service %q: %w", s.Name, err)
-	}
+	session.Warn(s.Client, "service", s.Name, s.TTL)
 	r := &Registration{service: s, in: in}
 	current, err := r.register(ctx)
 	if err != nil {

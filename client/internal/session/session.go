@@ -33,6 +33,14 @@ func Validate(name string, life time.Duration) error {
 	return nil
 }
 
+// Warn logs the error of Validate. Programs for earlier releases work with such fields, so they
+// must go on.
+func Warn(c *client.Client, kind, name string, life time.Duration) {
+	if err := Validate(name, life); err != nil {
+		c.GetLogger().Sugar().Warnw(err.Error(), kind, name)
+	}
+}
+
 // New begins a session with a TTL of whole seconds, 15 s if it is 0. ctx limits only the begin.
 func New(
 	ctx context.Context, c *client.Client, life time.Duration,
