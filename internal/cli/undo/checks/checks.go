@@ -101,6 +101,8 @@ var table = []struct {
 	{kube.Claims, displacedClaim},
 	{"", displacedOwner},
 	{"statefulsets", keepsReplicas},
+	{"statefulsets", resetsHidden},
+	{kube.Claims, resetsHidden},
 	{kube.Volumes, keepsVolume},
 	// Will it be collected again?
 	{"", hasNamespace},

@@ -151,11 +151,18 @@ func TestAnExpiredJobMayEnd(t *testing.T) {
 func TestEncryptedValuesAreNotAssumedToBeHarmless(t *testing.T) {
 	const secret = "k8s:enc:aescbc:v1:key1:data"
 	in := facts{objects: map[kube.Key]string{{Folder: kube.Claims, Name: "c"}: secret}}
-	for _, folder := range []string{"statefulsets", "validatingwebhookconfigurations"} {
+	for folder, want := range map[string]Verdict{
+		"statefulsets": Refuse, kube.Claims: Refuse, "validatingwebhookconfigurations": Write,
+	} {
 		found := Judge(Change{kube.Key{Folder: folder}, value(secret), value(secret), true}, in)
 		require.Len(t, found, 1)
+		require.Equal(t, want, found[0].Verdict, folder)
 		require.Contains(t, found[0].Text, "is encrypted")
 	}
+	in.objects[kube.Key{Folder: kube.Namespaces, Name: "n"}] = object("Namespace",
+		`"metadata":{"deletionTimestamp":"x"}`)
+	require.Empty(t, resetsHidden(Change{kube.Key{Folder: kube.Claims, Namespace: "n"},
+		value(secret), value(secret), true}, in), "only the undo can save this claim")
 	found := Judge(Change{Key: kube.Key{Folder: "statefulsets"},
 		Old:  value(object("StatefulSet", `"spec":{}`)),
 		Live: value(object("StatefulSet", `"metadata":{"uid":"new"}`))}, in)

@@ -102,14 +102,26 @@ func displacedOwner(c Change, in Cluster) []Finding {
 	return find(Write, "Kubernetes deletes the objects that belong to the live ", Subject)
 }
 
+// resetsHidden covers what the other checks cannot see in an encrypted claim or StatefulSet: an
+// owner that is gone, or fewer replicas. In a namespace that is being deleted, the live object
+// would end anyway.
+func resetsHidden(c Change, in Cluster) []Finding {
+	namespace := kube.Key{Folder: kube.Namespaces, Name: c.Key.Namespace}
+	if !c.Old.hidden() || !c.Live.Exists() || in.Live(namespace).Deleting {
+		return nil
+	}
+	return find(Refuse, Subject, ": the old object is encrypted, so cairn cannot tell whether ",
+		"Kubernetes would then delete a claim that is in use. Change the live object with kubectl")
+}
+
 // keepsReplicas covers a StatefulSet that deletes the claims of the replicas which it loses.
 func keepsReplicas(c Change, _ Cluster) []Finding {
 	switch {
 	case !c.Old.Exists() || !c.Live.Exists():
 		return nil
-	case c.Old.hidden() || c.Live.hidden() && c.Old.DeletesScaledClaims():
-		return find(Write, Subject, " is encrypted. If the old object has fewer replicas, and its ",
-			"whenScaled is Delete, Kubernetes deletes the claims of the other replicas")
+	case c.Old.DeletesScaledClaims() && c.Live.hidden():
+		return find(Refuse, Subject, ": the live object is encrypted, and may have more replicas, ",
+			"whose claims Kubernetes would delete. Change it with kubectl")
 	case c.Old.DeletesScaledClaims() && c.Old.Replicas() < c.Live.Replicas():
 		return find(Refuse, Subject, ": the old object has fewer replicas, and its whenScaled is ",
 			"Delete, so Kubernetes would delete claims that are in use. If you want that, scale it ",
