@@ -89,7 +89,7 @@ func (j *judge) silent(v Visit) Finding {
 		!slices.ContainsFunc(j.members, func(m Member) bool { return j.report(m.ID) == nil }) {
 		f.Code, f.Severe = NoMember, false
 		f.What = "this endpoint is no member, and " + f.What
-		f.Advice = "all members respond at other addresses. After a recovery, bring this " +
+		f.Advice = "no member has this address now. After a recovery, bring this " +
 			"machine back as in docs/guide/recovery.md. Otherwise, unless it is a proxy, take it " +
 			"out of --endpoints or ETCDCTL_ENDPOINTS; `cairn cluster remove DIR NAME` updates admin.env"
 	}
