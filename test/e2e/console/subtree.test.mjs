@@ -35,14 +35,14 @@ test("keys are moved, and deleted after their list was shown", async () => {
 });
 
 test("a move keeps the bytes of a name with a hidden character", async () => {
-  await put("shop/Donau\u00addampf/price", "3");
-  const page = await open("keys?p=shop/Donau%C2%ADdampf/");
+  await put("boats/Donau\u00addampf/price", "3");
+  const page = await open("keys?p=boats/Donau%C2%ADdampf/");
   await editing(page);
   await menu(page, "Move to another prefix");
   const field = page.getByLabel("New prefix");
-  await field.fill((await field.inputValue()).replace("shop", "sale"));
+  await field.fill((await field.inputValue()).replace("boats", "sale"));
   await confirm(page, "Move to another prefix");
-  await has("shop", 0);
+  await has("boats", 0);
   assert.equal((await get("sale/Donau\u00addampf/price")).value.toString(), "3");
 });
 
