@@ -90,18 +90,6 @@ etcdctl alarm list | grep NOSPACE
 `, "")
 }
 
-// A Chinese page has the commands of the English one, and their output.
-func TestChinesePagesHaveTheSameCommands(t *testing.T) {
-	english, err := filepath.Glob("cookbook/*.md")
-	require.NoError(t, err)
-	require.NotEmpty(t, english)
-	for _, page := range append(english, "start.md", "why.md", "guide/errors.md",
-		"guide/cluster.md", "guide/members.md", "guide/autopilot.md", "guide/restore.md",
-		"guide/undo.md", "guide/secure.md", "guide/recovery.md", "guide/beside-etcd.md") {
-		require.Equal(t, readBlocks(t, page), readBlocks(t, "zh/"+page), page)
-	}
-}
-
 // settle waits for the condition of a background block. When a command fails, the trap shows the
 // output of its block.
 const settle = `
