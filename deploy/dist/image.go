@@ -52,7 +52,6 @@ func (r *release) image(t target, program string) error {
 		"org.opencontainers.image.version":  r.version,
 		"org.opencontainers.image.revision": r.commit,
 		"org.opencontainers.image.created":  created,
-		"org.opencontainers.image.source":   "https://github.com/cairn-kv/cairn",
 		"org.opencontainers.image.licenses": "Apache-2.0",
 		"io.github.cairn-kv.etcd-tag":       r.etcdTag(),
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
-const guide = "https://github.com/cairn-kv/cairn/blob/main/docs/guide/cluster.md"
+const guide = "docs/guide/members.md"
 
 func (a *app) memberListCommand() *command {
 	return &command{
