@@ -7,6 +7,7 @@
 #   SERVER=/usr/bin/etcd compat/kubernetes/run.sh storage    the same with another server than this cairn
 #   compat/kubernetes/run.sh move -etcd 3.7                  only the move, with flags of its test
 #
+# Kubernetes needs a newer Go than cairn. The go command downloads it from the module proxy, and only these tests use it.
 # The first run compiles most of Kubernetes' libraries: half an hour on two cores. Later runs take six minutes. The
 # sources of the tests stay in the user's cache, because the Go build cache knows compiled packages by their directory.
 #
@@ -23,27 +24,29 @@ flock 9 # one run at a time changes the sources
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
+new_go() { GOTOOLCHAIN=go1.27.3 go "$@"; }
+
 # Our testserver takes the place of theirs.
-go mod download k8s.io/apiserver
-source=$(go list -m -f '{{.Dir}}' k8s.io/apiserver)
+new_go mod download k8s.io/apiserver
+source=$(new_go list -m -f '{{.Dir}}' k8s.io/apiserver)
 apiserver=$cache/$(basename "$source")
 [ -d "$apiserver" ] || { cp -r "$source" "$tmp/apiserver" && chmod -R u+w "$tmp/apiserver" && mv "$tmp/apiserver" "$apiserver"; }
 cp testserver/testserver.go "$apiserver/pkg/storage/etcd3/testserver/test_server.go"
 cp go.mod go.sum "$cache"
-go mod edit -replace "k8s.io/apiserver=$apiserver" -replace "github.com/cairn-kv/cairn=$root" \
+new_go mod edit -replace "k8s.io/apiserver=$apiserver" -replace "github.com/cairn-kv/cairn=$root" \
 	-replace "github.com/cairn-kv/cairn/compat=$root/compat" "$cache/go.mod"
 
 if [ -z "${SERVER:-}" ]; then
 	export SERVER=$tmp/cairn
 	(cd "$root" && CGO_ENABLED=0 go build -o "$SERVER" ./cmd/cairn)
 fi
-flags=(-modfile "$cache/go.mod" -mod mod -vet off -v)
+flags=(-modfile "$cache/go.mod" -mod mod -vet off)
 status=0
 
 storage() {
 	local log=$cache/log.txt packages=k8s.io/apiserver/pkg/storage
 	echo "The storage tests write to $log."
-	go test "${flags[@]}" -parallel 2 -timeout 30m "$@" \
+	new_go test "${flags[@]}" -v -parallel 2 -timeout 30m "$@" \
 		$packages/etcd3/... $packages/cacher/... $packages/storagebackend/factory/... >"$log" 2>&1 || status=$?
 	# One line for each package with tests, and one for each test that failed.
 	awk '
@@ -57,11 +60,15 @@ storage() {
 		END { printf "%6d %6d %7d  all\n", sum["PASS:"], sum["FAIL:"], sum["SKIP:"] }' "$log"
 }
 
-move() { go test "${flags[@]}" -timeout 20m "$@" ./move || status=$?; }
+# "go test" would pass its Go on to the test, which builds cairn and etcd.
+move() {
+	new_go test "${flags[@]}" -c -o "$tmp/move.test" ./move
+	(cd move && "$tmp/move.test" -test.v -test.timeout 20m "$@") || status=$?
+}
 
 case ${1:-all} in
 all) storage && move ;;
 storage | move) "$@" ;;
-*) echo "usage: $0 [storage|move [flags of go test]]" >&2 && exit 2 ;;
+*) echo "usage: $0 [storage|move [flags]]" >&2 && exit 2 ;;
 esac
 exit "$status"

@@ -4,7 +4,7 @@
 //
 // TestCost measures what the same work of an API server costs both stores.
 //
-//	go test . -v
+//	compat/kubernetes/run.sh move
 //
 // The API servers are those of k8s.io/apiextensions-apiserver. They serve custom resources with the
 // same storage layer and watch cache as kube-apiserver.
