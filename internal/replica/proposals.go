@@ -217,7 +217,8 @@ type Route struct {
 	Numbered bool // the leader is another member, which keeps numbered proposals in order
 	HoldV2   bool // writes of the v2 API have to wait
 
-	Now time.Duration // when they set out
+	Now  time.Duration // when they set out
+	Trip time.Duration // the quickest round trip to the leader and its quorum, or 0
 }
 
 // Propose steps all that is due. What raft does not take goes on waiting: there is no leader, or
@@ -291,6 +292,7 @@ func (p *Proposals) take(s node.Status, via Route, to []Answer) ([]queued, []Ans
 		batch = append(batch, x)
 	}
 	if last != nil && s.Leader != 0 {
+		p.turns.Apart(via.Trip)
 		p.turns.Sent(via.Now, &last.turn)
 	}
 	clear(p.queue[len(batch):])

@@ -444,6 +444,7 @@ func (r *Replica) propose(now time.Duration) {
 		Numbered: r.roster().Peer(lead).Level >= wire.Level1,
 		HoldV2:   r.holdsV2(),
 		Now:      now,
+		Trip:     r.node.QuickestRead(),
 	}, r.answers[:0])
 	r.deliver(r.answers)
 }

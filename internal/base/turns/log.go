@@ -20,6 +20,10 @@ const (
 type Log struct {
 	Queue
 	idle time.Duration // how long a write takes without load
+	// distance is the part of idle that is known also while the log is never quiet. A read may have
+	// been slow for another reason, so a quicker write corrects it.
+	distance time.Duration
+	reported time.Duration // the last argument of Apart
 
 	// The present trip. It has ended when timed is nil again.
 	timing  bool
@@ -33,6 +37,14 @@ type Log struct {
 
 // NewLog returns an empty queue with a Limit.
 func NewLog(limit int64) Log { return Log{Queue: Queue{Window: firstWindow, Limit: limit}} }
+
+// Apart tells the quickest round trip to the leader and its quorum, or 0 if none is known. Unlike a
+// write, such a trip does not wait behind the writes of other members.
+func (l *Log) Apart(trip time.Duration) {
+	if trip != l.reported {
+		l.reported, l.distance = trip, trip
+	}
+}
 
 // Sent tells that raft has got the calls that were started, and that c is the last of them.
 func (l *Log) Sent(now time.Duration, c *Call) {
@@ -64,8 +76,8 @@ func (l *Log) Applied(now time.Duration, entries int, bytes int64) {
 	if l.entries == 1 || max(l.own, l.bytes) <= quiet {
 		l.idle = max(l.idle, took-Slack)
 	}
-	l.idle = min(l.idle, took)
-	factor := min(max(float64(2*l.idle+Slack)/float64(took), 0.5), 2)
+	l.idle, l.distance = min(l.idle, took), min(l.distance, took)
+	factor := min(max(float64(2*max(l.idle, l.distance)+Slack)/float64(took), 0.5), 2)
 	if factor < 1 || l.limited {
 		l.Window = min(max(int64(float64(l.Window)*factor), minWindow), maxWindow)
 	}

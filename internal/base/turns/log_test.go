@@ -85,3 +85,41 @@ func TestTheWindowFollowsTheDisk(t *testing.T) {
 	took, _ := c.trips(20)
 	require.LessOrEqual(t, took, 2*Slack)
 }
+
+// besideOthers lets one member write while others keep the log busy. It returns the duration of the
+// last trip, and the number of writes in it.
+func besideOthers(l *Log, idle, reported time.Duration) (took time.Duration, writes int) {
+	const cost, perWrite, ofOthers = 2000, 100 * time.Microsecond, 2 * quiet
+	var now time.Duration
+	for range 50 {
+		var sent []*Call
+		for x := l.Next(); x != nil; x = l.Next() {
+			sent = append(sent, x)
+		}
+		for x := call("a", "", cost); l.Add(x) == Start; x = call("a", "", cost) {
+			sent = append(sent, x)
+		}
+		l.Apart(reported)
+		l.Sent(now, sent[len(sent)-1])
+		writes = len(sent)
+		took = idle + time.Duration(writes)*perWrite
+		now += took
+		for _, x := range sent {
+			l.Done(x)
+		}
+		l.Applied(now, writes+1, int64(writes)*(cost-Change)+ofOthers)
+	}
+	return took, writes
+}
+
+func TestADistantMemberGetsLargeBatchesBesideABusyLeader(t *testing.T) {
+	const far = 70 * time.Millisecond
+	took, writes := besideOthers(new(NewLog(1<<40)), far, far)
+	require.Greater(t, writes, 700, "as many as the log finishes in one more trip")
+	require.LessOrEqual(t, took, 2*far+2*Slack)
+}
+
+func TestASlowReadIsNoDistance(t *testing.T) {
+	took, _ := besideOthers(new(NewLog(1<<40)), time.Millisecond, time.Second)
+	require.LessOrEqual(t, took, 5*Slack)
+}

@@ -84,6 +84,9 @@ func (n *Node) ReadsDue() (at time.Duration, wait bool) {
 	return n.reads.due(), n.reads.waiting > 0
 }
 
+// QuickestRead returns how long the quickest round with the present leader took, or 0.
+func (n *Node) QuickestRead() time.Duration { return n.reads.quickest }
+
 // beginReads begins a round for the reads that wait, if one is due.
 func (n *Node) beginReads(now time.Duration) {
 	r := &n.reads
