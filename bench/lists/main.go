@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/compat/process"
 )
 
@@ -30,6 +32,7 @@ var (
 	only    = flag.String("only", "", "measure only the routes that this expression matches")
 	against = flag.String("against", "", "measure against this cairn in the place of etcd")
 	length  = flag.Duration("load", 20*time.Second, "length of each load; 0 leaves them out")
+	file    = flag.String("json", "", "also write the results to this file")
 )
 
 func main() {
@@ -65,12 +68,24 @@ func run() (err error) {
 		sides[0] = side{process.Program{Kind: process.Etcd, Path: *against}, *against}
 	}
 	fmt.Printf("%-12s %-62s %9s %9s %6s\n", "route", "figure, in ms", "etcd", "cairn", "ratio")
+	var rows []report.ListsRow
 	for _, r := range []route{allMembers, aFollower, theProxy} {
 		if want.MatchString(string(r)) {
-			err = errors.Join(err, compare(ctx, filepath.Join(dir, string(r)), r, sides))
+			err = errors.Join(err, compare(ctx, filepath.Join(dir, string(r)), r, sides, &rows))
 		}
 	}
-	return err
+	return errors.Join(err, save(rows))
+}
+
+func save(rows []report.ListsRow) error {
+	if *file == "" {
+		return nil
+	}
+	b, err := json.MarshalIndent(rows, "", " ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(*file, append(b, '\n'), 0o644)
 }
 
 // both runs f for etcd and cairn at the same time.
@@ -82,7 +97,8 @@ func both(f func(i int) error) error {
 	return g.Wait()
 }
 
-func compare(ctx context.Context, dir string, r route, sides [2]side) (missed error) {
+func compare(ctx context.Context, dir string, r route, sides [2]side,
+	rows *[]report.ListsRow) (missed error) {
 	var planes [2]plane
 	defer planes[0].end()
 	defer planes[1].end()
@@ -92,10 +108,11 @@ func compare(ctx context.Context, dir string, r route, sides [2]side) (missed er
 		return err
 	}
 	row := func(figure string, etcd, cairn time.Duration, most float64) {
-		ratio := float64(cairn) / float64(etcd)
-		fmt.Printf("%-12s %-62s %9.1f %9.1f %6.2f\n", r, figure, etcd.Seconds()*1000,
-			cairn.Seconds()*1000, ratio)
-		if most > 0 && ratio > most {
+		x := report.ListsRow{Route: string(r), Figure: figure,
+			Etcd: etcd.Seconds() * 1000, Cairn: cairn.Seconds() * 1000}
+		*rows = append(*rows, x)
+		fmt.Printf("%-12s %-62s %9.1f %9.1f %6.2f\n", r, figure, x.Etcd, x.Cairn, x.Ratio())
+		if most > 0 && x.Ratio() > most {
 			missed = errors.Join(missed, fmt.Errorf("lists: %s: %s misses %gx", r, figure, most))
 		}
 	}

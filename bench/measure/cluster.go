@@ -168,7 +168,7 @@ func (s *subject) endCluster(dir string) (err error) {
 
 // rounds measures a scene with clusters.
 func (r *Run) rounds(ctx context.Context, sc *scene) error {
-	for range r.Plan.Rounds {
+	for range r.Plan.rounds(sc.slow) {
 		for _, program := range []process.Program{r.Etcd, r.Cairn} {
 			for left := sc.rows; len(left) > 0; {
 				var err error

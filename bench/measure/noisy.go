@@ -23,12 +23,20 @@ const (
 	modestLeases = 5
 )
 
+// NoisyLoads returns what the noisy client sends in each of its rows.
+func NoisyLoads() (names []string) {
+	for _, l := range noisyLoads {
+		names = append(names, l.name)
+	}
+	return names
+}
+
 // noisyScenes measure a modest client while another one overloads three members. The throughput is
 // that of the noisy client. Both have the same address, so only their connections differ. Each row
 // has a cluster of its own, because a server may need minutes to recover.
 func noisyScenes() (all []*scene) {
 	for _, l := range noisyLoads {
-		all = append(all, &scene{members: 3, prepare: l.prepare, rows: []row{{
+		all = append(all, &scene{members: 3, slow: true, prepare: l.prepare, rows: []row{{
 			work: "noisy client: " + l.name, measure: spread(l.measure), targets: targets{
 				times(report.PutP50, l.part), times(report.GetP50, l.part),
 				times(report.PutP99, 0.2), times(report.GetP99, 0.2),

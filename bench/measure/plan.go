@@ -75,7 +75,7 @@ func Full() Plan {
 	}
 }
 
-// Published is the plan of docs/performance.md. Its rows take about eleven minutes on two cores.
+// Published is the plan of docs/performance.md. Its rows take about twenty minutes on two cores.
 func Published() Plan {
 	p := Full()
 	p.Warm, p.Run = 500*time.Millisecond, 1500*time.Millisecond

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,8 +19,9 @@ import (
 const RunFile = "bench/run.json"
 
 const (
-	page     = "docs/performance.md"
-	sickFile = "bench/sick.json" // the kept run of bench/sick
+	page      = "docs/performance.md"
+	sickFile  = "bench/sick.json"  // the kept run of bench/sick
+	listsFile = "bench/lists.json" // the kept run of bench/lists
 	// The figures of a README stand between these lines.
 	begin, end = "<!-- bench -->\n", "<!-- /bench -->\n"
 	// clearGain divides the two tables of the page.
@@ -61,12 +63,9 @@ func Pages(root string) (map[string]string, error) {
 
 func render(root string, run *report.Report) (map[string]string, error) {
 	pages, v := map[string]string{}, viewOf(run)
-	sick, err := os.ReadFile(filepath.Join(root, sickFile))
-	if err != nil {
+	if err := errors.Join(readJSON(root, sickFile, &v.Sick),
+		readJSON(root, listsFile, &v.Lists)); err != nil {
 		return nil, err
-	}
-	if err := json.Unmarshal(sick, &v.Sick); err != nil {
-		return nil, fmt.Errorf("%s: %w", sickFile, err)
 	}
 	for _, name := range []string{page, "README.md", "README.zh-CN.md"} {
 		var b strings.Builder
@@ -79,6 +78,17 @@ func render(root string, run *report.Report) (map[string]string, error) {
 		}
 	}
 	return pages, nil
+}
+
+func readJSON(root, name string, into any) error {
+	b, err := os.ReadFile(filepath.Join(root, name))
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(b, into); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
 }
 
 func withFigures(readme, figures string) (string, error) {
@@ -105,6 +115,9 @@ type view struct {
 	PutParts  []*report.Figure
 	Rivals    []rivalTable
 	Sick      report.SickRun
+	Noisy     []noisyLine
+	Real      []line
+	Lists     []report.ListsRow
 
 	Puts       *report.Figure
 	PutOne     *report.Figure
@@ -150,5 +163,6 @@ func viewOf(run *report.Report) view {
 			}
 		}
 	}
+	v.addWaits(run)
 	return v
 }

@@ -28,7 +28,7 @@ func TestPagesShowTheKeptRun(t *testing.T) {
 // Each row selects one work of the plan, and the READMEs have all their rows then.
 func TestPagesOfACompleteRun(t *testing.T) {
 	run := &report.Report{}
-	for _, r := range slices.Concat(rows, rivalRows) {
+	for _, r := range slices.Concat(rows, rivalRows, noisyRows, realRows) {
 		works := (&measure.Run{Plan: measure.Published(), Want: r.work.MatchString}).Works()
 		if len(works) != 1 {
 			t.Fatalf("%s selects %q", r.work, works)
@@ -45,6 +45,12 @@ func TestPagesOfACompleteRun(t *testing.T) {
 	pages, err := render(root, run)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if strings.Contains(pages[page], "This run lacks") {
+		t.Errorf("rows are missing:\n%s", pages[page])
+	}
+	if n := strings.Count(pages[page], "| 123,456/s / 123,456/s |"); n != len(noisyRows) {
+		t.Errorf("%d rows show a noisy client:\n%s", n, pages[page])
 	}
 	for _, name := range []string{"README.md", "README.zh-CN.md"} {
 		if n := strings.Count(pages[name], "| 123,456/s | 123,456/s |"); n != 3 {

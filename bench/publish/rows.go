@@ -81,7 +81,7 @@ var rows = []row{
 
 // Shows reports whether the page has figures of this work.
 func Shows(work string) bool {
-	return slices.ContainsFunc(slices.Concat(rows, rivalRows, []row{putParts}),
+	return slices.ContainsFunc(slices.Concat(rows, rivalRows, noisyRows, realRows, []row{putParts}),
 		func(r row) bool { return r.work.MatchString(work) })
 }
 
