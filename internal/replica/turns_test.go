@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -72,4 +73,17 @@ func TestTheNumberOfWaitingWritesIsBounded(t *testing.T) {
 		err = p.submitInTurn(&tickets[i], a, []byte("small"))
 	}
 	require.Equal(t, wire.ErrTooManyRequests, err)
+}
+
+func TestTheWindowAllowsForTheDistanceOfTheLeader(t *testing.T) {
+	const far = 70 * time.Millisecond
+	for trip, shrinks := range map[time.Duration]bool{0: true, far: false} {
+		n, p := leader(t), NewProposals()
+		before := p.turns.Window
+		require.NoError(t, p.submitInTurn(&Ticket{}, heavy(1, turns.Who{}), []byte("put")))
+		require.Empty(t, p.Propose(n, Route{Trip: trip}, nil))
+		p.Claim([]machine.Result{{ID: 1}}, 1, nil)
+		p.noteApplied(far, 1000, 1<<20) // the writes of other members
+		require.Equal(t, shrinks, p.turns.Window < before, trip)
+	}
 }
