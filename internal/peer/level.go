@@ -17,6 +17,8 @@ type abilities struct {
 	heard bool
 	cairn bool
 	level wire.Level // 0 for an etcd
+
+	earlyTokens bool // see Transport.Tokens
 }
 
 func (a abilities) etcd() bool   { return a.heard && !a.cairn }
@@ -47,6 +49,7 @@ func abilitiesOf(h http.Header) abilities {
 	} else if h.Get(headerOrder) != "" {
 		a.level = wire.Level1
 	}
+	a.earlyTokens = !a.cairn && makesEarlyTokens(h.Get(headerVersion))
 	return a
 }
 

@@ -25,6 +25,12 @@ func (s *Server) openTokens() (err error) {
 			return !isLocal(u)
 		}),
 		Logger: s.log,
+		Peers: func() (p token.Peers) {
+			if t := s.tokenPeers.Load(); t != nil {
+				p.Early, p.Exact, p.Unknown = t.Tokens()
+			}
+			return p
+		},
 	})
 	return err
 }

@@ -48,6 +48,7 @@ func (s *Server) connect(h *host.Host) host.Transport {
 		Logger:            s.log,
 		Metrics:           peer.NewMetrics(s.registry),
 	})
+	s.tokenPeers.Store(s.peers)
 	return s.peers
 }
 

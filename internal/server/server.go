@@ -67,6 +67,7 @@ type Server struct {
 	keys        *clustersecret.Keys // nil if the cluster has no secret
 	files       listener.OpenFiles
 	tokens      token.Provider
+	tokenPeers  atomic.Pointer[peer.Transport] // peers; logins are applied before it is set
 	users       *access.Users
 	samples     *access.Samples // of the latest calls; nil if none are kept
 	latencies   latency.Set     // for the charts of the console

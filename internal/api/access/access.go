@@ -90,7 +90,14 @@ func (u *Users) identify(ctx context.Context, text string, revision uint64) (aut
 	}
 	ctx, cancel := context.WithTimeout(ctx, awaitLogin)
 	defer cancel()
-	if u.AwaitApplied != nil && u.AwaitApplied(ctx, login.Index) == nil {
+	entries := []uint64{login.Index}
+	if login.OrNext {
+		entries = append(entries, login.Index+1)
+	}
+	for _, index := range entries {
+		if u.AwaitApplied == nil || u.AwaitApplied(ctx, index) != nil {
+			break
+		}
 		if id, err = u.Tokens.Identify(ctx, text, revision); err == nil {
 			return id, nil
 		}

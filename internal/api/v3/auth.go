@@ -126,6 +126,8 @@ func (s *service) login(
 			if res.Token, err = s.cfg.Users.Tokens.Issue(user, res.AuthRevision); err != nil {
 				return nil, err
 			}
+		default:
+			res.Token = s.cfg.Users.Tokens.ForClient(res.Token)
 		}
 		return &pb.AuthenticateResponse{Header: s.message(res.Rev), Token: res.Token}, nil
 	}

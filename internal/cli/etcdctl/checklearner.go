@@ -59,8 +59,8 @@ func (a *app) connectSides(
 	return sides, err
 }
 
-// tokenOfCairn translates a simple token of an etcd. It ends with the index of the log entry before
-// the login, and cairn's with that of the login.
+// tokenOfCairn translates a simple token of an etcd for cairn 0.4.0 and older. It ends with the
+// index of the log entry before the login, and theirs with that of the login.
 func tokenOfCairn(token string) string {
 	prefix, index, _ := strings.Cut(token, ".")
 	n, err := strconv.ParseUint(index, 10, 64)

@@ -189,4 +189,7 @@ func (s *signed) Identify(_ context.Context, token string, _ uint64) (auth.Ident
 // tokens.
 func (s *signed) Login(string, string) {}
 func (s *signed) Logout(string)        {}
-func (s *signed) Close()               {}
+
+// ForClient implements Provider.
+func (s *signed) ForClient(token string) string { return token }
+func (s *signed) Close()                        {}

@@ -25,10 +25,12 @@ const (
 
 // simple is the provider of simple tokens: random letters, and the index of the login in the log.
 // Each member keeps the tokens in memory. A token expires when it has not been used for ttl.
+// Beside an etcd, a login has an early token, too (see Peers). Both share one record.
 type simple struct {
-	ttl  time.Duration
-	now  func() time.Time
-	most int // maximum number of tokens
+	ttl   time.Duration
+	now   func() time.Time
+	most  int // maximum number of tokens
+	peers func() Peers
 
 	mu     sync.Mutex
 	tokens map[string]*list.Element // of held
@@ -43,6 +45,7 @@ type held struct {
 	token string
 	user  string
 	until time.Time
+	early bool // the early token of this login is valid, too
 }
 
 func newSimple(cfg Config) *simple {
@@ -50,10 +53,14 @@ func newSimple(cfg Config) *simple {
 		ttl:    cfg.TTL,
 		now:    time.Now,
 		most:   mostTokens,
+		peers:  cfg.Peers,
 		tokens: map[string]*list.Element{},
 		byUse:  list.New(),
 		users:  map[string]map[string]struct{}{},
 		stop:   make(chan struct{}),
+	}
+	if s.peers == nil {
+		s.peers = func() Peers { return Peers{} }
 	}
 	s.wg.Go(func() {
 		for {
@@ -97,8 +104,31 @@ func (s *simple) Prefix() (string, error) {
 // Issue implements Provider. Simple tokens are made by the log entry of the login instead.
 func (s *simple) Issue(string, uint64) (string, error) { return "", wire.ErrInvalidAuthToken }
 
+// ForClient implements Provider. If no token suits all members, those of cairn come first.
+func (s *simple) ForClient(token string) string {
+	prefix, index, ok := split(token)
+	if p := s.peers(); !ok || !p.Early || p.Exact {
+		return token
+	}
+	if _, ok := s.find(token, true); !ok { // the etcd has come after the login
+		return token
+	}
+	return join(prefix, index-1)
+}
+
+func split(token string) (prefix string, index uint64, ok bool) {
+	prefix, digits, _ := strings.Cut(token, ".")
+	index, err := strconv.ParseUint(digits, 10, 64)
+	return prefix, index, len(prefix) == prefixLetters && err == nil
+}
+
+func join(prefix string, index uint64) string {
+	return prefix + "." + strconv.FormatUint(index, 10)
+}
+
 // Login implements Provider.
 func (s *simple) Login(user, token string) {
+	p := s.peers()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, ok := s.tokens[token]; ok {
@@ -107,7 +137,7 @@ func (s *simple) Login(user, token string) {
 	if len(s.tokens) >= s.most {
 		s.remove(s.byUse.Front())
 	}
-	s.tokens[token] = s.byUse.PushBack(&held{token, user, s.now().Add(s.ttl)})
+	s.tokens[token] = s.byUse.PushBack(&held{token, user, s.now().Add(s.ttl), p.Early || p.Unknown})
 	if s.users[user] == nil {
 		s.users[user] = map[string]struct{}{}
 	}
@@ -147,12 +177,13 @@ func (s *simple) sweep() {
 	}
 }
 
-// find returns the user of a token, and extends the life of the token.
-func (s *simple) find(token string) (user string, ok bool) {
+// find returns the user of an exact token, and extends the life of the token. With early, it finds
+// only a login that has an early token.
+func (s *simple) find(token string, early bool) (user string, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, ok := s.tokens[token]
-	if !ok {
+	if !ok || early && !e.Value.(*held).early {
 		return "", false
 	}
 	h := e.Value.(*held)
@@ -168,13 +199,15 @@ func (s *simple) find(token string) (user string, ok bool) {
 
 // Identify implements Provider.
 func (s *simple) Identify(_ context.Context, token string, revision uint64) (auth.Identity, error) {
-	if user, ok := s.find(token); ok {
+	if user, ok := s.find(token, false); ok {
 		return auth.Identity{User: user, Revision: revision}, nil
 	}
-	prefix, index, found := strings.Cut(token, ".")
-	n, err := strconv.ParseUint(index, 10, 64)
-	if !found || len(prefix) != prefixLetters || err != nil {
+	prefix, index, ok := split(token)
+	if !ok || token != join(prefix, index) {
 		return auth.Identity{}, wire.ErrInvalidAuthToken
 	}
-	return auth.Identity{}, &NotApplied{Index: n}
+	if user, ok := s.find(join(prefix, index+1), true); ok {
+		return auth.Identity{User: user, Revision: revision}, nil
+	}
+	return auth.Identity{}, &NotApplied{Index: index, OrNext: s.peers().Early}
 }

@@ -23,6 +23,8 @@ type Provider interface {
 	Prefix() (string, error)
 	// Issue makes a token for a user. revision is that of the table of users.
 	Issue(user string, revision uint64) (string, error)
+	// ForClient returns what the client gets for the token of a login that has been applied.
+	ForClient(token string) string
 	// Identify returns the user of a token. revision is the present revision of the table of users.
 	// The error is a *NotApplied if this member may not have applied the login yet, or
 	// wire.ErrInvalidAuthToken.
@@ -35,8 +37,10 @@ type Provider interface {
 }
 
 // NotApplied is the error for an unknown token whose login this member may not have applied yet.
-// Index is the log entry of the login.
-type NotApplied struct{ Index uint64 }
+type NotApplied struct {
+	Index  uint64 // the log entry of the login
+	OrNext bool   // the login may be the next entry instead: see Peers
+}
 
 // Error implements error.
 func (e *NotApplied) Error() string { return wire.ErrInvalidAuthToken.Error() }
@@ -50,6 +54,15 @@ type Config struct {
 	TTL     time.Duration
 	Local   bool // only programs on this machine reach the server
 	Logger  *slog.Logger
+	Peers   func() Peers // may be nil
+}
+
+// Peers tells which simple tokens the other members accept. Each member completes a token with an
+// index of the log. An exact token has the index of the login, and an early one the index before.
+type Peers struct {
+	Early   bool // a member accepts only early tokens, as etcd does since 3.5.3
+	Exact   bool // a member accepts only exact tokens, as older etcds and cairn 0.4.0 do
+	Unknown bool // a member has not connected yet. Others may know it, and issue early tokens
 }
 
 // errOptions is the first part of every error about the options.
@@ -87,6 +100,7 @@ type noTokens struct{}
 
 func (noTokens) Prefix() (string, error)              { return "", nil }
 func (noTokens) Issue(string, uint64) (string, error) { return "", wire.ErrInvalidAuthToken }
+func (noTokens) ForClient(token string) string        { return token }
 func (noTokens) Login(string, string)                 {}
 func (noTokens) Logout(string)                        {}
 func (noTokens) Close()                               {}

@@ -245,8 +245,8 @@ func TestTokensAreBounded(t *testing.T) {
 	}
 	require.Len(t, s.tokens, s.most)
 	require.Len(t, s.users["u"], s.most)
-	_, ok := s.find("t.9")
+	_, ok := s.find("t.9", false)
 	require.False(t, ok)
-	_, ok = s.find("t.10")
+	_, ok = s.find("t.10", false)
 	require.True(t, ok)
 }
