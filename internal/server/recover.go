@@ -56,7 +56,7 @@ func (s *Server) planRecovery(ctx context.Context, begins bool) peer.Recovery {
 		r.Refusal = "it has no data yet. Run the command on a member that has them"
 	case len(r.Removes) == 0:
 		r.Refusal = "it is the only member, and needs no recovery. If an earlier run has made it " +
-			"so, bring the others back as in docs/guide/recovery.md"
+			"so, only the last step is left.\n" + afterRecovery(&s.cfg)
 	case s.confirmsLeader(ctx), c.CheckMajorityLost(ctx, s.others) != nil:
 		r.Refusal = `the cluster has a quorum, and needs no recovery. If it does not work, run ` +
 			`"cairn doctor"`

@@ -25,7 +25,12 @@ const (
 	planWithin = 5*bootstrap.AskWithin + sightWithin
 	// recoverWithin covers the stop and the start of a member.
 	recoverWithin = 10 * time.Minute
+	// tellEvery is how often the command says what it still waits for.
+	tellEvery = 30 * time.Second
 )
+
+var errQuorumReturned = errors.New("the quorum has returned, so there is nothing to recover. " +
+	`No member was removed. If the cluster does not work, run "cairn doctor"`)
 
 // Recover makes the running member with these options the only one of its cluster, and waits until
 // it leads. Without confirmed, it only says what it would do, and returns an error.
@@ -68,15 +73,24 @@ func Recover(ctx context.Context, cfg *config.Config, confirmed bool, out io.Wri
 		return errors.New("nothing was changed. If their data are gone for good, add --yes. If " +
 			"they still run behind a broken network, there would be two clusters")
 	}
-	if err := awaitRecovery(ctx, member, url, plan); err != nil {
+	_, _ = fmt.Fprintf(out, "Waiting until %s has restarted. It goes on if you stop this "+
+		"command.\n", plan.Name)
+	if err := awaitRecovery(ctx, member, url, plan, out); errors.Is(err, errQuorumReturned) {
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%s has not become the leader: %w. See its log", plan.Name, err)
 	}
-	next := `Add the others again with "cairn member add", each with an empty data directory.`
-	if cfg.Autopilot.Enabled {
-		next = "The others join by themselves when they run with empty data directories."
-	}
-	_, err = fmt.Fprintf(out, "%s leads the cluster. %s\n", plan.Name, next)
+	_, err = fmt.Fprintf(out, "%s leads the cluster. %s\n", plan.Name, afterRecovery(cfg))
 	return err
+}
+
+// afterRecovery says how the removed members come back.
+func afterRecovery(cfg *config.Config) string {
+	if cfg.Autopilot.Enabled {
+		return "The others join by themselves when they run with empty data directories."
+	}
+	return `Add the others again with "cairn member add NAME --peer-urls URL --auto-promote". ` +
+		"Start each with the printed settings, and an empty data directory."
 }
 
 func askToRecover(
@@ -86,7 +100,8 @@ func askToRecover(
 	if err != nil {
 		return plan, fmt.Errorf("cannot ask the member at %s: %w.\nStart the member that has the "+
 			"data, and give this command its --config-file, flags or variables. If that does not "+
-			"help, see docs/guide/recovery.md", url, err)
+			"help, see docs/guide/recovery.md.\nAfter an interrupted run, the member may still "+
+			"restart: run the command again", url, err)
 	}
 	if plan.Refusal != "" {
 		return plan, fmt.Errorf("%s does not recover: %s", plan.Name, plan.Refusal)
@@ -125,17 +140,38 @@ func namesOf(members []cluster.Member) string {
 	return strings.Join(names, ", ")
 }
 
-func awaitRecovery(ctx context.Context, member *peer.Client, url string, plan peer.Recovery) error {
+// awaitRecovery returns errQuorumReturned if the member works with the old members again: its
+// start then removes nobody.
+func awaitRecovery(
+	ctx context.Context, member *peer.Client, url string, plan peer.Recovery, out io.Writer,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
 	defer cancel()
+	quorum, told := false, time.Now()
 	for {
 		p, err := member.Presence(ctx, url)
-		if err == nil && p.LeadTerm != 0 && !slices.ContainsFunc(p.Members,
-			func(m cluster.Member) bool {
-				return slices.ContainsFunc(plan.Removes,
-					func(old cluster.Member) bool { return old.ID == m.ID })
-			}) {
+		old := slices.ContainsFunc(p.Members, func(m cluster.Member) bool {
+			return slices.ContainsFunc(plan.Removes,
+				func(old cluster.Member) bool { return old.ID == m.ID })
+		})
+		var why string
+		switch {
+		case err != nil:
+			why = fmt.Sprintf("does not respond yet (%v)", err)
+		case old && quorum: // this list is newer than the read, so no removal waits in the log
+			return errQuorumReturned
+		case old:
+			why = "still has the old members, and no quorum"
+		case p.LeadTerm == 0:
+			why = "has removed the others, and does not lead yet"
+		default:
 			return nil
+		}
+		quorum = old && quorumBeside(ctx, member, plan.Cluster,
+			[]bootstrap.Sighting{{URL: url, Presence: p}}) != ""
+		if time.Since(told) >= tellEvery {
+			told = time.Now()
+			_, _ = fmt.Fprintf(out, "Still waiting: %s %s.\n", plan.Name, why)
 		}
 		if err := clock.Sleep(ctx, askEvery); err != nil {
 			return err

@@ -3,6 +3,9 @@
 package virtual_test
 
 import (
+	"context"
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,6 +65,53 @@ func TestNoRecoveryIfTheQuorumReturnsDuringTheRestart(t *testing.T) {
 		s.start(survivor)
 		require.Len(t, s.voters(s.at(survivor)), 3)
 		require.Contains(t, s.log(survivor).String(), "starting without a recovery")
+	})
+}
+
+// onLine is a log that calls do before each message with a text.
+type onLine struct {
+	slog.Handler
+	text string
+	do   func()
+}
+
+func (l onLine) Handle(ctx context.Context, r slog.Record) error {
+	if strings.Contains(r.Message, l.text) {
+		l.do()
+	}
+	return l.Handler.Handle(ctx, r)
+}
+
+func TestRecoverEndsWhenTheQuorumReturns(t *testing.T) {
+	var repair func()
+	tell(t, piloted(3, func(_ *virtual.Member, c *config.Config) {
+		c.Logger = slog.New(onLine{c.Logger.Handler(), "restarting as the", func() { repair() }})
+	}), func(t *testing.T, s *story) {
+		repair = s.Repair
+		s.Members[3].Crash()
+		cut := s.nth(0)
+		s.cutOff(cut)
+		time.Sleep(10 * time.Second)
+		began := time.Now()
+		out, err := cut.Recover(cut)
+		require.ErrorContains(t, err, "the quorum has returned")
+		require.Less(t, time.Since(began), time.Minute)
+		require.Contains(t, out, "Waiting until m1 has restarted")
+		s.awaitVoters(s.Members[:3]...)
+	})
+}
+
+func TestRecoverSaysWhatItWaitsFor(t *testing.T) {
+	var stall func()
+	f := piloted(3, func(_ *virtual.Member, c *config.Config) {
+		c.Logger = slog.New(onLine{c.Logger.Handler(), "forcing a new", func() { stall() }})
+	})
+	tell(t, f, func(t *testing.T, s *story) {
+		stall = func() { time.Sleep(time.Minute) }
+		for _, m := range s.Members[1:] {
+			m.Crash()
+		}
+		require.Contains(t, s.recover(s.nth(0)), "Still waiting: m1 does not respond")
 	})
 }
 
