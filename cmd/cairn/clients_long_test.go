@@ -137,8 +137,12 @@ func TestEachCommandEndsAtItsTimeout(t *testing.T) {
 			for answers := range int64(12) {
 				o := runUntilHang(t, answers, path)
 				t.Logf("%d answers: %+v", answers, o)
-				if o.calls <= answers || path == "snapshot keep" && answers > 0 { // a download
+				if o.calls <= answers {
 					break
+				}
+				if path == "snapshot keep" && answers > 0 { // a download may be silent for a minute
+					require.LessOrEqual(t, o.waited, 2*time.Minute, o.stderr)
+					continue
 				}
 				// A command may try another call, and looks for the cause afterwards.
 				require.LessOrEqual(t, o.waited, 4*commandTimeout, o.stderr)

@@ -4,12 +4,14 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/test/fakekv"
@@ -77,6 +79,27 @@ func TestADownloadEndsOnlyAfterALongSilence(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestASnapshotWaitsForItsFirstByteOnlyWhileTheMemberAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, dir, began := fakekv.StartOn(t, memnet.Listen), t.TempDir(), time.Now()
+		s.Hook = func(ctx context.Context, method string, _ any) error {
+			if strings.HasSuffix(method, "Snapshot") || time.Since(began) > 295*time.Second {
+				<-ctx.Done()
+			}
+			return rpctypes.ErrGRPCPermissionDenied // an error is a sign of life, too
+		}
+		p, _, errs := program(t, s, "", "snapshot", "save", filepath.Join(dir, "a.db"),
+			"--keepalive-time", "1h")
+		code, took := runForADay(t, p)
+		require.Equal(t, exitInterrupted, code)
+		require.Contains(t, errs.String(), "no data for 1m0s")
+		require.InDelta(t, 360, took.Seconds(), 2)
+		files, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		require.Empty(t, files)
+	})
 }
 
 func TestMemberReplaceWaitsOnlyWhileTheClusterAnswers(t *testing.T) {

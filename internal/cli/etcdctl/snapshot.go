@@ -116,12 +116,16 @@ func (a *app) saveSnapshot(
 	limit := a.longestSilence()
 	silent := fmt.Errorf("the member has sent no data for %v: run `cairn doctor`, or take the "+
 		"snapshot from another member", limit)
+	giveUp := func() { cancel(silent) }
+	// A member reads its whole database before the first byte, so until then it only has to answer.
+	stopProbe := probe(ctx, c, limit, giveUp)
+	defer stopProbe()
 	version, err = snapshot.Save(ctx, c, path, func(f *os.File, r *client.SnapshotResponse) (int64,
 		error) {
 		a.debugLine("created temporary db file", "path", f.Name())
 		a.debugLine("fetching snapshot", "endpoint", cfg.Endpoints[0])
-		// The limit begins only now: a member reads its whole database before the first byte.
-		r.Snapshot = impatientReader{r.Snapshot, limit, func() { cancel(silent) }}
+		stopProbe()
+		r.Snapshot = impatientReader{r.Snapshot, limit, giveUp}
 		n, err := a.copyWithBar(steadily(f), r)
 		if err == nil {
 			a.debugLine("fetched snapshot", "endpoint", cfg.Endpoints[0], "size", n, "etcd-version",
