@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/cairn-kv/cairn/compat/process"
 )
 
 var formats = []string{"fields", "json", "protobuf", "simple", "table"}
@@ -106,6 +108,7 @@ var (
 
 // mask removes the log, the help behind an error, and what a tool measures itself.
 func mask(r row, part, text string) string {
+	text = process.WithCairnsVersion(text)
 	if part == "stderr" {
 		text = usage.ReplaceAllString(logLine.ReplaceAllString(text, ""), "\nUsage:")
 	}

@@ -133,7 +133,7 @@ func TestToolsSayTheSame(t *testing.T) {
 			}
 			out[i], code[i] = output(t, program, args...)
 		}
-		if out[0] != out[1] || code[0] != code[1] {
+		if out[0] != process.WithCairnsVersion(out[1]) || code[0] != code[1] {
 			t.Errorf("%q\ncairn: %d %s\netcd:  %d %s", args, code[0], out[0], code[1], out[1])
 		}
 	}

@@ -144,6 +144,8 @@ func TestServers(t *testing.T) {
 			assert.ElementsMatch(t, want.warnings, got.warnings)
 			require.Contains(t, got.start, "data-dir")
 			require.Regexp(t, `^\w+/\w+\.go:\d+$`, got.start["caller"])
+			want.start["etcd-version"] = process.WithCairnsVersion(
+				fmt.Sprint(want.start["etcd-version"]))
 			for name, v := range got.start {
 				// Three defaults differ, and cairn logs the first members as they were given.
 				if !oneOf(name, "ts", "version", "cairn-version", "go-version", "cors",

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/version"
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
@@ -58,7 +59,7 @@ func TestRequestsToEtcd(t *testing.T) {
 	}
 	eventually(t, "a version", func() bool {
 		server, agreed, err := c.Version(ctx, u)
-		return err == nil && server == "3.7.3" && agreed == "3.7.0"
+		return err == nil && server == version.Version && agreed == "3.7.0"
 	})
 	if _, err := c.Promote(ctx, u, members[0].ID); err != wire.ErrMemberNotLearner {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/compat/process"
 )
 
 // TestDowngrade runs a downgrade, and compares the requests that are rejected before, during and
@@ -28,7 +30,8 @@ func TestDowngrade(t *testing.T) {
 			for ctx.Err() == nil {
 				r, err := m.Status(ctx, &pb.StatusRequest{})
 				if err == nil && r.StorageVersion == storage {
-					said = append(said, fmt.Sprint(r.Version, r.StorageVersion, r.DowngradeInfo))
+					said = append(said, fmt.Sprint(process.WithCairnsVersion(r.Version),
+						r.StorageVersion, r.DowngradeInfo))
 					return
 				}
 				time.Sleep(50 * time.Millisecond)

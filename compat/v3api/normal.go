@@ -9,6 +9,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/compat/process"
 )
 
 // ttlSlack is the largest allowed difference between the remaining times of a lease, in seconds:
@@ -68,6 +70,7 @@ func normalise(req, resp proto.Message) {
 		}
 	case *pb.StatusResponse:
 		r.DbSize, r.DbSizeInUse, r.RaftIndex, r.RaftTerm, r.RaftAppliedIndex = 0, 0, 0, 0, 0
+		r.Version = process.WithCairnsVersion(r.Version)
 		for i, e := range r.Errors {
 			// protobuf's text format has one space or two, depending on the build
 			r.Errors[i] = strings.Join(strings.Fields(e), " ")
