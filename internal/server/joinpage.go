@@ -80,7 +80,7 @@ func (s *Server) autopilotReport() *doctor.Autopilot {
 	founds := cfg.Enabled && (s.cfg.InitialCluster != "" || len(cfg.Join) == 0) &&
 		!s.permissionEnded()
 	r := &doctor.Autopilot{Enabled: cfg.Enabled, Zone: cfg.Zone,
-		FailureTolerance: outlook.FailureTolerance}
+		FailureTolerance: outlook.FailureTolerance, Size: s.host.View().Cluster.Charter().Size}
 	if s.host.Leader() == s.host.MemberID() { // spares ask only the leader
 		r.SilentSpares = s.knownSpares.silent(s.host.View().Cluster)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
@@ -92,6 +93,43 @@ func TestTheClusterKnowsItsToken(t *testing.T) {
 		}
 		s.emptied(s.nth(0))
 		s.awaitVoters(s.Members[:3]...)
+	})
+}
+
+func TestTheDoctorSaysThatAClusterIsBelowItsSize(t *testing.T) {
+	f := piloted(3, nil)
+	f.Passwords = false
+	tell(t, f, func(t *testing.T, s *story) {
+		all := s.Members[:3]
+		findings := func(running ...*virtual.Member) (text string) {
+			var visits []doctor.Visit
+			for _, m := range running {
+				visits = append(visits, doctor.Visit{Endpoint: m.URL(), Report: reportOf(t, m)})
+			}
+			for _, f := range doctor.Judge(visits, time.Now()) {
+				text += f.Code + ": " + f.What + ": " + f.Advice + "\n"
+			}
+			return text
+		}
+		time.Sleep(10 * time.Second)
+		require.NotContains(t, findings(all...), "below-size")
+		for _, m := range s.Members[1:] {
+			m.Crash()
+		}
+		s.recover(all[0])
+		require.Regexp(t, "below-size: .*1 of its 3 .* empty data director", findings(all[0]))
+
+		s.emptied(all[1]) // as the advice says
+		s.awaitVoters(all[:2]...)
+		require.Regexp(t, "below-size: .*2 of its 3 ", findings(all[:2]...))
+		require.NotContains(t, findings(all[:2]...), "two-voters")
+		s.emptied(all[2])
+		s.awaitVoters(all...)
+		require.NotContains(t, findings(all...), "below-size")
+
+		s.remove(all[2], all[0], true)
+		s.awaitVoters(all[:2]...)
+		require.NotContains(t, findings(all[:2]...), "below-size")
 	})
 }
 

@@ -112,6 +112,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `如果磁盘为空，这些成员会建立一个没有数据和用户的新集群：${v.members}`,
     "请为每个成员设置 --initial-cluster-state=existing，然后逐个重启。使用 Helm chart 时，请设置 initialClusterState=existing。",
   ],
+  "below-size": (v) => [
+    `集群应有 ${v.size} 个投票成员，现在只有 ${v.count} 个`,
+    "请用空的数据目录启动缺少的成员或备用成员，autopilot 会添加它们。如果其中还有文件，请先移到安全的地方。",
+  ],
   "spare-silent": (v) => [
     `备用成员 ${v.name} 已停止申请加入，因此不会替换任何成员`,
     "请启动它，或修复到它的网络。如果是有意停止的，这条提示会在一天后消失。",

@@ -19,6 +19,8 @@ type Autopilot struct {
 	Zone             string `json:"zone,omitempty"`
 	FailureTolerance int    `json:"failureTolerance"`
 	Waits            []Wait `json:"waits,omitempty"`
+	// Size is the number of voters in the charter, or 0. Release 0.4.0 does not send it.
+	Size int `json:"size,omitempty"`
 	// SilentSpares names those that have stopped asking this leader.
 	SilentSpares []string `json:"silentSpares,omitempty"`
 	// OutgrownList is set if its --initial-cluster could found a second cluster.
@@ -125,6 +127,24 @@ func (j *judge) autopilot() {
 			})
 		}
 	}
+}
+
+// belowSize adds a finding if autopilot has places to fill, and reports whether it has.
+func (j *judge) belowSize(voters int) bool {
+	for _, r := range j.reports {
+		if a := r.Autopilot; r.IsLeader && a != nil && a.Enabled && voters < a.Size {
+			j.add(Finding{
+				Code: "below-size",
+				What: fmt.Sprintf("the cluster has only %d of its %d voting members", voters,
+					a.Size),
+				Advice: "start the missing members, or spares, with empty data directories: " +
+					"autopilot adds them. If one still has files, move them to a safe place first",
+				Values: values{"count": fmt.Sprint(voters), "size": fmt.Sprint(a.Size)},
+			})
+			return true
+		}
+	}
+	return false
 }
 
 func (j *judge) endlessPermission() {

@@ -237,6 +237,9 @@ func (j *judge) quorum() {
 	if len(j.down) > 0 || voters < len(j.members) {
 		return // the absent member or the learner comes first, and may change the number
 	}
+	if j.belowSize(voters) {
+		return
+	}
 	switch voters {
 	case 0, 1:
 	case 2:
