@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,7 +21,7 @@ func newChecker(r *Replica) *integrity.Checker {
 				Open: r.open, Alone: r.members.alone, InUse: r.shared.InUse()}
 		},
 		Polls:  &r.polls,
-		Report: func(e fmt.Stringer) { r.event(e) },
+		Report: func(e any) { r.event(e) },
 		Propose: func(term uint64, a *pb.AlarmRequest) {
 			r.proposeOwn(nil, term, wire.KindAlarm, a)
 		},

@@ -29,11 +29,6 @@ type DamageFound struct {
 	Halted bool
 }
 
-func (e *DamageFound) String() string {
-	type plain DamageFound
-	return describe("DamageFound", plain(*e))
-}
-
 // Damaged tells that a read has found damage. The member raises the alarm CORRUPT for itself.
 func (r *Replica) Damaged(err error) {
 	d := &r.damage

@@ -62,11 +62,6 @@ func (s *diskSpace) spendDisk(cost int64) (measure bool) {
 // WritingPaused tells that a write to the disk waits for space, or that none does any more.
 type WritingPaused struct{ Paused bool }
 
-func (e *WritingPaused) String() string {
-	type plain WritingPaused
-	return describe("WritingPaused", plain(*e))
-}
-
 // OutOfSpace tells that a write to the disk did not fit, and is tried again after RetryFullDisk.
 // While such calls come, the member does not lead and takes no entries.
 func (r *Replica) OutOfSpace(now time.Duration) {

@@ -2,15 +2,16 @@ package replica
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
-// Event is a decision that a replica reports. Logs, metrics and the transcripts of tests are made
-// from events. Their String is one line: the name of the type and its fields.
-type Event interface{ String() string }
+// Event is a decision that a replica reports: a pointer to one of the structs below, or to one that
+// stands beside its decision. Logs, metrics and the transcripts of tests are made from events.
+type Event any
 
 // The events.
 type (
@@ -72,71 +73,12 @@ type (
 	Left struct{}
 )
 
-// describe writes an event as a line. e is the event as a plain struct, without methods.
-func describe(name string, e any) string {
-	return strings.TrimSpace(name + " " + strings.Trim(fmt.Sprintf("%+v", e), "{}"))
+// Describe returns an event as one line, for transcripts and traces: the name of its type and its
+// fields. An event with many fields has a String method, which chooses among them.
+func Describe(e Event) string {
+	if s, ok := e.(fmt.Stringer); ok {
+		return s.String()
+	}
+	v := reflect.ValueOf(e).Elem()
+	return strings.TrimSpace(v.Type().Name() + " " + strings.Trim(fmt.Sprintf("%+v", v), "{}"))
 }
-
-func (e *LeaderChanged) String() string {
-	type plain LeaderChanged
-	return describe("LeaderChanged", plain(*e))
-}
-func (e *LeaderSuspected) String() string {
-	type plain LeaderSuspected
-	return describe("LeaderSuspected", plain(*e))
-}
-
-func (e *LeaderActs) String() string {
-	type plain LeaderActs
-	return describe("LeaderActs", plain(*e))
-}
-func (e *TransferStarted) String() string {
-	type plain TransferStarted
-	return describe("TransferStarted", plain(*e))
-}
-func (e *WritingEnded) String() string {
-	type plain WritingEnded
-	return describe("WritingEnded", plain(*e))
-}
-func (e *ReadsSlow) String() string {
-	type plain ReadsSlow
-	return describe("ReadsSlow", plain(*e))
-}
-func (e *ReadsFailed) String() string {
-	type plain ReadsFailed
-	return describe("ReadsFailed", plain(*e))
-}
-func (e *LeaseExpired) String() string {
-	type plain LeaseExpired
-	return describe("LeaseExpired", plain(*e))
-}
-func (e *LeasesRenewed) String() string {
-	type plain LeasesRenewed
-	return describe("LeasesRenewed", plain(*e))
-}
-func (e *VersionProposed) String() string {
-	type plain VersionProposed
-	return describe("VersionProposed", plain(*e))
-}
-func (e *DowngradeEnded) String() string {
-	type plain DowngradeEnded
-	return describe("DowngradeEnded", plain(*e))
-}
-func (e *StorageChanged) String() string {
-	type plain StorageChanged
-	return describe("StorageChanged", plain(*e))
-}
-func (e *MirrorSet) String() string {
-	type plain MirrorSet
-	return describe("MirrorSet", plain(*e))
-}
-func (e *HistoryCompacted) String() string {
-	type plain HistoryCompacted
-	return describe("HistoryCompacted", plain(*e))
-}
-func (*EtcdNoted) String() string { return "EtcdNoted" }
-func (e *Published) String() string {
-	type plain Published
-	return describe("Published", plain(*e))
-}
-func (e *Left) String() string { type plain Left; return describe("Left", plain(*e)) }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -93,8 +92,6 @@ func (s *Shared) hasNoSpace(v *machine.View) bool {
 
 // AlarmWithdrawn is the event that the member proposes the end of its alarm NOSPACE.
 type AlarmWithdrawn struct{ InUse int64 }
-
-func (e *AlarmWithdrawn) String() string { return fmt.Sprint("AlarmWithdrawn InUse:", e.InUse) }
 
 // withdrawNoSpace ends this member's alarm when its cause has gone.
 func (r *Replica) withdrawNoSpace(now time.Duration) {

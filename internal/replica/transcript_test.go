@@ -374,7 +374,7 @@ func (a *actor) step() (busy bool) {
 	out := &a.work
 	for _, e := range out.Events {
 		if _, health := e.(*replica.HealthChanged); !health || s.showsHealth {
-			s.say(a.name, e.String())
+			s.say(a.name, replica.Describe(e))
 		}
 	}
 	for _, m := range out.Send {

@@ -142,7 +142,8 @@ func (m *member) etcd() bool { return m.s.plan.etcd && m.n == m.s.plan.etcdMembe
 
 // observe records an event of the replica for the checks.
 func (m *member) observe(e replica.Event) {
-	m.w.note("%v: %v", m, e)
+	line := replica.Describe(e)
+	m.w.note("%v: %s", m, line)
 	switch e := e.(type) {
 	case *replica.LeaderChanged:
 		m.truth().leads(m, e.Leader, e.Term)
@@ -162,10 +163,10 @@ func (m *member) observe(e replica.Event) {
 		m.asked[e.ID] = true
 	case *integrity.DataDiffers:
 		if m.s.rep.Spoilt == 0 {
-			fail("corrupt", "%v reports different data, but the data is equal: %v", m, e)
+			fail("corrupt", "%v reports different data, but the data is equal: %s", m, line)
 		}
 	case *replica.DataLost:
-		fail("promises", "%v: %v", m, e)
+		fail("promises", "%v: %s", m, line)
 	case *replica.StepProposed:
 		m.s.fleet.checkStep(m, e.Step)
 	case *replica.Left:

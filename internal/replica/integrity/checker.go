@@ -3,7 +3,6 @@
 package integrity
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -40,7 +39,7 @@ type Self struct {
 type Member struct {
 	Self    func() Self
 	Polls   *poll.Polls
-	Report  func(event fmt.Stringer)
+	Report  func(event any)
 	Propose func(onlyInTerm uint64, alarm *pb.AlarmRequest)
 }
 

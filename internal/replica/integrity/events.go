@@ -15,20 +15,11 @@ type DataDiffers struct {
 	Hash       uint32
 }
 
-func (e *DataDiffers) String() string {
-	return fmt.Sprintf("DataDiffers Member:%v Rev:%d CompactRev:%d Hash:%d",
-		e.Member, e.Rev, e.CompactRev, e.Hash)
-}
-
 // AlarmPostponed is DataDiffers without an alarm, because some members cannot take part yet.
 type AlarmPostponed struct{ Member cluster.ID }
 
-func (e *AlarmPostponed) String() string { return fmt.Sprint("AlarmPostponed Member:", e.Member) }
-
 // NotCompared tells that this member's database is too large to be compared after a start.
 type NotCompared struct{ InUse int64 }
-
-func (e *NotCompared) String() string { return fmt.Sprint("NotCompared InUse:", e.InUse) }
 
 // GuestDiffers is DataDiffers on a learner beside an etcd, which raises no alarm.
 type GuestDiffers struct {

@@ -62,7 +62,7 @@ func TestAGuestThatDiffersRaisesTheAlarmOnlyAsAVoter(t *testing.T) {
 	me := c.Self()
 	me.View = withLearner(t, 1, true)
 	var alarms []uint64
-	c.Self, c.Report = func() Self { return me }, func(fmt.Stringer) {}
+	c.Self, c.Report = func() Self { return me }, func(any) {}
 	c.Propose = func(_ uint64, a *pb.AlarmRequest) { alarms = append(alarms, a.MemberID) }
 	compare := func(now time.Duration) (asked int) {
 		c.CompareAtStart(now)
