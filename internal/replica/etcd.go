@@ -22,15 +22,16 @@ func (r *Replica) startRequests() {
 	r.proposeBody(nil, r.leadTerm, wire.KindRange, machine.StartRequests(r.view.Cluster))
 }
 
-// noEtcd is what a read of the replica waits for: everything is applied that the last etcds have
-// passed on. What was proposed before the term can be proposed again then.
-type noEtcd struct{ term uint64 }
-
-// repeatAfterEtcds begins to propose again what the last etcds have lost. This member may be far
-// behind, so it has to ask the leader first.
+// repeatAfterEtcds proposes again what the last etcds have lost. This member may be far behind, so
+// it first makes a read. After that, everything is applied that these etcds have passed on.
 func (r *Replica) repeatAfterEtcds(now time.Duration) {
-	if r.shared.AwaitsNoEtcd(r.appliedTerm) && r.roster().OnlyCairns() {
-		r.Read(&Ticket{Since: now, Deadline: now + r.electionTimeout(), own: noEtcd{r.appliedTerm}})
+	if term := r.appliedTerm; r.shared.AwaitsNoEtcd(term) && r.roster().OnlyCairns() {
+		r.Read(ownTicket(now, r.electionTimeout(), func(a Answer) {
+			if a.Err == nil {
+				r.shared.NoEtcd(term)
+				r.queued = true
+			}
+		}))
 	}
 }
 

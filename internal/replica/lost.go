@@ -10,10 +10,6 @@ import (
 // command.
 const emptyAfterTicks = 3
 
-// emptyCommand marks the ticket of a command that changes nothing. When it is applied, earlier
-// proposals that still wait are lost.
-type emptyCommand struct{}
-
 // numbering is what a follower knows about the proposals that it has sent to leaders. A leader
 // accepts them only in the order of their numbers: see docs/decisions/0006.
 type numbering struct {
@@ -61,7 +57,8 @@ func (r *Replica) repeatLost(now time.Duration) {
 	}
 	if now-r.newestProposal.since >= emptyAfterTicks*r.cfg.Tick {
 		r.newestProposal.since = now
-		t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, own: emptyCommand{}}
+		t := ownTicket(now, r.cfg.RequestTimeout, func(Answer) {})
+		t.empty = true
 		r.proposeBody(t, 0, wire.KindRange, nil)
 	}
 }
@@ -80,7 +77,7 @@ func (p *Proposals) repeatOvertaken(applied, term uint64) (newest uint64) {
 	}
 	if later := p.numbers.applied; later.index <= applied {
 		for _, t := range p.waiting(later.overtakes) {
-			if t.own == (emptyCommand{}) {
+			if t.empty {
 				p.forget(t)
 			} else {
 				p.again(t)
@@ -88,7 +85,7 @@ func (p *Proposals) repeatOvertaken(applied, term uint64) (newest uint64) {
 		}
 	}
 	for _, t := range p.tickets {
-		if t.term == term && t.own != (emptyCommand{}) {
+		if t.term == term && !t.empty {
 			newest = max(newest, t.number)
 		}
 	}

@@ -73,7 +73,8 @@ func (r *Replica) moveFrom(now time.Duration, x *change) bool {
 	if to == 0 {
 		return false
 	}
-	t := &Ticket{Since: now, Deadline: now + r.electionTimeout(), own: x}
+	// The change follows also if the leadership does not move.
+	t := ownTicket(now, r.electionTimeout(), func(Answer) { r.proposeChange(x) })
 	r.moveLeader(transfer{t, to}, to, "the leader is to be removed")
 	return true
 }

@@ -41,6 +41,7 @@ const (
 
 // leaseRound gets one proof for several requests.
 type leaseRound struct {
+	ticket   Ticket
 	proof    proof
 	requests []*leaseRequest
 	renewals []*pb.LeaseCheckpoint // the entry of a logProof
@@ -49,8 +50,8 @@ type leaseRound struct {
 // leaseRequests are the requests that are not answered yet.
 type leaseRequests struct {
 	scan     bool            // the next Work scans the deadlines
-	scanning bool            // a leaseScan is under way
-	applied  *Ticket         // of the leaseScan that was just applied, or nil
+	scanning bool            // a scan waits for scanApplied
+	applied  *Ticket         // of the scan that was just applied, or nil
 	resume   time.Duration   // when the scan goes on after a scanPause; 0 for never
 	queue    []*leaseRequest // for serveLeaseRequests
 	rounds   []*leaseRound   // under way
@@ -162,12 +163,13 @@ func (r *Replica) beginLeaseRound(now time.Duration, round leaseRound) {
 	}
 	x := new(round)
 	r.leases.rounds = append(r.leases.rounds, x)
-	t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, Background: true, own: x}
+	x.ticket = Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, Background: true,
+		own: func(a Answer) { r.endLeaseRound(x, a.outcome()) }}
 	if x.proof == readProof {
-		r.Read(t)
+		r.Read(&x.ticket)
 		return
 	}
-	r.proposeOwn(t, r.leadTerm, wire.KindLeaseCheckpoint,
+	r.proposeOwn(&x.ticket, r.leadTerm, wire.KindLeaseCheckpoint,
 		&pb.LeaseCheckpointRequest{Checkpoints: x.renewals})
 }
 
@@ -233,9 +235,13 @@ func (r *Replica) resetDeadlines(now time.Duration) {
 	r.shared.withDeadlines(func(d *Deadlines) { d.Reset(now, r.view.Leases.Each, r.acts()) })
 }
 
-// leaseScan is what the replica waits for if more leases are due than one scan takes. The next scan
-// follows as soon as this one is applied, so writes of clients get their turn in between.
-type leaseScan struct{}
+// scanApplied follows a scan that has left due leases behind. The next scan waits for this, so that
+// writes of clients get their turn in between.
+func (r *Replica) scanApplied(a Answer) {
+	if r.leases.scan, r.leases.scanning = a.Err == nil, false; a.Err == nil {
+		r.leases.applied = a.Ticket
+	}
+}
 
 // scanLeases proposes what the deadlines ask for, if this member leads.
 func (r *Replica) scanLeases(now time.Duration) {
@@ -266,7 +272,7 @@ func (r *Replica) scanLeases(now time.Duration) {
 		case len(revoke) == 0 && len(checkpoints) == 0:
 			r.leases.resume = now + scanPause
 		default:
-			next = &Ticket{Since: now, Deadline: now + r.electionTimeout(), own: leaseScan{}}
+			next = ownTicket(now, r.electionTimeout(), r.scanApplied)
 			r.leases.scanning = true
 		}
 		for _, id := range revoke {

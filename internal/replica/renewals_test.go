@@ -11,7 +11,7 @@ import (
 // The applier can be a job ahead of its reports. If that job has revoked a lease, the deadlines
 // still have it, and the round of its renewal must not end yet.
 func TestARoundEndsOnlyWithTheReportOfItsEntry(t *testing.T) {
-	p, ticket := NewProposals(), &Ticket{own: &leaseRound{}}
+	p, ticket := NewProposals(), &Ticket{own: func(Answer) {}}
 	require.NoError(t, p.Submit(ticket, 1, []byte("renewal"), 0))
 	require.Empty(t, p.Claim([]machine.Result{{ID: 1}}, 7, nil))
 	require.Empty(t, p.takeOwn(6))

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
-	"github.com/cairn-kv/cairn/internal/replica/autopilot"
 	"github.com/cairn-kv/cairn/internal/replica/contacts"
 	"github.com/cairn-kv/cairn/internal/replica/health"
 	"github.com/cairn-kv/cairn/internal/replica/integrity"
@@ -166,7 +165,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 		return
 	}
 	r.lastScan = now
-	r.expireV2(v2Expiry{now, wall})
+	r.expireV2(now, wall)
 	r.repeatAfterEtcds(now)
 	r.answers = r.shared.Expire(now, wire.ErrTimeout, r.answers[:0])
 	for i := range r.answers {
@@ -488,60 +487,10 @@ func (r *Replica) proposeBody(t *Ticket, term uint64, kind wire.Kind, body []byt
 func (r *Replica) deliver(all []Answer) {
 	for _, a := range all {
 		if a.Ticket.own != nil {
-			r.noteOwn(a)
+			a.Ticket.own(a)
 		} else {
 			r.pending.Answers = append(r.pending.Answers, a)
 		}
-	}
-}
-
-// noteOwn takes an answer to a ticket of the replica itself. The rest follows in the
-// next Work.
-func (r *Replica) noteOwn(a Answer) {
-	switch own := a.Ticket.own.(type) {
-	case *leaseRound:
-		if a.Result != nil {
-			a.Err = a.Result.Err
-		}
-		r.endLeaseRound(own, a.Err)
-	case leaseScan:
-		if r.leases.scan, r.leases.scanning = a.Err == nil, false; a.Err == nil {
-			r.leases.applied = a.Ticket
-		}
-	case v2Expiry:
-		if a.Err == nil && a.Result.Err == nil {
-			r.expireV2(own)
-		}
-	case noEtcd:
-		if a.Err == nil {
-			r.shared.NoEtcd(own.term)
-			r.queued = true
-		}
-	// leadership has moved away from the member that is to be removed, or does not move
-	case *change:
-		r.proposeChange(own)
-	case mirroring:
-		err := a.Err
-		if a.Result != nil {
-			err = a.Result.Err
-		}
-		r.mirrored(err)
-	case compaction:
-		err := a.Err
-		if a.Result != nil {
-			err = a.Result.Err
-		}
-		r.historyCompacted(own, err)
-	case yielding:
-		if a.Err != nil {
-			r.contacts.TransferFailed(own.to)
-		}
-	case *autopilot.Step:
-		err := a.Err
-		if a.Result != nil {
-			err = a.Result.Err
-		}
-		r.event(&StepEnded{*own, err})
 	}
 }
 

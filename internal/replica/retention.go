@@ -12,16 +12,13 @@ import (
 // Retention is how much history automatic compaction keeps.
 type Retention = retention.Policy
 
-// compaction marks the ticket of an automatic compaction.
-type compaction struct{ rev int64 }
-
 // compactHistory keeps as much history as is configured.
 func (r *Replica) compactHistory(now time.Duration) {
 	rev := r.history.Observe(now, retention.Facts{Revision: r.view.KV.Rev(),
 		Compacted: r.view.KV.CompactRev(), Leads: r.acts() && !r.compacting})
 	if rev > 0 {
 		r.compacting = true
-		t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, own: compaction{rev}}
+		t := ownTicket(now, r.cfg.RequestTimeout, func(a Answer) { r.historyCompacted(rev, a) })
 		r.proposeOwn(t, r.leadTerm, wire.KindCompaction, &pb.CompactionRequest{Revision: rev})
 	}
 	if all, due := r.history.Save(now); due {
@@ -30,7 +27,8 @@ func (r *Replica) compactHistory(now time.Duration) {
 }
 
 // historyCompacted takes the outcome of an automatic compaction.
-func (r *Replica) historyCompacted(c compaction, err error) {
+func (r *Replica) historyCompacted(rev int64, a Answer) {
+	err := a.outcome()
 	r.compacting = false
 	if err == wire.ErrCompacted {
 		return // a client was faster
@@ -38,5 +36,5 @@ func (r *Replica) historyCompacted(c compaction, err error) {
 	if err != nil {
 		r.history.Failed()
 	}
-	r.event(&HistoryCompacted{Revision: c.rev, Err: err})
+	r.event(&HistoryCompacted{Revision: rev, Err: err})
 }

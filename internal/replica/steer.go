@@ -102,19 +102,22 @@ func (r *Replica) proposeStep(now time.Duration, step *autopilot.Step) {
 	case autopilot.Remove:
 		c.Type = raftpb.ConfChangeRemoveNode
 	}
-	t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, own: step}
+	t := ownTicket(now, r.cfg.RequestTimeout, func(a Answer) {
+		r.event(&StepEnded{*step, a.outcome()})
+	})
 	if r.shared.changeNow(r.node, t, r.confChange(c), r.leadTerm) {
 		r.event(&StepProposed{*step})
 	}
 }
 
-// yielding marks the ticket of a transfer to a member with a higher priority.
-type yielding struct{ to cluster.ID }
-
 // yield hands the leadership to a voter with a higher priority, if there is one.
 func (r *Replica) yield(now time.Duration) {
 	if to := r.contacts.Preferred(now, r.self()); to != 0 && len(r.transfers) == 0 {
-		t := &Ticket{Since: now, Deadline: r.contacts.Yields(now), own: yielding{to}}
+		t := ownTicket(now, r.contacts.Yields(now)-now, func(a Answer) {
+			if a.Err != nil {
+				r.contacts.TransferFailed(to)
+			}
+		})
 		r.moveLeader(transfer{t, to}, to, "it has a higher --leader-priority")
 	}
 }

@@ -45,8 +45,17 @@ type Ticket struct {
 	over bool
 	// readIndex is what a read, or a command of the replica itself, waits for to be applied.
 	readIndex uint64
-	// own is what the replica itself waits for with the ticket, nil if a caller waits.
-	own any
+	// own takes the answer if the replica itself waits. It is nil if a caller waits.
+	own func(Answer)
+	// empty marks a command that changes nothing. When it is applied, earlier proposals that still
+	// wait are lost.
+	empty bool
+}
+
+// ownTicket returns a ticket with which the replica itself waits. then gets the answer, on the
+// goroutine of the round. Work that it queues follows in the next Work.
+func ownTicket(now, timeout time.Duration, then func(Answer)) *Ticket {
+	return &Ticket{Since: now, Deadline: now + timeout, own: then}
 }
 
 // Answer ends a caller's wait.
@@ -63,4 +72,12 @@ type Answer struct {
 	Seconds []int64       // for each lease the TTL if it was renewed; else 0 or wire.LeaseEnding
 	Left    time.Duration // how long the lease has left
 	Ask     cluster.ID    // this member leads: ask it; 0 if the answer is here
+}
+
+// outcome returns why a command has had no effect, or may have had none.
+func (a Answer) outcome() error {
+	if a.Result != nil {
+		return a.Result.Err
+	}
+	return a.Err
 }

@@ -143,12 +143,9 @@ func (r *Replica) setMirror(now time.Duration) {
 	}
 	r.mirroring = true
 	q := wire.V2Request{Method: wire.V2Put, Path: machine.MirrorRecord, Val: *want}
-	t := &Ticket{Since: now, Deadline: now + r.cfg.RequestTimeout, own: mirroring{}}
+	t := ownTicket(now, r.cfg.RequestTimeout, func(a Answer) { r.mirrored(a.outcome()) })
 	r.proposeBody(t, r.leadTerm, wire.KindV2, q.Append(nil))
 }
-
-// mirroring marks the ticket of setMirror.
-type mirroring struct{}
 
 // mirrored takes the outcome of setMirror. The same refusal is reported once.
 func (r *Replica) mirrored(err error) {
