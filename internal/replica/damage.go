@@ -66,8 +66,7 @@ func (r *Replica) reportDamage(now time.Duration) {
 		return
 	}
 	d.nextAlarm = now + alarmAgain
-	r.proposeOwn(nil, 0, wire.KindAlarm, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE,
-		MemberID: uint64(r.cfg.ID), Alarm: pb.AlarmType_CORRUPT})
+	r.proposeOwn(nil, 0, wire.KindAlarm, integrity.Alarm(pb.AlarmRequest_ACTIVATE, r.cfg.ID))
 }
 
 // InstallCopy gives raft the database that a heal has fetched for a halted member, as if the leader

@@ -140,3 +140,8 @@ func (c *Checker) Differs() bool { return c.differs }
 func Alarmed(v *machine.View, id cluster.ID) bool {
 	return slices.Contains(v.Alarms, machine.Alarm{Member: id, Type: pb.AlarmType_CORRUPT})
 }
+
+// Alarm returns the command that raises or ends the alarm CORRUPT of a member.
+func Alarm(action pb.AlarmRequest_AlarmAction, id cluster.ID) *pb.AlarmRequest {
+	return &pb.AlarmRequest{Action: action, MemberID: uint64(id), Alarm: pb.AlarmType_CORRUPT}
+}

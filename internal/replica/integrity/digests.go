@@ -1,6 +1,7 @@
 package integrity
 
 import (
+	"slices"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/replica/poll"
@@ -56,10 +57,7 @@ func (c *Checker) compareState(now time.Duration, done func(time.Duration, poll.
 
 // namesNewMember reports whether a verdict names this member, or one that has no alarm yet.
 func (c *Checker) namesNewMember(v verdict) bool {
-	for _, id := range v.corrupt {
-		if id == c.cfg.ID || !Alarmed(c.Self().View, id) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.corrupt, func(id cluster.ID) bool {
+		return id == c.cfg.ID || !Alarmed(c.Self().View, id)
+	})
 }

@@ -44,11 +44,7 @@ type verdict struct {
 // compaction. Where no key lives, equal data may have different hashes: every hash matches then.
 func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 	v := verdict{complete: true}
-	type vote struct {
-		hash uint32
-		ids  []cluster.ID
-	}
-	votes := []vote{{own.Hash, []cluster.ID{c.cfg.ID}}}
+	votes := map[uint32][]cluster.ID{own.Hash: {c.cfg.ID}}
 	n := 1
 	for _, a := range others {
 		if a.Err != nil || a.Hash.CompactRev != own.CompactRev {
@@ -59,28 +55,20 @@ func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 		if own.Unsteady && !sabotage.On(c.cfg.CompareUnsteady) {
 			a.Hash.Hash = own.Hash
 		}
-		i := slices.IndexFunc(votes, func(x vote) bool { return x.hash == a.Hash.Hash })
-		if i < 0 {
-			i = len(votes)
-			votes = append(votes, vote{hash: a.Hash.Hash})
-		}
-		votes[i].ids = append(votes[i].ids, a.To)
+		votes[a.Hash.Hash] = append(votes[a.Hash.Hash], a.To)
 	}
-	same := votes[0].ids
+	same := votes[own.Hash]
 	v.matched = len(same) > 1
 	v.shared = 2*len(same) > 1+len(others) && slices.Contains(same, c.Self().Leader)
-	if len(votes) == 1 {
-		return v
-	}
-	v.unclear = !slices.ContainsFunc(votes, func(x vote) bool { return 2*len(x.ids) > n })
-	if !v.unclear {
-		for _, x := range votes {
-			if 2*len(x.ids) <= n {
-				v.corrupt = append(v.corrupt, x.ids...)
-			}
+	for _, ids := range votes { // in any order: the result is sorted
+		if 2*len(ids) <= n {
+			v.corrupt = append(v.corrupt, ids...)
 		}
 	}
 	slices.Sort(v.corrupt)
+	if len(v.corrupt) == n { // no hash has a majority
+		v.corrupt, v.unclear = nil, true
+	}
 	return v
 }
 
@@ -105,11 +93,7 @@ func (c *Checker) accuse(v verdict, own machine.KVHash) {
 			continue
 		}
 		c.Report(&DataDiffers{Member: id, Rev: own.Rev, CompactRev: own.CompactRev, Hash: own.Hash})
-		c.Propose(0, &pb.AlarmRequest{
-			Action:   pb.AlarmRequest_ACTIVATE,
-			MemberID: uint64(id),
-			Alarm:    pb.AlarmType_CORRUPT,
-		})
+		c.Propose(0, Alarm(pb.AlarmRequest_ACTIVATE, id))
 	}
 }
 
@@ -118,8 +102,7 @@ func (c *Checker) accuse(v verdict, own machine.KVHash) {
 func (c *Checker) EndAlarmsOfRemoved() {
 	for _, a := range c.Self().View.Alarms {
 		if a.Type == pb.AlarmType_CORRUPT && c.Self().View.Cluster.Removed(a.Member) {
-			c.Propose(c.Self().LeadTerm, &pb.AlarmRequest{
-				Action: pb.AlarmRequest_DEACTIVATE, MemberID: uint64(a.Member), Alarm: a.Type})
+			c.Propose(c.Self().LeadTerm, Alarm(pb.AlarmRequest_DEACTIVATE, a.Member))
 		}
 	}
 }

@@ -225,13 +225,7 @@ func (h *Heal) Entries(log node.DiskLog) ([]*raftpb.Entry, error) {
 }
 
 // Alarm returns the command for HealEndAlarm.
-func (h *Heal) Alarm() *pb.AlarmRequest {
-	return &pb.AlarmRequest{
-		Action:   pb.AlarmRequest_DEACTIVATE,
-		MemberID: uint64(h.cfg.ID),
-		Alarm:    pb.AlarmType_CORRUPT,
-	}
-}
+func (h *Heal) Alarm() *pb.AlarmRequest { return Alarm(pb.AlarmRequest_DEACTIVATE, h.cfg.ID) }
 
 // healFrom returns the members whose databases a member may take when its own is wrong: all others
 // without a CORRUPT alarm, the leader first.
