@@ -30,10 +30,6 @@ type Status struct {
 	Guest bool
 	// Damaged is set if it has found that its data are wrong. A guest raises no alarm for that.
 	Damaged bool
-	// Removed is set if this member was removed from the cluster.
-	Removed bool
-	// Published is set if the cluster knows this member's name and URLs, and clients may come.
-	Published bool
 	// Failure is why this member cannot write now, nil if it can.
 	Failure *Failure
 	// Verdict is whether this member can serve its clients.
@@ -165,8 +161,6 @@ func (r *Replica) status() Status {
 		Alone:       r.members.alone,
 		Guest:       r.members.learner && r.roster().Guest(),
 		Damaged:     r.damage.found || r.checker.Differs(),
-		Removed:     r.members.removed,
-		Published:   r.open,
 		Failure:     r.failure(),
 		Health:      r.judging.refusing,
 		Verdict:     r.judging.verdict.Verdict,

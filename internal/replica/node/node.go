@@ -529,23 +529,18 @@ func (n *Node) bytesFrom(first uint64) int {
 
 // Status describes the node at one moment.
 type Status struct {
-	ID           cluster.ID
-	Leader       cluster.ID
-	Term         uint64
-	Commit       uint64
-	Applied      uint64
-	IsLeader     bool
-	Sole         bool
-	Transferring bool // a leadership transfer is under way, so proposals wait
+	ID       cluster.ID
+	Leader   cluster.ID
+	Term     uint64
+	Commit   uint64
+	IsLeader bool
 }
 
 // Status returns the node's present status.
 func (n *Node) Status() Status {
 	s := n.raw.BasicStatus()
 	return Status{ID: n.cfg.ID, Leader: cluster.ID(s.Lead), Term: s.GetTerm(),
-		Commit: s.GetCommit(), Applied: n.applied,
-		IsLeader: s.RaftState == raft.StateLeader, Sole: n.sole(),
-		Transferring: s.LeadTransferee != raft.None}
+		Commit: s.GetCommit(), IsLeader: s.RaftState == raft.StateLeader}
 }
 
 // storage gives raft the log, and the configuration as of the applied index.

@@ -46,7 +46,7 @@ func removeFollowerOfTwo(t *testing.T, bytesBefore int) {
 
 	leader.held = false
 	deliver()
-	require.True(t, leader.node.Status().Sole)
+	require.True(t, leader.node.sole())
 	require.Equal(t, removal+1, leader.last)
 	require.GreaterOrEqual(t, follower.last, removal)
 }

@@ -71,7 +71,7 @@ func removeLeaderOfTwo(t *testing.T, transfer bool) {
 	}
 
 	run(time.Second, func(*raftpb.Message) bool { return false })
-	require.True(t, other.node.Status().Sole)
+	require.True(t, other.node.sole())
 	require.Equal(t, stays, other.node.Status().Leader)
 	require.NoError(t, other.node.Propose(cmds("alone")))
 	other.work()
