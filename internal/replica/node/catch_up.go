@@ -137,13 +137,8 @@ func (n *Node) askHowFar(c *catchUp) { n.sendOld(c, Position{}, nil) }
 
 func (n *Node) sendOld(c *catchUp, after Position, entries []*raftpb.Entry) {
 	c.sent, c.awaited = n.now, after.Index+uint64(len(entries))
-	m := n.messageTo(c, raftpb.MsgApp)
+	m := n.send(raftpb.MsgApp, c.id, c.term)
 	m.Index, m.LogTerm, m.Entries, m.Commit = &after.Index, &after.Term, entries, new(c.awaited)
-	n.sends = append(n.sends, m)
-}
-
-func (n *Node) messageTo(c *catchUp, t raftpb.MessageType) *raftpb.Message {
-	return &raftpb.Message{Type: &t, To: new(c.id), From: new(uint64(n.cfg.ID)), Term: new(c.term)}
 }
 
 // continueCatchUp takes the next step after raft has handled a member's answer to entries.
@@ -197,7 +192,7 @@ func (n *Node) LogWasRead(q *LogRead) {
 
 func (n *Node) askForSnapshot(c *catchUp) {
 	n.beginStep(c, sendSnapshot)
-	m := n.messageTo(c, raftpb.MsgSnap)
+	m := n.message(raftpb.MsgSnap, c.id, c.term)
 	m.Snapshot, _ = storage{n.log, n}.Snapshot() // it has worked for raft
 	n.snapshots = append(n.snapshots, m)
 }

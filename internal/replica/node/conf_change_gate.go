@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -58,10 +60,7 @@ func (n *Node) noteChange(err error) error {
 }
 
 func changesMembers(m *raftpb.Message) bool {
-	for _, e := range m.GetEntries() {
-		if e.GetType() != raftpb.EntryNormal {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.GetEntries(), func(e *raftpb.Entry) bool {
+		return e.GetType() != raftpb.EntryNormal
+	})
 }

@@ -74,12 +74,9 @@ func (n *Node) GiveUp() {
 	}
 	term := n.raw.BasicStatus().GetTerm()
 	if to := n.successor(); to != 0 {
-		n.sends = append(n.sends, &raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), To: &to,
-			From: new(uint64(n.cfg.ID)), Term: &term})
+		n.send(raftpb.MsgTimeoutNow, to, term)
 	}
-	// A message of a later term turns any leader into a follower. Raft allows gaps between terms.
-	_ = n.raw.Step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), To: new(uint64(n.cfg.ID)),
-		From: new(uint64(n.cfg.ID)), Term: new(term + 1)})
+	n.enterTerm(term + 1)
 }
 
 // SetStalled tells the node whether its disk fails to write the log in time. A stalled member gives

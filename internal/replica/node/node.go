@@ -6,7 +6,9 @@
 package node
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -156,9 +158,7 @@ func New(cfg Config) (*Node, error) {
 	if err := log.Append(cfg.Entries); err != nil {
 		return nil, err
 	}
-	if cfg.KeepEntries == 0 {
-		cfg.KeepEntries = keepBehindApplied
-	}
+	cfg.KeepEntries = cmp.Or(cfg.KeepEntries, keepBehindApplied)
 	n := &Node{cfg: cfg, log: log, conf: cfg.ConfState, applied: cfg.Applied,
 		trimmed: cfg.Start.Index, reads: reads{lastID: cfg.FirstRead},
 		quorumContact: quorumContact{lastHeard: map[uint64]time.Duration{}}}
@@ -325,9 +325,7 @@ func (n *Node) Receive(m *raftpb.Message) error {
 		// without pre-votes and one of them does not know the other. Without this answer they would
 		// never reach the same term.
 		if term := n.Term(); m.GetTerm() < term {
-			n.sends = append(n.sends, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), To: m.From,
-				From: new(uint64(n.cfg.ID)),
-				Term: new(term), Reject: new(true)})
+			n.send(raftpb.MsgVoteResp, m.GetFrom(), term).Reject = new(true)
 			return nil
 		}
 		n.noteRival(m)
@@ -475,6 +473,24 @@ func (n *Node) respond(msgs []*raftpb.Message) error {
 	return nil
 }
 
+// message returns a message of this member that raft has not made.
+func (n *Node) message(t raftpb.MessageType, to, term uint64) *raftpb.Message {
+	return &raftpb.Message{Type: &t, To: &to, From: new(uint64(n.cfg.ID)), Term: &term}
+}
+
+// send queues such a message for the next Drain. The caller may set further fields.
+func (n *Node) send(t raftpb.MessageType, to, term uint64) *raftpb.Message {
+	m := n.message(t, to, term)
+	n.sends = append(n.sends, m)
+	return m
+}
+
+// enterTerm makes this member a follower in a later term, as any message of that term does. Raft
+// allows gaps between terms.
+func (n *Node) enterTerm(term uint64) {
+	_ = n.raw.Step(n.message(raftpb.MsgHeartbeatResp, uint64(n.cfg.ID), term))
+}
+
 // Trim removes applied entries from memory that no peer is likely to need soon.
 func (n *Node) Trim() error {
 	keep := n.cfg.KeepEntries
@@ -570,17 +586,15 @@ func (s storage) Snapshot() (*raftpb.Snapshot, error) {
 // panics if one of its invariants is broken.
 type silentLogger struct{}
 
-func (silentLogger) Debug(...any)            {}
-func (silentLogger) Debugf(string, ...any)   {}
-func (silentLogger) Error(...any)            {}
-func (silentLogger) Errorf(string, ...any)   {}
-func (silentLogger) Info(...any)             {}
-func (silentLogger) Infof(string, ...any)    {}
-func (silentLogger) Warning(...any)          {}
-func (silentLogger) Warningf(string, ...any) {}
-func (silentLogger) Fatal(v ...any)          { panic(v) }
-func (silentLogger) Fatalf(f string, v ...any) {
-	panic(invariantError{f, v})
-}
+func (silentLogger) Debug(...any)              {}
+func (silentLogger) Debugf(string, ...any)     {}
+func (silentLogger) Error(...any)              {}
+func (silentLogger) Errorf(string, ...any)     {}
+func (silentLogger) Info(...any)               {}
+func (silentLogger) Infof(string, ...any)      {}
+func (silentLogger) Warning(...any)            {}
+func (silentLogger) Warningf(string, ...any)   {}
+func (silentLogger) Fatal(v ...any)            { panic(v) }
+func (silentLogger) Fatalf(f string, v ...any) { panic(fmt.Errorf(f, v...)) }
 func (silentLogger) Panic(v ...any)            { panic(v) }
-func (silentLogger) Panicf(f string, v ...any) { panic(invariantError{f, v}) }
+func (silentLogger) Panicf(f string, v ...any) { panic(fmt.Errorf(f, v...)) }

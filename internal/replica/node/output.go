@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -203,15 +202,5 @@ func replaceHeartbeat(send []*raftpb.Message, m *raftpb.Message) bool {
 	}
 	return false
 }
-
-// invariantError describes a broken invariant of raft. It formats the text only when somebody
-// prints it.
-type invariantError struct {
-	format string
-	args   []any
-}
-
-func (b invariantError) String() string { return fmt.Sprintf(b.format, b.args...) }
-func (b invariantError) Error() string  { return b.String() }
 
 func changesConf(e *raftpb.Entry) bool { return e.GetType() == raftpb.EntryConfChange }

@@ -36,11 +36,7 @@ func (n *Node) applyConf(cc *raftpb.ConfChange, index uint64) {
 // term that this member knows: the last voter may have begun an election that it cannot win, and
 // ignores older terms. That is safe, because the message has no entries, and only names a commit.
 func (n *Node) sendRemovalCommit() {
-	f := &n.removedLeader
-	if f.to == 0 {
-		return
+	if f := &n.removedLeader; f.to != 0 {
+		n.send(raftpb.MsgHeartbeat, f.to, n.Term()).Commit = new(f.commit)
 	}
-	n.sends = append(n.sends, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), To: new(f.to),
-		From: new(uint64(n.cfg.ID)),
-		Term: new(n.Term()), Commit: new(f.commit)})
 }

@@ -84,8 +84,7 @@ func (n *Node) Hear(holds history.Position, w *cluster.Witness) {
 	if rejoin != nil {
 		n.witness.recovers = true
 		n.requireOfLeaders(Position{Index: rejoin.Longest.Index, Term: rejoin.Longest.Term})
-		_ = n.raw.Step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), // as in GiveUp
-			To: new(uint64(n.cfg.ID)), From: new(uint64(n.cfg.ID)), Term: &rejoin.Term})
+		n.enterTerm(rejoin.Term)
 	}
 }
 
