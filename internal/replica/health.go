@@ -36,7 +36,7 @@ func (f *failures) takesEntries(m *raftpb.Message) bool {
 func (r *Replica) standAside() {
 	r.releaseAfterFailure()
 	if err := r.cutOff(); err != nil {
-		r.failReads(err)
+		r.failReads(err, allTickets)
 	}
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"sync"
@@ -460,7 +461,7 @@ func (p *Proposals) Close(err error, to []Answer) []Answer {
 	}
 	p.queue, p.bytes = nil, 0
 	p.mu.Unlock()
-	return p.end(err, to, func(*Ticket) bool { return true })
+	return p.end(err, to, allTickets)
 }
 
 // Waiting is the number of tickets that wait, also those of the replica itself.
@@ -503,12 +504,7 @@ func (p *Proposals) waiting(which func(*Ticket) bool) (all []*Ticket) {
 			all = append(all, t)
 		}
 	}
-	slices.SortFunc(all, func(a, b *Ticket) int {
-		if a.id < b.id {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(all, func(a, b *Ticket) int { return cmp.Compare(a.id, b.id) })
 	return all
 }
 

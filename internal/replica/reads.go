@@ -101,13 +101,8 @@ func (r *Replica) endReads(err error, which func(*Ticket) bool) {
 	r.deliver(r.answers)
 }
 
-// expireReads ends the waits that have lasted too long.
-func (r *Replica) expireReads(now time.Duration) {
-	r.endAsked(wire.ErrTimeout, func(t *Ticket) bool { return t.Deadline <= now })
-	r.endReads(wire.ErrTimeout, func(t *Ticket) bool { return t.Deadline <= now })
-}
-
-func (r *Replica) endAsked(err error, which func(*Ticket) bool) {
+// failReads ends the waits of the reads that which selects, with a read index or without one.
+func (r *Replica) failReads(err error, which func(*Ticket) bool) {
 	r.answers = r.answers[:0]
 	failed := 0
 	for i, t := range r.reads.asked {
@@ -124,10 +119,7 @@ func (r *Replica) endAsked(err error, which func(*Ticket) bool) {
 		r.event(&ReadsFailed{Count: failed})
 	}
 	r.deliver(r.answers)
+	r.endReads(err, which)
 }
 
-func (r *Replica) failReads(err error) {
-	all := func(*Ticket) bool { return true }
-	r.endAsked(err, all)
-	r.endReads(err, all)
-}
+func allTickets(*Ticket) bool { return true }

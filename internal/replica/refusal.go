@@ -48,8 +48,7 @@ var cannotWrite = wire.Health{Cause: wire.CauseCannotWrite, Stage: wire.StageLas
 func (r *Replica) releaseCallers(h wire.Health) {
 	err := wire.Redirect(h.Cause.Text())
 	which := func(t *Ticket) bool { return t.caller() == wire.CallerRetries }
-	r.endAsked(err, which)
-	r.endReads(err, which)
+	r.failReads(err, which)
 	r.deliver(r.shared.end(err, nil, func(t *Ticket) bool {
 		return (t.unsent() || sabotage.On(r.cfg.Sabotage.RefuseSent)) && which(t)
 	}))

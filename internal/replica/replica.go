@@ -98,14 +98,10 @@ type Report struct {
 
 // New makes a replica from what was recovered. Call Work next: an only voter elects itself at once.
 func New(cfg Config) (*Replica, error) {
-	if cfg.MaxAppends == 0 {
-		cfg.MaxAppends = 1
-	}
+	cfg.MaxAppends = cmp.Or(cfg.MaxAppends, 1)
+	cfg.FlushEvery = cmp.Or(cfg.FlushEvery, defaultFlushEvery)
 	if cfg.FlushBytes <= 0 {
 		cfg.FlushBytes = DefaultFlushBytes
-	}
-	if cfg.FlushEvery == 0 {
-		cfg.FlushEvery = defaultFlushEvery
 	}
 	applied := cfg.View.Applied
 	r := &Replica{cfg: cfg, view: cfg.View, shared: newShared(&cfg)}
@@ -175,7 +171,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 		}
 	}
 	r.deliver(r.answers)
-	r.expireReads(now)
+	r.failReads(wire.ErrTimeout, func(t *Ticket) bool { return t.Deadline <= now })
 	r.endLeaseRequests(now, wire.ErrTimeout)
 	r.discardSnapshots()
 	r.publish(now)
@@ -514,7 +510,7 @@ func (r *Replica) Close(err error) {
 		return
 	}
 	r.deliver(r.shared.Close(err, nil))
-	r.failReads(err)
+	r.failReads(err, allTickets)
 	r.endLeaseRequests(math.MaxInt64, err)
 	r.endTransfers(err, func(transfer) bool { return true })
 	r.polls.Close(r.lastScan, err)

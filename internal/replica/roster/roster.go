@@ -133,9 +133,5 @@ func (r Roster) Connected(id cluster.ID, since time.Duration) bool {
 // ConnectedToQuorum reports whether a majority of the voters was connected all the time since a
 // moment.
 func (r Roster) ConnectedToQuorum(since time.Duration) bool {
-	voters := r.View.Cluster.ConfState().GetVoters()
-	lost := slices.DeleteFunc(slices.Clone(voters), func(id uint64) bool {
-		return r.Connected(cluster.ID(id), since)
-	})
-	return len(voters)-len(lost) > len(voters)/2
+	return r.Majority(func(p Peer) bool { return p.Active && p.ActiveSince <= since })
 }
