@@ -31,7 +31,9 @@ func burst(t *testing.T, n int, attempt func(c *Checker, i int, a Attempt), mean
 		synctest.Wait()
 		c.checks.leave()
 		logins.Wait()
-		require.Empty(t, c.equal.running)
+		for mark := range c.running.Range {
+			t.Errorf("the check %x is still noted", mark)
+		}
 	})
 	return int(hashes.Load())
 }

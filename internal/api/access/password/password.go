@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -48,7 +49,9 @@ type Checker struct {
 	key    [32]byte
 	costs  func(cost int) // called for each comparison; only set by tests
 	checks queue
-	equal  equalChecks
+	// running has a channel for each check that runs or waits in the queue, by the mark of its name
+	// and password. So the queue bounds it. The end of the check closes the channel.
+	running sync.Map
 	// holds a token while a new password is hashed; this does not wait for logins
 	hashes   chan struct{}
 	verified *recent
@@ -165,11 +168,19 @@ func (c *Checker) Match(ctx context.Context, a Attempt, hashes ...string) (int, 
 		c.failures.punished(c.now(), client, freeForClient, mostForClient) {
 		return -1, ErrTooMany
 	}
-	leave, err := c.equal.join(ctx, c.mark(a, strings.Join(hashes, " "), true))
-	if err != nil {
-		return -1, err
+	// After an outage, hundreds of clients of one user log in at once, and each hash takes tens of
+	// milliseconds. So they wait for the first of them, whose success is then remembered.
+	mark, done := c.mark(a, strings.Join(hashes, " "), true), make(chan struct{})
+	if first, waits := c.running.LoadOrStore(mark, done); waits {
+		select {
+		case <-first.(chan struct{}):
+		case <-ctx.Done():
+			return -1, ctx.Err()
+		}
+	} else {
+		defer close(done)
+		defer c.running.Delete(mark)
 	}
-	defer leave()
 	if i, known := c.remembered(a, hashes); known {
 		return i, nil
 	}
