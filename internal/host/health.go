@@ -62,23 +62,17 @@ func (h *Host) ticketFor(ctx context.Context) *ticket {
 }
 
 func (h *Host) registerHealth(reg prometheus.Registerer) {
-	flag := func(name, help string, labels prometheus.Labels, set func(*replica.Status) bool) {
-		opts := prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}
-		reg.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
-			if set(h.shared.Status()) {
-				return 1
-			}
-			return 0
-		}))
-	}
 	for c := wire.CauseCorrupt; c <= wire.LastCause; c++ {
 		cause := prometheus.Labels{"cause": c.String()}
-		flag("cairn_member_sick", "1 while this member cannot serve for this cause.", cause,
-			func(s *replica.Status) bool { return s.Verdict.Sick() && s.Verdict.Cause == c })
-		flag("cairn_redirecting_clients",
+		flag(reg, "cairn_member_sick", "1 while this member cannot serve for this cause.", cause,
+			func() bool { return h.Verdict().Sick() && h.Verdict().Cause == c })
+		flag(reg, "cairn_redirecting_clients",
 			"1 while this member sends its clients to other members for this cause.", cause,
-			func(s *replica.Status) bool { return s.Health.Redirects() && s.Health.Cause == c })
+			func() bool {
+				now, _ := h.Health()
+				return now.Redirects() && now.Cause == c
+			})
 	}
-	flag("cairn_member_slow", "1 while this member's disk is steadily slower than those of a quorum.",
-		nil, func(s *replica.Status) bool { return s.Verdict.Slow })
+	flag(reg, "cairn_member_slow", "1 while this member's disk is steadily slower than those of a quorum.",
+		nil, func() bool { return h.Verdict().Slow })
 }

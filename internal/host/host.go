@@ -132,7 +132,7 @@ func Start(cfg Config) (*Host, error) {
 	h.measure()
 	h.own(h.machine().Engine().Monitor())
 	cfg.Log.WaitForSpace(h.awaitSpace)
-	h.cfg.Metrics.observe(h)
+	h.registerGauges(cfg.Metrics.reg)
 	if cfg.Probe != nil {
 		cfg.Probe.Started(h, h.shared)
 	}
