@@ -12,7 +12,6 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // compactions is what callers can learn about compactions: their hashes, and up to which revision
@@ -20,21 +19,15 @@ import (
 type compactions struct {
 	mu       sync.Mutex
 	hashes   machine.KVHashes
-	finished int64
-	moved    chan struct{} // closed and made anew whenever finished moves
+	finished milestone
 }
 
-func (c *compactions) init(finished int64) {
-	c.finished, c.moved = finished, make(chan struct{})
-}
-
-// reset starts over after another database was put into use.
+// reset starts over when a database is put into use.
 func (c *compactions) reset(finished int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.hashes, c.finished = nil, finished
-	close(c.moved)
-	c.moved = make(chan struct{})
+	c.hashes = nil
+	c.finished.reach(uint64(max(0, finished))) // it is -1 before the first compaction
 }
 
 func (c *compactions) done(h *machine.KVHash, finished int64) {
@@ -43,9 +36,7 @@ func (c *compactions) done(h *machine.KVHash, finished int64) {
 	if h != nil {
 		c.hashes.Add(*h)
 	}
-	c.finished = finished
-	close(c.moved)
-	c.moved = make(chan struct{})
+	c.finished.reach(uint64(max(0, finished)))
 }
 
 // hash returns a stored hash, as machine.KVHashes.At does.
@@ -69,22 +60,7 @@ func (h *Host) AwaitCompaction(ctx context.Context, rev int64) error {
 }
 
 func (h *Host) awaitRemoval(ctx context.Context, rev int64) error {
-	c := &h.compactions
-	for {
-		c.mu.Lock()
-		finished, moved := c.finished, c.moved
-		c.mu.Unlock()
-		if finished >= rev {
-			return nil
-		}
-		select {
-		case <-moved:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-h.life.stop:
-			return wire.ErrStopped
-		}
-	}
+	return h.compactions.finished.await(ctx, h.life.stop, uint64(max(0, rev)))
 }
 
 // compactor removes old records after a compaction. First a goroutine hashes the records, then the

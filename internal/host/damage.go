@@ -61,7 +61,7 @@ func (h *Host) halted() bool { return h.life.halt.Load() != nil }
 // installCopy is the step integrity.HealInstall.
 func (h *Host) installCopy(ctx context.Context, mc *machine.Machine) (err error) {
 	v := mc.View()
-	if stopped := h.onReplica(func(r *replica.Replica) {
+	if stopped := h.inRound(context.Background(), func(r *replica.Replica) {
 		if err = r.InstallCopy(v); err == nil {
 			h.received.put(v.Applied, mc)
 		}

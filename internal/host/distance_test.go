@@ -135,7 +135,7 @@ func (o silentAt) Renew(ctx context.Context, url string, ids []int64) ([]int64, 
 }
 
 func askThrough(t *testing.T, h *Host, others Others) {
-	require.NoError(t, h.onReplica(func(*replica.Replica) { h.cfg.Others = others }))
+	require.NoError(t, h.inRound(t.Context(), func(*replica.Replica) { h.cfg.Others = others }))
 }
 
 func TestARenewalDoesNotWaitForTheOldLeader(t *testing.T) {

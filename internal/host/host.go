@@ -127,7 +127,7 @@ func Start(cfg Config) (*Host, error) {
 	h.hub = watch.NewHub(h, v.KV.Rev())
 	h.paths = watch.NewPaths(h, v.Tree.Index)
 	h.effective.reach(v.Applied)
-	h.compactions.init(h.machine().Compacted())
+	h.compactions.reset(h.machine().Compacted())
 	h.shared.SetUnweighed(true)
 	h.measure()
 	h.own(h.machine().Engine().Monitor())

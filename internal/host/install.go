@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -72,7 +73,7 @@ func (h *Host) offerSnapshot(ctx context.Context, m *raftpb.Message) (wanted boo
 }
 
 func (h *Host) snapshotReceived(m *raftpb.Message) error {
-	return h.onReplica(func(r *replica.Replica) { r.SnapshotReceived(m) })
+	return h.inRound(context.Background(), func(r *replica.Replica) { r.SnapshotReceived(m) })
 }
 
 func (r *received) put(index uint64, mc *machine.Machine) {
@@ -178,7 +179,7 @@ const retireAfter = 30 * time.Second
 type retired struct {
 	mu      sync.Mutex
 	list    []retiree
-	closing bool // a goroutine closes one of them, which waits for its readers
+	closing atomic.Bool // a goroutine closes one of them, which waits for its readers
 }
 
 type retiree struct {
@@ -212,33 +213,19 @@ func (r *retired) take(now time.Duration) *machine.Machine {
 	return mc
 }
 
-// begin reports whether the caller is the one that closes databases now.
-func (r *retired) begin() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.closing || len(r.list) == 0 {
-		return false
-	}
-	r.closing = true
-	return true
-}
-
-func (r *retired) end() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.closing = false
-}
-
-// removeRetired deletes the databases that were replaced long enough ago, beside the caller: it
+// removeRetired deletes the databases that were replaced long enough ago, beside the flusher: it
 // waits for running scans, which can take minutes. The next scan of such a reader fails.
 func (h *Host) removeRetired() {
-	if !h.retired.begin() {
+	if h.retired.closing.Load() {
 		return
 	}
-	h.life.spawn(func() {
-		defer h.retired.end()
-		for mc := h.retired.take(h.now()); mc != nil; mc = h.retired.take(h.now()) {
-			h.remove(mc)
-		}
-	})
+	if mc := h.retired.take(h.now()); mc != nil {
+		h.retired.closing.Store(true)
+		h.life.spawn(func() {
+			defer h.retired.closing.Store(false)
+			for ; mc != nil; mc = h.retired.take(h.now()) {
+				h.remove(mc)
+			}
+		})
+	}
 }

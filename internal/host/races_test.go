@@ -152,7 +152,7 @@ func TestLoopDoesNotWaitForAClose(t *testing.T) {
 	r.h.received.put(1, mc)
 	done := make(chan error, 1)
 	go func() {
-		err := r.h.onReplica(func(*replica.Replica) { r.h.discardSnapshot(1) })
+		err := r.h.inRound(context.Background(), func(*replica.Replica) { r.h.discardSnapshot(1) })
 		if err == nil {
 			<-e.closing
 			err = r.put("k", "v")

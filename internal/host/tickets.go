@@ -76,16 +76,11 @@ func answer(all []replica.Answer) {
 // end wakes the caller with an error.
 func (t *ticket) end(err error) { answer([]replica.Answer{{Ticket: &t.Ticket, Err: err}}) }
 
-// onReplica runs f in a round of the replica, and waits for it. If it returns an error, f
-// has not run and never will.
-func (h *Host) onReplica(f func(*replica.Replica)) error {
-	return h.onReplicaUntil(context.Background(), f)
-}
-
-func (h *Host) onReplicaUntil(ctx context.Context, f func(*replica.Replica)) error {
-	var r *replica.Replica
-	t := newTask(func() { f(r) })
-	if !h.loopBox.put(onLoop{func(x *replica.Replica) { r = x; t.run() }}) {
+// inRound runs f in a round of the replica, and waits for it. If it returns an error, f has not run
+// and never will.
+func (h *Host) inRound(ctx context.Context, f func(*replica.Replica)) error {
+	t := newTask(func() { f(h.rounds.r) })
+	if !h.loopBox.put(onLoop{func(*replica.Replica) { t.run() }}) {
 		return ErrStopping
 	}
 	return t.wait(ctx, h.life.stop)

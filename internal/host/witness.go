@@ -51,13 +51,6 @@ func (h *Host) Witness(ctx context.Context) (w cluster.Witness, err error) {
 	return w, err
 }
 
-// inRound runs f in a round of the replica, and waits for it.
-func (h *Host) inRound(ctx context.Context, f func(*replica.Replica)) error {
-	t := newTask(func() { f(h.rounds.r) })
-	h.loopBox.put(onLoop{func(*replica.Replica) { t.run() }})
-	return t.wait(ctx, h.life.stop)
-}
-
 // hearMembers begins to ask those members that are not asked yet. If hold is set, their messages
 // wait for the first answer. A member that is added later knows no earlier life of this one.
 func (h *Host) hearMembers(members []cluster.Member, hold bool) {
