@@ -19,6 +19,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -194,17 +195,14 @@ func (h *Host) machine() *machine.Machine { return h.state.Load() }
 // replay applies the committed entries that are in the log and not in the database.
 func (h *Host) replay(rec *wal.Recovered) error {
 	rec.Entries = cluster.FromOldLog(rec.Entries)
-	entries := rec.Entries
-	for len(entries) > 0 && entries[0].GetIndex() <= rec.HardState.GetCommit() {
-		n := 0
-		for n < len(entries) && n < replayChunk &&
-			entries[n].GetIndex() <= rec.HardState.GetCommit() {
-			n++
-		}
-		if err := h.machine().Replay(entries[:n]); err != nil {
+	n := 0
+	for n < len(rec.Entries) && rec.Entries[n].GetIndex() <= rec.HardState.GetCommit() {
+		n++
+	}
+	for entries := range slices.Chunk(rec.Entries[:n], replayChunk) {
+		if err := h.machine().Replay(entries); err != nil {
 			return err
 		}
-		entries = entries[n:]
 	}
 	return nil
 }

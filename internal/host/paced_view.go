@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"io"
 	"sync/atomic"
 	"time"
@@ -55,28 +56,15 @@ func (u pacedView) Scan(s engine.Space, lo, hi []byte, fn func(key, value []byte
 	var stopped error
 	err := u.View.Scan(s, lo, hi, func(key, value []byte) bool {
 		if read += len(key) + len(value); read >= pieceBytes {
-			if !u.rest(pacer.Pause(began.Add(time.Duration(u.waited.Load() - waited)))) {
+			select {
+			case <-u.quit:
 				stopped = ErrStopping
 				return false
+			case <-time.After(pacer.Pause(began.Add(time.Duration(u.waited.Load() - waited)))):
 			}
 			began, waited, read = time.Now(), u.waited.Load(), 0
 		}
 		return fn(key, value)
 	})
-	if stopped != nil {
-		return stopped
-	}
-	return err
-}
-
-// rest pauses, and reports whether to go on.
-func (u pacedView) rest(pause time.Duration) bool {
-	t := time.NewTimer(pause)
-	defer t.Stop()
-	select {
-	case <-u.quit:
-		return false
-	case <-t.C:
-		return true
-	}
+	return cmp.Or(stopped, err)
 }
