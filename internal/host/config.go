@@ -45,12 +45,12 @@ type Config struct {
 	Logger    *slog.Logger
 	Metrics   *Metrics
 
-	// Connect makes the transport to the other members; nil stands for none. Peers are the members
-	// that a joining member knows before its log contains any.
+	// Connect makes the transport to the other members. Peers are the members that a joining member
+	// knows before its log contains any.
 	Connect func(*Host) Transport
 	Peers   []cluster.Member
 	Others  Others // nil if there can be none
-	Stores  Stores // nil if no snapshots can be received
+	Stores  Stores
 
 	// Moves returns more peer URLs of the members that the start has found. It may be nil.
 	Moves func(me cluster.ID, members []cluster.Member) map[cluster.ID][]string
@@ -104,28 +104,3 @@ type Others interface {
 		compacted *int64) (*pb.HashKVResponse, error)
 	Digest(ctx context.Context, url string, of cluster.ID, index uint64) (uint32, error)
 }
-
-// nowhere is the transport of a member without others.
-type nowhere struct{}
-
-func (nowhere) Send([]*raftpb.Message) {}
-
-func (nowhere) SendSnapshot(*raftpb.Message, Image, int64) {}
-
-func (nowhere) SetPeers([]cluster.Member) {}
-
-func (nowhere) Etcd() (id cluster.ID, found bool) { return 0, false }
-
-func (nowhere) IsCairn(cluster.ID) (is, known bool) { return true, true }
-
-func (nowhere) Level(cluster.ID) wire.Level { return wire.CurrentLevel }
-
-func (nowhere) WithoutLimits() (id cluster.ID, silent, found bool) {
-	return 0, false, false
-}
-
-func (nowhere) ActiveSince(cluster.ID) (since time.Time, connected bool) {
-	return time.Time{}, false
-}
-
-func (nowhere) Stop() {}

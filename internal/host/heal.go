@@ -42,9 +42,6 @@ func (h *Host) writeState(
 // Heal replaces this member's database by a copy of another member's. It carries out the steps that
 // integrity.Heal chooses.
 func (h *Host) Heal(ctx context.Context, fetch Fetch) error {
-	if h.cfg.Stores == nil {
-		return integrity.ErrNoSource
-	}
 	failed, halted := h.Failed, h.halted()
 	if halted {
 		failed = h.life.failed

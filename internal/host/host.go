@@ -94,17 +94,16 @@ var ErrStopping = errors.New("host: stopping")
 // Start replays what the log holds beyond the machine's state and starts the member.
 func Start(cfg Config) (*Host, error) {
 	h := &Host{
-		cfg:       cfg,
-		start:     time.Now(),
-		transport: nowhere{},
-		life:      newLifecycle(),
-		scans:     make(chan struct{}, maxScans),
-		renewing:  semaphore.NewWeighted(maxRenewing),
-		loopBox:   newLoopInputs(),
-		log:       newLogWriter(cfg.Log),
-		applies:   newMailbox[applyWork](),
-		flushes:   newFlushRequests(),
-		steps:     newStepCounter(),
+		cfg:      cfg,
+		start:    time.Now(),
+		life:     newLifecycle(),
+		scans:    make(chan struct{}, maxScans),
+		renewing: semaphore.NewWeighted(maxRenewing),
+		loopBox:  newLoopInputs(),
+		log:      newLogWriter(cfg.Log),
+		applies:  newMailbox[applyWork](),
+		flushes:  newFlushRequests(),
+		steps:    newStepCounter(),
 
 		longAnswers: make(chan *longAnswer, maxLongAnswers),
 	}
@@ -137,18 +136,16 @@ func Start(cfg Config) (*Host, error) {
 	if cfg.Probe != nil {
 		cfg.Probe.Started(h, h.shared)
 	}
-	if cfg.Connect != nil {
-		h.transport = cfg.Connect(h)
-		members := v.Cluster.Members()
-		if len(members) == 0 {
-			members = cfg.Peers
-		}
-		if cfg.Moves != nil {
-			h.moves = cfg.Moves(cfg.MemberID, members)
-		}
-		h.hearMembers(members, true)
-		h.setPeers(members)
+	h.transport = cfg.Connect(h)
+	members := v.Cluster.Members()
+	if len(members) == 0 {
+		members = cfg.Peers
 	}
+	if cfg.Moves != nil {
+		h.moves = cfg.Moves(cfg.MemberID, members)
+	}
+	h.hearMembers(members, true)
+	h.setPeers(members)
 	if cfg.Witnesses.Save != nil {
 		h.saved.current = len(cfg.Witnesses.Remembered) == 0
 		h.life.spawn(h.progressSaver)

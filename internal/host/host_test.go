@@ -102,12 +102,16 @@ func (r *rig) start() {
 	require.NoError(r.t, err)
 	m, err := machine.Open(machine.Config{MinLeaseTTLSeconds: 2}, rigEngine{r.eng, r})
 	require.NoError(r.t, err)
+	connect := r.connect
+	if connect == nil {
+		connect = func(*Host) Transport { return nowhere{} }
+	}
 	r.h, err = Start(Config{MemberID: cluster.ID(rec.Metadata.NodeID), ClusterID: 9,
 		DataDir: "d", FS: r.fs, Machine: m, Log: log, Recovered: rec,
 		Stores:  &lateStores{},
 		Logger:  slog.New(slog.NewJSONHandler(io.Discard, nil)),
 		Metrics: NewMetrics(prometheus.NewRegistry()),
-		Others:  r.others, Connect: r.connect,
+		Others:  r.others, Connect: connect,
 		Settings: replica.Settings{Raft: replica.Raft{Tick: 100 * time.Millisecond,
 			ElectionTicks: 10, PreVote: true},
 			Name: "a", ClientURLs: []string{"http://a:2379"},

@@ -35,9 +35,6 @@ type received struct {
 // database is made ready beside the traffic; raft hears of it when all it takes to use it is to
 // exchange one for the other.
 func (h *Host) ProcessSnapshot(ctx context.Context, m *raftpb.Message, image io.Reader) error {
-	if h.cfg.Stores == nil {
-		return errors.New("host: this member takes no snapshots")
-	}
 	if err := h.refuseWithoutRoom(ctx); err != nil {
 		return err
 	}
