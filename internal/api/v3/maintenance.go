@@ -10,11 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -106,8 +108,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Hash returns the hash of the whole database. It differs between members, and is for tests only.
 func (s *maintenanceServer) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
-	began := time.Now()
-	defer func() { s.cfg.Metrics.hash.Observe(time.Since(began).Seconds()) }()
+	defer prometheus.NewTimer(s.cfg.Metrics.hash).ObserveDuration()
 	records, _, err := s.Maintenance.Snapshot(ctx)
 	if err != nil {
 		return nil, err
@@ -150,8 +151,7 @@ func (s *maintenanceServer) HashKV(
 	ctx context.Context,
 	q *pb.HashKVRequest,
 ) (*pb.HashKVResponse, error) {
-	began := time.Now()
-	defer func() { s.cfg.Metrics.hashRev.Observe(time.Since(began).Seconds()) }()
+	defer prometheus.NewTimer(s.cfg.Metrics.hashRev).ObserveDuration()
 	h, err := s.Maintenance.HashKV(ctx, q.Revision)
 	if err != nil {
 		return nil, err
@@ -190,8 +190,7 @@ func (s *maintenanceServer) Snapshot(
 	if int(s.backups.Add(1)) > limit {
 		return tooManyBackups(limit)
 	}
-	began := time.Now()
-	defer func() { s.cfg.Metrics.snapshot.Observe(time.Since(began).Seconds()) }()
+	defer prometheus.NewTimer(s.cfg.Metrics.snapshot).ObserveDuration()
 	records, state, err := s.Maintenance.Snapshot(st.Context())
 	if err != nil {
 		return err
@@ -235,7 +234,7 @@ func (s *maintenanceServer) MoveLeader(
 	if !s.IsLeader() && !forward {
 		return nil, wire.ErrNotLeader
 	}
-	m, ok := s.View().Cluster.Member(memberID(q.TargetID))
+	m, ok := s.View().Cluster.Member(cluster.ID(q.TargetID))
 	if !ok || m.IsLearner {
 		return nil, wire.ErrBadLeaderTransferee
 	}

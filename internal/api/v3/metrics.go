@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -123,10 +124,9 @@ const maxVersions = 64
 // NewMetrics registers the counters. extensive adds a histogram of every method.
 func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 	labels := []string{"grpc_type", "grpc_service", "grpc_method"}
+	add := promauto.With(reg)
 	vec := func(name, help string, labels ...string) *prometheus.CounterVec {
-		v := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
-		reg.MustRegister(v)
-		return v
+		return add.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 	}
 	m := &Metrics{
 		started:    vec("grpc_server_started_total", "Total number of RPCs started on the server.", labels...),
@@ -134,54 +134,43 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 		received:   vec("grpc_server_msg_received_total", "Total number of RPC messages received on the server.", labels...),
 		sent:       vec("grpc_server_msg_sent_total", "Total number of RPC messages sent by the server.", labels...),
 		clients:    vec("etcd_server_client_requests_total", "The total number of client requests per client version.", "type", "client_api_version"),
-		watchSent: prometheus.NewCounter(
-			prometheus.CounterOpts{
-				Name: "cairn_watch_responses_total",
-				Help: "Watch responses handed to gRPC.",
-			},
-		),
-		versions: map[clientKey]prometheus.Counter{},
+		versions:   map[clientKey]prometheus.Counter{},
 	}
-	reg.MustRegister(m.watchSent)
 	counter := func(name, help string) prometheus.Counter {
-		c := prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
-		reg.MustRegister(c)
-		return c
+		return add.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
 	histogram := func(name, help string, start float64, n int) prometheus.Observer {
-		h := prometheus.NewHistogram(
+		return add.NewHistogram(
 			prometheus.HistogramOpts{
 				Name:    name,
 				Help:    help,
 				Buckets: prometheus.ExponentialBuckets(start, 2, n),
 			},
 		)
-		reg.MustRegister(h)
-		return h
 	}
+	m.watchSent = counter("cairn_watch_responses_total", "Watch responses handed to gRPC.")
 	m.bytesIn = counter("etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients.")
 	m.bytesOut = counter("etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients.")
 	m.ranges = counter("etcd_mvcc_range_total", "Total number of ranges seen by this member.")
 	m.puts = counter("etcd_mvcc_put_total", "Total number of puts seen by this member.")
 	m.deletes = counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.")
 	m.txns = counter("etcd_mvcc_txn_total", "Total number of txns seen by this member.")
-	m.putBytes = prometheus.NewGauge(
+	m.putBytes = add.NewGauge(
 		prometheus.GaugeOpts{
 			Name: "etcd_debugging_mvcc_total_put_size_in_bytes",
 			Help: "The total size of keys and values put through this member.",
 		},
 	)
-	m.durations = prometheus.NewHistogramVec(
+	m.durations = add.NewHistogramVec(
 		prometheus.HistogramOpts{Name: "etcd_server_request_duration_seconds",
 			Help: "How long requests take.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)},
 		[]string{"type", "success"},
 	)
-	ranges := prometheus.NewHistogramVec(
+	ranges := add.NewHistogramVec(
 		prometheus.HistogramOpts{Name: "etcd_server_range_duration_seconds",
 			Help: "How long ranges take to read, without the wait for their turn.", Buckets: prometheus.ExponentialBuckets(0.0001, 2, 20)},
 		[]string{"success"},
 	)
-	reg.MustRegister(m.putBytes, m.durations, ranges)
 	m.readRanges = outcomesOf(ranges)
 	m.readTxns, m.writeTxns = outcomesOf(m.durations, "ReadonlyTxn"), outcomesOf(m.durations, "Txn")
 	refused := vec("cairn_limit_refused_total", "Requests that this member has refused because of a limit.", "kind", "limit")
@@ -194,12 +183,11 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 		}
 	}
 	if extensive {
-		m.handling = prometheus.NewHistogramVec(
+		m.handling = add.NewHistogramVec(
 			prometheus.HistogramOpts{Name: "grpc_server_handling_seconds",
 				Help: "How long calls are handled by the server.", Buckets: prometheus.DefBuckets},
 			labels,
 		)
-		reg.MustRegister(m.handling)
 	}
 	m.hash = histogram("etcd_mvcc_hash_duration_seconds", "How long a hash of the whole database takes.", 0.01, 15)
 	m.hashRev = histogram("etcd_mvcc_hash_rev_duration_seconds", "How long a hash of the records at a revision takes.", 0.01, 15)

@@ -7,11 +7,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
-
-func memberID(id uint64) cluster.ID { return cluster.ID(id) }
 
 // Field numbers of SnapshotResponse.
 const (
