@@ -44,7 +44,7 @@ func newCallStreams(i *interceptor, s service) *callStreams {
 	s.streamed = true
 	kv := &kvServer{&s}
 	method := func(name string, h rawHandler) streamMethod {
-		return streamMethod{&grpc.UnaryServerInfo{Server: kv, FullMethod: name}, h.unary}
+		return streamMethod{&grpc.UnaryServerInfo{FullMethod: name}, h.unary}
 	}
 	return &callStreams{interceptor: i, methods: [...]streamMethod{
 		callstream.Range:       method(pb.KV_Range_FullMethodName, kv.rangeKeys),
@@ -54,17 +54,8 @@ func newCallStreams(i *interceptor, s service) *callStreams {
 	}}
 }
 
-func callStreamDesc() *grpc.ServiceDesc {
-	return &grpc.ServiceDesc{
-		ServiceName: callstream.Service,
-		HandlerType: (*any)(nil),
-		Streams: []grpc.StreamDesc{{StreamName: callstream.Stream, ServerStreams: true,
-			ClientStreams: true,
-			Handler: func(s any, st grpc.ServerStream) error {
-				return s.(*callStreams).serve(st)
-			},
-		}},
-	}
+func callStreamDesc(c *callStreams) *grpc.ServiceDesc {
+	return withStream(serviceOf(callstream.Service), callstream.Stream, manyRequests, c.serve)
 }
 
 // serve handles the calls of one stream until the client closes it or the server stops. Calls that

@@ -3,8 +3,6 @@ package v3
 import (
 	"context"
 	"path"
-	"slices"
-	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -27,21 +25,13 @@ func (h rawHandler) unary(ctx context.Context, req any) (any, error) {
 	return f, nil
 }
 
-// handler is a rawHandler or a writeHandler.
-type handler interface {
-	unary(ctx context.Context, req any) (any, error)
-}
-
-// unary describes a method for one server. pick is called once, at the first call.
-func unary[H handler](method string, pick func(srv any) H) grpc.MethodDesc {
-	var once sync.Once
-	var handler grpc.UnaryHandler
+// unary describes a method whose handler is that of a rawHandler or of a writeHandler.
+func unary(method string, handler grpc.UnaryHandler) grpc.MethodDesc {
 	info := &grpc.UnaryServerInfo{FullMethod: method}
 	return grpc.MethodDesc{
 		MethodName: path.Base(method),
-		Handler: func(srv any, ctx context.Context, dec func(any) error,
+		Handler: func(_ any, ctx context.Context, dec func(any) error,
 			icpt grpc.UnaryServerInterceptor) (any, error) {
-			once.Do(func() { info.Server, handler = srv, pick(srv).unary })
 			req := new(raw)
 			if err := dec(req); err != nil {
 				return nil, err
@@ -51,67 +41,34 @@ func unary[H handler](method string, pick func(srv any) H) grpc.MethodDesc {
 	}
 }
 
-// replace returns the methods with some of them replaced. It compares names.
-func replace(methods []grpc.MethodDesc, with ...grpc.MethodDesc) []grpc.MethodDesc {
-	methods = slices.Clone(methods)
-	for _, w := range with {
-		i := slices.IndexFunc(methods, func(m grpc.MethodDesc) bool {
-			return m.MethodName == w.MethodName
-		})
-		if i < 0 {
-			panic("v3: the service has no method " + w.MethodName)
-		}
-		methods[i] = w
-	}
-	return methods
-}
+// The kinds of streams. Each has many responses.
+const (
+	oneRequest   = false
+	manyRequests = true
+)
 
-func kvDesc() *grpc.ServiceDesc {
-	d := pb.KV_ServiceDesc
-	d.HandlerType = (*any)(nil)
-	d.Methods = replace(
-		d.Methods,
-		unary(pb.KV_Range_FullMethodName, func(s any) rawHandler {
-			return s.(*kvServer).rangeKeys
-		}),
-		unary(pb.KV_Put_FullMethodName, func(s any) writeHandler { return s.(*kvServer).put }),
-		unary(pb.KV_DeleteRange_FullMethodName, func(s any) writeHandler {
-			return s.(*kvServer).deleteRange
-		}),
-		unary(pb.KV_Txn_FullMethodName, func(s any) writeHandler { return s.(*kvServer).txn }),
-		unary(pb.KV_Compact_FullMethodName, func(s any) rawHandler {
-			return s.(*kvServer).compact
-		}),
-	)
-	d.Streams = []grpc.StreamDesc{
-		{
-			StreamName:    "RangeStream",
-			ServerStreams: true,
-			Handler: func(s any, st grpc.ServerStream) error {
-				return s.(*kvServer).rangeStream(st)
-			},
-		},
-	}
+// withStream returns a service whose only stream has the given handler.
+func withStream(of *grpc.ServiceDesc, name string, requests bool,
+	serve func(grpc.ServerStream) error) *grpc.ServiceDesc {
+	d := *of
+	d.Streams = []grpc.StreamDesc{{StreamName: name, ServerStreams: true, ClientStreams: requests,
+		Handler: func(_ any, st grpc.ServerStream) error { return serve(st) }}}
 	return &d
 }
 
-func leaseDesc() *grpc.ServiceDesc {
-	d := pb.Lease_ServiceDesc
-	d.Streams = []grpc.StreamDesc{
-		{StreamName: "LeaseKeepAlive", ServerStreams: true, ClientStreams: true,
-			Handler: func(s any, st grpc.ServerStream) error {
-				return s.(*leaseServer).keepAlive(st)
-			}},
-	}
-	return &d
+// serviceOf describes a service that has no generated description.
+func serviceOf(name string, methods ...grpc.MethodDesc) *grpc.ServiceDesc {
+	return &grpc.ServiceDesc{ServiceName: name, Methods: methods}
 }
 
-func watchDesc() *grpc.ServiceDesc {
-	d := pb.Watch_ServiceDesc
-	d.HandlerType = (*any)(nil)
-	d.Streams = []grpc.StreamDesc{
-		{StreamName: "Watch", ServerStreams: true, ClientStreams: true,
-			Handler: func(s any, st grpc.ServerStream) error { return s.(*watchServer).watch(st) }},
+func kvDesc(s *kvServer) *grpc.ServiceDesc {
+	d := withStream(&pb.KV_ServiceDesc, "RangeStream", oneRequest, s.rangeStream)
+	d.Methods = []grpc.MethodDesc{
+		unary(pb.KV_Range_FullMethodName, rawHandler(s.rangeKeys).unary),
+		unary(pb.KV_Put_FullMethodName, writeHandler(s.put).unary),
+		unary(pb.KV_DeleteRange_FullMethodName, writeHandler(s.deleteRange).unary),
+		unary(pb.KV_Txn_FullMethodName, writeHandler(s.txn).unary),
+		unary(pb.KV_Compact_FullMethodName, rawHandler(s.compact).unary),
 	}
-	return &d
+	return d
 }

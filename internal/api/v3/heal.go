@@ -3,7 +3,6 @@ package v3
 import (
 	"context"
 
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
@@ -17,18 +16,8 @@ type Healer interface {
 
 // RegisterHealer serves access.HealMethod. Etcd's API has nothing like it.
 func (s *Server) RegisterHealer(h Healer) {
-	s.Register(
-		&grpc.ServiceDesc{
-			ServiceName: "cairn.Repair",
-			HandlerType: (*Healer)(nil),
-			Methods: []grpc.MethodDesc{
-				unary(access.HealMethod, func(srv any) rawHandler {
-					return func(ctx context.Context, _ []byte) (*wire.Frame, error) {
-						return encoded(new(emptypb.Empty), srv.(Healer).Heal(ctx))
-					}
-				}),
-			},
-		},
-		h,
-	)
+	heal := func(ctx context.Context, _ []byte) (*wire.Frame, error) {
+		return encoded(new(emptypb.Empty), h.Heal(ctx))
+	}
+	s.Register(serviceOf("cairn.Repair", unary(access.HealMethod, rawHandler(heal).unary)), h)
 }

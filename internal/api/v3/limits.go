@@ -26,20 +26,11 @@ type limitsServer struct {
 	Limits
 }
 
-func limitsDesc() *grpc.ServiceDesc {
-	return &grpc.ServiceDesc{
-		ServiceName: "cairn.Limits",
-		HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{
-			unary(access.SetLimitMethod, func(s any) rawHandler { return s.(*limitsServer).set }),
-			unary(access.RemoveLimitMethod, func(s any) rawHandler {
-				return s.(*limitsServer).remove
-			}),
-			unary(access.ListLimitsMethod, func(s any) rawHandler {
-				return s.(*limitsServer).list
-			}),
-		},
-	}
+func limitsDesc(s *limitsServer) *grpc.ServiceDesc {
+	return serviceOf("cairn.Limits",
+		unary(access.SetLimitMethod, rawHandler(s.set).unary),
+		unary(access.RemoveLimitMethod, rawHandler(s.remove).unary),
+		unary(access.ListLimitsMethod, rawHandler(s.list).unary))
 }
 
 // maxLimitBytes is larger than every valid rule.

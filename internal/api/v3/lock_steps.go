@@ -30,17 +30,14 @@ func registerLocks(to grpc.ServiceRegistrar, c *service, leases Leases) {
 	step.unlimited = true
 	s := locks.New(&lockSteps{c, &kvServer{&step}, &leaseServer{service: &step, Leases: leases}})
 	method := func(name string, h rawHandler) grpc.MethodDesc {
-		loggedIn := func(ctx context.Context, body []byte) (*wire.Frame, error) {
+		return unary(name, func(ctx context.Context, req any) (any, error) {
 			c.access.StayLoggedIn(ctx)
-			return h(ctx, body)
-		}
-		return unary(name, func(any) rawHandler { return loggedIn })
+			return h.unary(ctx, req)
+		})
 	}
-	to.RegisterService(&grpc.ServiceDesc{ServiceName: "v3lockpb.Lock", HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{
-			method(access.LockMethod, s.Lock), method(access.UnlockMethod, s.Unlock),
-		}}, s)
-	observe := func(_ any, st grpc.ServerStream) error {
+	to.RegisterService(serviceOf("v3lockpb.Lock",
+		method(access.LockMethod, s.Lock), method(access.UnlockMethod, s.Unlock)), s)
+	observe := func(st grpc.ServerStream) error {
 		req := new(raw)
 		if err := st.RecvMsg(req); err != nil {
 			return err
@@ -48,15 +45,10 @@ func registerLocks(to grpc.ServiceRegistrar, c *service, leases Leases) {
 		c.access.StayLoggedIn(st.Context())
 		return s.Observe(st, req.b)
 	}
-	to.RegisterService(&grpc.ServiceDesc{
-		ServiceName: "v3electionpb.Election",
-		HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{
-			method(access.CampaignMethod, s.Campaign), method(access.ProclaimMethod, s.Proclaim),
-			method(access.LeaderMethod, s.Leader), method(access.ResignMethod, s.Resign),
-		},
-		Streams: []grpc.StreamDesc{{StreamName: "Observe", ServerStreams: true, Handler: observe}},
-	}, s)
+	election := serviceOf("v3electionpb.Election",
+		method(access.CampaignMethod, s.Campaign), method(access.ProclaimMethod, s.Proclaim),
+		method(access.LeaderMethod, s.Leader), method(access.ResignMethod, s.Resign))
+	to.RegisterService(withStream(election, "Observe", oneRequest, observe), s)
 }
 
 // ChargeWrite charges the limits of operations per second for one write, ChargeRead for one read.

@@ -182,7 +182,7 @@ func BenchmarkCalls(b *testing.B) {
 		}
 		m.answer = &machine.Result{Rev: 2, Term: 1}
 		s := newTestServer(b, m, func(c *Config) { c.Samples = samples })
-		srv, desc := &kvServer{s.interceptor.service}, kvDesc()
+		desc := kvDesc(&kvServer{s.interceptor.service})
 		for name, body := range map[string][]byte{"Put": put, "Range": get} {
 			handler := methodOf(desc, name)
 			b.Run(
@@ -193,7 +193,7 @@ func BenchmarkCalls(b *testing.B) {
 					decode := func(v any) error { v.(*raw).b = body; return nil }
 					b.ReportAllocs()
 					for b.Loop() {
-						if _, err := handler(srv, ctx, decode, s.interceptor.unary); err != nil {
+						if _, err := handler(nil, ctx, decode, s.interceptor.unary); err != nil {
 							b.Fatal(err)
 						}
 					}

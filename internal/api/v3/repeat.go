@@ -14,25 +14,16 @@ import (
 // it never carries out a write twice.
 //
 // Interceptors see the names of the methods of KV, so that all checks are the same.
-func repeatDesc() *grpc.ServiceDesc {
-	again := func(h func(*kvServer) writeHandler) func(any) writeHandler {
-		return func(s any) writeHandler {
-			return func(ctx context.Context, body []byte) (any, error) {
-				return h(s.(*kvServer))(context.WithValue(ctx, repeated{}, true), body)
-			}
-		}
+func repeatDesc(s *kvServer) *grpc.ServiceDesc {
+	again := func(method string, h writeHandler) grpc.MethodDesc {
+		return unary(method, func(ctx context.Context, req any) (any, error) {
+			return h.unary(context.WithValue(ctx, repeated{}, true), req)
+		})
 	}
-	return &grpc.ServiceDesc{
-		ServiceName: requestid.Service,
-		HandlerType: (*any)(nil),
-		Methods: []grpc.MethodDesc{
-			unary(pb.KV_Put_FullMethodName, again(func(k *kvServer) writeHandler { return k.put })),
-			unary(pb.KV_DeleteRange_FullMethodName, again(func(k *kvServer) writeHandler {
-				return k.deleteRange
-			})),
-			unary(pb.KV_Txn_FullMethodName, again(func(k *kvServer) writeHandler { return k.txn })),
-		},
-	}
+	return serviceOf(requestid.Service,
+		again(pb.KV_Put_FullMethodName, s.put),
+		again(pb.KV_DeleteRange_FullMethodName, s.deleteRange),
+		again(pb.KV_Txn_FullMethodName, s.txn))
 }
 
 // repeated marks the context of a write that the client has sent before.

@@ -117,15 +117,17 @@ func New(b Backend, cfg Config) *Server {
 		reconnected: refusedCalls{forget: forgetReconnects},
 		listings:    make(chan struct{}, cfg.Memory.Listings())}
 	s.Server = newTransport(&cfg, s.interceptor)
-	s.RegisterService(kvDesc(), &kvServer{c})
-	s.RegisterService(leaseDesc(), &leaseServer{service: c, Leases: b})
+	kv, leases, watches := &kvServer{c}, &leaseServer{service: c, Leases: b}, &watchServer{c}
+	s.RegisterService(kvDesc(kv), nil)
+	s.RegisterService(
+		withStream(&pb.Lease_ServiceDesc, "LeaseKeepAlive", manyRequests, leases.keepAlive), leases)
 	registerLocks(s, c, b)
-	s.RegisterService(watchDesc(), &watchServer{c})
-	s.RegisterService(repeatDesc(), &kvServer{c})
+	s.RegisterService(withStream(&pb.Watch_ServiceDesc, "Watch", manyRequests, watches.watch), nil)
+	s.RegisterService(repeatDesc(kv), nil)
 	if cfg.Tracer == nil { // a trace needs a call of gRPC
-		s.RegisterService(callStreamDesc(), newCallStreams(s.interceptor, *c))
+		s.RegisterService(callStreamDesc(newCallStreams(s.interceptor, *c)), nil)
 	}
-	s.RegisterService(limitsDesc(), &limitsServer{c, b})
+	s.RegisterService(limitsDesc(&limitsServer{c, b}), nil)
 	pb.RegisterMaintenanceServer(s, &maintenanceServer{service: c, Maintenance: b})
 	pb.RegisterClusterServer(s, &clusterServer{service: c, Membership: b})
 	pb.RegisterAuthServer(s, &authServer{service: c})
