@@ -89,6 +89,15 @@ func prefixed(head []byte, f *wire.Frame) *wire.Frame {
 	return out
 }
 
+func putFrame(h wire.Header, prev wire.KV) *wire.Frame {
+	b := wire.NewBuilder(64 + len(prev))
+	appendHeader(b, h)
+	if prev != "" {
+		b.Record(2, prev, 0)
+	}
+	return b.Frame()
+}
+
 func deleteFrame(h *wire.Header, deleted int64, prevs []wire.KV) *wire.Frame {
 	left := 64
 	for _, kv := range prevs {
@@ -159,10 +168,5 @@ func opFrame(op *machine.OpResult) (field int, f *wire.Frame) {
 	case op.Txn != nil:
 		return opTxn, txnFrame(&wire.Header{}, op.Txn)
 	}
-	b := wire.NewBuilder(16 + len(op.Prev))
-	appendHeader(b, h)
-	if op.Prev != "" {
-		b.Record(2, op.Prev, 0)
-	}
-	return opPut, b.Frame()
+	return opPut, putFrame(h, op.Prev)
 }

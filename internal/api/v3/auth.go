@@ -24,7 +24,7 @@ type authServer struct {
 }
 
 // change puts a change of users or roles into the log. The interceptor has checked that the
-// caller is an administrator.
+// caller is an administrator, and it drops the response of a call that returns an error.
 func (s *authServer) change(ctx context.Context, kind wire.Kind, q proto.Message) (
 	*pb.ResponseHeader, error) {
 	res, err := s.propose(ctx, kind, q, 0)
@@ -39,10 +39,7 @@ func (s *authServer) AuthEnable(
 	q *pb.AuthEnableRequest,
 ) (*pb.AuthEnableResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthEnable, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthEnableResponse{Header: h}, nil
+	return &pb.AuthEnableResponse{Header: h}, err
 }
 
 func (s *authServer) AuthDisable(
@@ -50,10 +47,7 @@ func (s *authServer) AuthDisable(
 	q *pb.AuthDisableRequest,
 ) (*pb.AuthDisableResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthDisable, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthDisableResponse{Header: h}, nil
+	return &pb.AuthDisableResponse{Header: h}, err
 }
 
 // AuthStatus answers everyone, except callers with an invalid token.
@@ -183,10 +177,7 @@ func (s *authServer) UserAdd(
 		}
 	}
 	h, err := s.change(ctx, wire.KindAuthUserAdd, in)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthUserAddResponse{Header: h}, nil
+	return &pb.AuthUserAddResponse{Header: h}, err
 }
 
 // UserChangePassword with an empty password removes the password: the user cannot log in with
@@ -206,10 +197,7 @@ func (s *authServer) UserChangePassword(
 		}
 	}
 	h, err := s.change(ctx, wire.KindAuthUserChangePassword, in)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthUserChangePasswordResponse{Header: h}, nil
+	return &pb.AuthUserChangePasswordResponse{Header: h}, err
 }
 
 func (s *authServer) UserDelete(
@@ -217,10 +205,7 @@ func (s *authServer) UserDelete(
 	q *pb.AuthUserDeleteRequest,
 ) (*pb.AuthUserDeleteResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthUserDelete, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthUserDeleteResponse{Header: h}, nil
+	return &pb.AuthUserDeleteResponse{Header: h}, err
 }
 
 func (s *authServer) UserGrantRole(
@@ -228,10 +213,7 @@ func (s *authServer) UserGrantRole(
 	q *pb.AuthUserGrantRoleRequest,
 ) (*pb.AuthUserGrantRoleResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthUserGrantRole, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthUserGrantRoleResponse{Header: h}, nil
+	return &pb.AuthUserGrantRoleResponse{Header: h}, err
 }
 
 func (s *authServer) UserRevokeRole(
@@ -239,10 +221,7 @@ func (s *authServer) UserRevokeRole(
 	q *pb.AuthUserRevokeRoleRequest,
 ) (*pb.AuthUserRevokeRoleResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthUserRevokeRole, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthUserRevokeRoleResponse{Header: h}, nil
+	return &pb.AuthUserRevokeRoleResponse{Header: h}, err
 }
 
 func (s *authServer) RoleAdd(
@@ -250,10 +229,7 @@ func (s *authServer) RoleAdd(
 	q *pb.AuthRoleAddRequest,
 ) (*pb.AuthRoleAddResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthRoleAdd, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthRoleAddResponse{Header: h}, nil
+	return &pb.AuthRoleAddResponse{Header: h}, err
 }
 
 func (s *authServer) RoleDelete(
@@ -261,10 +237,7 @@ func (s *authServer) RoleDelete(
 	q *pb.AuthRoleDeleteRequest,
 ) (*pb.AuthRoleDeleteResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthRoleDelete, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthRoleDeleteResponse{Header: h}, nil
+	return &pb.AuthRoleDeleteResponse{Header: h}, err
 }
 
 func (s *authServer) RoleGrantPermission(
@@ -272,10 +245,7 @@ func (s *authServer) RoleGrantPermission(
 	q *pb.AuthRoleGrantPermissionRequest,
 ) (*pb.AuthRoleGrantPermissionResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthRoleGrantPermission, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthRoleGrantPermissionResponse{Header: h}, nil
+	return &pb.AuthRoleGrantPermissionResponse{Header: h}, err
 }
 
 func (s *authServer) RoleRevokePermission(
@@ -283,10 +253,7 @@ func (s *authServer) RoleRevokePermission(
 	q *pb.AuthRoleRevokePermissionRequest,
 ) (*pb.AuthRoleRevokePermissionResponse, error) {
 	h, err := s.change(ctx, wire.KindAuthRoleRevokePermission, q)
-	if err != nil {
-		return nil, err
-	}
-	return &pb.AuthRoleRevokePermissionResponse{Header: h}, nil
+	return &pb.AuthRoleRevokePermissionResponse{Header: h}, err
 }
 
 // readUsers returns the state for a request about users or roles. Only administrators may read

@@ -2,6 +2,7 @@ package v3
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sort"
 
@@ -63,9 +64,7 @@ func (d *deletes) add(o deletes) {
 	if d.points == nil {
 		d.points = o.points
 	} else {
-		for k := range o.points {
-			d.points[k] = true
-		}
+		maps.Copy(d.points, o.points)
 	}
 	if len(o.spans) == 0 {
 		return

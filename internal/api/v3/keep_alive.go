@@ -92,7 +92,7 @@ func (k *keepAlives) receive() error {
 	}
 	if k.idle() {
 		if ttl, ok := k.RenewAtOnce(id); ok {
-			return k.respond(k.header(v, v.KV.Rev()), id, ttl)
+			return k.respond(k.header(v.KV.Rev(), v.Term), id, ttl)
 		}
 	}
 	if full := k.push(id); full {
@@ -159,7 +159,7 @@ type renewalRound struct {
 
 func (k *keepAlives) begin(ids []int64) *renewalRound {
 	v := k.View()
-	return k.ask(k.header(v, v.KV.Rev()), ids)
+	return k.ask(k.header(v.KV.Rev(), v.Term), ids)
 }
 
 func (k *keepAlives) ask(before wire.Header, ids []int64) *renewalRound {

@@ -37,20 +37,8 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	if err := checkRange(&q); err != nil {
 		return nil, err
 	}
-	if err := s.access.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
-		return mayRead(v, id, &q)
-	}); err != nil {
+	if err := s.admitRange(ctx, &q); err != nil {
 		return nil, err
-	}
-	if err := s.allow(ctx, access.Reads, func(c *access.Cost) {
-		c.Read(wire.ParseRange(q.Key, q.End))
-	}); err != nil {
-		return nil, err
-	}
-	if !q.Serializable {
-		if err := s.Read(ctx); err != nil {
-			return nil, err
-		}
 	}
 	s.cfg.Metrics.ranges.Inc()
 	id, err := s.access.Identify(ctx)
@@ -79,11 +67,27 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	if err != nil {
 		return nil, err
 	}
-	h := s.header(v, v.KV.Rev())
+	h := s.header(v.KV.Rev(), v.Term)
 	if reserved != nil {
 		return longRangeFrame(h, &res, reserved, read, s.pinnedViews.newest), nil
 	}
 	return rangeFrame(h, &res), nil
+}
+
+// admitRange checks the permission and the rate of the caller. Then it waits until the view is as
+// new as the range needs it.
+func (s *kvServer) admitRange(ctx context.Context, q *wire.RangeRequest) error {
+	if err := s.access.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
+		return mayRead(v, id, q)
+	}); err != nil {
+		return err
+	}
+	if err := s.allow(ctx, access.Reads, func(c *access.Cost) {
+		c.Read(wire.ParseRange(q.Key, q.End))
+	}); err != nil || q.Serializable {
+		return err
+	}
+	return s.Read(ctx)
 }
 
 func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
@@ -125,16 +129,6 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 func mayPut(v *machine.View, id auth.Identity, p *wire.PutRequest) error {
 	var some [2]auth.Need
 	return v.Auth.Allow(id, machine.PutNeeds(some[:0], p, v.Leases)...)
-}
-
-// resultHeader returns the header of the response to a write.
-func (c *service) resultHeader(res *machine.Result) wire.Header {
-	return wire.Header{
-		ClusterID: uint64(c.ClusterID()),
-		MemberID:  uint64(c.MemberID()),
-		Revision:  res.Rev,
-		Term:      res.Term,
-	}
 }
 
 func (s *kvServer) deleteRange(ctx context.Context, body []byte) (any, error) {
@@ -241,7 +235,7 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 	if err != nil {
 		return nil, err
 	}
-	h := s.header(v, v.KV.Rev())
+	h := s.header(v.KV.Rev(), v.Term)
 	return withReservation(txnFrame(&h, res), reserved), nil
 }
 
@@ -262,6 +256,6 @@ func (s *kvServer) compact(ctx context.Context, body []byte) (*wire.Frame, error
 		return nil, err
 	}
 	b := wire.NewBuilder(64)
-	appendHeader(b, s.resultHeader(&res))
+	appendHeader(b, s.header(res.Rev, res.Term))
 	return b.Frame(), nil
 }

@@ -10,11 +10,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/fair"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/turns"
-	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -37,20 +35,8 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 	if q.Filtered() {
 		return wire.ErrStreamFilter
 	}
-	if err := s.access.Authorize(st.Context(), func(v *machine.View, id auth.Identity) error {
-		return mayRead(v, id, &q)
-	}); err != nil {
+	if err := s.admitRange(st.Context(), &q); err != nil {
 		return err
-	}
-	if err := s.allow(st.Context(), access.Reads, func(c *access.Cost) {
-		c.Read(wire.ParseRange(q.Key, q.End))
-	}); err != nil {
-		return err
-	}
-	if !q.Serializable {
-		if err := s.Read(st.Context()); err != nil {
-			return err
-		}
 	}
 	id, err := s.access.Identify(st.Context())
 	if err != nil {
@@ -60,7 +46,7 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 	if err := mayRead(v, id, &q); err != nil {
 		return err
 	}
-	h := s.header(v, v.KV.Rev())
+	h := s.header(v.KV.Rev(), v.Term)
 	if q.CountOnly {
 		res, err := s.rangeInTurn(st.Context(), v.KV, &q)
 		if err != nil {

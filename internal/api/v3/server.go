@@ -23,7 +23,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
-	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -215,12 +214,12 @@ type service struct {
 	unlimited bool
 }
 
-func (c *service) header(v *machine.View, rev int64) wire.Header {
+func (c *service) header(rev int64, term uint64) wire.Header {
 	return wire.Header{
 		ClusterID: uint64(c.ClusterID()),
 		MemberID:  uint64(c.MemberID()),
 		Revision:  rev,
-		Term:      v.Term,
+		Term:      term,
 	}
 }
 

@@ -105,17 +105,12 @@ var errOmitted = status.Error(codes.ResourceExhausted, "cairn: this request was 
 	"the values of its answer do not fit into the memory of this member: read them in pages")
 
 func (w *pendingWrite) frame(res *machine.Result) *wire.Frame {
-	h := w.resultHeader(res)
+	h := w.header(res.Rev, res.Term)
 	switch w.kind {
 	case wire.KindDeleteRange:
 		return deleteFrame(&h, res.Deleted, res.PrevKVs.Records())
 	case wire.KindTxn:
 		return txnFrame(&h, res.Txn)
 	}
-	b := wire.NewBuilder(64 + len(res.Prev))
-	appendHeader(b, h)
-	if res.Prev != "" {
-		b.Record(2, res.Prev, 0)
-	}
-	return b.Frame()
+	return putFrame(h, res.Prev)
 }
