@@ -131,6 +131,7 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 		Users: s.users,
 		Pools: s.pools, Logger: quietLog,
 		Metrics: s.calls,
+		Health:  s.host,
 	})
 	s.rpc.RegisterHealer(s)
 	select {

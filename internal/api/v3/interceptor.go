@@ -22,7 +22,7 @@ import (
 // writes the audit log.
 type interceptor struct {
 	*service
-	leads *leaderWatch
+	leads *calls // those that require a leader
 	// open has the calls that Server.EndStreams ends: streams, and unary calls that wait for a
 	// lock.
 	open *calls

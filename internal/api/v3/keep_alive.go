@@ -157,11 +157,6 @@ type renewalRound struct {
 	done   chan struct{}
 }
 
-func (k *keepAlives) begin(ids []int64) *renewalRound {
-	v := k.View()
-	return k.ask(k.header(v.KV.Rev(), v.Term), ids)
-}
-
 func (k *keepAlives) ask(before wire.Header, ids []int64) *renewalRound {
 	r := &renewalRound{before: before, ids: ids, done: make(chan struct{})}
 	go func() {
@@ -192,7 +187,8 @@ func (k *keepAlives) renewQueued() error {
 	var rounds []*renewalRound
 	for lastAnswer := time.Now(); ; {
 		for ids := k.take(); len(ids) > 0; ids = k.take() {
-			rounds = append(rounds, k.begin(ids))
+			v := k.View()
+			rounds = append(rounds, k.ask(k.header(v.KV.Rev(), v.Term), ids))
 		}
 		if len(rounds) == 0 {
 			return nil

@@ -8,42 +8,23 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// leaderWatch ends the streams that require a leader when there was none in three checks in a
-// row. It owns one goroutine, which stop ends.
-type leaderWatch struct {
-	*calls
-	quit chan struct{}
-	done chan struct{}
-}
-
 const leaderlessLooks = 3
 
-func newLeaderWatch(b Member, every time.Duration) *leaderWatch {
-	l := &leaderWatch{calls: newCalls(), quit: make(chan struct{}), done: make(chan struct{})}
-	go func() {
-		defer close(l.done)
-		without := 0
-		for {
-			select {
-			case <-l.quit:
-				return
-			case <-time.After(clock.UntilNext(every)):
-			}
-			if b.Leader() != 0 {
-				without = 0
-				continue
-			}
-			if without++; without >= leaderlessLooks {
-				l.end(wire.ErrNoLeader)
-			}
+// followLeader ends the calls that require a leader when there was none in leaderlessLooks checks
+// in a row. It runs until the server stops.
+func (g *interceptor) followLeader(quit <-chan struct{}) {
+	for without := 0; ; {
+		select {
+		case <-quit:
+			return
+		case <-time.After(clock.UntilNext(g.cfg.ElectionTimeout)):
 		}
-	}()
-	return l
-}
-
-func (l *leaderWatch) stop() {
-	close(l.quit)
-	<-l.done
+		if g.Leader() != 0 {
+			without = 0
+		} else if without++; without >= leaderlessLooks {
+			g.leads.end(wire.ErrNoLeader)
+		}
+	}
 }
 
 // leaderPoll is the time between two looks of a call that waits for a leader.

@@ -141,6 +141,7 @@ func newTestServer(t testing.TB, b *member, change func(*Config)) *Server {
 		Connections:      Connections{MaxStreams: 100},
 		ElectionTimeout:  time.Hour,
 		ProgressInterval: time.Hour,
+		Health:           &hangingDisk{},
 		Logger:           slog.New(slog.DiscardHandler),
 		Metrics:          NewMetrics(prometheus.NewRegistry(), false),
 		Users: access.New(func() *auth.View {
@@ -151,7 +152,7 @@ func newTestServer(t testing.TB, b *member, change func(*Config)) *Server {
 		change(&cfg)
 	}
 	s := New(b, cfg)
-	t.Cleanup(func() { s.Stop(); s.leads.stop() })
+	t.Cleanup(func() { s.Stop(); close(s.quit); s.following.Wait() })
 	return s
 }
 

@@ -3,6 +3,7 @@ package v3
 import (
 	"context"
 	"hash/maphash"
+	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -123,11 +124,9 @@ func (r *refusedCalls) get(key callKey) refusedCall {
 	defer r.mu.Unlock()
 	if time.Since(r.swept) > r.forget {
 		r.swept = time.Now()
-		for k, x := range r.calls {
-			if time.Since(x.last) > r.forget {
-				delete(r.calls, k)
-			}
-		}
+		maps.DeleteFunc(r.calls, func(_ callKey, x refusedCall) bool {
+			return time.Since(x.last) > r.forget
+		})
 	}
 	if x := r.calls[key]; time.Since(x.last) <= r.forget {
 		return x
@@ -177,9 +176,6 @@ func keyOf(ctx context.Context, method string, req any) callKey {
 // handleOrRedirect is handle, unless the client should ask another member.
 func (g *interceptor) handleOrRedirect(ctx context.Context, c *unaryCall,
 	handler grpc.UnaryHandler) (any, error) {
-	if g.cfg.Health == nil {
-		return g.handle(ctx, c, handler)
-	}
 	h, changed := g.cfg.Health.Health()
 	method := c.info.FullMethod
 	if h.Stage == wire.StageWell && !g.cfg.Health.DiskFull() || !retries(c.ctx) ||
@@ -252,7 +248,7 @@ func loginError(ctx context.Context, method string, err error) error {
 // afterTimeout gives a load balancer the chance to choose another member for a client that is never
 // refused.
 func (g *interceptor) afterTimeout(ctx context.Context) {
-	if g.cfg.Health == nil || retries(ctx) {
+	if retries(ctx) {
 		return
 	}
 	if h, _ := g.cfg.Health.Health(); h.Sick() && h.Redirects() {

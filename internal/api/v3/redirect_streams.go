@@ -154,9 +154,6 @@ func (m *movableStreams) move(h wire.Health, electionTimeout time.Duration) {
 // history here. A keep-alive stream that is of no use here is never admitted: its client loses
 // nothing by trying again.
 func (g *interceptor) redirectStream(ctx context.Context, method string) error {
-	if g.cfg.Health == nil {
-		return nil
-	}
 	h, changed := g.cfg.Health.Health()
 	if !h.Sick() || !h.Redirects() {
 		return nil
@@ -210,7 +207,7 @@ func (g *interceptor) shuffleEndpoints(ctx context.Context) {
 func (g *interceptor) runMovable(ctx context.Context, method string,
 	run func(context.Context) error) error {
 	kind, movable := streamKindOf(ctx, method)
-	if !movable || g.cfg.Health == nil {
+	if !movable {
 		return g.runEndable(ctx, run)
 	}
 	s, m := &movableStream{streamKind: kind}, g.movable
@@ -232,7 +229,7 @@ func (g *interceptor) runMovable(ctx context.Context, method string,
 }
 
 // followHealth moves streams, and updates gRPC's health service, until the server stops.
-func (s *Server) followHealth(quit <-chan struct{}) {
+func (s *Server) followHealth() {
 	g := s.interceptor
 	for {
 		h, changed := g.cfg.Health.Health()
@@ -245,7 +242,7 @@ func (s *Server) followHealth(quit <-chan struct{}) {
 			g.refused.clear()
 		}
 		select {
-		case <-quit:
+		case <-s.quit:
 			return
 		case <-changed:
 		case <-again:
@@ -257,10 +254,7 @@ func (s *Server) followHealth(quit <-chan struct{}) {
 func (s *Server) publishHealth() {
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
-	var v wire.Verdict
-	if member := s.interceptor.cfg.Health; member != nil {
-		v = member.Verdict()
-	}
+	v := s.interceptor.cfg.Health.Verdict()
 	state := grpc_health_v1.HealthCheckResponse_SERVING
 	if v.Stage != wire.StageWell || s.interceptor.checkReady() != nil {
 		state = grpc_health_v1.HealthCheckResponse_NOT_SERVING

@@ -38,7 +38,7 @@ type Config struct {
 	// Waiting returns what the member waits for before it can serve, and "" if it serves. nil
 	// stands for a member that serves.
 	Waiting          func() string
-	Health           Health // nil if the member sends no clients away
+	Health           Health
 	ProgressInterval time.Duration
 	ElectionTimeout  time.Duration
 	// SlowRequest is how long a unary call may take before the log has a warning. 0 stands for 300
@@ -84,10 +84,10 @@ const (
 type Server struct {
 	*rpc.Server
 	health      *health.Server
-	leads       *leaderWatch
 	interceptor *interceptor
 	publishing  sync.Mutex     // see publishHealth
-	following   sync.WaitGroup // followHealth
+	following   sync.WaitGroup // followHealth and followLeader
+	quit        chan struct{}  // ends them
 }
 
 // New returns a server with all services but the healer's.
@@ -95,7 +95,7 @@ func New(b Backend, cfg Config) *Server {
 	if cfg.Pools == nil {
 		cfg.Pools = cfg.Memory.NewPools(int64(cfg.MaxRequestBytes + OverheadBytes))
 	}
-	s := &Server{health: health.NewServer(), leads: newLeaderWatch(b, cfg.ElectionTimeout)}
+	s := &Server{health: health.NewServer(), quit: make(chan struct{})}
 	c := &service{
 		Member:      b,
 		history:     b,
@@ -110,7 +110,7 @@ func New(b Backend, cfg Config) *Server {
 			Audited:      cfg.Audit != nil,
 		},
 	}
-	s.interceptor = &interceptor{service: c, leads: s.leads, open: newCalls(),
+	s.interceptor = &interceptor{service: c, leads: newCalls(), open: newCalls(),
 		refused:     refusedCalls{forget: forgetCall},
 		movable:     &movableStreams{open: map[*movableStream]struct{}{}},
 		reconnected: refusedCalls{forget: forgetReconnects},
@@ -132,9 +132,8 @@ func New(b Backend, cfg Config) *Server {
 	pb.RegisterAuthServer(s, &authServer{service: c})
 	grpc_health_v1.RegisterHealthServer(s, s.health)
 	s.publishHealth()
-	if cfg.Health != nil {
-		s.following.Go(func() { s.followHealth(s.leads.quit) })
-	}
+	s.following.Go(s.followHealth)
+	s.following.Go(func() { s.interceptor.followLeader(s.quit) })
 	cfg.Metrics.describe(s, cfg.Latencies)
 	return s
 }
@@ -194,7 +193,7 @@ func (s *Server) Shutdown(ctx context.Context) {
 	}
 	s.Stop()
 	<-done
-	s.leads.stop()
+	close(s.quit)
 	s.following.Wait()
 	s.interceptor.pinnedViews.close()
 }
