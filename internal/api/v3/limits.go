@@ -36,32 +36,29 @@ func limitsDesc(s *limitsServer) *grpc.ServiceDesc {
 // maxLimitBytes is larger than every valid rule.
 const maxLimitBytes = 4 * limits.MaxName
 
-// text returns the JSON of a Struct.
-func (s *limitsServer) text(body []byte) ([]byte, error) {
+// parseLimit gives the JSON of a Struct to parse.
+func parseLimit[T any](body []byte, parse func([]byte) (T, error)) (limit T, _ error) {
 	if len(body) > maxLimitBytes {
-		return nil, status.Errorf(codes.InvalidArgument, "cairn: a limit of %d bytes is too long", len(body))
+		return limit, status.Errorf(codes.InvalidArgument, "cairn: a limit of %d bytes is too long", len(body))
 	}
 	q := &structpb.Struct{}
 	if proto.Unmarshal(body, q) != nil {
-		return nil, wire.Malformed()
+		return limit, wire.Malformed()
 	}
 	text, err := protojson.Marshal(q)
-	if err != nil {
-		return nil, badLimit(err)
+	if err == nil {
+		limit, err = parse(text)
 	}
-	return text, nil
+	if err != nil {
+		return limit, status.Errorf(codes.InvalidArgument, "cairn: %v", err)
+	}
+	return limit, nil
 }
 
-func badLimit(err error) error { return status.Errorf(codes.InvalidArgument, "cairn: %v", err) }
-
 func (s *limitsServer) set(ctx context.Context, body []byte) (*wire.Frame, error) {
-	text, err := s.text(body)
+	r, err := parseLimit(body, limits.ParseRule)
 	if err != nil {
 		return nil, err
-	}
-	r, err := limits.ParseRule(text)
-	if err != nil {
-		return nil, badLimit(err)
 	}
 	who, err := s.access.Identify(ctx)
 	if err == nil {
@@ -71,13 +68,9 @@ func (s *limitsServer) set(ctx context.Context, body []byte) (*wire.Frame, error
 }
 
 func (s *limitsServer) remove(ctx context.Context, body []byte) (*wire.Frame, error) {
-	text, err := s.text(body)
+	t, err := parseLimit(body, limits.ParseTarget)
 	if err != nil {
 		return nil, err
-	}
-	t, err := limits.ParseTarget(text)
-	if err != nil {
-		return nil, badLimit(err)
 	}
 	who, err := s.access.Identify(ctx)
 	if err == nil {
