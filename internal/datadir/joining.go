@@ -1,10 +1,8 @@
 package datadir
 
 import (
-	"bytes"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"path/filepath"
 
@@ -13,10 +11,9 @@ import (
 
 // joiningFile has the memory of a member without data (docs/format/progress.md). It is outside of
 // member/, so that the directory still counts as empty for a restore.
-const (
-	joiningFile = "joining"
-	maxJoining  = 1 << 20 // bytes
-)
+const joiningFile = "joining"
+
+var joiningForm = summed{name: "joining 1"}
 
 // Empty reports whether the directory has no data of a cairn or an etcd, nor a part of any.
 func (d Dir) Empty() bool {
@@ -40,34 +37,17 @@ func (d Dir) joiningPath() string {
 	return filepath.Join(d.Path, joiningFile)
 }
 
-func joiningHead(body []byte) string {
-	sum := crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli))
-	return fmt.Sprintf("cairn joining 1 %08x", sum)
-}
-
 // ReadJoining reads what SaveJoining has stored, if anything.
 func (d Dir) ReadJoining(memory any) error {
-	path := d.joiningPath()
-	b, err := vfs.ReadFile(d.fs(), path, maxJoining)
-	if vfs.IsNotExist(err) {
-		return nil
-	}
-	head, body, _ := bytes.Cut(b, []byte("\n"))
-	if err == nil && (string(head) != joiningHead(body) || json.Unmarshal(body, memory) != nil) {
-		return fmt.Errorf("cairn: %s is damaged, or has an unknown version: delete it, and start "+
-			"with --initial-cluster-state=existing", path)
+	err := joiningForm.read(d, d.joiningPath(), memory)
+	if errors.Is(err, errBadSummed) {
+		return fmt.Errorf("%w: delete it, and start with --initial-cluster-state=existing", err)
 	}
 	return err
 }
 
 // SaveJoining stores the memory of a joiner durably, as JSON.
-func (d Dir) SaveJoining(memory any) error {
-	body, err := json.Marshal(memory)
-	if err != nil {
-		return err
-	}
-	return d.putFile(d.joiningPath(), joiningHead(body)+"\n"+string(body))
-}
+func (d Dir) SaveJoining(memory any) error { return joiningForm.write(d, d.joiningPath(), memory) }
 
 // EndJoining deletes that memory. Call it when the member has a log.
 func (d Dir) EndJoining() error {

@@ -26,7 +26,7 @@ func TestNotesFile(t *testing.T) {
 		RaisedNoSpace: true}
 	require.NoError(t, d.SaveNotes(7, want))
 	path := filepath.Join(d.member(), notesFile)
-	b, err := vfs.ReadFile(d.FS, path, maxNotes)
+	b, err := vfs.ReadFile(d.FS, path, maxSummed)
 	require.NoError(t, err)
 	require.Equal(t, string(fixture), string(b))
 	got, err = d.Notes(7)

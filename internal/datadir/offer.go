@@ -19,6 +19,7 @@ const (
 	offerFile = "offer"
 	// offerDropped takes the place of the offer while the data are being deleted.
 	offerDropped = "dropped\n"
+	maxOffer     = 1 << 20 // bytes
 )
 
 // offerHead names a log outside of the member's directory, so that no other one is deleted.
@@ -31,7 +32,7 @@ func (d Dir) offerHead() string {
 }
 
 func (d Dir) readOffer() (body []byte, err error) {
-	b, err := vfs.ReadFile(d.fs(), d.offerPath(), maxJoining)
+	b, err := vfs.ReadFile(d.fs(), d.offerPath(), maxOffer)
 	body, ok := bytes.CutPrefix(b, []byte(d.offerHead()))
 	if err == nil && !ok {
 		err = d.badOffer()

@@ -20,7 +20,7 @@ func TestPeerProgressFile(t *testing.T) {
 	want := []cluster.Progress{{Member: 2, Term: 3, Index: 40}}
 	require.NoError(t, d.SavePeerProgress(7, want))
 	path := filepath.Join(d.member(), peerProgressFile)
-	b, err := vfs.ReadFile(d.FS, path, maxPeerProgress)
+	b, err := vfs.ReadFile(d.FS, path, maxSummed)
 	require.NoError(t, err)
 	require.Equal(t, peerProgressV1, string(b))
 	got, err := d.PeerProgress(7)

@@ -1,0 +1,53 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+// A summed file has the line "cairn KIND VERSION CHECKSUM", and then JSON. The checksum covers all
+// that follows this line. So a reader takes no damaged file, and none of another kind or version.
+type summed struct {
+	name string // the kind and the version, such as "notes 1"
+	end  string // follows the JSON
+}
+
+const maxSummed = 1 << 20 // bytes
+
+var errBadSummed = errors.New("is damaged, or has an unknown version")
+
+func (s summed) head(body []byte) string {
+	sum := crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli))
+	return fmt.Sprintf("cairn %s %08x", s.name, sum)
+}
+
+// read leaves the value as it is if the file is missing.
+func (s summed) read(d Dir, path string, value any) error {
+	b, err := vfs.ReadFile(d.fs(), path, maxSummed)
+	if vfs.IsNotExist(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	head, body, _ := bytes.Cut(b, []byte("\n"))
+	if string(head) != s.head(body) || json.Unmarshal(body, value) != nil {
+		return fmt.Errorf("cairn: %s %w", path, errBadSummed)
+	}
+	return nil
+}
+
+// write replaces the file durably.
+func (s summed) write(d Dir, path string, value any) error {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	body = append(body, s.end...)
+	return d.putFile(path, s.head(body)+"\n"+string(body))
+}
