@@ -58,3 +58,27 @@ func TestStoredFilesOfMembersAndStandbysStayReadable(t *testing.T) {
 	_, err = s.Resume(t.Context())
 	require.ErrorContains(t, err, "To begin with a new copy")
 }
+
+// Release 0.4.0 reads only format 1, and drops the fields that it does not know.
+func TestOnlyALateStandbyHasANewFormat(t *testing.T) {
+	for format, late := range map[int]bool{positionFormat: false, lateFormat: true} {
+		s := &Standby{Archive: &Archive{}, Options: Options{Engine: mem.New()},
+			File: fmt.Sprintf("testdata/standby%d.json", format)}
+		want, err := os.ReadFile(s.File)
+		require.NoError(t, err)
+		_, err = s.Resume(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, late, s.Late)
+
+		s.File = filepath.Join(t.TempDir(), "position")
+		require.NoError(t, s.save())
+		got, err := os.ReadFile(s.File)
+		require.NoError(t, err)
+		require.Equal(t, string(want), string(got)+"\n")
+
+		later := fmt.Sprintf(`{"format":%d,"timeline":%q}`, lateFormat+1, s.Timeline())
+		require.NoError(t, os.WriteFile(s.File, []byte(later), 0o600))
+		_, err = s.Resume(t.Context())
+		require.ErrorContains(t, err, "does not know its format")
+	}
+}

@@ -36,7 +36,8 @@ type Standby struct {
 	*Reader
 	// Ending is set after End, also in a later run. The Reader must not move then.
 	Ending *Ending
-	// Late is set if the copy was begun after the promotion. Its machine may have been a member.
+	// Late marks a copy that may stand on the lost disk of a promoted member. The owner sets it
+	// before Begin, and Resume sets it again.
 	Late    bool
 	base    *Base // in the BaseFile
 	saved   time.Time

@@ -19,7 +19,13 @@ import (
 
 // This file keeps a whole copy on the disk of a standby, from its first base to its member.
 
-const positionFormat = 1
+// The formats of a position (docs/format/archive.md).
+const (
+	positionFormat = 1
+	// lateFormat is only for a Late copy. Release 0.4.0 would forget that it is late, and make a
+	// member of it without asking the cluster. All other copies stay readable for that release.
+	lateFormat = 2
+)
 
 // position is the content of a standby's file. After a crash, the database may be further.
 type position struct {
@@ -32,7 +38,6 @@ type position struct {
 	NewRevision int64   `json:"newRevision"`
 	Base        *Base   `json:"base,omitempty"` // describes the BaseFile, if that exists
 	Ending      *Ending `json:"ending,omitempty"`
-	Late        bool    `json:"late,omitempty"`
 }
 
 // Ending is where a standby has stopped for good, and what its member adds to the revision.
@@ -49,7 +54,7 @@ func (s *Standby) Resume(ctx context.Context) (found bool, _ error) {
 	}
 	var p position
 	if err = cmp.Or(err, json.Unmarshal(data, &p)); err == nil &&
-		(p.Format != positionFormat || !IsTimeline(p.Timeline)) {
+		(p.Format != positionFormat && p.Format != lateFormat || !IsTimeline(p.Timeline)) {
 		err = errors.New("this cairn does not know its format")
 	}
 	if err == nil && !slices.Contains([]string{"", p.Only, p.Timeline}, s.Archive.Only) {
@@ -58,7 +63,7 @@ func (s *Standby) Resume(ctx context.Context) (found bool, _ error) {
 	if err != nil {
 		return false, fmt.Errorf("%s: %w. %s", s.File, err, s.howToBeginAgain())
 	}
-	s.Late = p.Late
+	s.Late = p.Format == lateFormat
 	s.Reader = &Reader{archive: s.Archive, options: s.Options.complete(), engine: s.Options.Engine,
 		timeline: &Timeline{Name: p.Timeline, NewRevision: p.NewRevision},
 		next:     p.Next, time: p.Time}
@@ -79,7 +84,7 @@ func (s *Standby) Begin(ctx context.Context, t *Timeline) (err error) {
 	if s.Reader, err = s.retrying().openBase(ctx, t, t.Bases, s.Options); err != nil {
 		return err
 	}
-	s.archive, s.looked, s.Late = s.Archive, time.Now(), t.End > 0
+	s.archive, s.looked = s.Archive, time.Now()
 	return errors.Join(s.Close(), s.save()) // only the empty temporary directory goes
 }
 
@@ -88,7 +93,10 @@ func (s *Standby) save() error {
 		return err
 	}
 	p := position{positionFormat, s.timeline.Name, s.Archive.Only, s.next, s.time, s.settings,
-		s.timeline.NewRevision, s.base, s.Ending, s.Late}
+		s.timeline.NewRevision, s.base, s.Ending}
+	if s.Late {
+		p.Format = lateFormat
+	}
 	if o := s.object; o != nil && (o.End > 0 || o.Last > s.machine.Applied()) {
 		p.Next = o.Number
 	}

@@ -126,6 +126,7 @@ func (s *standby) begin(ctx context.Context, copied *archive.Standby) error {
 		return ErrServed
 	}
 	if err == nil {
+		copied.Late = s.to.Offer && t.End > 0
 		err = copied.Begin(ctx, t)
 	}
 	if err != nil && !errors.Is(err, archive.ErrKey) { // to wait does not correct a setting
