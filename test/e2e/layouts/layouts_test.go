@@ -135,9 +135,9 @@ func TestThePreviousReleaseComesBack(t *testing.T) {
 	}
 }
 
-// The previous release has left the data in the container.
+// An earlier release has left the data in the container.
 func TestFilesOfEtcdAreTakenOnce(t *testing.T) {
-	old, err := release.Build(previous)
+	old, err := release.Build(besideVolume)
 	require.NoError(t, err)
 	for name, layout := range map[string]func(*machine){"link": memberLink, "mount": memberMount} {
 		t.Run(name, func(t *testing.T) {

@@ -29,12 +29,17 @@ const (
 // previous is the last release, which must be able to come back.
 var previous = release.Commits[len(release.Commits)-1]
 
+// besideVolume is the last release that has put the data of a take-over beside the volume.
+const besideVolume = "0.4.0"
+
 func TestMain(m *testing.M) {
 	if os.Geteuid() != 0 {
 		fmt.Println("SKIP: mounts need root")
 		return
 	}
-	_, _ = release.Build(previous) // it may need downloads; a test reports the error
+	for _, commit := range []string{previous, besideVolume} {
+		_, _ = release.Build(commit) // it may need downloads; a test reports the error
+	}
 	if err := process.Isolate(); err != nil {
 		fmt.Println(err)
 		os.Exit(1)
