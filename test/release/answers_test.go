@@ -79,6 +79,18 @@ func (a answers) add(question string, answer ...any) {
 	a[question] = string(text)
 }
 
+// take removes the questions that begin with a prefix, and returns them with their answers.
+func (a answers) take(prefix string) answers {
+	taken := answers{}
+	for question, answer := range a {
+		if strings.HasPrefix(question, prefix) {
+			taken[question] = answer
+			delete(a, question)
+		}
+	}
+	return taken
+}
+
 func (c *caller) ask() answers {
 	a := answers{}
 	c.askKeys(a)

@@ -26,7 +26,8 @@ func Fixtures() []string {
 }
 
 // Unpack writes a fixture into dir: the data directory "data", the file "backup.db", or "archive"
-// and "archive.key". The file "answers.json" has what the release has answered.
+// and "archive.key". A standby has "data" and "archive.key".
+// The file "answers.json" has what the release has answered.
 // The password of the user root is "root".
 func Unpack(fixture, dir string) error {
 	packed, err := archives.ReadFile("testdata/" + fixture + ".tar.gz")

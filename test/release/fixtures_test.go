@@ -36,7 +36,11 @@ func kinds(commit string) []string {
 	if commit == Commits[1] {
 		return all
 	}
-	return append(all, "archive")
+	all = append(all, "archive")
+	if commit == Commits[2] || commit == Commits[3] {
+		return all
+	}
+	return append(all, "autopilot", "offer", "standby", "standby-late")
 }
 
 func TestEachReleaseHasItsFixtures(t *testing.T) {
@@ -56,10 +60,7 @@ func TestStoredDataOpens(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			require.NoError(t, Unpack(fixture, dir))
-			var want answers
-			text := must(os.ReadFile(filepath.Join(dir, "answers.json")))(t)
-			require.NoError(t, json.Unmarshal(text, &want))
-			require.Contains(t, want, "hash")
+			want := readAnswers(t, dir)
 
 			cfg := memberConfig(t, filepath.Join(dir, "data"))
 			switch path.Base(fixture) {
@@ -76,7 +77,12 @@ func TestStoredDataOpens(t *testing.T) {
 				require.Zero(t, restore.RunRestore())
 			case "copied":
 				cfg.ForceNewCluster = true
+			case "standby", "standby-late":
+				finishStandby(t, dir, path.Base(fixture) == "standby-late")
 			}
+			data := datadir.Dir{Path: cfg.DataDir}
+			files, state := want.take("file "), want.take("state ")
+			compare(t, "", files, askFiles(t, data, files))
 			serve(t, cfg, func(c *caller) {
 				compare(t, fixture, want, c.askWithLogins())
 				must(c.Put(c.ctx, "today", "v"))(t)
@@ -85,9 +91,18 @@ func TestStoredDataOpens(t *testing.T) {
 			})
 			cfg = memberConfig(t, cfg.DataDir)
 			serve(t, cfg, func(c *caller) { compare(t, fixture, want, c.ask()) })
-			require.NoError(t, datadir.Verify(t.Output(), datadir.Dir{Path: cfg.DataDir}))
+			require.NoError(t, datadir.Verify(t.Output(), data))
+			require.False(t, data.HasOffer(), "a restore could delete the new writes")
+			compare(t, "", state, askState(t, data))
 		})
 	}
+}
+
+func readAnswers(t *testing.T, dir string) (a answers) {
+	text := must(os.ReadFile(filepath.Join(dir, "answers.json")))(t)
+	require.NoError(t, json.Unmarshal(text, &a))
+	require.Contains(t, a, "hash")
+	return a
 }
 
 func memberConfig(t *testing.T, dataDir string) cairn.Config {

@@ -61,6 +61,9 @@ func TestAddFixtures(t *testing.T) {
 // writeFixture writes everything twice, with a restart between. So after a kill, each kind of data
 // is once in the database and once only in the log.
 func writeFixture(t *testing.T, kind, dir string) answers {
+	if kind == "autopilot" {
+		return writeAutopilot(t, dir)
+	}
 	m := process.NewMember(t, "default", "--bcrypt-cost", "4", "--log-level", "debug")
 	if version, ok := strings.CutPrefix(kind, "taken-over-"); ok {
 		source := t.TempDir()
@@ -86,31 +89,29 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	}
 	require.NoError(t, c.Close())
 	m.Stop()
-	if kind == "archive" {
+	if kind == "archive" || strings.HasPrefix(kind, "standby") {
 		startWithArchive(t, m, dir)
 	} else {
 		m.Start()
 	}
-	c = connect(t, m.URL())
-	c.v2("root", http.MethodPut, "auth/users/root", `{"user":"root","password":"root"}`)
-	c.v2("root", http.MethodPut, "auth/enable", "")
-	must(c.UserAdd(c.ctx, "root", "root"))(t)
-	must(c.UserGrantRole(c.ctx, "root", "root"))(t)
-	must(c.AuthEnable(c.ctx))(t)
-	c = connect(t, m.URL())
-	c.write("late", 4)
-	a := c.askWithLogins()
+	a := writeLate(t, m)
 
 	data := filepath.Join(dir, "data")
 	switch kind {
-	case "backup":
+	case "backup", "offer":
 		must(output(dir, process.Binary, "ctl", "--endpoints", m.URL(), "--user", "root:root",
 			"snapshot", "save", "backup.db"))(t)
 		delete(a, "identity")
+		if kind == "offer" {
+			writeOffer(t, dir, a)
+		}
 		return a
-	case "archive":
+	case "archive", "standby", "standby-late":
 		m.Stop()
 		delete(a, "identity")
+		if kind != "archive" {
+			writeStandby(t, dir, kind == "standby-late")
+		}
 		return a
 	case "copied":
 		must(output(dir, process.Binary, "ctl2", "backup", "--data-dir", m.Dir,
@@ -124,6 +125,19 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	}
 	require.NoError(t, os.Rename(m.Dir, data))
 	return a
+}
+
+// writeLate turns authentication on, writes the second half, and returns the answers.
+func writeLate(t *testing.T, m *process.Member) answers {
+	c := connect(t, m.URL())
+	c.v2("root", http.MethodPut, "auth/users/root", `{"user":"root","password":"root"}`)
+	c.v2("root", http.MethodPut, "auth/enable", "")
+	must(c.UserAdd(c.ctx, "root", "root"))(t)
+	must(c.UserGrantRole(c.ctx, "root", "root"))(t)
+	must(c.AuthEnable(c.ctx))(t)
+	c = connect(t, m.URL())
+	c.write("late", 4)
+	return c.askWithLogins()
 }
 
 // startWithArchive returns when the archive has a base. So later writes are only in its log.

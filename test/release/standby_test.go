@@ -1,0 +1,114 @@
+//go:build e2e
+
+package release
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// standbyLine returns the arguments of a standby for the archive in dir. Its member keeps the
+// revisions, so that it gives the answers of the archived cluster.
+func standbyLine(dir string, more ...string) []string {
+	archive := filepath.Join(dir, "archive")
+	return append([]string{"restore", archive, "--archive-key-file", archive + ".key", "--follow",
+		"--if-empty", "--bump-revision", "0", "--data-dir", filepath.Join(dir, "data")}, more...)
+}
+
+// follow lets a standby read the whole archive, and stops it.
+func follow(t *testing.T, program, dir string) {
+	m := process.NewMember(t, "standby")
+	require.NoError(t, m.Exec(append([]string{program}, standbyLine(dir)...)...))
+	deadline := time.Now().Add(patience)
+	for ; !strings.Contains(m.Out.String(), "following"); time.Sleep(10 * time.Millisecond) {
+		m.Alive()
+		require.True(t, time.Now().Before(deadline), m.Out.String())
+	}
+	m.Signal(syscall.SIGTERM)
+	m.AwaitEnd()
+	require.Contains(t, m.Out.String(), "keeps its copy")
+}
+
+// followLate begins a copy after the promotion. The copy stays, because its log cannot be made.
+func followLate(t *testing.T, program, dir string) {
+	archive := filepath.Join(dir, "archive")
+	must(output(dir, program, "archive", "promote", "--force", "--archive", archive,
+		"--archive-key-file", archive+".key"))(t)
+	_, err := output(dir, program, standbyLine(dir, "--wal-dir", archive+".key/wal")...)
+	require.Error(t, err)
+	require.True(t, datadir.Dir{Path: filepath.Join(dir, "data")}.HasStandby(), err)
+}
+
+// writeStandby replaces the archive in dir by the copy of a standby.
+func writeStandby(t *testing.T, dir string, late bool) {
+	if late {
+		followLate(t, process.Binary, dir)
+	} else {
+		follow(t, process.Binary, dir)
+	}
+	require.NoError(t, os.RemoveAll(filepath.Join(dir, "archive")))
+}
+
+// finishStandby makes a member of the copy in dir. Only a late copy becomes an offer.
+func finishStandby(t *testing.T, dir string, late bool) {
+	line := standbyLine(dir)
+	if !late {
+		line = append(line, "--finish")
+	}
+	must(output(dir, process.Binary, line...))(t)
+	require.Equal(t, late, datadir.Dir{Path: filepath.Join(dir, "data")}.HasOffer())
+}
+
+// The archive is that of a cluster before "upgrade finish".
+func TestAStandbyRollsBack(t *testing.T) {
+	t.Parallel()
+	old := must(Build("0.4.0"))(t)
+	unpack := func(t *testing.T) string {
+		dir := t.TempDir()
+		require.NoError(t, Unpack(Commits[3]+"/archive", dir))
+		return dir
+	}
+	hasAllData := func(t *testing.T, dir string) {
+		serve(t, memberConfig(t, filepath.Join(dir, "data")), func(c *caller) {
+			compare(t, "", readAnswers(t, dir), c.askWithLogins())
+		})
+	}
+	t.Run("following", func(t *testing.T) {
+		t.Parallel()
+		dir := unpack(t)
+		for _, program := range []string{process.Binary, old, process.Binary} {
+			follow(t, program, dir)
+		}
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, "archive")))
+		must(output(dir, old, standbyLine(dir, "--finish")...))(t)
+		hasAllData(t, dir)
+	})
+	t.Run("late", func(t *testing.T) {
+		t.Parallel()
+		dir, other := unpack(t), t.TempDir()
+		followLate(t, process.Binary, dir)
+		_, err := output(dir, old, standbyLine(dir)...)
+		require.ErrorContains(t, err, "does not know its format")
+
+		// The guide gives two ways: 0.4.0 begins anew, or the new release finishes the copy.
+		const copied = "data/member.tmp"
+		require.NoError(t, os.Mkdir(filepath.Join(other, "data"), 0o700))
+		require.NoError(t, os.Rename(filepath.Join(dir, copied), filepath.Join(other, copied)))
+		must(output(dir, old, standbyLine(dir)...))(t)
+		hasAllData(t, dir)
+		for _, name := range []string{"archive.key", "answers.json"} {
+			require.NoError(t, os.Rename(filepath.Join(dir, name), filepath.Join(other, name)))
+		}
+		finishStandby(t, other, true)
+		hasAllData(t, other)
+	})
+}
