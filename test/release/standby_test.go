@@ -52,6 +52,8 @@ func followLate(t *testing.T, program, dir string) {
 func writeStandby(t *testing.T, dir string, late bool) {
 	if late {
 		followLate(t, process.Binary, dir)
+		// This file only names the log that has failed, with a path of this machine.
+		require.NoError(t, os.Remove(filepath.Join(dir, "data/member.tmp/log.place")))
 	} else {
 		follow(t, process.Binary, dir)
 	}
