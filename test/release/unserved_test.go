@@ -80,16 +80,17 @@ func writeAutopilot(t *testing.T, dir string) answers {
 	g := process.NewGroup(t, 3, "--bcrypt-cost", "4", "--autopilot",
 		"--cluster-secret-file", secret, "--auto-compaction-retention", "1000h")
 	m, lost, removed := g.Members[0], g.Members[1], g.Members[2]
-	awaitCharter := func(what string, done func(string) bool) {
+	awaitLog := func(what string, done func(string) bool) {
 		require.Eventually(t, func() bool {
 			log, _ := output("", process.Binary, "inspect", "wal", m.Dir) // a write may disturb it
 			return done(string(log))
 		}, patience, 50*time.Millisecond, what)
 	}
 	const command = "notes the size and the token"
-	awaitCharter("size", func(log string) bool { return strings.Contains(log, command) })
+	awaitLog("size", func(log string) bool { return strings.Contains(log, command) })
 	c := connect(t, m.URL())
-	c.write("early", 3)
+	c.write("early")
+	c.compact(3)
 	must(output("", process.Binary, "member", "shrink", "--keep", m.Name+","+lost.Name,
 		"--endpoints", m.URL()))(t)
 	require.NoError(t, c.Close())
@@ -98,7 +99,7 @@ func writeAutopilot(t *testing.T, dir string) answers {
 	lost.Kill()
 
 	m.Start("--force-new-cluster", "--initial-cluster-token", token)
-	awaitCharter("token", func(log string) bool {
+	awaitLog("token", func(log string) bool {
 		return strings.LastIndex(log, command) > strings.LastIndex(log, "RemoveNode")
 	})
 	c = connect(t, m.URL())

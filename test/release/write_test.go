@@ -81,7 +81,8 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	c.write("early", 3)
+	c.write("early")
+	c.compact(3)
 	if kind == "indexed" {
 		c.writeMany()
 		saved := func() bool { return strings.Contains(m.Out.String(), "saved the index") }
@@ -94,6 +95,7 @@ func writeFixture(t *testing.T, kind, dir string) answers {
 	} else {
 		m.Start()
 	}
+	connect(t, m.URL()).compact(4)
 	a := writeLate(t, m)
 
 	data := filepath.Join(dir, "data")
@@ -136,7 +138,7 @@ func writeLate(t *testing.T, m *process.Member) answers {
 	must(c.UserGrantRole(c.ctx, "root", "root"))(t)
 	must(c.AuthEnable(c.ctx))(t)
 	c = connect(t, m.URL())
-	c.write("late", 4)
+	c.write("late")
 	return c.askWithLogins()
 }
 
@@ -155,9 +157,13 @@ func startWithArchive(t *testing.T, m *process.Member, dir string) {
 // century is a TTL in seconds that no test sees the end of.
 const century = 100 * 365 * 24 * 3600
 
-func (c *caller) write(name string, compact int64) {
+// compact also flushes the database, so it must precede the writes that are to be only in the log.
+func (c *caller) compact(revision int64) {
+	must(c.Compact(c.ctx, revision, client.WithCompactPhysical()))(c.t)
+}
+
+func (c *caller) write(name string) {
 	c.writeKeys(name + "/")
-	must(c.Compact(c.ctx, compact, client.WithCompactPhysical()))(c.t)
 	c.writeLimits(name)
 	c.writeV2(name)
 	c.writeUsers(name)
