@@ -93,6 +93,7 @@ func writeAutopilot(t *testing.T, dir string) answers {
 	c.compact(3)
 	must(output("", process.Binary, "member", "shrink", "--keep", m.Name+","+lost.Name,
 		"--endpoints", m.URL()))(t)
+	must(c.Get(c.ctx, "k"))(t) // the survivor may be a follower, and has applied the removal now
 	require.NoError(t, c.Close())
 	removed.Kill()
 	m.Stop()
