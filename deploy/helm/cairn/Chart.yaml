@@ -5,7 +5,4 @@ type: application
 # "make release" sets both versions. Between releases, "make dist" adds the commit.
 version: 0.5.0-dev
 appVersion: v0.5.0-dev
-home: https://github.com/cairn-kv/cairn
 keywords: [etcd, key-value store, service discovery]
-sources:
-  - https://github.com/cairn-kv/cairn
