@@ -33,3 +33,13 @@ func TestWhichTokensAPeerAccepts(t *testing.T) {
 		require.Equal(t, c.want, [3]bool{early, exact, unknown}, c)
 	}
 }
+
+func TestAPeerThatIsNoMemberDoesNotChooseTheTokens(t *testing.T) {
+	var tr Transport
+	p, h := &peer{temporary: true}, http.Header{}
+	tr.peers.Store(&map[cluster.ID]*peer{2: p})
+	h.Set(headerVersion, "3.5.2")
+	p.readCapabilities(h)
+	early, exact, unknown := tr.Tokens()
+	require.False(t, early || exact || unknown)
+}

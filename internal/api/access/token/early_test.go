@@ -44,3 +44,11 @@ func TestEarlyTokens(t *testing.T) {
 		})
 	}
 }
+
+func TestALoginBeforeTheFirstEtcdGetsATokenThatWorks(t *testing.T) {
+	s, _ := newTestSimple(t)
+	s.Login("ann", "abcdefghijklmnop.7")
+	s.peers = func() Peers { return Peers{Early: true} }
+	_, err := s.Identify(t.Context(), s.ForClient("abcdefghijklmnop.7"), 1)
+	require.NoError(t, err)
+}
