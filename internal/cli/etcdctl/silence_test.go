@@ -60,6 +60,12 @@ func TestADownloadEndsOnlyAfterALongSilence(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, dir := fakekv.StartOn(t, memnet.Listen), t.TempDir()
 				s.Blob = make([]byte, 4*512+32)
+				s.Hook = func(ctx context.Context, method string, _ any) error {
+					if strings.HasSuffix(method, "Status") && c.pauses[0] == 0 {
+						<-ctx.Done() // after the first byte, only data count
+					}
+					return nil
+				}
 				p, _, errs := program(t, s, "", "snapshot", "save", filepath.Join(dir, "a.db"),
 					"--keepalive-time", "1h")
 				p.DialOptions = append(p.DialOptions, grpc.WithChainStreamInterceptor(func(
