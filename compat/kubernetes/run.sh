@@ -32,6 +32,7 @@ source=$(new_go list -m -f '{{.Dir}}' k8s.io/apiserver)
 apiserver=$cache/$(basename "$source")
 [ -d "$apiserver" ] || { cp -r "$source" "$tmp/apiserver" && chmod -R u+w "$tmp/apiserver" && mv "$tmp/apiserver" "$apiserver"; }
 cp testserver/testserver.go "$apiserver/pkg/storage/etcd3/testserver/test_server.go"
+rm -f "$apiserver/pkg/storage/etcd3/testserver/test_server_test.go" # it tests only their testserver
 cp go.mod go.sum "$cache"
 new_go mod edit -replace "k8s.io/apiserver=$apiserver" -replace "github.com/cairn-kv/cairn=$root" \
 	-replace "github.com/cairn-kv/cairn/compat=$root/compat" "$cache/go.mod"

@@ -21,8 +21,11 @@ import (
 	storagetesting "k8s.io/apiserver/pkg/storage/testing"
 )
 
-// NewTestConfig returns a configuration with free ports.
-func NewTestConfig(t testing.TB) *embed.Config {
+// T is the test that owns a server.
+type T = testing.TB
+
+// newConfig returns a configuration with free ports.
+func newConfig(t T) *embed.Config {
 	cfg := embed.NewConfig()
 	var urls []url.URL
 	for range 2 {
@@ -41,10 +44,11 @@ func NewTestConfig(t testing.TB) *embed.Config {
 }
 
 // RunEtcd starts the server and returns a client. The server ends with the test.
-func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
+func RunEtcd(t T, changes ...func(*embed.Config)) *kubernetes.Client {
 	t.Helper()
-	if cfg == nil {
-		cfg = NewTestConfig(t)
+	cfg := newConfig(t)
+	for _, change := range changes {
+		change(cfg)
 	}
 	client := cfg.AdvertiseClientUrls[0].String()
 	args := []string{
@@ -94,6 +98,7 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = c.Close() })
 	recorder := storagetesting.NewKubernetesRecorder(c.Kubernetes)
 	c.KV = storagetesting.NewKVRecorder(c.KV, recorder)
 	c.Kubernetes = recorder
