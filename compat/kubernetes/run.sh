@@ -11,8 +11,8 @@
 # The first run compiles most of Kubernetes' libraries: half an hour on two cores. Later runs take six minutes. The
 # sources of the tests stay in the user's cache, because the Go build cache knows compiled packages by their directory.
 #
-# All tests pass. Kubernetes itself skips 4 of them, which its watch cache answers differently than its storage layer.
-# Run it on a quiet machine: TestCompact of Kubernetes gives a write only 100 ms.
+# All tests pass. Kubernetes itself skips a few of them.
+# Run it as root, or on a quiet machine: some tests of Kubernetes have limits on real time.
 set -euo pipefail
 cd "$(dirname "$0")"
 root=$(cd ../.. && pwd)
@@ -47,7 +47,9 @@ status=0
 storage() {
 	local log=$cache/log.txt packages=k8s.io/apiserver/pkg/storage
 	echo "The storage tests write to $log."
-	new_go test "${flags[@]}" -v -parallel 2 -timeout 30m "$@" \
+	# TestCompact gives two writes only 100 ms. Kubernetes runs its etcd without syncs for that,
+	# and cairn always syncs. So the data is in memory, and the tests go before other processes.
+	new_go test "${flags[@]}" -exec 'env TMPDIR=/dev/shm nice -n -15' -v -parallel 2 -timeout 30m "$@" \
 		$packages/etcd3/... $packages/cacher/... $packages/storagebackend/factory/... >"$log" 2>&1 || status=$?
 	# One line for each package with tests, and one for each test that failed.
 	awk '

@@ -6,10 +6,16 @@ import (
 	"github.com/cairn-kv/cairn/internal/watch/prompt"
 )
 
+// plainRequests is how many requests of a stream get nothing but their response, as with etcd. A
+// client that asks only so often does not poll, and may expect that its revision then stays: the
+// storage tests of Kubernetes do.
+const plainRequests = 2
+
 // unasked is what a stream needs to send progress for a while after a progress request. Only Run
 // uses it.
 type unasked struct {
 	prompt.Schedule
+	plain int         // requests so far, up to plainRequests
 	asked bool        // the last round had a progress request
 	on    bool        // the window was open after the last round, and all watchers want progress
 	told  int64       // the client knows that all watchers have reached this revision
@@ -20,6 +26,9 @@ type unasked struct {
 // as the response to a progress request. So it passes no event.
 func (s *Stream) sendUnasked() error {
 	u := &s.unasked
+	if u.asked && u.plain < plainRequests {
+		u.asked, u.plain = false, u.plain+1
+	}
 	if !u.on && !u.asked {
 		return nil
 	}

@@ -34,14 +34,16 @@ func (c *client) progress() (revisions []int64) {
 	return revisions
 }
 
-// asking returns a stream with these watchers that has just asked for progress.
+// asking returns a stream with these watchers that polls, and has just asked for progress.
 func (k *keyspace) asking(watchers ...Create) *client {
 	c := k.connect(Config{})
 	for _, w := range watchers {
 		c.stream.Create(w)
 	}
-	c.stream.Progress()
-	c.drain()
+	for range plainRequests + 1 {
+		c.stream.Progress()
+		c.drain()
+	}
 	return c
 }
 
@@ -65,6 +67,22 @@ func TestProgressComesUnaskedAfterARequest(t *testing.T) {
 		k.put("other", "")
 		c.nothing()
 		require.Empty(t, k.hub.curious, "the stream costs writers nothing any more")
+	})
+}
+
+func TestTheFirstRequestsGetOnlyTheirResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		c := k.connect(Config{})
+		c.stream.Create(notified)
+		c.drain()
+		for request, unasked := range [][]int64{nil, nil, {4}} {
+			c.stream.Progress()
+			require.Equal(t, []int64{int64(request + 1)}, c.progress())
+			k.put("other", "")
+			time.Sleep(prompt.Window / 2)
+			require.Equal(t, unasked, c.progress())
+		}
 	})
 }
 
@@ -168,10 +186,10 @@ func TestUnaskedProgressPassesNoEvent(t *testing.T) {
 	})
 }
 
-// stepped returns a stream without Run, and the revisions of the progress that it has sent.
+// stepped returns a polling stream without Run, and the revisions of the progress that it has sent.
 func (k *keyspace) stepped() (*Stream, *[]int64) {
 	var progress []int64
-	return k.hub.NewStream(Config{Term: func() uint64 { return 1 },
+	s := k.hub.NewStream(Config{Term: func() uint64 { return 1 },
 		Send: func(f *wire.Frame) error {
 			var r pb.WatchResponse
 			err := proto.Unmarshal(f.AppendTo(nil), &r)
@@ -179,7 +197,9 @@ func (k *keyspace) stepped() (*Stream, *[]int64) {
 				progress = append(progress, r.Header.Revision)
 			}
 			return err
-		}}), &progress
+		}})
+	s.unasked.plain = plainRequests
+	return s, &progress
 }
 
 // step is one pass of the loop in Run. between runs after the round.

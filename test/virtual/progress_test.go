@@ -83,7 +83,7 @@ func (r *run) keepCaches() (check func()) {
 	}
 }
 
-// After one request, a cache learns of each write to another key without a further one.
+// After its third request, a cache learns of each write to another key without a further one.
 func TestProgressIsPromptOnEachRoute(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := virtual.New(t, virtual.Features{Proxy: true})
@@ -94,7 +94,10 @@ func TestProgressIsPromptOnEachRoute(t *testing.T) {
 			cache := newWatchCache(ctx, k, "cached/")
 			c.Etcd(url).Watch(ctx, "events/") // another client, which wants no progress
 			time.Sleep(time.Second)
-			require.NoError(t, k.RequestProgress(ctx))
+			for range 3 {
+				time.Sleep(askEvery)
+				require.NoError(t, k.RequestProgress(ctx))
+			}
 			for range 5 {
 				put, err := writer.Put(ctx, "other", "")
 				require.NoError(t, err)
