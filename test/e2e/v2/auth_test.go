@@ -2,13 +2,16 @@
 
 package v2
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
 
 // The example of section 10 of v2-etcdctl.md.
 func TestUsersAndRoles(t *testing.T) {
 	t.Parallel()
 	c := newTool(t, start(t))
-	c.first = patient
 	c.story([]step{
 		{"auth enable", result{err: "auth: No root user available, please create one\n", code: 1}},
 		{"user add root:rootpw", out("User root created\n")},
@@ -47,6 +50,7 @@ func TestV3Root(t *testing.T) {
 	t.Parallel()
 	m := start(t)
 	c := newTool(t, m)
+	c.first = []string{"--command-timeout", process.Patience.String()}
 	c.env = append(c.env, "ETCDCTL_API=3")
 	c.story([]step{
 		{"user add root:v3pw", out("User root created\n")},
@@ -54,7 +58,6 @@ func TestV3Root(t *testing.T) {
 		{"auth enable", out("Authentication Enabled\n")},
 	})
 	c = newTool(t, m)
-	c.first = patient
 	denied := "Insufficient credentials: authentication is on, so this needs the name and password of a v3 user with the role root\n"
 	c.story([]step{
 		{"user add root:mine", result{err: denied, code: 1}},

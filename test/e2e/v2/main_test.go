@@ -51,13 +51,13 @@ type tool struct {
 	first []string // the first words of each command line
 }
 
-// patient is for commands with a password. A busy machine needs seconds to check one.
+// patient replaces the limit of 2 s for each request. A busy machine needs longer for a password.
 var patient = []string{
 	"--timeout", process.Patience.String(), "--total-timeout", process.Patience.String()}
 
 func newTool(t *testing.T, m *process.Member) *tool {
 	return &tool{t: t, path: etcdctl(t), env: []string{"PATH=" + os.Getenv("PATH"), "ETCDCTL_API=2",
-		"ETCDCTL_ENDPOINTS=" + m.URL()}}
+		"ETCDCTL_ENDPOINTS=" + m.URL()}, first: patient}
 }
 
 func (c *tool) command(ctx context.Context, words ...string) *exec.Cmd {
