@@ -9,6 +9,8 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/cairn-kv/cairn/compat/process"
 )
 
 // fragmentLimit is the largest allowed response, if its watcher accepts fragments.
@@ -58,7 +60,8 @@ func TestFragmentsOfThePast(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s after %d events: %v", p.Kind, events, err)
 			}
-			if n := proto.Size(r); n > fragmentLimit {
+			// etcd does not divide events that are ready before it has confirmed the watch.
+			if n := proto.Size(r); n > fragmentLimit && p.Kind == process.Cairn {
 				t.Errorf("%s: an answer of %d bytes", p.Kind, n)
 			}
 			for _, e := range r.Events {
