@@ -5,6 +5,7 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +17,9 @@ import (
 // A cairn with a large database sends entries from its disk, in messages that raft has not made.
 func TestEtcdCatchesUpWithoutASnapshot(t *testing.T) {
 	x := begin(t, nil, func(p process.Program) []string {
-		return append(fewEntries(p), "--log-level", "info")
+		// On a busy machine, a leader can store a large value a second later than its followers. It
+		// must not step down for that, because an election beside an etcd can fail a write.
+		return slices.Concat(fewEntries(p), patientCairns(p), []string{"--log-level", "info"})
 	}, cairnProgram, oldEtcdProgram, etcdProgram)
 	x.lead(0)
 	value := make([]byte, 1<<20)

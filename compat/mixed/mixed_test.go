@@ -99,7 +99,12 @@ func begin(t *testing.T, secure []string, flags func(process.Program) []string,
 			m.Args = append(slices.Clone(m.Args), "--enable-v2")
 		}
 		check(t, m.Spawn())
-		t.Cleanup(func() { _ = m.Kill() })
+		t.Cleanup(func() {
+			_ = m.Kill()
+			if t.Failed() {
+				t.Logf("member %d:\n%s", i, m.LogTail())
+			}
+		})
 	}
 	for _, m := range members {
 		x.connect(m)
