@@ -117,7 +117,7 @@ healthy() {
 	# The rare and long flushes would make etcdHighCommitDurations fire.
 	finds 'etcd_disk_backend_commit_duration_seconds_count > cairn_database_flush_duration_seconds_count + 3' ||
 		fail "commits are not counted for each batch"
-	version=$(go list -C "$module" -m -f '{{.Version}}' go.etcd.io/etcd/api/v3)
+	version=v$("$binary" --version | sed -n 's/^etcd Version: //p') # the etcd that cairn reports
 	mixin=$(go mod download -C "$dir" -json "go.etcd.io/etcd/v3@$version" | jq -r .Dir)/contrib/mixin
 	mapfile -t queries < <(jsonnet -J "$mixin" -e '((import "config.libsonnet") + (import "alerts/alerts.libsonnet")).prometheusAlerts' |
 		jq -r '.groups[].rules[].expr | gsub("\n"; " ")' | sed -E "$faster")
