@@ -34,6 +34,8 @@ put() {
 }
 eventually put cairn-test || fail "no bucket: $(tail "$dir/weed.log")"
 eventually put cairn-test/ready -H "Content-Type: text/plain" -d ready || fail "no object: $(tail "$dir/weed.log")"
+# A new SeaweedFS pauses for 15 s after its first volume, and writes wait meanwhile.
+eventually grep -q 'Created Volume 2 ' "$dir/weed.log" || fail "no volumes: $(tail "$dir/weed.log")"
 
 step "the four calls of a store"
 go test -count 1 ./internal/storage/objects/byurl -run TestS3 -s3.port "$s3" || fail "see above"
