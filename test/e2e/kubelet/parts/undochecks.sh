@@ -167,8 +167,9 @@ volume_in_use() {
 	store "${undo[@]}"
 	kubectl -n db delete pods --all
 	eventually db_reads old
+	# The controller of volumes may notice the change only at its next periodic check.
+	kubectl wait "persistentvolume/$volume" --for 'jsonpath={.status.phase}=Released' --timeout "${PATIENCE}s"
 	same "$(<"$LAB/n1/lib/volumes/$volume/file")" new "the file in the newer volume"
-	same "$(kubectl get persistentvolume "$volume" -o jsonpath='{.status.phase}')" Released "the newer volume"
 }
 
 deleted_definition() {
