@@ -3,7 +3,6 @@ package mixed
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"strconv"
 	"strings"
@@ -14,9 +13,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/compat/process"
+	"github.com/cairn-kv/cairn/test/release"
 )
-
-var oldCairn = flag.String("old-cairn", "", "the program of cairn 0.4.0 or older")
 
 // withUsers starts a cluster with authentication, whose leader is the first member.
 func withUsers(t *testing.T, programs ...process.Program) *mix {
@@ -111,11 +109,10 @@ func TestWithoutEtcdALoginHasOneToken(t *testing.T) {
 }
 
 func TestTokensBesideAnOldCairn(t *testing.T) {
-	if *oldCairn == "" {
-		t.Skip("it needs -old-cairn")
-	}
 	t.Parallel()
-	old := process.Program{Kind: process.Cairn, Path: *oldCairn}
+	path, err := release.Build("0.4.0")
+	check(t, err)
+	old := process.Program{Kind: process.Cairn, Path: path}
 	for _, third := range []process.Program{cairnProgram, etcdProgram} {
 		x := withUsers(t, cairnProgram, old, third)
 		x.accepts(0, 1)
