@@ -160,6 +160,22 @@ func TestJoinersBesideRelease040(t *testing.T) {
 	f.Agree()
 }
 
+// The report of a member has more fields than the commands of 0.4.0 know, such as the size.
+func TestRelease040ReadsTheReport(t *testing.T) {
+	heavy(t)
+	old, err := release.Build("0.4.0")
+	require.NoError(t, err)
+	f := found(t, 3)
+	m := f.Members[0]
+	f.await(`"size":3`, func() string { return get(m, "/cairn/report") })
+	for _, command := range []string{"status", "doctor"} {
+		f.await("protocol 4", func() string {
+			out, _ := f.runProgram(old, m, command) // a busy machine has findings
+			return out
+		})
+	}
+}
+
 func TestBesideAnEtcd(t *testing.T) {
 	heavy(t)
 	f := plan(t, 2)

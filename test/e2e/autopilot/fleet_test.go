@@ -125,7 +125,11 @@ func (f *fleet) begin() {
 }
 
 func (f *fleet) run(at *member, line string) (string, error) {
-	out, err := exec.Command(process.Binary, append(strings.Fields(line), "--endpoints", at.URL(),
+	return f.runProgram(process.Binary, at, line)
+}
+
+func (f *fleet) runProgram(program string, at *member, line string) (string, error) {
+	out, err := exec.Command(program, append(strings.Fields(line), "--endpoints", at.URL(),
 		"--cacert", f.ca.File, "--cert", f.root.Cert, "--key", f.root.Key)...).CombinedOutput()
 	return string(out), err
 }
