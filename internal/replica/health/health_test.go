@@ -206,6 +206,52 @@ func TestAFollowerIsBehindUntilItHasCaughtUp(t *testing.T) {
 	require.Zero(t, m.last)
 }
 
+// commits commits an entry each 10 ms. Another voter reports each one at once, if there is one.
+func (m *member) commits(d time.Duration, reported bool) {
+	for end := m.now + d; m.now < end; m.run(10 * ms) {
+		if m.Commit++; reported {
+			m.Reports = []Report{{Applied: m.Commit}}
+		}
+	}
+}
+
+// A slow database stalls, applies some entries just in time, and stalls again.
+func TestALittleProgressGivesWaitingEntriesNoMoreTime(t *testing.T) {
+	limits := map[bool]time.Duration{true: 3 * time.Second, false: 7 * time.Second}
+	for reported, limit := range limits {
+		m := newMember(true)
+		m.commits(limit-100*ms, reported)
+		m.Applied = 50 // the next entry was committed 0.5 s after the first one
+		m.commits(500*ms, reported)
+		require.Zero(t, m.worst)
+		m.commits(300*ms, reported)
+		require.Equal(t, wire.CauseBehind, m.last.Cause)
+		require.Equal(t, reported, m.worst.HandOver)
+	}
+}
+
+func TestAMemberThatIsAlwaysALittleLateIsWell(t *testing.T) {
+	m := newMember(true)
+	m.commits(2*time.Second, true)
+	for range 200 {
+		m.Applied += 50
+		m.commits(500*ms, true)
+	}
+	require.Zero(t, m.worst)
+}
+
+func TestALongHangNeedsLittleMemory(t *testing.T) {
+	m := newMember(false)
+	m.commits(10*time.Minute, true)
+	require.Less(t, len(m.apply.races), 80)
+	m.Applied = m.Commit / 2
+	m.run(0)
+	require.Equal(t, wire.CauseBehind, m.last.Cause)
+	m.Applied = m.Commit - 100
+	m.run(0)
+	require.Zero(t, m.last)
+}
+
 func TestABacklogSendsOnlyAFollowersClientsAway(t *testing.T) {
 	for leads, want := range map[bool]wire.Cause{false: wire.CauseBehind, true: 0} {
 		m := newMember(leads)

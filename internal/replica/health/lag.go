@@ -100,9 +100,10 @@ func (s *slowness) steady(cfg *Config) bool {
 }
 
 // applyLag compares the applied index with that of the other voters. It follows one committed
-// entry at a time.
+// entry of each tick. With only one race at a time, a database that applies a few entries between
+// two stalls would give all waiting entries their whole time again.
 type applyLag struct {
-	race         race
+	races        []race        // the entries that wait, the oldest first
 	late         bool          // from a late race until one that ends in time
 	backlogSince time.Duration // the last moment without Facts.Backlog
 	behind       bool
@@ -110,24 +111,49 @@ type applyLag struct {
 
 // observe takes the pace of the logs, too: a member applies only what its own log has stored.
 func (a *applyLag) observe(now time.Duration, f *Facts, cfg *Config, logPace time.Duration) {
-	r, least := &a.race, behindAfter*cfg.ElectionTimeout
+	least := behindAfter * cfg.ElectionTimeout
 	// An etcd reports nothing, and all members may hang alike. Then calls time out, at least.
-	late := r.late(now, least, max(r.pace(now), logPace)) || now-r.began > cfg.RequestTimeout
-	if f.Applied >= r.index {
-		a.late = late && f.Applied < f.Commit
-		*r = race{index: f.Commit, began: now}
-	} else {
-		a.late = a.late || late
+	expired := func(r race) bool { return now-r.began > cfg.RequestTimeout }
+	late := func(r race) bool { return r.late(now, least, max(r.pace(now), logPace)) || expired(r) }
+
+	// The newest expired race stands for the older ones, which bounds the list.
+	over := 0
+	for i, r := range a.races {
+		if r.index <= f.Applied {
+			over, a.late = i+1, late(r)
+		} else if expired(r) {
+			over = i
+		}
 	}
-	ahead := func(o Report) bool { return o.Applied >= r.index }
-	if r.lost == 0 && slices.ContainsFunc(f.Reports, ahead) {
-		r.lost = now
-	}
+	a.races = slices.Delete(a.races, 0, over)
+	a.follow(now, f, cfg.Tick)
+	a.late = len(a.races) > 0 && (a.late || late(a.races[0]))
+
 	if !f.Backlog || f.Leads {
 		a.backlogSince = now
 	}
 	a.behind = a.late || now-a.backlogSince > least
 }
 
+// follow starts a race for the commit index, and notes which races another voter has finished.
+func (a *applyLag) follow(now time.Duration, f *Facts, tick time.Duration) {
+	followed, next := f.Applied, now
+	if n := len(a.races); n > 0 {
+		followed, next = a.races[n-1].index, a.races[n-1].began+tick
+	}
+	if f.Commit > followed && now >= next {
+		a.races = append(a.races, race{index: f.Commit, began: now})
+	}
+	var others uint64
+	for _, o := range f.Reports {
+		others = max(others, o.Applied)
+	}
+	for i := range a.races {
+		if r := &a.races[i]; r.lost == 0 && r.index <= others {
+			r.lost = now
+		}
+	}
+}
+
 // overtaken reports whether this member is behind, and another one is not.
-func (a *applyLag) overtaken() bool { return a.late && a.race.lost != 0 }
+func (a *applyLag) overtaken() bool { return a.late && a.races[0].lost != 0 }
