@@ -243,13 +243,70 @@ func TestAMemberThatIsAlwaysALittleLateIsWell(t *testing.T) {
 func TestALongHangNeedsLittleMemory(t *testing.T) {
 	m := newMember(false)
 	m.commits(10*time.Minute, true)
-	require.Less(t, len(m.apply.races), 80)
-	m.Applied = m.Commit / 2
-	m.run(0)
-	require.Equal(t, wire.CauseBehind, m.last.Cause)
-	m.Applied = m.Commit - 100
-	m.run(0)
-	require.Zero(t, m.last)
+	require.Less(t, cap(m.apply.races), 100)
+}
+
+// lagging commits an entry each 10 ms for a minute. This member and another voter each apply it
+// after their lag. The voter reports each second, and each 0.2 s to a sick member.
+func (m *member) lagging(own, others time.Duration) (changes int) {
+	for passed := time.Duration(0); passed < time.Minute; passed += 10 * ms {
+		upTo := func(lag time.Duration) uint64 { return uint64(max(0, passed-lag) / (10 * ms)) }
+		sick := m.last.Sick()
+		m.Commit, m.Applied = upTo(0), upTo(own)
+		if passed%time.Second == 0 || sick && passed%(200*ms) == 0 {
+			m.Reports = []Report{{Applied: upTo(others)}}
+		}
+		if m.run(10 * ms); m.last.Sick() != sick {
+			changes++
+		}
+	}
+	return changes
+}
+
+func TestASteadyLagNearTheLimitGivesASteadyVerdict(t *testing.T) {
+	require.Equal(t, 1, newMember(true).lagging(3500*ms, 0))
+}
+
+func TestAHungLeaderHandsOverToAVoterThatLags(t *testing.T) {
+	m := newMember(true)
+	m.lagging(never, 8*time.Second)
+	require.True(t, m.worst.HandOver)
+}
+
+func TestEntriesBehindALargeOneGetItsTime(t *testing.T) {
+	m := newMember(true)
+	m.commits(2500*ms, false)
+	m.commits(3600*ms, true)
+	for m.Applied+50 < m.Commit {
+		m.Applied += 50
+		m.commits(10*ms, true)
+	}
+	require.Zero(t, m.worst)
+}
+
+func TestOneVoterThatGetsOnIsEnough(t *testing.T) {
+	m := newMember(true)
+	m.Commit, m.Reports = 1, []Report{{Applied: 1}, {}}
+	m.run(3 * time.Second)
+	require.True(t, m.last.HandOver)
+}
+
+// Under load, the newest entry is always too new for a report.
+func TestABusyLeaderHandsOverThoughReportsAreOld(t *testing.T) {
+	m := newMember(true)
+	m.Reports = []Report{{Applied: 1}}
+	m.commits(3100*ms, false)
+	require.True(t, m.worst.HandOver)
+}
+
+// A member applies only what its own log has stored, and all logs are slow here.
+func TestSlowLogsGiveMoreTimeToApply(t *testing.T) {
+	m := newMember(false)
+	m.WriteBegan(m.now, 1)
+	m.run(2 * time.Second)
+	m.Commit, m.Reports = 1, []Report{{Applied: 1}}
+	m.run(3900 * ms)
+	require.Zero(t, m.worst)
 }
 
 func TestABacklogSendsOnlyAFollowersClientsAway(t *testing.T) {

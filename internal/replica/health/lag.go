@@ -102,33 +102,39 @@ func (s *slowness) steady(cfg *Config) bool {
 // applyLag compares the applied index with that of the other voters. It follows one committed
 // entry of each tick. With only one race at a time, a database that applies a few entries between
 // two stalls would give all waiting entries their whole time again.
+//
+// A member that is late has only one race. That bounds the list, and it keeps the verdict steady:
+// the member is well again when it has reached a new commit index in time.
 type applyLag struct {
-	races        []race        // the entries that wait, the oldest first
+	races        []applyRace   // the entries that wait, the oldest first
 	late         bool          // from a late race until one that ends in time
 	backlogSince time.Duration // the last moment without Facts.Backlog
 	behind       bool
+}
+
+type applyRace struct {
+	race
+	// slowest is the longest pace of this entry and of those that it has waited behind. A small
+	// entry behind a large one is no later than the large one.
+	slowest time.Duration
 }
 
 // observe takes the pace of the logs, too: a member applies only what its own log has stored.
 func (a *applyLag) observe(now time.Duration, f *Facts, cfg *Config, logPace time.Duration) {
 	least := behindAfter * cfg.ElectionTimeout
 	// An etcd reports nothing, and all members may hang alike. Then calls time out, at least.
-	expired := func(r race) bool { return now-r.began > cfg.RequestTimeout }
-	late := func(r race) bool { return r.late(now, least, max(r.pace(now), logPace)) || expired(r) }
-
-	// The newest expired race stands for the older ones, which bounds the list.
-	over := 0
-	for i, r := range a.races {
-		if r.index <= f.Applied {
-			over, a.late = i+1, late(r)
-		} else if expired(r) {
-			over = i
-		}
+	late := func(r applyRace) bool {
+		return r.late(now, least, max(r.slowest, logPace)) || now-r.began > cfg.RequestTimeout
 	}
-	a.races = slices.Delete(a.races, 0, over)
+	applied := 0
+	for ; applied < len(a.races) && a.races[applied].index <= f.Applied; applied++ {
+		a.late = late(a.races[applied])
+	}
+	a.races = slices.Delete(a.races, 0, applied)
 	a.follow(now, f, cfg.Tick)
-	a.late = len(a.races) > 0 && (a.late || late(a.races[0]))
-
+	if a.late = len(a.races) > 0 && (a.late || late(a.races[0])); a.late {
+		a.races = a.races[:1]
+	}
 	if !f.Backlog || f.Leads {
 		a.backlogSince = now
 	}
@@ -142,16 +148,20 @@ func (a *applyLag) follow(now time.Duration, f *Facts, tick time.Duration) {
 		followed, next = a.races[n-1].index, a.races[n-1].began+tick
 	}
 	if f.Commit > followed && now >= next {
-		a.races = append(a.races, race{index: f.Commit, began: now})
+		a.races = append(a.races, applyRace{race: race{index: f.Commit, began: now}})
 	}
 	var others uint64
 	for _, o := range f.Reports {
 		others = max(others, o.Applied)
 	}
+	var slowest time.Duration
 	for i := range a.races {
-		if r := &a.races[i]; r.lost == 0 && r.index <= others {
+		r := &a.races[i]
+		if r.lost == 0 && r.index <= others {
 			r.lost = now
 		}
+		slowest = max(slowest, r.pace(now))
+		r.slowest = max(r.slowest, slowest)
 	}
 }
 
