@@ -6,6 +6,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -107,6 +108,31 @@ func TestWatchesStayWhileAllMembersAreOut(t *testing.T) {
 }
 
 // Two of five tell each other that they cannot serve. The other three can.
+// Each member refuses, and the calls of one client disturb each other's round robin. So a call
+// comes back to each member at irregular times.
+func TestCallsOutwaitAnOutageOfFiveMembers(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{Voters: 5})
+		k, err := c.NewEtcd(clientv3.Config{Endpoints: c.URLs()})
+		require.NoError(t, err)
+		time.Sleep(time.Second) // the client connects
+		c.CutAll()
+		time.Sleep(3 * time.Second)
+		time.AfterFunc(4*time.Second, c.Repair)
+		var calls sync.WaitGroup
+		for i := range 300 {
+			time.Sleep(7 * time.Millisecond)
+			calls.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
+				defer cancel()
+				_, err := k.Get(ctx, strconv.Itoa(i))
+				assert.NoError(t, err)
+			})
+		}
+		calls.Wait()
+	})
+}
+
 func TestClientsLeaveAMinority(t *testing.T) {
 	for name, passwords := range map[string]bool{"open": false, "passwords": true} {
 		t.Run(name, func(t *testing.T) {

@@ -48,6 +48,9 @@ const (
 	forgetReconnects = 30 * time.Second
 	// A call that comes back later than forgetCall is a new one.
 	forgetCall = 200 * time.Millisecond
+	// A deadline tells calls apart, so a call that has one is remembered for longer. Its client may
+	// try several other sick members in between, and would use up its attempts if all forgot it.
+	forgetDeadline = time.Second
 	// The attempts of a call have the same deadline, but for the delays of the network.
 	deadlinePrecision = 100 * time.Millisecond
 	// maxRefusals bounds the refusals that a member remembers.
@@ -118,17 +121,22 @@ type refusedCalls struct {
 	swept time.Time
 }
 
+func (r *refusedCalls) forgotten(key callKey, x refusedCall) bool {
+	if key.deadline != 0 {
+		return time.Since(x.last) > forgetDeadline
+	}
+	return time.Since(x.last) > r.forget
+}
+
 // get returns the refusals of a call. If the table is full, each call counts as just refused.
 func (r *refusedCalls) get(key callKey) refusedCall {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Since(r.swept) > r.forget {
 		r.swept = time.Now()
-		maps.DeleteFunc(r.calls, func(_ callKey, x refusedCall) bool {
-			return time.Since(x.last) > r.forget
-		})
+		maps.DeleteFunc(r.calls, r.forgotten)
 	}
-	if x := r.calls[key]; time.Since(x.last) <= r.forget {
+	if x := r.calls[key]; !r.forgotten(key, x) {
 		return x
 	}
 	if len(r.calls) >= maxRefusals {
