@@ -344,3 +344,39 @@ func TestSteadyCallsDoNotKeepASessionOnASickMember(t *testing.T) {
 		require.Zero(t, stuck.Load())
 	})
 }
+
+// etcd's client repeats a single renewal without a pause, so the proxy has to slow it down.
+func TestARenewalWaitsAtTheProxyWhileAllMembersAreDown(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.New(t, virtual.Features{Proxy: true})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var attempts atomic.Int64
+		count := grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc,
+			c *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption,
+		) (grpc.ClientStream, error) {
+			if attempts.Add(1) > 20 {
+				cancel() // a busy loop would stop the virtual time
+			}
+			return open(ctx, d, c, method, o...)
+		})
+		k, err := c.NewEtcd(clientv3.Config{Endpoints: []string{c.ProxyURL()},
+			DialOptions: []grpc.DialOption{count}})
+		require.NoError(t, err)
+		lease, err := k.Grant(ctx, 60)
+		require.NoError(t, err)
+		for _, m := range c.Members {
+			m.Crash()
+		}
+		var renewing sync.WaitGroup
+		renewing.Go(func() {
+			_, err := k.KeepAliveOnce(ctx, lease.ID)
+			assert.NoError(t, err, "after %d attempts", attempts.Load())
+		})
+		time.Sleep(10 * time.Second)
+		for _, m := range c.Members {
+			m.Start()
+		}
+		renewing.Wait()
+	})
+}

@@ -221,6 +221,7 @@ func (p *Proxy) call(ctx context.Context, name string, st grpc.ServerStream) err
 	case name == pb.Watch_Watch_FullMethodName:
 		return p.watches.serve(ctx, st)
 	case name == pb.Lease_LeaseKeepAlive_FullMethodName:
+		awaitMember(ctx, c.ActiveConnection()) // etcd's client repeats a renewal without a pause
 		return p.leases.serve(ctx, st)
 	case name == pb.Cluster_MemberList_FullMethodName && p.cfg.AdvertiseURL != "":
 		return p.listProxies(st)
