@@ -134,7 +134,8 @@ func (e etcdClient) holdLock(ctx context.Context, work func(context.Context)) bo
 		return false
 	}
 	work(ctx)
-	r, err := e.k.Txn(ctx).If(m.IsOwner()).Commit()
+	// A txn without operations is serializable, also in etcd, so an isolated member confirms it.
+	r, err := e.k.Txn(ctx).If(m.IsOwner()).Then(clientv3.OpGet(m.Key())).Commit()
 	return err == nil && r.Succeeded
 }
 
