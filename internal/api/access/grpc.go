@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"hash/maphash"
 	"strings"
 	"sync/atomic"
 
@@ -143,6 +144,11 @@ func (g *GRPC) UserName(call *Call) string {
 
 // HasToken reports whether a call has the token of a login.
 func HasToken(ctx context.Context) bool { return tokenOf(ctx) != "" }
+
+// TokenHash tells the tokens of calls apart. It is the same for all calls without a token.
+func TokenHash(ctx context.Context, seed maphash.Seed) uint64 {
+	return maphash.String(seed, tokenOf(ctx))
+}
 
 // AwaitsLogin reports whether Identify would wait until this member has applied the caller's login.
 func (g *GRPC) AwaitsLogin(ctx context.Context) bool {

@@ -72,6 +72,9 @@ func (c *conn) serve(ctx context.Context) {
 	defer c.closing.Wait()
 	defer c.closeSocket()
 	cfg := &c.server.cfg
+	if cfg.Accepted != nil {
+		cfg.Accepted(c.socket.RemoteAddr())
+	}
 	_ = c.socket.SetReadDeadline(time.Now().Add(cfg.HandshakeTimeout)) // or the first read fails
 	client := &peer.Peer{Addr: c.socket.RemoteAddr(), LocalAddr: c.socket.LocalAddr()}
 	if s, ok := c.socket.(interface{ ConnectionState() tls.ConnectionState }); ok {

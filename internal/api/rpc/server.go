@@ -40,6 +40,8 @@ type Config struct {
 	Unknown grpc.StreamHandler           // serves all other methods; may be nil
 	Memory  *memory.Pools                // nil stands for the largest sizes
 	Logger  *slog.Logger                 // for ended connections; may be nil
+	// Accepted runs before a new connection gets its first byte, and may delay it. It may be nil.
+	Accepted func(from net.Addr)
 
 	MaxMessageBytes int    // of a request
 	MaxHeaderBytes  uint32 // of the decoded headers of a call

@@ -166,7 +166,11 @@ var requestSeed = maphash.MakeSeed()
 
 func hostOf(ctx context.Context) string {
 	from, _ := access.Source(ctx)
-	host, _, _ := net.SplitHostPort(from) // all Unix sockets count as one host
+	return hostIn(from)
+}
+
+func hostIn(address string) string {
+	host, _, _ := net.SplitHostPort(address) // all Unix sockets count as one host
 	return host
 }
 

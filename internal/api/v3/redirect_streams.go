@@ -162,9 +162,12 @@ func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 	if !movable || !s.resumes || !s.needsAnother(h) && !g.missesLogin(ctx) {
 		return nil
 	}
-	if s.keepAlive {
+	switch {
+	case s.keepAlive && s.logsIn && !g.rememberToken(ctx):
+		g.keepAway(ctx)
+	case s.keepAlive:
 		g.shuffleEndpoints(ctx)
-	} else if g.hasComeBack(ctx, callKey{host: hostOf(ctx), method: method}) {
+	case g.hasComeBack(ctx, callKey{host: hostOf(ctx), method: method}):
 		return nil
 	}
 	await(ctx, changed, clientPause) // some clients retry without a pause of their own
@@ -219,6 +222,9 @@ func (g *interceptor) runMovable(ctx context.Context, method string,
 	m.locked(func() { m.open[s] = struct{}{} })
 	defer m.locked(func() { delete(m.open, s) })
 	err := g.runEndable(context.WithValue(ctx, movableKey{}, s), run)
+	if h, _ := g.cfg.Health.Health(); h.Sick() && kind.keepAlive && kind.logsIn {
+		g.rememberToken(ctx) // whatever has ended the stream, its client may come back
+	}
 	if cause := context.Cause(ctx); err != nil && wire.IsRefusal(cause) {
 		if !retries(ctx) {
 			g.askToReconnect(ctx)

@@ -114,6 +114,8 @@ func New(b Backend, cfg Config) *Server {
 		refused:     refusedCalls{forget: forgetCall},
 		movable:     &movableStreams{open: map[*movableStream]struct{}{}},
 		reconnected: refusedCalls{forget: forgetReconnects},
+		tokens:      refusedCalls{forget: forgetReconnects},
+		keptAway:    refusedCalls{forget: stayAway},
 		listings:    make(chan struct{}, cfg.Memory.Listings())}
 	s.Server = newTransport(&cfg, s.interceptor)
 	kv, leases, watches := &kvServer{c}, &leaseServer{service: c, Leases: b}, &watchServer{c}
