@@ -42,7 +42,7 @@ func (c *Cluster) Etcd(endpoints ...string) *clientv3.Client {
 // NewEtcd is Etcd with other settings. It adds the network, TLS, and root's password.
 func (c *Cluster) NewEtcd(cfg clientv3.Config) (*clientv3.Client, error) {
 	cfg.TLS, cfg.Logger = c.ClientTLS(), zap.NewNop()
-	cfg.DialOptions = append(cfg.DialOptions, c.Dialer())
+	cfg.DialOptions = append([]grpc.DialOption{c.Dialer()}, cfg.DialOptions...) // the last one wins
 	if c.locked && cfg.Username == "" {
 		cfg.Username, cfg.Password = User, Password
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/config"
@@ -26,8 +27,10 @@ type busySession struct {
 	lost atomic.Bool
 }
 
-func (s *busySession) begin(t *testing.T, c *virtual.Cluster, pause time.Duration) {
-	k, err := c.NewEtcd(clientv3.Config{Endpoints: c.URLs(), DialOptions: s.interceptors()})
+func (s *busySession) begin(t *testing.T, c *virtual.Cluster, host grpc.DialOption,
+	pause time.Duration) {
+	k, err := c.NewEtcd(clientv3.Config{Endpoints: c.URLs(),
+		DialOptions: append(s.interceptors(), host)})
 	require.NoError(t, err)
 	time.Sleep(37 * time.Millisecond) // the client connects, and renewals are not in step
 	lease, err := k.Grant(t.Context(), 10)
@@ -59,18 +62,23 @@ func TestBusySessionsWithPasswordsLeaveASickMember(t *testing.T) {
 	}
 	for name, with := range map[string]struct {
 		virtual.Features
-		outgoing bool
+		outgoing, oneHost bool
 	}{
 		"it hears nobody": {Features: virtual.Features{Passwords: true}},
-		"nobody hears it": {virtual.Features{Passwords: true, Autopilot: true}, true},
+		"nobody hears it": {virtual.Features{Passwords: true, Autopilot: true}, true, false},
+		"JWT on one host": {virtual.Features{Passwords: true, Configure: jwt}, false, true},
 		"JWT and TLS":     {Features: virtual.Features{Passwords: true, TLS: true, Configure: jwt}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			virtual.Test(t, func(t *testing.T) {
 				c := virtual.New(t, with.Features)
 				sessions := make([]busySession, 90)
+				host := c.Dialer()
 				for i := range sessions {
-					sessions[i].begin(t, c, time.Duration(300+2*i)*time.Millisecond)
+					if !with.oneHost {
+						host = c.Dialer()
+					}
+					sessions[i].begin(t, c, host, time.Duration(300+2*i)*time.Millisecond)
 				}
 				time.Sleep(time.Second)
 				for i := range sessions {

@@ -72,7 +72,7 @@ func (c *conn) serve(ctx context.Context) {
 	defer c.closing.Wait()
 	defer c.closeSocket()
 	cfg := &c.server.cfg
-	if cfg.Accepted != nil {
+	if cfg.Accepted != nil && !c.sharesBuffer {
 		cfg.Accepted(c.socket.RemoteAddr())
 	}
 	_ = c.socket.SetReadDeadline(time.Now().Add(cfg.HandshakeTimeout)) // or the first read fails

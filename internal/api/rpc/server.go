@@ -41,6 +41,7 @@ type Config struct {
 	Memory  *memory.Pools                // nil stands for the largest sizes
 	Logger  *slog.Logger                 // for ended connections; may be nil
 	// Accepted runs before a new connection gets its first byte, and may delay it. It may be nil.
+	// It does not run for a client that also speaks HTTP/1, because that may be a probe.
 	Accepted func(from net.Addr)
 
 	MaxMessageBytes int    // of a request

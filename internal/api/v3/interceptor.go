@@ -32,7 +32,7 @@ type interceptor struct {
 	anonymous   streamCounts  // streams of callers without a user
 	refused     refusedCalls  // calls that were sent to other members
 	reconnected refusedCalls  // see askToReconnect
-	tokens      refusedCalls  // see rememberToken
+	tokens      refusedCalls  // see hasNewToken
 	keptAway    refusedCalls  // hosts; see keepAway
 	movable     *movableStreams
 	// expectsUsers is set by Server.ExpectUsers.

@@ -16,16 +16,27 @@ import (
 // stayAway covers the next attempt of etcd's client: its pause of 500 ms, and a login.
 const stayAway = time.Second
 
-// rememberToken notes the token of a keep-alive stream that ends, or is refused, while this member
-// is sick. It reports whether the member has noted this token before.
-//
-// A client that comes with a new token has just logged in, so it has another endpoint. A client
-// that keeps its token may have none, and a delay would only hold up its other calls.
-func (g *interceptor) rememberToken(ctx context.Context) (known bool) {
-	key := callKey{host: hostOf(ctx), request: access.TokenHash(ctx, requestSeed)}
-	known = g.tokens.get(key).count > 0
-	g.tokens.set(key, 1)
-	return known
+// A member counts a token as tokenNew from its first sight on, and later as tokenOld.
+const tokenNew, tokenOld = 1, 2
+
+func tokenKey(ctx context.Context) callKey {
+	return callKey{host: hostOf(ctx), request: access.TokenHash(ctx, requestSeed)}
+}
+
+// hasNewToken reports whether the client of a refused keep-alive stream has probably just logged
+// in, and so has another endpoint. A client that keeps its token may have none, and a delay would
+// only hold up its other calls. A token stays new for stayAway, because all logins of one user
+// within a second get the same JWT.
+func (g *interceptor) hasNewToken(ctx context.Context) bool {
+	key := tokenKey(ctx)
+	switch seen := g.tokens.get(key); {
+	case seen.count == 0:
+		g.tokens.set(key, tokenNew)
+	case seen.count == tokenOld || time.Since(seen.last) >= stayAway:
+		g.tokens.set(key, tokenOld)
+		return false
+	}
+	return true
 }
 
 // keepAway makes the client of a refused stream open its next one on another member.

@@ -163,7 +163,7 @@ func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 		return nil
 	}
 	switch {
-	case s.keepAlive && s.logsIn && !g.rememberToken(ctx):
+	case s.keepAlive && s.logsIn && g.hasNewToken(ctx):
 		g.keepAway(ctx)
 	case s.keepAlive:
 		g.shuffleEndpoints(ctx)
@@ -223,7 +223,7 @@ func (g *interceptor) runMovable(ctx context.Context, method string,
 	defer m.locked(func() { delete(m.open, s) })
 	err := g.runEndable(context.WithValue(ctx, movableKey{}, s), run)
 	if h, _ := g.cfg.Health.Health(); h.Sick() && kind.keepAlive && kind.logsIn {
-		g.rememberToken(ctx) // whatever has ended the stream, its client may come back
+		g.tokens.set(tokenKey(ctx), tokenOld) // whatever has ended the stream, its client may come back
 	}
 	if cause := context.Cause(ctx); err != nil && wire.IsRefusal(cause) {
 		if !retries(ctx) {
