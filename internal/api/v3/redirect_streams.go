@@ -223,7 +223,8 @@ func (g *interceptor) runMovable(ctx context.Context, method string,
 	defer m.locked(func() { delete(m.open, s) })
 	err := g.runEndable(context.WithValue(ctx, movableKey{}, s), run)
 	if h, _ := g.cfg.Health.Health(); h.Sick() && kind.keepAlive && kind.logsIn {
-		g.tokens.set(tokenKey(ctx), tokenOld) // whatever has ended the stream, its client may come back
+		// Whatever has ended the stream, its client may come back with this token.
+		g.tokens.set(tokenKey(ctx), tokenOld)
 	}
 	if cause := context.Cause(ctx); err != nil && wire.IsRefusal(cause) {
 		if !retries(ctx) {
