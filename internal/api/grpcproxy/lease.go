@@ -135,7 +135,8 @@ func newRenewals(ctx context.Context, identity string, c pb.LeaseClient) *renewa
 	r := &renewals{identity: identity}
 	ctx, r.cancel = context.WithCancel(ctx)
 	for i := range r.streams {
-		r.streams[i] = renewalStream{c: c, ctx: ctx, unanswered: make(chan struct{}, maxUnanswered)}
+		r.streams[i] = renewalStream{c: c, ctx: ctx, unanswered: make(chan struct{}, maxUnanswered),
+			mu: make(slowLock, 1)}
 	}
 	return r
 }
@@ -159,10 +160,17 @@ type renewalStream struct {
 	ctx        context.Context
 	unanswered chan struct{} // has an element for each request
 
-	mu      sync.Mutex
+	mu      slowLock
 	stream  pb.Lease_LeaseKeepAliveClient // nil if it is not open
 	waiting []*renewal                    // in the order of the requests, which members keep
 }
+
+// slowLock is a mutex whose holder may wait for a connection. The clock of a test in virtual time
+// goes on while others wait for a channel, but not while they wait for a sync.Mutex.
+type slowLock chan struct{}
+
+func (l slowLock) Lock()   { l <- struct{}{} }
+func (l slowLock) Unlock() { <-l }
 
 func (r *renewalStream) sendLocked(n *renewal) {
 	if r.stream == nil {
