@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
@@ -132,12 +133,15 @@ func (c *conn) shed(s *stream, reason string) {
 func (c *conn) scheduleReview() {
 	if c.reviewTimer == nil && !c.ended &&
 		(c.reportedBytes > 0 || c.waitingMessages() > 0 || c.withheldWindow > 0 || c.fewStreams) {
-		c.reviewTimer = c.after(time.Second, c.review)
+		c.reviewTimer = clock.AfterFunc(time.Second, func(late time.Duration) {
+			c.unlessEnded(func() { c.review(late) })
+		})
 	}
 }
 
-// review applies the rules that depend on time, or on other connections.
-func (c *conn) review() {
+// review applies the rules that depend on time, or on other connections. The time by which it is
+// late does not count as a pause of the client.
+func (c *conn) review(late time.Duration) {
 	c.reviewTimer = nil
 	if time.Since(c.lastBurst) > calmAfter && c.waitingMessages() <= burstMessages {
 		if c.withheldWindow > 0 {
@@ -148,10 +152,10 @@ func (c *conn) review() {
 			c.set(http2.SettingMaxConcurrentStreams, c.server.cfg.MaxStreams)
 		}
 	}
-	c.sharesBuffer = c.sharesBuffer || c.stuckFor() >= sharesBufferAfter
+	c.sharesBuffer = c.sharesBuffer || c.stuckFor()-late >= sharesBufferAfter
 	c.admitWaiting()
 	if c.waitingMessages() > 0 {
-		c.shedBlocking()
+		c.shedBlocking(late)
 	}
 	c.shedNewest()
 }
@@ -165,15 +169,15 @@ func (f *inflow) stuckFor() time.Duration {
 }
 
 // shedBlocking ends the messages that hold up others of the same connection.
-func (c *conn) shedBlocking() {
+func (c *conn) shedBlocking(late time.Duration) {
 	var blocking []*stream
-	stuck := c.stuckFor() > memory.Grace
+	stuck := c.stuckFor()-late > memory.Grace
 	for _, s := range c.streams { // in any order
 		switch a := s.arrival; {
 		case a == nil:
 		case a.place != nil && a.lane.reservedBytes > 0 && stuck,
 			a.place == nil && a.lane.queue.Len() > 0 &&
-				c.progress.Silence(a.admitted) > memory.MaxSilence:
+				c.progress.Silence(a.admitted)-late > memory.MaxSilence:
 			blocking = append(blocking, s)
 		}
 	}

@@ -114,6 +114,35 @@ func TestOnlySlowClientsAreAborted(t *testing.T) {
 	}
 }
 
+func TestAPauseOfTheProcessDoesNotCount(t *testing.T) {
+	for _, c := range []struct {
+		pace      Pace
+		perSecond int
+		seconds   int // as without the pause
+	}{{Sending, 0, 6}, {Sending, 1, 11}, {Reading, 0, 11}, {Reading, 128 << 10, 21}} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &Pool{Size: 1, Pace: c.pace}
+			g, other := p.NewGrant("", nil), p.NewGrant("", nil)
+			defer other.Release()
+			g.Ask(1, Ordinary, nil)
+			g.OnStall(func() bool { return true })
+			time.Sleep(time.Minute)
+			p.checking = true // the timer that is late
+			other.Ask(1, Ordinary, func() {})
+			p.checkStalls(time.Minute)
+			seconds := 0
+			for ; seconds < 100 && p.Stats().Aborts == 0; seconds++ {
+				if c.perSecond > 0 {
+					g.Progress(c.perSecond)
+				}
+				time.Sleep(time.Second)
+				synctest.Wait()
+			}
+			require.Equal(t, c.seconds, seconds, c)
+		})
+	}
+}
+
 func TestTheDocumentedSum(t *testing.T) {
 	doc, err := os.ReadFile("../../api/doc.go")
 	require.NoError(t, err)

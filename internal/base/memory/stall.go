@@ -3,6 +3,8 @@ package memory
 import (
 	"sync"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/clock"
 )
 
 // Pace is how fast a client must be while others wait for its memory. It has Grace at first, and
@@ -109,11 +111,23 @@ func (g *Grant) stalled(now time.Time) bool {
 func (p *Pool) scheduleCheck() {
 	if !p.checking && p.waiters() > 0 {
 		p.checking = true
-		time.AfterFunc(time.Second, p.checkStalls)
+		clock.AfterFunc(time.Second, p.checkStalls)
 	}
 }
 
-func (p *Pool) checkStalls() {
+// excuseAll gives all clients back the time for which this process has stood still.
+func (p *Pool) excuseAll(pause time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	for g := range p.watched { // in any order
+		_, last := g.meter.read(g.since)
+		g.since, g.due = last.Add(min(pause, now.Sub(last))), g.due.Add(pause)
+	}
+}
+
+func (p *Pool) checkStalls(late time.Duration) {
+	p.excuseAll(late)
 	p.EndStalled(time.Now())
 	p.mu.Lock()
 	defer p.mu.Unlock()
