@@ -54,7 +54,8 @@ func TestSlowClients(t *testing.T) {
 func (r route) bursts(t *testing.T) {
 	r.keeps(t, 0, func(c *grpc.ClientConn) {
 		switch {
-		case r.way == "nginx": // it makes a TLS connection for each call
+		case r.way == "nginx":
+			connectUpstream(t, c, 200)
 			compares(t, c, 200, 1e6)
 		case *long && r.way == "plain" && r.server != "etcd": // its puts time out on a busy machine
 			puts(t, c, 200, 1e6)
@@ -64,6 +65,26 @@ func (r route) bursts(t *testing.T) {
 			compares(t, c, 4000, 50e3)
 		}
 	})
+}
+
+// connectUpstream leaves nginx with n idle connections to the server. nginx needs one for each
+// call, and passes no bytes on during its TLS handshakes. On a busy machine, hundreds of them at
+// once take longer than a client may pause within a large request.
+func connectUpstream(t *testing.T, c *grpc.ClientConn, n int) {
+	var calls []pb.Lease_LeaseKeepAliveClient
+	for range n {
+		call, err := pb.NewLeaseClient(c).LeaseKeepAlive(within(t))
+		require.NoError(t, err)
+		require.NoError(t, call.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
+		_, err = call.Recv()
+		require.NoError(t, err)
+		calls = append(calls, call)
+	}
+	for _, call := range calls {
+		require.NoError(t, call.CloseSend())
+		_, err := call.Recv()
+		require.ErrorIs(t, err, io.EOF)
+	}
 }
 
 // Each of the requests gets 10 KB/s.
