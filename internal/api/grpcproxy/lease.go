@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -136,7 +137,7 @@ func newRenewals(ctx context.Context, identity string, c pb.LeaseClient) *renewa
 	ctx, r.cancel = context.WithCancel(ctx)
 	for i := range r.streams {
 		r.streams[i] = renewalStream{c: c, ctx: ctx, unanswered: make(chan struct{}, maxUnanswered),
-			mu: make(slowLock, 1)}
+			mu: slowlock.New()}
 	}
 	return r
 }
@@ -160,17 +161,10 @@ type renewalStream struct {
 	ctx        context.Context
 	unanswered chan struct{} // has an element for each request
 
-	mu      slowLock
+	mu      slowlock.Mutex                // its holder may wait for a connection
 	stream  pb.Lease_LeaseKeepAliveClient // nil if it is not open
 	waiting []*renewal                    // in the order of the requests, which members keep
 }
-
-// slowLock is a mutex whose holder may wait for a connection. The clock of a test in virtual time
-// goes on while others wait for a channel, but not while they wait for a sync.Mutex.
-type slowLock chan struct{}
-
-func (l slowLock) Lock()   { l <- struct{}{} }
-func (l slowLock) Unlock() { <-l }
 
 func (r *renewalStream) sendLocked(n *renewal) {
 	if r.stream == nil {

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -168,7 +169,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Log, *Recovered, error) {
 	if err != nil {
 		return nil, nil, LockError(dir, err)
 	}
-	l := &Log{fs: fs, dir: dir, opts: o, lock: lock, mu: newTurn()}
+	l := &Log{fs: fs, dir: dir, opts: o, lock: lock, mu: slowlock.New()}
 	rec, err := l.open()
 	if err != nil {
 		if l.file != nil {

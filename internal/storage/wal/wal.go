@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -96,7 +97,7 @@ type Log struct {
 	placesMu sync.Mutex
 	places   places
 
-	mu        turn
+	mu        slowlock.Mutex
 	err       error // the first failure, or ErrClosed
 	segments  []segment
 	file      vfs.File // the last segment
