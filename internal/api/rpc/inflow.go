@@ -40,7 +40,7 @@ type arrival struct {
 	lane     *lane
 	size     int64
 	place    *list.Element // in lane.queue; nil when the message has its memory
-	admitted time.Time     // when it got the memory
+	admitted time.Time     // when it got the memory. conn.excuse moves it
 	grant    *memory.Grant // nil unless it has asked Pools.Requests
 	borrowed bool
 }

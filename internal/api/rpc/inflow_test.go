@@ -53,6 +53,24 @@ func TestStreamsThatShareABuffer(t *testing.T) {
 	})
 }
 
+func TestAPauseOfTheProcessIsNoSilence(t *testing.T) {
+	withGuard(t, 0, func(f *fixture) {
+		r := f.raw()
+		for range 20 {
+			r.open("Echo")
+			r.send(http2.FrameData, 0, r.id, "\x00"+word(largeMessage))
+		}
+		f.inspect(func(c *conn) { require.True(f, c.reviewTimer.Stop()) })
+		pause(time.Minute)
+		f.inspect(func(c *conn) { c.review(time.Minute) })
+		pause(time.Second) // TCP may need some time to send the lost bytes again
+		f.inspect(func(c *conn) { require.Equal(f, 19, c.waitingMessages()) })
+		require.Empty(f, r.seen().answers)
+		pause(memory.Grace + 2*time.Second)
+		require.Len(f, r.seen().answers, 6, "the client's own silence counts")
+	})
+}
+
 func TestOneFrameMayTakeLong(t *testing.T) {
 	withGuard(t, 0, func(f *fixture) {
 		r := f.raw()

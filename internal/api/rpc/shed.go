@@ -139,10 +139,10 @@ func (c *conn) scheduleReview() {
 	}
 }
 
-// review applies the rules that depend on time, or on other connections. The time by which it is
-// late does not count as a pause of the client.
+// review applies the rules that depend on time, or on other connections.
 func (c *conn) review(late time.Duration) {
 	c.reviewTimer = nil
+	c.excuse(late)
 	if time.Since(c.lastBurst) > calmAfter && c.waitingMessages() <= burstMessages {
 		if c.withheldWindow > 0 {
 			c.setFirstWindow(firstWindow)
@@ -152,12 +152,22 @@ func (c *conn) review(late time.Duration) {
 			c.set(http2.SettingMaxConcurrentStreams, c.server.cfg.MaxStreams)
 		}
 	}
-	c.sharesBuffer = c.sharesBuffer || c.stuckFor()-late >= sharesBufferAfter
+	c.sharesBuffer = c.sharesBuffer || c.stuckFor() >= sharesBufferAfter
 	c.admitWaiting()
 	if c.waitingMessages() > 0 {
-		c.shedBlocking(late)
+		c.shedBlocking()
 	}
 	c.shedNewest()
+}
+
+// excuse gives the client back the time for which this process has stood still.
+func (c *conn) excuse(pause time.Duration) {
+	c.lastAdmission = c.progress.Excuse(c.lastAdmission, pause)
+	for _, s := range c.streams { // in any order
+		if s.hasMemory() {
+			s.arrival.admitted = c.progress.Excuse(s.arrival.admitted, pause)
+		}
+	}
 }
 
 // stuckFor returns for how long messages have waited behind others that do not arrive.
@@ -169,15 +179,15 @@ func (f *inflow) stuckFor() time.Duration {
 }
 
 // shedBlocking ends the messages that hold up others of the same connection.
-func (c *conn) shedBlocking(late time.Duration) {
+func (c *conn) shedBlocking() {
 	var blocking []*stream
-	stuck := c.stuckFor()-late > memory.Grace
+	stuck := c.stuckFor() > memory.Grace
 	for _, s := range c.streams { // in any order
 		switch a := s.arrival; {
 		case a == nil:
 		case a.place != nil && a.lane.reservedBytes > 0 && stuck,
 			a.place == nil && a.lane.queue.Len() > 0 &&
-				c.progress.Silence(a.admitted)-late > memory.MaxSilence:
+				c.progress.Silence(a.admitted) > memory.MaxSilence:
 			blocking = append(blocking, s)
 		}
 	}

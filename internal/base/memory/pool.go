@@ -144,7 +144,6 @@ func (g *Grant) Ask(n int64, class Class, granted func()) bool {
 	if short {
 		g.places[Short] = p.queues[Short].PushBack(g)
 	}
-	p.scheduleCheck()
 	return false
 }
 

@@ -115,19 +115,42 @@ func TestOnlySlowClientsAreAborted(t *testing.T) {
 }
 
 func TestAPauseOfTheProcessDoesNotCount(t *testing.T) {
-	for _, c := range []struct {
-		pace      Pace
-		perSecond int
-		seconds   int // as without the pause
-	}{{Sending, 0, 6}, {Sending, 1, 11}, {Reading, 0, 11}, {Reading, 128 << 10, 21}} {
+	const before, after = true, false
+	for name, c := range map[string]struct {
+		pace         Pace
+		begins, last bool // when the grant begins, and when the client moves 8 MiB
+		perSecond    int  // if it is not 0, the client moves no 8 MiB
+		seconds      int  // from the pause to the abort
+	}{
+		"stopped sending":       {Sending, before, before, 0, 6},
+		"stopped reading":       {Reading, before, before, 0, 21},
+		"stops after the pause": {Sending, before, after, 0, 6},
+		"sends single bytes":    {Sending, before, before, 1, 7},
+		"reads too slowly":      {Reading, before, before, 128 << 10, 13},
+		"is newer":              {Sending, after, after, 1, 11},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := &Pool{Size: 1, Pace: c.pace}
+			p := &Pool{Size: 1, Pace: c.pace, checking: true} // the test is the timer that is late
 			g, other := p.NewGrant("", nil), p.NewGrant("", nil)
 			defer other.Release()
 			g.Ask(1, Ordinary, nil)
-			g.OnStall(func() bool { return true })
-			time.Sleep(time.Minute)
-			p.checking = true // the timer that is late
+			time.Sleep(time.Second)
+			for _, when := range []bool{before, after} {
+				if when == c.begins {
+					g.OnStall(func() bool { return true })
+				}
+				if when == before {
+					time.Sleep(4 * time.Second)
+				}
+				if when == c.last && c.perSecond == 0 {
+					g.Progress(8 << 20)
+				} else if when == before && c.begins == before {
+					g.Progress(0)
+				}
+				if when == before {
+					time.Sleep(time.Minute)
+				}
+			}
 			other.Ask(1, Ordinary, func() {})
 			p.checkStalls(time.Minute)
 			seconds := 0
@@ -138,9 +161,27 @@ func TestAPauseOfTheProcessDoesNotCount(t *testing.T) {
 				time.Sleep(time.Second)
 				synctest.Wait()
 			}
-			require.Equal(t, c.seconds, seconds, c)
+			require.Equal(t, c.seconds, seconds, name)
 		})
 	}
+}
+
+// The calls that pile up during a pause are often the first ones that wait.
+func TestTheTimerRunsBeforeAnybodyWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &Pool{Size: 1, Pace: Sending}
+		g := p.NewGrant("", nil)
+		checks := func() bool {
+			time.Sleep(time.Minute)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			return p.checking
+		}
+		g.OnStall(func() bool { return true })
+		require.True(t, checks())
+		g.Release()
+		require.False(t, checks(), "an idle process must not wake")
+	})
 }
 
 func TestTheDocumentedSum(t *testing.T) {

@@ -64,6 +64,13 @@ func (m *Meter) Silence(since time.Time) time.Duration {
 	return time.Since(last)
 }
 
+// Excuse returns a later value for the argument of Silence, which makes the silence shorter by a
+// pause of this process.
+func (m *Meter) Excuse(since time.Time, pause time.Duration) time.Time {
+	_, last := m.read(since)
+	return last.Add(min(pause, time.Since(last)))
+}
+
 // stall is what a grant knows of the pace of its client.
 type stall struct {
 	abort       func() bool
@@ -87,6 +94,7 @@ func (g *Grant) OnStall(abort func() bool) {
 		p.watched = map[*Grant]struct{}{}
 	}
 	p.watched[g] = struct{}{}
+	p.scheduleCheck()
 }
 
 // excuse gives the client back the time since its grant began to wait.
@@ -108,8 +116,10 @@ func (g *Grant) stalled(now time.Time) bool {
 	return now.Sub(g.due) > earned || now.Sub(last) > pace.MaxPause
 }
 
+// scheduleCheck starts the timer also while nobody waits, because only a late timer shows that the
+// process has stood still.
 func (p *Pool) scheduleCheck() {
-	if !p.checking && p.waiters() > 0 {
+	if !p.checking && len(p.watched) > 0 {
 		p.checking = true
 		clock.AfterFunc(time.Second, p.checkStalls)
 	}
@@ -119,16 +129,16 @@ func (p *Pool) scheduleCheck() {
 func (p *Pool) excuseAll(pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := time.Now()
 	for g := range p.watched { // in any order
-		_, last := g.meter.read(g.since)
-		g.since, g.due = last.Add(min(pause, now.Sub(last))), g.due.Add(pause)
+		lost := min(pause, time.Since(g.since)) // the grant may be newer than the pause
+		g.since, g.due = g.meter.Excuse(g.since, lost), g.due.Add(lost)
 	}
 }
 
 func (p *Pool) checkStalls(late time.Duration) {
+	now := time.Now()
 	p.excuseAll(late)
-	p.EndStalled(time.Now())
+	p.EndStalled(now)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.checking = false
