@@ -26,6 +26,7 @@ var All = []Release{
 	{"0.2.0", "bc8fa494"},
 	{"0.3.0", "6b716841"},
 	{"0.4.0", "3568acf4"},
+	{"0.5.0", "b7d925e0"},
 }
 
 // Commits are the commits of All.
