@@ -34,7 +34,19 @@ export ETCD_ARCHIVE=$PWD/archive ETCD_ARCHIVE_KEY_FILE=$PWD/archive.key
 cairn --data-dir first 2>first.log & echo $! >first.pid
 settle 'ls archive/*/base/*/done'
 cairn put app/color blue
-`, "")
+cairn() { # notes the process of the promoted standby
+  if [ "$*" = "--data-dir standby" ]; then echo $BASHPID >standby.pid; exec cairn "$@"; fi
+  command cairn "$@"
+}
+`, `
+# The last step of the failback is the switch, in the other direction.
+cairn put app/size 12
+kill "$(cat standby.pid)"
+`+ended("standby.pid")+`
+cairn archive promote --force
+settle 'curl -sf localhost:2379/health'
+test "$(cairn get app/size --print-value-only)" = 12
+`)
 }
 
 func TestCommandsOfTheUndoGuide(t *testing.T) {
@@ -44,5 +56,11 @@ func TestCommandsOfTheUndoGuide(t *testing.T) {
 
 func TestCommandsOfTheDumpGuide(t *testing.T) {
 	t.Parallel()
-	runPage(t, "guide/dump.md", runningServer+"cairn put app/size 10\n", "")
+	runPage(t, "guide/dump.md", emptyServer+`
+cairn put routes/shop 10.0.0.7
+cairn snapshot save backup.db
+cairn del routes/shop
+cairn put app/color blue
+cairn put app/size 10
+`, "cairn get routes/shop | grep 10.0.0.7\n")
 }

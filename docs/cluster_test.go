@@ -75,8 +75,11 @@ func TestCommandsOfTheClusterGuides(t *testing.T) {
 
 	// A member that its own list names joins by itself. Another one is a spare.
 	page = follow(t, c.sh, readBlocks(t, "guide/autopilot.md"))
-	c.sh(c.list + c.start("g", "new") + "CLUSTER=$CLUSTER,f=http://10.0.0.6:2380\n" +
-		c.start("f", "new") + serves("f"))
+	start := func(name string) string {
+		return inBackground(name,
+			strings.Replace(page.commands("NAME="+name), "cairn ", "exec cairn ", 1))
+	}
+	c.sh(start("g") + "echo $! >g.pid\n" + start("f") + serves("f"))
 	page.await("cairn status")
 	c.sh("kill $(cat g.pid)")
 	page.shows("The members are", c.sh(until(page.commands("member shrink"))))

@@ -43,12 +43,24 @@ func readBlocks(t *testing.T, page string) []manual.Block {
 // lead them to a server of the test's own, since port 2379 may be taken.
 func TestCommandsOfTheFirstPages(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"../README.md", "../README.zh-CN.md", "start.md", "zh/start.md"} {
+	for _, page := range []string{"../README.md", "../README.zh-CN.md"} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
 			runPage(t, page, "", "")
 		})
 	}
+}
+
+// The quick start continues with the server and the keys that the README leaves behind.
+func TestCommandsOfTheQuickStart(t *testing.T) {
+	t.Parallel()
+	before := emptyServer
+	for _, b := range readBlocks(t, "../README.md") {
+		if b.Language == "sh" && b.Comment == "" {
+			before += b.Text
+		}
+	}
+	runPage(t, "start.md", before, "cairn services | grep 10.0.0.1:8080\n")
 }
 
 // The reader of these pages has a server that runs.

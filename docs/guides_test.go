@@ -23,6 +23,20 @@ func TestCommandsOfTheAuthGuide(t *testing.T) {
 	require.Contains(t, sh("! etcdctl get app/color"), "user name is empty")
 }
 
+func TestAForgottenRootPasswordIsReset(t *testing.T) {
+	t.Parallel()
+	const stop = "echo $! >pid; kill $!\n"
+	runPage(t, "guide/root-password.md", runningServer+`
+ETCD_ROOT_PASSWORD=forgotten cairn ctl auth enable --create-root
+export ETCD_LISTEN_PEER_URLS=http://localhost:2380
+`+stop+ended("pid"), `
+export ETCDCTL_ENDPOINTS=https://localhost:12379 ETCDCTL_CACERT=rescue/ca/ca.crt
+export ETCDCTL_CERT=rescue/clients/root/client.crt ETCDCTL_KEY=rescue/clients/root/client.key
+cairn get app/color --user root:new-secret | grep blue
+cairn get app/color --user root:forgotten 2>&1 | grep "authentication failed"
+`)
+}
+
 func TestCommandsOfTheTLSGuide(t *testing.T) {
 	t.Parallel()
 	sh, steps := onLoopback(t, "guide/tls.md", 5)
