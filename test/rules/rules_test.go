@@ -131,7 +131,7 @@ func TestGlossaryNamesExist(t *testing.T) {
 			packages[m[1]] += text
 		}
 	})
-	glossary, err := os.ReadFile(filepath.Join(root, "docs/glossary.md"))
+	glossary, err := os.ReadFile(filepath.Join(root, "docs/internal-terms.md"))
 	require.NoError(t, err)
 	names := regexp.MustCompile("`(\\w+)\\.(\\w+)`").FindAllStringSubmatch(string(glossary), -1)
 	require.Greater(t, len(names), 30)
