@@ -126,6 +126,7 @@ type view struct {
 	Silent     *report.Figure
 	Defragment *report.Figure
 	IdleMemory *report.Figure
+	DataMemory *report.Figure
 }
 
 type line struct {
@@ -139,6 +140,7 @@ func viewOf(run *report.Report) view {
 	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), PutOne: first(putOne),
 		Gets: first(gets), Killed: first(killed), Silent: first(silent),
 		Defragment: first(defragment), IdleMemory: idle.figure(run, report.Memory)}
+	v.DataMemory = first(loaded)
 	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
 	for _, m := range putParts.metrics {
 		if f := putParts.figure(run, m); f != nil {

@@ -32,6 +32,7 @@ var (
 		report.MaxWrite)
 	idle = show("3 members: an idle", "an idle member of 3",
 		report.CPUPerSecond, report.Memory, report.Private)
+	loaded = show("memory with .* after load", "large store: memory", report.Memory)
 )
 
 // putParts stands in the text, and not in a table.
@@ -64,7 +65,7 @@ var rows = []row{
 		report.Time, report.MaxWrite),
 	show("5 ms apart", "3 members, 5 ms apart: 1 client renews many leases at the leader",
 		report.Throughput),
-	show("memory with .* after load", "large store: memory", report.Memory),
+	loaded,
 	show("kill -9 to serving", "large store: restart after `kill -9`", report.Time),
 	show("backup of", "large store: backup", report.Time, report.MaxWrite),
 	show("restore a backup", "large store: restore", report.Time),
