@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cairn-kv/cairn/bench/apiserver"
 	"github.com/cairn-kv/cairn/bench/report"
 	"github.com/cairn-kv/cairn/compat/process"
 )
@@ -48,8 +49,8 @@ func run() (err error) {
 	if err != nil {
 		return err
 	}
-	if os.Getenv("KUBERNETES") == "" {
-		return errors.New("lists: KUBERNETES is not set: run \". test/controlplane/install.sh\"")
+	if err := apiserver.CheckInstalled(); err != nil {
+		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -15,8 +14,6 @@ import (
 )
 
 const (
-	leasePath = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
-	leases    = 100
 	// The rates of the load, in calls a second. 1000 nodes renew their leases so often.
 	writeRate = 100
 	listRate  = 50
@@ -32,33 +29,17 @@ func (t times) at(percent int) time.Duration {
 	return slices.Sorted(slices.Values(t))[(len(t)-1)*percent/100]
 }
 
-func (p *plane) createLeases(ctx context.Context) error {
-	for n := range leases {
-		body := fmt.Sprintf(`{"metadata": {"name": "node-%d"}}`, n)
-		if err := p.call(ctx, http.MethodPost, leasePath, body); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (p *plane) renew(ctx context.Context, n int) error {
-	now := time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")
-	return p.call(ctx, http.MethodPatch, fmt.Sprint(leasePath, "/node-", n%leases),
-		fmt.Sprintf(`{"spec": {"renewTime": %q}}`, now))
-}
-
 // list has no resourceVersion, so the API server waits until its cache has the present revision.
 func (p *plane) list(ctx context.Context, resource string) (time.Duration, error) {
 	began := time.Now()
-	err := p.call(ctx, http.MethodGet, "/api/v1/namespaces/kube-public/"+resource, "")
+	_, err := p.api.Call(ctx, http.MethodGet, "/api/v1/namespaces/kube-public/"+resource, "")
 	return time.Since(began), err
 }
 
 // series measures one client that writes one resource, and then lists another.
 func (p *plane) series(ctx context.Context) (all times, err error) {
 	for n, end := 0, time.Now().Add(3*time.Second); time.Now().Before(end); n++ {
-		if err := p.renew(ctx, n); err != nil {
+		if err := p.api.RenewLease(ctx, n); err != nil {
 			return nil, err
 		}
 		took, err := p.list(ctx, resources[0])
@@ -88,7 +69,7 @@ func (p *plane) load(ctx context.Context, listed []string, length time.Duration)
 			break
 		}
 		if r.IntN(writeRate+listRate) < writeRate {
-			calls.Go(func() error { return p.renew(ctx, int(writes.Add(1))) })
+			calls.Go(func() error { return p.api.RenewLease(ctx, int(writes.Add(1))) })
 			continue
 		}
 		resource := listed[r.IntN(len(listed))]
