@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 )
 
@@ -44,6 +45,13 @@ const (
 	MemberGrew  Metric = "peak of the member, times that before"
 	RestoreGrew Metric = "peak of a restore, times that before"
 
+	OfQuiet    Metric = "p99, times the quiet median"
+	ReadP99    Metric = "reads, p99"
+	Start      Metric = "start of the members"
+	DiskWrites Metric = "written to a disk"
+	DiskReads  Metric = "read from a disk"
+	DiskOps    Metric = "operations of a disk"
+
 	InClient  Metric = "client and its connection"
 	InNetwork Metric = "the rest, between the members"
 	InSync    Metric = "sync"
@@ -53,17 +61,18 @@ const (
 var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, MaxWrite, Failed,
 	PutP50, PutP99, GetP50, GetP99, Lost, Elections,
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
-	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply}
+	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
+	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps}
 
 func (m Metric) unit() string {
 	switch m {
-	case Throughput:
+	case Throughput, DiskOps:
 		return "1/s"
-	case Rate:
+	case Rate, DiskWrites, DiskReads:
 		return "bytes/s"
 	case Failed, Lost, Elections:
 		return "calls"
-	case Kept, Slowed, OfBackup, MemberGrew, RestoreGrew:
+	case Kept, Slowed, OfQuiet, OfBackup, MemberGrew, RestoreGrew:
 		return "ratio"
 	case Memory, Private, Growth, Size:
 		return "bytes"
@@ -83,6 +92,9 @@ func (m Metric) text(v float64) string {
 	case "bytes":
 		return fmt.Sprintf("%.1f MB", v/1e6)
 	case "bytes/s":
+		if v < 10e6 {
+			return thousands(math.Round(v/1e3)) + " kB/s"
+		}
 		return fmt.Sprintf("%.0f MB/s", v/1e6)
 	}
 	return seconds(v)
