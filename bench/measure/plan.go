@@ -12,6 +12,7 @@ type Plan struct {
 	Settle time.Duration // time for a server to finish background work
 	Slow   time.Duration // duration of a row that reads one page at a time
 	Idle   time.Duration // for which a cluster without clients is measured
+	Light  time.Duration // of the light load before the memory of the large store is measured
 	Steady time.Duration // for which all members of cairn run before the leader goes silent
 	Limit  time.Duration // after which one measurement has failed; 0 for none
 
@@ -63,7 +64,7 @@ func (p *Plan) rounds(slow bool) int {
 // Full is the plan for which the targets are set.
 func Full() Plan {
 	return Plan{
-		Rounds: 3, Steady: 6 * time.Second,
+		Rounds: 3, Steady: 6 * time.Second, Light: time.Minute,
 		Warm: 1500 * time.Millisecond, Run: 5 * time.Second, Settle: 3 * time.Second,
 		Slow: 2 * time.Second, Idle: 60 * time.Second, JavaWarm: time.Minute, RivalKeys: 1000,
 		Clients: 1000, Conns: 100, Space: 100_000, Page: 10_000, Keys: 1_000_000, Batch: 100,
@@ -83,14 +84,14 @@ func Published() Plan {
 	p.Keys, p.Events = 100_000, 250
 	p.Spared = 1
 	p.Idle, p.JavaWarm = 4*time.Second, 20*time.Second
-	p.Limit, p.SkipPlain = time.Minute, true
+	p.Limit, p.SkipPlain = p.Light+time.Minute, true
 	return p
 }
 
 // Quick is the plan for a first impression: the same work on a fifth of the keys, once.
 func Quick() Plan {
 	p := Full()
-	p.Rounds = 1
+	p.Rounds, p.Light = 1, 5*time.Second
 	p.Warm, p.Run, p.Settle, p.Slow = 500*time.Millisecond, 2*time.Second, time.Second, time.Second
 	p.Idle, p.JavaWarm = 4*time.Second, 20*time.Second
 	p.Keys, p.Crowd = 200_000, 200_000
@@ -104,7 +105,7 @@ func Tiny() Plan {
 	return Plan{
 		Rounds: 1,
 		Warm:   20 * time.Millisecond, Run: 100 * time.Millisecond, Settle: 50 * time.Millisecond,
-		Slow: 20 * time.Millisecond,
+		Slow: 20 * time.Millisecond, Light: 100 * time.Millisecond,
 		Idle: 100 * time.Millisecond, JavaWarm: time.Millisecond, RivalKeys: 20,
 		Clients: 20, Conns: 4, Space: 100, Page: 500, Keys: 2000, Batch: 100, Touched: 200,
 		ValueSize: valueSize, Crowd: 400, Nodes: 20,

@@ -19,6 +19,29 @@ func memory(_ context.Context, s *subject) (report.Sample, error) {
 	return report.Sample{report.Memory: float64(m.Now)}, err
 }
 
+// memoryInUse measures the resident memory after a time with 10 puts and 10 gets a second. The puts
+// have their own keys, because later rows need one revision of each key of the large store.
+func memoryInUse(ctx context.Context, s *subject) (report.Sample, error) {
+	const every = 100 * time.Millisecond
+	cs, err := s.dial(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer cs.close()
+	put, r, tick := newPutBody("light"), newRand(0), time.Tick(every)
+	for n := range int(s.plan.Light / every) {
+		<-tick
+		get := rangeBody(key(loadPrefix, r.IntN(s.plan.Keys)))
+		err := errors.Join(cs[0].Invoke(ctx, methodPut, put.set(n, r), new(int), raw),
+			cs[0].Invoke(ctx, methodRange, get, new(int), raw))
+		if err != nil {
+			return nil, err
+		}
+	}
+	m, err := s.Memory()
+	return report.Sample{report.Memory: float64(m.Now)}, err
+}
+
 // restart kills the server, so that the end of its log is not yet in the database, and measures the
 // time until it answers again.
 func restart(ctx context.Context, s *subject) (report.Sample, error) {

@@ -116,8 +116,8 @@ func large(p *Plan) *scene {
 	if n*p.ValueSize >= 3e9 {
 		loaded, restarted = 0.5, 0.5
 	}
-	rows := []row{{work: fmt.Sprintf("memory with %d keys, after load", n), measure: memory, once: true,
-		targets: targets{times(report.Memory, loaded)}}}
+	rows := []row{{work: fmt.Sprintf("memory with %d keys, after load", n), once: true,
+		measure: memoryInUse, targets: targets{times(report.Memory, loaded)}}}
 	// The whole store is read right after a restart, and first as a stream. Otherwise the process
 	// would still have memory from a larger response, which would hide the growth.
 	rows = append(rows,
