@@ -64,7 +64,9 @@ func (d *Disk) withLoop(f func(loop string) error) error {
 
 func (d *Disk) mount(loop string) error { return mount(loop, d.Dir, d.fileSystem.kind, "discard") }
 
-func (d *Disk) unmount() error { return os.NewSyscallError("umount "+d.Dir, unix.Unmount(d.Dir, 0)) }
+func (d *Disk) unmount() error {
+	return os.NewSyscallError("umount "+d.Dir, unix.Unmount(d.Dir, 0))
+}
 
 // SetModel sets the limits for all later requests.
 func (d *Disk) SetModel(m Model) error {

@@ -51,7 +51,8 @@ func TestAPowerCutLosesOnlyUnsyncedData(t *testing.T) {
 		fill("s")
 		require.NoError(t, d.Sync())
 		fill("c") // reaches the write cache of the disk
-		require.NoError(t, unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT))
+		err = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
+		require.NoError(t, err)
 		fill("p") // stays in the page cache
 		require.NoError(t, d.CutPower())
 		require.Error(t, f.Sync())

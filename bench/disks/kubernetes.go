@@ -60,7 +60,8 @@ func (c *cluster) loadAPI(ctx context.Context) (report.Sample, error) {
 	renew := func(ctx context.Context) error { return c.api.RenewLease(ctx, int(renewals.Add(1))) }
 	change := func(ctx context.Context) error {
 		n := rand.IntN(c.keys)
-		_, err := c.api.Call(ctx, http.MethodPut, fmt.Sprint(configMaps, "/map-", n), c.configMap(n))
+		path := fmt.Sprint(configMaps, "/map-", n)
+		_, err := c.api.Call(ctx, http.MethodPut, path, c.configMap(n))
 		return err
 	}
 	listPods := func(ctx context.Context) error {

@@ -141,7 +141,8 @@ func (c *cutTest) restartAndVerify() error {
 }
 
 func (c *cutTest) noteFiles() {
-	err := filepath.WalkDir(c.members[0].disk.Dir, func(path string, _ fs.DirEntry, err error) error {
+	dir := c.members[0].disk.Dir
+	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		seen := c.files[filepath.Ext(path)]
 		if seen != nil {
 			seen[path] = true
