@@ -200,8 +200,22 @@ func reason(ctx context.Context, err error) error {
 	return err
 }
 
-// Marshal encodes a message. The error that ends a stream also has the field names of etcd 3.5.
+// Marshal encodes a message. A message of a stream includes its newline, so that one write sends
+// both. Otherwise the newline could be an HTTP chunk, and some clients parse each chunk as JSON.
 func (m *marshaler) Marshal(v any) ([]byte, error) {
+	b, err := m.encode(v)
+	switch v.(type) {
+	case map[string]any, map[string]proto.Message: // a result, or the error that ends the stream
+		b = append(b, '\n')
+	}
+	return b, err
+}
+
+// Delimiter implements runtime.Delimited. Marshal has added the delimiter.
+func (m *marshaler) Delimiter() []byte { return nil }
+
+// encode also gives the error that ends a stream the field names of etcd 3.5.
+func (m *marshaler) encode(v any) ([]byte, error) {
 	if b := kvJSON(v); b != nil {
 		return b, nil
 	}

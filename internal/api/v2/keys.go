@@ -423,6 +423,9 @@ func (k *Keys) watch(
 			if err := k.writeEvent(w, e); err != nil || !q.stream {
 				return
 			}
+			if flush.Flush() != nil { // as in etcd, each event is an HTTP chunk
+				return
+			}
 		}
 		h, healthChanged := k.Health()
 		if flush.Flush() != nil || watchMustMove(r, h) {
