@@ -1,7 +1,6 @@
 package locks
 
 import (
-	"bytes"
 	"context"
 	"errors"
 
@@ -62,53 +61,17 @@ func (s *Service) Campaign(ctx context.Context, body []byte) (*wire.Frame, error
 	if me.lease, err = s.Session(ctx, me.lease); err != nil {
 		return nil, stripCode(err)
 	}
-	me.key = claim(me.name, me.lease)
-	h, err := s.elect(ctx, &me, value)
+	me.key = claimKey(me.name, me.lease)
+	c := &claim{name: me.name, key: me.key, lease: me.lease, value: value, setsValue: true}
+	h, _, err := s.acquire(ctx, c)
+	if err == errKeyLost {
+		err = errNotElected
+	}
 	if err != nil {
 		return nil, stripCode(err)
 	}
+	me.rev = c.created
 	return reply(h, me.bytes())
-}
-
-func (s *Service) elect(ctx context.Context, me *leaderKey, value []byte) (
-	*pb.ResponseHeader, error) {
-	txn, err := s.Txn(ctx, &pb.TxnRequest{
-		Compare: []*pb.Compare{unchanged(me.key, 0)},
-		Success: []*pb.RequestOp{putOp(me.key, value, me.lease)},
-		Failure: []*pb.RequestOp{getOp(&pb.RangeRequest{Key: me.key})},
-	})
-	if err != nil {
-		return nil, err
-	}
-	me.rev = txn.Header.Revision
-	if !txn.Succeeded {
-		kv := txn.Responses[0].GetResponseRange().Kvs[0]
-		me.rev = kv.CreateRevision
-		if !bytes.Equal(kv.Value, value) {
-			if _, err := s.update(ctx, me, value); err != nil {
-				s.removeClaim(ctx, me.key, me.rev)
-				return nil, err
-			}
-		}
-	}
-	err = s.awaitTurn(ctx, me.name, me.rev)
-	if err == nil && txn.Succeeded {
-		err = ctx.Err()
-	}
-	if err != nil {
-		if ctx.Err() != nil || txn.Succeeded {
-			s.removeClaim(ctx, me.key, me.rev)
-		}
-		return nil, err
-	}
-	own, err := s.Get(ctx, &pb.RangeRequest{Key: me.key, KeysOnly: true})
-	if err != nil {
-		return nil, err
-	}
-	if len(own.Kvs) == 0 || own.Kvs[0].CreateRevision != me.rev {
-		return nil, errNotElected // the lease ended while it waited
-	}
-	return txn.Header, nil
 }
 
 // update writes a new value to the leader's key if the caller still leads.
@@ -124,6 +87,7 @@ func (s *Service) update(ctx context.Context, who *leaderKey, value []byte) (
 	if !txn.Succeeded {
 		return nil, errNotElected
 	}
+	s.final.add(txn.Header.Revision)
 	return txn.Header, nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"strconv"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -16,7 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -39,29 +38,13 @@ type Client interface {
 }
 
 // Service has the methods of both services. They take encoded requests.
-type Service struct{ Client }
+type Service struct {
+	Client
+	final finalWrites
+}
 
 // New returns the services.
-func New(c Client) *Service { return &Service{c} }
-
-func claim(name []byte, lease int64) []byte {
-	return strconv.AppendInt(append(bytes.Clone(name), '/'), lease, 16)
-}
-
-// removeClaim removes the key of a call that failed or has ended. If that fails, the key is
-// deleted with its lease.
-func (r *Service) removeClaim(ctx context.Context, key []byte, createRev int64) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.RequestTimeout())
-	defer cancel()
-	q := &pb.TxnRequest{
-		Compare: []*pb.Compare{unchanged(key, createRev)},
-		Success: []*pb.RequestOp{deleteOp(key)},
-	}
-	if _, err := r.Txn(ctx, q); err != nil {
-		// The caller may have lost its access, and still renew the lease after a new login.
-		_, _ = r.Txn(access.AsMember(ctx), q)
-	}
-}
+func New(c Client) *Service { return &Service{Client: c} }
 
 // first returns the request for the oldest key below name/: its owner holds the lock.
 func first(name []byte) *pb.RangeRequest {
@@ -108,13 +91,31 @@ func getOp(q *pb.RangeRequest) *pb.RequestOp {
 	return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: q}}
 }
 
+// retryPause is the time between two attempts of getPatiently.
+const retryPause = 100 * time.Millisecond
+
+// getPatiently is Get for a call that waits. It outlasts an outage, because a call that failed then
+// could not delete its key, and would block all others.
+func (r *Service) getPatiently(ctx context.Context, q *pb.RangeRequest) (*pb.RangeResponse, error) {
+	for {
+		got, err := r.Get(ctx, q)
+		code := status.Code(err)
+		if code != codes.Unavailable && code != codes.DeadlineExceeded || err == wire.ErrStopped {
+			return got, err
+		}
+		if err := clock.Sleep(ctx, retryPause); err != nil {
+			return nil, err
+		}
+	}
+}
+
 // awaitTurn waits until all keys below name/ that were created before rev are gone.
 func (r *Service) awaitTurn(ctx context.Context, name []byte, rev int64) error {
 	for {
 		q := below(name)
 		q.SortOrder, q.SortTarget, q.Limit, q.MaxCreateRevision,
 			q.KeysOnly = pb.RangeRequest_DESCEND, pb.RangeRequest_CREATE, 1, rev-1, true
-		last, err := r.Get(ctx, q)
+		last, err := r.getPatiently(ctx, q)
 		if err != nil || len(last.Kvs) == 0 {
 			return err
 		}

@@ -36,7 +36,7 @@ type observer struct {
 // followLeader waits for a leader, and sends its values until its key is deleted. It also returns
 // after a compaction: the caller then reads the key again.
 func (o *observer) followLeader(ctx context.Context) error {
-	got, err := o.Get(ctx, first(o.name))
+	got, err := o.getPatiently(ctx, first(o.name))
 	if err != nil {
 		return err
 	}
