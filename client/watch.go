@@ -53,6 +53,8 @@ type WatchResponse struct {
 	Created bool
 	// CancelReason is the server's reason for ending the watch.
 	CancelReason string
+	// Broadcast marks progress that all watches of the stream get, as after RequestProgress.
+	Broadcast bool
 
 	closeErr error
 	restored bool // CompactRevision is set because the cluster was restored from a backup

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/wire/refusal"
 )
 
 // watchConn is one gRPC stream of a watchStream. Its goroutines end when its
@@ -86,6 +88,7 @@ func (ws *watchStream) serve(
 	}
 	streamCtx, endStream := context.WithCancel(ctx)
 	defer endStream()
+	streamCtx = metadata.AppendToOutgoingContext(streamCtx, refusal.HidesProgressKey, "true")
 	stream, err := ws.w.remote.Watch(streamCtx, ws.w.opts...)
 	if err != nil {
 		return err

@@ -190,6 +190,9 @@ func (ws *watchStream) requestProgress() {
 	if ws.conn == nil || len(ws.active) == 0 {
 		return // the server answers for active watches only
 	}
+	for _, s := range ws.active {
+		s.asked = true
+	}
 	for _, r := range ws.outbox {
 		if r.GetProgressRequest() != nil {
 			return
@@ -336,6 +339,7 @@ func (ws *watchStream) reset() {
 		}
 	}
 	for _, s := range ws.active {
+		s.resumed = true
 		ws.pending = append(ws.pending, s)
 	}
 	for _, s := range ws.pending {

@@ -23,6 +23,8 @@ type sub struct {
 	seen    history
 	partial *pb.WatchResponse
 
+	asked   bool // its reader has requested progress, and so expects responses without events
+	resumed bool // it has lost a connection
 	removed bool // its reader left while the creation was in flight
 	renewed bool // its rejected token was replaced since the watch last worked
 
@@ -186,7 +188,31 @@ func (s *sub) accept(resp *pb.WatchResponse) bool {
 	} else if resp.Header.GetRevision() > 0 {
 		s.next = max(s.next, resp.Header.GetRevision()+1)
 	}
-	return s.push(WatchResponse{Header: resp.Header, Events: events})
+	broadcast := resp.WatchId == InvalidWatchID
+	if len(events) == 0 && !broadcast && !s.op.progressNotify && !s.asked {
+		return true // a sick member has told the watch where to resume
+	}
+	if s.resumed {
+		events = s.pushEarlierRevisions(resp.Header, events)
+	}
+	return s.push(WatchResponse{Header: resp.Header, Events: events, Broadcast: broadcast})
+}
+
+// pushEarlierRevisions queues a response for each revision but the last, whose events it returns. A
+// server joins the revisions that a resumed watch has missed, although its reader has kept up.
+func (s *sub) pushEarlierRevisions(h *pb.ResponseHeader, events []*Event) []*Event {
+	from := 0
+	for i, e := range events {
+		rev := events[from].GetKv().GetModRevision()
+		if e.GetKv().GetModRevision() == rev {
+			continue
+		}
+		header := &pb.ResponseHeader{ClusterId: h.GetClusterId(), MemberId: h.GetMemberId(),
+			RaftTerm: h.GetRaftTerm(), Revision: rev}
+		s.push(WatchResponse{Header: header, Events: events[from:i:i]})
+		from = i
+	}
+	return events[from:]
 }
 
 // join merges fragments: it returns nil until the last one has come.

@@ -69,7 +69,7 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 
 func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	s.mu.Lock()
-	gone, sb := w.dead, w.sub
+	gone, sb, sharing := w.dead, w.sub, int64(len(w.sub.watchers))
 	s.mu.Unlock()
 	if gone {
 		s.endClaim(w)
@@ -83,7 +83,9 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	}
 	// The range has no changes after revision to, so the watcher skips the later revisions.
 	to := min(rev, s.hub.lastChange(sb))
-	p := packer{fragment: s.fragmentSize(w)}
+	// A large revision also sets back a watcher that keeps up. One step is no backlog.
+	apart := w.setBack && (to-w.from)*sharing < catchUpRevs
+	p := packer{fragment: s.fragmentSize(w), apart: apart}
 	var stop wire.Rev // the change at which a large revision was interrupted
 	size := 0
 	next, err := s.hub.history.read(s.viewFor(w), sb.r, w.from, to, w.prior,
@@ -124,7 +126,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 	}
 	w.from = max(next, w.from)
 	parts := p.end()
-	if n := len(parts); n > 0 && w.from > rev {
+	if n := len(parts); n > 0 && w.from > rev && !apart {
 		parts[n-1].rev = rev
 	}
 	return w.from > rev, s.send(w, parts)

@@ -40,7 +40,8 @@ func TestCompactionWaitsForWatchersThatWereUpToDate(t *testing.T) {
 		close(c.gate)
 		require.True(t, c.next().Created)
 		events := c.next().Events
-		require.Len(t, events, 101)
+		require.Len(t, events, 100)
+		require.Len(t, c.next().Events, 1)
 		require.Equal(t, "old", string(events[99].PrevKv.Value))
 		c.nothing()
 		require.False(t, k.hub.Holds(k.store.Rev()))

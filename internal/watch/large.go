@@ -147,7 +147,7 @@ func (s *Stream) sendFragments(w *watcher) (err error) {
 		}
 		parts := p.end()
 		if more {
-			parts[0].flags = flagFragment
+			parts[0].flags, parts[0].last = flagFragment, 0
 		}
 		err = s.send(w, parts)
 	}

@@ -18,12 +18,12 @@ func TestOnlyWatchersThatAreUpToDateGetProgressBeforeAMove(t *testing.T) {
 		for range 3 * catchUpRevs {
 			k.put("busy", "")
 		}
-		c := k.connect(Config{})
+		c := k.connect(Config{HidesProgress: true})
 		c.gate = make(chan struct{})
 		c.stream.Create(Create{ID: idle, Range: wire.One("idle")})
 		synctest.Wait() // the stream waits at the gate, so one round sees both of the next calls
 		c.stream.Create(Create{ID: behind, Range: wire.One("busy"), StartRevision: 1})
-		c.stream.ProgressOfEach()
+		require.True(t, c.stream.PrepareMove())
 		close(c.gate)
 
 		progress, lastEvent := map[int64]int64{}, int64(0)
@@ -36,5 +36,21 @@ func TestOnlyWatchersThatAreUpToDateGetProgressBeforeAMove(t *testing.T) {
 			}
 		}
 		require.Equal(t, map[int64]int64{idle: k.store.Rev()}, progress)
+	})
+}
+
+func TestAPlainWatcherGetsNoProgressBeforeAMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		c := k.connect(Config{})
+		c.stream.Create(Create{ID: 1, Range: wire.One("a"), Progress: true})
+		require.False(t, c.stream.HasPlainWatcher())
+		c.stream.Create(Create{ID: 2, Range: wire.One("a")})
+		require.True(t, c.stream.HasPlainWatcher())
+		c.drain()
+		require.True(t, c.stream.PrepareMove())
+		got := c.drain()
+		require.Len(t, got, 1)
+		require.EqualValues(t, 1, got[0].WatchId)
 	})
 }

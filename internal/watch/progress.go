@@ -6,15 +6,6 @@ import (
 	"time"
 )
 
-// ProgressOfEach sends the revision to each watcher that has reached it. Unlike with Progress, one
-// watcher that has not does not keep it from the others.
-func (s *Stream) ProgressOfEach() {
-	s.mu.Lock()
-	s.leaving = true
-	s.mu.Unlock()
-	s.signal()
-}
-
 func (s *Stream) tickIfDue(ticker *time.Ticker) error {
 	select {
 	case <-ticker.C:

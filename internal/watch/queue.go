@@ -53,14 +53,46 @@ func (s *Stream) take() (rev, lag int64, rewound bool) {
 	return h.rev, lag, rewound
 }
 
-// deliver sends the events from the queue to the watchers that are up to date.
+// deliver sends the events from the queue to the watchers that are up to date. As in etcd, each
+// revision has its own responses unless there is a backlog: many programs read only the first
+// event of a response.
 func (s *Stream) deliver() error {
-	for i, e := range s.taken {
+	if s.hasBacklog() {
+		return s.deliverJoined(s.taken)
+	}
+	for rest := s.taken; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].ev.change.Rev.Main == rest[0].ev.change.Rev.Main {
+			n++
+		}
+		if err := s.deliverJoined(rest[:n]); err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	return nil
+}
+
+// hasBacklog reports whether the queue would have overflowed if the watchers of a range did not
+// share its entries.
+func (s *Stream) hasBacklog() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waiting := 0
+	for _, e := range s.taken {
+		waiting += len(e.sub.watchers)
+	}
+	return waiting > queueEntries
+}
+
+// deliverJoined sends entries in as few responses as possible, and clears them.
+func (s *Stream) deliverJoined(entries []entry) error {
+	for i, e := range entries {
 		if s.pending[e.sub] == nil {
 			s.touched = append(s.touched, e.sub)
 		}
 		s.pending[e.sub] = append(s.pending[e.sub], e.ev)
-		s.taken[i] = entry{}
+		entries[i] = entry{}
 	}
 	touched := s.touched
 	s.touched = s.touched[:0]
@@ -105,9 +137,6 @@ func (s *Stream) deliverTo(sb *sub, evs []*Event) error {
 			parts = shared[k]
 		} else {
 			parts = pack(w.wanted(evs), w.prior, s.fragmentSize(w))
-		}
-		if len(parts) > 0 {
-			w.lastEvent = parts[len(parts)-1].rev
 		}
 		if err := s.send(w, parts); err != nil {
 			return err

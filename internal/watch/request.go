@@ -82,7 +82,7 @@ func (s *Stream) Create(c Create) {
 	w.sub = sb
 	sb.watchers = append(sb.watchers, w)
 	s.watchers[w.id] = w
-	w.start, w.from = c.StartRevision, c.StartRevision
+	w.start, w.from, w.createdAt = c.StartRevision, c.StartRevision, rev
 	if w.from == 0 {
 		w.from = rev + 1
 	} else if sabotage.On(s.cfg.Sabotage.ResumeLate) {

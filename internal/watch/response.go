@@ -10,7 +10,8 @@ import (
 type payload struct {
 	bufs   [][]byte
 	size   int
-	rev    int64 // revision of the last event
+	rev    int64 // revision of the header
+	last   int64 // revision of the last event; 0 for a fragment that others follow
 	flags  flags
 	holder wire.Holder // from Config.Reserve; nil for most responses
 }
@@ -47,6 +48,7 @@ func pack(evs []*Event, prior bool, fragment int) []payload {
 // response would reach fragment bytes.
 type packer struct {
 	fragment int       // 0 means that the events of a revision are never divided
+	apart    bool      // each revision has its own response
 	expected int       // bytes of the events that are known to follow
 	parts    []payload // complete responses and fragments
 	first    int       // position in parts at which the open response begins
@@ -57,7 +59,7 @@ type packer struct {
 
 func (p *packer) add(rev int64, event []byte) {
 	switch {
-	case p.size >= splitAround && rev != p.open.rev:
+	case (p.apart || p.size >= splitAround) && rev != p.open.rev:
 		p.end()
 	case p.fragment > 0 && p.open.size > 0 && p.open.size+len(event) >= p.fragment:
 		p.endPart(flagFragment)
@@ -94,6 +96,7 @@ func (p *packer) endPart(f flags) {
 // end completes the open response, and returns all responses.
 func (p *packer) end() []payload {
 	if rev := p.open.rev; p.size > 0 {
+		p.open.last = rev
 		p.endPart(0)
 		for ; p.first < len(p.parts); p.first++ {
 			p.parts[p.first].rev = rev // all fragments have the same header

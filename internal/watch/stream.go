@@ -21,6 +21,9 @@ type Config struct {
 	ProgressInterval time.Duration
 	MaxWatchers      int // largest number of watchers in the stream; 0 means a million
 	FragmentBytes    int // size from which on responses are divided, for watchers that ask for it
+	// HidesProgress means that the client's library keeps progress from the watchers that have not
+	// asked for it.
+	HidesProgress bool
 	// Send must not keep the frame or its first buffer. It may keep the other buffers.
 	Send func(*wire.Frame) error
 	// Flush is called before the stream waits or catches up, but not after an error. Until then,
@@ -85,7 +88,7 @@ type Stream struct {
 	charged  int64         // to the quota
 	control  []*wire.Frame // responses to requests that wait to be sent
 	progress bool          // the client has asked for progress
-	leaving  bool          // see ProgressOfEach
+	leaving  bool          // see PrepareMove
 	// While delivering is set, Round sends changes. delivered is the revision up to which it has
 	// sent all of them before.
 	delivering bool
@@ -123,10 +126,13 @@ type watcher struct {
 	setBack   bool  // it was up to date before it fell behind
 	dead      bool  // ended by a compaction; its ID stays in use until the client cancels it
 	sent      bool  // events were sent since the last periodic progress
-	lastEvent int64 // revision of the last event that it got from the queue
+	createdAt int64 // revision in the response to its creation
 	since     int64 // Unix time at which it was created
 	shown     int64 // while behind: the revision up to which it was sent everything
 	large     int64 // while behind: size of the response for revision from, if it needs a claim
+
+	// told is the revision of its last event or requested progress, or 0.
+	told atomic.Int64
 }
 
 // NewStream adds a stream to the hub. The caller must call Run, which removes it at its end.
@@ -218,9 +224,9 @@ func (s *Stream) Round() (more bool, err error) {
 	control, progress, leaving := s.control, s.progress, s.leaving
 	s.control, s.progress, s.leaving = nil, false, false
 	s.behind, s.arriving = append(s.behind, s.arriving...), nil
-	var told []*watcher // this round confirms their creation
-	if leaving {
-		told = slices.Collect(maps.Values(s.watchers))
+	var confirmed []*watcher // this round confirms their creation
+	if leaving || progress {
+		confirmed = slices.Collect(maps.Values(s.watchers))
 	}
 	s.space.Broadcast()
 	s.mu.Unlock()
@@ -249,9 +255,14 @@ func (s *Stream) Round() (more bool, err error) {
 	clear(s.last.Bufs) // an idle stream must not hold events
 	s.mu.Lock()
 	s.delivering, s.delivered = false, rev
-	told = slices.DeleteFunc(told, func(w *watcher) bool { return !w.reached(rev) })
+	var moving []*watcher
+	for _, w := range confirmed {
+		if leaving && s.acceptsProgress(w) && w.reached(rev) {
+			moving = append(moving, w)
+		}
+	}
 	s.mu.Unlock()
-	for _, w := range told {
+	for _, w := range moving {
 		if err := s.cfg.Send(s.response(rev, w.id, 0, payload{})); err != nil {
 			return false, err
 		}
@@ -262,6 +273,9 @@ func (s *Stream) Round() (more bool, err error) {
 	if progress && s.everyWatcher(func(w *watcher) bool { return w.reached(rev) }) {
 		if err := s.sendProgress(rev); err != nil {
 			return false, err
+		}
+		for _, w := range confirmed {
+			w.told.Store(rev)
 		}
 	}
 	return more, s.cfg.Flush()
@@ -284,6 +298,9 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 		s.responses++
 		if err := s.cfg.Send(s.response(p.rev, w.id, p.flags, p)); err != nil {
 			return err
+		}
+		if p.last > 0 {
+			w.told.Store(p.last)
 		}
 		if s.holding {
 			s.renewHold()

@@ -6,16 +6,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/watch/prompt"
 )
 
-// plainRequests is how many requests of a stream get nothing but their response, as with etcd. A
-// client that asks only so often does not poll, and may expect that its revision then stays: the
-// storage tests of Kubernetes do.
-const plainRequests = 2
-
-// unasked is what a stream needs to send progress for a while after a progress request. Only Run
-// uses it.
+// unasked is what a stream needs to send progress while its client polls. Only Run uses it.
 type unasked struct {
 	prompt.Schedule
-	plain int         // requests so far, up to plainRequests
 	asked bool        // the last round had a progress request
 	on    bool        // the window was open after the last round, and all watchers want progress
 	told  int64       // the client knows that all watchers have reached this revision
@@ -26,9 +19,6 @@ type unasked struct {
 // as the response to a progress request. So it passes no event.
 func (s *Stream) sendUnasked() error {
 	u := &s.unasked
-	if u.asked && u.plain < plainRequests {
-		u.asked, u.plain = false, u.plain+1
-	}
 	if !u.on && !u.asked {
 		return nil
 	}
@@ -40,7 +30,7 @@ func (s *Stream) sendUnasked() error {
 	if u.on = u.on && u.Open(now); !u.on {
 		return nil
 	}
-	if u.told >= rev || s.everyWatcher(func(w *watcher) bool { return w.lastEvent == rev }) {
+	if u.told >= rev || s.everyWatcher(func(w *watcher) bool { return w.told.Load() == rev }) {
 		u.told = rev
 		s.hub.wakeAfter(s, rev)
 		return nil

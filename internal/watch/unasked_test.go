@@ -40,7 +40,7 @@ func (k *keyspace) asking(watchers ...Create) *client {
 	for _, w := range watchers {
 		c.stream.Create(w)
 	}
-	for range plainRequests + 1 {
+	for range prompt.PollRequests {
 		c.stream.Progress()
 		c.drain()
 	}
@@ -70,18 +70,37 @@ func TestProgressComesUnaskedAfterARequest(t *testing.T) {
 	})
 }
 
-func TestTheFirstRequestsGetOnlyTheirResponse(t *testing.T) {
+func TestAStreamThatHasStoppedPollingGetsOnlyResponses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		c := k.asking(notified)
+		for range 10 {
+			time.Sleep(2 * prompt.PollPeriod)
+			c.stream.Progress()
+			require.Equal(t, []int64{k.store.Rev()}, c.progress())
+			k.put("other", "")
+			c.nothing()
+		}
+	})
+}
+
+// This replays RunTestConsistentList of k8s.io/apiserver 0.38, with ListFromCacheSnapshot. It makes
+// four lists, and expects that the last one finds the cache at the revision of the third.
+func TestTheRequestsOfKubernetesConsistentList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newKeyspace(t)
 		c := k.connect(Config{})
-		c.stream.Create(notified)
+		c.stream.Create(Create{Range: wire.One("pod"), Progress: true, StartRevision: 2})
+		k.put("pod", "")
 		c.drain()
-		for request, unasked := range [][]int64{nil, nil, {4}} {
-			c.stream.Progress()
-			require.Equal(t, []int64{int64(request + 1)}, c.progress())
+		for _, consistent := range []bool{false, true, true, false} {
 			k.put("other", "")
-			time.Sleep(prompt.Window / 2)
-			require.Equal(t, unasked, c.progress())
+			time.Sleep(prompt.Window) // the timer of Kubernetes
+			require.Empty(t, c.progress(), "the cache stays at its revision")
+			if consistent {
+				c.stream.Progress()
+				require.Equal(t, []int64{k.store.Rev()}, c.progress())
+			}
 		}
 	})
 }
@@ -198,7 +217,9 @@ func (k *keyspace) stepped() (*Stream, *[]int64) {
 			}
 			return err
 		}})
-	s.unasked.plain = plainRequests
+	for range prompt.PollRequests - 1 {
+		s.unasked.Asked(time.Now())
+	}
 	return s, &progress
 }
 

@@ -137,3 +137,6 @@ const (
 	RetryHeader   = "X-Cairn-Retry"
 	RefusedHeader = "X-Cairn-Refused"
 )
+
+// HidesProgressKey is the metadata with which a client accepts progress for all its watchers.
+const HidesProgressKey = refusal.HidesProgressKey

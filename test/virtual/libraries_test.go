@@ -1,6 +1,7 @@
 package virtual_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
@@ -37,6 +39,8 @@ type goClient interface {
 }
 
 const lockName = "lock"
+
+var errNoEvents = errors.New("a watch without options has got a response without events")
 
 var errWatchEnded = errors.New("the watch has ended without its event")
 
@@ -83,6 +87,20 @@ type etcdClient struct {
 }
 
 func (e etcdClient) close() { _ = e.k.Close() }
+
+// Watch fails at a response without events, as a program that reads the first event does.
+func (e etcdClient) Watch(ctx context.Context, prefix string, from int64,
+	got func(*mvccpb.Event)) error {
+	for r := range e.k.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(from)) {
+		if len(r.Events) == 0 {
+			return cmp.Or(r.Err(), errNoEvents)
+		}
+		for _, event := range r.Events {
+			got(event)
+		}
+	}
+	return ctx.Err()
+}
 
 func (e etcdClient) grant(ctx context.Context, ttl time.Duration) (int64, error) {
 	r, err := e.k.Grant(ctx, int64(ttl.Seconds()))
@@ -145,6 +163,20 @@ type cairnClient struct {
 }
 
 func (c cairnClient) close() { _ = c.k.Close() }
+
+// Watch fails at a response without events, as a program that reads the first event does.
+func (c cairnClient) Watch(ctx context.Context, prefix string, from int64,
+	got func(*mvccpb.Event)) error {
+	for r := range c.k.Watch(ctx, prefix, client.WithPrefix(), client.WithRev(from)) {
+		if len(r.Events) == 0 {
+			return cmp.Or(r.Err(), errNoEvents)
+		}
+		for _, event := range r.Events {
+			got(event)
+		}
+	}
+	return ctx.Err()
+}
 
 func (c cairnClient) grant(ctx context.Context, ttl time.Duration) (int64, error) {
 	r, err := c.k.Grant(ctx, int64(ttl.Seconds()))

@@ -83,7 +83,7 @@ func (r *run) keepCaches() (check func()) {
 	}
 }
 
-// After its third request, a cache learns of each write to another key without a further one.
+// A cache that polls learns of each write to another key without a further request.
 func TestProgressIsPromptOnEachRoute(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := virtual.New(t, virtual.Features{Proxy: true})

@@ -5,13 +5,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
-
-	"github.com/cairn-kv/cairn/internal/watch/prompt"
 )
 
-// After a progress request, a member sends progress unasked for a while. The proxy shares its
-// streams, so this progress comes to the watches of all clients. The code here passes it to the
-// clients that have asked, at the rate of a member, and spares the others.
+// A member sends progress unasked to a stream that polls. The proxy shares its streams, so this
+// progress comes to the watches of all clients. The proxy passes it only to the clients that poll,
+// at the rate of a member.
 
 // notifyKey is metadata that members ignore. It gives the watches with progress notifications a
 // stream of their own, because a member sends progress unasked only if all watchers want it.
@@ -24,17 +22,6 @@ func (s *watchStream) upstream(notify bool) metadata.MD {
 		md.Set(notifyKey, "true")
 	}
 	return md
-}
-
-// takesNotice reports whether the source gives a notice to the watcher. A client that has not just
-// asked gets one in each window. So it misses no periodic notice, and no late response.
-func (w *watcher) takesNotice(now time.Time) bool {
-	asked := w.s.asked.Load()
-	if now.Sub(w.noticed) < prompt.Window && (asked == nil || now.Sub(*asked) >= prompt.Window) {
-		return false
-	}
-	w.noticed = now
-	return true
 }
 
 // sendNotices sends the notices that are held, or sets the timer for the turn of the stream.

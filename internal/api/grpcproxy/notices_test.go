@@ -17,6 +17,12 @@ func (c *watchClient) ask() {
 	synctest.Wait()
 }
 
+func (c *watchClient) poll() {
+	for range prompt.PollRequests {
+		c.ask()
+	}
+}
+
 // watch asks for a watch without notifications.
 func (c *watchClient) watch(key string) {
 	c.requests <- &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
@@ -24,10 +30,10 @@ func (c *watchClient) watch(key string) {
 	synctest.Wait()
 }
 
-func TestOnlyTheClientThatAskedGetsPromptProgress(t *testing.T) {
+func TestOnlyTheClientThatPollsGetsPromptProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, asking, other := sharedWatch(t)
-		asking.ask()
+		asking.poll()
 		var others []int64
 		for rev := int64(2); rev < 12; rev++ {
 			cluster.respond(rev)
@@ -35,17 +41,21 @@ func TestOnlyTheClientThatAskedGetsPromptProgress(t *testing.T) {
 			others = append(others, other.read()...)
 			time.Sleep(time.Millisecond)
 		}
-		require.Equal(t, []int64{2}, others)
+		require.Empty(t, others)
 		other.ask()
 		cluster.respond(12)
 		require.Equal(t, []int64{12}, other.read(), "its own request has a response")
+		cluster.respond(13)
+		require.Empty(t, other.read(), "and only one")
+		cluster.progress(14)
+		require.Equal(t, []int64{14}, other.read(), "it gets periodic notices")
 	})
 }
 
 func TestNoticesWaitForTheirTurnAndPassNoEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, asking, other := sharedWatch(t)
-		asking.ask()
+		asking.poll()
 		var got []int64
 		respond := func(from, to int64) {
 			for rev := from; rev <= to; rev++ {
@@ -63,7 +73,7 @@ func TestNoticesWaitForTheirTurnAndPassNoEvent(t *testing.T) {
 		time.Sleep(prompt.Window)
 		require.Equal(t, []int64{111}, asking.read(), "the event replaces the notice")
 		require.True(t, slices.IsSorted(got))
-		require.Equal(t, []int64{2, 111}, other.read())
+		require.Equal(t, []int64{111}, other.read())
 	})
 }
 

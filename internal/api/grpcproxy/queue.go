@@ -1,10 +1,30 @@
 package grpcproxy
 
-import "sync"
+import (
+	"sync"
 
-// queueLength is the number of responses that may wait for one client. It is small, because each
-// may be as large as a request. Further events wait in the source of the watch.
-const queueLength = 4
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"golang.org/x/sync/semaphore"
+)
+
+// The responses that wait for one client share queueSlots slots. So a burst of small responses
+// fits, but only queueLength large ones do. Further events wait in the source of the watch.
+const (
+	queueSlots  = 4096
+	slotBytes   = 1 << 10
+	queueLength = 4
+	eventBytes  = 300 // memory of an event without its keys and values
+)
+
+// slotsFor returns the number of slots that a response with these events takes.
+func slotsFor(events []*mvccpb.Event) int64 {
+	size := 0
+	for _, e := range events {
+		size += eventBytes + len(e.Kv.GetKey()) + len(e.Kv.GetValue()) +
+			len(e.PrevKv.GetKey()) + len(e.PrevKv.GetValue())
+	}
+	return int64(min(1+size/slotBytes, queueSlots/queueLength))
+}
 
 // queue has the deliveries that wait for one client, in order.
 //
@@ -12,7 +32,7 @@ const queueLength = 4
 // and the history cannot repeat a notice. A notice replaces the last delivery of its watcher if
 // that is a notice, too. So there is at most one notice for each watcher and one for each slot.
 type queue struct {
-	slots chan struct{} // has an element for each delivery that is not a notice
+	slots *semaphore.Weighted
 	ready chan struct{} // has one element if pop can be called
 
 	mu      sync.Mutex
@@ -21,15 +41,16 @@ type queue struct {
 }
 
 func newQueue() *queue {
-	return &queue{slots: make(chan struct{}, queueLength), ready: make(chan struct{}, 1),
+	return &queue{slots: semaphore.NewWeighted(queueSlots), ready: make(chan struct{}, 1),
 		last: map[*watcher]*delivery{}}
 }
 
-// push adds a delivery. Unless it is a notice, the caller has sent an element to slots.
+// push adds a delivery. The caller has acquired its slots.
 func (q *queue) push(d delivery) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if last := q.last[d.w]; d.notice && last != nil && last.notice {
+		d.periodic = d.periodic || last.periodic
 		*last = d
 		return
 	}
@@ -50,9 +71,7 @@ func (q *queue) pop() delivery {
 	if q.last[d.w] == d {
 		delete(q.last, d.w)
 	}
-	if !d.notice {
-		<-q.slots
-	}
+	q.slots.Release(d.slots)
 	if len(q.waiting) > 0 {
 		q.ready <- struct{}{}
 	}

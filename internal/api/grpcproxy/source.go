@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -55,9 +54,9 @@ type source struct {
 	ws     *watches
 	key    watchKey
 	cancel context.CancelFunc
-	// crowded is closed when the source has got a second watcher.
-	crowded     chan struct{}
-	crowdedOnce sync.Once
+	// alone ends with the source, or when it has got a second watcher.
+	alone    context.Context
+	endAlone context.CancelFunc
 
 	// guarded by watches.mu
 	watchers map[*watcher]struct{}
@@ -66,10 +65,10 @@ type source struct {
 
 // add gives a watcher a source of its own.
 func (ws *watches) add(w *watcher) {
-	src := &source{ws: ws, key: w.key, crowded: make(chan struct{}), next: w.next,
-		watchers: map[*watcher]struct{}{w: {}}}
+	src := &source{ws: ws, key: w.key, next: w.next, watchers: map[*watcher]struct{}{w: {}}}
 	ctx, cancel := context.WithCancel(withMetadata(ws.p.ctx, w.s.upstream(w.progress)))
 	src.cancel = cancel
+	src.alone, src.endAlone = context.WithCancel(ctx)
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if w.cancelled || ws.p.ctx.Err() != nil {
@@ -129,7 +128,7 @@ func (ws *watches) share(src *source) {
 		ws.of[w] = to
 		to.watchers[w] = struct{}{}
 		ws.p.cfg.Metrics.watchers.Inc()
-		to.crowdedOnce.Do(func() { close(to.crowded) })
+		to.endAlone()
 	}
 }
 
@@ -217,7 +216,7 @@ func (src *source) give(w *watcher, resp *client.WatchResponse, events []*mvccpb
 	for len(events) > 0 && events[0].Kv.ModRevision < w.next {
 		events = events[1:]
 	}
-	d := delivery{w: w, notice: resp.IsProgressNotify(),
+	d := delivery{w: w, notice: resp.IsProgressNotify(), periodic: !resp.Broadcast,
 		resp: &pb.WatchResponse{Header: resp.Header, Created: resp.Created, Events: events}}
 	next := w.next
 	switch {
@@ -228,7 +227,7 @@ func (src *source) give(w *watcher, resp *client.WatchResponse, events []*mvccpb
 	case d.notice && resp.Header.Revision+1 < w.next:
 		return true // the client knows more
 	case d.notice:
-		if w.takesNotice(time.Now()) {
+		if d.periodic || w.s.listens.Load() {
 			w.s.out.push(d)
 		}
 		w.next = resp.Header.Revision + 1
@@ -236,15 +235,10 @@ func (src *source) give(w *watcher, resp *client.WatchResponse, events []*mvccpb
 	case w.next == 0:
 		next = resp.Header.Revision + 1
 	}
-	select {
-	case w.s.out.slots <- struct{}{}:
-	default:
+	d.slots = slotsFor(resp.Events) // a part of the events keeps all of them in memory
+	if !w.s.out.slots.TryAcquire(d.slots) {
 		src.ws.unshare(src)
-		select {
-		case w.s.out.slots <- struct{}{}:
-		case <-w.s.ctx.Done():
-			return true
-		case <-src.crowded:
+		if w.s.out.slots.Acquire(src.alone, d.slots) != nil {
 			return false
 		}
 	}

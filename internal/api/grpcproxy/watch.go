@@ -28,8 +28,9 @@ type watchStream struct {
 	st       grpc.ServerStream
 	identity string
 	out      *queue
-	failed   chan error                // has space for one error
-	asked    atomic.Pointer[time.Time] // of the last progress request, or nil
+	failed   chan error // has space for one error
+	// listens is set while the client may wait for a progress response, or polls.
+	listens atomic.Bool
 
 	mu       sync.Mutex
 	watchers map[int64]*watcher
@@ -63,10 +64,9 @@ type watcher struct {
 	created bool  // the client has got the ID
 
 	// for the goroutine of its source
-	confirmed bool      // the client has a response to its request
-	refused   bool      // this response is a refusal
-	next      int64     // the client has all events before this revision
-	noticed   time.Time // when it took its last notice
+	confirmed bool  // the client has a response to its request
+	refused   bool  // this response is a refusal
+	next      int64 // the client has all events before this revision
 
 	cancelled bool // guarded by watches.mu
 }
@@ -79,6 +79,9 @@ type delivery struct {
 	asked bool
 	// notice means that the response has no events, but a revision that the watch has reached.
 	notice bool
+	// periodic means that the member has sent the notice to this watch, and not after a request.
+	periodic bool
+	slots    int64 // that it takes in the queue
 }
 
 func (ws *watches) serve(ctx context.Context, st grpc.ServerStream) error {
@@ -127,13 +130,12 @@ func (s *watchStream) fail(err error) {
 
 // put queues a response. It returns false if the stream has ended.
 func (s *watchStream) put(d delivery) bool {
-	select {
-	case s.out.slots <- struct{}{}:
-		s.out.push(d)
-		return true
-	case <-s.ctx.Done():
+	d.slots = 1
+	if s.out.slots.Acquire(s.ctx, d.slots) != nil {
 		return false
 	}
+	s.out.push(d)
+	return true
 }
 
 // receive handles the requests of the client in order. After the last request, the client still
@@ -228,6 +230,7 @@ func (s *watchStream) send(d delivery) error {
 	case d.w.over:
 		return nil // its source did not know yet that the client has cancelled the watch
 	}
+	_, wasHeld := s.held[d.w]
 	delete(s.held, d.w) // after this response, the notice would go back
 	if d.resp.Header == nil {
 		d.resp.Header = s.header
@@ -241,7 +244,9 @@ func (s *watchStream) send(d delivery) error {
 		if s.progress[d.w] {
 			return s.noteProgress(d.w, d.resp.Header)
 		}
-		if d.w.progress {
+		polls := s.schedule.Open(time.Now())
+		s.listens.Store(polls || len(s.progress) > 0)
+		if d.w.progress && (d.periodic || polls || wasHeld) {
 			s.held[d.w] = d.resp.Header
 		}
 		return s.sendNotices()
@@ -295,9 +300,8 @@ func (s *watchStream) askProgress() error {
 		}
 	}
 	s.mu.Unlock()
-	now := time.Now()
-	s.asked.Store(&now)
-	s.schedule.Asked(now)
+	s.listens.Store(true)
+	s.schedule.Asked(time.Now())
 	for w := range s.progress {
 		if err := s.askCluster(w.progress); err != nil {
 			return err

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
@@ -17,7 +16,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/watch/prompt"
 )
 
 // watchCluster gives each response to all watches. The test answers the progress requests.
@@ -53,10 +51,9 @@ func streamOf(ctx context.Context) string {
 	return fmt.Sprint(md)
 }
 
-// progress lets so much time pass that each client takes the notice.
+// progress sends a periodic notice.
 func (c *watchCluster) progress(rev int64) {
-	time.Sleep(prompt.Window)
-	c.respond(rev)
+	c.send(client.WatchResponse{Header: &pb.ResponseHeader{Revision: rev}})
 }
 
 func (c *watchCluster) put(rev int64) {
@@ -64,9 +61,13 @@ func (c *watchCluster) put(rev int64) {
 }
 
 func (c *watchCluster) respond(rev int64, events ...*mvccpb.Event) {
+	c.send(client.WatchResponse{Header: &pb.ResponseHeader{Revision: rev}, Events: events,
+		Broadcast: events == nil})
+}
+
+func (c *watchCluster) send(r client.WatchResponse) {
 	for ch := range c.watches.Range {
-		ch.(chan client.WatchResponse) <- client.WatchResponse{
-			Header: &pb.ResponseHeader{Revision: rev}, Events: events}
+		ch.(chan client.WatchResponse) <- r
 	}
 	synctest.Wait()
 }
@@ -135,13 +136,13 @@ func TestProgressIsAnsweredWhenTheQueueIsFull(t *testing.T) {
 		slow.requests <- &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}
 		synctest.Wait()
 		var want []int64
-		for i := range int64(queueLength + 1) { // the first response waits in SendMsg
+		for i := range int64(queueSlots + 1) { // the first response waits in SendMsg
 			cluster.put(2 + i)
 			want = append(want, fast.read()...)
 		}
-		cluster.progress(100)
-		require.Equal(t, []int64{100}, fast.read(), "the other client does not wait")
-		require.Equal(t, append(want, 100), slow.read())
+		cluster.progress(10_000)
+		require.Equal(t, []int64{10_000}, fast.read(), "the other client does not wait")
+		require.Equal(t, append(want, 10_000), slow.read())
 	})
 }
 
@@ -180,4 +181,25 @@ func TestProgressDoesNotGoBackBehindAnEvent(t *testing.T) {
 		progress[r.WatchId] = r.Header.Revision
 	}
 	require.Equal(t, map[int64]int64{quick.id: 7, slow.id: 5}, progress)
+}
+
+// With a source of its own, the client would get the burst from the history, in one response.
+func TestABurstKeepsAClientAtItsSharedSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, a, b := sharedWatch(t)
+		var want []int64
+		for rev := int64(2); rev < 500; rev++ {
+			cluster.put(rev)
+			want = append(want, rev)
+		}
+		require.Equal(t, want, a.read())
+		require.Equal(t, want, b.read())
+	})
+}
+
+func TestFewLargeResponsesFillTheQueue(t *testing.T) {
+	for _, size := range []int{1 << 20, 8 << 20} {
+		events := []*mvccpb.Event{{PrevKv: &mvccpb.KeyValue{Value: make([]byte, size)}}}
+		require.EqualValues(t, queueSlots/queueLength, slotsFor(events))
+	}
 }

@@ -22,7 +22,7 @@ import (
 // writes the audit log.
 type interceptor struct {
 	*service
-	leads *calls // those that require a leader
+	leads *calls // the streams that require a leader
 	// open has the calls that Server.EndStreams ends: streams, and unary calls that wait for a
 	// lock.
 	open *calls
@@ -209,10 +209,11 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	return err
 }
 
-// callThatWaits handles a unary call that may wait for a lock for as long as its client does.
+// callThatWaits handles a unary call that may wait for a lock for as long as its client does. As in
+// etcd, it outlasts the loss of the leader: without one, it could not delete its key.
 func (g *interceptor) callThatWaits(ctx context.Context, req any, handler grpc.UnaryHandler) (
 	resp any, err error) {
-	err = g.runEndable(ctx, func(ctx context.Context) (err error) {
+	err = g.runEndable(ctx, false, func(ctx context.Context) (err error) {
 		resp, err = handler(ctx, req)
 		return err
 	})
@@ -220,8 +221,9 @@ func (g *interceptor) callThatWaits(ctx context.Context, req any, handler grpc.U
 }
 
 // runEndable runs a call that the server may end before the client does: when the server stops, or
-// when the cluster has lost its leader and the client has asked for one.
-func (g *interceptor) runEndable(ctx context.Context, run func(context.Context) error) error {
+// when the cluster has lost its leader and withLeader is set.
+func (g *interceptor) runEndable(ctx context.Context, withLeader bool,
+	run func(context.Context) error) error {
 	if c := connectionOf(ctx); c != nil {
 		c.Busy(1) // a connection without calls may be closed for a new one
 		defer c.Busy(-1)
@@ -230,7 +232,7 @@ func (g *interceptor) runEndable(ctx context.Context, run func(context.Context) 
 	defer cancel(nil)
 	leave := g.open.join(cancel)
 	defer leave()
-	if needsLeader(ctx) {
+	if withLeader {
 		leave := g.leads.join(cancel)
 		defer leave()
 	}

@@ -63,7 +63,7 @@ func TestAnIdleWatchLearnsItsRevisionBeforeItMoves(t *testing.T) {
 		w, err := pb.NewWatchClient(rpc.Local{Server: s.Server}).Watch(ctx)
 		require.NoError(t, err)
 		require.NoError(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
-			CreateRequest: &pb.WatchCreateRequest{Key: []byte("idle")}}}))
+			CreateRequest: &pb.WatchCreateRequest{Key: []byte("idle"), ProgressNotify: true}}}))
 		created, err := w.Recv()
 		require.NoError(t, err)
 		b.must(t, wire.KindPut, &pb.PutRequest{Key: []byte("other")})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
+	"github.com/cairn-kv/cairn/internal/watch"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -24,6 +25,8 @@ type streamKind struct {
 	keepAlive bool
 	resumes   bool // its client opens it again after an error
 	logsIn    bool // it has a token, and etcd's client logs in for each new stream
+	hurries   bool // its client has asked to leave a member that is sick, or has no leader
+	plain     bool // it has a watcher that does not accept progress
 }
 
 // needsAnother reports whether the stream is of no use on a member with this health, and whether
@@ -47,8 +50,13 @@ func (s streamKind) needsAnother(h wire.Health) bool {
 // their leases last. So these streams wait as long as etcd waits before it tells of a lost leader.
 // A client renews after a third of the TTL, and the member notices a fault within an election
 // timeout. The last third remains for the client to reach another member.
+//
+// A plain watch waits as long for a fault that may be short. Its program can notice a move: the
+// missed revisions then come in one response.
 func (s streamKind) patience(h wire.Health, electionTimeout, ttl time.Duration) time.Duration {
 	switch {
+	case s.plain && !s.hurries && (h.Cause == wire.CauseNoQuorum || h.Cause == wire.CauseLateLog):
+		return leaderlessLooks * electionTimeout
 	case !s.logsIn || h.Cause != wire.CauseNoQuorum:
 		return 0
 	case ttl > 0:
@@ -64,7 +72,8 @@ func streamKindOf(ctx context.Context, method string) (_ streamKind, movable boo
 		return streamKind{}, false
 	}
 	asks := len(rpc.Metadata(ctx, strings.ToLower(wire.RetryHeader))) > 0
-	return streamKind{keepAlive, asks || retries(ctx), access.HasToken(ctx)}, true
+	return streamKind{keepAlive: keepAlive, resumes: asks || retries(ctx),
+		logsIn: access.HasToken(ctx), hurries: asks || needsLeader(ctx)}, true
 }
 
 // movableStream is an open stream that a sick member may end.
@@ -73,8 +82,9 @@ type movableStream struct {
 	end   func(error)
 	until time.Time // before this time, the stream does not move
 
-	progress    atomic.Pointer[func()] // sends the revision of a watch
-	shortestTTL atomic.Int64           // of the leases that it has renewed, in seconds
+	watch       atomic.Pointer[watch.Stream] // nil for a keep-alive stream
+	leaving     atomic.Bool                  // moveWatch runs, or has succeeded
+	shortestTTL atomic.Int64                 // of the leases that it has renewed, in seconds
 }
 
 type movableKey struct{}
@@ -117,8 +127,7 @@ func (m *movableStreams) sickFor() (d time.Duration) {
 	return d
 }
 
-// move ends the streams that must move. An idle watch first learns its revision. Otherwise it would
-// resume at that of its last event, which may be compacted.
+// move ends the streams that must move.
 func (m *movableStreams) move(h wire.Health, electionTimeout time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -132,20 +141,32 @@ func (m *movableStreams) move(h wire.Health, electionTimeout time.Duration) {
 	}
 	err := wire.Unavailable(h.Cause.Text())
 	for s := range m.open {
+		if !s.needsAnother(h) || now.Before(s.until) {
+			continue
+		}
+		kind, w := s.streamKind, s.watch.Load()
+		kind.plain = w != nil && w.HasPlainWatcher()
 		ttl := time.Duration(s.shortestTTL.Load()) * time.Second
-		if !s.needsAnother(h) || now.Before(s.until) ||
-			now.Sub(m.sickSince) < s.patience(h, electionTimeout, ttl) {
-			continue
-		}
-		delete(m.open, s)
-		progress := s.progress.Load()
-		if progress == nil || !s.resumes || h.Cause == wire.CauseCorrupt {
+		switch {
+		case now.Sub(m.sickSince) < kind.patience(h, electionTimeout, ttl):
+		case w == nil || h.Cause == wire.CauseCorrupt:
+			delete(m.open, s)
 			s.end(err)
-			continue
+		case s.leaving.CompareAndSwap(false, true):
+			s.until = now.Add(electionTimeout) // the next attempt, if the stream stays
+			go s.moveWatch(w, err)
 		}
-		(*progress)()
-		time.AfterFunc(progressWithin, func() { s.end(err) })
 	}
+}
+
+// moveWatch ends a watch stream, unless that would harm one of its watchers. The stream then stays,
+// as it does with etcd.
+func (s *movableStream) moveWatch(w *watch.Stream, err error) {
+	if !w.PrepareMove() {
+		s.leaving.Store(false)
+		return
+	}
+	time.AfterFunc(progressWithin, func() { s.end(err) })
 }
 
 // redirectStream returns an error if the client should open a new stream on another member.
@@ -211,7 +232,7 @@ func (g *interceptor) runMovable(ctx context.Context, method string,
 	run func(context.Context) error) error {
 	kind, movable := streamKindOf(ctx, method)
 	if !movable {
-		return g.runEndable(ctx, run)
+		return g.runEndable(ctx, needsLeader(ctx), run)
 	}
 	s, m := &movableStream{streamKind: kind}, g.movable
 	ctx, s.end = context.WithCancelCause(ctx)
@@ -221,7 +242,7 @@ func (g *interceptor) runMovable(ctx context.Context, method string,
 	}
 	m.locked(func() { m.open[s] = struct{}{} })
 	defer m.locked(func() { delete(m.open, s) })
-	err := g.runEndable(context.WithValue(ctx, movableKey{}, s), run)
+	err := g.runEndable(context.WithValue(ctx, movableKey{}, s), needsLeader(ctx), run)
 	if h, _ := g.cfg.Health.Health(); h.Sick() && kind.keepAlive && kind.logsIn {
 		// Whatever has ended the stream, its client may come back with this token.
 		g.tokens.set(tokenKey(ctx), tokenOld)

@@ -22,6 +22,8 @@ func TestWhenAStreamLeavesASickMember(t *testing.T) {
 	election := wire.Health{Cause: wire.CauseNoQuorum, Stage: wire.StageSick}
 	watch, user := streamKind{resumes: true}, streamKind{resumes: true, logsIn: true}
 	renewals := streamKind{keepAlive: true, resumes: true, logsIn: true}
+	plain := streamKind{resumes: true, plain: true}
+	hurried := streamKind{resumes: true, plain: true, hurries: true}
 	for name, c := range map[string]struct {
 		stream streamKind
 		health wire.Health
@@ -29,6 +31,9 @@ func TestWhenAStreamLeavesASickMember(t *testing.T) {
 		after  time.Duration
 	}{
 		"a free move":                  {watch, alone, 0, 0},
+		"a plain watch":                {plain, alone, 0, 3 * time.Second},
+		"a plain watch, a late disk":   {plain, hangs, 0, 3 * time.Second},
+		"it requires a leader":         {hurried, alone, 0, 0},
 		"an election":                  {watch, election, 0, never},
 		"all are out":                  {watch, allOut, 0, never},
 		"a login, perhaps in vain":     {user, alone, 0, 3 * time.Second},

@@ -46,6 +46,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		// so that streams do not all send at the same time
 		ProgressInterval: interval + rand.N(interval/10+1),
 		FragmentBytes:    s.cfg.MaxRequestBytes + OverheadBytes,
+		HidesProgress:    len(rpc.Metadata(ctx, wire.HidesProgressKey)) > 0,
 		Label:            s.access.CallerOf(ctx),
 		Send:             out.send, Flush: out.flush,
 		MaxResponse: maxResponse,
@@ -56,7 +57,7 @@ func (s *watchServer) watch(st grpc.ServerStream) error {
 		},
 	})
 	out.permit = s.access.NewPermit(ctx, w.Ranges, cancel)
-	movableIn(ctx).progress.Store(new(w.ProgressOfEach))
+	movableIn(ctx).watch.Store(w)
 	failed := make(chan error, 1)
 	go func() {
 		if err := s.receive(st, w, out.permit); err != nil {

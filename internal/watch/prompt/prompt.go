@@ -8,7 +8,11 @@ import (
 )
 
 const (
-	// Window is how long after a progress request a stream gets progress unasked. The API server of
+	// A stream polls while it has made PollRequests progress requests within PollPeriod. Two may be
+	// a single question: a server drops a request while a watcher is behind, so clients repeat it.
+	PollRequests = 3
+	PollPeriod   = time.Second
+	// Window is how long after a request a polling stream gets progress unasked. The API server of
 	// Kubernetes does not ask again for this time. After it, a read that waits asks at once.
 	Window = 100 * time.Millisecond
 	// Spacing is the mean time between two such responses of a server, for all streams together.
@@ -40,15 +44,23 @@ func (b *Budget) take(now, end time.Time) (turn time.Time, ok bool) {
 
 // Schedule is the state of one stream.
 type Schedule struct {
+	requests [PollRequests]time.Time // the newest is the first
+
 	end    time.Time // of the window
 	rested time.Time // the end of the pause after the last response
 	turn   time.Time // of the next response; zero if the stream has not taken one
 }
 
-// Asked records a progress request.
-func (s *Schedule) Asked(now time.Time) { s.end = now.Add(Window) }
+// Asked records a progress request. It opens a window if the stream polls.
+func (s *Schedule) Asked(now time.Time) {
+	copy(s.requests[1:], s.requests[:])
+	s.requests[0] = now
+	if now.Sub(s.requests[PollRequests-1]) <= PollPeriod {
+		s.end = now.Add(Window)
+	}
+}
 
-// Open reports whether the stream has asked during the last Window.
+// Open reports whether the stream has polled during the last Window.
 func (s *Schedule) Open(now time.Time) bool { return now.Before(s.end) }
 
 // Wait returns how long an open stream has to wait before it sends progress. Without a turn in its
