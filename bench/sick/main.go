@@ -27,7 +27,7 @@ type row struct {
 	name         string
 	fault        faultlab.Fault
 	mostFailed   int     // the target
-	watchSeconds float64 // the target, if it is not 2
+	watchSeconds float64 // the target, if it is not plainWatchSeconds
 
 	// The other fields change the usual run. See measure.go for what their zero values stand for.
 	lasts     time.Duration
@@ -38,7 +38,13 @@ type row struct {
 	late      bool  // the holders begin during the fault
 	calls     calls
 	bulk      bool // large puts fill the buffers of the database
+	notify    bool // the watch has progress_notify, as those of Kubernetes' caches have
+	pinned    bool // its stream also has an idle watch at a compacted revision, so it cannot move
 }
+
+// plainWatchSeconds is the target for a watch without options, which stays for three election
+// timeouts after its member has noticed the fault.
+const plainWatchSeconds = 4.5
 
 // calls says what the client does 40 times a second.
 type calls int
@@ -62,6 +68,15 @@ var rows = []row{
 	{name: "follower: cut from the leader", fault: faultlab.LinkCut, mostFailed: 8},
 	{name: "leader: sync hangs", fault: faultlab.SyncHangs, mostFailed: 8},
 	{name: "follower: sync hangs", fault: faultlab.SyncHangs, mostFailed: 8},
+	{name: "leader: isolated; the watch has progress_notify", fault: faultlab.Isolated,
+		notify: true, mostFailed: 8, watchSeconds: 2},
+	{name: "follower: isolated; the watch has progress_notify", fault: faultlab.Isolated,
+		notify: true, mostFailed: 8, watchSeconds: 2},
+	{name: "follower: sync hangs; the watch has progress_notify", fault: faultlab.SyncHangs,
+		notify: true, mostFailed: 8, watchSeconds: 2},
+	{name: "follower: isolated; a second watch is idle since before a compaction",
+		fault: faultlab.Isolated, pinned: true, mostFailed: 8,
+		watchSeconds: (faultLasts + afterFault).Seconds()},
 	{name: "leader: sync fails for 1 s", fault: faultlab.SyncFails, mostFailed: 2},
 	{name: "follower: sync fails for 1 s", fault: faultlab.SyncFails, mostFailed: 2},
 	{name: "follower: restarts isolated", fault: faultlab.RestartsIsolated},
@@ -171,7 +186,7 @@ func missed(results *report.SickRun) (err error) {
 	for i, r := range rows {
 		s := results.Rows[i].Cairn
 		if s.Failed > r.mostFailed || s.LeasesLost > 0 ||
-			!r.healthy() && s.WatchSeconds > cmp.Or(r.watchSeconds, 2) {
+			!r.healthy() && s.WatchSeconds > cmp.Or(r.watchSeconds, plainWatchSeconds) {
 			err = errors.Join(err, fmt.Errorf("%s: cairn misses a target: %+v", r.name, s))
 		}
 	}

@@ -130,9 +130,27 @@ func (l *load) openStreams(ctx context.Context, first string, all []string) (err
 		return err
 	}
 	l.lease = lease.ID
-	go l.watch(l.client.Watch(ctx, "", clientv3.WithPrefix()))
+	options := []clientv3.OpOption{clientv3.WithPrefix()}
+	if l.notify {
+		options = append(options, clientv3.WithProgressNotify())
+	}
+	go l.watch(l.client.Watch(ctx, "", options...))
+	if l.pinned {
+		err = l.pinStream(ctx)
+	}
 	l.client.SetEndpoints(all...)
-	return nil
+	return err
+}
+
+// pinStream adds a watch that could not resume on another member.
+func (l *load) pinStream(ctx context.Context) error {
+	l.client.Watch(ctx, "idle")
+	put, err := l.client.Put(ctx, "compacted", "")
+	if err != nil {
+		return err
+	}
+	_, err = l.client.Compact(ctx, put.Header.Revision)
+	return err
 }
 
 func (l *load) enablePasswords(ctx context.Context, url string) error {
