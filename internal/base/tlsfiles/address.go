@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
+	"sync"
 )
 
 // Resolver looks up names in the DNS. net.Resolver implements it.
@@ -31,14 +33,24 @@ func checkAddress(ctx context.Context, r Resolver, cert *x509.Certificate, remot
 			return err
 		}
 	}
-	var failed []error
+	// The lookups run together, so that a name without an answer does not use up their time.
+	var lookups sync.WaitGroup
+	defer lookups.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan lookupResult, 1+len(cert.DNSNames))
+	lookups.Go(func() { results <- lookUpAddress(ctx, r, cert.DNSNames, host) })
 	for _, name := range cert.DNSNames {
-		found, err := isAt(ctx, r, name, host)
-		if found {
+		lookups.Go(func() { results <- lookUpName(ctx, r, name, host) })
+	}
+	var failed []error
+	for range cap(results) {
+		result := <-results
+		if result.found {
 			return nil
 		}
-		if err != nil {
-			failed = append(failed, err)
+		if result.err != nil {
+			failed = append(failed, result.err)
 		}
 	}
 	if len(failed) > 0 {
@@ -48,26 +60,40 @@ func checkAddress(ctx context.Context, r Resolver, cert *x509.Certificate, remot
 	return fmt.Errorf("the certificate is for %v, not for %s", cert.DNSNames, host)
 }
 
-// isAt reports whether a host name belongs to an address. The name may be a pattern such as
-// *.example.com.
-func isAt(ctx context.Context, r Resolver, name, addr string) (bool, error) {
-	if domain, ok := strings.CutPrefix(name, "*."); ok {
-		names, err := r.LookupAddr(ctx, addr)
-		for _, n := range names {
-			if _, above, _ := strings.Cut(strings.TrimSuffix(n, "."), "."); strings.EqualFold(above,
-				domain) {
-				return true, nil
+type lookupResult struct {
+	found bool
+	err   error
+}
+
+func isWildcard(name string) bool { return strings.HasPrefix(name, "*.") }
+
+// lookUpAddress finds out whether the reverse lookup of an address gives one of the names. As in
+// etcd, and unlike in a server's certificate, a wildcard stands for any number of labels.
+func lookUpAddress(ctx context.Context, r Resolver, names []string, addr string) lookupResult {
+	hosts, err := r.LookupAddr(ctx, addr)
+	for _, host := range hosts {
+		host = strings.ToLower(strings.TrimSuffix(host, "."))
+		for _, name := range names {
+			name = strings.ToLower(name)
+			if host == name || isWildcard(name) && strings.HasSuffix(host, name[1:]) {
+				return lookupResult{found: true}
 			}
 		}
-		return false, err
+	}
+	if !slices.ContainsFunc(names, isWildcard) {
+		err = nil // many addresses have no name, and only a wildcard needs one
+	}
+	return lookupResult{err: err}
+}
+
+// lookUpName finds out whether a name has an address.
+func lookUpName(ctx context.Context, r Resolver, name, addr string) lookupResult {
+	if isWildcard(name) {
+		return lookupResult{}
 	}
 	addrs, err := r.LookupHost(ctx, name)
-	for _, a := range addrs {
-		if sameAddress(a, addr) {
-			return true, nil
-		}
-	}
-	return false, err
+	found := slices.ContainsFunc(addrs, func(a string) bool { return sameAddress(a, addr) })
+	return lookupResult{found, err}
 }
 
 func sameAddress(a, b string) bool {

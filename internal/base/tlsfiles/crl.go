@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"math/big"
 	"os"
 )
 
@@ -49,13 +50,33 @@ func readCRL(name string) (map[string]bool, error) {
 	}
 	revoked := map[string]bool{}
 	for _, der := range lists {
-		list, err := x509.ParseRevocationList(der)
+		serials, err := revokedSerials(der)
 		if err != nil {
 			return nil, fmt.Errorf("%s is not a list of revoked certificates: %w", name, err)
 		}
-		for _, e := range list.RevokedCertificateEntries {
-			revoked[e.SerialNumber.String()] = true
+		for _, serial := range serials {
+			revoked[serial.String()] = true
 		}
 	}
 	return revoked, nil
+}
+
+// revokedSerials also reads a list of version 1, which "openssl ca -gencrl" writes without a
+// crlnumber.
+func revokedSerials(der []byte) (serials []*big.Int, err error) {
+	list, err := x509.ParseRevocationList(der)
+	if err == nil {
+		for _, e := range list.RevokedCertificateEntries {
+			serials = append(serials, e.SerialNumber)
+		}
+		return serials, nil
+	}
+	old, oldErr := x509.ParseDERCRL(der) //nolint:staticcheck // no other parser reads version 1
+	if oldErr != nil || old.TBSCertList.Version != 0 {
+		return nil, err
+	}
+	for _, e := range old.TBSCertList.RevokedCertificates {
+		serials = append(serials, e.SerialNumber)
+	}
+	return serials, nil
 }

@@ -79,6 +79,8 @@ type content struct {
 	roots   *x509.CertPool // nil for the CAs of the system
 	revoked map[string]bool
 	loaded  Certificates
+
+	generation int
 }
 
 // Open reads the files. It returns an error if they or the options are not valid.
@@ -152,6 +154,7 @@ func (s *Source) refresh(retry bool) *content {
 		s.opts.Logger.Error("TLS files have changed and cannot be used: continuing with the previous ones", "error", err.Error())
 		return s.now
 	}
+	c.generation = s.now.generation + 1
 	s.now = c
 	s.read = is
 	s.bad = nil

@@ -423,8 +423,10 @@ func TestNamesOfClients(t *testing.T) {
 		{[]string{"gone.example", "m1.example"}, names{"m1.example": {"127.0.0.1"}}, ""},
 		{[]string{"10.0.0.1", "m1.example"}, names{"m1.example": {"127.0.0.1"}}, ""},
 		{[]string{"*.example"}, names{"127.0.0.1": {"m1.example."}}, ""},
-		{[]string{"*.example"}, names{"127.0.0.1": {"a.m1.example.", "example.", "m1.other."}},
+		{[]string{"*.example"}, names{"127.0.0.1": {"anexample.", "example.", "m1.other."}},
 			"not for 127.0.0.1"},
+		{[]string{"*.example"}, names{"127.0.0.1": {"pod.m1.example."}}, ""},
+		{[]string{"m1.example"}, names{"127.0.0.1": {"m1.example."}}, ""},
 		{[]string{"*.example"}, names{}, "no such host 127.0.0.1"},
 	} {
 		s := newSide(t, ca, ca.Issue(t, "", []string{"127.0.0.1"}))
