@@ -136,11 +136,6 @@ func (n *node) walk(f func(*node)) {
 
 // compare describes the differences between two responses; "" if there are none.
 func (r *run) compare(q *request, a, b *answer) string {
-	if a.status == http.StatusUnauthorized &&
-		(b.status == http.StatusTooManyRequests || strings.Contains(b.body, "too many requests")) {
-		r.saw(throttled)
-		return ""
-	}
 	if a.status != b.status {
 		return fmt.Sprintf("status %d, not %d", b.status, a.status)
 	}

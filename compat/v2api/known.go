@@ -12,7 +12,6 @@ const (
 	byComponents difference = "history takes paths by components"
 	refusedFails difference = "a rejected request counts as a failure"
 	noFailedSet  difference = "a create below a key does not count as a failed set"
-	throttled    difference = "a client with many wrong passwords has to wait"
 
 	// slow is not a difference: the machine was too slow for a comparison.
 	slow difference = "a phase of expirations was too slow for a comparison"
@@ -29,7 +28,6 @@ var reasons = map[difference]string{
 	byComponents: "the removal of /foo does not concern a watch of /foobar (W-34)",
 	refusedFails: "section 12 of the specification",
 	noFailedSet:  "section 12 of the specification",
-	throttled:    "a client must not find a password by trying many",
 	slow:         "expirations within the same tick have no defined order",
 }
 

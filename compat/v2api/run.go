@@ -19,7 +19,6 @@ type run struct {
 	touched    touches
 	hide       *regexp.Regexp // text to remove before a comparison; nil for none
 	everyUsers int            // number of requests between two phases with users
-	phases     int            // number of phases with users
 	seen       map[difference]int
 	done       map[string]int // number of responses, by kind
 	last       []string       // the last requests with etcd's responses

@@ -23,7 +23,6 @@ const (
 // HTTP client would correct their unusual paths and methods.
 type side struct {
 	server *process.Server
-	from   string // the address to ask from; "" for any
 	conn   net.Conn
 	in     *bufio.Reader
 }
@@ -52,11 +51,8 @@ func (s *side) hangUp() {
 	}
 }
 
-func dial(addr, from string) (net.Conn, *bufio.Reader, error) {
+func dial(addr string) (net.Conn, *bufio.Reader, error) {
 	d := net.Dialer{Timeout: callLimit}
-	if from != "" {
-		d.LocalAddr = &net.TCPAddr{IP: net.ParseIP(from)}
-	}
 	c, err := d.Dial("tcp", addr)
 	if err != nil {
 		return nil, nil, err
@@ -92,7 +88,7 @@ func (s *side) do(q *request) (*answer, error) {
 		fresh := s.conn == nil
 		if fresh {
 			var err error
-			if s.conn, s.in, err = dial(s.server.Addr, s.from); err != nil {
+			if s.conn, s.in, err = dial(s.server.Addr); err != nil {
 				return nil, err
 			}
 		}

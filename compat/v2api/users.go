@@ -16,10 +16,6 @@ const (
 // a tenth of a second for each password.
 func (r *run) users(requests int) error {
 	g := r.gen
-	// cairn delays a client with many wrong passwords. So each phase uses a new address.
-	r.phases++
-	r.cairn.from = fmt.Sprintf("127.1.%d.%d", r.phases/250, 1+r.phases%250)
-	r.cairn.hangUp()
 	if _, err := r.ask(userRequest("PUT", usersPath+"/root", `{"user":"root","password":"pw"}`,
 		"")); err != nil {
 		return err

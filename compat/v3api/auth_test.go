@@ -2,15 +2,16 @@ package v3api
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/crypto/bcrypt"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 )
@@ -34,11 +35,6 @@ var authUsers = []string{"root", "u0", "u1", "u2"}
 func (r *authRun) call(who string, tokens [2]string, method string, q, resp proto.Message) (ok bool,
 	answers [2]proto.Message) {
 	r.t.Helper()
-	if method == leaseGrant && !slices.Contains([]string{"nobody", "a token that is none",
-		"a token that never was"}, who) {
-		// cairn requires a user who may write at least one key, etcd does not
-		who, tokens = "root", r.tokens["root"]
-	}
 	var got [2]answer
 	for i, s := range r.sides {
 		ctx, cancel := context.WithTimeout(context.Background(), callLimit)
@@ -129,6 +125,14 @@ func (r *authRun) end(key []byte) []byte {
 
 func (r *authRun) lease() int64 { return int64(1 + r.rnd.IntN(4)) }
 
+func (r *authRun) hashOf(password string) string {
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return base64.StdEncoding.EncodeToString(hash)
+}
+
 // manage makes a request that changes or reads users and roles.
 func (r *authRun) manage() (method string, q, resp proto.Message) {
 	user, role := r.pick(append(authUsers, "")...), r.pick("root", "r0", "r1", "r2", "")
@@ -140,6 +144,11 @@ func (r *authRun) manage() (method string, q, resp proto.Message) {
 		return pb.Auth_UserDelete_FullMethodName, &pb.AuthUserDeleteRequest{Name: user},
 			&pb.AuthUserDeleteResponse{}
 	case 2:
+		if r.one(2) {
+			return pb.Auth_UserChangePassword_FullMethodName,
+				&pb.AuthUserChangePasswordRequest{Name: user, HashedPassword: r.hashOf("pw")},
+				&pb.AuthUserChangePasswordResponse{}
+		}
 		return pb.Auth_UserChangePassword_FullMethodName,
 			&pb.AuthUserChangePasswordRequest{Name: user, Password: "pw"},
 			&pb.AuthUserChangePasswordResponse{}
@@ -355,8 +364,6 @@ func TestAuth(t *testing.T) {
 						r.call(who, tokens, method, q, resp)
 					}
 				case n%25 == 0:
-					// A client with many wrong passwords has to wait, which this test does not
-					// compare.
 					if user := r.pick(authUsers...); r.there[user] || r.one(20) {
 						r.login(user, "pw")
 					}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -45,6 +46,13 @@ func NewClient(tls func() *tls.Config, keys *clustersecret.Keys, timeout time.Du
 // Via makes a new client open its connections with dial, unless that is nil.
 func (c *Client) Via(dial Dialer) *Client {
 	c.transports.dial = dial
+	return c
+}
+
+// From makes a new client connect from a local address, unless that is nil. Other members compare
+// the address with the certificate.
+func (c *Client) From(local net.Addr) *Client {
+	c.transports.from = local
 	return c
 }
 

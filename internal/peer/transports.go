@@ -31,7 +31,8 @@ const (
 type transports struct {
 	tcp  *http.Transport
 	unix *http.Transport
-	dial Dialer // nil for the operating system
+	dial Dialer   // nil for the operating system
+	from net.Addr // see transportsConfig
 }
 
 // Dialer opens a connection.
@@ -53,13 +54,13 @@ type transportsConfig struct {
 }
 
 func newTransports(c transportsConfig) *transports {
-	r := &transports{dial: c.open}
+	r := &transports{dial: c.open, from: c.from}
 	transport := func(network string) *http.Transport {
-		dialer := &net.Dialer{Timeout: c.dial, KeepAlive: keepAlive}
-		if network == "tcp" {
-			dialer.LocalAddr = c.from
-		}
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
+			dialer := &net.Dialer{Timeout: c.dial, KeepAlive: keepAlive}
+			if network == "tcp" {
+				dialer.LocalAddr = r.from
+			}
 			open := dialer.DialContext
 			if r.dial != nil {
 				open = r.dial

@@ -31,7 +31,7 @@ func (s *Server) web() (*web, error) {
 	debug := s.cfg.Debug()
 	allow := access.NewHTTP(s.host.View, access.HTTPConfig{
 		Users: s.users, V2: s.cfg.EnableV2, Certificates: s.cfg.ClientTLS.ClientCertAuth,
-		Audit: s.audit, Logger: s.log, Limited: s.calls.RefusedBy,
+		Audit: s.audit, Limited: s.calls.RefusedBy,
 	})
 	sites := newSites(&s.cfg, s.log)
 	pages := admin.New(s.host, admin.Config{

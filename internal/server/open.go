@@ -63,6 +63,7 @@ func (s *Server) open(ctx context.Context) error {
 		return err
 	}
 	s.users = newUsers(s.host, s.tokens, passwords)
+	s.users.Refusals = access.NewRefusals(s.log)
 	s.readiness = admin.NewReadiness(s.host, s.peers, data.first)
 	if s.cfg.Inspect {
 		s.samples, s.owners = &access.Samples{}, &access.Owners{}

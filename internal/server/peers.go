@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -50,6 +51,11 @@ func (s *Server) connect(h *host.Host) host.Transport {
 	})
 	s.tokenPeers.Store(s.peers)
 	return s.peers
+}
+
+func (s *Server) newPeerClient() *peer.Client {
+	c := peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin)
+	return c.Via(s.cfg.Env().Dial).From(s.cfg.LocalAddr())
 }
 
 // peerService answers the requests of other members.

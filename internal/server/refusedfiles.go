@@ -1,6 +1,10 @@
 package server
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+)
 
 // fileErrors has an entry for each kind of file that the member reads again after a change. It is
 // nil while the present files are in use.
@@ -11,6 +15,9 @@ func (s *Server) fileErrors() map[string]error {
 	}
 	if s.keys != nil {
 		errs["cluster-secret"] = s.keys.Refused()
+	}
+	if r := s.renewals.Load(); r != nil {
+		errs[doctor.PeerRenewal] = r.problem()
 	}
 	return errs
 }

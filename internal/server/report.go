@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/console"
+	"github.com/cairn-kv/cairn/internal/api/access/token"
 	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
@@ -133,6 +134,10 @@ func (s *Server) ownReport() doctor.Report {
 	view := s.host.View()
 	r.Holds, r.ClusterProtocol, r.Move = view.Position().String(), int(view.Level()), s.openMove()
 	r.RefusedFiles, r.LastBackup = s.refusedFiles(), s.calls.LastBackup()
+	r.FailedLogins = s.users.Refusals.FailedLogins()
+	if view.Auth.Enabled {
+		r.TokenKey = token.KeyID(s.tokens)
+	}
 	r.NeedsInit = !view.Auth.Enabled && s.tls.clients != nil &&
 		slices.ContainsFunc(s.tls.clients.Certificates().CAs, func(c *x509.Certificate) bool {
 			return tlsfiles.IssuedBy(c, tlsfiles.ClientCA)

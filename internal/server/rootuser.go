@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/api/access/password"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -57,14 +58,15 @@ func (s *Server) rootPassword() (string, error) {
 	if s.cfg.RootPassword != "" {
 		return s.cfg.RootPassword, nil
 	}
-	password, err := os.ReadFile(s.cfg.RootPasswordFile)
-	if err == nil && len(password) == 0 {
+	content, err := os.ReadFile(s.cfg.RootPasswordFile)
+	text := password.FromFile(content)
+	if err == nil && text == "" {
 		err = errors.New(s.cfg.RootPasswordFile + " is empty")
 	}
 	if err != nil {
 		return "", fmt.Errorf("CAIRN_ROOT_PASSWORD_FILE needs the password for root: %w", err)
 	}
-	return string(password), nil
+	return text, nil
 }
 
 // enableAuth proposes the commands of "auth enable --create-root". Each may have been done before.

@@ -64,7 +64,8 @@ type Server struct {
 	serving     *serving
 	peerServing *peerServing
 	tls         tlsSources
-	keys        *clustersecret.Keys // nil if the cluster has no secret
+	renewals    atomic.Pointer[renewalChecker] // nil without a peer certificate
+	keys        *clustersecret.Keys            // nil if the cluster has no secret
 	files       listener.OpenFiles
 	tokens      token.Provider
 	tokenPeers  atomic.Pointer[peer.Transport] // peers; logins are applied before it is set
@@ -168,7 +169,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 		return err
 	}
 	s.warnOfPeerRisks()
-	s.others = peer.NewClient(s.tls.peers.Client, s.keys, bootstrap.AskWithin).Via(cfg.Env().Dial)
+	s.others = s.newPeerClient()
 	s.closers.push(s.others.Close)
 	if s.joined, err = s.awaitCluster(ctx, archived); err != nil {
 		return err
@@ -210,6 +211,7 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.serves, grace = true, s.host.RequestTimeout()
 	s.closers.push(s.host.HandOver)
 	s.noteStart(ctx)
+	s.watchRenewals(ctx)
 	s.rpc.SetReady()
 	s.quit = make(chan struct{})
 	s.closers.push(func() { close(s.quit) })

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/fair"
 )
@@ -17,7 +18,7 @@ func (s *Server) queues() []fair.Queue {
 func waitingReport(queues []fair.Queue) (all []doctor.Waiting) {
 	for _, q := range queues {
 		for _, w := range q.Longest {
-			x := doctor.Waiting{Queue: q.Name, Client: fair.Host(w.Connection),
+			x := doctor.Waiting{Queue: q.Name, Client: address.Host(w.Connection),
 				Connection: w.Connection, Calls: w.Calls, Seconds: w.Longest.Seconds()}
 			if w.Client != x.Client {
 				x.User = w.Client

@@ -169,6 +169,7 @@ func TestStreamsOutliveTheirToken(t *testing.T) {
 		s.addUser("bank")
 		s.ok(s.k.UserGrantRole(s.ctx, "shop", "bank"))
 		s.ok(s.k.UserDelete(s.ctx, "bank"))
+		s.ok(s.k.UserChangePassword(s.ctx, "shop", "pw")) // the same one
 		// Observe has to read the next leader.
 		s.ok(s.k.Txn(s.ctx).Then(clientv3.OpDelete(key), clientv3.OpPut("shop/2", "")).Commit())
 		for way, next := range streams {
@@ -191,5 +192,32 @@ func TestAWaiterThatLosesItsAccessLeavesTheQueue(t *testing.T) {
 			require.ErrorContains(t, <-ended, "invalid auth token")
 			require.Equal(t, 1, s.count(name+"/"))
 		}
+	})
+}
+
+func TestTheSamePasswordAgainEndsNoStream(t *testing.T) {
+	tell(t, oneWithUsers, func(t *testing.T, s *story) {
+		key, ctx := s.addUser("shop"), s.logIn("shop")
+		streams := s.openStreams(ctx, "shop")
+		s.ok(s.k.UserChangePassword(s.ctx, "shop", "pw"))
+		time.Sleep(2 * time.Second)
+		s.put(key, "news")
+		for way, next := range streams {
+			require.NoError(t, next(), way)
+		}
+	})
+}
+
+func TestAnOldPasswordBehindTheProxyLocksNobodyOut(t *testing.T) {
+	tell(t, oneWithUsers, func(t *testing.T, s *story) {
+		s.addUser("shop")
+		s.ok(s.k.UserChangePassword(s.ctx, "shop", "new"))
+		proxy := pb.NewAuthClient(s.Conn(s.ProxyURL()))
+		for range 70 {
+			time.Sleep(200 * time.Millisecond)
+			_, err := proxy.Authenticate(s.ctx, &pb.AuthenticateRequest{Name: "shop", Password: "pw"})
+			require.ErrorContains(t, err, "invalid user ID or password")
+		}
+		s.ok(proxy.Authenticate(s.ctx, &pb.AuthenticateRequest{Name: "shop", Password: "new"}))
 	})
 }

@@ -26,6 +26,8 @@ type Users struct {
 	// AwaitApplied waits until this member has applied an entry of the log. It is set if tokens are
 	// made by logins in the log.
 	AwaitApplied func(ctx context.Context, index uint64) error
+	// Refusals gets the failed logins of all APIs. It may be nil.
+	Refusals *Refusals
 
 	rates rates
 	view  func() *auth.View
@@ -47,19 +49,22 @@ func (u *Users) View() *auth.View { return u.view() }
 func (u *Users) FromToken(ctx context.Context, text string) (auth.Identity, error) {
 	v := u.view()
 	id, err := u.identify(ctx, text, v.Revision)
-	if err == nil && id.Revision > v.Revision {
-		// Either this member lags, or the token comes from another cluster, whose backup this
-		// cluster was restored from.
-		if err = u.read(ctx); err == nil {
-			if v = u.view(); id.Revision > v.Revision {
-				err = wire.ErrInvalidAuthToken
-			}
-		}
-	}
-	if err == nil {
-		err = v.Fresh(id)
+	if err == nil && id.Revision > v.Revision { // this member may lag
+		err = u.read(ctx)
+		v = u.view()
 	}
 	if err != nil {
+		return auth.Identity{}, err
+	}
+	// An outside issuer chooses a high revision on purpose, so that no change outdates its tokens.
+	if id.Revision > v.Revision && !token.OfOtherIssuer(text) {
+		u.Refusals.noteToken(id.User, "the claim revision is above that of the cluster: the "+
+			"token is from another cluster, or from before a restore")
+		return auth.Identity{}, wire.ErrInvalidAuthToken
+	}
+	if err := v.Fresh(id); err != nil {
+		u.Refusals.noteToken(id.User, "the claim revision is older than the last change of the "+
+			"user's password or roles")
 		return auth.Identity{}, err
 	}
 	return id, nil

@@ -20,8 +20,6 @@ const (
 	Anyone Permission = iota + 1
 	// AnyUser accepts every user with a valid token, password or certificate.
 	AnyUser
-	// AnyWriter accepts users who may write at least one key.
-	AnyWriter
 	// Keys accepts users with permissions for the keys of the request. The handler knows the keys
 	// and checks the permissions.
 	Keys
@@ -108,7 +106,7 @@ var Methods = map[string]Endpoint{
 	pb.KV_Compact_FullMethodName:     {Administrator, Unlimited, audit.Write},
 	pb.Watch_Watch_FullMethodName:    {Keys, Unlimited, audit.Read},
 
-	pb.Lease_LeaseGrant_FullMethodName:      {AnyWriter, Writes, audit.Write},
+	pb.Lease_LeaseGrant_FullMethodName:      {AnyUser, Writes, audit.Write},
 	pb.Lease_LeaseRevoke_FullMethodName:     {Keys, Unlimited, audit.Write},
 	pb.Lease_LeaseKeepAlive_FullMethodName:  {Keys, Unlimited, audit.Write},
 	pb.Lease_LeaseTimeToLive_FullMethodName: {AnyUser, Unlimited, audit.Read},

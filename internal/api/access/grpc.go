@@ -196,11 +196,7 @@ func (g *GRPC) Check(ctx context.Context, p Permission) error {
 		return nil
 	case AnyUser:
 		return g.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
-			return v.Auth.Known(id)
-		})
-	case AnyWriter:
-		return g.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
-			return v.Auth.Writer(id)
+			return g.Known(ctx, v.Auth, id)
 		})
 	case Administrator:
 		return g.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
@@ -208,6 +204,17 @@ func (g *GRPC) Check(ctx context.Context, p Permission) error {
 		})
 	}
 	return status.Error(codes.PermissionDenied, "cairn: this method has no permission in internal/api/access/endpoints.go")
+}
+
+// Known returns an error unless the caller is a user. etcd is content with any certificate or
+// signed token here, so the log tells the reason.
+func (g *GRPC) Known(ctx context.Context, v *auth.View, id auth.Identity) error {
+	err := v.Known(id)
+	if err != nil && (id.User != "" || g.Certificates) {
+		from, _ := Source(ctx)
+		g.Users.Refusals.noteName(id.User, from)
+	}
+	return err
 }
 
 // Authorize returns the error of judge, which says whether a caller may do something. Handlers call

@@ -63,7 +63,7 @@ func TestIdentityIsFoundOnce(t *testing.T) {
 	defer cancel()
 	ask := func() {
 		for range 3 {
-			require.NoError(t, g.Check(ctx, AnyWriter))
+			require.NoError(t, g.Check(ctx, AnyUser))
 			require.NoError(t, g.Authorize(ctx, mayPut))
 			require.NoError(t, g.Allow(ctx, func(c *Cost) { c.Write(wire.One("a/1")) }))
 			require.Equal(t, "ann", g.UserName(call))

@@ -2,17 +2,14 @@ package access
 
 import (
 	"errors"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
 
-	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
-	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 )
@@ -25,7 +22,6 @@ type HTTPConfig struct {
 	// Certificates reports whether a verified certificate names a user (--client-cert-auth).
 	Certificates bool
 	Audit        *audit.Log // nil for none
-	Logger       *slog.Logger
 	// Limited counts a request that exceeds a limit of operations per second; nil counts none.
 	Limited func(error)
 }
@@ -38,14 +34,13 @@ type HTTP struct {
 	HTTPConfig
 	view  func() *machine.View
 	users atomic.Pointer[V2Users] // the latest
-	log   logging.Repeated        // about refused requests
 
 	rechecks rechecks
 }
 
 // NewHTTP makes an HTTP. view returns the state after the last applied batch.
 func NewHTTP(view func() *machine.View, cfg HTTPConfig) *HTTP {
-	return &HTTP{view: view, HTTPConfig: cfg, log: logging.Repeated{Log: cfg.Logger}}
+	return &HTTP{view: view, HTTPConfig: cfg}
 }
 
 // V2Users returns the users of the v2 API as this member has them.
@@ -115,8 +110,7 @@ func (h *HTTP) caller(r *http.Request, s *V2Users, v3 *auth.View, v2First bool) 
 	case err != nil:
 		return c, err
 	case i < 0:
-		h.log.Warn("an HTTP request has a wrong password or an unknown user",
-			"user", logging.Shown(name), "remote-addr", r.RemoteAddr)
+		h.Users.Refusals.Login(name, r.RemoteAddr)
 		return c, ErrDenied
 	case i == first:
 		c.v2, c.named = u, true
@@ -129,9 +123,10 @@ func (h *HTTP) caller(r *http.Request, s *V2Users, v3 *auth.View, v2First bool) 
 
 func (h *HTTP) attempt(r *http.Request, name, secret string) password.Attempt {
 	return password.Attempt{
-		User:     name,
-		Client:   address.Client(r.RemoteAddr),
-		Password: secret,
+		User:      name,
+		From:      r.RemoteAddr,
+		MayBeFile: name == auth.Root,
+		Password:  secret,
 		Cost: func() int {
 			cost := HashCost(h.Users.View())
 			for _, u := range h.V2Users().Users { // in any order

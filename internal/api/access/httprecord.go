@@ -20,7 +20,7 @@ func (h *HTTP) recorded(methods []httpMethod, page http.Handler) http.Handler {
 			Began:  time.Now(),
 			API:    "v2",
 			From:   r.RemoteAddr,
-			Client: address.Client(r.RemoteAddr),
+			Client: address.Network(r.RemoteAddr),
 		}
 		a.describe(r, methods)
 		// recordCaller replaces this when the caller is known. Requests that are refused earlier

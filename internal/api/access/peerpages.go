@@ -28,7 +28,7 @@ func PeerPages(log *audit.Log, next http.Handler) http.Handler {
 			Class:  page.Audit,
 			Method: methodName(r) + " " + path,
 			From:   r.RemoteAddr,
-			Client: address.Client(r.RemoteAddr),
+			Client: address.Network(r.RemoteAddr),
 		}}
 		next.ServeHTTP(a, r)
 		a.write(http.StatusOK)

@@ -31,7 +31,7 @@ func newSite(t *testing.T, b *apitest.Member, change func(*Config)) *site {
 		change(&cfg)
 	}
 	users := apitest.Users(b.View, b.Read, nil)
-	mux := access.NewHTTP(b.View, access.HTTPConfig{Users: users, V2: true, Logger: log}).NewMux()
+	mux := access.NewHTTP(b.View, access.HTTPConfig{Users: users, V2: true}).NewMux()
 	New(b, cfg).Routes(mux)
 	mux.Handle(access.LogLevelPath, &LogLevel{Level: &s.level, Logger: log})
 	mux.HandleFunc("/v3/", func(w http.ResponseWriter, r *http.Request) {

@@ -150,7 +150,7 @@ func (j *judge) refusal(v Visit) (f Finding, ok bool) {
 	case errors.Is(v.Err, ErrWrongUser), containsAny(reason, "invalid user ID or password"):
 		f.Code = "wrong-user"
 		f.What = ErrWrongUser.Error()
-		f.Advice = "correct --user and the password; after five wrong ones, wait 5 s. " +
+		f.Advice = "correct --user and the password. " +
 			"root can set a password with `cairn user passwd NAME`"
 	case errors.Is(v.Err, ErrNeedsTLS):
 		f.Code = "wrong-scheme"

@@ -79,3 +79,27 @@ func (j *judge) ending(c Certificate) Finding {
 	}
 	return f
 }
+
+// PeerRenewal is the key in Report.RefusedFiles for changed peer TLS files that are in use, and
+// with which new connections between members fail.
+const PeerRenewal = "peer-renewal"
+
+// renewals finds members that work only because their connections are older than their files.
+func (j *judge) renewals() {
+	for _, r := range j.reports {
+		reason := r.RefusedFiles[PeerRenewal]
+		if reason == "" || j.expired[r.Member] {
+			continue
+		}
+		j.add(Finding{
+			Code:   "peer-renewal",
+			Severe: true,
+			Member: r.Member,
+			What:   "new connections between members fail with its changed TLS files: " + reason,
+			Advice: "replace the files, and restart no member before that. A peer certificate " +
+				"needs the usages serverAuth and clientAuth, the address of its member, and a CA " +
+				"in the --peer-trusted-ca-file of all members",
+			Values: values{"error": reason},
+		})
+	}
+}

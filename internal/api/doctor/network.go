@@ -44,6 +44,9 @@ func faultOf(text string) fault {
 	return unreachable
 }
 
+// RefusesCertificate reports whether a connection between members has failed for a certificate.
+func RefusesCertificate(err error) bool { return faultOf(err.Error()) == badCertificate }
+
 // link is the connection between two members, as the end that knows more reports it.
 type link struct {
 	Peer

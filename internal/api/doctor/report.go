@@ -88,6 +88,11 @@ type Report struct {
 
 	// RefusedFiles has the errors of changed files that the member cannot use, by their kind.
 	RefusedFiles map[string]string `json:"refusedFiles,omitempty"`
+	// FailedLogins counts, by host, the failed logins that have followed each other closely until
+	// now. Each user can read a report, so it names no user.
+	FailedLogins map[string]int `json:"failedLogins,omitempty"`
+	// TokenKey is equal for members that accept each other's tokens. It is empty without users.
+	TokenKey string `json:"tokenKey,omitempty"`
 	// NeedsInit is set while a cluster of "cairn cluster new" has no authentication.
 	NeedsInit bool `json:"needsInit,omitempty"`
 	// FullestPrefix is the highest use of the quota of a prefix, in percent. Each user can read a

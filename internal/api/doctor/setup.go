@@ -10,6 +10,9 @@ import (
 func (j *judge) refusedFiles() {
 	for _, r := range j.reports {
 		for _, kind := range slices.Sorted(maps.Keys(r.RefusedFiles)) {
+			if kind == PeerRenewal {
+				continue // see renewals
+			}
 			j.add(Finding{
 				Code:   "refused-files",
 				Severe: true,

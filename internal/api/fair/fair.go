@@ -3,30 +3,22 @@
 package fair
 
 import (
-	"cmp"
 	"context"
 	"runtime"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Sender returns who takes turns for a call from an address. user is "" without authentication.
-func Sender(user, address string) turns.Who {
+func Sender(user, from string) turns.Who {
 	if user == "" {
-		user = Host(address)
+		user = address.Host(from)
 	}
-	return turns.Who{Client: user, Connection: address}
-}
-
-// Host returns an address without its port. It is "local" for a Unix socket, and for a program that
-// embeds the member.
-func Host(address string) string {
-	host := address[:max(strings.LastIndexByte(address, ':'), 0)]
-	return cmp.Or(strings.Trim(host, "[]"), "local")
+	return turns.Who{Client: user, Connection: from}
 }
 
 const (

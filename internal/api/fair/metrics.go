@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/base/turns"
 )
 
@@ -46,7 +47,7 @@ func (c Collector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(refused, counter, float64(q.Refused), q.Name)
 		calls := map[string]int{}
 		for _, w := range q.Longest { // metrics need no user, so they show no user's name
-			calls[strings.ToValidUTF8(Host(w.Connection), "?")] += w.Calls
+			calls[strings.ToValidUTF8(address.Host(w.Connection), "?")] += w.Calls
 		}
 		for client, n := range calls {
 			to <- prometheus.MustNewConstMetric(ofClient, gauge, float64(n), q.Name, client)

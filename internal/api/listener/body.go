@@ -98,7 +98,7 @@ func (b *Body) need(n int64, class memory.Class) error {
 	}
 	more, g := b.needed-b.reserved, b.grant
 	if g == nil {
-		g = b.pools.Requests.NewGrant(address.Client(b.request.RemoteAddr), b.link)
+		g = b.pools.Requests.NewGrant(address.Network(b.request.RemoteAddr), b.link)
 	} else {
 		class = memory.Arrived
 	}

@@ -10,6 +10,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/url"
@@ -222,7 +223,8 @@ func (l *Listener) admit(c *Conn, route func(*Conn) (serve func(), err error)) {
 		return
 	}
 	err := l.secureConn(c)
-	if err != nil {
+	// The TCP check of a load balancer connects, and then closes or resets the connection.
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		l.logRejected(c, err)
 	}
 	var serve func()

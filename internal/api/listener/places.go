@@ -61,7 +61,7 @@ func shareOf(a net.Addr) string {
 	if !ok {
 		return a.Network()
 	}
-	return address.ClientOf(tcp.AddrPort().Addr())
+	return address.NetworkOf(tcp.AddrPort().Addr())
 }
 
 // Taken returns the number of connections that have a place.

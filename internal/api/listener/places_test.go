@@ -48,7 +48,7 @@ func TestShares(t *testing.T) {
 		"2001:db8::1":       "2001:db8::/64",
 		"2001:db8::2:3:4:5": "2001:db8::/64", "2001:db8:0:1::1": "2001:db8:0:1::/64",
 		"fe80::1%eth0": "fe80::/64"} {
-		require.Equal(t, share, address.ClientOf(netip.MustParseAddr(ip)), ip)
+		require.Equal(t, share, address.NetworkOf(netip.MustParseAddr(ip)), ip)
 	}
 }
 

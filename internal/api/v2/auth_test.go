@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -51,8 +50,7 @@ func newRights(t *testing.T, certificates bool) *rights {
 	a := v3access.NewHTTP(
 		b.View,
 		v3access.HTTPConfig{Users: apitest.Users(b.View, b.Read, pw), V2: true,
-			Certificates: certificates,
-			Logger:       slog.New(slog.DiscardHandler)},
+			Certificates: certificates},
 	)
 	r := &rights{t: t, b: b, mux: NewRouter(a, http.NotFoundHandler())}
 	NewAuth(b, b, a, "c1").Routes(r.mux)

@@ -125,7 +125,12 @@ func (a *Auth) createUser(ctx context.Context, u access.V2User) (access.V2User, 
 func (a *Auth) updateUser(ctx context.Context, u access.V2User) (out access.V2User, err error) {
 	hash := ""
 	if u.Password != "" {
-		if hash, err = a.access.Users.Passwords.Hash(ctx, u.Password); err != nil {
+		users, err := a.fresh(ctx)
+		if err != nil {
+			return out, err
+		}
+		hash, err = a.access.Users.Passwords.Rehash(ctx, u.Password, users.Users[u.User].Password)
+		if err != nil {
 			return out, refuseAuth(http.StatusBadRequest, "%v", err)
 		}
 	}
@@ -135,7 +140,7 @@ func (a *Auth) updateUser(ctx context.Context, u access.V2User) (out access.V2Us
 			return nil, refuseAuth(http.StatusNotFound, "User %s does not exist.", u.User)
 		}
 		out, err = changedUser(old, u, hash)
-		if err == nil && reflect.DeepEqual(old, out) {
+		if err == nil && hash == "" && reflect.DeepEqual(old, out) {
 			err = refuseAuth(
 				http.StatusBadRequest,
 				"User not updated. Use grant/revoke/password to update the user.",

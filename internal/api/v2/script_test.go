@@ -118,7 +118,7 @@ func newV2Site(t *testing.T) *v2site {
 	pw, err := password.New(password.Config{Cost: 4})
 	require.NoError(t, err)
 	allow := access.NewHTTP(s.b.View, access.HTTPConfig{Users: apitest.Users(s.b.View, s.b.Read,
-		pw), V2: true, Logger: log})
+		pw), V2: true})
 	registry := prometheus.NewRegistry()
 	mux := allow.NewMux()
 	pages := admin.New(s.b, admin.Config{Version: "3.7.3", Registry: registry, Logger: log})

@@ -22,7 +22,7 @@ const (
 // enterAnonymous counts a stream of a caller without a user, like streamCounts.enter.
 func (g *interceptor) enterAnonymous(ctx context.Context) (leave func(), ok bool) {
 	from, _ := access.Source(ctx)
-	return g.anonymous.enter(address.Client(from), maxAnonymousEach, maxAnonymousStreams)
+	return g.anonymous.enter(address.Host(from), maxAnonymousEach, maxAnonymousStreams)
 }
 
 // streamCounts counts open streams by client.

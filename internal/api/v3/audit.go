@@ -51,7 +51,7 @@ func (c *service) beginRecord(call *access.Call, method string) *audited {
 	}
 	a.parsed.rec = &a.rec
 	a.rec.From, a.rec.Gateway = access.Source(call)
-	a.rec.Client = address.Client(a.rec.From)
+	a.rec.Client = address.Network(a.rec.From)
 	if why := metadata.ValueFromIncomingContext(call, reasonKey); len(why) > 0 {
 		a.rec.Reason = strings.ToValidUTF8(why[0], "")
 	}

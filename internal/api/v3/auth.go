@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
-	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -50,7 +49,8 @@ func (s *authServer) AuthDisable(
 	return &pb.AuthDisableResponse{Header: h}, err
 }
 
-// AuthStatus answers everyone, except callers with an invalid token.
+// AuthStatus answers everyone, except callers with an invalid token. An outdated token is enough:
+// the issuers of tokens learn the new revision here.
 func (s *authServer) AuthStatus(
 	ctx context.Context,
 	_ *pb.AuthStatusRequest,
@@ -58,7 +58,8 @@ func (s *authServer) AuthStatus(
 	if err := s.Read(ctx); err != nil {
 		return nil, err
 	}
-	if _, err := s.access.Identify(ctx); err != nil {
+	_, err := s.access.Identify(ctx)
+	if err != nil && !errors.Is(err, wire.ErrAuthOldRevision) {
 		return nil, err
 	}
 	v := s.View().Auth
@@ -130,22 +131,23 @@ func (s *service) login(
 func (s *authServer) checkPassword(ctx context.Context, v *auth.View,
 	q *pb.AuthenticateRequest) error {
 	a := password.Attempt{
-		User:     q.Name,
-		Password: q.Password,
-		Cost:     func() int { return access.HashCost(v) },
+		User:      q.Name,
+		Password:  q.Password,
+		MayBeFile: q.Name == auth.Root,
+		Cost:      func() int { return access.HashCost(v) },
 	}
-	from, _ := access.Source(ctx)
-	a.Client = address.Client(from)
+	a.From, _ = access.Source(ctx)
 	if u, ok := v.User(q.Name); ok {
 		a.Hash = string(u.Hash) // empty for a user without a password; the response does not tell
 	}
 	right, err := s.cfg.Users.Passwords.Check(ctx, a)
 	switch {
-	case err == password.ErrBusy && retries(ctx):
+	case errors.Is(err, password.ErrTooMany) && retries(ctx):
 		return wire.ErrNoConnection // any other error would end the watches of a Go client
 	case errors.Is(err, password.ErrTooMany):
 		return wire.ErrTooManyRequests
 	case err == nil && !right:
+		s.cfg.Users.Refusals.Login(q.Name, a.From)
 		return wire.ErrAuthFailed
 	}
 	return err
@@ -180,8 +182,29 @@ func (s *authServer) UserAdd(
 	return &pb.AuthUserAddResponse{Header: h}, err
 }
 
-// UserChangePassword with an empty password removes the password: the user cannot log in with
-// one.
+// changedHash returns the hash that a change of a password stores. Without a password, that is the
+// hash in the request, as in etcd. If both are empty, the user cannot log in with a password.
+func (s *authServer) changedHash(
+	ctx context.Context,
+	q *pb.AuthUserChangePasswordRequest,
+) (string, error) {
+	if q.Password == "" {
+		if _, err := base64.StdEncoding.DecodeString(q.HashedPassword); err != nil {
+			return "", wire.ErrInvalidAuthMgmt
+		}
+		return q.HashedPassword, nil
+	}
+	if err := s.Read(ctx); err != nil {
+		return "", err
+	}
+	old := ""
+	if u, ok := s.View().Auth.User(q.Name); ok {
+		old = string(u.Hash)
+	}
+	hash, err := s.cfg.Users.Passwords.Rehash(ctx, q.Password, old)
+	return base64.StdEncoding.EncodeToString([]byte(hash)), err
+}
+
 func (s *authServer) UserChangePassword(
 	ctx context.Context,
 	q *pb.AuthUserChangePasswordRequest,
@@ -191,10 +214,9 @@ func (s *authServer) UserChangePassword(
 	if err != nil {
 		return nil, err
 	}
-	if q.Password != "" {
-		if in.HashedPassword, err = s.hash(ctx, q.Password); err != nil {
-			return nil, err
-		}
+	in.HashedPassword, err = s.changedHash(ctx, q)
+	if err != nil {
+		return nil, err
 	}
 	h, err := s.change(ctx, wire.KindAuthUserChangePassword, in)
 	return &pb.AuthUserChangePasswordResponse{Header: h}, err

@@ -189,7 +189,7 @@ func TestRatesOfMethods(t *testing.T) {
 	s, all := newSite(t, m), bodies(t)
 	for method, e := range access.Methods {
 		if e.Rate == access.Unlimited ||
-			e.Permission == access.AnyWriter { // a lease has no key: it counts for its user alone
+			method == pb.Lease_LeaseGrant_FullMethodName { // it counts for its user alone
 			continue
 		}
 		require.True(t, refusedByRate(t, s, method, bodyOf(all, method)), method)

@@ -83,7 +83,7 @@ func (k *keepAlives) receive() error {
 	}
 	v := k.View()
 	if v.Auth.Enabled {
-		if err := v.Auth.Known(who); err != nil {
+		if err := k.access.Known(k.ctx, v.Auth, who); err != nil {
 			return err
 		}
 		if err := v.Auth.Allow(who, machine.LeaseNeeds(nil, v.Leases, id, true)...); err != nil {

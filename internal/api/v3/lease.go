@@ -58,7 +58,7 @@ func (s *leaseServer) LeaseRevoke(
 	q *pb.LeaseRevokeRequest,
 ) (*pb.LeaseRevokeResponse, error) {
 	if err := s.access.Authorize(ctx, func(v *machine.View, id auth.Identity) error {
-		if err := v.Auth.Known(id); err != nil {
+		if err := s.access.Known(ctx, v.Auth, id); err != nil {
 			return err
 		}
 		return v.Auth.Allow(id, machine.LeaseNeeds(nil, v.Leases, q.ID, true)...)
@@ -143,7 +143,7 @@ func (s *leaseServer) mayListLeases(ctx context.Context, v *machine.View) error 
 	if err != nil || !v.Auth.Enabled {
 		return err
 	}
-	if err := v.Auth.Known(id); err != nil {
+	if err := s.access.Known(ctx, v.Auth, id); err != nil {
 		return err
 	}
 	var needs []auth.Need

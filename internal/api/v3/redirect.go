@@ -4,7 +4,6 @@ import (
 	"context"
 	"hash/maphash"
 	"maps"
-	"net"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/internal/wire/callstream"
@@ -166,12 +166,7 @@ var requestSeed = maphash.MakeSeed()
 
 func hostOf(ctx context.Context) string {
 	from, _ := access.Source(ctx)
-	return hostIn(from)
-}
-
-func hostIn(address string) string {
-	host, _, _ := net.SplitHostPort(address) // all Unix sockets count as one host
-	return host
+	return address.Host(from)
 }
 
 func keyOf(ctx context.Context, method string, req any) callKey {

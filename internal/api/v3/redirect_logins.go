@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/access/address"
 	"github.com/cairn-kv/cairn/internal/api/rpc"
 )
 
@@ -54,7 +55,7 @@ func (g *interceptor) delayReturn(from net.Addr) {
 	if !h.Sick() {
 		return
 	}
-	until := g.keptAway.get(callKey{host: hostIn(from.String())}).last.Add(stayAway)
+	until := g.keptAway.get(callKey{host: address.Host(from.String())}).last.Add(stayAway)
 	for h.Sick() && h.Redirects() && await(context.Background(), changed, time.Until(until)) {
 		h, changed = g.cfg.Health.Health()
 	}

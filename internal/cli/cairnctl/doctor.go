@@ -199,7 +199,7 @@ func visit(
 		return v
 	}
 	if resp.StatusCode == http.StatusTooManyRequests {
-		v.Err = fmt.Errorf("%w, after too many wrong passwords: wait 5 s", doctor.ErrWrongUser)
+		v.Err = errors.New("the member has too many logins to check: try again in 5 s")
 		return v
 	}
 	if resp.StatusCode == http.StatusNotFound {

@@ -109,23 +109,6 @@ func (v *View) Known(id Identity) error {
 	return nil
 }
 
-// Writer returns an error if the user cannot write any key.
-func (v *View) Writer(id Identity) error {
-	if err := v.Known(id); err != nil || !v.Enabled {
-		return err
-	}
-	u, _ := v.User(id.User)
-	if u.has(Root) {
-		return nil
-	}
-	for _, name := range u.Roles {
-		if r, ok := v.Role(name); ok && len(r.write) > 0 {
-			return nil
-		}
-	}
-	return wire.ErrPermissionDenied
-}
-
 // Need is a range of keys that a request reads or writes, and so needs a permission for.
 type Need struct {
 	Range wire.Range

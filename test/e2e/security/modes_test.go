@@ -118,6 +118,8 @@ func TestSignedTokens(t *testing.T) {
 	}
 	require.NoError(t, w.own(t, w.nobody, forge(jwt.SigningMethodRS256, key, nil)),
 		"a token signed with the members' key is valid")
+	outside := map[string]any{"exp": nil, "cairn": nil, "revision": 999999}
+	require.NoError(t, w.own(t, w.nobody, forge(jwt.SigningMethodRS256, key, outside)))
 	other, err := rsa.GenerateKey(rand.Reader, 2048)
 	require.NoError(t, err)
 	parts := strings.Split(good, ".")
@@ -132,8 +134,8 @@ func TestSignedTokens(t *testing.T) {
 		"another method of the same key": forge(jwt.SigningMethodPS256, key, root),
 		"over": forge(jwt.SigningMethodRS256, key,
 			map[string]any{"exp": time.Now().Add(-time.Second).Unix()}),
-		"without an end": forge(jwt.SigningMethodRS256, key,
-			map[string]any{"exp": nil}),
+		"from before a restore": forge(jwt.SigningMethodRS256, key,
+			map[string]any{"revision": 999999}),
 		"without a name": forge(jwt.SigningMethodRS256, key,
 			map[string]any{"username": nil}),
 		"a name that is none": forge(jwt.SigningMethodRS256, key,

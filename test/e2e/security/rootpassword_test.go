@@ -104,7 +104,7 @@ func TestOnlyTheFirstStartNeedsTheFileWithTheRootPassword(t *testing.T) {
 	waits("no such file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	waits("is empty")
-	require.NoError(t, os.WriteFile(file, []byte(rootPassword), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(rootPassword+"\n"), 0o600))
 	m.Await()
 	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
 
@@ -114,6 +114,8 @@ func TestOnlyTheFirstStartNeedsTheFileWithTheRootPassword(t *testing.T) {
 	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
 	_, err := m.Connect(withRootPassword).Get(process.Within(t, patience), "secret")
 	require.NoError(t, err)
+	_, err = m.Connect().Authenticate(process.Within(t, patience), "root", rootPassword+"\n")
+	require.NoError(t, err, "the jobs of the chart send all bytes of the secret")
 }
 
 func TestOnlyARestoreUndoesAuthDisable(t *testing.T) {

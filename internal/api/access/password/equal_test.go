@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -22,7 +23,7 @@ func burst(t *testing.T, n int, attempt func(c *Checker, i int, a Attempt), mean
 		var logins sync.WaitGroup
 		for i := range n {
 			logins.Go(func() {
-				attempt(c, i, Attempt{User: "u", Client: fmt.Sprint(i), Password: "secret",
+				attempt(c, i, Attempt{User: "u", From: hostNumber(i), Password: "secret",
 					Hash: hash})
 			})
 			synctest.Wait()
@@ -31,21 +32,22 @@ func burst(t *testing.T, n int, attempt func(c *Checker, i int, a Attempt), mean
 		synctest.Wait()
 		c.checks.leave()
 		logins.Wait()
-		for mark := range c.running.Range {
-			t.Errorf("the check %x is still noted", mark)
-		}
+		time.Sleep(2 * pauseAfterGuess)
+		synctest.Wait()
+		require.Empty(t, c.gates.gates)
+		require.Empty(t, c.gates.waiting)
 	})
 	return int(hashes.Load())
 }
 
 func expect(t *testing.T, ctx context.Context, c *Checker, a Attempt, want bool, wantErr error) {
 	if right, err := c.Check(ctx, a); right != want || err != wantErr {
-		t.Errorf("client %s got %v and %v", a.Client, right, err)
+		t.Errorf("client %s got %v and %v", a.From, right, err)
 	}
 }
 
-func TestEqualLoginsShareOneHashAndOnePlaceInTheQueue(t *testing.T) {
-	require.Equal(t, 1, burst(t, 2*mostWaiting, func(c *Checker, _ int, a Attempt) {
+func TestEqualLoginsShareOneHash(t *testing.T) {
+	require.Equal(t, 1, burst(t, 2048, func(c *Checker, _ int, a Attempt) {
 		expect(t, context.Background(), c, a, true, nil)
 	}, func() {}))
 }
@@ -73,12 +75,25 @@ func TestAWrongPasswordGainsNothingFromARightOne(t *testing.T) {
 	}, func() {}))
 }
 
-func TestAFullQueueIsNoPenalty(t *testing.T) {
+func TestTheQueueHasABound(t *testing.T) {
 	burst(t, mostWaiting+1, func(c *Checker, i int, a Attempt) {
-		if a.User = a.Client; i < mostWaiting {
+		if i < mostWaiting {
 			expect(t, context.Background(), c, a, true, nil)
 		} else {
-			expect(t, context.Background(), c, a, false, ErrBusy)
+			expect(t, context.Background(), c, a, false, ErrTooMany)
 		}
 	}, func() {})
 }
+
+func TestTheLoginsOfOneHostHaveABound(t *testing.T) {
+	burst(t, mostWaiting+2, func(c *Checker, i int, a Attempt) {
+		a.From = hostNumber(0)
+		if i <= mostWaiting {
+			expect(t, context.Background(), c, a, true, nil)
+		} else {
+			expect(t, context.Background(), c, a, false, ErrTooMany)
+		}
+	}, func() {})
+}
+
+func hostNumber(i int) string { return fmt.Sprintf("[fd00::%x]:1", i) }

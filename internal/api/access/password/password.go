@@ -1,5 +1,5 @@
-// Package password hashes and checks passwords. It limits how often a client may try, and
-// remembers verified passwords for a while, because a secure hash is slow to check.
+// Package password hashes and checks passwords. It remembers results for a while, because a secure
+// hash is slow to check. Each new guess still costs a hash: see Checker.Match.
 //
 // The package does not know users, roles or requests: it gets names, hashes and passwords. It
 // never logs or returns a password.
@@ -10,29 +10,35 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/cairn-kv/cairn/internal/api/access/address"
+	"github.com/cairn-kv/cairn/internal/base/textfile"
 )
 
-// ErrTooMany means that too many passwords wait to be checked.
+// ErrTooMany means that too many passwords wait to be checked. The client may try again at once.
 var ErrTooMany = errors.New("password: too many passwords are being checked")
-
-// ErrBusy is the ErrTooMany of a client that has made no mistake. It may try again at once.
-var ErrBusy = fmt.Errorf("%w", ErrTooMany)
 
 const (
 	// remembered is the time for which a verified password is accepted without checking its hash
 	// again.
 	remembered = 5 * time.Minute
 	// mostRemembered bounds the passwords in each of two generations.
-	mostRemembered = 8192
+	mostRemembered = 16384
+	// pauseAfterGuess bounds the guesses of a host for one user, also if hashes are cheap. It does
+	// not grow, because clients with the right password may share the address.
+	pauseAfterGuess = 100 * time.Millisecond
+	// maxBytes is the length from which on bcrypt ignores the rest of a password.
+	maxBytes = 72
 )
 
 // Config says how passwords are treated.
@@ -49,13 +55,10 @@ type Checker struct {
 	key    [32]byte
 	costs  func(cost int) // called for each comparison; only set by tests
 	checks queue
-	// running has a channel for each check that runs or waits in the queue, by the mark of its name
-	// and password. So the queue bounds it. The end of the check closes the channel.
-	running sync.Map
+	gates  loginGates
 	// holds a token while a new password is hashed; this does not wait for logins
-	hashes   chan struct{}
-	verified *recent
-	failures *penalties
+	hashes  chan struct{}
+	results *recent
 }
 
 // New returns a Checker.
@@ -78,13 +81,19 @@ func New(cfg Config) (*Checker, error) {
 	if _, err := rand.Read(c.key[:]); err != nil {
 		return nil, err
 	}
-	c.verified, c.failures = newRecent(mostRemembered), newPenalties()
+	c.results = newRecent(mostRemembered)
 	return c, nil
 }
 
 // Hash returns the hash to store for a password. It rejects passwords of more than 72 bytes,
 // because bcrypt ignores the rest.
 func (c *Checker) Hash(ctx context.Context, password string) (string, error) {
+	return c.Rehash(ctx, password, "")
+}
+
+// Rehash is Hash for a user who has the hash old. It returns old if neither the password nor the
+// cost changes, because a new hash ends the user's streams.
+func (c *Checker) Rehash(ctx context.Context, password, old string) (string, error) {
 	select {
 	case c.hashes <- struct{}{}:
 	default:
@@ -95,6 +104,9 @@ func (c *Checker) Hash(ctx context.Context, password string) (string, error) {
 		}
 	}
 	defer func() { <-c.hashes }()
+	if len(password) <= maxBytes && Cost(old) == c.cost && c.compare(old, password, c.cost) {
+		return old, nil
+	}
 	h, err := bcrypt.GenerateFromPassword([]byte(password), c.cost)
 	return string(h), err
 }
@@ -102,13 +114,16 @@ func (c *Checker) Hash(ctx context.Context, password string) (string, error) {
 // Attempt is an attempt to log in as a user.
 type Attempt struct {
 	User     string
-	Client   string // name of the client, see package address; "" if it is unknown
+	From     string // host and port of the client; "" if they are unknown
 	Password string
 	Hash     string // hash of the right password; "" if the user does not exist or has no password
 	// Cost returns the highest cost of all users' hashes. Each wrong password takes as long as a
 	// check of such a hash, so the time does not show whether the user exists. nil stands for the
 	// cost of new hashes. Cost is not called for remembered passwords.
 	Cost func() int
+	// MayBeFile is set for a user whose password a member may have read with FromFile. Clients that
+	// get the same secret in a variable send all its bytes.
+	MayBeFile bool
 }
 
 // Cost returns the cost of a hash, or 0 if the text is not a hash.
@@ -149,8 +164,7 @@ func (c *Checker) dummyHash(cost int) string {
 }
 
 // Check reports whether the password is right. It takes the same time for a wrong password and
-// for an unknown user. A client with many wrong passwords is rejected for a while without a
-// check. Other clients are not, so no client can prevent a user from logging in elsewhere.
+// for an unknown user.
 func (c *Checker) Check(ctx context.Context, a Attempt) (bool, error) {
 	i, err := c.Match(ctx, a, a.Hash)
 	return i == 0, err
@@ -159,84 +173,91 @@ func (c *Checker) Check(ctx context.Context, a Attempt) (bool, error) {
 // Match is Check for a name with several passwords, as a user of both APIs has. It returns the
 // index of the first hash that the password belongs to, or -1. No password belongs to an empty
 // hash. a.Hash is ignored.
+//
+// A wrong password never makes Match refuse another one. But the lack of a quick response tells a
+// client that its password is wrong. So each look at the remembered results that finds nothing has
+// to be paid with a hash, before the same host may look again for this user.
 func (c *Checker) Match(ctx context.Context, a Attempt, hashes ...string) (int, error) {
-	if i, known := c.remembered(a, hashes); known {
-		return i, nil
+	host, network := address.Host(a.From), address.Network(a.From)
+	stored := strings.Join(hashes, " ")
+	caller := c.mark("caller", host, a.User)
+	attempt := c.mark("attempt", host, a.User, stored, a.Password)
+	if err := c.gates.enter(ctx, caller, network); err != nil {
+		return -1, err
 	}
-	name, client := mistakes{a.Client, sha256.Sum256([]byte(a.User))}, mistakes{client: a.Client}
-	if c.failures.punished(c.now(), name, freeFailures, mostPenalty) ||
-		c.failures.punished(c.now(), client, freeForClient, mostForClient) {
-		return -1, ErrTooMany
-	}
-	// After an outage, hundreds of clients of one user log in at once, and each hash takes tens of
-	// milliseconds. So they wait for the first of them, whose success is then remembered.
-	mark, done := c.mark(a, strings.Join(hashes, " "), true), make(chan struct{})
-	if first, waits := c.running.LoadOrStore(mark, done); waits {
-		select {
-		case <-first.(chan struct{}):
-		case <-ctx.Done():
-			return -1, ctx.Err()
+	var pause time.Duration
+	defer func() { c.gates.leaveAfter(caller, pause) }()
+
+	unpaid, known := c.results.get(caller, c.now())
+	if known && unpaid == 0 {
+		index, found := c.results.get(attempt, c.now())
+		if found {
+			return index, nil
 		}
-	} else {
-		defer close(done)
-		defer c.running.Delete(mark)
+		c.remember(caller, 1) // this stays if the call ends before it gets a processor
 	}
-	if i, known := c.remembered(a, hashes); known {
-		return i, nil
-	}
-	if err := c.checks.enter(ctx, a.Client); err == ErrTooMany {
-		return -1, ErrBusy
-	} else if err != nil {
+	if err := c.checks.enter(ctx, network); err != nil {
 		return -1, err
 	}
 	defer c.checks.leave()
-	if i, known := c.remembered(a, hashes); known { // the first of the equal logins has given up
-		return i, nil
+	if unpaid > 0 {
+		c.compare("", "", c.costOf(a))
 	}
-	cost := c.cost
-	if a.Cost != nil {
-		cost = max(cost, a.Cost())
+	// After an outage, hundreds of hosts log in as one user. Only the first one needs a hash.
+	proof := c.mark("proof", a.User, stored, a.Password)
+	index, proved := c.results.get(proof, c.now())
+	if !proved {
+		index = c.findHash(a, hashes)
 	}
-	for i, hash := range hashes {
-		if !c.compare(hash, a.Password, cost) {
-			continue
-		}
-		c.failures.forget(name)
-		end := c.now().Add(remembered)
-		for _, before := range hashes[:i] {
-			c.verified.add(c.mark(a, before, false), end)
-		}
-		c.verified.add(c.mark(a, hash, true), end)
-		return i, nil
+	if index < 0 {
+		pause = pauseAfterGuess
+	} else if !proved {
+		c.remember(proof, index)
 	}
-	c.failures.add(c.now(), name)
-	c.failures.add(c.now(), client)
-	return -1, nil
+	c.remember(attempt, index) // also a wrong one: an old password again is no new guess
+	c.remember(caller, 0)
+	return index, nil
 }
 
-// remembered is Match for passwords that were verified recently.
-func (c *Checker) remembered(a Attempt, hashes []string) (i int, known bool) {
-	for i, hash := range hashes {
-		switch {
-		case hash == "":
-		case c.verified.has(c.mark(a, hash, true), c.now()):
-			return i, true
-		case i == len(hashes)-1 || !c.verified.has(c.mark(a, hash, false), c.now()):
-			return -1, false
-		}
-	}
-	return -1, false
+func (c *Checker) remember(mark [32]byte, value int) {
+	c.results.add(mark, value, c.now().Add(remembered))
 }
 
-// mark returns the key under which the result for a password and a hash is remembered.
-func (c *Checker) mark(a Attempt, hash string, belongs bool) [32]byte {
+func (c *Checker) costOf(a Attempt) int {
+	if a.Cost == nil {
+		return c.cost
+	}
+	return max(c.cost, a.Cost())
+}
+
+// findHash is Match without any memory.
+func (c *Checker) findHash(a Attempt, hashes []string) int {
+	cost, other := c.costOf(a), ""
+	if a.MayBeFile {
+		other = FromFile([]byte(a.Password))
+	}
+	return slices.IndexFunc(hashes, func(hash string) bool {
+		return c.compare(hash, a.Password, cost) ||
+			other != "" && other != a.Password && c.compare(hash, other, cost)
+	})
+}
+
+// FromFile returns the password in a file, without the byte order mark and the one line end that
+// editors and shells add.
+func FromFile(content []byte) string {
+	line, ended := strings.CutSuffix(string(textfile.Decode(content)), "\n")
+	if ended {
+		return strings.TrimSuffix(line, "\r")
+	}
+	return line
+}
+
+// mark returns the key under which something is remembered.
+func (c *Checker) mark(parts ...string) [32]byte {
 	m := hmac.New(sha256.New, c.key[:])
-	if !belongs {
-		m.Write([]byte{0})
-	}
-	for _, s := range []string{a.User, hash, a.Password} {
-		sum := sha256.Sum256([]byte(s))
-		m.Write(sum[:])
+	for _, s := range parts {
+		m.Write(binary.AppendUvarint(nil, uint64(len(s))))
+		m.Write([]byte(s))
 	}
 	return [32]byte(m.Sum(nil))
 }

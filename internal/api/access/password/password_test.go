@@ -2,7 +2,6 @@ package password
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"strings"
 	"sync"
@@ -30,8 +29,8 @@ func TestCheck(t *testing.T) {
 	require.NotContains(t, hash, "secret")
 	tries := 0
 	check := func(user, password, hash string) bool {
-		tries++ // a new client each time, so there are no penalties
-		ok, err := c.Check(ctx, Attempt{User: user, Client: fmt.Sprint(tries), Password: password,
+		tries++ // a new client each time, so there are no pauses
+		ok, err := c.Check(ctx, Attempt{User: user, From: hostNumber(tries), Password: password,
 			Hash: hash})
 		require.NoError(t, err)
 		return ok
@@ -52,61 +51,12 @@ func TestCheck(t *testing.T) {
 	require.False(t, check("v", strings.Repeat("x", 73), hash))
 }
 
-// A client with many wrong passwords for a user is rejected for a while. Other clients can still
-// log in as this user, and the same client as another user, because many people may share an
-// address.
-func TestPenalties(t *testing.T) {
-	c, now := newChecker(t)
-	hash, err := c.Hash(t.Context(), "secret")
-	require.NoError(t, err)
-	check := func(client, user, password string) (bool, error) {
-		return c.Check(t.Context(), Attempt{User: user, Client: client, Password: password,
-			Hash: hash})
-	}
-	for range freeFailures {
-		right, err := check("1.2.3.4", "u", "x")
-		require.NoError(t, err)
-		require.False(t, right)
-	}
-	_, err = check("1.2.3.4", "u", "secret")
-	require.ErrorIs(t, err, ErrTooMany)
-	for _, who := range [][2]string{{"1.2.3.5", "u"}, {"1.2.3.4", "v"}} {
-		right, err := check(who[0], who[1], "secret")
-		require.NoError(t, err)
-		require.True(t, right)
-	}
-	right, err := check("1.2.3.4", "u", "secret")
-	require.NoError(t, err, "the password was verified recently")
-	require.True(t, right)
-	*now = now.Add(firstPenalty)
-	right, err = check("1.2.3.4", "u", "y")
-	require.NoError(t, err)
-	require.False(t, right)
-	*now = now.Add(firstPenalty)
-	_, err = check("1.2.3.4", "u", "y")
-	require.ErrorIs(t, err, ErrTooMany, "the next penalty is longer")
-	for i := range 100 {
-		c.failures.add(*now, mistakes{"1.2.3.4", sha256.Sum256([]byte("u"))})
-		_, _ = check("1.2.3.4", fmt.Sprint(i), "x")
-	}
-	_, err = check("1.2.3.4", "w", "secret")
-	require.ErrorIs(t, err, ErrTooMany, "a client that tries many users")
-	*now = now.Add(mostPenalty)
-	_, err = check("1.2.3.4", "u", "y")
-	require.NoError(t, err)
-	*now = now.Add(forgiven + 1)
-	require.False(t, c.failures.punished(*now, mistakes{"1.2.3.4", sha256.Sum256([]byte("u"))}, 0,
-		mostPenalty))
-}
-
 func TestBounds(t *testing.T) {
-	c, now := newChecker(t)
-	for i := range 3 * mostPunished {
-		c.failures.add(*now, mistakes{client: fmt.Sprint(i)})
-		c.verified.add([32]byte{byte(i), byte(i >> 8), byte(i >> 16)}, now.Add(time.Hour))
+	c, _ := newChecker(t)
+	for i := range 3 * mostRemembered {
+		c.remember([32]byte{byte(i), byte(i >> 8), byte(i >> 16)}, 0)
 	}
-	require.LessOrEqual(t, len(c.failures.young)+len(c.failures.old), 2*mostPunished)
-	require.LessOrEqual(t, len(c.verified.young)+len(c.verified.old), 2*mostRemembered)
+	require.LessOrEqual(t, len(c.results.young)+len(c.results.old), 2*mostRemembered)
 }
 
 // One client has filled the queue of checks. The check of another client takes the place of one of
@@ -210,7 +160,7 @@ func TestMatch(t *testing.T) {
 		{"other", []string{one, same}, -1}, {"", []string{"", ""}, -1}, {"x", nil, -1},
 	} {
 		for range 2 {
-			got, err := c.Match(t.Context(), Attempt{User: "u", Client: fmt.Sprint(try),
+			got, err := c.Match(t.Context(), Attempt{User: "u", From: fmt.Sprint(try, ":1"),
 				Password: try.password}, try.hashes...)
 			require.NoError(t, err)
 			require.Equal(t, try.want, got, "%v", try)

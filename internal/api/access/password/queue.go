@@ -7,7 +7,7 @@ import (
 )
 
 // mostWaiting bounds the checks that wait for a processor.
-const mostWaiting = 1024
+const mostWaiting = 4096
 
 // queue divides the processors among the clients. Each client has a line of its own, and the
 // lines take turns: a client that tries many passwords delays others by one check, not by all of

@@ -15,12 +15,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // FuzzIdentify gives any token to both providers. Tokens for the JWT provider have a valid
-// signature or any other. An accepted token is a signed one with a name, a revision and an
-// expiration, or it belongs to a user who has logged in.
+// signature or any other. An accepted token is a signed one with a name and a
+// revision, or it belongs to a user who has logged in.
 func FuzzIdentify(f *testing.F) {
 	secret := []byte("a secret of many bytes")
 	name := filepath.Join(f.TempDir(), "secret")
@@ -70,11 +71,14 @@ func FuzzIdentify(f *testing.F) {
 		if err != nil {
 			require.Equal(t, wire.ErrInvalidAuthToken, err)
 		} else {
-			require.Equal(t, want, signature, "signed with another key")
+			sum, err := e.DecodeString(signature)
+			require.NoError(t, err)
+			require.Equal(t, h.Sum(nil), sum, "signed with another key")
 			var said map[string]json.RawMessage
 			require.NoError(t, json.Unmarshal([]byte(claims), &said))
 			require.NotEmpty(t, id.User)
-			require.Contains(t, strings.ToLower(claims), "exp")
+			require.Contains(t, said, "revision")
+			require.Less(t, id.Revision, auth.Member.Revision)
 			require.Contains(t, head, "HS256")
 		}
 		for _, token := range []string{head, signature, body + "." + signature} {

@@ -10,11 +10,12 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/cairn-kv/cairn/internal/base/logging"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -33,6 +34,9 @@ type signed struct {
 	public  any
 	ttl     time.Duration
 	parser  *jwt.Parser
+	keyID   func() string
+	// Expired tokens are usual, and must not hide other reasons in the log.
+	expired, refused logging.Repeated
 }
 
 func newJWT(opts map[string]string, log *slog.Logger) (*signed, error) {
@@ -68,8 +72,9 @@ func newJWT(opts map[string]string, log *slog.Logger) (*signed, error) {
 				"sign-method", m.Name, "needs", fmt.Sprintf("P-%d", m.CurveBits))
 		}
 	}
-	s.parser = jwt.NewParser(jwt.WithValidMethods([]string{s.method.Alg()}),
-		jwt.WithExpirationRequired(), jwt.WithStrictDecoding())
+	s.parser = jwt.NewParser(jwt.WithValidMethods([]string{s.method.Alg()}))
+	s.expired.Log, s.refused.Log = log, log
+	s.keyID = sync.OnceValue(s.fingerprint)
 	return s, nil
 }
 
@@ -158,31 +163,57 @@ func (s *signed) Issue(user string, revision uint64) (string, error) {
 		return "", errVerifyOnly
 	}
 	return jwt.NewWithClaims(s.method, jwt.MapClaims{"username": user, "revision": revision,
-		"exp": time.Now().Add(s.ttl).Unix()}).
+		"exp": time.Now().Add(s.ttl).Unix(), ownClaim: true}).
 		SignedString(s.private)
 }
 
-// claims is the content of a token.
-type claims struct {
-	Username *string `json:"username"`
-	Revision *uint64 `json:"revision"`
-	jwt.RegisteredClaims
+// ownClaim marks the tokens that a cairn member has signed. etcd ignores it.
+const ownClaim = "cairn"
+
+// OfOtherIssuer reports whether a token that Identify has accepted is a JWT without cairn's mark.
+func OfOtherIssuer(token string) bool {
+	claims := jwt.MapClaims{}
+	_, _, err := jwt.NewParser().ParseUnverified(token, claims)
+	return err == nil && claims[ownClaim] == nil
 }
 
 // Identify implements Provider. The identity has the revision that the token contains.
 func (s *signed) Identify(_ context.Context, token string, _ uint64) (auth.Identity, error) {
-	if strings.ContainsAny(token, "\r\n") { // the decoder of base64 would skip them
-		return auth.Identity{}, wire.ErrInvalidAuthToken
+	id, err := s.parse(token)
+	switch {
+	case err == nil:
+		return id, nil
+	case errors.Is(err, jwt.ErrTokenExpired):
+		s.expired.Warn("refused a JWT", "error", err.Error())
+	case errors.Is(err, jwt.ErrTokenSignatureInvalid):
+		s.refused.Warn("refused a JWT: all members and issuers need the same key and sign-method",
+			"error", logging.Shown(err.Error()))
+	default:
+		s.refused.Warn("refused a JWT", "error", logging.Shown(err.Error()))
 	}
-	var c claims
-	t, err := s.parser.ParseWithClaims(token, &c, func(*jwt.Token) (any, error) {
+	return auth.Identity{}, wire.ErrInvalidAuthToken
+}
+
+// maxRevision is above each real revision, and below that of auth.Member.
+const maxRevision = 1 << 63
+
+// parse reads the claims as etcd does: exp is optional, and unused claims may have any type.
+func (s *signed) parse(token string) (auth.Identity, error) {
+	claims := jwt.MapClaims{}
+	_, err := s.parser.ParseWithClaims(token, claims, func(*jwt.Token) (any, error) {
 		return s.public, nil
 	})
-	if err != nil || !t.Valid || c.Username == nil || c.Revision == nil || *c.Username == "" ||
-		*c.Revision == auth.Member.Revision {
-		return auth.Identity{}, wire.ErrInvalidAuthToken
+	user, _ := claims["username"].(string)
+	revision, isNumber := claims["revision"].(float64)
+	switch {
+	case err != nil:
+		return auth.Identity{}, err
+	case user == "":
+		return auth.Identity{}, errors.New("the claim username must be the name of a user")
+	case !isNumber || revision < 0:
+		return auth.Identity{}, errors.New("the claim revision must be a number, and not negative")
 	}
-	return auth.Identity{User: *c.Username, Revision: *c.Revision}, nil
+	return auth.Identity{User: user, Revision: uint64(min(revision, maxRevision))}, nil
 }
 
 // Login, Logout and Close implement Provider. They do nothing, because no member stores these

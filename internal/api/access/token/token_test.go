@@ -144,6 +144,7 @@ func testJWT(t *testing.T) {
 		id, err := p.Identify(ctx, token, 12)
 		require.NoError(t, err, method)
 		require.Equal(t, auth.Identity{User: "ann", Revision: 9}, id, "the revision at which it was made")
+		require.False(t, OfOtherIssuer(token))
 		for i := range len(token) { // every changed byte is noticed
 			if i%7 != 0 {
 				continue
@@ -196,12 +197,10 @@ func testJWT(t *testing.T) {
 	) + "." + part(
 		`{"username":"root","revision":1,"exp":9999999999}`,
 	) + "."
-	forever, err := p.Issue("root", auth.Member.Revision)
-	require.NoError(t, err)
 	nobody, err := p.Issue("", 1)
 	require.NoError(t, err)
 	for name, token := range map[string]string{"expired": late, "signed with the public key": hmac,
-		"not signed": none, "a member's": forever, "nobody's": nobody,
+		"not signed": none, "nobody's": nobody,
 		"empty": "", "garbage": "a.b.c", "long": strings.Repeat("x", 1<<20)} {
 		_, err := p.Identify(ctx, token, 1)
 		require.ErrorIs(t, err, wire.ErrInvalidAuthToken, name)
