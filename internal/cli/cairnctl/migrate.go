@@ -78,6 +78,10 @@ func (m *migration) run() error {
 			return err
 		}
 	}
+	m.warnOfUsers(old)
+	if err := m.awaitLinks(m.look); err != nil {
+		return err
+	}
 	switch {
 	case len(old) == 0:
 		m.say("All members run cairn.")
@@ -260,6 +264,9 @@ func (m *migration) switchOver(which, all []doctor.Visit, title string) error {
 			return err
 		}
 	}
+	if err := m.awaitLinks(m.look); err != nil {
+		return err
+	}
 	if err := m.sameData(); err != nil {
 		return err
 	}
@@ -402,6 +409,8 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 	if len(m.newcomers) < len(old) {
 		return etcdctl.BadArgs("%d members run etcd: give --new for each of them", len(old))
 	}
+	remaining := *m.cfg
+	remaining.Endpoints = slices.Clone(remaining.Endpoints)
 	for i, n := range m.newcomers[len(m.newcomers)-len(old):] {
 		name, urls, ok := strings.Cut(n, "=")
 		if !ok {
@@ -417,6 +426,13 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 			return err
 		}
 		m.say("Stop the etcd of %s. It has left the cluster.\n", old[i].Report.Name)
+		remaining.Endpoints = slices.DeleteFunc(remaining.Endpoints, func(ep string) bool {
+			return ep == old[i].Endpoint
+		})
+		look := func() []doctor.Visit { return m.findNewcomers(&remaining, old[i].Report.Member) }
+		if err := m.awaitLinks(look); err != nil {
+			return err
+		}
 	}
 	m.say("All members run cairn. Give your clients the new endpoints.")
 	m.say("The cluster keeps the version of the etcds. %s", finishLater)

@@ -77,7 +77,8 @@ func TestTheCheckReadsTheFlagsOfEachEtcd(t *testing.T) {
 	var urls []string
 	for _, id := range []string{"a", "b"} {
 		pages := map[string]string{
-			"/debug/vars": `{"cmdline":["etcd","--peer-auto-tls","--peer-client-cert-auth"]}`,
+			"/debug/vars": `{"cmdline":["etcd","--socket-reuse-port",` +
+				`"--peer-auto-tls","--peer-client-cert-auth"]}`,
 			doctor.Path: `{"server":"etcd","version":"3.7.3","leader":"a","member":"` + id +
 				`","members":[{"id":"a"},{"id":"b","peerURLs":["https://b:2380"]}]}`,
 		}
@@ -92,5 +93,6 @@ func TestTheCheckReadsTheFlagsOfEachEtcd(t *testing.T) {
 		Args: []string{"member", "migrate", "--check", "--endpoints", strings.Join(urls, ","),
 			"--command-timeout", testtime.Patience.String()}}
 	require.Equal(t, 1, p.Run())
+	require.Contains(t, out.String(), "has --socket-reuse-port. cairn cannot share")
 	require.Contains(t, out.String(), "Restart the etcd without --peer-client-cert-auth")
 }

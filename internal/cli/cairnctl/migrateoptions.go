@@ -16,6 +16,9 @@ func (m *migration) checkOptions(etcds []doctor.Visit) error {
 	var all []error
 	for _, v := range etcds {
 		r, flags := v.Report, m.flagsOf(v.Endpoint)
+		for _, advice := range flags.differences() {
+			m.say("Warning: member %s %s.", r.Name, advice)
+		}
 		for _, prefix := range []string{"peer-", ""} {
 			if !usesTLS(r, prefix) {
 				continue
@@ -67,7 +70,7 @@ func parseGivenFlags(args []string) givenFlags {
 		}
 	}
 	if flags["config-file"] { // etcd ignores all others then
-		return nil
+		return givenFlags{"config-file": true}
 	}
 	return flags
 }

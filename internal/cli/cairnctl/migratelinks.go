@@ -1,0 +1,80 @@
+package cairnctl
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+)
+
+// linkPolls is how long the members have to connect after a start.
+const linkPolls = 20
+
+// awaitLinks returns an error unless each cairn member is connected to all other members. It is not
+// enough that each one reaches the leader, because the move stops the etcd that leads.
+func (m *migration) awaitLinks(look func() []doctor.Visit) error {
+	for polls := 1; ; polls++ {
+		err := brokenLinks(look())
+		if err == nil {
+			return nil
+		}
+		if polls == linkPolls {
+			return fmt.Errorf("%w\nDo not stop another member: the cluster could lose its quorum. "+
+				"Run `cairn doctor`, repair the cause, and run the same command again", err)
+		}
+		if err := m.app.Sleep(m.cmd.Context(), m.poll); err != nil {
+			return err
+		}
+	}
+}
+
+// brokenLinks names the connections of cairn members that do not work. An etcd reports none.
+func brokenLinks(visits []doctor.Visit) error {
+	var all []error
+	for _, v := range visits {
+		r := v.Report
+		if r == nil {
+			all = append(all, fmt.Errorf("%s does not answer: %w", v.Endpoint, v.Err))
+		}
+		if r == nil || r.Server != doctor.Cairn {
+			continue
+		}
+		if reason := r.RefusedFiles[doctor.PeerRenewal]; reason != "" {
+			all = append(all, fmt.Errorf("member %s cannot connect again: %s", r.Name, reason))
+		}
+		links := map[string]doctor.Peer{}
+		for _, p := range r.Peers {
+			links[p.ID] = p
+		}
+		for _, o := range r.Members {
+			started := o.Name != ""
+			if started && o.ID != r.Member && !links[o.ID].Active {
+				all = append(all, fmt.Errorf("member %s is not connected to %s: %s", r.Name, o.Name,
+					cmp.Or(links[o.ID].LastError, "no connection yet")))
+			}
+		}
+	}
+	return errors.Join(all...)
+}
+
+// findNewcomers asks all members, and adds the new ones to the endpoints of cfg. The operator has
+// not named these endpoints, so this computer may have no route to them.
+func (m *migration) findNewcomers(cfg *client.Config, removed string) []doctor.Visit {
+	ctx := m.cmd.Context()
+	visits := m.app.visitAll(ctx, cfg, cfg.Endpoints)
+	// A follower may still list the removed member.
+	left := doctor.Visit{Report: &doctor.Report{Member: removed}}
+	for _, v := range m.app.visitAll(ctx, cfg, unvisited(append(slices.Clone(visits), left))) {
+		if v.Report == nil {
+			m.say("Warning: cannot check the connections of the member at %s: %s. Run `cairn "+
+				"doctor` there before you go on.", v.Endpoint, doctor.Reason(v.Err))
+			continue
+		}
+		cfg.Endpoints = append(cfg.Endpoints, v.Endpoint)
+		visits = append(visits, v)
+	}
+	return visits
+}
