@@ -136,6 +136,18 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
           "超出配额的写入会失败。请删除键，或用 cairn limit set 调大配额；该命令会替换此前缀的所有限制。",
         ]
       : [`有前缀已用配额的 ${v.percent} %`, "拥有 root 角色的用户可以看到是哪个前缀。"],
+  "peer-renewal": (v) => [
+    `使用更改后的 TLS 文件，成员之间无法建立新连接：${v.error}`,
+    "请更换文件，在此之前不要重启任何成员。成员证书需要 serverAuth 和 clientAuth 用途、该成员的地址，以及所有成员都信任的 CA。",
+  ],
+  "failed-logins": (v) => [
+    `来自 ${v.hosts} 的登录持续失败`,
+    "请为那里的程序配置当前密码，或屏蔽该地址。成员日志中有用户名：请搜索 wrong password。",
+  ],
+  "token-keys": (v) => [
+    `成员互相拒绝对方的令牌（${v.keys}）`,
+    "请让所有成员使用相同的 --auth-token 和密钥，并重启更改过的成员。",
+  ],
   "refused-files": (v) => [
     `无法使用更改后的文件（${v.files}），下次启动会失败：${v.error}`,
     "请放入该成员的正确文件，在此之前不要重启。目前它仍使用原来的内容。",
