@@ -50,7 +50,8 @@ func peerCertificates(t *testing.T, ca *certs.CA) map[string]certs.Pair {
 		"revoked":    ca.Issue(t, "member", nil),
 		"other name": ca.Issue(t, "Member", nil),
 		"other CA":   certs.NewCA(t, "ca").Issue(t, "member", nil),
-		"expired":    ca.Issue(t, "member", nil, func(c *x509.Certificate) { c.NotAfter = c.NotBefore }),
+		"expired": ca.Issue(t, "member", nil,
+			func(c *x509.Certificate) { c.NotAfter = c.NotBefore }),
 	}
 	for _, usage := range [][]x509.ExtKeyUsage{nil, {x509.ExtKeyUsageAny},
 		{x509.ExtKeyUsageServerAuth}, {x509.ExtKeyUsageClientAuth}} {

@@ -215,7 +215,8 @@ func TestAnOldPasswordBehindTheProxyLocksNobodyOut(t *testing.T) {
 		proxy := pb.NewAuthClient(s.Conn(s.ProxyURL()))
 		for range 70 {
 			time.Sleep(200 * time.Millisecond)
-			_, err := proxy.Authenticate(s.ctx, &pb.AuthenticateRequest{Name: "shop", Password: "pw"})
+			_, err := proxy.Authenticate(s.ctx,
+				&pb.AuthenticateRequest{Name: "shop", Password: "pw"})
 			require.ErrorContains(t, err, "invalid user ID or password")
 		}
 		s.ok(proxy.Authenticate(s.ctx, &pb.AuthenticateRequest{Name: "shop", Password: "new"}))

@@ -21,7 +21,9 @@ const (
 // errors. A nil Refusals tells nothing.
 type Refusals struct {
 	// Each kind has its own limit, so that a frequent one hides no other.
-	logins, tokens, names logging.Repeated
+	logins logging.Repeated
+	tokens logging.Repeated
+	names  logging.Repeated
 
 	mu    sync.Mutex
 	hosts []failingHost // the latest failure is last

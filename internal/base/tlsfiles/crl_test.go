@@ -22,7 +22,8 @@ func listOfVersion1(t testing.TB) []byte {
 
 func TestARevocationListOfVersion1(t *testing.T) {
 	der, name := listOfVersion1(t), filepath.Join(t.TempDir(), "crl")
-	for _, file := range [][]byte{der, pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der})} {
+	text := pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der})
+	for _, file := range [][]byte{der, text} {
 		require.NoError(t, os.WriteFile(name, file, 0o600))
 		revoked, err := readCRL(name)
 		require.NoError(t, err)

@@ -29,7 +29,8 @@ func FuzzFiles(f *testing.F) {
 	one := read(list)
 	block, _ := pem.Decode(one)
 	two := append(bytes.Clone(one), one...)
-	for _, b := range [][]byte{one, listOfVersion1(f), block.Bytes, two, two[:len(two)-40], two[:len(one)+3],
+	for _, b := range [][]byte{one, listOfVersion1(f),
+		block.Bytes, two, two[:len(two)-40], two[:len(one)+3],
 		append([]byte("text\n"), one...), read(ca.File), read(pair.Cert),
 		append(read(pair.Cert), read(pair.Key)...), append(read(ca.File), read(ca.File)[:200]...),
 		{}, []byte("-----BEGIN X509 CRL-----\n-----END X509 CRL-----\n")} {

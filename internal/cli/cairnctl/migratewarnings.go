@@ -11,7 +11,10 @@ import (
 
 // flagDifferences has the rows of "Check before you switch" in docs/compatibility.md that the
 // command line of an etcd shows.
-var flagDifferences = []struct{ flag, advice string }{
+var flagDifferences = []struct {
+	flag   string
+	advice string
+}{
 	{"config-file", "Run `cairn config check` with this file: cairn applies TLS keys that etcd " +
 		"ignores"},
 	{"election-timeout", "Remove it for cairn, unless members are far apart, or failover stays " +

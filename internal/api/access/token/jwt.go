@@ -36,7 +36,8 @@ type signed struct {
 	parser  *jwt.Parser
 	keyID   func() string
 	// Expired tokens are usual, and must not hide other reasons in the log.
-	expired, refused logging.Repeated
+	expired logging.Repeated
+	refused logging.Repeated
 }
 
 func newJWT(opts map[string]string, log *slog.Logger) (*signed, error) {
