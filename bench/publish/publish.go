@@ -3,7 +3,7 @@ package publish
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,11 +28,11 @@ const (
 	clearGain = 1.5
 )
 
-//go:embed pages.tmpl
-var text string
+//go:embed *.tmpl
+var texts embed.FS
 
 // templates has a template for each page, under the path of that page.
-var templates = template.Must(template.New("").Parse(text))
+var templates = template.Must(template.ParseFS(texts, "*.tmpl"))
 
 // Write brings the pages of the repository at root into line with its kept run.
 func Write(root string) error {
@@ -64,7 +64,7 @@ func Pages(root string) (map[string]string, error) {
 func render(root string, run *report.Report) (map[string]string, error) {
 	pages, v := map[string]string{}, viewOf(run)
 	if err := errors.Join(readJSON(root, sickFile, &v.Sick),
-		readJSON(root, listsFile, &v.Lists)); err != nil {
+		readJSON(root, listsFile, &v.Lists), readJSON(root, disksFile, &v.Disks)); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{page, "README.md", "README.zh-CN.md"} {
@@ -118,6 +118,7 @@ type view struct {
 	Noisy     []noisyLine
 	Real      []line
 	Lists     []report.ListsRow
+	Disks     diskRows
 
 	Puts       *report.Figure
 	PutOne     *report.Figure

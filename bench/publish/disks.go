@@ -1,0 +1,89 @@
+package publish
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/bench/report"
+)
+
+// disksFile has the kept rows of bench/disks.
+const disksFile = "bench/disks.json"
+
+type diskRows []diskRow
+
+type diskRow struct{ report.DiskRow }
+
+// Sources names each combination of servers and machine that a comparison with etcd comes from.
+func (rows diskRows) Sources() string {
+	var all []string
+	for _, r := range rows {
+		if r.Other.Program != "" && !r.Against {
+			all = append(all, fmt.Sprintf("%s and %s on %d cores", r.Cairn.Program,
+				r.Other.Program, r.Machine.Cores))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), "; ")
+}
+
+// Headline returns a figure for the READMEs, or nil unless cairn and etcd have completed the row.
+func (rows diskRows) Headline(name string, m report.Metric) *report.Figure {
+	for _, r := range rows {
+		if r.Name == name && !r.Against && r.Cairn.Problem+r.Other.Problem == "" {
+			both := report.Row{Etcd: []report.Sample{r.Other.Sample},
+				Cairn: []report.Sample{r.Cairn.Sample}}
+			return both.Figure(m)
+		}
+	}
+	return nil
+}
+
+// Pair returns the figures of both servers, or "" if the row does not have the metric.
+func (r diskRow) Pair(m report.Metric) string {
+	if !slices.Contains(r.Metrics(), m) {
+		return ""
+	}
+	return r.Cairn.Text(m) + " / " + r.Other.Text(m)
+}
+
+// Result returns the figure that a row is about, if that is not its latency.
+func (r diskRow) Result() string {
+	for _, t := range r.Targets {
+		if t.Metric == report.Throughput || t.Metric == report.DiskWrites {
+			return r.Pair(t.Metric)
+		}
+	}
+	return r.Pair(report.Time)
+}
+
+// Verdicts lists the targets with their results, and unfinished work. All loads have the target
+// that no call fails, so it stands there only if it is missed.
+func (r diskRow) Verdicts() string {
+	var all []string
+	for _, t := range r.Targets {
+		verdict := r.Judge(t)
+		figure := strings.TrimPrefix(string(t.Metric), "latency, ")
+		text := fmt.Sprintf("%s %s: %s", figure, t, verdict)
+		reached := r.Ratio(t.Metric)
+		if t.Bound == report.AtMost {
+			reached = r.Cairn.Text(t.Metric)
+		}
+		if reached != "" {
+			text += " (" + reached + ")"
+		}
+		if verdict == report.TargetMissed {
+			all = append(all, "**"+text+"**")
+		} else if t.Metric != report.Failed {
+			all = append(all, text)
+		}
+	}
+	for _, result := range []report.DiskResult{r.Cairn, r.Other} {
+		if result.Problem != "" {
+			firstLine, _, _ := strings.Cut(result.Problem, "\n")
+			all = append(all, result.Program+": "+strings.ReplaceAll(firstLine, "|", `\|`))
+		}
+	}
+	return strings.Join(all, "; ")
+}
