@@ -112,11 +112,7 @@ func (d *device) Allocate(_ context.Context, _ fs.FileHandle, at, size uint64,
 	})
 }
 
-// Fsync is a flush of the write cache.
+// Fsync is a flush of the write cache. It is free, as with most cloud volumes.
 func (d *device) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
-	d.mu.Lock()
-	delay := d.throttle.Flush
-	d.mu.Unlock()
-	sleep(delay)
 	return d.complete(d.blocks.flush)
 }

@@ -20,9 +20,10 @@ type FileSystem struct {
 var (
 	// Ext4 is told that the disk has zeros. Otherwise it would write them during a measurement.
 	Ext4 = FileSystem{"ext4", "-q -E nodiscard,assume_storage_prezeroed=1"}
-	// Ext4WithoutJournal needs exactly one flush for a sync. It does not survive a power cut.
-	Ext4WithoutJournal = FileSystem{"ext4", Ext4.mkfsFlags + " -O ^has_journal"}
-	XFS                = FileSystem{"xfs", "-q -K"}
+	XFS  = FileSystem{"xfs", "-q -K"}
+	// SlowSyncs keeps files in memory. Its only limit is Model.Sync, for the programs of
+	// Disk.Launch. It counts no traffic, and its power cannot be cut.
+	SlowSyncs = FileSystem{kind: "tmpfs"}
 )
 
 // Disk is a mounted file system of 16 GiB. Only its files take memory.
@@ -32,6 +33,7 @@ type Disk struct {
 	lab        *Lab
 	name       string
 	fileSystem FileSystem
+	syncs      *syncDelayer // only with SlowSyncs
 }
 
 // NewDisk returns an empty disk without limits.
@@ -40,6 +42,11 @@ func (l *Lab) NewDisk(fileSystem FileSystem) (*Disk, error) {
 	d := &Disk{Dir: filepath.Join(l.Dir, name), lab: l, name: name, fileSystem: fileSystem}
 	if err := d.call("Add"); err != nil {
 		return nil, err
+	}
+	if fileSystem == SlowSyncs {
+		var err error
+		d.syncs, err = newSyncDelayer()
+		return d, errors.Join(err, mount(name, d.Dir, fileSystem.kind, "size=16g"))
 	}
 	return d, d.withLoop(func(loop string) error {
 		args := append(strings.Fields(fileSystem.mkfsFlags), loop)
@@ -68,8 +75,19 @@ func (d *Disk) unmount() error {
 	return os.NewSyscallError("umount "+d.Dir, unix.Unmount(d.Dir, 0))
 }
 
+// Launch calls start, which starts programs that use the disk.
+func (d *Disk) Launch(start func() error) error {
+	if d.syncs == nil {
+		return start()
+	}
+	return d.syncs.run(start)
+}
+
 // SetModel sets the limits for all later requests.
 func (d *Disk) SetModel(m Model) error {
+	if d.syncs != nil {
+		d.syncs.delay.Store(int64(m.Sync))
+	}
 	return d.lab.server.Call("devices.SetModel", request{d.name, m}, nil)
 }
 

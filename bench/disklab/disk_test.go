@@ -82,3 +82,17 @@ func TestTheModelLimitsFiles(t *testing.T) {
 		require.InEpsilon(t, len(content), after.Written-before.Written, 0.02)
 	})
 }
+
+func TestSyncsAreDelayed(t *testing.T) {
+	d, err := lab.NewDisk(SlowSyncs)
+	require.NoError(t, err)
+	for call, delay := range map[string]time.Duration{"fsync": 5 * burst, "fdatasync": 9 * burst} {
+		require.NoError(t, d.SetModel(Model{Sync: delay}))
+		began := time.Now()
+		require.NoError(t, d.Launch(func() error {
+			return runTool("dd", "if=/dev/zero", "of="+d.Dir+"/file", "count=1", "conv="+call)
+		}))
+		require.Greater(t, time.Since(began), delay)
+	}
+	require.NoError(t, d.Close())
+}

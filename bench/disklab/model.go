@@ -7,7 +7,7 @@ type Model struct {
 	Latency        time.Duration // of each read and write
 	IOPS           int
 	BytesPerSecond int
-	Flush          time.Duration // for which a flush of the write cache occupies the disk
+	Sync           time.Duration // of each sync; only with the file system SlowSyncs
 }
 
 // These models resemble common volumes. They are no vendor's disks.

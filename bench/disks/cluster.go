@@ -115,7 +115,12 @@ func (c *cluster) each(f func(member) error) error {
 func (c *cluster) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return c.each(func(m member) error { return m.Start(ctx) })
+	return c.each(func(m member) error {
+		if err := m.disk.Launch(m.Spawn); err != nil {
+			return err
+		}
+		return m.WaitReady(ctx)
+	})
 }
 
 func (c *cluster) checkRunning() error {

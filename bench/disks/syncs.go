@@ -33,7 +33,7 @@ const (
 )
 
 func syncModel(millis int) disklab.Model {
-	return disklab.Model{Flush: time.Duration(millis) * time.Millisecond}
+	return disklab.Model{Sync: time.Duration(millis) * time.Millisecond}
 }
 
 func (l syncLoad) name() string {
@@ -61,7 +61,7 @@ func (l syncLoad) scene() scene {
 		model = syncModel(fastSyncMillis)
 	}
 	return scene{
-		clusterConfig: clusterConfig{fileSystem: disklab.Ext4WithoutJournal, firstModel: model},
+		clusterConfig: clusterConfig{fileSystem: disklab.SlowSyncs, firstModel: model},
 		rows: []row{{name: l.name(), model: model, length: *loadLength, measure: l.measure,
 			inTurn: l.writers > 0, targets: targets{throughput(0.95), noFailure}}},
 	}

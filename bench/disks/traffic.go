@@ -33,7 +33,7 @@ func (c *cluster) withTraffic(work func() (report.Sample, error)) (report.Sample
 	}
 	sample, failed := work()
 	after, err := meanCounters(members)
-	if err != nil || sample == nil {
+	if err != nil || sample == nil || c.fileSystem == disklab.SlowSyncs {
 		return sample, errors.Join(failed, err)
 	}
 	rate := func(n int) float64 { return math.Round(float64(n) / time.Since(began).Seconds()) }
