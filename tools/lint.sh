@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Usage: tools/lint.sh [PART...]     Without a part, the first five run.
+# Usage: tools/lint.sh [PART...]     Without a part, the first six run.
 #
 #   format       gofmt, for all files
+#   ifheads      no side effect in the head of an if, for code that $ifheads_base did not have
 #   shell        new scripts and .ci/*, with shellcheck
 #   workflows    .github/workflows, with actionlint
 #   web          tsc and the rules of console/biome.json; for new files, Biome's recommended rules
@@ -14,6 +15,7 @@ set -euo pipefail
 cd -P "$(dirname "$0")/.."
 
 base=${LINT_BASE:-bc8fa494}
+ifheads_base=${LINT_BASE:-1c743f80}
 tags=e2e,long # the tag sabotage has its own run: with it, Go compiles most packages again
 vetted=(. bench compat compat/robustness compat/rpc docs/site)
 golangci_version=2.12.2
@@ -59,6 +61,10 @@ from_conda() {
 
 lint_format() {
 	gofmt -l . | awk '{ print $0 ": run gofmt" } END { exit (NR > 0) }'
+}
+
+lint_ifheads() {
+	go run -C tools ./ifheads "$root" "$ifheads_base"
 }
 
 lint_shell() {
@@ -182,10 +188,10 @@ lint_go() {
 	return $failed
 }
 
-[ $# != 0 ] || set -- format shell workflows web go
+[ $# != 0 ] || set -- format ifheads shell workflows web go
 list_new >"$work/new"
 for part; do
-	declare -F "lint_$part" >/dev/null || { sed -n '2,12p' tools/lint.sh >&2 && exit 2; }
+	declare -F "lint_$part" >/dev/null || { sed -n '2,13p' tools/lint.sh >&2 && exit 2; }
 	SECONDS=0
 	("lint_$part")
 	echo "lint: $part passed in $SECONDS s"

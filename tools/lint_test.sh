@@ -3,6 +3,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 "$root/tools/lint.sh" web # installs Biome
+go test -C "$root/tools" ./ifheads
 repo=$(mktemp -d)
 trap 'rm -rf "$repo"' EXIT
 cd "$repo"
@@ -22,6 +23,7 @@ fails() {
 mkdir -p .ci tools console/src other
 sed 's/^vetted=.*/vetted=(.)/' "$root/tools/lint.sh" >tools/lint.sh
 chmod +x tools/lint.sh
+cp -r "$root/tools/ifheads" tools
 cp -r "$root"/{.golangci.yml,.github} .
 cp "$root"/console/{biome,tsconfig}.json console
 ln -s "$root/console/node_modules" console
@@ -43,6 +45,9 @@ unchecked Rewritten >moved.go
 commit rewrite
 passes go
 
+echo 'package p; func f(a bool) { if f(a); a {} }' >head.go
+fails ifheads 'head.go:1:.*own line'
+rm head.go
 cp moved.sh script
 fails shell 'script:.*SC2164'
 cp console/src/{moved,new}.ts
