@@ -18,18 +18,8 @@ import (
 
 func TestRecipesReportAnEmptyNameAndATTLWithoutAUnit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, c := startInMemory(t)
+		_, c := startInMemory(t)
 		ctx, work := timeout(t), func(context.Context, *lock.Held) error { return nil }
-		for _, bad := range []struct {
-			name string
-			ttl  time.Duration
-			want string
-		}{{"", 0, "Name is empty"}, {"a", 10, "write 10 * time.Second"}} {
-			l := lock.Lock{Client: c, Name: bad.name, TTL: bad.ttl}
-			require.ErrorContains(t, l.Do(ctx, work), bad.want)
-		}
-		require.Empty(t, s.Calls("Lease/LeaseGrant"))
-
 		core, logs := observer.New(zap.WarnLevel)
 		c.WithLogger(zap.New(core))
 		r, err := registry.Service{Client: c, Name: "a", TTL: 10}.Register(ctx,
@@ -42,8 +32,10 @@ func TestRecipesReportAnEmptyNameAndATTLWithoutAUnit(t *testing.T) {
 		for _, err := range (queue.Queue{Client: c}).Tasks(ended) {
 			require.ErrorIs(t, err, context.Canceled)
 		}
-		require.Equal(t, 1, logs.FilterMessageSnippet("write 10 * time.Second").Len())
-		require.Equal(t, 2, logs.FilterMessageSnippet("Name is empty").Len())
+		require.NoError(t, lock.Lock{Client: c}.Do(ctx, work))
+		require.NoError(t, lock.Lock{Client: c, Name: "a", TTL: 10}.Do(ctx, work))
+		require.Equal(t, 2, logs.FilterMessageSnippet("write 10 * time.Second").Len())
+		require.Equal(t, 3, logs.FilterMessageSnippet("Name is empty").Len())
 		require.NoError(t, lock.Lock{Client: c, Name: "a", TTL: time.Second / 2}.Do(ctx, work))
 	})
 }

@@ -21,9 +21,9 @@ const (
 	endWithin = 5 * time.Second
 )
 
-// Validate checks the fields Name and TTL of a lock, an election, a queue or a service. etcd's
+// validate checks the fields Name and TTL of a lock, an election, a queue or a service. etcd's
 // client takes a TTL in seconds, so people write a bare number, which means nanoseconds here.
-func Validate(name string, life time.Duration) error {
+func validate(name string, life time.Duration) error {
 	switch {
 	case name == "":
 		return errors.New("the field Name is empty: give it a name")
@@ -33,10 +33,10 @@ func Validate(name string, life time.Duration) error {
 	return nil
 }
 
-// Warn logs the error of Validate. Programs for earlier releases work with such fields, so they
+// Warn logs the error of validate. Programs for earlier releases work with such fields, so they
 // must go on.
 func Warn(c *client.Client, kind, name string, life time.Duration) {
-	if err := Validate(name, life); err != nil {
+	if err := validate(name, life); err != nil {
 		c.GetLogger().Sugar().Warnw(err.Error(), kind, name)
 	}
 }
