@@ -25,6 +25,8 @@ func TestNoInputIsIgnoredSilently(t *testing.T) {
 		{"txn", "\n\n" + strings.Repeat("\n", 5000) + "del k\n", 3, "follows the third section"},
 		{"txn", "\nput city New York\n", 3, "put quotes around a value"},
 		{"txn", "\nput k v\n\n\nexit\n", 0, "Warning: the text after the third section"},
+		{"txn", "\nput a c # it's a comment\n", 0, "Warning: "},
+		{"txn", "\nput city New York # a comment\n", 3, "put quotes around a value"},
 		{"txn", "\nget a b c\n", 0, `Warning: the argument "c"`},
 		{"put k v ''", "", 0, `Warning: the argument ""`},
 		{"user add ann --interactive=false", "two words\n", 0, "after the first space is ignored"},

@@ -41,6 +41,10 @@ func (o *putOptions) parse(args []string, stdin io.Reader, stderr io.Writer) (cl
 			return client.Op{},
 				badArgs("put command needs only 1 argument when 'ignore-value' is set")
 		}
+	case len(args) > 2 && stdin == nil && strings.HasPrefix(args[2], "#"):
+		// No shell removes a comment from a line of txn.
+		unused.After(stderr, 2, args)
+		value = args[1]
 	case len(args) > 2 && strings.Join(args[2:], "") != "": // etcd stores the first word alone
 		code := exitBadArgs
 		if stdin == nil {
