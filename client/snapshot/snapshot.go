@@ -50,10 +50,20 @@ func SaveWithVersion(
 // Save saves a snapshot from an endpoint of c, and calls fetch to copy the data. It writes a new
 // file beside path, and renames it when it is complete and durable. It removes the files that
 // killed processes have left for the same path.
+//
+// If path is a link, Save replaces the file behind it. It writes directly to a pipe or a character
+// device, whose reader has only a part of the snapshot after an error.
 func Save(
 	ctx context.Context, c *client.Client, path string,
 	fetch func(*os.File, *client.SnapshotResponse) (int64, error),
 ) (version string, err error) {
+	path, direct, err := resolveTarget(path)
+	if err != nil {
+		return "", err
+	}
+	if direct {
+		return saveDirectly(ctx, c, path, fetch)
+	}
 	removeAbandoned(path)
 	f, release, err := createPart(path)
 	if err != nil {
@@ -67,23 +77,37 @@ func Save(
 			os.Remove(part)
 		}
 	}()
-	resp, err := c.SnapshotWithVersion(ctx)
+	version, err = Stream(ctx, c, func(s *client.SnapshotResponse) (int64, error) {
+		return fetch(f, s)
+	})
 	if err != nil {
 		return "", err
-	}
-	defer resp.Snapshot.Close()
-	n, err := fetch(f, resp)
-	if err != nil {
-		return "", err
-	}
-	if n%pageSize != sumSize { // the file is not complete
-		return "", fmt.Errorf("sha256 checksum not found [bytes: %d]", n)
 	}
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return "", err
 	}
 	if err := os.Rename(part, path); err != nil {
 		return "", fmt.Errorf("could not rename %s to %s (%w)", part, path, err)
+	}
+	return version, nil
+}
+
+// Stream requests a snapshot from an endpoint of c, and calls fetch to copy the data. It fails
+// unless fetch has copied a whole snapshot.
+func Stream(
+	ctx context.Context, c *client.Client, fetch func(*client.SnapshotResponse) (int64, error),
+) (version string, err error) {
+	resp, err := c.SnapshotWithVersion(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Snapshot.Close()
+	n, err := fetch(resp)
+	if err != nil {
+		return "", err
+	}
+	if n%pageSize != sumSize {
+		return "", fmt.Errorf("sha256 checksum not found [bytes: %d]", n)
 	}
 	return resp.Version, nil
 }

@@ -56,6 +56,9 @@ answers.`,
 			if len(args) != 1 {
 				return etcdctl.BadArgs("name one directory for the backups")
 			}
+			if args[0] == "-" {
+				return etcdctl.BadArgs(`name a directory. For a pipe, run "cairn snapshot save -"`)
+			}
 			if b.keep < 1 {
 				return etcdctl.BadArgs("--keep must be at least 1")
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/snapshot"
+	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
@@ -67,6 +68,10 @@ func (a *app) snapshotSave() *cobra.Command {
 	return &cobra.Command{
 		Use:   "save <filename>",
 		Short: "Stores an etcd node backend snapshot to a given file",
+		Long: `Stores an etcd node backend snapshot to a given file.
+
+The file can be a link or a named pipe. With -, the snapshot goes to stdout,
+and the messages go to stderr.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return badArgs("snapshot save expects one argument <filename>")
@@ -80,8 +85,15 @@ func (a *app) snapshotSave() *cobra.Command {
 					"snapshot must be requested to one selected node, not multiple %v",
 					cfg.Endpoints)
 			}
-			ctx, stop := a.interruptible(cmd.Context()) // the unfinished file has to be removed
-			defer stop()
+			ctx, messages := cmd.Context(), a.Stderr
+			if !a.namesStdout(args[0]) {
+				var stop context.CancelFunc
+				ctx, stop = a.interruptible(ctx) // the unfinished file has to be removed
+				defer stop()
+				messages = a.Stdout
+			} else if terminal.Is(a.Stdout) {
+				return badArgs("a snapshot is no text for a terminal: name a file, or add a pipe")
+			}
 			if a.changed("command-timeout") {
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(ctx, a.flags.commandTimeout)
@@ -91,13 +103,24 @@ func (a *app) snapshotSave() *cobra.Command {
 			if err != nil {
 				return withCode(exitInterrupted, err)
 			}
-			fmt.Fprintln(a.Stdout, "Snapshot saved at", args[0])
+			fmt.Fprintln(messages, "Snapshot saved at", args[0])
 			if version != "" {
-				fmt.Fprintln(a.Stdout, "Server version", version)
+				fmt.Fprintln(messages, "Server version", version)
 			}
 			return nil
 		},
 	}
+}
+
+// namesStdout reports whether a path is "-", or another name of the output, such as /dev/stdout.
+func (a *app) namesStdout(path string) bool {
+	out, isFile := a.Stdout.(*os.File)
+	if path == "-" || !isFile {
+		return path == "-"
+	}
+	named, _ := os.Stat(path)
+	opened, _ := out.Stat()
+	return os.SameFile(named, opened) // false after an error
 }
 
 // saveSnapshot saves the database to a file. It returns the storage version that the server has
@@ -120,19 +143,28 @@ func (a *app) saveSnapshot(
 	// A member reads its whole database before the first byte, so until then it only has to answer.
 	stopProbe := probe(ctx, c, limit, giveUp)
 	defer stopProbe()
-	version, err = snapshot.Save(ctx, c, path, func(f *os.File, r *client.SnapshotResponse) (int64,
-		error) {
-		a.debugLine("created temporary db file", "path", f.Name())
+	fetch := func(w io.Writer, r *client.SnapshotResponse) (int64, error) {
 		a.debugLine("fetching snapshot", "endpoint", cfg.Endpoints[0])
 		stopProbe()
 		r.Snapshot = impatientReader{r.Snapshot, limit, giveUp}
-		n, err := a.copyWithBar(steadily(f), r)
+		n, err := a.copyWithBar(w, r)
 		if err == nil {
 			a.debugLine("fetched snapshot", "endpoint", cfg.Endpoints[0], "size", n, "etcd-version",
 				r.Version)
 		}
 		return n, err
-	})
+	}
+	if a.namesStdout(path) {
+		version, err = snapshot.Stream(ctx, c, func(r *client.SnapshotResponse) (int64, error) {
+			return fetch(a.Stdout, r)
+		})
+	} else {
+		version, err = snapshot.Save(ctx, c, path,
+			func(f *os.File, r *client.SnapshotResponse) (int64, error) {
+				a.debugLine("created temporary db file", "path", f.Name())
+				return fetch(steadily(f), r)
+			})
+	}
 	if err == nil {
 		a.debugLine("saved", "path", path)
 	} else if errors.Is(context.Cause(ctx), silent) {
