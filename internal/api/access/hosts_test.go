@@ -14,7 +14,7 @@ func TestProgramsMayUseAnyName(t *testing.T) {
 	s := &Sites{Logger: quiet}
 	for _, host := range []string{"etcd:2379", "my-cairn.default", "etcd.example.com"} {
 		url := "http://" + host
-		for _, header := range [][]string{{"User-Agent", "curl/8.5.0"},
+		for _, header := range [][]string{nil, {"User-Agent", "curl/8.5.0"},
 			{"User-Agent", "node", "Accept-Language", "*", "Sec-Fetch-Mode", "cors"}} {
 			require.Equal(t, 200, guarded(s, "GET", url+"/v2/keys", header...).Code, header)
 		}

@@ -82,8 +82,7 @@ func (s *Sites) answersUnder(host string, r *http.Request) bool {
 	case !reads(r): // a browser sends Origin with these methods
 		return len(r.Header["Origin"]) == 0
 	}
-	// A read that says nothing of its sender is served only under a name that no site can have.
-	return !fromBrowser(r) && (r.UserAgent() != "" || !strings.Contains(host, "."))
+	return !fromBrowser(r)
 }
 
 // fromBrowser reports whether a request has a sign of a browser. A page can avoid most of them. It

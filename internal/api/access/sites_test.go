@@ -52,6 +52,9 @@ func TestHostWhitelist(t *testing.T) {
 		ask := func(path string) *httptest.ResponseRecorder {
 			r := httptest.NewRequest("GET", path, nil)
 			r.Host = c.host
+			if c.list == nil {
+				r.Header.Set("Accept-Language", "en") // a page cannot remove it
+			}
 			w := httptest.NewRecorder()
 			s.Guard(ok).ServeHTTP(w, r)
 			return w

@@ -198,7 +198,7 @@ func TestAttacksOfWebPages(t *testing.T) {
 	}
 	for _, path := range []string{"/v3/kv/range", "/v2/keys/", "/v2/members", "/debug/vars",
 		"/cairn/report"} {
-		a := ask("GET", path, "", "Host", "rebind.evil.example")
+		a := ask("GET", path, "", "Host", "rebind.evil.example", "Accept-Language", "en")
 		require.Equal(t, 421, a.status, path)
 		require.Contains(t, a.body, "--host-whitelist")
 	}
