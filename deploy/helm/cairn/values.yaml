@@ -155,7 +155,7 @@ lifecycleHooks: {}
 initContainers: []
 sidecars: []
 extraVolumes: []
-# /tmp is an emptyDir, unless you mount something else there.
+# /tmp is the folder tmp of the data volume, unless you mount something else there.
 extraVolumeMounts: []
 podAnnotations: {}
 podLabels: {}

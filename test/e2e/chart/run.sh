@@ -61,6 +61,7 @@ same "$(pod_has '[.volumeMounts[].name]' 'extraVolumeMounts[0].name=own,extraVol
 	'["data","cairn-root-password","own"]' "an own /tmp"
 same "$(pod_has '[.env[].name | select(test("ROOT"))]' auth.rbac.create=false)" '[]' "a release without users"
 render logLevel=info >"$dir/objects"
+same "$(object StatefulSet | jq -c '[.. | objects | .emptyDir // empty]')" '[]' "volumes that stop kubectl drain"
 same "$(object StatefulSet | jq -c '[.. | objects | (.secretKeyRef // .secret // empty).optional]')" '[true]' \
 	"whether a pod starts without the secret of root"
 

@@ -35,9 +35,7 @@ spec:
         {{- with merge (dict) .Values.podLabels .Values.commonLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- /* Otherwise the emptyDir would keep the autoscaler from removing the node. */}}
-      {{- $evictable := ternary (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "cairn-tmp") (dict) $tmp }}
-      {{- with merge (dict) .Values.podAnnotations (ternary .Values.metrics.podAnnotations (dict) .Values.metrics.enabled) $evictable }}
+      {{- with merge (dict) .Values.podAnnotations (ternary .Values.metrics.podAnnotations (dict) .Values.metrics.enabled) }}
       annotations:
         {{- tpl (toYaml .) $ | nindent 8 }}
       {{- end }}
@@ -302,8 +300,10 @@ spec:
               readOnly: true
             {{- end }}
             {{- if $tmp }}
-            - name: cairn-tmp
+            # An emptyDir would make "kubectl drain" refuse the node.
+            - name: data
               mountPath: /tmp
+              subPath: tmp
             {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- tpl (toYaml .) $ | nindent 12 }}
@@ -332,10 +332,6 @@ spec:
             items:
               - key: {{ $auth.rbac.existingSecretPasswordKey | default "etcd-root-password" }}
                 path: password
-        {{- end }}
-        {{- if $tmp }}
-        - name: cairn-tmp
-          emptyDir: {}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- tpl (toYaml .) $ | nindent 8 }}
