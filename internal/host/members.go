@@ -38,7 +38,7 @@ func (h *Host) RemoveMember(ctx context.Context, id cluster.ID) error {
 	return h.removeMember(ctx, id, cluster.Shrinks)
 }
 
-// RemoveForGood is RemoveMember, after which no list with this member grows the cluster again.
+// RemoveForGood is RemoveMember, after which each other list with this member is outdated.
 func (h *Host) RemoveForGood(ctx context.Context, id cluster.ID) error {
 	return h.removeMember(ctx, id, cluster.ForGood)
 }

@@ -55,14 +55,14 @@ func TestTheClusterKnowsItsSize(t *testing.T) {
 		for _, m := range all[3:] {
 			s.remove(m, all[0], true)
 		}
-		s.emptied(all[3:]...)
-		s.logged(all[4], "smaller than its list")
 		time.Sleep(30 * time.Second)
 		s.awaitVoters(all[:3]...)
+		s.emptied(all[3:]...)
+		s.awaitVoters(all...)
 	})
 }
 
-func TestASpareFillsNoPlaceThatWasGivenUp(t *testing.T) {
+func TestASpareKeepsTheFailureToleranceAfterARemoval(t *testing.T) {
 	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
 		m1, m2, m3, m4 := s.Members[0], s.Members[1], s.Members[2], s.Members[3]
 		s.remove(m3, m1, false) // as in release 0.4.0
@@ -70,8 +70,13 @@ func TestASpareFillsNoPlaceThatWasGivenUp(t *testing.T) {
 		s.emptied(m3)
 		s.logged(m3, "it is a spare")
 		s.remove(m2, m1, true)
+		s.awaitVoters(m1, m3, m4)
+
+		s.remove(m3, m1, true)
+		s.remove(m4, m1, true)
+		s.emptied(m4) // a spare does not undo a shrink
 		time.Sleep(30 * time.Second)
-		s.awaitVoters(m1, m4)
+		s.awaitVoters(m1)
 	})
 }
 

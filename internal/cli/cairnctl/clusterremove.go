@@ -48,11 +48,15 @@ func (s *clusterSetup) remove(ctx context.Context, args []string) error {
 		case leaving == nil:
 			s.line("%s is no member any more.", name)
 		default:
+			spares := len(waitingAt(ctx, c))
 			c.SetEndpoints(others...) // the member itself may stop before it responds
 			if err := removeMember(etcdctl.ForGood(ctx), c, leaving.ID); err != nil {
 				return err
 			}
 			s.line("Removed %s.", name)
+			if spares > 0 && !leaving.IsLearner {
+				s.awaitSuccessor(ctx, c, list.Members)
+			}
 		}
 		gone := append(leaving.GetClientURLs(), folder.ClientURL())
 		if err := s.dir.RemoveEndpoints(gone, others); err != nil {
@@ -75,4 +79,35 @@ func removeMember(ctx context.Context, c *client.Client, id uint64) error {
 			return err
 		}
 	}
+}
+
+// awaitSuccessor waits for the spare that autopilot adds to an even number of voters. Then the
+// files can list it, and the cluster is ready for the next command of a script.
+func (s *clusterSetup) awaitSuccessor(ctx context.Context, c *client.Client, before []*pb.Member) {
+	voters := map[uint64]bool{}
+	for _, m := range before {
+		if !m.IsLearner {
+			voters[m.ID] = true
+		}
+	}
+	if len(voters)%2 == 0 {
+		return
+	}
+	end, _ := ctx.Deadline()
+	ctx, cancel := context.WithDeadline(ctx, end.Add(-2*lookWithin)) // keepCurrent needs the rest
+	defer cancel()
+	for clock.Sleep(ctx, 300*time.Millisecond) == nil {
+		list, err := c.MemberList(ctx)
+		if err != nil {
+			continue
+		}
+		for _, m := range list.Members {
+			if !voters[m.ID] && !m.IsLearner && len(m.ClientURLs) > 0 {
+				s.line("The spare %s has taken its place. Add the next machine with --spare.", m.Name)
+				return
+			}
+		}
+	}
+	s.line(`Warning: no spare has taken its place yet, so the cluster tolerates one failure ` +
+		`less. "cairn status" tells what the spare waits for.`)
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/cairn-kv/cairn/client"
 )
 
-// ForGood keeps autopilot from filling the place of the member that a call removes, whatever the
-// lists of other machines say. etcd ignores this, and so does a cluster below level 4.
+// ForGood tells autopilot that the lists of other machines are outdated if they name the member
+// that a call removes. etcd ignores this, and so does a cluster below level 4.
 func ForGood(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, "cairn-for-good", "true")
 }

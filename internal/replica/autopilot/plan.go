@@ -143,17 +143,23 @@ func (c *Cluster) Plan() (next *Step, waits []Wait) {
 	return next, waits
 }
 
-// outdated reports whether the list of a joiner is from before the cluster was made smaller.
+// outdated reports whether the list of a joiner is from before the cluster was made smaller. A
+// removed member becomes a joiner only if the operator empties and starts it. So its list counts.
 func (c *Cluster) outdated(j cluster.JoinRequest) bool {
-	return cluster.ShareURL(j.SizeFrom, c.Charter.Left)
+	returns := j.Listed && cluster.ShareURL(j.PeerURLs, c.Charter.Left)
+	return !returns && cluster.ShareURL(j.SizeFrom, c.Charter.Left)
 }
 
-// asked returns the size that a joiner asks for. A longer list grows the cluster.
+// asked returns the size that a joiner asks for. A longer list grows the cluster. An outdated one
+// only fills the place that lets an even number of voters tolerate one more failure.
 func (c *Cluster) asked(j cluster.JoinRequest) int {
-	if c.outdated(j) {
-		return j.Claim
+	switch {
+	case !c.outdated(j):
+		return max(j.Size, j.Claim)
+	case c.Charter.Size%2 == 0:
+		return max(min(j.Size, c.Charter.Size+1), j.Claim)
 	}
-	return max(j.Size, j.Claim)
+	return j.Claim
 }
 
 // rank orders the joiners. One whose predecessor is removed comes first, and spares come last.

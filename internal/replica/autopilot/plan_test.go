@@ -105,6 +105,10 @@ func TestTheCharterHasTheSize(t *testing.T) {
 		{cluster.Charter{Size: 3}, listing("d"), "it is a spare: the cluster has 3 of 3"},
 		{shrunk, listing("a", "b", "c", "d", "e"), "smaller than its list"},
 		{shrunk, listing("a", "b", "c", "d"), "add d: the cluster has 3 of 4"},
+		{cluster.Charter{Size: 3, Left: []string{"d", "e"}}, listing("a", "b", "c", "d", "e"),
+			"add d: the cluster has 3 of 5"},
+		{cluster.Charter{Size: 4, Left: []string{"e"}}, listing("a", "b", "c", "d", "e", "f"),
+			"add d: the cluster has 3 of 5"},
 		{shrunk, joiner("e", "", 4, 0), "add e"}, // by --cluster-size
 	} {
 		c := Cluster{Members: []Member{voter("a"), voter("b"), voter("c")}, Charter: x.charter,
