@@ -168,12 +168,12 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	sh(strings.NewReplacer("m4", "m5", "10.0.0.4", "10.0.0.5", " add ", " add --spare ").
 		Replace(add))
 	sh(until("cairn status | grep -q 'm5 waits: it is a spare: the cluster has 4 of 4'"))
-	// The spare does not take the place that the operator is about to fill.
+	// A fourth voter would not let the cluster tolerate more failures, so the spare waits.
 	sh(until("cairn cluster remove prod m4") +
 		until(". prod/admin.env; cairn status | grep -q 'the cluster has 3 of 3'"))
 	require.Equal(t, "1\n", sh(`grep -h ^initial-cluster: prod/m*/cairn.yaml | uniq | wc -l`))
-	require.Regexp(t, `^\S+\.1:\d+,\S+\.2:\d+,\S+\.3:\d+,\S+\.5:\d+\n$`,
-		sh("echo $ETCDCTL_ENDPOINTS"))
+	require.Regexp(t, `^\S+\.1:\d+,\S+\.2:\d+,\S+\.3:\d+ \S+\.5:\d+\n$`,
+		sh("echo $ETCDCTL_ENDPOINTS $CAIRN_SPARES"))
 	sh("ssh root@10.0.0.5 'systemctl stop cairn'\n" +
 		until("cairn doctor | grep -q 'the spare m5 has stopped'"))
 	require.NotContains(t, sh("mv prod/m2 prod/m2.old; cairn cluster renew prod"), "m2.old")

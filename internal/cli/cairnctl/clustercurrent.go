@@ -1,6 +1,7 @@
 package cairnctl
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -75,21 +76,20 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 	}
 	// After a recovery, the survivor is alone only until the others join.
 	recovered := len(listed) == 1 && gone == ""
-	// A spare that has stopped keeps its endpoint, so that the doctor misses it.
+	members := len(reached)
+	// A spare that has stopped keeps its endpoint, because it may start again.
 	for _, m := range folders {
 		if m.Name != gone && (slices.Contains(waiting, m.Name) ||
 			(recovered || s.dir.IsSpare(m.Name)) && slices.Contains(endpoints, m.ClientURL())) {
 			reached = append(reached, m)
 		}
 	}
-	moved, err := s.dir.KeepEndpoints(reached)
-	if err != nil {
-		return err
-	}
 	var changed []clusterdir.Member
 	if !recovered {
 		changed, err = s.setLists(listed)
 	}
+	// The new lists tell which folders are those of spares.
+	moved, unwritten := s.dir.KeepEndpoints(reached[:members], reached[members:])
 	changed = slices.DeleteFunc(changed, func(m clusterdir.Member) bool {
 		return !slices.ContainsFunc(reached,
 			func(o clusterdir.Member) bool { return o.Name == m.Name })
@@ -101,11 +101,11 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 			s.tellCopy(m, "cairn.yaml")
 		}
 	}
-	if moved {
+	if moved && unwritten == nil {
 		s.line("\nThe endpoints have changed. Give them to your clients, and read your settings again:")
 		s.line("  . %s", s.word(clusterdir.AdminSettings))
 	}
-	return err
+	return cmp.Or(err, unwritten)
 }
 
 func (s *clusterSetup) setLists(listed []clusterdir.Member) ([]clusterdir.Member, error) {

@@ -47,6 +47,8 @@ func TestFilesFollowASpareThatHasReplacedAMember(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, strings.Join(list, ","), o.Config.InitialCluster, m.Name)
 		}
+		require.Contains(t, filesHere(t)["admin.env"], "ETCDCTL_ENDPOINTS=https://"+
+			strings.ReplaceAll(members, " ", ":2379,https://")+":2379\n")
 		got, err := s.dir.Endpoints()
 		require.NoError(t, err)
 		require.Equal(t, endpoints,

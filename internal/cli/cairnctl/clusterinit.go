@@ -36,12 +36,16 @@ func (s *clusterSetup) initUsers(ctx context.Context, _ []string) error {
 		return err
 	}
 	until, err := s.dir.MarkFounded()
-	if !until.IsZero() && !s.dir.Local {
+	if err != nil { // the cluster is ready, and the directory may be read-only
+		s.line("Warning: %s does not record that the cluster has run (%v).", s.word(), err)
+		s.line("So after a loss of all disks, this command would found an empty cluster. " +
+			"To prevent that, run it once with a directory that it can write.")
+	} else if !until.IsZero() && !s.dir.Local {
 		s.line("Until %s UTC, the members would found a new cluster if all their disks were empty.",
 			until.UTC().Format(time.DateTime))
 		s.line("To end that now, copy each member's cairn.yaml again.")
 	}
-	return err
+	return nil
 }
 
 func (s *clusterSetup) enableAuth(ctx context.Context, c *client.Client, again bool) error {

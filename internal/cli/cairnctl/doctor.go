@@ -38,7 +38,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			visits := a.visitAll(cmd.Context(), cfg, cfg.Endpoints)
+			visits := a.visitAll(cmd.Context(), cfg, a.WithFormerSpares(cmd.Context(), cfg))
 			if !alone {
 				visits = append(visits, a.visitAll(cmd.Context(), cfg, unvisited(visits))...)
 			}
@@ -99,7 +99,7 @@ func (a *app) visitAll(ctx context.Context, cfg *client.Config, endpoints []stri
 // everyMember asks all members once each, also those that only other members know. It leaves out
 // their spares.
 func (a *app) everyMember(ctx context.Context, cfg *client.Config) []doctor.Visit {
-	visits := a.visitAll(ctx, cfg, cfg.Endpoints)
+	visits := a.visitAll(ctx, cfg, a.WithFormerSpares(ctx, cfg))
 	visits = append(visits, a.visitAll(ctx, cfg, unvisited(visits))...)
 	seen := map[string]bool{}
 	return slices.DeleteFunc(doctor.WithoutSpares(visits), func(v doctor.Visit) bool {

@@ -2,6 +2,7 @@ package cairnctl
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 
@@ -11,19 +12,23 @@ import (
 )
 
 // isSpare asks for a page that needs no user, and that costs a member nothing.
-func isSpare(ctx context.Context, cfg *client.Config, endpoint string) bool {
+func isSpare(ctx context.Context, cfg *client.Config, endpoint string) (bool, error) {
 	base, dial := route(cfg, endpoint)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
 		strings.TrimSuffix(base, "/")+"/version", nil)
 	if err != nil {
-		return false
+		return false, err
 	}
 	t := &http.Transport{TLSClientConfig: tlsfiles.Current(cfg.TLS), DialContext: dial}
 	defer t.CloseIdleConnections()
 	resp, err := t.RoundTrip(req)
 	if err != nil {
-		return false
+		return false, err
 	}
 	_ = resp.Body.Close() // only the header matters
-	return resp.Header.Get(doctor.SpareHeader) != ""
+	spare := resp.Header.Get(doctor.SpareHeader) != ""
+	if !spare && resp.StatusCode != http.StatusOK { // it may not have found its cluster yet
+		return false, errors.New(resp.Status)
+	}
+	return spare, nil
 }

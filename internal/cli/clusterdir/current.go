@@ -75,7 +75,8 @@ func (d *Dir) SetLists(members []Member) (changed []Member, _ error) {
 
 // KeepEndpoints gives the administrator the endpoints of the members and the spares, and takes out
 // those of all other folders. It reports whether that has changed the file.
-func (d *Dir) KeepEndpoints(current []Member) (changed bool, _ error) {
+func (d *Dir) KeepEndpoints(members, others []Member) (changed bool, _ error) {
+	current := slices.Concat(members, others)
 	old, err := d.Endpoints()
 	if err != nil {
 		return false, err
@@ -97,8 +98,5 @@ func (d *Dir) KeepEndpoints(current []Member) (changed bool, _ error) {
 			urls = append(urls, m.ClientURL())
 		}
 	}
-	if slices.Equal(old, urls) {
-		return false, nil
-	}
-	return true, d.setEndpoints(strings.Join(urls, ","))
+	return d.setEndpoints(urls, strings.Split(clientURLs(members), ","))
 }

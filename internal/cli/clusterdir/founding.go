@@ -24,7 +24,10 @@ func (d *Dir) Founded() bool {
 // MarkFounded notes that the cluster has run, and ends the permission to found in the members'
 // files. until is its end in copies of the old files. It is zero if no file has changed.
 func (d *Dir) MarkFounded() (until time.Time, _ error) {
-	out := files{d.Path(caFolder, foundedMark): nil}
+	out := files{}
+	if !d.Founded() {
+		out[d.Path(caFolder, foundedMark)] = nil
+	}
 	folders, err := os.ReadDir(d.root)
 	if err != nil {
 		return until, err

@@ -107,7 +107,13 @@ const endpointsAre = "export ETCDCTL_ENDPOINTS="
 
 var endpointsLine = regexp.MustCompile(`(?m)^` + endpointsAre + `(\S+)`)
 
-// Endpoints returns those in the administrator's settings.
+// The spares have a variable of their own, because etcd's tools and health checks expect a member
+// at each endpoint. Package etcdctl reads it.
+const sparesAre = `export CAIRN_SPARES_OF="$ETCDCTL_ENDPOINTS" CAIRN_SPARES=`
+
+var sparesLine = regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(sparesAre) + `(\S*).*\n?`)
+
+// Endpoints returns those in the administrator's settings: first the members, then the spares.
 func (d *Dir) Endpoints() ([]string, error) {
 	text, err := os.ReadFile(d.Path(AdminSettings))
 	if err != nil {
@@ -117,7 +123,17 @@ func (d *Dir) Endpoints() ([]string, error) {
 	if found == nil {
 		return nil, fmt.Errorf("%s needs a line %sURL,URL", d.Path(AdminSettings), endpointsAre)
 	}
-	return strings.Split(strings.Trim(string(found[1]), `'"`), ","), nil
+	return append(urlsIn(found), urlsIn(sparesLine.FindSubmatch(text))...), nil
+}
+
+// urlsIn returns the list in a match of endpointsLine or sparesLine.
+func urlsIn(match [][]byte) []string {
+	if match == nil {
+		return nil
+	}
+	return strings.FieldsFunc(string(match[1]), func(r rune) bool {
+		return strings.ContainsRune(`,'"`, r)
+	})
 }
 
 // AddEndpoint adds that of a new member, and takes out those that no folder has any more.
@@ -129,7 +145,8 @@ func (d *Dir) AddEndpoint(m Member) error {
 	kept := slices.DeleteFunc(d.Folders(), func(o Member) bool {
 		return o.ClientURL() == m.ClientURL() || !slices.Contains(old, o.ClientURL())
 	})
-	return d.setEndpoints(clientURLs(append(kept, m)))
+	_, err = d.setEndpoints(strings.Split(clientURLs(append(kept, m)), ","), nil)
+	return err
 }
 
 // RemoveEndpoints takes out some of them. If none would be left, it writes those of the others.
@@ -144,16 +161,41 @@ func (d *Dir) RemoveEndpoints(gone, others []string) error {
 	if len(left) == 0 {
 		left = others
 	}
-	return d.setEndpoints(strings.Join(left, ","))
+	_, err = d.setEndpoints(left, others)
+	return err
 }
 
-func (d *Dir) setEndpoints(list string) error {
-	text, err := os.ReadFile(d.Path(AdminSettings))
+// setEndpoints writes the endpoints of members and spares. ofMembers are known to be no spares,
+// whatever their folders say.
+func (d *Dir) setEndpoints(all, ofMembers []string) (changed bool, _ error) {
+	old, err := os.ReadFile(d.Path(AdminSettings))
 	if err != nil {
-		return err
+		return false, err
 	}
-	line := []byte(endpointsAre + layout.ShellWord(list))
-	return files{d.Path(AdminSettings): endpointsLine.ReplaceAllLiteral(text, line)}.replace()
+	var members, spares []string
+	folders := d.Folders()
+	for _, url := range all {
+		isSpare := func(m Member) bool { return m.ClientURL() == url && d.IsSpare(m.Name) }
+		if slices.ContainsFunc(folders, isSpare) && !slices.Contains(ofMembers, url) {
+			spares = append(spares, url)
+		} else {
+			members = append(members, url)
+		}
+	}
+	if len(members) == 0 {
+		members, spares = spares, nil
+	}
+	oldSpares := sparesLine.FindSubmatch(old)
+	if slices.Equal(members, urlsIn(endpointsLine.FindSubmatch(old))) &&
+		slices.Equal(spares, urlsIn(oldSpares)) {
+		return false, nil
+	}
+	lines := endpointsAre + layout.ShellWord(strings.Join(members, ","))
+	if spares != nil || oldSpares != nil { // an empty list replaces the one that a shell has
+		lines += "\n" + sparesAre + layout.ShellWord(strings.Join(spares, ","))
+	}
+	text := endpointsLine.ReplaceAllLiteral(sparesLine.ReplaceAll(old, nil), []byte(lines))
+	return true, files{d.Path(AdminSettings): text}.replace()
 }
 
 var advertised = regexp.MustCompile(`(?m)^advertise-client-urls: *["']?https://([^"',\s]+)`)

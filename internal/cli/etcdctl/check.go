@@ -81,7 +81,7 @@ func (a *app) beginCheck(cmd *cobra.Command, o *checkFlags) (*checkRun, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := a.connect(*cfg)
+	c, err := a.connectToAny(*cfg)
 	if err != nil {
 		return nil, err
 	}

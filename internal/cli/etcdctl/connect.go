@@ -38,7 +38,7 @@ func (a *app) session(cmd *cobra.Command, formats format) (*output, *client.Clie
 	if err != nil {
 		return nil, nil, err
 	}
-	c, err := a.connect(*cfg)
+	c, err := a.connectToAny(*cfg)
 	return out, c, err
 }
 

@@ -66,6 +66,9 @@ func (a *app) setupEndpoints(
 	cmd *cobra.Command, formats format, cluster *bool,
 ) (*output, *client.Config, error) {
 	out, cfg, err := a.setup(cmd, formats)
+	if err == nil {
+		cfg.Endpoints = append(cfg.Endpoints, a.formerSpares(cmd.Context(), cfg)...)
+	}
 	if err == nil && *cluster {
 		err = a.clusterEndpoints(cmd.Context(), cfg)
 	} else if err == nil && a.Name != "" { // scripts for etcdctl expect a result for each endpoint

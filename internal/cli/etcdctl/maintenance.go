@@ -124,6 +124,7 @@ func (a *app) moveLeaderCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			cfg.Endpoints = append(cfg.Endpoints, a.formerSpares(cmd.Context(), cfg)...)
 			if a.mayBeName(args) {
 				if target, err = a.memberByName(cmd, cfg, args[0]); err != nil {
 					return err

@@ -201,7 +201,7 @@ func (a *app) memberChange(
 					return err
 				}
 			}
-			c, err := a.connect(*cfg)
+			c, err := a.connectToAny(*cfg)
 			if err != nil {
 				return err
 			}
@@ -238,7 +238,7 @@ func (a *app) memberHeal() *cobra.Command {
 			if len(cfg.Endpoints) != 1 {
 				return badArgs("member heal needs exactly one endpoint")
 			}
-			c, err := a.connect(*cfg)
+			c, err := a.connectToAny(*cfg)
 			if err != nil {
 				return err
 			}

@@ -21,7 +21,7 @@ func (a *app) mayBeName(args []string) bool {
 
 // memberByName returns the ID of the member that has the word as its ID, or else as its name.
 func (a *app) memberByName(cmd *cobra.Command, cfg *client.Config, word string) (uint64, error) {
-	c, err := a.connect(*cfg)
+	c, err := a.connectToAny(*cfg)
 	if err != nil {
 		return 0, err
 	}

@@ -81,7 +81,7 @@ type replacement struct {
 
 // run replaces the member. etcd tells that the new one runs etcd.
 func (r *replacement) run(old string, wait time.Duration, etcd bool) error {
-	c, err := r.app.connect(*r.cfg)
+	c, err := r.app.connectToAny(*r.cfg)
 	if err != nil {
 		return err
 	}

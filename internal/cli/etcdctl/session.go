@@ -67,7 +67,9 @@ func (s *Session) Configure(cmd *cobra.Command, formats Formats) (*client.Config
 func (s *Session) WantsJSON() bool { return s.app.flags.writeOut == "json" }
 
 // Connect creates a client. The caller closes it.
-func (s *Session) Connect(cfg client.Config) (*client.Client, error) { return s.app.connect(cfg) }
+func (s *Session) Connect(cfg client.Config) (*client.Client, error) {
+	return s.app.connectToAny(cfg)
+}
 
 // ConnectTo creates a client for a single endpoint.
 func (s *Session) ConnectTo(cfg *client.Config, endpoint string) (*client.Client, error) {

@@ -3,13 +3,15 @@ package etcdctl
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 
 	"github.com/cairn-kv/cairn/client"
 )
 
-// SpareTest reports whether a spare of autopilot answers at an endpoint.
-type SpareTest func(ctx context.Context, cfg *client.Config, endpoint string) bool
+// SpareTest reports whether a spare of autopilot answers at an endpoint. It fails if nobody does.
+type SpareTest func(ctx context.Context, cfg *client.Config, endpoint string) (bool, error)
 
 // FindSparesWith sets the test that WithoutSpares uses.
 func (s *Session) FindSparesWith(f SpareTest) { s.app.isSpare = f }
@@ -17,7 +19,7 @@ func (s *Session) FindSparesWith(f SpareTest) { s.app.isSpare = f }
 // WithoutSpares returns the endpoints for a command that asks each one by itself. Clients list the
 // spares, too, which answer no call. If there are only spares, they stay, and the command fails.
 func (s *Session) WithoutSpares(ctx context.Context, cfg *client.Config) []string {
-	return s.app.withoutSpares(ctx, cfg)
+	return append(slices.Clone(s.app.withoutSpares(ctx, cfg)), s.app.formerSpares(ctx, cfg)...)
 }
 
 func (a *app) withoutSpares(ctx context.Context, cfg *client.Config) (others []string) {
@@ -30,7 +32,7 @@ func (a *app) withoutSpares(ctx context.Context, cfg *client.Config) (others []s
 	spare := make([]bool, len(cfg.Endpoints))
 	var asking sync.WaitGroup
 	for i, ep := range cfg.Endpoints {
-		asking.Go(func() { spare[i] = a.isSpare(ctx, cfg, ep) })
+		asking.Go(func() { spare[i], _ = a.isSpare(ctx, cfg, ep) })
 	}
 	asking.Wait()
 	notes := ""
@@ -46,4 +48,46 @@ func (a *app) withoutSpares(ctx context.Context, cfg *client.Config) (others []s
 	}
 	_, _ = fmt.Fprint(a.Stderr, notes)
 	return others
+}
+
+// listedSpares returns the spares that admin.env names beside these endpoints. If the user has
+// chosen other endpoints, they may be those of another cluster, and have no spares.
+func (a *app) listedSpares(endpoints []string) []string {
+	spares := a.env("CAIRN_SPARES")
+	if spares == "" || a.env("CAIRN_SPARES_OF") != strings.Join(endpoints, ",") {
+		return nil
+	}
+	return strings.Split(spares, ",")
+}
+
+// connectToAny creates a client for calls that any member may answer. A spare may have become the
+// only member that runs.
+func (a *app) connectToAny(cfg client.Config) (*client.Client, error) {
+	cfg.Endpoints = slices.Concat(cfg.Endpoints, a.listedSpares(cfg.Endpoints))
+	return a.connect(cfg)
+}
+
+// WithFormerSpares returns the endpoints, and the spares of admin.env that have become members.
+func (s *Session) WithFormerSpares(ctx context.Context, cfg *client.Config) []string {
+	return slices.Concat(cfg.Endpoints, s.app.formerSpares(ctx, cfg))
+}
+
+func (a *app) formerSpares(ctx context.Context, cfg *client.Config) []string {
+	if a.isSpare == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.flags.dialTimeout)
+	defer cancel()
+	listed := a.listedSpares(cfg.Endpoints)
+	var asking sync.WaitGroup
+	for i, ep := range listed {
+		asking.Go(func() {
+			spare, err := a.isSpare(ctx, cfg, ep)
+			if spare || err != nil {
+				listed[i] = ""
+			}
+		})
+	}
+	asking.Wait()
+	return slices.DeleteFunc(listed, func(ep string) bool { return ep == "" })
 }

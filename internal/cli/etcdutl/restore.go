@@ -218,5 +218,8 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprintf(a.Stdout, "The data come from history %v. ", h.Ancestors[0].History)
 	}
 	fmt.Fprintln(a.Stdout, a.howToStart(r, urls))
+	if r.joinsByAutopilot() && dir.HasOffer() {
+		_, _ = fmt.Fprintln(a.Stderr, offerMayWait)
+	}
 	return nil
 }

@@ -72,3 +72,7 @@ func (r *restoreFlags) runningCluster(
 	defer others.Close()
 	return first.ServedAt(ctx, others), nil
 }
+
+const offerMayWait = "Note: with --if-empty and autopilot, the member waits unless all members " +
+	"start, and may found a cluster. If the cluster has run before, and all its disks are lost, " +
+	"repeat this command without --if-empty."
