@@ -9,7 +9,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/machine"
-	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // applyWork is a job of the replica, or a function to run between two batches.
@@ -100,7 +99,11 @@ func (h *Host) apply(
 		report.Conf = append(report.Conf, eff.Conf...)
 		report.Leases = append(report.Leases, eff.Leases...)
 		report.NewTerm = max(report.NewTerm, eff.NewTerm)
+		earlier := len(answers)
 		answers = h.shared.Claim(eff.Results, report.View.Applied, answers)
+		for _, a := range answers[earlier:] {
+			h.CountOps(a.Result.AnswerOps())
+		}
 		if entries = entries[n:]; len(entries) == 0 {
 			break
 		}
@@ -145,7 +148,7 @@ func (h *Host) publish(entries []*raftpb.Entry, eff *machine.Effects) *machine.V
 	if !sabotage.On(h.cfg.Sabotage.DropTreeEvents) {
 		h.paths.Publish(eff.Events)
 	}
-	h.cfg.Metrics.Events.Add(float64(wire.CountChanges(eff.Changes)))
+	h.CountOps(eff.Ops)
 	h.tellSessions(eff.Sessions)
 	h.effective.reach(v.Applied)
 	return v

@@ -54,6 +54,12 @@ func (h *Host) registerGauges(reg prometheus.Registerer) {
 	number(reg, "etcd_debugging_mvcc_pending_events_total",
 		"The number of changes that wait to be sent.",
 		func() int { return h.hub.Stats().Pending })
+	promauto.With(reg).NewCounterFunc(prometheus.CounterOpts{
+		Name: "etcd_debugging_mvcc_events_total",
+		Help: "The number of events that this member has sent to watchers.",
+	}, func() float64 { return float64(h.hub.SentEvents()) })
+	number(reg, "etcd_debugging_auth_revision", "The revision of the users and roles.",
+		func() uint64 { return h.View().Auth.Revision })
 	flag(reg, "cairn_disk_full", "1 while this member refuses writes because a disk is full.", nil,
 		h.DiskFull)
 	h.registerHealth(reg)

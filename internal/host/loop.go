@@ -59,14 +59,15 @@ func (in *loopInputs) deliver(ctx context.Context, stop <-chan struct{}, m *raft
 type looper struct {
 	*Host
 	// turn holds a token during a round, and after the stop. It guards the fields below.
-	turn     chan struct{}
-	r        *replica.Replica
-	out      replica.Output
-	box      []any
-	peers    []replica.PeerState
-	lastWall time.Time     // of the last look at the wall clock
-	timer    *time.Timer   // wakes the loop
-	timerAt  time.Duration // when timer fires; 0 after it has fired
+	turn       chan struct{}
+	r          *replica.Replica
+	out        replica.Output
+	box        []any
+	peers      []replica.PeerState
+	heartbeats heartbeatTimes
+	lastWall   time.Time     // of the last look at the wall clock
+	timer      *time.Timer   // wakes the loop
+	timerAt    time.Duration // when timer fires; 0 after it has fired
 }
 
 func newLooper(h *Host, r *replica.Replica) *looper {
@@ -222,6 +223,9 @@ func (l *looper) carryOut(out *replica.Output) {
 		l.setPeers(out.Members)
 	}
 	if len(out.Send) > 0 {
+		if late := l.heartbeats.countLate(out.Send, l.now, l.cfg.Tick); late > 0 {
+			l.cfg.Metrics.HeartbeatFailures.Add(float64(late))
+		}
 		l.transport.Send(out.Send)
 	}
 	for _, m := range out.Snapshots {

@@ -31,7 +31,7 @@ type Metrics struct {
 	CompactTotal    prometheus.Observer
 	CompactLast     prometheus.Gauge
 	CompactKeys     prometheus.Counter
-	Events          prometheus.Counter
+	ops             opMetrics
 
 	SlowReads         prometheus.Counter
 	FailedReads       prometheus.Counter
@@ -104,7 +104,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m.FailedReads = counter("etcd_server_read_indexes_failed_total",
 		"The number of linearizable reads that waited in vain.")
 	m.HeartbeatFailures = counter("etcd_server_heartbeat_send_failures_total",
-		"The number of times that messages to a member were dropped while this one led.")
+		"The heartbeats that this leader has sent more than two intervals after the last one.")
 	m.Promoted = counter("etcd_server_learner_promote_successes",
 		"The number of learners promoted while this member led.")
 	m.NotPromoted = add.NewCounterVec(prometheus.CounterOpts{
@@ -113,9 +113,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m.Installing = gauge("etcd_server_snapshot_apply_in_progress_total",
 		"1 while a snapshot from another member is installed.")
 	gauge("etcd_disk_defrag_inflight", "Always 0: defragmenting stops nothing.")
-	gauge("etcd_debugging_auth_revision", "The revision of the users and roles.").Set(1)
-	m.Events = counter("etcd_debugging_mvcc_events_total",
-		"The number of changes handed to watchers.")
+	m.ops = newOpMetrics(add)
 	registerEmpty(reg)
 	return m
 }

@@ -295,6 +295,7 @@ func connections(c *config.Config) v3.Connections {
 func (s *Server) newRPC() *v3.Server {
 	cfg := &s.cfg
 	s.calls = v3.NewMetrics(s.registry, cfg.Metrics == config.MetricsExtensive)
+	s.calls.CountReads = s.host.CountOps
 	return v3.New(s.host, v3.Config{
 		Version:          Version,
 		MaxRequestBytes:  cfg.MaxRequestBytes,

@@ -57,6 +57,8 @@ type Hub struct {
 	waking  bool                 // wakeLater runs
 	curious map[*Stream]struct{} // wait for any new revision: see wakeAfter
 	tap     Tap                  // nil for none
+
+	sentByEnded int64 // events of the streams that have ended
 }
 
 // Tap receives everything that is published. Writers wait for it, so it must be quick. After a
@@ -284,6 +286,18 @@ func (h *Hub) Stats() (st Stats) {
 		st.Pending += pending
 	}
 	return st
+}
+
+// SentEvents returns the number of events that all watchers have got. Each stream counts its own,
+// because a shared counter would slow them down.
+func (h *Hub) SentEvents() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	n := h.sentByEnded
+	for s := range h.streams {
+		n += s.sentEvents.Load()
+	}
+	return n
 }
 
 // Jump reports that a snapshot has replaced the state. The changes in between were not published.

@@ -150,6 +150,7 @@ func (s *Stream) close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.streams, s)
+	h.sentByEnded += s.sentEvents.Swap(0)
 	delete(h.curious, s)
 	s.queue = nil
 }

@@ -12,6 +12,7 @@ type payload struct {
 	size   int
 	rev    int64 // revision of the header
 	last   int64 // revision of the last event; 0 for a fragment that others follow
+	events int
 	flags  flags
 	holder wire.Holder // from Config.Reserve; nil for most responses
 }
@@ -66,6 +67,7 @@ func (p *packer) add(rev int64, event []byte) {
 	}
 	p.size += len(event)
 	p.open.size += len(event)
+	p.open.events++
 	p.open.rev = rev
 	if len(event) >= copyBelow || len(event) == p.expected && len(p.run) == 0 {
 		p.endRun()

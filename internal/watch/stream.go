@@ -68,6 +68,7 @@ type Stream struct {
 	// as the database.
 	largeResponse int
 	reserving     atomic.Int32 // calls of reserve
+	sentEvents    atomic.Int64
 
 	// Guarded by the hub's mutex.
 	queue   []entry
@@ -296,6 +297,7 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 	for _, p := range parts {
 		w.sent = true
 		s.responses++
+		s.sentEvents.Add(int64(p.events))
 		if err := s.cfg.Send(s.response(p.rev, w.id, p.flags, p)); err != nil {
 			return err
 		}

@@ -144,9 +144,8 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
 			g.afterTimeout(c.ctx)
 		}
-	} else {
-		m.sent.Inc()
 	}
+	m.sent.Inc() // etcd counts an error, too
 	m.handled(status.Code(err)).Inc()
 	took := time.Since(c.began)
 	if m.took.ok != nil {
@@ -276,8 +275,8 @@ func (s *countedStream) SendMsg(m any) error {
 
 func (s *countedStream) RecvMsg(m any) error {
 	err := s.ServerStream.RecvMsg(m)
+	s.m.received.Inc() // etcd counts the end of the stream, too
 	if err == nil {
-		s.m.received.Inc()
 		if s.call != nil {
 			s.call.NextRequest()
 		}

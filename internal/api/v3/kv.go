@@ -40,7 +40,7 @@ func (s *kvServer) rangeKeys(ctx context.Context, body []byte) (*wire.Frame, err
 	if err := s.admitRange(ctx, &q); err != nil {
 		return nil, err
 	}
-	s.cfg.Metrics.ranges.Inc()
+	s.cfg.Metrics.CountReads(machine.OpCounts{Ranges: 1})
 	id, err := s.access.Identify(ctx)
 	if err != nil {
 		return nil, err
@@ -116,12 +116,8 @@ func (s *kvServer) put(ctx context.Context, body []byte) (any, error) {
 			return nil, err
 		}
 	}
-	w, err := s.write(ctx, wire.KindPut, body, putCost+len(p.Key)+len(p.Value),
+	return s.write(ctx, wire.KindPut, body, putCost+len(p.Key)+len(p.Value),
 		fair.PutCost(s.View().KV, &p), s.expectedPrevious(p.PrevKV || p.IgnoreValue, p.Key, nil))
-	if err == nil {
-		s.cfg.Metrics.countPut(&p)
-	}
-	return w, err
 }
 
 // mayPut returns an error if the caller may not do a put. It allocates nothing for a put without
@@ -150,7 +146,6 @@ func (s *kvServer) deleteRange(ctx context.Context, body []byte) (any, error) {
 	}); err != nil {
 		return nil, err
 	}
-	s.cfg.Metrics.deletes.Inc()
 	return s.write(ctx, wire.KindDeleteRange, body, 0, fair.DeleteCost(s.View().KV, &d),
 		s.expectedPrevious(d.PrevKV, d.Key, d.End))
 }
@@ -172,7 +167,6 @@ func (s *kvServer) txn(ctx context.Context, body []byte) (any, error) {
 	if err := s.allow(ctx, access.Operations, func(c *access.Cost) { c.Txn(t) }); err != nil {
 		return nil, err
 	}
-	s.cfg.Metrics.countOps(t)
 	if t.ReadOnly() {
 		began := time.Now()
 		f, err := s.readTxn(ctx, t)
@@ -215,6 +209,7 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 		return nil, err
 	}
 	var res *machine.TxnResult
+	var ops machine.OpCounts
 	read := func(v *machine.View, kv mvcc.View) (_ int64, err error) {
 		if v.Auth.Enabled {
 			if err := v.Auth.Allow(id, machine.TxnNeeds(nil, t, v.Leases)...); err != nil {
@@ -224,7 +219,8 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 		if err := allowLists(kv, t); err != nil {
 			return 0, err
 		}
-		if res, err = machine.ReadTxn(kv, t); err != nil {
+		ops = machine.OpCounts{} // the read is repeated after a wait for memory
+		if res, err = machine.ReadTxn(kv, t, &ops); err != nil {
 			return 0, err
 		}
 		var f footprint
@@ -232,6 +228,7 @@ func (s *kvServer) readTxn(ctx context.Context, t *wire.TxnRequest) (*wire.Frame
 		return s.sizeOf(ctx, f)
 	}
 	v, reserved, err := s.readView(ctx, fair.TxnCost(s.View().KV, t), read, func() { res = nil })
+	s.cfg.Metrics.CountReads(ops)
 	if err != nil {
 		return nil, err
 	}

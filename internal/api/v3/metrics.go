@@ -12,16 +12,20 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/limits"
-	"github.com/cairn-kv/cairn/internal/wire"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 )
 
 // Metrics has the counters of calls under the names that dashboards for etcd use
 // (v3-gateway-http.md section 7.6). All combinations of labels exist from the start.
 type Metrics struct {
+	// CountReads gets the operations that do not go through the log. Set it before New.
+	CountReads func(machine.OpCounts)
+
 	started    *prometheus.CounterVec
 	handledVec *prometheus.CounterVec
 	received   *prometheus.CounterVec
@@ -30,11 +34,6 @@ type Metrics struct {
 	watchSent  prometheus.Counter
 	bytesIn    prometheus.Counter
 	bytesOut   prometheus.Counter
-	ranges     prometheus.Counter
-	puts       prometheus.Counter
-	deletes    prometheus.Counter
-	txns       prometheus.Counter
-	putBytes   prometheus.Gauge
 	durations  *prometheus.HistogramVec
 	hash       prometheus.Observer
 	hashRev    prometheus.Observer
@@ -85,6 +84,8 @@ type outcomes struct {
 	failed  prometheus.Observer
 	ok      prometheus.Observer
 	charted *latency.Histogram // gets both; may be nil
+	// proposes is set for calls that etcd sends through the log. There, a refusal is a success.
+	proposes bool
 }
 
 func outcomesOf(v *prometheus.HistogramVec, labels ...string) outcomes {
@@ -96,11 +97,21 @@ func outcomesOf(v *prometheus.HistogramVec, labels ...string) outcomes {
 
 func (o *outcomes) observe(took time.Duration, err error) {
 	o.charted.Add(took)
-	if err != nil {
+	if err != nil && (!o.proposes || !isRefusal(err)) {
 		o.failed.Observe(took.Seconds())
 	} else {
 		o.ok.Observe(took.Seconds())
 	}
+}
+
+// isRefusal reports whether an error is the response of a working cluster to a wrong request.
+func isRefusal(err error) bool {
+	switch status.Code(err) {
+	case codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.FailedPrecondition,
+		codes.PermissionDenied, codes.Unauthenticated:
+		return true
+	}
+	return false
 }
 
 // timed has the methods whose durations are measured, with their names in the metrics.
@@ -129,6 +140,7 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 		return add.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 	}
 	m := &Metrics{
+		CountReads: func(machine.OpCounts) {},
 		started:    vec("grpc_server_started_total", "Total number of RPCs started on the server.", labels...),
 		handledVec: vec("grpc_server_handled_total", "Total number of RPCs completed on the server, regardless of success or failure.", append(labels, "grpc_code")...),
 		received:   vec("grpc_server_msg_received_total", "Total number of RPC messages received on the server.", labels...),
@@ -151,16 +163,6 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 	m.watchSent = counter("cairn_watch_responses_total", "Watch responses handed to gRPC.")
 	m.bytesIn = counter("etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients.")
 	m.bytesOut = counter("etcd_network_client_grpc_sent_bytes_total", "The total number of bytes sent to grpc clients.")
-	m.ranges = counter("etcd_mvcc_range_total", "Total number of ranges seen by this member.")
-	m.puts = counter("etcd_mvcc_put_total", "Total number of puts seen by this member.")
-	m.deletes = counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.")
-	m.txns = counter("etcd_mvcc_txn_total", "Total number of txns seen by this member.")
-	m.putBytes = add.NewGauge(
-		prometheus.GaugeOpts{
-			Name: "etcd_debugging_mvcc_total_put_size_in_bytes",
-			Help: "The total size of keys and values put through this member.",
-		},
-	)
 	m.durations = add.NewHistogramVec(
 		prometheus.HistogramOpts{Name: "etcd_server_request_duration_seconds",
 			Help: "How long requests take.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)},
@@ -173,6 +175,7 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 	)
 	m.readRanges = outcomesOf(ranges)
 	m.readTxns, m.writeTxns = outcomesOf(m.durations, "ReadonlyTxn"), outcomesOf(m.durations, "Txn")
+	m.writeTxns.proposes = true
 	refused := vec("cairn_limit_refused_total", "Requests that this member has refused because of a limit.", "kind", "limit")
 	m.refused = map[refusal]prometheus.Counter{}
 	for _, kind := range []limits.Kind{limits.User, limits.Prefix} {
@@ -215,32 +218,6 @@ func (m *Metrics) RefusedBy(err error) {
 	}
 }
 
-// countOps counts the operations of a transaction.
-func (m *Metrics) countOps(t *wire.TxnRequest) {
-	n := 0
-	for _, branch := range [][]wire.Op{t.Success, t.Failure} {
-		for i := range branch {
-			n++
-			switch op := &branch[i]; {
-			case op.Range != nil:
-				m.ranges.Inc()
-			case op.Put != nil:
-				m.countPut(op.Put)
-			case op.Delete != nil:
-				m.deletes.Inc()
-			}
-		}
-	}
-	if n > 1 {
-		m.txns.Inc()
-	}
-}
-
-func (m *Metrics) countPut(p *wire.PutRequest) {
-	m.puts.Inc()
-	m.putBytes.Add(float64(len(p.Key) + len(p.Value)))
-}
-
 func (m *Metrics) describe(s *Server, charted latency.Set) {
 	m.methods = map[string]*methodMetrics{}
 	for service, info := range s.GetServiceInfo() {
@@ -273,8 +250,13 @@ func (m *Metrics) make(kind, service, method string) *methodMetrics {
 		name := codes.Code(c).String()
 		mm.codes[c] = m.handledVec.WithLabelValues(kind, service, method, name)
 	}
-	if name := timed["/"+service+"/"+method]; name != "" {
+	name := timed["/"+service+"/"+method]
+	if service == pb.Auth_ServiceDesc.ServiceName {
+		name = "Auth" + strings.TrimPrefix(method, "Auth")
+	}
+	if name != "" {
 		mm.took = outcomesOf(m.durations, name)
+		mm.took.proposes = name != "Range"
 	}
 	if m.handling != nil {
 		mm.handling = m.handling.WithLabelValues(kind, service, method)

@@ -48,6 +48,7 @@ func (s *kvServer) rangeStream(st grpc.ServerStream) error {
 	}
 	h := s.header(v.KV.Rev(), v.Term)
 	if q.CountOnly {
+		s.cfg.Metrics.CountReads(machine.OpCounts{Ranges: 1})
 		res, err := s.rangeInTurn(st.Context(), v.KV, &q)
 		if err != nil {
 			return err
@@ -101,6 +102,7 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 		if err := cmp.Or(refused, err); err != nil {
 			return err
 		}
+		s.cfg.Metrics.CountReads(machine.OpCounts{Ranges: 1})
 		size = f.Size
 		if err := s.sendChunk(st, f); err != nil || last {
 			return err

@@ -90,6 +90,9 @@ func (m *Machine) command(c *wire.Command, r *Result, eff *Effects) (err error) 
 		if r.Err = unmarshal(c, &q); r.Err == nil {
 			r.Err = m.kv.Compact(m.batch, q.Revision)
 		}
+		if r.Err == nil {
+			m.ops.checks.Ranges++ // etcd reads the revision of its response by a range
+		}
 		r.CompactRev = m.kv.CompactRev()
 	case wire.KindLeaseGrant:
 		var q pb.LeaseGrantRequest
@@ -178,6 +181,7 @@ func (m *Machine) checkPut(p *wire.PutRequest) error {
 		}
 	}
 	if (p.IgnoreValue || p.IgnoreLease) && m.kv.Get(p.Key) == "" {
+		m.ops.checks.Ranges++
 		return wire.ErrKeyNotFound
 	}
 	return nil
@@ -207,11 +211,16 @@ func (m *Machine) put(p *wire.PutRequest) (prevKV wire.KV, err error) {
 		id = m.kv.Get(p.Key).LeaseID()
 	}
 	m.kv.Put(m.batch, p.Key, value, id)
+	m.ops.changes.countPrevious(p)
+	m.ops.changes.Puts++
+	m.ops.changes.PutBytes += len(p.Key) + len(value)
 	return prevKV, nil
 }
 
 func (m *Machine) deleteRange(d *wire.DeleteRequest) (n int64, prevs *mvcc.Result, err error) {
+	m.ops.changes.Deletes++
 	if d.PrevKV {
+		m.ops.changes.Ranges++
 		if prevs, err = m.read(&wire.RangeRequest{Key: d.Key, End: d.End}); err != nil {
 			return 0, nil, err
 		}
@@ -241,7 +250,9 @@ func (m *Machine) leaseRevoke(id int64, eff *Effects) error {
 	if !ok {
 		return wire.ErrLeaseNotFound
 	}
+	before := m.kv.Peek().Keys()
 	m.kv.DeleteKeys(m.batch, m.peekLeases().AllKeys(id))
+	m.ops.changes.Deletes += before - m.kv.Peek().Keys()
 	m.leases.Delete(m.batch, id)
 	eff.Leases = append(eff.Leases, LeaseEvent{l, LeaseRevoked})
 	return nil

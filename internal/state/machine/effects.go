@@ -28,6 +28,7 @@ type Effects struct {
 	Conf     []*raftpb.ConfChange
 	Leases   []LeaseEvent
 	Sessions Sessions
+	Ops      OpCounts
 	NewTerm  uint64 // the new term, if a leader's first entry was applied; else 0
 }
 
@@ -56,6 +57,10 @@ type Result struct {
 
 	Token        string // authenticate: the new token, if the members keep tokens
 	AuthRevision uint64 // commands for users and roles: the auth revision after the command
+
+	// AnswerOps needs these two.
+	gets     int32
+	otherOps int32
 
 	// These three differ between members.
 	Loaded    int64      // bytes of the records above that come from the engine, and of long lists

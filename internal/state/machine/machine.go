@@ -71,6 +71,7 @@ type Machine struct {
 	tree   *v2tree.Tree
 	auth   *auth.Table
 	limits *limits.Table
+	ops    commandOps
 
 	requests *once.Table
 	history  *history.History
@@ -345,6 +346,7 @@ func (m *Machine) entry(e *raftpb.Entry, eff *Effects) error {
 		}
 		m.kv.End()
 		m.answers.endCommand(&r)
+		m.ops.end(&r, eff)
 		if r.Rev == 0 { // else the write has taken effect before, and has its revision
 			r.Rev = m.kv.Rev()
 		}

@@ -112,6 +112,7 @@ func TestRepeatedWrites(t *testing.T) {
 				got.ID, got.Prev = 0, ""
 				if i == 0 {
 					first = got
+					first.gets, first.otherOps = 0, 0 // the metrics count no repetition
 					r.apply(wire.KindPut, mustMarshal(t, putOf("other", 0)))
 					continue
 				}

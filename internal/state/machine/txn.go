@@ -18,6 +18,7 @@ import (
 type path struct {
 	succeeded bool
 	nested    []path
+	compares  int // that were evaluated, also in nested txns
 }
 
 func (p *path) branch(t *wire.TxnRequest) []wire.Op {
@@ -31,6 +32,7 @@ func (p *path) branch(t *wire.TxnRequest) []wire.Op {
 func chooseBranches(v mvcc.View, t *wire.TxnRequest) (p path, err error) {
 	p.succeeded = true
 	for i := 0; i < len(t.Compare) && p.succeeded; i++ {
+		p.compares++
 		if p.succeeded, err = holds(v, &t.Compare[i]); err != nil {
 			return p, err
 		}
@@ -42,6 +44,7 @@ func chooseBranches(v mvcc.View, t *wire.TxnRequest) (p path, err error) {
 				return p, err
 			}
 			p.nested = append(p.nested, nested)
+			p.compares += nested.compares
 		}
 	}
 	return p, nil
@@ -113,6 +116,7 @@ func (m *Machine) txn(t *wire.TxnRequest) (res *TxnResult, refused, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	m.ops.checks.Ranges += p.compares
 	if err := checkPath(before, t, &p, m); err != nil {
 		return nil, err, nil
 	}
@@ -126,9 +130,11 @@ func (m *Machine) txn(t *wire.TxnRequest) (res *TxnResult, refused, err error) {
 	return res, nil, err
 }
 
-// ReadTxn executes a txn that only reads, on a view.
-func ReadTxn(v mvcc.View, t *wire.TxnRequest) (*TxnResult, error) {
+// ReadTxn executes a txn that only reads, on a view. It adds its operations to ops.
+func ReadTxn(v mvcc.View, t *wire.TxnRequest, ops *OpCounts) (*TxnResult, error) {
 	p, err := chooseBranches(v, t)
+	ranges := p.compares
+	defer func() { ops.addStoreTxn(OpCounts{Ranges: ranges}) }()
 	if err != nil {
 		return nil, err
 	}
@@ -140,6 +146,7 @@ func ReadTxn(v mvcc.View, t *wire.TxnRequest) (*TxnResult, error) {
 		if op.Range == nil {
 			return nil, wire.ErrKeyNotFound
 		}
+		ranges++
 		r, err := v.Range(op.Range)
 		if err != nil {
 			return nil, err
@@ -161,6 +168,7 @@ func checkPath(v mvcc.View, t *wire.TxnRequest, p *path, m *Machine) error {
 			if err := m.checkPut(op.Put); err != nil {
 				return err
 			}
+			m.ops.checks.countPrevious(op.Put)
 		case op.Delete != nil && m != nil:
 			if err := m.mayDelete(op.Delete); err != nil {
 				return err
@@ -190,6 +198,7 @@ func (m *Machine) execute(t *wire.TxnRequest, p *path) (*TxnResult, error) {
 		var err error
 		switch {
 		case op.Range != nil:
+			m.ops.gets++
 			r.Range, err = m.read(op.Range)
 		case op.Put != nil:
 			r.Put = true
