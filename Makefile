@@ -39,7 +39,7 @@ lint: ## check Go, TypeScript, shell and the workflow
 promises: ## check that the data and programs of all releases still work
 	$(GO) -C tools test ./apicheck
 	cd tools && $(GO) run ./apicheck -dir .. ../test/release/testdata/*/api.zip
-	$(GO) test -tags e2e -timeout 30m ./test/release
+	$(GO) test -tags e2e -timeout 30m ./test/release $(if $(MANUALS),-manuals $(MANUALS))
 fixtures: ## add the stored data of a commit to the tests (COMMIT=...)
 	$(GO) test -tags e2e -count 1 -timeout 30m ./test/release -run TestAddFixtures -commit "$${COMMIT:?}"
 records: ## add the API, commands and metrics of a commit to the tests (COMMIT=...)

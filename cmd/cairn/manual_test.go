@@ -22,7 +22,7 @@ var foreignFlags = map[string]string{
 	"go-client.md":    "include",
 	"v2-etcdctl.md":   "x",
 	"install.md":      "now",
-	"kubernetes.md":   "set set-literal reuse-values no-hooks all delete-emptydir-data",
+	"kubernetes.md":   "set set-literal reuse-values no-hooks all",
 	"CHANGELOG.md":    "delete-emptydir-data",
 	"control-plane.md": "format patches config " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
