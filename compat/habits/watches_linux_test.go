@@ -82,7 +82,7 @@ func TestCountersBesideConcurrentWriters(t *testing.T) {
 			return s.metric(`grpc_server_handled_total{.*serverpb.Watch.*}`) != ""
 		}))
 		for _, name := range []string{"etcd_debugging_mvcc_current_revision",
-			"etcd_debugging_mvcc_keys_total",
+			"etcd_debugging_mvcc_keys_total", "etcd_mvcc_put_total",
 			"etcd_debugging_mvcc_events_total", "grpc_server_started_total{.*serverpb.Watch.*}",
 			"grpc_server_msg_sent_total{.*serverpb.Watch.*}"} {
 			seen[name] = s.metric(name)
