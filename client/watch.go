@@ -54,7 +54,8 @@ type WatchResponse struct {
 	// CancelReason is the server's reason for ending the watch.
 	CancelReason string
 	// Broadcast marks progress that all watches of the stream get, as after RequestProgress.
-	Broadcast bool
+	// The JSON of a response leaves it out, because that is the output of etcdctl.
+	Broadcast bool `json:"-"`
 
 	closeErr error
 	restored bool // CompactRevision is set because the cluster was restored from a backup
