@@ -32,10 +32,13 @@ func resolveTarget(path string) (target string, direct bool, _ error) {
 		return "", false, fmt.Errorf("%s is no file and no pipe: name a file for the snapshot", path)
 	}
 	for range maxLinks {
-		dir, name := filepath.Split(path)
-		dir, err := filepath.EvalSymlinks(cmp.Or(dir, "."))
+		given, name := filepath.Split(path)
+		dir, err := filepath.EvalSymlinks(cmp.Or(given, "."))
 		if err != nil {
 			return path, false, nil // the creation of the file reports it
+		}
+		if !isSameFile(cmp.Or(given, "."), dir) {
+			return path, false, nil // only the kernel can follow a link such as /proc/PID/root
 		}
 		path = filepath.Join(dir, name)
 		if dir == "/dev/fd" || strings.HasPrefix(dir, "/proc/") {
@@ -52,6 +55,12 @@ func resolveTarget(path string) (target string, direct bool, _ error) {
 		path = next
 	}
 	return "", false, fmt.Errorf("%s leads through too many links", path)
+}
+
+func isSameFile(a, b string) bool {
+	infoA, _ := os.Stat(a)
+	infoB, _ := os.Stat(b)
+	return os.SameFile(infoA, infoB) // false after an error
 }
 
 // saveDirectly is Save without an unfinished file.
