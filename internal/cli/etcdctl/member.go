@@ -238,7 +238,7 @@ func (a *app) memberHeal() *cobra.Command {
 			if len(cfg.Endpoints) != 1 {
 				return badArgs("member heal needs exactly one endpoint")
 			}
-			c, err := a.connectToAny(*cfg)
+			c, err := a.connect(*cfg)
 			if err != nil {
 				return err
 			}
