@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -52,5 +53,20 @@ func TestAPlainWatcherGetsNoProgressBeforeAMove(t *testing.T) {
 		got := c.drain()
 		require.Len(t, got, 1)
 		require.EqualValues(t, 1, got[0].WatchId)
+	})
+}
+
+func TestAPlainWatcherStaysIfItsNextRevisionIsCompacted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		c := k.connect(Config{})
+		c.stream.Create(Create{ID: 1, Range: wire.One("a")})
+		k.put("a", "")
+		c.drain()
+		for _, moves := range []bool{true, false} {
+			k.put("other", "")
+			k.tx(func(b engine.Batch) { require.NoError(t, k.store.Compact(b, k.store.Rev())) })
+			require.Equal(t, moves, c.stream.PrepareMove())
+		}
 	})
 }

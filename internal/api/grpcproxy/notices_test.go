@@ -116,3 +116,13 @@ func TestProgressDoesNotWaitForAWatchThatTheClusterLacks(t *testing.T) {
 		require.Equal(t, []int64{3}, c.read())
 	})
 }
+
+func TestANoticeThatReplacesAPeriodicOneIsPeriodic(t *testing.T) {
+	q, w, newer := newQueue(), &watcher{}, &pb.WatchResponse{}
+	q.push(delivery{w: w, notice: true, periodic: true})
+	q.push(delivery{w: w, notice: true, resp: newer})
+	<-q.ready
+	got := q.pop()
+	require.Same(t, newer, got.resp)
+	require.True(t, got.periodic, "a client that does not poll would miss it")
+}
