@@ -148,7 +148,8 @@ func withReplacement(c *config.Config, err error) error {
 
 // pairForcesAgain reports whether somebody has written force-new-cluster into the file anew, for
 // one of two voters. Pacemaker does that at each loss of the peer. A mistake loses nothing here:
-// this log has each acknowledged write, and the peer alone has no quorum.
+// this log has each acknowledged write, and the peer alone has no quorum. But if both are forced
+// and cannot reach each other, they become two clusters, as with etcd.
 func (s *Server) pairForcesAgain(logged bootstrap.Cluster, applied *cluster.View) bool {
 	info, err := os.Stat(s.cfg.ForcingFile())
 	if err != nil || !s.cfg.Dir().ForcedBefore(info.ModTime()) {
