@@ -211,3 +211,31 @@ func TestPoolsFitIntoHalfOfALargeLimit(t *testing.T) {
 		require.Positive(t, left, limit)
 	}
 }
+
+func TestClientsOfOneSlowLinkOweTheRateTogether(t *testing.T) {
+	const clients = 32
+	for _, pace := range []Pace{Sending, Reading} {
+		for link, aborts := range map[int64]int64{pace.Rate: 1, pace.Rate / 2: clients} {
+			synctest.Test(t, func(t *testing.T) {
+				p := &Pool{Size: clients, Pace: pace}
+				var grants []*Grant
+				for range clients + 1 {
+					g := p.NewGrant("", nil)
+					defer g.Release()
+					if g.Ask(1, Ordinary, func() {}) {
+						g.OnStall(func() bool { return true })
+						grants = append(grants, g)
+					}
+				}
+				for range 100 {
+					grants[0].Progress(1) // the progress of the others must not hide this client
+					for _, g := range grants[1:] {
+						g.Progress(int(link / clients))
+					}
+					time.Sleep(time.Second)
+				}
+				require.Equal(t, aborts, p.Stats().Aborts, "%d bytes a second", link)
+			})
+		}
+	}
+}

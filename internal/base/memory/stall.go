@@ -8,7 +8,8 @@ import (
 )
 
 // Pace is how fast a client must be while others wait for its memory. It has Grace at first, and
-// earns a second for each Rate bytes.
+// earns a second for each Rate bytes. The connections that hold memory may all share one slow link,
+// so each of them owes only an equal part of Rate.
 type Pace struct {
 	Rate     int64
 	MaxPause time.Duration
@@ -77,6 +78,7 @@ type stall struct {
 	since       time.Time // earlier pauses do not count
 	due         time.Time // when the client is too slow, if it has moved no bytes
 	bytesBefore int64     // of the meter
+	sharers     int64     // the most connections that have held memory at once since OnStall
 }
 
 // Progress counts n bytes that the client has sent or read.
@@ -89,7 +91,7 @@ func (g *Grant) OnStall(abort func() bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	bytes, _ := g.meter.read(now)
-	g.stall = stall{abort, now, now.Add(Grace), bytes}
+	g.stall = stall{abort, now, now.Add(Grace), bytes, 1}
 	if p.watched == nil {
 		p.watched = map[*Grant]struct{}{}
 	}
@@ -109,7 +111,7 @@ func (g *Grant) stalled(now time.Time) bool {
 	if g.meter != &g.own { // other calls on the link must not keep this one for ever
 		bytes = min(bytes, g.pool.Size/2)
 	}
-	earned := pace.TimeFor(bytes)
+	earned := pace.TimeFor(bytes * g.sharers)
 	if latest := last.Add(pace.MaxLead - earned); latest.Before(g.due) {
 		g.due = latest
 	}
@@ -149,7 +151,12 @@ func (p *Pool) checkStalls(late time.Duration) {
 func (p *Pool) EndStalled(now time.Time) {
 	stalled := map[*Grant]func() bool{}
 	p.mu.Lock()
+	connections := map[*Meter]struct{}{}
 	for g := range p.watched { // in any order
+		connections[g.meter] = struct{}{}
+	}
+	for g := range p.watched { // in any order
+		g.sharers = max(g.sharers, int64(len(connections)))
 		othersWait := p.waiters() > 1 || p.waiters() == 1 && p.next().meter != g.meter
 		if othersWait && g.stalled(now) {
 			stalled[g] = g.abort
