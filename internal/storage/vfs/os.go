@@ -56,6 +56,16 @@ func (o osFS) adopt(name string) {
 	o.owner.take(name, FileMode)
 }
 
+// GetDiskUsage implements FS. Some file systems, such as ramfs, report zeros for "unknown". That
+// becomes an error here, so that no caller can take such a disk for a full one.
+func (o osFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+	u, err := o.FS.GetDiskUsage(path)
+	if err == nil && u.TotalBytes == 0 {
+		return u, vfs.ErrUnsupported
+	}
+	return u, err
+}
+
 // Truncate implements Truncater.
 func (o osFS) Truncate(name string, size int64) error { return os.Truncate(name, size) }
 
