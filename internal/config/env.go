@@ -23,6 +23,8 @@ type Env struct {
 	Recover func()
 	// Recovering makes this start remove all other members, unless they have a quorum again.
 	Recovering bool
+	// NoWindow lets no write wait for its turn. Tests compare the window with such a member.
+	NoWindow bool
 }
 
 // Env returns what SetEnv has set.

@@ -81,9 +81,11 @@ func (h *Host) write(w *replica.Write) error {
 			s.GetMetadata().GetIndex())
 	}
 	for _, s := range w.Steps {
+		began := time.Now()
 		if err := h.step(&s); err != nil {
 			return err
 		}
+		h.shared.StepTook(&s, time.Since(began))
 	}
 	return nil
 }

@@ -48,6 +48,8 @@ type Settings struct {
 	CheckAtStart int64
 	// StrictChecks refuses membership changes that endanger the quorum (--strict-reconfig-check).
 	StrictChecks bool
+	// NoWindow lets no write wait for its turn, for comparisons in tests.
+	NoWindow bool
 	// Archived keeps old log for the archive (--archive).
 	Archived bool
 	// RedirectClients lets a member that cannot serve send its clients away (--redirect-clients).

@@ -115,6 +115,21 @@ func (p *Proposals) noteApplied(now time.Duration, entries int, bytes int64) {
 	p.turns.Applied(now, entries, bytes)
 }
 
+// StepTook tells the turns how long the disk has needed for a step of a Write. Any goroutine may
+// call it.
+func (p *Proposals) StepTook(s *Step, took time.Duration) {
+	if len(s.Entries) == 0 {
+		return
+	}
+	synced := turns.Sync{Entries: len(s.Entries), Took: took}
+	for _, e := range s.Entries {
+		synced.Bytes += int64(len(e.GetData()))
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.turns.Synced(synced)
+}
+
 // Submit queues a command before all that wait for their turn. t is nil if no caller waits for the
 // effect. The command belongs to the term onlyIn, or to none if that is 0. An error is a refusal:
 // the command has no effect.

@@ -39,6 +39,7 @@ type Shared struct {
 func newShared(cfg *Config) *Shared {
 	s := &Shared{Proposals: NewProposals(), deadlines: NewDeadlines()}
 	s.deadlines.sabotage = cfg.Sabotage
+	s.turns.NoWindow = cfg.NoWindow
 	s.status.Store(&Status{})
 	s.outlook.Store(&Outlook{})
 	s.lastID.Store(cfg.FirstID)

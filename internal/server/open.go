@@ -271,6 +271,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 			CompareEvery:    cfg.CompareEvery(),
 			DowngradeEvery:  cfg.DowngradeCheckTime,
 			Mirror:          cfg.Mirror(),
+			NoWindow:        cfg.Env().NoWindow,
 			StrictChecks:    cfg.StrictReconfigCheck,
 			Autopilot: replica.Autopilot{Enabled: cfg.Autopilot.Enabled, Zone: cfg.Autopilot.Zone,
 				Priority: cfg.Autopilot.LeaderPriority, ReplaceAfter: cfg.Autopilot.ReplaceAfter,

@@ -39,6 +39,7 @@ type Features struct {
 	LocalHistory bool
 	Proxy        bool // a gRPC proxy runs at ProxyURL
 	LittleMemory bool // the members have MemoryLimit
+	NoWindow     bool // no write waits for its turn
 
 	// Voters is the size of the cluster. 0 stands for 3.
 	Voters int

@@ -64,7 +64,7 @@ func (m *Member) Start() {
 		ended: make(chan struct{})}
 	cfg := c.options(m)
 	cfg.DataDir = m.dir
-	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk}
+	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk, NoWindow: c.NoWindow}
 	env.Recovering = cfg.Env().Recovering // a test may begin between the command and the restart
 	m.process = p
 	m.running.Go(func() {

@@ -8,10 +8,15 @@ const (
 
 	firstWindow = 256 << 10
 	minWindow   = 32 << 10
-	maxWindow   = 16 << 20
-	// quiet is so little work that it takes about Slack. It has room for the smallest windows of
-	// all members, so members that have slowed down get to see how fast the log is by itself.
-	quiet = 6 * minWindow
+	maxWindow   = 64 << 20
+	// quiet is so little work that it takes about Slack. Members that have slowed down must get to
+	// see how fast the log is by itself. So quiet has room for the smallest windows of all members,
+	// and quietEntries for the call of any size that each of these windows lets through.
+	quiet        = 6 * minWindow
+	quietEntries = 10
+	// In a log that is in use, a write waits for the sync under way, and then for its own. It may
+	// take twice as long, as it may for the distance.
+	syncsPerTrip = 4
 )
 
 // Log is the queue before the replicated log. It times one write after the other, and sets its
@@ -24,6 +29,7 @@ type Log struct {
 	// been slow for another reason, so a quicker write corrects it.
 	distance time.Duration
 	reported time.Duration // the last argument of Apart
+	syncs    syncLatency
 
 	// The present trip. It has ended when timed is nil again.
 	timing  bool
@@ -44,6 +50,25 @@ func (l *Log) Apart(trip time.Duration) {
 	if trip != l.reported {
 		l.reported, l.distance = trip, trip
 	}
+}
+
+// Synced tells of a sync with entries. The window follows a change of the latency at once, so that
+// the throughput stays. To grow by trips would take longer than clients wait on a slow disk.
+func (l *Log) Synced(s Sync) {
+	before := max(syncsPerTrip*l.syncs.confirmed, Slack)
+	l.syncs = l.syncs.after(s)
+	l.resize(max(syncsPerTrip*l.syncs.confirmed, Slack), before)
+}
+
+func (l *Log) resize(by, over time.Duration) {
+	l.Window = min(max(scale(l.Window, by, over), minWindow), maxWindow)
+}
+
+// target returns how long a write may take under load. Only the idle time shows the disks of the
+// other members, so what it has beyond Slack may be a sync, too.
+func (l *Log) target() time.Duration {
+	sync := max(l.syncs.confirmed, l.idle-l.distance-Slack)
+	return Slack + max(2*l.idle, 2*l.distance+syncsPerTrip*sync)
 }
 
 // Sent tells that raft has got the calls that were started, and that c is the last of them.
@@ -73,12 +98,16 @@ func (l *Log) Applied(now time.Duration, entries int, bytes int64) {
 	took := max(now-l.began, 1)
 	// A trip under load says nothing about the idle log. If it counted, the members would take each
 	// other's queues for distance, and raise their windows without end.
-	if l.entries == 1 || max(l.own, l.bytes) <= quiet {
+	work := max(l.own, l.bytes)
+	switch {
+	case l.entries == 1 || work <= quiet:
 		l.idle = max(l.idle, took-Slack)
+	case l.entries <= quietEntries:
+		l.idle = max(l.idle, took-scale(Slack, work, quiet))
 	}
 	l.idle, l.distance = min(l.idle, took), min(l.distance, took)
-	factor := min(max(float64(2*max(l.idle, l.distance)+Slack)/float64(took), 0.5), 2)
-	if factor < 1 || l.limited {
-		l.Window = min(max(int64(float64(l.Window)*factor), minWindow), maxWindow)
+	target := min(max(l.target(), took/2), 2*took)
+	if target < took || l.limited {
+		l.resize(target, took)
 	}
 }

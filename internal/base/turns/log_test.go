@@ -63,7 +63,7 @@ func TestTheWindowIsWhatTheLogFinishesSoon(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			took, used := c.trips(200)
-			require.LessOrEqual(t, took, 2*c.idle+2*Slack, "also after a long time")
+			require.LessOrEqual(t, took, max(2*c.idle+2*Slack, 4*c.idle), "also after a long time")
 			require.Greater(t, used, 0.4)
 		})
 	}

@@ -61,6 +61,8 @@ const (
 // call are under way.
 type Queue struct {
 	Window int64
+	// NoWindow starts each call at once.
+	NoWindow bool
 	// Seat, unless it is 0, is the most that one call takes of the window: a long read keeps one
 	// processor busy, however long it is.
 	Seat int64
@@ -137,7 +139,7 @@ func (q *Queue) Add(c *Call) Verdict {
 		q.stats.Refused++
 		q.remove(c)
 		return Full
-	case q.root.waiting == 0 && q.inTurn < q.Window:
+	case q.NoWindow || q.root.waiting == 0 && q.inTurn < q.Window:
 		q.start(c, &q.inTurn)
 	case f.waiting == 0 && f.held+c.Cost <= f.share(q.Window) && q.passing < q.Window:
 		q.start(c, &q.passing)
