@@ -39,6 +39,7 @@ func (d Dir) SaveBeforeHeal(
 	if err != nil {
 		return "", err
 	}
+	f = vfs.Bulk(f, nil)
 	sum := sha256.New()
 	if _, err = image.WriteTo(io.MultiWriter(sum, f)); err == nil {
 		_, err = f.Write(sum.Sum(nil))

@@ -307,7 +307,7 @@ func (d *Databases) save(name string, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, r)
+	_, err = io.Copy(vfs.Bulk(f, nil), r)
 	return errors.Join(err, f.Close())
 }
 

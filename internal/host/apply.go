@@ -28,6 +28,7 @@ func (h *Host) applier() {
 	eff := machine.Effects{Postpone: true}
 	var answers []replica.Answer
 	up := newUpkeep(h)
+	up.index.prefetch()
 	defer up.compact.stop()
 	var applying time.Duration // of the last batches
 	// After a failure nothing is applied, but functions still run: an operator needs a backup then.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
 const (
@@ -26,6 +27,22 @@ type indexKeeper struct {
 	saving time.Duration    // time of the steps since the last save
 	left   time.Duration    // of the pause
 	rev    int64            // when pause was set
+}
+
+// prefetch reads the values from the disk in order, before the steps take them into memory. So no
+// write waits behind a step that waits for the disk, and a first list needs few random reads.
+func (k *indexKeeper) prefetch() {
+	h, m := k.host, k.host.machine()
+	lo, hi, resume := m.HoldWarming()
+	disk, ok := m.Engine().(engine.Prefetcher)
+	if !ok || lo == nil {
+		resume()
+		return
+	}
+	h.life.spawn(func() {
+		disk.Prefetch(h.life.ctx, lo, hi, m.View().KV.Memory().Budget)
+		h.applies.put(applyWork{call: resume})
+	})
 }
 
 // due reports whether a step waits to be taken.

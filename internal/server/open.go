@@ -24,6 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
@@ -122,6 +123,11 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	}
 	if err := dir.EndJoining(); err != nil {
 		return nil, err
+	}
+	if cfg.Env().FS == nil {
+		var release func()
+		options.Queue, release = diskqueue.ForLog(dir.WAL())
+		s.closers.push(release)
 	}
 	dir.FS = s.logFS
 	log, recovered, err := dir.OpenLog(options)

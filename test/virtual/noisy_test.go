@@ -95,7 +95,7 @@ func (r *run) makeNoise(at *virtual.Member) (end func()) {
 }
 
 func TestANoisyClientSlowsOnlyItself(t *testing.T) {
-	const syncTime, calls = 20 * time.Millisecond, 300
+	const syncTime, calls = 20 * time.Millisecond, 900
 	virtual.Test(t, func(t *testing.T) {
 		c := virtual.New(t, virtual.Features{})
 		at, ctx := c.Followers()[0], t.Context()

@@ -56,6 +56,9 @@ func (m *Machine) IndexDue(maySave bool) bool {
 	return m.freeing() || m.kv.Warming() || m.kv.Sparse() || maySave && m.kv.SaveDue()
 }
 
+// HoldWarming is that of mvcc.Store.
+func (m *Machine) HoldWarming() (lo, hi []byte, resume func()) { return m.kv.HoldWarming() }
+
 // freeing reports whether the next IndexStep frees memory.
 func (m *Machine) freeing() bool { return m.kv.Sweeping() || m.kv.OverBudget() }
 

@@ -111,6 +111,7 @@ func (s *Store) replace(old wire.KV, form func(item) item) {
 type warming struct {
 	next []byte // key of the next record in the engine; nil when all is done
 	end  []byte
+	held bool
 }
 
 // ages adds up the sizes of evicted records by their revisions.
@@ -137,7 +138,14 @@ func (a *ages) newest(room int64) (w warming) {
 }
 
 // Warming reports whether Warm has something to do.
-func (s *Store) Warming() bool { return s.warming.next != nil }
+func (s *Store) Warming() bool { return s.warming.next != nil && !s.warming.held }
+
+// HoldWarming makes Warming false until resume is called. It returns the range of the engine that
+// Warm will read; lo is nil if there is none.
+func (s *Store) HoldWarming() (lo, hi []byte, resume func()) {
+	s.warming.held = true
+	return s.warming.next, s.warming.end, func() { s.warming.held = false }
+}
 
 // Warm reads about n records from the engine, and keeps those in memory that are stubs there.
 func (s *Store) Warm(n int) error {

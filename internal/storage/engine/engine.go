@@ -79,6 +79,13 @@ type Importer interface {
 	Import(s Space, pairs func(add func(key, value []byte) error) error) error
 }
 
+// Prefetcher is an engine whose disk reads records much faster in order than one by one.
+type Prefetcher interface {
+	// Prefetch brings up to limit bytes of a range of the space Key into the cache of the system.
+	// It is only a hint: the reads that follow report any error.
+	Prefetch(ctx context.Context, lo, hi []byte, limit int64)
+}
+
 // Weigher is an engine that does not know the size of a record when it deletes it.
 type Weigher interface {
 	// Weigh makes Sizes.InUse leave out the records that were deleted before the call, or before

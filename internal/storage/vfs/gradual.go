@@ -5,13 +5,14 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 )
 
 const (
-	freeStep = 1 << 20 // bytes that are freed at once
+	freeStep = 1 << 20 // bytes that are freed at once, for each diskqueue.MinPiece
 	// maxRemoved bounds the files that wait, and are open. Then Remove waits.
 	maxRemoved = 8
 )
@@ -83,20 +84,29 @@ func (g *Gradual) next() *os.File {
 	return g.removed[0]
 }
 
-// free pauses after each step for as long as the step took.
+// free takes a turn in the queue of the disk for each step.
 func (g *Gradual) free(f *os.File) {
 	defer f.Close() // this frees what is left
 	info, err := f.Stat()
 	if err == nil { // a crash must not bring the name back with a part of the content
 		err = SyncDir(g, filepath.Dir(f.Name()))
 	}
-	for freed := int64(freeStep); err == nil && freed < info.Size(); freed += freeStep {
-		began := time.Now()
-		if err = f.Truncate(info.Size() - freed); g.isClosed() {
-			return
-		}
-		time.Sleep(time.Since(began))
+	if err != nil {
+		return
 	}
+	queue := diskqueue.Of(f)
+	for size := info.Size(); err == nil && size > freeStep && !g.isClosed(); {
+		debt := g.debt()
+		size = max(0, size-queue.Piece(debt)/diskqueue.MinPiece*freeStep)
+		err = queue.Do(debt, func() error { return f.Truncate(size) })
+	}
+}
+
+// debt grows with the files that wait behind the first one.
+func (g *Gradual) debt() diskqueue.Debt {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return diskqueue.Debt(len(g.removed)-1) / maxRemoved
 }
 
 func (g *Gradual) isClosed() bool {

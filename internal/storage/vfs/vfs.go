@@ -81,6 +81,7 @@ func WriteFile(fs FS, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
+	f = Bulk(f, nil)
 	// Write may change its argument; the caller's bytes stay his.
 	_, err = f.Write(append([]byte(nil), data...))
 	if err == nil {

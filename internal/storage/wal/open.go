@@ -111,10 +111,11 @@ func create(
 	if first.Short {
 		size = min(size, shortSegment)
 	}
-	f, err := makeSegment(fs, request{path: fs.PathJoin(tmp, segmentName(0, 0)), size: size}, nil)
+	made, err := makeSegment(fs, request{path: fs.PathJoin(tmp, segmentName(0, 0)), size: size}, nil)
 	if err != nil {
 		return err
 	}
+	f := made.file
 	var enc encoder
 	enc.head(f, o.NoteSize || first.Short)
 	enc.metadata(meta)

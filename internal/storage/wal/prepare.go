@@ -3,7 +3,9 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -13,16 +15,18 @@ type prepared struct {
 	path  string
 	size  int64
 	index uint64 // it will have in its name
+	// unfilled is the number of bytes at its end that are only allocated.
+	unfilled int64
 }
 
 // preparer makes segment files ahead of time. A file is filled with zeros, so
 // that a sync of the log later on has nothing but data to write: no size, no
 // allocation. Log.mu guards it, but for the goroutine's channels.
 type preparer struct {
-	cutting  *prepared // taken by begin, for commit
-	asked    bool      // the goroutine was asked for one
-	writes   int       // to the present segment
-	bytes    int       // of these writes
+	cutting  *prepared   // taken by begin, for commit
+	asked    bool        // the goroutine was asked for one
+	average  int         // bytes of the last writes
+	skipFill atomic.Bool // see request.skipFill
 	requests chan request
 	results  chan result
 	quit     chan struct{}
@@ -33,9 +37,12 @@ type preparer struct {
 type request struct {
 	path string
 	size int64
-	// unfilled only allocates the file. It reads as zeros, too.
-	unfilled bool
+	// skipFill is set while the writes are large, or the log waits for the file. The rest of the
+	// file is then only allocated. It reads as zeros, too. skipFill may be nil.
+	skipFill *atomic.Bool
 }
+
+func (q request) needless() bool { return q.skipFill != nil && q.skipFill.Load() }
 
 type result struct {
 	made *prepared
@@ -49,6 +56,8 @@ const (
 	fillWriteBytes = 4 << 10
 	// From largeWriteBytes on, to write the zeros costs more than the syncs gain.
 	largeWriteBytes = 128 << 10
+	// averageWrites is about the number of writes that decide whether they are large.
+	averageWrites = 16
 	// maxFillWithoutDisk bounds the filling on a file system without a disk,
 	// where it gains nothing.
 	maxFillWithoutDisk = 1 << 20
@@ -57,36 +66,79 @@ const (
 var errStopped = errors.New("stopped")
 
 // makeSegment makes a file of zeros. A closed quit gives errStopped.
-func makeSegment(fs vfs.FS, q request, quit <-chan struct{}) (f vfs.File, err error) {
-	if f, err = fs.Create(q.path, vfs.Unspecified); err != nil {
+func makeSegment(fs vfs.FS, q request, quit <-chan struct{}) (*prepared, error) {
+	f, err := fs.Create(q.path, vfs.Unspecified)
+	if err != nil {
 		return nil, err
 	}
-	from, size := int64(0), q.size
-	if f.Fd() == noDescriptor {
-		size = min(size, maxFillWithoutDisk)
-	} else if err := f.Preallocate(0, size); err != nil && !unsupported(err) {
-		return nil, errors.Join(fmt.Errorf("allocate: %w", err), f.Close())
-	} else if err == nil && q.unfilled {
-		from = max(0, size-fillWriteBytes) // this write sets the size
+	unfilled, err := fillSegment(f, q, quit)
+	if err == nil {
+		err = f.Sync()
 	}
-	for at := from; at < size; at += fillChunk {
-		select {
-		case <-quit:
-			return nil, errors.Join(errStopped, f.Close())
-		default:
-		}
-		if err := writeZeros(f, at, min(at+fillChunk, size)); err != nil {
-			return nil, errors.Join(err, f.Close())
-		}
-		// In small steps, so that syncs of the log need not wait for long.
-		if err := f.SyncData(); err != nil {
-			return nil, errors.Join(err, f.Close())
-		}
-	}
-	if err := f.Sync(); err != nil {
+	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return f, nil
+	return &prepared{file: f, path: q.path, size: q.size, unfilled: unfilled}, nil
+}
+
+// fillSegment gives a new file its size. It returns how many bytes at the end it has only allocated.
+func fillSegment(f vfs.File, q request, quit <-chan struct{}) (unfilled int64, err error) {
+	size, allocated := q.size, false
+	if f.Fd() == noDescriptor {
+		size = min(size, maxFillWithoutDisk)
+	} else {
+		err = f.Preallocate(0, size)
+		if err != nil && !unsupported(err) {
+			return 0, fmt.Errorf("allocate: %w", err)
+		}
+		allocated = err == nil
+	}
+	cursor := diskqueue.NewCursor(f, func() diskqueue.Debt {
+		if q.needless() {
+			return 1 // the file system cannot allocate, so the zeros have to keep up with the log
+		}
+		return 0
+	})
+	step := int64(fillChunk)
+	if cursor.Queued() {
+		step = diskqueue.MinPiece
+	}
+	for at := int64(0); at < size; at += step {
+		select {
+		case <-quit:
+			return 0, errStopped
+		default:
+		}
+		if allocated && q.needless() {
+			return size - at, writeZeros(f, max(0, size-fillWriteBytes), size) // it sets the size
+		}
+		end := min(at+step, size)
+		if err := writeZeros(f, at, end); err != nil {
+			return 0, err
+		}
+		if cursor.Queued() {
+			err = cursor.WriteBack(end)
+		} else {
+			err = f.SyncData() // in small steps, so that syncs of the log need not wait for long
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return 0, nil
+}
+
+// fillAhead puts zeros behind a write that has reached the unfilled part of its segment. The sync
+// of that write has to commit the journal of the file system anyway, and the next ones need not.
+// Without that, a short flood would leave each sync of a whole segment three times as slow.
+func (l *Log) fillAhead() error {
+	size := l.segments[len(l.segments)-1].size
+	if l.off <= size-l.unfilled || l.off >= size || l.prep.large() {
+		return nil
+	}
+	end := min(l.off+2*largeWriteBytes, size)
+	l.unfilled = size - end
+	return vfs.Retry(l.wait, func() error { return writeZeros(l.file, l.off, end) })
 }
 
 func writeZeros(f vfs.File, from, to int64) error {
@@ -128,19 +180,19 @@ func prepare(fs vfs.FS, q request, quit <-chan struct{}) (*prepared, error) {
 	if u, err := fs.GetDiskUsage(fs.PathDir(q.path)); err == nil && u.TotalBytes > 0 {
 		q.size = min(q.size, int64(u.AvailBytes/4)) // the database needs the last space, too
 	}
-	f, err := makeSegment(fs, q, quit)
+	made, err := makeSegment(fs, q, quit)
 	if err != nil {
 		_ = fs.Remove(q.path) // or the next Open does
 		return nil, err
 	}
-	return &prepared{file: f, path: q.path, size: q.size}, nil
+	return made, nil
 }
 
 // want counts a write. It requests the next segment when half of the present one is used, or if
 // that is short.
 func (p *preparer) want(l *Log) {
-	p.writes++
-	p.bytes += len(l.enc.buf)
+	p.average += (len(l.enc.buf) - p.average) / averageWrites
+	p.skipFill.Store(p.large())
 	if p.requests != nil && !p.asked && (l.off >= l.opts.SegmentSize/2 || l.short()) {
 		p.asked = true
 		p.requests <- p.next(l)
@@ -149,8 +201,10 @@ func (p *preparer) want(l *Log) {
 
 // next expects the next segment to get writes like those of the present one.
 func (p *preparer) next(l *Log) request {
-	return request{l.tempPath(), l.opts.SegmentSize, p.bytes/max(1, p.writes) >= largeWriteBytes}
+	return request{l.tempPath(), l.opts.SegmentSize, &p.skipFill}
 }
+
+func (p *preparer) large() bool { return p.average >= largeWriteBytes }
 
 // tempPath is where the next segment is prepared.
 func (l *Log) tempPath() string {
@@ -162,12 +216,12 @@ func (l *Log) tempPath() string {
 func (p *preparer) take(l *Log) (*prepared, error) {
 	var r result
 	if p.asked {
+		p.skipFill.Store(true)
 		r = <-p.results
 		p.asked = false
 	} else {
 		r.made, r.err = prepare(l.fs, p.next(l), nil)
 	}
-	p.writes, p.bytes = 0, 0
 	if r.err != nil {
 		// The disk may have too little space for a whole segment, but enough for a small one.
 		r.err = vfs.Retry(l.wait, func() (err error) {

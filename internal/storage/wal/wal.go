@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/base/slowlock"
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -57,6 +58,8 @@ type Options struct {
 	// Background lets a goroutine prepare the next segment. Without it the
 	// Append that needs one does.
 	Background bool
+	// Queue, if set, is told when the log needs its disk.
+	Queue *diskqueue.Queue
 	// OnSync, if set, is told how long each sync took, together with the write before it: a direct
 	// write waits for the disk, too. Append and Mark call it before they return, when the log is
 	// not locked any more.
@@ -102,6 +105,7 @@ type Log struct {
 	segments  []segment
 	file      vfs.File // the last segment
 	off       int64    // where its next record goes
+	unfilled  int64    // bytes at its end that are only allocated, as far as this process knows
 	dirty     bool     // it holds records not synced
 	stateEnd  bool     // its last record is a hard state
 	enc       encoder

@@ -478,18 +478,18 @@ func TestShortFirstSegment(t *testing.T) {
 
 // A segment for large writes is only allocated. It has the same size and bytes as a filled one.
 func TestOnlySmallWritesGetAFilledSegment(t *testing.T) {
-	dir, o := t.TempDir()+"/wal", Options{SegmentSize: 1 << 20, Background: true, NoteSize: true}
+	dir, o := t.TempDir()+"/wal", Options{SegmentSize: 4 << 20, Background: true, NoteSize: true}
 	l, err := Create(vfs.OS(), dir, testMeta, o)
 	require.NoError(t, err)
-	for i, size := range []int{largeWriteBytes, 1000, largeWriteBytes} {
+	for i, size := range []int{2 * largeWriteBytes, 1000, 2 * largeWriteBytes} {
 		unfilled := false
 		for len(l.segments) == i+1 {
-			unfilled = l.prep.next(l).unfilled
+			unfilled = l.prep.next(l).needless()
 			e := &raftpb.Entry{Index: new(l.last + 1), Term: new(uint64(1)),
 				Data: make([]byte, size)}
 			require.NoError(t, l.Append(nil, []*raftpb.Entry{e}, false))
 		}
-		require.Equal(t, size == largeWriteBytes, unfilled)
+		require.Equal(t, size > largeWriteBytes, unfilled)
 		file, err := os.ReadFile(l.path(l.segments[i+1].name))
 		require.NoError(t, err)
 		require.True(t, bytes.Equal(make([]byte, o.SegmentSize-l.off), file[l.off:]))

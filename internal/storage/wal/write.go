@@ -71,6 +71,9 @@ func (l *Log) commit(sync bool) error {
 	l.off += int64(len(l.enc.buf))
 	l.written += int64(len(l.enc.buf))
 	l.dirty = true
+	if err := l.fillAhead(); err != nil {
+		return l.poison("write", err)
+	}
 	l.prep.want(l)
 	return l.syncLocked(sync)
 }
@@ -108,7 +111,7 @@ func (l *Log) cut(next *prepared) error {
 	}
 	old := l.file
 	l.segments[len(l.segments)-1].size = max(l.off, l.segments[len(l.segments)-1].size)
-	l.file = next.file
+	l.file, l.unfilled = next.file, next.unfilled
 	l.off = int64(len(l.enc.buf))
 	l.dirty = false
 	l.segments = append(l.segments, seg)
@@ -152,6 +155,7 @@ func (l *Log) writeOnce(f vfs.File, at int64) error {
 
 // sync runs one sync and notes how long it took.
 func (l *Log) sync(sync func() error) error {
+	l.opts.Queue.LogSynced()
 	if l.opts.OnSync == nil {
 		return sync()
 	}

@@ -160,7 +160,9 @@ func (e *Engine) listener() *pebble.EventListener {
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { e.warnings.stalled(info.Reason) },
 		WriteStallEnd:   e.warnings.resumed,
 		DataCorruption:  e.damaged,
+		FlushBegin:      func(info pebble.FlushInfo) { e.debts.beginFlush(int64(info.InputBytes)) },
 		FlushEnd: func(info pebble.FlushInfo) {
+			e.debts.endFlush()
 			switch {
 			case !info.Done:
 			case info.Err == nil || info.Err.Error() == emptyTable:
@@ -171,8 +173,12 @@ func (e *Engine) listener() *pebble.EventListener {
 				e.fail.note(info.Err, false)
 			}
 		},
-		CompactionEnd: func(pebble.CompactionInfo) { e.size.stale.Store(true) },
-		TableDeleted:  func(pebble.TableDeleteInfo) { e.size.stale.Store(true) },
+		CompactionBegin: func(pebble.CompactionInfo) { e.debts.countMerges(1) },
+		CompactionEnd: func(pebble.CompactionInfo) {
+			e.debts.countMerges(-1)
+			e.size.stale.Store(true)
+		},
+		TableDeleted: func(pebble.TableDeleteInfo) { e.size.stale.Store(true) },
 	}
 	l.EnsureDefaults(nil)
 	return l

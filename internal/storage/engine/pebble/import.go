@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
@@ -113,8 +114,10 @@ func (im *importer) openTable() error {
 		return e.wrap("import", err)
 	}
 	im.paths = append(im.paths, path)
-	im.table = sstable.NewWriter(&tableFile{file: f},
-		e.opts.MakeWriterOptions(0, e.db.TableFormat()))
+	options := e.opts.MakeWriterOptions(0, e.db.TableFormat())
+	options.Compression = sstable.NoCompression // a restore would wait for the processor
+	f = vfs.Bulk(f, func() diskqueue.Debt { return diskqueue.Awaited })
+	im.table = sstable.NewWriter(&tableFile{file: f}, options)
 	return nil
 }
 

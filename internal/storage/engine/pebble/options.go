@@ -44,10 +44,17 @@ const (
 // higher one needs a new format of the data directory (docs/format/datadir.md).
 const format = pebble.FormatValueSeparation
 
+// flushCompression is for all levels but the lowest. It keeps a block as it is unless that saves a
+// quarter: a backup of such blocks would lose more time than the disk gains.
+var flushCompression = func() *sstable.CompressionProfile {
+	profile := *sstable.SnappyCompression
+	profile.MinReductionPercent = 25
+	return &profile
+}()
+
 // pebbleOptions is the tuning for this content: records written once, mostly
 // under ascending keys, so that most compactions move a table and copy
-// nothing. Packing is left to the lowest level, where what is copied at all
-// comes to rest.
+// nothing.
 func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 	opts := &pebble.Options{
 		FS:                          fs,
@@ -57,7 +64,7 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		ErrorIfNotExists:            o.ReadOnly,
 		FormatMajorVersion:          format,
 		MemTableSize:                uint64(o.MemTableSize),
-		MemTableStopWritesThreshold: 4,
+		MemTableStopWritesThreshold: memTables,
 		L0CompactionThreshold:       16,  // merge when 8 tables overlap: pebble counts each twice
 		L0StopWritesThreshold:       256, // overlapping tables; each flush adds one of Meta
 		LBaseMaxBytes:               64 << 20,
@@ -72,7 +79,7 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 	opts.Experimental.ReadSamplingMultiplier = -1 // reads start no merges
 	opts.TargetFileSizes = tableSizes(o.MemTableSize)
 	for i := range opts.Levels {
-		profile := sstable.NoCompression
+		profile := flushCompression
 		if i == len(opts.Levels)-1 {
 			profile = sstable.SnappyCompression
 		}

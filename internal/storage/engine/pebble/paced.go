@@ -2,82 +2,86 @@ package pebble
 
 import (
 	"errors"
+	"slices"
 	"strings"
-	"sync"
-	"time"
 
-	"github.com/cairn-kv/cairn/internal/base/pace"
+	pvfs "github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// A flush or a merge pauses only while it writes more than lightCommits times as many bytes as the
-// commits do. So it runs at full speed under a heavy load.
-const lightCommits = 16
+// flushCategory is pebble's label for the tables of a flush.
+const flushCategory vfs.WriteCategory = "pebble-memtable-flush"
 
-// pacedFS writes the tables of flushes and merges in large pieces, and pauses between them.
-// Otherwise a merge would keep a processor and the disk busy for seconds.
+// pacedFS sends flushes, merges and long scans through the queue of their disk.
 type pacedFS struct {
 	vfs.FS
-	committed func() uint64 // bytes so far
-
-	mu    sync.Mutex
-	pacer pace.Pacer // of all tables: a merge may write many small ones
-}
-
-func newPacedFS(fs vfs.FS, committed func() uint64) *pacedFS {
-	return &pacedFS{FS: fs, committed: committed, pacer: pace.New(committed)}
-}
-
-func (p *pacedFS) pause(began time.Time) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.pacer.Pause(began)
+	debts *debtLedger
 }
 
 // Unwrap implements vfs.FS.
-func (p *pacedFS) Unwrap() vfs.FS { return p.FS }
+func (p pacedFS) Unwrap() vfs.FS { return p.FS }
+
+// Open implements vfs.FS. Pebble opens a table again for each merge and each long scan, and asks
+// the kernel to read far ahead. The queue reads ahead in its place.
+func (p pacedFS) Open(name string, opts ...pvfs.OpenOption) (vfs.File, error) {
+	f, err := p.FS.Open(name, opts...)
+	if err != nil || !slices.Contains(opts, pvfs.SequentialReadsOption) {
+		return f, err
+	}
+	cursor := diskqueue.NewCursor(f, p.debts.mergeDebt)
+	info, err := f.Stat()
+	if err != nil || !cursor.Queued() {
+		return f, nil
+	}
+	return scannedFile{f, cursor, info.Size()}, nil
+}
+
+// scannedFile is a table that one goroutine reads in order.
+type scannedFile struct {
+	vfs.File
+	cursor *diskqueue.Cursor
+	size   int64
+}
+
+// ReadAt implements vfs.File.
+func (f scannedFile) ReadAt(p []byte, at int64) (int, error) {
+	f.cursor.ReadAhead(at, at+int64(len(p)), f.size)
+	return f.File.ReadAt(p, at)
+}
 
 // Create implements vfs.FS.
-func (p *pacedFS) Create(name string, c vfs.WriteCategory) (vfs.File, error) {
+func (p pacedFS) Create(name string, c vfs.WriteCategory) (vfs.File, error) {
 	f, err := p.FS.Create(name, c)
 	if err != nil || !strings.HasSuffix(name, ".sst") {
 		return f, err
 	}
-	return &pacedFile{File: f, fs: p, before: p.committed(), began: time.Now()}, nil
+	if c == flushCategory {
+		return &pacedFile{File: vfs.Bulk(f, p.debts.flushDebt), wrote: func(int) {}}, nil
+	}
+	return &pacedFile{File: vfs.Bulk(f, p.debts.mergeDebt), wrote: p.debts.merged}, nil
 }
 
 // pacedFile is a new table. Pebble only appends to it.
 type pacedFile struct {
 	vfs.File
-	next    piece
-	err     error // of the first write that has failed
-	written uint64
-	fs      *pacedFS
-	before  uint64    // the result of committed when the file was made
-	began   time.Time // when the work on the next piece began
+	next  piece
+	err   error // of the first write that has failed
+	wrote func(bytes int)
 }
 
 // Write implements vfs.File.
 func (f *pacedFile) Write(p []byte) (int, error) {
-	if f.err != nil || f.next.add(p, f.flushAndPause) != nil {
+	if f.err != nil || f.next.add(p, f.flush) != nil {
 		return 0, f.err
 	}
 	return len(p), nil
 }
 
-func (f *pacedFile) flushAndPause() error {
-	err := f.flush()
-	pause := f.fs.pause(f.began)
-	if (f.fs.committed()-f.before)*lightCommits < f.written {
-		time.Sleep(pause)
-	}
-	f.began = time.Now()
-	return err
-}
-
 func (f *pacedFile) flush() error {
 	if f.next.used > 0 {
-		f.written += uint64(f.next.used)
+		f.wrote(f.next.used)
 		f.err = f.next.take().writeTo(f.File)
 	}
 	return f.err

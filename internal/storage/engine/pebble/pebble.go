@@ -42,11 +42,11 @@ type Engine struct {
 	views    map[*view]struct{} // not yet released
 
 	committed      atomic.Uint64 // batches committed
-	committedBytes atomic.Uint64 // their size
 	committing     chan struct{} // see inTurn
 	flushMu        sync.Mutex    // one Flush at a time
 	flushed        uint64        // batches known durable; guarded by flushMu
 	size           sizer
+	debts          debtLedger
 	scale          scale
 	splitter       splitter
 	backlog        backlog
@@ -83,6 +83,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
 	e.defragmenter.garbage = garbage{minGrowth: o.MemTableSize, quota: o.Quota}
 	e.scale.turn = make(chan struct{}, 1)
+	e.debts.memTable = o.MemTableSize
 	e.warnings.log = o.Log
 	e.fail = newFailure(func() {
 		e.mu.Lock()
@@ -92,7 +93,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	// Pebble takes the memory of its tables out of the cache's size.
 	e.cache = pebble.NewCache(o.CacheSize + 2*o.MemTableSize)
 	e.files.FS, e.badBlocks.FS = fs, waitingFS{&e.files, e}
-	opts := pebbleOptions(newPacedFS(gate{&e.badBlocks, e.fail}, e.committedBytes.Load), o, e.cache)
+	opts := pebbleOptions(pacedFS{gate{&e.badBlocks, e.fail}, &e.debts}, o, e.cache)
 	opts.Lock = lock
 	opts.Logger = e.fail
 	opts.Experimental.SpanPolicyFunc = e.splitter.end
@@ -224,12 +225,12 @@ func (e *Engine) apply(b *batch) error {
 	if b.b.Empty() {
 		return nil
 	}
+	e.debts.admit(int64(b.bytes+b.len*memTableNode), e.fail.died)
 	commit := e.inTurn(func() error { return e.db.Apply(b.b, pebble.NoSync) })
 	if err := e.change(commit); err != nil {
 		return e.wrap("commit", err)
 	}
 	e.committed.Add(1)
-	e.committedBytes.Add(uint64(b.bytes))
 	e.size.pending.Add(int64(b.bytes))
 	return nil
 }

@@ -1,0 +1,47 @@
+package diskqueue
+
+import (
+	"os"
+	"slices"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+func deviceOf(f File) (device uint64, known bool) {
+	var st unix.Stat_t
+	err := unix.Fstat(int(f.Fd()), &st)
+	return uint64(st.Dev), err == nil
+}
+
+// writeBack costs the disk one request. A sync would also commit the journal of the file system.
+func writeBack(f File, at, n int64) error {
+	switch err := unix.SyncFileRange(int(f.Fd()), at, n, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT); err {
+	case unix.ENOSYS, unix.EOPNOTSUPP, unix.EPERM, unix.EINVAL, unix.EINTR:
+		return nil // some sandboxes lack the call; the sync of the file writes the bytes then
+	default:
+		return os.NewSyscallError("sync_file_range", err)
+	}
+}
+
+// isCached is also true if the kernel cannot tell.
+func isCached(f File, at, n int64) bool {
+	mapped, err := unix.Mmap(int(f.Fd()), at, int(n), unix.PROT_NONE, unix.MAP_SHARED)
+	if err != nil {
+		return true
+	}
+	defer func() { _ = unix.Munmap(mapped) }()
+	pages := make([]byte, (int(n)+os.Getpagesize()-1)/os.Getpagesize())
+	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(n),
+		uintptr(unsafe.Pointer(&pages[0])))
+	return errno != 0 || !slices.ContainsFunc(pages, func(state byte) bool { return state&1 == 0 })
+}
+
+// readIn asks for exactly one range, and waits for its last byte.
+func readIn(f File, at, n int64) error {
+	if err := unix.Fadvise(int(f.Fd()), at, n, unix.FADV_WILLNEED); err != nil {
+		return err
+	}
+	_, err := unix.Pread(int(f.Fd()), make([]byte, 1), at+n-1)
+	return err
+}

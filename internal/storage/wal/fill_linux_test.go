@@ -1,0 +1,36 @@
+package wal
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+)
+
+func TestSmallWritesFillTheSegmentThatAFloodHasLeft(t *testing.T) {
+	dir, o := t.TempDir()+"/wal", Options{SegmentSize: 4 << 20, NoteSize: true}
+	l, err := Create(vfs.OS(), dir, testMeta, o)
+	require.NoError(t, err)
+	add := func(size int) {
+		e := &raftpb.Entry{Index: new(l.last + 1), Term: new(uint64(1)),
+			Data: bytes.Repeat([]byte{1}, size)}
+		require.NoError(t, l.Append(nil, []*raftpb.Entry{e}, false))
+	}
+	for len(l.segments) == 1 {
+		add(4 * largeWriteBytes)
+	}
+	add(4 * largeWriteBytes)
+	require.Equal(t, o.SegmentSize, l.unfilled)
+	for l.off < o.SegmentSize-20_000 {
+		add(10_000)
+		require.True(t, l.prep.large() || l.off <= o.SegmentSize-l.unfilled)
+	}
+	require.False(t, l.prep.large())
+	require.NoError(t, l.Close())
+	rec, err := Load(vfs.OS(), dir)
+	require.NoError(t, err)
+	require.Len(t, rec.Entries, int(l.last))
+}
