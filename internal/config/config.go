@@ -56,7 +56,6 @@ type Config struct {
 	// ForceNewClusterOnce ignores ForceNewCluster if the last start had it, too. Set it if the
 	// option comes from a place where it may be forgotten, such as a file.
 	ForceNewClusterOnce bool
-	forcingFile         string
 	// TakeOver says what to do if there are two versions of the data after a take-over, because an
 	// etcd has run on its data or member/ was replaced: "keep" the data that this member has
 	// served, or use the other ones "again". If it is empty, Start returns an error.

@@ -32,9 +32,3 @@ func (c *Config) Env() Env { return c.env }
 
 // SetEnv is a method, because each exported field of Config is public API.
 func (c *Config) SetEnv(e Env) { c.env = e }
-
-// ForcingFile returns the configuration file that has set ForceNewCluster, or "".
-func (c *Config) ForcingFile() string { return c.forcingFile }
-
-// SetForcingFile is a method for the same reason as SetEnv.
-func (c *Config) SetForcingFile(path string) { c.forcingFile = path }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -44,11 +43,6 @@ func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) erro
 		s.log.Warn("the cluster has a quorum again: starting without a recovery")
 	} else if s.forcesNewCluster() {
 		return c.CheckMajorityLost(ctx, s.others)
-	} else if s.pairForcesAgain(c, start.Cluster) {
-		s.recovers = c.CheckMajorityLost(ctx, s.others) == nil
-		if s.recovers {
-			return nil
-		}
 	}
 	if err := s.checkPeersCanPass(len(cluster.Voters(members))); err != nil {
 		return err
@@ -146,27 +140,13 @@ func withReplacement(c *config.Config, err error) error {
 		err, why, id, doctor.Quote(c.Name), doctor.Quote(urls), dirs, otherwise)
 }
 
-// pairForcesAgain reports whether somebody has written force-new-cluster into the file anew, for
-// one of two voters. Pacemaker does that at each loss of the peer. A mistake loses nothing here:
-// this log has each acknowledged write, and the peer alone has no quorum. But if both are forced
-// and cannot reach each other, they become two clusters, as with etcd.
-func (s *Server) pairForcesAgain(logged bootstrap.Cluster, applied *cluster.View) bool {
-	info, err := os.Stat(s.cfg.ForcingFile())
-	if err != nil || !s.cfg.Dir().ForcedBefore(info.ModTime()) {
-		return false
-	}
-	voters := cluster.Voters(logged.Members)
-	return len(voters) == 2 && slices.Contains(voters, logged.Me.ID) &&
-		len(cluster.Voters(applied.Members())) <= 2 // a removal may not be committed
-}
-
 // forcesNewCluster reports whether this start has to remove all other members.
 func (s *Server) forcesNewCluster() bool {
 	if s.cfg.Env().Recovering {
 		return s.recovers
 	}
 	if s.cfg.ForceNewClusterOnce && s.cfg.Dir().Forced() {
-		return s.recovers
+		return false
 	}
 	return s.cfg.ForceNewCluster
 }

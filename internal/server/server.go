@@ -91,7 +91,7 @@ type Server struct {
 	quit        chan struct{}  // closed by Stop
 	background  sync.WaitGroup // goroutines that end when quit is closed
 	founds      bool           // the member starts with a new or a restored cluster
-	recovers    bool           // this start is to recover a lost quorum, and it is still lost
+	recovers    bool           // this start follows "cairn recover", and the quorum is still lost
 	serves      bool           // the start has succeeded
 }
 

@@ -125,9 +125,6 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 		return p.result, err
 	}
 	p.result.Config.ForceNewClusterOnce = p.result.Config.ForceNewCluster && !forcedByFlag
-	if *file != "" && p.result.Config.ForceNewCluster {
-		p.result.Config.SetForcingFile(*file)
-	}
 	for _, e := range environ {
 		if v, ok := strings.CutPrefix(e, secretVariable+"="); ok {
 			p.result.Config.ClusterSecret = v
