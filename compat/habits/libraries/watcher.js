@@ -1,5 +1,4 @@
 // Watches with one library. libraries_linux_test.go describes the output.
-'use strict';
 const { promisify } = require('node:util');
 
 /**
