@@ -37,6 +37,9 @@ func (c *Cursor) WriteBack(end int64) error {
 	return c.err
 }
 
+// Sync runs a sync of the file in its turn. It costs the disk several requests, for the journal.
+func (c *Cursor) Sync(sync func() error) error { return c.queue.Do(c.debt(), sync) }
+
 // ReadAhead brings a range of a file of the given size into the page cache, with the rest of its
 // last piece. What is there already takes no turn. The read that follows reports any error.
 func (c *Cursor) ReadAhead(from, to, size int64) {

@@ -13,12 +13,13 @@ func Bulk(f File, debt func() diskqueue.Debt) File {
 	if !cursor.Queued() {
 		return f
 	}
-	return &bulkFile{File: f, writeBack: cursor.WriteBack}
+	return &bulkFile{File: f, writeBack: cursor.WriteBack, inTurn: cursor.Sync}
 }
 
 type bulkFile struct {
 	File
 	writeBack func(end int64) error // it keeps its first error
+	inTurn    func(sync func() error) error
 	end       int64
 }
 
@@ -45,7 +46,11 @@ func (f *bulkFile) WriteAt(p []byte, at int64) (written int, err error) {
 func (f *bulkFile) SyncTo(int64) (full bool, err error) { return false, f.writeBack(f.end) }
 
 // Sync implements File.
-func (f *bulkFile) Sync() error { return errors.Join(f.writeBack(f.end), f.File.Sync()) }
+func (f *bulkFile) Sync() error { return f.sync(f.File.Sync) }
 
 // SyncData implements File.
-func (f *bulkFile) SyncData() error { return errors.Join(f.writeBack(f.end), f.File.SyncData()) }
+func (f *bulkFile) SyncData() error { return f.sync(f.File.SyncData) }
+
+func (f *bulkFile) sync(sync func() error) error {
+	return errors.Join(f.writeBack(f.end), f.inTurn(sync))
+}

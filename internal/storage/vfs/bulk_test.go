@@ -23,6 +23,7 @@ func TestABulkFileLosesNoByteAndNoError(t *testing.T) {
 		sent = end
 		return lost
 	}}
+	f.inTurn = diskqueue.NewCursor(plain, nil).Sync
 	want := bytes.Repeat([]byte("1234567"), diskqueue.MinPiece)
 	for part := range slices.Chunk(want, 333_333) {
 		n, err := f.Write(part)

@@ -11,6 +11,8 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 )
 
 // FS is a namespace of files. Durability follows POSIX: a file's content is
@@ -81,7 +83,9 @@ func WriteFile(fs FS, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	f = Bulk(f, nil)
+	if len(data) > diskqueue.MinPiece {
+		f = Bulk(f, nil)
+	}
 	// Write may change its argument; the caller's bytes stay his.
 	_, err = f.Write(append([]byte(nil), data...))
 	if err == nil {

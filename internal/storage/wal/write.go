@@ -71,10 +71,10 @@ func (l *Log) commit(sync bool) error {
 	l.off += int64(len(l.enc.buf))
 	l.written += int64(len(l.enc.buf))
 	l.dirty = true
+	l.prep.want(l)
 	if err := l.fillAhead(); err != nil {
 		return l.poison("write", err)
 	}
-	l.prep.want(l)
 	return l.syncLocked(sync)
 }
 
