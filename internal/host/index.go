@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/replica"
-	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
 const (
@@ -34,13 +33,12 @@ type indexKeeper struct {
 func (k *indexKeeper) prefetch() {
 	h, m := k.host, k.host.machine()
 	lo, hi, resume := m.HoldWarming()
-	disk, ok := m.Engine().(engine.Prefetcher)
-	if !ok || lo == nil {
+	if lo == nil {
 		resume()
 		return
 	}
 	h.life.spawn(func() {
-		disk.Prefetch(h.life.ctx, lo, hi, m.View().KV.Memory().Budget)
+		m.Engine().Prefetch(h.life.ctx, lo, hi, m.View().KV.Memory().Budget)
 		h.applies.put(applyWork{call: resume})
 	})
 }

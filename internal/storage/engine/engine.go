@@ -56,6 +56,9 @@ type Engine interface {
 	Record(key []byte) (value []byte, ok bool, err error)
 	// Scan is View().Scan on the latest state.
 	Scan(s Space, lo, hi []byte, fn func(key, value []byte) bool) error
+	// Prefetch reads up to limit bytes of a range of the space Key in order, into the cache of the
+	// system. It is only a hint: the reads that follow report any error.
+	Prefetch(ctx context.Context, lo, hi []byte, limit int64)
 	// Flush returns when everything committed before the call is durable.
 	// Commits go on beside it.
 	Flush() error
@@ -77,13 +80,6 @@ type Importer interface {
 	// Import calls pairs, which gives keys to add in ascending order. The engine takes all of them
 	// or none. They are durable when Import returns. It counts as a commit: one runs at a time.
 	Import(s Space, pairs func(add func(key, value []byte) error) error) error
-}
-
-// Prefetcher is an engine whose disk reads records much faster in order than one by one.
-type Prefetcher interface {
-	// Prefetch brings up to limit bytes of a range of the space Key into the cache of the system.
-	// It is only a hint: the reads that follow report any error.
-	Prefetch(ctx context.Context, lo, hi []byte, limit int64)
 }
 
 // Weigher is an engine that does not know the size of a record when it deletes it.

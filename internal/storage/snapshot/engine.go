@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"iter"
 
@@ -95,3 +96,6 @@ func (noBatch) SetAll(engine.Space, iter.Seq2[[]byte, []byte]) {}
 func (noBatch) DeleteRange(engine.Space, []byte, []byte)       {}
 func (noBatch) Len() int                                       { return 0 }
 func (noBatch) Bytes() int                                     { return 0 }
+
+// Prefetch implements engine.Engine. No member runs on a file, so nobody waits for it.
+func (reader) Prefetch(context.Context, []byte, []byte, int64) {}

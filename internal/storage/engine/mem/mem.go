@@ -5,6 +5,7 @@
 package mem
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"sync"
@@ -238,3 +239,6 @@ func upper(s engine.Space, hi []byte) string {
 
 // Monitor implements engine.Engine.
 func (e *Engine) Monitor() *engine.Monitor { return &e.monitor }
+
+// Prefetch implements engine.Engine. All records are in memory already.
+func (*Engine) Prefetch(context.Context, []byte, []byte, int64) {}

@@ -114,8 +114,8 @@ func (im *importer) openTable() error {
 		return e.wrap("import", err)
 	}
 	im.paths = append(im.paths, path)
+	// The compression is that of flushes. Otherwise a restore or a new member could exceed the quota.
 	options := e.opts.MakeWriterOptions(0, e.db.TableFormat())
-	options.Compression = sstable.NoCompression // a restore would wait for the processor
 	f = vfs.Bulk(f, func() diskqueue.Debt { return diskqueue.Awaited })
 	im.table = sstable.NewWriter(&tableFile{file: f}, options)
 	return nil

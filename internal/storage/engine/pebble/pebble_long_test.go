@@ -4,6 +4,7 @@ package pebble_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,7 +24,9 @@ func TestLargeBatch(t *testing.T) {
 	b := e.NewBatch()
 	const n = 200_000
 	value := make([]byte, 100)
+	noise := rand.NewChaCha8([32]byte{}) // a flush would compress zeros
 	for i := range n {
+		_, _ = noise.Read(value)
 		b.Set(engine.Key, fmt.Appendf(nil, "%08d", i), value)
 	}
 	require.NoError(t, e.Commit(b))

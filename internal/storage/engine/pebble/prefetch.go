@@ -11,9 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
-var _ engine.Prefetcher = (*Engine)(nil)
-
-// Prefetch implements engine.Prefetcher.
+// Prefetch implements engine.Engine.
 func (e *Engine) Prefetch(ctx context.Context, lo, hi []byte, limit int64) {
 	tables, _ := e.tables(bounds{appendKey(nil, engine.Key, lo), appendUpper(nil, engine.Key, hi)})
 	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int {
