@@ -3,8 +3,10 @@ package diskqueue
 import (
 	"os"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 )
 
 func TestADiskHasAQueueWhileALogRunsOnIt(t *testing.T) {
@@ -43,4 +45,19 @@ func TestACursorMovesWholePiecesAndKeepsItsError(t *testing.T) {
 	require.NoError(t, f.Close())
 	require.Error(t, c.WriteBack(3*piece))
 	require.Error(t, c.WriteBack(3*piece), "the kernel would not report it again")
+}
+
+func TestAllOfALargePieceIsReadIn(t *testing.T) {
+	const size = 16 << 20 // more than a device takes in one request
+	name := t.TempDir() + "/table"
+	require.NoError(t, os.WriteFile(name, make([]byte, size), 0o600))
+	f, err := os.Open(name)
+	require.NoError(t, err)
+	require.NoError(t, f.Sync())
+	require.NoError(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+	require.NoError(t, readIn(f, 0, size))
+	// The disk may finish its requests in any order.
+	require.Eventually(t, func() bool { return isCached(f, 0, size) }, time.Minute,
+		10*time.Millisecond)
+	require.NoError(t, f.Close())
 }
