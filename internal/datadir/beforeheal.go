@@ -29,7 +29,8 @@ func (d Dir) SaveBeforeHeal(
 	}
 	image, err := snapshot.Plan(ctx, records, snapshot.Options{All: true, Replace: v.ForBackup()})
 	if err == nil {
-		err = checkSpace(fs, dir, 2*size) // the heal needs as much again
+		// The heal needs size again. Unlike the database, the backup is not compressed.
+		err = checkSpace(fs, dir, image.Size()+size)
 	}
 	if err != nil {
 		return "", err
