@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -96,6 +97,13 @@ func (g *Gradual) free(f *os.File) {
 	}
 	queue := diskqueue.Of(f)
 	for size := info.Size(); err == nil && size > freeStep && !g.isClosed(); {
+		if queue == nil { // the log of another process may use this disk
+			began := time.Now()
+			size -= freeStep
+			err = f.Truncate(size)
+			time.Sleep(time.Since(began))
+			continue
+		}
 		debt := g.debt()
 		size = max(0, size-queue.Piece(debt)/diskqueue.MinPiece*freeStep)
 		err = queue.Do(debt, func() error { return f.Truncate(size) })
