@@ -32,7 +32,9 @@ type debtLedger struct {
 func (l *debtLedger) beginFlush(bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.flushEnded, l.flushBegan, l.unflushed = make(chan struct{}), time.Now(), bytes
+	l.flushEnded, l.flushBegan = make(chan struct{}), time.Now()
+	// One batch can be larger than all memtables. Pebble still has a memtable for the next commits.
+	l.unflushed = min(bytes, (memTables-1)*l.memTable)
 	l.nextCommit = l.flushBegan
 }
 

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
 func TestCommitsSlowDownBeforeTheMemTablesAreFull(t *testing.T) {
@@ -46,4 +49,51 @@ func TestAMergeOwesWhatWasCommittedBesideIt(t *testing.T) {
 	require.InDelta(t, 0.5, float64(l.mergeDebt()), 0)
 	l.countMerges(-1)
 	require.Zero(t, l.mergeDebt())
+}
+
+func TestSmallCommitsPassTheFlushOfAHugeBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &debtLedger{memTable: 1 << 20}
+		l.beginFlush(10 << 20)
+		time.Sleep(time.Second)
+		began := time.Now()
+		for range 5 {
+			l.admit(100, nil)
+		}
+		require.Zero(t, time.Since(began))
+	})
+}
+
+func TestADeadEngineDelaysNoCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, died := &debtLedger{memTable: 100}, make(chan struct{})
+		l.beginFlush(300)
+		time.Sleep(time.Second)
+		close(died)
+		began := time.Now()
+		l.admit(100, died)
+		l.admit(100, died)
+		require.Zero(t, time.Since(began))
+	})
+}
+
+func TestTheLedgerFollowsPebble(t *testing.T) {
+	const size = 10_000
+	e, err := Open(vfstest.NewMemory(), "/db", Options{})
+	require.NoError(t, err)
+	commit := func() {
+		b := e.NewBatch()
+		b.Set(engine.Meta, []byte("key"), make([]byte, size))
+		require.NoError(t, e.Commit(b))
+	}
+	for range 3 {
+		commit()
+		require.NoError(t, e.Flush())
+	}
+	require.NoError(t, e.Defragment(t.Context()))
+	commit()
+	require.NoError(t, e.Close())
+	require.InEpsilon(t, 2*size, e.debts.unflushed, 0.1, "the last flush, and one commit")
+	require.Nil(t, e.debts.flushEnded)
+	require.Zero(t, e.debts.merges)
 }
