@@ -123,3 +123,9 @@ func TestASlowReadIsNoDistance(t *testing.T) {
 	took, _ := besideOthers(new(NewLog(1<<40)), time.Millisecond, time.Second)
 	require.LessOrEqual(t, took, 5*Slack)
 }
+
+// One large call of each member is more than quiet, but no smaller window can shorten its trip.
+func TestLargeValuesOnAllMembersDoNotHideTheLatency(t *testing.T) {
+	_, used := newCluster(3, 200*time.Millisecond, 50e6, 500_000).trips(50)
+	require.Greater(t, used, 0.4)
+}

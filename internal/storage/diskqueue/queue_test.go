@@ -1,6 +1,7 @@
 package diskqueue
 
 import (
+	"io"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -60,5 +61,16 @@ func TestAPieceThatHangsStopsNobody(t *testing.T) {
 		require.Equal(t, patience, wait())
 		hung.Wait()
 		require.Equal(t, patience, wait(), "the rest after it")
+	})
+}
+
+func TestAPieceReturnsItsErrorWithOrWithoutATurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, fail := newQueue(), func() error { return io.ErrShortWrite }
+		require.Error(t, q.Do(0, fail), "beside an idle log")
+		q.LogSynced()
+		require.Error(t, q.Do(0, fail), "in its turn")
+		<-q.turn
+		require.Error(t, q.Do(0, fail), "beside a piece that hangs")
 	})
 }

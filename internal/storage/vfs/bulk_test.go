@@ -41,3 +41,13 @@ func TestABulkFileLosesNoByteAndNoError(t *testing.T) {
 	require.ErrorIs(t, f.SyncData(), lost)
 	require.NoError(t, f.Close())
 }
+
+func TestABulkFileReportsAFailedSync(t *testing.T) {
+	plain, err := OS().Create(t.TempDir()+"/table", Unspecified)
+	require.NoError(t, err)
+	cursor := diskqueue.NewCursor(plain, nil)
+	f := &bulkFile{File: plain, writeBack: cursor.WriteBack, inTurn: cursor.Sync}
+	require.NoError(t, plain.Close())
+	require.Error(t, f.Sync())
+	require.Error(t, f.SyncData())
+}

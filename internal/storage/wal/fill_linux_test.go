@@ -3,10 +3,12 @@ package wal
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -33,4 +35,29 @@ func TestSmallWritesFillTheSegmentThatAFloodHasLeft(t *testing.T) {
 	rec, err := Load(vfs.OS(), dir)
 	require.NoError(t, err)
 	require.Len(t, rec.Entries, int(l.last))
+}
+
+func TestASyncTellsTheQueueOfTheDisk(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		q, release := diskqueue.ForLog(dir)
+		defer release()
+		l, err := Create(vfs.OS(), dir+"/wal", testMeta, Options{SegmentSize: 1 << 20, Queue: q})
+		require.NoError(t, err)
+		e := &raftpb.Entry{Index: new(uint64(1)), Term: new(uint64(1))}
+		require.NoError(t, l.Append(nil, []*raftpb.Entry{e}, true))
+		require.EqualValues(t, diskqueue.MinPiece, q.Piece(0))
+		require.NoError(t, l.Close())
+	})
+}
+
+func TestALogThatWaitsForASegmentEndsItsFilling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &preparer{asked: true, results: make(chan result)}
+		go func() { _, _ = p.take(nil) }()
+		synctest.Wait()
+		skipped := p.skipFill.Load()
+		p.results <- result{}
+		require.True(t, skipped)
+	})
 }
