@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -148,12 +149,13 @@ func health(t testing.TB, m *process.Member) string {
 func (s *scene) pour(ms ...*process.Member) map[string]int {
 	s.t.Helper()
 	heard := map[string]int{}
-	value := strings.Repeat("v", 1<<20)
+	value := make([]byte, 1<<20) // a value that compresses would not fill the disk
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	refused := 0
 	for i := 0; i < 220 && refused < 3; i++ {
 		m := ms[i%len(ms)]
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		_, err := s.outside[m].Put(ctx, fmt.Sprint("poured/", i%4), value)
+		_, err := s.outside[m].Put(ctx, fmt.Sprint("poured/", i%4), string(value))
 		cancel()
 		heard[fmt.Sprintf("%s: %v", m.Name, err)]++
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -114,10 +115,12 @@ func TestQuota(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--quota-backend-bytes", fmt.Sprint(2<<20))
 	c, ctx := p.Connect(), within(t, patience)
+	value := make([]byte, 500_000) // the quota counts compressed bytes
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	var err error
 	n := 0
 	for ; err == nil && n < 100; n++ {
-		_, err = c.Put(ctx, fmt.Sprintf("big%d", n), strings.Repeat("x", 500_000))
+		_, err = c.Put(ctx, fmt.Sprintf("big%d", n), string(value))
 	}
 	require.ErrorIs(t, err, rpctypes.ErrNoSpace)
 	require.Greater(t, n, 2)
@@ -148,11 +151,11 @@ func TestQuota(t *testing.T) {
 		_, err = c.AlarmDisarm(ctx, &clientv3.AlarmMember{})
 		require.NoError(t, err)
 		for i := range 3 {
-			_, err = c.Put(ctx, fmt.Sprintf("big%d", i), strings.Repeat("x", 500_000))
+			_, err = c.Put(ctx, fmt.Sprintf("big%d", i), string(value))
 			require.NoError(t, err, "round %d: deleting has not released space", round)
 		}
 		for err == nil {
-			_, err = c.Put(ctx, "big", strings.Repeat("x", 500_000))
+			_, err = c.Put(ctx, "big", string(value))
 		}
 		require.ErrorIs(t, err, rpctypes.ErrNoSpace)
 	}
