@@ -63,6 +63,14 @@ func (h *Host) merge(ctx context.Context) error {
 	return nil
 }
 
+// Stored estimates the space that records of so many bytes take in the database.
+func (h *Host) Stored(bytes int64) int64 {
+	if c, ok := h.machine().Engine().(interface{ Compression() float64 }); ok {
+		return int64(float64(bytes) * c.Compression())
+	}
+	return bytes
+}
+
 // tellFull proposes an alarm NOSPACE, unless it is nil or another one is on its way.
 func (h *Host) tellFull(ctx context.Context, alarm *pb.AlarmRequest) {
 	if alarm == nil || !h.space.telling.CompareAndSwap(false, true) {

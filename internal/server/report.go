@@ -100,7 +100,7 @@ func (s *Server) historyReport() *doctor.History {
 	return &doctor.History{
 		Revision:  v.KV.Rev(),
 		Compacted: max(0, v.KV.CompactRev()),
-		Live:      v.KV.Bytes(wire.Range{}) + keyOverhead*int64(v.KV.Keys()),
+		Live:      s.host.Stored(v.KV.Bytes(wire.Range{}) + keyOverhead*int64(v.KV.Keys())),
 		Automatic: keep.Period > 0 || keep.Revisions > 0,
 	}
 }

@@ -19,7 +19,7 @@ const (
 type History struct {
 	Revision  int64 `json:"revision"`
 	Compacted int64 `json:"compacted"`
-	Live      int64 `json:"liveBytes"` // what the present keys need, without compression
+	Live      int64 `json:"liveBytes"` // what the present keys need of the size in use
 	Automatic bool  `json:"automatic"` // the member has --auto-compaction-retention
 }
 

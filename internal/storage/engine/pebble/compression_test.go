@@ -32,5 +32,6 @@ func TestAnImportIsAsSmallAsAFlush(t *testing.T) {
 	require.NoError(t, flushed.Commit(b))
 	require.NoError(t, flushed.Flush())
 	require.Less(t, imported.Size().InUse, int64(records*size/4))
+	require.Less(t, flushed.Compression(), 0.25)
 	require.InEpsilon(t, flushed.Size().InUse, imported.Size().InUse, 0.1)
 }

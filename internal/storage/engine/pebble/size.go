@@ -60,3 +60,17 @@ func (e *Engine) sizes() (_ engine.Sizes, dead int64) {
 	pending := s.pending.Load()
 	return engine.Sizes{Total: s.total + pending, InUse: s.inUse + pending}, s.dead
 }
+
+// Compression returns the stored bytes for each byte of the records, at most 1. It leaves out the
+// tables that pebble has not looked at since the start.
+func (e *Engine) Compression() float64 {
+	tables, _ := e.tables(bounds{[]byte{byte(engine.Key)}, []byte{byte(engine.Key) + 1}})
+	stored := uint64(e.size.pending.Load()) + 1
+	raw := stored
+	for i := range tables {
+		if n := tables[i].TableStats.RawValueSize; n > 0 {
+			stored, raw = stored+tables[i].Size, raw+n
+		}
+	}
+	return min(1, float64(stored)/float64(raw))
+}

@@ -37,6 +37,14 @@ func (e Engine) Defragment(ctx context.Context) error {
 	return nil
 }
 
+// Compression calls the method of the same name of the wrapped engine. Without one, it is 1.
+func (e Engine) Compression() float64 {
+	if c, ok := e.Engine.(interface{ Compression() float64 }); ok {
+		return c.Compression()
+	}
+	return 1
+}
+
 // Weigh implements engine.Weigher.
 func (e Engine) Weigh(ctx context.Context) error {
 	if w, ok := e.Engine.(engine.Weigher); ok {
