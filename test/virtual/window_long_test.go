@@ -19,7 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
-var windowSeeds = flag.Uint64("virtual.windows", 6, "the number of seeds of TestWindowOnRandomDisks")
+var windowSeeds = flag.Uint64("virtual.windows", 6, "the seeds of TestWindowOnRandomDisks")
 
 // diskLoad is a load on disks that have a latency, and no other limit. Work takes no virtual time,
 // so nothing is overloaded, and the window of writes has no reason to hold a call back.
@@ -57,7 +57,8 @@ func (l diskLoad) run(t *testing.T, noWindow bool) (perSecond float64, failures 
 		put := func(n int, value []byte) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
-			_, err := clients[n%len(clients)].Put(ctx, &pb.PutRequest{Key: []byte("k"), Value: value})
+			kv := clients[n%len(clients)]
+			_, err := kv.Put(ctx, &pb.PutRequest{Key: []byte("k"), Value: value})
 			if err != nil {
 				failed.Add(1)
 			}
@@ -120,7 +121,8 @@ func TestWindowOnRandomDisks(t *testing.T) {
 			QuickDisk: r.IntN(4) == 0, Value: pick(r, 100, 10_000, 100_000, 1_000_000),
 			Distance: pick[time.Duration](r, 0, 0, 2, 5, 35) * time.Millisecond}
 		for i := range l.Syncs {
-			l.Syncs[i] = pick[time.Duration](r, 2, 20, 50, 100, 500, 1000, 3000) * time.Millisecond / 10
+			tenths := pick[time.Duration](r, 2, 20, 50, 100, 500, 1000, 3000)
+			l.Syncs[i] = tenths * time.Millisecond / 10
 		}
 		inFlight := min(50, 2+1_000_000/l.Value) // real time and memory grow with this number
 		l.Rate = int(float64(inFlight) / l.trip().Seconds())

@@ -78,7 +78,7 @@ func (q *Queue) Do(d Debt, piece func() error) error {
 	}
 	select {
 	case next := <-q.turn:
-		time.Sleep(time.Until(next).Truncate(time.Millisecond)) // a shorter sleep would take as long
+		time.Sleep(time.Until(next).Truncate(time.Millisecond)) // timers are no more exact
 	case <-time.After(patience): // one file that hangs must not stop all others
 		return piece()
 	}

@@ -111,7 +111,8 @@ func create(
 	if first.Short {
 		size = min(size, shortSegment)
 	}
-	made, err := makeSegment(fs, request{path: fs.PathJoin(tmp, segmentName(0, 0)), size: size}, nil)
+	path := fs.PathJoin(tmp, segmentName(0, 0))
+	made, err := makeSegment(fs, request{path: path, size: size}, nil)
 	if err != nil {
 		return err
 	}

@@ -81,7 +81,7 @@ func makeSegment(fs vfs.FS, q request, quit <-chan struct{}) (*prepared, error) 
 	return &prepared{file: f, path: q.path, size: q.size, unfilled: unfilled}, nil
 }
 
-// fillSegment gives a new file its size. It returns how many bytes at the end it has only allocated.
+// fillSegment gives a new file its size. It returns how many bytes at its end are not written.
 func fillSegment(f vfs.File, q request, quit <-chan struct{}) (unfilled int64, err error) {
 	size, allocated := q.size, false
 	if f.Fd() == noDescriptor {

@@ -114,7 +114,7 @@ func (im *importer) openTable() error {
 		return e.wrap("import", err)
 	}
 	im.paths = append(im.paths, path)
-	// The compression is that of flushes. Otherwise a restore or a new member could exceed the quota.
+	// Without the compression of flushes, a restored or a new member could exceed the quota.
 	options := e.opts.MakeWriterOptions(0, e.db.TableFormat())
 	f = vfs.Bulk(f, func() diskqueue.Debt { return diskqueue.Awaited })
 	im.table = sstable.NewWriter(&tableFile{file: f}, options)

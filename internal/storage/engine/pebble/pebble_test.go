@@ -2,6 +2,7 @@ package pebble_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,8 +59,10 @@ func TestImport(t *testing.T) {
 	const n = 3000 // for several tables
 	pairs := func(last string) func(func(k, v []byte) error) error {
 		return func(add func(k, v []byte) error) error {
+			value, noise := make([]byte, 100), rand.NewChaCha8([32]byte{})
 			for i := range n {
-				require.NoError(t, add(fmt.Appendf(nil, "k%04d", i), make([]byte, 100)))
+				_, _ = noise.Read(value)
+				require.NoError(t, add(fmt.Appendf(nil, "k%04d", i), value))
 			}
 			return add([]byte(last), nil)
 		}

@@ -11,6 +11,13 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
+// noisyValue returns the value of record i. It does not compress, so it has its size in a table.
+func noisyValue(i, size int) []byte {
+	value := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{byte(i), byte(i >> 8), byte(i >> 16)}).Read(value)
+	return value
+}
+
 // spread is the distance of the records that one table of belowDeletions deletes.
 const spread = 8
 
@@ -22,7 +29,7 @@ func belowDeletions(t testing.TB, n, size, tables int) *Engine {
 	t.Cleanup(func() { require.NoError(t, e.Close()) })
 	require.NoError(t, e.Import(engine.Key, func(add func(key, value []byte) error) (err error) {
 		for i := 0; i < n && err == nil; i++ {
-			err = add(recordKey(i), fmt.Appendf(nil, "%*d", size, i))
+			err = add(recordKey(i), noisyValue(i, size))
 		}
 		return err
 	}))
@@ -50,7 +57,7 @@ func TestRecordSkipsTablesOfDeletions(t *testing.T) {
 		value, ok, err := e.Record(recordKey(i))
 		require.NoError(t, err)
 		require.True(t, ok)
-		require.Equal(t, fmt.Sprintf("%2000d", i), string(value))
+		require.Equal(t, noisyValue(i, 2000), value)
 	}
 	require.Equal(t, 2, (blocks()-before)/reads, "one block of the index, and one with records")
 
