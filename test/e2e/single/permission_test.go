@@ -72,7 +72,7 @@ func rules() map[string]rule {
 			&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 				CreateRequest: &pb.WatchCreateRequest{Key: key("k"), RangeEnd: []byte{0}}}}),
 
-		pb.Lease_LeaseGrant_FullMethodName: admin(&pb.LeaseGrantRequest{ID: 7, TTL: 60}),
+		pb.Lease_LeaseGrant_FullMethodName: known(&pb.LeaseGrantRequest{ID: 7, TTL: 60}),
 		// the lease has keys
 		pb.Lease_LeaseRevoke_FullMethodName:    admin(&pb.LeaseRevokeRequest{ID: 9}),
 		pb.Lease_LeaseKeepAlive_FullMethodName: admin(&pb.LeaseKeepAliveRequest{ID: 9}),
