@@ -134,6 +134,8 @@ func TestOnlyAnewOverrulesThatTheClusterExists(t *testing.T) {
 		_, err := os.Stat(s.dir + "/m1/data/member")
 		return err == nil
 	}, 5*time.Second, 100*time.Millisecond, "a joiner listens for 3 s before it founds")
+	// Otherwise the first command could turn authentication on during a call of the second.
+	_, _ = order.Process.Kill(), order.Wait()
 	require.Contains(t, s.does("cluster", "init", s.dir, "--anew"), "Authentication is on")
 }
 
