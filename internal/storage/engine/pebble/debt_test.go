@@ -2,8 +2,6 @@ package pebble
 
 import (
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,70 +9,24 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
 
-func TestCommitsSlowDownBeforeTheMemTablesAreFull(t *testing.T) {
-	const table, commit = 16 << 20, 16 << 10
-	synctest.Test(t, func(t *testing.T) {
-		l, began := &debtLedger{memTable: table}, time.Now()
-		l.beginFlush(table)
-		require.Zero(t, l.flushDebt())
-		var longest time.Duration
-		for time.Since(began) < 10*time.Second { // the writer could fill ten memtables
-			time.Sleep(time.Millisecond)
-			before := time.Now()
-			l.admit(commit, nil)
-			longest = max(longest, time.Since(before))
-			if l.unflushed <= 2*table {
-				require.Zero(t, longest)
-			}
-		}
-		require.Less(t, l.unflushed, int64(memTables*table))
-		require.Less(t, longest, 100*time.Millisecond)
-		require.Greater(t, float64(l.flushDebt()), 1.0)
-
-		time.AfterFunc(time.Second, l.endFlush)
-		began = time.Now()
-		l.admit(table, nil)
-		l.admit(table, nil)
-		require.Equal(t, time.Second, time.Since(began), "the wait ends with the flush")
-	})
+func TestAFlushHasTheFullDebtBeforePebbleStopsCommits(t *testing.T) {
+	l := &debtLedger{memTable: 100}
+	l.beginFlush(100)
+	require.Zero(t, l.flushDebt())
+	l.committed(200)
+	require.InDelta(t, 1, float64(l.flushDebt()), 0)
 }
 
 func TestAMergeOwesWhatWasCommittedBesideIt(t *testing.T) {
 	l := &debtLedger{memTable: 100}
-	l.admit(800, nil)
+	l.committed(800)
 	l.countMerges(1)
 	require.Zero(t, l.mergeDebt())
-	l.admit(800, nil)
+	l.committed(800)
 	l.merged(400)
 	require.InDelta(t, 0.5, float64(l.mergeDebt()), 0)
 	l.countMerges(-1)
 	require.Zero(t, l.mergeDebt())
-}
-
-func TestSmallCommitsPassTheFlushOfAHugeBatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &debtLedger{memTable: 1 << 20}
-		l.beginFlush(10 << 20)
-		time.Sleep(time.Second)
-		began := time.Now()
-		for range 5 {
-			l.admit(100, nil)
-		}
-		require.Zero(t, time.Since(began))
-	})
-}
-
-func TestADeadEngineDelaysNoCommit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l, died := &debtLedger{memTable: 100}, make(chan struct{})
-		l.beginFlush(300)
-		time.Sleep(time.Second)
-		close(died)
-		began := time.Now()
-		l.admit(100, died)
-		l.admit(100, died)
-		require.Zero(t, time.Since(began))
-	})
 }
 
 func TestTheLedgerFollowsPebble(t *testing.T) {
@@ -94,6 +46,5 @@ func TestTheLedgerFollowsPebble(t *testing.T) {
 	commit()
 	require.NoError(t, e.Close())
 	require.InEpsilon(t, 2*size, e.debts.unflushed, 0.1, "the last flush, and one commit")
-	require.Nil(t, e.debts.flushEnded)
 	require.Zero(t, e.debts.merges)
 }

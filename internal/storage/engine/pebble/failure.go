@@ -162,7 +162,6 @@ func (e *Engine) listener() *pebble.EventListener {
 		DataCorruption:  e.damaged,
 		FlushBegin:      func(info pebble.FlushInfo) { e.debts.beginFlush(int64(info.InputBytes)) },
 		FlushEnd: func(info pebble.FlushInfo) {
-			e.debts.endFlush()
 			switch {
 			case !info.Done:
 			case info.Err == nil || info.Err.Error() == emptyTable:

@@ -225,7 +225,7 @@ func (e *Engine) apply(b *batch) error {
 	if b.b.Empty() {
 		return nil
 	}
-	e.debts.admit(int64(b.bytes+b.len*memTableNode), e.fail.died)
+	e.debts.committed(int64(b.bytes + b.len*memTableNode))
 	commit := e.inTurn(func() error { return e.db.Apply(b.b, pebble.NoSync) })
 	if err := e.change(commit); err != nil {
 		return e.wrap("commit", err)
