@@ -57,7 +57,10 @@ func TestTheClusterKnowsItsSize(t *testing.T) {
 		}
 		time.Sleep(30 * time.Second)
 		s.awaitVoters(all[:3]...)
-		s.emptied(all[3:]...)
+		// They return in order. After m5, the cluster would have the four voters that m4 asks for.
+		s.emptied(all[3])
+		s.awaitVoters(all[:4]...)
+		s.emptied(all[4])
 		s.awaitVoters(all...)
 	})
 }
