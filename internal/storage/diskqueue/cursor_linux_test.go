@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestADiskHasAQueueWhileALogRunsOnIt(t *testing.T) {
@@ -57,7 +59,7 @@ func TestAllOfALargePieceIsReadIn(t *testing.T) {
 	require.NoError(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
 	require.NoError(t, readIn(f, 0, size))
 	// The disk may finish its requests in any order.
-	require.Eventually(t, func() bool { return isCached(f, 0, size) }, time.Minute,
+	require.Eventually(t, func() bool { return isCached(f, 0, size) }, testtime.Patience,
 		10*time.Millisecond)
 	require.NoError(t, f.Close())
 }
