@@ -34,6 +34,8 @@ func NewGroup(t testing.TB, n int, flags ...string) *Group {
 func (g *Group) Start() {
 	g.T.Helper()
 	for _, m := range g.Members {
+		// A second process would take the place of the first in m, and nothing would end the first.
+		require.False(g.T, m.Running(), "member %s runs already", m.Name)
 		m.Launch("--initial-cluster", g.Initial())
 	}
 	for _, m := range g.Members {

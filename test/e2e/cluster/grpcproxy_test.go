@@ -71,7 +71,6 @@ func dialProxy(t *testing.T, addr string, change ...func(*clientv3.Config)) *cli
 func TestGateway(t *testing.T) {
 	t.Parallel()
 	g := process.NewGroup(t, 3)
-	g.Start()
 	addr := startProxy(t, "gateway", g.Members)
 	for _, m := range g.Members {
 		m.Kill()
