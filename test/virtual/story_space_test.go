@@ -4,6 +4,7 @@ package virtual_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -172,10 +173,21 @@ func TestAutomaticCompactionSurvivesRestarts(t *testing.T) {
 					_, err := s.k.Get(s.ctx, "k", clientv3.WithRev(rev))
 					return err
 				}
+				var begun []time.Time // of the puts
+				// A start and an election take time, too, so 15 s can have fewer than 15 puts.
+				retained := func() int {
+					if mode == "revision" {
+						return 15
+					}
+					oldest, _ := slices.BinarySearchFunc(begun, time.Now().Add(-15*time.Second),
+						time.Time.Compare)
+					return len(begun) - oldest
+				}
 				for i := range lives {
 					for range life / time.Second {
+						begun = append(begun, time.Now())
 						revisions = append(revisions, s.put("k", "v"))
-						require.NoError(t, kept(15))
+						require.NoError(t, kept(retained()))
 						time.Sleep(time.Second)
 					}
 					for _, m := range s.Members {
