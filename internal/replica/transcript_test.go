@@ -84,6 +84,7 @@ type stage struct {
 	out     strings.Builder
 	keep    replica.Retention
 	check   time.Duration
+	quota   int64
 	spoilt  map[cluster.ID]uint32 // hashes of members whose data are wrong
 
 	showsHealth bool
@@ -163,7 +164,7 @@ func (s *stage) start(name string, entries []*raftpb.Entry) {
 		Settings: replica.Settings{Raft: replica.Raft{Tick: tick, ElectionTicks: 10, PreVote: true},
 			Name: name, Version: "3.7.0", DowngradeEvery: 5 * time.Second,
 			CheckAtStart: 1 << 20, StrictChecks: true, Retention: s.keep,
-			CheckEvery: s.check}})
+			CheckEvery: s.check, QuotaBytes: s.quota}})
 	require.NoError(s.t, err)
 	s.members = append(s.members, a)
 }
