@@ -3,10 +3,12 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -149,6 +151,9 @@ func (l *Log) readPlace(first, last uint64) (entries []*raftpb.Entry, _ error) {
 		return nil, err
 	}
 	defer s.close()
+	// The reader has to catch up with the log, so it needs more of the disk than other bulk work.
+	queued := vfs.Scanned(s.file, func() diskqueue.Debt { return diskqueue.Awaited })
+	s.in.Reset(io.NewSectionReader(queued, p.off, s.size-p.off))
 	var r Record
 	for next := p.index; next <= min(last, end); {
 		if err := s.next(&r); err != nil {

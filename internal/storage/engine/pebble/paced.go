@@ -7,7 +7,6 @@ import (
 
 	pvfs "github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -30,25 +29,7 @@ func (p pacedFS) Open(name string, opts ...pvfs.OpenOption) (vfs.File, error) {
 	if err != nil || !slices.Contains(opts, pvfs.SequentialReadsOption) {
 		return f, err
 	}
-	cursor := diskqueue.NewCursor(f, p.debts.mergeDebt)
-	info, err := f.Stat()
-	if err != nil || !cursor.Queued() {
-		return f, nil
-	}
-	return scannedFile{f, cursor, info.Size()}, nil
-}
-
-// scannedFile is a table that one goroutine reads in order.
-type scannedFile struct {
-	vfs.File
-	cursor *diskqueue.Cursor
-	size   int64
-}
-
-// ReadAt implements vfs.File.
-func (f scannedFile) ReadAt(p []byte, at int64) (int, error) {
-	f.cursor.ReadAhead(at, at+int64(len(p)), f.size)
-	return f.File.ReadAt(p, at)
+	return vfs.Scanned(f, p.debts.mergeDebt), nil
 }
 
 // Create implements vfs.FS.
