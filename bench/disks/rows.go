@@ -79,7 +79,7 @@ var noSlower = targets{timesAtMost(report.P50, 1), timesAtMost(report.P99, 1)}
 func upkeepRow(work string, medians float64, prepare func(*cluster, context.Context) error,
 	measure measurement) row {
 	return row{name: fmt.Sprintf("poor: %d puts/s, %s", upkeepRate, work), model: disklab.Poor,
-		length: *loadLength, prepare: prepare, measure: measure,
+		length: *loadLength, prepare: prepare, measure: measure, inTurn: true,
 		targets: targets{{Metric: report.OfQuiet, Bound: report.AtMost, Value: medians}, noFailure}}
 }
 
@@ -112,7 +112,7 @@ func coldRow(disk string, ratio float64, use func(*cluster, context.Context) err
 func apiRows(disk string) []row {
 	return []row{
 		{name: disk + ": API server, load with compactions", model: models[disk],
-			length: 2 * *cycle, measure: (*cluster).loadAPI, ofEtcd: noSlower,
+			length: 2 * *cycle, measure: (*cluster).loadAPI, inTurn: true, ofEtcd: noSlower,
 			targets: targets{noFailure}},
 		coldRow(disk, 1, (*cluster).restartAPI, "API server, cold restart"),
 	}
