@@ -27,6 +27,7 @@ type Cache[T any] struct {
 
 	state     atomic.Pointer[sorted[T]]
 	invalid   atomic.Pointer[sorted[error]] // the keys whose stored value is not a T
+	refusal   atomic.Pointer[error]         // why the copy gets no changes; nil while it does
 	confirmed atomic.Int64                  // when a server last said that the copy is complete
 
 	mu      sync.Mutex
@@ -73,6 +74,7 @@ func (c *Cache[T]) follow(first chan<- error) {
 					return
 				}
 				if c.ctx.Err() == nil {
+					c.refusal.Store(&err)
 					c.t.Client.logger().Warn("a cache cannot follow its table", "prefix", c.t.Prefix,
 						"error", err)
 				}
@@ -125,6 +127,7 @@ func (c *Cache[T]) apply(d draft[T], s step) {
 func (c *Cache[T]) publish(d draft[T], rev int64) {
 	values, invalid := d.values.next, d.invalid.next
 	values.rev = rev
+	c.refusal.Store(nil)
 	c.invalid.Store(&invalid)
 	c.state.Store(&values)
 	c.confirmed.Store(time.Now().UnixNano())
@@ -162,10 +165,17 @@ func (c *Cache[T]) confirmByRead() {
 // Get returns a value from memory. It takes no lock.
 func (c *Cache[T]) Get(key string) (value T, found bool) { return c.state.Load().get(key) }
 
-// Err returns nil if each stored value is a T. Otherwise it joins a *DecodeError for each of the
-// other keys, in key order. The error of a key ends when the key is repaired or deleted.
+// Err returns what is wrong with the copy, or nil. It joins these errors:
+//   - the refusal of the server, such as for an old password, until the cache can read again
+//   - a *DecodeError for each key whose value is not a T, in key order, until the key is repaired
+//     or deleted
+//
+// A lost connection is no error: Age shows it.
 func (c *Cache[T]) Err() error {
 	var all []error
+	if refusal := c.refusal.Load(); refusal != nil {
+		all = append(all, *refusal)
+	}
 	for _, err := range c.invalid.Load().all() {
 		all = append(all, err)
 	}

@@ -137,6 +137,7 @@ func TestACacheKeepsTheLastGoodValue(t *testing.T) {
 		s.Stop()
 		s.Restart(t)
 		time.Sleep(10 * time.Second)
+		require.ErrorIs(t, cache.Err(), rpctypes.ErrPermissionDenied)
 		denied.Store(false)
 		require.Equal(t, good, after(client.OpDelete("t/b")))
 		require.ErrorContains(t, cache.Err(), `"t/a"`)

@@ -23,6 +23,8 @@ type step struct {
 	// rev is the revision that the reader knows completely after this step. It is 0 while the first
 	// list is not complete.
 	rev int64
+	// watched says that the changes are whole revisions, in their order. Otherwise they are a list.
+	watched bool
 }
 
 // kvChange is the new state of a key. kv has only Key and ModRevision for a deletion.
@@ -107,7 +109,7 @@ func (f *follower) run(ctx context.Context) error {
 			f.restored = f.restored || resp.restored
 			return err
 		}
-		s := step{rev: resp.Header.GetRevision()}
+		s := step{rev: resp.Header.GetRevision(), watched: true}
 		for _, ev := range resp.Events {
 			s.rev = ev.Kv.ModRevision // later events may not have arrived yet
 			s.changes = append(s.changes, kvChange{ev.Kv, ev.Type == EventTypeDelete})

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
 )
@@ -16,6 +17,9 @@ import (
 // Table gives the keys below a prefix as values of type T. Strings and []byte are stored as they
 // are, other types as JSON, unless Codec says otherwise. Keys are given and returned without the
 // prefix.
+//
+// A Table[any] stores a string as JSON only if it looks like JSON, such as "10". Other values come
+// back with the types of json.Unmarshal, and a []byte counts as a value that is encoded already.
 //
 // A Table holds nothing. Only Client and Prefix are required.
 type Table[T any] struct {
@@ -60,7 +64,10 @@ type defaultCodec[T any] struct{}
 func (defaultCodec[T]) Encode(value T) ([]byte, error) {
 	switch v := any(value).(type) {
 	case string:
-		return []byte(v), nil
+		_, onlyStrings := any(&value).(*string)
+		if text := []byte(v); onlyStrings || !looksLikeJSON(text) {
+			return text, nil
+		}
 	case []byte:
 		return v, nil
 	}
@@ -74,9 +81,18 @@ func (defaultCodec[T]) Decode(text []byte) (value T, err error) {
 	case *[]byte:
 		*v = bytes.Clone(text)
 	default:
+		if _, takesStrings := any("").(T); takesStrings && !looksLikeJSON(text) {
+			return any(string(text)).(T), nil
+		}
 		err = json.Unmarshal(text, &value)
 	}
 	return value, err
+}
+
+// looksLikeJSON is also true for an object with a typo, which must not pass as a string.
+func looksLikeJSON(text []byte) bool {
+	opens := bytes.IndexAny(bytes.TrimSpace(text), `{["`) == 0
+	return utf8.Valid(text) && (opens || json.Valid(text))
 }
 
 func (t Table[T]) codec() Codec[T] {
@@ -191,7 +207,8 @@ func keepLease(kvs []*KeyValue) []OpOption {
 
 // Follow gives every entry, then one Change with Synced, and then each later change. Lost
 // connections and compactions do not end it. After a compaction it gives the deletions, and the
-// newest values of what has changed, but not the versions between them.
+// newest values of what has changed, but not the versions between them. The changes of a
+// transaction come one by one: FollowBatches gives them together.
 //
 // An error other than a *DecodeError ends the loop: ctx has ended, or the user has no permission.
 // Follow keeps the names of all keys in memory, to find deletions.

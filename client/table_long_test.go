@@ -4,11 +4,14 @@ package client_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // A loop that reads more than its user may waits, and comes to its end.
@@ -28,4 +31,40 @@ func TestFollowWithARateLimit(t *testing.T) {
 		found++
 	}
 	require.Len(t, all, found)
+}
+
+func TestACacheShowsThatItsPasswordIsRefused(t *testing.T) {
+	s := cairntest.New(t)
+	must := func(_ any, err error) {
+		t.Helper()
+		require.NoError(t, err)
+	}
+	ctx, anybody := timeout(t), s.Client()
+	for _, name := range []string{"root", "app"} {
+		must(anybody.UserAdd(ctx, name, "old"))
+		must(anybody.UserGrantRole(ctx, name, "root"))
+	}
+	must(anybody.AuthEnable(ctx))
+	login := func(name string) *client.Client {
+		c, err := client.New(client.Config{Endpoints: []string{s.Endpoint()}, Username: name,
+			Password: "old", Log: new(logText).logger()})
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = c.Close() })
+		return c
+	}
+	root := login("root")
+	cache, err := client.Table[int]{Client: login("app"), Prefix: "t/"}.Cache(ctx)
+	require.NoError(t, err)
+	defer func() { _ = cache.Close() }()
+
+	must(root.UserChangePassword(ctx, "app", "new"))
+	put, err := root.Put(ctx, "t/a", "1")
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return cache.Err() != nil }, testtime.Patience,
+		time.Millisecond)
+	require.ErrorIs(t, cache.Err(), rpctypes.ErrAuthFailed)
+
+	must(root.UserChangePassword(ctx, "app", "old"))
+	require.NoError(t, cache.Wait(ctx, put.Header.Revision))
+	require.NoError(t, cache.Err())
 }

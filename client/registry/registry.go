@@ -162,28 +162,15 @@ func (s Service) Instances(ctx context.Context) iter.Seq2[[]Instance, error] {
 		all := map[string]Instance{}
 		synced := false
 		table := client.Table[endpoints.Endpoint]{Client: s.Client, Prefix: s.Name + "/"}
-		for ch, err := range table.Follow(ctx) {
-			if errors.As(err, new(*client.DecodeError)) {
-				ch.Deleted, err = true, nil // it may have replaced an instance
-			}
-			name, isInstance := keylayout.ServiceOf(table.Prefix+ch.Key, ch.Value.Addr)
-			_, listed := all[ch.Key]
-			switch {
-			case err != nil:
+		for batch, err := range table.FollowBatches(ctx) {
+			if err != nil {
 				yield(nil, err)
 				return
-			case ch.Synced:
-				synced = true
-			case isInstance && name == s.Name && !ch.Deleted:
-				all[ch.Key] = Instance(ch.Value)
-			case listed:
-				delete(all, ch.Key)
-			default:
+			}
+			if changed := s.apply(batch, all); synced && !changed {
 				continue // other data, or a service with a longer name
 			}
-			if !synced {
-				continue
-			}
+			synced = true
 			list := make([]Instance, 0, len(all))
 			for _, key := range slices.Sorted(maps.Keys(all)) {
 				list = append(list, all[key])
@@ -193,4 +180,22 @@ func (s Service) Instances(ctx context.Context) iter.Seq2[[]Instance, error] {
 			}
 		}
 	}
+}
+
+// apply updates the instances by their whole keys, and reports whether the batch concerns any.
+func (s Service) apply(batch client.Batch[endpoints.Endpoint], all map[string]Instance) bool {
+	before, written := len(all), false
+	for _, invalid := range batch.Invalid {
+		delete(all, invalid.Key) // it may have replaced an instance
+	}
+	for _, ch := range batch.Changes {
+		key := s.Name + "/" + ch.Key
+		name, isInstance := keylayout.ServiceOf(key, ch.Value.Addr)
+		if isInstance && name == s.Name && !ch.Deleted {
+			all[key], written = Instance(ch.Value), true
+		} else {
+			delete(all, key)
+		}
+	}
+	return written || len(all) != before
 }

@@ -6,7 +6,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -44,19 +43,21 @@ func settings(c *client.Client) client.Table[string] {
 
 // follow applies all settings, and then each change. It goes on after the connection was lost.
 func follow(ctx context.Context, c *client.Client) error {
-	for change, err := range settings(c).Follow(ctx) {
-		switch {
-		case errors.As(err, new(*client.DecodeError)): // a typo in a Table of structs
-			fmt.Println(change.Key, "keeps its last good value:", err)
-		case err != nil:
+	for batch, err := range settings(c).FollowBatches(ctx) {
+		if err != nil {
 			return err
-		case change.Synced:
-			fmt.Println("all settings are known")
-		case change.Deleted:
-			fmt.Println(change.Key, "has its default again")
-		default:
-			fmt.Println(change.Key, "is", change.Value)
 		}
+		for _, typo := range batch.Invalid { // in a Table of structs
+			fmt.Println(typo.Key, "keeps its last good value:", typo.Err)
+		}
+		for _, change := range batch.Changes {
+			if change.Deleted {
+				fmt.Println(change.Key, "has its default again")
+			} else {
+				fmt.Println(change.Key, "is", change.Value)
+			}
+		}
+		fmt.Println("all settings are known") // use them here: no transaction is half applied
 	}
 	return nil
 }
