@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/durable"
 )
 
 // PartSuffix is that of a file that is not complete yet.
@@ -86,7 +87,7 @@ func Save(
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return "", err
 	}
-	if err := os.Rename(part, path); err != nil {
+	if err := durable.Rename(durable.OS, part, path); err != nil {
 		return "", fmt.Errorf("could not rename %s to %s (%w)", part, path, err)
 	}
 	return version, nil

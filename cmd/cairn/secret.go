@@ -1,12 +1,11 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/base/durable"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 )
 
@@ -31,12 +30,7 @@ func secret(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stdout, clustersecret.New())
 		return 0
 	}
-	f, err := os.OpenFile(args[1], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err == nil {
-		_, err = fmt.Fprintln(f, clustersecret.New())
-		err = errors.Join(err, f.Close())
-	}
-	if err != nil {
+	if err := durable.Create(args[1], fmt.Appendln(nil, clustersecret.New())); err != nil {
 		fmt.Fprintln(stderr, "cairn:", err)
 		return 1
 	}

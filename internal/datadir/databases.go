@@ -113,20 +113,12 @@ func (d *Databases) readCurrent() (name string, prefixed bool, err error) {
 func (d *Databases) Use(m *machine.Machine) error { return d.use(nameOf(m)) }
 
 func (d *Databases) use(name string) error {
-	err := d.replaceFile(currentFile, []byte(currentPrefix+name+"\n"))
-	if err != nil || sabotage.On(d.dir.Sabotage.ForgetUse) {
-		return err
+	path, content := d.path(currentFile), []byte(currentPrefix+name+"\n")
+	if sabotage.On(d.dir.Sabotage.ForgetUse) {
+		return cmp.Or(vfs.WriteFile(d.fs, path+tmpSuffix, content),
+			d.fs.Rename(path+tmpSuffix, path))
 	}
-	return vfs.SyncDir(d.fs, d.dir.member())
-}
-
-// replaceFile writes a file so that a crash leaves the old content or the new one.
-func (d *Databases) replaceFile(name string, content []byte) error {
-	tmp := d.path(name + tmpSuffix)
-	if err := vfs.WriteFile(d.fs, tmp, content); err != nil {
-		return err
-	}
-	return d.fs.Rename(tmp, d.path(name))
+	return vfs.ReplaceFile(d.fs, path, content)
 }
 
 // Open opens the database in use and then deletes all others. start is the index behind which the

@@ -86,7 +86,7 @@ func (d Dir) stamp(format int) error {
 	all := d.Databases(machine.Config{}, 0)
 	n, err := readFormat(all.fs, d.member())
 	if err == nil && n < format {
-		err = all.replaceFile(formatFile, fmt.Appendf(nil, "%d\n", format))
+		err = d.putMemberFile(formatFile, fmt.Sprintln(format))
 	}
 	if err != nil {
 		return err

@@ -39,11 +39,5 @@ func (d Dir) putMemberFile(name, content string) error {
 
 // putFile writes a file durably. A crash leaves the old content or the new one.
 func (d Dir) putFile(path, content string) error {
-	if err := vfs.WriteFile(d.fs(), path+tmpSuffix, []byte(content)); err != nil {
-		return err
-	}
-	if err := d.fs().Rename(path+tmpSuffix, path); err != nil {
-		return err
-	}
-	return vfs.SyncDir(d.fs(), filepath.Dir(path))
+	return vfs.ReplaceFile(d.fs(), path, []byte(content))
 }

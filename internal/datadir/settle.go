@@ -37,7 +37,7 @@ func (d Dir) settle() error {
 			return err
 		}
 	}
-	return rename(fs, home, d.etcdMember())
+	return vfs.Rename(fs, home, d.etcdMember())
 }
 
 // moveLog moves a log by way of a copy: a link may lead to another file system.
@@ -53,7 +53,7 @@ func moveLog(fs vfs.FS, from, to string) error {
 	}
 	segments.close()
 	if err == nil {
-		err = rename(fs, tmp, to)
+		err = vfs.Rename(fs, tmp, to)
 	}
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func moveAside(fs vfs.FS, from, to string) error {
 	if !exists(fs, from) {
 		return nil
 	}
-	return rename(fs, from, freeName(fs, to))
+	return vfs.Rename(fs, from, freeName(fs, to))
 }
 
 func freeName(fs vfs.FS, name string) string {
@@ -86,18 +86,6 @@ func freeName(fs vfs.FS, name string) string {
 		free = fmt.Sprintf("%s-%d", name, n)
 	}
 	return free
-}
-
-// rename is durable when it returns.
-func rename(fs vfs.FS, from, to string) error {
-	if err := fs.Rename(from, to); err != nil {
-		return err
-	}
-	err := vfs.SyncDir(fs, filepath.Dir(to))
-	if err != nil || filepath.Dir(from) == filepath.Dir(to) {
-		return err
-	}
-	return vfs.SyncDir(fs, filepath.Dir(from))
 }
 
 // guard keeps an etcd from starting on its old data while they are in member/. An etcd refuses a
@@ -118,7 +106,7 @@ func (d Dir) guard() error {
 	if err := vfs.SyncDir(d.fs(), tmp); err != nil {
 		return err
 	}
-	return rename(d.fs(), tmp, d.proxy())
+	return vfs.Rename(d.fs(), tmp, d.proxy())
 }
 
 // unguard undoes guard. The name goes first: without its note the directory is that of a proxy.
@@ -132,7 +120,7 @@ func (d Dir) unguard() error {
 	if !exists(fs, filepath.Join(d.proxy(), guardFile)) {
 		return nil
 	}
-	if err := rename(fs, d.proxy(), tmp); err != nil {
+	if err := vfs.Rename(fs, d.proxy(), tmp); err != nil {
 		return err
 	}
 	return fs.RemoveAll(tmp)

@@ -53,12 +53,12 @@ func (t *takeover) getReady() error {
 	if err := MakeDir(fs, filepath.Join(t.tmp(), etcdAside)); err != nil {
 		return err
 	}
-	return rename(fs, t.tmp(), d.ready())
+	return vfs.Rename(fs, t.tmp(), d.ready())
 }
 
 // switchInPlace decides. The etcd's database must be closed: Windows cannot move it otherwise.
 func (d Dir) switchInPlace() error {
-	err := rename(d.fs(), d.etcdSnap(), filepath.Join(d.ready(), etcdAside, "snap"))
+	err := vfs.Rename(d.fs(), d.etcdSnap(), filepath.Join(d.ready(), etcdAside, "snap"))
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (d Dir) retireInPlace() error {
 			vfs.PlaceOf(fs, path).Mount != "" {
 			continue
 		}
-		if err := rename(fs, path, filepath.Join(old, n)); err != nil {
+		if err := vfs.Rename(fs, path, filepath.Join(old, n)); err != nil {
 			return err
 		}
 	}

@@ -53,12 +53,5 @@ func writeOrigin(fs vfs.FS, dir string, o origin) error {
 	if err != nil {
 		return err
 	}
-	tmp := filepath.Join(dir, originFile+tmpSuffix)
-	if err := vfs.WriteFile(fs, tmp, append(b, '\n')); err != nil {
-		return err
-	}
-	if err := fs.Rename(tmp, filepath.Join(dir, originFile)); err != nil {
-		return err
-	}
-	return vfs.SyncDir(fs, dir)
+	return vfs.ReplaceFile(fs, filepath.Join(dir, originFile), append(b, '\n'))
 }

@@ -2,6 +2,8 @@ package datadir
 
 import (
 	"path/filepath"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // commit gives the directory its final name. Only then is there a member.
@@ -27,11 +29,11 @@ func (t *takeover) commit() error {
 		if err := moveAside(t.fs, t.outside(""), t.outside(oldSuffix)); err != nil {
 			return err
 		}
-		if err := rename(t.fs, t.outside(tmpSuffix), t.outside("")); err != nil {
+		if err := vfs.Rename(t.fs, t.outside(tmpSuffix), t.outside("")); err != nil {
 			return err
 		}
 	}
-	return rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, takenDir))
+	return vfs.Rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, takenDir))
 }
 
 // outside is the directory of a new log that stays in the directory of the etcd's log.

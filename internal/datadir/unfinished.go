@@ -246,7 +246,7 @@ func (d Dir) moveUp() (done bool, err error) {
 		database = firstDatabase
 		for _, n := range smallFiles {
 			if from := filepath.Join(tmp, n); exists(fs, from) {
-				if err := rename(fs, from, filepath.Join(d.member(), n)); err != nil {
+				if err := vfs.Rename(fs, from, filepath.Join(d.member(), n)); err != nil {
 					return false, err
 				}
 			}

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/durable"
 )
 
 const (
@@ -179,17 +181,5 @@ func (e *endpoints) keep(peers []string) error {
 	if err := os.MkdirAll(filepath.Dir(e.cfg.File), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(e.cfg.File), "cluster.*.tmp")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), e.cfg.File)
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	return durable.Replace(durable.OS, e.cfg.File, b)
 }

@@ -15,6 +15,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/durable"
 )
 
 const year = 365 * 24 * time.Hour
@@ -80,9 +82,5 @@ func SelfSigned(dir string, hosts []string, years int, now time.Time) (Files, er
 
 // writePEM writes a file atomically.
 func writePEM(name, kind string, der []byte) error {
-	if err := os.WriteFile(name+".tmp", pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}),
-		0o600); err != nil {
-		return err
-	}
-	return os.Rename(name+".tmp", name)
+	return durable.Replace(durable.OS, name, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }

@@ -115,14 +115,7 @@ func Truncate(fs FS, name string, size int64) error {
 	if size > int64(len(data)) {
 		return fmt.Errorf("vfs: cannot truncate %s from %d to %d bytes", name, len(data), size)
 	}
-	tmp := name + ".truncated"
-	if err := WriteFile(fs, tmp, data[:size]); err != nil {
-		return err
-	}
-	if err := fs.Rename(tmp, name); err != nil {
-		return err
-	}
-	return SyncDir(fs, fs.PathDir(name))
+	return ReplaceFile(fs, name, data[:size])
 }
 
 // Copy copies a file within a file system; the copy's content is durable, its

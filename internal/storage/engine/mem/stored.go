@@ -10,7 +10,6 @@ import (
 
 const (
 	contentFile = "content"
-	tmpSuffix   = ".tmp"
 	maxContent  = 1 << 30 // bytes of contentFile
 	sumSize     = 4       // bytes of the checksum before the pairs
 )
@@ -81,14 +80,7 @@ func (s *stored) write(at *state, size int64) error {
 		return true
 	})
 	binary.BigEndian.PutUint32(data, crc32.Checksum(data[sumSize:], castagnoli))
-	name := s.fs.PathJoin(s.dir, contentFile)
-	if err := vfs.WriteFile(s.fs, name+tmpSuffix, data); err != nil {
-		return err
-	}
-	if err := s.fs.Rename(name+tmpSuffix, name); err != nil {
-		return err
-	}
-	return vfs.SyncDir(s.fs, s.dir)
+	return vfs.ReplaceFile(s.fs, s.fs.PathJoin(s.dir, contentFile), data)
 }
 
 // FlushPart makes only the first n commits after the last Flush durable, as an engine on disk may
