@@ -9,7 +9,7 @@ const { kubernetes, kubernetesJSON } = await load("value/kubernetes.ts");
 const { detect } = await load("value/formats.ts");
 const { inOrder, recordOf } = await load("past.ts");
 
-const stored = (name) => readFileSync(new URL(`../../internal/cli/kube/testdata/${name}`, import.meta.url), "latin1");
+const stored = (name) => readFileSync(new URL(`../../internal/undo/kube/testdata/${name}`, import.meta.url), "latin1");
 
 function frame(algorithm, body) {
   const sum = Buffer.alloc(4);

@@ -13,11 +13,11 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
 )
 
 func Command(a *command.App) *cobra.Command {

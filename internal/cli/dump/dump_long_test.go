@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/test/clitest"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"path"
 
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // maxDeletions bounds the unfinished deletions that a history remembers.

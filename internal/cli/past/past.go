@@ -20,9 +20,9 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
 )
 
 // errNoPast is the response of an etcd, and of cairn before 0.4.0.

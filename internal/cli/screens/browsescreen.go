@@ -14,8 +14,8 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/terminal"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // folderPage is the largest page of a tree.

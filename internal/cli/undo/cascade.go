@@ -11,11 +11,11 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
 	"github.com/cairn-kv/cairn/internal/cli/command"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // lookBack is how long before the deletion of a namespace the deletions of its objects are shown

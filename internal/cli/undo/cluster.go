@@ -8,10 +8,10 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/past"
-	"github.com/cairn-kv/cairn/internal/cli/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // cluster gives the checks their facts. It reads each one when a check first asks for it. After an

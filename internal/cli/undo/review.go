@@ -13,11 +13,11 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
-	"github.com/cairn-kv/cairn/internal/cli/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // namesInLine is how many objects one finding names without --list.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // wanted returns the keys that must exist after the undo. A plain undo respects a deletion that has

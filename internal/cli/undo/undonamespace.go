@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/bulk"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
-	"github.com/cairn-kv/cairn/internal/cli/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // objectUndo is one run of `cairn undo --namespace` or `--cascade`.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/base/clock"
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 	"github.com/cairn-kv/cairn/test/clitest"
 	"github.com/cairn-kv/cairn/test/testtime"
 )

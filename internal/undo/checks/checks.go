@@ -5,7 +5,7 @@ package checks
 import (
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // Value is what a key holds. Kind is empty if it is missing, encrypted or damaged.

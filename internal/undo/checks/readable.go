@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // One value that the API server cannot read fails each list of its kind, in all namespaces. After a

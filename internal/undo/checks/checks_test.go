@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // facts is a cluster that the undo does not change. Its API server has restarted.

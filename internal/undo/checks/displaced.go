@@ -3,8 +3,8 @@ package checks
 import (
 	"cmp"
 
-	"github.com/cairn-kv/cairn/internal/cli/kube"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 // displaces reports whether the live object may be another one than the old one.

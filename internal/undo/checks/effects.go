@@ -3,7 +3,7 @@ package checks
 import (
 	"slices"
 
-	"github.com/cairn-kv/cairn/internal/cli/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
 func hasNamespace(c Change, in Cluster) []Finding {
