@@ -3,24 +3,23 @@ package undo
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
-	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/checks"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
-// cluster gives the checks their facts. It reads each one when a check first asks for it. After an
-// error, its answers mean nothing.
-type cluster struct {
+// kubeFacts gives the checks their facts. It reads each one when a check first asks for it. After
+// an error, its answers mean nothing.
+type kubeFacts struct {
 	ctx    context.Context
 	client *client.Client
 	root   kube.Root
-	moment past.OldKeys
+	moment Source
 	err    error
 
 	planned   map[kube.Key]checks.Value // the changes that no check has left out
@@ -40,10 +39,10 @@ type liveIndex struct {
 	dependents map[string][]kube.Key // by the UID of the owner
 }
 
-func newCluster(
-	ctx context.Context, c *client.Client, root kube.Root, moment past.OldKeys,
-) *cluster {
-	return &cluster{ctx: ctx, client: c, root: root, moment: moment,
+func newKubeFacts(
+	ctx context.Context, c *client.Client, root kube.Root, moment Source,
+) *kubeFacts {
+	return &kubeFacts{ctx: ctx, client: c, root: root, moment: moment,
 		planned: map[kube.Key]checks.Value{}, live: map[kube.Key]checks.Value{},
 		before: map[kube.Key]checks.Value{}, uses: map[[2]string]bool{},
 		finished: map[string]map[string]bool{}, names: map[string][]kube.Key{}}
@@ -59,7 +58,7 @@ func brief(k kube.Key, v checks.Value) checks.Value {
 }
 
 // each calls fn for the objects of a stream, until it returns false.
-func (c *cluster) each(keys bulk.KeyStream, fn func(kube.Key, []byte) bool) {
+func (c *kubeFacts) each(keys bulk.KeyStream, fn func(kube.Key, []byte) bool) {
 	for kv, err := range keys {
 		if c.err = cmp.Or(c.err, err); c.err != nil || !fn(c.root.Parse(string(kv.Key)), kv.Value) {
 			return
@@ -68,31 +67,31 @@ func (c *cluster) each(keys bulk.KeyStream, fn func(kube.Key, []byte) bool) {
 }
 
 // read returns a live object with its body.
-func (c *cluster) read(k kube.Key) checks.Value {
-	kv, err := past.GetOne(c.ctx, c.client, c.root.Of(k))
+func (c *kubeFacts) read(k kube.Key) checks.Value {
+	kv, err := GetOne(c.ctx, c.client, c.root.Of(k))
 	c.err = cmp.Or(c.err, err)
 	return checks.Read(kv.GetValue())
 }
 
-func (c *cluster) Live(k kube.Key) checks.Value {
+func (c *kubeFacts) Live(k kube.Key) checks.Value {
 	if _, known := c.live[k]; !known {
 		c.live[k] = brief(k, c.read(k))
 	}
 	return c.live[k]
 }
 
-func (c *cluster) After(k kube.Key) checks.Value {
+func (c *kubeFacts) After(k kube.Key) checks.Value {
 	if v, ok := c.planned[k]; ok {
 		return v
 	}
 	return c.Live(k)
 }
 
-func (c *cluster) Before(k kube.Key) checks.Value {
+func (c *kubeFacts) Before(k kube.Key) checks.Value {
 	if _, known := c.before[k]; !known {
-		old := c.moment.Below(c.root.Of(k))
-		old.Exact, c.before[k] = true, checks.Value{}
-		c.each(old.Stream(c.ctx, c.client), func(_ kube.Key, value []byte) bool {
+		old := c.moment.Keys(c.ctx, Range{Prefix: c.root.Of(k), Exact: true})
+		c.before[k] = checks.Value{}
+		c.each(old, func(_ kube.Key, value []byte) bool {
 			c.before[k] = brief(k, checks.Read(value))
 			return true
 		})
@@ -100,7 +99,7 @@ func (c *cluster) Before(k kube.Key) checks.Value {
 	return c.before[k]
 }
 
-func (c *cluster) Uses(folder string, form kube.Form) bool {
+func (c *kubeFacts) Uses(folder string, form kube.Form) bool {
 	question := [2]string{folder, string(form)}
 	if _, known := c.uses[question]; !known {
 		c.uses[question] = false
@@ -112,37 +111,14 @@ func (c *cluster) Uses(folder string, form kube.Form) bool {
 	return c.uses[question]
 }
 
-// Restarted looks at the watches of the API servers, which no process outlives. Their Leases prove
-// nothing: a new process leaves the old holder in them.
-func (c *cluster) Restarted() bool {
+func (c *kubeFacts) Restarted() bool {
 	if c.restarted == nil {
-		c.restarted = new(c.moment.Archive.URL != "" || !c.watchedSinceTheMoment())
+		c.restarted = new(c.moment.Restarted(c.ctx, c.root))
 	}
 	return *c.restarted
 }
 
-// watchedSinceTheMoment is false after an error, such as that of an etcd.
-func (c *cluster) watchedSinceTheMoment() bool {
-	ctx, cancel := context.WithTimeout(c.ctx, c.moment.Timeout())
-	defer cancel()
-	inspect := inspectpb.NewInspectClient(c.client.ActiveConnection())
-	prefix := c.root.Key(kube.Namespaces, "")
-	watchers, _ := inspect.Watchers(ctx, &inspectpb.WatchersRequest{Key: []byte(prefix),
-		RangeEnd: []byte(client.GetPrefixRangeEnd(prefix))})
-	moment, _ := inspect.History(ctx, &inspectpb.HistoryRequest{Key: []byte(prefix),
-		Of: []*inspectpb.Version{{Revision: c.moment.Revision}}})
-	return len(moment.GetVersions()) == 1 && moment.Versions[0].Revision == c.moment.Revision &&
-		allBefore(watchers, moment.Versions[0].Time)
-}
-
-// allBefore reports whether there are watchers, and all have begun by a time in milliseconds.
-func allBefore(page *inspectpb.WatchersPage, by int64) bool {
-	later := func(w *inspectpb.Watcher) bool { return w.Since*1000 > by }
-	return page.GetCount() > 0 && page.Count == int64(len(page.Watchers)) && page.Missing == nil &&
-		!slices.ContainsFunc(page.Watchers, later)
-}
-
-func (c *cluster) liveIndex() *liveIndex {
+func (c *kubeFacts) liveIndex() *liveIndex {
 	if c.index == nil {
 		c.index = &liveIndex{map[string][]kube.Key{}, map[string][]kube.Key{}}
 		c.each(c.client.Prefix(c.ctx, string(c.root)), func(k kube.Key, value []byte) bool {
@@ -158,7 +134,7 @@ func (c *cluster) liveIndex() *liveIndex {
 	return c.index
 }
 
-func (c *cluster) HasOwner(of kube.Key, owner kube.Owner) bool {
+func (c *kubeFacts) HasOwner(of kube.Key, owner kube.Owner) bool {
 	is := func(k kube.Key) bool {
 		if k.Namespace != "" && k.Namespace != of.Namespace {
 			return false
@@ -174,7 +150,7 @@ func (c *cluster) HasOwner(of kube.Key, owner kube.Owner) bool {
 		slices.ContainsFunc(c.liveIndex().byName[owner.Name], is)
 }
 
-func (c *cluster) Dependents(uid string) (all []kube.Key) {
+func (c *kubeFacts) Dependents(uid string) (all []kube.Key) {
 	seen := map[kube.Key]bool{}
 	for next := []string{uid}; len(next) > 0; next = next[1:] {
 		for _, k := range c.liveIndex().dependents[next[0]] {
@@ -188,23 +164,25 @@ func (c *cluster) Dependents(uid string) (all []kube.Key) {
 	return all
 }
 
-func (c *cluster) Finished(k kube.Key, uid string) bool {
+func (c *kubeFacts) Finished(k kube.Key, uid string) bool {
 	prefix := c.root.Key(k.Folder, k.Namespace, "")
 	if c.finished[prefix] == nil {
 		c.finished[prefix] = map[string]bool{}
-		err := c.moment.Below(prefix).Since(c.ctx, c.client, func(one past.Change) error {
+		err := c.moment.Changes(c.ctx, Range{Prefix: prefix}, func(one Change) error {
 			// The kubelet gives each Pod that is being deleted a last phase.
 			if o := kube.Decode(one.Kv.Value); o.Finished() && (o.Kind != "Pod" || !o.Deleting) {
 				c.finished[prefix][o.UID] = true
 			}
 			return nil
 		})
-		c.err = cmp.Or(c.err, err)
+		if !errors.Is(err, ErrIncomplete) {
+			c.err = cmp.Or(c.err, err)
+		}
 	}
 	return c.finished[prefix][uid]
 }
 
-func (c *cluster) Reserver(what string, except kube.Key) (kube.Key, bool) {
+func (c *kubeFacts) Reserver(what string, except kube.Key) (kube.Key, bool) {
 	if c.reserved == nil {
 		c.reserved = map[string][]kube.Key{}
 		services := c.client.Prefix(c.ctx, c.root.Key(kube.Services, ""))

@@ -13,8 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
-	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/checks"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -23,16 +22,16 @@ import (
 // namesInLine is how many objects one finding names without --list.
 const namesInLine = 10
 
-// review holds the writes of objects of Kubernetes back until all are known, and checks them.
-type review struct {
-	*cluster
+// Review holds the writes of objects of Kubernetes back until all are known, and checks them.
+type Review struct {
+	*kubeFacts
 	writes     bulk.Spool
 	findings   map[checks.Finding][]kube.Key
 	needsPause bool // a running garbage collector may delete a written object again
 }
 
-func newReview(c *cluster) *review {
-	return &review{cluster: c, writes: bulk.Spool{Order: bulk.ByKey},
+func newReview(c *kubeFacts) *Review {
+	return &Review{kubeFacts: c, writes: bulk.Spool{Order: bulk.ByKey},
 		findings: map[checks.Finding][]kube.Key{}}
 }
 
@@ -43,20 +42,22 @@ func written(w bulk.Write) checks.Value {
 	return checks.Read([]byte(w.Value))
 }
 
-func (r *review) add(w bulk.Write) error {
+// Add takes a write that the checks will judge.
+func (r *Review) Add(w bulk.Write) error {
 	k := r.root.Parse(w.Key)
 	r.planned[k], r.names[k.Name] = brief(k, written(w)), append(r.names[k.Name], k)
 	return r.writes.Add(w)
 }
 
-// keep takes an object that has changed, and that the undo leaves as it is.
-func (r *review) keep(then, now *client.KeyValue) {
+// Keep takes an object that has changed, and that the undo leaves as it is.
+func (r *Review) Keep(then, now *client.KeyValue) {
 	k := r.root.Parse(string(then.Key))
-	r.note(k, checks.Kept(checks.Change{Key: k, Old: checks.Read(then.Value),
+	r.Note(k, checks.Kept(checks.Change{Key: k, Old: checks.Read(then.Value),
 		Live: checks.Read(now.Value)}))
 }
 
-func (r *review) note(k kube.Key, findings []checks.Finding) {
+// Note adds findings about an object.
+func (r *Review) Note(k kube.Key, findings []checks.Finding) {
 	for _, f := range findings {
 		if f.Text != "" {
 			r.findings[f] = append(r.findings[f], k)
@@ -65,7 +66,7 @@ func (r *review) note(k kube.Key, findings []checks.Finding) {
 }
 
 // eachPlanned calls fn for the writes that no check has left out.
-func (r *review) eachPlanned(fn func(kube.Key, bulk.Write) error) error {
+func (r *Review) eachPlanned(fn func(kube.Key, bulk.Write) error) error {
 	return r.writes.Each(func(w bulk.Write) error {
 		k := r.root.Parse(w.Key)
 		if _, ok := r.planned[k]; !ok {
@@ -75,11 +76,11 @@ func (r *review) eachPlanned(fn func(kube.Key, bulk.Write) error) error {
 	})
 }
 
-// judge calls accept for the writes that pass all checks. An object that is left out may be the
+// judge tells of each write whether it passes all checks. An object that is left out may be the
 // owner or the definition of another one, so the checks repeat until nothing changes.
-func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
-	judge := func(c checks.Change) []checks.Finding { return checks.Judge(c, r.cluster) }
-	_, err := past.GetOne(r.ctx, r.client, string(r.root), client.WithPrefix(), client.WithLimit(1))
+func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error) error {
+	judge := func(c checks.Change) []checks.Finding { return checks.Judge(c, r.kubeFacts) }
+	_, err := GetOne(r.ctx, r.client, string(r.root), client.WithPrefix(), client.WithLimit(1))
 	if errors.Is(err, rpctypes.ErrPermissionDenied) {
 		judge = checks.JudgeAlone
 	} else if err != nil {
@@ -91,7 +92,7 @@ func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
 		if err := r.eachPlanned(func(k kube.Key, w bulk.Write) error {
 			change := checks.Change{Key: k, Old: written(w)}
 			if w.Seen != 0 {
-				now, err := past.GetOne(r.ctx, r.client, w.Key)
+				now, err := GetOne(r.ctx, r.client, w.Key)
 				r.err = cmp.Or(r.err, err)
 				change.Live = checks.Read(now.GetValue())
 				change.SameKey = !w.Delete && now.GetCreateRevision() == w.Created
@@ -99,15 +100,22 @@ func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
 			found := judge(change)
 			if warnings[k] = found; found != nil && found[0].Verdict != checks.Write {
 				delete(r.planned, k)
-				r.note(k, found)
+				r.Note(k, found)
 			}
 			return r.err
 		}); err != nil {
 			return fmt.Errorf("check the objects of Kubernetes: %w", err)
 		}
 	}
-	return r.eachPlanned(func(k kube.Key, w bulk.Write) error {
-		r.note(k, warnings[k])
+	if r.err != nil {
+		return r.err
+	}
+	return r.writes.Each(func(w bulk.Write) error {
+		k := r.root.Parse(w.Key)
+		if _, ok := r.planned[k]; !ok {
+			return decided(k, w, false)
+		}
+		r.Note(k, warnings[k])
 		w.MayEnd = r.planned[k].Deleting ||
 			slices.ContainsFunc(warnings[k], func(f checks.Finding) bool { return f.MayEnd })
 		for _, owner := range r.planned[k].Owners { // the collector remembers the deleted ones
@@ -122,12 +130,12 @@ func (r *review) judge(accept func(kube.Key, bulk.Write) error) error {
 			// Kubernetes deletes the data of a volume that it sees without its claim.
 			w.Created, w.Needs = math.MaxInt64, r.root.Of(r.planned[k].ClaimKey())
 		}
-		return accept(k, w)
+		return decided(k, w, true)
 	})
 }
 
 // refusals counts the objects that the undo should write, and must not.
-func (r *review) refusals() (n int64) {
+func (r *Review) refusals() (n int64) {
 	for f, keys := range r.findings {
 		if f.Verdict == checks.Refuse {
 			n += int64(len(keys))
@@ -137,7 +145,7 @@ func (r *review) refusals() (n int64) {
 }
 
 // lines returns the findings. Objects of the namespace home need no further name.
-func (r *review) lines(home string, listAll bool) (all []string) {
+func (r *Review) lines(home string, listAll bool) (all []string) {
 	for f, keys := range r.findings {
 		var names []string
 		for i, k := range keys {
@@ -154,18 +162,18 @@ func (r *review) lines(home string, listAll bool) (all []string) {
 			line += "." // not after a command
 		}
 		if f.Verdict == checks.Write {
-			all = append(all, "Warning: "+layout.Shown(line))
+			all = append(all, "Warning: "+words.Shown(line))
 		} else {
-			all = append(all, "Left out: "+layout.Shown(line))
+			all = append(all, "Left out: "+words.Shown(line))
 		}
 	}
 	slices.Sort(all)
 	return all
 }
 
-// rootOf finds the --etcd-prefix of the API server that has written a key, or returns "". With
+// RootOf finds the --etcd-prefix of the API server that has written a key, or returns "". With
 // another than the usual one, it needs the namespace kube-system as proof.
-func (u *undo) rootOf(ctx context.Context, c *client.Client, key string) (kube.Root, error) {
+func (p *Plan) RootOf(ctx context.Context, key string) (kube.Root, error) {
 	if kube.DefaultRoot.Parse(key).Folder != "" {
 		return kube.DefaultRoot, nil
 	}
@@ -174,7 +182,7 @@ func (u *undo) rootOf(ctx context.Context, c *client.Client, key string) (kube.R
 		if b != '/' || root.Parse(key).Folder == "" {
 			continue
 		}
-		if found, err := u.proven(ctx, c, root); found != "" || err != nil {
+		if found, err := p.proven(ctx, root); found != "" || err != nil {
 			return found, err
 		}
 	}
@@ -182,67 +190,64 @@ func (u *undo) rootOf(ctx context.Context, c *client.Client, key string) (kube.R
 }
 
 // proven returns a root if it has the namespace kube-system, and else "".
-func (u *undo) proven(ctx context.Context, c *client.Client, root kube.Root) (kube.Root, error) {
-	if _, known := u.roots[root]; !known {
-		kv, err := past.GetOne(ctx, c, root.Key(kube.Namespaces, "kube-system"))
+func (p *Plan) proven(ctx context.Context, root kube.Root) (kube.Root, error) {
+	if _, known := p.roots[root]; !known {
+		kv, err := GetOne(ctx, p.cluster.Client, root.Key(kube.Namespaces, "kube-system"))
 		if err != nil && !errors.Is(err, rpctypes.ErrPermissionDenied) {
 			return "", err
 		}
-		u.roots[root] = kv != nil
+		p.roots[root] = kv != nil
 	}
-	if !u.roots[root] {
+	if !p.roots[root] {
 		return "", nil
 	}
 	return root, nil
 }
 
 // reviewFor returns the review for a key with two values, or nil if no API server reads the key.
-func (u *undo) reviewFor(ctx context.Context, key string, then, now []byte) (_ *review, err error) {
+func (p *Plan) reviewFor(ctx context.Context, key string, then, now []byte) (_ *Review, err error) {
 	var root kube.Root
 	if kube.IsStored(then) || kube.IsStored(now) {
-		root, err = u.rootOf(ctx, u.plan.Client, key)
+		root, err = p.RootOf(ctx, key)
 	} else if kube.DefaultRoot.Parse(key).Folder != "" { // a foreign value breaks lists
-		root, err = u.proven(ctx, u.plan.Client, kube.DefaultRoot)
+		root, err = p.proven(ctx, kube.DefaultRoot)
 	}
 	if root == "" {
 		return nil, err
 	}
-	return u.reviewOf(ctx, root), nil
+	return p.ReviewOf(ctx, root), nil
 }
 
-// reviewOf returns the review of the objects below a root.
-func (u *undo) reviewOf(ctx context.Context, root kube.Root) *review {
-	if u.reviews[root] == nil {
-		u.reviews[root] = newReview(newCluster(ctx, u.plan.Client, root, u.OldKeys))
+// ReviewOf returns the review of the objects below a root.
+func (p *Plan) ReviewOf(ctx context.Context, root kube.Root) *Review {
+	if p.reviews[root] == nil {
+		p.reviews[root] = newReview(newKubeFacts(ctx, p.cluster.Client, root, p.source))
 	}
-	return u.reviews[root]
+	return p.reviews[root]
 }
 
-// report prints the findings that the user has not seen yet.
-func (u *undo) report() {
-	home := ""
-	if len(u.Namespaces) == 1 {
-		home = u.Namespaces[0]
+// Findings returns what the checks have found. Objects of the namespace home need no further name.
+func (p *Plan) Findings(home string, listAll bool) (lines []string) {
+	for _, root := range slices.Sorted(maps.Keys(p.reviews)) {
+		lines = append(lines, p.reviews[root].lines(home, listAll)...)
 	}
-	for _, root := range slices.Sorted(maps.Keys(u.reviews)) {
-		for _, line := range u.reviews[root].lines(home, u.listAll) {
-			if !slices.Contains(u.reported, line) {
-				u.reported = append(u.reported, line)
-				u.Note("%s", line)
-			}
-		}
-	}
+	return lines
 }
 
-// incomplete returns an error if the checks have refused objects.
-func (u *undo) incomplete() error {
-	var n int64
-	for _, r := range u.reviews {
+// Refusals counts the objects that the undo should write, and must not.
+func (p *Plan) Refusals() (n int64) {
+	for _, r := range p.reviews {
 		n += r.refusals()
 	}
-	if n == 0 || !u.yes {
-		return nil
+	return n
+}
+
+// NeedsPause reports whether a running garbage collector may delete a written object again.
+func (p *Plan) NeedsPause() bool {
+	for _, r := range p.reviews {
+		if r.needsPause {
+			return true
+		}
 	}
-	return fmt.Errorf(`left out %s. The lines "Left out:" say why, and what to do`,
-		layout.Counted(n, "object"))
+	return false
 }

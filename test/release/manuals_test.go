@@ -28,6 +28,11 @@ var manualAmendments = map[string][]manualAmendment{
 	"0.5.0": {
 		// Health checks for 0.4.0 need ETCDCTL_ENDPOINTS without the spares.
 		{"secure_test.go", "echo $ETCDCTL_ENDPOINTS", "echo $ETCDCTL_ENDPOINTS,$CAIRN_SPARES"},
+		// These tests mix stderr into the output. A hint there is text for people.
+		{"commands_test.go", "import (", `import ("regexp"`},
+		{"commands_test.go", "e.shown.Check(strings.ReplaceAll(string(b),",
+			"e.shown.Check(strings.ReplaceAll(" +
+				`regexp.MustCompile("To undo this undo: .*\n").ReplaceAllString(string(b), ""),`},
 	},
 }
 

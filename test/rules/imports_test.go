@@ -22,14 +22,16 @@ const impure = "context log log/slog math/rand math/rand/v2 net net/http os " +
 
 // layers lists the folders from the top down. A package imports only its own layer and those below.
 var layers = strings.Fields(`docs deploy examples test cmd cairntest . internal/cli internal/server
-	internal/config internal/api internal/host internal/archive internal/replica internal/peer
-	internal/watch internal/datadir internal/state internal/storage client internal/wire
-	internal/base console api`)
+	internal/config internal/api internal/undo internal/host internal/archive internal/replica
+	internal/peer internal/watch internal/datadir internal/state internal/storage client
+	internal/wire internal/base console api`)
 
 // never lists what a layer must not import, although it is below. A layer stands for its packages.
 var never = map[string]struct{ imports, why string }{
 	"internal/api": {"internal/host internal/replica internal/peer internal/datadir",
 		"the API sees a member through interfaces of its own"},
+	"internal/undo": {"internal/host internal/replica internal/peer internal/datadir internal/state",
+		"an undo uses the public API, with the permissions of its caller"},
 	"internal/host": {"internal/peer " + module + "/internal/replica/node",
 		"the transport is an interface, and the replica owns raft"},
 	"internal/replica": {impure + " internal/peer internal/watch internal/datadir " +

@@ -1,3 +1,4 @@
+// Package words formats keys, counts and sizes for messages.
 package words
 
 import (

@@ -178,11 +178,13 @@ func (noPassword) Read([]byte) (int, error) {
 func load(
 	ctx context.Context, a *command.App, c *client.Client, name string, in io.Reader, o loadOptions,
 ) error {
-	p, err := bulk.NewPlan(ctx, a, c, !o.overwrite)
+	access, err := a.Access(ctx, c)
 	if err != nil {
 		return err
 	}
+	p := bulk.NewPlan(c, access, !o.overwrite)
 	defer p.Close()
+	a.ShowProgressOf(p)
 	progress := a.NewProgress("checking: %s keys")
 	file := &dumpReader{loadOptions: o, each: func(key, value []byte) error {
 		progress.Set(p.Count)

@@ -275,13 +275,13 @@ func (h *history) replay(
 				continue
 			}
 			one := Change{In: in, Kv: keyValueOf(c.KV), Deleted: c.Deleted()}
-			if h.kubernetes && c.PrevEvicted > 0 {
+			if c.PrevEvicted > 0 {
 				var err error
 				if c.Prev, err = r.View().KV.WithUnremoved().Previous(&c); err != nil {
 					return err
 				}
 			}
-			if h.kubernetes && c.Prev != "" {
+			if c.Prev != "" {
 				one.Previous = keyValueOf(c.Prev)
 			}
 			if err := h.sink(one); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -74,7 +75,7 @@ type history struct {
 	deletesOnly bool
 	undoFlags   string
 	noNoise     bool
-	kubernetes  bool // the keys may be objects, whose changes need the previous values
+	kubernetes  bool // the keys may be objects, whose deletion begins with a put
 	quiet       bool // no notes
 	sink        func(Change) error
 	gone        *archive.GoneError // set if the cluster lacks the oldest changes
@@ -90,6 +91,11 @@ type history struct {
 	deletion deletion            // the last printed one
 	marked   map[string]deletion // the unfinished ones, by key
 	owners   map[string]deletion // those that the garbage collector continues, by UID
+
+	runs         undo.RunFinder
+	runsTimeline string // of the last change in runs
+	runsRevision int64
+	hasObjects   bool // of Kubernetes
 }
 
 func HistoryCommand(a *command.App) *cobra.Command {
@@ -168,6 +174,10 @@ func (h *history) add(c Change) error {
 	if key := string(kv.Key); !h.has(key) || h.noNoise && h.Root().Parse(key).IsNoise() {
 		return nil
 	}
+	h.addToRuns(c)
+	if !h.kubernetes {
+		c.Previous = nil
+	}
 	object := objectOf(c)
 	h.exists = !c.Deleted && (object == nil || !object.Deleting)
 	ends := h.follow(c, object)
@@ -193,6 +203,7 @@ func (h *history) add(c Change) error {
 			ends.began = in.Revision
 		}
 	}
+	ends.leased = c.Previous.GetLease() != 0 && (r.Deleted.Keys == 0 || r.deletion.leased)
 	if r.deletion = ends; c.Deleted {
 		r.Deleted.add(kv)
 		return nil
@@ -226,7 +237,7 @@ func (h *history) flush() error {
 			r.latest = h.printed.latest
 		}
 		if h.printed = r; r.deletion.began > 0 {
-			h.deletion = r.deletion
+			h.deletion = h.deletion.followedBy(r.deletion)
 		}
 	}
 	return nil
@@ -274,7 +285,7 @@ func (h *history) lines(t *command.Text, r *Revision) {
 	}
 	t.Line(row, when, r.Revision, cmp.Or(layout.Shown(r.User), "-"), strings.Join(changes, "; "))
 	for _, kv := range r.Values {
-		t.Line("    %s = %s", layout.Shown(string(kv.Key)), readable(kv.Value))
+		t.Line("    %s = %s", layout.Shown(string(kv.Key)), Readable(kv.Value))
 	}
 }
 
@@ -291,10 +302,15 @@ func (h *history) finish() error {
 		}
 	}
 	if h.omitted > 0 {
-		h.Note("Not shown: %s. Add --limit 0, or --deleted.", layout.Counted(h.omitted, "older revision"))
+		filter := "--deleted"
+		if h.deletesOnly {
+			filter = "--exclude PATTERN"
+		}
+		h.Note("Not shown: %s. Add --limit 0, or %s.", layout.Counted(h.omitted, "older revision"),
+			filter)
 	}
-	if h.deletion.began > 0 && !h.WantsJSON() && (!h.Exact || !h.exists) {
-		h.Note("%s", cmp.Or(h.noUndo, "To undo the last deletion: "+h.advice()))
+	if h.printed != nil && !h.WantsJSON() {
+		h.advise()
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package past
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"path"
 
 	"github.com/cairn-kv/cairn/internal/cli/layout"
@@ -54,6 +53,15 @@ type deletion struct {
 	began      int64  // revision
 	key        string // of the object of Kubernetes with which it began
 	unfinished bool
+	leased     bool // all its keys had a lease, as Events have
+}
+
+// followedBy returns the deletion to offer. An expiry does not hide an earlier mistake.
+func (d deletion) followedBy(next deletion) deletion {
+	if next.leased {
+		return cmp.Or(d, deletion{began: next.began})
+	}
+	return next
 }
 
 // follow returns the deletion that a change begins, continues or ends, if any.
@@ -101,9 +109,9 @@ func (h *history) cause(key string, o *storedObject) deletion {
 	return d
 }
 
-// advice returns the command that undoes the last deletion.
-func (h *history) advice() string {
-	flags, d := h.undoFlags+h.PatternFlags(), h.deletion
+// objectAdvice returns the command that undoes the last deletion of an object.
+func (h *history) objectAdvice() string {
+	d := h.deletion
 	k := h.Root().Parse(d.key)
 	_, custom := k.Definition()
 	switch {
@@ -113,18 +121,13 @@ func (h *history) advice() string {
 		return UndoLine(d.key, d.began-1, " --cascade"+h.undoFlags)
 	case d.unfinished:
 		return UndoLine(d.key, d.began-1, " --exact --changed"+h.undoFlags)
-	case d.key != "": // the prefix would bring back what others have deleted since it began
-		return UndoLine(d.key, d.began-1, " --exact"+h.undoFlags)
-	case h.Namespaces != nil:
-		return NamespaceLine(h.Root(), h.Namespaces, fmt.Sprint(" --at rev:", d.began-1, flags))
-	case h.Exact:
-		flags = " --exact" + flags
 	}
-	return UndoLine(h.Prefix, d.began-1, flags)
+	// The prefix would bring back what others have deleted since it began.
+	return UndoLine(d.key, d.began-1, " --exact"+h.undoFlags)
 }
 
-// readable returns a value for people. Of Kubernetes' protobuf, that is the metadata.
-func readable(value []byte) string {
+// Readable returns a value for people. Of Kubernetes' protobuf, that is the metadata.
+func Readable(value []byte) string {
 	if kube.IsEncrypted(value) {
 		return "(encrypted by Kubernetes, " + layout.Size(int64(len(value))) + ")"
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -52,7 +53,7 @@ func (o *OldKeys) Search(
 }
 
 // Since calls each for the changes after the moment, as far as the cluster or the archive has them.
-// It may repeat some.
+// It may repeat some. If some are gone, its error wraps undo.ErrIncomplete.
 func (o *OldKeys) Since(ctx context.Context, c *client.Client, each func(Change) error) error {
 	h := &history{App: o.App, Selection: o.Selection, archive: o.Archive, kubernetes: true,
 		quiet: true, sink: each, since: o.At}
@@ -63,12 +64,13 @@ func (o *OldKeys) Since(ctx context.Context, c *client.Client, each func(Change)
 	if h.gone == nil {
 		return err
 	}
+	incomplete := fmt.Errorf("%w: %w", undo.ErrIncomplete, h.gone)
 	if o.Archive.URL == "" {
-		return nil
+		return incomplete
 	}
 	err = h.searchArchive(ctx, c, func() bool { return false })
 	if errors.Is(err, archive.ErrForeign) {
-		return nil // it has the past of another cluster
+		return incomplete // it has the past of another cluster
 	}
 	return err
 }
@@ -95,7 +97,7 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 		after, _ = past.revisionAt(ctx, h.get(), h.since.Time) // or else flush leaves out old ones
 	}
 	for after = max(after, 1); after < to; after = h.gone.Oldest {
-		q := &inspectpb.ChangesRequest{From: after + 1, To: to, Previous: h.kubernetes,
+		q := &inspectpb.ChangesRequest{From: after + 1, To: to, Previous: true,
 			Deletions: h.deletesOnly && !h.kubernetes}
 		err := past.changes(ctx, h.get(), q, progress, h.sink)
 		if errors.Is(err, errNoPast) && q.FromSub == 0 {

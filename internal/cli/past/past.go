@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
@@ -22,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 )
 
@@ -118,42 +118,29 @@ func (p *pastClient) changes(
 	each func(Change) error,
 ) error {
 	defer progress.Clear()
-	for q.Key, q.RangeEnd = get.KeyBytes(), get.RangeBytes(); q.From > 0; {
+	return p.pages(progress).Each(ctx, get, q, func(c undo.Change) error {
+		in := Revision{Revision: c.Revision, Time: c.Time}
+		return each(Change{in, c.Kv, c.Previous, c.Deleted})
+	})
+}
+
+// pages takes each page from a member that has it.
+func (p *pastClient) pages(progress *command.Progress) undo.PageReader {
+	return func(ctx context.Context, q *inspectpb.ChangesRequest) (*inspectpb.ChangesPage, error) {
 		var page *inspectpb.ChangesPage
-		if err := p.ask(ctx, func(ctx context.Context, c inspectpb.PastClient) (err error) {
+		progress.Set(q.From)
+		err := p.ask(ctx, func(ctx context.Context, c inspectpb.PastClient) (err error) {
 			page, err = c.Changes(ctx, q, grpc.WaitForReady(false))
 			if page.GetOldest() > 0 {
 				return &archive.GoneError{Oldest: page.Oldest, Why: page.Why}
 			}
 			return err
-		}); err != nil {
-			return err
+		})
+		if page.GetNext() == 0 {
+			progress.Clear()
 		}
-		for _, one := range page.Changes {
-			c, err := changeOf(one)
-			if err == nil {
-				err = each(c)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		progress.Set(q.From)
-		q.From, q.FromSub = page.Next, page.NextSub
+		return page, err
 	}
-	return nil
-}
-
-func changeOf(m *inspectpb.PastChange) (c Change, err error) {
-	c = Change{In: Revision{Revision: m.Revision}, Kv: &client.KeyValue{}, Deleted: m.Deleted}
-	if m.Time > 0 {
-		c.In.Time = time.UnixMilli(m.Time).UTC()
-	}
-	if len(m.Previous) > 0 {
-		c.Previous = &client.KeyValue{}
-		err = proto.Unmarshal(m.Previous, c.Previous)
-	}
-	return c, errors.Join(err, proto.Unmarshal(m.Kv, c.Kv))
 }
 
 // OldKeys is some keys at an earlier moment. They come from the archive if the user has named one,
@@ -225,7 +212,9 @@ func (o *OldKeys) fromCluster(
 	if !errors.Is(compacted, rpctypes.ErrCompacted) {
 		return compacted
 	}
-	err = o.rewind(ctx, c, past, latest, each)
+	pages := past.pages(o.NewProgress("reading: revision %s"))
+	history := undo.History{Client: c, Revision: o.Revision, Page: pages}
+	err = history.Rewind(ctx, o.Range(), latest, each)
 	if _, gone := errors.AsType[*archive.GoneError](err); gone {
 		return fmt.Errorf("compaction has removed revision %d, and %w. %s", o.Revision, err, WhoHasMore)
 	} else if errors.Is(err, errNoPast) {
@@ -235,33 +224,3 @@ func (o *OldKeys) fromCluster(
 }
 
 const WhoHasMore = "Another member (--endpoints), an archive (--archive) or a backup may have more"
-
-// rewind finds the keys of a compacted revision. Each of them is unchanged since, or a later change
-// has replaced it.
-func (o *OldKeys) rewind(
-	ctx context.Context, c *client.Client, past *pastClient, latest int64,
-	each func(*client.KeyValue) error,
-) error {
-	replaced := &bulk.Spool{Order: bulk.ByKey}
-	defer replaced.Close()
-	q := &inspectpb.ChangesRequest{From: o.Revision + 1, To: latest, ExistedAt: o.Revision}
-	if err := past.changes(ctx, o.get(), q, o.NewProgress("reading: revision %s"),
-		func(c Change) error {
-			if c.Previous == nil || !o.has(string(c.Previous.Key)) {
-				return nil
-			}
-			return replaced.Add(bulk.Restoring(c.Previous))
-		}); err != nil {
-		return err
-	}
-	return bulk.JoinKeys(replaced.Keys(), o.Read(ctx, c, client.WithRev(latest)),
-		func(then, now *client.KeyValue) error {
-			switch {
-			case then != nil:
-				return each(then)
-			case now.ModRevision <= o.Revision:
-				return each(now)
-			}
-			return nil
-		})
-}

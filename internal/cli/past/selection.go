@@ -10,6 +10,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
@@ -139,21 +140,18 @@ func (s *Selection) get() client.Op { return client.OpGet(s.Prefix, s.Options().
 func (s *Selection) Read(
 	ctx context.Context, c *client.Client, o ...client.OpOption,
 ) bulk.KeyStream {
-	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
-		selected := func(kv *client.KeyValue) error {
-			if kv == nil || !s.has(string(kv.Key)) {
-				return nil
-			}
-			return each(kv)
-		}
-		if !s.Exact {
-			return bulk.EachKey(c.Prefix(ctx, s.Prefix, o...), selected)
-		}
-		kv, err := GetOne(ctx, c, s.Prefix, o...)
-		if err != nil {
-			return err
-		}
-		return selected(kv)
+	return s.Range().Read(ctx, c, o...)
+}
+
+// Range returns the selection for the planner.
+func (s *Selection) Range() undo.Range {
+	return undo.Range{Prefix: s.Prefix, Exact: s.Exact, Match: s.has}
+}
+
+// Names reports whether the user has written out a key, as the argument or in a pattern.
+func (s *Selection) Names(key string) bool {
+	return key == s.Prefix || slices.ContainsFunc(s.include, func(pattern string) bool {
+		return slices.Equal(literalsOf(pattern), []string{key})
 	})
 }
 
@@ -161,9 +159,5 @@ func (s *Selection) Read(
 func GetOne(
 	ctx context.Context, c *client.Client, key string, o ...client.OpOption,
 ) (*client.KeyValue, error) {
-	resp, err := c.Do(ctx, client.OpGet(key, o...))
-	if err != nil || len(resp.Get().Kvs) == 0 {
-		return nil, err
-	}
-	return resp.Get().Kvs[0], nil
+	return undo.GetOne(ctx, c, key, o...)
 }

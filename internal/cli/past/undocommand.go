@@ -2,11 +2,13 @@ package past
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -31,10 +33,26 @@ func RepeatedFlags(cmd *cobra.Command, except ...string) string {
 
 // UndoLine returns an undo for the user to paste. A revision, unlike "10m", means the same later.
 func UndoLine(key string, revision int64, flags string) string {
-	if strings.HasPrefix(key, "-") {
-		return fmt.Sprintf("cairn undo --at rev:%d%s -- %s", revision, flags, layout.ShellKey(key))
+	return undoLine(key, fmt.Sprint(" --at rev:", revision, flags))
+}
+
+// spansInFlag keeps an argument below the 128 KiB that Linux allows.
+const spansInFlag = 2000
+
+// RevertLine returns an undo of some revisions.
+func RevertLine(key string, revisions undo.Revisions, flags string) string {
+	var list strings.Builder
+	for part := range slices.Chunk(revisions, spansInFlag) {
+		list.WriteString(" --revisions " + part.String())
 	}
-	return fmt.Sprintf("cairn undo %s --at rev:%d%s", layout.ShellKey(key), revision, flags)
+	return undoLine(key, list.String()+flags)
+}
+
+func undoLine(key, flags string) string {
+	if strings.HasPrefix(key, "-") {
+		return "cairn undo" + flags + " -- " + layout.ShellKey(key)
+	}
+	return "cairn undo " + layout.ShellKey(key) + flags
 }
 
 // NamespaceLine is undoLine for namespaces of Kubernetes.

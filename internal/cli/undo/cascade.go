@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
@@ -55,7 +56,10 @@ func (n *objectUndo) findTargets(ctx context.Context) (err error) {
 		keys = append(keys, kube.Key{Folder: kube.Namespaces, Name: name})
 	}
 	if n.root = n.Root(); n.cascade {
-		if n.root, err = n.rootOf(ctx, n.client, n.Prefix); err != nil {
+		if err := n.begin(ctx, n.client); err != nil {
+			return err
+		}
+		if n.root, err = n.plan.RootOf(ctx, n.Prefix); err != nil {
 			return err
 		} else if n.root == "" {
 			return fmt.Errorf("--cascade needs the key of one object of Kubernetes, and %q is none. "+
@@ -208,7 +212,7 @@ func (n *objectUndo) noteEarlierDeletions(ctx context.Context, t *target, began 
 			when(first), past.NamespaceLine(n.root, []string{t.key.Name},
 				fmt.Sprint(" --at rev:", first.Revision-1, n.flags)))
 	}
-	if errors.Is(err, io.EOF) {
+	if errors.Is(err, io.EOF) || errors.Is(err, planner.ErrIncomplete) {
 		return nil
 	}
 	return err

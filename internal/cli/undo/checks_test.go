@@ -127,7 +127,7 @@ func TestOtherKeysBelowRegistryAreNotChecked(t *testing.T) {
 	m := clitest.Start(t, commands)
 	at := m.Put(0, "/registry/jobs/a/b", "10.0.0.1", "/registry/a.b/c/d", `{"kind":"x"}`)
 	m.OK("del --prefix /")
-	require.True(t, strings.HasSuffix(m.OK("undo / --yes --at "+at), "Done: 2 keys.\n"))
+	require.Regexp(t, "Done: 2 keys.\nTo undo this undo: .*\n$", m.OK("undo / --yes --at "+at))
 }
 
 func TestAFinishedJobDoesNotRunAgain(t *testing.T) {

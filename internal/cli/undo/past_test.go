@@ -126,7 +126,7 @@ func spoiledUndo(
 	require.Zero(m.T, p.Run())
 	m.KV = spoiler{m.KV, after}
 	return &undo{OldKeys: past.OldKeys{App: a, Selection: s, At: archive.At{Revision: at}},
-		ats: []archive.At{{Revision: at}}, yes: true, alive: map[int64]bool{}}, stderr
+		ats: []archive.At{{Revision: at}}, yes: true}, stderr
 }
 
 func TestUndoNamesTheKeysThatAreGoneAgain(t *testing.T) {

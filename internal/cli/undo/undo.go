@@ -2,11 +2,8 @@
 package undo
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,14 +16,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
-const (
-	previewLines = 20
-	maxLeases    = 100_000 // whose state an undo remembers
-)
+const previewLines = 20
 
 // undo is one run of `cairn undo`.
 type undo struct {
@@ -43,15 +38,14 @@ type undo struct {
 	listAll       bool
 	resetChanged  bool
 	deleteCreated bool
+	values        bool
+	revisionList  layout.Repeated   // the values of --revisions
+	revisions     planner.Revisions // the same, parsed
+	reverseFlags  string            // for the command that undoes this one
 
-	plan     *bulk.Plan
-	expected bulk.Spool // the keys that the plan puts, without values
-	refused  bulk.Spool // the keys that have changed between plan and write
+	plan     *planner.Plan
 	progress *command.Progress
-	alive    map[int64]bool // by lease
 	found    differences
-	roots    map[kube.Root]bool // whether an API server has a prefix
-	reviews  map[kube.Root]*review
 	reported []string // findings
 }
 
@@ -65,12 +59,15 @@ type differences struct {
 	marked  int64  // objects of Kubernetes that come back with a deletionTimestamp
 	objects int64  // of Kubernetes, among the writes
 	whole   string // a command for a namespace or a CRD among the deleted keys
+
+	later      int64 // changed after --revisions
+	owned      int64 // by running programs, and left alone
+	leaseNotes int64 // lines about keys with a lease
 }
 
 // Command returns `cairn undo`.
 func Command(a *command.App) *cobra.Command {
-	u := &undo{OldKeys: past.OldKeys{App: a}, alive: map[int64]bool{},
-		roots: map[kube.Root]bool{}}
+	u := &undo{OldKeys: past.OldKeys{App: a}}
 	var prefix bool
 	cmd := &cobra.Command{
 		Use:   "undo PREFIX --at MOMENT",
@@ -81,22 +78,34 @@ moment. The old keys come from the archive, or else from the cluster's own histo
 
 Each write checks that nobody has changed the key meanwhile. A key whose lease has
 ended does not come back. Older keys are written first, and all are read again at the
-end. A large undo is not atomic, and can be run again.
+end. A large undo is not atomic, and can be run again. The keys of locks, elections and
+registered services are left alone, unless --exact or --include names them.
+
+In place of --at, --revisions takes back only what some revisions have done. All other
+writes stay.
 
 For Kubernetes, --namespace brings back deleted namespaces, and --cascade one object, such
 as a CRD, with all that was deleted with it. Both find the moment themselves. Each undo
 leaves out the objects that would destroy data or break the cluster, and names them.`,
 		Example: `  cairn undo app/ --at rev:88122
   cairn undo app/ --at 10m --exclude 'app/cache/*' --yes
+  cairn undo app/ --revisions 83-87,90 --values
   cairn undo --namespace shop --namespace pay`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			u.Spreads = u.cascade
 			if err := u.Take(args, `name one prefix, or "" for all keys`); err != nil {
 				return err
 			}
-			u.flags = past.RepeatedFlags(cmd, "at", "yes", "pause-controllers") + u.PatternFlags()
+			u.flags = past.RepeatedFlags(cmd, "at", "revisions", "yes", "pause-controllers") +
+				u.PatternFlags()
 			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
-				"cascade", "prefix", "pause-controllers")
+				"cascade", "prefix", "pause-controllers", "revisions")
+			u.reverseFlags = past.RepeatedFlags(cmd, "at", "revisions", "yes", "changed", "created",
+				"archive", "archive-key-file", "backup") + u.PatternFlags()
+			if err := u.takeRevisions(); err != nil {
+				return err
+			}
+			u.listAll = u.listAll || u.values && u.byKind()
 			objects := u.byKind()
 			switch {
 			case u.Exact && (prefix || u.Prefix == ""):
@@ -122,6 +131,9 @@ leaves out the objects that would destroy data or break the cluster, and names t
 	}
 	f := cmd.Flags()
 	f.Var(&u.moments, "at", past.AtHelp+"; once, or once for each --namespace")
+	f.Var(&u.revisionList, "revisions",
+		"in place of --at: undo only the changes of these revisions, such as 83-87,90")
+	f.BoolVar(&u.values, "values", false, "also print each value, now and after the undo")
 	f.BoolVar(&u.cascade, "cascade", false,
 		"this object of Kubernetes, and all that its deletion has taken with it")
 	f.BoolVar(&u.Exact, "exact", false, "only this key, not all keys that begin with it")
@@ -154,69 +166,87 @@ func (u *undo) takeMoments() error {
 	return nil
 }
 
-// begin starts with an empty plan.
-func (u *undo) begin(ctx context.Context, c *client.Client) (err error) {
-	u.close()
-	u.found, u.expected, u.refused = differences{}, bulk.Spool{Order: bulk.ByKey},
-		bulk.Spool{Order: bulk.ByKey}
-	u.reviews = map[kube.Root]*review{}
-	u.progress = u.NewProgress("comparing: %s keys")
-	if u.plan, err = bulk.NewPlan(ctx, u.App, c, true); err == nil {
-		u.plan.Refused = &u.refused
+// takeRevisions reads --revisions, which also gives the moment.
+func (u *undo) takeRevisions() (err error) {
+	if u.revisionList == nil {
+		return nil
 	}
-	return err
+	if u.moments != nil || u.byKind() {
+		return etcdctl.BadArgs("--revisions takes no --at, --namespace or --cascade")
+	}
+	if u.revisions, err = planner.ParseRevisions(u.revisionList.String()); err != nil {
+		return etcdctl.BadArgs("--revisions: %w", err)
+	}
+	u.moments, u.deleteCreated = layout.Repeated{fmt.Sprint("rev:", u.revisions.First()-1)}, true
+	return nil
+}
+
+// begin starts with an empty plan.
+func (u *undo) begin(ctx context.Context, c *client.Client) error {
+	u.close()
+	cluster, err := clusterOf(ctx, u.App, c)
+	if err != nil {
+		return err
+	}
+	choice := planner.Choice{Range: u.Range(), Changed: u.resetChanged, Created: u.deleteCreated,
+		Named: u.Names, Revisions: u.revisions, Values: u.values}
+	u.found, u.progress = differences{}, u.NewProgress("comparing: %s keys")
+	u.plan = planner.NewPlan(cluster, source{&u.OldKeys, c}, choice, u.show)
+	u.plan.OnProgress, u.plan.OnObject = u.progress.Set, u.countObject
+	u.ShowProgressOf(u.plan.Writes)
+	return nil
 }
 
 func (u *undo) close() {
-	for _, r := range u.reviews {
-		r.writes.Close()
-	}
-	u.refused.Close()
-	if u.expected.Close(); u.plan != nil {
+	if u.plan != nil {
 		u.plan.Close()
 	}
 }
 
+// commandWith returns this undo with further flags.
+func (u *undo) commandWith(flags string) string {
+	if u.revisions != nil {
+		return past.RevertLine(u.Prefix, u.revisions, u.flags+flags)
+	}
+	return past.UndoLine(u.Prefix, u.Revision, u.flags+flags)
+}
+
 func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
-	if _, err := command.CheckRead(ctx, c, u.Prefix, 0, u.Options()...); err != nil {
+	latest, err := command.CheckRead(ctx, c, u.Prefix, 0, u.Options()...)
+	if err != nil {
 		return err
+	}
+	if u.revisions.Last() > latest { // the writes of the undo would be among them
+		return fmt.Errorf("the cluster has not reached revision %d. `cairn history` shows its "+
+			"revisions", u.revisions.Last())
 	}
 	if err := u.begin(ctx, c); err != nil {
 		return err
 	}
 	defer u.close()
-	var keys int64
-	err = bulk.JoinKeys(u.Stream(ctx, c), u.Read(ctx, c), func(then, now *client.KeyValue) error {
-		keys++
-		u.progress.Set(keys)
-		return u.compare(ctx, then, now)
-	})
-	for _, root := range slices.Sorted(maps.Keys(u.reviews)) {
-		if err == nil {
-			err = u.reviews[root].judge(func(k kube.Key, w bulk.Write) error {
-				return u.addObject(root, k, w)
-			})
-		}
-	}
+	err = u.plan.Compare(ctx)
 	u.progress.Clear()
 	if err != nil {
 		return bulk.NothingWritten(err)
 	}
-	u.summarize(keys)
-	if u.plan.Count == 0 {
+	u.summarize(u.plan.Compared)
+	if u.plan.Writes.Count == 0 {
 		return u.incomplete()
 	}
-	u.previewLine = past.UndoLine(u.Prefix, u.Revision, u.flags)
-	u.plan.Again = past.UndoLine(u.Prefix, u.Revision, u.flags+" --yes")
+	u.previewLine, u.plan.Writes.Again = u.commandWith(""), u.commandWith(" --yes")
 	if !u.yes {
 		if u.At.Revision > 0 {
 			u.Say("Nothing was written. Add --yes to do it.")
 		} else {
-			u.Say("Nothing was written. To do it: %s", u.plan.Again)
+			u.Say("Nothing was written. To do it: %s", u.plan.Writes.Again)
 		}
 		return nil
 	}
-	done, err := u.plan.Run(ctx)
+	done, err := u.plan.Apply(ctx)
+	if done.Written > 0 {
+		defer u.Note("To undo this undo: %s",
+			past.RevertLine(u.Prefix, done.Revisions, u.reverseFlags))
+	}
 	if err != nil {
 		return err
 	}
@@ -240,54 +270,16 @@ func (u *undo) finish(
 	}
 	if done.Denied > 0 {
 		return fmt.Errorf("left out %s whose lease also holds a key that this user may not write. "+
-			"Repeat the undo with --at rev:%d as a user who may", layout.Counted(done.Denied, "key"),
-			u.Revision)
+			"Repeat the undo as a user who may: %s", layout.Counted(done.Denied, "key"),
+			u.plan.Writes.Again)
 	}
 	return u.incomplete()
 }
 
-// compare decides what happens to one key.
-func (u *undo) compare(ctx context.Context, then, now *client.KeyValue) error {
-	if then == nil && !u.deleteCreated {
-		u.found.created++
-		return nil
-	}
-	w := bulk.Write{Key: string(now.GetKey()), Delete: true, Created: now.GetCreateRevision()}
-	if then != nil {
-		if now != nil && now.Lease == then.Lease && bytes.Equal(now.Value, then.Value) {
-			return nil
-		}
-		if alive, err := u.leaseAlive(ctx, then.Lease); err != nil || !alive {
-			u.found.expired++
-			return err
-		}
-		w = bulk.Restoring(then)
-	}
-	w.Seen = now.GetModRevision()
-	value := cmp.Or(then, now).Value
-	objects, err := u.reviewFor(ctx, w.Key, then.GetValue(), now.GetValue())
-	switch {
-	case err != nil:
-		return err
-	case then != nil && now != nil && !u.resetChanged:
-		if u.found.changed++; objects != nil {
-			objects.keep(then, now)
-		}
-		return nil
-	case objects != nil:
-		w.Value = string(value) // for the size in the preview, if it is a deletion
-		return objects.add(w)
-	}
-	return u.add(w, len(value))
-}
-
-// addObject adds an object of Kubernetes that has passed the checks.
-func (u *undo) addObject(root kube.Root, k kube.Key, w bulk.Write) error {
-	size := len(w.Value)
-	if w.Delete {
-		w.Value = ""
-	}
-	if u.found.objects++; w.Seen == 0 {
+// countObject takes an object of Kubernetes that has passed the checks.
+func (u *undo) countObject(root kube.Root, k kube.Key, w bulk.Write) {
+	u.found.objects++
+	if w.Seen == 0 {
 		if kube.Decode([]byte(w.Value)).Deleting {
 			u.found.marked++
 		}
@@ -299,52 +291,13 @@ func (u *undo) addObject(root kube.Root, k kube.Key, w bulk.Write) error {
 				past.UndoLine(w.Key, u.Revision, " --cascade"+u.connection)
 		}
 	}
-	return u.add(w, size)
-}
-
-// add puts a write into the plan. size is that of the value which it writes or deletes.
-func (u *undo) add(w bulk.Write, size int) error {
-	mark, count := '+', &u.found.deleted
-	if w.Delete {
-		mark, count = '-', &u.found.created
-	} else if w.Seen != 0 {
-		mark, count = '~', &u.found.reset
-	}
-	if *count++; u.listAll && !u.replanned || !u.byKind() && u.plan.Count < previewLines {
-		u.progress.Clear()
-		u.Say("%c %s  %s", mark, layout.Shown(w.Key), layout.Size(int64(size)))
-	}
-	if !w.Delete && !w.MayEnd {
-		if err := u.expected.Add(bulk.Write{Key: w.Key, Lease: w.Lease}); err != nil {
-			return err
-		}
-	}
-	return u.plan.Add(w)
 }
 
 // byKind reports whether the undo is one of whole objects, whose preview counts them by kind.
 func (u *undo) byKind() bool { return u.Namespaces != nil || u.cascade }
 
-func (u *undo) leaseAlive(ctx context.Context, id int64) (bool, error) {
-	if alive, known := u.alive[id]; known || id == 0 {
-		return alive || id == 0, nil
-	}
-	resp, err := command.Pace(ctx, u.App,
-		func(ctx context.Context) (*client.LeaseTimeToLiveResponse, error) {
-			return u.plan.Client.TimeToLive(ctx, client.LeaseID(id))
-		})
-	if err != nil {
-		return false, err
-	}
-	if len(u.alive) == maxLeases {
-		clear(u.alive)
-	}
-	u.alive[id] = resp.TTL >= 0
-	return u.alive[id], nil
-}
-
 func (u *undo) summarize(keys int64) {
-	if more := u.plan.Count - previewLines; more > 0 && !u.listAll {
+	if more := u.plan.Writes.Count - previewLines; more > 0 && !u.listAll {
 		u.Say("  ... %s more (--list shows all)", humanize.Comma(more))
 	}
 	var planned, left []string
@@ -359,6 +312,8 @@ func (u *undo) summarize(keys int64) {
 		{u.found.reset, true, "to reset", ""},
 		{u.found.changed, false, "", "changed since (--changed resets them)"},
 		{u.found.created, u.deleteCreated, "to delete", "created since (--created deletes them)"},
+		{u.found.later, false, "", "written again later"},
+		{u.found.owned, false, "", "of running programs"},
 	} {
 		if kind.keys > 0 && kind.wanted {
 			planned = append(planned, layout.Counted(kind.keys, "key")+" "+kind.planned)
@@ -369,6 +324,8 @@ func (u *undo) summarize(keys int64) {
 	switch {
 	case len(planned) > 0:
 		u.Say("%s.", strings.Join(planned, ", "))
+	case keys == 0 && u.revisions != nil:
+		u.Say("These revisions have changed none of the selected keys.")
 	case keys == 0 && u.PatternFlags() != "":
 		u.Say("The patterns select no key at %v. A pattern must match the whole key.", u.At)
 	case keys == 0 && u.Exact:
@@ -381,6 +338,10 @@ func (u *undo) summarize(keys int64) {
 	if len(left) > 0 {
 		u.Say("Left alone: %s.", strings.Join(left, ", "))
 	}
+	if keys == 0 {
+		u.Note("Undo does not cover keys of the v2 API. Only a restore brings them back.")
+	}
+	u.summarizeLeases()
 	if u.found.marked > 0 {
 		u.Note("Warning: at that moment, Kubernetes was deleting %s already, and will go on. Name a "+
 			`moment before the line "deletion began" of cairn history.`, layout.Counted(u.found.marked, "object"))
@@ -388,9 +349,7 @@ func (u *undo) summarize(keys int64) {
 	u.report()
 	if u.found.whole != "" {
 		u.Note("Warning: these keys have %s", u.found.whole)
-	} else if slices.ContainsFunc(slices.Collect(maps.Values(u.reviews)), func(r *review) bool {
-		return r.needsPause
-	}) {
+	} else if u.plan.NeedsPause() {
 		u.Note("Warning: some of these objects come back with their owners. The garbage collector " +
 			"may delete them again. To prevent that, undo the owner with --cascade.")
 	}

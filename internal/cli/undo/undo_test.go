@@ -30,6 +30,7 @@ func TestUndoChangesOnlyWhatIsAskedFor(t *testing.T) {
 Left alone: 1 whose lease has ended, 1 changed since (--changed resets them), `+
 		`1 created since (--created deletes them).
 Nothing was written. Add --yes to do it.
+Warning: a/leader comes back with its lease. If it is a lock, it is held again.
 `, m.OK(undo))
 	require.Equal(t, want, m.All())
 
@@ -71,13 +72,14 @@ func TestHistoryFindsTheRevision(t *testing.T) {
 	m.Put(0, "a/3", "12", "a/2", "345", "b", "")
 	m.OK("del a/ --prefix")
 	m.Put(0, "b", "")
-	times := regexp.MustCompile(`(?m)^[-\d :]{19} +`)
+	times := regexp.MustCompile(`(?m)^[-\d :]{19} +|, at .* UTC`)
 	history := func(flags string) string {
 		return times.ReplaceAllString(m.OK("history a/ --prefix "+flags), "")
 	}
 	const head = "TIME (UTC)             REVISION  USER        CHANGE\n"
 	const deletion = "4  -           deleted 3 keys: a/1 ... a/3\n"
-	hint := fmt.Sprintf("To undo the last deletion: cairn undo a/ --at rev:3 --command-timeout %v "+
+	hint := "The last deletion: 3 keys in 1 request, from revision 4.\n"
+	hint += fmt.Sprintf("To undo the last deletion: cairn undo a/ --at rev:3 --command-timeout %v "+
 		"--dial-timeout %[1]v --endpoints %s\n", testtime.Patience, m.Endpoints()[0])
 	require.Equal(t, head+`2  -           put a/1, 3 B
     a/1 = x\n\x1b

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
+	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/checks"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -46,12 +47,12 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 	if err := n.preview(ctx); err != nil {
 		return bulk.NothingWritten(err)
 	}
-	if u.plan.Count == 0 {
+	if u.plan.Writes.Count == 0 {
 		return u.incomplete()
 	}
 	u.previewLine, u.replanned = n.line(""), true
 	paused := n.line(" --yes --pause-controllers")
-	needsPause := n.targets[0].key.IsNamespace() || u.reviews[n.root].needsPause
+	needsPause := n.targets[0].key.IsNamespace() || u.plan.NeedsPause()
 	if !u.yes && needsPause {
 		u.Say("Nothing was written. %s\n  %s", stopControllers, paused)
 		return nil
@@ -59,7 +60,7 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 		u.Say("Nothing was written. To do it: %s", n.line(" --yes"))
 		return nil
 	}
-	if err := u.plan.CheckLargest(ctx); err != nil {
+	if err := u.plan.Writes.CheckLargest(ctx); err != nil {
 		return bulk.NothingWritten(err)
 	}
 	manager := &controllerManager{App: u.App, client: c,
@@ -70,10 +71,11 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 			return bulk.NothingWritten(err)
 		}
 		u.report()
-		if u.plan.Again = n.line(" --yes"); u.pause {
-			u.plan.Again = paused
+		u.plan.Writes.Again = n.line(" --yes")
+		if u.pause {
+			u.plan.Writes.Again = paused
 		}
-		done, err = u.plan.Run(ctx)
+		done, err = u.plan.Apply(ctx)
 		return err
 	}
 	var err error
@@ -125,14 +127,14 @@ func (n *objectUndo) preview(ctx context.Context) error {
 		moments = append(moments, fmt.Sprint("rev:", t.Revision))
 	}
 	from := strings.Join(slices.Compact(moments), ", ")
-	if n.plan.Count == 0 {
+	if n.plan.Writes.Count == 0 {
 		n.Say("Nothing to bring back from %s.", from)
 	} else {
 		n.Say("%10s  %5s  %s", "BRING BACK", "RESET", "KIND")
 		for _, kind := range slices.Sorted(maps.Keys(n.kinds)) {
 			n.Say("%10d  %5d  %s", n.kinds[kind].back, n.kinds[kind].reset, layout.Shown(kind))
 		}
-		n.Say("%s from %s.", layout.Counted(n.plan.Count, "object"), from)
+		n.Say("%s from %s.", layout.Counted(n.plan.Writes.Count, "object"), from)
 	}
 	var left []string
 	for _, kind := range slices.Sorted(maps.Keys(n.leftOut)) {
@@ -208,7 +210,7 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 		return err
 	}
 	n.kinds, n.leftOut = map[string]kindCount{}, map[string]int64{}
-	r := n.reviewOf(ctx, n.root)
+	r := n.plan.ReviewOf(ctx, n.root)
 	if err := bulk.JoinKeys(n.old.Keys(), n.present(ctx), func(then, now *client.KeyValue) error {
 		if then == nil || now != nil && bytes.Equal(then.Value, now.Value) {
 			return nil
@@ -220,13 +222,14 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	for _, t := range n.targets {
 		for _, k := range t.hidden {
 			if !r.Live(k).Exists() {
-				r.note(k, []checks.Finding{{Verdict: checks.Skip, Text: checks.Subject +
+				r.Note(k, []checks.Finding{{Verdict: checks.Skip, Text: checks.Subject +
 					": deleted since, but encrypted, so the owner is not known. If it belongs to these objects: " +
 					past.UndoLine(n.root.Of(k), t.Revision, " --exact"+n.connection)}})
 			}
 		}
 	}
-	return cmp.Or(r.judge(func(k kube.Key, w bulk.Write) error {
+	n.plan.Whole = true
+	n.plan.OnObject = func(_ kube.Root, k kube.Key, w bulk.Write) {
 		count := n.kinds[k.Resource()]
 		if w.Seen == 0 {
 			count.back++
@@ -234,21 +237,21 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 			count.reset++
 		}
 		if n.kinds[k.Resource()] = count; n.above[k] {
-			r.note(k, []checks.Finding{{Text: checks.Subject + " comes back, too, but not the other " +
+			r.Note(k, []checks.Finding{{Text: checks.Subject + " comes back, too, but not the other " +
 				"objects that were deleted with it. For those: " +
 				past.UndoLine(w.Key, n.Revision, " --cascade"+n.connection)}})
 		}
-		return n.add(w, len(w.Value))
-	}), r.err)
+	}
+	return n.plan.JudgeObjects(ctx)
 }
 
 // compareObject decides what happens to an object that is not as it was.
-func (n *objectUndo) compareObject(r *review, then, now *client.KeyValue) error {
+func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue) error {
 	k := n.root.Parse(string(then.Key))
 	was, is := kube.Decode(then.Value), kube.Decode(now.GetValue())
 	if k.Folder == "events" || n.isRemade(was) {
 		if n.leftOut[k.Resource()]++; k.Folder == kube.Claims {
-			r.note(k, []checks.Finding{{Text: checks.Subject + " belongs to a Pod that is left out. " +
+			r.Note(k, []checks.Finding{{Text: checks.Subject + " belongs to a Pod that is left out. " +
 				"The new Pod gets an empty volume"}})
 		}
 		return nil
@@ -268,12 +271,12 @@ func (n *objectUndo) compareObject(r *review, then, now *client.KeyValue) error 
 			"Terminating. Add --changed, which resets all changed objects")
 	default:
 		n.found.changed++
-		r.keep(then, now)
+		r.Keep(then, now)
 		return nil
 	}
 	w := bulk.Restoring(then)
 	w.Seen = now.GetModRevision()
-	return r.add(w)
+	return r.Add(w)
 }
 
 // isRemade is also true of an object that the garbage collector deletes without such objects.

@@ -10,7 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // A txn of this size fits the default limits of a member. A larger write is sent alone.
@@ -25,6 +25,8 @@ type Outcome struct {
 	Conflicts int64 // the key was not as the plan has seen it
 	Expired   int64 // the lease has ended
 	Denied    int64 // the lease also holds a key that the user may not write
+	// Revisions are those of the writes. They take at most 16 bytes for each txn.
+	Revisions Revisions
 }
 
 // batcher sends writes in order, in as few txns as the member accepts.
@@ -74,6 +76,8 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 	switch {
 	case err == nil && resp.Txn().Succeeded:
 		b.Written += int64(n)
+		revision := resp.Txn().Header.GetRevision()
+		b.Revisions.Add(revision, revision)
 	case err == nil:
 		rest := unchanged(writes, resp.Txn())
 		for _, w := range writes {
@@ -98,7 +102,7 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 	case denied:
 		b.Denied++
 	default:
-		return fmt.Errorf("write %s from %q on: %w", layout.Counted(int64(n), "key"), writes[0].Key, err)
+		return fmt.Errorf("write %s from %q on: %w", words.Counted(int64(n), "key"), writes[0].Key, err)
 	}
 	return nil
 }

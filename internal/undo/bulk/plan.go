@@ -8,13 +8,10 @@ import (
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/command"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -45,7 +42,6 @@ func (w Write) op() client.Op {
 // Plan collects all writes of a command before the first one is sent. So an error in the input
 // changes nothing, and a compaction cannot take the old values away half-way.
 type Plan struct {
-	app     *command.App
 	Client  *client.Client
 	guarded bool                    // each write checks Seen
 	access  *inspectpb.AccessAnswer // nil if the server does not tell
@@ -55,20 +51,20 @@ type Plan struct {
 	writes  Spool
 	Refused *Spool          // see batcher
 	lost    map[string]bool // see batcher
+
+	NewProgress func(format string) Progress // may be nil
 }
 
-func NewPlan(ctx context.Context, a *command.App, c *client.Client, guarded bool) (*Plan, error) {
-	p := &Plan{app: a, Client: c, guarded: guarded, writes: Spool{Order: byCreation},
+// Progress shows a number that grows.
+type Progress interface {
+	Set(int64)
+	Clear()
+}
+
+// NewPlan returns an empty plan.
+func NewPlan(c *client.Client, access *inspectpb.AccessAnswer, guarded bool) *Plan {
+	return &Plan{Client: c, access: access, guarded: guarded, writes: Spool{Order: byCreation},
 		lost: map[string]bool{}}
-	ctx, cancel := context.WithTimeout(ctx, a.Timeout())
-	defer cancel()
-	var err error
-	p.access, err = inspectpb.NewInspectClient(c.ActiveConnection()).Access(ctx,
-		&inspectpb.AccessRequest{})
-	if err != nil && status.Code(err) != codes.Unimplemented {
-		return nil, client.ContextError(ctx, err)
-	}
-	return p, nil
 }
 
 func (p *Plan) Add(w Write) error {
@@ -109,7 +105,7 @@ func (p *Plan) CheckLargest(ctx context.Context) error {
 	}
 	if tooLarge(err) {
 		return fmt.Errorf("%w: the value of %q has %s. Raise --max-request-bytes of the members",
-			err, w.Key, layout.Size(int64(len(w.Value))))
+			err, w.Key, words.Size(int64(len(w.Value))))
 	}
 	return err
 }
@@ -130,16 +126,20 @@ func (p *Plan) Run(ctx context.Context) (Outcome, error) {
 			next = "This does the rest: " + p.Again
 		}
 		return b.Outcome, fmt.Errorf("%w\nStopped after %d of %s. %s", err, b.Written,
-			layout.Counted(p.Count, "write"), next)
+			words.Counted(p.Count, "write"), next)
 	}
 	return b.Outcome, nil
 }
 
 func (p *Plan) send(ctx context.Context, b *batcher) error {
-	progress := p.app.NewProgress("writing: %s of " + layout.Counted(p.Count, "key"))
-	defer progress.Clear()
+	show := func(int64) {}
+	if p.NewProgress != nil {
+		progress := p.NewProgress("writing: %s of " + words.Counted(p.Count, "key"))
+		defer progress.Clear()
+		show = progress.Set
+	}
 	if err := p.writes.Each(func(w Write) error {
-		progress.Set(b.Written)
+		show(b.Written)
 		return b.add(ctx, w)
 	}); err != nil {
 		return err

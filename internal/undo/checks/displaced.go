@@ -3,7 +3,7 @@ package checks
 import (
 	"cmp"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -40,7 +40,7 @@ func endangered(claim Value, in Cluster) string {
 	}
 	return "Kubernetes would delete the volume " + claim.Volume() + ", which is in use. To keep " +
 		"it, run this, and repeat the undo: kubectl patch persistentvolume " +
-		layout.ShellWord(claim.Volume()) + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
+		words.ShellWord(claim.Volume()) + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
 }
 
 func displacedClaim(c Change, in Cluster) []Finding {

@@ -1,0 +1,108 @@
+package past
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/undo"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
+)
+
+// ForPlanner returns the change without what only a history prints.
+func (c Change) ForPlanner() undo.Change {
+	return undo.Change{Revision: c.In.Revision, Time: c.In.Time, User: c.In.User, Kv: c.Kv,
+		Previous: c.Previous, Deleted: c.Deleted}
+}
+
+// addToRuns gives a change to the finder of runs.
+func (h *history) addToRuns(c Change) {
+	if c.In.Timeline != h.runsTimeline && c.In.Revision <= h.runsRevision {
+		h.runs = undo.RunFinder{} // after a restore, the same revisions mean other changes
+	}
+	h.runsTimeline, h.runsRevision = c.In.Timeline, c.In.Revision
+	h.hasObjects = h.hasObjects || h.kubernetes && kube.IsStored(c.Kv.Value)
+	if c.In.Time.IsZero() || !c.In.Time.Before(h.since.Time) {
+		h.runs.Add(c.ForPlanner())
+	}
+}
+
+func (h *history) authorOf(revision int64, key string, deleted bool) string {
+	r := &Revision{Revision: revision, Put: keySpan{Keys: 1, First: []byte(key)}}
+	if deleted {
+		r.Deleted, r.Put = r.Put, keySpan{}
+	}
+	h.describe(r)
+	return r.User
+}
+
+// advise offers the last runs. The command for the deletion is the last line.
+func (h *history) advise() {
+	h.runs.SeesPuts, h.runs.Author = !h.deletesOnly, h.authorOf
+	deletions := h.runs.Runs(undo.Deletion, 1)
+	// Controllers overwrite the objects of Kubernetes all the time.
+	if !h.deletesOnly && !h.hasObjects && h.Namespaces == nil && h.noUndo == "" {
+		for _, run := range h.runs.Runs(undo.Overwrite, 1) {
+			if !h.Exact || h.exists {
+				h.offer(run, "overwrite")
+			}
+		}
+	}
+	switch {
+	case h.deletion.began == 0 || h.Exact && h.exists:
+	case h.noUndo != "":
+		h.Note("%s", h.noUndo)
+	case h.deletion.key != "":
+		if deletions != nil && deletions[0].First < h.deletion.began {
+			h.Note("The last deletion is a part of a run: %s.", describeRun(deletions[0]))
+		}
+		h.Note("To undo the last deletion: %s", h.objectAdvice())
+	case deletions == nil:
+		h.Note("The deleted keys had leases, so they look like releases or expiries. " +
+			"If one was a mistake, give undo --at the revision before it.")
+	default:
+		h.offer(deletions[0], "deletion")
+	}
+}
+
+func (h *history) offer(run undo.Run, noun string) {
+	largest, _ := h.runs.Largest(run.Kind) // a program may have gone on after the mistake
+	if largest.Keys > run.Keys {
+		h.Note("The largest %s: %s.", noun, describeRun(largest))
+		h.Note("To undo the largest %s: %s", noun, h.commandFor(largest))
+	}
+	h.Note("The last %s: %s.", noun, describeRun(run))
+	h.Note("To undo the last %s: %s", noun, h.commandFor(run))
+}
+
+func describeRun(run undo.Run) string {
+	text := layout.Counted(run.Keys, "key") + " in " + layout.Counted(run.Requests, "request")
+	if run.User != "" {
+		text += " by " + layout.Shown(run.User)
+	}
+	text += fmt.Sprint(", from revision ", run.First)
+	if began := cmp.Or(run.Began, run.Ended); !began.IsZero() {
+		text += ", at " + began.UTC().Format(time.DateTime) + " UTC"
+	} else if run.Requests > 1 {
+		text += ". Their times are not known, so check that they are one mistake"
+	}
+	if run.Partial {
+		text += ". The run may have begun earlier: --limit 0 lists all revisions"
+	}
+	return text
+}
+
+func (h *history) commandFor(run undo.Run) string {
+	flags := h.undoFlags + h.PatternFlags()
+	if h.Exact {
+		flags = " --exact" + flags
+	}
+	switch {
+	case h.Namespaces != nil:
+		return NamespaceLine(h.Root(), h.Namespaces, fmt.Sprint(" --at rev:", run.First-1, flags))
+	case run.Alone:
+		return UndoLine(h.Prefix, run.First-1, flags)
+	}
+	return RevertLine(h.Prefix, run.Revisions, flags)
+}

@@ -1,0 +1,109 @@
+package undo
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+	planner "github.com/cairn-kv/cairn/internal/undo"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
+)
+
+// leaseNotes are the lines about keys that running programs own.
+var leaseNotes = map[planner.Reason]string{
+	planner.Lock:     "Left alone: %s belongs to a lock or an election.",
+	planner.Instance: "Left alone: %s registers an instance of a service.",
+	planner.Leased:   "Left alone: %s has got a lease since, so a program owns it.",
+}
+
+// show counts a decision of the planner, and prints it.
+func (u *undo) show(s planner.Step) error {
+	switch s.Left {
+	case "":
+		u.showWrite(s)
+	case planner.LeaseEnded:
+		u.found.expired++
+	case planner.ChangedLater:
+		u.found.later++
+	case planner.NotChosen:
+		if s.Action == planner.Delete {
+			u.found.created++
+		} else {
+			u.found.changed++
+		}
+	case planner.Lock, planner.Instance, planner.Leased:
+		u.found.owned++
+		u.noteLease(leaseNotes[s.Left], s.Key)
+	}
+	return nil
+}
+
+func (u *undo) showWrite(s planner.Step) {
+	mark, count := '+', &u.found.deleted
+	switch s.Action {
+	case planner.Delete:
+		mark, count = '-', &u.found.created
+	case planner.Reset:
+		mark, count = '~', &u.found.reset
+	}
+	*count++
+	if u.listAll && !u.replanned || !u.byKind() && u.plan.Writes.Count < previewLines {
+		u.progress.Clear()
+		size := int64(len(cmp.Or(s.Old, s.Now).Value))
+		u.Say("%c %s  %s", mark, layout.Shown(s.Key), layout.Size(size))
+		if u.values && s.Now != nil {
+			u.Say("    now:   %s", past.Readable(s.Now.Value))
+		}
+		if u.values && s.Old != nil {
+			u.Say("    after: %s", past.Readable(s.Old.Value))
+		}
+	}
+	switch {
+	case s.Action == planner.Reset && s.Lease != s.Old.Lease:
+		u.noteLease("Warning: %s keeps its present lease, and expires with it.", s.Key)
+	case s.Action == planner.BringBack && s.Lease != 0 && !kube.IsStored(s.Old.Value):
+		u.noteLease("Warning: %s comes back with its lease. If it is a lock, it is held again.", s.Key)
+	}
+}
+
+func (u *undo) noteLease(format, key string) {
+	u.found.leaseNotes++
+	if u.listAll || u.found.leaseNotes <= previewLines {
+		u.progress.Clear()
+		u.Note(format, layout.Shown(key))
+	}
+}
+
+func (u *undo) summarizeLeases() {
+	if more := u.found.leaseNotes - previewLines; more > 0 && !u.listAll {
+		u.Note("Not named: %s with a lease (--list names all).", layout.Counted(more, "more key"))
+	}
+	if u.found.owned > 0 && !u.Exact {
+		u.Note("To write the key of a running program, name it with --exact or --include.")
+	}
+}
+
+// report prints the findings that the user has not seen yet.
+func (u *undo) report() {
+	home := ""
+	if len(u.Namespaces) == 1 {
+		home = u.Namespaces[0]
+	}
+	for _, line := range u.plan.Findings(home, u.listAll) {
+		if !slices.Contains(u.reported, line) {
+			u.reported = append(u.reported, line)
+			u.Note("%s", line)
+		}
+	}
+}
+
+// incomplete returns an error if the checks have refused objects.
+func (u *undo) incomplete() error {
+	if u.plan.Refusals() == 0 || !u.yes {
+		return nil
+	}
+	return fmt.Errorf(`left out %s. The lines "Left out:" say why, and what to do`,
+		layout.Counted(u.plan.Refusals(), "object"))
+}

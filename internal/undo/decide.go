@@ -1,0 +1,124 @@
+package undo
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/wire/keylayout"
+)
+
+// Choice is what the user wants.
+type Choice struct {
+	Range
+	Changed bool // also reset the keys that were changed since
+	Created bool // also delete the keys that were created since
+	// Named reports whether the user has named this very key. Then it is written although a running
+	// program owns it. It may be nil.
+	Named func(key string) bool
+	// Revisions, if set, are the only changes to undo, of whatever kind. The moment of the source
+	// must be the revision before the first one.
+	Revisions Revisions
+	SeenAt    int64 // if set, the keys that were written after this revision are left alone
+	Values    bool  // Step.Now is needed also for objects of Kubernetes, which costs a read each
+}
+
+// Action is the write that would make a key as it was.
+type Action string
+
+// These are the actions.
+const (
+	BringBack Action = "bring-back"
+	Reset     Action = "reset"
+	Delete    Action = "delete"
+)
+
+// Reason says why a key is left alone.
+type Reason string
+
+// These are the reasons.
+const (
+	NotChosen    Reason = "not-chosen"    // it needs Choice.Changed or Choice.Created
+	LeaseEnded   Reason = "lease-ended"   // it would never expire again
+	ChangedLater Reason = "changed-later" // than Choice.Revisions or Choice.SeenAt
+	Lock         Reason = "lock"          // it holds, or waits for, a lock or an election
+	Instance     Reason = "instance"      // it registers an instance of a service
+	Leased       Reason = "leased"        // a program has bound it to its lease since
+	Harmful      Reason = "harmful"       // a check for Kubernetes says so: see Plan.Findings
+)
+
+// Step is the decision for one key that is not as it was.
+type Step struct {
+	Key    string
+	Action Action
+	Left   Reason           // empty if the plan writes the key
+	Old    *client.KeyValue // nil if the key did not exist
+	Now    *client.KeyValue // nil if it does not exist
+	Lease  int64            // that the key has after the write
+}
+
+// roleOf returns Lock or Instance for a key that coordinates running programs, and else "".
+func roleOf(kv *client.KeyValue) Reason {
+	if kv.GetLease() == 0 {
+		return ""
+	}
+	_, inQueue := keylayout.QueueOf(string(kv.Key), kv.Lease)
+	_, _, inReadWriteLock := keylayout.ReadWriteLockOf(string(kv.Key))
+	switch {
+	case keylayout.AddressOf(string(kv.Value)) != "":
+		return Instance
+	case inQueue || inReadWriteLock:
+		return Lock
+	}
+	return ""
+}
+
+// difference is all that the decision for one key depends on.
+type difference struct {
+	old          *client.KeyValue
+	now          *client.KeyValue
+	leaseEnded   bool // that of old
+	changedLater bool // than the revisions to undo
+}
+
+func (d difference) isEmpty() bool {
+	return (d.old == nil) == (d.now == nil) && d.old.GetLease() == d.now.GetLease() &&
+		bytes.Equal(d.old.GetValue(), d.now.GetValue())
+}
+
+func (c Choice) decide(d difference) Step {
+	s := Step{Key: string(cmp.Or(d.old, d.now).Key), Action: Reset, Old: d.old, Now: d.now,
+		Lease: cmp.Or(d.now.GetLease(), d.old.GetLease())}
+	chosen := c.Changed
+	if d.old == nil {
+		s.Action, chosen = Delete, c.Created
+	} else if d.now == nil {
+		s.Action, chosen = BringBack, true
+	}
+	named := c.Named != nil && c.Named(s.Key)
+	role := cmp.Or(roleOf(d.now), roleOf(d.old))
+	// A lock of an unknown layout looks like this, too. Its holder would not notice the write.
+	newOwner := s.Lease != d.old.GetLease()
+	onlyLeaseDiffers := s.Action == Reset && bytes.Equal(d.old.Value, d.now.Value)
+	switch {
+	case d.leaseEnded && (!named || !newOwner):
+		s.Left = LeaseEnded
+	case role != "" && !named:
+		s.Left = role
+	case newOwner && (!named || onlyLeaseDiffers):
+		s.Left = Leased
+	case d.changedLater || c.SeenAt > 0 && d.now.GetModRevision() > c.SeenAt:
+		s.Left = ChangedLater
+	case !chosen && c.Revisions == nil:
+		s.Left = NotChosen
+	}
+	return s
+}
+
+// write returns the write of a step. That of a deletion has the value which it deletes.
+func (s Step) write() bulk.Write {
+	w := bulk.Restoring(cmp.Or(s.Old, s.Now))
+	w.Delete, w.Lease, w.Seen = s.Action == Delete, s.Lease, s.Now.GetModRevision()
+	return w
+}

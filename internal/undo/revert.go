@@ -1,0 +1,104 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+)
+
+// eachReverted calls a function for each key that the chosen revisions have changed. The old value
+// is that of the last other write, which may lie between two of these revisions.
+func eachReverted(
+	ctx context.Context, source Source, present bulk.KeyStream, choice Choice,
+	each func(difference) error,
+) error {
+	for _, err := range source.Keys(ctx, choice.Range) { // the source must reach the moment
+		if err != nil {
+			return err
+		}
+		break
+	}
+	changes := &bulk.Spool{Order: func(a, b bulk.Write) int {
+		return cmp.Or(bulk.ByKey(a, b), cmp.Compare(a.Seen, b.Seen))
+	}}
+	defer changes.Close()
+	err := source.Changes(ctx, choice.Range, func(c Change) error {
+		if c.Revision < choice.Revisions.First() || !choice.has(c.Kv.Key) {
+			return nil
+		}
+		w := bulk.Write{Key: string(c.Kv.Key)}
+		switch {
+		case !choice.Revisions.Has(c.Revision):
+		case c.Previous != nil:
+			w = bulk.Restoring(c.Previous)
+		case c.Deleted || c.Kv.Version > 1:
+			return fmt.Errorf("%w: the value of %q before revision %d", ErrIncomplete, w.Key,
+				c.Revision)
+		}
+		w.Seen, w.Delete = c.Revision, c.Deleted
+		return changes.Add(w)
+	})
+	if err != nil {
+		return err
+	}
+	var key keyChanges // JoinKeys does not read ahead, so this belongs to the key that it gives
+	touched := bulk.StreamOf(func(yield func(*client.KeyValue) error) error {
+		return eachKeyChanges(changes, choice.Revisions, func(k keyChanges) error {
+			key = k
+			return yield(&client.KeyValue{Key: []byte(k.last.Key)})
+		})
+	})
+	return bulk.JoinKeys(touched, present, func(changed, now *client.KeyValue) error {
+		if changed == nil {
+			return nil
+		}
+		return each(key.against(now, choice.Revisions))
+	})
+}
+
+// keyChanges sums up the changes of one key. Of each change, Seen is the revision, and Delete the
+// kind. The other fields are those of the version that it has replaced.
+type keyChanges struct {
+	start bulk.Write // of the last unbroken sequence of chosen changes
+	last  bulk.Write
+}
+
+func eachKeyChanges(changes *bulk.Spool, chosen Revisions, each func(keyChanges) error) error {
+	var k keyChanges
+	finish := func() error {
+		if k.start.Seen == 0 {
+			return nil
+		}
+		return each(k)
+	}
+	err := changes.Each(func(w bulk.Write) error {
+		if w.Key != k.last.Key {
+			if err := finish(); err != nil {
+				return err
+			}
+			k = keyChanges{}
+		}
+		if chosen.Has(w.Seen) && !chosen.Has(k.last.Seen) {
+			k.start = w
+		}
+		k.last = w
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return finish()
+}
+
+func (k keyChanges) against(now *client.KeyValue, chosen Revisions) difference {
+	isLast := now == nil && k.last.Delete || now.GetModRevision() == k.last.Seen
+	d := difference{now: now, changedLater: !isLast || !chosen.Has(k.last.Seen)}
+	if w := k.start; w.Created > 0 {
+		d.old = &client.KeyValue{Key: []byte(w.Key), Value: []byte(w.Value), Lease: w.Lease,
+			CreateRevision: w.Created}
+	}
+	return d
+}

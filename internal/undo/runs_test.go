@@ -1,0 +1,102 @@
+package undo
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/client"
+)
+
+// finderOf plays requests from revision 10 on: "-a" deletes a key, "=a" puts it, "@ann" changes the
+// user, and "." is a minute. The keys a to d exist. Those that end with 7 have the lease 7.
+func finderOf(script string) *RunFinder {
+	users, keys := map[int64]string{}, map[string]*client.KeyValue{}
+	f := &RunFinder{SeesPuts: true,
+		Author: func(r int64, _ string, _ bool) string { return users[r] }}
+	for _, key := range []string{"a", "b", "c", "d"} {
+		keys[key] = &client.KeyValue{Key: []byte(key), CreateRevision: 2, ModRevision: 2,
+			Version: 1}
+	}
+	revision, now, user := int64(10), time.Unix(1e9, 0), ""
+	for word := range strings.FieldsSeq(script) {
+		key := word[1:]
+		old := keys[key]
+		kv := &client.KeyValue{Key: []byte(key), ModRevision: revision}
+		switch word[0] {
+		case '.':
+			now = now.Add(time.Minute)
+			continue
+		case '@':
+			user = key
+			continue
+		case '-':
+			delete(keys, key)
+		case '=':
+			keys[key], kv.Version, kv.CreateRevision = kv, old.GetVersion()+1, revision
+			if old != nil {
+				kv.CreateRevision = old.CreateRevision
+			}
+			if strings.HasSuffix(key, "7") {
+				kv.Lease = 7
+			}
+		}
+		f.Add(Change{Revision: revision, Time: now, Kv: kv, Previous: old, Deleted: word[0] == '-'})
+		users[revision] = user
+		revision++
+	}
+	return f
+}
+
+func TestRuns(t *testing.T) {
+	for _, c := range []struct {
+		script string
+		kind   RunKind
+		want   string
+	}{
+		{"-a -b -c", Deletion, "10-12 alone"},
+		{"-a -b . -c", Deletion, "12 alone; 10-11"},
+		{"-a =lock/7 -b -lock/7", Deletion, "10-12 alone"},
+		{"=ttl7 -a -ttl7 -b", Deletion, "11,13"},
+		{"=ttl7 -ttl7", Deletion, ""},
+		{"-a =c -b", Deletion, "10,12 alone"},
+		{"-a =b -b", Deletion, "10,12"},
+		{"-a -b =job -job -c =job -job -d", Deletion, "10-11,14,17; 16; 13"},
+		{"@ann -a @bob -b @ann -c", Deletion, "10,12 ann; 11 bob"},
+		{"=a =b =a =b", Overwrite, "12-13; 10-11"},
+		{"=a =a =b =c", Overwrite, "11-13; 10"},
+		{"=x =y =a", Creation, "10-11"},
+	} {
+		var got []string
+		for _, run := range finderOf(c.script).Runs(c.kind, 10) {
+			text := strings.TrimSpace(run.Revisions.String() + " " + run.User)
+			if run.Alone {
+				text += " alone"
+			}
+			got = append(got, text)
+		}
+		require.Equal(t, c.want, strings.Join(got, "; "), c.script)
+	}
+}
+
+func TestRunsWithoutTimesEndAtAGap(t *testing.T) {
+	var f RunFinder
+	for _, revision := range []int64{10, 11 + runGap, 20 + runGap} {
+		f.Add(Change{Revision: revision, Kv: &client.KeyValue{}, Deleted: true})
+	}
+	require.EqualValues(t, 2, f.Runs(Deletion, 1)[0].Keys)
+}
+
+func TestAFinderSaysWhatItHasForgotten(t *testing.T) {
+	var f RunFinder
+	for i := range int64(20) {
+		key := fmt.Sprint(i, strings.Repeat("k", maxRequestBytes/10))
+		f.Add(Change{Revision: 2 + i, Kv: &client.KeyValue{Key: []byte(key)}, Deleted: true})
+	}
+	run := f.Runs(Deletion, 1)[0]
+	require.True(t, run.Partial)
+	require.EqualValues(t, 9, run.Keys)
+}
