@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/signal"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/console"
 	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
@@ -33,6 +31,8 @@ type clusterSetup struct {
 	withPassword bool
 	spare        bool
 	anew         bool
+	rotates      bool
+	rotationStep string
 }
 
 // ClusterCommand returns "cairn cluster". It takes no flags and variables of etcdctl: its directory
@@ -62,7 +62,10 @@ func ClusterCommand() *cobra.Command {
 		"Write the files with which a browser opens the console as the client NAME")
 	remove := s.command("remove DIR NAME", 2, s.remove,
 		"Remove a member from the running cluster, and from admin.env")
-	renew := s.command("renew DIR", 1, s.renew, "Renew all certificates, and keep their keys")
+	renew := s.command("renew DIR", 1, s.renew,
+		"Renew all certificates, for the addresses in each cairn.yaml, and keep their keys")
+	renew.Flags().StringVar(&s.rotationStep, "ca", "",
+		"replace the CAs and all keys instead. The `step` is trust, then switch, then retire")
 	for _, c := range []*cobra.Command{create, add} {
 		c.Flags().StringSliceVar(&s.members, "member", nil,
 			"a member, as `NAME=HOST[:PORT]`. Clients use PORT (2379), and members the next port")
@@ -72,7 +75,9 @@ func ClusterCommand() *cobra.Command {
 	}
 	days := renew.Flag("days")
 	days.Usage += ". Without this flag, a client other than root keeps a shorter one"
-	renew.PreRun = func(*cobra.Command, []string) { s.dir.KeepShortClients = !days.Changed }
+	renew.PreRun = func(*cobra.Command, []string) {
+		s.dir.KeepShortClients, s.rotates = !days.Changed, renew.Flag("ca").Changed
+	}
 	return etcdctl.Group("cluster", "Set up a cluster with TLS and users",
 		create, users, add, remove, client, browser, renew)
 }
@@ -185,35 +190,6 @@ func (s *clusterSetup) browser(_ context.Context, args []string) error {
 		filepath.Join(folder, clusterdir.BrowserPair), password)
 	s.line("3. Open %s%s", endpoints[0], console.Path)
 	s.line("Do this again after \"cairn cluster renew\", and for new members.")
-	return nil
-}
-
-func (s *clusterSetup) renew(ctx context.Context, _ []string) error {
-	names, err := s.dir.Renew()
-	if err != nil {
-		return err
-	}
-	s.tellExpiry()
-	if !s.dir.Local {
-		s.line("\nCopy them to the members, which need no restart:")
-	}
-	for _, name := range names {
-		folder, file := path.Dir(name), path.Base(name)
-		if m, ok := s.dir.Member(folder); ok && file == "server.crt" && !s.dir.Local {
-			s.tellCopy(m, "*.crt")
-		}
-		if user := path.Base(folder); file == "client.crt" && user != clusterdir.Admin {
-			s.line("Copy %s/*.crt to the client %s.", s.word(folder), user)
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
-	defer cancel()
-	if err := s.asAdmin(ctx, func(ctx context.Context, c *client.Client) error {
-		s.keepCurrent(ctx, c, "")
-		return nil
-	}); err != nil {
-		s.warnOfOldFiles(err)
-	}
 	return nil
 }
 

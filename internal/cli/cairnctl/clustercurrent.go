@@ -68,8 +68,14 @@ func (s *clusterSetup) writeCurrent(all []*pb.Member, waiting []string, gone str
 			s.line("Warning: the member %s has no folder in %s, so nothing renews its certificates.",
 				m.Name, s.word())
 		}
+		m.PeerURLs = x.PeerURLs
+		m, moving := s.dir.Destination(m)
+		if moving {
+			s.line("Warning: the cluster still has the old address of %s. Start it at %s, and "+
+				`run "cairn doctor".`, m.Name, m.Host)
+		}
 		// A list counts voters. Only the learner of "cluster add" is sure to become one.
-		if m.PeerURLs = x.PeerURLs; !x.IsLearner || i >= 0 && !s.dir.IsSpare(m.Name) {
+		if !x.IsLearner || i >= 0 && !s.dir.IsSpare(m.Name) {
 			listed = append(listed, m)
 		}
 		reached = append(reached, m)

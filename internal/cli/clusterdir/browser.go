@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 
 	"software.sslmate.com/src/go-pkcs12"
 
@@ -48,7 +49,7 @@ func (d *Dir) constrainedCA() (*x509.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	hosts := []string{"localhost", "127.0.0.1", "::1"} // each member's certificate has them
+	hosts := slices.Clone(localHosts)
 	for _, endpoint := range endpoints {
 		u, err := url.Parse(endpoint)
 		if err != nil || u.Hostname() == "" { // an empty constraint would allow all names

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -83,6 +84,7 @@ func leaf(name string, usage ...x509.ExtKeyUsage) x509.Certificate {
 }
 
 func withHosts(c x509.Certificate, hosts ...string) x509.Certificate {
+	c.IPAddresses, c.DNSNames = nil, nil
 	slices.Sort(hosts)
 	for _, host := range slices.Compact(hosts) {
 		if ip := net.ParseIP(host); ip != nil {
@@ -94,33 +96,60 @@ func withHosts(c x509.Certificate, hosts ...string) x509.Certificate {
 	return c
 }
 
-// Renew signs all certificates again, also those of the CAs, and returns their paths inside of
-// the directory. Keys and names stay. So old and new certificates accept each other, and no
-// program can read a certificate that does not match its key. Then Expiry is the first end.
-func (d *Dir) Renew() ([]string, error) {
+// Certificates returns the paths of all certificates inside of the directory.
+func (d *Dir) Certificates() []string {
 	// Glob fails only for an invalid pattern.
 	names, _ := fs.Glob(os.DirFS(d.root), "*/*.crt")
 	clients, _ := fs.Glob(os.DirFS(d.root), clientsFolder+"/*/*.crt")
-	names = append(names, clients...)
-	out := files{}
-	byKey := map[string][]byte{} // the copies of a CA stay equal
-	usual, shortest := d.Days, d.Days
-	for _, name := range names {
-		path := d.Path(name)
-		old, err := tlsfiles.ReadCertificates(path)
+	return append(names, clients...)
+}
+
+// readCertificates returns them by their absolute paths.
+func (d *Dir) readCertificates() (map[string][]*x509.Certificate, error) {
+	all := map[string][]*x509.Certificate{}
+	for _, name := range d.Certificates() {
+		certs, err := tlsfiles.ReadCertificates(d.Path(name))
 		if err != nil {
 			return nil, fmt.Errorf("%w. Copy %s back from its machine", err, name)
 		}
+		all[d.Path(name)] = certs
+	}
+	return all, nil
+}
+
+// daysFor returns the lifetime of the certificate that replaces c.
+func (d *Dir) daysFor(path string, c *x509.Certificate, usual int) int {
+	ofClient := filepath.Dir(filepath.Dir(path)) == d.Path(clientsFolder)
+	if !d.KeepShortClients || !ofClient || c.Subject.CommonName == Admin {
+		return usual
+	}
+	had := int(c.NotAfter.Sub(c.NotBefore).Hours()/24) - 1 // sign begins a day early
+	return max(1, min(usual, had))
+}
+
+// Renew signs all certificates again, also those of the CAs. Keys stay, and so do names, unless a
+// member moves. So old and new certificates accept each other, and no program can read a
+// certificate that does not match its key. Then Expiry is the first end.
+func (d *Dir) Renew() ([]Move, error) {
+	all, err := d.readCertificates()
+	if err != nil {
+		return nil, err
+	}
+	moves := d.findMoves()
+	for _, m := range moves {
+		for path, hosts := range m.hosts {
+			*all[path][0] = withHosts(*all[path][0], hosts...)
+		}
+	}
+	out := files{}
+	byKey := map[string][]byte{} // the copies of a CA stay equal
+	usual, shortest := d.Days, d.Days
+	for path, old := range all {
 		for _, c := range old {
 			key := string(c.RawSubjectPublicKeyInfo) + string(c.RawSubject)
-			d.Days = usual
-			ordinary := slices.Contains(clients, name) && c.Subject.CommonName != Admin
-			if d.KeepShortClients && ordinary {
-				had := int(c.NotAfter.Sub(c.NotBefore).Hours()/24) - 1 // sign begins a day early
-				d.Days = max(1, min(usual, had))
-			}
+			d.Days = d.daysFor(path, c, usual)
 			shortest = min(shortest, d.Days)
-			if byKey[key] == nil {
+			if byKey[key] == nil || !c.IsCA {
 				if byKey[key], err = d.renew(c); err != nil {
 					return nil, fmt.Errorf("%s: %w", path, err)
 				}
@@ -129,18 +158,24 @@ func (d *Dir) Renew() ([]string, error) {
 		}
 	}
 	d.Days = shortest
-	return names, out.replace()
+	// The certificates come last: after an interruption, they still show who moves.
+	if err := d.writeMoves(moves); err != nil {
+		return nil, err
+	}
+	return moves, out.replace()
 }
 
 func (d *Dir) renew(c *x509.Certificate) ([]byte, error) {
-	for _, ca := range []tls.Certificate{d.clientCA, d.peerCA} {
-		if c.CheckSignatureFrom(ca.Leaf) == nil {
-			signed, err := d.sign(*c, ca)
-			if err != nil {
-				return nil, err
-			}
-			return encode(signed), nil
-		}
+	name, err := d.issuerOf(c)
+	if err != nil {
+		return nil, err
 	}
-	return nil, errors.New("another CA has signed this certificate: move it out of the directory")
+	if sameKey(c, d.idleCAs[name]) {
+		return encode(c), nil
+	}
+	signed, err := d.sign(*c, *d.signer(name))
+	if err != nil {
+		return nil, err
+	}
+	return encode(signed), nil
 }

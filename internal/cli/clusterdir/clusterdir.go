@@ -48,6 +48,8 @@ type Dir struct {
 	autopilot bool
 	clientCA  tls.Certificate // for both ends of the client port
 	peerCA    tls.Certificate
+	step      RotationStep                 // the last one; Retire if no rotation has begun
+	idleCAs   map[string]*x509.Certificate // those of a rotation that do not sign, by caNames
 }
 
 // Path returns the absolute path of a file in the directory.
@@ -102,17 +104,11 @@ func (d *Dir) Open(path string) error {
 	if err := d.locate(path); err != nil {
 		return err
 	}
-	load := func(name string) (tls.Certificate, error) {
-		return tlsfiles.LoadPair(d.Path(caFolder, name+".crt"), d.Path(caFolder, name+".key"))
-	}
 	_, err := os.Stat(d.Path(caFolder, localMark))
 	d.Local = err == nil
 	_, err = os.Stat(d.Path(caFolder, autopilotMark))
 	d.autopilot = err == nil
-	if d.clientCA, err = load("ca"); err == nil {
-		d.peerCA, err = load("peer-ca")
-	}
-	if err != nil {
+	if err := d.loadCAs(); err != nil {
 		return fmt.Errorf(`%w. Name the directory that "cairn cluster new" has written`, err)
 	}
 	return nil
@@ -133,7 +129,8 @@ func (d *Dir) AddSpare(m Member, voters []Member) (none Inherited, _ error) {
 }
 
 func (d *Dir) add(m Member, others, listed []Member, commit func() error) (got Inherited, _ error) {
-	if err := m.checkBeside(others, d.Local); err != nil {
+	if err := cmp.Or(m.checkBeside(others, d.Local),
+		d.checkTrusted(others, clientCAName), d.checkTrusted(others, peerCAName)); err != nil {
 		return got, err
 	}
 	secret, err := os.ReadFile(d.Path(caFolder, secretFile))
@@ -149,7 +146,8 @@ func (d *Dir) add(m Member, others, listed []Member, commit func() error) (got I
 // AddClient writes the folder of a client. It stays only if commit succeeds, or is nil. The
 // password may be empty.
 func (d *Dir) AddClient(name, password string, commit func() error) error {
-	if err := checkName(name, BackupUser); err != nil {
+	if err := cmp.Or(checkName(name, BackupUser),
+		d.checkTrusted(d.Folders(), clientCAName)); err != nil {
 		return err
 	}
 	out := files{}
@@ -170,7 +168,7 @@ func (d *Dir) ClientFiles(name string) tlsfiles.Files {
 }
 
 func (d *Dir) client(out files, name string) error {
-	out[d.ClientFiles(name).CA] = encode(d.clientCA.Leaf)
+	out[d.ClientFiles(name).CA] = d.trusted(clientCAName)
 	return d.issue(out, d.Path(clientsFolder, name, "client"),
 		leaf(name, x509.ExtKeyUsageClientAuth), &d.clientCA)
 }
@@ -178,12 +176,11 @@ func (d *Dir) client(out files, name string) error {
 func (d *Dir) member(out files, m Member, secret, config []byte) error {
 	const accepts, dials = x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
 	out[d.Path(m.Name, "cairn.yaml")] = config
-	out[d.Path(m.Name, "backup.env")] = d.backupEnv(m)
+	out[d.Path(m.Name, backupFile)] = d.backupEnv(m)
 	out[d.Path(m.Name, secretFile)] = secret
-	out[d.Path(m.Name, "ca.crt")] = encode(d.clientCA.Leaf)
-	out[d.Path(m.Name, "peer-ca.crt")] = encode(d.peerCA.Leaf)
-	// The local names are for tunnels and for "cairn gateway".
-	server := withHosts(leaf(m.Name, accepts), m.Host, "localhost", "127.0.0.1", "::1")
+	out[d.Path(m.Name, "ca.crt")] = d.trusted(clientCAName)
+	out[d.Path(m.Name, "peer-ca.crt")] = d.trusted(peerCAName)
+	server := withHosts(leaf(m.Name, accepts), append([]string{m.Host}, localHosts...)...)
 	peer := withHosts(leaf(m.Name, accepts, dials), m.Host)
 	return cmp.Or(
 		d.issue(out, d.Path(m.Name, "server"), server, &d.clientCA),

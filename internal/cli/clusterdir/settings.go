@@ -52,7 +52,7 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	if state == "new" {
 		line("%s", foundUntil(d.Now.Add(foundWithin)))
 	}
-	line("initial-cluster-token: cairn-%.8x", d.peerCA.Leaf.SubjectKeyId)
+	line("initial-cluster-token: %s", d.token(all))
 	line("\n# For an archive, give the key of \"cairn archive key\" to the user cairn,")
 	line("# and put the AWS_ variables into /etc/cairn/archive.env, with mode 600.")
 	line("# archive: s3://BUCKET/PREFIX")
@@ -62,6 +62,19 @@ func (d *Dir) config(m Member, all []Member, state string) (text []byte) {
 	line("  # Only members have this CA and the secret. They may connect from any address.")
 	line("  skip-client-san-verification: true")
 	return text
+}
+
+var tokenLine = regexp.MustCompile(`(?m)^initial-cluster-token: *(\S.*)$`)
+
+// token returns that of the other members, as YAML. It has to outlast the CA that it was made from.
+func (d *Dir) token(members []Member) string {
+	for _, m := range slices.Concat(members, d.Folders()) {
+		text, _ := os.ReadFile(d.Path(m.Name, configFile)) // a new member has no folder yet
+		if found := tokenLine.FindSubmatch(text); found != nil {
+			return string(found[1])
+		}
+	}
+	return fmt.Sprintf("cairn-%.8x", d.peerCA.Leaf.SubjectKeyId)
 }
 
 // EndFounding keeps a member from founding a second cluster after it has lost its disk.
