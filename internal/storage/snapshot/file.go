@@ -98,13 +98,24 @@ func (f *File) Done() int64 { return f.done.Load() }
 
 // CheckSum reads the whole file and compares its checksum. The error is
 // ErrNoSum or a *SumError if it is missing or wrong.
-func (f *File) CheckSum() error {
+func (f *File) CheckSum() error { return f.CheckSumWith(func(int64) error { return nil }) }
+
+// CheckSumWith is CheckSum, and reports how many bytes it has read. An error of report ends it.
+func (f *File) CheckSumWith(report func(done int64) error) error {
 	if !f.sum {
 		return fmt.Errorf("snapshot: %s: %w", f.path, ErrNoSum)
 	}
 	h := sha256.New()
-	if _, err := io.Copy(h, io.NewSectionReader(f.f, 0, f.length)); err != nil {
-		return fmt.Errorf("snapshot: %s: %w", f.path, err)
+	buffer := make([]byte, min(f.length, maxReadAhead))
+	for done := int64(0); done < f.length; done += maxReadAhead {
+		if err := report(done); err != nil {
+			return err
+		}
+		part := buffer[:min(f.length-done, maxReadAhead)]
+		if _, err := f.f.ReadAt(part, done); err != nil {
+			return fmt.Errorf("snapshot: %s: %w", f.path, err)
+		}
+		h.Write(part)
 	}
 	var e SumError
 	h.Sum(e.Got[:0])
