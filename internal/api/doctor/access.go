@@ -151,7 +151,8 @@ func (j *judge) refusal(v Visit) (f Finding, ok bool) {
 		f.Code = "wrong-user"
 		f.What = ErrWrongUser.Error()
 		f.Advice = "correct --user and the password. " +
-			"root can set a password with `cairn user passwd NAME`"
+			"root can set a password with `cairn user passwd NAME`. " +
+			"If that of root is lost, see docs/guide/root-password.md"
 	case errors.Is(v.Err, ErrNeedsTLS):
 		f.Code = "wrong-scheme"
 		f.Advice = "write https:// in --endpoints, and name the CA of the cluster with --cacert"
