@@ -94,7 +94,8 @@ func TestEachStepOfANewCAWorksBesideTheStepBefore(t *testing.T) {
 	first := filesHere(t)
 	pairs := map[string]string{"a/server": "clients/root/ca.crt", "a/peer": "b/peer-ca.crt",
 		"a/backup": "a/ca.crt", "clients/root/client": "c/ca.crt"}
-	for _, step := range [][2]string{{"trust", "switch"}, {"switch", "retire"}, {"retire", "trust"}} {
+	steps := [][2]string{{"trust", "switch"}, {"switch", "retire"}, {"retire", "trust"}}
+	for _, step := range steps {
 		before := filesHere(t)
 		for _, wrong := range []string{step[1], "", "new"} {
 			_, err := runCluster("renew . --ca=" + wrong)
