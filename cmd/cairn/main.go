@@ -20,8 +20,10 @@ import (
 
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/base/malloc"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
+	core "github.com/cairn-kv/cairn/internal/server"
 )
 
 func main() {
@@ -230,14 +232,8 @@ func onlyCanceled(err error) bool {
 	return errors.Is(err, context.Canceled)
 }
 
-// afterRemoval is the last message of a removed member. It does not learn who has removed it.
+// afterRemoval is the last message of a removed member.
 func afterRemoval(cfg cairn.Config) string {
-	const removed = "the member has been permanently removed from the cluster"
-	if !cfg.Autopilot.Enabled {
-		return removed + "; its data directory is of no use to it any more"
-	}
-	return removed + ". If it was silent, a spare may have taken its place. To let it join " +
-		"again, or wait as a spare, move the files in " + cfg.DataDir + " to a safe place, and " +
-		"start it again. If a recovery has removed it while it ran, these files may be the only " +
-		"copy of some writes"
+	return "the member has been permanently removed from the cluster. " +
+		core.AfterRemoval((*config.Config)(&cfg))
 }

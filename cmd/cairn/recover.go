@@ -14,17 +14,20 @@ import (
 	core "github.com/cairn-kv/cairn/internal/server"
 )
 
-const recoverUsage = `usage: cairn recover [--yes] [--config-file FILE | the flags of the member]
+const recoverUsage = `usage: cairn recover [--yes] [--overrule] [--config-file FILE | the flags of the member]
 
 Recovers from the loss of a quorum. Run it on the machine of a surviving member, while that member runs.
 The member removes all others, and serves again with its own data. Writes that it lacks are lost.
 The command reads the member's file, flags or variables. Without --yes, it only says what it would do.
+It refuses if another member or the archive has better data, or if a member runs and refuses the connection.
+With --overrule, these reasons are only warnings.
 `
 
 // recoverFlags is for completions and manuals. The command takes all flags of a member.
 func recoverFlags() *flag.FlagSet {
 	fs := flag.NewFlagSet("cairn recover", flag.ContinueOnError)
 	fs.Bool("yes", false, "confirm that the data of the silent members are gone for good")
+	fs.Bool("overrule", false, "recover in spite of better data elsewhere, or members that may serve")
 	fs.String("config-file", "", "configuration file of the member")
 	return fs
 }
@@ -35,13 +38,16 @@ func recoverQuorum(args []string, stdout, stderr io.Writer) int {
 		_, _ = fmt.Fprint(stdout, recoverUsage)
 		return 0
 	}
-	rest := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == "--yes" })
+	consent := core.Consent{Yes: slices.Contains(args, "--yes"),
+		Overrule: slices.Contains(args, "--overrule")}
+	rest := slices.DeleteFunc(slices.Clone(args),
+		func(a string) bool { return a == "--yes" || a == "--overrule" })
 	opts, err := flags.Parse(rest, os.Environ(), stdout)
 	if err != nil {
 		_, _ = fmt.Fprintf(stderr, "cairn: %v\n%s", err, recoverUsage)
 		return 2
 	}
-	err = core.Recover(context.Background(), &opts.Config, len(rest) < len(args), stdout)
+	err = core.Recover(context.Background(), &opts.Config, consent, stdout)
 	if err != nil {
 		_, _ = fmt.Fprintln(stderr, "cairn:", err)
 		return 1

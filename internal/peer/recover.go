@@ -23,11 +23,22 @@ type Recovery struct {
 	Removes []cluster.Member `json:"removes"`
 	// Refusal says why the member does not recover. It is empty otherwise.
 	Refusal string `json:"refusal,omitempty"`
+	// Objections are the reasons for a refusal that the request has overruled.
+	Objections []string `json:"objections,omitempty"`
 }
+
+// RecoveryRequest is what the command asks of its member. The zero value only asks for the plan.
+type RecoveryRequest struct {
+	Begin    bool
+	Overrule bool
+}
+
+// queryOverrule is in the URL of a request with Overrule. Release 0.5.0 ignores it.
+const queryOverrule = "overrule"
 
 // RecoverHandler serves PathRecover. A GET only plans. A POST also calls begin, unless the plan has
 // a refusal. With a PUT, another survivor tells that it recovers, and the handler calls yield.
-func RecoverHandler(plan func(_ context.Context, begins bool) Recovery,
+func RecoverHandler(plan func(context.Context, RecoveryRequest) Recovery,
 	begin, yield func()) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost && r.Method != http.MethodPut &&
@@ -43,7 +54,8 @@ func RecoverHandler(plan func(_ context.Context, begins bool) Recovery,
 			yield()
 			return
 		}
-		p := plan(r.Context(), r.Method == http.MethodPost)
+		p := plan(r.Context(), RecoveryRequest{Begin: r.Method == http.MethodPost,
+			Overrule: r.URL.Query().Has(queryOverrule)})
 		if r.Context().Err() != nil { // the others only seem silent, and the operator has gone
 			return
 		}
@@ -68,13 +80,18 @@ func (c *Client) AnnounceRecovery(ctx context.Context, url string) error {
 	return err
 }
 
-// Recover asks the member at a URL for its plan. With begin, that member also carries it out.
-func (c *Client) Recover(ctx context.Context, url string, begin bool) (r Recovery, err error) {
-	method := http.MethodGet
-	if begin {
+// Recover asks the member at a URL for its plan. With Begin, that member also carries it out.
+func (c *Client) Recover(
+	ctx context.Context, url string, q RecoveryRequest,
+) (r Recovery, err error) {
+	method, path := http.MethodGet, PathRecover
+	if q.Begin {
 		method = http.MethodPost
 	}
-	switch a, err := c.ask(ctx, method, url, PathRecover, nil, nil); {
+	if q.Overrule {
+		path += "?" + queryOverrule
+	}
+	switch a, err := c.ask(ctx, method, url, path, nil, nil); {
 	case err != nil:
 		return r, err
 	case a.status == http.StatusNotFound:

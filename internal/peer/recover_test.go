@@ -23,7 +23,7 @@ func TestNoWebPageBeginsARecovery(t *testing.T) {
 			r.Header.Set("Origin", origin)
 		}
 		var begun bool
-		RecoverHandler(func(context.Context, bool) Recovery { return Recovery{} },
+		RecoverHandler(func(context.Context, RecoveryRequest) Recovery { return Recovery{} },
 			func() { begun = true }, nil).ServeHTTP(httptest.NewRecorder(), r)
 		require.Equal(t, want, begun, origin)
 	}
@@ -41,8 +41,8 @@ func FuzzRecoverHandler(f *testing.F) {
 		r.Header.Set("Origin", origin)
 		var begun, yielded bool
 		w := httptest.NewRecorder()
-		RecoverHandler(func(context.Context, bool) Recovery { return Recovery{Refusal: refusal} },
-			func() { begun = true }, func() { yielded = true }).ServeHTTP(w, r)
+		plan := func(context.Context, RecoveryRequest) Recovery { return Recovery{Refusal: refusal} }
+		RecoverHandler(plan, func() { begun = true }, func() { yielded = true }).ServeHTTP(w, r)
 		require.Equal(t, method == http.MethodPost && origin == "" && refusal == "", begun)
 		require.Equal(t, method == http.MethodPut && origin == "", yielded)
 		if w.Code == http.StatusOK && !yielded {

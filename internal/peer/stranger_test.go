@@ -111,7 +111,7 @@ func asksStranger(t *testing.T, at string) {
 	_, err = c.Presence(ctx, at)
 	require.Error(t, err)
 	require.NotErrorIs(t, err, ErrSecret)
-	_, err = c.Recover(ctx, at, false)
+	_, err = c.Recover(ctx, at, RecoveryRequest{})
 	require.Error(t, err)
 	require.NotErrorIs(t, err, ErrSecret)
 }

@@ -123,6 +123,8 @@ func precondition(body []byte) error {
 		return errOtherCluster
 	case errOtherHistory.Error():
 		return errOtherHistory
+	case errOlderRelease.Error():
+		return errOlderRelease
 	default:
 		return fmt.Errorf("peer: precondition failed: %.100q", text)
 	}

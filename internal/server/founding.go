@@ -125,7 +125,7 @@ func (s *Server) callOutsiders(ctx context.Context) {
 	}
 }
 
-// startCalling runs callOutsiders until the member stops. It needs no quorum.
+// startCalling runs callOutsiders and askCallers until the member stops. It needs no quorum.
 func (s *Server) startCalling(ctx context.Context) {
 	if !s.cfg.Autopilot.Enabled {
 		return
@@ -133,4 +133,5 @@ func (s *Server) startCalling(ctx context.Context) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s.closers.push(cancel)
 	s.background.Go(func() { s.callOutsiders(ctx) })
+	s.background.Go(func() { s.askCallers(ctx) })
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"net/http"
 	"reflect"
@@ -43,13 +42,14 @@ type joining struct {
 	saved  bootstrap.Memory
 	logged time.Time
 
+	callers callerList
+
 	archive     *archive.Archive // nil without --archive
 	archiveRead time.Time
 
 	mu       sync.Mutex
 	presence cluster.Presence
 	reason   string
-	callers  map[string]time.Time // the last call, by peer URL
 	order    bootstrap.Order
 	ordered  time.Time
 }
@@ -98,7 +98,7 @@ func (s *Server) runJoiner(
 		return nil, fmt.Errorf("--autopilot needs a protected peer port, but %s. Give all members "+
 			"the same --cluster-secret-file, made by \"cairn secret new\"", risks[0])
 	}
-	j := &joining{server: s, callers: map[string]time.Time{}, reason: "it looks for its cluster"}
+	j := &joining{server: s, reason: "it looks for its cluster"}
 	if j.joiner, err = s.newJoiner(ctx); err != nil {
 		return nil, err
 	}
@@ -183,7 +183,7 @@ func (j *joining) round(ctx context.Context, age time.Duration) (*bootstrap.Clus
 	if joiner.Memory.Cluster != 0 { // a spare is in no list, so nobody would ask what it has seen
 		from = joiner.Me.PeerURLs
 	}
-	all := sight(ctx, others, joiner.URLs(j.recentCallers()), from...)
+	all := sight(ctx, others, joiner.URLs(j.callers.recent()), from...)
 	j.updatePermit()
 	d := joiner.Decide(all, age)
 	if d.Wait != "" && slices.ContainsFunc(all, func(s bootstrap.Sighting) bool {
@@ -247,15 +247,6 @@ func (j *joining) show(r cluster.JoinResponse) {
 	}
 }
 
-func (j *joining) recentCallers() []string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	maps.DeleteFunc(j.callers, func(_ string, at time.Time) bool {
-		return time.Since(at) > callerLasts
-	})
-	return slices.Collect(maps.Keys(j.callers))
-}
-
 // serve opens the ports. Those for clients speak only HTTP/1: a gRPC client finds no server, and
 // sends all its calls to the other members.
 func (j *joining) serve(open *closers) error {
@@ -294,16 +285,12 @@ func (j *joining) peerPages() http.Handler {
 	presence := peer.JoinHandler(func(context.Context) (cluster.Presence, error) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		return j.presence, nil
+		p := j.presence
+		p.Knows = slices.Concat(p.Knows, j.callers.recent())
+		return p, nil
 	}, nil)
 	pages := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		j.mu.Lock()
-		for _, url := range peer.CallerURLs(r) {
-			if len(j.callers) < maxCallers {
-				j.callers[url] = time.Now()
-			}
-		}
-		j.mu.Unlock()
+		j.callers.note(r)
 		if r.URL.Path == peer.PathJoin {
 			presence.ServeHTTP(w, r)
 			return

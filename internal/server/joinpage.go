@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -34,17 +36,26 @@ func sight(
 	return all
 }
 
+func (s *Server) presence(ctx context.Context) (cluster.Presence, error) {
+	p, err := s.host.Presence(ctx)
+	p.Token = bootstrap.Checksum(s.cfg.InitialClusterToken)
+	p.Knows = slices.Concat(s.callers.recent(), new(s.bootstrapOptions()).ListedURLs(),
+		serverurl.Strings(s.cfg.Autopilot.Join))
+	return p, err
+}
+
 // joinPage answers joiners. Each member has it, so that they learn why they wait.
 func (s *Server) joinPage() http.Handler {
-	return peer.JoinHandler(func(ctx context.Context) (cluster.Presence, error) {
-		p, err := s.host.Presence(ctx)
-		p.Token = bootstrap.Checksum(s.cfg.InitialClusterToken)
-		return p, err
-	}, func(ctx context.Context, q cluster.JoinRequest) (cluster.JoinResponse, error) {
+	join := func(ctx context.Context, q cluster.JoinRequest) (cluster.JoinResponse, error) {
 		s.spares.note(q)
 		response, err := s.host.Join(ctx, q, s.refusalOf(ctx, q))
 		s.knownSpares.note(q, response.Spare)
 		return response, err
+	}
+	page := peer.JoinHandler(s.presence, join)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.callers.note(r)
+		page.ServeHTTP(w, r)
 	})
 }
 

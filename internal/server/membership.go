@@ -36,6 +36,12 @@ func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) erro
 		Me:      cluster.Member{ID: cluster.ID(rec.Metadata.NodeID)},
 		Members: members,
 	}
+	// For "cairn recover", this is false until the next step: a removal may have come in between.
+	if !s.forcesNewCluster() {
+		if err := checkRemoval(s.cfg.Dir(), start); err != nil {
+			return err
+		}
+	}
 	if s.cfg.Env().Recovering {
 		if s.recovers = c.CheckMajorityLost(ctx, s.others) == nil; s.recovers {
 			return nil
@@ -116,18 +122,12 @@ func withReplacement(c *config.Config, err error) error {
 		otherwise = "If you restore all members, stop all old ones first. If you put all members " +
 			"back from copies, or the others have no quorum, do not replace it: see \"A member " +
 			"has lost data\" in docs/guide/recovery.md"
-	} else if c.Autopilot.Enabled && errors.Is(err, admin.ErrRemoved) {
-		why = "If it was silent, a spare may have taken its place. " +
-			"To let it join again, or wait as a spare, replace it"
-		otherwise = "Otherwise stop it for good. If a recovery has removed it while it ran, its " +
-			"files may be the only copy of some writes: see docs/guide/recovery.md"
+	} else if errors.Is(err, admin.ErrRemoved) {
+		return fmt.Errorf("%w.\n%s", err, AfterRemoval(c))
 	} else {
 		return err
 	}
-	dirs := c.DataDir
-	if c.WALDir != "" {
-		dirs += " and " + c.WALDir
-	}
+	dirs := dirsOf(c)
 	if c.Autopilot.Enabled {
 		return fmt.Errorf("%w.\n%s: move the files in %s to a safe place, and start it again "+
 			"while the other members run.\n%s", err, why, dirs, otherwise)
@@ -168,6 +168,10 @@ func (s *Server) forceNewCluster(d *memberData, first bool) error {
 	case !first && s.cfg.ForceNewCluster:
 		s.log.Warn("ignoring force-new-cluster, because the last start had it, too: remove it " +
 			"from the file or the environment. It acts again after one start without it")
+	}
+	// A removal that has not stopped this start is overruled, or is that of other data.
+	if err := s.cfg.Dir().ClearRemoval(); err != nil {
+		return err
 	}
 	return s.cfg.Dir().SetForced(s.cfg.ForceNewCluster)
 }

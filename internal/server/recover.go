@@ -1,13 +1,16 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
-	"sync"
+	"slices"
+	"strings"
 	"sync/atomic"
+	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -22,8 +25,13 @@ func (s *Server) recoverPage() http.Handler {
 		return http.NotFoundHandler()
 	}
 	var yielded atomic.Bool
-	return peer.RecoverHandler(func(ctx context.Context, begins bool) peer.Recovery {
-		r := s.planRecovery(ctx, begins)
+	// Members that this one does not know call it, but it has to listen for a while.
+	allHaveCalled := time.Now().Add(3 * callEvery)
+	return peer.RecoverHandler(func(ctx context.Context, q peer.RecoveryRequest) peer.Recovery {
+		if s.cfg.Autopilot.Enabled {
+			_ = clock.Sleep(ctx, time.Until(allHaveCalled)) // the handler checks the context
+		}
+		r := s.planRecovery(ctx, q)
 		// This comes last: a survivor is silent while it restarts, but it has told this one before.
 		if yielded.Load() {
 			r.Refusal = "another survivor has begun to recover. If it has failed, stop it for " +
@@ -36,69 +44,49 @@ func (s *Server) recoverPage() http.Handler {
 	}, func() { yielded.Store(true) })
 }
 
-func (s *Server) planRecovery(ctx context.Context, begins bool) peer.Recovery {
-	v := s.host.View()
-	c := bootstrap.Cluster{ID: s.host.ClusterID(), Me: cluster.Member{ID: s.host.MemberID()},
-		Members: v.Cluster.Members()}
-	r := peer.Recovery{Name: s.cfg.Name, Cluster: c.ID}
-	var urls []string
-	for _, m := range c.Members {
-		if m.ID != c.Me.ID {
-			r.Removes, urls = append(r.Removes, m), append(urls, m.PeerURLs...)
-		}
-	}
-	survivors := sight(ctx, s.others, urls)
-	me, err := s.host.Presence(ctx)
+func (s *Server) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.Recovery {
+	r := peer.Recovery{Name: s.cfg.Name, Cluster: s.host.ClusterID()}
+	me, err := s.presence(ctx)
+	r.Removes = slices.DeleteFunc(slices.Clone(me.Members),
+		func(m cluster.Member) bool { return m.ID == me.ID })
 	switch {
 	case err != nil:
 		r.Refusal = fmt.Sprintf("it cannot read its own state (%v)", err)
-	case v.Position().Index == 0:
+	case me.Holds.Index == 0:
 		r.Refusal = "it has no data yet. Run the command on a member that has them"
 	case len(r.Removes) == 0:
 		r.Refusal = "it is the only member, and needs no recovery. If an earlier run has made it " +
 			"so, only the last step is left.\n" + afterRecovery(&s.cfg)
-	case s.confirmsLeader(ctx), c.CheckMajorityLost(ctx, s.others) != nil:
-		r.Refusal = `the cluster has a quorum, and needs no recovery. If it does not work, run ` +
-			`"cairn doctor"`
-	default:
-		r.Refusal = cmp.Or(quorumBeside(ctx, s.others, c.ID, survivors),
-			bootstrap.OtherSurvivor(me, survivors))
 	}
-	for _, at := range survivors {
-		if !begins || r.Refusal != "" || at.Err != nil || at.Cluster != c.ID {
+	if r.Refusal != "" {
+		return r
+	}
+	own := s.report().Make()
+	own.Position, own.Last, own.ArchiveLead = &me.Holds, me.Last, s.readArchiveLead(ctx)
+	visits := peerSurveyor{s.others, r.Cluster}.around(ctx, doctor.Visit{
+		Endpoint: s.cfg.InitialAdvertisePeerURLs[0].String(), Report: own, Knows: me.Knows})
+	visits[0].Quorum = s.confirmsLeader(ctx)
+	verdict := doctor.JudgeRecovery(visits)
+	r.Refusal, r.Objections = recoveryRefusal(verdict, q.Overrule), verdict.Objections
+	for _, v := range visits {
+		if !q.Begin || r.Refusal != "" || v.Report == nil || v.Report.Member == own.Member {
 			continue
 		}
-		if err := s.others.AnnounceRecovery(ctx, at.URL); err != nil {
+		if err := s.others.AnnounceRecovery(ctx, v.Endpoint); err != nil {
 			r.Refusal = fmt.Sprintf("it cannot tell the survivor %s (%v). Run the command again",
-				at.Name, err)
+				v.Report.Name, err)
 		}
 	}
 	return r
 }
 
-// quorumBeside returns a refusal if one of the sighted members reaches a quorum. That member may
-// see others that the survivor does not.
-func quorumBeside(
-	ctx context.Context, ask *peer.Client, id cluster.ID, all []bootstrap.Sighting,
-) string {
-	ctx, cancel := context.WithTimeout(ctx, bootstrap.AskWithin)
-	defer cancel()
-	refusals := make([]string, len(all))
-	var asking sync.WaitGroup
-	for i, at := range all {
-		if at.Err != nil || at.Cluster != id {
-			continue
-		}
-		asking.Go(func() {
-			// Each release answers this question only after a linearizable read.
-			if _, err := ask.DowngradeEnabled(ctx, at.URL); err == nil {
-				refusals[i] = at.Name + " still works with a quorum, so a recovery would make two " +
-					"clusters. Repair the network between the members"
-			}
-		})
+// recoveryRefusal returns "" if the recovery may go on.
+func recoveryRefusal(verdict doctor.Recovery, overrule bool) string {
+	if verdict.Refusal != "" || overrule || len(verdict.Objections) == 0 {
+		return verdict.Refusal
 	}
-	asking.Wait()
-	return cmp.Or(refusals...)
+	return strings.Join(verdict.Objections, ".\nAlso, ") +
+		".\nTo recover from this member all the same, add --overrule"
 }
 
 // confirmsLeader reports whether a quorum follows the leader now. The members that this one reaches

@@ -9,20 +9,19 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer"
-	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
 const (
-	// planWithin covers the rounds in which planRecovery waits for silent members.
-	planWithin = 5*bootstrap.AskWithin + sightWithin
+	// planWithin covers the archive, and the rounds in which a survey waits for silent members.
+	planWithin = time.Minute
 	// recoverWithin covers the stop and the start of a member.
 	recoverWithin = 10 * time.Minute
 	// tellEvery is how often the command says what it still waits for.
@@ -32,9 +31,15 @@ const (
 var errQuorumReturned = errors.New("the quorum has returned, so there is nothing to recover. " +
 	`No member was removed. If the cluster does not work, run "cairn doctor"`)
 
+// Consent has the flags of "cairn recover".
+type Consent struct {
+	Yes      bool // the data of the silent members are gone for good
+	Overrule bool // the objections of doctor.Recovery are only warnings
+}
+
 // Recover makes the running member with these options the only one of its cluster, and waits until
-// it leads. Without confirmed, it only says what it would do, and returns an error.
-func Recover(ctx context.Context, cfg *config.Config, confirmed bool, out io.Writer) error {
+// it leads. Without Yes, it only says what it would do, and returns an error.
+func Recover(ctx context.Context, cfg *config.Config, consent Consent, out io.Writer) error {
 	if err := cfg.Validate(); err != nil {
 		return err
 	}
@@ -51,25 +56,29 @@ func Recover(ctx context.Context, cfg *config.Config, confirmed bool, out io.Wri
 	member := peer.NewClient(files.Client, keys, planWithin).Via(cfg.Env().Dial)
 	defer member.Close()
 	url := cfg.InitialAdvertisePeerURLs[0].String()
-	plan, err := askToRecover(ctx, member, url, false)
+	q := peer.RecoveryRequest{Overrule: consent.Overrule}
+	plan, err := askToRecover(ctx, member, url, q)
 	if err != nil {
 		return err
 	}
-	unknown, err := lookAtRemoved(ctx, member, plan)
-	if err == nil && confirmed {
-		plan, err = askToRecover(ctx, member, url, true)
+	verdict, err := judgeFromHere(ctx, member, url, plan, consent.Overrule)
+	if err == nil && consent.Yes {
+		q.Begin = true
+		plan, err = askToRecover(ctx, member, url, q)
 	}
 	if err != nil {
 		return err
 	}
 	_, _ = fmt.Fprintf(out, "%s removes %s. Writes that only they have are lost.\n", plan.Name,
 		namesOf(plan.Removes))
-	if len(unknown) > 0 {
-		_, _ = fmt.Fprintf(out, "Warning: nobody can tell whether these members have stopped: %s. "+
-			"If they still run, two clusters take writes. Turn their machines off.\n",
-			namesOf(unknown))
+	overruled := slices.Sorted(slices.Values(slices.Concat(plan.Objections, verdict.Objections)))
+	for _, text := range slices.Compact(overruled) {
+		_, _ = fmt.Fprintf(out, "Overruled: %s.\n", text)
 	}
-	if !confirmed {
+	for _, text := range verdict.Warnings {
+		_, _ = fmt.Fprintf(out, "Warning: %s.\n", text)
+	}
+	if !consent.Yes {
 		return errors.New("nothing was changed. If their data are gone for good, add --yes. If " +
 			"they still run behind a broken network, there would be two clusters")
 	}
@@ -94,9 +103,9 @@ func afterRecovery(cfg *config.Config) string {
 }
 
 func askToRecover(
-	ctx context.Context, member *peer.Client, url string, begin bool,
+	ctx context.Context, member *peer.Client, url string, q peer.RecoveryRequest,
 ) (peer.Recovery, error) {
-	plan, err := member.Recover(ctx, url, begin)
+	plan, err := member.Recover(ctx, url, q)
 	if err != nil {
 		return plan, fmt.Errorf("cannot ask the member at %s: %w.\nStart the member that has the "+
 			"data, and give this command its --config-file, flags or variables. If that does not "+
@@ -109,26 +118,21 @@ func askToRecover(
 	return plan, nil
 }
 
-// lookAtRemoved asks the other members from here. The chart runs this command in a pod of its own,
-// which may reach members that the survivor does not. It returns those that neither respond nor
-// refuse the connection: a dead machine and a broken network look alike.
-func lookAtRemoved(
-	ctx context.Context, ask *peer.Client, plan peer.Recovery,
-) (unknown []cluster.Member, _ error) {
-	var urls []string
-	for _, m := range plan.Removes {
-		urls = append(urls, m.PeerURLs...)
+// judgeFromHere repeats the survey of the member. The chart runs this command in a pod of its own,
+// which may reach members that the survivor does not. The survivor may also run an earlier release.
+func judgeFromHere(
+	ctx context.Context, ask *peer.Client, url string, plan peer.Recovery, overrule bool,
+) (verdict doctor.Recovery, _ error) {
+	surveyor := peerSurveyor{ask, plan.Cluster}
+	survivor := surveyor.visit(ctx, url, planWithin)
+	if survivor.Report == nil || survivor.Report.Position == nil {
+		return verdict, fmt.Errorf("%s does not tell its state now. Run the command again", plan.Name)
 	}
-	all := sight(ctx, ask, urls)
-	if why := quorumBeside(ctx, ask, plan.Cluster, all); why != "" {
-		return nil, fmt.Errorf("%s does not recover: %s", plan.Name, why)
+	verdict = doctor.JudgeRecovery(surveyor.around(ctx, survivor))
+	if why := recoveryRefusal(verdict, overrule); why != "" {
+		return verdict, fmt.Errorf("%s does not recover: %s", plan.Name, why)
 	}
-	return slices.DeleteFunc(slices.Clone(plan.Removes), func(m cluster.Member) bool {
-		return slices.ContainsFunc(all, func(at bootstrap.Sighting) bool {
-			return slices.Contains(m.PeerURLs, at.URL) &&
-				(at.Err == nil || errors.Is(at.Err, syscall.ECONNREFUSED))
-		})
-	}), nil
+	return verdict, nil
 }
 
 func namesOf(members []cluster.Member) string {
@@ -167,8 +171,7 @@ func awaitRecovery(
 		default:
 			return nil
 		}
-		quorum = old && quorumBeside(ctx, member, plan.Cluster,
-			[]bootstrap.Sighting{{URL: url, Presence: p}}) != ""
+		quorum = old && hasQuorum(ctx, member, url)
 		if time.Since(told) >= tellEvery {
 			told = time.Now()
 			_, _ = fmt.Fprintf(out, "Still waiting: %s %s.\n", plan.Name, why)

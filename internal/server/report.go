@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -133,6 +134,10 @@ func (s *Server) ownReport() doctor.Report {
 	r.Waiting = waitingReport(s.queues())
 	view := s.host.View()
 	r.Holds, r.ClusterProtocol, r.Move = view.Position().String(), int(view.Level()), s.openMove()
+	r.Position = new(view.Position().WithoutMarks())
+	if lead := s.archiveLead.Load(); lead != nil {
+		r.ArchiveLead = *lead
+	}
 	r.RefusedFiles, r.LastBackup = s.refusedFiles(), s.calls.LastBackup()
 	r.FailedLogins = s.users.Refusals.FailedLogins()
 	if view.Auth.Enabled {
@@ -167,7 +172,7 @@ func (s *Server) ownReport() doctor.Report {
 			out.OtherHistory = other.String()
 		}
 		if p.LastError != nil && !p.Active {
-			out.LastError = p.LastError.Error()
+			out.LastError, out.Fault = p.LastError.Error(), peer.FaultOf(p.LastError)
 		}
 		r.Peers = append(r.Peers, out)
 	}

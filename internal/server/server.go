@@ -86,6 +86,8 @@ type Server struct {
 	dropped     []string           // peer URLs of the members that this start has removed by force
 	spares      toldReadiness
 	knownSpares knownSpares
+	callers     callerList
+	archiveLead atomic.Pointer[doctor.ArchiveLead]
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
@@ -200,12 +202,14 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.peerServing.setHandler(s.peerHandler())
 	s.watchAddress()
 	s.startCalling(ctx)
+	s.watchArchiveLead(ctx)
 	if err := s.serve(clients); err != nil {
 		return err
 	}
 	var grace time.Duration // for the calls of clients; there are none before the member is ready
 	s.closers.push(func() { s.serving.stop(grace) })
 	if err := s.readiness.Wait(ctx, s.log); err != nil {
+		s.saveRemoval()
 		return cmp.Or(s.host.DataLoss(), err)
 	}
 	s.serves, grace = true, s.host.RequestTimeout()
@@ -252,6 +256,7 @@ func (s *Server) awaitDeparture() {
 		s.serving.end(fmt.Errorf("%s: check the disk, and start the member again",
 			strings.TrimPrefix(status.Convert(err).Message(), "cairn: ")))
 	case <-s.host.Departed():
+		s.saveRemoval()
 		s.serving.end(withReplacement(&s.cfg, s.host.DataLoss()))
 	case <-s.quit:
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const (
@@ -42,7 +43,7 @@ type selfCheck struct {
 // readiness returns the doctor.Readiness for a request to join. It does not wait for the store.
 func (c *selfCheck) readiness() json.RawMessage {
 	r := doctor.Readiness{Certificates: append(certificatesOf("--", c.server.tls.clients),
-		certificatesOf("--peer-", c.server.tls.peers)...)}
+		certificatesOf("--peer-", c.server.tls.peers)...), Protocol: int(wire.CurrentLevel)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if a := c.archive; a != nil {

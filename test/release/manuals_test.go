@@ -33,6 +33,9 @@ var manualAmendments = map[string][]manualAmendment{
 		{"commands_test.go", "e.shown.Check(strings.ReplaceAll(string(b),",
 			"e.shown.Check(strings.ReplaceAll(" +
 				`regexp.MustCompile("To undo this undo: .*\n").ReplaceAllString(string(b), ""),`},
+		// The command prints more warnings.
+		{"guide/recovery.md", "   ```text\n   m1 removes",
+			"   <!-- varies -->\n   ```text\n   m1 removes"},
 	},
 }
 

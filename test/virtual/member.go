@@ -101,13 +101,27 @@ func (p *process) run(ctx context.Context, cfg config.Config) error {
 // Recover runs "cairn recover --yes" for the member, on the machine of a member that runs. nil
 // stands for the machine of a client.
 func (m *Member) Recover(on *Member) (output string, err error) {
+	return m.recover(on, server.Consent{Yes: true})
+}
+
+// Overrule runs "cairn recover --yes --overrule" on the machine of the member.
+func (m *Member) Overrule() (output string, err error) {
+	return m.recover(m, server.Consent{Yes: true, Overrule: true})
+}
+
+// DeleteRemoval deletes the file with which a removed member stays out.
+func (m *Member) DeleteRemoval() {
+	require.NoError(m.cluster.t, m.disk.Remove(filepath.Join(m.dir, "member", "removed")))
+}
+
+func (m *Member) recover(on *Member, consent server.Consent) (output string, err error) {
 	cfg, host := m.cluster.options(m), m.cluster.newHost()
 	if on != nil {
 		host = on.process.host
 	}
 	cfg.SetEnv(config.Env{Dial: host.Dial})
 	var out strings.Builder
-	err = server.Recover(context.Background(), &cfg, true, &out)
+	err = server.Recover(context.Background(), &cfg, consent, &out)
 	return out.String(), err
 }
 

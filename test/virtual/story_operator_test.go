@@ -22,11 +22,16 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
-var operatorSeeds = flag.Int("virtual.operators", 2, "number of seeds of TestAnOperatorsYears")
+// The first seeds run for each change, so they take each step only once.
+const shortSeeds = 2
+
+var operatorSeeds = flag.Int("virtual.operators", shortSeeds,
+	"number of seeds of TestAnOperatorsYears")
 
 // operator has five machines. Three are in the list, and each has one start command for good.
 type operator struct {
@@ -39,6 +44,9 @@ type operator struct {
 	backup []byte          // it is older than all writes that are checked
 	kept   []keptBackup    // the oldest first
 	writes int
+
+	mistyped *virtual.Member // it has another cluster secret
+	probes   int
 }
 
 // keptBackup is a file of "cairn backup --keep 1".
@@ -55,6 +63,7 @@ func TestAnOperatorsYears(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			o := &operator{chance: rand.New(rand.NewPCG(uint64(seed), 0)), size: 3}
 			var until time.Time
+			otherSecret := clustersecret.New().String()
 			f := piloted(3, func(m *virtual.Member, c *config.Config) {
 				if until.IsZero() && seed%2 == 0 {
 					until = time.Now().Add(10 * time.Second)
@@ -62,6 +71,9 @@ func TestAnOperatorsYears(t *testing.T) {
 				c.Autopilot.FoundUntil, c.ForceNewCluster = until, m == o.forced
 				if m == o.grower {
 					c.Autopilot.ClusterSize = o.size
+				}
+				if m == o.mistyped {
+					c.ClusterSecret = otherSecret
 				}
 				if o.anew {
 					c.Autopilot.FoundUntil, c.Archive = time.Time{}, config.Default().Archive
@@ -73,12 +85,15 @@ func TestAnOperatorsYears(t *testing.T) {
 				o.begin()
 				time.Sleep(time.Until(until))
 				steps := []func(){o.loseDisk, o.loseMachine, o.resize, o.loseQuorum, o.unmount,
-					o.loseAll}
-				steps = append(steps, o.loseQuorum, steps[o.chance.IntN(len(steps))],
-					[]func(){o.resize, o.unmount}[o.chance.IntN(2)])
+					o.loseAll, o.loseSite, o.anySurvivor, o.wrongSecret}
+				if seed >= shortSeeds {
+					steps = append(steps, o.loseQuorum, steps[o.chance.IntN(len(steps))],
+						[]func(){o.resize, o.unmount}[o.chance.IntN(2)])
+				}
 				for _, i := range o.chance.Perm(len(steps)) {
 					steps[i]()
 					o.settle()
+					o.twoClusters("")
 				}
 			})
 		})

@@ -132,7 +132,12 @@ func TestARecoveryBehindABrokenNetworkDestroysNothing(t *testing.T) {
 		require.Equal(t, "minority", string(s.get(minority, "side").Kvs[0].Value))
 		s.nth(1).Start()
 		require.ErrorContains(t, s.ended(s.nth(1)), "only copy")
-		cut.Crash()
+		cut.Wipe()
+		for _, m := range s.Members[1:3] {
+			m.Start()
+			require.ErrorContains(t, s.ended(m), "permanently removed")
+			m.DeleteRemoval()
+		}
 		s.start(s.Members[1:3]...)
 		require.Equal(t, "majority", string(s.get(s.at(s.nth(1)), "side").Kvs[0].Value))
 	})

@@ -7,10 +7,12 @@ import (
 
 const disarm = "cairn alarm disarm"
 
-// raised returns the alarms of the newest reports. A member that is behind may have ended ones.
-func (j *judge) raised() (alarms []string) {
-	for _, r := range j.reports {
-		if !slices.ContainsFunc(j.reports, func(o *Report) bool { return o.Applied > r.Applied }) {
+func (j *judge) raised() []string { return newestAlarms(j.reports) }
+
+// newestAlarms returns those of the newest reports. A member that is behind may have ended ones.
+func newestAlarms(reports []*Report) (alarms []string) {
+	for _, r := range reports {
+		if !slices.ContainsFunc(reports, func(o *Report) bool { return o.Applied > r.Applied }) {
 			alarms = append(alarms, r.Alarms...)
 		}
 	}

@@ -21,7 +21,7 @@ func (m *Move) Command(member string) string {
 // only the operator knows which data are right.
 func (j *judge) severalHistories() bool {
 	var holds []string
-	conflict := false
+	conflict := anyPair(j.reports, parted)
 	for _, r := range j.reports {
 		if r.Holds != "" {
 			holds = append(holds, j.name(r.Member)+" holds "+r.Holds)
@@ -41,10 +41,14 @@ func (j *judge) severalHistories() bool {
 	}
 	slices.Sort(holds)
 	list := strings.Join(slices.Compact(holds), "; ")
+	what := "members have different histories, and exchange no entries: " + list
+	if anyPair(j.reports, bothServe) {
+		what = "two clusters take writes, because " + what
+	}
 	j.add(Finding{
 		Code:   "several-histories",
 		Severe: true,
-		What:   "members have different histories, and exchange no entries: " + list,
+		What:   what,
 		Advice: "delete nothing: each may be the only copy. Choose the right data, and follow " +
 			`"Members have different histories" in docs/guide/recovery.md`,
 		Values: values{"histories": list},

@@ -27,7 +27,7 @@ func (j *judge) heardOf(id string) (runs bool, reason string) {
 	for _, r := range j.reports {
 		for _, p := range r.Peers {
 			if p.ID == id {
-				runs = runs || p.Active || faultOf(p.LastError) > proxied
+				runs = runs || p.Active || p.cause() > proxied
 				reason = cmp.Or(p.LastError, reason, "no connection")
 			}
 		}
@@ -137,6 +137,10 @@ func (j *judge) absent() {
 		f.Advice = "they run without data, so waiting does not help. If their volumes are not " +
 			"mounted, mount them. If you have restored only some members, restore the others. " +
 			"Otherwise " + recoverAdvice
+	}
+	lacksNothing := func(r *Report) bool { return r.ArchiveLead.Timeline == "" }
+	if !slices.ContainsFunc(j.reports, lacksNothing) {
+		f.Advice += ". But " + j.reports[0].ArchiveLead.advice(j.reports[0])
 	}
 	j.add(f)
 }

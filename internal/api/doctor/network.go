@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // fault is what is wrong with a link. If its two ends disagree, the higher one tells more.
@@ -19,10 +21,26 @@ const (
 	proxied
 	badCertificate
 	otherSecret
+	olderRelease
 	otherCluster
 )
 
-// faultOf reads the error of a connection. Reports have only its text.
+// cause is what keeps the connection from working.
+func (p Peer) cause() fault {
+	switch p.Fault {
+	case wire.LinkCertificate:
+		return badCertificate
+	case wire.LinkSecret:
+		return otherSecret
+	case wire.LinkOlderRelease:
+		return olderRelease
+	case wire.LinkOtherCluster:
+		return otherCluster
+	}
+	return faultOf(p.LastError)
+}
+
+// faultOf reads an error that has no code, such as one in the report of an earlier release.
 func faultOf(text string) fault {
 	viaProxy := containsAny(text, "through the proxy")
 	// Such an error quotes a web page, whose words must not count.
@@ -63,7 +81,7 @@ func (j *judge) badLinks() (out []link) {
 		for _, p := range r.Peers {
 			l := link{Peer: p, from: r.Member}
 			if !p.Active {
-				l.fault = faultOf(p.LastError)
+				l.fault = p.cause()
 			} else if p.RoundTrip > cmp.Or(r.Heartbeat, roundTrip) {
 				l.fault = far
 			}
@@ -157,6 +175,11 @@ func (j *judge) aboutLinks(links []link) Finding {
 		f.Code = "other-cluster"
 		f.What += ": they belong to different clusters"
 		f.Advice = `replace the wrong member: see "cluster ID mismatch" in docs/guide/errors.md`
+	case olderRelease:
+		f.Code = "several-versions"
+		f.What += ": one side runs a release that is too old for the cluster"
+		f.Advice = "upgrade the member with the older release, and restart it"
+		f.Values["versions"] = reason
 	case otherSecret:
 		f.Code = "wrong-secret"
 		f.What += ": the cluster secrets differ"

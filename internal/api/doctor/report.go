@@ -9,6 +9,10 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // Path is the HTTP path of a member's report.
@@ -44,6 +48,13 @@ type Report struct {
 	Holds   string   `json:"holds,omitempty"`   // its history and revision, for people
 	Awaited []string `json:"awaited,omitempty"` // the voters that its older copy waits for
 	Move    *Move    `json:"move,omitempty"`
+
+	// Position is Holds for programs. It is nil for an etcd, and for 0.5.0 and earlier.
+	Position *history.Position `json:"position,omitempty"`
+	// Last is the last entry in its log. Only a visit to the peer port learns it.
+	Last cluster.Progress `json:"-"`
+	// ArchiveLead is known only while the member has no leader.
+	ArchiveLead ArchiveLead `json:"archiveLead,omitzero"`
 
 	Leader   string `json:"leader,omitempty"` // empty if none is known
 	IsLeader bool   `json:"isLeader,omitempty"`
@@ -146,6 +157,8 @@ type Peer struct {
 	RoundTrip float64   `json:"roundTripSeconds"`
 	ClockLag  float64   `json:"clockLagSeconds"` // how far the peer's clock is behind
 	LastError string    `json:"lastError,omitempty"`
+	// Fault is the code of LastError, if it has one. 0.5.0 and earlier do not send it.
+	Fault wire.LinkFault `json:"fault,omitempty"`
 	// OtherHistory is what the peer holds, if that conflicts with the data of this member.
 	OtherHistory string `json:"otherHistory,omitempty"`
 }
@@ -162,6 +175,11 @@ type Visit struct {
 	ClockLag time.Duration
 	Took     time.Duration
 	CertEnds time.Time // expiration of the endpoint's certificate; zero without TLS
+
+	// Only a survey of the peer ports has the following fields.
+	Fault  wire.LinkFault // the code of Err
+	Knows  []string       // as in cluster.Presence
+	Quorum bool           // the member has served a linearizable read
 }
 
 func (v Visit) byPeer() bool { return v.Member != "" }

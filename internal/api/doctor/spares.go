@@ -1,6 +1,15 @@
 package doctor
 
-import "slices"
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
 
 // SpareHeader is on each response of a spare's client port. It has the ID of its cluster.
 const SpareHeader = "X-Cairn-Spare-Of"
@@ -10,6 +19,15 @@ const SpareHeader = "X-Cairn-Spare-Of"
 type Readiness struct {
 	Certificates []Certificate `json:"certificates,omitempty"`
 	Archive      *Archive      `json:"archive,omitempty"` // nil without --archive
+	Protocol     int           `json:"protocol,omitempty"`
+}
+
+// level is the protocol level of a spare. Release 0.4.0 sends no Readiness, and 0.5.0 no level.
+func (r *Readiness) level() int {
+	if r == nil {
+		return int(wire.Level3)
+	}
+	return cmp.Or(r.Protocol, int(wire.Level4))
 }
 
 // WithoutSpares leaves out the visits to spares of a cluster that has answered. Clients have such
@@ -31,6 +49,7 @@ func (j *judge) examinedSpares() []Wait {
 // spares applies the rules for a follower to each spare.
 func (j *judge) spares() {
 	j.silentSpares()
+	j.outdatedSpares()
 	for _, w := range j.examinedSpares() {
 		first := len(j.found)
 		r := &Report{Member: w.ID, Certificates: w.Readiness.Certificates,
@@ -58,4 +77,57 @@ func (j *judge) silentSpares() {
 			})
 		}
 	}
+}
+
+func (j *judge) outdatedSpares() {
+	for _, r := range j.reports {
+		if !r.IsLeader || r.Autopilot == nil {
+			continue
+		}
+		for _, w := range r.Autopilot.Waits {
+			level := w.Readiness.level()
+			if !w.Spare || level >= r.Protocol {
+				continue
+			}
+			f := Finding{
+				Code:   "several-versions",
+				Severe: level < r.ClusterProtocol,
+				What: fmt.Sprintf("the spare %s runs an older release (protocol %d), so it cannot "+
+					"take a place", w.Name, level),
+				Advice: "upgrade the spare, and restart it",
+				Values: values{"versions": fmt.Sprintf("%s (protocol %d)", w.Name, level)},
+			}
+			if !f.Severe {
+				f.What += " once the upgrade is finished"
+			}
+			j.add(f)
+		}
+	}
+}
+
+// StraySpares returns the findings about spares that run, and that the leader does not know, such
+// as one with a wrong secret. listed has the visits to the spares that the operator expects.
+func StraySpares(visits, listed []Visit) (found []Finding) {
+	waits, tolerance := Outlook(visits)
+	for _, v := range listed {
+		if tolerance == nil || !errors.Is(v.Err, ErrJoiner) || v.SpareOf != "" {
+			continue
+		}
+		reason := strings.TrimPrefix(v.Err.Error(), ErrJoiner.Error()+": ")
+		if slices.ContainsFunc(waits, func(w Wait) bool { return w.Reason == reason }) {
+			continue // the leader reports it
+		}
+		found = append(found, Finding{Code: "waits-to-join", Where: "cluster",
+			What:   "the spare at " + v.Endpoint + " cannot take a place now: " + reason,
+			Advice: waitAdvice, Values: values{"name": v.Endpoint, "reason": reason}})
+	}
+	return found
+}
+
+// UnfitSpares returns the findings about all spares that could not take a place.
+func UnfitSpares(visits, listed []Visit) []Finding {
+	j := newJudge(visits, time.Time{})
+	j.silentSpares()
+	j.outdatedSpares()
+	return append(j.found, StraySpares(visits, listed)...)
 }

@@ -126,20 +126,22 @@ func (x question[Q, A]) ask(ctx context.Context, s *Server, m cluster.Member, q 
 	}
 	for _, url := range m.PeerURLs {
 		var a *A
-		if a, err = x.post(ctx, s, url, body); err == nil {
+		if a, err = x.post(ctx, s.cfg.Others, url, body); err == nil {
 			return a, nil
 		}
 	}
 	return nil, err
 }
 
-func (x question[Q, A]) post(ctx context.Context, s *Server, url string, body []byte) (*A, error) {
+func (x question[Q, A]) post(
+	ctx context.Context, send func(*http.Request) (*http.Response, error), url string, body []byte,
+) (*A, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
 		strings.TrimSuffix(url, "/")+PeerPath+x.name, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	resp, err := s.cfg.Others(req)
+	resp, err := send(req)
 	if err != nil {
 		return nil, err
 	}

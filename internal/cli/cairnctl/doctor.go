@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,12 +37,13 @@ func (a *app) doctorCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			visits := a.visitAll(cmd.Context(), cfg, a.WithFormerSpares(cmd.Context(), cfg))
-			if !alone {
-				visits = append(visits, a.visitAll(cmd.Context(), cfg, unvisited(visits))...)
+			next := doctor.NextClientURLs
+			if alone {
+				next = nil
 			}
-			visits = doctor.WithoutSpares(visits)
+			visits, spares := a.survey(cmd.Context(), cfg, next)
 			found := doctor.Merge(doctor.Judge(visits, time.Now()))
+			found = append(found, doctor.StraySpares(visits, spares)...)
 			found = doctor.NamePrefixes(found, func() []doctor.PrefixUse {
 				return a.prefixUses(cmd, cfg)
 			})
@@ -84,70 +84,6 @@ func (a *app) prefixUses(cmd *cobra.Command, cfg *client.Config) (uses []doctor.
 			MaxKeys: l.MaxKeys, Bytes: l.Bytes, MaxBytes: l.MaxBytes})
 	}
 	return uses
-}
-
-func (a *app) visitAll(ctx context.Context, cfg *client.Config, endpoints []string) []doctor.Visit {
-	out := make([]doctor.Visit, len(endpoints))
-	var wg sync.WaitGroup
-	for i, ep := range endpoints {
-		wg.Go(func() { out[i] = visit(ctx, cfg, ep, a.Timeout()) })
-	}
-	wg.Wait()
-	return out
-}
-
-// everyMember asks all members once each, also those that only other members know. It leaves out
-// their spares.
-func (a *app) everyMember(ctx context.Context, cfg *client.Config) []doctor.Visit {
-	visits := a.visitAll(ctx, cfg, a.WithFormerSpares(ctx, cfg))
-	visits = append(visits, a.visitAll(ctx, cfg, unvisited(visits))...)
-	seen := map[string]bool{}
-	return slices.DeleteFunc(doctor.WithoutSpares(visits), func(v doctor.Visit) bool {
-		if v.Report == nil {
-			return false
-		}
-		again := seen[v.Report.Member]
-		seen[v.Report.Member] = true
-		return again
-	})
-}
-
-// unvisited returns one endpoint for each member that appears in a report and was not asked yet.
-func unvisited(visits []doctor.Visit) (out []string) {
-	seen := map[string]bool{}
-	for _, v := range visits {
-		if v.Report != nil {
-			seen[v.Report.Member] = true
-		}
-	}
-	tried := map[string]bool{}
-	for _, v := range visits {
-		tried[address(v.Endpoint)] = true
-	}
-	for _, v := range visits {
-		if v.Report == nil {
-			continue
-		}
-		for _, m := range v.Report.Members {
-			if seen[m.ID] || len(m.URLs) == 0 {
-				continue
-			}
-			seen[m.ID] = true
-			if !tried[address(m.URLs[0])] {
-				tried[address(m.URLs[0])] = true
-				out = append(out, m.URLs[0])
-			}
-		}
-	}
-	return out
-}
-
-func address(endpoint string) string {
-	_, rest, ok := strings.Cut(endpoint, "://")
-	if !ok {
-		return endpoint
-	}
-	return rest
 }
 
 func visit(

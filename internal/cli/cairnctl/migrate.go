@@ -131,9 +131,13 @@ func (m *migration) say(format string, args ...any) {
 	fmt.Fprintf(m.app.Stdout, format+"\n", args...)
 }
 
-// find asks all members, and remembers one endpoint of each.
+// find asks all members, and remembers one endpoint of each. It only warns of spares, because the
+// operator can repair them at any time.
 func (m *migration) find() []doctor.Visit {
-	visits := m.app.everyMember(m.cmd.Context(), m.cfg)
+	visits, spares := m.app.everyMember(m.cmd.Context(), m.cfg)
+	for _, f := range doctor.UnfitSpares(visits, spares) {
+		m.app.note("Warning: %s: %s.", f.What, f.Advice)
+	}
 	m.cfg.Endpoints = nil
 	for _, v := range visits {
 		m.cfg.Endpoints = append(m.cfg.Endpoints, v.Endpoint)
@@ -201,6 +205,8 @@ func obstacles(visits []doctor.Visit, newcomers []string) error {
 	}
 	if len(clusters) > 1 {
 		add("the endpoints belong to different clusters: check --endpoints")
+	} else if f, split := doctor.Split(visits); split {
+		add("%s\n  %s", f.What, f.Advice)
 	}
 	seen := map[string]bool{}
 	once := func(key, format string, args ...any) {

@@ -67,7 +67,8 @@ func (m *migration) findNewcomers(cfg *client.Config, removed string) []doctor.V
 	visits := m.app.visitAll(ctx, cfg, cfg.Endpoints)
 	// A follower may still list the removed member.
 	left := doctor.Visit{Report: &doctor.Report{Member: removed}}
-	for _, v := range m.app.visitAll(ctx, cfg, unvisited(append(slices.Clone(visits), left))) {
+	newcomers := doctor.NextClientURLs(append(slices.Clone(visits), left))
+	for _, v := range m.app.visitAll(ctx, cfg, newcomers) {
 		if v.Report == nil {
 			m.say("Warning: cannot check the connections of the member at %s: %s. Run `cairn "+
 				"doctor` there before you go on.", v.Endpoint, doctor.Reason(v.Err))

@@ -21,7 +21,8 @@ func (a *app) memberStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Prints one line for each member: role, version, data, and what is wrong",
 		Long: `Prints one line for each member. It finds the other members through the first
-one. The exit code is 1 if a member does not answer or cannot serve.`,
+one. The exit code is 1 if a member does not answer or cannot serve, or if the
+members are more than one cluster.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return etcdctl.BadArgs("member status takes no arguments")
@@ -30,15 +31,16 @@ one. The exit code is 1 if a member does not answer or cannot serve.`,
 			if err != nil {
 				return err
 			}
-			visits := a.everyMember(cmd.Context(), cfg)
+			visits, spares := a.everyMember(cmd.Context(), cfg)
 			slices.SortStableFunc(visits, func(v, w doctor.Visit) int {
 				return cmp.Compare(nameOf(v), nameOf(w))
 			})
 			finish := []string{doctor.FinishUpgrade}
 			a.completeCommands(cmd, visits, []doctor.Finding{{Commands: finish}})
-			if err := a.print(a.statusLines(visits, finish[0])); err != nil {
+			if err := a.print(a.statusLines(visits, spares, finish[0])); err != nil {
 				return err
 			}
+			hasTrouble := func(v doctor.Visit) bool { return v.TroubleAmong(visits) != "" }
 			if slices.ContainsFunc(visits, hasTrouble) {
 				return etcdctl.ErrReported
 			}
@@ -46,8 +48,6 @@ one. The exit code is 1 if a member does not answer or cannot serve.`,
 		},
 	}
 }
-
-func hasTrouble(v doctor.Visit) bool { return v.Trouble() != "" }
 
 // nameOf sorts members that do not answer behind the others.
 func nameOf(v doctor.Visit) string {
@@ -66,14 +66,14 @@ func programOf(r *doctor.Report) string {
 
 const statusRow = "%-*s  %-*s  %-8s  %-*s  %8s  %7s  "
 
-func (a *app) statusLines(visits []doctor.Visit, finish string) view {
+func (a *app) statusLines(visits, spares []doctor.Visit, finish string) view {
 	return view{
 		simple: func(t *text) {
 			paint := terminal.Paint(a.Stdout)
 			name, endpoint, newest := len("MEMBER"), len("ENDPOINT"), uint64(0)
 			server := 12
 			for _, v := range visits {
-				endpoint = max(endpoint, len(address(v.Endpoint)))
+				endpoint = max(endpoint, len(doctor.Address(v.Endpoint)))
 				if v.Report != nil {
 					name = max(name, len(v.Report.Name))
 					server = max(server, len(programOf(v.Report)))
@@ -89,7 +89,7 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 			t.line("%s", paint(terminal.Dim, head+"STATE"))
 			var advice []string
 			for _, v := range visits {
-				r, colour, trouble := v.Report, "", v.Trouble()
+				r, colour, trouble := v.Report, "", v.TroubleAmong(visits)
 				if r == nil {
 					f, known := doctor.Diagnose(visits, v, time.Now())
 					r = &doctor.Report{Name: cmp.Or(known, "?")}
@@ -115,13 +115,21 @@ func (a *app) statusLines(visits []doctor.Visit, finish string) view {
 					state, colour = "slow disk", terminal.Yellow
 				}
 				line := fmt.Sprintf(statusRow, name, cut(r.Name, name), endpoint,
-					cut(address(v.Endpoint), endpoint), role,
+					cut(doctor.Address(v.Endpoint), endpoint), role,
 					server, programOf(r), data, behind)
 				line += state
 				if colour != "" {
 					line = paint(colour, line)
 				}
 				t.line("%s", line)
+			}
+			if f, split := doctor.Split(visits); split {
+				t.line("%s", paint(terminal.Red, "SEVERE: "+f.What))
+				t.line("Advice: %s", f.Advice)
+				return // all that follows is about one cluster
+			}
+			for _, f := range doctor.UnfitSpares(visits, spares) {
+				t.line("Warning: %s: %s", f.What, f.Advice)
 			}
 			tellOutlook(t, visits, false)
 			for _, a := range advice {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/cairn-kv/cairn/client"
 )
@@ -58,6 +59,11 @@ func (a *app) listedSpares(endpoints []string) []string {
 		return nil
 	}
 	return strings.Split(spares, ",")
+}
+
+// ListedSpares returns the spares of admin.env, and how long a command waits for one of them.
+func (s *Session) ListedSpares(cfg *client.Config) ([]string, time.Duration) {
+	return s.app.listedSpares(cfg.Endpoints), s.app.flags.dialTimeout
 }
 
 // connectToAny creates a client for calls that any member may answer. A spare may have become the

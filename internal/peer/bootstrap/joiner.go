@@ -143,7 +143,7 @@ func (j *Joiner) names() []string { return slices.Sorted(maps.Keys(j.Listed)) }
 // Presence returns what the joiner answers at its peer URLs.
 func (j *Joiner) Presence() cluster.Presence {
 	p := cluster.Presence{ID: j.Me.ID, Name: j.Me.Name, Token: Checksum(j.Token),
-		Seen: j.Memory.Cluster}
+		Seen: j.Memory.Cluster, Knows: slices.Clone(j.Memory.URLs)}
 	if j.Founding().Refusal() == "" {
 		var list []string
 		for _, name := range j.names() {

@@ -291,7 +291,7 @@ func (k *Keys) Dial(
 		common, err := k.greet(ctx, t)
 		if err != nil {
 			_ = t.Close()
-			return nil, err
+			return nil, GreetingError{err}
 		}
 		return k.note(&Conn{Conn: t, keys: k, member: true, secret: common})
 	case open:
@@ -302,7 +302,7 @@ func (k *Keys) Dial(
 }
 
 func errUnprotected(addr string) error {
-	return fmt.Errorf("the member at %s has no cluster secret: give it the secret of this member, or allow members without a secret for a while with the line %q in the secret file", addr, unprotected)
+	return fmt.Errorf("the member at %s %w: give it the secret of this member, or allow members without a secret for a while with the line %q in the secret file", addr, errWithoutSecret, unprotected)
 }
 
 func (k *Keys) greet(ctx context.Context, t *tls.Conn) (common Secret, err error) {

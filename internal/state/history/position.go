@@ -64,6 +64,16 @@ func (p Position) Replaces(o Position) bool {
 	return descends && p.History.Log.Root == o.History.Log.Root
 }
 
+// WithoutMarks returns the position for clients. A mark has the checksum of a command that they may
+// not be allowed to read.
+func (p Position) WithoutMarks() Position {
+	if p.History != nil {
+		p.History = new(*p.History)
+		p.History.Log.Marks = nil
+	}
+	return p
+}
+
 // String describes the position for people.
 func (p Position) String() string {
 	if p.Revision == 0 {

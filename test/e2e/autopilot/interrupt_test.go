@@ -14,6 +14,7 @@ import (
 	"os/signal"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -35,8 +36,13 @@ func interruptRecover(t *testing.T, m *member, at recoverStep, sig syscall.Signa
 	target, err := url.Parse(m.PeerURL())
 	require.NoError(t, err)
 	forward, reached := httputil.NewSingleHostReverseProxy(target), make(chan struct{}, 1)
+	var begun atomic.Bool // before that, a question for the presence belongs to the survey
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != at.method || r.URL.Path != at.path {
+		if r.Method == http.MethodPost && r.URL.Path == peer.PathRecover {
+			begun.Store(true)
+		}
+		if r.Method != at.method || r.URL.Path != at.path ||
+			at.path == peer.PathJoin && !begun.Load() {
 			forward.ServeHTTP(w, r)
 			return
 		}

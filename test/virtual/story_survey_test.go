@@ -1,0 +1,190 @@
+//go:build long
+
+package virtual_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/test/certs"
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+// survey returns what "cairn status" and "cairn doctor" get from some endpoints. It leaves out the
+// silent ones, so that these are not the reason for a failure.
+func (s *story) survey(members ...*virtual.Member) []doctor.Visit {
+	var urls []string
+	for _, m := range members {
+		urls = append(urls, m.URL())
+	}
+	web := s.HTTP()
+	web.Timeout = 5 * time.Second
+	visits := doctor.Survey(urls, doctor.NextClientURLs, func(url string) doctor.Visit {
+		v := doctor.Visit{Endpoint: url}
+		request, _ := http.NewRequest(http.MethodGet, url+doctor.Path, nil) // the URL is valid
+		request.SetBasicAuth(virtual.User, virtual.Password)
+		response, err := web.Do(request)
+		if err != nil {
+			return v
+		}
+		if response.StatusCode == http.StatusOK {
+			err = json.NewDecoder(response.Body).Decode(&v.Report)
+		}
+		v.Err = errors.Join(err, response.Body.Close())
+		return v
+	})
+	return slices.DeleteFunc(visits, func(v doctor.Visit) bool { return v.Report == nil })
+}
+
+// refusesRecovery waits until a member has noticed its loss, and checks the reason.
+func (s *story) refusesRecovery(m *virtual.Member, reason string) {
+	s.t.Helper()
+	time.Sleep(10 * time.Second)
+	_, err := m.Recover(m)
+	require.ErrorContains(s.t, err, reason)
+	require.ErrorContains(s.t, err, "--overrule")
+}
+
+// Neither m4 nor m5 is in the list, so only the empty members know both.
+func TestNoRecoveryFromAMemberThatASpareHasReplaced(t *testing.T) {
+	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
+		m2, m3, m4, m5 := s.nth(1), s.nth(2), s.Members[3], s.Add()
+		s.nth(0).Wipe()
+		s.awaitVoters(m2, m3, m4)
+		time.Sleep(5 * time.Second)
+		m4.Crash()
+		m5.Start()
+		s.awaitVoters(m2, m3, m5)
+		s.ok(s.at(m5).Put(s.ctx, "late", "v"))
+		s.emptied(m2, m3)
+		m4.Start()
+		s.refusesRecovery(m4, "m5 has newer data")
+		s.recover(m5)
+		s.awaitVoters(m2, m3, m5)
+		require.Len(t, s.get(s.at(m2), "late").Kvs, 1)
+	})
+}
+
+func TestTheSoundSurvivorRecovers(t *testing.T) {
+	tell(t, virtual.Features{Voters: 5}, func(t *testing.T, s *story) {
+		corrupt, sound := s.nth(0), s.nth(1)
+		s.ok(pb.NewMaintenanceClient(s.Conn(sound.URL())).Alarm(s.ctx, &pb.AlarmRequest{
+			Action: pb.AlarmRequest_ACTIVATE, MemberID: s.id(corrupt), Alarm: pb.AlarmType_CORRUPT}))
+		time.Sleep(5 * time.Second)
+		for _, m := range s.Members[2:] {
+			m.Crash()
+		}
+		s.refusesRecovery(corrupt, "and those of m2 are not")
+		s.recover(sound)
+		time.Sleep(5 * time.Second)
+		s.ok(s.at(sound).Put(s.ctx, "k", "v"))
+	})
+}
+
+func TestNoRecoveryBehindTheArchive(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(t *testing.T, s *story) {
+		stale := s.Followers()[0]
+		time.Sleep(5 * time.Second)
+		stale.Crash()
+		revision := s.put("late", "v")
+		time.Sleep(5 * time.Second)
+		for _, m := range s.others(stale) {
+			m.Crash()
+		}
+		stale.Start()
+		time.Sleep(15 * time.Second)
+		reason := fmt.Sprint("ends at revision ", revision)
+		require.Contains(t, fmt.Sprint(doctor.Judge(s.survey(stale), time.Now())), reason)
+		s.refusesRecovery(stale, reason)
+		out, err := stale.Overrule()
+		require.NoError(t, err)
+		require.Contains(t, out, "Overruled: the archive has newer data")
+		require.Contains(t, out, "the revision may go back")
+		require.Empty(t, s.get(s.at(stale), "late").Kvs)
+	})
+}
+
+func TestNoRecoveryBesideMembersThatRefuseTheConnection(t *testing.T) {
+	otherCA := func(t *testing.T, c *config.Config) {
+		ca := certs.NewCA(t, "other")
+		pair := ca.Issue(t, "", []string{c.ListenPeerURLs[0].Hostname()})
+		c.PeerTLS.CertFile, c.PeerTLS.KeyFile, c.PeerTLS.TrustedCAFile = pair.Cert, pair.Key, ca.File
+	}
+	for name, spoil := range map[string]func(*testing.T, *config.Config){
+		"no secret":  func(_ *testing.T, c *config.Config) { c.ClusterSecret = "" },
+		"another CA": otherCA,
+	} {
+		t.Run(name, func(t *testing.T) {
+			var odd *virtual.Member
+			var own config.Config
+			tell(t, piloted(3, func(m *virtual.Member, c *config.Config) {
+				if m == odd {
+					c.PeerTLS, c.ClusterSecret = own.PeerTLS, own.ClusterSecret
+				} else if m.Name == "m1" {
+					own = *c
+				}
+			}), func(t *testing.T, s *story) {
+				s.Members[3].Crash()
+				odd = s.nth(0)
+				spoil(t, &own)
+				odd.Crash()
+				odd.Start()
+				s.refusesRecovery(odd, "m2 runs, but the connection is refused")
+			})
+		})
+	}
+}
+
+// The old members know only the survivor, which is down when they return.
+func TestNewMembersTellOldOnesOfTheirRemoval(t *testing.T) {
+	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
+		survivor, old := s.nth(0), s.Members[1:3]
+		s.Add().Start()
+		for _, m := range old {
+			m.Crash()
+		}
+		s.recover(survivor)
+		s.awaitVoters(s.others(old...)...)
+		survivor.Crash()
+		for _, m := range old {
+			m.Start()
+		}
+		time.Sleep(4 * time.Second)
+		for _, m := range old {
+			ended, _ := m.Ended()
+			require.True(t, ended, m.Name)
+		}
+	})
+}
+
+func TestARemovedMemberCanForceANewCluster(t *testing.T) {
+	force := false
+	tell(t, withOptions(func(c *config.Config) { c.ForceNewCluster = force }),
+		func(t *testing.T, s *story) {
+			survivor, removed := s.nth(0), s.nth(1)
+			s.ok(s.at(removed).Put(s.ctx, "k", "v"))
+			removed.Crash()
+			s.nth(2).Crash()
+			s.recover(survivor)
+			for range 2 { // the second time, nobody is there to tell it
+				removed.Start()
+				require.ErrorContains(t, s.ended(removed), "may be the only copy")
+				survivor.Crash()
+			}
+			for _, force = range []bool{true, false} {
+				s.start(removed)
+				require.Len(t, s.get(s.at(removed), "k").Kvs, 1)
+				removed.Crash()
+			}
+		})
+}
