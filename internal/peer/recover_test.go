@@ -41,7 +41,9 @@ func FuzzRecoverHandler(f *testing.F) {
 		r.Header.Set("Origin", origin)
 		var begun, yielded bool
 		w := httptest.NewRecorder()
-		plan := func(context.Context, RecoveryRequest) Recovery { return Recovery{Refusal: refusal} }
+		plan := func(context.Context, RecoveryRequest) Recovery {
+			return Recovery{Refusal: refusal}
+		}
 		RecoverHandler(plan, func() { begun = true }, func() { yielded = true }).ServeHTTP(w, r)
 		require.Equal(t, method == http.MethodPost && origin == "" && refusal == "", begun)
 		require.Equal(t, method == http.MethodPut && origin == "", yielded)

@@ -7,7 +7,7 @@ type LinkFault string
 const (
 	LinkDown         LinkFault = "down"          // nothing listens at the address
 	LinkStarting     LinkFault = "starting"      // the member still reads its data
-	LinkRejected     LinkFault = "rejected"      // a member has ended the connection, without a reason
+	LinkRejected     LinkFault = "rejected"      // a member has ended the connection
 	LinkCertificate  LinkFault = "certificate"   // one side refuses the TLS of the other
 	LinkSecret       LinkFault = "secret"        // the cluster secrets differ
 	LinkOlderRelease LinkFault = "older-release" // one side lacks the level of the cluster

@@ -79,7 +79,8 @@ func TestTheSoundSurvivorRecovers(t *testing.T) {
 	tell(t, virtual.Features{Voters: 5}, func(t *testing.T, s *story) {
 		corrupt, sound := s.nth(0), s.nth(1)
 		s.ok(pb.NewMaintenanceClient(s.Conn(sound.URL())).Alarm(s.ctx, &pb.AlarmRequest{
-			Action: pb.AlarmRequest_ACTIVATE, MemberID: s.id(corrupt), Alarm: pb.AlarmType_CORRUPT}))
+			Action: pb.AlarmRequest_ACTIVATE, MemberID: s.id(corrupt),
+			Alarm: pb.AlarmType_CORRUPT}))
 		time.Sleep(5 * time.Second)
 		for _, m := range s.Members[2:] {
 			m.Crash()
@@ -118,7 +119,8 @@ func TestNoRecoveryBesideMembersThatRefuseTheConnection(t *testing.T) {
 	otherCA := func(t *testing.T, c *config.Config) {
 		ca := certs.NewCA(t, "other")
 		pair := ca.Issue(t, "", []string{c.ListenPeerURLs[0].Hostname()})
-		c.PeerTLS.CertFile, c.PeerTLS.KeyFile, c.PeerTLS.TrustedCAFile = pair.Cert, pair.Key, ca.File
+		c.PeerTLS.CertFile, c.PeerTLS.KeyFile = pair.Cert, pair.Key
+		c.PeerTLS.TrustedCAFile = ca.File
 	}
 	for name, spoil := range map[string]func(*testing.T, *config.Config){
 		"no secret":  func(_ *testing.T, c *config.Config) { c.ClusterSecret = "" },

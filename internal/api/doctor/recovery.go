@@ -122,7 +122,8 @@ func (r *Recovery) compareSurvivors(me *Report, reports []*Report) {
 		return
 	}
 	best := slices.MaxFunc(sound, func(a, b *Report) int {
-		return cmp.Or(compareLogs(a, b), cmp.Compare(b.Name, a.Name), cmp.Compare(b.Member, a.Member))
+		return cmp.Or(compareLogs(a, b), cmp.Compare(b.Name, a.Name),
+			cmp.Compare(b.Member, a.Member))
 	})
 	switch {
 	case best == me:

@@ -29,7 +29,7 @@ type Presence struct {
 	List string `json:"list,omitempty"`
 	// Seen is the cluster that a joiner has seen at work. Release 0.4.0 does not send it.
 	Seen ID `json:"seen,omitempty"`
-	// Knows has peer URLs at which further members or spares may run. Release 0.5.0 does not send it.
+	// Knows has peer URLs of possible members and spares. Release 0.5.0 does not send it.
 	Knows []string `json:"knows,omitempty"`
 
 	// The other fields are empty on a joiner.
