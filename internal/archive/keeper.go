@@ -192,6 +192,10 @@ func (k *keeper) survey(ctx context.Context) error {
 		return own.unread
 	}
 	k.watchOthers(head, all)
+	if !slices.ContainsFunc(all, func(t *Timeline) bool { return t.unread != nil }) ||
+		k.Promotion() == nil {
+		k.notePromotion(all)
+	}
 	if err := k.checkOwn(ctx, own, head); err != nil {
 		return err
 	}

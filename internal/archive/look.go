@@ -95,6 +95,7 @@ func (s *Shipper) readAsFollower(ctx context.Context) {
 		}
 		if probed {
 			seen.ReadErr = s.readEnds(ctx, &seen)
+			_ = s.ReadPromotion(ctx) // readEnds reports an outage
 		}
 		s.mu.Lock()
 		failedBefore := s.seen.ReadErr != nil

@@ -78,6 +78,7 @@ type Shipper struct {
 	surveyDue  atomic.Bool
 	baseWanted atomic.Pointer[wantedBase]
 	failures   atomic.Int64
+	promotion  atomic.Pointer[Promotion]
 
 	// These belong to run.
 	neighbors   []string // the names at the top of the store

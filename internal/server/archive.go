@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -56,12 +57,15 @@ func isInside(path, dir string) bool {
 type readyHost struct {
 	*host.Host
 	past *archive.Local
+	// cleared is false while the member may have to wait because of a promotion. A new timeline
+	// would then compete with that of the standbys.
+	cleared *atomic.Bool
 }
 
 func (h readyHost) ready() bool {
 	select {
 	case <-h.Ready():
-		return true
+		return h.cleared.Load()
 	default:
 		return false
 	}
@@ -78,9 +82,11 @@ func (s *Server) startShipper(a *archive.Archive) {
 		return
 	}
 	state := machineConfig(&s.cfg)
+	cleared := new(atomic.Bool)
+	s.expectNoPromotion(cleared)
 	s.shipper = archive.Start(archive.Config{
 		Archive: a,
-		Member:  readyHost{s.host, s.past},
+		Member:  readyHost{s.host, s.past, cleared},
 		Every:   s.cfg.Archive.Every,
 		Keep:    s.cfg.Archive.Keep,
 		Version: buildinfo.Read().Short(),
@@ -119,6 +125,7 @@ func (s *Server) archiveReport() *doctor.Archive {
 		Shared: status.Shared, URL: c.URL, KeyFile: c.KeyFile,
 		Keys: s.shipper.Archive.Keys.Fingerprints(), Timelines: d.Timelines, Forks: d.Forks,
 		ReadError: text(d.ReadErr), UpkeepError: text(d.UpkeepErr)}
+	r.Promotion = (*doctor.Promotion)(s.shipper.Promotion())
 	if !d.Since.IsZero() {
 		r.Age = time.Since(d.Since).Seconds()
 	}

@@ -28,6 +28,8 @@ type Archive struct {
 	ReadError   string   `json:"readError,omitempty"`   // of a follower
 	UpkeepError string   `json:"upkeepError,omitempty"` // of a further base, or of a deletion
 	Forks       []string `json:"forks,omitempty"`       // other timelines that "latest" can mean
+
+	Promotion *Promotion `json:"promotion,omitempty"` // nil if the member knows of none
 }
 
 // archived reports whether any member or spare has --archive.
@@ -42,6 +44,7 @@ func (j *judge) archive() {
 	if !j.archived() {
 		return
 	}
+	promoted := j.promotion()
 	for _, r := range j.reports {
 		a := r.Archive
 		switch {
@@ -67,7 +70,7 @@ func (j *judge) archive() {
 				Values: values{"seconds": seconds, "error": reason},
 			})
 		}
-		if a != nil && a.Shared != "" {
+		if a != nil && a.Shared != "" && !promoted {
 			j.add(Finding{
 				Code: "archive-shared",
 				What: "another cluster writes to the archive, or a standby was promoted: " +

@@ -58,6 +58,8 @@ func (v Visit) Trouble() string {
 		return r.Failure
 	case len(r.Alarms) > 0:
 		return "alarm " + strings.Join(r.Alarms, ", ")
+	case r.Archive != nil && r.Archive.Promotion != nil:
+		return "a standby was promoted"
 	case len(r.Awaited) > 0:
 		return "older copy: waits for all voters"
 	case r.Leader == "" && slices.ContainsFunc(r.Peers, func(p Peer) bool {

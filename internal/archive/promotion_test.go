@@ -1,0 +1,58 @@
+package archive
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func (m *member) readPromotion() *Promotion {
+	require.NoError(m.w, m.ReadPromotion(m.w.Context()))
+	return m.Promotion()
+}
+
+func TestAPromotionHoldsUntilAllRivalsAreRetired(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		old := w.leader()
+		old.work(3)
+		old.Stop()
+		require.Nil(t, old.readPromotion())
+		ended, err := w.Promote(t.Context(), true)
+		require.NoError(t, err)
+		next := old.restored().start(true)
+		next.work(3)
+		next.Stop()
+		require.Nil(t, next.readPromotion())
+		want := &Promotion{Timeline: ended.Name, Rivals: []string{ended.Name, next.timeline()}}
+		require.Equal(t, want, old.readPromotion())
+
+		stored := w.store.objects
+		w.store.objects = map[string][]byte{}
+		require.Equal(t, want, old.readPromotion(), "an empty listing overrules nothing")
+		w.store.objects = stored
+
+		founded := w.leader() // with the same cluster ID
+		pass(time.Second)
+		require.Nil(t, founded.readPromotion())
+		require.Equal(t, want, old.readPromotion())
+
+		w.retire(ended.Name)
+		require.Equal(t, want.Rivals[1:], old.readPromotion().Rivals)
+		w.retire(next.timeline())
+		require.Nil(t, old.readPromotion())
+	})
+}
+
+func TestThePromotionOfACopyIsNotThatOfProduction(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(3)
+		rehearsal := m.restored().start(true)
+		rehearsal.work(3)
+		w.Only = rehearsal.timeline()
+		_, err := w.Promote(t.Context(), true)
+		require.NoError(t, err)
+		require.Nil(t, m.readPromotion())
+	})
+}

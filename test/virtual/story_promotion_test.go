@@ -1,0 +1,115 @@
+package virtual_test
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+func archiveOf(c *virtual.Cluster) *archive.Archive {
+	return &archive.Archive{URL: c.ArchiveURL, Store: objects.Dir(c.ArchiveURL)}
+}
+
+// promoteStandbys ends the timeline of the cluster, after a crash of some members.
+func (s *story) promoteStandbys(crashed ...*virtual.Member) *archive.Timeline {
+	s.await("the archive has a base", func() bool {
+		done, _ := filepath.Glob(s.ArchiveURL + "/*/base/*/done")
+		return len(done) > 0
+	})
+	for _, m := range crashed {
+		m.Crash()
+	}
+	time.Sleep(10 * time.Second)
+	ended, err := archiveOf(s.Cluster).Promote(s.t.Context(), true)
+	require.NoError(s.t, err)
+	return ended
+}
+
+// awaitStatus waits until "cairn status" shows a state for each member.
+func (s *story) awaitStatus(trouble string) {
+	for _, m := range s.Members {
+		s.await(m.Name+" has the state "+trouble, func() bool {
+			_, page := m.Get(doctor.Path)
+			v := doctor.Visit{Report: &doctor.Report{}}
+			return json.Unmarshal([]byte(page), v.Report) == nil && v.Trouble() == trouble
+		})
+	}
+}
+
+const promotedState = "a standby was promoted"
+
+// breakArchive lets each request to the archive fail.
+func (s *story) breakArchive() (repair func()) {
+	require.NoError(s.t, os.Rename(s.ArchiveURL, s.ArchiveURL+".away"))
+	require.NoError(s.t, os.Symlink(s.ArchiveURL, s.ArchiveURL)) // also root cannot read a loop
+	return func() {
+		require.NoError(s.t, os.Remove(s.ArchiveURL))
+		require.NoError(s.t, os.Rename(s.ArchiveURL+".away", s.ArchiveURL))
+	}
+}
+
+func TestAPromotedClusterWaitsAtItsStart(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(t *testing.T, s *story) {
+		s.put("k", "v")
+		ended := s.promoteStandbys(s.Members...)
+		for range 2 { // the wait itself must not count as a life after the promotion
+			for _, m := range s.Members {
+				m.Crash()
+				m.Start()
+			}
+			s.awaitStatus(promotedState)
+			time.Sleep(10 * time.Second)
+		}
+		repair := s.breakArchive()
+		for _, m := range s.Members {
+			_, err := s.at(m).Put(s.within(3*time.Second), "lost", "v")
+			require.Error(t, err)
+			_, page := m.Get("/readyz")
+			require.Contains(t, page, "cairn archive retire "+s.ArchiveURL+"/"+ended.Name)
+		}
+		repair()
+		all, err := archiveOf(s.Cluster).Timelines(t.Context())
+		require.NoError(t, err)
+		require.Len(t, all, 1)
+		require.NoError(t, archiveOf(s.Cluster).Retire(t.Context(), all[0]))
+		for _, m := range s.Members {
+			require.NoError(t, m.Await())
+		}
+		s.awaitStatus("")
+		require.Equal(t, []int{1, 0}, []int{s.count("k"), s.count("lost")})
+	})
+}
+
+func TestARehearsalOfAPromotionStopsNoCluster(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(_ *testing.T, s *story) {
+		s.promoteStandbys()
+		s.awaitStatus(promotedState)
+		s.put("k", "v")
+		for _, m := range s.Members {
+			m.Crash()
+		}
+		s.start(s.Members...)
+		s.put("k", "w")
+		s.awaitStatus(promotedState)
+	})
+}
+
+func TestAnArchiveThatIsDownStopsNoCluster(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(_ *testing.T, s *story) {
+		s.promoteStandbys(s.Members...)
+		repair := s.breakArchive()
+		s.start(s.Members...)
+		s.put("k", "v")
+		repair()
+		s.awaitStatus(promotedState)
+	})
+}
