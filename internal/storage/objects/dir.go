@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -75,12 +76,21 @@ func (d *dir) sweep() {
 	}
 }
 
-func (d *dir) Get(_ context.Context, name string) ([]byte, error) {
-	data, err := os.ReadFile(d.path(name))
+func (d *dir) Get(ctx context.Context, name string) ([]byte, error) {
+	file, err := os.Open(d.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotFound
 	}
-	return data, markRefusal(err)
+	if err != nil {
+		return nil, markRefusal(err)
+	}
+	defer func() { _ = file.Close() }()
+	var data bytes.Buffer
+	if info, err := file.Stat(); err == nil {
+		data.Grow(int(info.Size()) + bytes.MinRead)
+	}
+	_, err = data.ReadFrom(WithProgress(ctx, file))
+	return data.Bytes(), markRefusal(err)
 }
 
 func markRefusal(err error) error {

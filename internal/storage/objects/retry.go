@@ -40,6 +40,9 @@ func (r *retrying) repeat(ctx context.Context, name string, call func() error) e
 		limit := retryAtFirstFor
 		if r.responded.Load() {
 			limit = retryFor
+			if pause == firstPause { // a slow download may have worked for long before it failed
+				began = time.Now()
+			}
 		}
 		if ctx.Err() != nil || time.Since(began)+pause > limit {
 			return err

@@ -3,12 +3,13 @@ package objects
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 )
 
 const (
 	callLimit = 15 * time.Second
-	getLimit  = 3 * time.Minute // the size is not known
+	getLimit  = 3 * time.Minute // without a new byte
 	slowest   = 128 << 10       // bytes a second, for the limit of Create
 	maxCalls  = 128             // that run at once, with those that were given up
 )
@@ -22,15 +23,43 @@ type timed struct {
 	calls chan struct{}
 }
 
+type progressKey struct{}
+
+// WithProgress returns the reader from which a store takes an object in a call of Get. Each byte
+// restarts the limit of Timed, so a slow link can carry an object of any size.
+func WithProgress(ctx context.Context, r io.Reader) io.Reader {
+	if progress, ok := ctx.Value(progressKey{}).(func()); ok {
+		return progressReader{r, progress}
+	}
+	return r
+}
+
+type progressReader struct {
+	io.Reader
+	progress func()
+}
+
+func (r progressReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p[:min(len(p), slowest)]) // a file returns only when p is full
+	if n > 0 {
+		r.progress()
+	}
+	return n, err
+}
+
 func within[T any](
 	ctx context.Context, t timed, limit time.Duration, call func(context.Context) (T, error),
 ) (none T, _ error) {
 	if err := ctx.Err(); err != nil {
 		return none, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit,
-		fmt.Errorf("the store has not answered in %v", limit))
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(limit, func() {
+		cancel(fmt.Errorf("the store has not answered in %v", limit))
+	})
+	defer timer.Stop()
+	ctx = context.WithValue(ctx, progressKey{}, func() { timer.Reset(limit) })
 	select {
 	case t.calls <- struct{}{}:
 	case <-ctx.Done():
@@ -46,6 +75,9 @@ func within[T any](
 	}()
 	select {
 	case err := <-done:
+		if err != nil && ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
 		return result, err
 	case <-ctx.Done():
 		return none, context.Cause(ctx)

@@ -119,7 +119,7 @@ func TestAPrivateAuthority(t *testing.T) {
 		0o600))
 	t.Setenv("AWS_CA_BUNDLE", file)
 	_, err = open(t, fakes3.URL).Get(t.Context(), "x")
-	require.ErrorIs(t, err, objects.ErrNotFound)
+	require.ErrorContains(t, err, "a response 404")
 }
 
 func TestWrongURLs(t *testing.T) {

@@ -139,6 +139,10 @@ func (s *Store) explain(err error) error {
 		return nil
 	case answer.StatusCode == http.StatusPreconditionFailed:
 		return objects.ErrExists
+	case answer.StatusCode == http.StatusNotFound && answer.XMLName.Local == "":
+		// The library makes up a code for it. A proxy without a route responds like this.
+		err = errors.New("a response 404 has no error document of S3: check AWS_ENDPOINT_URL, " +
+			"and any proxy before the store")
 	case answer.Code == minio.NoSuchKey:
 		return objects.ErrNotFound
 	case answer.StatusCode == http.StatusNotImplemented:
@@ -146,6 +150,11 @@ func (s *Store) explain(err error) error {
 			"supported: use another one, or a directory", err))
 	case isFinal(answer):
 		err = objects.Refused(err)
+	}
+	if own := env("REGION", "DEFAULT_REGION"); answer.Region != "" && answer.Region != own &&
+		(own != "" || answer.StatusCode < http.StatusForbidden) {
+		err = fmt.Errorf("%w (the bucket is in the region %q: set AWS_REGION to it)", err,
+			answer.Region)
 	}
 	return fmt.Errorf("bucket %q at %s: %w", s.at.Bucket, s.client.EndpointURL().Host, err)
 }
@@ -182,7 +191,7 @@ func (s *Store) Get(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, s.explain(err)
 	}
-	data, err := io.ReadAll(body)
+	data, err := io.ReadAll(objects.WithProgress(ctx, body))
 	return data, s.explain(errors.Join(err, body.Close()))
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/test/fakes3"
 )
@@ -135,5 +137,66 @@ func TestReadersRetry(t *testing.T) {
 		require.Equal(t, "whole", string(data))
 		require.Equal(t, 1, warnings)
 		require.Greater(t, failsAfter("SlowDown"), 4*time.Minute)
+	})
+}
+
+func TestA404WithoutADocumentIsAnOutage(t *testing.T) {
+	for _, body := range []string{"", "404 page not found", "<html><p>no route</p></html>"} {
+		s := offline(t, "", func(*http.Request) *http.Response {
+			r := response(http.StatusOK, body)
+			r.StatusCode = http.StatusNotFound
+			return r
+		})
+		_, getErr := s.Get(t.Context(), "name")
+		_, listErr := s.List(t.Context(), "")
+		for _, err := range []error{getErr, listErr, s.Create(t.Context(), "name", nil)} {
+			require.ErrorContains(t, err, "proxy")
+			require.NotErrorIs(t, err, objects.ErrNotFound)
+			require.NotErrorIs(t, err, objects.ErrRefused)
+		}
+	}
+}
+
+func TestAnErrorNamesTheRegionOfTheBucket(t *testing.T) {
+	s := offline(t, "AWS_REGION=eu-west-1", func(*http.Request) *http.Response {
+		r := response(http.StatusMovedPermanently, "PermanentRedirect")
+		r.Header.Set("X-Amz-Bucket-Region", "ap-south-1")
+		return r
+	})
+	_, err := s.List(t.Context(), "")
+	require.ErrorContains(t, err, `region "ap-south-1": set AWS_REGION`)
+}
+
+// slowBody gives one byte after each pause.
+type slowBody struct {
+	ctx    context.Context
+	pauses []time.Duration
+}
+
+func (b *slowBody) Read([]byte) (int, error) {
+	if len(b.pauses) == 0 {
+		return 0, io.EOF
+	}
+	err := clock.Sleep(b.ctx, b.pauses[0])
+	b.pauses = b.pauses[1:]
+	return 1, err
+}
+
+func TestADownloadFailsOnlyWithoutProgress(t *testing.T) {
+	pauses := slices.Repeat([]time.Duration{time.Minute}, 60)
+	s := offline(t, "", func(q *http.Request) *http.Response {
+		r := response(http.StatusOK, "")
+		r.Body = io.NopCloser(&slowBody{q.Context(), pauses})
+		return r
+	})
+	synctest.Test(t, func(t *testing.T) {
+		data, err := objects.Timed(s).Get(t.Context(), "name")
+		require.NoError(t, err)
+		require.Len(t, data, 60)
+		pauses[10] = time.Hour
+		began := time.Now()
+		_, err = objects.Timed(s).Get(t.Context(), "name")
+		require.ErrorContains(t, err, "has not answered in 3m")
+		require.Equal(t, 13*time.Minute, time.Since(began))
 	})
 }
