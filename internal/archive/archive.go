@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -95,7 +96,36 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("the object is damaged: "+format, args...)
 }
 
+// list repeats a request that finds nothing: a directory that is away for a moment looks empty.
+func (a *Archive) list(ctx context.Context, folder string) ([]objects.Item, error) {
+	items, err := a.Store.List(ctx, folder)
+	if err == nil && len(items) == 0 || errors.Is(err, objects.ErrRefused) {
+		return a.Store.List(ctx, folder)
+	}
+	return items, err
+}
+
+// get returns a fault only after two negative responses, and takes an object for missing only if
+// a listing lacks it, too. Callers delete or skip data because of a fault.
 func (a *Archive) get(ctx context.Context, name string) ([]byte, error) {
+	data, err := a.getOnce(ctx, name)
+	if !isFault(err) {
+		return data, err
+	}
+	listed, listErr := a.present(ctx, path.Dir(name))
+	data, err = a.getOnce(ctx, name)
+	switch {
+	case !errors.Is(err, objects.ErrNotFound):
+	case listErr != nil:
+		err = fmt.Errorf("%s: %w", a.URLOf(path.Dir(name)), listErr)
+	case listed[name]:
+		err = fmt.Errorf("%s: the store lists the object, but does not return it: try again",
+			a.URLOf(name))
+	}
+	return data, err
+}
+
+func (a *Archive) getOnce(ctx context.Context, name string) ([]byte, error) {
 	data, err := a.Store.Get(ctx, name)
 	if errors.Is(err, objects.ErrNotFound) || errors.Is(err, objects.ErrRefused) {
 		return nil, a.fault(name, err)

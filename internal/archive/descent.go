@@ -122,7 +122,7 @@ func (s *Shipper) findLinks(ctx context.Context) ([]Link, error) {
 	}
 	own, next := s.Member.History(), &header{}
 	add := func(t *Timeline, index uint64, revision int64) {
-		for _, l := range append([]Link{linkAt(t, index, revision, own)}, t.head.Links...) {
+		for _, l := range append([]Link{s.linkAt(t, index, revision, own)}, t.head.Links...) {
 			if _, has := next.linkTo(l.Timeline); !has && named(all, l.Timeline) != nil {
 				next.Links = append(next.Links, l)
 			}
@@ -188,8 +188,8 @@ func (s *Shipper) checkCopy(all []*Timeline) error {
 }
 
 // linkAt returns the link from a history to an entry of a timeline.
-func linkAt(t *Timeline, index uint64, revision int64, from *history.History) Link {
-	l := Link{Timeline: t.Name, Index: index, Revision: revision, Time: now()}
+func (s *Shipper) linkAt(t *Timeline, index uint64, revision int64, from *history.History) Link {
+	l := Link{Timeline: t.Name, Index: index, Revision: revision, Time: s.Clock.now()}
 	same, promoted := t.head.History.Name() == from.Name(), t.End > 0
 	switch {
 	case !t.endKnown() || index < t.head.Last:
@@ -198,9 +198,9 @@ func linkAt(t *Timeline, index uint64, revision int64, from *history.History) Li
 		return l
 	case same || promoted:
 	case t.head.Every == 0: // release 0.3.0 does not respond, but it writes each minute
-		l.Notice = now().Add(silence)
+		l.Notice = l.Time.Add(silence)
 	default:
-		l.Notice = now().Add(responseTime(t.head.Every))
+		l.Notice = l.Time.Add(responseTime(t.head.Every))
 	}
 	l.Whole, l.Number = true, t.last
 	return l

@@ -44,11 +44,6 @@ func momentOf(v *machine.View, t time.Time) Moment {
 	return Moment{Time: t, Index: v.Applied, Revision: v.KV.Rev(), Keys: v.KV.Keys()}
 }
 
-// now rounds up, so that a moment has no write from after its time.
-func now() time.Time {
-	return time.Now().UTC().Add(time.Millisecond - 1).Truncate(time.Millisecond)
-}
-
 const timeLayout = "2006-01-02 15:04:05.999 UTC"
 
 func (m Moment) String() string {
@@ -91,8 +86,8 @@ type header struct {
 func (h *header) newest() Moment { return h.Moments[len(h.Moments)-1] }
 
 // following returns the header of an empty object behind h.
-func (h header) following() header {
-	h.Number, h.First, h.Written = h.Number+1, h.Last+1, now()
+func (h header) following(written time.Time) header {
+	h.Number, h.First, h.Written = h.Number+1, h.Last+1, written
 	h.Moments = []Moment{h.newest()}
 	return h
 }

@@ -54,7 +54,7 @@ func (s *Shipper) Status() Status {
 	if !h.leads {
 		return Status{}
 	}
-	status := Status{max(now().Sub(s.restorable), 0), h.logErr, h.shared}
+	status := Status{max(s.Clock.now().Sub(s.restorable), 0), h.logErr, h.shared}
 	if h.based == "" {
 		status.Err = cmp.Or(h.logErr, h.baseErr)
 	}
@@ -71,7 +71,8 @@ func (s *Shipper) Details() Details {
 	}
 	d := Details{UpkeepErr: h.pruneErr, Forks: h.forks}
 	if h.based != "" {
-		d.UpkeepErr, d.BaseAge = cmp.Or(h.baseErr, h.pruneErr), max(now().Sub(h.baseTime), 0)
+		d.UpkeepErr = cmp.Or(h.baseErr, h.pruneErr)
+		d.BaseAge = max(s.Clock.now().Sub(h.baseTime), 0)
 	}
 	if head := s.head.Load(); head != nil && h.logErr == nil {
 		d.Timelines, d.Since = map[string]time.Time{head.Timeline: head.Written}, h.attached

@@ -43,7 +43,7 @@ func (a *Archive) Holes(ctx context.Context, t *Timeline) (holes []Hole, _ error
 
 // present returns the names of the objects in a folder that are not empty.
 func (a *Archive) present(ctx context.Context, folder string) (map[string]bool, error) {
-	items, err := a.Store.List(ctx, folder)
+	items, err := a.list(ctx, folder)
 	names := make(map[string]bool, len(items))
 	for _, item := range items {
 		names[path.Join(folder, item.Name)] = item.Size > 0

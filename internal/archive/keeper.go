@@ -27,11 +27,13 @@ const (
 // and looks for other writers.
 type keeper struct {
 	*Shipper
-	timeline string
-	newest   *Base // of the timeline; nil if it has none
-	surveyed time.Time
-	pause    time.Duration // until the next survey
-	others   map[string]growth
+	timeline     string
+	newest       *Base // of the timeline; nil if it has none
+	surveyed     time.Time
+	pause        time.Duration // until the next survey
+	others       map[string]growth
+	births       map[string]birth     // of the bases, by name
+	uselessSince map[string]time.Time // since when each survey has found a base unfinished or unusable
 
 	checked     time.Time
 	checkedLog  uint64        // the log from the newest base up to this object was complete
@@ -106,7 +108,8 @@ func (k *keeper) round(ctx context.Context) error {
 		return nil
 	}
 	if h.Timeline != k.timeline {
-		*k = keeper{Shipper: k.Shipper, timeline: h.Timeline, others: k.others}
+		*k = keeper{Shipper: k.Shipper, timeline: h.Timeline, others: k.others,
+			births: map[string]birth{}}
 		k.setNewest(nil)
 	}
 	if k.surveyDue.Swap(false) {
@@ -144,7 +147,8 @@ func (k *keeper) baseDue(h *header) bool {
 	if b == nil {
 		return time.Since(k.repaired) >= k.repairPause
 	}
-	return b.OldKey || b.Log < k.leastLog || now().Sub(b.Moment.Time).Abs() >= min(day, k.Keep) ||
+	return b.OldKey || b.Log < k.leastLog ||
+		k.Clock.now().Sub(b.Moment.Time).Abs() >= min(day, k.Keep) ||
 		h.Bytes-b.LogBytes > max(b.Size, baseAfter)
 }
 
@@ -262,9 +266,11 @@ func (k *keeper) watchOthers(head *header, all []*Timeline) {
 // writeBase writes a base whose replay begins at the object h.
 func (k *keeper) writeBase(ctx context.Context, h *header) error {
 	b := &Base{Settings: k.Settings, Log: h.Number, LogBytes: h.Bytes,
-		Name: fmt.Sprintf("%s/base/%s-%08x", h.Timeline, stamp(now()), rand.Uint32())}
+		Name: fmt.Sprintf("%s/base/%s-%08x", h.Timeline, stamp(k.Clock.now()), rand.Uint32())}
 	err := k.Archive.uploadParts(ctx, b, func(w io.Writer) error {
-		return k.Member.WriteState(ctx, func(v *machine.View) { b.Moment = momentOf(v, now()) }, w)
+		return k.Member.WriteState(ctx, func(v *machine.View) {
+			b.Moment = momentOf(v, k.Clock.now())
+		}, w)
 	})
 	// Until the timeline has the entries of the base, a copy of the cluster may continue it with
 	// other ones.
@@ -287,6 +293,7 @@ func (k *keeper) writeBase(ctx context.Context, h *header) error {
 		return err
 	}
 	k.setNewest(b)
+	k.births[b.Name] = birth{b.Moment.Time, time.Now()}
 	k.Logger.Info("wrote a base to the archive", "base", k.Archive.URLOf(b.Name),
 		"revision", b.Moment.Revision, "bytes", b.Size)
 	return nil

@@ -26,6 +26,8 @@ const (
 	longestHold = time.Minute
 	// longestKeep is the highest --history-keep. No file says for how long it was meant.
 	longestKeep = 7 * day
+	// gapsInKeep bounds the age that one jump of the clock in an earlier run adds to older files.
+	gapsInKeep = 8
 )
 
 // LocalMember is what a local history needs of its member.
@@ -46,6 +48,7 @@ type LocalConfig struct {
 	// Spare returns the free bytes of the disk that the member does not need. It may be negative.
 	Spare  func() int64
 	Logger *slog.Logger
+	Clock  WallClock
 }
 
 // Local is the past that a member knows by itself: the times of revisions, the changes in its
@@ -77,6 +80,7 @@ type Local struct {
 func NewLocal(c LocalConfig) *Local {
 	l := &Local{LocalConfig: c, wake: make(signal, 1), cause: "its local history began there"}
 	l.next = wire.Rev{Main: c.Revision + 1}
+	l.times.clock = c.Clock
 	l.times.limit = int(max(c.Keep, day) / noteEvery * 5 / 4) // each file adds a period, too
 	return l
 }
@@ -128,7 +132,7 @@ func (l *Local) Stop() {
 
 // Note records the present revision. Later ones have times only if the member has a quorum now.
 func (l *Local) Note(ctx context.Context) {
-	began := time.Now()
+	began := l.Clock.exact()
 	if l.member.CatchUp(ctx) != nil {
 		began = time.Time{}
 	}
@@ -269,7 +273,7 @@ func (l *Local) verify(v *machine.View, current bool) error {
 		if l.proven {
 			l.times.forget()
 		}
-		if err := l.remove(len(l.files) - 1); err != nil {
+		if err := l.remove(len(l.files)-1, "it does not lead to the data"); err != nil {
 			return err
 		}
 		if l.next = last.From; len(l.files) == 0 {
@@ -300,19 +304,12 @@ func (l *Local) restart(after int64, cause string) error {
 	return l.removeAll()
 }
 
-// expired gives a file from the future the whole time to keep: the clock may not be set yet.
-func (l *Local) expired(f *localFile) bool {
-	if time.Until(f.Written) > widestPeriod && f.early.IsZero() {
-		f.early = time.Now()
-	}
-	keep := cmp.Or(l.Keep, longestKeep)
-	return time.Since(f.Written) > keep || !f.early.IsZero() && time.Since(f.early) > keep
-}
+func (l *Local) keep() time.Duration { return cmp.Or(l.Keep, longestKeep) }
 
 func (l *Local) shorten(budget int64) (err error) {
 	for len(l.files) > 0 && err == nil {
 		switch {
-		case l.expired(l.files[0]):
+		case l.files[0].birth.expired(l.Clock, l.keep()):
 			l.cause = "its --history-keep is " + l.Keep.String()
 		case l.Bytes() <= budget && len(l.files) <= maxFiles:
 			return nil
@@ -321,12 +318,14 @@ func (l *Local) shorten(budget int64) (err error) {
 			l.Logger.Warn("the local history is shorter than --history-keep, for lack of space",
 				"limit-bytes", max(budget, 0))
 		}
-		err = l.remove(0)
+		err = l.remove(0, l.cause)
 	}
 	return err
 }
 
-func (l *Local) remove(i int) error {
+func (l *Local) remove(i int, cause string) error {
+	l.Logger.Info("deleting a file of the local history", "first-revision", l.files[i].From.Main,
+		"last-revision", completeAfter(l.files[i].Next), "cause", cause)
 	if err := os.RemoveAll(l.path(l.files[i].From)); err != nil {
 		return err
 	}

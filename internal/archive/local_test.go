@@ -39,7 +39,8 @@ func (r *recorder) run(dir string, keep time.Duration, beforeStart ...func()) *r
 	r.local = NewLocal(LocalConfig{Dir: dir, Keep: keep, MaxBytes: 1 << 30,
 		Revision: r.View().KV.Rev(),
 		Spare:    func() int64 { return r.disk.Load() - r.local.Bytes() },
-		Logger:   slog.New(slog.DiscardHandler)})
+		Clock:    r.clock,
+		Logger:   slog.New(slog.NewTextHandler(&r.w.logged, nil))})
 	for _, f := range beforeStart {
 		f()
 	}
@@ -139,7 +140,7 @@ func TestLocalHistoryOutlastsCompactionAndRestart(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 21, revision)
 
-		pass(time.Hour - 2*time.Minute)
+		pass(time.Hour - time.Minute) // the time without a member does not count
 		r.requireOldest(21, "--history-keep is 1h")
 		pass(2 * time.Minute)
 		require.Empty(t, r.fileNames())
@@ -162,8 +163,11 @@ func TestLocalHistoryEndsAndSaysWhy(t *testing.T) {
 		},
 		"without --history-keep": func(r *recorder) {
 			r.local.Stop()
+			r.local = NewLocal(LocalConfig{Dir: r.local.Dir, Spare: r.local.Spare,
+				Logger: r.local.Logger})
+			r.local.Start(r, false)
+			r.w.Cleanup(r.local.Stop)
 			pass(longestKeep - time.Hour)
-			r.run(r.local.Dir, 0)
 			require.Len(r.w, r.fileNames(), 5)
 			pass(time.Hour + 2*time.Minute)
 		},

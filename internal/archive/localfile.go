@@ -34,7 +34,7 @@ type localFile struct {
 	Position history.Position `json:"position"` // of the member then
 	Times    []period         `json:"times"`
 	size     int64
-	early    time.Time // when Written was first seen in the future, by the monotonic clock
+	birth    birth
 }
 
 func (l *Local) path(from wire.Rev) string {
@@ -43,7 +43,9 @@ func (l *Local) path(from wire.Rev) string {
 
 // save writes the next changes to a file.
 func (l *Local) save(v *machine.View) (err error) {
-	f := &localFile{Format: localFormat, From: l.next, Written: now(), Position: v.Position()}
+	f := &localFile{Format: localFormat, From: l.next, Written: l.Clock.now(),
+		Position: v.Position()}
+	f.birth = birth{f.Written, time.Now()}
 	f.Position.History = historyAt(v.History, v.Applied)
 	var plain []byte
 	f.Next, err = readDatabase(v.KV, Query{From: f.From, To: v.KV.Rev(), Previous: true},
@@ -118,6 +120,8 @@ func (l *Local) load() error {
 		return err
 	}
 	var files []*localFile
+	var next birth
+	var unusable []string
 	for _, name := range slices.Backward(names) {
 		path := filepath.Join(l.Dir, name.Name())
 		f, err := readLocalHeader(path)
@@ -126,8 +130,17 @@ func (l *Local) load() error {
 		}
 		if f != nil && l.path(f.From) == path &&
 			(files == nil || f.Next == files[len(files)-1].From) {
+			next = next.before(f.Written, l.keep()/gapsInKeep)
+			f.birth = next
 			files = append(files, f)
-		} else if err := os.Remove(path); err != nil {
+		} else {
+			unusable = append(unusable, path)
+		}
+	}
+	for _, path := range unusable {
+		l.Logger.Warn("deleting a file of the local history", "file", path,
+			"cause", "it is unfinished or damaged, or a later file is missing")
+		if err := os.Remove(path); err != nil {
 			return err
 		}
 	}
@@ -173,7 +186,10 @@ func readLocalHeader(path string) (*localFile, error) {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	line, _ := bufio.NewReader(file).ReadBytes('\n') // the checksum shows an error
+	line, err := bufio.NewReader(file).ReadBytes('\n')
+	if err != nil && !errors.Is(err, io.EOF) { // a failed read says nothing about the file
+		return nil, err
+	}
 	f := &localFile{}
 	if json.Unmarshal(checked(line), f) != nil || f.Format != localFormat {
 		return nil, nil

@@ -26,6 +26,7 @@ type noted struct {
 // moments remembers when this member had which state. Followers need that, too: each may have to
 // ship what a leader has left.
 type moments struct {
+	clock  WallClock
 	mu     sync.Mutex
 	list   []noted   // with ascending indexes
 	looked time.Time // zero before the first note of this run
@@ -36,7 +37,7 @@ func (ms *moments) note(member Member) Moment {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	v := member.View()
-	m := momentOf(v, now())
+	m := momentOf(v, ms.clock.now())
 	n := noted{m, v.Term}
 	n.Late = m.Time.Sub(ms.looked) > lateAfter
 	ms.looked = m.Time

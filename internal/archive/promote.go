@@ -28,7 +28,7 @@ func (a *Archive) Promote(ctx context.Context, force bool) (*Timeline, error) {
 				"writes. Stop it first. Then add --force, or wait %v", t.age().Round(time.Second),
 				silence)
 		}
-		end := logObject{header: t.head.following()}
+		end := logObject{header: t.head.following(now())}
 		end.End = t.NewRevision
 		if err = a.createLog(ctx, &end); err == nil {
 			t.End = end.End

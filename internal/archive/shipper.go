@@ -57,6 +57,7 @@ type Config struct {
 	Journal  string        // path of a file in the data directory; may be empty
 	Settings Settings
 	Logger   *slog.Logger
+	Clock    WallClock
 }
 
 // Shipper writes the archive while its member leads. Nothing in the member waits for it. Safety
@@ -108,7 +109,8 @@ func (s signal) raise() {
 func Start(c Config) *Shipper {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Shipper{Config: c, shipped: make(signal, 1), hurry: make(signal, 1), cancel: cancel}
-	s.journal, s.key = journal{path: c.Journal, restorable: now()}, c.Archive.Keys.Fingerprints()[0]
+	s.journal = journal{path: c.Journal, restorable: c.Clock.now()}
+	s.key, s.moments.clock = c.Archive.Keys.Fingerprints()[0], c.Clock
 	lines, _ := os.ReadFile(c.Journal) // without it, the first moment is Late
 	s.journal.read(lines, &s.moments)
 	s.restorable = s.journal.restorable
@@ -234,7 +236,7 @@ func (s *Shipper) catchUp(ctx context.Context, leads bool) error {
 	idle := leads && present.Index == h.Last && (s.objectDue.Load() ||
 		present.Time.Sub(h.Written).Abs() >= idleEvery || slices.ContainsFunc(h.Links, noticeEnds))
 	for ; h.Last < present.Index || idle; h, idle = s.head.Load(), false {
-		o := &logObject{header: h.following()}
+		o := &logObject{header: h.following(s.Clock.now())}
 		o.Moments = []Moment{present}
 		if !idle {
 			if err := s.fill(ctx, o, present); err != nil {

@@ -269,8 +269,10 @@ func TestRetention(t *testing.T) {
 		require.Equal(t, all[2].Bases[0].Log, numbers[0])
 
 		m.Stop()
-		pass(365 * day) // as if the clock were wrong
-		require.NoError(t, (&keeper{Shipper: m.Shipper, timeline: own}).survey(t.Context()))
+		k := &keeper{Shipper: m.Shipper, timeline: own}
+		require.NoError(t, k.survey(t.Context()))
+		pass(365 * day)
+		require.NoError(t, k.survey(t.Context()))
 		require.Len(t, w.timelines()[2].Bases, leastBases)
 		w.requireState(m, w.mustRead(At{}))
 	})

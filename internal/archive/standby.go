@@ -123,7 +123,15 @@ func (s *Standby) end() int64 { return cmp.Or(s.object, &logObject{}).End }
 
 // step replays the objects that the last listing has shown, or else the next one if it has come.
 func (s *Standby) step(ctx context.Context) error {
-	o, err := s.Archive.readLog(ctx, s.timeline.Name, s.next)
+	name, get := logName(s.timeline.Name, s.next), s.Archive.get
+	if s.next > s.timeline.last {
+		get = s.Archive.getOnce // it is usually missing, and the next step asks again
+	}
+	sealed, err := get(ctx, name)
+	var o *logObject
+	if err == nil {
+		o, err = s.Archive.openLog(name, sealed)
+	}
 	if errors.Is(err, objects.ErrNotFound) && s.next > s.timeline.last {
 		return nil
 	}

@@ -51,7 +51,7 @@ func (t *Timeline) From() Moment { return t.Bases[0].Moment }
 
 // top returns the names of the timelines, the oldest first, and those of the other objects there.
 func (a *Archive) top(ctx context.Context) (timelines, markers []string, _ error) {
-	items, err := a.Store.List(ctx, "")
+	items, err := a.list(ctx, "")
 	for _, item := range items {
 		if IsTimeline(item.Name) {
 			timelines = append(timelines, item.Name)
@@ -64,7 +64,7 @@ func (a *Archive) top(ctx context.Context) (timelines, markers []string, _ error
 
 // numbers returns the names in a folder that are numbers, in ascending order.
 func (a *Archive) numbers(ctx context.Context, folder string) (numbers []uint64, _ error) {
-	items, err := a.Store.List(ctx, folder)
+	items, err := a.list(ctx, folder)
 	for _, item := range items {
 		if n, err := strconv.ParseUint(item.Name, 10, 63); err == nil {
 			numbers = append(numbers, n)
@@ -147,7 +147,7 @@ func those(all []*Timeline, wanted func(*Timeline) bool) []*Timeline {
 }
 
 func (a *Archive) listBases(ctx context.Context, t *Timeline) error {
-	items, err := a.Store.List(ctx, t.Name+"/base")
+	items, err := a.list(ctx, t.Name+"/base")
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (a *Archive) listBases(ctx context.Context, t *Timeline) error {
 		}
 		name := t.Name + "/base/" + item.Name
 		switch b, err := a.readBase(ctx, name); {
-		case errors.Is(err, objects.ErrNotFound):
+		case isFault(err) && errors.Is(err, objects.ErrNotFound):
 			t.unfinished = append(t.unfinished, name)
 		case isFault(err):
 			t.unusable, t.Faults = append(t.unusable, name), append(t.Faults, err)

@@ -26,6 +26,7 @@ func (p period) narrow() bool {
 // times knows when revisions were made. That is not when the member has applied them: it may have
 // been down, or behind. So it needs a proof now and then that the member lacks nothing.
 type times struct {
+	clock WallClock
 	limit int // of the list
 
 	mu      sync.Mutex
@@ -51,7 +52,7 @@ func (t *times) note(revision func() int64, current time.Time) {
 
 // open returns the period of the revisions behind the list. The caller holds the mutex.
 func (t *times) open(last int64) period {
-	p := period{First: 1, Last: last, After: t.current, By: now().UnixMilli()}
+	p := period{First: 1, Last: last, After: t.current, By: t.clock.now().UnixMilli()}
 	if n := len(t.list); n > 0 {
 		p.First = t.list[n-1].Last + 1
 	}

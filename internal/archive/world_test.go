@@ -126,10 +126,28 @@ func (s *memStore) Delete(_ context.Context, name string) error {
 type world struct {
 	testing.TB
 	*Archive
-	store *memStore
-	every time.Duration
-	keep  time.Duration
-	ids   uint64
+	store  *memStore
+	every  time.Duration
+	keep   time.Duration
+	ids    uint64
+	logged lockedText
+}
+
+type lockedText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *lockedText) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *lockedText) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }
 
 func newWorld(t testing.TB) *world {
@@ -158,6 +176,7 @@ type member struct {
 	settings Settings
 	journal  string
 	leads    atomic.Bool
+	offset   atomic.Int64  // of its wall clock
 	gone     atomic.Uint64 // the member has no entries up to this one
 }
 
@@ -179,9 +198,9 @@ func (w *world) leader() *member {
 func (m *member) start(leads bool) *member {
 	m.leads.Store(leads)
 	m.Shipper = Start(Config{Archive: new(*m.w.Archive), Member: m, Every: m.w.every,
-		Journal: m.journal,
-		Keep:    m.w.keep, Version: "v9", Settings: m.settings,
-		Logger: slog.New(slog.DiscardHandler)})
+		Journal: m.journal, Clock: m.clock,
+		Keep: m.w.keep, Version: "v9", Settings: m.settings,
+		Logger: slog.New(slog.NewTextHandler(&m.w.logged, nil))})
 	m.w.Cleanup(m.Stop)
 	return m
 }
@@ -189,6 +208,10 @@ func (m *member) start(leads bool) *member {
 func (m *member) ClusterID() cluster.ID { return m.id }
 func (m *member) IsLeader() bool        { return m.leads.Load() }
 func (m *member) View() *machine.View   { return m.machine.View() }
+
+func (m *member) clock() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
+
+func (m *member) setClock(offset time.Duration) { m.offset.Store(int64(offset)) }
 
 func (m *member) HasLeader() bool { return true }
 

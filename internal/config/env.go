@@ -3,6 +3,7 @@ package config
 import (
 	"context"
 	"net"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
@@ -25,6 +26,8 @@ type Env struct {
 	Recovering bool
 	// NoWindow lets no write wait for its turn. Tests compare the window with such a member.
 	NoWindow bool
+	// Clock is the wall clock of the archive and of the local history.
+	Clock func() time.Time
 }
 
 // Env returns what SetEnv has set.

@@ -92,6 +92,7 @@ func (s *Server) startShipper(a *archive.Archive) {
 		Version: buildinfo.Read().Short(),
 		Journal: datadir.Dir{Path: s.cfg.DataDir}.ArchiveJournalPath(),
 		Logger:  s.log,
+		Clock:   s.cfg.Env().Clock,
 		Settings: archive.Settings{MinLeaseTTLSeconds: state.MinLeaseTTLSeconds,
 			MaxLearners: state.MaxLearners},
 	})

@@ -26,6 +26,7 @@ func (s *Server) newLocalHistory(revision int64) *archive.Local {
 		MaxBytes: max(localHistoryBytes, s.cfg.QuotaBackendBytes),
 		Revision: revision,
 		Logger:   s.log,
+		Clock:    s.cfg.Env().Clock,
 		Spare: func() int64 {
 			u, err := s.fs.GetDiskUsage(s.cfg.Dir().LocalHistoryDisk())
 			if err != nil {

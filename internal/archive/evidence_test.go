@@ -1,0 +1,245 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+// storeCall names the nth call with one method and name, so that goroutines cannot reorder it.
+type storeCall struct {
+	method, name string
+	n            int
+}
+
+// flakyStore fails one call, and records all.
+type flakyStore struct {
+	objects.Store
+	failing storeCall
+	err     error
+
+	mu    sync.Mutex
+	calls map[storeCall]bool
+}
+
+func (s *flakyStore) fails(method, name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := storeCall{method: method, name: name}
+	for s.calls[c] {
+		c.n++
+	}
+	s.calls[c] = true
+	return c == s.failing
+}
+
+func (s *flakyStore) Get(ctx context.Context, name string) ([]byte, error) {
+	if s.fails("get", name) {
+		return nil, s.err
+	}
+	return s.Store.Get(ctx, name)
+}
+
+func (s *flakyStore) List(ctx context.Context, name string) ([]objects.Item, error) {
+	switch {
+	case !s.fails("list", name):
+		return s.Store.List(ctx, name)
+	case errors.Is(s.err, objects.ErrNotFound): // as a directory reports it
+		return nil, nil
+	}
+	return nil, s.err
+}
+
+func (s *flakyStore) Create(ctx context.Context, name string, data []byte) error {
+	kind := name
+	if strings.Contains(name, "/base/") { // the name of a new base is random
+		kind = "base"
+	}
+	if s.fails("create", kind) {
+		return s.err
+	}
+	return s.Store.Create(ctx, name, data)
+}
+
+func (s *flakyStore) Delete(ctx context.Context, name string) error {
+	if s.fails("delete", name) {
+		return s.err
+	}
+	return s.Store.Delete(ctx, name)
+}
+
+// failEachCall runs an operation without a fault, and then with each fault at each of its calls.
+// Each run has the same objects and the same time, and must give an error or the same result.
+func failEachCall(t *testing.T, from *world, operation func(*world) (any, error)) {
+	run := func(failing storeCall, fault error) (s *flakyStore, result any, err error) {
+		virtual(t, func(_ *testing.T, w *world) {
+			pass(10 * time.Second)
+			w.store.objects, w.ids = maps.Clone(from.store.objects), from.ids
+			s = &flakyStore{Store: w.store, failing: failing, err: fault,
+				calls: map[storeCall]bool{}}
+			w.Store = s
+			result, err = operation(w)
+		})
+		return s, result, err
+	}
+	sound, want, err := run(storeCall{}, nil)
+	require.NoError(t, err)
+	require.NotEmpty(t, sound.calls)
+	for call := range sound.calls {
+		for _, fault := range []error{errDown, objects.ErrNotFound, objects.ErrRefused} {
+			if _, got, err := run(call, fault); err == nil {
+				require.Equal(t, want, got, "%v: %v", call, fault)
+			}
+		}
+	}
+}
+
+func TestEachCallToTheStoreFailsInTurn(t *testing.T) {
+	var log *raftLog
+	stored := virtual(t, func(_ *testing.T, w *world) {
+		w.keep = 3 * time.Second
+		m := w.leader()
+		m.work(6)
+		m.command(wire.KindLeaseGrant, &pb.LeaseGrantRequest{ID: 1, TTL: 9})
+		log = m.log
+	})
+	for _, at := range []At{{}, {Revision: 8}, {Entry: 6}, second(5)} {
+		t.Run(fmt.Sprint("restore ", at), func(t *testing.T) {
+			failEachCall(t, stored, func(w *world) (any, error) {
+				r, err := w.read(at)
+				if err != nil {
+					return nil, err
+				}
+				state, err := r.fingerprint()
+				return []any{state, r.timeline.NewRevision}, err
+			})
+		})
+	}
+	t.Run("promote", func(t *testing.T) {
+		failEachCall(t, stored, func(w *world) (any, error) {
+			ended, err := w.Promote(w.Context(), true)
+			if err != nil {
+				return nil, err
+			}
+			s := &Shipper{Config: Config{Archive: w.Archive, Member: w.newMember(log, 2)}}
+			err = s.ReadPromotion(w.Context())
+			return []any{ended.End, ended.LastEntry(), s.Promotion()}, err
+		})
+	})
+	t.Run("lead", func(t *testing.T) {
+		failEachCall(t, stored, func(w *world) (any, error) {
+			w.keep = 5 * time.Second
+			m := w.newMember(log.clone(), 2).start(true)
+			m.work(4)
+			m.Stop()
+			w.Store = w.store
+			w.requireState(m, w.mustRead(At{}))
+			return []any{len(w.timelines()), w.mustRead(At{Revision: 8}).Moment().Index}, nil
+		})
+	})
+	t.Run("prune", func(t *testing.T) {
+		failEachCall(t, stored, func(w *world) (any, error) {
+			flaky := w.Store
+			w.Store = w.store
+			m := w.newMember(log.clone(), 2).start(true)
+			pass(time.Second)
+			m.Stop()
+			m.Archive.Store = flaky
+			k := &keeper{Shipper: m.Shipper, timeline: m.timeline()}
+			var left []int
+			for _, pause := range []time.Duration{3 * day, 5 * day} {
+				pass(pause)
+				_ = k.survey(w.Context()) // also a survey that fails must delete nothing
+				left = append(left, len(w.store.objects))
+			}
+			return left, nil
+		})
+	})
+}
+
+func TestABaseThatIsListedIsNotUnfinished(t *testing.T) {
+	w := twoBases(t, Keys{})
+	done := doneName(w.timelines()[0].Bases[0].Name)
+	w.store.around.Store(new(func(name string, call func() error) error {
+		if name == done {
+			return objects.ErrNotFound
+		}
+		return call()
+	}))
+	require.Empty(t, w.timelines()[0].unfinished)
+	require.Contains(t, w.refusal(At{}), "lists the object, but does not return it")
+}
+
+func TestAClockThatIsAheadDeletesNoBase(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		for range 3 {
+			m.work(1)
+			_, err := w.RequestBase(t.Context(), w.timelines()[0])
+			require.NoError(t, err)
+		}
+		m.setClock(365 * day)
+		for range 3 {
+			pass(2 * longestPause)
+			m.Stop()
+			m.start(true)
+		}
+		require.EqualValues(t, 2, w.mustRead(At{Revision: 2}).Moment().Revision)
+		require.NotContains(t, w.logged.String(), "deleting")
+
+		m.Stop()
+		m.setClock(0)
+		w.keep = time.Minute
+		m.start(true)
+		pass(5 * time.Minute)
+		for _, b := range w.timelines()[0].Bases {
+			require.WithinDuration(t, now(), b.Moment.Time, 4*time.Minute)
+		}
+		require.Contains(t, w.logged.String(), "deleting a base of the archive")
+		require.Contains(t, w.logged.String(), "deleting the oldest log")
+	})
+}
+
+func TestALeaderThatOftenRestartsStillDeletes(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		for range 20 {
+			m.work(3)
+			m.Stop()
+			pass(day)
+			m.start(true)
+		}
+		pass(time.Minute)
+		require.Len(t, w.timelines()[0].Bases, 8)
+	})
+}
+
+func TestAClockThatIsAheadDeletesNoLocalHistory(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorder(namedLog(), t.TempDir())
+		r.work(15)
+		r.compact()
+		r.setClock(8 * time.Hour)
+		for range 2 {
+			r.work(15)
+			r.local.Stop()
+			r.run(r.local.Dir, time.Hour)
+		}
+		r.setClock(0)
+		require.Len(t, r.mustChanges(2), 45)
+		pass(time.Hour + time.Minute)
+		require.Empty(t, r.fileNames())
+		require.Contains(t, w.logged.String(), "deleting a file of the local history")
+	})
+}
