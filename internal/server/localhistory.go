@@ -53,4 +53,7 @@ func (s *Server) noteStart(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	s.past.Note(ctx)
+	if s.audit != nil {
+		s.audit.Resume(s.host.View().KV.Rev())
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -66,6 +67,10 @@ type Log struct {
 	losses  prometheus.Counter
 	repeats repeats
 	recent  recent
+
+	opened    time.Time
+	resumed   atomic.Int64 // the revision of Resume, until recall has read the files
+	recalling sync.Mutex
 }
 
 // Open opens the file and starts the log. If the file cannot be written, the caller learns it at
@@ -110,6 +115,7 @@ func newLog(cfg Config, out io.WriteCloser) *Log {
 			},
 		),
 	}
+	l.opened = time.Now()
 	if cfg.Registry != nil {
 		cfg.Registry.MustRegister(l.records, l.losses)
 	}

@@ -35,26 +35,35 @@ type Query struct {
 // and the former ones that are not compressed, from their ends. more reports that it has not read
 // everything: there are enough lines, or it has looked at many bytes, or the context has ended.
 func (l *Log) Read(ctx context.Context, q *Query) (lines []string, more bool, err error) {
+	r := &reader{q: q, ctx: ctx, left: maxRead}
+	r.take = r.line
+	if err := l.readBackwards(r); err != nil {
+		return nil, false, err
+	}
+	return r.lines, r.more, nil
+}
+
+func (l *Log) readBackwards(r *reader) error {
 	ext := filepath.Ext(l.cfg.Path)
 	old, err := filepath.Glob(strings.TrimSuffix(l.cfg.Path, ext) + "-*" + ext)
 	if err != nil {
-		return nil, false, err
+		return err
 	}
 	slices.Sort(old) // the names have the times at which the files were full
 	slices.Reverse(old)
-	r := reader{q: q, ctx: ctx, left: maxRead}
 	for _, name := range append([]string{l.cfg.Path}, old...) {
 		if err := r.file(name); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return nil, false, err
+			return err
 		}
 		if r.done {
 			break
 		}
 	}
-	return r.lines, r.more, nil
+	return nil
 }
 
 type reader struct {
+	take  func(line []byte)
 	q     *Query
 	ctx   context.Context
 	left  int64 // bytes that may still be read
@@ -113,7 +122,7 @@ func (r *reader) piece(b []byte) {
 	for len(b) > 0 && !r.done {
 		b = bytes.TrimSuffix(b, []byte("\n"))
 		i := bytes.LastIndexByte(b, '\n') + 1
-		r.line(b[i:])
+		r.take(b[i:])
 		b = b[:i]
 	}
 }

@@ -45,9 +45,10 @@ func (w *written) size() int {
 	return n
 }
 
-func (r *recent) add(rec *Record, now time.Time) {
-	if rec.API != "v3" || rec.writes == 0 || rec.Revision == 0 || rec.Code != "OK" {
-		return
+// writtenBy returns the write of a call, if it has made one.
+func writtenBy(rec *Record, now time.Time) (written, bool) {
+	if rec.API != "v3" || rec.Revision == 0 || rec.Code != "OK" {
+		return written{}, false
 	}
 	w := written{Author: Author{Revision: rec.Revision, Time: now, User: rec.User, From: rec.From,
 		Reason: short(rec.Reason, maxReason)}}
@@ -57,13 +58,23 @@ func (r *recent) add(rec *Record, now time.Time) {
 			w.keys = append(w.keys, k)
 		}
 	}
-	if len(w.keys) == 0 {
+	return w, len(w.keys) > 0
+}
+
+func (r *recent) add(rec *Record, now time.Time) {
+	w, ok := writtenBy(rec, now)
+	if !ok {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.writes = append(r.writes, w)
 	r.bytes += w.size()
+	r.trim()
+}
+
+// trim forgets the oldest writes. The caller holds the mutex.
+func (r *recent) trim() {
 	for len(r.writes)-r.from > maxRecent || r.bytes > maxRecentBytes && len(r.writes)-r.from > 1 {
 		r.bytes -= r.writes[r.from].size()
 		r.writes[r.from] = written{}
@@ -78,6 +89,7 @@ func (r *recent) add(rec *Record, now time.Time) {
 // Authors returns who has changed a key at some revisions, as far as this member has answered the
 // calls and remembers them. deleted says for each revision whether it deleted the key.
 func (l *Log) Authors(k string, deleted map[int64]bool) (out []Author) {
+	l.recall()
 	span := newKey("", "", string(cut([]byte(k))), "", len(k), 0).span()
 	l.recent.mu.Lock()
 	defer l.recent.mu.Unlock()
