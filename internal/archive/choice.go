@@ -111,7 +111,7 @@ func (a *Archive) has(t *Timeline, at At) bool {
 	} else if t.Retired {
 		return false
 	}
-	return at.compare(t.From()) >= 0 && at.compare(to) <= 0
+	return t.beginsBy(at) && at.compare(to) <= 0
 }
 
 // Reaches reports whether it is certain that the timeline has all writes up to a state.

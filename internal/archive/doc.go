@@ -27,6 +27,7 @@
 //	journal.go    keeps those moments across a restart
 //	keeper.go     the slow work beside the uploads: bases (base.go), deletions (retention.go)
 //	look.go       notices new timelines and requests in the store
+//	promotion.go  finds out whether standbys have taken the cluster's place
 //	health.go     the [Status] for metrics and the doctor
 //
 // # Choosing a timeline
@@ -46,6 +47,9 @@
 //   - A [Standby] follows a growing timeline, and keeps its state on disk. [Archive.Promote] ends
 //     the timeline, so that all standbys stop at the same entry.
 //
+// A time means an [Interval] of revisions. One function finds it (interval.go), from the moments
+// of a timeline (timesearch.go) or of the local history.
+//
 // A listing shows a missing object as a [Hole]. Only a replay finds damaged content. Either is an
 // [ObjectError], which callers must tell from a store that is down.
 //
@@ -56,5 +60,5 @@
 // (times.go). A [Query] reads from its files and from the database (localread.go).
 //
 // The stores are in internal/storage/objects, and the commands in internal/cli/archivecmd. The
-// decisions 32, 36 and 41 in docs/decisions have the reasons for the design.
+// decisions 32, 36, 41, 55 and 56 in docs/decisions have the reasons for the design.
 package archive

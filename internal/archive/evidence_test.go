@@ -221,7 +221,7 @@ func TestALeaderThatOftenRestartsStillDeletes(t *testing.T) {
 			m.start(true)
 		}
 		pass(time.Minute)
-		require.Len(t, w.timelines()[0].Bases, 8)
+		require.Len(t, w.timelines()[0].Bases, 9, "the last day without a leader does not count")
 	})
 }
 

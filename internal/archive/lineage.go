@@ -125,7 +125,7 @@ func (l *Lineage) Open(ctx context.Context, at At, o Options) (*Reader, error) {
 	a := l.archive
 	found := those(l.Timelines(), func(t *Timeline) bool {
 		switch {
-		case !t.Restorable() || at.compare(t.From()) < 0:
+		case !t.Restorable() || !t.beginsBy(at):
 			return false
 		case t == l.own && at.Revision == 0 && at.Entry == 0:
 			return true

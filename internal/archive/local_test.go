@@ -136,9 +136,9 @@ func TestLocalHistoryOutlastsCompactionAndRestart(t *testing.T) {
 		r.run(r.local.Dir, time.Hour)
 		require.Equal(t, want, r.mustChanges(2))
 		require.InDelta(t, deleted.UnixMilli(), r.local.TimeOf(22), 1000)
-		revision, err := r.local.RevisionAt(r.View(), before)
+		in, err := r.local.IntervalAt(r.View(), before)
 		require.NoError(t, err)
-		require.EqualValues(t, 21, revision)
+		require.Equal(t, Interval{Earliest: 21, Latest: 21}, in)
 
 		pass(time.Hour - time.Minute) // the time without a member does not count
 		r.requireOldest(21, "--history-keep is 1h")
@@ -318,8 +318,8 @@ func TestMissedWritesHaveNoTime(t *testing.T) {
 		}
 		for seconds, want := range map[time.Duration]string{-1: "only since", 0: "2 <nil>",
 			30: "3 <nil>", 90: "no times between rev:3", 124: "5 <nil>", 125: "6 <nil>"} {
-			require.Contains(t,
-				fmt.Sprint(r.local.RevisionAt(r.View(), began.Add(seconds*time.Second))), want)
+			in, err := r.local.IntervalAt(r.View(), began.Add(seconds*time.Second))
+			require.Contains(t, fmt.Sprint(in.Earliest, err), want)
 		}
 	})
 }

@@ -36,7 +36,7 @@ func (e *GoneError) Error() string {
 	return fmt.Sprintf("the history of the member begins at revision %d, because %s", e.Oldest, e.Why)
 }
 
-// Latest returns a view with every acknowledged write, for Changes and RevisionAt.
+// Latest returns a view with every acknowledged write, for Changes and IntervalAt.
 func (l *Local) Latest(ctx context.Context) (*machine.View, error) {
 	if err := l.member.CatchUp(ctx); err != nil {
 		return nil, err
@@ -51,10 +51,13 @@ func (l *Local) Latest(ctx context.Context) (*machine.View, error) {
 	return v, nil
 }
 
-// RevisionAt returns the revision at a time.
-func (l *Local) RevisionAt(v *machine.View, at time.Time) (int64, error) {
-	return l.times.revisionAt(at, v.KV.Rev())
+// IntervalAt returns the revisions that a time can mean. With an error, no choice is safe.
+func (l *Local) IntervalAt(v *machine.View, at time.Time) (Interval, error) {
+	return l.times.intervalAt(at, v.KV.Rev())
 }
+
+// Now reads the clock from which the times come.
+func (l *Local) Now() time.Time { return l.Clock.exact() }
 
 // Changes gives some changes to take, in order, until that refuses one. It returns where to
 // continue. After an error, the caller must drop what it has taken.

@@ -75,16 +75,16 @@ func (p *prefetcher) close() {
 	p.running.Wait()
 }
 
-// logSizes yields the names and sizes of the log objects from first to last.
+// logSizes yields the names and sizes of log objects with ascending numbers.
 func (a *Archive) logSizes(
-	ctx context.Context, timeline string, first, last uint64,
+	ctx context.Context, timeline string, numbers iter.Seq[uint64],
 ) iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {
-		sizes := map[string]int64{}
-		for n := first; n <= last; n++ {
-			if n == first || n%perFolder == 0 {
+		sizes, listed := map[string]int64{}, ""
+		for n := range numbers {
+			if folder := logFolder(timeline, n); folder != listed {
 				clear(sizes)
-				folder := logFolder(timeline, n)
+				listed = folder
 				items, _ := a.Store.List(ctx, folder) // without sizes, fewer objects come at once
 				for _, item := range items {
 					sizes[folder+"/"+item.Name] = item.Size
@@ -107,7 +107,12 @@ func (a *Archive) logObjects(
 			return
 		}
 		ctx, cancel := context.WithCancel(ctx)
-		p := a.prefetch(ctx, aheadLog, a.logSizes(ctx, timeline, first, last))
+		numbers := func(yield func(uint64) bool) {
+			for n := first; n <= last && yield(n); {
+				n++
+			}
+		}
+		p := a.prefetch(ctx, aheadLog, a.logSizes(ctx, timeline, numbers))
 		defer p.close()
 		defer cancel()
 		decoded := make(chan *logObject)

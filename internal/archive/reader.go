@@ -37,8 +37,10 @@ type Options struct {
 	Warn func(error)
 	// KeysOnly ends a replay at the first entry with the wanted revision, and not at the last one.
 	KeysOnly bool
-	// AtOrBefore accepts an earlier state if the writes around a time have no times.
+	// AtOrBefore accepts the earliest state that a time can mean, however uncertain that is.
 	AtOrBefore bool
+
+	onStepBack func(from, to Moment)
 }
 
 func (o Options) complete() Options {
@@ -65,24 +67,49 @@ type Reader struct {
 	object   *logObject // the last one that was read; some of its entries may be left
 	next     uint64     // number of the one behind it
 	logBytes int64      // of the base
+	place    placement  // of the time that Open got
+	lastRead Moment
 }
 
 // Open returns a reader with the state at a moment. If the timeline begins later, the reader has
 // its first state; Find refuses such a moment.
 func (a *Archive) Open(ctx context.Context, t *Timeline, at At, o Options) (*Reader, error) {
+	var place placement
+	target := at
+	if !at.Time.IsZero() {
+		p, found, err := a.placeIn(ctx, t, at.Time)
+		switch {
+		case err != nil:
+			return nil, err
+		case !found && o.AtOrBefore:
+			return a.openBase(ctx, t, t.Bases[:1], o)
+		case !found:
+			return nil, a.lacks(at, []*Timeline{t})
+		case !o.AtOrBefore && p.refusal() != nil:
+			return nil, p.refusal()
+		}
+		place, target = p, At{Entry: p.from.Index}
+	}
 	n := 1
-	for n < len(t.Bases) && at.compare(t.Bases[n].Moment) >= 0 {
+	for n < len(t.Bases) && target.compare(t.Bases[n].Moment) >= 0 {
 		n++
 	}
 	r, err := a.openBase(ctx, t, t.Bases[:n], o)
-	if err != nil || at.compare(t.From()) < 0 {
+	if err != nil || target.compare(t.From()) < 0 {
 		return r, err
 	}
+	r.place = place
 	if err := r.Advance(ctx, at, nil); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
+	if r.machine.Applied() == place.from.Index {
+		r.time = place.from.Time
+	}
 	return r, nil
 }
+
+// Interval returns what the time of Open means. It is zero if Open got no time.
+func (r *Reader) Interval() Interval { return r.place.Interval }
 
 // openBase returns a reader at the last of the bases that is not damaged.
 func (a *Archive) openBase(
@@ -230,6 +257,7 @@ func (r *Reader) take(o *logObject) error {
 			damaged("its first entry, %d, does not continue the log", o.First))
 	}
 	r.object, r.next = o, o.Number+1
+	r.followClock(o)
 	if o.Settings != r.settings && o.Last > applied {
 		return r.openMachine(o.Settings)
 	}
@@ -248,8 +276,8 @@ func (r *Reader) apply(ctx context.Context, to At, each func(Write) error) (arri
 		if m.Index < r.machine.Applied() {
 			continue
 		}
-		if !to.Time.IsZero() && m.Time.After(to.Time) {
-			return true, r.checkTimed(to, m)
+		if !to.Time.IsZero() && r.hasTime(to.Time, m) {
+			return true, nil
 		}
 		for last := min(m.Index, o.Last); r.machine.Applied() < last; r.time = m.Time {
 			if err := ctx.Err(); err != nil {
@@ -302,16 +330,27 @@ func (r *Reader) completes(to At) bool {
 	return !r.options.KeysOnly && to.Revision == r.View().KV.Rev()
 }
 
-// checkTimed refuses a time if the writes of the next moment may be from before it.
-func (r *Reader) checkTimed(to At, next Moment) error {
-	here := r.Moment()
-	if !next.Late || r.options.AtOrBefore || next.Revision == here.Revision ||
-		to.Time.Sub(here.Time) <= noteEvery {
-		return nil
+// hasTime reports whether the reader is at the place of a time, and must not apply the next moment.
+func (r *Reader) hasTime(at time.Time, next Moment) bool {
+	index := r.place.from.Index
+	return r.machine.Applied() >= index &&
+		(next.Time.After(at) || r.place.Doubt != "" && next.Index > index)
+}
+
+// followClock notices where the times of an object go back.
+func (r *Reader) followClock(o *logObject) {
+	for _, m := range o.Moments {
+		if m.Index < r.lastRead.Index {
+			continue
+		}
+		if stepsBack(r.lastRead, m) {
+			r.time = m.Time
+			if r.options.onStepBack != nil {
+				r.options.onStepBack(r.lastRead, m)
+			}
+		}
+		r.lastRead = m
 	}
-	return fmt.Errorf("the archive has no times for the writes between %v and %v, because a "+
-		"member was down. Use --at with rev:%d, rev:%d, or a revision between them", here, next,
-		here.Revision, next.Revision)
 }
 
 func (r *Reader) needsWriter(why string) error {

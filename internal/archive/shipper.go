@@ -87,6 +87,7 @@ type Shipper struct {
 	probed      bool
 	attached    bool      // as far as this shipper knows, head is the end of its timeline
 	created     time.Time // of the last object
+	lastNote    Moment    // of catchUp
 	broken      string    // a timeline whose next entries the member cannot read
 
 	mu         sync.Mutex
@@ -233,7 +234,8 @@ func (s *Shipper) ship(ctx context.Context, leads bool) (err error) {
 func (s *Shipper) catchUp(ctx context.Context, leads bool) error {
 	present, h := s.moments.note(s.Member), s.head.Load()
 	noticeEnds := func(l Link) bool { return h.awaits(l) && !present.Time.Before(l.Notice) }
-	idle := leads && present.Index == h.Last && (s.objectDue.Load() ||
+	beforeStep := s.noteStep(h, present)
+	idle := leads && present.Index == h.Last && (s.objectDue.Load() || beforeStep != nil ||
 		present.Time.Sub(h.Written).Abs() >= idleEvery || slices.ContainsFunc(h.Links, noticeEnds))
 	for ; h.Last < present.Index || idle; h, idle = s.head.Load(), false {
 		o := &logObject{header: h.following(s.Clock.now())}
@@ -243,12 +245,25 @@ func (s *Shipper) catchUp(ctx context.Context, leads bool) error {
 				return err
 			}
 		}
+		o.Moments, beforeStep = append(beforeStep, o.Moments...), nil
 		if err := s.create(ctx, o); err != nil {
 			return err
 		}
 	}
 	s.update(func(h *health) { h.logged = present.Time })
 	return nil
+}
+
+// noteStep returns the last moment before a step of the clock, if the next object needs it. An idle
+// leader has not shipped it, and readers could not tell when the step was.
+func (s *Shipper) noteStep(h *header, present Moment) []Moment {
+	last := s.lastNote
+	s.lastNote = present
+	stepped := stepsBack(last, present) || present.Time.Sub(last.Time) > s.Every+silence
+	if !stepped || last.Index != h.Last || last.Time.Before(h.newest().Time) {
+		return nil
+	}
+	return []Moment{last}
 }
 
 // fill adds entries to an empty object, but none beyond the present.

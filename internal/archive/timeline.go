@@ -193,7 +193,9 @@ func (a *Archive) readHead(ctx context.Context, t *Timeline) error {
 	}
 	for _, b := range t.Bases {
 		t.last = max(t.last, b.Log) // so that a reader notices a log that is lost
-		if m := b.Moment; cmp.Or(cmp.Compare(m.Index, t.To.Index), m.Time.Compare(t.To.Time)) > 0 {
+		m := b.Moment
+		if m.Index > t.To.Index ||
+			m.Index == t.To.Index && b.Log >= t.head.Number && m.Time.After(t.To.Time) {
 			t.To = m
 		}
 	}

@@ -1,7 +1,9 @@
 package archive
 
 import (
+	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"sort"
 	"sync"
@@ -18,6 +20,9 @@ type period struct {
 	After int64 `json:"after"` // none was acknowledged before; 0 if it is not known
 	By    int64 `json:"by"`    // the member had them all
 }
+
+// empty periods show where the clock has jumped. They are not stored.
+func (p period) empty() bool { return p.First > p.Last }
 
 func (p period) narrow() bool {
 	return p.After <= p.By && p.By-p.After <= widestPeriod.Milliseconds()
@@ -39,7 +44,10 @@ type times struct {
 func (t *times) note(revision func() int64, current time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if p := t.open(revision()); p.First <= p.Last {
+	p := t.open(revision())
+	jumped := p.After > 0 && !current.IsZero() && !p.narrow()
+	if !p.empty() || jumped {
+		p.Last = max(p.Last, p.First-1)
 		t.list = append(t.list, p)
 	}
 	if over := len(t.list) - t.limit; over > 0 {
@@ -73,7 +81,11 @@ func (t *times) forget() {
 func (t *times) between(first, end int64) []period {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Clone(t.list[max(t.find(first)-1, 0):t.find(end)])
+	from := t.find(first)
+	if from > 0 {
+		from = t.find(t.list[from-1].Last)
+	}
+	return slices.DeleteFunc(slices.Clone(t.list[from:t.find(end)]), period.empty)
 }
 
 // prepend adds the periods of earlier runs, which may repeat each other.
@@ -105,23 +117,46 @@ func (t *times) of(revision int64) int64 {
 	return p.By
 }
 
-// revisionAt returns the last revision that is certainly from before a time. latest is the result
-// of a linearizable read.
-func (t *times) revisionAt(at time.Time, latest int64) (int64, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	text := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(timeLayout) }
-	ms, next := at.UnixMilli(), t.open(latest)
-	for _, p := range slices.Backward(t.list) {
-		switch {
-		case p.By > ms:
-			next = p
-		case p.Last >= latest, next.First == p.Last+1 && (ms <= next.After || next.narrow()):
-			return p.Last, nil
-		default:
-			return 0, fmt.Errorf("the member was down or behind, and has no times between "+
-				"rev:%d (%s) and rev:%d (%s)", p.Last, text(p.By), next.Last, text(next.By))
+// moments yields both ends of each period, up to the present. The caller holds the mutex.
+func (t *times) moments(latest int64) iter.Seq[Moment] {
+	return func(yield func(Moment) bool) {
+		var prev period
+		for _, part := range [][]period{t.list, {t.open(latest)}} {
+			for _, p := range part {
+				follows := prev.By > 0 && p.First == prev.Last+1
+				idle := Moment{Time: time.UnixMilli(p.After), Revision: prev.Last}
+				if follows && p.After > prev.By && !yield(idle) {
+					return
+				}
+				if !yield(Moment{Time: time.UnixMilli(p.By), Revision: max(p.Last, prev.Last),
+					Late: !follows || !p.narrow()}) {
+					return
+				}
+				prev = p
+			}
 		}
 	}
-	return 0, fmt.Errorf("the member knows times only since %s (rev:%d)", text(next.By), next.Last)
+}
+
+// intervalAt is Local.IntervalAt. latest is the result of a linearizable read.
+func (t *times) intervalAt(at time.Time, latest int64) (Interval, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p, found := placeTime(t.moments(latest), at, localCadence)
+	switch {
+	case !found:
+		first := t.open(latest)
+		if len(t.list) > 0 {
+			first = t.list[0]
+		}
+		return Interval{}, fmt.Errorf("the member knows times only since %v (rev:%d)",
+			At{Time: time.UnixMilli(first.By)}, first.Last)
+	case p.contested:
+		return p.Interval, errors.New(p.Doubt)
+	case p.untimed:
+		return p.Interval, fmt.Errorf("the member was down or behind, and has no times between "+
+			"rev:%d (%v) and rev:%d (%v)", p.Earliest, At{Time: p.from.Time}, p.Latest,
+			At{Time: p.to.Time})
+	}
+	return p.Interval, nil
 }

@@ -47,6 +47,20 @@ func (a *Archive) Verify(
 	if !all {
 		bases = bases[max(len(bases)-2, 0):]
 	}
+	told := map[Moment]bool{} // the replays of two bases share an object
+	o.onStepBack = func(from, to Moment) {
+		if !told[to] {
+			told[to] = true
+			o.complete().Warn(fmt.Errorf("the clock of a leader was wrong: %s. Check the clocks "+
+				"of the members, and restore the states near these with --at rev:N",
+				describeStep(from, to)))
+		}
+	}
+	for i := 1; i < len(t.Bases); i++ {
+		if from, to := t.Bases[i-1].Moment, t.Bases[i].Moment; stepsBack(from, to) {
+			o.onStepBack(from, to)
+		}
+	}
 	var span Span
 	var replayed fingerprint
 	check := func(r *Reader, i int) (err error) {

@@ -282,7 +282,8 @@ type RevisionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // any range that the user may read
 	RangeEnd      []byte                 `protobuf:"bytes,2,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
-	Time          int64                  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"` // Unix time in milliseconds
+	Time          int64                  `protobuf:"varint,3,opt,name=time,proto3" json:"time,omitempty"`                                  // Unix time in milliseconds
+	AcceptDoubt   bool                   `protobuf:"varint,4,opt,name=accept_doubt,json=acceptDoubt,proto3" json:"accept_doubt,omitempty"` // also answer if clocks put the time at different revisions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -338,9 +339,19 @@ func (x *RevisionRequest) GetTime() int64 {
 	return 0
 }
 
+func (x *RevisionRequest) GetAcceptDoubt() bool {
+	if x != nil {
+		return x.AcceptDoubt
+	}
+	return false
+}
+
 type RevisionAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      int64                  `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"` // has no write from after the time, and may lack those of the last seconds before it
+	Latest        int64                  `protobuf:"varint,2,opt,name=latest,proto3" json:"latest,omitempty"`     // the revisions up to this one may be from before the time, too; 0 up to cairn 0.5.0
+	Doubt         string                 `protobuf:"bytes,3,opt,name=doubt,proto3" json:"doubt,omitempty"`        // set if clocks contradict each other; in English, with the revisions
+	Now           int64                  `protobuf:"varint,4,opt,name=now,proto3" json:"now,omitempty"`           // the member's clock, as Unix time in milliseconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -382,6 +393,27 @@ func (x *RevisionAnswer) GetRevision() int64 {
 	return 0
 }
 
+func (x *RevisionAnswer) GetLatest() int64 {
+	if x != nil {
+		return x.Latest
+	}
+	return 0
+}
+
+func (x *RevisionAnswer) GetDoubt() string {
+	if x != nil {
+		return x.Doubt
+	}
+	return ""
+}
+
+func (x *RevisionAnswer) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
+}
+
 var File_api_inspect_v1_past_proto protoreflect.FileDescriptor
 
 const file_api_inspect_v1_past_proto_rawDesc = "" +
@@ -409,13 +441,17 @@ const file_api_inspect_v1_past_proto_rawDesc = "" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\bR\adeleted\x12\x0e\n" +
 	"\x02kv\x18\x04 \x01(\fR\x02kv\x12\x1a\n" +
-	"\bprevious\x18\x05 \x01(\fR\bprevious\"T\n" +
+	"\bprevious\x18\x05 \x01(\fR\bprevious\"w\n" +
 	"\x0fRevisionRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x1b\n" +
 	"\trange_end\x18\x02 \x01(\fR\brangeEnd\x12\x12\n" +
-	"\x04time\x18\x03 \x01(\x03R\x04time\",\n" +
+	"\x04time\x18\x03 \x01(\x03R\x04time\x12!\n" +
+	"\faccept_doubt\x18\x04 \x01(\bR\vacceptDoubt\"l\n" +
 	"\x0eRevisionAnswer\x12\x1a\n" +
-	"\brevision\x18\x01 \x01(\x03R\brevision2\xa3\x01\n" +
+	"\brevision\x18\x01 \x01(\x03R\brevision\x12\x16\n" +
+	"\x06latest\x18\x02 \x01(\x03R\x06latest\x12\x14\n" +
+	"\x05doubt\x18\x03 \x01(\tR\x05doubt\x12\x10\n" +
+	"\x03now\x18\x04 \x01(\x03R\x03now2\xa3\x01\n" +
 	"\x04Past\x12J\n" +
 	"\aChanges\x12 .cairn.inspect.v1.ChangesRequest\x1a\x1d.cairn.inspect.v1.ChangesPage\x12O\n" +
 	"\bRevision\x12!.cairn.inspect.v1.RevisionRequest\x1a .cairn.inspect.v1.RevisionAnswerB4Z2github.com/cairn-kv/cairn/api/inspect/v1;inspectpbb\x06proto3"

@@ -28,6 +28,9 @@ func TestArchiveFindings(t *testing.T) {
 		found(&Archive{LastError: "denied"}, &Archive{}))
 	require.Regexp(t, "^archive-late true .* without --archive", found(nil, &Archive{}))
 	require.Regexp(t, "^archive-differs true .* without --archive", found(&Archive{}, nil))
+	promoted := &Archive{URL: "s3://b/", KeyFile: "none",
+		Promotion: &Promotion{Timeline: "T", Rivals: []string{"T", "U"}, Outlived: true}}
+	require.Regexp(t, "^archive-shared true .*two clusters may", found(promoted, promoted))
 	require.Regexp(t, "^archive-shared .* timeline T", found(&Archive{Shared: "T"}, &Archive{}))
 }
 

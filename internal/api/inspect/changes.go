@@ -60,11 +60,12 @@ func (s *Server) Revision(
 	if err != nil {
 		return nil, err
 	}
-	revision, err := s.cfg.Past.RevisionAt(v, time.UnixMilli(q.Time))
-	if err != nil {
+	in, err := s.cfg.Past.IntervalAt(v, time.UnixMilli(q.Time))
+	if err != nil && (in.Doubt == "" || !q.AcceptDoubt) {
 		return nil, status.Error(codes.OutOfRange, err.Error())
 	}
-	return &inspectpb.RevisionAnswer{Revision: revision}, nil
+	return &inspectpb.RevisionAnswer{Revision: in.Earliest, Latest: in.Latest, Doubt: in.Doubt,
+		Now: s.cfg.Past.Now().UnixMilli()}, nil
 }
 
 // Changes implements inspectpb.PastServer.

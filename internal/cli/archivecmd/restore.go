@@ -71,6 +71,7 @@ func (r *Restore) Run(
 		if end(); err != nil {
 			return datadir.Replayed{}, err
 		}
+		r.warnOfInterval(reader.Interval())
 		ending := r.ending(reader, t.NewRevision)
 		err = errors.Join(r.checkBump(all, t.Name, ending, to), reader.Close())
 		if len(to.Members) > 1 && r.At.Revision > 0 && r.At.Revision == t.To.Revision {
@@ -80,6 +81,17 @@ func (r *Restore) Run(
 		return r.result(a, reader, ending, to), err
 	}
 	return dir.Restore(ctx, to)
+}
+
+func (r *Restore) warnOfInterval(in archive.Interval) {
+	if in.Doubt != "" {
+		warn(r.Stderr, fmt.Sprintf("%s. This restores rev:%d.", in.Doubt, in.Earliest))
+	}
+	if in.Latest > in.Earliest {
+		warn(r.Stderr, fmt.Sprintf("this restores rev:%d, but the writes up to rev:%d may be from "+
+			"before %v, too. To choose, give --at rev:N, which \"cairn history\" finds.",
+			in.Earliest, in.Latest, r.At))
+	}
 }
 
 // clusterID keeps members that were restored to different states from forming a cluster.

@@ -28,6 +28,7 @@ import (
 func (o *OldKeys) fromArchive(
 	ctx context.Context, c *client.Client, each func(*client.KeyValue) error,
 ) error {
+	firstStream := o.Revision == 0
 	r, err := o.openReader(ctx, c)
 	if err != nil {
 		return withoutArchive(err)
@@ -43,6 +44,9 @@ func (o *OldKeys) fromArchive(
 		}
 		return err == nil
 	})
+	if err == nil && firstStream {
+		o.warnOfArchivedInterval(ctx, r)
+	}
 	return err
 }
 
@@ -173,8 +177,10 @@ func (h *history) fromArchive(ctx context.Context, cfg *client.Config) error {
 		h.noUndo = "The timelines fork. Add --endpoints to see only the past of one cluster."
 	}
 	for _, t := range all {
+		// The last time of a timeline may come from a clock that is behind.
+		mayBeLater := t.IsTip() && t.Restorable() && !h.since.Time.IsZero()
 		switch {
-		case len(t.Faults) == 0 && h.before(t.To):
+		case len(t.Faults) == 0 && h.before(t.To) && !mayBeLater:
 		case t.Restorable():
 			failed = errors.Join(failed, h.replay(ctx, a, t, end(t), len(all) > 1))
 		case len(t.Faults) == 0:
@@ -261,6 +267,7 @@ func (h *history) replay(
 	if err != nil {
 		return err
 	}
+	h.beginAt(r.Interval(), nil)
 	if end.Entry > 0 && end.Entry <= r.Moment().Index {
 		return r.Close()
 	}

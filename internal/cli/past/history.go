@@ -69,6 +69,7 @@ type history struct {
 	*command.App
 	Selection
 	since       archive.At
+	start       sinceTime
 	archive     archivecmd.Flags
 	limit       int
 	values      bool
@@ -221,14 +222,18 @@ func (h *history) flush() error {
 	for _, r := range h.waiting {
 		h.describe(r)
 	}
-	orderTimes(h.printed, h.waiting)
 	for i, r := range h.waiting {
-		if !r.Time.IsZero() && r.Time.Before(h.since.Time) {
+		if !h.start.mayFollow(r) || !r.Time.IsZero() && !r.Time.Before(h.since.Time) {
+			break // an older time after this one comes from a wrong clock
+		}
+		if !r.Time.IsZero() {
 			list, h.omitted = h.waiting[i+1:], 0
 		}
 	}
+	orderTimes(h.printed, list)
 	h.waiting = nil
 	for _, r := range list {
+		h.warnOfStart(r)
 		if err := h.Print(command.View{Simple: func(t *command.Text) { h.lines(t, r) },
 			JSON: r}); err != nil {
 			return err

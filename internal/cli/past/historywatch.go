@@ -94,7 +94,8 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 	}
 	after := h.since.Revision
 	if !h.since.Time.IsZero() {
-		after, _ = past.revisionAt(ctx, h.get(), h.since.Time) // or else flush leaves out old ones
+		h.beginAt(past.intervalAt(ctx, h.get(), h.since.Time, true))
+		after = h.start.Earliest // if it is not known, flush leaves out old ones
 	}
 	for after = max(after, 1); after < to; after = h.gone.Oldest {
 		q := &inspectpb.ChangesRequest{From: after + 1, To: to, Previous: true,

@@ -3,6 +3,7 @@
 package past
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,16 +93,6 @@ func (p *pastClient) ask(
 		return errors.New(status.Convert(best).Message())
 	}
 	return client.ContextError(ctx, best)
-}
-
-func (p *pastClient) revisionAt(ctx context.Context, get client.Op, t time.Time) (int64, error) {
-	var answer *inspectpb.RevisionAnswer
-	err := p.ask(ctx, func(ctx context.Context, c inspectpb.PastClient) (err error) {
-		answer, err = c.Revision(ctx, &inspectpb.RevisionRequest{Key: get.KeyBytes(),
-			RangeEnd: get.RangeBytes(), Time: t.UnixMilli()}, grpc.WaitForReady(false))
-		return err
-	})
-	return answer.GetRevision(), err
 }
 
 // Change is one change of one key.
@@ -196,14 +187,10 @@ func (o *OldKeys) fromCluster(
 		return err
 	}
 	defer past.close()
-	if o.Revision = o.At.Revision; !o.At.Time.IsZero() {
-		if o.Revision, err = past.revisionAt(ctx, o.get(), o.At.Time); err != nil {
-			return fmt.Errorf("the revision at %v is not known: %w. Give --at rev:N, which "+
-				"`cairn history` finds", o.At, err)
-		}
-		o.Note("At %v, the cluster had rev:%d.", o.At, o.Revision)
-	} else if o.Revision == 0 {
-		o.Revision = latest
+	if o.At.Time.IsZero() {
+		o.Revision = cmp.Or(o.At.Revision, latest)
+	} else if err := o.resolveTime(ctx, past); err != nil {
+		return err
 	}
 	_, compacted := command.CheckRead(ctx, c, o.Prefix, o.Revision, o.Options()...)
 	if compacted == nil {
