@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,7 @@ type Member struct {
 	disk    *disk
 	dir     string // "" before the first start on this disk
 	starts  int
+	offset  atomic.Int64   // of the wall clock
 	process *process       // nil while the member is down
 	running sync.WaitGroup // also counts crashed processes that still clean up
 }
@@ -51,6 +53,9 @@ func (m *Member) URL() string { return m.cluster.url(m.addr, clientPort).String(
 // PeerURL is the peer URL.
 func (m *Member) PeerURL() string { return m.cluster.url(m.addr, peerPort).String() }
 
+// SetClockOffset makes the wall clock wrong that the archive and the local history read.
+func (m *Member) SetClockOffset(d time.Duration) { m.offset.Store(int64(d)) }
+
 // Start starts the member. It does not wait, because a member serves only with a quorum.
 func (m *Member) Start() {
 	c := m.cluster
@@ -66,6 +71,7 @@ func (m *Member) Start() {
 	cfg.DataDir = m.dir
 	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk, NoWindow: c.NoWindow}
 	env.Recovering = cfg.Env().Recovering // a test may begin between the command and the restart
+	env.Clock = func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
 	m.process = p
 	m.running.Go(func() {
 		defer close(p.ended)

@@ -15,6 +15,7 @@ type plan struct {
 	virtual.Features
 	users  []user
 	faults []fault
+	clocks clockPlan
 	// bulk adds a plain client that puts large values during each fault.
 	bulk bool
 	// noisy adds a plain client that sends bursts of costly txns during each fault.
@@ -168,6 +169,7 @@ func draw(seed uint64) plan {
 		}
 	}
 	p.noisy = !p.quiet && oneIn(2)
+	p.clocks = drawClocks(r, len(p.faults))
 	return p
 }
 
@@ -185,6 +187,6 @@ func (p plan) String() string {
 			on = append(on, f.name)
 		}
 	}
-	return fmt.Sprintf("%d voters, %v apart; %s\nusers: %v\nfaults: %q", p.Voters, p.Distance,
-		strings.Join(on, ", "), p.users, p.faults)
+	return fmt.Sprintf("%d voters, %v apart; %s\nusers: %v\nfaults: %q\nclocks: %v", p.Voters,
+		p.Distance, strings.Join(on, ", "), p.users, p.faults, p.clocks)
 }

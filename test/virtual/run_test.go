@@ -56,6 +56,7 @@ func carryOut(t *testing.T, p plan) record {
 	r.working.Wait()
 	checkCaches()
 	r.checkData()
+	r.checkTimes()
 	return r.record
 }
 
@@ -75,11 +76,13 @@ func (r *run) suffer(f fault) {
 	r.faulty.Store(true)
 	endBulk := r.putBulk(victim, f)
 	endNoise := r.makeNoise(victim)
+	r.setClocks(leader)
 	r.cause(f, victim, leader)
 	time.Sleep(f.lasts)
 	endNoise()
 	e.heap, e.stored = endBulk()
 	r.c.Repair()
+	r.setClocks(nil)
 	r.startAgain(f, victim)
 	e.to = r.now()
 	r.faulty.Store(false)

@@ -1,3 +1,5 @@
+//go:build long
+
 package virtual_test
 
 import (
@@ -11,13 +13,8 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
-	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
-
-func archiveOf(c *virtual.Cluster) *archive.Archive {
-	return &archive.Archive{URL: c.ArchiveURL, Store: objects.Dir(c.ArchiveURL)}
-}
 
 // promoteStandbys ends the timeline of the cluster, after a crash of some members.
 func (s *story) promoteStandbys(crashed ...*virtual.Member) *archive.Timeline {
