@@ -30,8 +30,9 @@ var (
 
 // crossing is a place between two moments at which a clock may have shown the wanted time.
 type crossing struct {
-	from, to Moment
-	kind     crossingKind
+	from Moment
+	to   Moment
+	kind crossingKind
 }
 
 type crossingKind int
@@ -45,7 +46,8 @@ const (
 // placement is an Interval, with the moments at its ends.
 type placement struct {
 	Interval
-	from, to  Moment
+	from      Moment
+	to        Moment
 	untimed   bool // the writes in between have no times
 	contested bool // clocks put the time at different revisions, and none is known to be wrong
 }

@@ -55,18 +55,7 @@ type journal struct {
 }
 
 func replaceFile(path string, data []byte) error {
-	temp := path + ".tmp"
-	if err := vfs.WriteFile(vfs.OSAs(filepath.Dir(path)), temp, data); err != nil {
-		return err
-	}
-	return renameDurably(temp, path)
-}
-
-func renameDurably(from, to string) error {
-	if err := os.Rename(from, to); err != nil {
-		return err
-	}
-	return vfs.SyncDir(vfs.OS(), filepath.Dir(to))
+	return vfs.ReplaceFile(vfs.OSAs(filepath.Dir(path)), path, data)
 }
 
 // read takes the lines of a file up to the first one that is damaged, or from a later release.

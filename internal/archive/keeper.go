@@ -33,7 +33,7 @@ type keeper struct {
 	pause        time.Duration // until the next survey
 	others       map[string]growth
 	births       map[string]birth     // of the bases, by name
-	uselessSince map[string]time.Time // since when each survey has found a base unfinished or unusable
+	uselessSince map[string]time.Time // of the bases that each survey finds unfinished or unusable
 
 	checked     time.Time
 	checkedLog  uint64        // the log from the newest base up to this object was complete

@@ -67,7 +67,11 @@ func (s *Standby) Resume(ctx context.Context) (found bool, _ error) {
 	s.Reader = &Reader{archive: s.Archive, options: s.Options.complete(), engine: s.Options.Engine,
 		timeline: &Timeline{Name: p.Timeline, NewRevision: p.NewRevision},
 		next:     p.Next, time: p.Time}
-	if _, err := os.Stat(s.BaseFile); err == nil && p.Base != nil {
+	_, err = os.Stat(s.BaseFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the engine may be empty
+		return true, err
+	}
+	if err == nil && p.Base != nil {
 		return true, s.loadMoved(ctx, p.Base)
 	}
 	s.Ending = p.Ending
@@ -125,7 +129,7 @@ func (s *Standby) moveTo(ctx context.Context, t *Timeline) error {
 	if err := s.save(); err != nil {
 		return err
 	}
-	if err := renameDurably(temp, s.BaseFile); err != nil {
+	if err := vfs.Rename(vfs.OS(), temp, s.BaseFile); err != nil {
 		return err
 	}
 	return &MovedError{t}

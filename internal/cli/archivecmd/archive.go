@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/durable"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
@@ -92,16 +92,12 @@ func createKey(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	err = durable.Create(args[0], []byte(key))
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists, and an archive may need it: name another file", args[0])
 	}
 	if err != nil {
 		return err
-	}
-	_, err = f.WriteString(key)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(args[0]))
 	}
 	say(cmd, "Wrote %s. Keep a copy elsewhere. Without it nobody can restore.", args[0])
 	return nil

@@ -62,7 +62,10 @@ func provenSkew(unixMilli int64, sent, received time.Time) time.Duration {
 }
 
 // revisionSpan has the first and the last of some ascending revisions.
-type revisionSpan struct{ first, last int64 }
+type revisionSpan struct {
+	first int64
+	last  int64
+}
 
 func (s *revisionSpan) add(revision int64) { s.first, s.last = cmp.Or(s.first, revision), revision }
 
