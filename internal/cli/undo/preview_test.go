@@ -45,7 +45,9 @@ func TestUndoOfRevisionsKeepsAllOtherWrites(t *testing.T) {
 	m.Put(0, "c", "2")
 	m.OK("del d")
 	spoiled := m.All()
-	stdout, stderr := m.Run(0, "", "undo '' --revisions 3 --revisions 5-6 --values --yes")
+	stdout, stderr := m.Run(0, "", "undo '' --revisions 3 --revisions 5-6 --values --yes "+
+		"--archive=")
+	require.Contains(t, stderr, " --archive=\n")
 	require.Equal(t, `~ a  1 B
     now:   worse
     after: 1

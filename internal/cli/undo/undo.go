@@ -102,6 +102,9 @@ leaves out the objects that would destroy data or break the cluster, and names t
 				"cascade", "prefix", "pause-controllers", "revisions")
 			u.reverseFlags = past.RepeatedFlags(cmd, "at", "revisions", "yes", "changed", "created",
 				"archive", "archive-key-file", "backup") + u.PatternFlags()
+			if cmd.Flag("archive").Changed && u.Archive.URL == "" {
+				u.reverseFlags += " --archive=" // the variable must not count there either
+			}
 			if err := u.takeRevisions(); err != nil {
 				return err
 			}
