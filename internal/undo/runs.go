@@ -16,6 +16,7 @@ const (
 	maxRequestBytes = 16 << 20 // of the requests of one kind that a finder remembers
 	requestOverhead = 160      // bytes of memory
 	maxOpenRuns     = 64       // that a request may join
+	authorSamples   = 200      // requests of a long run that must agree on its user
 )
 
 // RunKind is what the requests of a run do. A txn of several kinds has the first of them.
@@ -148,15 +149,23 @@ func (f *RunFinder) Largest(kind RunKind) (_ Run, ok bool) {
 	return f.runOf(slices.MaxFunc(f.splitByAuthor(slices.MaxFunc(groups, byKeys)), byKeys)), true
 }
 
-// splitByAuthor costs a question for each request, unless nobody is known at both ends of the run.
+// splitByAuthor asks about each request only if a sample has several users: a question is a call
+// to all members.
 func (f *RunFinder) splitByAuthor(g requestGroup) []requestGroup {
 	author := func(r request) string { return f.Author(r.revision, r.key, r.kind == Deletion) }
 	if f.Author == nil || g.last().user != "" ||
 		author(g.last()) == "" && (len(g.requests) == 1 || author(g.requests[0]) == "") {
 		return []requestGroup{g}
 	}
+	user, mixed := author(g.last()), false
+	for i := 0; i < len(g.requests)-1 && !mixed; i += 1 + len(g.requests)/authorSamples {
+		mixed = author(g.requests[i]) != user
+	}
 	for i, r := range g.requests {
-		g.requests[i].user = author(r)
+		if mixed {
+			user = author(r)
+		}
+		g.requests[i].user = user
 	}
 	return groupRequests(g.requests)
 }

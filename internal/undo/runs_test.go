@@ -100,3 +100,17 @@ func TestAFinderSaysWhatItHasForgotten(t *testing.T) {
 	require.True(t, run.Partial)
 	require.EqualValues(t, 9, run.Keys)
 }
+
+func TestALongRunOfOneUserCostsFewQuestions(t *testing.T) {
+	questions := 0
+	f := RunFinder{Author: func(int64, string, bool) string {
+		questions++
+		return "ann"
+	}}
+	for i := range int64(10_000) {
+		f.Add(Change{Revision: 2 + i, Kv: &client.KeyValue{}, Deleted: true})
+	}
+	run := f.Runs(Deletion, 1)[0]
+	require.Equal(t, "2-10001 ann", run.Revisions.String()+" "+run.User)
+	require.LessOrEqual(t, questions, authorSamples+2)
+}

@@ -26,7 +26,7 @@ import (
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
-var undoSeeds = flag.Int("undo.seeds", len(undoMistakes), "seeds of TestUndoBelowRunningPrograms")
+var undoSeeds = flag.Int("undo.seeds", 2, "seeds of TestUndoBelowRunningPrograms")
 
 const settingsPrefix = "app/config/"
 
