@@ -92,8 +92,11 @@ func (c *Config) CompareEvery() time.Duration {
 // directory decides, because a member stays a member and a proxy stays a proxy. If it is empty, the
 // options decide.
 func (c *Config) RunsProxy() (bool, error) {
-	dir := c.Dir()
-	member, was := dir.HasMemberDir(), dir.HasProxy()
+	dir, err := c.Dir().Scan()
+	if err != nil {
+		return false, err
+	}
+	member, was := dir.HasHome, dir.HasProxy
 	switch {
 	case member && was:
 		return false, fmt.Errorf("cairn: invalid datadir %s: both member and proxy directories exist; move one of them away", c.DataDir)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -30,42 +31,36 @@ const (
 // and the log deletes segments that the database no longer needs. A file that Backup has opened
 // stays readable. If a file was gone before Backup could open it, Backup starts again.
 func Backup(from, to Dir) error {
-	if err := from.CheckForeign(); err != nil {
+	source, err := from.scanOwn()
+	if err := cmp.Or(err, source.DataLink.Err()); err != nil {
 		return err
 	}
-	b := &backup{from: from, to: to, fs: cmp.Or(from.FS, vfs.OSAs(to.Homes()...))}
-	b.to.FS = b.fs
-	if err := b.to.checkNoStandby(); err != nil {
+	b := &backup{from: source, fs: cmp.Or(from.FS, vfs.OSAs(to.Homes()...))}
+	to.FS = b.fs
+	if b.to, _, err = to.plan(layout.BackupInto); err != nil {
 		return err
 	}
-	if err := cmp.Or(from.checkLinks(), b.to.checkLinks(), b.to.checkNoDatabaseDir()); err != nil {
+	if !source.HasLog {
+		return fmt.Errorf("cairn: there is no member's log in %s", source.Log)
+	}
+	missing, err := b.to.missing()
+	if err != nil {
 		return err
 	}
-	if b.to.HasMember() {
-		return fmt.Errorf("cairn: %s is not empty", to.member())
-	}
-	if !b.to.logVacant() {
-		return fmt.Errorf("cairn: %s is not empty", to.WAL())
-	}
-	if !from.HasLog() {
-		return fmt.Errorf("cairn: there is no member's log in %s", from.WAL())
-	}
-	missing := b.to.missing()
 	if err := MakeDir(b.fs, to.Path); err != nil {
 		return err
 	}
-	var err error
 	for range backupTries {
 		before := b.fingerprint()
 		if err = b.copy(); err == nil {
 			return nil
 		}
-		if b.fingerprint() == before || b.to.HasMember() {
+		if b.fingerprint() == before || b.done {
 			break // no member is running: another try would fail in the same way
 		}
 		time.Sleep(backupPause)
 	}
-	if b.to.HasMember() {
+	if b.done {
 		return err
 	}
 	err = errors.Join(err, b.to.dropUnfinished())
@@ -74,20 +69,21 @@ func Backup(from, to Dir) error {
 }
 
 type backup struct {
-	from Dir
-	to   Dir
+	from Scanned
+	to   Scanned
+	done bool   // the copy has its final name
 	fs   vfs.FS // of both
 }
 
 // tmp is the directory of the unfinished copy.
-func (b *backup) tmp() string { return b.to.unfinished() }
+func (b *backup) tmp() string { return b.to.Staging.Path }
 
 // fingerprint changes when a file of the source changes: it has the names, sizes and times of all.
 func (b *backup) fingerprint() string {
 	d := b.from.Databases(machine.Config{}, 0)
 	name, err := d.current()
 	out := fmt.Sprint(name, err)
-	for _, dir := range []string{b.from.WAL(), d.path(name)} {
+	for _, dir := range []string{b.from.Log, d.path(name)} {
 		names, err := b.fs.List(dir)
 		out += fmt.Sprint(names, err)
 		for _, n := range names {
@@ -110,7 +106,7 @@ func (b *backup) copy() error {
 	// Open the segments before the database is copied, because the member may delete them
 	// afterwards. Look for new ones after it, because the database may already contain their
 	// entries.
-	segments := &openFiles{fs: b.fs, dir: b.from.WAL()}
+	segments := &openFiles{fs: b.fs, dir: b.from.Log}
 	defer segments.close()
 	if err := segments.open(isSegment); err != nil {
 		return err
@@ -143,7 +139,7 @@ func (b *backup) copy() error {
 	if view.Applied < rec.Start.Index || view.Applied > last {
 		return fmt.Errorf("cairn: the database in %s is at index %d, the log in %s has the entries "+
 			"behind %d up to %d: they do not fit together",
-			b.from.member(), view.Applied, b.from.WAL(), rec.Start.Index, last)
+			b.from.Home, view.Applied, b.from.Log, rec.Start.Index, last)
 	}
 	return b.finish(view, rec)
 }
@@ -153,14 +149,14 @@ func (b *backup) finish(view *machine.View, rec *wal.Recovered) error {
 	if err := b.writeLog(view, rec); err != nil {
 		return err
 	}
-	format, err := readFormat(b.fs, b.from.member())
+	format, err := readFormat(b.fs, b.from.Home)
 	if err != nil {
 		return err
 	}
-	if err := b.to.staged().stamp(max(format, rollbackFormat)); err != nil {
+	if err := stamp(b.fs, b.tmp(), max(format, rollbackFormat)); err != nil {
 		return err
 	}
-	_, err = b.to.finish()
+	b.done, err = b.to.finish()
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -16,16 +17,16 @@ import (
 
 // SaveBeforeHeal writes a backup of a state onto the disk of the data, and returns its path. It
 // never replaces an earlier one.
-func (d Dir) SaveBeforeHeal(
+func (d Scanned) SaveBeforeHeal(
 	ctx context.Context, records engine.View, v *machine.View, size int64,
 ) (string, error) {
-	dir := d.Path
-	if d.keepsName(d.member()) {
-		dir = d.member()
+	dir, p := d.Path, d.probe()
+	if p.KeepsName(d.Home) {
+		dir = d.Home
 	}
-	fs, path := d.fs(), filepath.Join(dir, fmt.Sprintf("before-heal-%d.db", v.Applied))
-	if exists(fs, path) {
-		return path, nil
+	fs, path := d.fs(), filepath.Join(dir, fmt.Sprintf("%s-%d.db", layout.BeforeHeal, v.Applied))
+	if p.Exists(path) || p.Err() != nil {
+		return path, p.Err()
 	}
 	image, err := snapshot.Plan(ctx, records, snapshot.Options{All: true, Replace: v.ForBackup()})
 	if err == nil {
@@ -35,7 +36,7 @@ func (d Dir) SaveBeforeHeal(
 	if err != nil {
 		return "", err
 	}
-	tmp := filepath.Join(dir, "before-heal"+tmpSuffix)
+	tmp := filepath.Join(dir, layout.BeforeHeal+tmpSuffix)
 	f, err := fs.Create(tmp, vfs.Unspecified)
 	if err != nil {
 		return "", err

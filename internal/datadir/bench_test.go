@@ -55,7 +55,7 @@ func BenchmarkMillionKeys(b *testing.B) {
 	require.NoError(b, f.Close())
 	d := Dir{Path: filepath.Join(b.TempDir(), "data")}
 	open := func() engine.Engine {
-		m, err := d.Databases(machine.Config{}, 0).Open(1)
+		m, err := d.now().Databases(machine.Config{}, 0).Open(1)
 		require.NoError(b, err)
 		return m.Engine()
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
@@ -25,17 +27,18 @@ const (
 
 // choose decides which data a start uses. It returns an error if there are two versions, and choice
 // does not name one. The caller closes etcd, unless it is nil.
-func (d Dir) choose(choice string) (use source, etcd *Etcd, err error) {
-	own := d.taken() || d.hasDatabase()
-	// Beside the data of a cairn, a file that cannot be read is no second version.
-	if etcd, err = d.OpenEtcd(); err != nil && (!own || errors.Is(err, snapshot.ErrInUse)) {
+func (d Scanned) choose(choice string) (use source, etcd *Etcd, err error) {
+	own := d.Taken || d.HasDatabase
+	// Beside the data of a cairn, a damaged file is no second version.
+	etcd, err = d.OpenEtcd()
+	if err != nil && (!own || errors.Is(err, snapshot.ErrInUse) || diskFailed(err)) {
 		return 0, nil, err
 	}
 	switch {
-	case d.taken():
+	case d.Taken:
 		use, err = d.chooseTaken(etcd, choice)
-	case etcd == nil, etcd.empty() && (own || !hasLog(d.fs(), d.etcdLog())):
-		return ownData, etcd, nil
+	case etcd == nil, etcd.empty() && (own || !etcd.hasLog()):
+		use = ownData
 	case !own && choice != Again && etcd.takenBefore():
 		err = fmt.Errorf("cairn: the files of the etcd in %s were taken over before, and lack all "+
 			"later writes. The member kept its data in %s or beside a link, and they are not "+
@@ -47,26 +50,54 @@ func (d Dir) choose(choice string) (use source, etcd *Etcd, err error) {
 		err = fmt.Errorf("cairn: %s has the database of a cairn, and one of an etcd that does not "+
 			"belong to its log. If %s is a backup, restore it with \"cairn restore\". Or start "+
 			"once with --take-over=keep to go on with the data of cairn",
-			d.member(), filepath.Join(d.etcdSnap(), "db"))
+			d.Home, filepath.Join(d.etcdSnap(), "db"))
+	}
+	if etcd != nil {
+		err = cmp.Or(etcd.unread, err)
 	}
 	return use, etcd, err
+}
+
+// diskFailed reports whether an error hides what the files of an etcd have. Files that belong to
+// another user do not keep a member from its own data.
+func diskFailed(err error) bool {
+	return vfs.IsUnreadable(err) && !errors.Is(err, os.ErrPermission)
+}
+
+// noteRead returns its argument.
+func (e *Etcd) noteRead(err error) error {
+	if diskFailed(err) {
+		e.unread = cmp.Or(e.unread, err)
+	}
+	return err
+}
+
+func (e *Etcd) loadLog(dir string) (*wal.Recovered, error) {
+	log, err := wal.Load(e.dir.fs(), dir)
+	return log, e.noteRead(err)
+}
+
+func (e *Etcd) hasLog() bool {
+	found, err := wal.Exists(e.dir.fs(), e.dir.etcdLog())
+	return e.noteRead(err) != nil || found
 }
 
 // takenBefore reports whether a cairn has served beside these files. The releases up to 0.4.0 wrote
 // no mark, but their log may have outlasted the container in --wal-dir.
 func (e *Etcd) takenBefore() bool {
-	d := e.dir
-	if exists(d.fs(), filepath.Join(d.etcdSnap(), takenMark)) {
+	d, p := e.dir, e.dir.probe()
+	marked, inPlace := p.Exists(filepath.Join(d.etcdSnap(), takenMark)), d.memberKeepsName(p)
+	if e.noteRead(p.Err()) != nil || marked {
 		return true
 	}
-	if d.WALPath == "" || !d.memberKeepsName() {
+	if d.WALPath == "" || !inPlace {
 		return false
 	}
-	later, err := wal.Load(d.fs(), filepath.Join(d.WALPath, takenDir))
+	later, err := e.loadLog(filepath.Join(d.WALPath, takenDir))
 	if err != nil {
 		return false
 	}
-	log, err := wal.Load(d.fs(), d.WALPath)
+	log, err := e.loadLog(d.WALPath)
 	if err != nil || log.Metadata != later.Metadata {
 		return false
 	}
@@ -75,8 +106,12 @@ func (e *Etcd) takenBefore() bool {
 }
 
 // chooseTaken is choose for a member in cairn/.
-func (d Dir) chooseTaken(etcd *Etcd, choice string) (source, error) {
-	o, err := readOrigin(d.fs(), d.member())
+func (d Scanned) chooseTaken(etcd *Etcd, choice string) (source, error) {
+	o, err := readOrigin(d.fs(), d.Home)
+	if err != nil {
+		return 0, err
+	}
+	beside, err := d.in(memberDir).Scan()
 	if err != nil {
 		return 0, err
 	}
@@ -90,7 +125,7 @@ func (d Dir) chooseTaken(etcd *Etcd, choice string) (source, error) {
 		return ownData, nil
 	case fate == hasRun:
 		what = "an etcd has run on " + d.Path
-	case d.in(memberDir).hasDatabase():
+	case beside.HasDatabase:
 		other = restoredData
 	case etcd == nil || etcd.empty(): // deleted, as a whole or in part
 		return ownData, nil
@@ -115,7 +150,7 @@ func (d Dir) chooseTaken(etcd *Etcd, choice string) (source, error) {
 	}
 	return 0, fmt.Errorf("%sStart once with --take-over=keep to go on with the data in %s, which "+
 		"cairn has served, or with --take-over=again to use those in %s",
-		text, d.member(), d.etcdMember())
+		text, d.Home, d.etcdMember())
 }
 
 // fate is what has happened to the data of an etcd since a take-over.
@@ -129,17 +164,17 @@ const (
 
 func (e *Etcd) fateSince(o origin) fate {
 	d, applied := e.dir, e.applied()
-	log, err := wal.Load(d.fs(), d.etcdLog())
+	log, err := e.loadLog(d.etcdLog())
 	if err != nil {
 		log = &wal.Recovered{} // an operator may delete it
-	} else if log.HardState.GetTerm() <= machine.FoundingTerm && d.etcdLogIsNewer() {
+	} else if log.HardState.GetTerm() <= machine.FoundingTerm && e.logIsNewer() {
 		return replaced // all restored directories have the same indexes
 	}
 	applied = max(applied, log.Start.Index) // as takeover.read does
 	if e.db.Change() == o.Change && applied >= o.Applied {
 		return untouched
 	}
-	if mine, myErr := d.takenLog(); err == nil && myErr == nil {
+	if mine, myErr := d.takenLog(); e.noteRead(myErr) == nil && err == nil {
 		if log.Metadata != mine.Metadata {
 			return replaced
 		}
@@ -156,19 +191,26 @@ func (e *Etcd) fateSince(o origin) fate {
 	return untouched
 }
 
-// etcdLogIsNewer reports whether the log of the etcd was written after the take-over.
-func (d Dir) etcdLogIsNewer() bool {
-	taken, err := d.fs().Stat(filepath.Join(d.member(), originFile))
-	names, _ := d.fs().List(d.etcdLog())
-	return err == nil && slices.ContainsFunc(names, func(n string) bool {
+// logIsNewer reports whether the log of the etcd was written after the take-over.
+func (e *Etcd) logIsNewer() bool {
+	d := e.dir
+	taken, err := d.fs().Stat(filepath.Join(d.Home, originFile))
+	names, listErr := d.fs().List(d.etcdLog())
+	if e.noteRead(cmp.Or(err, listErr)) != nil {
+		return false
+	}
+	return slices.ContainsFunc(names, func(n string) bool {
 		info, err := d.fs().Stat(filepath.Join(d.etcdLog(), n))
-		return err == nil && isSegment(n) && info.ModTime().After(taken.ModTime())
+		return e.noteRead(err) == nil && isSegment(n) && info.ModTime().After(taken.ModTime())
 	})
 }
 
 // applied is the last entry in the database, 0 if it cannot be read.
 func (e *Etcd) applied() uint64 {
-	index, _ := machine.AppliedIndex(e.db.Engine())
+	index, err := machine.AppliedIndex(e.db.Engine())
+	if e.noteRead(err) != nil {
+		return 0
+	}
 	return index
 }
 
@@ -176,10 +218,11 @@ func (e *Etcd) applied() uint64 {
 func (e *Etcd) empty() bool {
 	found := false
 	for _, s := range []engine.Space{engine.Key, engine.Members} {
-		if e.db.Engine().Scan(s, nil, nil, func(_, _ []byte) bool {
+		err := e.db.Engine().Scan(s, nil, nil, func(_, _ []byte) bool {
 			found = true
 			return false
-		}) != nil {
+		})
+		if e.noteRead(err) != nil {
 			return false
 		}
 	}
@@ -189,22 +232,22 @@ func (e *Etcd) empty() bool {
 // withinLog reports whether the etcd has made its database from the log of the cairn. Then the log
 // has everything that the etcd has done, and the cairn can go on with it.
 func (e *Etcd) withinLog() bool {
-	log, err := wal.Load(e.dir.fs(), e.dir.WAL())
+	log, err := e.loadLog(e.dir.Log)
 	at := e.applied()
 	return err == nil && (at == 0 || log.Start.Index <= at && at <= lastIndex(log))
 }
 
 // takenLog reads the log of a member in cairn/.
-func (d Dir) takenLog() (*wal.Recovered, error) {
-	rec, err := wal.Load(d.fs(), d.WAL())
+func (d Scanned) takenLog() (*wal.Recovered, error) {
+	rec, err := wal.Load(d.fs(), d.Log)
 	if errors.Is(err, wal.ErrNotFound) { // format 1, after an interrupted --take-over=again
-		return wal.Load(d.fs(), d.WAL()+oldSuffix)
+		return wal.Load(d.fs(), d.Log+oldSuffix)
 	}
 	return rec, err
 }
 
 // hasOthers reports whether the cluster of a stopped member has other members.
-func (d Dir) hasOthers() (bool, error) {
+func (d Scanned) hasOthers() (bool, error) {
 	rec, err := d.takenLog()
 	if err != nil {
 		return false, err
@@ -222,14 +265,15 @@ func (d Dir) hasOthers() (bool, error) {
 	return len(members) > 1, err
 }
 
-// checkOneVersion returns an error unless a start would use the data of a cairn without a question.
-func (d Dir) checkOneVersion() error {
-	if err := d.CheckForeign(); err != nil {
-		return err
+// scanOneVersion returns an error unless a start would use the data of a cairn without a question.
+func (d Dir) scanOneVersion() (Scanned, error) {
+	s, err := d.scanOwn()
+	if err != nil {
+		return s, err
 	}
-	_, etcd, err := d.choose(Refuse)
+	_, etcd, err := s.choose(Refuse)
 	if etcd != nil {
 		_ = etcd.Close()
 	}
-	return err
+	return s, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -40,11 +41,11 @@ func TestRestoreIsAllOrNothing(t *testing.T) {
 		whole := 0
 		for i, fs := range crashed {
 			d.FS = fs
-			if d.HasMember() {
+			if d.now().HasMember {
 				whole++
 			} else {
-				if isDir(fs, d.unfinished()) {
-					require.ErrorContains(t, d.CheckNew(), "interrupted")
+				if isDir(fs, d.now().Staging.Path) {
+					require.ErrorContains(t, d.refusal(layout.Start), "interrupted")
 				}
 				_, err := d.Restore(context.Background(), restoration(members...))
 				require.NoError(t, err, "crash %d: %q", i, everything(t, fs, "/"))
@@ -68,7 +69,7 @@ func TestRestoreIsAllOrNothing(t *testing.T) {
 					break
 				}
 				d.FS = fs
-				if !d.HasMember() { // otherwise the error came after the last rename
+				if !d.now().HasMember { // otherwise the error came after the last rename
 					require.Equal(t, []string{"/backup.db"}, everything(t, fs, "/"), "%v %d", op,
 						skip)
 				}
@@ -120,7 +121,7 @@ func TestExportIsAllOrNothing(t *testing.T) {
 					break
 				}
 				to := Dir{FS: fs, Path: "/back", WALPath: place}
-				if to.HasMember() {
+				if to.now().HasMember {
 					late++
 					require.ErrorContains(t, d.checkExported(), "were exported to /back")
 					isExported(t, to)
@@ -153,7 +154,7 @@ func TestInterruptedExport(t *testing.T) {
 		}) {
 			d.FS = fs
 			to := Dir{FS: fs, Path: "/back", WALPath: place}
-			if to.HasMember() {
+			if to.now().HasMember {
 				complete++
 				require.ErrorContains(t, d.checkExported(), "were exported to /back")
 				isExported(t, to)
@@ -214,7 +215,7 @@ func TestTakeOverIsAllOrNothing(t *testing.T) {
 		for i, fs := range crashed {
 			d.FS = fs
 			finishRename(t, fs)
-			require.False(t, d.HasProxy())
+			require.False(t, d.now().HasProxy)
 			taken, err := takeOver(t, d, smallLog)
 			require.NoError(t, err)
 			if taken != nil {
@@ -298,8 +299,8 @@ func TestMigrationSurvivesACrash(t *testing.T) {
 			require.Greater(t, len(states), 3)
 			for _, fs := range states {
 				d.FS = fs
-				require.False(t, d.HasProxy())
-				require.True(t, isDir(fs, d.proxy()) || !d.hasEtcd(), "an etcd could start")
+				require.False(t, d.now().HasProxy)
+				require.True(t, isDir(fs, d.proxy()) || !d.now().HasEtcd, "an etcd could start")
 				_, err := takeOver(t, d, choosing(tc.choice))
 				require.NoError(t, err, everything(t, fs, "/"))
 				isSettled(t, d)

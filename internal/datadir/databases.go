@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
@@ -21,11 +22,7 @@ import (
 )
 
 const (
-	firstDatabase  = "db"
-	databasePrefix = "db-"
-	currentFile    = "current"
-	removedPrefix  = databasePrefix + "removed-" // of a database that is being deleted
-	tmpSuffix      = ".tmp"
+	removedPrefix = databasePrefix + "removed-" // of a database that is being deleted
 	// There may be several databases for one index: a heal brings one, and a snapshot another one.
 	againSuffix  = "-again"
 	receivedFile = "received.tmp" // a snapshot that is being received
@@ -40,7 +37,7 @@ const (
 // A replaced database stays open for its readers, until Remove closes and deletes it. The next Open
 // deletes what is left of others.
 type Databases struct {
-	dir     Dir
+	dir     Scanned
 	fs      vfs.FS
 	machine machine.Config
 	engine  OpenEngine
@@ -55,7 +52,7 @@ type OpenEngine func(fs vfs.FS, dir string) (engine.Engine, error)
 
 // Databases returns the databases of the member. openFiles bounds the files that each keeps open; 0
 // stands for the engine's default.
-func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
+func (d Scanned) Databases(cfg machine.Config, openFiles int) *Databases {
 	all := d.DatabasesOn(func(fs vfs.FS, dir string) (engine.Engine, error) {
 		return pebble.Open(fs, dir,
 			pebble.Options{OpenFiles: openFiles, Quota: d.QuotaBytes, Log: d.Logger,
@@ -67,7 +64,7 @@ func (d Dir) Databases(cfg machine.Config, openFiles int) *Databases {
 }
 
 // DatabasesOn returns the databases of a member that uses another engine, as the simulator does.
-func (d Dir) DatabasesOn(open OpenEngine, cfg machine.Config) *Databases {
+func (d Scanned) DatabasesOn(open OpenEngine, cfg machine.Config) *Databases {
 	return &Databases{
 		dir:       d,
 		fs:        d.fs(),
@@ -79,21 +76,21 @@ func (d Dir) DatabasesOn(open OpenEngine, cfg machine.Config) *Databases {
 
 func databaseName(index uint64) string { return fmt.Sprintf("%s%016x", databasePrefix, index) }
 
-func (d *Databases) path(name string) string { return filepath.Join(d.dir.member(), name) }
+func (d *Databases) path(name string) string { return filepath.Join(d.dir.Home, name) }
 
-func (d *Databases) exists(name string) bool {
-	_, err := d.fs.Stat(d.path(name))
-	return err == nil
-}
+func (d *Databases) exists(name string) (bool, error) { return layout.Exists(d.fs, d.path(name)) }
 
 // current returns the name of the database in use.
 func (d *Databases) current() (string, error) {
-	name, _, err := d.readCurrent()
+	name, _, err := readCurrent(d.fs, d.dir.Home)
 	return name, err
 }
 
-func (d *Databases) readCurrent() (name string, prefixed bool, err error) {
-	b, err := vfs.ReadFile(d.fs, d.path(currentFile), int64(len(currentPrefix))+maxName)
+func currentContent(name string) []byte { return []byte(currentPrefix + name + "\n") }
+
+func readCurrent(fs vfs.FS, home string) (name string, prefixed bool, err error) {
+	path := filepath.Join(home, currentFile)
+	b, err := vfs.ReadFile(fs, path, int64(len(currentPrefix))+maxName)
 	if vfs.IsNotExist(err) {
 		return firstDatabase, false, nil
 	}
@@ -101,10 +98,9 @@ func (d *Databases) readCurrent() (name string, prefixed bool, err error) {
 		return "", false, err
 	}
 	name, prefixed = strings.CutPrefix(strings.TrimSpace(string(b)), currentPrefix)
-	known := name == firstDatabase || strings.HasPrefix(name, databasePrefix)
-	if !known || strings.ContainsAny(name, `/\`) {
+	if !layout.IsDatabase(name) || strings.ContainsAny(name, `/\`) {
 		return "", false, fmt.Errorf("cairn: %s names %q, which is no database: "+
-			"replace this member, or restore a backup", d.path(currentFile), name)
+			"replace this member, or restore a backup", path, name)
 	}
 	return name, prefixed, nil
 }
@@ -113,7 +109,7 @@ func (d *Databases) readCurrent() (name string, prefixed bool, err error) {
 func (d *Databases) Use(m *machine.Machine) error { return d.use(nameOf(m)) }
 
 func (d *Databases) use(name string) error {
-	path, content := d.path(currentFile), []byte(currentPrefix+name+"\n")
+	path, content := d.path(currentFile), currentContent(name)
 	if sabotage.On(d.dir.Sabotage.ForgetUse) {
 		return cmp.Or(vfs.WriteFile(d.fs, path+tmpSuffix, content),
 			d.fs.Rename(path+tmpSuffix, path))
@@ -168,12 +164,13 @@ func (d *Databases) openExamined(start uint64, m *machine.Machine) (*machine.Mac
 }
 
 func (d *Databases) checkPresent(name string, start uint64) error {
-	if d.exists(name) || name == firstDatabase && start == 0 {
-		return nil
+	found, err := d.exists(name)
+	if err != nil || found || name == firstDatabase && start == 0 {
+		return err
 	}
 	return fmt.Errorf("cairn: the database %s is missing, but the log continues it (%s): "+
 		"restore the data directory from a backup, or move both away and let the member join anew",
-		d.path(name), d.dir.WAL())
+		d.path(name), d.dir.Log)
 }
 
 func (d *Databases) checkRecent(m *machine.Machine, start uint64) error {
@@ -182,7 +179,7 @@ func (d *Databases) checkRecent(m *machine.Machine, start uint64) error {
 	}
 	return fmt.Errorf("cairn: the database in %s is missing or older (index %d) than the log in "+
 		"%s, which starts at index %d: restore the data directory from a backup",
-		d.dir.member(), m.Applied(), d.dir.WAL(), start)
+		d.dir.Home, m.Applied(), d.dir.Log, start)
 }
 
 // next returns the name of the database that a start opens. interrupted is set if a crash has
@@ -197,7 +194,7 @@ func (d *Databases) next(start uint64) (name string, interrupted bool, err error
 	if !newer || received == name {
 		return name, false, nil
 	}
-	all, err := d.fs.List(d.dir.member())
+	all, err := d.fs.List(d.dir.Home)
 	for _, n := range all {
 		if strings.HasPrefix(n, received) && !strings.HasSuffix(n, tmpSuffix) {
 			return n, true, nil
@@ -208,12 +205,12 @@ func (d *Databases) next(start uint64) (name string, interrupted bool, err error
 
 // removeAllBut deletes the databases that earlier runs have left behind.
 func (d *Databases) removeAllBut(inUse string) error {
-	names, err := d.fs.List(d.dir.member())
+	names, err := d.fs.List(d.dir.Home)
 	if err != nil {
 		return err
 	}
 	for _, n := range names {
-		left := n == firstDatabase || strings.HasPrefix(n, databasePrefix) || n == receivedFile
+		left := layout.IsDatabase(n) || n == receivedFile
 		if left && n != inUse {
 			if err := d.delete(n); err != nil {
 				return err
@@ -253,8 +250,12 @@ func (d *Databases) Receive(
 	// The source of a heal may lag. But the index in the name must not go down, or next could take
 	// the replaced database for the newer one.
 	name := max(databaseName(index), strings.ReplaceAll(inUse, againSuffix, ""))
-	for d.exists(name) { // perhaps in use, or replaced and still open
+	p := d.dir.probe()
+	for p.Exists(d.path(name)) { // perhaps in use, or replaced and still open
 		name += againSuffix
+	}
+	if err := p.Err(); err != nil {
+		return nil, err
 	}
 	if len(name) >= maxName {
 		return nil, errors.New("cairn: too many replaced databases are open: try again in a minute")
@@ -330,7 +331,7 @@ func (d *Databases) complete(name string, fill func(engine.Engine) error) error 
 	if err != nil {
 		return errors.Join(err, d.fs.RemoveAll(partial))
 	}
-	return vfs.SyncDir(d.fs, d.dir.member())
+	return vfs.SyncDir(d.fs, d.dir.Home)
 }
 
 // Remove closes a database that is not in use, and deletes it. It waits for the readers of the
@@ -354,7 +355,7 @@ func (d *Databases) Remove(m *machine.Machine) error {
 	if err := d.fs.Rename(d.path(name), gone); err != nil {
 		return err
 	}
-	if err := vfs.SyncDir(d.fs, d.dir.member()); err != nil {
+	if err := vfs.SyncDir(d.fs, d.dir.Home); err != nil {
 		return err
 	}
 	return d.fs.RemoveAll(gone)

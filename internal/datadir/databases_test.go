@@ -22,8 +22,8 @@ import (
 
 func databases(t *testing.T) *Databases {
 	d := Dir{FS: vfstest.NewMemory(), Path: "data"}
-	require.NoError(t, d.Create())
-	return d.Databases(machine.Config{}, 0)
+	require.NoError(t, d.now().Create())
+	return d.now().Databases(machine.Config{}, 0)
 }
 
 // A file that names a missing database must not cost the databases that exist.
@@ -35,8 +35,8 @@ func TestMissingDatabaseRemovesNoOther(t *testing.T) {
 	require.NoError(t, d.use(databaseName(7)))
 	_, err = d.Open(0)
 	require.ErrorContains(t, err, "db-0000000000000007 is missing")
-	require.True(t, d.exists(firstDatabase))
-	require.False(t, d.exists(databaseName(7)))
+	require.True(t, d.has(firstDatabase))
+	require.False(t, d.has(databaseName(7)))
 
 	require.NoError(t, d.use(firstDatabase))
 	m, err = d.Open(0)
@@ -68,21 +68,21 @@ func TestReplacedDatabasesAreRemoved(t *testing.T) {
 	second, err := d.Receive(context.Background(), 7, image(t, first, 7))
 	require.NoError(t, err)
 	require.NoError(t, d.Use(second))
-	require.True(t, d.exists(firstDatabase), "it is still open")
+	require.True(t, d.has(firstDatabase), "it is still open")
 	require.NoError(t, d.Remove(first))
-	require.False(t, d.exists(firstDatabase))
+	require.False(t, d.has(firstDatabase))
 
 	third, err := d.Receive(context.Background(), 9, image(t, second, 9))
 	require.NoError(t, err)
 	fourth, err := d.Receive(context.Background(), 9, image(t, second, 9))
 	require.NoError(t, err, "a snapshot may come twice")
 	require.NoError(t, d.Remove(third)) // raft did not want it
-	require.False(t, d.exists(databaseName(9)))
+	require.False(t, d.has(databaseName(9)))
 	require.NoError(t, fourth.Engine().Close())
-	require.True(t, d.exists(databaseName(9)+againSuffix))
+	require.True(t, d.has(databaseName(9)+againSuffix))
 
 	require.ErrorContains(t, d.Remove(second), "is in use")
-	require.True(t, d.exists(databaseName(7)), "the next start opens it")
+	require.True(t, d.has(databaseName(7)), "the next start opens it")
 }
 
 // The log continues a snapshot from its index. A sender that fails may send a database that is
@@ -93,7 +93,7 @@ func TestASnapshotMustBeAtItsIndex(t *testing.T) {
 	require.NoError(t, err)
 	_, err = d.Receive(context.Background(), 7, image(t, first, 8))
 	require.ErrorContains(t, err, "the snapshot is for index 7, but its database is at 8")
-	require.False(t, d.exists(databaseName(7)))
+	require.False(t, d.has(databaseName(7)))
 	require.NoError(t, first.Engine().Close())
 }
 
@@ -115,10 +115,10 @@ func TestHealedDatabaseIsKept(t *testing.T) {
 	name, err := d.current()
 	require.NoError(t, err)
 	require.Equal(t, databaseName(9), name)
-	require.True(t, d.exists(databaseName(7)), "a start that fails deletes nothing")
+	require.True(t, d.has(databaseName(7)), "a start that fails deletes nothing")
 	m, err := d.Open(0)
 	require.NoError(t, err)
-	require.False(t, d.exists(databaseName(7)))
+	require.False(t, d.has(databaseName(7)))
 	require.NoError(t, m.Engine().Close())
 }
 
@@ -154,7 +154,7 @@ func TestHealAtTheSameIndex(t *testing.T) {
 		require.NoError(t, d.Remove(last))
 		name, err := d.current()
 		require.NoError(t, err)
-		names, err := d.fs.List(d.dir.member())
+		names, err := d.fs.List(d.dir.now().Home)
 		require.NoError(t, err)
 		require.Equal(t, []string{currentFile, name}, names)
 		last = m
@@ -165,8 +165,8 @@ func TestHealAtTheSameIndex(t *testing.T) {
 func TestRemovalIsTriedAgain(t *testing.T) {
 	faults := vfstest.NewFaults(vfstest.NewMemory(), 1)
 	dir := Dir{FS: faults, Path: "data"}
-	require.NoError(t, dir.Create())
-	d := dir.Databases(machine.Config{}, 0)
+	require.NoError(t, dir.now().Create())
+	d := dir.now().Databases(machine.Config{}, 0)
 	first, err := d.Open(0)
 	require.NoError(t, err)
 	// The rules are for what Remove does alone: the engine works beside it.
@@ -177,14 +177,14 @@ func TestRemovalIsTriedAgain(t *testing.T) {
 		faults.Add(vfstest.Rule{Op: op, Path: path, Err: syscall.EIO})
 		require.ErrorIs(t, d.Remove(m), syscall.EIO)
 		faults.Clear()
-		names, err := d.fs.List(d.dir.member())
+		names, err := d.fs.List(d.dir.now().Home)
 		require.NoError(t, err)
 		require.Greater(t, len(names), 1, "the database is still there")
 	}
 	require.NoError(t, first.Engine().Close())
 	first, err = d.Open(0)
 	require.NoError(t, err)
-	names, err := d.fs.List(d.dir.member())
+	names, err := d.fs.List(d.dir.now().Home)
 	require.NoError(t, err)
 	require.Equal(t, []string{firstDatabase}, names)
 	require.NoError(t, first.Engine().Close())
@@ -196,12 +196,12 @@ func TestDataDirectorySurvivesAPowerLossAfterASecondStart(t *testing.T) {
 	faults := vfstest.NewFaults(disk, 1)
 	dir := Dir{FS: faults, Path: "var/data"}
 	faults.Add(vfstest.Rule{Op: vfstest.OpSyncDir, Err: syscall.EIO})
-	require.Error(t, dir.Create())
+	require.Error(t, dir.now().Create())
 	require.NoError(t, disk.MkdirAll("var/data/member", vfs.DirMode))
 	faults.Clear()
-	require.NoError(t, dir.Create())
+	require.NoError(t, dir.now().Create())
 	require.NoError(t, dir.CreateLog(1, 2, nil, wal.Options{}))
-	require.True(t, Dir{FS: disk.Crash(1, vfstest.Loss{}), Path: "var/data"}.HasLog())
+	require.True(t, Dir{FS: disk.Crash(1, vfstest.Loss{}), Path: "var/data"}.now().HasLog)
 }
 
 // A database that cannot be opened must not cost the others, which may be all that is left.
@@ -222,19 +222,19 @@ func TestDamagedDatabaseRemovesNoOther(t *testing.T) {
 	}
 	_, err = d.Open(0)
 	require.Error(t, err)
-	require.True(t, d.exists(firstDatabase))
+	require.True(t, d.has(firstDatabase))
 }
 
 // What a flush has made durable is there after a power loss that follows the first start.
 func TestFirstDatabaseSurvivesAPowerLoss(t *testing.T) {
 	disk := vfstest.NewMemory()
 	dir := Dir{FS: disk, Path: "data"}
-	require.NoError(t, dir.Create())
+	require.NoError(t, dir.now().Create())
 	me := cluster.Member{ID: 1, PeerURLs: []string{"http://a:1"}}
 	require.NoError(t, dir.CreateLog(1, 2, []cluster.Member{me}, wal.Options{}))
 	log, rec, err := dir.OpenLog(wal.Options{})
 	require.NoError(t, err)
-	m, err := dir.Databases(machine.Config{}, 0).Open(0)
+	m, err := dir.now().Databases(machine.Config{}, 0).Open(0)
 	require.NoError(t, err)
 	require.NoError(t, m.Apply(rec.Entries, &machine.Effects{}))
 	require.NoError(t, m.Engine().Flush())
@@ -246,6 +246,6 @@ func TestFirstDatabaseSurvivesAPowerLoss(t *testing.T) {
 	_, rec, err = dir.OpenLog(wal.Options{})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, rec.Start.Index)
-	_, err = dir.Databases(machine.Config{}, 0).Open(rec.Start.Index)
+	_, err = dir.now().Databases(machine.Config{}, 0).Open(rec.Start.Index)
 	require.NoError(t, err)
 }

@@ -22,18 +22,16 @@ package datadir
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -59,7 +57,8 @@ type Dir struct {
 	home string // the directory of the member in Path; "" stands for the one that a start uses
 }
 
-const memberDir = "member"
+// readFS saves the search for the owner of new files.
+func (d Dir) readFS() vfs.FS { return cmp.Or(d.FS, vfs.OS()) }
 
 func (d Dir) fs() vfs.FS {
 	if d.FS == nil {
@@ -77,128 +76,51 @@ func (d Dir) in(home string) Dir {
 	return d
 }
 
-func (d Dir) member() string {
-	if d.taken() {
-		return filepath.Join(d.Path, takenDir)
-	}
-	return filepath.Join(d.Path, cmp.Or(d.home, memberDir))
-}
-
-func (d Dir) proxy() string { return filepath.Join(d.Path, "proxy") }
-
-// WAL is the directory of the write-ahead log.
-func (d Dir) WAL() string {
-	if d.WALPath == "" {
-		return filepath.Join(d.member(), "wal")
-	}
-	own := filepath.Join(d.WALPath, takenDir)
-	if d.taken() {
-		rel, inside := below(d.etcdMember(), d.WALPath)
-		if moved := filepath.Join(d.member(), rel); inside && isDir(d.fs(), moved) {
-			return moved
-		}
-		return own
-	}
-	if isDir(d.fs(), own) && hasLog(d.fs(), own) && !hasLog(d.fs(), d.WALPath) {
-		return own
-	}
-	return d.WALPath
-}
+func (d Dir) proxy() string { return filepath.Join(d.Path, layout.ProxyDir) }
 
 // ProxyCluster is the file in which a proxy keeps the members that it has found.
 func (d Dir) ProxyCluster() string { return filepath.Join(d.proxy(), "cluster") }
 
 // Certificates is the directory for the certificate that the server makes for itself. side is
 // "client" or "peer".
-func (d Dir) Certificates(side string) string { return filepath.Join(d.Path, "fixtures", side) }
+func (d Dir) Certificates(side string) string {
+	return filepath.Join(d.Path, layout.CertificatesDir, side)
+}
 
 // DataDisk returns the directory for whose disk the operator has to provide space.
-func (d Dir) DataDisk() string {
-	if d.chosenDir(d.member()) {
-		return d.member()
+func (d Scanned) DataDisk() string {
+	if p := d.probe(); p.IsVolume(d.Home) || p.Err() != nil {
+		return d.Home
 	}
 	return d.Path
 }
 
-// HasMemberDir reports whether the data directory is meant for a member, even an empty one.
-func (d Dir) HasMemberDir() bool { return isDir(d.fs(), d.member()) }
-
-// HasMember reports whether a member has used this data directory. An empty member/ does not count:
-// it may be a new volume.
-func (d Dir) HasMember() bool {
-	switch fs := d.fs(); {
-	case !isDir(fs, d.member()):
-		return false
-	case isDir(fs, d.unfinished()): // the database is the last thing that finish moves
-		return d.hasDatabase() || d.hasEtcd() || d.switching()
-	default:
-		return !vacant(fs, d.member())
-	}
-}
-
-// HasProxy reports whether a proxy has used this data directory.
-func (d Dir) HasProxy() bool {
-	_, err := d.fs().Stat(filepath.Join(d.proxy(), guardFile))
-	return err != nil && isDir(d.fs(), d.proxy())
-}
-
-func exists(fs vfs.FS, path string) bool {
-	_, err := fs.Stat(path)
-	return err == nil
-}
-
-func isDir(fs vfs.FS, path string) bool {
-	fi, err := fs.Stat(path)
-	return err == nil && fi.IsDir()
-}
-
-// HasLog reports whether a member has a log here. A member without one starts for the first time.
-// A log that cannot be read counts as a log: the caller gets the error when it opens the log.
-func (d Dir) HasLog() bool { return hasLog(d.fs(), d.WAL()) }
-
-func hasLog(fs vfs.FS, dir string) bool {
-	found, err := wal.Exists(fs, dir)
-	return found || err != nil
-}
-
-// hasDatabase reports whether the directory of the member has a database of a cairn.
-func (d Dir) hasDatabase() bool {
-	names, _ := d.fs().List(d.member())
-	return slices.ContainsFunc(names, func(n string) bool {
-		dir := filepath.Join(d.member(), n)
-		return (n == firstDatabase || strings.HasPrefix(n, databasePrefix)) &&
-			isDir(d.fs(), dir) && !d.newVolume(dir)
-	})
-}
-
-// CheckForeign returns an error if the directory has the data of a newer cairn, or those of an etcd
+// scanOwn returns an error if the directory has the data of a newer cairn, or those of an etcd
 // that no member has taken over.
-func (d Dir) CheckForeign() error {
-	if err := d.CheckFormat(); err != nil {
-		return err
+func (d Dir) scanOwn() (Scanned, error) {
+	s, err := d.ScanKnown()
+	if err == nil {
+		_, err = layout.Plan(s.State, layout.ReadData)
 	}
-	if err := d.checkNotSwitching(); err != nil {
-		return err
-	}
-	if d.hasEtcd() && !d.taken() && !d.hasDatabase() {
-		return fmt.Errorf("cairn: %s has the data of an etcd: start a cairn on it, which takes them "+
-			"over, or use a snapshot of \"etcdctl snapshot save\"", d.Path)
-	}
-	return nil
+	return s, err
 }
 
 // Create makes the directories of a member and, if they exist already, leaves them as they are.
-func (d Dir) Create() error { return MakeDir(d.fs(), d.member()) }
+func (d Scanned) Create() error { return MakeDir(d.fs(), d.Home) }
 
 // CreateLog makes the log of a new member. The logs of a new cluster's first members all begin with
 // the same entries, which add these members. The log of a member that joins a running cluster
 // begins without entries: first is empty. After a crash the log is there as a whole or not at all.
 func (d Dir) CreateLog(me, id cluster.ID, first []cluster.Member, o wal.Options) error {
-	if err := MakeDir(d.fs(), filepath.Dir(d.WAL())); err != nil {
+	at, err := d.locate()
+	if err != nil {
+		return err
+	}
+	if err := MakeDir(d.fs(), filepath.Dir(at.Log)); err != nil {
 		return err
 	}
 	// An earlier start may have been killed before it had made the names of directories durable.
-	if err := syncNames(d.fs(), d.member()); err != nil {
+	if err := syncNames(d.fs(), at.Home); err != nil {
 		return err
 	}
 	var begin wal.Beginning
@@ -219,7 +141,7 @@ func (d Dir) CreateLog(me, id cluster.ID, first []cluster.Member, o wal.Options)
 	if sabotage.On(d.Sabotage.MembersLater) {
 		begin, later = later, begin
 	}
-	log, err := wal.CreateFrom(d.fs(), d.WAL(), meta, begin, o)
+	log, err := wal.CreateFrom(d.fs(), at.Log, meta, begin, o)
 	if err != nil {
 		return err
 	}
@@ -245,7 +167,11 @@ func continued(rec *wal.Recovered, at, term uint64, conf *raftpb.ConfState) wal.
 
 // OpenLog opens the write-ahead log. It returns an error if the data of the member were exported.
 func (d Dir) OpenLog(o wal.Options) (*wal.Log, *wal.Recovered, error) {
-	log, rec, err := wal.Open(d.fs(), d.WAL(), o)
+	at, err := d.locate()
+	if err != nil {
+		return nil, nil, err
+	}
+	log, rec, err := wal.Open(d.fs(), at.Log, o)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -273,8 +199,8 @@ func syncNames(fs vfs.FS, dir string) error {
 // MakeDir makes a directory and the missing directories above it, and syncs the parent of each: a
 // directory whose name is not durable is lost in a crash, with everything in it.
 func MakeDir(fs vfs.FS, dir string) error {
-	if _, err := fs.Stat(dir); err == nil {
-		return nil
+	if _, err := fs.Stat(dir); !vfs.IsAbsent(err) {
+		return err
 	}
 	parent := filepath.Dir(dir)
 	if parent != dir {

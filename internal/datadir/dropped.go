@@ -19,7 +19,10 @@ const (
 
 // Dropped returns what SaveDropped has stored, if anything.
 func (d Dir) Dropped() ([]string, error) {
-	path := filepath.Join(d.member(), droppedFile)
+	path, err := d.memberFile(droppedFile)
+	if err != nil {
+		return nil, err
+	}
 	b, err := vfs.ReadFile(d.fs(), path, maxDropped)
 	if vfs.IsNotExist(err) {
 		return nil, nil
@@ -36,8 +39,12 @@ func (d Dir) Dropped() ([]string, error) {
 
 // SaveDropped stores peer URLs durably. It stores nothing in a directory of an earlier format.
 func (d Dir) SaveDropped(urls []string) error {
-	if n, err := readFormat(d.fs(), d.member()); err != nil || n < droppedFormat {
+	path, err := d.memberFile(droppedFile)
+	if err != nil {
 		return err
 	}
-	return d.putMemberFile(droppedFile, droppedHead+strings.Join(urls, "\n")+"\n")
+	if n, err := readFormat(d.fs(), filepath.Dir(path)); err != nil || n < droppedFormat {
+		return err
+	}
+	return d.putFile(path, droppedHead+strings.Join(urls, "\n")+"\n")
 }

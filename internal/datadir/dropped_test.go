@@ -11,8 +11,8 @@ import (
 func TestDroppedMembersAreStoredFromFormat4On(t *testing.T) {
 	const version1 = "cairn dropped 1\nhttp://b:2380\nhttp://c:2380\n"
 	d, urls := Dir{Path: t.TempDir()}, []string{"http://b:2380", "http://c:2380"}
-	file := filepath.Join(d.member(), droppedFile)
-	require.NoError(t, os.Mkdir(d.member(), 0o700))
+	file := filepath.Join(d.now().Home, droppedFile)
+	require.NoError(t, os.Mkdir(d.now().Home, 0o700))
 	for _, format := range []string{"3\n", "4\n"} {
 		require.NoFileExists(t, file)
 		require.NoError(t, d.putMemberFile(formatFile, format))

@@ -23,8 +23,10 @@ import (
 // Etcd is the data of a stopped etcd in a data directory. It stays locked until Close, so that no
 // etcd starts on it. Nothing in it is ever changed.
 type Etcd struct {
-	dir Dir
+	dir Scanned
 	db  *snapshot.File
+	// unread is the first failed read of a comparison, whose result does not count then.
+	unread error
 }
 
 // etcdMember is the directory of an etcd's data.
@@ -41,15 +43,9 @@ func (d Dir) etcdLog() string {
 	return filepath.Join(d.etcdMember(), "wal")
 }
 
-// hasEtcd reports whether there is the database of an etcd.
-func (d Dir) hasEtcd() bool {
-	fi, err := d.fs().Stat(filepath.Join(d.etcdSnap(), "db"))
-	return err == nil && !fi.IsDir()
-}
-
 // OpenEtcd opens and locks the data of an etcd in the directory. It returns nil if there is none.
-func (d Dir) OpenEtcd() (*Etcd, error) {
-	if !d.hasEtcd() {
+func (d Scanned) OpenEtcd() (*Etcd, error) {
+	if !d.HasEtcd {
 		return nil, nil
 	}
 	db, err := snapshot.OpenFile(d.fs(), filepath.Join(d.etcdSnap(), "db"))

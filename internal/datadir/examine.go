@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -38,7 +40,7 @@ func (d *Databases) examine(log *wal.Recovered) (*machine.Machine, error) {
 	if err = d.checkRecent(m, start); err == nil && m.Applied() > lastIndex(log) {
 		err = fmt.Errorf("cairn: the database is ahead of the log: %s is at index %d, and %s ends "+
 			"at %d, so log entries were lost. %s",
-			d.path(name), m.Applied(), d.dir.WAL(), lastIndex(log), d.dir.withoutLog())
+			d.path(name), m.Applied(), d.dir.Log, lastIndex(log), d.dir.AdviceWithoutLog())
 	}
 	if err != nil {
 		return nil, errors.Join(err, m.Engine().Close())
@@ -55,7 +57,8 @@ func (d *Databases) read(name string, mayBeNew bool) (*machine.Machine, error) {
 		return nil, err
 	}
 	if err != nil && mayBeNew {
-		if names, _ := d.fs.List(d.path(name)); !slices.ContainsFunc(names, isTable) {
+		p := d.dir.probe()
+		if !slices.ContainsFunc(p.List(d.path(name)), isTable) && p.Err() == nil {
 			eng, err = mem.New(), nil
 		}
 	}
@@ -135,12 +138,13 @@ func cloneDatabase(fs vfs.FS, from, to string) error {
 	if err != nil && !vfs.IsNotExist(err) {
 		return err
 	}
+	p := layout.NewProbe(fs)
 	err = MakeDir(fs, to)
 	for _, n := range names {
 		a, b := filepath.Join(from, n), filepath.Join(to, n)
-		if err == nil && n != lockFile && !isDir(fs, a) {
+		if err == nil && n != lockFile && !p.IsDir(a) {
 			err = vfs.Copy(fs, a, b)
 		}
 	}
-	return err
+	return cmp.Or(err, p.Err())
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -55,12 +56,17 @@ type Exported struct {
 // must never be one member. An error before that leaves nothing, and after a crash the same export
 // can run again.
 func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
-	if err := cmp.Or(d.checkLinks(), d.checkOneVersion()); err != nil {
+	s, err := d.scanOneVersion()
+	if err := cmp.Or(s.DataLink.Err(), err); err != nil {
 		return nil, err
 	}
-	if !d.HasLog() {
+	return s.export(ctx, o)
+}
+
+func (d Scanned) export(ctx context.Context, o Export) (*Exported, error) {
+	if !d.HasLog {
 		return nil, fmt.Errorf("cairn: there is no member's log in %s. If the member has a --wal-dir, "+
-			"name it here, too", d.WAL())
+			"name it here, too", d.Log)
 	}
 	version := strings.TrimPrefix(o.Version, "v")
 	if !slices.Contains(EtcdVersions, version) {
@@ -76,7 +82,6 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 	if err != nil {
 		return nil, err
 	}
-	to := Dir{FS: d.FS, Path: path, WALPath: o.WALDir}
 	lock, err := d.lockLog()
 	if err != nil {
 		return nil, err
@@ -86,16 +91,20 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 	if err != nil {
 		return nil, err
 	}
+	to, err := Dir{FS: d.FS, Path: path, WALPath: o.WALDir}.Scan()
+	if err != nil {
+		return nil, err
+	}
 	// From now on no other export of the member can end.
 	if err := d.checkExported(); err != nil && !d.exportBroke(to) {
 		return nil, err
 	}
-	if err := errors.Join(to.checkVacant(), to.checkNoStandby()); err != nil {
+	if _, err := layout.Plan(to.State, layout.ExportInto); err != nil {
 		return nil, err
 	}
-	if exists(d.fs(), to.etcdSnap()) {
-		return nil, fmt.Errorf("cairn: %s exists, and an export cannot fill it in one step: "+
-			"export to another directory, and copy the files", to.etcdSnap())
+	missing, err := to.missing()
+	if err != nil {
+		return nil, err
 	}
 	all := d.Databases(machine.Config{}, 0)
 	m, err := all.examine(rec)
@@ -109,9 +118,9 @@ func (d Dir) Export(ctx context.Context, o Export) (*Exported, error) {
 	}
 	x := &export{Export: o, from: d, to: to, fs: d.fs(), version: version, log: rec,
 		result: &Exported{Version: version}}
-	missing, done := to.missing(), false
+	done := false
 	if err = x.begin(); err == nil {
-		scratch := filepath.Join(to.unfinished(), "replayed")
+		scratch := filepath.Join(to.Staging.Path, "replayed")
 		err = all.withReplayed(m, entries, scratch, func(m *machine.Machine) error {
 			x.machine, x.view = m, m.View()
 			if err := x.check(); err != nil {
@@ -155,13 +164,16 @@ var errNotStopped = errors.New("cairn: the member was killed, and its last chang
 	"log. Start all members once more, stop them with SIGTERM, and try again")
 
 // exported is the file that says where the data of the member went.
-func (d Dir) exported() string { return filepath.Join(d.member(), exportedFile) }
+func (d Scanned) exported() string { return filepath.Join(d.Home, exportedFile) }
 
 // checkExported returns an error if the data of the member were exported, because an etcd may be
 // running as this member.
 func (d Dir) checkExported() error {
-	path := d.exported()
-	b, err := vfs.ReadFile(d.fs(), path, maxPath)
+	path, err := d.memberFile(exportedFile)
+	if err != nil {
+		return err
+	}
+	b, err := vfs.ReadFile(d.fs(), path, layout.MaxPath)
 	switch {
 	case vfs.IsNotExist(err):
 		return nil
@@ -177,17 +189,17 @@ func (d Dir) checkExported() error {
 
 // exportBroke reports whether an export to the directory was interrupted before an etcd could
 // start there. It can be run again.
-func (d Dir) exportBroke(to Dir) bool {
-	b, err := vfs.ReadFile(d.fs(), d.exported(), maxPath)
+func (d Scanned) exportBroke(to Scanned) bool {
+	b, err := vfs.ReadFile(d.fs(), d.exported(), layout.MaxPath)
 	return err == nil && strings.TrimSpace(string(b)) == to.Path &&
-		isDir(d.fs(), to.unfinished()) && !to.HasMember()
+		to.Staging.Exists && !to.HasMember
 }
 
 // export is one run of Export.
 type export struct {
 	Export
-	from    Dir
-	to      Dir
+	from    Scanned
+	to      Scanned
 	fs      vfs.FS
 	version string
 	machine *machine.Machine
@@ -234,7 +246,7 @@ func (x *export) note(format string, args ...any) {
 // the member can start in any case.
 func (x *export) begin() error {
 	if err := x.fs.Remove(x.from.exported()); err == nil {
-		if err := vfs.SyncDir(x.fs, x.from.member()); err != nil {
+		if err := vfs.SyncDir(x.fs, x.from.Home); err != nil {
 			return err
 		}
 	} else if !vfs.IsNotExist(err) {
@@ -246,7 +258,7 @@ func (x *export) begin() error {
 // write makes everything but the final name. The mark is the last thing: after a crash at most one
 // member may run.
 func (x *export) write(ctx context.Context) error {
-	snap := filepath.Join(x.to.unfinished(), "snap")
+	snap := filepath.Join(x.to.Staging.Path, "snap")
 	if err := MakeDir(x.fs, snap); err != nil {
 		return err
 	}
@@ -273,7 +285,7 @@ func (x *export) write(ctx context.Context) error {
 	if err := vfs.WriteFile(x.fs, x.from.exported(), []byte(x.to.Path+"\n")); err != nil {
 		return err
 	}
-	return vfs.SyncDir(x.fs, x.from.member())
+	return vfs.SyncDir(x.fs, x.from.Home)
 }
 
 // writeImage writes the state as a database file.

@@ -37,7 +37,7 @@ func TestExportAndBack(t *testing.T) {
 			require.ErrorContains(t, d.checkExported(), "were exported to /back")
 
 			back := Dir{FS: fs, Path: "/back"}
-			etcd, err := back.OpenEtcd()
+			etcd, err := back.now().OpenEtcd()
 			require.NoError(t, err)
 			schema, err := machine.StorageVersion(etcd.db.Engine())
 			require.NoError(t, err)

@@ -1,12 +1,14 @@
 package datadir
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -20,8 +22,7 @@ const (
 )
 
 const (
-	formatFile = "format"
-	maxFormat  = 4 << 10 // bytes in formatFile
+	maxFormat = 4 << 10 // bytes in formatFile
 	// currentPrefix comes before the name in currentFile. The releases of the formats 0 and 1 do
 	// not read formatFile, but they refuse such a name, and print it.
 	currentPrefix = "for a newer cairn: "
@@ -31,33 +32,36 @@ const (
 		"\"cairn export\" writes them for an etcd. \"cairn restore\" restores a backup.\n"
 )
 
-// CheckFormat returns an error if this build does not know the format of the directory, or cannot
-// reach it.
-func (d Dir) CheckFormat() error {
-	if err := d.checkReachable(d.etcdMember()); err != nil {
-		return err
+// ScanKnown is Scan. It also returns an error if this build does not know the format of the
+// directory, or cannot reach it.
+func (d Dir) ScanKnown() (Scanned, error) {
+	s, err := d.Scan()
+	if err := cmp.Or(err, s.HomeLink.Err()); err != nil {
+		return s, err
 	}
-	for _, dir := range []string{d.etcdMember(), d.member()} {
-		if _, err := readFormat(d.fs(), dir); err != nil {
-			return err
+	for _, dir := range slices.Compact([]string{d.etcdMember(), s.Home}) {
+		if _, err := readFormat(d.readFS(), dir); err != nil {
+			return s, err
 		}
 	}
-	return nil
+	return s, nil
 }
 
-// checkFormatAround is CheckFormat for a data directory, or for a log or a database in one.
-func checkFormatAround(path string) error {
+// scanAround is ScanKnown for a path that may also be a log or a database in a data directory.
+func scanAround(path string) (Scanned, error) {
 	if home := filepath.Dir(filepath.Clean(path)); filepath.Base(home) == memberDir {
-		path = filepath.Dir(home)
+		if _, err := readFormat(vfs.OS(), home); err != nil {
+			return Scanned{}, err
+		}
 	}
-	return Dir{Path: path}.CheckFormat()
+	return Dir{Path: path}.ScanKnown()
 }
 
 // readFormat returns the number in the first line of formatFile, 0 if there is no such file.
 func readFormat(fs vfs.FS, dir string) (int, error) {
 	path := filepath.Join(dir, formatFile)
 	b, err := vfs.ReadFile(fs, path, maxFormat)
-	if vfs.IsNotExist(err) || !isDir(fs, dir) {
+	if vfs.IsAbsent(err) {
 		return 0, nil
 	}
 	if err != nil {
@@ -78,46 +82,42 @@ func readFormat(fs vfs.FS, dir string) (int, error) {
 
 // RaiseFormat gives the directory the format of a protocol level. Releases with a lower level
 // refuse it then.
-func (d Dir) RaiseFormat(level wire.Level) error { return d.stamp(int(level)) }
+func (d Scanned) RaiseFormat(level wire.Level) error { return stamp(d.fs(), d.Home, int(level)) }
 
 // stamp gives the directory of the member a format, unless it has a higher one. From then on
 // neither an etcd nor a cairn of a lower format starts on it. It writes only what is missing.
-func (d Dir) stamp(format int) error {
-	all := d.Databases(machine.Config{}, 0)
-	n, err := readFormat(all.fs, d.member())
+func stamp(fs vfs.FS, home string, format int) error {
+	n, err := readFormat(fs, home)
 	if err == nil && n < format {
-		err = d.putMemberFile(formatFile, fmt.Sprintln(format))
+		err = vfs.ReplaceFile(fs, filepath.Join(home, formatFile), fmt.Appendln(nil, format))
 	}
 	if err != nil {
 		return err
 	}
-	name, prefixed, err := all.readCurrent()
+	name, prefixed, err := readCurrent(fs, home)
 	if err == nil && !prefixed {
-		err = all.use(name)
+		err = vfs.ReplaceFile(fs, filepath.Join(home, currentFile), currentContent(name))
 	}
 	if err == nil {
-		err = d.keepEtcdOut()
+		err = keepEtcdOut(fs, home)
 	}
 	if err != nil {
 		return err
 	}
-	return vfs.SyncDir(all.fs, d.member())
+	return vfs.SyncDir(fs, home)
 }
 
-func (d Dir) keepEtcdOut() error {
-	fs, note := d.fs(), filepath.Join(d.member(), "snap")
-	if d.chosenDir(note) { // it has to stay a directory, so etcd's file becomes one, too
-		db := filepath.Join(note, "db")
-		if isDir(fs, db) {
-			return nil
-		}
+func keepEtcdOut(fs vfs.FS, home string) error {
+	p, note, db := layout.NewProbe(fs), filepath.Join(home, "snap"), filepath.Join(home, "snap/db")
+	volume := p.IsVolume(note)
+	if p.IsFile(note) || volume && p.IsDir(db) || p.Err() != nil {
+		return p.Err()
+	}
+	if volume { // it has to stay a directory, so etcd's file becomes one, too
 		if err := moveAside(fs, db, db+etcdSuffix); err != nil {
 			return err
 		}
 		return MakeDir(fs, db)
-	}
-	if exists(fs, note) && !isDir(fs, note) {
-		return nil
 	}
 	if err := moveAside(fs, note, note+etcdSuffix); err != nil {
 		return err

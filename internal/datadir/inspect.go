@@ -60,15 +60,16 @@ type LogRecord struct {
 // behind it. path is a data directory, or the directory of a log. Only one record at a time is in
 // memory.
 func InspectLog(path string, f Filter, visit func(*LogRecord) error) error {
-	if err := checkFormatAround(path); err != nil {
+	d, err := scanAround(path)
+	if err != nil {
 		return err
 	}
 	dir := path
-	if d := (Dir{Path: path}); d.HasLog() {
-		dir = d.WAL()
+	if d.HasLog {
+		dir = d.Log
 	}
 	n := 0
-	err := wal.Read(vfs.OS(), dir, func(r *wal.Record) error {
+	err = wal.Read(vfs.OS(), dir, func(r *wal.Record) error {
 		out, keys, err := describe(r)
 		if err != nil {
 			return fmt.Errorf("%s at offset %d: %w", r.File, r.Offset, err)
@@ -280,10 +281,11 @@ func (v *keyVisitor) pair(key, value []byte) error {
 // revision. path is a data directory, or the directory of a database. The newest writes may be only
 // in the log.
 func InspectDatabase(path string, f Filter, visit func(*KeyRecord) error) error {
-	if err := checkFormatAround(path); err != nil {
+	d, err := scanAround(path)
+	if err != nil {
 		return err
 	}
-	if d := (Dir{Path: path}); d.HasMember() {
+	if d.HasMember {
 		all := d.Databases(machine.Config{}, 0)
 		name, err := all.current()
 		if err != nil {

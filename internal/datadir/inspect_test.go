@@ -34,7 +34,7 @@ func command(t *testing.T, index uint64, user string, k wire.Kind, m proto.Messa
 // snapshot.
 func written(t *testing.T) (dir, file string) {
 	d := Dir{Path: t.TempDir()}
-	require.NoError(t, d.Create())
+	require.NoError(t, d.now().Create())
 	me := cluster.Member{ID: 1, Name: "a", PeerURLs: []string{"http://a:1"}}
 	require.NoError(t, d.CreateLog(me.ID, 9, []cluster.Member{me},
 		wal.Options{SegmentSize: 1 << 20}))
@@ -74,7 +74,7 @@ func written(t *testing.T) (dir, file string) {
 	require.NoError(t, log.Append(rec.HardState, entries, true))
 	require.NoError(t, log.Close())
 
-	m, err := d.Databases(machine.Config{}, 0).Open(0)
+	m, err := d.now().Databases(machine.Config{}, 0).Open(0)
 	require.NoError(t, err)
 	require.NoError(t, m.Apply(append(rec.Entries, entries...), &machine.Effects{}))
 	require.NoError(t, m.Engine().Flush())

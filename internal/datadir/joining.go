@@ -6,19 +6,14 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 )
 
 // joiningFile has the memory of a member without data (docs/format/progress.md). It is outside of
 // member/, so that the directory still counts as empty for a restore.
-const joiningFile = "joining"
+const joiningFile = layout.JoiningFile
 
 var joiningForm = summed{name: "joining 1"}
-
-// Empty reports whether the directory has no data of a cairn or an etcd, nor a part of any.
-func (d Dir) Empty() bool {
-	return !d.HasLog() && !d.hasEtcd() && !d.taken() && !d.hasDatabase() && d.CheckNew() == nil
-}
 
 // Reserve makes the directory, and keeps a restore and other joiners out of it.
 func (d Dir) Reserve() (io.Closer, error) {
@@ -29,17 +24,21 @@ func (d Dir) Reserve() (io.Closer, error) {
 }
 
 // joiningPath is in member/ only if the data directory itself is read-only.
-func (d Dir) joiningPath() string {
-	if isDir(d.fs(), d.etcdMember()) && vfs.PlaceOf(d.fs(), d.etcdMember()).FixedParent &&
-		!exists(d.fs(), filepath.Join(d.Path, joiningFile)) {
-		return filepath.Join(d.etcdMember(), joiningFile)
+func (d Dir) joiningPath() (string, error) {
+	p, path := d.probe(), filepath.Join(d.Path, joiningFile)
+	if home := d.etcdMember(); p.IsDir(home) && p.Place(home).FixedParent && !p.Exists(path) {
+		path = filepath.Join(home, joiningFile)
 	}
-	return filepath.Join(d.Path, joiningFile)
+	return path, p.Err()
 }
 
 // ReadJoining reads what SaveJoining has stored, if anything.
 func (d Dir) ReadJoining(memory any) error {
-	err := joiningForm.read(d, d.joiningPath(), memory)
+	path, err := d.joiningPath()
+	if err != nil {
+		return err
+	}
+	err = joiningForm.read(d, path, memory)
 	if errors.Is(err, errBadSummed) {
 		return fmt.Errorf("%w: delete it, and start with --initial-cluster-state=existing", err)
 	}
@@ -47,12 +46,22 @@ func (d Dir) ReadJoining(memory any) error {
 }
 
 // SaveJoining stores the memory of a joiner durably, as JSON.
-func (d Dir) SaveJoining(memory any) error { return joiningForm.write(d, d.joiningPath(), memory) }
+func (d Dir) SaveJoining(memory any) error {
+	path, err := d.joiningPath()
+	if err != nil {
+		return err
+	}
+	return joiningForm.write(d, path, memory)
+}
 
 // EndJoining deletes that memory. Call it when the member has a log.
 func (d Dir) EndJoining() error {
-	if path := d.joiningPath(); exists(d.fs(), path) {
-		return d.fs().Remove(path)
+	path, err := d.joiningPath()
+	if err != nil {
+		return err
 	}
-	return nil
+	if found, err := layout.Exists(d.readFS(), path); !found {
+		return err
+	}
+	return d.fs().Remove(path)
 }

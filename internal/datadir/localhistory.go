@@ -3,11 +3,11 @@ package datadir
 import "path/filepath"
 
 // LocalHistoryPath returns the directory with the files of --history-keep.
-func (d Dir) LocalHistoryPath() string { return filepath.Join(d.member(), "history") }
+func (d Scanned) LocalHistoryPath() string { return filepath.Join(d.Home, "history") }
 
 // LocalHistoryDisk returns a directory that exists, on the disk of these files.
-func (d Dir) LocalHistoryDisk() string {
-	if dir := d.LocalHistoryPath(); isDir(d.fs(), dir) {
+func (d Scanned) LocalHistoryDisk() string {
+	if dir := d.LocalHistoryPath(); d.probe().IsDir(dir) { // only a measurement depends on it
 		return dir
 	}
 	return d.DataDisk()

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
@@ -25,7 +26,11 @@ func (noLock) Close() error { return nil }
 type reading struct{ vfs.FS }
 
 func (r reading) Lock(name string) (io.Closer, error) {
-	if !exists(r.FS, name) {
+	found, err := layout.Exists(r.FS, name)
+	if err != nil {
+		return nil, err
+	}
+	if !found {
 		return noLock{}, nil
 	}
 	lock, err := r.FS.Lock(name)
@@ -41,10 +46,10 @@ func openReadOnly(fs vfs.FS, dir string, openFiles int) (*pebble.Engine, error) 
 }
 
 // lockLog keeps the member from starting, and fails if it runs.
-func (d Dir) lockLog() (io.Closer, error) {
-	lock, err := reading{d.fs()}.Lock(filepath.Join(d.WAL(), lockFile))
+func (d Scanned) lockLog() (io.Closer, error) {
+	lock, err := reading{d.fs()}.Lock(filepath.Join(d.Log, lockFile))
 	if err != nil {
-		return nil, wal.LockError(d.WAL(), err)
+		return nil, wal.LockError(d.Log, err)
 	}
 	return lock, nil
 }
@@ -52,9 +57,12 @@ func (d Dir) lockLog() (io.Closer, error) {
 // lockNames lets one process at a time rename what is in the data directory. It locks the directory
 // itself: that needs no file, and Windows cannot rename a directory with a locked file in it.
 func (d Dir) lockNames() (io.Closer, error) {
-	dir := d.Path
-	if d.keepsName(d.etcdMember()) { // two containers may share only this directory
+	dir, p := d.Path, d.probe()
+	if p.KeepsName(d.etcdMember()) { // two containers may share only this directory
 		dir = d.etcdMember()
+	}
+	if err := p.Err(); err != nil {
+		return nil, err
 	}
 	f, err := d.fs().OpenDir(dir)
 	if err != nil {

@@ -13,11 +13,12 @@ import (
 func TestAnUnreadableLogIsNoFirstStart(t *testing.T) {
 	fs := vfstest.NewFaults(vfstest.NewMemory(), 1)
 	d, o := Dir{FS: fs, Path: "data"}, wal.Options{SegmentSize: 4096}
-	require.False(t, d.HasLog())
+	require.False(t, d.now().HasLog)
 	require.NoError(t, d.CreateLog(1, 1, nil, o))
 	fs.Add(vfstest.Rule{Op: vfstest.OpList, Err: syscall.EIO})
-	require.True(t, d.HasLog())
-	_, _, err := d.OpenLog(o)
+	_, err := d.Scan()
+	require.ErrorIs(t, err, syscall.EIO)
+	_, _, err = d.OpenLog(o)
 	require.ErrorIs(t, err, syscall.EIO)
 	require.ErrorIs(t, d.CreateLog(1, 1, nil, o), syscall.EIO)
 }

@@ -1,8 +1,6 @@
 package datadir
 
 import (
-	"path/filepath"
-
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/notes"
 )
@@ -20,7 +18,7 @@ type storedNotes struct {
 // Notes returns what SaveNotes has stored for a cluster, or nothing.
 func (d Dir) Notes(of cluster.ID) (notes.Notes, error) {
 	var stored storedNotes
-	err := notesForm.read(d, filepath.Join(d.member(), notesFile), &stored)
+	err := notesForm.readMember(d, notesFile, &stored)
 	if err != nil || stored.Cluster != of {
 		return notes.Notes{}, err
 	}
@@ -29,5 +27,5 @@ func (d Dir) Notes(of cluster.ID) (notes.Notes, error) {
 
 // SaveNotes stores the notes of the member.
 func (d Dir) SaveNotes(of cluster.ID, n notes.Notes) error {
-	return notesForm.write(d, filepath.Join(d.member(), notesFile), storedNotes{of, n})
+	return notesForm.writeMember(d, notesFile, storedNotes{of, n})
 }

@@ -17,7 +17,7 @@ func TestNotesFile(t *testing.T) {
 	fixture, err := os.ReadFile("testdata/notes-1")
 	require.NoError(t, err)
 	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
-	require.NoError(t, d.Create())
+	require.NoError(t, d.now().Create())
 	got, err := d.Notes(7)
 	require.NoError(t, err)
 	require.Zero(t, got, "there is no file")
@@ -25,7 +25,7 @@ func TestNotesFile(t *testing.T) {
 	want := notes.Notes{Revisions: []notes.Revision{{Revision: 5, AgeMillis: 61_000}},
 		RaisedNoSpace: true}
 	require.NoError(t, d.SaveNotes(7, want))
-	path := filepath.Join(d.member(), notesFile)
+	path := filepath.Join(d.now().Home, notesFile)
 	b, err := vfs.ReadFile(d.FS, path, maxSummed)
 	require.NoError(t, err)
 	require.Equal(t, string(fixture), string(b))

@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -27,10 +29,10 @@ func TestOnlyAnOfferIsDropped(t *testing.T) {
 		Members: []cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{"u"}}}}
 	d := Dir{Path: t.TempDir(), WALPath: filepath.Join(t.TempDir(), "log")}
 	require.NoError(t, os.Mkdir(d.WALPath, 0o700))
-	require.NoError(t, os.MkdirAll(filepath.Join(d.member(), firstDatabase), 0o700))
+	require.NoError(t, os.MkdirAll(filepath.Join(d.now().Home, firstDatabase), 0o700))
 	head := fmt.Sprintf("cairn offer 1 %q\n", d.WALPath)
-	require.NoError(t, d.saveOffer(d.member(), want))
-	saved, err := os.ReadFile(d.offerPath())
+	require.NoError(t, d.now().saveOffer(d.now().Home, want))
+	saved, err := os.ReadFile(d.now().offerPath())
 	require.NoError(t, err)
 	require.Equal(t, head+body, string(saved))
 	got, err := d.Offer()
@@ -44,7 +46,7 @@ func TestOnlyAnOfferIsDropped(t *testing.T) {
 	require.NoError(t, d.AcceptOffer())
 	require.NoError(t, d.DropOffer())
 	require.DirExists(t, d.WALPath)
-	require.False(t, d.Empty())
+	require.False(t, d.now().Empty())
 
 	require.NoError(t, d.putMemberFile(offerFile, "cairn offer 2\n"))
 	_, err = d.Offer()
@@ -54,22 +56,22 @@ func TestOnlyAnOfferIsDropped(t *testing.T) {
 	got, err = d.Offer()
 	require.NoError(t, err)
 	require.Nil(t, got)
-	require.NoError(t, d.checkVacant())
+	require.NoError(t, d.refusal(layout.RestoreOnly))
 }
 
 // The volume of the log may be mounted after the restore has run.
 func TestAnOfferTakesNoUsedLogWithIt(t *testing.T) {
 	for term, used := range map[uint64]bool{machine.FoundingTerm: false, 5: true} {
 		d := Dir{Path: t.TempDir(), WALPath: filepath.Join(t.TempDir(), "log")}
-		require.NoError(t, os.Mkdir(d.member(), 0o700))
-		require.NoError(t, d.saveOffer(d.member(), cluster.Offer{Cluster: 7, Me: 1}))
+		require.NoError(t, os.Mkdir(d.now().Home, 0o700))
+		require.NoError(t, d.now().saveOffer(d.now().Home, cluster.Offer{Cluster: 7, Me: 1}))
 		log, err := wal.CreateFrom(d.fs(), d.WALPath, wal.Metadata{NodeID: 1, ClusterID: 7},
 			wal.Beginning{Short: true, State: &raftpb.HardState{Term: &term}}, wal.Options{})
 		require.NoError(t, err)
 		require.NoError(t, log.Close())
 
 		err = d.DropOffer()
-		require.Equal(t, used, d.HasLog())
+		require.Equal(t, used, d.now().HasLog)
 		require.Equal(t, used, err != nil, err)
 		offer, err := d.Offer()
 		require.NoError(t, err)
@@ -79,8 +81,8 @@ func TestAnOfferTakesNoUsedLogWithIt(t *testing.T) {
 
 func TestAnOfferTakesNoUsedLogBehindALink(t *testing.T) {
 	d, volume := Dir{Path: t.TempDir()}, filepath.Join(t.TempDir(), "log")
-	require.NoError(t, os.Mkdir(d.member(), 0o700))
-	require.NoError(t, d.saveOffer(d.member(), cluster.Offer{}))
+	require.NoError(t, os.Mkdir(d.now().Home, 0o700))
+	require.NoError(t, d.now().saveOffer(d.now().Home, cluster.Offer{}))
 	used := wal.Beginning{
 		Short: true,
 		State: &raftpb.HardState{Term: new(uint64(5))},
@@ -88,16 +90,16 @@ func TestAnOfferTakesNoUsedLogBehindALink(t *testing.T) {
 	log, err := wal.CreateFrom(d.fs(), volume, wal.Metadata{NodeID: 1}, used, wal.Options{})
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
-	require.NoError(t, os.Symlink(volume, d.WAL()))
+	require.NoError(t, os.Symlink(volume, d.now().Log))
 
 	require.ErrorContains(t, d.DropOffer(), "a member has used it")
-	require.True(t, d.HasLog())
+	require.True(t, d.now().HasLog)
 }
 
 func TestADamagedBackupReplacesNoOffer(t *testing.T) {
 	d := Dir{Path: t.TempDir()}
-	require.NoError(t, os.MkdirAll(filepath.Join(d.member(), firstDatabase), 0o700))
-	require.NoError(t, d.saveOffer(d.member(), cluster.Offer{Cluster: 7, Me: 1}))
+	require.NoError(t, os.MkdirAll(filepath.Join(d.now().Home, firstDatabase), 0o700))
+	require.NoError(t, d.now().saveOffer(d.now().Home, cluster.Offer{Cluster: 7, Me: 1}))
 	damaged := filepath.Join(t.TempDir(), "backup.db")
 	require.NoError(t, os.WriteFile(damaged, []byte("half a download"), 0o600))
 	for _, source := range []string{damaged, damaged + ".missing", t.TempDir()} {
@@ -126,7 +128,7 @@ func TestAnArchiveReplacesAnOfferOnlyAfterItWasRead(t *testing.T) {
 			require.NoError(t, err)
 			require.NotNil(t, offer)
 			require.NotZero(t, offer.Data)
-			require.True(t, d.HasLog())
+			require.True(t, d.now().HasLog)
 			return offer.Cluster
 		}
 		require.NoError(t, restore(7, nil))
@@ -142,8 +144,8 @@ func TestAnArchiveReplacesAnOfferOnlyAfterItWasRead(t *testing.T) {
 // memberWith returns a directory in memory with one file and a database.
 func memberWith(t *testing.T, name, content string) Dir {
 	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
-	require.NoError(t, MakeDir(d.FS, filepath.Join(d.member(), firstDatabase)))
-	require.NoError(t, d.stamp(Format))
+	require.NoError(t, MakeDir(d.FS, filepath.Join(d.now().Home, firstDatabase)))
+	require.NoError(t, stamp(d.fs(), d.now().Home, Format))
 	require.NoError(t, d.putMemberFile(name, content))
 	return d
 }
@@ -157,10 +159,10 @@ func FuzzOffer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content string) {
 		d := memberWith(t, offerFile, content)
 		offer, err := d.Offer()
-		require.Equal(t, content != head+offerDropped, d.HasMember())
-		require.Equal(t, d.HasMember(), offer != nil || err != nil)
+		require.Equal(t, content != head+offerDropped, d.now().HasMember)
+		require.Equal(t, d.now().HasMember, offer != nil || err != nil)
 		if offer != nil {
-			require.NoError(t, d.saveOffer(d.member(), *offer))
+			require.NoError(t, d.now().saveOffer(d.now().Home, *offer))
 			again, err := d.Offer()
 			require.NoError(t, err)
 			require.Equal(t, fmt.Sprint(*offer), fmt.Sprint(*again))
@@ -184,4 +186,21 @@ func FuzzDropped(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, urls, again)
 	})
+}
+
+func TestAnOfferWithWritesIsNeverReplaced(t *testing.T) {
+	fs, r := offerOn(t)
+	d := Dir{FS: fs, Path: "/data"}
+	_, err := d.Restore(t.Context(), r)
+	require.NoError(t, err)
+	faults := vfstest.NewFaults(fs, 1)
+	faults.Add(vfstest.Rule{Op: vfstest.OpStat, Path: offerFile, Err: syscall.EIO})
+	require.ErrorIs(t, Dir{FS: faults, Path: d.Path}.AcceptOffer(), syscall.EIO)
+
+	logPuts(t, d, "since") // 0.5.0 serves after that error, and keeps the mark
+	_, err = d.Restore(t.Context(), r)
+	require.ErrorContains(t, err, "delete /data/member/offer to keep the data")
+	require.Error(t, d.DropOffer())
+	deleting("/data/member/offer")(t, d)
+	require.Equal(t, 31, running(t, d).KV.Keys())
 }

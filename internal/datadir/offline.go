@@ -38,10 +38,7 @@ func LineOfBackup(path string) (history.Line, error) {
 }
 
 // readDatabase opens the database of a stopped member for reading.
-func readDatabase(d Dir) (eng *pebble.Engine, path string, err error) {
-	if err := d.CheckForeign(); err != nil {
-		return nil, "", err
-	}
+func readDatabase(d Scanned) (eng *pebble.Engine, path string, err error) {
 	all := d.Databases(machine.Config{}, 0)
 	name, err := all.current()
 	if err != nil {
@@ -56,7 +53,11 @@ func readDatabase(d Dir) (eng *pebble.Engine, path string, err error) {
 }
 
 // writeDatabase opens the database of a stopped member for writing, if that destroys nothing.
-func writeDatabase(d Dir) (*pebble.Engine, error) {
+func writeDatabase(dir Dir) (*pebble.Engine, error) {
+	d, err := dir.scanOwn()
+	if err != nil {
+		return nil, err
+	}
 	eng, path, err := readDatabase(d)
 	if err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func writeDatabase(d Dir) (*pebble.Engine, error) {
 	if err := errors.Join(err, eng.Close()); err != nil {
 		return nil, err
 	}
-	if !d.HasLog() { // the command of etcdutl knows no --wal-dir
+	if !d.HasLog { // the command of etcdutl knows no --wal-dir
 		if !known { // only the log can tell whether they are needed
 			return nil, fmt.Errorf("cairn: %s does not know its tables, after a crash or "+
 				"damage: start and stop the member once", path)
@@ -103,7 +104,11 @@ func (d Dir) Defragment(ctx context.Context) (before, after int64, err error) {
 
 // StorageVersion returns the version of the database schema of a stopped member, as etcd names it.
 func (d Dir) StorageVersion() (string, error) {
-	eng, _, err := readDatabase(d)
+	s, err := d.scanOwn()
+	if err != nil {
+		return "", err
+	}
+	eng, _, err := readDatabase(s)
 	if err != nil {
 		return "", err
 	}

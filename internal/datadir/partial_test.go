@@ -46,7 +46,7 @@ func TestAnInterruptedStreamLeavesNothing(t *testing.T) {
 	d, stream := databases(t), streamOf(t, withPuts(t, 20))
 	_, err := d.Receive(t.Context(), 20, bytes.NewReader(stream[:len(stream)-1]))
 	require.ErrorIs(t, err, snapshot.ErrInterrupted)
-	require.False(t, d.exists(partialDatabase))
+	require.False(t, d.has(partialDatabase))
 	m, err := d.Receive(t.Context(), 20, bytes.NewReader(stream))
 	require.NoError(t, err)
 	require.True(t, bytes.Equal(stream, streamOf(t, m.Engine())))
@@ -60,5 +60,5 @@ func TestAStartDeletesThePartialDatabaseOfFormat1(t *testing.T) {
 	m, err := d.Open(0)
 	require.NoError(t, err)
 	require.NoError(t, m.Engine().Close())
-	require.False(t, d.exists("db-partial.tmp") || d.exists("db-partial.progress"))
+	require.False(t, d.has("db-partial.tmp") || d.has("db-partial.progress"))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
@@ -75,16 +76,16 @@ func TestTakeOverInPlaceSurvivesACrash(t *testing.T) {
 					continue
 				}
 				d.FS = volumes{fs, m.points}
-				require.False(t, d.Empty(), files)
-				require.True(t, d.HasMember(), files)
-				if d.switching() {
+				require.False(t, d.now().Empty(), files)
+				require.True(t, d.now().HasMember, files)
+				if d.now().Switching {
 					resumed++
-					require.ErrorContains(t, d.CheckForeign(), "was interrupted")
+					require.ErrorContains(t, d.refusal(layout.ReadData), "was interrupted")
 				}
 				_, err := takeOver(t, d, smallLog)
 				require.NoError(t, err, files)
 				require.Equal(t, 40, running(t, d).KV.Keys(), files)
-				require.False(t, d.hasEtcd() || exists(fs, d.ready()), files)
+				require.False(t, d.now().HasEtcd || exists(fs, d.ready()), files)
 				isSettled(t, d)
 				keepsFiles(t, fs, before)
 			}
@@ -110,23 +111,23 @@ func TestRestoreInPlaceSurvivesACrash(t *testing.T) {
 					require.NoError(t, d.DropOffer())
 				}) {
 					d.FS = volumes{fs, m.points}
-					if d.HasMember() && offer {
+					if d.now().HasMember && offer {
 						_, err := d.Offer() // a start finishes the deletion
 						require.NoError(t, err, files)
-						if !d.HasOffer() && d.HasMember() { // only the format is left
-							require.True(t, d.Empty(), files)
+						if !d.now().HasOffer && d.now().HasMember { // only the format is left
+							require.True(t, d.now().Empty(), files)
 							continue
 						}
 					}
-					if !d.HasMember() {
-						if isDir(fs, d.unfinished()) {
+					if !d.now().HasMember {
+						if isDir(fs, d.now().Staging.Path) {
 							_, err := takeOver(t, d, smallLog)
 							require.ErrorContains(t, err, "interrupted", files)
 						}
 						_, err := d.Restore(t.Context(), r)
 						require.NoError(t, err, files)
 					}
-					require.Equal(t, offer, d.HasOffer(), files)
+					require.Equal(t, offer, d.now().HasOffer, files)
 					require.NoError(t, Verify(io.Discard, d), files)
 					require.Equal(t, 30, running(t, d).KV.Keys(), files)
 					for _, point := range m.points {

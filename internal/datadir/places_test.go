@@ -17,7 +17,7 @@ func TestTakeOverInPlaceWithTheLogInMember(t *testing.T) {
 	d.FS = volumes{withEtcd(t, etcds[0], d.WALPath), []string{"/data/member"}}
 	_, err := takeOver(t, d, smallLog)
 	require.NoError(t, err)
-	require.True(t, d.hasDatabase())
+	require.True(t, d.now().HasDatabase)
 	require.Equal(t, 40, running(t, d).KV.Keys())
 }
 
@@ -38,11 +38,11 @@ func TestALaterLogShowsAnEarlierTakeOver(t *testing.T) {
 func TestFilesBehindARelativeLinkGetTheMark(t *testing.T) {
 	root := t.TempDir()
 	d := Dir{FS: vfs.OS(), Path: root + "/data"}
-	require.NoError(t, d.Create())
+	require.NoError(t, d.now().Create())
 	require.NoError(t, MakeDir(d.FS, root+"/volume/snap"))
 	require.NoError(t, vfs.WriteFile(d.FS, root+"/volume/snap/db", nil))
-	require.NoError(t, os.Symlink("../volume", d.member()+"/"+etcdAside))
-	(&Start{dir: d}).warnOfOtherDisks()
+	require.NoError(t, os.Symlink("../volume", d.now().Home+"/"+etcdAside))
+	require.NoError(t, (&Start{dir: d.now()}).warnOfOtherDisks())
 	require.FileExists(t, root+"/volume/snap/"+takenMark)
 }
 
@@ -114,7 +114,7 @@ func TestNoOfferWithoutItsDatabase(t *testing.T) {
 	_, err := d.Restore(t.Context(), r)
 	require.ErrorIs(t, err, syscall.EIO)
 	d.FS = fs
-	require.True(t, d.HasOffer())
+	require.True(t, d.now().HasOffer)
 	_, err = d.Offer()
 	require.ErrorContains(t, err, "was interrupted")
 }
@@ -131,7 +131,7 @@ func TestAFailedRestoreKeepsTheLogOfAnOffer(t *testing.T) {
 	_, err = d.Restore(t.Context(), r)
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	d.FS = fs
-	require.True(t, d.HasOffer() && d.HasLog())
+	require.True(t, d.now().HasOffer && d.now().HasLog)
 	require.Equal(t, 30, running(t, d).KV.Keys())
 }
 
@@ -143,5 +143,5 @@ func TestAnOfferSparesAUsedLogOnAVolume(t *testing.T) {
 	require.NoError(t, err)
 	logPuts(t, d, "since")
 	require.ErrorContains(t, d.DropOffer(), "a member has used it")
-	require.True(t, d.HasLog())
+	require.True(t, d.now().HasLog)
 }

@@ -20,7 +20,7 @@ type peerProgress struct {
 // PeerProgress returns what SavePeerProgress has stored for a cluster, or nothing.
 func (d Dir) PeerProgress(of cluster.ID) ([]cluster.Progress, error) {
 	var p peerProgress
-	err := peerProgressForm.read(d, filepath.Join(d.member(), peerProgressFile), &p)
+	err := peerProgressForm.readMember(d, peerProgressFile, &p)
 	if err != nil || p.Cluster != of {
 		return nil, err
 	}
@@ -29,12 +29,27 @@ func (d Dir) PeerProgress(of cluster.ID) ([]cluster.Progress, error) {
 
 // SavePeerProgress stores how far the other members have come.
 func (d Dir) SavePeerProgress(of cluster.ID, others []cluster.Progress) error {
-	path := filepath.Join(d.member(), peerProgressFile)
-	return peerProgressForm.write(d, path, peerProgress{of, others})
+	return peerProgressForm.writeMember(d, peerProgressFile, peerProgress{of, others})
 }
 
 func (d Dir) putMemberFile(name, content string) error {
-	return d.putFile(filepath.Join(d.member(), name), content)
+	path, err := d.memberFile(name)
+	if err != nil {
+		return err
+	}
+	return d.putFile(path, content)
+}
+
+// removeMemberFile deletes a file durably, if it exists.
+func (d Dir) removeMemberFile(name string) error {
+	path, found, err := d.findMemberFile(name)
+	if !found {
+		return err
+	}
+	if err := d.fs().Remove(path); err != nil {
+		return err
+	}
+	return vfs.SyncDir(d.fs(), filepath.Dir(path))
 }
 
 // putFile writes a file durably. A crash leaves the old content or the new one.

@@ -16,10 +16,10 @@ const peerProgressV1 = "cairn progress 1 3cc93087\n" +
 
 func TestPeerProgressFile(t *testing.T) {
 	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
-	require.NoError(t, d.Create())
+	require.NoError(t, d.now().Create())
 	want := []cluster.Progress{{Member: 2, Term: 3, Index: 40}}
 	require.NoError(t, d.SavePeerProgress(7, want))
-	path := filepath.Join(d.member(), peerProgressFile)
+	path := filepath.Join(d.now().Home, peerProgressFile)
 	b, err := vfs.ReadFile(d.FS, path, maxSummed)
 	require.NoError(t, err)
 	require.Equal(t, peerProgressV1, string(b))

@@ -34,9 +34,9 @@ func usedMember(t *testing.T) (Dir, *vfstest.Memory) {
 	require.NoError(t, err)
 	require.NoError(t, vfs.Copy(fs, firstSegment, "/old.wal"))
 	logPuts(t, d, "key-2", "key-3", "key-4")
-	log, err := d.loadLog()
+	log, err := d.now().loadLog()
 	require.NoError(t, err)
-	m, err := d.Databases(machine.Config{}, 0).Open(1)
+	m, err := d.now().Databases(machine.Config{}, 0).Open(1)
 	require.NoError(t, err)
 	require.NoError(t, m.Replay(log.Entries))
 	require.NoError(t, m.Engine().Flush())
@@ -165,8 +165,8 @@ func TestARefusalChangesNothing(t *testing.T) {
 			tc.change(t, d)
 			// These are the first things that a start would repair.
 			losing(lockFile)(t, d)
-			if d.HasLog() {
-				require.NoError(t, vfs.WriteFile(d.FS, d.WAL()+"/0.tmp", nil))
+			if d.now().HasLog {
+				require.NoError(t, vfs.WriteFile(d.FS, d.now().Log+"/0.tmp", nil))
 			}
 			before := treeHash(t, d.FS)
 			for i, command := range strings.Fields(tc.commands) {
@@ -197,7 +197,7 @@ func TestStartReadsTheStateOnce(t *testing.T) {
 	defer s.Close()
 	log := s.Log
 	require.NoError(t, s.Commit())
-	m, err := s.Open(d.Databases(machine.Config{}, 0), log.Start.Index)
+	m, err := s.Open(d.now().Databases(machine.Config{}, 0), log.Start.Index)
 	require.NoError(t, err)
 	require.Same(t, s.machine, m)
 	require.NoError(t, m.Replay(log.Entries))

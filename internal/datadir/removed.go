@@ -34,10 +34,10 @@ func (r Removal) Covers(member cluster.ID, of history.ID) bool {
 }
 
 // RemovalPath is the file that an operator deletes to let a removed member start.
-func (d Dir) RemovalPath() string { return filepath.Join(d.member(), removedFile) }
+func (d Scanned) RemovalPath() string { return filepath.Join(d.Home, removedFile) }
 
 // Removal returns what SaveRemoval has stored, or the zero value.
-func (d Dir) Removal() (Removal, error) {
+func (d Scanned) Removal() (Removal, error) {
 	b, err := vfs.ReadFile(d.fs(), d.RemovalPath(), maxRemoved)
 	if vfs.IsNotExist(err) {
 		return Removal{}, nil
@@ -61,13 +61,4 @@ func parseRemoval(text string) (r Removal, ok bool) {
 func (d Dir) SaveRemoval(r Removal) error { return d.putMemberFile(removedFile, r.text()) }
 
 // ClearRemoval deletes the stored removal, if there is one.
-func (d Dir) ClearRemoval() error {
-	err := d.fs().Remove(d.RemovalPath())
-	if vfs.IsNotExist(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return vfs.SyncDir(d.fs(), d.member())
-}
+func (d Dir) ClearRemoval() error { return d.removeMemberFile(removedFile) }

@@ -2,9 +2,9 @@ package datadir
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -13,7 +13,7 @@ import (
 const (
 	// ResumeFile may be written by a Replay, into its directory. While it exists, the database
 	// outlasts an error or a crash.
-	ResumeFile = "standby.json"
+	ResumeFile = layout.ResumeFile
 	// ResumeBase is a snapshot beside a ResumeFile. It takes the place of the database: the next
 	// Replay gets an empty one.
 	ResumeBase = "standby.base"
@@ -22,37 +22,23 @@ const (
 )
 
 // ArchiveJournalPath returns where the member keeps notes for its archive.
-func (d Dir) ArchiveJournalPath() string { return filepath.Join(d.member(), archiveJournal) }
-
-// HasStandby reports whether the directory has the copy of a standby.
-func (d Dir) HasStandby() bool {
-	return exists(d.fs(), filepath.Join(d.unfinished(), ResumeFile)) &&
-		(!d.HasMember() || d.HasOffer())
-}
-
-// checkNoStandby refuses to use a directory with the copy of a standby for anything else. After a
-// loss of production and its archive, no other copy exists.
-func (d Dir) checkNoStandby() error {
-	if !d.HasStandby() {
-		return nil
-	}
-	return fmt.Errorf("cairn: %s has the copy of a standby, which may be the last copy of the "+
-		"data. To make a member of it, run the standby's \"cairn restore --follow\" again, with "+
-		"--finish. For anything else, name another directory", d.Path)
-}
+func (d Scanned) ArchiveJournalPath() string { return filepath.Join(d.Home, archiveJournal) }
 
 // clearUnfinished deletes what an earlier run has left, except the copy of a standby.
 func (r *restore) clearUnfinished() error {
-	dir := r.dir.unfinished()
+	dir := r.dir.Staging.Path
+	hasBase, err := layout.Exists(r.fs, filepath.Join(dir, ResumeBase))
 	switch {
-	case !r.dir.HasStandby():
+	case err != nil:
+		return err
+	case !r.dir.HasStandby:
 		return removeAllBut(r.fs, dir, restoreLock)
-	case r.Resume && exists(r.fs, filepath.Join(dir, ResumeBase)):
+	case r.Resume && hasBase:
 		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, ResumeBase)
 	case r.Resume:
 		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, firstDatabase)
 	}
-	return r.dir.checkNoStandby()
+	return r.dir.RefuseStandby()
 }
 
 // Replay is a source of a restore that fills the empty database itself. It may keep temporary files
@@ -75,7 +61,7 @@ func (r *restore) fromReplay(ctx context.Context) error {
 		return err
 	}
 	return r.write(func(eng engine.Engine) error {
-		got, err := r.Replay(ctx, r.dir.unfinished(), eng)
+		got, err := r.Replay(ctx, r.dir.Staging.Path, eng)
 		if err != nil {
 			return err
 		}

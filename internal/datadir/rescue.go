@@ -28,25 +28,30 @@ type rescue struct {
 
 // rescued returns the member that a path names: its data directory, its member/ under any name, or
 // its database.
-func rescued(fs vfs.FS, path, walPath string) (Dir, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return Dir{}, err
-	}
-	d := Dir{FS: fs, Path: path, WALPath: walPath}
-	if err := d.CheckFormat(); err != nil {
+func rescued(fs vfs.FS, path, walPath string) (d Scanned, err error) {
+	if path, err = filepath.Abs(path); err != nil {
 		return d, err
 	}
-	if d.hasDatabase() {
-		return d, d.checkOneVersion()
+	if d, err = (Dir{FS: fs, Path: path, WALPath: walPath}).ScanKnown(); diskFailed(err) {
+		return d, fmt.Errorf("%w. If the disk of the log is lost, name an empty directory with "+
+			"--from-wal-dir", err)
+	} else if err != nil {
+		return d, err
+	}
+	if d.HasDatabase {
+		return d.scanOneVersion()
+	}
+	names, err := fs.List(path)
+	if err != nil {
+		return d, err
 	}
 	home := path
-	if names, _ := fs.List(path); slices.ContainsFunc(names, isManifest) {
+	if slices.ContainsFunc(names, isManifest) {
 		home = filepath.Dir(path)
 	}
 	d.Path = filepath.Dir(home)
-	if d = d.in(filepath.Base(home)); d.hasDatabase() {
-		return d, d.CheckFormat()
+	if d, err = d.in(filepath.Base(home)).ScanKnown(); err != nil || d.HasDatabase {
+		return d, err
 	}
 	return d, fmt.Errorf("%s is a directory without the database of a cairn. For the data "+
 		"directory of a stopped etcd, name its file member/snap/db and add --skip-hash-check. "+
@@ -68,7 +73,11 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 		return nil, err
 	}
 	var start uint64
-	if log, err := wal.Load(fs, d.WAL()); errors.Is(err, os.ErrPermission) { // it is not lost
+	log, err := wal.Load(fs, d.Log)
+	if vfs.IsUnreadable(err) { // one failed read does not make a log lost
+		log, err = wal.Load(fs, d.Log)
+	}
+	if errors.Is(err, os.ErrPermission) { // it is not lost
 		release(&r.lock)
 		return nil, err
 	} else if err != nil {
@@ -85,7 +94,7 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 		return nil, err
 	}
 	v := r.machine.View()
-	r.log = wal.Salvage(fs, d.WAL(), v.Applied, v.Term)
+	r.log = wal.Salvage(fs, d.Log, v.Applied, v.Term)
 	if v.Applied == 0 && len(r.log.Entries) == 0 {
 		r.close()
 		return nil, errors.Join(fmt.Errorf("cairn: the database %s is empty, and the log adds "+
@@ -116,7 +125,7 @@ func (r *rescue) notes(v *machine.View) (out []string) {
 	switch {
 	case errors.Is(r.logErr, wal.ErrNotFound):
 		note("There is no log in %s. If the member has a --wal-dir, restore again with "+
-			"--from-wal-dir.", r.from.dir.WAL())
+			"--from-wal-dir.", r.from.dir.Log)
 	case r.logErr != nil:
 		note("The log is damaged (%v).", r.logErr)
 	}

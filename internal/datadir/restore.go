@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -69,6 +70,8 @@ type Restored struct {
 	SameIDs bool
 	// Notes say what may be missing if the source was a data directory.
 	Notes []string
+	// Offer is set if the start of the member decides whether it uses the data.
+	Offer bool
 }
 
 // Restore makes the data directory of a member of a new cluster, with the keys, leases, users and
@@ -78,24 +81,25 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	if d.FS == nil { // root often restores into the empty directories of a service
 		d.FS = vfs.OSAs(d.etcdMember(), d.Path, d.WALPath)
 	}
-	s := &restore{Restoration: r, dir: d, fs: d.fs(), replaces: d.replacesOffer(r)}
-	if err := d.checkVacantBeside(s.replaces); err != nil {
+	dir, action, err := d.plan(d.restoreOperation(r))
+	if err != nil {
 		return nil, err
 	}
+	s := &restore{Restoration: r, dir: dir, fs: d.fs(), replaces: action == layout.ReplaceOffer}
 	run := s.fromFile
 	if r.Replay != nil {
 		run = s.fromReplay
-	} else if isDir(s.fs, r.File) {
+	} else if d.probe().IsDir(r.File) { // fromFile reports a source that cannot be read
 		run = s.fromMember
 	}
-	err := run(ctx)
+	err = run(ctx)
 	release(&s.lock) // Windows cannot rename or delete its directory otherwise
 	defer release(&s.namesLock)
 	if err == nil {
-		err = d.staged().stamp(Format)
+		err = stamp(s.fs, s.dir.Staging.Path, Format)
 	}
 	if err == nil && s.Offer {
-		err = d.saveOffer(d.unfinished(), cluster.Offer{Cluster: s.Cluster,
+		err = s.dir.saveOffer(s.dir.Staging.Path, cluster.Offer{Cluster: s.Cluster,
 			Me: s.Me, Members: s.Members, Data: s.result.History.Log.Data,
 			Archive: r.Replay != nil})
 	}
@@ -108,6 +112,7 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.result.Offer = s.Offer
 	return s.result, nil
 }
 
@@ -118,7 +123,7 @@ func (r *restore) fromFile(ctx context.Context) (err error) {
 			err)
 	}
 	if snap := filepath.Dir(r.File); err != nil && filepath.Base(snap) == "snap" &&
-		exists(r.fs, filepath.Join(filepath.Dir(snap), formatFile)) {
+		r.dir.probe().Exists(filepath.Join(filepath.Dir(snap), formatFile)) {
 		return fmt.Errorf("%w: a cairn has no such file. Name its data directory instead", err)
 	}
 	if err != nil {
@@ -132,7 +137,7 @@ func (r *restore) fromFile(ctx context.Context) (err error) {
 	if err := machine.CheckVersion(r.file.Engine()); err != nil {
 		return fmt.Errorf("%s: %w", r.File, err)
 	}
-	if err := checkSpace(r.fs, r.dir.member(), r.file.Length()); err != nil {
+	if err := checkSpace(r.fs, r.dir.Home, r.file.Length()); err != nil {
 		return err
 	}
 	if !r.begun {
@@ -157,7 +162,7 @@ func (r *restore) fromMember(ctx context.Context) error {
 	if err := r.begin(); err != nil {
 		return err
 	}
-	r.File, r.SkipSum = filepath.Join(r.dir.unfinished(), "rescued"), true
+	r.File, r.SkipSum = filepath.Join(r.dir.Staging.Path, "rescued"), true
 	notes, err := source.save(ctx, r.File)
 	if err == nil {
 		err = r.fromFile(ctx)
@@ -169,29 +174,10 @@ func (r *restore) fromMember(ctx context.Context) error {
 	return r.fs.Remove(r.File)
 }
 
-// CheckNew returns an error if a new member must not begin in the directory: because a restore or a
-// backup was interrupted, or because the directory has the database of a member with another log.
-func (d Dir) CheckNew() error {
-	if err := d.checkNotSwitching(); err != nil {
-		return err
-	}
-	if !d.HasMember() {
-		return d.checkNotInterrupted()
-	}
-	all := d.Databases(machine.Config{}, 0)
-	if name, err := all.current(); err != nil ||
-		all.exists(name) && !d.newVolume(all.path(name)) {
-		return errors.Join(err, fmt.Errorf("cairn: %s has a database, but there is no log in %s: "+
-			"give the --wal-dir of the member, or use another --data-dir. Is the log lost? %s",
-			d.member(), d.WAL(), d.withoutLog()))
-	}
-	return nil
-}
-
 // restore is one run of Restore.
 type restore struct {
 	Restoration
-	dir       Dir
+	dir       Scanned
 	fs        vfs.FS
 	file      *snapshot.File
 	lock      io.Closer
@@ -236,13 +222,14 @@ func removeAllBut(fs vfs.FS, dir string, keep ...string) error {
 }
 
 // begin makes the unfinished directory, and deletes what an interrupted restore has left.
-func (r *restore) begin() error {
-	tmp := r.dir.unfinished()
-	r.missing = r.dir.missing()
+func (r *restore) begin() (err error) {
+	tmp := r.dir.Staging.Path
+	if r.missing, err = r.dir.missing(); err != nil {
+		return err
+	}
 	if err := MakeDir(r.fs, tmp); err != nil {
 		return err
 	}
-	var err error
 	if r.namesLock, err = r.dir.lockNames(); err == nil {
 		r.lock, err = r.fs.Lock(filepath.Join(tmp, restoreLock))
 	}
@@ -252,13 +239,21 @@ func (r *restore) begin() error {
 	if err != nil {
 		return err
 	}
-	if r.dir.HasMember() && !r.dir.HasOffer() { // another restore has ended since checkVacant
+	if r.dir, err = r.dir.Scan(); err != nil {
+		return err
+	}
+	if r.dir.HasMember && !r.dir.HasOffer { // another restore has ended since the first scan
 		return errors.Join(fmt.Errorf("cairn: %s has got data meanwhile", r.dir.Path),
 			r.fs.RemoveAll(tmp))
 	}
+	if r.dir.Staging.Path != tmp {
+		return fmt.Errorf("cairn: %s has changed meanwhile: restore again", r.dir.Home)
+	}
 	r.begun = true
-	if err := r.dir.dropPlaced(); err != nil {
-		return err
+	if !r.dir.HasMember {
+		if err := r.dir.dropPlaced(); err != nil {
+			return err
+		}
 	}
 	return r.clearUnfinished()
 }
@@ -272,15 +267,15 @@ func (r *restore) undo() error {
 }
 
 func (r *restore) removeFiles() error {
-	if !r.begun || r.dir.HasStandby() {
-		return nil // the files are those of another restore, or of the next run
+	if !r.begun {
+		return nil // the files are those of another restore
 	}
 	return r.dir.dropUnfinished()
 }
 
 // write makes the database and the log.
 func (r *restore) write(fill func(engine.Engine) error) error {
-	eng, err := pebble.Open(r.fs, filepath.Join(r.dir.unfinished(), firstDatabase),
+	eng, err := pebble.Open(r.fs, filepath.Join(r.dir.Staging.Path, firstDatabase),
 		pebble.Options{})
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -56,11 +57,11 @@ func withBackup(t *testing.T) (*vfstest.Memory, []byte) {
 
 // opened starts the member as a server does, and returns its state and its log.
 func opened(t *testing.T, d Dir) (*machine.View, *wal.Recovered) {
-	require.True(t, d.HasLog())
+	require.True(t, d.now().HasLog)
 	log, rec, err := d.OpenLog(wal.Options{SegmentSize: 4096})
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
-	m, err := d.Databases(machine.Config{}, 0).Open(rec.Start.Index)
+	m, err := d.now().Databases(machine.Config{}, 0).Open(rec.Start.Index)
 	require.NoError(t, err)
 	require.NoError(t, m.Engine().Close())
 	return m.View(), rec
@@ -88,7 +89,8 @@ func TestEachMemberRestoresTheSame(t *testing.T) {
 		require.ElementsMatch(t, members, v.Cluster.Members())
 		require.Equal(t, v.Cluster.ConfState().GetVoters(), rec.Start.ConfState.GetVoters())
 		if d.WALPath != "" {
-			require.ErrorContains(t, Dir{FS: fs, Path: d.Path}.CheckNew(), "give the --wal-dir")
+			require.ErrorContains(t, Dir{FS: fs, Path: d.Path}.refusal(layout.Start),
+				"give the --wal-dir")
 		}
 		names, err := fs.List("/x/y/data/member")
 		require.NoError(t, err)
@@ -97,7 +99,7 @@ func TestEachMemberRestoresTheSame(t *testing.T) {
 
 		var out bytes.Buffer
 		require.NoError(t, Verify(&out, d), out.String())
-		m, err := d.Databases(machine.Config{}, 0).Open(3)
+		m, err := d.now().Databases(machine.Config{}, 0).Open(3)
 		require.NoError(t, err)
 		records := m.Engine().View()
 		h, err := m.View().HashKV(records, 0)

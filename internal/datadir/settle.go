@@ -4,28 +4,23 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // A take-over ends with the member in cairn/, beside the etcd in member/. Format 1 has left it
 // there. settle moves it to member/.
 
-const (
-	// etcdAside, in the directory of the member, is what member/ was before.
-	etcdAside = "etcd.old"
-	// etcdSuffix hides a file of an etcd that stays in its directory.
-	etcdSuffix = ".etcd"
-	// guardFile explains the directory that keeps an etcd from starting.
-	guardFile = "README.txt"
-)
+// etcdSuffix hides a file of an etcd that stays in its directory.
+const etcdSuffix = ".etcd"
 
 // settle gives cairn/ the name member/. Until the last step the member is whole in cairn/, so after
 // a crash the next start does the remaining steps.
-func (d Dir) settle() error {
-	fs, home := d.fs(), d.member()
-	rel, inside := below(d.etcdMember(), d.etcdLog())
-	if own := filepath.Join(home, rel); inside && !isDir(fs, own) {
-		if err := moveLog(fs, d.WAL(), own); err != nil {
+func (d Scanned) settle() error {
+	fs, home := d.fs(), d.Home
+	rel, inside := layout.Below(d.etcdMember(), d.etcdLog())
+	if own := filepath.Join(home, rel); inside && d.Log != own {
+		if err := moveLog(fs, d.Log, own); err != nil {
 			return err
 		}
 	}
@@ -74,15 +69,20 @@ func hideSegments(fs vfs.FS, dir string) error {
 
 // moveAside renames something if it exists. It replaces nothing: a name in use gets a number.
 func moveAside(fs vfs.FS, from, to string) error {
-	if !exists(fs, from) {
-		return nil
+	p := layout.NewProbe(fs)
+	if !p.Exists(from) {
+		return p.Err()
 	}
-	return vfs.Rename(fs, from, freeName(fs, to))
+	to = freeName(p, to)
+	if err := p.Err(); err != nil {
+		return err
+	}
+	return vfs.Rename(fs, from, to)
 }
 
-func freeName(fs vfs.FS, name string) string {
+func freeName(p *layout.Probe, name string) string {
 	free := name
-	for n := 2; exists(fs, free); n++ {
+	for n := 2; p.Exists(free); n++ {
 		free = fmt.Sprintf("%s-%d", name, n)
 	}
 	return free
@@ -91,8 +91,8 @@ func freeName(fs vfs.FS, name string) string {
 // guard keeps an etcd from starting on its old data while they are in member/. An etcd refuses a
 // data directory of a member with a directory "proxy" in it.
 func (d Dir) guard() error {
-	if isDir(d.fs(), d.proxy()) {
-		return nil
+	if p := d.probe(); p.IsDir(d.proxy()) || p.Err() != nil {
+		return p.Err()
 	}
 	const text = "A cairn takes over the data of the etcd in this directory. This directory\n" +
 		"\"proxy\" keeps the etcd from starting on its old data. Start the cairn again.\n"
@@ -112,12 +112,17 @@ func (d Dir) guard() error {
 // unguard undoes guard. The name goes first: without its note the directory is that of a proxy.
 func (d Dir) unguard() error {
 	fs, tmp := d.fs(), d.proxy()+tmpSuffix
-	if exists(fs, tmp) {
+	p := d.probe()
+	left, guarded := p.Exists(tmp), p.Exists(filepath.Join(d.proxy(), guardFile))
+	if err := p.Err(); err != nil {
+		return err
+	}
+	if left {
 		if err := fs.RemoveAll(tmp); err != nil {
 			return err
 		}
 	}
-	if !exists(fs, filepath.Join(d.proxy(), guardFile)) {
+	if !guarded {
 		return nil
 	}
 	if err := vfs.Rename(fs, d.proxy(), tmp); err != nil {

@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -64,11 +65,11 @@ func keepsFiles(t *testing.T, fs vfs.FS, files map[string]string) {
 
 // changeOrigin makes the etcd look as if it had changed its file, and applied some entries.
 func changeOrigin(t *testing.T, d Dir, entries uint64) {
-	o, err := readOrigin(d.FS, d.member())
+	o, err := readOrigin(d.FS, d.now().Home)
 	require.NoError(t, err)
 	o.Change--
 	o.Applied -= entries
-	require.NoError(t, writeOrigin(d.FS, d.member(), o))
+	require.NoError(t, writeOrigin(d.FS, d.now().Home, o))
 }
 
 // replaceMember restores a backup with 30 keys as scripts do.
@@ -140,8 +141,9 @@ func TestEtcdAndItsToolsDoNotLockOut(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d, _ := inFormat1(t, "")
 			change(t, d)
-			require.NoError(t, d.checkOneVersion())
-			_, err := takeOver(t, d, smallLog)
+			_, err := d.scanOneVersion()
+			require.NoError(t, err)
+			_, err = takeOver(t, d, smallLog)
 			require.NoError(t, err)
 			isSettled(t, d)
 			require.Equal(t, 41, running(t, d).KV.Keys())
@@ -180,7 +182,7 @@ type volumes struct {
 
 func (v volumes) Place(name string) vfs.Place {
 	for _, point := range v.points {
-		if _, ok := below(name, point); ok {
+		if _, ok := layout.Below(name, point); ok {
 			return vfs.Place{Mount: point}
 		}
 	}

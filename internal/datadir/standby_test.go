@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
@@ -17,11 +18,11 @@ func TestNothingDeletesTheCopyOfAStandby(t *testing.T) {
 	r := restoration(newMembers("a")...)
 	_, err := member.Restore(t.Context(), r)
 	require.NoError(t, err)
-	require.NoError(t, MakeDir(fs, standby.unfinished()))
-	require.NoError(t, vfs.WriteFile(fs, filepath.Join(standby.unfinished(), ResumeFile), nil))
+	require.NoError(t, MakeDir(fs, standby.now().Staging.Path))
+	require.NoError(t, vfs.WriteFile(fs, filepath.Join(standby.now().Staging.Path, ResumeFile), nil))
 
 	for name, use := range map[string]func() error{
-		"start":  standby.CheckNew,
+		"start":  func() error { return standby.refusal(layout.Start) },
 		"verify": func() error { return Verify(io.Discard, standby) },
 		"backup": func() error { return Backup(member, standby) },
 		"restore": func() error {
@@ -36,7 +37,7 @@ func TestNothingDeletesTheCopyOfAStandby(t *testing.T) {
 		err := use()
 		require.ErrorContains(t, err, "--finish", name)
 		require.NotContains(t, err.Error(), "delete", name)
-		require.True(t, standby.HasStandby(), name)
+		require.True(t, standby.now().HasStandby, name)
 	}
 }
 

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -32,7 +34,7 @@ type Start struct {
 	// Warnings are for the operator, after Commit.
 	Warnings []string
 
-	dir      Dir
+	dir      Scanned
 	use      source
 	keep     bool // the operator has chosen Keep
 	etcd     *Etcd
@@ -48,52 +50,70 @@ type Start struct {
 // first completes a take-over in place that a crash has interrupted.
 func (d Dir) Examine(ctx context.Context, o TakeOver) (*Start, error) {
 	d.FS = d.fs()
-	s := &Start{dir: d, keep: o.Choice == Keep}
-	if err := s.examine(ctx, o); err != nil {
+	s := &Start{keep: o.Choice == Keep}
+	err := s.lockAndScan(d)
+	if err == nil {
+		err = s.examine(ctx, o)
+	}
+	if err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
+// lockAndScan finds the state that holds under the locks.
+func (s *Start) lockAndScan(d Dir) (err error) {
+	s.dir, err = d.ScanKnown()
+	if err := cmp.Or(err, s.dir.DataLink.Err()); err != nil {
+		return err
+	}
+	if s.dir.Taken || s.dir.HasEtcd || s.dir.Switching {
+		s.namesLock, err = d.lockNames()
+		if err := s.scanAfter(err); err != nil {
+			return err
+		}
+	}
+	if s.dir.Switching {
+		if err := s.scanAfter(s.dir.finishSwitch()); err != nil {
+			return err
+		}
+	}
+	s.logLock, err = s.dir.lockLog()
+	return err
+}
+
+// scanAfter scans the directory again, unless the step before has failed.
+func (s *Start) scanAfter(err error) error {
+	if err == nil {
+		s.dir, err = s.dir.Scan()
+	}
+	return err
+}
+
+// Dir returns the directory. After Commit, its paths are those of the running member.
+func (s *Start) Dir() Scanned { return s.dir }
+
 func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 	d := s.dir
-	if err := d.CheckFormat(); err != nil {
-		return err
-	}
-	if err := d.checkLinks(); err != nil {
-		return err
-	}
-	if d.taken() || d.hasEtcd() || d.switching() {
-		if s.namesLock, err = d.lockNames(); err != nil {
-			return err
-		}
-	}
-	if d.switching() {
-		if err := d.finishSwitch(); err != nil {
-			return err
-		}
-	}
-	if s.logLock, err = d.lockLog(); err != nil {
-		return err
-	}
 	if s.use, s.etcd, err = d.choose(o.Choice); err != nil {
 		return err
 	}
-	switch d = s.chosen(); {
-	case s.use == etcdData:
+	switch s.use {
+	case etcdData:
 		s.Taken = &Taken{}
 		s.takeover = &takeover{TakeOver: o, dir: s.dir, fs: d.FS, etcd: s.etcd, result: s.Taken}
-		s.Log, err = s.takeover.convert(ctx)
-		d = s.dir.in(s.takeover.home())
-	case !d.HasLog(), !d.HasMember() && d.leftLog():
-		return d.CheckNew()
-	default:
-		if err = d.checkExported(); err == nil {
-			s.Log, err = d.loadLog()
+		if s.Log, err = s.takeover.convert(ctx); err == nil {
+			d, err = d.in(s.takeover.home()).Scan()
 		}
+	case restoredData:
+		if d, err = d.in(memberDir).Scan(); err == nil {
+			s.Log, err = d.logForStart()
+		}
+	default:
+		s.Log, err = d.logForStart()
 	}
-	if err != nil {
+	if err != nil || s.Log == nil {
 		return err
 	}
 	for _, file := range s.Log.Stale {
@@ -108,32 +128,25 @@ func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 	return errors.Join(checkKnown(s.Log, s.machine.Applied()), s.machine.Engine().Close())
 }
 
-// chosen is the directory with the data of a cairn that the start will use, until Commit.
-func (s *Start) chosen() Dir {
-	if s.use == restoredData {
-		return s.dir.in(memberDir)
+// logForStart returns nil for a new member.
+func (d Scanned) logForStart() (*wal.Recovered, error) {
+	if action, err := layout.Plan(d.State, layout.Start); action != layout.Open {
+		return nil, err
 	}
-	return s.dir
+	if err := d.checkExported(); err != nil {
+		return nil, err
+	}
+	return d.loadLog()
 }
 
 // loadLog reads the log without a change.
-func (d Dir) loadLog() (*wal.Recovered, error) {
-	rec, err := wal.Load(d.fs(), d.WAL())
+func (d Scanned) loadLog() (*wal.Recovered, error) {
+	rec, err := wal.Load(d.fs(), d.Log)
 	var damage *wal.CorruptError
 	if errors.As(err, &damage) {
-		return nil, fmt.Errorf("%w. %s", err, d.withoutLog())
+		return nil, fmt.Errorf("%w. %s", err, d.AdviceWithoutLog())
 	}
 	return rec, err
-}
-
-// withoutLog tells what to do if the log is damaged or lost.
-func (d Dir) withoutLog() string {
-	from := d.Path
-	if d.WALPath != "" {
-		from += " --from-wal-dir " + d.WALPath
-	}
-	return "If the other members are a majority, replace this one. Otherwise \"cairn restore " +
-		from + " --data-dir NEW-DIR\" begins a new cluster with the database"
 }
 
 func lastIndex(log *wal.Recovered) uint64 { return log.Start.Index + uint64(len(log.Entries)) }
@@ -166,9 +179,9 @@ func (s *Start) Commit() (err error) {
 		s.Warnings = slices.Clone(s.Taken.Warnings)
 	case s.use == restoredData:
 		err = d.retire()
-	case s.keep && s.etcd != nil && d.taken():
+	case s.keep && s.etcd != nil && d.Taken:
 		err = s.etcd.acceptChanges()
-	case s.etcd != nil && !d.taken():
+	case s.etcd != nil && !d.Taken:
 		s.warn("an etcd was started on %s: its files get the suffix %s, and cairn does not use "+
 			"them", d.Path, etcdSuffix)
 	}
@@ -176,42 +189,63 @@ func (s *Start) Commit() (err error) {
 	if err == nil && s.use == etcdData && s.takeover.inPlace {
 		err = d.switchInPlace()
 	}
+	if s.use != ownData {
+		err = s.scanAfter(err)
+	}
 	if err != nil {
 		return err
 	}
-	if err := d.Create(); err != nil {
+	if err := s.dir.Create(); err != nil {
 		return fmt.Errorf("cairn: cannot make the data directory %s: %w", d.Path, err)
 	}
-	if err := d.stamp(rollbackFormat); err != nil {
+	if err := stamp(d.FS, s.dir.Home, rollbackFormat); err != nil {
 		return err
 	}
-	if d.taken() {
-		if err := s.settle(); err != nil || d.taken() {
+	if s.dir.Taken {
+		if err := s.scanAfter(s.settle()); err != nil || s.dir.Taken {
 			return err
 		}
 	}
-	for _, left := range []string{d.unfinished(), d.ready()} { // of a crash after the last step
-		if exists(d.FS, left) && d.hasDatabase() &&
-			!exists(d.FS, filepath.Join(left, firstDatabase)) {
-			if err := d.FS.RemoveAll(left); err != nil {
-				return err
-			}
+	if err := s.dir.dropEmptied(); err != nil {
+		return err
+	}
+	if err := s.warnOfOtherDisks(); err != nil {
+		return err
+	}
+	return d.unguard()
+}
+
+// dropEmptied deletes the directories that a crash has left after their database had moved up.
+func (d Scanned) dropEmptied() error {
+	for _, left := range []string{d.Staging.Path, d.ready()} {
+		p := d.probe()
+		emptied := d.HasDatabase && p.Exists(left) && !p.Exists(filepath.Join(left, firstDatabase))
+		err := p.Err()
+		if err == nil && emptied {
+			err = d.fs().RemoveAll(left)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	s.warnOfOtherDisks()
-	return d.unguard()
+	return nil
 }
 
 // settle moves the member to member/, unless that directory cannot give up its name.
 func (s *Start) settle() error {
 	d := s.dir
-	from, to := d.member(), d.etcdMember()
+	from, to := d.Home, d.etcdMember()
 	if err := d.guard(); err != nil {
 		return err
 	}
-	missing := !exists(d.FS, to)
+	p := d.probe()
+	missing, hasEtcdLog := !p.Exists(to), d.WALPath != "" && p.Exists(d.WALPath)
+	pinned := p.KeepsName(from) || d.memberKeepsName(p)
+	if err := p.Err(); err != nil {
+		return err
+	}
 	var err error = syscall.EBUSY
-	if !d.keepsName(from) && !d.memberKeepsName() {
+	if !pinned {
 		err = d.settle()
 	}
 	switch {
@@ -221,7 +255,7 @@ func (s *Start) settle() error {
 			"them. Stop the member, move etcd's files out of %[2]s, move the files of %[1]s into "+
 			"it, and start again", from, to)
 		s.markTaken(d.etcdSnap())
-		if d.WALPath != "" && exists(d.FS, d.WALPath) { // they would take priority after that move
+		if hasEtcdLog { // they would take priority after that move
 			return hideSegments(d.FS, d.WALPath)
 		}
 	case err != nil:

@@ -51,3 +51,21 @@ func (s summed) write(d Dir, path string, value any) error {
 	body = append(body, s.end...)
 	return d.putFile(path, s.head(body)+"\n"+string(body))
 }
+
+// readMember is read for a name in the directory of the member.
+func (s summed) readMember(d Dir, name string, value any) error {
+	path, err := d.memberFile(name)
+	if err != nil {
+		return err
+	}
+	return s.read(d, path, value)
+}
+
+// writeMember is write for a name in the directory of the member.
+func (s summed) writeMember(d Dir, name string, value any) error {
+	path, err := d.memberFile(name)
+	if err != nil {
+		return err
+	}
+	return s.write(d, path, value)
+}

@@ -23,14 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-const (
-	// takenDir is the directory of a member that has taken over the data of an etcd. It is beside
-	// the directory of the etcd, until settle gives it that name.
-	takenDir   = "cairn"
-	oldSuffix  = ".old" // of what --take-over=again has replaced
-	originFile = "origin.json"
-	maxOrigin  = 64 << 10 // bytes in originFile
-)
+const maxOrigin = 64 << 10 // bytes in originFile
 
 // The values of TakeOver.Choice: what to do if a directory has two versions of the data.
 const (
@@ -70,7 +63,7 @@ type Taken struct {
 // users. The files of the etcd keep their content. A crash leaves nothing that a later start uses.
 type takeover struct {
 	TakeOver
-	dir    Dir
+	dir    Scanned
 	fs     vfs.FS
 	etcd   *Etcd
 	state  etcdState
@@ -98,9 +91,14 @@ func (t *takeover) convert(ctx context.Context) (*wal.Recovered, error) {
 	if err := t.dir.checkDatabaseDisk(); err != nil {
 		return nil, err
 	}
-	t.inPlace = t.dir.memberKeepsName()
+	p := t.dir.probe()
+	t.inPlace = t.dir.memberKeepsName(p)
 	other := filepath.Join(t.dir.Path, takenDir)
-	if !t.inPlace && !t.dir.taken() && exists(t.fs, other) {
+	occupied := !t.inPlace && !t.dir.Taken && p.Exists(other)
+	if err := p.Err(); err != nil {
+		return nil, err
+	}
+	if occupied {
 		return nil, fmt.Errorf("cairn: the data of the etcd in %s are taken over into %s, but "+
 			"there is another directory of this name: move it away", t.dir.Path, other)
 	}
@@ -152,7 +150,7 @@ func (t *takeover) byHand() string {
 // read finds out which of the etcd's files belong together.
 func (t *takeover) read() error {
 	log, err := wal.Load(t.fs, t.dir.etcdLog())
-	if errors.Is(err, os.ErrPermission) { // the log is not lost
+	if errors.Is(err, os.ErrPermission) || vfs.IsUnreadable(err) { // the log is not lost
 		return fmt.Errorf("cairn: the log of the etcd in %s: %w", t.dir.Path, err)
 	}
 	if err != nil {

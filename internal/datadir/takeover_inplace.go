@@ -3,8 +3,10 @@ package datadir
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -13,23 +15,7 @@ import (
 // decides: that of the etcd's snap/ into cairn.new/etcd.old. Before it, the etcd's data are whole,
 // and a start converts them again. After it, a start does the remaining steps.
 
-// readyDir has a converted database, until its files have moved up.
-const readyDir = takenDir + ".new"
-
 func (d Dir) ready() string { return filepath.Join(d.etcdMember(), readyDir) }
-
-// switching reports whether a take-over in place is decided, but not complete.
-func (d Dir) switching() bool {
-	return exists(d.fs(), filepath.Join(d.ready(), etcdAside, "snap"))
-}
-
-func (d Dir) checkNotSwitching() error {
-	if !d.switching() {
-		return nil
-	}
-	return fmt.Errorf("cairn: the take-over of the etcd in %s was interrupted: start the member, "+
-		"which completes it", d.Path)
-}
 
 // getReady does the steps before the decision, while the etcd's database is locked.
 func (t *takeover) getReady() error {
@@ -39,10 +25,14 @@ func (t *takeover) getReady() error {
 			return err
 		}
 	}
-	if d.taken() { // the operator has chosen Again
+	if d.Taken { // the operator has chosen Again
 		if err := d.retire(); err != nil {
 			return err
 		}
+	}
+	d, err := d.Scan()
+	if err != nil {
+		return err
 	}
 	if err := d.retireInPlace(); err != nil {
 		return err
@@ -62,32 +52,36 @@ func (d Dir) switchInPlace() error {
 	if err != nil {
 		return err
 	}
-	return d.finishSwitch()
+	s, err := d.Scan()
+	if err != nil {
+		return err
+	}
+	return s.finishSwitch()
 }
 
 // retireInPlace moves the files of an earlier cairn out of the way. The format goes last, so a
 // start after a crash moves the rest.
-func (d Dir) retireInPlace() error {
+func (d Scanned) retireInPlace() error {
 	fs, home := d.fs(), d.etcdMember()
-	if !d.hasDatabase() && !exists(fs, filepath.Join(home, formatFile)) {
-		return nil
+	p := d.probe()
+	if !d.HasDatabase && !p.Exists(filepath.Join(home, formatFile)) {
+		return p.Err()
 	}
-	names, err := fs.List(home)
-	if err != nil {
+	names := slices.DeleteFunc(p.List(home), func(n string) bool {
+		path := filepath.Join(home, n)
+		return n == "snap" || n == formatFile || n == lostAndFound || isSegment(n) ||
+			strings.HasPrefix(n, takenDir+".") || layout.Contains(path, d.etcdLog()) ||
+			p.Place(path).Mount != ""
+	})
+	old := freeName(p, filepath.Join(home, takenDir+oldSuffix))
+	if err := p.Err(); err != nil {
 		return err
 	}
-	old := freeName(fs, filepath.Join(home, takenDir+oldSuffix))
 	if err := MakeDir(fs, old); err != nil {
 		return err
 	}
 	for _, n := range names {
-		path := filepath.Join(home, n)
-		if n == "snap" || n == formatFile || n == lostAndFound || isSegment(n) ||
-			strings.HasPrefix(n, takenDir+".") || contains(path, d.etcdLog()) ||
-			vfs.PlaceOf(fs, path).Mount != "" {
-			continue
-		}
-		if err := vfs.Rename(fs, path, filepath.Join(old, n)); err != nil {
+		if err := vfs.Rename(fs, filepath.Join(home, n), filepath.Join(old, n)); err != nil {
 			return err
 		}
 	}
@@ -95,14 +89,18 @@ func (d Dir) retireInPlace() error {
 }
 
 // finishSwitch does the steps after the decision. Each of them can be repeated.
-func (d Dir) finishSwitch() error {
+func (d Scanned) finishSwitch() error {
 	fs, home, ready := d.fs(), d.etcdMember(), d.ready()
-	if exists(fs, filepath.Join(ready, firstDatabase)) && (d.hasEtcd() || d.hasDatabase()) {
+	waits, err := layout.Exists(fs, filepath.Join(ready, firstDatabase))
+	if err != nil {
+		return err
+	}
+	if waits && (d.HasEtcd || d.HasDatabase) {
 		return fmt.Errorf("cairn: the take-over of the etcd in %s was interrupted, and another "+
 			"server has made a database there since. If that server has served, move %s away. "+
 			"Otherwise move the directory snap or db out of %s", d.Path, ready, home)
 	}
-	if err := d.keepEtcdOut(); err != nil {
+	if err := keepEtcdOut(fs, d.Home); err != nil {
 		return err
 	}
 	if err := d.switchLog(); err != nil {
@@ -121,18 +119,23 @@ func (d Dir) finishSwitch() error {
 func (d Dir) switchLog() error {
 	fs, dir := d.fs(), d.etcdLog()
 	staged := filepath.Join(dir, takenDir+tmpSuffix)
-	if !hasLog(fs, staged) && !hasLog(fs, dir) {
+	p := d.probe()
+	hasStaged, hasPlaced, volume := p.HasLog(staged), p.HasLog(dir), p.IsVolume(dir)
+	if err := p.Err(); err != nil {
+		return err
+	}
+	if !hasStaged && !hasPlaced {
 		return fmt.Errorf("cairn: the take-over of the etcd in %s was interrupted, and there is "+
 			"no log in %s: start with the same --wal-dir as before", d.Path, dir)
 	}
-	if hasLog(fs, staged) {
+	if hasStaged {
 		// A start would use the log of an earlier take-over if the segments were ever deleted.
 		earlier := filepath.Join(dir, takenDir)
 		err := moveAside(fs, earlier, earlier+oldSuffix)
 		if err != nil {
 			return err
 		}
-		if rel, _ := within(d.etcdMember(), dir); rel == "wal" && !d.chosenDir(dir) {
+		if rel, _ := layout.Within(d.etcdMember(), dir); rel == "wal" && !volume {
 			err = moveSegments(fs, dir, filepath.Join(d.ready(), etcdAside, rel))
 		} else {
 			err = hideSegments(fs, dir)

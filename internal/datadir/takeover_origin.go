@@ -19,21 +19,18 @@ type origin struct {
 	Change uint64 `json:"change"`
 }
 
-// taken reports whether the member is in takenDir.
-func (d Dir) taken() bool {
-	return (d.home == "" || d.home == takenDir) &&
-		exists(d.fs(), filepath.Join(d.Path, takenDir, originFile))
-}
-
 // acceptChanges notes that the operator has chosen Keep for the etcd's data as they are now.
 func (e *Etcd) acceptChanges() error {
 	d := e.dir
-	o, err := readOrigin(d.fs(), d.member())
+	o, err := readOrigin(d.fs(), d.Home)
 	if err != nil {
 		return err
 	}
 	o.Applied, o.Change = e.applied(), e.db.Change()
-	return writeOrigin(d.fs(), d.member(), o)
+	if e.unread != nil {
+		return e.unread
+	}
+	return writeOrigin(d.fs(), d.Home, o)
 }
 
 func readOrigin(fs vfs.FS, dir string) (o origin, err error) {

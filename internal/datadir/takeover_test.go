@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
@@ -57,7 +58,7 @@ func running(t *testing.T, d Dir) *machine.View {
 	log, rec, err := d.OpenLog(wal.Options{SegmentSize: 4096})
 	require.NoError(t, err)
 	require.NoError(t, log.Close())
-	m, err := d.Databases(machine.Config{}, 0).Open(rec.Start.Index)
+	m, err := d.now().Databases(machine.Config{}, 0).Open(rec.Start.Index)
 	require.NoError(t, err)
 	require.NoError(t, m.Apply(rec.Entries, &machine.Effects{}))
 	require.NoError(t, m.Engine().Close())
@@ -74,7 +75,7 @@ func TestTakeOver(t *testing.T) {
 			fs := withEtcd(t, from, at)
 			before := contents(t, fs, "/")
 			d := Dir{FS: fs, Path: "/data", WALPath: logDir}
-			require.ErrorContains(t, d.CheckForeign(), "start a cairn on it")
+			require.ErrorContains(t, d.refusal(layout.ReadData), "start a cairn on it")
 			taken, err := takeOver(t, d, smallLog)
 			require.NoError(t, err)
 			require.Empty(t, taken.Warnings)
@@ -190,7 +191,7 @@ func TestAnotherDirectoryNamedCairn(t *testing.T) {
 	_, err := d.Restore(t.Context(), restoration(newMembers("a")...))
 	require.NoError(t, err)
 	require.NoError(t, MakeDir(fs, "/data/cairn"))
-	require.True(t, d.HasLog())
+	require.True(t, d.now().HasLog)
 
 	fs = withEtcd(t, etcds[1], "/data/member/wal")
 	require.NoError(t, MakeDir(fs, "/data/cairn/member"))
@@ -269,7 +270,7 @@ func FuzzSnap(f *testing.F) {
 // log has the marks of snapshots. Their .snap files are deleted: later versions do not write them.
 func TestDataOfEtcd38(t *testing.T) {
 	d := Dir{FS: withEtcd(t, "testdata/etcd-3.8", "/data/member/wal"), Path: "/data"}
-	etcd, err := d.OpenEtcd()
+	etcd, err := d.now().OpenEtcd()
 	require.NoError(t, err)
 	members, err := etcd.NewerMembers()
 	require.NoError(t, errors.Join(err, etcd.Close()))

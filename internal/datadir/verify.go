@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -25,15 +27,16 @@ const mostFaults = 100
 // Verify reads the whole data directory of a stopped member and checks it: the checksum of every
 // log record and of every database block, the history of each key, and that log and database fit
 // together. It changes nothing. It writes its findings to w, one per line.
-func Verify(w io.Writer, d Dir) error {
-	if err := d.CheckFormat(); err != nil {
-		return err
+func Verify(w io.Writer, dir Dir) error {
+	d, err := dir.ScanKnown()
+	if err == nil {
+		_, err = layout.Plan(d.State, layout.Verify)
 	}
-	if err := d.checkNoStandby(); err != nil {
+	if err != nil {
 		return err
 	}
 	v := &verifier{w: w, dir: d}
-	if err := d.checkLinks(); err != nil {
+	if err := d.DataLink.Err(); err != nil {
 		v.fault("%v", err)
 	}
 	if err := v.log(); err != nil {
@@ -52,7 +55,7 @@ func Verify(w io.Writer, d Dir) error {
 
 type verifier struct {
 	w      io.Writer
-	dir    Dir
+	dir    Scanned
 	faults int
 	report *wal.Report // nil if the log cannot be read
 }
@@ -66,7 +69,7 @@ func (v *verifier) fault(format string, args ...any) {
 }
 
 func (v *verifier) log() error {
-	dir := v.dir.WAL()
+	dir := v.dir.Log
 	report, err := wal.Verify(v.dir.fs(), dir)
 	if err != nil {
 		return err
@@ -165,7 +168,7 @@ func (v *verifier) database() error {
 
 // nextDatabase returns the name of the database that the next start opens. report describes the
 // log; it is nil if the log cannot be read.
-func (d Dir) nextDatabase(report *wal.Report) (string, error) {
+func (d Scanned) nextDatabase(report *wal.Report) (string, error) {
 	all, start := d.Databases(machine.Config{}, 0), uint64(0)
 	if report != nil {
 		start = newestMark(report)
@@ -174,8 +177,8 @@ func (d Dir) nextDatabase(report *wal.Report) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if !all.exists(name) {
-		return "", fmt.Errorf("there is no database: %s", all.path(name))
+	if found, err := all.exists(name); !found {
+		return "", cmp.Or(err, fmt.Errorf("there is no database: %s", all.path(name)))
 	}
 	return name, nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
-	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -90,7 +89,7 @@ func (s *Server) startShipper(a *archive.Archive) {
 		Every:   s.cfg.Archive.Every,
 		Keep:    s.cfg.Archive.Keep,
 		Version: buildinfo.Read().Short(),
-		Journal: datadir.Dir{Path: s.cfg.DataDir}.ArchiveJournalPath(),
+		Journal: s.dir.ArchiveJournalPath(),
 		Logger:  s.log,
 		Clock:   s.cfg.Env().Clock,
 		Settings: archive.Settings{MinLeaseTTLSeconds: state.MinLeaseTTLSeconds,

@@ -33,7 +33,7 @@ func (s *Server) saveBeforeHeal(ctx context.Context) error {
 	if v.History != nil && !v.History.Log.Etcd || len(v.Cluster.Members()) < 2 {
 		return nil
 	}
-	path, err := s.cfg.Dir().SaveBeforeHeal(ctx, records, v, s.host.Size().InUse)
+	path, err := s.dir.SaveBeforeHeal(ctx, records, v, s.host.Size().InUse)
 	if _, damaged := errors.AsType[*engine.Damage](err); damaged {
 		s.log.Warn("the data cannot be saved before the heal", "error", err.Error())
 		return nil

@@ -70,14 +70,18 @@ func (s *Server) awaitCluster(
 ) (c *bootstrap.Cluster, err error) {
 	dir := s.cfg.Dir()
 	offer, err := dir.Offer()
-	if err != nil {
+	if err != nil || !s.cfg.Autopilot.Enabled {
 		return nil, err
 	}
-	if !s.cfg.Autopilot.Enabled || offer == nil && !dir.Empty() {
-		return nil, nil
+	found, err := dir.Scan()
+	if err != nil || offer == nil && !found.Empty() {
+		return nil, err
 	}
-	switch c, err = s.runJoiner(ctx, archived, offer); {
-	case err != nil || !dir.HasOffer():
+	if c, err = s.runJoiner(ctx, archived, offer); err == nil {
+		found, err = dir.Scan()
+	}
+	switch {
+	case err != nil || !found.HasOffer:
 		return c, err
 	case c == nil: // a volume with an offer was mounted late
 		return s.awaitCluster(ctx, archived)
@@ -126,8 +130,12 @@ func (s *Server) runJoiner(
 		return nil, err
 	}
 	open.pushErr(lock.Close)
-	// A volume with data may be mounted late.
-	for began := time.Now(); dir.Empty() || offer != nil && dir.HasOffer(); {
+	for began := time.Now(); ; {
+		found, err := dir.Scan() // a volume with data may be mounted late
+		waits := found.Empty() || offer != nil && found.HasOffer
+		if err != nil || !waits {
+			return nil, err
+		}
 		if c, err = j.round(ctx, time.Since(began)); err != nil || c != nil {
 			return c, err
 		}
@@ -135,7 +143,6 @@ func (s *Server) runJoiner(
 			return nil, err
 		}
 	}
-	return nil, nil
 }
 
 // announcedPlace joins as a member without autopilot does. That needs "member add", but neither a

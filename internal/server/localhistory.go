@@ -21,14 +21,14 @@ const (
 // newLocalHistory must run before the host starts, whose compactions wait for it.
 func (s *Server) newLocalHistory(revision int64) *archive.Local {
 	s.past = archive.NewLocal(archive.LocalConfig{
-		Dir:      s.cfg.Dir().LocalHistoryPath(),
+		Dir:      s.dir.LocalHistoryPath(),
 		Keep:     s.cfg.HistoryKeep,
 		MaxBytes: max(localHistoryBytes, s.cfg.QuotaBackendBytes),
 		Revision: revision,
 		Logger:   s.log,
 		Clock:    s.cfg.Env().Clock,
 		Spare: func() int64 {
-			u, err := s.fs.GetDiskUsage(s.cfg.Dir().LocalHistoryDisk())
+			u, err := s.fs.GetDiskUsage(s.dir.LocalHistoryDisk())
 			if err != nil {
 				return math.MaxInt64 / 2
 			}

@@ -38,7 +38,7 @@ func (s *Server) checkMembership(ctx context.Context, start *datadir.Start) erro
 	}
 	// For "cairn recover", this is false until the next step: a removal may have come in between.
 	if !s.forcesNewCluster() {
-		if err := checkRemoval(s.cfg.Dir(), start); err != nil {
+		if err := checkRemoval(start); err != nil {
 			return err
 		}
 	}

@@ -84,7 +84,7 @@ func (s *Server) open(ctx context.Context) error {
 // openData opens the log and the database. At the first start it finds the cluster of the member,
 // and creates the log.
 func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberData, error) {
-	cfg, dir := &s.cfg, s.cfg.Dir()
+	cfg := &s.cfg
 	start, err := s.examineData(ctx)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 		return nil, err
 	}
 	s.warnOfReaders()
-	options := s.walOptions(metrics)
+	dir, options := s.dir, s.walOptions(metrics)
 	if first {
 		s.log.Info("starting local member", "local-member-id", begin.Me.ID.String(),
 			"cluster-id", begin.ID.String(), "name", cfg.Name, "joining", begin.Joining)
@@ -126,7 +126,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	}
 	if cfg.Env().FS == nil {
 		var release func()
-		options.Queue, release = diskqueue.ForLog(dir.WAL())
+		options.Queue, release = diskqueue.ForLog(dir.Log)
 		s.closers.push(release)
 	}
 	dir.FS = s.logFS
@@ -236,7 +236,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 	s.host, err = host.Start(host.Config{
 		MemberID:  cluster.ID(data.recovered.Metadata.NodeID),
 		ClusterID: cluster.ID(data.recovered.Metadata.ClusterID),
-		DataDir:   cfg.Dir().DataDisk(),
+		DataDir:   s.dir.DataDisk(),
 		FS:        s.fs,
 		SlowApply: cfg.WarningApplyDuration,
 		Sessions:  s.tokens,
@@ -256,7 +256,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		LocalHistory: s.newLocalHistory(data.machine.View().KV.Rev()),
 
 		Moves:       new(s.bootstrapOptions()).Moves,
-		RaiseFormat: cfg.Dir().RaiseFormat,
+		RaiseFormat: s.dir.RaiseFormat,
 		Settings: replica.Settings{
 			Raft: replica.Raft{
 				Tick:          cfg.HeartbeatInterval,

@@ -55,7 +55,8 @@ func (s *Server) askCallers(ctx context.Context) {
 }
 
 // checkRemoval returns an error if the member has stored its removal, or may have.
-func checkRemoval(dir datadir.Dir, start *datadir.Start) error {
+func checkRemoval(start *datadir.Start) error {
+	dir := start.Dir()
 	r, err := dir.Removal()
 	if err != nil {
 		return fmt.Errorf("cannot tell whether the member was removed from the cluster: %w. If "+

@@ -47,6 +47,9 @@ const Version = "3.7.3"
 
 // Server is a running member.
 type Server struct {
+	// dir is the data directory as the start has found it. openData gives it its final paths.
+	dir datadir.Scanned
+
 	cfg         config.Config
 	log         *slog.Logger
 	closers     closers
@@ -103,7 +106,8 @@ func Start(ctx context.Context, cfg config.Config) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if err := cfg.Dir().CheckFormat(); err != nil { // logs and certificates may go there, too
+	dir, err := cfg.Dir().ScanKnown() // logs and certificates may go there, too
+	if err != nil {
 		return nil, err
 	}
 	ownLog, err := cfg.OpenOwnLog()
@@ -112,6 +116,7 @@ func Start(ctx context.Context, cfg config.Config) (*Server, error) {
 	}
 	cfg.Warn(cfg.Logger)
 	s := &Server{cfg: cfg, log: cfg.Logger, registry: prometheus.NewRegistry(), started: time.Now()}
+	s.dir = dir
 	s.closers.pushErr(ownLog.Close)
 	s.fs, s.logFS = s.openFS(), s.openFS()
 	if err := s.start(ctx); err != nil {

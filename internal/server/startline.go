@@ -31,7 +31,7 @@ func (s *Server) logStart() {
 		"wal-dir", c.WALDir,
 		"wal-dir-dedicated", c.WALDir,
 		"member-dir", filepath.Join(c.DataDir, "member"),
-		"member-initialized", c.Dir().HasMember(),
+		"member-initialized", s.dir.HasMember,
 		"etcd-version", Version,
 		"go-os", runtime.GOOS,
 		"go-arch", runtime.GOARCH,

@@ -48,6 +48,7 @@ func (s *Server) commitData(start *datadir.Start) error {
 	if err := start.Commit(); err != nil {
 		return err
 	}
+	s.dir.State = start.Dir().State
 	for _, w := range start.Warnings {
 		s.log.Warn(w)
 	}

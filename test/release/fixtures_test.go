@@ -92,7 +92,7 @@ func TestStoredDataOpens(t *testing.T) {
 			cfg = memberConfig(t, cfg.DataDir)
 			serve(t, cfg, func(c *caller) { compare(t, fixture, want, c.ask()) })
 			require.NoError(t, datadir.Verify(t.Output(), data))
-			require.False(t, data.HasOffer(), "a restore could delete the new writes")
+			require.False(t, must(data.Scan())(t).HasOffer, "a restore could delete the writes")
 			compare(t, "", state, askState(t, data))
 		})
 	}

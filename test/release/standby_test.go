@@ -45,7 +45,7 @@ func followLate(t *testing.T, program, dir string) {
 		"--archive-key-file", archive+".key"))(t)
 	_, err := output(dir, program, standbyLine(dir, "--wal-dir", archive+".key/wal")...)
 	require.Error(t, err)
-	require.True(t, datadir.Dir{Path: filepath.Join(dir, "data")}.HasStandby(), err)
+	require.True(t, must(datadir.Dir{Path: filepath.Join(dir, "data")}.Scan())(t).HasStandby, err)
 }
 
 // writeStandby replaces the archive in dir by the copy of a standby.
@@ -67,7 +67,7 @@ func finishStandby(t *testing.T, dir string, late bool) {
 		line = append(line, "--finish")
 	}
 	must(output(dir, process.Binary, line...))(t)
-	require.Equal(t, late, datadir.Dir{Path: filepath.Join(dir, "data")}.HasOffer())
+	require.Equal(t, late, must(datadir.Dir{Path: filepath.Join(dir, "data")}.Scan())(t).HasOffer)
 }
 
 // The archive is that of a cluster before "upgrade finish".

@@ -48,7 +48,7 @@ func askFiles(t *testing.T, d datadir.Dir, want answers) answers {
 
 // askState reads the database of a stopped member.
 func askState(t *testing.T, d datadir.Dir) answers {
-	m := must(d.Databases(machine.Config{}, 0).Open(0))(t)
+	m := must(must(d.Scan())(t).Databases(machine.Config{}, 0).Open(0))(t)
 	defer func() { require.NoError(t, m.Engine().Close()) }()
 	a, c := answers{}, m.View().Cluster.Charter()
 	a.add("state charter", c.Size, c.Token, c.Left)

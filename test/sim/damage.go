@@ -27,8 +27,9 @@ func (s *system) damageDisk() {
 	// field (docs/format/wal.md, "What cairn cannot tell apart").
 	m.crashWith(vfstest.Loss{})
 	copied := m.disk.Crash(0, vfstest.Loss{})
-	dir := datadir.Dir{FS: m.disk, Path: dataDir}
-	if !dir.HasLog() {
+	dir, err := datadir.Dir{FS: m.disk, Path: dataDir}.Scan()
+	must(err)
+	if !dir.HasLog {
 		return
 	}
 	what := ""
@@ -103,14 +104,14 @@ func (m *member) flipBit(name string) string {
 }
 
 // spoilSector loses a sector of a file, or puts another sector of the disk in its place.
-func (m *member) spoilSector(name string, dir datadir.Dir) string {
+func (m *member) spoilSector(name string, dir datadir.Scanned) string {
 	data, err := vfs.ReadFile(m.disk, name, 1<<30)
 	must(err)
 	if len(data) < sector {
 		return ""
 	}
 	at := m.w.rng.IntN(len(data)/sector) * sector
-	if strings.HasPrefix(name, dir.WAL()) && !provable(dir, name, int64(at)) {
+	if strings.HasPrefix(name, dir.Log) && !provable(dir, name, int64(at)) {
 		return ""
 	}
 	what := "a lost sector of "
@@ -128,10 +129,10 @@ func (m *member) spoilSector(name string, dir datadir.Dir) string {
 // provable reports whether damage of a sector in a file of the log can be told from a write that a
 // crash has interrupted. Behind it there has to be a hard state, and then an entry that shows that
 // entries are missing: a write with entries is synced before the next one begins.
-func provable(dir datadir.Dir, name string, at int64) bool {
+func provable(dir datadir.Scanned, name string, at int64) bool {
 	var last uint64 // entry before the damage
 	behind, state, proof := 0, false, false
-	must(wal.Read(dir.FS, dir.WAL(), func(r *wal.Record) error {
+	must(wal.Read(dir.FS, dir.Log, func(r *wal.Record) error {
 		if r.File != name {
 			return nil
 		}

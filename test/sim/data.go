@@ -40,8 +40,11 @@ func (m *member) walOptions() wal.Options {
 
 // openData opens the log and the database. The first start creates the log.
 func (m *member) openData() (*wal.Recovered, error) {
-	dir := m.dir()
-	if !dir.HasLog() {
+	dir, err := m.dir().Scan()
+	if err != nil {
+		return nil, err
+	}
+	if !dir.HasLog {
 		if err := dir.Create(); err != nil {
 			return nil, err
 		}

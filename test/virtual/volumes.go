@@ -30,8 +30,9 @@ func (m *Member) Restore(backup []byte, ifEmpty bool) {
 	if m.dir == "" {
 		m.dir = m.nextDir()
 	}
-	dir := datadir.Dir{Path: m.dir, FS: m.disk}
-	if ifEmpty && dir.HasMember() {
+	dir, err := datadir.Dir{Path: m.dir, FS: m.disk}.Scan()
+	require.NoError(t, err)
+	if ifEmpty && dir.HasMember {
 		return
 	}
 	first, err := bootstrap.First(context.Background(), bootstrap.Options{Name: m.Name,

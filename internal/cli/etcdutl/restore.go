@@ -127,17 +127,21 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		return err
 	}
 	dir := datadir.Dir{Path: cmp.Or(r.dataDir, r.name+".etcd"), WALPath: r.walDir}
-	if r.ifEmpty && dir.HasMember() {
+	found, err := dir.Scan()
+	if err != nil {
+		return fmt.Errorf("data-dir %q not empty or could not be read (%w)", dir.Path, err)
+	}
+	if r.ifEmpty && found.HasMember {
 		fmt.Fprintf(a.Stdout, "%s has data already: nothing was restored.\n", dir.Path)
 		return nil
 	}
 	if r.archive.Joins = r.joinsByAutopilot(); r.archive.Joins {
-		if why, err := r.reasonToJoin(ctx, first, dir); why != "" || err != nil {
+		if why, err := r.reasonToJoin(ctx, first, found); why != "" || err != nil {
 			fmt.Fprint(a.Stdout, why)
 			return err
 		}
 	}
-	fields := map[string]any{"path": file, "data-dir": dir.Path, "wal-dir": dir.WAL()}
+	fields := map[string]any{"path": file, "data-dir": dir.Path, "wal-dir": found.Log}
 	if !own {
 		a.logLine("restoring snapshot", fields)
 	}
@@ -218,7 +222,7 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprintf(a.Stdout, "The data come from history %v. ", h.Ancestors[0].History)
 	}
 	fmt.Fprintln(a.Stdout, a.howToStart(r, urls))
-	if r.joinsByAutopilot() && dir.HasOffer() {
+	if r.joinsByAutopilot() && done.Offer {
 		_, _ = fmt.Fprintln(a.Stderr, offerMayWait)
 	}
 	return nil

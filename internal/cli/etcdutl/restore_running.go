@@ -33,10 +33,10 @@ const joins = ", and this member joins it by autopilot: nothing was restored."
 
 // reasonToJoin returns a line that says why the member would not use restored data, or "".
 func (r *restoreFlags) reasonToJoin(
-	ctx context.Context, first *bootstrap.Cluster, dir datadir.Dir,
+	ctx context.Context, first *bootstrap.Cluster, dir datadir.Scanned,
 ) (string, error) {
 	switch {
-	case dir.HasStandby() || r.archive.Finish:
+	case dir.HasStandby || r.archive.Finish:
 		return "", nil // no disk was lost
 	case r.memberOption("initial-cluster-state") == "existing":
 		return "initial-cluster-state says that the cluster exists" + joins +

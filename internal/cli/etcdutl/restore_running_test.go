@@ -20,16 +20,19 @@ import (
 func TestARestoreWithAutopilotOnlyOffersItsData(t *testing.T) {
 	t.Setenv("ETCD_AUTOPILOT", "true")
 	at := []any{ports.Free(t), ports.Free(t), ports.Free(t)}
-	restore := func(more ...string) (datadir.Dir, string) {
+	restore := func(more ...string) (datadir.Scanned, string) {
 		dir := datadir.Dir{Path: t.TempDir()}
-		return dir, runAs(Program.RunRestore, append(more, etcd34, "--name", "m0",
+		out := runAs(Program.RunRestore, append(more, etcd34, "--name", "m0",
 			"--data-dir", dir.Path, "--initial-advertise-peer-urls", fmt.Sprint("http://", at[0]),
 			"--initial-cluster", fmt.Sprintf("m0=http://%s,m1=http://%s,m2=http://%s", at...))...).out
+		found, err := dir.Scan()
+		require.NoError(t, err)
+		return found, out
 	}
 	for _, flags := range [][]string{nil, {"--if-empty"}} {
 		dir, out := restore(flags...)
 		require.Contains(t, out, "Restored revision 33")
-		require.Equal(t, flags != nil, dir.HasOffer())
+		require.Equal(t, flags != nil, dir.HasOffer)
 	}
 	serveMembers(t, at[2].(string))
 	dir, out := restore("--if-empty")

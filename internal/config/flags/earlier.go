@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
-	"slices"
 
 	"go.yaml.in/yaml/v3"
 
@@ -31,10 +29,18 @@ func (p *parser) findEarlierData(root *yaml.Node) error {
 	name := cmp.Or(read("name"), config.Default().Name)
 	then := datadir.Dir{Path: cmp.Or(read("data-dir"), name+".etcd"), WALPath: read("wal-dir")}
 	now := datadir.Dir{Path: cmp.Or(c.DataDir, c.Name+".etcd"), WALPath: c.WALDir}
-	if then.Path == now.Path && then.WALPath == now.WALPath || !hasOwnData(then) {
+	if then.Path == now.Path && then.WALPath == now.WALPath {
 		return nil
 	}
-	if !sameFile(then.Path, now.Path) && now.HasMember() {
+	earlier, err := then.Scan()
+	if err != nil || !earlier.HasLog || !earlier.HasDatabase {
+		return err
+	}
+	present, err := now.Scan()
+	if err != nil {
+		return err
+	}
+	if !sameFile(then.Path, now.Path) && present.HasMember {
 		return fmt.Errorf("both %q and %q have data, and an earlier cairn has used the first with "+
 			"this file: write the right one as data-dir: \"DIRECTORY\"", then.Path, now.Path)
 	}
@@ -42,18 +48,6 @@ func (p *parser) findEarlierData(root *yaml.Node) error {
 	p.note(slog.LevelWarn, "using the directories that an earlier cairn has read from this file: "+
 		"write them into it, in quotes", "data-dir", then.Path, "wal-dir", then.WALPath)
 	return nil
-}
-
-// hasOwnData reports whether there is a log, and a database of cairn beside it.
-func hasOwnData(d datadir.Dir) bool {
-	log, _ := os.ReadDir(d.WAL())
-	database := slices.ContainsFunc(d.Homes(), func(home string) bool {
-		_, err := os.Stat(filepath.Join(home, "db"))
-		return err == nil
-	})
-	return database && slices.ContainsFunc(log, func(e os.DirEntry) bool {
-		return filepath.Ext(e.Name()) == ".wal"
-	})
 }
 
 func sameFile(a, b string) bool {

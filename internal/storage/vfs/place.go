@@ -1,9 +1,12 @@
 package vfs
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
+	"syscall"
 )
 
 // Place says how the operator has tied a directory to a disk. To rename, replace or delete such a
@@ -15,6 +18,8 @@ type Place struct {
 	Mount string
 	// FixedParent is set if the process may not change the name in its parent directory.
 	FixedParent bool
+	// Err is set if the place is not known.
+	Err error
 }
 
 // Chosen reports whether the directory, or a part of it, may be on another disk than its parent.
@@ -42,15 +47,28 @@ func (osFS) Place(name string) (p Place) {
 	if err != nil {
 		return p
 	}
-	p.Link, _ = os.Readlink(name) // it fails for all that is no link
+	p.Link, err = os.Readlink(name)
+	if !errors.Is(err, syscall.EINVAL) { // it is no link
+		p.noteFailure(err)
+	}
 	p.FixedParent = fixedParent(name)
-	if real, err := filepath.EvalSymlinks(name); err == nil {
+	real, err := filepath.EvalSymlinks(name)
+	p.noteFailure(err)
+	if err == nil {
 		table, _ := os.ReadFile("/proc/self/mounts") // only Linux has it
 		if p.Mount = mountIn(string(table), real); p.Mount == "" && otherDevice(real) {
 			p.Mount = real
 		}
 	}
 	return p
+}
+
+// noteFailure passes over the errors that a sound disk gives: Windows cannot follow the links to
+// some volumes, and a process may work below a directory that it may not enter.
+func (p *Place) noteFailure(err error) {
+	if IsUnreadable(err) && !errors.Is(err, os.ErrPermission) && runtime.GOOS != "windows" {
+		p.Err = err
+	}
 }
 
 var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -53,6 +54,16 @@ func SyncDir(fs FS, dir string) error {
 
 // IsNotExist reports whether err says that a file or directory is missing.
 func IsNotExist(err error) bool { return errors.Is(err, os.ErrNotExist) }
+
+// IsAbsent reports whether err proves that a path does not exist. Nothing exists below a file.
+func IsAbsent(err error) bool { return IsNotExist(err) || errors.Is(err, syscall.ENOTDIR) }
+
+// IsUnreadable reports whether a call to the file system has failed. Such an error says nothing
+// about a file: neither that it is missing, nor that its content is wrong.
+func IsUnreadable(err error) bool {
+	_, failed := errors.AsType[syscall.Errno](err)
+	return failed && !IsAbsent(err)
+}
 
 // ReadFile returns the content of a file of at most max bytes.
 func ReadFile(fs FS, name string, max int64) ([]byte, error) {

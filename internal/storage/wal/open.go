@@ -67,6 +67,8 @@ func CreateFrom(fs vfs.FS, dir string, meta Metadata, first Beginning, o Options
 			return nil, fmt.Errorf("wal: create %s: %w", dir, err)
 		}
 		tmp = fs.PathJoin(dir, UnfinishedDir)
+	} else if !vfs.IsAbsent(err) {
+		return nil, fmt.Errorf("wal: create %s: %w", dir, err)
 	}
 	if err := create(fs, dir, tmp, meta, first, o); err != nil {
 		return nil, fmt.Errorf("wal: create %s: %w", dir, errors.Join(err, fs.RemoveAll(tmp)))

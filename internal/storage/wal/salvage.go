@@ -25,13 +25,20 @@ type Salvaged struct {
 }
 
 // Salvage reads the entries that follow the one with this index and term. It passes over what it
-// cannot read. It takes no lock and changes nothing.
+// cannot read in two tries. It takes no lock and changes nothing.
 func Salvage(fs vfs.FS, dir string, index, term uint64) *Salvaged {
 	s := &Salvaged{applied: index, term: term}
-	segs, _ := listFiles(fs, dir, "") // a directory that cannot be read adds nothing
+	segs, err := listFiles(fs, dir, "")
+	if err != nil {
+		segs, _ = listFiles(fs, dir, "") // a directory that cannot be read adds nothing
+	}
 	var crc uint32
 	for _, seg := range segs {
-		data, err := vfs.ReadFile(fs, fs.PathJoin(dir, seg.name), seg.size)
+		path := fs.PathJoin(dir, seg.name)
+		data, err := vfs.ReadFile(fs, path, seg.size)
+		if err != nil {
+			data, err = vfs.ReadFile(fs, path, seg.size)
+		}
 		if err == nil { // otherwise the checksum of the next segment shows the gap
 			crc = s.segment(data, crc)
 		}

@@ -43,6 +43,12 @@ func parseSegmentName(name string) (seq, index uint64, ok bool) {
 	return seq, index, true
 }
 
+// IsSegment reports whether a name is that of a segment which a start reads.
+func IsSegment(name string) bool {
+	_, _, ok := parseSegmentName(name)
+	return ok
+}
+
 func sizeOf(segs []segment) (bytes int64) {
 	for _, s := range segs {
 		bytes += s.size

@@ -56,6 +56,8 @@ func judgeSize(fs vfs.FS, path string, end position, damage *CorruptError) error
 	}
 	if _, err := fs.Stat(path + brokenSuffix); err == nil {
 		return nil // a repair shortens the segment, and older releases leave it so
+	} else if !vfs.IsAbsent(err) {
+		return fmt.Errorf("wal: %w", err)
 	}
 	return &CorruptError{File: path, Offset: end.off, Reason: fmt.Sprintf(
 		"the file has %d of its %d bytes, so a copy was cut short: copy it again",

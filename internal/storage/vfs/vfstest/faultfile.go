@@ -78,3 +78,10 @@ func (f *faultFile) Preallocate(off, length int64) error {
 	}
 	return f.File.Preallocate(off, length)
 }
+
+func (f *faultFile) Stat() (vfs.FileInfo, error) {
+	if err := f.fs.check(OpStat, f.path); err != nil {
+		return nil, err
+	}
+	return f.File.Stat()
+}

@@ -34,6 +34,7 @@ const (
 	OpAllocate
 	OpTruncate
 	OpLock
+	OpStat
 )
 
 var opNames = [...]string{
@@ -41,7 +42,7 @@ var opNames = [...]string{
 	OpSyncDir: "sync directory",
 	OpRename:  "rename", OpRemove: "remove", OpMkdir: "mkdir", OpList: "list",
 	OpAllocate: "allocate",
-	OpTruncate: "truncate", OpLock: "lock",
+	OpTruncate: "truncate", OpLock: "lock", OpStat: "stat",
 }
 
 // String names the operation.
@@ -299,6 +300,14 @@ func (f *Faults) List(dir string) ([]string, error) {
 		return nil, err
 	}
 	return f.FS.List(dir)
+}
+
+// Stat implements FS.
+func (f *Faults) Stat(name string) (vfs.FileInfo, error) {
+	if err := f.check(OpStat, name); err != nil {
+		return nil, err
+	}
+	return f.FS.Stat(name)
 }
 
 // Truncate implements Truncater.
