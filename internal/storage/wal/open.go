@@ -218,7 +218,7 @@ func (l *Log) open() (*Recovered, error) {
 	l.off = s.end.off
 	l.enc.crc = s.end.crc
 	l.last = rec.Start.Index + uint64(len(rec.Entries))
-	if err := l.openTail(s.end.noted); err != nil {
+	if err := l.openTail(s.end.noted, s.synced); err != nil {
 		return nil, err
 	}
 	if err := l.completeCut(s.end); err != nil {
@@ -236,8 +236,8 @@ func (l *Log) open() (*Recovered, error) {
 
 // openTail opens the last segment for writing and makes sure that what was read
 // is durable: a process that ended before it had synced has left bytes that a
-// power loss would take, and nobody writes them again.
-func (l *Log) openTail(noted int64) error {
+// power loss would take.
+func (l *Log) openTail(noted int64, synced syncedEnd) error {
 	path := l.path(l.segments[len(l.segments)-1].name)
 	fail := func(err error) error { return fmt.Errorf("wal: open %s: %w", path, err) }
 	var err error
@@ -248,6 +248,9 @@ func (l *Log) openTail(noted int64) error {
 		return LockError(path, err)
 	}
 	if err := l.restoreSize(noted); err != nil {
+		return fail(err)
+	}
+	if err := l.renewTail(path, synced); err != nil {
 		return fail(err)
 	}
 	if err := l.file.Sync(); err != nil {

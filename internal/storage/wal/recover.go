@@ -16,6 +16,7 @@ type summary struct {
 	marks  []Mark
 	places places
 	end    position
+	synced syncedEnd
 	last   uint64        // index of the last entry or mark
 	path   string        // of the last segment
 	torn   *CorruptError // a torn write at its end, nil if there is none
@@ -25,6 +26,7 @@ func survey(fs vfs.FS, dir string, segs []segment, o Options) (*summary, error) 
 	s := &summary{state: new(raftpb.HardState)}
 	known := false
 	end, tail, err := scanSegments(fs, dir, segs, func(r *Record) error {
+		s.synced.note(r)
 		switch r.Type {
 		case TypeMetadata:
 			meta, err := r.Metadata()

@@ -41,21 +41,15 @@ func hasGrown(fs vfs.FS, path string) bool {
 }
 
 // completeCut gives the segment before the last one its trailer. A crash may have interrupted the
-// cut, or an older release has made it.
+// cut, the sync of the trailer may have failed, or an older release has made it.
 func (l *Log) completeCut(end position) error {
 	if !l.opts.NoteSize || end.segment == 0 {
 		return nil
 	}
 	path := l.path(l.segments[end.segment-1].name)
-	found, err := hasTrailer(l.fs, path, end.previous)
-	if err != nil {
-		return fmt.Errorf("wal: read %s: %w", path, err)
-	}
 	f, err := l.fs.OpenReadWrite(path, vfs.Unspecified)
 	if err == nil {
-		if !found {
-			err = l.writeTrailer(f, end.previous)
-		}
+		err = l.writeTrailer(f, end.previous)
 		err = errors.Join(err, f.Sync(), f.Close())
 	}
 	if err != nil && !vfs.IsNoSpace(err) { // a member with a full disk still serves reads

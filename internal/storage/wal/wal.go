@@ -108,6 +108,7 @@ type Log struct {
 	unfilled  int64    // bytes at its end that are only allocated, as far as this process knows
 	dirty     bool     // it holds records not synced
 	stateEnd  bool     // its last record is a hard state
+	tail      []byte   // its last records, while they wait to be written again: see renewTail
 	enc       encoder
 	state     *raftpb.HardState // last appended; repeated at a segment's head
 	last      uint64            // index of the last entry or mark

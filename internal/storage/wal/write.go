@@ -22,6 +22,9 @@ func (l *Log) short() bool {
 // head of the next one in front, which is then written together with the batch:
 // a cut costs one rename, one sync of the directory, and the trailer.
 func (l *Log) begin() error {
+	if err := l.completeTail(); err != nil {
+		return err
+	}
 	l.enc.reset()
 	if l.off < l.opts.SegmentSize && (!l.short() || l.off < shortSegment) {
 		return nil

@@ -31,6 +31,17 @@ func (m *Memory) Crash(seed uint64, loss Loss) *Memory {
 	return after
 }
 
+// FailWriteBack does to a file what Linux does when its sync fails. The unsynced sectors can still
+// be read, but later syncs leave them out.
+func (m *Memory) FailWriteBack(name string) {
+	defer m.begin()()
+	n := m.find(name)
+	n.failed = map[int]bool{}
+	for s := range n.before {
+		n.failed[s] = true
+	}
+}
+
 type crash struct {
 	rng  *rand.Rand
 	loss Loss

@@ -30,6 +30,8 @@ type node struct {
 	// before holds, for each sector written since the last sync, what it held
 	// at that sync: as many bytes as the file then had there.
 	before map[int][]byte
+	// failed has the sectors of before that no sync writes, until they are written again.
+	failed map[int]bool
 }
 
 func newDir() *node { return &node{dir: true, children: make(map[string]*node)} }
@@ -53,6 +55,7 @@ func (n *node) touch(from, to int) {
 		n.before = make(map[int][]byte)
 	}
 	for s := from / sector; s*sector < to; s++ {
+		delete(n.failed, s)
 		if _, known := n.before[s]; known {
 			continue
 		}
@@ -101,7 +104,7 @@ func (n *node) sync() {
 		return
 	}
 	n.syncedSize = len(n.data)
-	clear(n.before)
+	maps.DeleteFunc(n.before, func(s int, _ []byte) bool { return !n.failed[s] })
 }
 
 func (n *node) info(name string) vfs.FileInfo {
