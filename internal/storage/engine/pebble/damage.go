@@ -2,12 +2,10 @@ package pebble
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -39,9 +37,8 @@ func (e *Engine) wrap(what string, err error) error {
 	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
 		return e.damageOf(info)
 	}
-	badSector := errors.Is(err, syscall.EIO) && (what == "read" || what == "scan")
 	err = fmt.Errorf("engine: %s %s: %w", what, e.dir, err)
-	if badSector || pebble.IsCorruptionError(err) {
+	if pebble.IsCorruptionError(err) {
 		return e.monitor.Report(&engine.Damage{Cause: err})
 	}
 	return err
@@ -116,7 +113,7 @@ func (b *badBlocks) Unwrap() vfs.FS { return b.FS }
 
 // Open implements vfs.FS.
 func (b *badBlocks) Open(name string, opts ...pvfs.OpenOption) (vfs.File, error) {
-	f, err := b.FS.Open(name, opts...)
+	f, err := readTwice(name, func() (vfs.File, error) { return b.FS.Open(name, opts...) })
 	if err != nil {
 		return nil, err
 	}
@@ -135,5 +132,8 @@ func (f *readFile) ReadAt(p []byte, offset int64) (int, error) {
 		time.Sleep(badBlockPause)
 		return 0, err.(error)
 	}
-	return f.File.ReadAt(p, offset)
+	return readTwice(f.path, func() (int, error) { return f.File.ReadAt(p, offset) })
 }
+
+// Stat implements vfs.File.
+func (f *readFile) Stat() (vfs.FileInfo, error) { return readTwice(f.path, f.File.Stat) }
