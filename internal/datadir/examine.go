@@ -35,7 +35,7 @@ func (d *Databases) examine(log *wal.Recovered) (*machine.Machine, error) {
 	}
 	m, err := d.read(name, start == 0 && name == firstDatabase)
 	if err != nil {
-		return nil, err
+		return nil, d.adviseRescue(err, log)
 	}
 	if err = d.checkRecent(m, start); err == nil && m.Applied() > lastIndex(log) {
 		err = fmt.Errorf("cairn: the database is ahead of the log: %s is at index %d, and %s ends "+
@@ -48,12 +48,29 @@ func (d *Databases) examine(log *wal.Recovered) (*machine.Machine, error) {
 	return m, nil
 }
 
+// isDenied reports whether a database does not open for a reason that is no damage.
+func isDenied(err error) bool {
+	return errors.Is(err, pebble.ErrLocked) || errors.Is(err, os.ErrPermission)
+}
+
+// adviseRescue adds to the error of a damaged database that the log can replace it, if it can.
+func (d *Databases) adviseRescue(cause error, log *wal.Recovered) error {
+	if isDenied(cause) {
+		return cause
+	}
+	if all, _ := wal.Complete(d.fs, d.dir.Log, lastIndex(log)); all == nil {
+		return cause
+	}
+	return fmt.Errorf("%w. The log still has all entries, so a single member needs no backup: "+
+		"\"%s\" makes the database anew", cause, d.dir.RescueCommand())
+}
+
 // read opens a database for reading. If it may be new, then it is empty while it has no table: a
 // crash may have come while it was made.
 func (d *Databases) read(name string, mayBeNew bool) (*machine.Machine, error) {
 	var eng engine.Engine
 	eng, err := openReadOnly(d.fs, d.path(name), d.openFiles)
-	if errors.Is(err, pebble.ErrLocked) || errors.Is(err, os.ErrPermission) { // it is not damaged
+	if isDenied(err) {
 		return nil, err
 	}
 	if err != nil && mayBeNew {
@@ -77,8 +94,7 @@ func (d *Databases) read(name string, mayBeNew bool) (*machine.Machine, error) {
 // reopen gives a machine of examine, whose engine is closed, an engine that can write.
 func (d *Databases) reopen(m *machine.Machine, name string) (*machine.Machine, error) {
 	eng, err := d.engine(d.fs, d.path(name))
-	if err != nil && !errors.Is(err, pebble.ErrLocked) && !errors.Is(err, os.ErrPermission) &&
-		m.Applied() == 0 {
+	if err != nil && !isDenied(err) && m.Applied() == 0 {
 		// A damaged database without tables holds nothing, and the log has all entries.
 		names, listErr := d.fs.List(d.path(name))
 		if listErr == nil && !slices.ContainsFunc(names, isTable) {
@@ -104,16 +120,19 @@ func (d *Databases) reopen(m *machine.Machine, name string) (*machine.Machine, e
 const replayChunk = 256
 
 // withReplayed calls f with the state of m after these entries. m is open for reading and stays as
-// it is: the entries go to a copy in the directory scratch, which is gone afterwards.
+// it is: the entries go to a copy in the directory scratch, which is gone afterwards. A nil m
+// stands for an empty database.
 func (d *Databases) withReplayed(
 	m *machine.Machine, entries []*raftpb.Entry, scratch string, f func(*machine.Machine) error,
 ) (err error) {
-	if n := len(entries); n == 0 || entries[n-1].GetIndex() <= m.Applied() {
+	if n := len(entries); m != nil && (n == 0 || entries[n-1].GetIndex() <= m.Applied()) {
 		return f(m)
 	}
 	defer func() { err = errors.Join(err, d.fs.RemoveAll(scratch)) }()
-	if err := cloneDatabase(d.fs, d.path(nameOf(m)), scratch); err != nil {
-		return err
+	if m != nil {
+		if err := cloneDatabase(d.fs, d.path(nameOf(m)), scratch); err != nil {
+			return err
+		}
 	}
 	eng, err := d.engine(d.fs, scratch)
 	if err != nil {

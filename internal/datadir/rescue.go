@@ -11,18 +11,21 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 // rescue makes a snapshot of a stopped member for a restore: of its database, and of those entries
-// of its log that can be read. It changes no file of the member.
+// of its log that can be read. A complete log can take the place of a damaged database. It changes
+// no file of the member.
 type rescue struct {
 	from    *Databases
-	machine *machine.Machine
+	machine *machine.Machine // nil if the log takes its place
 	log     *wal.Salvaged
-	logErr  error // why a start cannot use the log
+	logErr  error  // why a start cannot use the log
+	last    uint64 // the last entry of a sound log
 	lock    io.Closer
 }
 
@@ -83,15 +86,21 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 	} else if err != nil {
 		r.logErr = err
 	} else {
-		start = log.Start.Index
+		start, r.last = log.Start.Index, lastIndex(log)
 	}
 	name, _, err := r.from.next(start)
 	if err == nil {
 		r.machine, err = r.from.read(name, false)
 	}
+	if err != nil && !isDenied(err) {
+		err = r.useLogAlone(err)
+	}
 	if err != nil {
 		release(&r.lock)
 		return nil, err
+	}
+	if r.machine == nil {
+		return r, nil
 	}
 	v := r.machine.View()
 	r.log = wal.Salvage(fs, d.Log, v.Applied, v.Term)
@@ -103,8 +112,26 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 	return r, nil
 }
 
+// useLogAlone gives the database up. It returns its damage, unless the log has all entries.
+func (r *rescue) useLogAlone(damage error) error {
+	all, err := wal.Complete(r.from.fs, r.from.dir.Log, r.last)
+	if all == nil {
+		return errors.Join(damage, err)
+	}
+	r.closeDatabase()
+	r.log = all
+	return nil
+}
+
+func (r *rescue) closeDatabase() {
+	if r.machine != nil {
+		_ = r.machine.Engine().Close() // it was only read
+		r.machine = nil
+	}
+}
+
 func (r *rescue) close() {
-	_ = r.machine.Engine().Close() // it was only read
+	r.closeDatabase()
 	release(&r.lock)
 }
 
@@ -114,14 +141,28 @@ func (r *rescue) save(ctx context.Context, path string) (notes []string, err err
 		notes = r.notes(m.View())
 		return writeImage(ctx, r.from.fs, path, m, snapshot.Options{})
 	})
-	return notes, err
+	if r.machine == nil || !engine.IsDamage(err) {
+		return notes, err
+	}
+	if r.last < r.machine.Applied() { // the log is an older copy
+		return nil, err
+	}
+	if err := r.useLogAlone(err); err != nil {
+		return nil, err
+	}
+	return r.save(ctx, path)
 }
 
 func (r *rescue) notes(v *machine.View) (out []string) {
 	note := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	stored := r.machine.Applied()
-	note("The database had the entries up to %d, and the log has added %d.",
-		stored, len(r.log.Entries))
+	var stored uint64
+	if r.machine == nil {
+		note("The database cannot be read. The log has all %d entries, and takes its place.", r.last)
+	} else {
+		stored = r.machine.Applied()
+		note("The database had the entries up to %d, and the log has added %d.",
+			stored, len(r.log.Entries))
+	}
 	switch {
 	case errors.Is(r.logErr, wal.ErrNotFound):
 		note("There is no log in %s. If the member has a --wal-dir, restore again with "+

@@ -1,11 +1,17 @@
 package datadir
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
 
 func rescueOf(t *testing.T, d Dir, path string) (Dir, *Restored, error) {
@@ -58,4 +64,38 @@ func TestRescueWithALogElsewhere(t *testing.T) {
 	_, done, err := rescueOf(t, d, d.Path)
 	require.NoError(t, err)
 	require.Equal(t, 41, done.Keys)
+}
+
+func TestACompleteLogReplacesADamagedDatabase(t *testing.T) {
+	d, members := Dir{FS: vfstest.NewMemory(), Path: "/data"}, newMembers("a")
+	require.NoError(t, d.CreateLog(members[0].ID, 7, members, smallLog.Log))
+	for i := range 10 {
+		logPuts(t, d, fmt.Sprint(i, strings.Repeat("k", 1000)))
+	}
+	log, rec, err := d.OpenLog(smallLog.Log)
+	require.NoError(t, err)
+	m, err := d.now().Databases(machine.Config{}, 0).Open(0)
+	require.NoError(t, err)
+	require.NoError(t, m.Replay(rec.Entries))
+	require.NoError(t, errors.Join(m.Engine().Flush(), m.Engine().Close()))
+	mark := wal.Mark{Index: m.Applied(), Term: 1, ConfState: m.View().Cluster.ConfState()}
+	require.NoError(t, errors.Join(log.Mark(mark), log.Release(mark.Index), log.Close()))
+	require.True(t, exists(d.FS, firstSegment+".old"))
+	editing(".sst", func(b []byte) []byte {
+		b[5] ^= 1
+		return b
+	})(t, d)
+
+	_, err = takeOver(t, d, smallLog)
+	require.ErrorContains(t, err, `"cairn restore /data --data-dir NEW-DIR" makes the database`)
+	to, done, err := rescueOf(t, d, d.Path)
+	require.NoError(t, err)
+	require.Len(t, done.Notes, 1)
+	require.Contains(t, done.Notes[0], "The log has all 11 entries")
+	require.Equal(t, 10, running(t, to).KV.Keys())
+
+	deleting(to.Path)(t, d)
+	losing("/0000000000000001-")(t, d)
+	_, _, err = rescueOf(t, d, d.Path)
+	require.ErrorContains(t, err, "cannot be read")
 }

@@ -42,8 +42,9 @@ func (h *Host) observe(e replica.Event) {
 				"data; it raises no alarm beside an etcd", "halted", e.Halted, "error", e.Err.Error())
 			return
 		}
-		log.Error("the database is damaged: run `cairn member heal` on this member, "+
-			"or restore a backup if it is alone", "halted", e.Halted, "error", e.Err.Error())
+		log.Error("the database is damaged: run `cairn member heal` on this member; if it is "+
+			"alone, do not stop it before `cairn doctor` has told you how to save its data",
+			"halted", e.Halted, "error", e.Err.Error())
 	case *replica.ReadsSlow:
 		m.SlowReads.Add(float64(e.Count))
 	case *replica.ReadsFailed:

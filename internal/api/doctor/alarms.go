@@ -54,8 +54,10 @@ func (j *judge) corrupt(f *Finding, member string) {
 	f.Advice = "check its disk, and heal it: that copies the data of another member"
 	f.Commands = []string{"cairn member heal --endpoints " + Quote(j.endpoint(member))}
 	if len(j.members) == 1 {
-		f.Advice = "no other member has the data: check the disk, and restore a backup " +
-			"(docs/guide/restore.md)"
-		f.Commands, f.Values["alone"] = nil, "true"
+		f.Advice = "do not stop it: its memory may have the last readable copy of the data. " +
+			"Save the keys on another disk first, then rescue it (docs/guide/damaged-data.md)"
+		f.Commands = []string{"cairn dump '' --endpoints " + Quote(j.endpoint(member)) +
+			" > rescued.jsonl"}
+		f.Values["alone"] = "true"
 	}
 }

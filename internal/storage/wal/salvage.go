@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -32,6 +33,28 @@ func Salvage(fs vfs.FS, dir string, index, term uint64) *Salvaged {
 	if err != nil {
 		segs, _ = listFiles(fs, dir, "") // a directory that cannot be read adds nothing
 	}
+	s.read(fs, dir, segs)
+	return s
+}
+
+// Complete returns all entries from the first one up to last, also from the old segments. It
+// returns nil if one of them is missing.
+func Complete(fs vfs.FS, dir string, last uint64) (*Salvaged, error) {
+	old, oldErr := listFiles(fs, dir, oldSuffix)
+	segs, err := listFiles(fs, dir, "")
+	segs = append(old, segs...)
+	if err := cmp.Or(oldErr, err); err != nil || len(segs) == 0 || segs[0].seq > 0 {
+		return nil, err
+	}
+	s := &Salvaged{}
+	s.read(fs, dir, segs)
+	if last == 0 || uint64(len(s.Entries)) != last {
+		return nil, nil
+	}
+	return s, nil
+}
+
+func (s *Salvaged) read(fs vfs.FS, dir string, segs []segment) {
 	var crc uint32
 	for _, seg := range segs {
 		path := fs.PathJoin(dir, seg.name)
@@ -43,7 +66,6 @@ func Salvage(fs vfs.FS, dir string, index, term uint64) *Salvaged {
 			crc = s.segment(data, crc)
 		}
 	}
-	return s
 }
 
 // segment goes from one length field to the next. It does not search for records behind a damaged

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -166,6 +167,50 @@ func TestADamagedSingleMemberStarts(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, r.Kvs, 1)
 	}
+}
+
+func TestTheDataOfADamagedSingleMemberAreSaved(t *testing.T) {
+	t.Parallel()
+	m, work := process.NewGroup(t, 1).Members[0], t.TempDir()
+	shell := func(line string) (string, error) {
+		cmd := exec.Command("sh", "-c", `cairn() { "$0" "$@"; }; `+line, process.Binary)
+		cmd.Dir = work
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	c := m.Connect()
+	_, err := c.Put(within(t, patience), victimKey, victimValue)
+	require.NoError(t, err)
+	_, err = c.Defragment(within(t, patience), m.URL()) // it writes the tables
+	require.NoError(t, err)
+	tables, err := filepath.Glob(filepath.Join(m.Dir, "member", "db", "*.sst"))
+	require.NoError(t, err)
+	for _, name := range tables {
+		if err := os.Truncate(name, 10); !os.IsNotExist(err) { // a merge has replaced it
+			require.NoError(t, err)
+		}
+	}
+	out, err := shell("cairn ctl snapshot save backup.db --endpoints " + m.URL())
+	require.Error(t, err, out)
+	awaitAlarms(t, c, 1)
+
+	out, err = shell("cairn doctor --endpoints " + m.URL())
+	require.Error(t, err)
+	require.Contains(t, out, "do not stop it")
+	out, err = shell(regexp.MustCompile(`cairn dump .*`).FindString(out))
+	require.NoError(t, err, out)
+	m.Stop()
+	out, err = shell("cairn restore " + m.Dir + " --data-dir new")
+	require.NoError(t, err, out)
+	require.Contains(t, out, "The log has all")
+	require.Contains(t, out, "number of keys: 1.")
+
+	fresh := process.NewGroup(t, 1).Members[0]
+	out, err = shell("cairn load --overwrite rescued.jsonl --endpoints " + fresh.URL())
+	require.NoError(t, err, out)
+	r, err := fresh.Connect().Get(within(t, patience), victimKey)
+	require.NoError(t, err)
+	require.Equal(t, victimValue, string(r.Kvs[0].Value))
 }
 
 func TestADamagedSavedIndexIsMadeAnew(t *testing.T) {
