@@ -30,7 +30,7 @@ func TestTenThousandPolls(t *testing.T) {
 	var files syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
 	if files.Cur < polls+2500 {
-		t.Skipf("this process may open only %d files", files.Cur)
+		process.SkipUnfit(t, "this process may open only %d files", files.Cur)
 	}
 	m := process.NewMember(t, "a", "--enable-v2")
 	m.Start()
@@ -125,7 +125,7 @@ func each(t *testing.T, n int, f func(i int) error) {
 func resident(t *testing.T, pid int) int {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
-		t.Skip("this system does not report the memory of a process")
+		process.SkipUnfit(t, "this system does not report the memory of a process")
 	}
 	_, rest, _ := strings.Cut(string(b), "VmRSS:")
 	n, err := strconv.Atoi(strings.Fields(rest)[0])

@@ -131,7 +131,7 @@ func interruptTransfer(t *testing.T, interrupt func(lead, behind *process.Member
 	all := int64(*transferMB) * 1e6
 	partial := filepath.Join(behind.Dir, "member", "db-partial.tmp")
 	if err := s.net.Limit(behind, all/5); err != nil {
-		t.Skip("SKIP: the kernel cannot limit a link: ", err)
+		process.SkipUnfit(t, "the kernel cannot limit a link: %v", err)
 	}
 	behind.Launch()
 	require.Eventually(t, func() bool { return bytesIn(partial) > all/2 }, 2*patience,

@@ -117,7 +117,7 @@ func TestJSONOnATerminal(t *testing.T) {
 func openTerminal(t *testing.T) (screen, terminal *os.File) {
 	screen, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
-		t.Skip("this machine has no pseudo terminals: ", err)
+		process.SkipUnfit(t, "this machine has no pseudo terminals: %v", err)
 	}
 	t.Cleanup(func() { _ = screen.Close() })
 	require.NoError(t, unix.IoctlSetPointerInt(int(screen.Fd()), unix.TIOCSPTLCK, 0))
