@@ -151,6 +151,9 @@ func (f *File) readMeta() error {
 			continue
 		}
 		m, metaErr := f.metaAt(size)
+		if vfs.IsUnreadable(metaErr) { // it may be the newer one
+			return metaErr
+		}
 		if metaErr == nil && int64(m.pageSize) == size && (!found || m.txid > f.meta.txid) {
 			f.meta = m
 			return nil
