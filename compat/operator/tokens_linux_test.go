@@ -1,0 +1,47 @@
+package operator
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// A JWT has the claim "cairn", which 0.5.0 does not know. A program keeps its token through an
+// upgrade and a rollback.
+func TestAJWTOutlastsAnUpgradeAndARollback(t *testing.T) {
+	t.Parallel()
+	key := filepath.Join(t.TempDir(), "key")
+	require.NoError(t, os.WriteFile(key, []byte("0123456789abcdef0123456789abcdef"), 0o600))
+	flags := []string{"--auth-token", "jwt,sign-method=HS256,ttl=1h,priv-key=" + key}
+	m := process.NewMember(t, "a", flags...)
+	previous := released(t, "0.5.0")
+	m.Program = previous
+	m.Start()
+	run(t, previous, "user", "add", "root:secret", "--endpoints", m.URL())
+	run(t, previous, "auth", "enable", "--endpoints", m.URL())
+
+	for _, next := range []string{process.Binary, previous} {
+		ctx := process.Within(t, 2*process.Patience)
+		login, err := m.Connect().Authenticate(ctx, "root", "secret")
+		require.NoError(t, err)
+		m.Stop()
+		m.Program = next
+		m.Start()
+		c := m.Connect()
+		_, err = c.Put(ctx, "k", "v")
+		require.ErrorIs(t, err, rpctypes.ErrUserEmpty)
+		_, err = c.Put(withJWT(ctx, login.Token), "k", "v")
+		require.NoError(t, err, next)
+	}
+}
+
+func withJWT(ctx context.Context, token string) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token)
+}
