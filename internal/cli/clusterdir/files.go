@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/cairn-kv/cairn/internal/base/durable"
 )
 
 // files has contents by their paths. Commands compute all of them before they write the first.
@@ -46,6 +48,11 @@ func (f files) create(commit func() error) (err error) {
 			return err
 		}
 	}
+	for _, path := range made {
+		if err := durable.OS.SyncDir(filepath.Dir(path)); err != nil {
+			return err
+		}
+	}
 	if commit == nil {
 		return nil
 	}
@@ -81,7 +88,7 @@ func (f files) replace() error {
 		written[path] = file.Name()
 	}
 	for path, from := range written {
-		if err := os.Rename(from, path); err != nil {
+		if err := durable.Rename(durable.OS, from, path); err != nil {
 			return err
 		}
 	}

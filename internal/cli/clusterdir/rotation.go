@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/base/durable"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 )
 
@@ -230,7 +231,8 @@ func (d *Dir) retireOldCAs(all map[string][]*x509.Certificate) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(os.Rename(d.Path(nextFolder), filepath.Join(trash, "next")), os.RemoveAll(trash))
+	err = durable.Rename(durable.OS, d.Path(nextFolder), filepath.Join(trash, "next"))
+	return cmp.Or(err, os.RemoveAll(trash))
 }
 
 // checkTrusted refuses to use a CA that the operator has replaced in the folders of the members.
