@@ -30,14 +30,19 @@ func Command(a *command.App) *cobra.Command {
 a JSON object with key and value in base64. "cairn load" and the console read it.
 Keys of the v2 API are left out.
 
-With --at, it reads an earlier moment, as "cairn undo" does. With --archive it needs no
-cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
+With --at, it reads an earlier moment, as "cairn undo" does. With --archive or --backup
+it needs no cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
 		Example: `  cairn dump app/ > app.jsonl
   cairn dump "" --rev 88122 | gzip > all.jsonl.gz
-  cairn dump app/ --at 2h --archive s3://backups/prod > old.jsonl`,
-		RunE: func(cmd *cobra.Command, args []string) error {
+  cairn dump app/ --at 2h --archive s3://backups/prod > old.jsonl
+  cairn dump app/ --backup snapshot.db > old.jsonl`,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			f := cmd.Flags()
 			if err := o.Take(args, `name one prefix, or "" for all keys`); err != nil {
+				return err
+			}
+			o.BackupLine = o.LineWithBackup("dump", "")
+			if o.Backup, err = past.BackupOf(f, &o.Archive); err != nil {
 				return err
 			}
 			switch {
@@ -56,7 +61,7 @@ cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
 			if err != nil {
 				return err
 			}
-			if o.Archive.URL != "" && !command.NamesCluster(cmd) {
+			if o.Backup != nil || o.Archive.URL != "" && !command.NamesCluster(cmd) {
 				cfg = nil
 			}
 			return a.WithClient(cmd, cfg, func(ctx context.Context, c *client.Client) error {
@@ -68,10 +73,17 @@ cluster. The variable ETCD_ARCHIVE counts only together with --at.`,
 	cmd.Flags().StringVar(&at, "at", "", past.AtHelp)
 	o.AddFlags(cmd.Flags())
 	o.Archive.Add(cmd.Flags())
+	past.AddBackupFlag(cmd.Flags())
 	return cmd
 }
 
 func dump(ctx context.Context, c *client.Client, o *past.OldKeys) error {
+	if o.Backup != nil {
+		defer o.Backup.Close()
+		if _, err := o.OpenBackup(ctx, nil); err != nil {
+			return err
+		}
+	}
 	a := o.App
 	out := &dumpWriter{out: a.Stdout}
 	progress, onScreen := a.NewProgress("reading: %s keys"), terminal.Is(a.Stdout)

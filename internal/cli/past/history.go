@@ -71,6 +71,7 @@ type history struct {
 	since       archive.At
 	start       sinceTime
 	archive     archivecmd.Flags
+	backup      *Backup
 	limit       int
 	values      bool
 	deletesOnly bool
@@ -112,6 +113,7 @@ func HistoryCommand(a *command.App) *cobra.Command {
 archive it needs no cluster, and compaction does not limit it. Add --endpoints to see
 only the past of that cluster, up to its last write. Without an archive it reads
 the cluster's own history, which knows users only from an audit log.
+With --backup it lists the changes in that file, and needs no cluster.
 It does not list keys of the v2 API.`,
 		Example: `  cairn history app/ --prefix --deleted
   cairn history app/config --values
@@ -130,6 +132,9 @@ It does not list keys of the v2 API.`,
 			h.undoFlags = RepeatedFlags(cmd, "prefix", "since", "limit", "deleted", "values",
 				"write-out", "no-noise")
 			h.kubernetes = command.KeysOf(h.get()).Overlaps(wire.Prefix(string(h.Root())))
+			if h.backup, err = BackupOf(cmd.Flags(), &h.archive); err != nil {
+				return err
+			}
 			usual := "rev:1"
 			if h.archive.URL != "" {
 				usual = "1h"
@@ -140,12 +145,15 @@ It does not list keys of the v2 API.`,
 			if h.since.Revision == 0 && h.since.Time.IsZero() {
 				return etcdctl.BadArgs("--since takes rev:N, a time, or 2h (ago)")
 			}
-			if h.archive.URL == "" {
+			if h.archive.URL == "" && h.backup == nil {
 				return a.WithCluster(cmd, etcdctl.TextOrJSON, h.fromCluster)
 			}
 			cfg, err := a.Configure(cmd, etcdctl.TextOrJSON)
 			if err != nil {
 				return err
+			}
+			if h.backup != nil {
+				return a.WithClient(cmd, nil, h.fromBackup)
 			}
 			ctx, stop := a.Interruptible(cmd.Context())
 			defer stop()
@@ -166,6 +174,7 @@ It does not list keys of the v2 API.`,
 	f.BoolVar(&h.noNoise, "no-noise", false, "leave out the Leases and Events of Kubernetes")
 	h.AddFlags(f)
 	h.archive.Add(f)
+	AddBackupFlag(f)
 	return cmd
 }
 
@@ -304,6 +313,9 @@ func (h *history) finish() error {
 			h.since)
 		if h.Exact {
 			h.Note("Add --prefix for all keys that begin with it.")
+		}
+		if h.gone != nil {
+			h.adviseBackup()
 		}
 	}
 	if h.omitted > 0 {

@@ -116,7 +116,7 @@ func (h *history) objectAdvice() string {
 	_, custom := k.Definition()
 	switch {
 	case k.IsNamespace() && kube.ValidNamespace(k.Name):
-		return NamespaceLine(h.Root(), []string{k.Name}, h.undoFlags)
+		return NamespaceLine(h.Root(), []string{k.Name}, h.backup.MomentFlag(d.began-1)+h.undoFlags)
 	case custom || k.Folder == kube.Definitions: // no built-in controller makes their objects anew
 		return UndoLine(d.key, d.began-1, " --cascade"+h.undoFlags)
 	case d.unfinished:

@@ -60,6 +60,9 @@ func (o *OldKeys) Since(ctx context.Context, c *client.Client, each func(Change)
 	if o.Revision > 0 {
 		h.since = archive.At{Revision: o.Revision}
 	}
+	if o.Backup != nil {
+		return h.readBackupAndCluster(ctx, c, o.Backup)
+	}
 	err := h.readCluster(ctx, c)
 	if h.gone == nil {
 		return err

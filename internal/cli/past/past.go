@@ -134,14 +134,19 @@ func (p *pastClient) pages(progress *command.Progress) undo.PageReader {
 	}
 }
 
-// OldKeys is some keys at an earlier moment. They come from the archive if the user has named one,
-// and else from the cluster.
+// OldKeys is some keys at an earlier moment. They come from a backup or an archive if the user has
+// named one, and else from the cluster.
 type OldKeys struct {
 	*command.App
 	Selection
 	At       archive.At
 	Archive  archivecmd.Flags
 	Revision int64 // that at means; known when the stream has begun
+
+	Backup     *Backup
+	BackupLine string // the user's command with --backup, as advice
+	// Needs, if set, lets a source leave out the other keys of the selection.
+	Needs func(key string) bool
 }
 
 const AtHelp = "rev:N, 10m (ago), or a time in UTC; with an archive also entry:N and latest"
@@ -149,6 +154,9 @@ const AtHelp = "rev:N, 10m (ago), or a time in UTC; with an archive also entry:N
 func (o *OldKeys) ParseAt(text string) (err error) {
 	if o.At, err = archive.ParseAt(text, time.Now()); err != nil {
 		return etcdctl.BadArgs("--at: %w", err)
+	}
+	if o.Backup != nil {
+		return checkBackupMoment("--at", o.At)
 	}
 	if o.Archive.URL == "" && o.At.Revision == 0 && o.At.Time.IsZero() {
 		return etcdctl.BadArgs("without --archive, --at takes rev:N, 10m (ago), or a time")
@@ -159,15 +167,19 @@ func (o *OldKeys) ParseAt(text string) (err error) {
 // Below returns other keys at the same moment. If a stream has begun, they have its revision.
 func (o *OldKeys) Below(prefix string) *OldKeys {
 	other := *o
+	other.Needs = nil
 	if other.Selection = (Selection{Prefix: prefix}); o.Revision > 0 && o.Archive.URL == "" {
 		other.At = archive.At{Revision: o.Revision}
 	}
 	return &other
 }
 
-// Stream returns the keys. With an archive, c may be nil.
+// Stream returns the keys. With a backup or an archive, c may be nil.
 func (o *OldKeys) Stream(ctx context.Context, c *client.Client) bulk.KeyStream {
 	return bulk.StreamOf(func(each func(*client.KeyValue) error) error {
+		if o.Backup != nil {
+			return o.fromBackup(ctx, each)
+		}
 		if o.Archive.URL != "" {
 			return o.fromArchive(ctx, c, each)
 		}
@@ -203,11 +215,12 @@ func (o *OldKeys) fromCluster(
 	history := undo.History{Client: c, Revision: o.Revision, Page: pages}
 	err = history.Rewind(ctx, o.Range(), latest, each)
 	if _, gone := errors.AsType[*archive.GoneError](err); gone {
-		return fmt.Errorf("compaction has removed revision %d, and %w. %s", o.Revision, err, WhoHasMore)
+		return o.WithBackupAdvice(
+			fmt.Errorf("compaction has removed revision %d, and %w. %s", o.Revision, err, WhoHasMore))
 	} else if errors.Is(err, errNoPast) {
-		return compacted
+		return o.WithBackupAdvice(compacted)
 	}
 	return err
 }
 
-const WhoHasMore = "Another member (--endpoints), an archive (--archive) or a backup may have more"
+const WhoHasMore = "Another member (--endpoints) or an archive (--archive) may have more"

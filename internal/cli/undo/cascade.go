@@ -133,6 +133,7 @@ func (n *objectUndo) findMoment(ctx context.Context, t *target) error {
 		"objects were deleted, give --at, such as --at 10m", t)
 	if gone != nil {
 		err = fmt.Errorf("%w\nThe deletion may be too old: %w. %s", err, gone, past.WhoHasMore)
+		return n.WithBackupAdvice(err)
 	}
 	return err
 }
@@ -233,9 +234,13 @@ func (n *objectUndo) checkStillDeleted(ctx context.Context, t *target) error {
 func (n *objectUndo) collect(ctx context.Context, t *target) error {
 	all, family := bulk.Spool{Order: bulk.ByKey}, kube.Family{}
 	defer all.Close()
+	related := func(k kube.Key) bool {
+		return k.Folder != "" && (n.cascade || k.Namespace == "" || k.Namespace == t.key.Name)
+	}
+	t.Needs = func(key string) bool { return related(n.root.Parse(key)) }
 	err := bulk.EachKey(t.Stream(ctx, n.client), func(kv *client.KeyValue) error {
 		k := n.root.Parse(string(kv.Key))
-		if k.Folder == "" || !n.cascade && k.Namespace != "" && k.Namespace != t.key.Name {
+		if !related(k) {
 			return nil
 		}
 		if k == t.key {
@@ -251,8 +256,7 @@ func (n *objectUndo) collect(ctx context.Context, t *target) error {
 		if t.value == nil {
 			problem = "did not exist"
 		}
-		return fmt.Errorf("%v %s at %v. Without --at, the command finds the moment "+
-			"before its deletion", t, problem, t.At)
+		return fmt.Errorf("%v %s at %v. %s", t, problem, t.At, t.earlierMomentAdvice())
 	}
 	below, above := family.Below(t.key), family.Above(t.key)
 	places := map[string]bool{} // the namespaces in which they can own something

@@ -54,7 +54,8 @@ func (s source) Changes(
 // Restarted looks at the watches of the API servers, which no process outlives. Their Leases prove
 // nothing: a new process leaves the old holder in them.
 func (s source) Restarted(ctx context.Context, root kube.Root) bool {
-	return s.moment.Archive.URL != "" || !s.watchedSinceTheMoment(ctx, root)
+	return s.moment.Backup != nil || s.moment.Archive.URL != "" ||
+		!s.watchedSinceTheMoment(ctx, root)
 }
 
 // watchedSinceTheMoment is false after an error, such as that of an etcd.

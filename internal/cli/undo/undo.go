@@ -75,6 +75,8 @@ func Command(a *command.App) *cobra.Command {
 		Long: `Brings back the keys that a prefix had at an earlier moment. Without --yes it only
 shows the changes: + comes back, ~ is reset, - is deleted. "cairn history" finds the
 moment. The old keys come from the archive, or else from the cluster's own history.
+With --backup they come from that file, by default from its last revision. The file and
+the cluster can be those of cairn or of etcd.
 
 Each write checks that nobody has changed the key meanwhile. A key whose lease has
 ended does not come back. Older keys are written first, and all are read again at the
@@ -90,6 +92,7 @@ leaves out the objects that would destroy data or break the cluster, and names t
 		Example: `  cairn undo app/ --at rev:88122
   cairn undo app/ --at 10m --exclude 'app/cache/*' --yes
   cairn undo app/ --revisions 83-87,90 --values
+  cairn undo app/ --backup snapshot.db
   cairn undo --namespace shop --namespace pay`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			u.Spreads = u.cascade
@@ -108,6 +111,9 @@ leaves out the objects that would destroy data or break the cluster, and names t
 			if err := u.takeRevisions(); err != nil {
 				return err
 			}
+			if err := u.takeBackup(cmd); err != nil {
+				return err
+			}
 			u.listAll = u.listAll || u.values && u.byKind()
 			objects := u.byKind()
 			switch {
@@ -121,15 +127,15 @@ leaves out the objects that would destroy data or break the cluster, and names t
 				return etcdctl.BadArgs("--pause-controllers needs --namespace or --cascade")
 			case !objects && u.moments.String() == "":
 				return etcdctl.BadArgs("give --at rev:N or --at 10m, a moment before the mistake. " +
-					"`cairn history PREFIX --prefix` finds the revision")
+					"`cairn history PREFIX --prefix` finds the revision. Or give --backup FILE")
 			}
 			if err := u.takeMoments(); err != nil {
 				return err
 			}
 			if objects {
-				return a.WithCluster(cmd, etcdctl.TextOnly, u.runObjects)
+				return a.WithCluster(cmd, etcdctl.TextOnly, u.withBackup(u.runObjects))
 			}
-			return a.WithCluster(cmd, etcdctl.TextOnly, u.run)
+			return a.WithCluster(cmd, etcdctl.TextOnly, u.withBackup(u.run))
 		},
 	}
 	f := cmd.Flags()
@@ -149,6 +155,7 @@ leaves out the objects that would destroy data or break the cluster, and names t
 		"with --namespace or --cascade: pause kube-controller-manager, for the whole cluster")
 	u.AddFlags(f)
 	u.Archive.Add(f)
+	past.AddBackupFlag(f)
 	return cmd
 }
 
@@ -288,7 +295,8 @@ func (u *undo) countObject(root kube.Root, k kube.Key, w bulk.Write) {
 		}
 		if k.IsNamespace() && kube.ValidNamespace(k.Name) {
 			u.found.whole = "a namespace of Kubernetes. To bring it back whole, and nothing else: " +
-				past.NamespaceLine(root, []string{k.Name}, u.connection)
+				past.NamespaceLine(root, []string{k.Name},
+					u.Backup.MomentFlag(u.Revision)+u.connection)
 		} else if k.Folder == kube.Definitions {
 			u.found.whole = "a CRD. To bring it back with its objects, and nothing else: " +
 				past.UndoLine(w.Key, u.Revision, " --cascade"+u.connection)

@@ -1,0 +1,56 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+)
+
+// takeBackup reads --backup. Call it after takeRevisions.
+func (u *undo) takeBackup(cmd *cobra.Command) (err error) {
+	u.BackupLine = u.LineWithBackup("undo", past.RepeatedFlags(cmd, "at", "revisions", "yes",
+		"pause-controllers", "archive", "archive-key-file"))
+	u.Backup, err = past.BackupOf(cmd.Flags(), &u.Archive)
+	if u.Backup == nil {
+		return err
+	}
+	u.Backup.Through = u.revisions.Last()
+	if u.moments == nil {
+		u.moments = layout.Repeated{"latest"}
+	}
+	return nil
+}
+
+type clusterWork = func(context.Context, *client.Client) error
+
+// withBackup opens the backup, if there is one, for the time of the work.
+func (u *undo) withBackup(work clusterWork) clusterWork {
+	if u.Backup == nil {
+		return work
+	}
+	return func(ctx context.Context, c *client.Client) error {
+		defer u.Backup.Close()
+		newest, err := u.OpenBackup(ctx, c)
+		if err != nil {
+			return bulk.NothingWritten(err)
+		}
+		for i, at := range u.ats {
+			u.ats[i].Revision = cmp.Or(at.Revision, newest)
+		}
+		return work(ctx, c)
+	}
+}
+
+// earlierMomentAdvice is for a target that was not whole at its moment.
+func (t *target) earlierMomentAdvice() string {
+	if t.Backup == nil {
+		return "Without --at, the command finds the moment before its deletion"
+	}
+	return "Check the name, use another backup, or give an earlier --at rev:N"
+}
