@@ -57,10 +57,10 @@ func TestTheAdviceAfterACompactionReadsABackup(t *testing.T) {
 func TestTheHistoryOfABackupOffersItsLastMistake(t *testing.T) {
 	m := clitest.Start(t, commands)
 	m.Put(0, "a/1", "good", "a/2", "good", "a/3", "good")
-	m.OK("del a/3")
-	deleted := saveBackup(m)
 	m.Put(0, "a/1", "bad", "a/2", "bad")
 	overwritten := saveBackup(m)
+	m.OK("del a/3")
+	deleted := saveBackup(m)
 	m.Put(0, "a/2", "later")
 	m.Put(0, "b", "")
 	m.CompactAll()
