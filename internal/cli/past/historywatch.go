@@ -145,12 +145,15 @@ func (h *history) watch(
 	}
 	create := &pb.WatchCreateRequest{Key: q.Key, RangeEnd: q.RangeEnd,
 		StartRevision: q.From, PrevKv: q.Previous, Fragment: true}
-	if q.Deletions {
+	allKeys, keys := h.needsAllKeys(ctx, c), command.KeysOf(h.get())
+	if allKeys {
+		create.Key, create.RangeEnd = []byte{0}, []byte{0}
+	} else if q.Deletions {
 		create.Filters = []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT}
 	}
 	sender.Go(func() { // Recv reports the errors of Send
 		q := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}
-		for stream.Send(q) == nil && h.Sleep(ctx, progressEvery) == nil {
+		for stream.Send(q) == nil && !allKeys && h.Sleep(ctx, progressEvery) == nil {
 			q = &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 				ProgressRequest: &pb.WatchProgressRequest{}}}
 		}
@@ -173,10 +176,17 @@ func (h *history) watch(
 				return nil
 			}
 			deleted := e.Type == client.EventTypeDelete
+			if !keys.Contains(string(e.Kv.Key)) || q.Deletions && !deleted {
+				continue
+			}
 			if err := h.sink(Change{in, e.Kv, e.PrevKv, deleted}); err != nil {
 				return err
 			}
 			progress.Set(in.Revision)
+		}
+		n := len(resp.Events)
+		if n > 0 && !resp.Fragment && resp.Events[n-1].Kv.ModRevision == q.To {
+			return nil
 		}
 	}
 }
