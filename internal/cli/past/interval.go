@@ -102,8 +102,8 @@ func (o *OldKeys) resolveTime(ctx context.Context, past *pastClient) error {
 	}
 	in, err := past.intervalAt(ctx, o.get(), o.At.Time, false)
 	if err != nil {
-		return fmt.Errorf("the revision at %v is not known: %w. Give --at rev:N, which "+
-			"`cairn history` finds", o.At, err)
+		return o.WithBackupAdvice(fmt.Errorf("the revision at %v is not known: %w. Give --at rev:N, which "+
+			"`cairn history` finds", o.At, err))
 	}
 	o.Revision = in.Earliest
 	if in.Latest > in.Earliest {

@@ -45,6 +45,8 @@ func TestTheAdviceAfterACompactionReadsABackup(t *testing.T) {
 
 	_, advice = m.Run(1, "", "undo a/ --yes --at "+at)
 	require.Equal(t, undoIn(t, advice), undoIn(t, m.OK("history a/ --prefix --deleted")))
+	_, byTime := m.Run(1, "", "undo a/ --at 48h")
+	require.Equal(t, undoIn(t, advice), undoIn(t, byTime))
 	line = strings.Replace(undoIn(t, advice), "FILE", file, 1)
 	require.NotContains(t, m.OK(line), "Warning")
 	require.Len(t, m.All(), 2, "the advice is a preview")
