@@ -68,6 +68,7 @@ func scenes(p *Plan) []*scene {
 		v2Scene(p),
 		kubernetesScene(p),
 		archiveScene(p),
+		undoScene(p),
 		autopilotScene(p),
 		large(p),
 		{prepare: loadLarge, rows: []row{

@@ -57,7 +57,8 @@ func TestEveryRow(t *testing.T) {
 	for _, row := range rep.Rows {
 		works = append(works, row.Work)
 		etcds := 1
-		if strings.HasPrefix(row.Work, "archive: ") || strings.HasPrefix(row.Work, "autopilot: ") {
+		if strings.HasPrefix(row.Work, "archive: ") || strings.HasPrefix(row.Work, "autopilot: ") ||
+			strings.HasPrefix(row.Work, "undo: ") {
 			etcds = 0
 		}
 		if strings.HasPrefix(row.Work, "rivals: ") {

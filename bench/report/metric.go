@@ -42,6 +42,7 @@ const (
 	Delay       Metric = "delay, p99"
 	MaxDelay    Metric = "delay, longest"
 	OfBackup    Metric = "times that of a backup"
+	OfChecksum  Metric = "times that of sha256sum"
 	MemberGrew  Metric = "peak of the member, times that before"
 	RestoreGrew Metric = "peak of a restore, times that before"
 
@@ -62,7 +63,7 @@ var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, 
 	PutP50, PutP99, GetP50, GetP99, Lost, Elections,
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
-	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps}
+	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, OfChecksum}
 
 func (m Metric) unit() string {
 	switch m {
@@ -72,7 +73,7 @@ func (m Metric) unit() string {
 		return "bytes/s"
 	case Failed, Lost, Elections:
 		return "calls"
-	case Kept, Slowed, OfQuiet, OfBackup, MemberGrew, RestoreGrew:
+	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew:
 		return "ratio"
 	case Memory, Private, Growth, Size:
 		return "bytes"
