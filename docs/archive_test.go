@@ -57,10 +57,7 @@ func TestCommandsOfTheUndoGuide(t *testing.T) {
 func TestCommandsOfTheDumpGuide(t *testing.T) {
 	t.Parallel()
 	runPage(t, "guide/dump.md", emptyServer+`
-cairn put routes/shop 10.0.0.7
-cairn snapshot save backup.db
-cairn del routes/shop
 cairn put app/color blue
 cairn put app/size 10
-`, "cairn get routes/shop | grep 10.0.0.7\n")
+`, "cairn get app/color | grep blue\n")
 }

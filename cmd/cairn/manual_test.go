@@ -31,6 +31,9 @@ var foreignFlags = map[string]string{
 	"member.md":         "system no-create-home now checksum delete",
 	"restore.md":        "now no-block",
 	"secure.md":         "now no-block",
+
+	"secure-addresses.md": "no-block",
+	"undo-etcd.md":        "etcd-servers",
 }
 
 func TestEachFlagOfTheManualExists(t *testing.T) {

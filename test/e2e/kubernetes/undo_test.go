@@ -46,20 +46,26 @@ type site struct {
 	ctx         context.Context
 	members     *process.Group
 	env         []string
-	guide       string
 	stopManager func()
 }
 
 func newSite(t *testing.T) *site {
 	guide, err := os.ReadFile(guidePage)
 	require.NoError(t, err)
-	s := &site{t: t, ctx: process.Within(t, 25*time.Minute), guide: string(guide)}
-	s.members = process.NewGroup(t, 3, regexp.MustCompile(`--history-keep=\w+`).FindString(s.guide),
+	members := process.NewGroup(t, 3, string(regexp.MustCompile(`--history-keep=\w+`).Find(guide)),
 		"--heartbeat-interval=100", "--election-timeout=1000")
 	var urls []string
-	for _, m := range s.members.Members {
+	for _, m := range members.Members {
 		urls = append(urls, m.URL())
 	}
+	s := newSiteOn(t, urls...)
+	s.members = members
+	return s
+}
+
+// newSiteOn starts the control plane on a store that runs.
+func newSiteOn(t *testing.T, urls ...string) *site {
+	s := &site{t: t, ctx: process.Within(t, 25*time.Minute)}
 	s.Plane = controlplane.Start(s.ctx, t, process.FreeAddr(t), urls,
 		"--encryption-provider-config", controlplane.File(t, encryption))
 	s.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "widgets.example.com", "",
