@@ -19,7 +19,8 @@ func TestNothingDeletesTheCopyOfAStandby(t *testing.T) {
 	_, err := member.Restore(t.Context(), r)
 	require.NoError(t, err)
 	require.NoError(t, MakeDir(fs, standby.now().Staging.Path))
-	require.NoError(t, vfs.WriteFile(fs, filepath.Join(standby.now().Staging.Path, ResumeFile), nil))
+	mark := filepath.Join(standby.now().Staging.Path, ResumeFile)
+	require.NoError(t, vfs.WriteFile(fs, mark, nil))
 
 	for name, use := range map[string]func() error{
 		"start":  func() error { return standby.refusal(layout.Start) },

@@ -19,8 +19,8 @@ func (u unreadableTable) Is(target error) bool { return target == pebble.ErrCorr
 // blamesFile reports whether an error of a read says something about the file. It lists the
 // exceptions, because each file system has its own errors.
 func blamesFile(err error) bool {
-	for _, ofProcess := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, os.ErrClosed} {
-		if errors.Is(err, ofProcess) {
+	for _, other := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, os.ErrClosed} {
+		if errors.Is(err, other) {
 			return false
 		}
 	}
