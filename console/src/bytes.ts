@@ -51,6 +51,11 @@ const hex = (n: number, width: number) => n.toString(16).padStart(width, "0");
 
 /** show returns bytes as a person can read and type them. typed is its inverse. */
 export function show(b: Bytes): string {
+  // A page drops spaces at the ends, and joins several into one. Other kinds of spaces look like the plain one.
+  return showCharacters(b).replace(/^ | $|(?<= ) |[^\S ]/g, (c) => escaped(c.charCodeAt(0)));
+}
+
+function showCharacters(b: Bytes): string {
   if (/^[\x20-\x5b\x5d-\x7e]*$/.test(b)) return b;
   const readable = (text: string) => reveal(text.replaceAll("\\", "\\\\"));
   const whole = toText(b);

@@ -80,3 +80,9 @@ test("the end of a prefix", () => {
   assert.equal(prefixEnd(""), "\0");
   assert.equal(toText("\xff"), undefined);
 });
+
+test("names that differ only in spaces look different", () => {
+  const names = ["a b", "a b ", " a b", "a  b", "a\xc2\xa0b"];
+  assert.deepEqual(names.map(show), ["a b", "a b\\x20", "\\x20a b", "a \\x20b", "a\\u00a0b"]);
+  assert.deepEqual(names.map(show).map(typed), names);
+});

@@ -76,9 +76,9 @@ export const Versions = ({ now }: { now: "2" | "3" }) => (
 
 function Prefix({ value }: { value: Bytes }) {
   const [text, setText] = useState(show(value));
-  useEffect(() => setText(show(value)), [value]);
+  useEffect(() => setText((old) => (typed(old) === value ? old : show(value))), [value]);
   useEffect(() => {
-    if (text === show(value)) return;
+    if (typed(text) === value) return;
     const timer = setTimeout(() => change({ p: typed(text), k: undefined, tab: undefined }, true), 250);
     return () => clearTimeout(timer);
   }, [text]);

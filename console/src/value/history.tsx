@@ -12,26 +12,17 @@ import { inOrder, withCompacted } from "../past.ts";
 import { t } from "../texts/texts.ts";
 import type { HistoryPage, Version } from "../types.ts";
 import { Compare } from "./compare.tsx";
+import { difference } from "./difference.ts";
 import { Restore } from "./edit.tsx";
 import { detect } from "./formats.ts";
 
 const atOnce = 20;
 
-/** difference describes the step from the older version in a few words. */
-function difference(now: Version, before: Version | undefined): string {
+/** describe tells the step from the older version in a few words. */
+function describe(now: Version, before: Version | undefined): string {
   if (now.deleted) return t.wasDeleted;
   if (num(now.version) === 1) return t.wasCreated;
-  if (!before) return "";
-  const [a, b] = [toText(fromBase64(before.value)), toText(fromBase64(now.value))];
-  if (a === undefined || b === undefined) return t.bytesChanged;
-  if (a === b) return t.sameValue;
-  const old = new Set(a.split("\n"));
-  const added = b.split("\n").filter((line) => !old.has(line));
-  const fresh = new Set(b.split("\n"));
-  const removed = a.split("\n").filter((line) => !fresh.has(line));
-  const cut = (s: string) => reveal(s.trim().length > 32 ? `${s.trim().slice(0, 30)}…` : s.trim());
-  if (added.length === 1 && removed.length === 1) return `${cut(removed[0])} → ${cut(added[0])}`;
-  return t.linesChanged(removed.length, added.length);
+  return before ? difference(fromBase64(before.value), fromBase64(now.value)) : "";
 }
 
 export function History({ key_, changed }: { key_: Bytes; changed: () => void }) {
@@ -101,7 +92,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
                         )}
                         <td class="n">{v.deleted ? "–" : size(num(v.size))}</td>
                         <td class="change">
-                          {difference(v, versions[i + 1])}
+                          {describe(v, versions[i + 1])}
                           {v.reason && <q>{reveal(v.reason)}</q>}
                         </td>
                         <td>
