@@ -47,8 +47,8 @@ export function setToken(value: string): void {
 
 const answerWithin = 15_000;
 
-const limited = (signal?: AbortSignal) =>
-  AbortSignal.any([AbortSignal.timeout(answerWithin), ...(signal ? [signal] : [])]);
+const limited = (signal?: AbortSignal, within = answerWithin) =>
+  AbortSignal.any([AbortSignal.timeout(within), ...(signal ? [signal] : [])]);
 
 async function request(path: string, init: RequestInit): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json" };
@@ -80,8 +80,8 @@ async function failure(r: Response): Promise<CallError> {
 }
 
 /** call sends one request to a path such as "v3/kv/range". */
-export async function call<T>(path: string, body: object = {}, signal?: AbortSignal): Promise<T> {
-  const r = await request(path, { method: "POST", body: JSON.stringify(body), signal: limited(signal) });
+export async function call<T>(path: string, body: object = {}, signal?: AbortSignal, within?: number): Promise<T> {
+  const r = await request(path, { method: "POST", body: JSON.stringify(body), signal: limited(signal, within) });
   if (!r.ok) throw await failure(r);
   return r.json();
 }
@@ -124,17 +124,7 @@ function result<T>(line: string): T {
 
 /** follow is stream over a WebSocket. It is for long streams: a browser has only 6 other connections for all its tabs. */
 export function follow<T>(method: string, body: object, signal: AbortSignal, take: (part: T) => void): Promise<void> {
-  return socket(`cairn/v1/inspect/${method}`, body, signal, take);
-}
-
-/** socket is follow for any path. take may send further requests. */
-export function socket<T>(
-  path: string,
-  body: object,
-  signal: AbortSignal,
-  take: (part: T, send: (body: object) => void) => void,
-): Promise<void> {
-  const url = new URL(`../${path}`, location.href.split("#")[0]);
+  const url = new URL(`../cairn/v1/inspect/${method}`, location.href.split("#")[0]);
   url.protocol = url.protocol.replace("http", "ws");
   return new Promise((ended, failed) => {
     // A browser can set no header here. The server takes the token as the name of a protocol.
@@ -146,7 +136,7 @@ export function socket<T>(
     ws.onclose = () => ended();
     ws.onmessage = (e) => {
       try {
-        take(result<T>(e.data), (more) => ws.readyState === WebSocket.OPEN && ws.send(JSON.stringify(more)));
+        take(result<T>(e.data));
       } catch (error) {
         failed(error);
         ws.close();

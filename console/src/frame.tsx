@@ -1,5 +1,15 @@
 // The frame around all pages: the bar with the name of the cluster, the entries on the left, and what lies over a page.
-import { Activity, ChartLine, Gauge, KeyRound, LayoutDashboard, Lock, ScrollText, ShieldCheck } from "lucide-preact";
+import {
+  Activity,
+  ChartLine,
+  Gauge,
+  KeyRound,
+  LayoutDashboard,
+  Lock,
+  ScrollText,
+  ShieldCheck,
+  Undo2,
+} from "lucide-preact";
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { needsLogin, token } from "./api.ts";
 import { type Page, available, pageOf, pages } from "./pages.ts";
@@ -33,10 +43,12 @@ import { Search, searching } from "./search.tsx";
 import { signOut } from "./session.ts";
 import { ShortcutHelp, helping, listenToKeys } from "./shortcuts.tsx";
 import { t } from "./texts/texts.ts";
+import { Undo } from "./undo/page.tsx";
 
 const views: Record<string, () => preact.JSX.Element> = {
   overview: Overview,
   keys: Keys,
+  undo: Undo,
   prefixes: Prefixes,
   live: Live,
   locks: Locks,
@@ -48,6 +60,7 @@ const views: Record<string, () => preact.JSX.Element> = {
 const icons = {
   overview: ChartLine,
   keys: KeyRound,
+  undo: Undo2,
   prefixes: LayoutDashboard,
   live: Activity,
   locks: Lock,

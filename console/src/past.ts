@@ -9,7 +9,6 @@ export interface Change {
   time?: Int64;
   deleted?: boolean;
   kv?: string; // see recordOf
-  previous?: string;
 }
 
 interface ChangesPage {
@@ -24,8 +23,6 @@ interface Query {
   range_end?: string;
   from?: number;
   to: number;
-  deletions?: boolean;
-  previous?: boolean;
 }
 
 /** recordOf reads a KeyValue of etcd from its protobuf in base64. */

@@ -13,6 +13,7 @@ export const helping = signal(false);
 const goTo: Record<string, Page> = {
   o: "overview",
   k: "keys",
+  z: "undo",
   p: "prefixes",
   l: "live",
   c: "locks",

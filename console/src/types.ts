@@ -68,6 +68,8 @@ export interface Member {
   last_backup?: Int64;
   archives?: boolean;
   archive_delay?: number;
+  undo_revision?: Int64;
+  undo_time?: Int64;
 }
 
 export interface Series {

@@ -7,12 +7,12 @@ import { editing, report, settings } from "../cluster.ts";
 import { count, size } from "../format.ts";
 import { List, rowHeight } from "../parts/list.tsx";
 import { Choice, Empty, Failure, Menu, Share } from "../parts/small.tsx";
-import { change, route } from "../route.ts";
+import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { KeyPanel } from "../value/panel.tsx";
 import { KeyPages, type Node, Tree } from "./keylist.ts";
 import { NewKey } from "./newkey.tsx";
-import { deletedOf, SubtreeJob, subtreeActions } from "./subtree.tsx";
+import { SubtreeJob, subtreeActions } from "./subtree.tsx";
 import { V2Keys } from "./v2.tsx";
 
 const refreshEvery = 3000;
@@ -280,9 +280,7 @@ const Nothing = ({ prefix }: { prefix: Bytes }) => (
       </>
     )}
     <p>
-      <button type="button" class="link" onClick={() => (deletedOf.value = prefix)}>
-        {t.deletedKeys}
-      </button>
+      <a href={address("undo", { p: prefix })}>{t.undoChanges}</a>
     </p>
   </Empty>
 );

@@ -10,6 +10,7 @@ import { Command, Load, Menu, Time } from "../parts/small.tsx";
 import { finding, happening } from "../texts/server.ts";
 import { t } from "../texts/texts.ts";
 import type { ClusterReport, Finding, Happening, Member } from "../types.ts";
+import { Reach } from "../undo/reach.tsx";
 import { Charts, useTimelines } from "./charts.tsx";
 import { colorsOf } from "./colors.ts";
 import { AddMember, Joining } from "./join.tsx";
@@ -202,7 +203,7 @@ function Backups({ r, members }: { r: ClusterReport; members: Member[] }) {
   return (
     <p class="quiet backups">
       {t.lastBackup} {last > 0 ? <Time ms={last * 1000} /> : t.noBackup} · {t.archiveIs}{" "}
-      {members.some((m) => m.archives) ? state : t.noArchive}
+      {members.some((m) => m.archives) ? state : t.noArchive} · <Reach />
     </p>
   );
 }

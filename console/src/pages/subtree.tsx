@@ -8,26 +8,23 @@ import { editing } from "../cluster.ts";
 import { count, size } from "../format.ts";
 import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
 import type { Action } from "../parts/small.tsx";
-import { change } from "../route.ts";
+import { change, go } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { KeyValue, KeysPage, Row, WatchersPage } from "../types.ts";
 import { download } from "../value/view.tsx";
-import { DeletedKeys } from "./deleted.tsx";
 import { readExport } from "./exportfile.ts";
 import { inSteps, unmade } from "./steps.ts";
 import { valuesOf } from "./values.ts";
 
 type Job = "delete" | "copy" | "rename";
 const job = signal<{ kind: Job; prefix: Bytes; keys: number } | undefined>(undefined);
-/** The prefix whose deleted keys are shown. */
-export const deletedOf = signal<Bytes | undefined>(undefined);
 
 export function subtreeActions(prefix: Bytes, keys: number): Action[] {
   const start = (kind: Job) => () => (job.value = { kind, prefix, keys });
   if (keys === 0) return editing.value ? [{ name: t.importKeys, run: importKeys }] : [];
   return [
     { name: t.exportKeys, run: () => exportKeys(prefix).catch(tellError) },
-    { name: t.deletedKeys, run: () => (deletedOf.value = prefix) },
+    { name: t.undoChanges, run: () => go("undo", { p: prefix }) },
     ...(editing.value
       ? [
           { name: t.importKeys, run: importKeys },
@@ -81,8 +78,6 @@ const still = (r: Row | KeyValue) => ({ key: r.key, target: "MOD", result: "EQUA
 
 /** SubtreeJob shows what will happen, and then the progress. */
 export function SubtreeJob() {
-  if (deletedOf.value !== undefined)
-    return <DeletedKeys prefix={deletedOf.value} onClose={() => (deletedOf.value = undefined)} />;
   const j = job.value;
   return j ? <Work key={`${j.kind} ${j.prefix}`} {...j} /> : null;
 }
@@ -134,7 +129,8 @@ function Work({ kind, prefix, keys }: { kind: Job; prefix: Bytes; keys: number }
         before += kvs.length;
         if (stopped.now) break;
       }
-      tell(left > 0 ? t.keysStayed(count(left)) : t.done, undefined, left > 0);
+      const undo = kind === "delete" ? { name: t.undo, run: () => go("undo", { p: prefix }) } : undefined;
+      tell(left > 0 ? t.keysStayed(count(left)) : t.done, undo, left > 0);
       if (kind !== "delete") change({ p: to, k: undefined, tab: undefined });
     } catch (e) {
       tellError(e);

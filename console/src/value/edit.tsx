@@ -2,9 +2,10 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Bytes, fromText, show, toText } from "../bytes.ts";
 import { count } from "../format.ts";
-import { type Key, getKey, putKey } from "../kv.ts";
+import { type Key, putKey } from "../kv.ts";
 import { Dialog, ask, tell, tellError } from "../parts/dialog.tsx";
 import { t } from "../texts/texts.ts";
+import { undoAction } from "../undo/key.tsx";
 import { Compare } from "./compare.tsx";
 import { formOf } from "./editable.ts";
 import { type Format, isJSON } from "./formats.ts";
@@ -15,16 +16,7 @@ export const hasDraft = (key: Bytes) => drafts.has(key);
 
 /** undo offers to put the old value back, if the key has not changed since. */
 export function tellSaved(old: Key, revision: number, changed: () => void): void {
-  const undo = async () => {
-    try {
-      const back = await putKey({ ...old, modified: revision }, old.value);
-      tell(back.now ? t.changedMeanwhile : t.restored(count(back.revision)));
-    } catch (e) {
-      tellError(e);
-    }
-    changed();
-  };
-  tell(t.saved(count(revision)), old.modified > 0 ? { name: t.undo, run: undo } : undefined);
+  tell(t.saved(count(revision)), old.modified > 0 ? undoAction(old.key, revision, changed) : undefined);
   changed();
 }
 
@@ -133,66 +125,6 @@ export function Edit({
         </button>
         <button type="button" class="main" disabled={busy || !!faster} onClick={save}>
           {t.save} <kbd>Ctrl S</kbd>
-        </button>
-      </footer>
-    </Dialog>
-  );
-}
-
-/** restore writes an older value again, after the user has seen the difference. */
-export function Restore({
-  key_,
-  value,
-  revision,
-  onClose,
-  onSaved,
-}: {
-  key_: Bytes;
-  value: Bytes;
-  revision: number;
-  onClose: () => void;
-  onSaved: () => void;
-}) {
-  const [now, setNow] = useState<Key | undefined>();
-  useEffect(() => {
-    getKey(key_).then(setNow, tellError);
-  }, []);
-  if (!now) return null;
-  const texts = toText(now.value) !== undefined && toText(value) !== undefined;
-  const save = async () => {
-    try {
-      const outcome = await putKey(now, value);
-      if (outcome.now) return setNow(outcome.now);
-      tellSaved(now, outcome.revision, onSaved);
-      onClose();
-    } catch (e) {
-      tellError(e);
-    }
-  };
-  return (
-    <Dialog title={t.restoreRevision(count(revision))} wide changes onClose={onClose}>
-      <div class="columns quiet">
-        <span>{now.modified > 0 ? t.present(count(now.modified)) : t.keyIsDeleted}</span>
-        <span>{t.restoredValue(count(revision))}</span>
-      </div>
-      {texts ? (
-        <Compare
-          key={now.modified}
-          before={toText(now.value)!}
-          after={toText(value)!}
-          format="text"
-          readOnly
-          label={t.value}
-        />
-      ) : (
-        <p class="text">{t.bytesOf(count(now.value.length), count(value.length))}</p>
-      )}
-      <footer>
-        <button type="button" onClick={onClose}>
-          {t.cancel}
-        </button>
-        <button type="button" class="main" onClick={save}>
-          {t.restore}
         </button>
       </footer>
     </Dialog>

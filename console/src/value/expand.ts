@@ -10,11 +10,6 @@ const frameHeader = 9; // the magic, the algorithm, and a CRC-32C of all other b
 export const maxExpanded = (1536 - 64) << 10;
 const inflatedAtOnce = 1024; // these bytes can give a thousand times as many
 
-/** isStored reports whether an API server has written a value. */
-export const isStored = (key: Bytes, value: Bytes): boolean =>
-  ["k8s\0", "k8s:enc:", frameMagic, cborMagic].some((magic) => value.startsWith(magic)) ||
-  (key.startsWith("/registry/") && /^\{"(apiVersion|kind)":/.test(value));
-
 export function crc32c(bytes: Bytes): number {
   let sum = ~0;
   for (let i = 0; i < bytes.length; i++) {

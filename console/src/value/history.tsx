@@ -11,9 +11,9 @@ import { Empty, Load, Time } from "../parts/small.tsx";
 import { inOrder, withCompacted } from "../past.ts";
 import { t } from "../texts/texts.ts";
 import type { HistoryPage, Version } from "../types.ts";
+import { Restore } from "../undo/key.tsx";
 import { Compare } from "./compare.tsx";
 import { difference } from "./difference.ts";
-import { Restore } from "./edit.tsx";
 import { detect } from "./formats.ts";
 
 const atOnce = 20;
@@ -29,7 +29,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
   const [limit, setLimit] = useState(atOnce);
   const [marked, setMarked] = useState<string[]>([]);
   const [comparing, setComparing] = useState(false);
-  const [restoring, setRestoring] = useState<Version | undefined>();
+  const [restoring, setRestoring] = useState<{ revision: number; until: number }>();
   const revision = num(report.value?.revision);
   const found = useLoad(
     (signal) => inspect<HistoryPage>("history", { key: toBase64(key_), limit, values: true }, signal),
@@ -41,6 +41,8 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
     const rest = marked.filter((r) => r !== v.revision);
     setMarked(rest.length < marked.length ? rest : [...rest.slice(-1), v.revision]);
   };
+  const restore = (v: Version, next: Version) =>
+    setRestoring({ revision: num(v.revision), until: num(next.revision) - 1 });
   const after = () => {
     changed();
     found.refresh();
@@ -97,7 +99,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
                         </td>
                         <td>
                           {editing.value && !v.deleted && i > 0 && (
-                            <button type="button" class="link" onClick={() => setRestoring(v)}>
+                            <button type="button" class="link" onClick={() => restore(v, versions[i - 1])}>
                               {t.restore}
                             </button>
                           )}
@@ -129,13 +131,7 @@ export function History({ key_, changed }: { key_: Bytes; changed: () => void })
               <TwoVersions old={pair[1]} now={pair[0]} onClose={() => setComparing(false)} />
             )}
             {restoring && (
-              <Restore
-                key_={key_}
-                value={fromBase64(restoring.value)}
-                revision={num(restoring.revision)}
-                onSaved={after}
-                onClose={() => setRestoring(undefined)}
-              />
+              <Restore key_={key_} {...restoring} onSaved={after} onClose={() => setRestoring(undefined)} />
             )}
           </>
         );

@@ -12,6 +12,7 @@ import { ask, tell, tellError } from "../parts/dialog.tsx";
 import { type Action, Choice, Empty, Load, Menu, Tabs, copy } from "../parts/small.tsx";
 import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
+import { undoAction } from "../undo/key.tsx";
 import { Edit, hasDraft, tellSaved } from "./edit.tsx";
 import { type Format, detect, formats } from "./formats.ts";
 import { History } from "./history.tsx";
@@ -101,14 +102,7 @@ function Value({ k, changed, close }: { k: Key; changed: () => void; close: () =
         tell(t.changedMeanwhile, undefined, true);
         return changed();
       }
-      tell(t.deleted, {
-        name: t.undo,
-        run: () =>
-          void putKey({ ...k, modified: 0 }, k.value).then(
-            (back) => tell(back.now ? t.changedMeanwhile : t.restored(count(back.revision))),
-            tellError,
-          ),
-      });
+      tell(t.deleted, undoAction(k.key, outcome.revision, changed));
       close();
     } catch (e) {
       tellError(e);

@@ -1,0 +1,128 @@
+// The page Undo: the runs of changes below a prefix, and what an undo of the chosen one would do.
+import { useEffect, useState } from "preact/hooks";
+import { inspect, num } from "../api.ts";
+import { type Bytes, fromBase64, prefixEnd, show } from "../bytes.ts";
+import { here } from "../cluster.ts";
+import { count } from "../format.ts";
+import { useLoad } from "../load.ts";
+import { Empty, Load, Tabs } from "../parts/small.tsx";
+import { Below } from "../pages/live.tsx";
+import { address, change, route } from "../route.ts";
+import { t } from "../texts/texts.ts";
+import type { AccessAnswer } from "../types.ts";
+import { Findings } from "./key.tsx";
+import { type Outcome, type Target, timelineOf } from "./planner.ts";
+import { PreviewOf } from "./preview.tsx";
+import { Reach } from "./reach.tsx";
+import { Moment, Runs } from "./timeline.tsx";
+
+export function Undo() {
+  const prefix = route.value.params.p ?? "";
+  return (
+    <>
+      <div class="bar">
+        <Below />
+        <span class="quiet">
+          <Reach /> {num(here.value?.undo_revision) > 1 && t.beyondReach}
+        </span>
+      </div>
+      <UndoOfPrefix key={prefix} prefix={prefix} />
+    </>
+  );
+}
+
+/** The address has the revisions of a run in id, or a moment in rev. With both, all changes since the run count. */
+function chosenTarget(): Target | undefined {
+  const { id, rev } = route.value.params;
+  if (rev) return { at: Number(rev) };
+  return id ? { revisions: id } : undefined;
+}
+
+function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
+  const { id, rev } = route.value.params;
+  const [depth, setDepth] = useState(0);
+  const [round, setRound] = useState(0);
+  const [result, setResult] = useState<{ done: Outcome; ticked: number }>();
+  const timeline = useLoad((signal) => timelineOf(prefix, depth, signal), [depth, round]);
+  const target = chosenTarget();
+  // New keys are rarely the mistake, and their undo would delete them.
+  const last = timeline.data?.runs.find((r) => r.kind !== "creation");
+  useEffect(() => {
+    if (!target && last) change({ id: last.revisions }, true);
+  }, [!target, last]);
+  useEffect(() => setResult(undefined), [id, rev]);
+  if (timeline.error?.denied) return <OwnPrefixes />;
+
+  const applied = (done: Outcome, ticked: number) => {
+    setResult({ done, ticked });
+    setRound(round + 1);
+  };
+  const before = String(Number.parseInt(id, 10) - 1);
+  const tabs = [
+    { id: "run", name: t.onlyThisChange, to: address("undo", { p: prefix, id }) },
+    { id: "since", name: t.alsoLaterChanges, to: address("undo", { p: prefix, id, rev: before }) },
+  ];
+  return (
+    <div class="undoing">
+      <section aria-label={t.timeline}>
+        <div class="titled">
+          <h2>{t.timeline}</h2>
+          <button type="button" class="link" data-key="r" onClick={() => setRound(round + 1)}>
+            {t.refresh}
+          </button>
+        </div>
+        <Load from={timeline}>{(found) => <Runs of={found} prefix={prefix} deeper={() => setDepth(depth + 1)} />}</Load>
+        <Moment prefix={prefix} />
+      </section>
+      <section aria-label={t.preview}>
+        <div class="titled">
+          {id ? (
+            <Tabs tabs={tabs} now={rev ? "since" : "run"} label={t.whatToUndo} />
+          ) : (
+            <h2>{rev ? t.changesAfter(count(Number(rev))) : t.preview}</h2>
+          )}
+        </div>
+        {result && <Result {...result} prefix={prefix} />}
+        {target ? (
+          <PreviewOf key={`${id} ${rev} ${round}`} prefix={prefix} target={target} applied={applied} />
+        ) : (
+          timeline.data && <Empty>{t.chooseChange}</Empty>
+        )}
+      </section>
+    </div>
+  );
+}
+
+function Result({ done, ticked, prefix }: { done: Outcome; ticked: number; prefix: Bytes }) {
+  const whole = done.written === ticked && !done.error && !done.missing;
+  return (
+    <>
+      <p class={whole ? "result" : "warning"} role="status">
+        {t.undone(count(done.written), count(ticked))} {done.left && t.leftAlone(t.reasons[done.left])}{" "}
+        {done.missing && t.goneAgain(count(done.missing))} {done.error}{" "}
+        {done.revisions && <a href={address("undo", { p: prefix, id: done.revisions })}>{t.undoTheUndo}</a>}
+      </p>
+      <Findings of={done.findings} />
+    </>
+  );
+}
+
+/** OwnPrefixes offers the prefixes that the user may read whole. */
+function OwnPrefixes() {
+  const access = useLoad((signal) => inspect<AccessAnswer>("access", {}, signal), []);
+  const prefixes = (access.data?.readable ?? [])
+    .map((r) => [fromBase64(r.key), fromBase64(r.range_end)])
+    .filter(([key, end]) => end === "\0" || end >= prefixEnd(key));
+  return (
+    <Empty>
+      {t.needsWholePrefix}
+      {prefixes.map(([p]) => (
+        <p key={p}>
+          <a class="key" href={address("undo", { p })}>
+            {show(p)}
+          </a>
+        </p>
+      ))}
+    </Empty>
+  );
+}

@@ -1,0 +1,82 @@
+// Calls of the member's planner, which is that of `cairn undo`. The console writes no old value by itself.
+import { call } from "../api.ts";
+import { type Bytes, toBase64 } from "../bytes.ts";
+
+/** Run is a series of changes that one user made without a pause. */
+export interface Run {
+  kind: "deletion" | "overwrite" | "creation";
+  first: number;
+  last: number;
+  revisions: string;
+  time: number; // 0 if it is not known
+  user: string;
+  keys: number;
+  key: string; // one of them, in base64
+}
+
+export interface Timeline {
+  runs: Run[]; // the newest first
+  after: number; // the search has covered the changes after this revision
+  more: boolean; // a deeper search may find older runs
+}
+
+/** Target is the state at a revision, or the state without some revisions, such as "5-9,12". */
+export type Target = { at: number; revisions?: undefined } | { at?: undefined; revisions: string };
+
+export type Reason = "lease-ended" | "changed-later" | "lock" | "instance" | "leased" | "harmful" | "denied";
+
+export interface Value {
+  bytes: string; // base64; only the beginning of a long value
+  size: number;
+  revision: number;
+}
+
+/** Step is what an undo does to one key. */
+export interface Step {
+  key: string; // base64
+  action: "bring-back" | "reset" | "delete";
+  left?: Reason; // why the key is left alone
+  old?: Value;
+  now?: Value;
+  leased?: boolean;
+}
+
+export interface Preview {
+  steps: Step[];
+  revision: number;
+  too_large?: boolean; // for the console; steps is empty
+  findings?: string[]; // of the checks for Kubernetes, in English
+}
+
+export interface Outcome {
+  written: number;
+  revisions: string; // of the writes
+  left?: Reason; // of the first key that was left alone
+  missing?: number; // written, and gone again at the check
+  findings?: string[];
+  error?: string; // what has stopped the writes
+}
+
+const patience = 70_000; // the member gives up after a minute
+const ask = <T>(route: string, prefix: Bytes, body: object, signal?: AbortSignal) =>
+  call<T>(`ui/undo/${route}`, { prefix: toBase64(prefix), ...body }, signal, patience);
+
+export const timelineOf = (prefix: Bytes, depth: number, signal: AbortSignal) =>
+  ask<Timeline>("runs", prefix, { depth }, signal);
+
+export const previewOf = (prefix: Bytes, target: Target, signal: AbortSignal) =>
+  ask<Preview>("preview", prefix, target, signal);
+
+/** previewOfKey has whole values. */
+export const previewOfKey = (key: Bytes, target: Target, signal: AbortSignal) =>
+  ask<Preview>("preview", key, { ...target, exact: true }, signal);
+
+/** apply carries out the ticked steps of a preview. It names the keys that the preview would have left alone. */
+export function apply(prefix: Bytes, target: Target, seen: number, ticked: Step[]): Promise<Outcome> {
+  const keys = ticked.filter((s) => !s.left).map((s) => s.key);
+  const named = ticked.filter((s) => s.left).map((s) => s.key);
+  return ask("apply", prefix, { ...target, seen, keys, named });
+}
+
+export const applyToKey = (key: Bytes, target: Target, seen: number) =>
+  ask<Outcome>("apply", key, { ...target, seen, exact: true });
