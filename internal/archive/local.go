@@ -67,6 +67,8 @@ type Local struct {
 	heldSince time.Time
 	bytes     atomic.Int64 // of the files
 
+	oldestSaved atomic.Int64 // the files have all changes after it; 0 if they cannot be used
+
 	mu     sync.Mutex   // held while a file is written
 	files  []*localFile // without a gap, and up to next
 	next   wire.Rev
@@ -177,6 +179,7 @@ func (l *Local) Forget() (resume func()) {
 // unlock ends a change of the files.
 func (l *Local) unlock() {
 	l.unsaved.Store(l.next.Main)
+	l.publishReach()
 	l.mu.Unlock()
 }
 

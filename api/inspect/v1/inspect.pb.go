@@ -472,6 +472,8 @@ type Member struct {
 	LastBackup      int64                  `protobuf:"varint,23,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`        // Unix time of the last whole snapshot for a client; 0 if none since the start
 	Archives        bool                   `protobuf:"varint,24,opt,name=archives,proto3" json:"archives,omitempty"`                              // the member has --archive
 	ArchiveDelay    float64                `protobuf:"fixed64,25,opt,name=archive_delay,json=archiveDelay,proto3" json:"archive_delay,omitempty"` // seconds; only the leader knows it
+	UndoRevision    int64                  `protobuf:"varint,26,opt,name=undo_revision,json=undoRevision,proto3" json:"undo_revision,omitempty"`  // the oldest revision whose keys the member can tell; 0 if unknown
+	UndoTime        int64                  `protobuf:"varint,27,opt,name=undo_time,json=undoTime,proto3" json:"undo_time,omitempty"`              // its Unix time; 0 if unknown
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -677,6 +679,20 @@ func (x *Member) GetArchives() bool {
 func (x *Member) GetArchiveDelay() float64 {
 	if x != nil {
 		return x.ArchiveDelay
+	}
+	return 0
+}
+
+func (x *Member) GetUndoRevision() int64 {
+	if x != nil {
+		return x.UndoRevision
+	}
+	return 0
+}
+
+func (x *Member) GetUndoTime() int64 {
+	if x != nil {
+		return x.UndoTime
 	}
 	return 0
 }
@@ -3308,7 +3324,7 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\x04zone\x18\x02 \x01(\tR\x04zone\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05spare\x18\x04 \x01(\bR\x05spare\x12\x12\n" +
-	"\x04size\x18\x05 \x01(\x05R\x04size\"\xc5\x05\n" +
+	"\x04size\x18\x05 \x01(\x05R\x04size\"\x87\x06\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -3338,7 +3354,9 @@ const file_api_inspect_v1_inspect_proto_rawDesc = "" +
 	"\vlast_backup\x18\x17 \x01(\x03R\n" +
 	"lastBackup\x12\x1a\n" +
 	"\barchives\x18\x18 \x01(\bR\barchives\x12#\n" +
-	"\rarchive_delay\x18\x19 \x01(\x01R\farchiveDelay\"|\n" +
+	"\rarchive_delay\x18\x19 \x01(\x01R\farchiveDelay\x12#\n" +
+	"\rundo_revision\x18\x1a \x01(\x03R\fundoRevision\x12\x1b\n" +
+	"\tundo_time\x18\x1b \x01(\x03R\bundoTime\"|\n" +
 	"\x06Series\x12\x10\n" +
 	"\x03end\x18\x01 \x01(\x03R\x03end\x12\x16\n" +
 	"\x06writes\x18\x02 \x03(\x01R\x06writes\x12\x14\n" +

@@ -95,6 +95,8 @@ type Report struct {
 
 	Autopilot *Autopilot `json:"autopilot,omitempty"`
 
+	Undo UndoReach `json:"undo,omitzero"` // zero for an etcd, and for 0.5.0 and earlier
+
 	Waiting []Waiting `json:"waiting,omitempty"` // for each queue, the longest first
 
 	// RefusedFiles has the errors of changed files that the member cannot use, by their kind.

@@ -196,6 +196,7 @@ func memberOf(r *reply[memberReport], leader *doctor.Report) *inspectpb.Member {
 	m.Watchers = a.Watchers
 	m.CertificateEnds = seconds(a.CertEnds)
 	m.Alarms = a.Alarms
+	m.UndoRevision, m.UndoTime = a.Undo.Revision, seconds(a.Undo.Time)
 	m.LastBackup = seconds(a.LastBackup)
 	if a.Archive != nil {
 		m.Archives, m.ArchiveDelay = true, a.Archive.Delay

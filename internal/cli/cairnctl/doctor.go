@@ -188,6 +188,9 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 				t.line("%s", line)
 			}
 			tellOutlook(t, visits, true)
+			if reach := doctor.DescribeUndoReach(visits); reach != "" {
+				t.line("%s", reach)
+			}
 			t.line("")
 			for _, f := range found {
 				how := "note  "
