@@ -15,6 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	v2 "github.com/cairn-kv/cairn/internal/api/v2"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
+	"github.com/cairn-kv/cairn/internal/api/webundo"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/config"
 )
@@ -81,6 +82,7 @@ func (s *Server) web() (*web, error) {
 			return nil, err
 		}
 		clients.Handle(console.Path, ui)
+		clients.Handle(access.UndoPath, webundo.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
 		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
 		all = console.Root(all)
 	}

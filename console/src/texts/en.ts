@@ -329,6 +329,8 @@ export const en = {
     creation: (n: string) => `${counted(n, "key")} added`,
   },
   noChangesAfter: (revision: string) => `No change to undo was found after revision ${revision}.`,
+  searchedAfter: (revision: string) => `The search began after revision ${revision}.`,
+  mayBeLonger: "It may have begun earlier.",
   otherMoment: "Or a time, or a revision",
   showMoment: "Show",
   noMoment: "Type a past time, such as 14:05 or 2027-01-31 14:05:30. Or type rev:812.",

@@ -326,6 +326,8 @@ export const zh: Texts = {
     creation: (count) => `新增了 ${count} 个键`,
   },
   noChangesAfter: (revision) => `修订版本 ${revision} 之后没有可撤销的变更。`,
+  searchedAfter: (revision) => `只搜索了修订版本 ${revision} 之后的变更。`,
+  mayBeLonger: "它可能开始得更早。",
   otherMoment: "或输入时间、修订版本",
   showMoment: "查看",
   noMoment: "请输入过去的时间，如 14:05 或 2027-01-31 14:05:30，也可以输入 rev:812。",

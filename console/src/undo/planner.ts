@@ -12,6 +12,7 @@ export interface Run {
   user: string;
   keys: number;
   key: string; // one of them, in base64
+  partial?: boolean; // it may have begun earlier
 }
 
 export interface Timeline {

@@ -27,8 +27,10 @@ export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deep
             {r.user && ` · ${reveal(r.user)}`}
           </span>
           <KeyName name={fromBase64(r.key)} plain />
+          {r.partial && <span class="warn">{t.mayBeLonger}</span>}
         </a>
       ))}
+      {of.runs.length > 0 && of.after > 1 && <p class="quiet">{t.searchedAfter(count(of.after))}</p>}
       {of.more && (
         <button type="button" class="link" onClick={deeper}>
           {t.older}

@@ -202,6 +202,8 @@ const (
 	InspectPath = "/cairn/v1/inspect/"
 	// LimitsPath is the path below which the gateway serves the service for limits.
 	LimitsPath = "/cairn/v1/limits/"
+	// UndoPath is the path below which the web console plans and applies an undo.
+	UndoPath = "/ui/undo/"
 	// CertificatePath is where the web console gets a token for the certificate of the browser.
 	CertificatePath = "/cairn/v1/session/certificate"
 )
@@ -258,6 +260,7 @@ var pages = map[string][]httpMethod{
 	"/v2/stats/": {{http.MethodGet, Endpoint{AnyUser, Unlimited, audit.None}}},
 	LogLevelPath: {{http.MethodPut, Endpoint{Administrator, Unlimited, audit.Admin}}},
 	"/v3/":       {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
+	UndoPath:     {{http.MethodPost, Endpoint{Gateway, Unlimited, audit.None}}},
 	InspectPath:  {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
 	LimitsPath:   {{anyMethod, Endpoint{Gateway, Unlimited, audit.None}}},
 	"/health":    statusMethods,

@@ -25,6 +25,8 @@ type Caller struct {
 	// Interrupt is called when the server aborts the call. It must lead to End, even if the client
 	// reads nothing.
 	Interrupt func()
+	// MaxResponse, if set, bounds the bytes of a response, for a caller that keeps it after End.
+	MaxResponse int
 
 	call *localCall
 }
@@ -184,6 +186,11 @@ func (c localClient) RecvMsg(m any) error {
 
 // takeResponse decodes a response, and keeps its source open until freeResponse.
 func (c *localCall) takeResponse(from encoded, m any) error {
+	if limit, size := c.caller.MaxResponse, from.size(); limit > 0 && size > limit {
+		from.free()
+		return status.Errorf(codes.ResourceExhausted,
+			"grpc: received message larger than max (%d vs. %d)", size, limit)
+	}
 	b := from.lent
 	if b == nil {
 		b = make([]byte, from.size())

@@ -2,7 +2,7 @@
 //
 //   TMPDIR=/dev/shm TESTS=pictures test/e2e/console/run.sh
 import { after, test } from "node:test";
-import { base64, browser, call, leader, members, open } from "./browser.mjs";
+import { base64, browser, call, leader, members, open, put } from "./browser.mjs";
 import { work } from "./data.mjs";
 
 const minutes = Number(process.env.MINUTES ?? 3);
@@ -47,4 +47,25 @@ test("pictures", async (t) => {
     await page.screenshot({ path: new URL(`../../../docs/images/console-${name}.png`, import.meta.url).pathname });
     await page.close();
   }
+});
+
+test("the picture of the page Undo", async () => {
+  const db = (host, pool) => JSON.stringify({ host, port: 5432, pool });
+  const remove = (key) => call("v3/kv/deleterange", { key: base64(`shop/${key}`) });
+  const settings = { currency: "EUR", db: db("db1", 100), "log-level": "info", maintenance: "on", "routes/cart": "10.0.0.7:80", "routes/pay": "10.0.0.9:80" };
+  for (const [key, value] of Object.entries(settings)) await put(`shop/${key}`, value);
+  await pause(8000);
+  await remove("maintenance");
+  await pause(8000);
+  for (const key of ["currency", "routes/cart", "routes/pay"]) await remove(key);
+  await pause(2000);
+  for (const [key, value] of [["db", db("db1", 10)], ["log-level", "debug"], ["banner", "Sale"]]) await put(`shop/${key}`, value);
+  const { ID } = await call("v3/lease/grant", { TTL: 600 });
+  await call("v3/lock/lock", { name: base64("shop/lock"), lease: ID });
+  const page = await open("undo?p=shop/", { viewport: { width: 1360, height: 640 } });
+  await page.getByRole("button", { name: "Editing: off" }).click();
+  await page.getByRole("link", { name: "3 keys deleted" }).click();
+  await page.getByRole("link", { name: "This and all later changes" }).click();
+  await page.getByRole("checkbox", { name: "shop/db" }).check();
+  await page.screenshot({ path: new URL("../../../docs/images/console-undo.png", import.meta.url).pathname });
 });

@@ -1,4 +1,4 @@
-// The deleted keys of a prefix.
+// The page Undo, and the buttons that bring back one key.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, afterEach, test } from "node:test";
@@ -24,93 +24,195 @@ function paste(line) {
   return execFileSync("/bin/bash", ["--norc", "-c", script], { env, encoding: "utf8" });
 }
 
-test("deleted keys come back after a preview, and newer keys stay", async () => {
-  await put("shop/old/1", "deleted on purpose");
-  await remove("shop/old");
-  const alive = (await call("v3/lease/grant", { TTL: 3600 })).ID;
-  const ended = (await call("v3/lease/grant", { TTL: 3600 })).ID;
-  const binary = Buffer.from("shop/\x00\xff", "latin1");
-  await fill(130, (i) => [`shop/prices/${i}`, `{"cents": ${i}}`]);
-  await put(binary, binary);
-  await put("shop/leader", "m1", alive);
-  await put("shop/lock", "m2", ended);
-  const mistake = await remove("shop");
-  await call("v3/lease/revoke", { ID: ended });
-  await put("shop/prices/0", "before the preview");
+const value = async (key) => (await get(key))?.value.toString();
+const newLease = async () => (await call("v3/lease/grant", { TTL: 3600 })).ID;
+const row = (page, name) => page.getByRole("row", { name });
+const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 
-  const page = await open("keys?p=shop/");
+async function lock(name, lease) {
+  const { key } = await call("v3/lock/lock", { name: base64(name), lease });
+  return Buffer.from(key, "base64").toString();
+}
+
+async function apply(page, result) {
+  await press(page, "Apply");
+  await confirm(page, "Apply");
+  await page.getByText(result).waitFor();
+}
+
+async function choose(page, moment) {
+  await page.getByLabel("Or a time, or a revision").fill(moment);
+  await press(page, "Show");
+}
+
+test("a restricted user undoes her Delete all, and then the undo", async () => {
+  const perm = { permType: "READWRITE", key: base64("routes/"), range_end: base64("routes0") };
+  await call("v3/auth/role/add", { name: "router" });
+  await call("v3/auth/role/grant", { name: "router", perm });
+  await call("v3/auth/user/add", { name: "eve", password: "pebble" });
+  await call("v3/auth/user/grant", { user: "eve", role: "router" });
+  await put("routes/old/1", "deleted on purpose");
+  await remove("routes/old");
+  await fill(200, (i) => [`routes/${i}`, `{"to":"10.0.0.${i}"}`]);
+
+  const page = await open("undo", { signedIn: false });
+  await page.getByRole("dialog").getByLabel("User").fill("eve");
+  await page.getByLabel("Password").fill("pebble");
+  await press(page, "Sign in");
+  await page.getByRole("link", { name: "routes/", exact: true }).waitFor();
+  await picture(page, "undo-restricted");
+  await page.goto(page.url().replace(/#.*/, "#/keys?p=routes/"));
   await editing(page);
-  await page.getByRole("button", { name: "Actions for these keys" }).click();
-  await page.getByRole("button", { name: "Deleted keys" }).click();
-  await page.getByText("come back with their last value: 132.").waitFor();
-  await page.getByLabel("Deleted since").selectOption(mistake);
-  await page.getByText("come back with their last value: 131.").waitFor();
-  await page.getByRole("row", { name: "shop/lock" }).getByText("its lease has ended").waitFor();
-  await picture(page, "deleted");
-  assert.equal(await get(binary), undefined);
+  await press(page, "Actions for these keys");
+  await press(page, "Delete all");
+  await confirm(page, "Delete all");
+  await press(page, "Undo");
+  await page.locator(".runs [aria-current]", { hasText: /200 keys deleted.*\d\d:\d\d:\d\d · eve/ }).waitFor();
+  await page.getByRole("checkbox", { name: "routes/0", exact: true }).uncheck();
+  await page.getByText("199 keys to bring back.").waitFor();
+  await picture(page, "undo-run");
+  assert.equal(await get("routes/199"), undefined);
 
-  await put("shop/prices/1", "after the preview");
-  await confirm(page, "Bring back");
-  await page.getByText("Keys brought back: 130. Left alone: 1").waitFor();
+  await put("routes/1", "after the preview");
+  await apply(page, /Undone: 198 of 199 keys.*somebody has changed it since/);
+  await row(page, "routes/1").getByText("somebody has changed it since").waitFor();
+  await picture(page, "undo-done");
+  const state = () => Promise.all(["0", "1", "199", "old/1"].map((key) => value(`routes/${key}`)));
+  assert.deepEqual(await state(), [undefined, "after the preview", '{"to":"10.0.0.199"}', undefined]);
+
+  await page.getByRole("link", { name: "Take this undo back" }).click();
+  await page.getByText("198 keys to delete.").waitFor();
+  await apply(page, "Undone: 198 of 198 keys.");
+  assert.deepEqual(await state(), [undefined, "after the preview", undefined, undefined]);
+});
+
+test("a moment shows what was added, changed and deleted, and leaves locks alone", async () => {
+  const [alive, ended] = [await newLease(), await newLease()];
+  const binary = Buffer.from("shop/a/\x00\xff<img src=x onerror=alert(1)>", "latin1");
+  await put(binary, binary);
+  await put("shop/a/session", "m1", alive);
+  await put("shop/a/expired", "m2", ended);
+  await put("shop/db", '{"host":"db1.internal","port":5432,"pool":10}');
+  const mistake = await remove("shop/a");
+  await call("v3/lease/revoke", { ID: ended });
+  await put("shop/db", '{"host":"db1.internal","port":5432,"pool":100}');
+  await put("shop/new ", "x");
+  const held = await lock("shop/lock", await newLease());
+
+  const page = await open("undo?p=shop/");
+  await page.getByText("1 key to reset.").waitFor();
+  await choose(page, "yesterday");
+  await page.getByRole("alert").getByText("Type a past time").waitFor();
+  await choose(page, "2020-01-01 10:00");
+  await page.getByRole("alert").getByText(/rev:\d+/).waitFor();
+  await choose(page, `rev:${mistake - 1}`);
+  await page.getByText("2 keys to bring back. 2 keys left alone.").waitFor();
+  await row(page, "shop/db").getByText("pool: 100 → 10").waitFor();
+  await row(page, "shop/new\\x20").getByText("delete it").waitFor();
+  await row(page, held).getByText("belongs to a lock").waitFor();
+  assert.ok(await row(page, "its lease has ended").getByRole("checkbox").isDisabled());
+  assert.ok(await page.getByRole("button", { name: "Apply" }).isDisabled(), "editing is off");
+  await picture(page, "undo-moment");
+  await row(page, "shop/db").getByRole("button", { name: "Compare" }).click();
+  await page.locator(".cm-merge-a", { hasText: '"pool": 100' }).waitFor();
+  await picture(page, "undo-compare");
+  await press(page, "Close");
+
+  await editing(page);
+  await page.getByLabel("Tick all").check();
+  await apply(page, "Undone: 4 of 4 keys.");
   assert.deepEqual((await get(binary)).value, binary);
-  assert.equal((await get("shop/leader")).lease, alive);
-  for (const [key, value] of Object.entries({
-    "prices/0": "before the preview", "prices/1": "after the preview", "prices/129": '{"cents": 129}',
-    lock: undefined, "old/1": undefined,
-  })) {
-    assert.equal((await get(`shop/${key}`))?.value.toString(), value, key);
-  }
+  assert.equal((await get("shop/a/session")).lease, alive);
+  assert.match(await value("shop/db"), /"pool":10}/);
+  assert.deepEqual([await value("shop/new "), await value("shop/a/expired"), await value(held)], [undefined, undefined, ""]);
+
+  await row(page, held).getByRole("checkbox").check();
+  await press(page, "Apply");
+  await page.getByText("A lock may get two holders").waitFor();
+  await confirm(page, "Apply");
+  await page.getByText("Undone: 1 of 1 key.").waitFor();
+  assert.equal(await get(held), undefined);
   await remove("shop");
 });
 
-test("an empty prefix leads to its deleted keys, and says what the list lacks", async () => {
-  await put("gone/compacted", "x");
-  await call("v3/kv/compaction", { revision: await remove("gone") });
-  await fill(10_001, (i) => [`gone/${i}`, "x"]);
-  const mistake = await remove("gone");
-  const page = await open("keys?p=gone/", { locale: "zh-CN" });
-  await page.getByRole("button", { name: "已删除的键" }).click();
-  await page.getByText(`cairn undo --at rev:${mistake - 1} gone/`).waitFor();
-  await page.getByRole("dialog").getByText("压缩").waitFor();
-  assert.ok(await page.getByRole("button", { name: "找回", exact: true }).isDisabled(), "editing is off");
-  await picture(page, "deleted-zh");
+test("a time between two close writes gives the first one, or a warning", async () => {
+  await put("close/k", "older");
+  const { header } = await put("close/k", "good");
+  const time = new Date(Date.now() + 1).toISOString().slice(0, -1);
+  await put("close/k", "bad");
+  const page = await open("undo?p=close/", { timezoneId: "UTC" });
+  await choose(page, time);
+  const exact = page.getByText(`All changes after revision ${Number(header.revision).toLocaleString("en-GB")}`);
+  await page.getByText("Keys changed very close to this time.").or(exact).first().waitFor();
+  await picture(page, "undo-time");
+});
+
+test("a key comes back with its lease, or not at all", async () => {
+  const lease = await newLease();
+  const key = await lock("job", lease);
+  const page = await open(`keys?p=job/&k=${key}`);
+  await editing(page);
+  await page.locator(".panel .menu > button").click();
+  await press(page, "Delete");
+  await confirm(page, "Delete");
+  await press(page, "Undo");
+  await page.getByText("The key is as before").waitFor();
+  assert.equal((await get(key)).lease, lease);
+
+  await call("v3/lease/revoke", { ID: lease });
+  await page.goto(page.url().replace(/#.*/, `#/keys?p=job/&k=${key}&tab=history`));
+  await page.getByRole("button", { name: "Restore" }).first().click();
+  await page.getByRole("dialog").getByText("its lease has ended").waitFor();
+  assert.ok(await page.getByRole("dialog").getByRole("button", { name: "Restore" }).isDisabled());
+  await picture(page, "undo-restore");
 });
 
 test("the local history has what a compaction has removed", async () => {
-  const lease = (await call("v3/lease/grant", { TTL: 3600 })).ID;
+  const lease = await newLease();
+  await put("kept", "older than the compaction");
   await put("past/k", "first");
   await put("past/k", "second", lease);
-  await put("past/object", "k8s:enc:aescbc:v1:key1:x");
+  await put("past/plain", "x");
   await remove("past");
   await put("later", "x");
-  await call("v3/kv/compaction", { revision: await remove("past"), physical: true });
+  const revision = await remove("past");
+  await call("v3/kv/compaction", { revision, physical: true });
+  await put("kept", "newer");
 
   const history = await open("keys?p=past/&k=past/k&tab=history", { member: members[1] });
-  await history.getByRole("row", { name: "first → second" }).getByText("root").waitFor();
-  await history.getByRole("row", { name: "deleted" }).getByText("root").waitFor();
+  await row(history, "first → second").getByText("root").waitFor();
+  await row(history, "deleted").getByText("root").waitFor();
+
+  const without = await open("undo?p=past/");
+  await without.getByText(new RegExp(`Undo reaches back to .*revision ${Number(revision).toLocaleString("en-GB")}`)).waitFor();
+  await choose(without, "rev:2");
+  await without.getByText("undo does not reach back that far").waitFor();
+  await picture(without, "undo-compacted");
+  await without.goto(without.url().replace(/#.*/, "#/keys?k=kept&tab=history"));
+  await editing(without);
+  await press(without, "Restore");
+  await confirm(without, "Restore");
+  await without.getByText("The key is as before").waitFor();
+  assert.equal(await value("kept"), "older than the compaction");
 
   const page = await open("keys?p=past/", { member: members[1] });
   await editing(page);
-  await page.getByRole("button", { name: "Deleted keys" }).click();
-  const line = await page.getByText(/^cairn undo --at rev:\d+ past/).textContent();
-  await confirm(page, "Bring back");
-  await page.getByText("Keys brought back: 1.").waitFor();
-  assert.equal((await get("past/k")).value.toString(), "second");
+  await page.getByRole("link", { name: "Undo changes" }).click();
+  await page.getByText("Undo reaches back to the first write.").waitFor();
+  await apply(page, "Undone: 2 of 2 keys.");
+  assert.equal(await value("past/k"), "second");
   assert.equal((await get("past/k")).lease, lease);
-  assert.equal(await get("past/object"), undefined);
-  assert.match(paste(line), /Done: 1 key/);
-  assert.equal((await get("past/object")).value.toString(), "k8s:enc:aescbc:v1:key1:x");
   await remove("past");
 });
 
-test("a shell can run the undo for a prefix with a dash, a quote and other scripts", async () => {
-  for (const dir of ["-it's $HOME", "价格's"]) {
-    await put(`${dir}/object`, "k8s:enc:x");
-    await remove(dir);
-    const page = await open(`keys?p=${encodeURIComponent(dir)}/`);
-    await page.getByRole("button", { name: "Deleted keys" }).click();
-    assert.match(paste(await page.getByText(/^cairn undo /).textContent()), /Done: 1 key/);
-    assert.equal((await get(`${dir}/object`)).value.toString(), "k8s:enc:x");
-    await remove(dir);
-  }
+test("a shell can run the command for an undo that is too large, whatever the prefix is", async () => {
+  const dir = "-it's $HOME 价格";
+  await fill(10_001, (i) => [`${dir}/${i}`, "x"]);
+  await remove(dir);
+  const page = await open(`undo?p=${encodeURIComponent(dir)}/`, { locale: "zh-CN" });
+  const line = await page.getByText(/^cairn undo /).textContent();
+  await picture(page, "undo-large-zh");
+  assert.match(paste(line), /Done: 10,?001 keys/);
+  assert.equal(await value(`${dir}/10000`), "x");
+  await remove(dir);
 });

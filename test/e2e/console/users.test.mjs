@@ -38,9 +38,9 @@ test("a user sees what the user may read, and nothing else", async () => {
   assert.ok((await (await file.createReadStream()).toArray()).join("").includes(base64("app/color")));
   await put("app/gone", "1");
   await call("v3/kv/deleterange", { key: base64("app/gone") });
-  await menu("Deleted keys");
-  await page.getByRole("row", { name: "app/gone" }).waitFor();
-  await page.keyboard.press("Escape");
+  await menu("Undo changes");
+  await page.getByRole("link", { name: "app/", exact: true }).click();
+  await page.getByRole("row", { name: "app/gone" }).getByText("you may not write it").waitFor();
   await page.goto(page.url().replace(/#.*/, "#/keys?k=secret/door"));
   await page.getByText("You may not see or do this.").waitFor();
   await page.getByRole("button", { name: "ann" }).waitFor();

@@ -372,6 +372,10 @@ func (t *loadTable) pages() {
 	add("* "+access.InspectPath, "events", repeated(`{"ranges":[`, "{},", "{}]}", 3_900_000),
 		outcome{must: "at most"})
 	add("* /v3/", "kv/put", repeated(`{"key":"`, "a", `"}`, 5<<20), outcome{must: "larger than"})
+	add("POST "+access.UndoPath, "apply", repeated(`{"keys":[`, `"",`, `""]}`, 3_900_000),
+		outcome{must: "too large"})
+	add("POST "+access.UndoPath, "preview", func() []byte { return []byte(`{"at":1}`) },
+		outcome{may: "other undos|too long"})
 
 	none, query := func() []byte { return nil }, "?"+strings.Repeat("exclude=x&", 6000)
 	for _, route := range []string{"GET /v2/keys", "HEAD /v2/keys", "GET /v2/members",

@@ -1,0 +1,97 @@
+package webundo
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/undo"
+)
+
+const (
+	maxSteps      = 10_000
+	maxNameBytes  = 2 << 20 // of all keys of a preview
+	maxValueBytes = 2 << 20 // of all values of a preview; later steps have only sizes
+	maxExcerpt    = 8 << 10 // of one value
+)
+
+// denied is the reason for a key that the caller may read, but not write.
+const denied undo.Reason = "denied"
+
+type preview struct {
+	Steps    []step   `json:"steps"`
+	Revision int64    `json:"revision"`
+	TooLarge bool     `json:"too_large,omitempty"` // a part would pass for the whole, so it has none
+	Findings []string `json:"findings,omitempty"`
+
+	wholeValues bool
+	nameBytes   int
+	valueBytes  int
+}
+
+type step struct {
+	Key    []byte      `json:"key"`
+	Action undo.Action `json:"action"`
+	Left   undo.Reason `json:"left,omitempty"`
+	Old    *value      `json:"old,omitempty"`
+	Now    *value      `json:"now,omitempty"`
+	Leased bool        `json:"leased,omitempty"`
+}
+
+type value struct {
+	Bytes    []byte `json:"bytes"` // may be only its beginning
+	Size     int    `json:"size"`
+	Revision int64  `json:"revision"`
+}
+
+func makePreview(ctx context.Context, s *session, q *request) (any, error) {
+	out := &preview{Steps: []step{}, Revision: s.revision, wholeValues: q.Exact}
+	choice := q.choice()
+	choice.Values = true
+	plan, err := s.plan(ctx, q.At, choice, func(one undo.Step) error {
+		if !s.mayWrite(one.Key) {
+			one.Left = denied
+		}
+		return out.add(one)
+	})
+	if errors.Is(err, errTooLarge) && !q.Exact {
+		return &preview{Steps: []step{}, TooLarge: true}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer plan.Close()
+	out.Findings = findingsOf(plan)
+	return out, nil
+}
+
+func (p *preview) add(s undo.Step) error {
+	p.nameBytes += len(s.Key)
+	if len(p.Steps) == maxSteps || p.nameBytes > maxNameBytes {
+		return errTooLarge
+	}
+	p.Steps = append(p.Steps,
+		step{[]byte(s.Key), s.Action, s.Left, p.valueOf(s.Old), p.valueOf(s.Now), s.Lease != 0})
+	return nil
+}
+
+func (p *preview) valueOf(kv *client.KeyValue) *value {
+	if kv == nil {
+		return nil
+	}
+	n := len(kv.Value)
+	if !p.wholeValues {
+		n = min(n, maxExcerpt, maxValueBytes-p.valueBytes)
+	}
+	p.valueBytes += n
+	return &value{append([]byte{}, kv.Value[:n]...), len(kv.Value), kv.ModRevision}
+}
+
+func findingsOf(plan *undo.Plan) []string {
+	findings := plan.Findings("", false)
+	if plan.NeedsPause() {
+		findings = append(findings, "Some objects come back with their owners. The garbage collector "+
+			"may delete them again. To prevent that, use `cairn undo` with --cascade or --namespace.")
+	}
+	return findings
+}
