@@ -67,7 +67,8 @@ func TestABatchHasAWholeTransaction(t *testing.T) {
 func TestTheFirstBatchHasAllPages(t *testing.T) {
 	c := cairntest.New(t).Client()
 	all := fill(t, c, 350)
-	next, stop := iter.Pull2(client.Table[string]{Client: c, Prefix: "p/"}.FollowBatches(timeout(t)))
+	table := client.Table[string]{Client: c, Prefix: "p/"}
+	next, stop := iter.Pull2(table.FollowBatches(timeout(t)))
 	defer stop()
 	batch, err, _ := next()
 	require.NoError(t, err)

@@ -28,7 +28,8 @@ func FuzzATableReturnsTheStringThatWasPut(f *testing.F) {
 func TestStoredValuesOfATableOfAny(t *testing.T) {
 	var codec defaultCodec[any]
 	for stored, value := range map[string]any{
-		"hello": "hello", "10": 10.0, `"10"`: "10", "null": nil, `{"a":true}`: map[string]any{"a": true},
+		"hello": "hello", "10": 10.0, `"10"`: "10", "null": nil,
+		`{"a":true}`: map[string]any{"a": true},
 	} {
 		got, err := codec.Decode([]byte(stored))
 		require.NoError(t, err)

@@ -82,7 +82,8 @@ func (s *Server) web() (*web, error) {
 			return nil, err
 		}
 		clients.Handle(console.Path, ui)
-		clients.Handle(access.UndoPath, webundo.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
+		clients.Handle(access.UndoPath,
+			webundo.New(s.rpc.Server, s.cfg.Console == console.ReadOnly))
 		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
 		all = console.Root(all)
 	}

@@ -344,9 +344,9 @@ export const en = {
   changesAfter: (revision: string) => `All changes after revision ${revision}`,
   nothingDiffers: "There is nothing to undo: all is as it was.",
   undoTooLarge: "This undo is too large for the console. Choose a longer prefix, or run this command.",
-  undoDoes: "Undo will",
+  undoDoes: "If ticked, undo will",
   undoActions: { "bring-back": "bring it back", reset: "reset it", delete: "delete it" },
-  valueByUndo: "Value: now → afterwards",
+  valueByUndo: "Value: now → old",
   compare: "Compare",
   whyLeftAlone: "Left alone, because",
   reasons: {

@@ -15,7 +15,9 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
   alarm: (v) => [`警报 ${v.alarm}`, "排除原因后解除警报。"],
   "alarm-corrupt": (v) => [
     `警报 ${v.alarm}：数据损坏或不一致`,
-    v.alone ? "没有其他成员保存这些数据：请检查磁盘，并从备份恢复。" : "请检查磁盘，并用其他成员的数据修复该成员。",
+    v.alone
+      ? "不要停止该成员：它的内存里可能有最后一份可读的数据。请先把键保存到另一块磁盘，再抢救该成员。"
+      : "请检查磁盘，并用其他成员的数据修复该成员。",
   ],
   "alarm-nospace": (v) => [
     `警报 NOSPACE 阻止了所有写入：数据库已用配额的 ${v.percent} %${history(v)}`,

@@ -341,9 +341,9 @@ export const zh: Texts = {
   changesAfter: (revision) => `修订版本 ${revision} 之后的所有变更`,
   nothingDiffers: "没有可撤销的内容：一切与当时相同。",
   undoTooLarge: "这次撤销超出了控制台的上限。请选择更长的前缀，或执行下面的命令。",
-  undoDoes: "撤销操作",
+  undoDoes: "勾选后的操作",
   undoActions: { "bring-back": "找回", reset: "重置", delete: "删除" },
-  valueByUndo: "值：现在 → 撤销后",
+  valueByUndo: "值：现在 → 旧值",
   compare: "对比",
   whyLeftAlone: "不处理的原因",
   reasons: {

@@ -46,7 +46,7 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const timeline = useLoad((signal) => timelineOf(prefix, depth, signal), [depth, round]);
   const target = chosenTarget();
   // New keys are rarely the mistake, and their undo would delete them.
-  const last = timeline.data?.runs.find((r) => r.kind !== "creation");
+  const last = timeline.data?.runs.filter((r) => r.kind !== "creation").sort((a, b) => b.last - a.last)[0];
   useEffect(() => {
     if (!target && last) change({ id: last.revisions }, true);
   }, [!target, last]);
@@ -84,7 +84,7 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
         </div>
         {result && <Result {...result} prefix={prefix} />}
         {target ? (
-          <PreviewOf key={`${id} ${rev} ${round}`} prefix={prefix} target={target} applied={applied} />
+          <PreviewOf key={`${id} ${rev} ${round}`} prefix={prefix} target={target} suggests={!result} applied={applied} />
         ) : (
           timeline.data && <Empty>{t.chooseChange}</Empty>
         )}

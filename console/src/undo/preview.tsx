@@ -15,6 +15,7 @@ import { apply, type Outcome, type Preview, previewOf, previewOfKey, type Step, 
 interface Props {
   prefix: Bytes;
   target: Target;
+  suggests: boolean; // false after an undo: the keys that remain are those that the user did not want
   applied: (done: Outcome, ticked: number) => void;
 }
 
@@ -52,11 +53,12 @@ export function PreviewOf(props: Props) {
   );
 }
 
-function Steps({ prefix, target, applied, preview }: Props & { preview: Preview }) {
+function Steps({ prefix, target, suggests, applied, preview }: Props & { preview: Preview }) {
   const planned = preview.steps.filter((s) => !s.left);
   const left = preview.steps.filter((s) => s.left);
   // Since a moment, others may have written on purpose. So only deleted keys are ticked, as in `cairn undo --at`.
-  const [ticked, setTicked] = useState(() => planned.filter((s) => target.revisions || s.action === "bring-back"));
+  const suggested = (s: Step) => suggests && (target.revisions || s.action === "bring-back");
+  const [ticked, setTicked] = useState(() => planned.filter(suggested));
   const [busy, setBusy] = useState(false);
   const summary = actions
     .map((action) => [action, ticked.filter((s) => s.action === action).length] as const)

@@ -45,6 +45,6 @@ func DescribeUndoReach(visits []Visit) string {
 	if !oldest.Time.IsZero() {
 		when = oldest.Time.UTC().Format(" (" + time.DateTime + " UTC)")
 	}
-	return fmt.Sprintf("Undo reaches back to rev:%d%s%s. Older moments need a backup or an archive.",
-		oldest.Revision, when, where)
+	return fmt.Sprintf("Undo reaches back to rev:%d%s%s. "+
+		"Older moments need a backup or an archive.", oldest.Revision, when, where)
 }

@@ -49,7 +49,8 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 	}
 	plan, err := s.plan(ctx, q.At, choice, func(one undo.Step) error {
 		if one.Left == "" && !s.mayWrite(one.Key) {
-			return fmt.Errorf("%w: this user may not write %q", rpctypes.ErrPermissionDenied, one.Key)
+			return fmt.Errorf("%w: this user may not write %q", rpctypes.ErrPermissionDenied,
+				one.Key)
 		}
 		out.Left = cmp.Or(out.Left, one.Left)
 		return nil
@@ -77,6 +78,7 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 	case done.Conflicts > 0:
 		out.Left = undo.ChangedLater
 	}
-	out.Written, out.Revisions, out.Findings = done.Written, done.Revisions.String(), findingsOf(plan)
+	out.Written, out.Revisions = done.Written, done.Revisions.String()
+	out.Findings = findingsOf(plan)
 	return out, nil
 }

@@ -21,7 +21,7 @@ const denied undo.Reason = "denied"
 type preview struct {
 	Steps    []step   `json:"steps"`
 	Revision int64    `json:"revision"`
-	TooLarge bool     `json:"too_large,omitempty"` // a part would pass for the whole, so it has none
+	TooLarge bool     `json:"too_large,omitempty"` // no steps: a part could pass for the whole
 	Findings []string `json:"findings,omitempty"`
 
 	wholeValues bool
@@ -90,8 +90,9 @@ func (p *preview) valueOf(kv *client.KeyValue) *value {
 func findingsOf(plan *undo.Plan) []string {
 	findings := plan.Findings("", false)
 	if plan.NeedsPause() {
-		findings = append(findings, "Some objects come back with their owners. The garbage collector "+
-			"may delete them again. To prevent that, use `cairn undo` with --cascade or --namespace.")
+		findings = append(findings, "Some objects come back with their owners. "+
+			"The garbage collector may delete them again. "+
+			"To prevent that, use `cairn undo` with --cascade or --namespace.")
 	}
 	return findings
 }

@@ -72,7 +72,7 @@ func findRuns(ctx context.Context, s *session, q *request) (any, error) {
 				Partial: r.Partial || out.After > 1 && r.First == out.After+1})
 		}
 	}
-	slices.SortFunc(out.Runs, func(a, b run) int { return cmp.Compare(b.Last, a.Last) })
+	slices.SortFunc(out.Runs, func(a, b run) int { return cmp.Compare(b.First, a.First) })
 	return out, nil
 }
 

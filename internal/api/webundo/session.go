@@ -110,10 +110,10 @@ func (s *session) mayWrite(key string) bool {
 }
 
 func (s *session) historyAt(revision int64) undo.History {
-	return undo.History{Client: s.client, Revision: revision,
-		Page: func(ctx context.Context, q *inspectpb.ChangesRequest) (*inspectpb.ChangesPage, error) {
-			return inspectpb.NewPastClient(s.conn).Changes(ctx, q)
-		}}
+	page := func(ctx context.Context, q *inspectpb.ChangesRequest) (*inspectpb.ChangesPage, error) {
+		return inspectpb.NewPastClient(s.conn).Changes(ctx, q)
+	}
+	return undo.History{Client: s.client, Revision: revision, Page: page}
 }
 
 func (s *session) leaseAlive(ctx context.Context, id int64) (bool, error) {

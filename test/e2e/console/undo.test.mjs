@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, afterEach, test } from "node:test";
-import { base64, browser, call, confirm, editing, fill, get, members, noErrors, open, picture, put } from "./browser.mjs";
+import { base64, browser, call, confirm, editing, fill, get, members, noErrors, open, picture, put, until } from "./browser.mjs";
 
 afterEach(noErrors);
 after(() => browser.close());
@@ -76,6 +76,7 @@ test("a restricted user undoes her Delete all, and then the undo", async () => {
   await put("routes/1", "after the preview");
   await apply(page, /Undone: 198 of 199 keys.*somebody has changed it since/);
   await row(page, "routes/1").getByText("somebody has changed it since").waitFor();
+  await page.getByText("No key is ticked.").waitFor();
   await picture(page, "undo-done");
   const state = () => Promise.all(["0", "1", "199", "old/1"].map((key) => value(`routes/${key}`)));
   assert.deepEqual(await state(), [undefined, "after the preview", '{"to":"10.0.0.199"}', undefined]);
@@ -99,7 +100,10 @@ test("a moment shows what was added, changed and deleted, and leaves locks alone
   await put("shop/new ", "x");
   const held = await lock("shop/lock", await newLease());
 
-  const page = await open("undo?p=shop/");
+  const page = await open("undo?p=none/");
+  await page.getByLabel("Begins with").fill("shop/");
+  for (const _ of [1, 2]) await page.waitForResponse(/inspect\/cluster/); // a new report must not clear the field
+  await page.keyboard.press("Enter");
   await page.getByText("1 key to reset.").waitFor();
   await choose(page, "yesterday");
   await page.getByRole("alert").getByText("Type a past time").waitFor();
@@ -139,6 +143,7 @@ test("a time between two close writes gives the first one, or a warning", async 
   await put("close/k", "older");
   const { header } = await put("close/k", "good");
   const time = new Date(Date.now() + 1).toISOString().slice(0, -1);
+  await until(() => Date.now() > Date.parse(`${time}Z`), "the time has passed");
   await put("close/k", "bad");
   const page = await open("undo?p=close/", { timezoneId: "UTC" });
   await choose(page, time);

@@ -140,8 +140,10 @@ func TestConsoleUndoHasThePermissionsOfItsCaller(t *testing.T) {
 		p.must(c.RoleAdd(ctx, name))
 		p.must(c.UserGrantRole(ctx, name, name))
 	}
-	p.must(c.RoleGrantPermission(ctx, "ann", "app/", "app0", client.PermissionType(client.PermRead)))
-	p.must(c.RoleGrantPermission(ctx, "ann", "app/own", "", client.PermissionType(client.PermWrite)))
+	p.must(c.RoleGrantPermission(ctx, "ann", "app/", "app0",
+		client.PermissionType(client.PermRead)))
+	p.must(c.RoleGrantPermission(ctx, "ann", "app/own", "",
+		client.PermissionType(client.PermWrite)))
 	require.NoError(t, c.LimitSet(ctx, client.Limit{ReadsPerSecond: 50, ReadBurst: 2,
 		LimitTarget: client.LimitTarget{Kind: client.LimitUser, Name: []byte("ann")}}))
 	p.must(c.AuthEnable(ctx))
