@@ -336,6 +336,7 @@ export const en = {
   noMoment: "Type a past time, such as 14:05 or 2027-01-31 14:05:30. Or type rev:812.",
   uncertainTime: (first: string, last: string) =>
     `Keys changed very close to this time. It may mean any revision from ${first} to ${last}. The preview uses ${first}.`,
+  clocksDiffer: (by: string) => `Your clock differs from the member's by ${by}. The member's clock counts.`,
   preview: "Preview",
   chooseChange: "Choose a change on the timeline, or type a moment.",
   whatToUndo: "What to undo",

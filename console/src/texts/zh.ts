@@ -333,6 +333,7 @@ export const zh: Texts = {
   noMoment: "请输入过去的时间，如 14:05 或 2027-01-31 14:05:30，也可以输入 rev:812。",
   uncertainTime: (first, last) =>
     `有些键恰在这个时间前后被修改，它可能对应修订版本 ${first} 到 ${last} 中的任何一个。预览使用 ${first}。`,
+  clocksDiffer: (by) => `你的时钟与成员的时钟相差 ${by}，以成员的时钟为准。`,
   preview: "预览",
   chooseChange: "请在时间线上选择一次变更，或输入一个时刻。",
   whatToUndo: "撤销范围",

@@ -84,7 +84,13 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
         </div>
         {result && <Result {...result} prefix={prefix} />}
         {target ? (
-          <PreviewOf key={`${id} ${rev} ${round}`} prefix={prefix} target={target} suggests={!result} applied={applied} />
+          <PreviewOf
+            key={`${id} ${rev} ${round}`}
+            prefix={prefix}
+            target={target}
+            suggests={!result}
+            applied={applied}
+          />
         ) : (
           timeline.data && <Empty>{t.chooseChange}</Empty>
         )}

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { type Int64, inspect, num } from "../api.ts";
 import { type Bytes, fromBase64, range, reveal } from "../bytes.ts";
-import { count } from "../format.ts";
+import { count, span } from "../format.ts";
 import { Empty, KeyName, Time } from "../parts/small.tsx";
 import { eachChange } from "../past.ts";
 import { address, go, route } from "../route.ts";
@@ -40,19 +40,29 @@ export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deep
   );
 }
 
+interface RevisionAnswer {
+  revision: Int64;
+  latest: Int64;
+  doubt?: string;
+  now: Int64;
+}
+
 /** revisionAt warns if keys of the prefix have changed so close to the time that their order is not known. */
 async function revisionAt(prefix: Bytes, time: number): Promise<[revision: number, warning: string]> {
-  const found = await inspect<{ revision: Int64; latest: Int64; doubt?: string }>("revision", {
-    ...range(prefix),
-    time,
-  });
+  const asked = Date.now();
+  const found = await inspect<RevisionAnswer>("revision", { ...range(prefix), time, accept_doubt: true });
+  const skewSeconds = Math.max(asked - num(found.now), num(found.now) - Date.now()) / 1000;
   const [earliest, latest] = [num(found.revision), num(found.latest)];
   let changed = false;
   await eachChange({ ...range(prefix), from: earliest + 1, to: latest }, () => {
     changed = true;
   });
-  const warning = changed ? t.uncertainTime(count(earliest), count(latest)) : "";
-  return [earliest, `${warning} ${found.doubt ?? ""}`.trim()];
+  const warnings = [
+    changed && t.uncertainTime(count(earliest), count(latest)),
+    skewSeconds >= 1 && t.clocksDiffer(span(skewSeconds)),
+    found.doubt,
+  ];
+  return [earliest, warnings.filter(Boolean).join(" ")];
 }
 
 export function Moment({ prefix }: { prefix: Bytes }) {

@@ -149,6 +149,9 @@ test("a time between two close writes gives the first one, or a warning", async 
   await choose(page, time);
   const exact = page.getByText(`All changes after revision ${Number(header.revision).toLocaleString("en-GB")}`);
   await page.getByText("Keys changed very close to this time.").or(exact).first().waitFor();
+  await page.clock.setFixedTime(Date.now() + 600_000);
+  await choose(page, time);
+  await page.getByText(/Your clock differs from the member's by \d+ min/).waitFor();
   await picture(page, "undo-time");
 });
 
