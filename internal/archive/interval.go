@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"math"
@@ -35,12 +36,14 @@ type crossing struct {
 	kind crossingKind
 }
 
+func (c crossing) setback() time.Duration { return c.from.Time.Sub(c.to.Time) }
+
 type crossingKind int
 
 const (
 	passed   crossingKind = iota // a member has seen its clock run through the time
 	skipped                      // the clock has jumped over it, or no member ran
-	replaced                     // the clock was about to reach it when the times went back
+	replaced                     // the times went back before the clock could reach it
 )
 
 // placement is an Interval, with the moments at its ends.
@@ -69,6 +72,9 @@ func placeTime(moments iter.Seq[Moment], at time.Time, notes cadence) (p placeme
 	if len(all) == 0 {
 		return p, false
 	}
+	slices.SortStableFunc(all, func(a, b crossing) int {
+		return cmp.Compare(a.from.Revision, b.from.Revision)
+	})
 	// A clock that has run through the time is a better witness than one that has jumped over it.
 	best := all
 	if slices.ContainsFunc(all, func(c crossing) bool { return c.kind == passed }) {
@@ -95,9 +101,17 @@ func findCrossings(
 	moments iter.Seq[Moment], at time.Time, notes cadence,
 ) (all []crossing, step string) {
 	var prev Moment
+	var beyond time.Time // the first reading after the last crossing
+	var behind crossing  // the largest step back long before the time that no jump has made up for
+	add := func(c crossing) {
+		if c.kind == skipped && c.from.Time.Add(behind.setback()).After(at) {
+			all, step = append(all, behind), describeStep(behind.from, behind.to)
+		}
+		all, behind = append(all, c), crossing{}
+	}
 	for m := range moments {
 		reached, back := !prev.Time.After(at), stepsBack(prev, m)
-		switch n := len(all); {
+		switch {
 		case prev.Time.IsZero():
 		case reached && m.Time.After(at):
 			c := crossing{prev, m, passed}
@@ -107,14 +121,21 @@ func findCrossings(
 			if at.Equal(prev.Time) || !m.Late && m.Time.Sub(at) > notes.precision {
 				c.to = prev
 			}
-			all = append(all, c)
+			add(c)
+			beyond = m.Time
 		case !back:
+			if m.Time.Sub(prev.Time) > behind.setback()/2 {
+				behind = crossing{}
+			}
 		case reached && at.Sub(prev.Time) < idleEvery: // an idle leader leaves no later moment
 			all, step = append(all, crossing{prev, m, replaced}), describeStep(prev, m)
 		case reached:
+			if c := (crossing{prev, m, replaced}); c.setback() > behind.setback() {
+				behind = c
+			}
 		case !m.Time.After(at):
 			step = describeStep(prev, m)
-		case n > 0 && m.Time.Before(all[n-1].to.Time): // the time lies within a wrong clock's run
+		case m.Time.Before(beyond): // the time lies within a wrong clock's run
 			all, step = append(all, crossing{m, m, skipped}), describeStep(prev, m)
 		}
 		prev = m
@@ -122,9 +143,9 @@ func findCrossings(
 	switch {
 	case prev.Time.IsZero() || prev.Time.After(at):
 	case at.Sub(prev.Time) > silence:
-		all = append(all, crossing{prev, prev, skipped})
+		add(crossing{prev, prev, skipped})
 	default:
-		all = append(all, crossing{prev, prev, passed})
+		add(crossing{prev, prev, passed})
 	}
 	return all, step
 }

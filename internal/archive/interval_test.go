@@ -113,6 +113,36 @@ func TestAClockThatIsSetBackIsNamed(t *testing.T) {
 	})
 }
 
+func TestATimeWithinALongRunOfAWrongClock(t *testing.T) {
+	for _, step := range []time.Duration{8 * time.Hour, -8 * time.Hour} {
+		virtual(t, func(_ *testing.T, w *world) {
+			r := w.clocked()
+			r.work(1)
+			r.setClock(step)
+			pass(5 * time.Minute)
+			r.work(1)
+			at := quietTime()
+			r.work(1)
+			pass(5 * time.Minute)
+			r.setClock(0)
+			pass(5 * time.Second)
+			r.requireMeaning(at, "^refused: clocks .* at rev:3, and by another at rev:5")
+		})
+	}
+}
+
+func TestAMemberThatLagsWidensTheInterval(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		r := w.recorder(namedLog(), t.TempDir())
+		r.behind.Store(true)
+		at := time.Now().Add(100 * time.Millisecond)
+		r.work(3)
+		in, err := r.local.IntervalAt(r.View(), at)
+		require.NoError(t, err)
+		require.Equal(t, Interval{Earliest: 1, Latest: 4}, in)
+	})
+}
+
 func TestANewLeaderWithAnotherClock(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		m := w.leader()

@@ -117,23 +117,33 @@ func (t *times) of(revision int64) int64 {
 	return p.By
 }
 
-// moments yields both ends of each period, up to the present. The caller holds the mutex.
+// from yields the periods from an index up to the present. The caller holds the mutex.
+func (t *times) from(i int, latest int64) iter.Seq[period] {
+	return func(yield func(period) bool) {
+		for _, p := range t.list[i:] {
+			if !yield(p) {
+				return
+			}
+		}
+		yield(t.open(latest))
+	}
+}
+
+// moments yields both ends of each period.
 func (t *times) moments(latest int64) iter.Seq[Moment] {
 	return func(yield func(Moment) bool) {
 		var prev period
-		for _, part := range [][]period{t.list, {t.open(latest)}} {
-			for _, p := range part {
-				follows := prev.By > 0 && p.First == prev.Last+1
-				idle := Moment{Time: time.UnixMilli(p.After), Revision: prev.Last}
-				if follows && p.After > prev.By && !yield(idle) {
-					return
-				}
-				if !yield(Moment{Time: time.UnixMilli(p.By), Revision: max(p.Last, prev.Last),
-					Late: !follows || !p.narrow()}) {
-					return
-				}
-				prev = p
+		for p := range t.from(0, latest) {
+			follows := prev.By > 0 && p.First == prev.Last+1
+			idle := Moment{Time: time.UnixMilli(p.After), Revision: prev.Last}
+			if follows && p.After > prev.By && !yield(idle) {
+				return
 			}
+			if !yield(Moment{Time: time.UnixMilli(p.By), Revision: max(p.Last, prev.Last),
+				Late: !follows || !p.narrow()}) {
+				return
+			}
+			prev = p
 		}
 	}
 }
@@ -157,6 +167,13 @@ func (t *times) intervalAt(at time.Time, latest int64) (Interval, error) {
 		return p.Interval, fmt.Errorf("the member was down or behind, and has no times between "+
 			"rev:%d (%v) and rev:%d (%v)", p.Earliest, At{Time: p.from.Time}, p.Latest,
 			At{Time: p.to.Time})
+	}
+	// A member that lags gets a write of that time only in one of its next periods.
+	for next := range t.from(t.find(p.Latest+1), latest) {
+		if ms := at.UnixMilli(); next.After == 0 || next.After >= ms || next.By <= ms {
+			break
+		}
+		p.Latest = max(p.Latest, next.Last)
 	}
 	return p.Interval, nil
 }

@@ -53,11 +53,12 @@ func (r *run) setClocks(stepped *virtual.Member) {
 	}
 }
 
-// checkInterval compares with the calls of the clients. No reader can see a steady skew.
-func (r *run) checkInterval(source string, at time.Duration, in archive.Interval) {
+// checkInterval compares with the calls of the clients. The source had all writes from before
+// known. No reader can see a steady skew.
+func (r *run) checkInterval(source string, known, at time.Duration, in archive.Interval) {
 	least, most := int64(0), int64(math.MaxInt64)
 	for _, o := range r.history.Ops() {
-		if o.Changed() && o.Ret < at-r.clocks.skew {
+		if o.Changed() && o.Ret < known-r.clocks.skew {
 			least = max(least, o.Rev)
 		} else if o.Changed() && o.Call > at+r.clocks.skew {
 			most = min(most, o.Rev-1)
@@ -91,7 +92,7 @@ func (r *run) checkTimes() {
 				Time: began.Add(at).UnixMilli()})
 			if status.Code(err) != codes.OutOfRange {
 				require.NoError(r.t, err)
-				r.checkInterval(m.Name, at,
+				r.checkInterval(m.Name, at, at,
 					archive.Interval{Earliest: got.Revision, Latest: got.Latest, Doubt: got.Doubt})
 			}
 		}
@@ -132,7 +133,13 @@ func (r *run) checkArchivedTimes(ctx context.Context, began time.Time, times []t
 			continue
 		}
 		require.Equal(r.t, reader.Interval().Earliest, reader.Moment().Revision)
-		r.checkInterval("the archive", at, reader.Interval())
+		known := at
+		for _, e := range r.episodes {
+			if e.from <= at && at <= e.to { // the archive has the times of a leader that may lag
+				known = e.from
+			}
+		}
+		r.checkInterval("the archive", known, at, reader.Interval())
 		require.NoError(r.t, reader.Close())
 	}
 }
