@@ -237,7 +237,8 @@ func (s *siblingCache) find(
 // readBackup gives the sink the changes that the backup has.
 func (h *history) readBackup(ctx context.Context, b *Backup) error {
 	return b.file.Changes(ctx, h.filter(), h.since.Revision, func(c wire.Change) error {
-		one := Change{In: Revision{Revision: c.Rev.Main}, Kv: keyValueOf(c.KV), Deleted: c.Deleted()}
+		one := Change{In: Revision{Revision: c.Rev.Main}, Kv: keyValueOf(c.KV),
+			Deleted: c.Deleted()}
 		if c.Prev != "" {
 			one.Previous = keyValueOf(c.Prev)
 		}

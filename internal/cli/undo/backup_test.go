@@ -69,7 +69,8 @@ func TestTheHistoryOfABackupOffersItsLastMistake(t *testing.T) {
 	for _, file := range []string{overwritten, deleted} {
 		m.OK(undoIn(t, m.OK("history a/ --prefix --backup "+file)) + " --yes")
 	}
-	require.Equal(t, map[string]string{"a/1": "good", "a/2": "later", "a/3": "good", "b": ""}, m.All())
+	require.Equal(t, map[string]string{"a/1": "good", "a/2": "later", "a/3": "good", "b": ""},
+		m.All())
 }
 
 func TestABackupThatCannotServeWritesNothing(t *testing.T) {
