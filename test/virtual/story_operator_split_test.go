@@ -4,6 +4,7 @@ package virtual_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -176,4 +178,44 @@ func (o *operator) wrongSecret() {
 	o.mistyped = nil
 	m.Crash()
 	o.boot(m)
+}
+
+// failOver promotes a standby while production has no power. Production returns, and the operator
+// chooses it before the standby has stopped.
+func (o *operator) failOver() {
+	o.t.Log("production returns after a promotion")
+	production, voter := slices.Clone(o.Members), o.ready()[0]
+	store := archiveOf(o.Cluster)
+	o.await("the timeline of the leader has a base", func() bool {
+		for name := range o.survey(o.Leader())[0].Report.Archive.Timelines {
+			store.Only = name // earlier steps may have left a fork
+		}
+		done, _ := filepath.Glob(filepath.Join(o.ArchiveURL, store.Only, "base/*/done"))
+		return len(done) > 0
+	})
+	for _, m := range production {
+		m.Crash()
+	}
+	time.Sleep(10 * time.Second)
+	o.ok(store.Promote(o.ctx, true))
+	if o.standby == nil {
+		o.standby = o.Add()
+	} else {
+		o.standby.Wipe()
+		o.Members = append(o.Members, o.standby)
+	}
+	o.standby.Restore(o.goodBackup(), false)
+	o.start(o.standby)
+	o.boot(production...)
+	time.Sleep(10 * time.Second)
+	o.supervise(production...)
+
+	_, warning := voter.Get("/readyz")
+	promoted, err := store.Find(o.ctx, archive.At{})
+	require.NoError(o.t, err)
+	require.NoError(o.t, store.Retire(o.ctx, promoted))
+	require.NoError(o.t, voter.Await())
+	require.True(o.t, o.twoClusters(warning))
+	require.NoError(o.t, o.standby.Stop())
+	o.Members = production
 }

@@ -46,6 +46,7 @@ type operator struct {
 	writes int
 
 	mistyped *virtual.Member // it has another cluster secret
+	standby  *virtual.Member // a cluster of its own
 	probes   int
 }
 
@@ -75,6 +76,9 @@ func TestAnOperatorsYears(t *testing.T) {
 				if m == o.mistyped {
 					c.ClusterSecret = otherSecret
 				}
+				if m == o.standby {
+					c.InitialCluster, c.Archive = m.Name+"="+m.PeerURL(), config.Default().Archive
+				}
 				if o.anew {
 					c.Autopilot.FoundUntil, c.Archive = time.Time{}, config.Default().Archive
 				}
@@ -86,6 +90,9 @@ func TestAnOperatorsYears(t *testing.T) {
 				time.Sleep(time.Until(until))
 				steps := []func(){o.loseDisk, o.loseMachine, o.resize, o.loseQuorum, o.unmount,
 					o.loseAll, o.loseSite, o.anySurvivor, o.wrongSecret}
+				if o.Archive {
+					steps = append(steps, o.failOver)
+				}
 				if seed >= shortSeeds {
 					steps = append(steps, o.loseQuorum, steps[o.chance.IntN(len(steps))],
 						[]func(){o.resize, o.unmount}[o.chance.IntN(2)])

@@ -21,8 +21,8 @@ func (a *Archive) PromotionAdvice() string {
 			Quote(strings.TrimRight(a.URL, "/")+"/"+name), Quote(a.KeyFile)))
 	}
 	return "after a failover, stop this cluster, and keep its data. To go on with this cluster " +
-		"and without the writes of the standbys, stop those, and run: " +
-		strings.Join(commands, " && ")
+		"and without the writes of the standbys, stop those, or two clusters take writes. " +
+		"Then run: " + strings.Join(commands, " && ")
 }
 
 // promotion adds one finding for all members, and reports whether there is one.
