@@ -36,3 +36,21 @@ func TestWhenTheArchiveIsBeyondALog(t *testing.T) {
 		require.Equal(t, c.want, got, name)
 	}
 }
+
+func TestTheOtherSideOfARecoveryOutlivesNoPromotion(t *testing.T) {
+	var none *history.History
+	parent := none.Begin(history.Founded, history.Mark{Index: 1, Sum: 1}, 0)
+	child := parent.Begin(history.Forced, history.Mark{Index: 5, Sum: 2}, 0)
+	id := cluster.ID(7)
+	outlived := func(own, promoted, later *history.History) bool {
+		return findPromotion([]*Timeline{
+			{Name: "20000101T000000Z-7", End: 1, head: header{Format: 1, History: promoted}},
+			{Name: "20000101T000001Z-7", head: header{Format: 1, History: later}},
+		}, id, own).Outlived
+	}
+	require.False(t, outlived(parent, parent, child))
+	require.False(t, outlived(child, child, parent))
+	require.True(t, outlived(child, parent, parent))
+	require.True(t, outlived(child, parent, child))
+	require.True(t, outlived(nil, nil, nil))
+}

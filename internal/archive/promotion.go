@@ -36,7 +36,9 @@ func findPromotion(all []*Timeline, id cluster.ID, own *history.History) *Promot
 			_, precedes := ended.head.linkTo(t.Name)
 			switch {
 			case t != ended && isOwn(t):
-				p.Outlived = p.Outlived || descends || !precedes && t.Name > ended.Name
+				later := descends || !precedes && t.Name > ended.Name
+				p.Outlived = p.Outlived || later &&
+					(t.head.Format == 0 || leadsTo(own, ended.head.History, t.head.History))
 			case !t.Retired && (t == ended || t.head.covers(ended)):
 				p.Rivals = append(p.Rivals, t.Name)
 			}
@@ -46,6 +48,17 @@ func findPromotion(all []*Timeline, id cluster.ID, own *history.History) *Promot
 		}
 	}
 	return nil
+}
+
+// leadsTo reports whether a history is on the way from an earlier one to own. The other side of a
+// recovery is not: its timeline tells nothing of this cluster.
+func leadsTo(own, from, via *history.History) bool {
+	for _, p := range own.Line(history.Point{}) {
+		if p.History == via.Name() || p.History == from.Name() {
+			return p.History == via.Name()
+		}
+	}
+	return false
 }
 
 // sameLog reports whether two histories are one, or differ only by forced recoveries.
