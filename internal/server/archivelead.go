@@ -46,7 +46,7 @@ func (s *Server) readArchiveLead(ctx context.Context) (lead doctor.ArchiveLead) 
 		lead.Error = err.Error()
 	} else if h, beyond := archive.Beyond(heads, me.Holds, me.Last); beyond {
 		lead = doctor.ArchiveLead{Timeline: s.shipper.Archive.URLOf(h.Timeline), Index: h.Index,
-			Revision: h.Revision, Promoted: h.Promoted}
+			Revision: h.Revision, Promoted: h.Promoted, Recovered: h.Replaces(me.Holds)}
 	}
 	s.archiveLead.Store(new(lead))
 	return lead

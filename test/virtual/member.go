@@ -110,6 +110,12 @@ func (m *Member) Recover(on *Member) (output string, err error) {
 	return m.recover(on, server.Consent{Yes: true})
 }
 
+// PlanRecovery runs "cairn recover" without --yes, which always fails.
+func (m *Member) PlanRecovery() error {
+	_, err := m.recover(m, server.Consent{})
+	return err
+}
+
 // Overrule runs "cairn recover --yes --overrule" on the machine of the member.
 func (m *Member) Overrule() (output string, err error) {
 	return m.recover(m, server.Consent{Yes: true, Overrule: true})

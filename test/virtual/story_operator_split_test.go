@@ -5,6 +5,7 @@ package virtual_test
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -89,6 +90,34 @@ func (o *operator) giveUp(all ...*virtual.Member) {
 	o.boot(all...)
 }
 
+var recoveredElsewhere = regexp.MustCompile(`has reached revision \d+ in \S+/(\S+)\. If`)
+
+// retireGivenUp follows the advice of "cairn recover" about the recoveries that were taken back.
+func (o *operator) retireGivenUp(survivor *virtual.Member) {
+	for o.Archive && o.givenUp > 0 {
+		time.Sleep(10 * time.Second)
+		named := recoveredElsewhere.FindStringSubmatch(survivor.PlanRecovery().Error())
+		if named == nil {
+			return
+		}
+		o.retire(named[1])
+		o.givenUp--
+	}
+}
+
+func (o *operator) retire(timeline string) {
+	store := archiveOf(o.Cluster)
+	all, err := store.Timelines(o.ctx)
+	require.NoError(o.t, err)
+	i := slices.IndexFunc(all, func(t *archive.Timeline) bool { return t.Name == timeline })
+	require.NoError(o.t, store.Retire(o.ctx, all[i]))
+}
+
+func (o *operator) recover(survivor *virtual.Member) (output string) {
+	o.retireGivenUp(survivor)
+	return o.story.recover(survivor)
+}
+
 // loseSite ends with old machines that return after a recovery, with their files.
 func (o *operator) loseSite() {
 	all := o.ready()
@@ -140,6 +169,7 @@ func (o *operator) anySurvivor() {
 	if o.Archive {
 		current.Crash()
 		stale.Start()
+		o.retireGivenUp(stale)
 		o.refusesRecovery(stale, "the archive has newer data")
 		current.Start()
 	} else {
@@ -173,6 +203,7 @@ func (o *operator) wrongSecret() {
 		require.NoError(o.t, m.Await())
 		objections, _, _ := strings.Cut(out, "Warning:")
 		require.True(o.t, o.twoClusters(objections))
+		o.givenUp++
 		m.Wipe()
 	}
 	o.mistyped = nil
@@ -211,9 +242,7 @@ func (o *operator) failOver() {
 	o.supervise(production...)
 
 	_, warning := voter.Get("/readyz")
-	promoted, err := store.Find(o.ctx, archive.At{})
-	require.NoError(o.t, err)
-	require.NoError(o.t, store.Retire(o.ctx, promoted))
+	o.retire(store.Only)
 	require.NoError(o.t, voter.Await())
 	require.True(o.t, o.twoClusters(warning))
 	require.NoError(o.t, o.standby.Stop())

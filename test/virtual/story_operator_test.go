@@ -47,6 +47,7 @@ type operator struct {
 
 	mistyped *virtual.Member // it has another cluster secret
 	standby  *virtual.Member // a cluster of its own
+	givenUp  int             // recoveries that the operator has taken back
 	probes   int
 }
 

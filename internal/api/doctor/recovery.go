@@ -16,7 +16,9 @@ type ArchiveLead struct {
 	Index    uint64 `json:"index,omitempty"`
 	Revision int64  `json:"revision,omitempty"`
 	Promoted bool   `json:"promoted,omitempty"`
-	Error    string `json:"error,omitempty"` // why the archive may have more
+	// Recovered is set if the timeline is that of a recovery from another member.
+	Recovered bool   `json:"recovered,omitempty"`
+	Error     string `json:"error,omitempty"` // why the archive may have more
 }
 
 // Recovery is the verdict on a recovery from the data of one member.
@@ -174,6 +176,12 @@ func (l ArchiveLead) advice(r *Report) string {
 	if l.Promoted {
 		return fmt.Sprintf("a standby of %s was promoted, so after a recovery two clusters take "+
 			"writes. Use the standby", l.Timeline)
+	}
+	if l.Recovered {
+		return fmt.Sprintf("another member has recovered, and has reached revision %d in %s. If "+
+			"it still runs, two clusters take writes. Use that cluster, or restore its timeline. "+
+			"If you have given it up, retire the timeline with \"cairn archive retire\"",
+			l.Revision, l.Timeline)
 	}
 	return fmt.Sprintf("the archive has newer data than %s: %s ends at revision %d (entry %d), "+
 		"and %[1]s holds %[5]s. Restore the archive, as in docs/guide/archive.md",
