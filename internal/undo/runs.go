@@ -46,6 +46,9 @@ type Run struct {
 	Alone bool
 	// Partial is set if the finder has forgotten requests that may belong to the run.
 	Partial bool
+	// Cut is set if the run was parted from other requests although some users are not known, for
+	// example because the member that has served them is down.
+	Cut bool
 }
 
 // request is what one revision has done to keys that are no locks or instances.
@@ -65,7 +68,7 @@ type request struct {
 // RunFinder groups changes into runs. It skips what programs do with their leases: locks,
 // elections, registrations and expiries.
 type RunFinder struct {
-	SeesPuts bool // Add gets all changes, not only the deletions
+	SeesPuts bool // Add gets all changes of the keys that an undo would select
 	// Author, if set, finds users that the changes lack. Runs asks it only about its result.
 	Author func(revision int64, key string, deleted bool) string
 
@@ -167,12 +170,18 @@ func (f *RunFinder) splitByAuthor(g requestGroup) []requestGroup {
 		}
 		g.requests[i].user = user
 	}
-	return groupRequests(g.requests)
+	parts := groupRequests(g.requests)
+	unknown := slices.ContainsFunc(g.requests, func(r request) bool { return r.user == "" })
+	for i := range parts {
+		parts[i].cut = unknown && len(parts) > 1
+	}
+	return parts
 }
 
 type requestGroup struct {
 	requests []request
 	keys     int64
+	cut      bool // see Run.Cut
 }
 
 func (g requestGroup) last() request { return g.requests[len(g.requests)-1] }
@@ -227,7 +236,7 @@ func (f *RunFinder) runOf(g requestGroup) Run {
 	all := f.requests[first.kind]
 	run := Run{Kind: first.kind, First: first.revision, Last: last.revision, Began: first.time,
 		Ended: last.time, User: last.user, Keys: g.keys, Requests: int64(len(g.requests)),
-		Key:     first.key,
+		Key: first.key, Cut: g.cut,
 		Partial: f.forgot[first.kind] && !requestGroup{requests: all[:1]}.endsBefore(first),
 		Alone: first.kind == Deletion && !f.releases &&
 			all[len(all)-len(g.requests)].revision == first.revision}

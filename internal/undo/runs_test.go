@@ -114,3 +114,27 @@ func TestALongRunOfOneUserCostsFewQuestions(t *testing.T) {
 	require.Equal(t, "2-10001 ann", run.Revisions.String()+" "+run.User)
 	require.LessOrEqual(t, questions, authorSamples+2)
 }
+
+func TestARunSaysThatUnknownUsersMayHaveCutIt(t *testing.T) {
+	for script, want := range map[string]bool{"@ann -a @ -b @ann -c": true, "@ann -a @ -b": true,
+		"@ann -a @bob -b": false, "-a -b": false, "-a . @ann -b": false} {
+		require.Equal(t, want, finderOf(script).Runs(Deletion, 1)[0].Cut, script)
+	}
+}
+
+func TestARunSpansNoRevisionsThatTheFinderHasNotSeen(t *testing.T) {
+	var f RunFinder
+	for _, revision := range []int64{10, 12} {
+		f.Add(Change{Revision: revision, Kv: &client.KeyValue{}, Deleted: true})
+	}
+	require.Equal(t, "10,12", f.Runs(Deletion, 1)[0].Revisions.String())
+}
+
+func TestADeletionIsNoExpiryIfOnlyItsFirstKeyHasALease(t *testing.T) {
+	var f RunFinder
+	for _, lease := range []int64{7, 0} {
+		f.Add(Change{Revision: 10, Kv: &client.KeyValue{}, Deleted: true,
+			Previous: &client.KeyValue{Lease: lease}})
+	}
+	require.Len(t, f.Runs(Deletion, 1), 1)
+}

@@ -39,7 +39,7 @@ func (h *history) authorOf(revision int64, key string, deleted bool) string {
 
 // advise offers the last runs. The command for the deletion is the last line.
 func (h *history) advise() {
-	h.runs.SeesPuts, h.runs.Author = !h.deletesOnly, h.authorOf
+	h.runs.SeesPuts, h.runs.Author = !h.deletesOnly && !h.noNoise, h.authorOf
 	deletions := h.runs.Runs(undo.Deletion, 1)
 	// Controllers overwrite the objects of Kubernetes all the time.
 	if !h.deletesOnly && !h.hasObjects && h.Namespaces == nil && h.noUndo == "" {
@@ -86,6 +86,9 @@ func describeRun(run undo.Run) string {
 		text += ", at " + began.UTC().Format(time.DateTime) + " UTC"
 	} else if run.Requests > 1 {
 		text += ". Their times are not known, so check that they are one mistake"
+	}
+	if run.Cut {
+		text += ". Some users of that time are not known, so the mistake may have more requests"
 	}
 	if run.Partial {
 		text += ". The run may have begun earlier: --limit 0 lists all revisions"

@@ -122,3 +122,29 @@ func TestAnEmptyStoreGetsItsSecretsBack(t *testing.T) {
 	require.Regexp(t, "(?s)Done: 2 keys.*Give it the key k8s:enc:aescbc:v1:key1:",
 		m.OK("undo /registry/ --yes --at "+at))
 }
+
+func TestUndoTakesNoLeaseOfKubernetesFromItsHolder(t *testing.T) {
+	m := clitest.Start(t, commands)
+	store(m, "namespaces/shop", "Namespace", "", "")
+	store(m, "leases/shop/operator", "Lease", "", `"holderIdentity":""`)
+	at := " --yes --changed --at " + m.Put(0)
+	store(m, "leases/shop/operator", "Lease", "", `"holderIdentity":"a"`)
+	store(m, "leases/shop/new", "Lease", "", `"holderIdentity":"b"`)
+	want := m.All()
+	for _, line := range []string{"undo /registry/ --created", undoShop} {
+		out := m.OK(line + at)
+		require.Equal(t, want, m.All())
+		require.Contains(t, out, "two leaders")
+	}
+}
+
+func TestARunHasNoChangesThatHistoryHides(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "/registry/a", "1", "/registry/b", "1")
+	m.Put(0, "/registry/a", "bad")
+	m.Put(0, "/registry/events/shop/e", "later")
+	m.Put(0, "/registry/b", "bad")
+	m.OK(adviceIn(m.OK("history /registry/ --prefix --no-noise")) + " --yes")
+	require.Equal(t, "1", m.All()["/registry/b"])
+	require.True(t, has(m, "events/shop/e"))
+}

@@ -104,6 +104,7 @@ var table = []struct {
 	{"statefulsets", resetsHidden},
 	{kube.Claims, resetsHidden},
 	{kube.Volumes, keepsVolume},
+	{"leases", keepsHolder},
 	// Will it be collected again?
 	{"", hasNamespace},
 	{"", hasOwner},
@@ -137,6 +138,9 @@ func Judge(c Change, in Cluster) (all []Finding) {
 // pass that displaces no other one.
 func JudgeAlone(c Change) []Finding {
 	const why = "this user may not read all objects of Kubernetes"
+	if found := keepsHolder(c, nil); found != nil {
+		return found
+	}
 	if c.Old.Kind == "" || c.displaces() || c.Key.Folder == kube.Volumes ||
 		startsNoDeletion(c, nil) != nil || keepsReplicas(c, nil) != nil {
 		return find(Refuse, Subject, ": the change may do harm, and cairn cannot check that, because ",

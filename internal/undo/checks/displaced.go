@@ -155,3 +155,18 @@ func keepsVolume(c Change, in Cluster) []Finding {
 	}
 	return nil
 }
+
+// keepsHolder covers the elections of Kubernetes. A leader goes on for some seconds after it has
+// lost its Lease, while the next one can take that at once.
+func keepsHolder(c Change, _ Cluster) []Finding {
+	if c.Live.Kind != "Lease" || !c.Live.Stays() {
+		return nil
+	}
+	holder, _ := c.Live.Holder()
+	oldHolder, _ := c.Old.Holder()
+	if holder == "" || holder == oldHolder {
+		return nil
+	}
+	return find(Skip, Subject, ": another program holds it now, so the change could make two ",
+		"leaders. If you need the change, use kubectl")
+}
