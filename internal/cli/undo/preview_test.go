@@ -95,3 +95,28 @@ func TestARunHasOneUserOfTheAuditLog(t *testing.T) {
 	require.Regexp(t, "The last deletion: 1 key in 1 request by ann, .* UTC.\n.* --at rev:3 ",
 		m.OK("history '' --prefix --user root:r"))
 }
+
+func TestKeysKeepTheirLeasesAfterACompaction(t *testing.T) {
+	m := clitest.Start(t, commands, withLocalHistory)
+	living, ended := m.NewLease(), m.NewLease()
+	m.Put(living, "a/1", "", "b/1", "")
+	m.Put(ended, "a/2", "", "a/3", "", "b/2", "", "b/3", "")
+	m.OK("del '' --prefix") // 4
+	m.EndLease(ended)
+	m.CompactAll()
+	for _, line := range []string{"undo a/ --at rev:3", "undo b/ --revisions 4"} {
+		require.Contains(t, m.OK(line+" --yes"), "Left alone: 2 whose lease has ended.")
+	}
+	require.Len(t, m.All(), 2)
+	m.EndLease(living)
+	require.Empty(t, m.All())
+}
+
+func TestTheAdviceOfHistoryKeepsItsSelection(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "a", "", "ab", "", "b", "", "bc", "")
+	m.OK("del '' --prefix")
+	m.OK(adviceIn(m.OK("history a")) + " --yes")
+	m.OK(adviceIn(m.OK("history b --prefix --exclude bc")) + " --yes")
+	require.Equal(t, map[string]string{"a": "", "b": ""}, m.All())
+}

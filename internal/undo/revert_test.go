@@ -1,0 +1,59 @@
+package undo
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+)
+
+// emptyKV is a cluster without keys, at revision 5.
+type emptyKV struct{ client.KV }
+
+func (emptyKV) Do(context.Context, client.Op) (client.OpResponse, error) {
+	return (&client.GetResponse{Header: &pb.ResponseHeader{Revision: 5}}).OpResponse(), nil
+}
+
+func TestARevertTrustsNoHistoryThatLacksSomething(t *testing.T) {
+	version := func(revision int64) *client.KeyValue {
+		return &client.KeyValue{Key: []byte("k"), CreateRevision: 2, ModRevision: revision,
+			Version: revision - 1}
+	}
+	encoded := func(revision int64) []byte {
+		b, err := proto.Marshal(version(revision))
+		require.NoError(t, err)
+		return b
+	}
+	change := &inspectpb.PastChange{Revision: 3, Kv: encoded(3), Previous: encoded(2)}
+	page := &inspectpb.ChangesPage{Changes: []*inspectpb.PastChange{change}}
+	source := History{Client: &client.Client{KV: emptyKV{}}, Revision: 2,
+		Page: func(context.Context, *inspectpb.ChangesRequest) (*inspectpb.ChangesPage, error) {
+			return page, nil
+		}}
+	choice := Choice{Range: Range{Prefix: "k", Exact: true},
+		Revisions: Revisions{{First: 3, Last: 3}}}
+	var step Step
+	revert := func(now *client.KeyValue) error {
+		present := bulk.StreamOf(func(each func(*client.KeyValue) error) error { return each(now) })
+		return eachReverted(t.Context(), source, present, choice, func(d difference) error {
+			step = choice.decide(d)
+			return nil
+		})
+	}
+	require.NoError(t, revert(version(3)))
+	require.Equal(t, Reset, step.Action)
+	require.Empty(t, step.Left)
+	require.NoError(t, revert(version(6)))
+	require.Equal(t, ChangedLater, step.Left, "a write after the end of the history")
+
+	change.Previous = nil
+	require.ErrorIs(t, revert(version(3)), ErrIncomplete, "the key must not pass as a new one")
+	page.Oldest = 5
+	require.ErrorIs(t, revert(version(3)), ErrIncomplete)
+}
