@@ -103,11 +103,7 @@ leaves out the objects that would destroy data or break the cluster, and names t
 				u.PatternFlags()
 			u.connection = past.RepeatedFlags(cmd, "at", "yes", "exact", "changed", "created",
 				"cascade", "prefix", "pause-controllers", "revisions")
-			u.reverseFlags = past.RepeatedFlags(cmd, "at", "revisions", "yes", "changed", "created",
-				"archive", "archive-key-file", "backup") + u.PatternFlags()
-			if cmd.Flag("archive").Changed && u.Archive.URL == "" {
-				u.reverseFlags += " --archive=" // the variable must not count there either
-			}
+			u.reverseFlags = u.flagsOfReverse(cmd)
 			if err := u.takeRevisions(); err != nil {
 				return err
 			}
@@ -254,8 +250,7 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 	}
 	done, err := u.plan.Apply(ctx)
 	if done.Written > 0 {
-		defer u.Note("To undo this undo: %s",
-			past.RevertLine(u.Prefix, done.Revisions, u.reverseFlags))
+		defer u.Note(reverseAdvice, past.RevertLine(u.Prefix, done.Revisions, u.reverseFlags))
 	}
 	if err != nil {
 		return err

@@ -32,6 +32,7 @@ type objectUndo struct {
 	remade  map[string]bool   // UIDs of objects that controllers make anew
 	kinds   map[string]kindCount
 	leftOut map[string]int64 // by resource
+	revived []kube.Key       // the targets and their owners that the plan brings back
 }
 
 type kindCount struct {
@@ -89,6 +90,7 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 		defer u.Say("Start kube-controller-manager again.")
 		err = restore(ctx)
 	}
+	n.adviseReverse(done)
 	if errors.Is(err, errUnchecked) {
 		return fmt.Errorf("wrote %s, but %w\nWhen the controllers run, this lists what is missing: %s",
 			layout.Counted(done.Written, "object"), err, u.previewLine)
@@ -228,8 +230,11 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 			}
 		}
 	}
-	n.plan.Whole = true
+	n.plan.Whole, n.revived = true, nil
 	n.plan.OnObject = func(_ kube.Root, k kube.Key, w bulk.Write) {
+		if n.revives(k, w) {
+			n.revived = append(n.revived, k)
+		}
 		count := n.kinds[k.Resource()]
 		if w.Seen == 0 {
 			count.back++

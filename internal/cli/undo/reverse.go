@@ -1,0 +1,75 @@
+package undo
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
+)
+
+// This file prints the command that takes an undo back.
+
+const reverseAdvice = "To undo this undo: %s"
+
+// flagsOfReverse leaves out the source of the past: the cluster itself has the writes of the undo.
+func (u *undo) flagsOfReverse(cmd *cobra.Command) string {
+	dropped := []string{"at", "revisions", "yes", "changed", "created", "archive",
+		"archive-key-file", "backup", "cascade", "pause-controllers"}
+	patterns := u.PatternFlags()
+	if u.byKind() { // such an undo also writes objects that these flags do not select
+		dropped, patterns = append(dropped, "exact"), ""
+	}
+	flags := past.RepeatedFlags(cmd, dropped...) + patterns
+	if cmd.Flag("archive").Changed && u.Archive.URL == "" {
+		flags += " --archive=" // the variable must not count there either
+	}
+	return flags
+}
+
+// revives reports whether a write takes back the deletion of a target, or of one of its owners.
+func (n *objectUndo) revives(k kube.Key, w bulk.Write) bool {
+	for _, t := range n.targets {
+		if t.key == k {
+			return w.Seen == 0 || kube.Decode(t.now.GetValue()).Deleting
+		}
+	}
+	return n.above[k] && w.Seen == 0
+}
+
+// adviseReverse lets Kubernetes delete a revived target: an undo of the revisions would leave what
+// the controllers have written since. A target that was never deleted must stay.
+func (n *objectUndo) adviseReverse(done bulk.Outcome) {
+	if done.Written == 0 {
+		return
+	}
+	revived := n.revived
+	err := n.plan.Refused.Each(func(w bulk.Write) error { // somebody else has written these
+		revived = slices.DeleteFunc(revived, func(k kube.Key) bool { return n.root.Of(k) == w.Key })
+		return nil
+	})
+	if err != nil || done.Written+done.Conflicts < n.plan.Writes.Count {
+		revived = nil // it is not known which of them were written
+	}
+	var commands []string
+	for _, k := range revived {
+		line := "kubectl delete " + layout.ShellKey(k.String())
+		if k.Namespace != "" {
+			line += " --namespace " + layout.ShellKey(k.Namespace)
+		}
+		commands = append(commands, line)
+	}
+	stayed := func(t *target) bool { return !slices.Contains(revived, t.key) }
+	if slices.ContainsFunc(n.targets, stayed) {
+		commands = append(commands, past.RevertLine(string(n.root), done.Revisions, n.reverseFlags))
+	}
+	n.Note(reverseAdvice, strings.Join(commands, "; "))
+	if len(revived) > 0 {
+		n.Note("kubectl shows no preview. It also deletes newer objects that belong to these, " +
+			"and can delete their volumes.")
+	}
+}
