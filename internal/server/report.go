@@ -139,7 +139,9 @@ func (s *Server) ownReport() doctor.Report {
 		r.ArchiveLead = *lead
 	}
 	r.RefusedFiles, r.LastBackup = s.refusedFiles(), s.calls.LastBackup()
-	r.Undo.Revision, r.Undo.Time = s.past.Reach(view)
+	if s.past != nil {
+		r.Undo.Revision, r.Undo.Time = s.past.Reach(view)
+	}
 	r.FailedLogins = s.users.Refusals.FailedLogins()
 	if view.Auth.Enabled {
 		r.TokenKey = token.KeyID(s.tokens)

@@ -69,7 +69,7 @@ func findRuns(ctx context.Context, s *session, q *request) (any, error) {
 			out.Runs = append(out.Runs, run{Kind: name, First: r.First, Last: r.Last,
 				Revisions: r.Revisions.String(), Time: max(0, r.Began.UnixMilli()), User: r.User,
 				Keys: r.Keys, Key: []byte(r.Key[:min(len(r.Key), maxSample)]),
-				Partial: r.Partial || out.After > 1 && r.First == out.After+1})
+				Partial: r.Partial || r.Cut || out.After > 1 && r.First == out.After+1})
 		}
 	}
 	slices.SortFunc(out.Runs, func(a, b run) int { return cmp.Compare(b.First, a.First) })
