@@ -120,3 +120,12 @@ func TestTheAdviceOfHistoryKeepsItsSelection(t *testing.T) {
 	m.OK(adviceIn(m.OK("history b --prefix --exclude bc")) + " --yes")
 	require.Equal(t, map[string]string{"a": "", "b": ""}, m.All())
 }
+
+func TestTheWriteOfACompactedMomentBelongsToIt(t *testing.T) {
+	m := clitest.Start(t, commands, withLocalHistory)
+	at := m.Put(0, "a", "1")
+	m.Put(0, "b", "1")
+	m.CompactAll()
+	m.OK("undo '' --created --yes --at " + at)
+	require.Equal(t, map[string]string{"a": "1"}, m.All())
+}
