@@ -50,7 +50,8 @@ func (d *Databases) examine(log *wal.Recovered) (*machine.Machine, error) {
 
 // isDenied reports whether a database does not open for a reason that is no damage.
 func isDenied(err error) bool {
-	return errors.Is(err, pebble.ErrLocked) || errors.Is(err, os.ErrPermission)
+	return errors.Is(err, pebble.ErrLocked) || errors.Is(err, os.ErrPermission) ||
+		vfs.IsExhausted(err)
 }
 
 // adviseRescue adds to the error of a damaged database that the log can replace it, if it can.

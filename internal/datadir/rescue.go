@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -80,7 +79,7 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 	if vfs.IsUnreadable(err) { // one failed read does not make a log lost
 		log, err = wal.Load(fs, d.Log)
 	}
-	if errors.Is(err, os.ErrPermission) { // it is not lost
+	if isDenied(err) { // it is not lost
 		release(&r.lock)
 		return nil, err
 	} else if err != nil {
@@ -88,9 +87,9 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 	} else {
 		start, r.last = log.Start.Index, lastIndex(log)
 	}
-	name, _, err := r.from.next(start)
-	if err == nil {
-		r.machine, err = r.from.read(name, false)
+	name, err := r.openDatabase(start)
+	if vfs.IsUnreadable(err) { // nor a database
+		name, err = r.openDatabase(start)
 	}
 	if err != nil && !isDenied(err) {
 		err = r.useLogAlone(err)
@@ -110,6 +109,14 @@ func openRescue(fs vfs.FS, path, walPath string) (*rescue, error) {
 			"nothing: give --from-wal-dir, or restore a backup", r.from.path(name)), r.logErr)
 	}
 	return r, nil
+}
+
+func (r *rescue) openDatabase(start uint64) (name string, err error) {
+	name, _, err = r.from.next(start)
+	if err == nil {
+		r.machine, err = r.from.read(name, false)
+	}
+	return name, err
 }
 
 // useLogAlone gives the database up. It returns its damage, unless the log has all entries.
@@ -157,7 +164,9 @@ func (r *rescue) notes(v *machine.View) (out []string) {
 	note := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	var stored uint64
 	if r.machine == nil {
-		note("The database cannot be read. The log has all %d entries, and takes its place.", r.last)
+		note("The database cannot be read. The log has all %d entries, and takes its place. "+
+			"If the log is an older copy, the writes after revision %d are missing.",
+			r.last, v.KV.Rev())
 	} else {
 		stored = r.machine.Applied()
 		note("The database had the entries up to %d, and the log has added %d.",

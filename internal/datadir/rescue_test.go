@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/internal/storage/wal"
 )
@@ -98,4 +101,55 @@ func TestACompleteLogReplacesADamagedDatabase(t *testing.T) {
 	losing("/0000000000000001-")(t, d)
 	_, _, err = rescueOf(t, d, d.Path)
 	require.ErrorContains(t, err, "cannot be read")
+}
+
+// besideAnOlderLog returns a member with three keys. Its log begins at entry 1, and has one key.
+func besideAnOlderLog(t *testing.T) (Dir, *vfstest.Faults) {
+	fs, members := vfstest.NewFaults(vfstest.NewMemory(), 1), newMembers("a")
+	d := Dir{FS: fs, Path: "/data"}
+	require.NoError(t, d.CreateLog(members[0].ID, 7, members, smallLog.Log))
+	logPuts(t, d, "a")
+	require.NoError(t, vfs.Copy(fs, firstSegment, "/old.wal"))
+	logPuts(t, d, "b", "c")
+	rec, err := wal.Load(fs, d.now().Log)
+	require.NoError(t, err)
+	m, err := d.now().Databases(machine.Config{}, 0).Open(0)
+	require.NoError(t, err)
+	require.NoError(t, m.Replay(rec.Entries))
+	require.NoError(t, errors.Join(m.Engine().Flush(), m.Engine().Close()))
+	oldLog(t, d)
+	return d, fs
+}
+
+func TestARescueDoesNotGiveADatabaseUpForOneFailedRead(t *testing.T) {
+	d, fs := besideAnOlderLog(t)
+	fs.Add(vfstest.Rule{Op: vfstest.OpOpen, Path: "/data/member/db/MANIFEST", Times: 1,
+		Err: syscall.EIO})
+	_, done, err := rescueOf(t, d, d.Path)
+	require.NoError(t, err)
+	require.Equal(t, 3, done.Keys)
+}
+
+func TestALackOfDescriptorsIsNoReasonForARescue(t *testing.T) {
+	for _, path := range []string{"/data/member/db/0", firstSegment} {
+		d, fs := besideAnOlderLog(t)
+		fs.Add(vfstest.Rule{Op: vfstest.OpOpen, Path: path, Err: syscall.EMFILE})
+		_, _, err := rescueOf(t, d, d.Path)
+		require.ErrorIs(t, err, syscall.EMFILE, path)
+		_, err = takeOver(t, d, smallLog)
+		require.ErrorIs(t, err, syscall.EMFILE, path)
+		require.NotContains(t, err.Error(), "restore", path)
+	}
+}
+
+func TestARescueTakesNoLogThatIsBehindTheDatabase(t *testing.T) {
+	d, fs := besideAnOlderLog(t)
+	r, err := openRescue(fs, d.Path, "")
+	require.NoError(t, err)
+	defer r.close()
+	// The caches have all of this small database, so the image has to report the damage.
+	fs.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: "/image", Times: 1,
+		Err: &engine.Damage{Cause: io.EOF}})
+	_, err = r.save(t.Context(), "/image")
+	require.True(t, engine.IsDamage(err), err)
 }

@@ -65,6 +65,13 @@ func IsUnreadable(err error) bool {
 	return failed && !IsAbsent(err)
 }
 
+// IsExhausted reports whether a call has failed for lack of descriptors or memory. The file and
+// its disk may be sound.
+func IsExhausted(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
+		errors.Is(err, syscall.ENOMEM)
+}
+
 // ReadFile returns the content of a file of at most max bytes.
 func ReadFile(fs FS, name string, max int64) ([]byte, error) {
 	f, err := fs.Open(name)

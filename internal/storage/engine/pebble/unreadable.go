@@ -4,9 +4,10 @@ import (
 	"errors"
 	"os"
 	"strings"
-	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
 // unreadableTable is a lasting failure to open or read a table. Pebble takes it for corruption, and
@@ -19,12 +20,7 @@ func (u unreadableTable) Is(target error) bool { return target == pebble.ErrCorr
 // blamesFile reports whether an error of a read says something about the file. It lists the
 // exceptions, because each file system has its own errors.
 func blamesFile(err error) bool {
-	for _, other := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, os.ErrClosed} {
-		if errors.Is(err, other) {
-			return false
-		}
-	}
-	return err != nil
+	return err != nil && !vfs.IsExhausted(err) && !errors.Is(err, os.ErrClosed)
 }
 
 // readTwice repeats a failed call for a table. One failure must not cost the member its data.
