@@ -47,8 +47,19 @@ func (r *Report) isBehind(entries uint64) bool {
 	return r.Health.is(wire.CauseBehind) || r.Health.is(wire.CauseStarting) && entries > 0
 }
 
-// Trouble says in a few words why a member does not work, or "".
+const promotedTrouble = "a standby was promoted"
+
+// Trouble is Outage, or else why a member that works needs its operator.
 func (v Visit) Trouble() string {
+	outage, r := v.Outage(), v.Report
+	if outage == "" && r != nil && r.Archive != nil && r.Archive.Promotion != nil {
+		return promotedTrouble
+	}
+	return outage
+}
+
+// Outage says in a few words why a member does not work, or "".
+func (v Visit) Outage() string {
 	switch r := v.Report; {
 	case r == nil:
 		return Reason(v.Err)
@@ -58,8 +69,8 @@ func (v Visit) Trouble() string {
 		return r.Failure
 	case len(r.Alarms) > 0:
 		return "alarm " + strings.Join(r.Alarms, ", ")
-	case r.Archive != nil && r.Archive.Promotion != nil:
-		return "a standby was promoted"
+	case r.Archive != nil && r.Archive.Promotion != nil && !r.Archive.Promotion.Outlived:
+		return promotedTrouble
 	case len(r.Awaited) > 0:
 		return "older copy: waits for all voters"
 	case r.Leader == "" && slices.ContainsFunc(r.Peers, func(p Peer) bool {

@@ -111,3 +111,29 @@ func TestNoRecoveryBesideAQuorum(t *testing.T) {
 	b.Quorum = true
 	require.Contains(t, JudgeRecovery([]Visit{a, b}).Refusal, "b still works with a quorum")
 }
+
+func TestLearnersAreNoQuorum(t *testing.T) {
+	learners := func(r *Report) { r.Members[1].Learner, r.Members[2].Learner = true, true }
+	got := JudgeRecovery([]Visit{survivor("a", 9, 3, 9, learners),
+		survivor("b", 9, 3, 9, learners), survivor("c", 9, 3, 9, learners)})
+	require.Empty(t, got.Refusal)
+}
+
+// Without a quorum, a member cannot raise an alarm.
+func TestDamageWithoutAnAlarmCountsInARecovery(t *testing.T) {
+	damaged := survivor("a", 9, 3, 9, func(r *Report) { r.Damaged = true })
+	sound := survivor("b", 9, 3, 9)
+	require.Len(t, JudgeRecovery([]Visit{damaged, sound}).Objections, 1)
+	require.Empty(t, JudgeRecovery([]Visit{sound, damaged}).Objections)
+}
+
+func TestARehearsalHidesNoOtherTrouble(t *testing.T) {
+	v := survivor("a", 9, 3, 9)
+	v.Report.Archive = &Archive{Promotion: &Promotion{Outlived: true}}
+	require.Equal(t, "no leader", v.Trouble())
+	v.Report.Leader = "a"
+	require.Equal(t, "a standby was promoted", v.Trouble())
+	require.Empty(t, v.Outage())
+	v.Report.Archive.Promotion.Outlived = false
+	require.Equal(t, "a standby was promoted", v.Outage())
+}

@@ -62,12 +62,12 @@ func cannotServe(ctx context.Context, cfg *client.Config, v doctor.Visit) string
 			return noLeader + ": it cannot reach a quorum, or an election runs"
 		}
 		return "the member cannot serve: " + page.Reason
-	case r == nil || v.Trouble() == "":
+	case r == nil || v.Outage() == "":
 		return ""
 	case r.Leaderless():
 		return noLeader + silentVoters(r)
 	}
-	return "the member cannot serve: " + v.Trouble()
+	return "the member cannot serve: " + v.Outage()
 }
 
 // silentVoters tells how many voters a member does not reach, if that costs it the quorum.
