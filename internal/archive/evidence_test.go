@@ -162,3 +162,32 @@ func TestAStandbyDoesNotTakeAnUnreadableBaseForNone(t *testing.T) {
 		require.ErrorContains(t, err, f.BaseFile)
 	})
 }
+
+func TestAnUnfinishedBaseStaysUntilManySurveysAgree(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.leader().work(1)
+		base := w.timelines()[0].Name + "/base/" + stamp(now().Add(-2*day)) + "-00000000"
+		require.NoError(t, w.Store.Create(t.Context(), base+"/part", []byte("x")))
+		pass(uselessFor / 2)
+		require.Equal(t, []string{base}, w.timelines()[0].unfinished)
+		pass(uselessFor)
+		require.Empty(t, w.timelines()[0].unfinished)
+	})
+}
+
+func TestARetiredTimelineIsNoSourceForARecovery(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(1)
+		m.Stop()
+		heads, err := w.Heads(t.Context(), m.ClusterID())
+		require.NoError(t, err)
+		require.Len(t, heads, 1)
+		own := w.timelines()[0]
+		require.NoError(t, w.Store.Create(t.Context(),
+			markerName(retiredMarker, own.Name, own.last), nil))
+		heads, err = w.Heads(t.Context(), m.ClusterID())
+		require.NoError(t, err)
+		require.Empty(t, heads)
+	})
+}

@@ -156,3 +156,18 @@ func TestCAsThatTheOperatorHasReplaced(t *testing.T) {
 	mustRunCluster(t, "renew .")
 	require.NoError(t, add())
 }
+
+func TestARotationKeepsACAThatTheOperatorHasAdded(t *testing.T) {
+	threeFolders(t)
+	other := t.TempDir() + "/other"
+	mustRunCluster(t, "new "+other+" --member a=a")
+	added, err := os.ReadFile(other + "/ca/ca.crt")
+	require.NoError(t, err)
+	own := filesHere(t)["a/ca.crt"]
+	replaceIn(t, "a/ca.crt", own, own+string(added))
+	for _, step := range []string{"trust", "switch", "retire"} {
+		mustRunCluster(t, "renew . --ca "+step)
+	}
+	files := filesHere(t)
+	require.Equal(t, files["ca/ca.crt"]+string(added), files["a/ca.crt"])
+}

@@ -61,3 +61,26 @@ func TestAStartWritesOnlyTheLastWriteAgain(t *testing.T) {
 	after, _ := disk.Usage()
 	require.InDelta(t, 1050, after-before, 50)
 }
+
+func TestATailThatTheCacheHasLostIsNotWrittenAgain(t *testing.T) {
+	l := mustCreate(t, newFS(t), Options{SegmentSize: 16 << 10})
+	before := l.off
+	require.NoError(t, l.Append(hard(1, 0, 0), run(1, 1, 3), true))
+	_, err := l.file.WriteAt(make([]byte, l.off-before), before)
+	require.NoError(t, err)
+	require.ErrorContains(t, l.renewTail(l.path(l.segments[0].name), syncedEnd{}), "start again")
+	require.NoError(t, l.Close())
+}
+
+func TestNoRecordFollowsATailThatIsNotSynced(t *testing.T) {
+	faults, o := vfstest.NewFaults(newFS(t), 1), Options{SegmentSize: 16 << 10}
+	l := mustCreate(t, faults, o)
+	require.NoError(t, l.Append(hard(1, 0, 0), run(1, 1, 3), true))
+	require.NoError(t, l.Close())
+	faults.Add(vfstest.Rule{Op: vfstest.OpWrite, Path: ".wal", Err: syscall.ENOSPC})
+	l, _ = mustOpen(t, faults, o)
+	faults.Clear()
+	faults.Add(vfstest.Rule{Op: vfstest.OpSync, Path: ".wal", Err: syscall.EIO})
+	require.ErrorIs(t, l.Append(hard(1, 0, 3), nil, false), syscall.EIO)
+	require.NoError(t, l.Close())
+}
