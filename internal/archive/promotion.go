@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/history"
@@ -69,6 +70,22 @@ func sameLog(a, b *history.History) bool {
 
 // Promotion returns what the member has read last. It is nil if there is none.
 func (s *Shipper) Promotion() *Promotion { return s.promotion.Load() }
+
+// silenceAtStart bounds the time by which a store that is down delays a start.
+const silenceAtStart = 3 * time.Second
+
+// ReadPromotionAtStart is ReadPromotion for a member whose clients wait. It gives up on a store
+// that is down, but not on a distant one: the archive of a standby usually is in another region.
+func (s *Shipper) ReadPromotionAtStart(ctx context.Context) error {
+	if s.Promotion() == nil {
+		ctx = objects.WithCallLimit(ctx, silenceAtStart)
+	}
+	err := s.ReadPromotion(ctx)
+	if err != nil && !errors.Is(err, objects.ErrSilent) { // one failed request is no outage
+		err = s.ReadPromotion(ctx)
+	}
+	return err
+}
 
 // ReadPromotion updates Promotion. After an error, that stays as it was.
 func (s *Shipper) ReadPromotion(ctx context.Context) error {

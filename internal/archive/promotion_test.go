@@ -1,10 +1,13 @@
 package archive
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
 func (m *member) readPromotion() *Promotion {
@@ -54,5 +57,40 @@ func TestThePromotionOfACopyIsNotThatOfProduction(t *testing.T) {
 		_, err := w.Promote(t.Context(), true)
 		require.NoError(t, err)
 		require.Nil(t, m.readPromotion())
+	})
+}
+
+// slowLister needs some time for each listing.
+type slowLister struct {
+	objects.Store
+	delay time.Duration
+}
+
+func (s slowLister) List(ctx context.Context, folder string) ([]objects.Item, error) {
+	select {
+	case <-time.After(s.delay):
+		return s.Store.List(ctx, folder)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func TestAStartWaitsForASlowStoreButNotForASilentOne(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		old := w.leader()
+		old.work(3)
+		old.Stop()
+		_, err := w.Promote(t.Context(), true)
+		require.NoError(t, err)
+
+		old.Archive.Store = objects.Timed(slowLister{w.store, time.Hour})
+		began := time.Now()
+		require.ErrorIs(t, old.ReadPromotionAtStart(t.Context()), objects.ErrSilent)
+		require.Equal(t, silenceAtStart, time.Since(began))
+		require.Nil(t, old.Promotion())
+
+		old.Archive.Store = objects.Timed(slowLister{w.store, silenceAtStart * 2 / 3})
+		require.NoError(t, old.ReadPromotionAtStart(t.Context()))
+		require.NotNil(t, old.Promotion())
 	})
 }

@@ -4,11 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
-	"time"
 )
-
-// promotionWithin bounds the time by which a store that is down delays a start.
-const promotionWithin = 3 * time.Second
 
 // expectNoPromotion keeps a member closed whose cluster was replaced by its standbys while it was
 // down. It sets cleared when the member may serve.
@@ -29,15 +25,7 @@ func (s *Server) expectNoPromotion(cleared *atomic.Bool) {
 }
 
 func (s *Server) checkPromotion(ctx context.Context) error {
-	if s.shipper.Promotion() == nil {
-		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, promotionWithin)
-		defer cancel()
-	}
-	err := s.shipper.ReadPromotion(ctx)
-	if err != nil { // one failed request is no outage
-		err = s.shipper.ReadPromotion(ctx)
-	}
+	err := s.shipper.ReadPromotionAtStart(ctx)
 	if r := s.archiveReport(); r.Promotion != nil && !r.Promotion.Outlived {
 		return fmt.Errorf("a standby was promoted in the place of this cluster: %s",
 			r.PromotionAdvice())

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -21,6 +22,17 @@ func Timed(s Store) Store { return timed{s, make(chan struct{}, maxCalls)} }
 type timed struct {
 	store Store
 	calls chan struct{}
+}
+
+// ErrSilent means that a call has reached its limit.
+var ErrSilent = errors.New("the store has not answered")
+
+type limitKey struct{}
+
+// WithCallLimit shortens the limit of Timed for each call with this context. Unlike a deadline, it
+// tells a store that is down from one that needs long for many calls.
+func WithCallLimit(ctx context.Context, limit time.Duration) context.Context {
+	return context.WithValue(ctx, limitKey{}, limit)
 }
 
 type progressKey struct{}
@@ -53,10 +65,13 @@ func within[T any](
 	if err := ctx.Err(); err != nil {
 		return none, err
 	}
+	if shorter, ok := ctx.Value(limitKey{}).(time.Duration); ok {
+		limit = min(limit, shorter)
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	timer := time.AfterFunc(limit, func() {
-		cancel(fmt.Errorf("the store has not answered in %v", limit))
+		cancel(fmt.Errorf("%w in %v", ErrSilent, limit))
 	})
 	defer timer.Stop()
 	ctx = context.WithValue(ctx, progressKey{}, func() { timer.Reset(limit) })
