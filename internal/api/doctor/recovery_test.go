@@ -137,3 +137,12 @@ func TestARehearsalHidesNoOtherTrouble(t *testing.T) {
 	v.Report.Archive.Promotion.Outlived = false
 	require.Equal(t, "a standby was promoted", v.Outage())
 }
+
+func TestAClusterThatWaitsAfterAPromotionHasNoTolerance(t *testing.T) {
+	for _, serves := range []bool{true, false} {
+		_, tolerance := Outlook([]Visit{{Report: &Report{IsLeader: true, Leader: "a",
+			Autopilot: &Autopilot{FailureTolerance: 1},
+			Archive:   &Archive{Promotion: &Promotion{Outlived: serves}}}}})
+		require.Equal(t, serves, tolerance != nil)
+	}
+}
