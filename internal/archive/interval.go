@@ -100,7 +100,7 @@ func placeTime(moments iter.Seq[Moment], at time.Time, notes cadence) (p placeme
 func findCrossings(
 	moments iter.Seq[Moment], at time.Time, notes cadence,
 ) (all []crossing, step string) {
-	var prev Moment
+	var first, prev Moment
 	var beyond time.Time // the first reading after the last crossing
 	var behind crossing  // the largest step back long before the time that no jump has made up for
 	add := func(c crossing) {
@@ -113,6 +113,7 @@ func findCrossings(
 		reached, back := !prev.Time.After(at), stepsBack(prev, m)
 		switch {
 		case prev.Time.IsZero():
+			first = m
 		case reached && m.Time.After(at):
 			c := crossing{prev, m, passed}
 			if m.Late || m.Time.Sub(prev.Time) > notes.longestGap {
@@ -146,6 +147,9 @@ func findCrossings(
 		add(crossing{prev, prev, skipped})
 	default:
 		add(crossing{prev, prev, passed})
+	}
+	if step != "" && first.Time.After(at) { // by the first clock, the time is before all moments
+		all = append(all, crossing{first, first, skipped})
 	}
 	return all, step
 }

@@ -221,3 +221,16 @@ func TestTheIntervalHasTheRevisionOfARightClock(t *testing.T) {
 		require.True(t, p.Earliest <= int64(want) && int64(want) < p.Latest, "%d: %+v", want, p)
 	}
 }
+
+func TestALaterStepBackGivesNoTimeBeforeTheFirstMoment(t *testing.T) {
+	at := time.Unix(1e9, 0)
+	moments := func(yield func(Moment) bool) {
+		for i, after := range []time.Duration{time.Second, -8 * time.Hour, time.Minute} {
+			yield(Moment{Time: at.Add(after), Revision: int64(10 + 10*min(i, 1)), Late: true})
+		}
+	}
+	p, found := placeTime(moments, at, localCadence)
+	require.True(t, found)
+	require.True(t, p.contested)
+	require.Contains(t, p.Doubt, "is at rev:10, and by another at rev:20")
+}
