@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"os"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -68,7 +69,7 @@ func (l *Log) commit(sync bool) error {
 		l.prep.cutting = nil
 		return l.cut(next)
 	}
-	if err := l.write(l.file, l.off); err != nil {
+	if err := l.write(l.file, l.off, l.segments[len(l.segments)-1].size); err != nil {
 		return l.poison("write", err)
 	}
 	l.off += int64(len(l.enc.buf))
@@ -86,7 +87,7 @@ func (l *Log) commit(sync bool) error {
 func (l *Log) cut(next *prepared) error {
 	seq := l.segments[len(l.segments)-1].seq + 1
 	seg := segment{name: segmentName(seq, next.index), seq: seq, index: next.index, size: next.size}
-	err := l.write(next.file, 0)
+	err := l.write(next.file, 0, next.size)
 	if err == nil {
 		err = l.sync(next.file.Sync)
 	}
@@ -136,22 +137,42 @@ func (l *Log) syncLocked(sync bool) error {
 	return nil
 }
 
-// write writes the buffer. If only a part has fit on the disk, it writes the same bytes again.
-func (l *Log) write(f vfs.File, at int64) error {
-	return vfs.Retry(l.wait, func() error { return l.writeOnce(f, at) })
+// write writes the buffer into a file of the given size. If only a part has fit on the disk, it
+// writes the same bytes again.
+func (l *Log) write(f vfs.File, at, size int64) error {
+	records := len(l.enc.buf)
+	padded := l.enc.buf
+	if f.Fd() != noDescriptor {
+		padded = append(padded, make([]byte, pagePadding(at, at+int64(records), size))...)
+		l.enc.buf = padded[:records]
+	}
+	return vfs.Retry(l.wait, func() error { return l.writeOnce(f, padded, at) })
 }
 
-// writeOnce writes the buffer and tells how long it took.
-func (l *Log) writeOnce(f vfs.File, at int64) error {
+// pagePadding returns how many zeros must follow a write, so that it covers each new page whole.
+//
+// The file has zeros there already. But nobody uses them, so they are the first to leave the page
+// cache. The kernel would then read the page before the write, and double the time of each commit.
+func pagePadding(from, to, fileSize int64) int64 {
+	page := int64(os.Getpagesize())
+	pageEnd := (to + page - 1) / page * page
+	if from > pageEnd-page { // the previous write has brought the page into the cache
+		return 0
+	}
+	return max(0, min(pageEnd, fileSize)-to)
+}
+
+// writeOnce writes the padded buffer and tells how long it took.
+func (l *Log) writeOnce(f vfs.File, padded []byte, at int64) error {
 	if l.opts.OnWrite == nil && l.opts.OnSync == nil {
-		_, err := f.WriteAt(l.enc.buf, at)
+		_, err := f.WriteAt(padded, at)
 		return err
 	}
 	begun := time.Now()
-	n, err := f.WriteAt(l.enc.buf, at)
+	n, err := f.WriteAt(padded, at)
 	took := time.Since(begun)
 	if l.slowWrite = max(l.slowWrite, took); l.opts.OnWrite != nil {
-		l.opts.OnWrite(n, took)
+		l.opts.OnWrite(min(n, len(l.enc.buf)), took)
 	}
 	return err
 }
