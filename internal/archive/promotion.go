@@ -74,24 +74,37 @@ func (s *Shipper) Promotion() *Promotion { return s.promotion.Load() }
 // silenceAtStart bounds the time by which a store that is down delays a start.
 const silenceAtStart = 3 * time.Second
 
+// ErrNoOwnTimeline says that the archive tells nothing about a promotion. It may be new, but a
+// directory that is not mounted, a wrong URL and a missing key look the same.
+var ErrNoOwnTimeline = errors.New("found no current timeline of this cluster that its keys open")
+
 // ReadPromotionAtStart is ReadPromotion for a member whose clients wait. It gives up on a store
 // that is down, but not on a distant one: the archive of a standby usually is in another region.
 func (s *Shipper) ReadPromotionAtStart(ctx context.Context) error {
 	if s.Promotion() == nil {
 		ctx = objects.WithCallLimit(ctx, silenceAtStart)
 	}
-	err := s.ReadPromotion(ctx)
+	known, err := s.lookForPromotion(ctx)
 	if err != nil && !errors.Is(err, objects.ErrSilent) { // one failed request is no outage
-		err = s.ReadPromotion(ctx)
+		known, err = s.lookForPromotion(ctx)
+	}
+	if err == nil && !known {
+		return ErrNoOwnTimeline
 	}
 	return err
 }
 
 // ReadPromotion updates Promotion. After an error, that stays as it was.
 func (s *Shipper) ReadPromotion(ctx context.Context) error {
+	_, err := s.lookForPromotion(ctx)
+	return err
+}
+
+// lookForPromotion also reports whether it has read the end of the cluster's newest timeline.
+func (s *Shipper) lookForPromotion(ctx context.Context) (known bool, err error) {
 	names, markers, err := s.Archive.top(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	// A start waits for this, so the usual case reads no timeline of another cluster.
 	own := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
@@ -99,18 +112,21 @@ func (s *Shipper) ReadPromotion(ctx context.Context) error {
 	})
 	all, err := s.Archive.heads(ctx, own, markers)
 	if err != nil {
-		return err
+		return false, err
+	}
+	if n := len(all); n > 0 {
+		known = all[n-1].head.Format != 0 && len(all[n-1].Faults) == 0
 	}
 	if slices.ContainsFunc(all, func(t *Timeline) bool { return t.End > 0 }) {
 		if s.Promotion() == nil { // it holds, also if the next requests fail
 			s.notePromotion(all)
 		}
 		if all, err = s.Archive.heads(ctx, names, markers); err != nil {
-			return err
+			return false, err
 		}
 	}
 	s.notePromotion(all)
-	return nil
+	return known, nil
 }
 
 func (s *Shipper) notePromotion(all []*Timeline) {

@@ -125,6 +125,7 @@ func (s *Server) archiveReport() *doctor.Archive {
 		Shared: status.Shared, URL: c.URL, KeyFile: c.KeyFile,
 		Keys: s.shipper.Archive.Keys.Fingerprints(), Timelines: d.Timelines, Forks: d.Forks,
 		ReadError: text(d.ReadErr), UpkeepError: text(d.UpkeepErr)}
+	r.Waits = s.archiveWait.Load()
 	r.Promotion = (*doctor.Promotion)(s.shipper.Promotion())
 	if !d.Since.IsZero() {
 		r.Age = time.Since(d.Since).Seconds()

@@ -91,6 +91,7 @@ type Server struct {
 	knownSpares knownSpares
 	callers     callerList
 	archiveLead atomic.Pointer[doctor.ArchiveLead]
+	archiveWait atomic.Bool // see doctor.Archive.Waits
 	started     time.Time
 	syncs       host.Recent    // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop

@@ -237,8 +237,14 @@ func (o *operator) failOver() {
 	}
 	o.standby.Restore(o.goodBackup(), false)
 	o.start(o.standby)
+	unmounted := production[o.chance.IntN(len(production))]
+	o.unmounted = unmounted
 	o.boot(production...)
 	time.Sleep(10 * time.Second)
+	o.supervise(production...)
+	o.unmounted = nil
+	unmounted.Crash()
+	unmounted.Start()
 	o.supervise(production...)
 
 	_, warning := voter.Get("/readyz")

@@ -45,10 +45,11 @@ type operator struct {
 	kept   []keptBackup    // the oldest first
 	writes int
 
-	mistyped *virtual.Member // it has another cluster secret
-	standby  *virtual.Member // a cluster of its own
-	givenUp  int             // recoveries that the operator has taken back
-	probes   int
+	mistyped  *virtual.Member // it has another cluster secret
+	unmounted *virtual.Member // it finds an empty directory in the place of the archive
+	standby   *virtual.Member // a cluster of its own
+	givenUp   int             // recoveries that the operator has taken back
+	probes    int
 }
 
 // keptBackup is a file of "cairn backup --keep 1".
@@ -76,6 +77,9 @@ func TestAnOperatorsYears(t *testing.T) {
 				}
 				if m == o.mistyped {
 					c.ClusterSecret = otherSecret
+				}
+				if m == o.unmounted {
+					c.Archive.URL += ".unmounted"
 				}
 				if m == o.standby {
 					c.InitialCluster, c.Archive = m.Name+"="+m.PeerURL(), config.Default().Archive

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/test/virtual"
 )
 
@@ -109,4 +111,52 @@ func TestAnArchiveThatIsDownStopsNoCluster(t *testing.T) {
 		repair()
 		s.awaitStatus(promotedState)
 	})
+}
+
+func TestAMemberWithoutTheArchiveWaitsWithTheOthers(t *testing.T) {
+	for name, c := range map[string]struct {
+		members int
+		fails   bool // or else the directory is only empty
+	}{"one gets errors": {1, true}, "two lack the mount": {2, false}} {
+		t.Run(name, func(t *testing.T) {
+			features := virtual.Features{Archive: true, TLS: c.fails, Passwords: c.fails}
+			tell(t, features, func(t *testing.T, s *story) {
+				s.put("k", "v")
+				ended := s.promoteStandbys(s.Members...)
+				cutOff, wrongURL := s.Members[:c.members], s.ArchiveURL+".wrong"
+				if c.fails {
+					require.NoError(t, os.Symlink(wrongURL, wrongURL))
+				}
+				s.Configure = func(m *virtual.Member, cfg *config.Config) {
+					if slices.Contains(cutOff, m) {
+						cfg.Archive.URL = wrongURL
+					}
+				}
+				for _, m := range s.Members {
+					m.SlowDisk(50 * time.Millisecond)
+					m.Start()
+				}
+				time.Sleep(20 * time.Second)
+				if c.members == 1 { // the silence of the others releases nobody
+					s.Members[1].Crash()
+					s.Members[2].Crash()
+					time.Sleep(10 * time.Second)
+					s.Members[1].Start()
+					s.Members[2].Start()
+					time.Sleep(20 * time.Second)
+				}
+				for _, m := range s.Members {
+					_, page := m.Get("/readyz")
+					require.Contains(t, page, "cairn archive retire "+s.ArchiveURL+"/"+ended.Name)
+				}
+				all, err := archiveOf(s.Cluster).Timelines(t.Context())
+				require.NoError(t, err)
+				require.NoError(t, archiveOf(s.Cluster).Retire(t.Context(), all[0]))
+				for _, m := range s.Members {
+					require.NoError(t, m.Await())
+				}
+				s.put("k", "w")
+			})
+		})
+	}
 }
