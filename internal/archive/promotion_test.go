@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -92,5 +93,25 @@ func TestAStartWaitsForASlowStoreButNotForASilentOne(t *testing.T) {
 		old.Archive.Store = objects.Timed(slowLister{w.store, silenceAtStart * 2 / 3})
 		require.NoError(t, old.ReadPromotionAtStart(t.Context()))
 		require.NotNil(t, old.Promotion())
+	})
+}
+
+func TestAStartKnowsWhetherItHasReadItsTimeline(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(3)
+		m.Stop()
+		fault := errors.New("one request fails")
+		w.store.around.Store(new(func(string, func() error) error {
+			w.store.around.Store(nil)
+			return fault
+		}))
+		require.NoError(t, m.ReadPromotionAtStart(t.Context()))
+
+		next := logName(m.timeline(), m.head.Load().Number+1)
+		w.store.objects[next] = []byte("it may be the object that ends the timeline")
+		require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), ErrNoOwnTimeline)
+		w.store.objects = map[string][]byte{}
+		require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), ErrNoOwnTimeline)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -159,4 +160,32 @@ func TestAMemberWithoutTheArchiveWaitsWithTheOthers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMovedMembersServeWhileTheArchiveIsDown(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(_ *testing.T, s *story) {
+		s.promoteStandbys(s.Members...)
+		defer s.breakArchive()()
+		s.Configure = func(_ *virtual.Member, cfg *config.Config) {
+			moved := cfg.ListenPeerURLs[0]
+			moved.Host += "0"
+			cfg.ListenPeerURLs[0], cfg.InitialAdvertisePeerURLs[0] = moved, moved
+			cfg.InitialCluster = strings.ReplaceAll(cfg.InitialCluster, ":2380", ":23800")
+		}
+		s.start(s.Members...)
+		s.put("k", "v")
+	})
+}
+
+func TestAMemberThatHasNotReadTheArchiveSaysThatItWaits(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(t *testing.T, s *story) {
+		s.promoteStandbys(s.Members...)
+		s.Members[0].Start()
+		var r doctor.Report
+		s.await("the member has a report", func() bool {
+			_, page := s.Members[0].Get(doctor.Path)
+			return json.Unmarshal([]byte(page), &r) == nil && r.Archive != nil
+		})
+		require.True(t, r.Archive.StillReads())
+	})
 }

@@ -30,8 +30,8 @@ type Archive struct {
 	Forks       []string `json:"forks,omitempty"`       // other timelines that "latest" can mean
 
 	Promotion *Promotion `json:"promotion,omitempty"` // nil if the member knows of none
-	// Waits is set from the start of the member until it has looked for a promotion, and for as long
-	// as one that it has read itself keeps it closed.
+	// Waits is set from the start of the member until it has looked for a promotion, and for as
+	// long as one that it has read itself keeps it closed.
 	Waits bool `json:"waits,omitempty"`
 }
 

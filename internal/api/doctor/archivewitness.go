@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -13,9 +14,7 @@ type ArchiveWitness struct {
 }
 
 // StillReads reports whether the member has not yet ended its first look for a promotion.
-func (w ArchiveWitness) StillReads() bool {
-	return w.Archive != nil && w.Archive.Waits && w.Archive.Promotion == nil
-}
+func (a *Archive) StillReads() bool { return a != nil && a.Waits && a.Promotion == nil }
 
 // JudgeStartWithoutArchive returns why a member that cannot read the archive must not serve yet.
 //
@@ -31,13 +30,11 @@ func JudgeStartWithoutArchive(all []ArchiveWitness) error {
 			voters++
 		}
 		switch a := w.Archive; {
-		case a == nil || w.StillReads():
+		case a == nil || a.StillReads():
 			if w.Voter {
 				unknown = append(unknown, w.Name)
 			}
-		case a.Promotion != nil && a.Promotion.Outlived:
-			return nil
-		case a.Waits:
+		case a.Waits && !isOutlived(a.Promotion.Timeline, all):
 			promoted = fmt.Errorf("%s has read there that a standby was promoted in the place "+
 				"of this cluster: %s", w.Name, a.PromotionAdvice())
 		}
@@ -47,4 +44,13 @@ func JudgeStartWithoutArchive(all []ArchiveWitness) error {
 	}
 	return fmt.Errorf("%s cannot tell yet whether a standby was promoted: check that these "+
 		"members run, or repair the access to the archive", strings.Join(unknown, ", "))
+}
+
+// isOutlived reports whether a member knows that the cluster has run on after a promotion.
+func isOutlived(timeline string, all []ArchiveWitness) bool {
+	return slices.ContainsFunc(all, func(w ArchiveWitness) bool {
+		a := w.Archive
+		return a != nil && a.Promotion != nil && a.Promotion.Outlived &&
+			a.Promotion.Timeline == timeline
+	})
 }

@@ -16,6 +16,7 @@ func TestAStartWithoutTheArchiveNeedsAQuorumThatDoesNotWait(t *testing.T) {
 		waits    = `{"waits": true, "promotion": {"timeline": "t", "rivals": ["t"]}}`
 		ranOn    = `{"promotion": {"timeline": "t", "rivals": ["t"]}}`
 		outlived = `{"promotion": {"timeline": "t", "rivals": ["t"], "outlived": true}}`
+		earlier  = `{"promotion": {"timeline": "s", "rivals": ["s"], "outlived": true}}`
 	)
 	for _, c := range []struct {
 		voters  int
@@ -33,6 +34,7 @@ func TestAStartWithoutTheArchiveNeedsAQuorumThatDoesNotWait(t *testing.T) {
 		{3, []string{open, open, open, waits}, "m3 has read"},
 		{3, []string{open, ranOn, ranOn}, ""},
 		{3, []string{open, waits, outlived}, ""},
+		{3, []string{open, waits, earlier}, "m1 has read"},
 	} {
 		all := make([]ArchiveWitness, len(c.reports))
 		for i, report := range c.reports {

@@ -109,6 +109,9 @@ func (x question[Q, A]) askAll(ctx context.Context, s *Server, q *Q) []reply[A] 
 	return out
 }
 
+// ErrUnknownQuestion says that a member does not have the route of a question.
+var ErrUnknownQuestion = errors.New("is an etcd, or an older cairn: it cannot answer this")
+
 var errNotStarted = errors.New("was added and has never been started")
 
 // ask asks one member at its peer URLs, one after the other.
@@ -151,7 +154,7 @@ func (x question[Q, A]) post(
 	case err != nil:
 		return nil, err
 	case resp.StatusCode == http.StatusNotFound:
-		return nil, errors.New("is an etcd, or an older cairn: it cannot answer this")
+		return nil, ErrUnknownQuestion
 	case resp.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("answers %s: %.200q", resp.Status, bytes.TrimSpace(b))
 	case len(b) > maxReply:

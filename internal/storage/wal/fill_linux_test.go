@@ -109,3 +109,10 @@ func TestAWriteOfTheLogNeedsNoReadOfTheDisk(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, rec.Entries, int(l.last))
 }
+
+func TestOnlyAWriteThatBeginsAPageIsPadded(t *testing.T) {
+	page := int64(os.Getpagesize())
+	require.Equal(t, page-8, pagePadding(page, page+8, 3*page))
+	require.Zero(t, pagePadding(page+8, page+16, 3*page))
+	require.Zero(t, pagePadding(8, 2*page, 3*page))
+}
