@@ -46,6 +46,7 @@ func carryOut(t *testing.T, p plan) record {
 	for i, u := range p.users {
 		r.people = append(r.people, r.newPerson(i, u))
 	}
+	r.keepOldPassword()
 	checkCaches := r.keepCaches()
 	time.Sleep(3 * time.Second)
 	for _, f := range p.faults {
