@@ -31,6 +31,7 @@ func scenes() []scene {
 	usual := clusterConfig{keys: *storeKeys, valueSize: objectSize}
 	archived, smallValues := usual, usual
 	archived.archive, smallValues.valueSize = true, 500
+	fewKeys := clusterConfig{keys: *storeKeys / 10, valueSize: objectSize}
 	large := clusterConfig{size: 1, keys: *coldKeys, valueSize: objectSize}
 	kubernetes := clusterConfig{kubernetes: true, keys: *storeKeys / 4, valueSize: objectSize}
 	all := []scene{
@@ -44,6 +45,9 @@ func scenes() []scene {
 		}},
 		{clusterConfig: archived, rows: []row{
 			upkeepRow("an archive base", 5, nil, during((*cluster).writeBase)),
+		}},
+		{clusterConfig: fewKeys, rows: []row{
+			upkeepRow("an empty page cache", 3, (*cluster).evictFiles, (*cluster).quiet),
 		}},
 		{clusterConfig: usual, rows: []row{
 			steadyRow("small", 300), steadyRow("cloud", 500),
@@ -99,7 +103,7 @@ func floodRow(disk string, writers int, gain float64) row {
 
 func wearRow(disk string, rate int, ratio float64) row {
 	return row{name: fmt.Sprintf("%s: bytes written at %d puts/s", disk, rate),
-		model: models[disk], length: wearLength(), measure: wear(rate),
+		model: models[disk], length: wearLength(), measure: wear(rate), inTurn: true,
 		ofEtcd: targets{timesAtMost(report.DiskWrites, ratio)}, targets: targets{noFailure}}
 }
 
