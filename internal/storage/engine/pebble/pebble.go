@@ -81,7 +81,7 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{}),
 		committing: make(chan struct{}, 1)}
 	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
-	e.defragmenter.garbage = garbage{minGrowth: o.MemTableSize, quota: o.Quota}
+	e.defragmenter.garbage = garbage{minGrowth: memTables * o.MemTableSize, quota: o.Quota}
 	e.scale.turn = make(chan struct{}, 1)
 	e.debts.memTable = o.MemTableSize
 	e.warnings.log = o.Log
