@@ -48,6 +48,15 @@ no_false_warning() {
 	same "$(grep -E 'chmod|file permission|unrecognized' <<<"$log")" "" "the warnings"
 }
 
+# Other parts use the node meanwhile, so the drain only checks whether it may evict this pod.
+drain_accepts() {
+	local node
+	node=$(kubectl get pod my-cairn-0 -o 'jsonpath={.spec.nodeName}')
+	kubectl label pod my-cairn-0 drained=yes
+	contains "$(kubectl drain "$node" --pod-selector drained=yes --dry-run=client 2>&1)" \
+		"drained (dry run)" "the output of the drain"
+}
+
 # For one hour after the installation, an empty pod may found the cluster again.
 closed_after_a_loss() {
 	lose_from 0
@@ -57,5 +66,6 @@ closed_after_a_loss() {
 check "without its hooks, the release serves nobody without a user" closed_without_hooks
 check "the pod does not warn of the files that the chart gives it" no_false_warning
 check "undo works in the pod, also for more than fits into its memory" large_undo
+check "kubectl drain needs no flag for the pod" drain_accepts
 check "helm upgrade --wait adds backups" add_backups
 check "a cluster that is founded again is not open" closed_after_a_loss
