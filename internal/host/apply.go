@@ -95,7 +95,9 @@ func (h *Host) apply(
 			}
 			return answers, broken
 		}
-		h.observeApply(entries[:n], time.Since(began))
+		took := time.Since(began)
+		h.observeApply(entries[:n], took)
+		h.shared.ApplyTook(took)
 		report.View = h.publish(entries[:n], eff)
 		report.Conf = append(report.Conf, eff.Conf...)
 		report.Leases = append(report.Leases, eff.Leases...)

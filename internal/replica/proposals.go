@@ -115,6 +115,14 @@ func (p *Proposals) noteApplied(now time.Duration, entries int, bytes int64) {
 	p.turns.Applied(now, entries, bytes)
 }
 
+// ApplyTook tells the turns how long the applier has needed for some entries. Any goroutine may
+// call it.
+func (p *Proposals) ApplyTook(took time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.turns.Worked(took)
+}
+
 // StepTook tells the turns how long the disk has needed for a step of a Write. Any goroutine may
 // call it.
 func (p *Proposals) StepTook(s *Step, took time.Duration) {

@@ -17,6 +17,9 @@ const (
 	// In a log that is in use, a write waits for the sync under way, and then for its own. It may
 	// take twice as long, as it may for the distance.
 	syncsPerTrip = 4
+	// A write is received, replicated, logged and applied. Only the applier never waits for a disk
+	// or a peer, so its time stands for the work of each of these stages.
+	stages = 4
 )
 
 // Log is the queue before the replicated log. It times one write after the other, and sets its
@@ -30,6 +33,9 @@ type Log struct {
 	distance time.Duration
 	reported time.Duration // the last argument of Apart
 	syncs    syncLatency
+	// wait is the part of a trip that no work explains. Only it shows the disks of other members.
+	wait time.Duration
+	work time.Duration // of all stages in the last trip
 
 	// The present trip. It has ended when timed is nil again.
 	timing  bool
@@ -39,6 +45,7 @@ type Log struct {
 	own     int64 // cost under way at the start
 	entries int   // that were applied meanwhile, those of all members
 	bytes   int64
+	applier time.Duration // that it has needed for them
 }
 
 // NewLog returns an empty queue with a Limit.
@@ -54,28 +61,32 @@ func (l *Log) Apart(trip time.Duration) {
 
 // Synced tells of a sync with entries. The window follows a change of the latency at once, so that
 // the throughput stays. To grow by trips would take longer than clients wait on a slow disk.
+// Syncs that are shorter than the work change nothing: busy processors make their times jump.
 func (l *Log) Synced(s Sync) {
-	before := max(syncsPerTrip*l.syncs.confirmed, Slack)
+	before := max(syncsPerTrip*l.syncs.confirmed, l.work, Slack)
 	l.syncs = l.syncs.after(s)
-	l.resize(max(syncsPerTrip*l.syncs.confirmed, Slack), before)
+	l.resize(max(syncsPerTrip*l.syncs.confirmed, l.work, Slack), before)
 }
+
+// Worked tells how long the applier has needed for some entries. Call it before Applied.
+func (l *Log) Worked(took time.Duration) { l.applier += took }
 
 func (l *Log) resize(by, over time.Duration) {
 	l.Window = min(max(scale(l.Window, by, over), minWindow), maxWindow)
 }
 
-// target returns how long a write may take under load. Only the idle time shows the disks of the
-// other members, so what it has beyond Slack may be a sync, too.
+// target returns how long a write may take under load. What the wait has beyond the distance and
+// Slack may be the sync of another member.
 func (l *Log) target() time.Duration {
-	sync := max(l.syncs.confirmed, l.idle-l.distance-Slack)
-	return Slack + max(2*l.idle, 2*l.distance+syncsPerTrip*sync)
+	sync := max(l.syncs.confirmed, l.wait-l.distance-Slack)
+	return Slack + max(2*l.idle, 2*l.wait, 2*l.distance+syncsPerTrip*sync)
 }
 
 // Sent tells that raft has got the calls that were started, and that c is the last of them.
 func (l *Log) Sent(now time.Duration, c *Call) {
 	if !l.timing && c.lane != nil {
 		l.timing, l.timed, l.began, l.limited = true, c, now, l.root.waiting > 0
-		l.own, l.entries, l.bytes = l.inTurn+l.passing, 0, 0
+		l.own, l.entries, l.bytes, l.applier = l.inTurn+l.passing, 0, 0, 0
 	}
 }
 
@@ -98,13 +109,15 @@ func (l *Log) Applied(now time.Duration, entries int, bytes int64) {
 	took := max(now-l.began, 1)
 	// A trip under load says nothing about the idle log. If it counted, the members would take each
 	// other's queues for distance, and raise their windows without end.
-	work := max(l.own, l.bytes)
-	switch {
-	case l.entries == 1 || work <= quiet:
+	cost := max(l.own, l.bytes, quiet)
+	if l.entries == 1 || cost == quiet {
 		l.idle = max(l.idle, took-Slack)
-	case l.entries <= quietEntries:
-		l.idle = max(l.idle, took-scale(Slack, work, quiet))
 	}
+	l.work = stages * l.applier
+	if l.entries <= quietEntries || cost == quiet {
+		l.wait = max(l.wait, took-l.work-scale(Slack, cost, quiet))
+	}
+	l.wait = max(0, min(l.wait, took-l.work))
 	l.idle, l.distance = min(l.idle, took), min(l.distance, took)
 	target := min(max(l.target(), took/2), 2*took)
 	if target < took || l.limited {

@@ -15,6 +15,8 @@ type cluster struct {
 	rate    int64
 	cost    int64
 	now     time.Duration
+	// applying is the percentage of the work that the applier does.
+	applying time.Duration
 }
 
 func newCluster(members int, idle time.Duration, rate, cost int64) *cluster {
@@ -46,6 +48,7 @@ func (c *cluster) trips(n int) (took time.Duration, used float64) {
 			for _, x := range sent[i] {
 				l.Done(x)
 			}
+			l.Worked(work * c.applying / 100)
 			l.Applied(c.now, entries, int64(entries)*(c.cost-Change))
 		}
 	}
@@ -127,5 +130,30 @@ func TestASlowReadIsNoDistance(t *testing.T) {
 // One large call of each member is more than quiet, but no smaller window can shorten its trip.
 func TestLargeValuesOnAllMembersDoNotHideTheLatency(t *testing.T) {
 	_, used := newCluster(3, 200*time.Millisecond, 50e6, 500_000).trips(50)
+	require.Greater(t, used, 0.4)
+}
+
+// Few entries with a long trip look like the slow disks of other members, but for the applier.
+func TestExpensiveCallsAreNoLatency(t *testing.T) {
+	c := newCluster(3, time.Millisecond, 10e6, 800_000)
+	c.applying = 30
+	first, _ := c.trips(1)
+	took, _ := c.trips(50)
+	require.Equal(t, first, took, "each member still sends one call at a time")
+
+	l := c.members[0]
+	l.wait = time.Second // as after a stall
+	c.trips(1)
+	require.Zero(t, l.wait)
+	for range 2 {
+		l.Synced(Sync{Entries: 1, Bytes: c.cost, Took: took / 10})
+	}
+	require.EqualValues(t, minWindow, l.Window, "the syncs are not what takes the time")
+}
+
+func TestSomeWorkDoesNotHideTheLatency(t *testing.T) {
+	c := newCluster(3, 200*time.Millisecond, 50e6, 500_000)
+	c.applying = 100 / stages
+	_, used := c.trips(50)
 	require.Greater(t, used, 0.4)
 }
