@@ -314,7 +314,12 @@ func TestSteadyCallsDoNotKeepASessionOnASickMember(t *testing.T) {
 				grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc,
 					c *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption,
 				) (grpc.ClientStream, error) {
-					defer func() { between <- struct{}{} }()
+					defer func() {
+						select {
+						case between <- struct{}{}:
+						case <-t.Context().Done(): // nobody receives, and Close waits for this call
+						}
+					}()
 					return open(ctx, d, c, method, o...)
 				})}})
 			require.NoError(t, err)
