@@ -157,3 +157,57 @@ func TestSomeWorkDoesNotHideTheLatency(t *testing.T) {
 	_, used := c.trips(50)
 	require.Greater(t, used, 0.4)
 }
+
+// oneTrip times a small write. Meanwhile the log applies entries of the given cost in all, and the
+// applier reports each of its parts.
+func oneTrip(l *Log, took time.Duration, entries int, cost int64, parts ...time.Duration) {
+	x := call("modest", "", Change)
+	l.Add(x)
+	l.Sent(0, x)
+	for _, part := range parts {
+		l.Worked(part)
+	}
+	l.Done(x)
+	l.Applied(took, entries, cost-int64(entries)*Change)
+}
+
+func TestAllPartsOfTheApplierAreWork(t *testing.T) {
+	const took, half = time.Second, time.Second / stages / 2
+	l := new(NewLog(1 << 40))
+	oneTrip(l, took, 3, 2*quiet, half, half)
+	require.Equal(t, Slack, l.target())
+}
+
+func TestWorkAndSizeTogetherExplainATrip(t *testing.T) {
+	l := new(NewLog(1 << 40))
+	oneTrip(l, 20*Slack, 3, 10*quiet, 10*Slack/stages)
+	require.Equal(t, Slack, l.target())
+}
+
+func TestManySmallWritesShowTheDisksOfOthers(t *testing.T) {
+	const sync = 300 * time.Millisecond
+	l := new(NewLog(1 << 40))
+	oneTrip(l, sync+2*Slack, 10*quietEntries, quiet)
+	require.Equal(t, Slack+syncsPerTrip*sync, l.target())
+}
+
+func TestLargeValuesShowAShortWait(t *testing.T) {
+	l := new(NewLog(1 << 40))
+	oneTrip(l, 3*Slack, 3, 2*quiet) // their size explains two thirds
+	require.EqualValues(t, firstWindow, l.Window)
+}
+
+func TestTheDistanceIsNoSync(t *testing.T) {
+	const far = 70 * time.Millisecond
+	l := new(NewLog(1 << 40))
+	l.Apart(far)
+	oneTrip(l, far, 1, Change)
+	require.Equal(t, Slack+2*far, l.target())
+}
+
+// Otherwise a noisy client would find the largest window after each calm period.
+func TestTripsWidenTheWindowOnlyWhileCallsWait(t *testing.T) {
+	l := new(NewLog(1 << 40))
+	oneTrip(l, time.Millisecond, 1, Change)
+	require.EqualValues(t, firstWindow, l.Window)
+}
