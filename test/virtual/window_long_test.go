@@ -109,6 +109,9 @@ func TestWindowOnSlowDisks(t *testing.T) {
 		{Syncs: syncs(2, 300), Value: 1e6, Rate: 6, Voters: 1},
 		{Syncs: syncs(2, 300), Value: 100e3, Rate: 20, OneMember: true, QuickDisk: true},
 		{Syncs: syncs(2, 20), Value: 100e3, Rate: 400, OneMember: true, QuickDisk: true},
+		{Syncs: syncs(2, 300), Value: 10e3, Rate: 150, QuickDisk: true},
+		{Syncs: syncs(2, 300), Value: 40e3, Rate: 100, QuickDisk: true, Voters: 5},
+		{Syncs: syncs(2, 50), Value: 10e3, Rate: 1800, QuickDisk: true},
 	} {
 		t.Run(fmt.Sprint(i), l.compare)
 	}

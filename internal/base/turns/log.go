@@ -33,7 +33,7 @@ type Log struct {
 	distance time.Duration
 	reported time.Duration // the last argument of Apart
 	syncs    syncLatency
-	// wait is the part of a trip that no work explains. Only it shows the disks of other members.
+	// wait is the part of a trip that no work explains. It shows the disks of other members.
 	wait time.Duration
 	work time.Duration // of all stages in the last trip
 
@@ -46,6 +46,7 @@ type Log struct {
 	entries int   // that were applied meanwhile, those of all members
 	bytes   int64
 	applier time.Duration // that it has needed for them
+	pauses  commitPauses
 }
 
 // NewLog returns an empty queue with a Limit.
@@ -65,6 +66,7 @@ func (l *Log) Apart(trip time.Duration) {
 func (l *Log) Synced(s Sync) {
 	before := max(syncsPerTrip*l.syncs.confirmed, l.work, Slack)
 	l.syncs = l.syncs.after(s)
+	l.pauses.ownSync = max(l.pauses.ownSync, s.Took)
 	l.resize(max(syncsPerTrip*l.syncs.confirmed, l.work, Slack), before)
 }
 
@@ -78,7 +80,8 @@ func (l *Log) resize(by, over time.Duration) {
 // target returns how long a write may take under load. What the wait has beyond the distance and
 // Slack may be the sync of another member.
 func (l *Log) target() time.Duration {
-	sync := max(l.syncs.confirmed, l.wait-l.distance-Slack)
+	slower := l.pauses.beyond(l.distance + Slack)
+	sync := max(l.syncs.confirmed+slower, l.wait-l.distance-Slack)
 	return Slack + max(2*l.idle, 2*l.wait, 2*l.distance+syncsPerTrip*sync)
 }
 
@@ -87,6 +90,7 @@ func (l *Log) Sent(now time.Duration, c *Call) {
 	if !l.timing && c.lane != nil {
 		l.timing, l.timed, l.began, l.limited = true, c, now, l.root.waiting > 0
 		l.own, l.entries, l.bytes, l.applier = l.inTurn+l.passing, 0, 0, 0
+		l.pauses = commitPauses{since: now, ownSync: l.syncs.last.Took}
 	}
 }
 
@@ -100,9 +104,14 @@ func (l *Log) Done(c *Call) {
 
 // Applied tells that entries were applied. Call it after Done for the calls among them.
 func (l *Log) Applied(now time.Duration, entries int, bytes int64) {
+	if !l.timing {
+		return
+	}
+	bytes += int64(entries) * Change
 	l.entries += entries
-	l.bytes += bytes + int64(entries)*Change
-	if !l.timing || l.timed != nil {
+	l.bytes += bytes
+	l.pauses = l.pauses.after(now, stages*l.applier, bytes)
+	if l.timed != nil {
 		return
 	}
 	l.timing = false
