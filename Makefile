@@ -63,7 +63,7 @@ fuzz-long: ## divide a longer time among all fuzz targets (FUZZMINUTES=30)
 .PHONY: long
 long: ## run the slow tests that start no process
 	GO=$(GO) test/long.sh
-	$(GO) test -tags long ./test/virtual
+	$(GO) test -tags long -timeout 60m ./test/virtual
 # The simulator on all processors: planted defects, harsh plans, live runs, and SEEDS seeds from SEED on.
 sim: ## run the simulator (SEEDS=2000, SEED=1)
 	GO=$(GO) test/sim/run.sh $(if $(SEEDS),-sim.seeds $(SEEDS)) $(if $(SEED),-sim.seed $(SEED))
