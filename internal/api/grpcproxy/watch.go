@@ -18,6 +18,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/watch/prompt"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // watchStream is the watch stream of one client. One goroutine reads requests, one sends
@@ -178,6 +179,8 @@ func (s *watchStream) create(q *pb.WatchCreateRequest) {
 	case s.watchers == nil: // the stream has ended
 		s.mu.Unlock()
 		return
+	case q.StartRevision < 0:
+		refusal = wire.ErrCompacted.Error()
 	case len(q.RangeEnd) > 0 && string(q.RangeEnd) != "\x00" &&
 		bytes.Compare(q.Key, q.RangeEnd) >= 0:
 		refusal = "mvcc: watcher range is empty"

@@ -203,3 +203,21 @@ func TestFewLargeResponsesFillTheQueue(t *testing.T) {
 		require.EqualValues(t, queueSlots/queueLength, slotsFor(events))
 	}
 }
+
+// A member checks the revision first, and so does etcd.
+func TestANegativeRevisionIsTheFirstReasonToRefuse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, c, _ := sharedWatch(t)
+		c.watch("other") // it gets the ID 1
+		c.read()
+		for _, q := range []*pb.WatchCreateRequest{
+			{Key: []byte("z"), RangeEnd: []byte("a"), StartRevision: -1},
+			{Key: []byte("z"), WatchId: 1, StartRevision: -1},
+		} {
+			c.requests <- &pb.WatchRequest{
+				RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: q}}
+			require.Equal(t, "etcdserver: mvcc: required revision has been compacted",
+				(<-c.responses).CancelReason)
+		}
+	})
+}
