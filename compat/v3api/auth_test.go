@@ -123,6 +123,15 @@ func (r *authRun) end(key []byte) []byte {
 	return []byte(r.pick("a", "b", "c", "d", "e", "zz"))
 }
 
+// endFrom returns no end that is before the key: see TestPermissionForAReversedRange.
+func (r *authRun) endFrom(key []byte) []byte {
+	end := r.end(key)
+	if string(end) > "\x00" && string(end) < string(key) {
+		return key
+	}
+	return end
+}
+
 func (r *authRun) lease() int64 { return int64(1 + r.rnd.IntN(4)) }
 
 func (r *authRun) hashOf(password string) string {
@@ -204,7 +213,7 @@ func (r *authRun) manage() (method string, q, resp proto.Message) {
 
 func (r *authRun) rangeRequest() *pb.RangeRequest {
 	key := r.key()
-	return &pb.RangeRequest{Key: key, RangeEnd: r.end(key), Serializable: r.one(3),
+	return &pb.RangeRequest{Key: key, RangeEnd: r.endFrom(key), Serializable: r.one(3),
 		CountOnly: r.one(5)}
 }
 
@@ -218,7 +227,7 @@ func (r *authRun) putRequest() *pb.PutRequest {
 
 func (r *authRun) deleteRequest() *pb.DeleteRangeRequest {
 	key := r.key()
-	return &pb.DeleteRangeRequest{Key: key, RangeEnd: r.end(key), PrevKv: r.one(3)}
+	return &pb.DeleteRangeRequest{Key: key, RangeEnd: r.endFrom(key), PrevKv: r.one(3)}
 }
 
 func (r *authRun) ops(depth int) (out []*pb.RequestOp) {
@@ -246,7 +255,7 @@ func (r *authRun) txnRequest(depth int) *pb.TxnRequest {
 	q := &pb.TxnRequest{Success: r.ops(depth), Failure: r.ops(depth)}
 	if r.one(2) {
 		key := r.key()
-		q.Compare = append(q.Compare, &pb.Compare{Key: key, RangeEnd: r.end(key),
+		q.Compare = append(q.Compare, &pb.Compare{Key: key, RangeEnd: r.endFrom(key),
 			Target: pb.Compare_CREATE, Result: pb.Compare_GREATER,
 			TargetUnion: &pb.Compare_CreateRevision{CreateRevision: 0}})
 	}
@@ -292,7 +301,7 @@ func (r *authRun) watch(who string, tokens [2]string) {
 	if r.one(10) {
 		key = nil
 	}
-	q := &pb.WatchCreateRequest{Key: key, RangeEnd: r.end(key),
+	q := &pb.WatchCreateRequest{Key: key, RangeEnd: r.endFrom(key),
 		StartRevision: int64(r.rnd.IntN(3) - 1)}
 	var got [2]answer
 	for i, s := range r.sides {
