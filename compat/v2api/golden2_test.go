@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/cairn-kv/cairn/compat/process"
@@ -87,6 +88,15 @@ func (r *run) begin() error {
 	}
 	r.gen.member = id[1]
 	return r.count.begin()
+}
+
+func TestALongFirstRequestReachesBothServers(t *testing.T) {
+	q := &request{method: "PUT", target: "/v2/keys/k?value=" + strings.Repeat("v", 5000)}
+	servers := start(t)
+	etcd, cairn, err := servers.do(q)
+	if err != nil || etcd.status != 201 || cairn.status != 201 {
+		t.Fatal(etcd, cairn, err)
+	}
 }
 
 func TestRandomRequests(t *testing.T) {

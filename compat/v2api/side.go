@@ -81,14 +81,25 @@ func cut(s string) string {
 	return fmt.Sprintf("%s ... (%d bytes)", s[:most], len(s))
 }
 
+// connect begins a connection with a short request. etcd looks for the protocol in the first 4 KiB
+// of a connection, and closes it if the first line is longer.
+func (s *side) connect() (err error) {
+	s.conn, s.in, err = dial(s.server.Addr)
+	if err != nil {
+		return err
+	}
+	_, err = s.ask(&request{method: http.MethodGet, target: "/version"})
+	return err
+}
+
 // do sends a request and reads the whole response. If the server has closed the connection after an
 // idle time or an error, do uses a new one.
 func (s *side) do(q *request) (*answer, error) {
 	for {
 		fresh := s.conn == nil
 		if fresh {
-			var err error
-			if s.conn, s.in, err = dial(s.server.Addr); err != nil {
+			err := s.connect()
+			if err != nil {
 				return nil, err
 			}
 		}
