@@ -28,13 +28,18 @@ func (h *history) addToRuns(c Change) {
 	}
 }
 
-func (h *history) authorOf(revision int64, key string, deleted bool) string {
+// describeRequest returns the user and the time that the members have recorded for a request.
+func (h *history) describeRequest(revision int64, key string, deleted bool) *Revision {
 	r := &Revision{Revision: revision, Put: keySpan{Keys: 1, First: []byte(key)}}
 	if deleted {
 		r.Deleted, r.Put = r.Put, keySpan{}
 	}
 	h.describe(r)
-	return r.User
+	return r
+}
+
+func (h *history) authorOf(revision int64, key string, deleted bool) string {
+	return h.describeRequest(revision, key, deleted).User
 }
 
 // advise offers the last runs. The command for the deletion is the last line.
@@ -55,7 +60,7 @@ func (h *history) advise() {
 		h.Note("%s", h.noUndo)
 	case h.deletion.key != "":
 		if deletions != nil && deletions[0].First < h.deletion.began {
-			h.Note("The last deletion is a part of a run: %s.", describeRun(deletions[0]))
+			h.Note("The last deletion is a part of a run: %s.", h.describeRun(deletions[0]))
 		}
 		h.Note("To undo the last deletion: %s", h.objectAdvice())
 	case deletions == nil:
@@ -69,20 +74,22 @@ func (h *history) advise() {
 func (h *history) offer(run undo.Run, noun string) {
 	largest, _ := h.runs.Largest(run.Kind) // a program may have gone on after the mistake
 	if largest.Keys > run.Keys {
-		h.Note("The largest %s: %s.", noun, describeRun(largest))
+		h.Note("The largest %s: %s.", noun, h.describeRun(largest))
 		h.Note("To undo the largest %s: %s", noun, h.commandFor(largest))
 	}
-	h.Note("The last %s: %s.", noun, describeRun(run))
+	h.Note("The last %s: %s.", noun, h.describeRun(run))
 	h.Note("To undo the last %s: %s", noun, h.commandFor(run))
 }
 
-func describeRun(run undo.Run) string {
+func (h *history) describeRun(run undo.Run) string {
+	// The row of this request shows the recorded time, which is more exact than that of the change.
+	first := h.describeRequest(run.First, run.Key, run.Kind == undo.Deletion)
 	text := layout.Counted(run.Keys, "key") + " in " + layout.Counted(run.Requests, "request")
 	if run.User != "" {
 		text += " by " + layout.Shown(run.User)
 	}
 	text += fmt.Sprint(", from revision ", run.First)
-	if began := cmp.Or(run.Began, run.Ended); !began.IsZero() {
+	if began := cmp.Or(first.Time, run.Began, run.Ended); !began.IsZero() {
 		text += ", at " + began.UTC().Format(time.DateTime) + " UTC"
 	} else if run.Requests > 1 {
 		text += ". Their times are not known, so check that they are one mistake"
