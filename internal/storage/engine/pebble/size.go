@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -50,8 +52,8 @@ func (e *Engine) sizes() (_ engine.Sizes, dead int64) {
 		for i := range m.Levels {
 			s.inUse += m.Levels[i].TablesSize
 		}
-		if n, err := e.db.EstimateDiskUsage([]byte{byte(engine.Index)},
-			[]byte{byte(engine.Index) + 1}); err == nil {
+		n, err := e.tableBytes(bounds{[]byte{byte(engine.Index)}, []byte{byte(engine.Index) + 1}})
+		if err == nil {
 			s.inUse = max(0, s.inUse-int64(n))
 		}
 		s.dead = min(s.inUse, e.deadBytes())
@@ -59,6 +61,20 @@ func (e *Engine) sizes() (_ engine.Sizes, dead int64) {
 	}
 	pending := s.pending.Load()
 	return engine.Sizes{Total: s.total + pending, InUse: s.inUse + pending}, s.dead
+}
+
+// tableBytes estimates how many bytes of the tables belong to a range. It does not call
+// EstimateDiskUsage: in Pebble 2.1, that method writes cached sums without a lock, which is a data
+// race with the compaction picker.
+func (e *Engine) tableBytes(b bounds) (size uint64, _ error) {
+	levels, err := e.db.SSTables(pebble.WithKeyRangeFilter(b.lo, b.hi),
+		pebble.WithApproximateSpanBytes())
+	for _, tables := range levels {
+		for i := range tables {
+			size += tables[i].ApproximateSpanBytes
+		}
+	}
+	return size, err
 }
 
 // Compression returns the stored bytes for each byte of the records, at most 1. It leaves out the

@@ -77,7 +77,7 @@ func (e *Engine) weighTables(ctx context.Context) error {
 	}
 	defer e.leave()
 	all := bounds{[]byte{byte(engine.Key)}, *hi}
-	size, err := e.db.EstimateDiskUsage(all.lo, all.hi)
+	size, err := e.tableBytes(all)
 	if err != nil {
 		return e.wrap("weigh", err)
 	}
@@ -107,7 +107,8 @@ func (e *Engine) weighTables(ctx context.Context) error {
 // sample returns the bytes of the tables in a range, and which share of them is live records. It
 // stops after limit bytes of these. A share, unlike a sum, also holds for compressed tables.
 func (e *Engine) sample(b bounds, limit int) (size uint64, share float64, err error) {
-	if size, err = e.db.EstimateDiskUsage(b.lo, b.hi); err != nil {
+	size, err = e.tableBytes(b)
+	if err != nil {
 		return 0, 0, err
 	}
 	it, err := e.db.NewIter(&pebble.IterOptions{LowerBound: b.lo, UpperBound: b.hi})
@@ -149,7 +150,7 @@ func (e *Engine) deadBytes() int64 {
 	if w == nil {
 		return 0
 	}
-	size, err := e.db.EstimateDiskUsage(w.lo, w.hi)
+	size, err := e.tableBytes(w.bounds)
 	if err != nil {
 		return 0
 	}
