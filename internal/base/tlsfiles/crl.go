@@ -71,7 +71,7 @@ func revokedSerials(der []byte) (serials []*big.Int, err error) {
 		}
 		return serials, nil
 	}
-	old, oldErr := x509.ParseDERCRL(der) //nolint:staticcheck // no other parser reads version 1
+	old, oldErr := x509.ParseDERCRL(der) //lint:ignore SA1019 no other parser reads version 1
 	if oldErr != nil || old.TBSCertList.Version != 0 {
 		return nil, err
 	}
