@@ -34,12 +34,14 @@ type Processors struct {
 	timeout time.Duration
 	start   time.Time
 
-	mu    sync.Mutex
-	queue turns.Queue
+	mu       sync.Mutex
+	queue    turns.Queue
+	lastTurn time.Time // when a waiting read has last got its turn
 }
 
-// NewProcessors returns a queue in which a read waits for at most timeout. It leaves one slot of
-// Go's scheduler to all other work: see docs/decisions/0005.
+// NewProcessors returns a queue in which a read fails only if no waiting read gets its turn for
+// timeout, as when a disk hangs. A queue that is only long fails no read, because etcd serves them
+// all. It leaves one slot of Go's scheduler to all other work: see docs/decisions/0005.
 func NewProcessors(timeout time.Duration) *Processors {
 	seats := int64(max(runtime.GOMAXPROCS(0)-1, 1))
 	return &Processors{timeout: timeout, start: time.Now(),
@@ -77,15 +79,23 @@ func (p *Processors) Enter(ctx context.Context, who turns.Who, cost int64) (*tur
 	p.mu.Unlock()
 	timer := time.NewTimer(p.timeout)
 	defer timer.Stop()
-	select {
-	case <-started:
-		return c, nil
-	case <-ctx.Done():
-		p.Leave(c)
-		return nil, ctx.Err()
-	case <-timer.C:
-		p.Leave(c)
-		return nil, wire.ErrTimeout
+	for {
+		select {
+		case <-started:
+			return c, nil
+		case <-ctx.Done():
+			p.Leave(c)
+			return nil, ctx.Err()
+		case <-timer.C:
+		}
+		p.mu.Lock()
+		remaining := time.Until(p.lastTurn.Add(p.timeout))
+		p.mu.Unlock()
+		if remaining <= 0 {
+			p.Leave(c)
+			return nil, wire.ErrTimeout
+		}
+		timer.Reset(remaining)
 	}
 }
 
@@ -95,6 +105,7 @@ func (p *Processors) Leave(c *turns.Call) {
 	defer p.mu.Unlock()
 	p.queue.Done(c)
 	for next := p.queue.Next(); next != nil; next = p.queue.Next() {
+		p.lastTurn = time.Now()
 		close(next.Owner.(chan struct{}))
 	}
 }

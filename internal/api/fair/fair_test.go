@@ -3,6 +3,7 @@ package fair
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,5 +65,41 @@ func TestAWaitEndsWithItsCallerOrInTime(t *testing.T) {
 		require.Equal(t, wire.ErrTooManyRequests, p.Run(t.Context(), who, Seat, never))
 		p.Leave(first)
 		require.NoError(t, p.Run(t.Context(), who, Seat, func() {}))
+	})
+}
+
+// etcd serves a burst of lists, however long that takes.
+func TestReadsDoNotTimeOutWhileTheQueueMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := oneProcessor()
+		var readers sync.WaitGroup
+		for range 10 {
+			readers.Go(func() {
+				assert.NoError(t, p.Run(t.Context(), Sender("ann", ""), Seat,
+					func() { time.Sleep(p.timeout - time.Second) }))
+			})
+		}
+		readers.Wait()
+	})
+}
+
+func TestAReadTimesOutAfterTheQueueHasStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, who, began := oneProcessor(), Sender("ann", ""), time.Now()
+		first, err := p.Enter(t.Context(), who, Seat)
+		require.NoError(t, err)
+		go func() { // this read hangs, as on a broken disk
+			_, err := p.Enter(t.Context(), who, Seat)
+			assert.NoError(t, err)
+		}()
+		synctest.Wait()
+		time.AfterFunc(time.Second, func() { p.Leave(first) })
+		time.AfterFunc(2*time.Second, func() { // a short read passes, and does not move the queue
+			assert.NoError(t, p.Run(t.Context(), Sender("bob", ""), 1000, func() {}))
+		})
+		_, err = p.Enter(t.Context(), who, Seat)
+		require.Equal(t, wire.ErrTimeout, err)
+		require.Equal(t, time.Second+p.timeout, time.Since(began))
+		require.Zero(t, p.Stats().Waiting)
 	})
 }

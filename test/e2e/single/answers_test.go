@@ -150,7 +150,7 @@ func TestLargeAnswersTakeTurns(t *testing.T) {
 				}
 				got.Add(n)
 				if s := resp.Trailer.Get("Grpc-Status"); s != "0" && name != "json" {
-					t.Errorf("status %q", s)
+					t.Errorf("status %q, headers %v", s, resp.Header)
 				}
 			})
 		}
