@@ -26,12 +26,22 @@ first() { curl -s "$P/v2/config/local/proxy" | jq -r '.endpoints[0]'; }
 start m2
 
 step "step 3: all stop"
+# The answer of P depends on its timers: it may try m2 again, or refresh its list, between two
+# requests. So a second proxy, whose timers do not expire during the test, shows the exact answers.
+free_port
+client[slow]=http://127.0.0.1:$port
+launch slow --proxy on --data-dir "$dir/slow" --listen-client-urls "${client[slow]}" --initial-cluster "$cluster" \
+	--proxy-failure-wait 3600000 --proxy-refresh-interval 3600000
+lists_all() { [ "$(P=${client[slow]} endpoints)" = "$all" ]; }
+eventually lists_all || fail "the second proxy does not find the members"
 stop m1 m2 m3
 K=$KP get /x
-want 502
-[[ $(field .message) == "httpproxy: unable to get response from "*" endpoint(s)" ]] || fail "$body"
-K=$KP get /x
+[[ $status == 50[23] ]] || fail "status $status: $body"
+K=${client[slow]}/v2/keys get /x
+want 502 .message "httpproxy: unable to get response from 3 endpoint(s)"
+K=${client[slow]}/v2/keys get /x
 want 503 .message "httpproxy: zero endpoints currently available"
+stop slow
 
 step "step 4: they start, and it works again"
 start m1 m2 m3
