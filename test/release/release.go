@@ -27,6 +27,7 @@ var All = []Release{
 	{"0.3.0", "6b716841"},
 	{"0.4.0", "3568acf4"},
 	{"0.5.0", "b7d925e0"},
+	{"0.6.0", "fdaa14e8"},
 }
 
 // Commits are the commits of All.
