@@ -56,7 +56,7 @@ function instant(text: string): Hit[] {
 
 export function Search() {
   const [text, setText] = useState("");
-  const [keys, setKeys] = useState<Hit[]>([]);
+  const [keys, setKeys] = useState<Bytes[]>([]);
   const [deep, setDeep] = useState<Deep | undefined>();
   const [active, setActive] = useState(0);
   const stop = useRef<AbortController | undefined>(undefined);
@@ -74,7 +74,7 @@ export function Search() {
     const ended = new AbortController();
     const timer = setTimeout(() => {
       inspect<KeysPage>("keys", { ...range(typed(text)), limit: 8 }, ended.signal).then(
-        (page) => setKeys((page.rows ?? []).map((r) => keyHit(fromBase64(r.key)))),
+        (page) => setKeys((page.rows ?? []).map((r) => fromBase64(r.key))),
         () => setKeys([]), // the other hits stay useful
       );
     }, 80);
@@ -114,7 +114,9 @@ export function Search() {
     }
   };
 
-  const hits = deep ? deep.hits : text ? [...keys, ...instant(text)] : instant("");
+  // Until the member responds, the keys are those of an earlier text. Enter must not open one that no longer matches.
+  const keyHits = keys.filter((k) => k.startsWith(typed(text))).map((k) => keyHit(k));
+  const hits = deep ? deep.hits : text ? [...keyHits, ...instant(text)] : instant("");
   const key = (e: KeyboardEvent) => {
     if (e.key === "ArrowDown") setActive(Math.min(hits.length - 1, active + 1));
     else if (e.key === "ArrowUp") setActive(Math.max(0, active - 1));

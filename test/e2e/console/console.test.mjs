@@ -74,6 +74,17 @@ test("search finds a key by the beginning of its name", async () => {
   assert.match(await value(page), /replicas: 3/);
 });
 
+test("search drops the keys of an earlier text before the member responds", async () => {
+  const page = await open("overview");
+  await page.getByRole("heading", { name: /^Works/ }).waitFor();
+  await page.keyboard.press("Control+k");
+  await page.keyboard.insertText("app/checkout/");
+  await page.locator(".hits").getByText("app/checkout/config").waitFor();
+  await page.route("**/inspect/keys", () => {}); // a slow member: the next request gets no response
+  await Promise.all([page.waitForRequest("**/inspect/keys"), page.keyboard.type("r")]);
+  assert.deepEqual(await page.locator(".hits .key").allTextContents(), ["app/checkout/rules.yaml"]);
+});
+
 test("an edit is one new version, and the lease stays", async () => {
   const { ID } = await call("v3/lease/grant", { TTL: 600 });
   await put("leased", "old", ID);
