@@ -16,14 +16,19 @@ import (
 // old and the new tables both need disk space.
 const stepBytes = 64 << 20
 
+// stepTables is the largest number of tables in one step. Other merges and Close wait for a step,
+// and on a slow disk each table takes time, however small it is.
+const stepTables = 1024
+
 // maxSettle is the largest number of new tables that wait to be moved. Pebble itself merges the
 // others later.
 const maxSettle = 64
 
 // defragmenter merges tables in the background, in one goroutine while there is work. New tables of
 // records that overlap no other table are moved down at once. Deletions of records are merged down
-// when they are dense, or when the database has grown. On request, all tables are merged down to
-// the lowest level, so that deleted and overwritten data uses no disk space any more.
+// when they are dense, or when the database has grown. Small tables are joined when they are many.
+// On request, all tables are merged down to the lowest level, so that deleted and overwritten data
+// uses no disk space any more.
 type defragmenter struct {
 	mu      sync.Mutex
 	fresh   []bounds // tables of new records, made by flushes
@@ -54,7 +59,11 @@ type bounds struct {
 }
 
 func boundsOf(t *pebble.TableInfo) bounds {
-	return bounds{slices.Clone(t.Smallest.UserKey), append(slices.Clone(t.Largest.UserKey), 0)}
+	b := bounds{slices.Clone(t.Smallest.UserKey), slices.Clone(t.Largest.UserKey)}
+	if !t.Largest.IsExclusiveSentinel() {
+		b.hi = append(b.hi, 0)
+	}
+	return b
 }
 
 // allKeys are the bounds of all spaces.
@@ -98,7 +107,7 @@ func (e *Engine) settle(tables []pebble.TableInfo) {
 	t.garbage.deleting = false
 	for i := range tables {
 		switch b := boundsOf(&tables[i]); {
-		case len(b.lo) == 0 || b.lo[0] != byte(engine.Key):
+		case len(b.lo) == 0 || b.lo[0] != byte(engine.Key) || isMarker(&tables[i]):
 		case !e.splitter.add(b):
 			t.garbage.add(b)
 			t.garbage.flushed += tables[i].Size
@@ -106,7 +115,7 @@ func (e *Engine) settle(tables []pebble.TableInfo) {
 			t.fresh = append(t.fresh, b)
 		}
 	}
-	if len(t.fresh) > 0 || t.garbage.deleted.hi != nil {
+	if len(tables) > 0 { // pebble.Open reports a flush without tables, before e.db is set
 		t.again = true
 		e.startDefragmenter()
 	}
@@ -172,19 +181,28 @@ func (e *Engine) runDefragmenter(ctx context.Context) {
 			return
 		}
 		e.moveFresh(ctx)
-		if b.hi == nil {
-			continue
-		}
-		err := e.merge(ctx, b, run == nil)
-		if err != nil {
-			e.defragmenter.putOff(b)
-		} else {
-			e.weighAgain(ctx)
+		err := e.mergeDeletions(ctx, b, run == nil)
+		if err == nil {
+			err = e.joinTables(ctx, run == nil)
 		}
 		if run != nil {
 			run.end(err)
 		}
 	}
+}
+
+// mergeDeletions merges a range that may be empty.
+func (e *Engine) mergeDeletions(ctx context.Context, b bounds, yield bool) error {
+	if b.hi == nil {
+		return nil
+	}
+	err := e.merge(ctx, b, yield, e.compact)
+	if err != nil {
+		e.defragmenter.putOff(b)
+		return err
+	}
+	e.weighAgain(ctx)
+	return nil
 }
 
 // denseDeletions reports whether the deletions that wait for a merge are dense: see denseShare.
@@ -205,16 +223,19 @@ func (e *Engine) denseDeletions() bool {
 
 var errYielded = errors.New("pebble: a merge has yielded to Defragment")
 
+// mergeStep merges the keys from lo to hi down to the lowest level.
+type mergeStep func(ctx context.Context, lo, hi []byte) error
+
 // merge merges a range down to the lowest level, in steps. It stops at the first error. With yield,
 // it also stops for a call of Defragment, which covers the same range.
-func (e *Engine) merge(ctx context.Context, b bounds, yield bool) error {
+func (e *Engine) merge(ctx context.Context, b bounds, yield bool, step mergeStep) error {
 	cuts, err := e.cuts(b, stepBytes)
 	for i := 0; i+1 < len(cuts) && err == nil; i++ {
 		if yield && e.defragmenter.isAsked() {
 			return errYielded
 		}
 		if err = ctx.Err(); err == nil {
-			err = e.compact(ctx, cuts[i], cuts[i+1])
+			err = step(ctx, cuts[i], cuts[i+1])
 			e.moveFresh(ctx)
 		}
 	}
@@ -296,7 +317,7 @@ func (e *Engine) compact(ctx context.Context, lo, hi []byte) error {
 	return nil
 }
 
-// cuts divides a range into ranges of about step bytes.
+// cuts divides a range into ranges of about step bytes, or of stepTables tables.
 func (e *Engine) cuts(b bounds, step uint64) (cuts [][]byte, err error) {
 	tables, err := e.tables(b)
 	if err != nil {
@@ -306,13 +327,13 @@ func (e *Engine) cuts(b bounds, step uint64) (cuts [][]byte, err error) {
 		return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey)
 	})
 	cuts = append(cuts, b.lo)
-	sum := uint64(0)
+	sum, count := uint64(0), 0
 	for i := range tables {
 		lo := tables[i].Smallest.UserKey
-		if sum >= step && bytes.Compare(lo, cuts[len(cuts)-1]) > 0 {
-			cuts, sum = append(cuts, slices.Clone(lo)), 0
+		if (sum >= step || count >= stepTables) && bytes.Compare(lo, cuts[len(cuts)-1]) > 0 {
+			cuts, sum, count = append(cuts, slices.Clone(lo)), 0, 0
 		}
-		sum += tables[i].Size
+		sum, count = sum+tables[i].Size, count+1
 	}
 	return append(cuts, b.hi), nil
 }

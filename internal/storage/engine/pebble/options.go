@@ -3,6 +3,7 @@ package pebble
 import (
 	"cmp"
 	"log/slog"
+	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -40,6 +41,9 @@ const (
 	defaultOpenFiles    = 1024
 )
 
+// closingFiles is the length of the queue in which a shard of pebble's file cache closes tables.
+const closingFiles = 100
+
 // format is the version of Pebble's files. Pebble raises a database to it, with no way back. So a
 // higher one needs a new format of the data directory (docs/format/datadir.md).
 const format = pebble.FormatValueSeparation
@@ -68,7 +72,7 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 		L0CompactionThreshold:       16,  // merge when 8 tables overlap: pebble counts each twice
 		L0StopWritesThreshold:       256, // overlapping tables; each flush adds one of Meta
 		LBaseMaxBytes:               64 << 20,
-		MaxManifestFileSize:         16 << 20,
+		MaxManifestFileSize:         128 << 10, // each flush adds to it, and a start reads it
 		MaxOpenFiles:                cmp.Or(o.OpenFiles, defaultOpenFiles),
 		CompactionConcurrencyRange:  func() (int, int) { return 1, max(1, o.Merges) },
 		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{collectValues},
@@ -77,6 +81,9 @@ func pebbleOptions(fs vfs.FS, o Options, cache *pebble.Cache) *pebble.Options {
 	// often has nothing but older deletions. So it would copy all of these after each flush.
 	opts.Experimental.TombstoneDenseCompactionThreshold = -1
 	opts.Experimental.ReadSamplingMultiplier = -1 // reads start no merges
+	// Each shard keeps up to closingFiles more tables open, which a scan of small tables can reach.
+	opts.Experimental.FileCacheShards = min(runtime.GOMAXPROCS(0),
+		max(1, opts.MaxOpenFiles/(10*closingFiles)))
 	opts.TargetFileSizes = tableSizes(o.MemTableSize)
 	for i := range opts.Levels {
 		profile := flushCompression
