@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"sync"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -17,6 +19,7 @@ type Metrics struct {
 	disconnected     *prometheus.CounterVec
 	send             transfers
 	receive          transfers
+	vectors          []*prometheus.MetricVec // all of the above
 }
 
 // transfers has the metrics of snapshot transfers in one direction.
@@ -29,17 +32,20 @@ type transfers struct {
 
 // NewMetrics registers the metrics.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
+	var vectors []*prometheus.MetricVec
 	opts := func(name, help string) prometheus.Opts {
 		return prometheus.Opts{Namespace: "etcd", Subsystem: "network", Name: name, Help: help}
 	}
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		v := prometheus.NewCounterVec(prometheus.CounterOpts(opts(name, help)), labels)
 		reg.MustRegister(v)
+		vectors = append(vectors, v.MetricVec)
 		return v
 	}
 	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		v := prometheus.NewGaugeVec(prometheus.GaugeOpts(opts(name, help)), labels)
 		reg.MustRegister(v)
+		vectors = append(vectors, v.MetricVec)
 		return v
 	}
 	histogram := func(name, help string, start float64, n int,
@@ -48,9 +54,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Subsystem: "network", Name: name, Help: help,
 			Buckets: prometheus.ExponentialBuckets(start, 2, n)}, labels)
 		reg.MustRegister(v)
+		vectors = append(vectors, v.MetricVec)
 		return v
 	}
-	return &Metrics{
+	m := &Metrics{
 		sentBytes: counter("peer_sent_bytes_total", "The total number of bytes sent to peers.",
 			"To"),
 		receivedBytes: counter("peer_received_bytes_total",
@@ -86,6 +93,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 				"Total latency distributions of v3 snapshot receives.", 0.1, 10, "From"),
 		},
 	}
+	m.vectors = vectors
+	return m
 }
 
 // peerMetrics has the metrics of one peer. The zero value counts nothing.
@@ -98,6 +107,9 @@ type peerMetrics struct {
 	sentFailures     prometheus.Counter
 	receivedFailures prometheus.Counter
 	roundTrip        prometheus.Observer
+
+	mu      sync.Mutex
+	dropped bool
 }
 
 func (m *Metrics) of(self, other cluster.ID) peerMetrics {
@@ -145,39 +157,59 @@ func (f *peerMetrics) probed(seconds float64) {
 	}
 }
 
+// drop deletes the series of a peer that is gone. Each new member has a new ID, so they would
+// pile up.
+func (f *peerMetrics) drop() {
+	f.unlessDropped(func() {
+		f.dropped = true
+		for _, v := range f.all.vectors {
+			for _, label := range []string{"To", "From", "Remote"} {
+				v.DeletePartialMatch(prometheus.Labels{label: f.remote})
+			}
+		}
+	})
+}
+
+// unlessDropped runs a change that can create a series. The goroutines of a peer outlive its
+// removal, and must not bring its series back.
+func (f *peerMetrics) unlessDropped(change func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.all != nil && !f.dropped {
+		change()
+	}
+}
+
 // active counts a peer that has become active or inactive.
 func (f *peerMetrics) active(is bool) {
-	if f.all == nil {
-		return
-	}
-	g := f.all.active.WithLabelValues(f.local, f.remote)
-	if is {
-		g.Inc()
-	} else {
-		g.Dec()
-	}
+	f.unlessDropped(func() {
+		g := f.all.active.WithLabelValues(f.local, f.remote)
+		if is {
+			g.Inc()
+		} else {
+			g.Dec()
+		}
+	})
 }
 
 // lost counts a peer that has become inactive without being removed.
 func (f *peerMetrics) lost() {
-	if f.all != nil {
-		f.all.disconnected.WithLabelValues(f.local, f.remote).Inc()
-	}
+	f.unlessDropped(func() { f.all.disconnected.WithLabelValues(f.local, f.remote).Inc() })
 }
 
-// begun counts the start of a transfer. The returned function counts its end.
-func (t *transfers) begun(who string) func(seconds float64, err error) {
-	if t == nil || t.success == nil {
-		return func(float64, error) {}
-	}
-	t.inflights.WithLabelValues(who).Inc()
+// transferBegun counts the start of a transfer in one direction. The returned function counts its
+// end.
+func (f *peerMetrics) transferBegun(t *transfers) func(seconds float64, err error) {
+	f.unlessDropped(func() { t.inflights.WithLabelValues(f.remote).Inc() })
 	return func(seconds float64, err error) {
-		t.inflights.WithLabelValues(who).Dec()
-		if err != nil {
-			t.failures.WithLabelValues(who).Inc()
-			return
-		}
-		t.success.WithLabelValues(who).Inc()
-		t.seconds.WithLabelValues(who).Observe(seconds)
+		f.unlessDropped(func() {
+			t.inflights.WithLabelValues(f.remote).Dec()
+			if err != nil {
+				t.failures.WithLabelValues(f.remote).Inc()
+				return
+			}
+			t.success.WithLabelValues(f.remote).Inc()
+			t.seconds.WithLabelValues(f.remote).Observe(seconds)
+		})
 	}
 }

@@ -131,10 +131,10 @@ func answerSnapshot(w http.ResponseWriter, err error) {
 
 // storeSnapshot hands a snapshot to the member, and logs and counts it.
 func (t *Transport) storeSnapshot(ctx context.Context, m *raftpb.Message, file io.Reader) error {
-	from := "unknown"
+	from := &peerMetrics{all: t.cfg.Metrics, remote: "unknown"}
 	var counted *transfers
 	if p := t.peer(cluster.ID(m.GetFrom())); p != nil {
-		from = p.id.String()
+		from = &p.peerMetrics
 	}
 	if t.cfg.Metrics != nil {
 		counted = &t.cfg.Metrics.receive
@@ -143,7 +143,7 @@ func (t *Transport) storeSnapshot(ctx context.Context, m *raftpb.Message, file i
 		"incoming-snapshot-index", m.GetSnapshot().GetMetadata().GetIndex())
 	log.Info("receiving database snapshot", "incoming-snapshot-message-size-bytes", proto.Size(m))
 	began := time.Now()
-	done := counted.begun(from)
+	done := from.transferBegun(counted)
 	image := &countingReader{r: file}
 	err := t.cfg.Raft.ProcessSnapshot(ctx, m, image)
 	took := time.Since(began)

@@ -129,7 +129,7 @@ func (p *peer) sendSnapshot(ctx context.Context, m *raftpb.Message, image Image,
 	if p.peerMetrics.all != nil {
 		counted = &p.peerMetrics.all.send
 	}
-	done := counted.begun(p.id.String())
+	done := p.peerMetrics.transferBegun(counted)
 	log := p.log.With("snapshot-index", m.GetSnapshot().GetMetadata().GetIndex(), "bytes", size)
 	log.Info("sending database snapshot")
 	n, err := p.postSnapshot(ctx, m, image, size)

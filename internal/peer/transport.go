@@ -204,6 +204,9 @@ func (t *Transport) SetPeers(members []cluster.Member) {
 	t.peers.Store(&next)
 	for _, p := range gone {
 		p.stop()
+		if next[p.id] == nil { // a remote that has become a member keeps its series
+			p.peerMetrics.drop()
+		}
 	}
 	for _, p := range added {
 		p.start()
@@ -243,6 +246,7 @@ func (t *Transport) addRemote(id cluster.ID, urls []string) {
 	if count >= maxRemotes {
 		delete(next, oldest.id)
 		oldest.stop()
+		oldest.peerMetrics.drop()
 	}
 	p := newPeer(t, id, true)
 	p.addrs.set(parsed)
