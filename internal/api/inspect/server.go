@@ -103,6 +103,7 @@ func (s *Server) Run(stop <-chan struct{}) {
 		if now.Sub(ended) >= time.Minute {
 			if !ended.IsZero() {
 				s.past.endMinute(now, s.cfg.Report())
+				s.cfg.Owners.ForgetEnded(s.member)
 			}
 			ended = now
 		}

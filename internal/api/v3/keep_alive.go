@@ -230,7 +230,7 @@ func (k *keepAlives) renewQueued() error {
 // respond sends a response. Its header must have the state before the renewal.
 func (k *keepAlives) respond(h wire.Header, id, ttlSeconds int64) error {
 	if ttlSeconds > 0 && k.cfg.Owners != nil {
-		k.cfg.Owners.Note(id, &k.from)
+		k.cfg.Owners.Note(id, k.from)
 	}
 	k.movable.renewed(ttlSeconds)
 	b := wire.NewBuilder(64)

@@ -3,18 +3,21 @@ package v3
 import (
 	"context"
 	"io"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -176,4 +179,20 @@ func TestResponsesBehindASlowRoundAreNotOutdated(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheOwnerOfALeaseDoesNotKeepItsStream(t *testing.T) {
+	m, owners := newMember(t), &access.Owners{}
+	s := &service{Member: m, access: newTestServer(t, m, nil).interceptor.access}
+	s.cfg.Owners = owners
+	var stream weak.Pointer[renewer]
+	synctest.Test(t, func(t *testing.T) {
+		r := &renewer{member: m, t: t, ctx: t.Context(), leases: 1, end: io.EOF}
+		stream = weak.Make(r)
+		server := leaseServer{Leases: r, service: s}
+		require.NoError(t, server.keepAlive(r))
+	})
+	runtime.GC()
+	require.True(t, stream.Value() == nil, "the stream is still in the heap")
+	require.NotNil(t, owners.Of(1))
 }

@@ -42,8 +42,7 @@ func (s *leaseServer) LeaseGrant(
 			return nil, err
 		}
 		if s.cfg.Owners != nil {
-			who := s.access.CallerOf(ctx)
-			s.cfg.Owners.Note(res.Lease.ID, &who)
+			s.cfg.Owners.Note(res.Lease.ID, s.access.CallerOf(ctx))
 		}
 		return &pb.LeaseGrantResponse{
 			Header: s.message(res.Rev),
