@@ -49,9 +49,11 @@ test "$(cairn get app/size --print-value-only)" = 12
 `)
 }
 
+// compat/files runs the section about snapshots, with cairn and with etcd.
 func TestCommandsOfTheUndoGuide(t *testing.T) {
 	t.Parallel()
-	runPage(t, "guide/undo.md", emptyServer, "")
+	_, history := splitBlocks(t, "guide/undo.md", "## Bring back keys from a snapshot")
+	runBlocks(t, history, emptyServer, "")
 }
 
 func TestCommandsOfTheDumpGuide(t *testing.T) {

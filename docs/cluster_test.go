@@ -59,12 +59,16 @@ func (c flagCluster) join(command, name string) (output string) {
 		c.start(name, "existing") + "wait $change || { cat " + log + "; exit 1; }; cat " + log)
 }
 
+// addToASecureCluster is the section that TestCommandsOfTheSecureGuide runs.
+const addToASecureCluster = "### Add with cairn cluster"
+
 func TestCommandsOfTheClusterGuides(t *testing.T) {
 	t.Parallel()
 	c := startFlagCluster(t, true)
 
 	// Members count as healthy only after 5 s. Until then, the cluster refuses changes.
-	page := follow(t, c.sh, readBlocks(t, "guide/members.md"))
+	_, blocks := splitBlocks(t, "guide/change-members.md", addToASecureCluster)
+	page := follow(t, c.sh, blocks)
 	page.shows(`ETCD_NAME="d"`, c.join(until(page.commands("member add")), "d"))
 	page.await("cairn status")
 	replaced := c.join(page.commands("member replace"), "e")
@@ -74,7 +78,6 @@ func TestCommandsOfTheClusterGuides(t *testing.T) {
 	page.shows("removed", c.sh(until(page.commands("member remove"))))
 
 	// A member that its own list names joins by itself. Another one is a spare.
-	page = follow(t, c.sh, readBlocks(t, "guide/autopilot.md"))
 	start := func(name string) string {
 		return inBackground(name,
 			strings.Replace(page.commands("NAME="+name), "cairn ", "exec cairn ", 1))

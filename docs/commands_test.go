@@ -39,6 +39,13 @@ func readBlocks(t *testing.T, page string) []manual.Block {
 	return blocks
 }
 
+// splitBlocks returns the blocks of some sections of a page, and those of the rest.
+func splitBlocks(t *testing.T, page string, headings ...string) (inside, outside []manual.Block) {
+	inside, outside, err := manual.Split(page, headings...)
+	require.NoError(t, err)
+	return inside, outside
+}
+
 // The commands run as they stand on the page, one block after the other in one shell. Variables
 // lead them to a server of the test's own, since port 2379 may be taken.
 func TestCommandsOfTheFirstPages(t *testing.T) {
@@ -115,6 +122,10 @@ settle() {
 
 // runPage runs the commands of a page between those of before and after.
 func runPage(t *testing.T, page, before, after string) {
+	runBlocks(t, readBlocks(t, page), before, after)
+}
+
+func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 	process.NoteSources()
 	dir := t.TempDir()
 	client, peer := ports.Free(t), ports.Free(t)
@@ -132,7 +143,7 @@ func runPage(t *testing.T, page, before, after string) {
 	}
 	var expected []expectation
 	last, background := "", ""
-	for i, b := range readBlocks(t, page) {
+	for i, b := range blocks {
 		out := filepath.Join(dir, fmt.Sprintf("out%d", i))
 		text := here(b.Text)
 		condition, waits := strings.CutPrefix(here(b.Comment), "background until ")

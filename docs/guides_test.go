@@ -10,11 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/manual"
 )
 
 func TestCommandsOfTheAuthGuide(t *testing.T) {
 	t.Parallel()
-	sh, steps := onLoopback(t, "guide/auth.md", 2)
+	sh, steps := onLoopback(t, readBlocks(t, "guide/auth.md"), 2)
 	sh(inBackground("server", `cairn --listen-peer-urls http://127.0.0.1:2380 \
 		--listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379`))
 	sh(serves("server") + steps[0] + steps[1])
@@ -39,12 +40,13 @@ cairn get app/color --user root:forgotten 2>&1 | grep "authentication failed"
 
 func TestCommandsOfTheTLSGuide(t *testing.T) {
 	t.Parallel()
-	sh, steps := onLoopback(t, "guide/tls.md", 5)
+	_, blocks := splitBlocks(t, "guide/tls.md", renewCertificates, replaceCAs, changeAddresses)
+	sh, steps := onLoopback(t, blocks, 5)
 	sh(steps[0] + "export ETCD_LISTEN_PEER_URLS=http://127.0.0.1:2380\n" +
 		"export ETCD_CLUSTER_SECRET_FILE=cluster.secret\n" + inBackground("server", steps[1]))
 	require.Contains(t, sh(serves("server")+steps[2]), "OK")
 
-	sh, steps = onLoopback(t, "guide/tls.md", 5)
+	sh, steps = onLoopback(t, blocks, 5)
 	sh(`cairn cluster new pki --member m=10.0.0.1
 		pair() { cp pki/$1.crt $2.pem; cp pki/$1.key $2-key.pem; }
 		pair m/server server; pair m/peer peer; pair clients/root/client me
@@ -56,9 +58,10 @@ func TestCommandsOfTheTLSGuide(t *testing.T) {
 	sh("! " + health)
 }
 
-// onLoopback returns the n blocks of a page, and a shell for them.
-func onLoopback(t *testing.T, page string, n int) (sh func(string) string, steps []string) {
-	for _, b := range readBlocks(t, page) {
+// onLoopback returns the texts of n blocks, and a shell for them.
+func onLoopback(t *testing.T, blocks []manual.Block, n int) (func(string) string, []string) {
+	var steps []string
+	for _, b := range blocks {
 		steps = append(steps, b.Text)
 	}
 	require.Len(t, steps, n)

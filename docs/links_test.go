@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -81,6 +82,37 @@ func TestLinksHaveTargets(t *testing.T) {
 	}
 }
 
+// movedPages only say where their text is now. They stay because released programs and charts
+// print their names.
+var movedPages = []string{"guide/autopilot.md", "guide/kubernetes.md", "guide/members.md",
+	"guide/noisy-client.md"}
+
+func TestMovedPagesLeadOn(t *testing.T) {
+	for _, moved := range movedPages {
+		require.Regexp(t, link, textOf(t, moved))
+	}
+	for _, page := range pages(t) {
+		for _, m := range link.FindAllStringSubmatch(textOf(t, page), -1) {
+			target, _, _ := strings.Cut(m[1], "#")
+			target = filepath.ToSlash(filepath.Join(filepath.Dir(page), target))
+			if slices.Contains(movedPages, strings.TrimPrefix(target, "../docs/")) {
+				t.Errorf("%s links %s, which has moved", page, m[1])
+			}
+		}
+	}
+}
+
+// The packages have only the pages that the README leads to, so today's program must not name a
+// page that has moved.
+func TestPrintedPagesExist(t *testing.T) {
+	names := regexp.MustCompile(`docs/(guide/[\w-]+\.md)`).FindAllStringSubmatch(printed(t), -1)
+	require.NotEmpty(t, names)
+	for _, m := range names {
+		require.FileExists(t, m[1])
+		require.NotContains(t, movedPages, m[1])
+	}
+}
+
 // The index of the manual names every page for users. It is the menu of the site, too.
 func TestIndexNamesAllPages(t *testing.T) {
 	for _, index := range []string{"README.md", "zh/README.md"} {
@@ -92,7 +124,9 @@ func TestIndexNamesAllPages(t *testing.T) {
 			require.NoError(t, err)
 			require.NotEmpty(t, pages)
 			for _, page := range pages {
-				if page != "README.md" && !strings.Contains(named, "("+filepath.ToSlash(page)+")") {
+				page = filepath.ToSlash(page)
+				listed := strings.Contains(named, "("+page+")") || slices.Contains(movedPages, page)
+				if page != "README.md" && !listed {
 					t.Errorf("add %s to docs/%s", page, index)
 				}
 			}

@@ -9,6 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// These sections of guide/tls.md need the cluster of guide/secure.md.
+const (
+	renewCertificates = "## Renew certificates"
+	replaceCAs        = "## Replace the CAs"
+	changeAddresses   = "## Change the addresses in the certificates"
+)
+
 // runningSecureCluster follows the first steps of guide/secure.md, and adds the client shop.
 func runningSecureCluster(t *testing.T) func(string) string {
 	sh, _, _ := secureShell(t)
@@ -36,7 +43,8 @@ func TestASecureClusterChangesItsAddresses(t *testing.T) {
 		t.Helper()
 		return run(newAddresses + strings.ReplaceAll(script, "10.0.1.", "127.0.1."))
 	}
-	page := follow(t, sh, readBlocks(t, "guide/secure-addresses.md"))
+	blocks, _ := splitBlocks(t, "guide/tls.md", changeAddresses)
+	page := follow(t, sh, blocks)
 	page.run("sed -i")
 	page.run("cluster renew")
 	page.run("systemctl restart")
@@ -57,7 +65,8 @@ func TestASecureClusterChangesItsAddresses(t *testing.T) {
 func TestASecureClusterReplacesItsCAs(t *testing.T) {
 	t.Parallel()
 	sh := runningSecureCluster(t)
-	page := follow(t, sh, readBlocks(t, "guide/secure-ca.md"))
+	blocks, _ := splitBlocks(t, "guide/tls.md", replaceCAs)
+	page := follow(t, sh, blocks)
 	const eachMember = `for url in ${ETCDCTL_ENDPOINTS//,/ }; do `
 	sh(until("cairn endpoint health"))
 	for _, step := range []string{"trust", "switch", "retire"} {

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -91,7 +92,9 @@ func secureShell(t *testing.T) (sh func(string) string, dir string, port int) {
 func TestCommandsOfTheSecureGuide(t *testing.T) {
 	t.Parallel()
 	sh, dir, port := secureShell(t)
-	page := follow(t, sh, readBlocks(t, "guide/secure.md"))
+	addition, _ := splitBlocks(t, "guide/change-members.md", addToASecureCluster)
+	renewal, _ := splitBlocks(t, "guide/tls.md", renewCertificates)
+	page := follow(t, sh, slices.Concat(readBlocks(t, "guide/secure.md"), addition, renewal))
 	printed, start := page.run("cluster new"), page.commands("for i in 1 2 3;")
 	require.Contains(t, printed, regexp.MustCompile(`'.*'`).FindString(start))
 	sh(start)
@@ -149,6 +152,7 @@ func TestCommandsOfTheSecureGuide(t *testing.T) {
 	}
 	before := served()
 	require.Contains(t, page.run("cluster renew"), "/m4/*.crt root@127.0.0.4:/etc/cairn/")
+	sh("scp prod/m4/*.crt root@10.0.0.4:/etc/cairn/") // the page has three members
 	for i, after := range served() {
 		require.NotNil(t, before[i])
 		require.NotNil(t, after)

@@ -26,7 +26,7 @@ Read and write
 
 Undo and copy
   cairn history KEY      list the changes of a key; with --prefix, of all keys that begin with KEY
-  cairn undo PREFIX      bring back deleted keys, after a preview
+  cairn undo PREFIX      bring back deleted keys, after a preview. It also reads a snapshot, and works with etcd
   cairn dump PREFIX      write keys to standard output
   cairn load FILE        write the keys of such a file into the cluster
 

@@ -22,18 +22,18 @@ var foreignFlags = map[string]string{
 	"go-client.md":    "include",
 	"v2-etcdctl.md":   "x",
 	"install.md":      "now",
-	"kubernetes.md":   "set set-literal reuse-values no-hooks all",
+	"helm.md":         "set set-literal reuse-values no-hooks all",
 	"CHANGELOG.md":    "delete-emptydir-data",
 	"control-plane.md": "format patches config " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
-	"undo-namespace.md": "etcd-prefix",
-	"recovery.md":       "no-block",
-	"member.md":         "system no-create-home now checksum delete",
-	"restore.md":        "now no-block",
-	"secure.md":         "now no-block",
+	"recovery.md": "no-block",
+	"member.md":   "system no-create-home now checksum delete",
+	"restore.md":  "now no-block",
+	"secure.md":   "now no-block",
 
-	"secure-addresses.md": "no-block",
-	"undo-etcd.md":        "etcd-servers",
+	"tls.md":             "no-block",
+	"change-members.md":  "now no-block",
+	"undo-kubernetes.md": "etcd-servers etcd-prefix",
 }
 
 func TestEachFlagOfTheManualExists(t *testing.T) {

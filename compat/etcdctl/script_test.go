@@ -53,13 +53,13 @@ func readScript(t *testing.T) (rows []row) {
 }
 
 func TestEachDifferenceIsInTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/compatibility.md")
+	page, err := os.ReadFile("../../docs/spec/differences.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## The command line\n")
 	section, _, _ = strings.Cut(section, "\n### ")
 	for _, r := range readScript(t) {
 		if len(r.differs) > 0 && !strings.Contains(section, "\n| "+r.reason) {
-			t.Errorf("%s: no row of docs/compatibility.md begins with %q", r.text, r.reason)
+			t.Errorf("%s: no row of docs/spec/differences.md begins with %q", r.text, r.reason)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -55,13 +54,9 @@ func shellOf(t *testing.T, s *process.Server) func(script string) string {
 	}
 }
 
-// test/e2e/kubernetes runs the section about namespaces.
 func TestUndoForYourEtcd(t *testing.T) {
-	blocks, err := manual.Read("../../docs/guide/undo-etcd.md")
+	blocks, _, err := manual.Split("../../docs/guide/undo.md", "## Bring back keys from a snapshot")
 	require.NoError(t, err)
-	blocks = blocks[:slices.IndexFunc(blocks, func(b manual.Block) bool {
-		return strings.Contains(b.Text, "--namespace")
-	})]
 	onEachServer(t, func(t *testing.T, p process.Program) {
 		s, _ := start(t, p, t.TempDir())
 		sh := shellOf(t, s)

@@ -103,7 +103,7 @@ func compare(t *testing.T, in input) (all []difference) {
 
 // TestOptions compares only the settings that both servers report.
 func TestEachFlagIsComparedOrHasNoEffect(t *testing.T) {
-	page, err := os.ReadFile("../../docs/compatibility.md")
+	page, err := os.ReadFile("../../docs/spec/differences.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "## Flags without an effect")
 	table, _, _ = strings.Cut(table, "\n## ")
@@ -122,7 +122,7 @@ func TestEachFlagIsComparedOrHasNoEffect(t *testing.T) {
 // Both servers have the same settings, or both refuse, or the page about compatibility says why
 // not.
 func TestOptions(t *testing.T) {
-	page, err := os.ReadFile("../../docs/compatibility.md")
+	page, err := os.ReadFile("../../docs/spec/differences.md")
 	require.NoError(t, err)
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // each logger of etcd takes half a megabyte
 	t.Chdir(t.TempDir())
@@ -146,7 +146,7 @@ func TestOptions(t *testing.T) {
 	t.Logf("%d inputs; differences by reason: %v", len(inputs), used)
 	for _, r := range reasons {
 		if used[r.row] == 0 || !strings.Contains(string(page), "\n| "+r.row) {
-			t.Errorf("%q explains nothing, or begins no row of compatibility.md", r.row)
+			t.Errorf("%q explains nothing, or begins no row of differences.md", r.row)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 // reason is a kind of difference that cairn has on purpose.
 type reason struct {
-	row      string // the beginning of its row in docs/compatibility.md
+	row      string // the beginning of its row in docs/spec/differences.md
 	explains func(difference) bool
 }
 

@@ -329,7 +329,7 @@ func (g *generator) place(q *request, ps []param) {
 			query = append(query, param{p.name, g.one("1", "x")})
 		}
 	}
-	// cairn takes only 64 KiB of a request's first line and headers: see docs/compatibility.md.
+	// cairn takes only 64 KiB of a request's first line and headers: see docs/spec/differences.md.
 	for i, p := range query {
 		query[i].value = p.value[:min(len(p.value), 16<<10)]
 	}

@@ -1,6 +1,6 @@
 package v2api
 
-// difference is an expected difference, which docs/compatibility.md describes.
+// difference is an expected difference, which docs/spec/differences.md describes.
 type difference string
 
 const (
@@ -18,7 +18,7 @@ const (
 )
 
 // reasons has the reason for each difference. All of them are in the section /v2/keys of
-// docs/compatibility.md.
+// docs/spec/differences.md.
 var reasons = map[difference]string{
 	sorted:       "etcd promises no order, and a sorted list is a valid one",
 	touched:      "etcd's answer to the update shows the new index, and a later one the old index again (K-93)",

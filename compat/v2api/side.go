@@ -28,7 +28,7 @@ type side struct {
 }
 
 func startSide(p process.Program, dir string, args ...string) (*side, error) {
-	// By default, cairn accepts fewer web pages and host names (docs/compatibility.md).
+	// By default, cairn accepts fewer web pages and host names (docs/spec/differences.md).
 	sv, err := process.New(p, filepath.Join(dir, string(p.Kind)),
 		append([]string{"--enable-v2", "--cors=*", "--host-whitelist=*"}, args...)...)
 	if err != nil {

@@ -33,7 +33,7 @@ var uncomparedSeries = regexp.MustCompile(strings.Join([]string{
 	// They depend on the storage, or on the division into messages.
 	`^etcd_(debugging_)?disk_`, `_db_total_size`, `_pause_duration`, `^etcd_network_`,
 	`msg_sent_total.*"Watch"`,
-	// docs/compatibility.md lists them.
+	// docs/spec/differences.md lists them.
 	`_watch_send_loop_`, `^etcd_server_apply_duration`, `_open_read_transactions`,
 	`_proposals_(applied|committed)_`, `_pending_events_`, `type="LeaseRevoke"`,
 	`^etcd_debugging_store_`,

@@ -21,7 +21,7 @@ func (d difference) String() string {
 	return fmt.Sprintf("#%d %s\n    etcd:  %s\n    cairn: %s", d.index, d.op, d.etcd, d.cairn)
 }
 
-// known is an expected difference. docs/compatibility.md has the same reasons.
+// known is an expected difference. docs/spec/differences.md has the same reasons.
 type known struct {
 	name   string
 	reason string

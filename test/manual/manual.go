@@ -26,7 +26,47 @@ func Read(page string) (blocks []Block, err error) {
 	if err != nil {
 		return nil, err
 	}
-	text := string(b)
+	return parse(page, string(b))
+}
+
+// Split returns the blocks below some headings, such as "## Add a member", and all other blocks. A
+// section includes its subsections. Two tests that take one part each leave no block out.
+func Split(page string, headings ...string) (inside, outside []Block, err error) {
+	b, err := os.ReadFile(page)
+	if err != nil {
+		return nil, nil, err
+	}
+	var in, out strings.Builder
+	found, depth, code := 0, 0, false // depth is that of the open section, or 0
+	for line := range strings.Lines(string(b)) {
+		if strings.HasPrefix(strings.TrimSpace(line), "```") {
+			code = !code
+		}
+		level := len(line) - len(strings.TrimLeft(line, "#"))
+		if !code && level > 0 && level <= depth {
+			depth = 0
+		}
+		if !code && depth == 0 && slices.Contains(headings, strings.TrimSpace(line)) {
+			found, depth = found+1, level
+		}
+		if depth > 0 {
+			in.WriteString(line)
+		} else {
+			out.WriteString(line)
+		}
+	}
+	if found != len(headings) {
+		return nil, nil, fmt.Errorf("%s has %d of the sections %q", page, found, headings)
+	}
+	inside, err = parse(page, in.String())
+	if err != nil {
+		return nil, nil, err
+	}
+	outside, err = parse(page, out.String())
+	return inside, outside, err
+}
+
+func parse(page, text string) (blocks []Block, err error) {
 	for _, m := range fenced.FindAllStringSubmatch(text, -1) {
 		content := strings.ReplaceAll("\n"+m[4], "\n"+m[2], "\n")[1:]
 		blocks = append(blocks, Block{Comment: m[1], Language: m[3], Text: content})

@@ -17,6 +17,19 @@ func TestBlocksInAListLoseTheirIndentation(t *testing.T) {
 	require.Equal(t, []Block{{"", "sh", "a \\\n  b\n"}, {"varies", "text", "c\n\nd\n"}}, blocks)
 }
 
+func TestASectionEndsAtTheNextHeadingOfItsLevel(t *testing.T) {
+	page := filepath.Join(t.TempDir(), "page.md")
+	block := func(text string) string { return "```sh\n" + text + "```\n" }
+	require.NoError(t, os.WriteFile(page, []byte(block("a\n")+"## B\n"+block("# b\n")+"### C\n"+
+		block("c\n")+"## D\n"+block("d\n")), 0o600))
+	inside, outside, err := Split(page, "## B")
+	require.NoError(t, err)
+	require.Equal(t, []Block{{"", "sh", "# b\n"}, {"", "sh", "c\n"}}, inside)
+	require.Equal(t, []Block{{"", "sh", "a\n"}, {"", "sh", "d\n"}}, outside)
+	_, _, err = Split(page, "## E")
+	require.ErrorContains(t, err, "## E")
+}
+
 func TestCheck(t *testing.T) {
 	for _, c := range []struct {
 		comment, shown, output string

@@ -21,7 +21,7 @@ var manuals = flag.Int("manuals", 2, "run the manuals of so many releases, from 
 const manualSteps = "^TestCommands|AsPrinted$"
 
 // manualAmendment changes what the tests of an old manual expect. It never changes a command of a
-// page, and needs a reason that docs/stability.md or the upgrade guide gives.
+// page, and needs a reason that docs/stability.md or the changelog gives.
 type manualAmendment struct{ file, old, new string }
 
 var manualAmendments = map[string][]manualAmendment{

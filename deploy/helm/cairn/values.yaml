@@ -1,5 +1,5 @@
 # The names and the meaning of these values are those of Bitnami's chart of etcd, so your values file
-# works here, too. docs/guide/kubernetes.md lists the differences.
+# works here, too. docs/guide/helm.md lists the differences.
 
 global:
   imageRegistry: ""
@@ -28,7 +28,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The number of members. Use 1, 3 or 5. To change it later, see docs/guide/kubernetes.md.
+# The number of members. Use 1, 3 or 5. To change it later, see docs/guide/helm.md.
 replicaCount: 1
 # Members join, and come back from a lost volume, by themselves. "auto" turns it on for a cluster that
 # "helm install" begins. Otherwise, true needs auth.clusterSecret or peer certificates. Only cairn has this.

@@ -74,7 +74,7 @@ func Outlook(visits []Visit) (waits []Wait, tolerance *int) {
 }
 
 const waitAdvice = "autopilot goes on by itself when this reason is gone: " +
-	"see docs/guide/autopilot.md"
+	"see docs/guide/change-members.md"
 
 // adviceToJoiner promises a joiner nothing unless a leader can let it in.
 func (j *judge) adviceToJoiner() string {

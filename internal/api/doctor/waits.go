@@ -41,7 +41,7 @@ func (j *judge) waits() {
 				Code:   "calls-wait",
 				What:   whoWaits(v),
 				Advice: "this client asks for more than the member can do, and other clients pass " +
-					"its calls. Let it send fewer or cheaper calls (docs/guide/noisy-client.md)",
+					"its calls. Let it send fewer or cheaper calls (docs/guide/doctor.md)",
 				Values: v,
 				user:   w.User,
 			})

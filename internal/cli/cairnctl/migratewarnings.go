@@ -9,8 +9,8 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// flagDifferences has the rows of "Check before you switch" in docs/compatibility.md that the
-// command line of an etcd shows.
+// flagDifferences has the rows of docs/compatibility.md, and of "Rare cases before a move" in
+// docs/spec/differences.md, that the command line of an etcd shows.
 var flagDifferences = []struct {
 	flag   string
 	advice string

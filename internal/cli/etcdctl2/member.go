@@ -9,7 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire/v2client"
 )
 
-const guide = "docs/guide/members.md"
+const guide = "docs/guide/change-members.md"
 
 func (a *app) memberListCommand() *command {
 	return &command{

@@ -61,7 +61,7 @@ func reference() string {
 		fmt.Fprintf(&b, "| %s | %s%s | %s |\n", names, o.kind, def, markdown(o.help))
 	}
 	b.WriteString("\n## Options of etcd without an effect\n\n" +
-		"cairn [ignores some options](../compatibility.md#flags-without-an-effect). It warns of " +
+		"cairn [ignores some options](../spec/differences.md#flags-without-an-effect). It warns of " +
 		"those of etcd's first versions.\n")
 	b.WriteString("\n## Former names\n\n" +
 		"These names still work. The log has a warning with the new name.\n\n| former name | new name |\n| --- | --- |\n")

@@ -131,10 +131,12 @@ secure() (
 	done
 	cd /run/admin
 	set -x
-	for step in 'cluster new' 'for i' 'cluster init' cairn-backup 'cluster client' 'cluster add' 'cluster renew'; do
+	for step in 'cluster new' 'for i' 'cluster init' cairn-backup 'cluster client'; do
 		commands=$(printed secure "$step")
 		eval "$commands" </dev/null
 	done
+	commands=$(printed change-members 'cluster add' && printed tls 'cluster renew')
+	eval "$commands" </dev/null
 	soon voters 4
 	soon cairn doctor
 
@@ -204,7 +206,7 @@ kubernetes() {
 	kubectl get pod first second
 	# The API server checks the objects. No pod starts, so Helm must not wait for the job of a hook.
 	for command in 'helm install my' 'helm upgrade my'; do
-		printed kubernetes "$command" | sed -n '/^helm/s/$/ --no-hooks/p' | bash -ex
+		printed helm "$command" | sed -n '/^helm/s/$/ --no-hooks/p' | bash -ex
 	done
 	helm get hooks my | kubectl create --dry-run=server -f -
 	[ "$(kubectl get statefulset my-cairn -o jsonpath='{.spec.replicas}')" = 5 ]

@@ -1,3 +1,3 @@
-// Package kubernetes runs the commands of docs/guide/undo-namespace.md beside a real control plane.
+// Package kubernetes runs the commands of docs/guide/undo-kubernetes.md beside a control plane.
 // Use ".ci/run namespace".
 package kubernetes

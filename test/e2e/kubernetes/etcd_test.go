@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,18 +29,22 @@ func startEtcd(t *testing.T) string {
 	return url
 }
 
-// compat/files runs the first sections of the page.
+// snapshotSections are the sections of the guide that read a snapshot.
+var snapshotSections = []string{"### Take the namespace from a snapshot",
+	"## Bring back one object"}
+
 func TestANamespaceComesBackFromASnapshotOfEtcd(t *testing.T) {
-	blocks, err := manual.Read("../../../docs/guide/undo-etcd.md")
+	blocks, _, err := manual.Split(guidePage, snapshotSections...)
 	require.NoError(t, err)
-	blocks = blocks[slices.IndexFunc(blocks, func(b manual.Block) bool {
-		return strings.Contains(b.Text, "--namespace")
-	}):]
 	s := newSiteOn(t, startEtcd(t))
 	s.openShop("shop", 10)
 	want := s.objects("shop")
+	s.shell("kubectl create deployment web --image none")
+	const uidOfWeb = "kubectl get deployment web -o jsonpath={.metadata.uid}"
+	uid := s.shell(uidOfWeb)
 	s.shell(`kubectl create secret generic revoked
 cairn snapshot save ~/snapshot.db
+kubectl delete deployment web
 kubectl delete secret revoked
 kubectl create secret generic later
 kubectl delete namespace shop`)
@@ -63,5 +65,6 @@ kubectl delete namespace shop`)
 	}
 	s.awaitPods("shop")
 	require.Equal(t, want, s.objects("shop"))
+	require.Equal(t, uid, s.shell(uidOfWeb))
 	require.Equal(t, "secret/later\n", s.shell("kubectl get secrets -o name"))
 }

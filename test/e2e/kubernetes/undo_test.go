@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	guidePage    = "../../../docs/guide/undo-namespace.md"
+	guidePage    = "../../../docs/guide/undo-kubernetes.md"
 	managerLease = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/" +
 		"kube-controller-manager"
 	bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
@@ -50,10 +50,8 @@ type site struct {
 }
 
 func newSite(t *testing.T) *site {
-	guide, err := os.ReadFile(guidePage)
-	require.NoError(t, err)
-	members := process.NewGroup(t, 3, string(regexp.MustCompile(`--history-keep=\w+`).Find(guide)),
-		"--heartbeat-interval=100", "--election-timeout=1000")
+	members := process.NewGroup(t, 3, "--history-keep=24h", "--heartbeat-interval=100",
+		"--election-timeout=1000")
 	var urls []string
 	for _, m := range members.Members {
 		urls = append(urls, m.URL())
@@ -94,9 +92,9 @@ func (s *site) shell(script string) string {
 	return string(out)
 }
 
-// followGuide runs all commands of the guide. The page shows the output for the namespace shop.
+// followGuide runs the commands that need no snapshot. The page shows the output for shop.
 func (s *site) followGuide(ns string) (out string) {
-	blocks, err := manual.Read(guidePage)
+	_, blocks, err := manual.Split(guidePage, snapshotSections...)
 	require.NoError(s.t, err)
 	last := ""
 	for _, b := range blocks {

@@ -45,7 +45,7 @@ func TestMembersComeAndGo(t *testing.T) {
 		{"set /k v", out("v\n")},
 		{"member add x " + m.PeerURL(), result{err: "membership: peerURL exists\n", code: 1}},
 		{"member remove infra1", result{err: "Found a member named infra1; if this is correct, please use its ID, eg:\n\tetcdctl member remove " + id +
-			"\nFor more details, read docs/guide/members.md\n\nCouldn't find a member in the cluster with an ID of infra1.\n", code: 1}},
+			"\nFor more details, read docs/guide/change-members.md\n\nCouldn't find a member in the cluster with an ID of infra1.\n", code: 1}},
 		{"member update " + id + " " + second.PeerURL(),
 			out("Updated member with ID " + id + " in cluster\n")},
 	})
