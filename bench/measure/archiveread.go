@@ -190,9 +190,9 @@ func (d distantStore) Get(ctx context.Context, name string) ([]byte, error) {
 	return d.Store.Get(ctx, name)
 }
 
-func (d distantStore) List(ctx context.Context, folder string) ([]objects.Item, error) {
+func (d distantStore) List(ctx context.Context, folder, after string) ([]objects.Item, error) {
 	time.Sleep(storeLatency)
-	return d.Store.List(ctx, folder)
+	return d.Store.List(ctx, folder, after)
 }
 
 // readObjects measures the reader, in this process, on many small log objects of a distant store.

@@ -98,9 +98,9 @@ func damaged(format string, args ...any) error {
 
 // list repeats a request that finds nothing: a directory that is away for a moment looks empty.
 func (a *Archive) list(ctx context.Context, folder string) ([]objects.Item, error) {
-	items, err := a.Store.List(ctx, folder)
+	items, err := a.Store.List(ctx, folder, "")
 	if err == nil && len(items) == 0 || errors.Is(err, objects.ErrRefused) {
-		return a.Store.List(ctx, folder)
+		return a.Store.List(ctx, folder, "")
 	}
 	return items, err
 }

@@ -48,10 +48,10 @@ func (s *flakyStore) Get(ctx context.Context, name string) ([]byte, error) {
 	return s.Store.Get(ctx, name)
 }
 
-func (s *flakyStore) List(ctx context.Context, name string) ([]objects.Item, error) {
+func (s *flakyStore) List(ctx context.Context, name, after string) ([]objects.Item, error) {
 	switch {
 	case !s.fails("list", name):
-		return s.Store.List(ctx, name)
+		return s.Store.List(ctx, name, after)
 	case errors.Is(s.err, objects.ErrNotFound): // as a directory reports it
 		return nil, nil
 	}

@@ -85,7 +85,7 @@ func (a *Archive) logSizes(
 			if folder := logFolder(timeline, n); folder != listed {
 				clear(sizes)
 				listed = folder
-				items, _ := a.Store.List(ctx, folder) // without sizes, fewer objects come at once
+				items, _ := a.Store.List(ctx, folder, "") // without sizes, fewer come at once
 				for _, item := range items {
 					sizes[folder+"/"+item.Name] = item.Size
 				}

@@ -67,10 +67,10 @@ type slowLister struct {
 	delay time.Duration
 }
 
-func (s slowLister) List(ctx context.Context, folder string) ([]objects.Item, error) {
+func (s slowLister) List(ctx context.Context, folder, after string) ([]objects.Item, error) {
 	select {
 	case <-time.After(s.delay):
-		return s.Store.List(ctx, folder)
+		return s.Store.List(ctx, folder, after)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -134,7 +134,7 @@ func (a *Archive) deleteBase(ctx context.Context, name string) error {
 }
 
 func (a *Archive) deleteIn(ctx context.Context, folder string, goes func(name string) bool) error {
-	items, err := a.Store.List(ctx, folder)
+	items, err := a.Store.List(ctx, folder, "")
 	if err != nil {
 		return err
 	}

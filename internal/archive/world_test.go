@@ -96,11 +96,11 @@ func (s *memStore) Get(_ context.Context, name string) ([]byte, error) {
 	return data, nil
 }
 
-func (s *memStore) List(_ context.Context, folder string) (items []objects.Item, _ error) {
+func (s *memStore) List(_ context.Context, folder, after string) (items []objects.Item, _ error) {
 	sizes, prefix := map[string]int{}, strings.TrimPrefix(folder+"/", "/")
 	if err := s.do(folder, func() error {
 		for name, data := range s.objects {
-			if rest, ok := strings.CutPrefix(name, prefix); ok {
+			if rest, ok := strings.CutPrefix(name, prefix); ok && rest > after {
 				first, _, _ := strings.Cut(rest, "/")
 				sizes[first] = len(data)
 			}

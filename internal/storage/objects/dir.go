@@ -100,12 +100,14 @@ func markRefusal(err error) error {
 	return err
 }
 
-func (d *dir) List(_ context.Context, folder string) (items []Item, _ error) {
+// List returns all names. A directory has no trace of deleted files, so it has nothing to skip.
+func (d *dir) List(ctx context.Context, folder, _ string) (items []Item, _ error) {
 	files, err := os.ReadDir(d.path(folder))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, markRefusal(err)
 	}
 	for _, f := range files {
+		noteProgress(ctx) // each file costs a request to a network file system
 		switch info, err := f.Info(); {
 		case errors.Is(err, fs.ErrNotExist), strings.HasPrefix(f.Name(), tempPrefix):
 		case err != nil:

@@ -70,9 +70,9 @@ func (r *retrying) Get(ctx context.Context, name string) (data []byte, err error
 	return data, err
 }
 
-func (r *retrying) List(ctx context.Context, folder string) (items []Item, err error) {
+func (r *retrying) List(ctx context.Context, folder, after string) (items []Item, err error) {
 	err = r.repeat(ctx, folder+"/", func() error {
-		items, err = r.Store.List(ctx, folder)
+		items, err = r.Store.List(ctx, folder, after)
 		return err
 	})
 	return items, err

@@ -37,13 +37,20 @@ func WithCallLimit(ctx context.Context, limit time.Duration) context.Context {
 
 type progressKey struct{}
 
-// WithProgress returns the reader from which a store takes an object in a call of Get. Each byte
-// restarts the limit of Timed, so a slow link can carry an object of any size.
+// WithProgress returns the reader from which a store takes an object, or a page of a listing. Each
+// byte restarts the limit of Timed, so a slow store can deliver objects and listings of any size.
 func WithProgress(ctx context.Context, r io.Reader) io.Reader {
 	if progress, ok := ctx.Value(progressKey{}).(func()); ok {
 		return progressReader{r, progress}
 	}
 	return r
+}
+
+// noteProgress restarts the limit of Timed for the call with this context.
+func noteProgress(ctx context.Context) {
+	if progress, ok := ctx.Value(progressKey{}).(func()); ok {
+		progress()
+	}
 }
 
 type progressReader struct {
@@ -113,9 +120,9 @@ func (t timed) Get(ctx context.Context, name string) ([]byte, error) {
 	})
 }
 
-func (t timed) List(ctx context.Context, folder string) ([]Item, error) {
+func (t timed) List(ctx context.Context, folder, after string) ([]Item, error) {
 	return within(ctx, t, callLimit, func(ctx context.Context) ([]Item, error) {
-		return t.store.List(ctx, folder)
+		return t.store.List(ctx, folder, after)
 	})
 }
 

@@ -35,7 +35,7 @@ func TestDirectory(t *testing.T) { conform(t, open(t, filepath.Join(t.TempDir(),
 func TestS3(t *testing.T) {
 	fakes3.Start(t, *port)
 	conform(t, open(t, fakes3.URL+"/a/"+rand.Text()))
-	_, err := open(t, "s3://no-such-bucket").List(t.Context(), "")
+	_, err := open(t, "s3://no-such-bucket").List(t.Context(), "", "")
 	require.ErrorContains(t, err, `bucket "no-such-bucket" at 127.0.0.1`)
 }
 
@@ -43,7 +43,7 @@ func TestS3(t *testing.T) {
 func conform(t *testing.T, s objects.Store) {
 	ctx := t.Context()
 	list := func(folder string) string {
-		items, err := s.List(ctx, folder)
+		items, err := s.List(ctx, folder, "")
 		require.NoError(t, err)
 		return fmt.Sprint(items)
 	}
@@ -53,6 +53,12 @@ func conform(t *testing.T, s objects.Store) {
 	}
 	require.Equal(t, "[{x 0} {xy 2}]", list(""))
 	require.Equal(t, "[{a 3} {b 0} {c 3}]", list("x"))
+	for after, wanted := range map[string]string{"a": "{b 0} {c 3}]", "b": "{b 0} {c 3}]",
+		"b0": "{c 3}]"} {
+		items, err := s.List(ctx, "x", after)
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(items), wanted, "after %s", after)
+	}
 	for range 2 {
 		require.NoError(t, s.Delete(ctx, "x/b/1"))
 		require.NoError(t, objects.Probe(ctx, s))
@@ -78,7 +84,7 @@ func conform(t *testing.T, s objects.Store) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	cancel()
-	_, err = s.List(ctx, "x")
+	_, err = s.List(ctx, "x", "")
 	require.ErrorIs(t, err, context.Canceled)
 }
 

@@ -29,10 +29,19 @@ import (
 // Store implements objects.Store.
 type Store struct {
 	at        objects.Location
-	client    *minio.Client
+	host      string // of the endpoint, for messages
+	clients   *clientChoice
 	transport *http.Transport
 	sse       encrypt.ServerSide // nil for the default of the bucket
 }
+
+// The permissions that each kind of request needs, for messages.
+const (
+	toCreate = "s3:PutObject, and kms:GenerateDataKey with a KMS key"
+	toGet    = "s3:GetObject, and kms:Decrypt with a KMS key"
+	toList   = "s3:ListBucket"
+	toDelete = "s3:DeleteObject"
+)
 
 // conflictAttempts bounds the requests of a Create that gets "409 Conflict". Amazon sends that
 // while another request for the name is under way.
@@ -65,19 +74,17 @@ func Open(at objects.Location) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := minio.New(endpoint.Host, &minio.Options{Creds: creds, Secure: secure,
-		Transport: transport, Region: env("REGION", "DEFAULT_REGION"), MaxRetries: 3})
+	clients, err := newClientChoice(endpoint.Host, at, minio.Options{Creds: creds, Secure: secure,
+		Transport: listTransport{transport, creds}, Region: env("REGION", "DEFAULT_REGION"),
+		MaxRetries: 3})
 	if err != nil {
-		return nil, fmt.Errorf("AWS_ENDPOINT_URL: %w", err)
-	}
-	if err := chooseAmazonHost(client, at.Bucket); err != nil {
 		return nil, err
 	}
 	sse, err := serverSideEncryption()
 	if err != nil {
 		return nil, err
 	}
-	return &Store{at, client, transport, sse}, nil
+	return &Store{at, endpoint.Host, clients, transport, sse}, nil
 }
 
 // env returns the first of some AWS_* variables that is set.
@@ -91,11 +98,12 @@ func env(names ...string) (value string) {
 // findCredentials does not use the chain of the library, which hides errors and goes on without
 // credentials.
 func findCredentials(transport http.RoundTripper) (*credentials.Credentials, error) {
-	for _, c := range []*credentials.Credentials{credentials.NewEnvAWS(),
-		credentials.NewFileAWSCredentials("", "")} {
-		if v, err := c.GetWithContext(nil); err == nil && v.AccessKeyID != "" {
-			return c, nil
-		}
+	variables := credentials.NewEnvAWS()
+	if v, err := variables.GetWithContext(nil); err == nil && v.AccessKeyID != "" {
+		return variables, nil
+	}
+	if c, err := readCredentialsFile(); c != nil || err != nil {
+		return c, err
 	}
 	if profile := env("PROFILE"); profile != "" { // the role of the machine is somebody else
 		return nil, fmt.Errorf("AWS_PROFILE: the credentials file has no keys for %q, and cairn "+
@@ -103,8 +111,9 @@ func findCredentials(transport http.RoundTripper) (*credentials.Credentials, err
 			"export-credentials --format env\" prints", profile)
 	}
 	role := &credentials.IAM{Client: &http.Client{Transport: transport, Timeout: 5 * time.Second}}
-	if env("WEB_IDENTITY_TOKEN_FILE", "CONTAINER_CREDENTIALS_RELATIVE_URI",
-		"CONTAINER_CREDENTIALS_FULL_URI") == "" {
+	if env("WEB_IDENTITY_TOKEN_FILE") != "" {
+		role.Endpoint = env("ENDPOINT_URL_STS") // without it, the library asks Amazon
+	} else if env("CONTAINER_CREDENTIALS_RELATIVE_URI", "CONTAINER_CREDENTIALS_FULL_URI") == "" {
 		if strings.EqualFold(env("EC2_METADATA_DISABLED"), "true") {
 			return nil, errors.New("there are no credentials for S3: set AWS_ACCESS_KEY_ID and " +
 				"AWS_SECRET_ACCESS_KEY")
@@ -112,6 +121,26 @@ func findCredentials(transport http.RoundTripper) (*credentials.Credentials, err
 		role.Endpoint = env("EC2_METADATA_SERVICE_ENDPOINT")
 	}
 	return credentials.New(explainedRole{role}), nil
+}
+
+// readCredentialsFile returns nil if there is no file, or if it has no keys for the profile. A file
+// that cannot be used is an error, because the role of the machine is somebody else.
+func readCredentialsFile() (*credentials.Credentials, error) {
+	file := &credentials.FileAWSCredentials{}
+	c := credentials.New(file)
+	v, err := c.GetWithContext(nil)
+	if err == nil && v.AccessKeyID != "" {
+		return c, nil
+	}
+	_, statErr := os.Stat(file.Filename) // it also fails for a service that may not enter its home
+	if err == nil || statErr != nil || strings.HasPrefix(err.Error(), `section "`) {
+		return nil, nil
+	}
+	if _, err = os.ReadFile(file.Filename); err == nil { // the library's error may quote a secret
+		err = errors.New("a line is malformed, or its credential_process has failed")
+	}
+	return nil, fmt.Errorf("cannot use the credentials file %s: %w: correct the file, or remove it",
+		file.Filename, err)
 }
 
 // explainedRole tells a user who has forgotten the keys why cairn asks for a role.
@@ -132,7 +161,8 @@ func (s *Store) Close() { s.transport.CloseIdleConnections() }
 
 func (s *Store) key(name string) string { return path.Join(s.at.Path, name) }
 
-func (s *Store) explain(err error) error {
+// explain takes the permissions that the request needs.
+func (s *Store) explain(err error, permissions string) error {
 	answer := minio.ToErrorResponse(err)
 	switch {
 	case err == nil:
@@ -144,7 +174,13 @@ func (s *Store) explain(err error) error {
 		err = errors.New("a response 404 has no error document of S3: check AWS_ENDPOINT_URL, " +
 			"and any proxy before the store")
 	case answer.Code == minio.NoSuchKey:
-		return objects.ErrNotFound
+		err = objects.Refused(errors.New("the store looks for an object with the name of the " +
+			"bucket: check that AWS_ENDPOINT_URL names the service, or the host of this bucket"))
+	case strings.Contains(answer.Code, "PathStyle"):
+		err = objects.Refused(fmt.Errorf("%w (put the host of the bucket into AWS_ENDPOINT_URL: "+
+			"%s.%s)", err, s.at.Bucket, s.host))
+	case answer.Code == minio.AccessDenied:
+		err = objects.Refused(fmt.Errorf("%w (the request needs %s)", err, permissions))
 	case answer.StatusCode == http.StatusNotImplemented:
 		err = objects.Refused(fmt.Errorf("%w. A store without \"If-None-Match: *\" is not "+
 			"supported: use another one, or a directory", err))
@@ -156,7 +192,19 @@ func (s *Store) explain(err error) error {
 		err = fmt.Errorf("%w (the bucket is in the region %q: set AWS_REGION to it)", err,
 			answer.Region)
 	}
-	return fmt.Errorf("bucket %q at %s: %w", s.at.Bucket, s.client.EndpointURL().Host, err)
+	return fmt.Errorf("bucket %q at %s: %w", s.at.Bucket, s.host, err)
+}
+
+// isMissing reports whether the store itself has said that an object does not exist.
+func isMissing(err error) bool {
+	answer := minio.ToErrorResponse(err)
+	return answer.Code == minio.NoSuchKey && answer.XMLName.Local != ""
+}
+
+// client returns the client whose addresses the store understands.
+func (s *Store) client() (*minio.Client, error) {
+	c, err := s.clients.choose()
+	return c, s.explain(err, toList)
 }
 
 // isFinal reports whether a retry would get the same response.
@@ -168,15 +216,19 @@ func isFinal(r minio.ErrorResponse) bool {
 
 // Create implements objects.Store.
 func (s *Store) Create(ctx context.Context, name string, data []byte) error {
+	client, err := s.client()
+	if err != nil {
+		return err
+	}
 	o := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true,
 		DisableContentSha256: true, ServerSideEncryption: s.sse}
 	o.SetMatchETagExcept("*")
 	for attempt := 1; ; attempt++ {
-		_, err := s.client.PutObject(ctx, s.at.Bucket, s.key(name), bytes.NewReader(data),
+		_, err := client.PutObject(ctx, s.at.Bucket, s.key(name), bytes.NewReader(data),
 			int64(len(data)), o)
 		if minio.ToErrorResponse(err).StatusCode != http.StatusConflict ||
 			attempt == conflictAttempts {
-			return s.explain(err)
+			return s.explain(err, toCreate)
 		}
 		if err := clock.Sleep(ctx, 50*time.Millisecond<<attempt); err != nil {
 			return err
@@ -186,22 +238,36 @@ func (s *Store) Create(ctx context.Context, name string, data []byte) error {
 
 // Get implements objects.Store.
 func (s *Store) Get(ctx context.Context, name string) ([]byte, error) {
-	body, _, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.at.Bucket, s.key(name),
-		minio.GetObjectOptions{})
+	client, err := s.client()
 	if err != nil {
-		return nil, s.explain(err)
+		return nil, err
+	}
+	body, _, _, err := minio.Core{Client: client}.GetObject(ctx, s.at.Bucket, s.key(name),
+		minio.GetObjectOptions{})
+	if isMissing(err) {
+		return nil, objects.ErrNotFound
+	}
+	if err != nil {
+		return nil, s.explain(err, toGet)
 	}
 	data, err := io.ReadAll(objects.WithProgress(ctx, body))
-	return data, s.explain(errors.Join(err, body.Close()))
+	return data, s.explain(errors.Join(err, body.Close()), toGet)
 }
 
 // List implements objects.Store.
-func (s *Store) List(ctx context.Context, folder string) (items []objects.Item, _ error) {
+func (s *Store) List(ctx context.Context, folder, after string) (items []objects.Item, _ error) {
+	client, err := s.client()
+	if err != nil {
+		return nil, err
+	}
 	prefix := strings.TrimPrefix(s.key(folder)+"/", "/")
-	for o := range s.client.ListObjectsIter(ctx, s.at.Bucket,
-		minio.ListObjectsOptions{Prefix: prefix}) {
+	options := minio.ListObjectsOptions{Prefix: prefix}
+	if after != "" && !s3utils.IsS3ExpressBucket(s.at.Bucket) { // those buckets have no order
+		options.StartAfter = prefix + after
+	}
+	for o := range client.ListObjectsIter(withListing(ctx), s.at.Bucket, options) {
 		if o.Err != nil {
-			return nil, s.explain(o.Err)
+			return nil, s.explain(o.Err, toList)
 		}
 		if name := strings.Trim(strings.TrimPrefix(o.Key, prefix), "/"); name != "" {
 			items = append(items, objects.Item{Name: name, Size: o.Size})
@@ -213,6 +279,13 @@ func (s *Store) List(ctx context.Context, folder string) (items []objects.Item, 
 
 // Delete implements objects.Store.
 func (s *Store) Delete(ctx context.Context, name string) error {
-	return s.explain(s.client.RemoveObject(ctx, s.at.Bucket, s.key(name),
-		minio.RemoveObjectOptions{}))
+	client, err := s.client()
+	if err != nil {
+		return err
+	}
+	err = client.RemoveObject(ctx, s.at.Bucket, s.key(name), minio.RemoveObjectOptions{})
+	if isMissing(err) {
+		return nil
+	}
+	return s.explain(err, toDelete)
 }

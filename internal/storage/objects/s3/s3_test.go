@@ -148,7 +148,7 @@ func TestA404WithoutADocumentIsAnOutage(t *testing.T) {
 			return r
 		})
 		_, getErr := s.Get(t.Context(), "name")
-		_, listErr := s.List(t.Context(), "")
+		_, listErr := s.List(t.Context(), "", "")
 		for _, err := range []error{getErr, listErr, s.Create(t.Context(), "name", nil)} {
 			require.ErrorContains(t, err, "proxy")
 			require.NotErrorIs(t, err, objects.ErrNotFound)
@@ -163,7 +163,7 @@ func TestAnErrorNamesTheRegionOfTheBucket(t *testing.T) {
 		r.Header.Set("X-Amz-Bucket-Region", "ap-south-1")
 		return r
 	})
-	_, err := s.List(t.Context(), "")
+	_, err := s.List(t.Context(), "", "")
 	require.ErrorContains(t, err, `region "ap-south-1": set AWS_REGION`)
 }
 
