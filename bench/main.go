@@ -56,9 +56,13 @@ func run() error {
 	rate := flag.Int("archive-rate", 0, "puts a second for the delay; 20,000 if not given")
 	puts := flag.Int("archive-puts", 0, "puts in a replayed log; 500,000 if not given")
 	objects := flag.Int("archive-objects", 0, "log objects in a distant store; 86,400 if not given")
+	flushes := flag.Int("flushes", 0, "flushes of the aged member; 4320, those of a day, if not given")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		return fmt.Errorf("bench: %q is not a flag", flag.Arg(0))
+	}
+	if *flushes < 0 {
+		return errors.New("bench: -flushes must be 1 or more")
 	}
 	want, err := regexp.Compile(*only)
 	if err != nil {
@@ -82,6 +86,7 @@ func run() error {
 	plan.ArchiveRate = cmp.Or(*rate, plan.ArchiveRate)
 	plan.ArchivePuts = cmp.Or(*puts, plan.ArchivePuts)
 	plan.ArchiveObjects = cmp.Or(*objects, plan.ArchiveObjects)
+	plan.Flushes = cmp.Or(*flushes, plan.Flushes)
 	begin := time.Now()
 	r := &measure.Run{Plan: plan, Alone: *alone, InTurn: *inTurn, Profiles: *profiles,
 		Want: wanted,

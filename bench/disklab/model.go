@@ -18,6 +18,8 @@ var (
 	Small = Model{Latency: 3 * time.Millisecond, IOPS: 500, BytesPerSecond: 60e6}
 	// Poor resembles a small network HDD, or a memory card.
 	Poor = Model{Latency: 8 * time.Millisecond, IOPS: 150, BytesPerSecond: 12e6}
+	// Wide resembles a large network HDD. It is as far away as Poor, but moves many bytes at once.
+	Wide = Model{Latency: 8 * time.Millisecond, IOPS: 1000, BytesPerSecond: 200e6}
 )
 
 const (

@@ -20,6 +20,7 @@ type stream struct {
 	rate    int // calls a second, at random times, however long the responses take
 	callers int // each makes its next call when it has a response
 	reads   bool
+	even    bool // the calls of the rate have equal distances
 }
 
 // latencies collects the times of calls. A failed call counts with the time that it took.
@@ -68,7 +69,11 @@ func (s stream) run(ctx context.Context, seed uint64, into *latencies) {
 	arrivals := rand.New(rand.NewPCG(seed, 1)) // both servers get their calls at the same times
 	for due := time.Now(); s.rate > 0 && pause(ctx, time.Until(due)); {
 		calls.Go(func() { into.record(s.call) })
-		due = due.Add(time.Duration(arrivals.ExpFloat64() * float64(time.Second) / float64(s.rate)))
+		gap := 1.0
+		if !s.even {
+			gap = arrivals.ExpFloat64()
+		}
+		due = due.Add(time.Duration(gap * float64(time.Second) / float64(s.rate)))
 	}
 }
 

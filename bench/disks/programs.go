@@ -17,6 +17,9 @@ type program struct {
 	name string // with the version
 }
 
+// etcdctlVariable names etcd's etcdctl.
+const etcdctlVariable = "ETCDCTL_PROGRAM"
+
 // buildPrograms builds what the variables do not name, and sets them.
 func buildPrograms(dir string) error {
 	if *alone || *against != "" {
@@ -24,8 +27,12 @@ func buildPrograms(dir string) error {
 		return errors.Join(err, os.Setenv("CAIRN_PROGRAM", cairn.Path))
 	}
 	etcd, cairn, err := process.Build(dir)
+	etcdctl := os.Getenv(etcdctlVariable)
+	if err == nil && etcdctl == "" {
+		etcdctl, err = process.Tool("etcdctl")
+	}
 	return errors.Join(err, os.Setenv("CAIRN_PROGRAM", cairn.Path),
-		os.Setenv("ETCD_PROGRAM", etcd.Path))
+		os.Setenv("ETCD_PROGRAM", etcd.Path), os.Setenv(etcdctlVariable, etcdctl))
 }
 
 var versionLine = regexp.MustCompile(`(?m)^(etcd|cairn) Version: ([^,\s]+)`)

@@ -33,11 +33,14 @@ func scenes() []scene {
 	archived.archive, smallValues.valueSize = true, 500
 	fewKeys := clusterConfig{keys: *storeKeys / 10, valueSize: objectSize}
 	large := clusterConfig{size: 1, keys: *coldKeys, valueSize: objectSize}
+	single := clusterConfig{size: 1, keys: *storeKeys * 5 / 4, valueSize: objectSize}
+	small := clusterConfig{size: 1, keys: 100, valueSize: objectSize}
 	kubernetes := clusterConfig{kubernetes: true, keys: *storeKeys / 4, valueSize: objectSize}
 	all := []scene{
 		{clusterConfig: usual, rows: []row{
 			upkeepRow("quiet", 3, nil, (*cluster).quiet),
 			upkeepRow("a backup", 5, nil, during((*cluster).backUp)),
+			upkeepRow("backups to the members' disks", 5, nil, during((*cluster).saveOnEachDisk)),
 			upkeepRow("a compaction", 3, (*cluster).overwriteHalf, during((*cluster).compact)),
 			upkeepRow("a defragmentation", 3, (*cluster).overwriteAndCompact,
 				during((*cluster).defragment)),
@@ -49,6 +52,12 @@ func scenes() []scene {
 		{clusterConfig: fewKeys, rows: []row{
 			upkeepRow("an empty page cache", 3, (*cluster).evictFiles, (*cluster).quiet),
 		}},
+		{clusterConfig: single, rows: []row{{
+			name:  fmt.Sprintf("wide: %d puts/s, a defragmentation", trickleRate),
+			model: disklab.Wide, prepare: (*cluster).overwriteAndCompact, inTurn: true,
+			measure: besideTrickle((*cluster).defragment),
+			ofEtcd:  targets{timesAtMost(report.Time, 1)}, targets: targets{noFailure},
+		}}},
 		{clusterConfig: usual, rows: []row{
 			steadyRow("small", 300), steadyRow("cloud", 500),
 			floodRow("poor", 200, 1.2), floodRow("small", 500, 2.3), floodRow("cloud", 500, 1),
@@ -57,6 +66,8 @@ func scenes() []scene {
 		{clusterConfig: usual, rows: []row{wearRow("cloud", 500, 0.8)}},
 		{clusterConfig: large, rows: []row{coldRow("small", 0.6, (*cluster).listAll,
 			fmt.Sprintf("cold start and first list of %d MB", *coldKeys*objectSize/1e6))}},
+		{clusterConfig: small, rows: []row{
+			coldRow("poor", 1, (*cluster).listAll, "cold start of a small member")}},
 		{clusterConfig: kubernetes, rows: append(apiRows("small"), apiRows("poor")...)},
 	}
 	for _, l := range syncLoads {

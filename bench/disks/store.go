@@ -78,6 +78,10 @@ func coldStart(use func(*cluster, context.Context) error) measurement {
 		if err := c.cutPower(); err != nil {
 			return nil, err
 		}
+		before, err := meanCounters(c.members)
+		if err != nil {
+			return nil, err
+		}
 		return c.withTraffic(func() (report.Sample, error) {
 			began := time.Now()
 			if err := c.start(ctx); err != nil {
@@ -88,7 +92,14 @@ func coldStart(use func(*cluster, context.Context) error) measurement {
 				return sample, err
 			}
 			sample[report.Time] = time.Since(began).Seconds()
-			return sample, nil
+			after, err := meanCounters(c.members)
+			if err != nil {
+				return sample, err
+			}
+			sample[report.ColdBytes] = float64(after.Read - before.Read)
+			read, err := c.members[0].BytesRead()
+			sample[report.ReadBytes] = float64(read)
+			return sample, err
 		})
 	}
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -17,8 +19,11 @@ import (
 	"github.com/cairn-kv/cairn/compat/process"
 )
 
-// upkeepRate is the number of puts a second beside upkeep.
-const upkeepRate = 200
+// These are numbers of puts a second beside upkeep.
+const (
+	upkeepRate  = 200
+	trickleRate = 2
+)
 
 // quiet measures the load without upkeep, and remembers its median.
 func (c *cluster) quiet(ctx context.Context) (report.Sample, error) {
@@ -43,28 +48,45 @@ func during(work func(*cluster, context.Context) error) measurement {
 			}
 			c.quietMedian = before[report.P50]
 		}
-		loading, endLoad := context.WithCancel(ctx)
-		var load errgroup.Group
-		var sample report.Sample
-		// The load has a copy, because work can add a member.
-		voters := &cluster{members: c.members}
-		load.Go(func() (err error) {
-			sample, err = voters.runLoad(loading, streams...)
-			return err
-		})
-		pause(ctx, time.Second)
-		took, failed := c.timeUpkeep(ctx, work)
-		pause(ctx, *loadLength-time.Second-took)
-		endLoad()
-		if err := load.Wait(); err != nil {
-			return nil, err
+		sample, err := c.runLoadBeside(ctx, work, *loadLength, streams...)
+		if sample != nil {
+			sample[report.OfQuiet] = sample[report.P99] / c.quietMedian
 		}
-		sample[report.OfQuiet] = sample[report.P99] / c.quietMedian
-		if failed == nil {
-			sample[report.Time] = took.Seconds()
-		}
-		return sample, failed
+		return sample, err
 	}
+}
+
+// besideTrickle measures work beside so few puts that the log hardly needs its disk.
+func besideTrickle(work func(*cluster, context.Context) error) measurement {
+	return func(c *cluster, ctx context.Context) (report.Sample, error) {
+		return c.runLoadBeside(ctx, work, 0, stream{call: c.put, rate: trickleRate, even: true})
+	}
+}
+
+// runLoadBeside begins work after a second of load. The load lasts until its end, and for at least
+// length.
+func (c *cluster) runLoadBeside(ctx context.Context, work func(*cluster, context.Context) error,
+	length time.Duration, streams ...stream) (report.Sample, error) {
+	loading, endLoad := context.WithCancel(ctx)
+	var load errgroup.Group
+	var sample report.Sample
+	// The load has a copy, because work can add a member.
+	voters := &cluster{members: c.members}
+	load.Go(func() (err error) {
+		sample, err = voters.runLoad(loading, streams...)
+		return err
+	})
+	pause(ctx, time.Second)
+	took, failed := c.timeUpkeep(ctx, work)
+	pause(ctx, length-time.Second-took)
+	endLoad()
+	if err := load.Wait(); err != nil {
+		return nil, err
+	}
+	if failed == nil {
+		sample[report.Time] = took.Seconds()
+	}
+	return sample, failed
 }
 
 func (c *cluster) timeUpkeep(ctx context.Context, work func(*cluster, context.Context) error) (
@@ -131,10 +153,39 @@ func (c *cluster) backUp(ctx context.Context) error {
 		return err
 	}
 	size, err := io.Copy(io.Discard, r.Snapshot)
-	if err == nil && size < int64(c.keys*c.valueSize/2) {
-		err = fmt.Errorf("the backup has only %d bytes", size)
+	if err == nil {
+		err = c.checkBackupSize(size)
 	}
 	return errors.Join(err, r.Snapshot.Close())
+}
+
+// saveOnEachDisk runs "snapshot save" for all members at once, as a timer on each machine does. One
+// slow disk alone would not delay the quorum.
+func (c *cluster) saveOnEachDisk(ctx context.Context) error {
+	tool := []string{c.program.Path, "ctl"}
+	if c.program.Kind == process.Etcd {
+		tool = []string{os.Getenv(etcdctlVariable)}
+	}
+	return c.each(func(m member) error {
+		file := filepath.Join(m.disk.Dir, "backup.db")
+		args := slices.Concat(tool[1:], []string{"--endpoints", m.url(), "snapshot", "save", file})
+		out, err := exec.CommandContext(ctx, tool[0], args...).CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("snapshot save: %w: %s", err, out)
+		}
+		info, err := os.Stat(file)
+		if err != nil {
+			return err
+		}
+		return c.checkBackupSize(info.Size())
+	})
+}
+
+func (c *cluster) checkBackupSize(size int64) error {
+	if size < int64(c.keys*c.valueSize/2) {
+		return fmt.Errorf("the backup has only %d bytes", size)
+	}
+	return nil
 }
 
 // addLearner starts a new member on a disk of the same model, and waits until it has caught up.

@@ -71,12 +71,15 @@ func (s *subject) restoring(ctx context.Context, f func(file, dir string) (repor
 // restore measures the tool that makes a data directory of a backup: etcd's etcdutl or cairn's.
 func restore(ctx context.Context, s *subject) (report.Sample, error) {
 	return s.restoring(ctx, func(file, dir string) (report.Sample, error) {
-		tool := []string{s.Program.Path, "utl"}
-		if s.Program.Kind == process.Etcd {
-			tool = []string{s.plan.Etcdutl}
-		}
-		return restoreWith(ctx, tool, file, dir)
+		return restoreWith(ctx, s.restoreTool(), file, dir)
 	})
+}
+
+func (s *subject) restoreTool() []string {
+	if s.Program.Kind == process.Etcd {
+		return []string{s.plan.Etcdutl}
+	}
+	return []string{s.Program.Path, "utl"}
 }
 
 func restoreWith(ctx context.Context, tool []string, file, dir string) (report.Sample, error) {

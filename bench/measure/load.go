@@ -28,15 +28,23 @@ func (s *subject) loadSized(ctx context.Context, prefix string, n, size int) err
 func (s *subject) loadLeased(
 	ctx context.Context, prefix string, n, size int, lease func(i int) int64,
 ) error {
+	random := size
+	if s.plan.Compressible {
+		random /= 32
+	}
+	return s.loadValues(ctx, prefix, n, size, random, lease)
+}
+
+// loadValues is loadLeased for values that begin with some random bytes, and go on with zeros.
+func (s *subject) loadValues(
+	ctx context.Context, prefix string, n, size, random int, lease func(i int) int64,
+) error {
 	cs, err := s.dial(ctx, 4)
 	if err != nil {
 		return err
 	}
 	defer cs.close()
-	step, random := stride(n), size
-	if s.plan.Compressible {
-		random /= 32
-	}
+	step := stride(n)
 	var next atomic.Int64
 	return each(loaders, func(w int) error {
 		kv, r := pb.NewKVClient(cs[w%len(cs)]), newRand(w)

@@ -70,6 +70,8 @@ func scenes(p *Plan) []*scene {
 		archiveScene(p),
 		undoScene(p),
 		autopilotScene(p),
+		churnScene(p, p.ChurnKeys/10, 1), churnScene(p, p.ChurnKeys, 0.8),
+		agedScene(p),
 		large(p),
 		{prepare: loadLarge, rows: []row{
 			{work: fmt.Sprintf("catch up: a member with %d keys has missed %d puts", p.Keys, p.Space),

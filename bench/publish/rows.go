@@ -78,6 +78,16 @@ var rows = []row{
 		report.MaxWrite),
 	show("busy: large overwrites", "txns of 100 overwrites of 10 KB, with compactions",
 		report.Throughput, report.MaxWrite, report.Size),
+	show("routine compaction after 5500 .* 20000 keys",
+		"compaction after 5500 changes, 20,000 keys of 2 KB", report.CPU),
+	show("routine compaction after 5500 .* 200000 keys",
+		"compaction after 5500 changes, 200,000 keys of 2 KB", report.CPU),
+	show("aged by 4320 flushes: start", "a quiet member after a day (4320 flushes): start",
+		report.Time, report.OfRestored),
+	show("aged by 4320 flushes: backup", "a quiet member after a day (4320 flushes): backup",
+		report.Time, report.OfRestored),
+	show("aged by 4320 flushes: hash", "a quiet member after a day (4320 flushes): hash",
+		report.Time, report.OfRestored),
 }
 
 // Shows reports whether the page has figures of this work.

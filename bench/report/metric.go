@@ -46,12 +46,17 @@ const (
 	MemberGrew  Metric = "peak of the member, times that before"
 	RestoreGrew Metric = "peak of a restore, times that before"
 
+	Passes     Metric = "bytes read, times the database"
+	OfRestored Metric = "time, times that after a restore"
+
 	OfQuiet    Metric = "p99, times the quiet median"
 	ReadP99    Metric = "reads, p99"
 	Start      Metric = "start of the members"
 	DiskWrites Metric = "written to a disk"
 	DiskReads  Metric = "read from a disk"
 	DiskOps    Metric = "operations of a disk"
+	ColdBytes  Metric = "bytes from a disk"
+	ReadBytes  Metric = "bytes that a member reads"
 
 	InClient  Metric = "client and its connection"
 	InNetwork Metric = "the rest, between the members"
@@ -63,7 +68,8 @@ var metrics = []Metric{Throughput, Time, Rate, Mean, P50, P99, Slowed, MaxRead, 
 	PutP50, PutP99, GetP50, GetP99, Lost, Elections,
 	CPUPerOp, Extra, Kept, CPU, CPUPerSecond, Memory, Private, Growth, Size,
 	Delay, MaxDelay, OfBackup, MemberGrew, RestoreGrew, InClient, InNetwork, InSync, InApply,
-	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, OfChecksum}
+	OfQuiet, ReadP99, Start, DiskWrites, DiskReads, DiskOps, ColdBytes, ReadBytes,
+	OfChecksum, Passes, OfRestored}
 
 func (m Metric) unit() string {
 	switch m {
@@ -73,9 +79,9 @@ func (m Metric) unit() string {
 		return "bytes/s"
 	case Failed, Lost, Elections:
 		return "calls"
-	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew:
+	case Kept, Slowed, OfQuiet, OfBackup, OfChecksum, MemberGrew, RestoreGrew, Passes, OfRestored:
 		return "ratio"
-	case Memory, Private, Growth, Size:
+	case Memory, Private, Growth, Size, ColdBytes, ReadBytes:
 		return "bytes"
 	}
 	return "s"
