@@ -52,7 +52,7 @@ func countDirectory(counts map[Kind]int64, fs vfs.FS, dir string) error {
 func (s *Sample) AddStore(ctx context.Context, role string, store objects.Store) error {
 	var count, bytes int64
 	for folders := []string{""}; len(folders) > 0; folders = folders[1:] {
-		items, err := store.List(ctx, folders[0])
+		items, err := store.List(ctx, folders[0], "")
 		if err != nil {
 			return err
 		}
