@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/test/manual"
 )
 
 var rewrite = flag.Bool("rewrite", false, "copy the Go code of the examples into the pages")
@@ -64,4 +66,13 @@ func exampleCode(t *testing.T, file, name string) string {
 	}
 	t.Fatalf("examples/%s has no part %q", file, name)
 	return ""
+}
+
+// The READMEs have no etcd to run their undo, so they show the tested preview of the guide.
+func TestTheReadmesShowTheUndoOfTheGuide(t *testing.T) {
+	blocks, _, err := manual.Split("guide/undo.md", "## Bring back keys from a snapshot")
+	require.NoError(t, err)
+	for _, readme := range []string{"../README.md", "../README.zh-CN.md"} {
+		require.Contains(t, textOf(t, readme), "$ "+blocks[1].Text+blocks[2].Text+"```")
+	}
 }

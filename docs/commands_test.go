@@ -154,6 +154,8 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 				e.out = background
 			}
 			expected = append(expected, e)
+		case b.Comment == "build":
+			script += fmt.Sprintf("(PATH=%s:$PATH\n%s)\nPATH=$PWD/bin:$PATH\n", dir, text)
 		case waits:
 			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1 &\nsettle '%s'\n", out, text, condition)
 			background, last = out, out
@@ -162,7 +164,7 @@ func runBlocks(t *testing.T, blocks []manual.Block, before, after string) {
 				here(strings.TrimPrefix(b.Comment, "until ")))
 			last = out
 		default:
-			require.Contains(t, []string{"", "build"}, b.Comment, "an unknown comment above a block")
+			require.Empty(t, b.Comment, "an unknown comment above a block")
 			script += fmt.Sprintf("OUT=%s\n{\n%s} >$OUT 2>&1\n", out, text)
 			last = out
 		}
@@ -219,14 +221,17 @@ func atLocalhost(address string) string {
 	return "localhost" + address[strings.LastIndexByte(address, ':'):]
 }
 
-// installMakefile lets "make build" work in dir: the Makefile is the repository's, and the go
-// command in its place copies the binary that is tested.
+// installMakefile lets "make build" and "go install" work in dir: the Makefile is the repository's,
+// and the go command in its place links the binary that is tested into bin.
 func installMakefile(t *testing.T, dir string) {
 	makefile, err := os.ReadFile("../Makefile")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "Makefile"), makefile, 0o600))
 	copier := `#!/bin/sh
-case "$*" in "build -ldflags "*" -o bin/cairn ./cmd/cairn") ;; *) echo "unexpected: go $*"; exit 1 ;; esac
+case "$*" in
+"build -ldflags "*" -o bin/cairn ./cmd/cairn" | "install ./cmd/cairn") ;;
+*) echo "unexpected: go $*"; exit 1 ;;
+esac
 mkdir -p bin && ln -sf "$CAIRN_BIN" bin/cairn
 `
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go"), []byte(copier), 0o700))

@@ -28,18 +28,6 @@ func (rows diskRows) Sources() string {
 	return strings.Join(slices.Compact(all), "; ")
 }
 
-// Headline returns a figure for the READMEs, or nil unless cairn and etcd have completed the row.
-func (rows diskRows) Headline(name string, m report.Metric) *report.Figure {
-	for _, r := range rows {
-		if r.Name == name && !r.Against && r.Cairn.Problem+r.Other.Problem == "" {
-			both := report.Row{Etcd: []report.Sample{r.Other.Sample},
-				Cairn: []report.Sample{r.Cairn.Sample}}
-			return both.Figure(m)
-		}
-	}
-	return nil
-}
-
 // Pair returns the figures of both servers, or "" if the row does not have the metric.
 func (r diskRow) Pair(m report.Metric) string {
 	if !slices.Contains(r.Metrics(), m) {

@@ -35,8 +35,4 @@ func TestDisksShowOnlyWhatWasMeasured(t *testing.T) {
 	} {
 		require.Contains(t, text("disks", row), want)
 	}
-	for _, headlines := range []string{"disk headlines", "disk headlines, zh"} {
-		require.Empty(t, text(headlines, alone, old, unfinished))
-		require.Regexp(t, `^\| .*\*\*cairn .* \| 2.00 s \| 1.00 s \|\n$`, text(headlines, lost))
-	}
 }

@@ -121,10 +121,8 @@ type view struct {
 	Disks     diskRows
 
 	Puts       *report.Figure
-	PutOne     *report.Figure
 	Gets       *report.Figure
 	Killed     *report.Figure
-	Silent     *report.Figure
 	Defragment *report.Figure
 	IdleMemory *report.Figure
 	DataMemory *report.Figure
@@ -138,9 +136,9 @@ type line struct {
 // viewOf sorts the figures by their results, so that no run can hide a loss among the gains.
 func viewOf(run *report.Report) view {
 	first := func(r row) *report.Figure { return r.figure(run, r.metrics[0]) }
-	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), PutOne: first(putOne),
-		Gets: first(gets), Killed: first(killed), Silent: first(silent),
-		Defragment: first(defragment), IdleMemory: idle.figure(run, report.Memory)}
+	v := view{Report: run, ClearGain: clearGain, Puts: first(puts), Gets: first(gets),
+		Killed: first(killed), Defragment: first(defragment),
+		IdleMemory: idle.figure(run, report.Memory)}
 	v.DataMemory = first(loaded)
 	v.Rivals = []rivalTable{rivalTableOf(run, report.ZooKeeper), rivalTableOf(run, report.Consul)}
 	for _, m := range putParts.metrics {

@@ -53,7 +53,7 @@ func TestPagesOfACompleteRun(t *testing.T) {
 		t.Errorf("%d rows show a noisy client:\n%s", n, pages[page])
 	}
 	for _, name := range []string{"README.md", "README.zh-CN.md"} {
-		if n := strings.Count(pages[name], "| 123,456/s | 123,456/s |"); n != 3 {
+		if n := strings.Count(pages[name], "| 123,456/s | 123,456/s |"); n != 2 {
 			t.Errorf("%s has %d rows of throughput:\n%s", name, n, pages[name])
 		}
 	}

@@ -18,7 +18,7 @@ func show(work, label string, metrics ...report.Metric) row {
 	return row{regexp.MustCompile("^" + work), label, metrics}
 }
 
-// The READMEs repeat one figure of these rows.
+// The READMEs repeat one figure of most of these rows.
 var (
 	puts = show("put, 1000 c", "put, 1000 clients",
 		report.Throughput, report.P99, report.CPUPerOp)
