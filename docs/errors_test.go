@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 // messageHeading is a heading of the page that is a message, word for word.
@@ -40,6 +42,19 @@ func TestMessagesExist(t *testing.T) {
 		format := quoted.ReplaceAllString(message, "%q")
 		require.True(t, strings.Contains(known, message) || strings.Contains(known, format),
 			"nothing prints %q", message)
+	}
+}
+
+// A refusal must name its gate, or no metric counts it. And the page must explain each gate.
+func TestEachGateIsCountedAndExplained(t *testing.T) {
+	code := printed(t)
+	require.Empty(t, regexp.MustCompile(`(return|=|Err:) (nil, )?wire\.ErrTooManyRequests`).
+		FindAllString(code, -1), "return a wire.Overload")
+	require.Len(t, wire.Overloads, strings.Count(code, ` Overload = "`))
+	for _, page := range []string{"guide/errors.md", "zh/guide/errors.md"} {
+		for _, gate := range wire.Overloads {
+			require.Contains(t, textOf(t, page), "`"+string(gate)+"`")
+		}
 	}
 }
 

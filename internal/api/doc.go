@@ -19,6 +19,8 @@
 //  5. The handler reserves the memory of a large response before it builds the response. The
 //     reservation shrinks as rpc sends. The call owns it, and releases the rest when it ends.
 //
+// Rates, quotas and the fair queue also stop calls. ARCHITECTURE.md has all gates of a put.
+//
 // # The sum of the memory
 //
 // memory.Limit.NewPools divides --memory-limit. These are the sizes in MiB for three limits, with

@@ -411,7 +411,7 @@ func TestFarBehindRefusesWrites(t *testing.T) {
 		}
 		r.h.log.proposed.raise()
 		time.Sleep(time.Second)
-		require.Equal(t, wire.ErrTooManyRequests, r.put("k", "v"))
+		require.Equal(t, wire.OverloadApplyGap, r.put("k", "v"))
 		revoke := machine.Request{Kind: wire.KindLeaseRevoke}
 		revoke.From.Urgent = true
 		_, err := r.h.Submit(t.Context(), revoke)

@@ -120,7 +120,7 @@ func (s *Shared) encode(c *wire.Command, m *machine.Machine, a *Attempt) ([]byte
 		// An older view would widen the gap.
 	case s.Committed() > m.View().Applied+s.applyGap && !a.From.Urgent &&
 		!sabotage.On(bad.AdmitBehind):
-		return nil, wire.ErrTooManyRequests
+		return nil, wire.OverloadApplyGap
 	}
 	return wire.AppendCommand(make([]byte, 0, n), c), nil
 }

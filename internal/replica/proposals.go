@@ -87,7 +87,7 @@ func (p *Proposals) submitInTurn(t *Ticket, a *Attempt, command []byte) error {
 	}
 	verdict := p.turns.Add(&t.turn)
 	if verdict == turns.Full {
-		return wire.ErrTooManyRequests
+		return wire.OverloadWriteQueue
 	}
 	t.id, t.command, p.tickets[a.ID] = a.ID, command, t
 	if verdict == turns.Start {
@@ -148,7 +148,7 @@ func (p *Proposals) Submit(t *Ticket, id uint64, command []byte, onlyIn uint64) 
 		return p.closed
 	}
 	if len(p.queue) >= MaxQueue || p.bytes+len(command) > MaxQueueBytes {
-		return wire.ErrTooManyRequests
+		return wire.OverloadProposals
 	}
 	p.push(queued{command, t, onlyIn})
 	if t != nil {
@@ -168,7 +168,7 @@ func (p *Proposals) SubmitChange(t *Ticket, change *raftpb.ConfChange, onlyIn ui
 		return p.closed
 	}
 	if len(p.changes) >= MaxQueue {
-		return wire.ErrTooManyRequests
+		return wire.OverloadProposals
 	}
 	t.id = change.GetId()
 	t.change = change

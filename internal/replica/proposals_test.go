@@ -191,12 +191,12 @@ func TestProposalsAreBounded(t *testing.T) {
 	p := NewProposals()
 	big := make([]byte, MaxQueueBytes/2+1)
 	require.NoError(t, p.Submit(nil, 1, big, 0))
-	require.Equal(t, wire.ErrTooManyRequests, p.Submit(nil, 2, big, 0))
+	require.Equal(t, wire.OverloadProposals, p.Submit(nil, 2, big, 0))
 	p = NewProposals()
 	for i := range uint64(MaxQueue) {
 		require.NoError(t, p.Submit(nil, i, nil, 0))
 	}
-	require.Equal(t, wire.ErrTooManyRequests, p.Submit(nil, MaxQueue, nil, 0))
+	require.Equal(t, wire.OverloadProposals, p.Submit(nil, MaxQueue, nil, 0))
 }
 
 // A member without a quorum proposes nothing, so only the end of a wait can free a command.

@@ -36,7 +36,7 @@ func (r *Replica) Read(t *Ticket) {
 		err = r.cutOff()
 	}
 	if err == nil && len(rs.asked)-rs.timedOut+len(rs.behind) >= maxReads {
-		err = wire.ErrTooManyRequests
+		err = wire.OverloadReadIndex
 	}
 	if err != nil {
 		r.deliver([]Answer{{Ticket: t, Err: err}})

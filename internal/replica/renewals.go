@@ -76,7 +76,7 @@ func (r *Replica) askLease(q *leaseRequest) {
 	case r.closed != nil:
 		r.answerLease(Answer{Ticket: q.ticket, Err: r.closed})
 	case len(r.leases.queue) >= MaxLeaseRequests:
-		r.answerLease(Answer{Ticket: q.ticket, Err: wire.ErrTooManyRequests})
+		r.answerLease(Answer{Ticket: q.ticket, Err: wire.OverloadLeaseRequests})
 	default:
 		r.leases.queue = append(r.leases.queue, q)
 	}

@@ -21,7 +21,7 @@ func TestAnAlarmOfTheMemberTakesNoTurn(t *testing.T) {
 	require.NoError(t, p.submitInTurn(&Ticket{}, heavy(1, ann), []byte("put")))
 	p.turns.Limit = 0
 	alarm := &Attempt{ID: 2, Request: machine.Request{Kind: wire.KindAlarm, From: ann}}
-	require.Equal(t, wire.ErrTooManyRequests, p.submitInTurn(&Ticket{}, alarm, []byte("of ann")))
+	require.Equal(t, wire.OverloadWriteQueue, p.submitInTurn(&Ticket{}, alarm, []byte("of ann")))
 	alarm.From = turns.Who{}
 	require.NoError(t, p.submitInTurn(&Ticket{}, alarm, []byte("alarm")))
 	require.Empty(t, p.Propose(n, Route{}, nil))
@@ -72,7 +72,7 @@ func TestTheNumberOfWaitingWritesIsBounded(t *testing.T) {
 		a.ID++
 		err = p.submitInTurn(&tickets[i], a, []byte("small"))
 	}
-	require.Equal(t, wire.ErrTooManyRequests, err)
+	require.Equal(t, wire.OverloadWriteQueue, err)
 }
 
 func TestTheWindowAllowsForTheDistanceOfTheLeader(t *testing.T) {

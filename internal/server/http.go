@@ -106,6 +106,7 @@ func (s *Server) v2(next http.Handler, allow *access.HTTP) (all, ofKeys http.Han
 	router := v2.NewRouter(allow, next)
 	keys := v2.NewKeys(s.host, s.host, allow, id)
 	keys.Health, keys.Processors = s.host.Health, s.rpc.Processors()
+	keys.Overloads = s.calls.Overloads
 	keys.Register(s.registry)
 	keys.Chart(s.latencies)
 	// an escaped byte of a form takes three bytes

@@ -72,7 +72,7 @@ func (p *Processors) Enter(ctx context.Context, who turns.Who, cost int64) (*tur
 		return c, nil
 	case turns.Full:
 		p.mu.Unlock()
-		return nil, wire.ErrTooManyRequests
+		return nil, wire.OverloadReadQueue
 	}
 	started := make(chan struct{})
 	c.Owner, c.Since = started, time.Since(p.start)

@@ -62,7 +62,7 @@ func TestAWaitEndsWithItsCallerOrInTime(t *testing.T) {
 		require.Equal(t, context.DeadlineExceeded, p.Run(ctx, who, Seat, never))
 		require.Equal(t, wire.ErrTimeout, p.Run(t.Context(), who, Seat, never))
 		p.queue.Limit = 1
-		require.Equal(t, wire.ErrTooManyRequests, p.Run(t.Context(), who, Seat, never))
+		require.Equal(t, wire.OverloadReadQueue, p.Run(t.Context(), who, Seat, never))
 		p.Leave(first)
 		require.NoError(t, p.Run(t.Context(), who, Seat, func() {}))
 	})

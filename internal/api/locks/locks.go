@@ -147,6 +147,8 @@ func stripCode(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, wire.ErrTooManyRequests):
+		return err // it has no code, and its gate is counted
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.FromContextError(err).Err()
 	case errors.As(err, &known), !isStatus(err):

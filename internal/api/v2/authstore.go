@@ -103,7 +103,7 @@ func (a *Auth) update(ctx context.Context, path string, change func(s *access.V2
 			return err
 		}
 	}
-	return wire.ErrTooManyRequests
+	return errors.New("v2: the record keeps changing")
 }
 
 func (a *Auth) createUser(ctx context.Context, u access.V2User) (access.V2User, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
 	"github.com/cairn-kv/cairn/internal/api/fair"
+	"github.com/cairn-kv/cairn/internal/api/overload"
 	"github.com/cairn-kv/cairn/internal/base/turns"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -45,6 +46,8 @@ type Keys struct {
 	Health func() (wire.Health, <-chan struct{})
 	// Processors lets listings take turns. It must not change while requests are served.
 	Processors *fair.Processors
+	// Overloads counts refusals. It must not change while requests are served.
+	Overloads *overload.Counter
 
 	reads   readCounts
 	metrics *keyMetrics
@@ -106,6 +109,7 @@ func NewKeys(b Backend, l Log, a *access.HTTP, clusterID string) *Keys {
 		metrics: newKeyMetrics(),
 
 		Processors: fair.NewProcessors(b.RequestTimeout()),
+		Overloads:  overload.NewCounter(nil),
 	}
 }
 
@@ -125,7 +129,7 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		// many clients read the response only when they have sent everything
 		_, _ = io.CopyN(io.Discard, rest, most+1)
-		keyError(w, err)
+		k.fail(w, err)
 		return
 	}
 	if r.ContentLength < 0 {
@@ -146,7 +150,7 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	need := &access.KeyRequest{Path: q.asSent, Write: write, Recursive: q.recursive, Waits: q.wait,
 		Mirrored: q.mirrorNeeds}
 	if err := k.auth.AllowKey(r, need); err != nil {
-		keyError(w, unauthorized(err))
+		k.fail(w, unauthorized(err))
 		return
 	}
 	q.quorum = q.quorum && r.Method == http.MethodGet
@@ -162,8 +166,14 @@ func (k *Keys) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = k.change(w, r, q, who)
 	}
 	if end(err); err != nil {
-		keyError(w, err)
+		k.fail(w, err)
 	}
+}
+
+// fail is keyError for an error that may come from a gate.
+func (k *Keys) fail(w http.ResponseWriter, err error) {
+	k.Overloads.Count(err)
+	keyError(w, err)
 }
 
 // smallForm is the size of the largest form that is read before its sender is checked.
@@ -206,7 +216,7 @@ func unauthorized(err error) error {
 	case errors.Is(err, access.ErrDenied), errors.Is(err, access.ErrMirrored):
 		return &refusal{codeUnauthorized, err.Error()}
 	case errors.Is(err, password.ErrTooMany):
-		err = wire.ErrTooManyRequests
+		return wire.OverloadLogins
 	}
 	return &refusal{codeRaftInternal, err.Error()}
 }
@@ -359,6 +369,8 @@ func growth(c *wire.V2Request) int {
 // failure converts an error of the log to an error of /v2/keys. Only its text is kept.
 func failure(err error) error {
 	switch {
+	case errors.Is(err, wire.ErrTooManyRequests):
+		return err // with its gate
 	case err == wire.ErrStopped:
 		return &refusal{codeRaftInternal, "etcdserver: server stopped"}
 	case err == context.Canceled:

@@ -48,7 +48,7 @@ func requestSize(req any) int {
 func (g *interceptor) takeToWait(n int64) (release func(), err error) {
 	pool := &g.cfg.Pools.Waiting
 	if !pool.TryAdd(n, pool.Size) {
-		return nil, wire.ErrTooManyRequests
+		return nil, wire.OverloadLockMemory
 	}
 	return func() { pool.Add(-n) }, nil
 }

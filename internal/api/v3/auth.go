@@ -145,7 +145,7 @@ func (s *authServer) checkPassword(ctx context.Context, v *auth.View,
 	case errors.Is(err, password.ErrTooMany) && retries(ctx):
 		return wire.ErrNoConnection // any other error would end the watches of a Go client
 	case errors.Is(err, password.ErrTooMany):
-		return wire.ErrTooManyRequests
+		return wire.OverloadLogins
 	case err == nil && !right:
 		s.cfg.Users.Refusals.Login(q.Name, a.From)
 		return wire.ErrAuthFailed

@@ -64,7 +64,7 @@ func (c *callStreams) serve(st grpc.ServerStream) error {
 	from, _ := access.Source(st.Context())
 	leave, ok := c.open.enter(from, maxCallStreams, math.MaxInt)
 	if !ok {
-		return wire.ErrTooManyRequests
+		return wire.OverloadCallStreams
 	}
 	defer leave()
 	// The server reads no more calls until it has sent answers.

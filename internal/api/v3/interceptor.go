@@ -54,6 +54,7 @@ func (g *interceptor) unary(ctx context.Context, req any, info *grpc.UnaryServer
 	if requestSize(req) > maxUnestimated {
 		release, err := g.takeMemory(ctx, info.FullMethod, req)
 		if err != nil {
+			g.cfg.Metrics.Overloads.Count(err)
 			return nil, err
 		}
 		if release != nil {
@@ -141,6 +142,7 @@ func (c *unaryCall) end(resp any, err error) (any, error) {
 	defer g.busy.Add(-1)
 	if err != nil {
 		resp = nil
+		g.cfg.Metrics.Overloads.Count(err)
 		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded {
 			g.afterTimeout(c.ctx)
 		}
@@ -181,7 +183,7 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 		if leave, ok := g.enterAnonymous(call); ok {
 			defer leave()
 		} else {
-			err = wire.ErrTooManyRequests
+			err = wire.OverloadAnonymousStreams
 		}
 	}
 	if err == nil {
@@ -201,6 +203,7 @@ func (g *interceptor) stream(srv any, st grpc.ServerStream, info *grpc.StreamSer
 	if a != nil {
 		a.end(nil, err)
 	}
+	g.cfg.Metrics.Overloads.Count(err)
 	m.handled(status.Code(err)).Inc()
 	if m.handling != nil {
 		m.handling.Observe(time.Since(began).Seconds())

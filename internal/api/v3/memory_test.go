@@ -40,13 +40,13 @@ func TestWaitingForALockHoldsNoSharedMemory(t *testing.T) {
 		}
 		return nil, call(method, wait)
 	}
-	require.Equal(t, wire.ErrTooManyRequests, call(access.LockMethod, wait))
+	require.Equal(t, wire.OverloadLockMemory, call(access.LockMethod, wait))
 	require.Equal(t, maxLockBytes/size-1, waiting) // a request is a little larger than its name
 	require.NoError(t, call(access.UnlockMethod, func(context.Context, any) (any, error) {
 		require.EqualValues(t, len(req.b), shared.Stats().Bytes)
 		return nil, nil
 	}))
 	waiting = 0
-	require.Equal(t, wire.ErrTooManyRequests, call(access.LockMethod, wait), "calls that have ended hold no memory")
+	require.Equal(t, wire.OverloadLockMemory, call(access.LockMethod, wait), "calls that have ended hold no memory")
 	require.Equal(t, maxLockBytes/size-1, waiting)
 }

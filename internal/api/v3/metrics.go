@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/cairn-kv/cairn/internal/api/access"
+	"github.com/cairn-kv/cairn/internal/api/overload"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/state/limits"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -25,6 +26,8 @@ import (
 type Metrics struct {
 	// CountReads gets the operations that do not go through the log. Set it before New.
 	CountReads func(machine.OpCounts)
+	// Overloads counts the calls that a gate has refused. The v2 API shares it.
+	Overloads *overload.Counter
 
 	started    *prometheus.CounterVec
 	handledVec *prometheus.CounterVec
@@ -141,6 +144,7 @@ func NewMetrics(reg prometheus.Registerer, extensive bool) *Metrics {
 	}
 	m := &Metrics{
 		CountReads: func(machine.OpCounts) {},
+		Overloads:  overload.NewCounter(reg),
 		started:    vec("grpc_server_started_total", "Total number of RPCs started on the server.", labels...),
 		handledVec: vec("grpc_server_handled_total", "Total number of RPCs completed on the server, regardless of success or failure.", append(labels, "grpc_code")...),
 		received:   vec("grpc_server_msg_received_total", "Total number of RPC messages received on the server.", labels...),
