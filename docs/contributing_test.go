@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -27,6 +28,18 @@ func TestIndexesNameAllTestFolders(t *testing.T) {
 				t.Errorf("add a row for %s to %sREADME.md", folder, top)
 			}
 		}
+	}
+}
+
+func TestTheRecipesNameFilesThatExist(t *testing.T) {
+	path := regexp.MustCompile("`((?:internal|client|compat|console|docs|test)/[\\w/.-]+)`")
+	_, recipes, _ := strings.Cut(textOf(t, "../CONTRIBUTING.md"), "\n## Common changes\n")
+	recipes, _, _ = strings.Cut(recipes, "\n## ")
+	paths := path.FindAllStringSubmatch(recipes, -1)
+	require.Greater(t, len(paths), 20)
+	for _, m := range paths {
+		_, err := os.Stat("../" + m[1])
+		assert.NoError(t, err)
 	}
 }
 
