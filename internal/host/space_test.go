@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/replica/quota"
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -20,6 +21,8 @@ func (e rigEngine) Weigh(context.Context) error {
 	}
 	return nil
 }
+
+func (rigEngine) UseTally(*engine.Tally) {}
 
 // At a start, compacted records count again until they are weighed, so the database can look full.
 func TestOnlyADatabaseThatIsReallyFullMakesAnAlarmTheMembersOwn(t *testing.T) {

@@ -88,6 +88,8 @@ type Machine struct {
 	hashed    bool // CompactionHash has handed out the hash of the pending compaction
 	warmed    int  // records that IndexStep has read since the last view
 	view      atomic.Pointer[View]
+	// survivors are the records that the pending compaction leaves. It is nil without its hash.
+	survivors atomic.Pointer[engine.Tally]
 }
 
 // Downgrade is the state of a downgrade, as etcd stores it.

@@ -16,6 +16,9 @@ func (m *Machine) CompactStep(n int) (removed int, done bool, err error) {
 		return removed, done, err
 	}
 	if done {
+		if w, ok := m.eng.(engine.Weigher); ok {
+			w.UseTally(m.survivors.Swap(nil))
+		}
 		m.hashed = false
 		// The data is the same, but a new view frees memory that the old one still refers to.
 		m.publish()
@@ -43,7 +46,8 @@ func (m *Machine) CompactionHash(paced func(engine.View) engine.View) func() (KV
 	records, kv := m.eng.View(), m.View().KV
 	return func() (KVHash, error) {
 		defer records.Release()
-		sum, err := kv.HashKV(paced(records), to, from)
+		sum, survivors, err := kv.HashCompaction(paced(records), to, from)
+		m.survivors.Store(survivors)
 		return KVHash{Hash: sum, Rev: to, CompactRev: from, Unsteady: !kv.AnyAt(to)}, err
 	}
 }

@@ -13,6 +13,26 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // view of the engine at the same moment as v. compactRev is v.CompactRev(), or the previous
 // compaction for the hash that members keep of a finished compaction.
 func (v View) HashKV(records engine.View, rev, compactRev int64) (uint32, error) {
+	return v.hashKV(records, rev, compactRev, nil)
+}
+
+// HashCompaction is HashKV for the compaction at rev, before it removes records. It also counts the
+// records that the compaction leaves, which saves the engine a second read of them.
+func (v View) HashCompaction(
+	records engine.View, rev, previous int64,
+) (uint32, *engine.Tally, error) {
+	tally := new(engine.Tally)
+	sum, err := v.hashKV(records, rev, previous, tally)
+	if err != nil {
+		return sum, nil, err
+	}
+	return sum, tally, nil
+}
+
+// hashKV also fills tally, unless that is nil.
+func (v View) hashKV(
+	records engine.View, rev, compactRev int64, tally *engine.Tally,
+) (uint32, error) {
 	if rev == 0 {
 		rev = v.rev
 	}
@@ -29,7 +49,13 @@ func (v View) HashKV(records engine.View, rev, compactRev int64) (uint32, error)
 			bad = err
 			return false
 		}
-		if r.Main <= compactRev && keep && !v.keeps(wire.KV(wire.BytesString(val)).Key(), r, rev) {
+		onlyIfKept := r.Main <= compactRev && keep
+		kept := (onlyIfKept || tally != nil) &&
+			v.keeps(wire.KV(wire.BytesString(val)).Key(), r, rev)
+		if tally != nil {
+			tally.Add(k, val, kept || tomb && r.Main == rev)
+		}
+		if onlyIfKept && !kept {
 			return true
 		}
 		if tomb && r.Main == compactRev {

@@ -19,11 +19,12 @@ const (
 )
 
 // scale finds out how much of the tables is deleted records. A deletion does not know the size of
-// its record, so the engine has to read the tables.
+// its record, so the engine has to read the tables, unless it gets a tally.
 type scale struct {
 	turn    chan struct{} // has a token during a weighing
 	deleted atomic.Bool   // records were deleted since the last weighing began
 	last    atomic.Pointer[weight]
+	tally   atomic.Pointer[engine.Tally] // for the next weighing; may be nil
 }
 
 // weight is the result of a weighing. Later records have higher keys, and merges remove only
@@ -41,11 +42,17 @@ func (e *Engine) Weigh(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if !e.scale.deleted.Swap(false) {
+	tally := e.scale.tally.Swap(nil)
+	deleted := e.scale.deleted.Swap(false)
+	if !deleted && tally == nil {
 		return nil
 	}
 	err := e.Flush()
-	if err == nil {
+	switch {
+	case err != nil:
+	case tally != nil && len(tally.Parts) > 0:
+		err = e.weighTally(tally)
+	default:
 		err = e.weighTables(ctx)
 	}
 	if err != nil {
@@ -111,6 +118,9 @@ func (e *Engine) sample(b bounds, limit int) (size uint64, share float64, err er
 	if err != nil {
 		return 0, 0, err
 	}
+	if deletions, err := e.hasDeletions(b); err != nil || !deletions {
+		return size, 1, err
+	}
 	it, err := e.db.NewIter(&pebble.IterOptions{LowerBound: b.lo, UpperBound: b.hi})
 	if err != nil {
 		return 0, 0, err
@@ -130,6 +140,14 @@ func (e *Engine) sample(b bounds, limit int) (size uint64, share float64, err er
 	}
 	hidden, err := e.hiddenShare(b)
 	return size, share * (1 - hidden), err
+}
+
+// hasDeletions reports whether a table of a range has deletions. After a merge, most have none.
+func (e *Engine) hasDeletions(b bounds) (bool, error) {
+	levels, err := e.db.SSTables(pebble.WithKeyRangeFilter(b.lo, b.hi), pebble.WithProperties())
+	return slices.ContainsFunc(slices.Concat(levels...), func(t pebble.SSTableInfo) bool {
+		return t.Properties.NumDeletions > 0
+	}), err
 }
 
 // hiddenShare returns the share of a range that a merge has kept only for a view. Pebble's

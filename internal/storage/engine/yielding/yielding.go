@@ -53,6 +53,13 @@ func (e Engine) Weigh(ctx context.Context) error {
 	return nil
 }
 
+// UseTally implements engine.Weigher.
+func (e Engine) UseTally(t *engine.Tally) {
+	if w, ok := e.Engine.(engine.Weigher); ok {
+		w.UseTally(t)
+	}
+}
+
 // NewBatch implements engine.Engine.
 func (e Engine) NewBatch() engine.Batch { return &batch{Batch: e.Engine.NewBatch()} }
 
