@@ -1,0 +1,112 @@
+//go:build e2e
+
+package single
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/cairn-kv/cairn/test/process"
+)
+
+// Up to 0.6.0, a quiet member kept one table for each write. 50,000 are those of 12 days.
+func TestAMemberJoinsTheSmallTablesOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	records := 2000
+	if *long {
+		records = 50_000
+	}
+	p := process.NewMember(t, "default")
+	p.Under = []string{"sh", "-c", `ulimit -n 1024; exec "$0" "$@"`}
+	p.Start()
+	c := p.Connect()
+	for n := range records / 100 {
+		var puts []clientv3.Op
+		for key := range 100 {
+			puts = append(puts, clientv3.OpPut(fmt.Sprint("status/", key), fmt.Sprint(n)))
+		}
+		_, err := c.Txn(within(t, patience)).Then(puts...).Commit()
+		require.NoError(t, err)
+	}
+	want, err := c.HashKV(within(t, patience), p.Client, 0)
+	require.NoError(t, err)
+	requireSameHistory := func() {
+		got, err := p.Connect().HashKV(within(t, patience), p.Client, want.HashRevision)
+		require.NoError(t, err)
+		require.Equal(t, want.Hash, got.Hash)
+	}
+	p.Stop()
+	db := filepath.Join(p.Dir, "member", "db")
+	giveEachKeyATable(t, db)
+	require.Greater(t, countTables(t, db), records)
+
+	p.Start()
+	requireSameHistory()
+	c = p.Connect()
+	// The join begins after the first flush. Then each step must end in time, however many there are.
+	fewest, progress := countTables(t, db), time.Now()
+	for fewest > 50 {
+		_, err := c.Put(within(t, patience), "status/0", "up")
+		require.NoError(t, err)
+		if tables := countTables(t, db); tables < fewest {
+			fewest, progress = tables, time.Now()
+		}
+		require.Less(t, time.Since(progress), patience, "%d tables stay", fewest)
+		time.Sleep(200 * time.Millisecond)
+	}
+	requireSameHistory()
+	p.Stop()
+	p.Start()
+	requireSameHistory()
+}
+
+func countTables(t *testing.T, db string) int {
+	tables, err := filepath.Glob(filepath.Join(db, "*.sst"))
+	require.NoError(t, err)
+	return len(tables)
+}
+
+// giveEachKeyATable merges a database with two deletions of keys that it cannot have. They are its
+// lowest and its highest key, so pebble writes all tables again.
+func giveEachKeyATable(t *testing.T, dir string) {
+	options := &pebble.Options{FS: unsyncedFS{vfs.Default}, DisableWAL: true}
+	lowest, highest := []byte{0}, []byte{0xff}
+	merge := func() {
+		db, err := pebble.Open(dir, options)
+		require.NoError(t, err)
+		require.NoError(t, db.Compact(t.Context(), lowest, highest, false))
+		require.NoError(t, db.Close())
+	}
+	merge()
+	db, err := pebble.Open(dir, options)
+	require.NoError(t, err)
+	require.NoError(t, db.Delete(lowest, pebble.NoSync))
+	require.NoError(t, db.Delete(highest, pebble.NoSync))
+	require.NoError(t, db.Flush())
+	require.NoError(t, db.Close())
+	options.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
+		return pebble.SpanPolicy{}, append(slices.Clone(start), 0), nil
+	}
+	merge()
+}
+
+// unsyncedFS leaves out the syncs of new files, which would take most of the time.
+type unsyncedFS struct{ vfs.FS }
+
+type unsyncedFile struct{ vfs.File }
+
+func (fs unsyncedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.Create(name, c)
+	return unsyncedFile{f}, err
+}
+
+func (unsyncedFile) Sync() error     { return nil }
+func (unsyncedFile) SyncData() error { return nil }
