@@ -42,6 +42,18 @@ func (h *Host) HashAfter(ctx context.Context, rev int64, compacted *int64) (mach
 	return hash, err
 }
 
+// HashForPeer is HashAfter with the hash that the member that asks computes itself. A cairn names
+// the compaction, unless it has level 0. An etcd never does.
+func (h *Host) HashForPeer(
+	ctx context.Context, rev int64, compacted *int64,
+) (machine.KVHash, error) {
+	hash, err := h.HashAfter(ctx, rev, compacted)
+	if compacted != nil || h.shared.BesideLevel0() {
+		hash.Hash, hash.Raise = hash.WithoutRaise(), 0
+	}
+	return hash, err
+}
+
 // Scan waits until fewer than maxScans run, and calls read with a paced view of the records. Scans
 // of that view fail when the context ends or the host stops.
 func (h *Host) Scan(ctx context.Context, records engine.View, read func(engine.View) error) error {

@@ -11,6 +11,9 @@ import (
 // besideLevel0 reports whether a member is known to have level 0.
 func (r *Replica) besideLevel0() bool { return r.shared.besideLevel0.Load() }
 
+// BesideLevel0 is besideLevel0 for any goroutine.
+func (s *Shared) BesideLevel0() bool { return s.besideLevel0.Load() }
+
 // noteEtcd has all cairns follow etcd's rule for CORRUPT alarms while an etcd is a member: see
 // docs/decisions/0007. An etcd may lead, so every member calls it once a second.
 func (r *Replica) noteEtcd() {

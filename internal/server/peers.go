@@ -107,7 +107,7 @@ func (p peerService) HashKV(
 	if p.isGuest() {
 		return nil, errGuest
 	}
-	h, err := p.host.HashAfter(ctx, rev, compacted)
+	h, err := p.host.HashForPeer(ctx, rev, compacted)
 	if err != nil {
 		return nil, err
 	}

@@ -90,3 +90,14 @@ func TestHashFromBeforeAHealAccusesNobody(t *testing.T) {
 	require.Equal(t, []cluster.ID{3}, compare(func() {}).corrupt, "a later comparison counts")
 	require.Zero(t, compare(c.Replaced), "the own hash is old")
 }
+
+// After a restore with a raised revision, an etcd and a cairn tell different hashes of equal data.
+func TestBothHashesOfARaisedRevisionMatch(t *testing.T) {
+	c := checker(t, Config{})
+	own := machine.KVHash{Hash: 0b110, Raise: 0b011}
+	reply := func(id cluster.ID, hash uint32) poll.Reply {
+		return poll.Reply{Question: poll.Question{To: id}, Hash: machine.KVHash{Hash: hash}}
+	}
+	v := c.judge(own, []poll.Reply{reply(2, 0b110), reply(3, 0b101), reply(4, 0b111)})
+	require.Equal(t, []cluster.ID{4}, v.corrupt)
+}

@@ -111,12 +111,25 @@ func (c LeaseChange) String() string {
 
 // KVHash is the hash of the keyspace at revision Rev, after the compaction at CompactRev.
 type KVHash struct {
-	Hash       uint32
+	Hash       uint32 // etcd's
 	Rev        int64
 	CompactRev int64
 	// Unsteady is set if no key existed at Rev. Members with the same data may have different
 	// hashes then.
 	Unsteady bool
+	// Raise has the bits of Hash that come from a restore that has raised the revision.
+	Raise uint32
+}
+
+// WithoutRaise returns the hash that members of cairn tell each other: see mvcc.Hashes.
+func (h KVHash) WithoutRaise() uint32 { return h.Hash ^ h.Raise }
+
+func hashKV(
+	kv mvcc.View, records engine.View, rev, compacted int64, survivors *engine.Tally,
+) (KVHash, error) {
+	hashes, err := kv.Hash(records, rev, compacted, survivors)
+	return KVHash{Hash: hashes.Etcd, Raise: hashes.Etcd ^ hashes.WithoutRaise, Rev: rev,
+		CompactRev: compacted, Unsteady: !kv.AnyAt(rev)}, err
 }
 
 // HashKV hashes the keyspace at a revision, 0 for the present one. records is a view of the engine
@@ -128,9 +141,7 @@ func (v *View) HashKV(records engine.View, rev int64) (KVHash, error) {
 	if rev == 0 {
 		rev = v.KV.Rev()
 	}
-	compacted := v.KV.CompactRev()
-	sum, err := v.KV.HashKV(records, rev, compacted)
-	return KVHash{Hash: sum, Rev: rev, CompactRev: compacted, Unsteady: !v.KV.AnyAt(rev)}, err
+	return hashKV(v.KV, records, rev, v.KV.CompactRev(), nil)
 }
 
 // CheckCompacted returns an error unless the last compaction was at this revision. A hash of v

@@ -46,9 +46,12 @@ func (m *Machine) CompactionHash(paced func(engine.View) engine.View) func() (KV
 	records, kv := m.eng.View(), m.View().KV
 	return func() (KVHash, error) {
 		defer records.Release()
-		sum, survivors, err := kv.HashCompaction(paced(records), to, from)
-		m.survivors.Store(survivors)
-		return KVHash{Hash: sum, Rev: to, CompactRev: from, Unsteady: !kv.AnyAt(to)}, err
+		survivors := new(engine.Tally)
+		hash, err := hashKV(kv, paced(records), to, from, survivors)
+		if err == nil {
+			m.survivors.Store(survivors)
+		}
+		return hash, err
 	}
 }
 

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"cmp"
 	"hash/crc32"
 
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -9,65 +10,99 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// HashKV returns etcd's hash of the records at revision rev (v3-grpc.md section 16.6). records is a
-// view of the engine at the same moment as v. compactRev is v.CompactRev(), or the previous
-// compaction for the hash that members keep of a finished compaction.
+// Hashes are two hashes of the same records. They differ only if a restore has raised the revision.
+type Hashes struct {
+	// Etcd is etcd's hash (v3-grpc.md section 16.6). etcd takes the empty record of a raise for a key
+	// without a name, so it includes the newest one for ever.
+	Etcd uint32
+	// WithoutRaise leaves out these records. Members of cairn compare it, because the releases up to
+	// 0.6.0 know no other hash.
+	WithoutRaise uint32
+}
+
+func (h *Hashes) add(key, value []byte) {
+	equal := h.Etcd == h.WithoutRaise
+	h.WithoutRaise = addRecord(h.WithoutRaise, key, value)
+	if equal {
+		h.Etcd = h.WithoutRaise
+	} else {
+		h.Etcd = addRecord(h.Etcd, key, value)
+	}
+}
+
+func addRecord(sum uint32, key, value []byte) uint32 {
+	return crc32.Update(crc32.Update(sum, castagnoli, key), castagnoli, value)
+}
+
+// HashKV returns etcd's hash of the records at revision rev. records is a view of the engine at the
+// same moment as v. compactRev is v.CompactRev(), or the previous compaction for the hash that
+// members keep of a finished compaction.
 func (v View) HashKV(records engine.View, rev, compactRev int64) (uint32, error) {
-	return v.hashKV(records, rev, compactRev, nil)
+	hashes, err := v.Hash(records, rev, compactRev, nil)
+	return hashes.Etcd, err
 }
 
-// HashCompaction is HashKV for the compaction at rev, before it removes records. It also counts the
-// records that the compaction leaves, which saves the engine a second read of them.
-func (v View) HashCompaction(
-	records engine.View, rev, previous int64,
-) (uint32, *engine.Tally, error) {
-	tally := new(engine.Tally)
-	sum, err := v.hashKV(records, rev, previous, tally)
-	if err != nil {
-		return sum, nil, err
+// Hash is HashKV with both hashes. Unless survivors is nil, it also counts the records that a
+// compaction at rev leaves. That saves the engine a second read of them.
+func (v View) Hash(
+	records engine.View, rev, compactRev int64, survivors *engine.Tally,
+) (Hashes, error) {
+	pass := hashPass{view: v, rev: cmp.Or(rev, v.rev), compactRev: compactRev, survivors: survivors}
+	pass.skipsCompacted = compactRev > 0 && v.AnyAt(pass.rev) // AnyAt may read the whole index
+	hashes, raised, err := pass.run(records)
+	if err != nil || !raised || pass.skipsCompacted {
+		return hashes, err
 	}
-	return sum, tally, nil
+	// No key lives, but etcd sees the key without a name.
+	pass.skipsCompacted, pass.survivors = true, nil
+	second, _, err := pass.run(records)
+	hashes.Etcd = second.Etcd
+	return hashes, err
 }
 
-// hashKV also fills tally, unless that is nil.
-func (v View) hashKV(
-	records engine.View, rev, compactRev int64, tally *engine.Tally,
-) (uint32, error) {
-	if rev == 0 {
-		rev = v.rev
+// hashPass is one read of the records up to rev.
+type hashPass struct {
+	view       View
+	rev        int64
+	compactRev int64
+	// skipsCompacted leaves out the records up to compactRev that no key has at rev.
+	skipsCompacted bool
+	survivors      *engine.Tally // may be nil
+}
+
+// run also reports whether it has seen the record of a raise.
+func (p hashPass) run(records engine.View) (hashes Hashes, raised bool, err error) {
+	empty := crc32.Update(0, castagnoli, []byte(engine.Key.Bucket()))
+	hashes = Hashes{empty, empty}
+	if p.rev < 0 {
+		return hashes, false, nil // there were no records before the first revision
 	}
-	h := crc32.Update(0, castagnoli, []byte(engine.Key.Bucket()))
-	keep := compactRev > 0 && v.AnyAt(rev) // AnyAt may read the whole index
-	if rev < 0 {
-		return h, nil // there were no records before the first revision
-	}
-	hi := revisionKey(rev + 1)
 	var bad error
-	err := records.Scan(engine.Key, nil, hi, func(k, val []byte) bool {
+	err = records.Scan(engine.Key, nil, revisionKey(p.rev+1), func(k, val []byte) bool {
 		r, tomb, err := wire.ParseRevKey(k)
 		if err != nil {
 			bad = err
 			return false
 		}
-		onlyIfKept := r.Main <= compactRev && keep
-		kept := (onlyIfKept || tally != nil) &&
-			v.keeps(wire.KV(wire.BytesString(val)).Key(), r, rev)
-		if tally != nil {
-			tally.Add(k, val, kept || tomb && r.Main == rev)
+		onlyIfKept := r.Main <= p.compactRev && p.skipsCompacted
+		kept := (onlyIfKept || p.survivors != nil) &&
+			p.view.keeps(wire.KV(wire.BytesString(val)).Key(), r, p.rev)
+		if p.survivors != nil {
+			p.survivors.Add(k, val, kept || tomb && r.Main == p.rev)
 		}
-		if onlyIfKept && !kept {
-			return true
+		if len(val) == 0 { // it replaces the record of an earlier raise
+			raised, hashes.Etcd = true, hashes.WithoutRaise
 		}
-		if tomb && r.Main == compactRev {
-			return true
+		switch {
+		case onlyIfKept && len(val) == 0:
+			hashes.Etcd = addRecord(hashes.Etcd, k, val)
+		case onlyIfKept && !kept, tomb && r.Main == p.compactRev:
+		default:
+			hashes.add(k, val)
 		}
-		h = crc32.Update(crc32.Update(h, castagnoli, k), castagnoli, val)
 		return true
 	})
-	if err == nil {
-		err = bad
-	}
-	return h, err
+	return hashes, raised, cmp.Or(err, bad)
 }
 
 // keeps reports whether r is the record that key had at revision rev, and no tombstone.
