@@ -47,6 +47,7 @@ func (s *Stream) catchUp(rev int64) (more bool, err error) {
 	s.mu.Unlock()
 	for _, w := range run {
 		done, err := s.catchUpOne(w, rev)
+		s.backlogHeader = 0
 		if err == nil {
 			err = s.cfg.Flush()
 		}
@@ -75,16 +76,19 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 		s.endClaim(w)
 		return true, nil
 	}
+	// The range has no changes after revision to, so the watcher skips the later revisions.
+	to := min(rev, s.hub.lastChange(sb))
+	// A large revision also sets back a watcher that keeps up. One step is no backlog.
+	apart := w.setBack && (to-w.from)*sharing < catchUpRevs
+	if !apart {
+		s.backlogHeader = max(s.backlogHeader, rev)
+	}
 	if w.large > 0 {
 		if err := s.sendLarge(w); err != nil {
 			return true, s.fail(w, err)
 		}
 		return w.from > rev, nil
 	}
-	// The range has no changes after revision to, so the watcher skips the later revisions.
-	to := min(rev, s.hub.lastChange(sb))
-	// A large revision also sets back a watcher that keeps up. One step is no backlog.
-	apart := w.setBack && (to-w.from)*sharing < catchUpRevs
 	p := packer{fragment: s.fragmentSize(w), apart: apart}
 	var stop wire.Rev // the change at which a large revision was interrupted
 	size := 0
@@ -125,11 +129,7 @@ func (s *Stream) catchUpOne(w *watcher, rev int64) (done bool, err error) {
 		next = rev + 1
 	}
 	w.from = max(next, w.from)
-	parts := p.end()
-	if n := len(parts); n > 0 && w.from > rev && !apart {
-		parts[n-1].rev = rev
-	}
-	return w.from > rev, s.send(w, parts)
+	return w.from > rev, s.send(w, p.end())
 }
 
 // fail ends a watcher whose step through history has failed. It returns the errors that end the

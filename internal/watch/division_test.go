@@ -61,6 +61,21 @@ func TestABacklogIsJoined(t *testing.T) {
 	})
 }
 
+func TestAWatchFromThePastHasTheCurrentRevisionInEachHeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := newKeyspace(t)
+		const puts = 2*catchUpRevs + 200
+		for range puts {
+			k.put("a", "")
+		}
+		got := k.inOneRound([]Create{{Range: wire.One("a"), StartRevision: 1}}, func() {})
+		require.Greater(t, len(got), 2)
+		for _, r := range got {
+			require.EqualValues(t, puts+1, r.Header.Revision)
+		}
+	})
+}
+
 func TestALargeDeletionIsNoBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, all := newKeyspace(t), wire.ParseRange([]byte("0"), []byte("a"))

@@ -100,14 +100,17 @@ type Stream struct {
 	claim      *claim          // nil if no watcher waits for memory
 	holding    bool            // it has set watchers back, and has not ended the hold
 	catchingUp bool            // the hub's history counts this stream
-	unasked    unasked
-	taken      []entry
-	audience   []*watcher
-	touched    []*sub
-	pending    map[*sub][]*Event
-	responses  int
-	scratch    []byte     // first buffer of the last response
-	last       wire.Frame // of the last response
+	// backlogHeader is the current revision while a watcher gets a part of its backlog, and else 0.
+	// As in etcd, the header then has it. Programs compare it with the last event to see the end.
+	backlogHeader int64
+	unasked       unasked
+	taken         []entry
+	audience      []*watcher
+	touched       []*sub
+	pending       map[*sub][]*Event
+	responses     int
+	scratch       []byte     // first buffer of the last response
+	last          wire.Frame // of the last response
 	// Responses that follow each other mostly have the same header.
 	lastHeader    wire.Header
 	encodedHeader []byte
@@ -298,7 +301,7 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 		w.sent = true
 		s.responses++
 		s.sentEvents.Add(int64(p.events))
-		if err := s.cfg.Send(s.response(p.rev, w.id, p.flags, p)); err != nil {
+		if err := s.cfg.Send(s.response(max(p.rev, s.backlogHeader), w.id, p.flags, p)); err != nil {
 			return err
 		}
 		if p.last > 0 {
