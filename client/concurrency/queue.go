@@ -172,7 +172,7 @@ func (p *place) head(ctx context.Context) (*client.GetResponse, error) {
 }
 
 // foreign reports whether a key is not in the queue: it belongs to a nested queue, or it is other
-// data. Reads with WithKeysOnly do not tell the lease.
+// data. On etcd 3.7, reads with WithKeysOnly do not tell the lease.
 func (p *place) foreign(kv *mvccpb.KeyValue) bool {
 	return !keylayout.InQueue(p.pfx[:len(p.pfx)-1], string(kv.Key), kv.Lease,
 		func() string { return string(kv.Value) })

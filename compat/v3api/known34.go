@@ -8,7 +8,7 @@ import (
 
 // forget34 removes from a response the fields that version 3.4 does not have, and those that only
 // 3.4 has.
-func forget34(req, resp proto.Message) {
+func forget34(_, resp proto.Message) {
 	switch r := resp.(type) {
 	case *pb.HashKVResponse:
 		r.HashRevision = 0
@@ -16,43 +16,6 @@ func forget34(req, resp proto.Message) {
 		r.Header = nil
 	case *pb.StatusResponse:
 		r.Version, r.StorageVersion, r.DbSizeQuota, r.DowngradeInfo = "", "", 0, nil
-	case *pb.RangeResponse:
-		if q, ok := req.(*pb.RangeRequest); ok {
-			keysOnly34(q, r)
-		}
-	case *pb.TxnResponse:
-		if q, ok := req.(*pb.TxnRequest); ok {
-			txnKeysOnly34(q, r)
-		}
-	}
-}
-
-// keysOnly34 removes the leases from a response without values: since 3.7 such a response comes
-// from the index, which has no leases.
-func keysOnly34(q *pb.RangeRequest, r *pb.RangeResponse) {
-	if !q.KeysOnly {
-		return
-	}
-	for _, kv := range r.Kvs {
-		kv.Lease = 0
-	}
-}
-
-func txnKeysOnly34(q *pb.TxnRequest, r *pb.TxnResponse) {
-	ops := q.Success
-	if !r.Succeeded {
-		ops = q.Failure
-	}
-	if len(ops) != len(r.Responses) {
-		return
-	}
-	for i, o := range ops {
-		if n := r.Responses[i].GetResponseTxn(); n != nil && o.GetRequestTxn() != nil {
-			txnKeysOnly34(o.GetRequestTxn(), n)
-		}
-		if n := r.Responses[i].GetResponseRange(); n != nil && o.GetRequestRange() != nil {
-			keysOnly34(o.GetRequestRange(), n)
-		}
 	}
 }
 

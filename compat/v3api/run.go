@@ -36,7 +36,7 @@ const (
 
 func newRun(seed uint64, etcd, cairn *side, set settings, ks []known) (*run, error) {
 	r := &run{seed: seed, etcd: etcd, cairn: cairn, gen: newGenerator(seed, set), known: ks,
-		done: map[string]int{}, seen: map[string]int{},
+		done: map[string]int{}, seen: map[string]int{}, forget: forget37,
 		watches: &watches{etcd: etcd, cairn: cairn}}
 	return r, r.watches.open()
 }

@@ -190,18 +190,18 @@ func StringBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), le
 // BytesString returns b as a string; b must not be written afterwards.
 func BytesString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// AppendStripped appends the record without its value and lease: the answer to a keys_only range,
-// which is produced from the index alone (v3-grpc.md section 7).
+// AppendStripped appends the record without its value: the answer to a keys_only range (v3-grpc.md
+// section 7).
 func (kv KV) AppendStripped(b []byte) []byte {
 	f := kv.Fields()
-	f.Value, f.LeaseID = "", 0
+	f.Value = ""
 	return AppendKV(b, &f)
 }
 
 // StrippedSize is the number of bytes AppendStripped adds.
 func (kv KV) StrippedSize() int {
 	f := kv.Fields()
-	f.Value, f.LeaseID = "", 0
+	f.Value = ""
 	return SizeKV(&f)
 }
 

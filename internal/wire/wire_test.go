@@ -37,7 +37,7 @@ func TestRecordIsTheProtobufEncoding(t *testing.T) {
 		require.False(t, kv.IsTombstone())
 		stripped := kv.AppendStripped(nil)
 		require.Len(t, stripped, kv.StrippedSize())
-		f.Value, f.LeaseID = "", 0
+		f.Value = ""
 		require.Equal(t, MakeKV(f), KV(stripped))
 		require.True(t, Tombstone(f.Key).IsTombstone())
 	}

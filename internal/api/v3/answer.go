@@ -52,17 +52,9 @@ func appendRecord(b *wire.Builder, kv wire.KV, strip mvcc.Strip, left int) {
 	switch strip {
 	case mvcc.StripNothing:
 		b.Record(2, kv, left)
-	case mvcc.StripValueAndLease:
-		appendStripped(b, kv, left)
 	case mvcc.StripValue:
-		b.Record(2, wire.MakeKV(withoutValue(kv)), left)
+		appendStripped(b, kv, left)
 	}
-}
-
-func withoutValue(kv wire.KV) wire.Fields {
-	f := kv.Fields()
-	f.Value = ""
-	return f
 }
 
 func appendStripped(b *wire.Builder, kv wire.KV, left int) {

@@ -60,11 +60,8 @@ func longRangeFrame(h wire.Header, res *mvcc.Result, reserved *reservation, read
 // fieldSize returns the number of bytes that appendRecord adds.
 func (l *longRange) fieldSize(kv wire.KV) int {
 	n := len(kv)
-	switch l.strip {
-	case mvcc.StripValueAndLease:
+	if l.strip == mvcc.StripValue {
 		n = kv.StrippedSize()
-	case mvcc.StripValue:
-		n = wire.SizeKV(new(withoutValue(kv)))
 	}
 	return 1 + protowire.SizeBytes(n)
 }

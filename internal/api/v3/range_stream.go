@@ -250,7 +250,7 @@ func (s *service) keysOf(ctx context.Context, kv mvcc.View, q wire.RangeRequest)
 	_, reserved, err := s.readView(ctx, fair.RangeCost(kv, &q), read, func() {})
 	if q.Target == wire.SortByValue {
 		for i, record := range all.KVs {
-			all.KVs[i] = wire.MakeKV(withoutValue(record))
+			all.KVs[i] = wire.KV(wire.BytesString(record.AppendStripped(nil)))
 		}
 	}
 	if reserved != nil {

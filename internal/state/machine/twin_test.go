@@ -185,9 +185,6 @@ func sumOf(res *mvcc.Result) string {
 		if res.Strip != mvcc.StripNothing {
 			f.Value = ""
 		}
-		if res.Strip == mvcc.StripValueAndLease {
-			f.LeaseID = 0
-		}
 		_, _ = h.Write(wire.AppendKV(nil, &f))
 	}
 	return fmt.Sprint(len(res.KVs), res.Count, res.More, h.Sum32())

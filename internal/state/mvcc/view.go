@@ -85,7 +85,6 @@ type Strip uint8
 // The values of Strip.
 const (
 	StripNothing Strip = iota
-	StripValueAndLease
 	StripValue
 )
 
@@ -183,10 +182,8 @@ func (v View) Range(q *wire.RangeRequest) (Result, error) {
 	}
 	res.KVs = sel.refund(res.KVs)
 	switch {
-	case q.KeysOnly && byValue:
-		res.Strip = StripValue
 	case q.KeysOnly:
-		res.Strip = StripValueAndLease
+		res.Strip = StripValue
 	case !byValue:
 		if err := v.loadAll(res.KVs); err != nil {
 			return Result{Rev: v.rev}, err
