@@ -4,6 +4,7 @@ package pebble
 
 import (
 	"flag"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -64,6 +65,7 @@ func TestFlushesOfManyDays(t *testing.T) {
 	fs := &openCounter{FS: pvfs.NewMem()}
 	s := openAgingStore(t, fs, Options{})
 	var firstCalls int64
+	var firstHeap uint64
 	for quarter := range 4 * *ageInDays {
 		for n := range flushesADay / 4 {
 			s.flushRecord(20)
@@ -74,18 +76,28 @@ func TestFlushesOfManyDays(t *testing.T) {
 		}
 		s.db.TestOnlyWaitForCleaning()
 		files, bytes := usage(t, fs)
-		calls := fs.calls.Swap(0)
+		calls, heap := fs.calls.Swap(0), liveHeap()
 		if quarter == 0 {
-			firstCalls = calls
+			firstCalls, firstHeap = calls, heap
 		}
 		if quarter%120 == 0 || quarter == 4**ageInDays-1 {
-			t.Logf("day %d: %d files, %d bytes, %d opens", quarter/4+1, files, bytes, calls)
+			t.Logf("day %d: %d files, %d bytes, %d opens, heap %d", quarter/4+1, files, bytes,
+				calls, heap)
 		}
 		require.Less(t, files, s.tableLimit()+10, "quarter %d", quarter)
 		require.Less(t, bytes, int64(512<<10), "quarter %d: two manifests and few records", quarter)
 		require.Less(t, calls, firstCalls*5/4, "quarter %d", quarter)
+		require.Less(t, heap, firstHeap+2<<20, "quarter %d", quarter)
 	}
 	s.requireRecords()
+}
+
+func liveHeap() uint64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // the buffers in a sync.Pool survive one collection
+	runtime.ReadMemStats(&stats)
+	return stats.HeapAlloc
 }
 
 func usage(t *testing.T, fs vfs.FS) (files int, bytes int64) {
