@@ -7,6 +7,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -25,6 +26,35 @@ func HashFile(path string, rev int64) (machine.KVHash, error) {
 		return machine.KVHash{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return m.View().HashKV(file.Engine().View(), rev)
+}
+
+// FileSummary has the hash of a database file at its last revision, and what it holds.
+type FileSummary struct {
+	machine.KVHash
+	Keys  int64
+	Users int64
+	Roles int64
+}
+
+// summaryMemory leaves the values in the file, because the machine may also run a member.
+const summaryMemory = 32 << 20
+
+// SummarizeFile loads a database file as a member does.
+func SummarizeFile(path string) (FileSummary, error) {
+	file, err := snapshot.OpenFile(vfs.OS(), path)
+	if err != nil {
+		return FileSummary{}, err
+	}
+	defer func() { _ = file.Close() }()
+	m, err := machine.Open(machine.Config{Keyspace: mvcc.Options{Memory: summaryMemory}},
+		file.Engine())
+	if err != nil {
+		return FileSummary{}, err
+	}
+	v := m.View()
+	hash, err := v.HashKV(file.Engine().View(), 0)
+	return FileSummary{KVHash: hash, Keys: int64(v.KV.Keys()), Users: int64(len(v.Auth.Users())),
+		Roles: int64(len(v.Auth.Roles()))}, err
 }
 
 // LineOfBackup returns where the data in a snapshot file come from.

@@ -88,8 +88,7 @@ func (m *migration) run() error {
 		m.sayUpgrade(visits)
 		return nil
 	case m.checkOnly:
-		m.say("The move is possible. Run the command without --check.")
-		return nil
+		return m.prove(old[0])
 	case len(m.newcomers) > 0:
 		return m.replaceAll(old)
 	}
