@@ -21,6 +21,15 @@ type Archive struct {
 	Keys  Keys
 	// Only is the name of the timeline that Find has to choose. It may be empty.
 	Only string
+
+	bookmarks *bookmarks
+}
+
+// New returns an archive that remembers where its listings have ended. A process that reads again
+// and again needs that.
+func New(url string, store objects.Store, keys Keys) *Archive {
+	return &Archive{URL: url, Store: store, Keys: keys,
+		bookmarks: &bookmarks{marks: map[string]bookmark{}}}
 }
 
 const (
@@ -64,8 +73,10 @@ func (a *Archive) createMarker(ctx context.Context, name string) error {
 	return a.createOwn(ctx, name, []byte("A command of cairn has left this marker.\n"))
 }
 
+func folderName(number uint64) string { return fmt.Sprintf("%06d", number/perFolder) }
+
 func logFolder(timeline string, number uint64) string {
-	return fmt.Sprintf("%s/log/%06d", timeline, number/perFolder)
+	return timeline + "/log/" + folderName(number)
 }
 
 func logName(timeline string, number uint64) string {
@@ -96,25 +107,20 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("the object is damaged: "+format, args...)
 }
 
-// list repeats a request that finds nothing: a directory that is away for a moment looks empty.
-func (a *Archive) list(ctx context.Context, folder string) ([]objects.Item, error) {
-	items, err := a.Store.List(ctx, folder, "")
-	if err == nil && len(items) == 0 || errors.Is(err, objects.ErrRefused) {
-		return a.Store.List(ctx, folder, "")
-	}
-	return items, err
-}
-
 // get returns a fault only after two negative responses, and takes an object for missing only if
-// a listing lacks it, too. Callers delete or skip data because of a fault.
+// a listing lacks it, too. Callers delete or skip data because of a fault. Some stores refuse a
+// request for an object that does not exist, so the listing also tells a refusal from a loss.
 func (a *Archive) get(ctx context.Context, name string) ([]byte, error) {
 	data, err := a.getOnce(ctx, name)
 	if !isFault(err) {
 		return data, err
 	}
-	listed, listErr := a.present(ctx, path.Dir(name))
+	listed, listErr := a.present(ctx, path.Dir(name), "")
+	_, exists := listed[name] // perhaps it is empty
 	data, err = a.getOnce(ctx, name)
 	switch {
+	case isRefusal(err) && listErr == nil && !exists:
+		err = a.fault(name, objects.ErrNotFound)
 	case !errors.Is(err, objects.ErrNotFound):
 	case listErr != nil:
 		err = fmt.Errorf("%s: %w", a.URLOf(path.Dir(name)), listErr)

@@ -26,15 +26,21 @@ func (s *Shipper) attach(ctx context.Context, leads bool) (attached bool, _ erro
 	if err != nil {
 		return false, err
 	}
-	if s.neighbors == nil {
-		s.neighbors = names
-	}
+	s.neighbors.CompareAndSwap(nil, &names)
 	for _, name := range slices.Backward(names) {
 		if !belongsTo(name, s.Member.ClusterID()) || name == s.broken {
 			continue
 		}
 		h, err := s.Archive.openEnd(ctx, name)
-		if errors.Is(err, objects.ErrRefused) { // a new timeline helps only if that one is readable
+		if own := s.head.Load(); isRefusal(err) && own != nil && own.Timeline == name {
+			// After a failed upload, a member needs no permission to know its own last object.
+			last, _, listErr := s.Archive.lastNumber(ctx, name, nil)
+			if listErr != nil || last != own.Number {
+				return false, err
+			}
+			h, err = own, nil
+		}
+		if isRefusal(err) { // a new timeline helps only if that one is readable
 			if _, probeErr := s.Archive.Store.Get(ctx, objects.ProbeName); probeErr != nil {
 				return false, err
 			}
@@ -83,7 +89,7 @@ func (s *Shipper) sameHistory(h *header) bool {
 
 // openEnd returns the header of the last object of a timeline, or nil if no object can follow it.
 func (a *Archive) openEnd(ctx context.Context, timeline string) (*header, error) {
-	last, found, err := a.lastNumber(ctx, timeline)
+	last, found, err := a.lastNumber(ctx, timeline, nil)
 	if !found {
 		return nil, err
 	}

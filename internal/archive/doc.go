@@ -14,6 +14,7 @@
 //     forced cluster or a gap in the log begins a new one.
 //
 // An [Archive] is a store with its timelines. [Keys] compresses and encrypts the objects.
+// Listings (listing.go) begin where earlier ones have ended (bookmarks.go).
 //
 // # Writing
 //
@@ -26,6 +27,7 @@
 //	moments.go    notes moments, also on followers, which may have to ship what a leader has left
 //	journal.go    keeps those moments across a restart
 //	keeper.go     the slow work beside the uploads: bases (base.go), deletions (retention.go)
+//	refusal.go    goes on with that work if the leader may not read its own objects
 //	look.go       notices new timelines and requests in the store
 //	promotion.go  finds out whether standbys have taken the cluster's place
 //	health.go     the [Status] for metrics and the doctor

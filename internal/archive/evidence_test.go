@@ -165,9 +165,12 @@ func TestAStandbyDoesNotTakeAnUnreadableBaseForNone(t *testing.T) {
 
 func TestAnUnfinishedBaseStaysUntilManySurveysAgree(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
-		w.leader().work(1)
+		m := w.leader()
+		m.work(1)
+		m.Stop()
 		base := w.timelines()[0].Name + "/base/" + stamp(now().Add(-2*day)) + "-00000000"
 		require.NoError(t, w.Store.Create(t.Context(), base+"/part", []byte("x")))
+		m.start(true)
 		pass(uselessFor / 2)
 		require.Equal(t, []string{base}, w.timelines()[0].unfinished)
 		pass(uselessFor)

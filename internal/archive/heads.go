@@ -22,7 +22,7 @@ func (a *Archive) Heads(ctx context.Context, of cluster.ID) (heads []Head, _ err
 	names, markers, failure := a.top(ctx)
 	names = slices.DeleteFunc(names, func(n string) bool { return !belongsTo(n, of) })
 	for _, name := range slices.Backward(names[max(len(names)-readTimelines, 0):]) {
-		last, found, err := a.lastNumber(ctx, name)
+		last, found, err := a.lastNumber(ctx, name, nil)
 		failure = cmp.Or(failure, err)
 		if !found || slices.Contains(markers, markerName(retiredMarker, name, last)) {
 			continue

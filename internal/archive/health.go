@@ -15,6 +15,7 @@ type health struct {
 	logErr   error
 	baseErr  error
 	pruneErr error
+	readErr  error
 	shared   string
 	forks    []string
 }
@@ -36,7 +37,7 @@ type Details struct {
 	Timelines map[string]time.Time
 	// Since is when a follower began to read them, or a leader to write without an error.
 	Since time.Time
-	// ReadErr is the first error of that follower.
+	// ReadErr is the first error of that follower, or says that a leader may not read its objects.
 	ReadErr error
 
 	// UpkeepErr is the last error of a leader that wrote a further base, or deleted old objects.
@@ -69,7 +70,7 @@ func (s *Shipper) Details() Details {
 	if !h.leads {
 		return s.seen
 	}
-	d := Details{UpkeepErr: h.pruneErr, Forks: h.forks}
+	d := Details{ReadErr: h.readErr, UpkeepErr: h.pruneErr, Forks: h.forks}
 	if h.based != "" {
 		d.UpkeepErr = cmp.Or(h.baseErr, h.pruneErr)
 		d.BaseAge = max(s.Clock.now().Sub(h.baseTime), 0)
@@ -82,6 +83,12 @@ func (s *Shipper) Details() Details {
 
 // Failures counts the attempts to write, check or clean the archive that have failed.
 func (s *Shipper) Failures() int64 { return s.failures.Load() }
+
+func (s *Shipper) logFails() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.health.logErr != nil
+}
 
 func (s *Shipper) update(change func(*health)) {
 	s.mu.Lock()

@@ -41,9 +41,9 @@ func (a *Archive) Holes(ctx context.Context, t *Timeline) (holes []Hole, _ error
 	return holes, nil
 }
 
-// present returns the names of the objects in a folder that are not empty.
-func (a *Archive) present(ctx context.Context, folder string) (map[string]bool, error) {
-	items, err := a.list(ctx, folder)
+// present says for each object in a folder whether it has content.
+func (a *Archive) present(ctx context.Context, folder, after string) (map[string]bool, error) {
+	items, err := a.list(ctx, folder, after)
 	names := make(map[string]bool, len(items))
 	for _, item := range items {
 		names[path.Join(folder, item.Name)] = item.Size > 0
@@ -53,7 +53,7 @@ func (a *Archive) present(ctx context.Context, folder string) (map[string]bool, 
 
 // checkParts returns a fault if an object of a base is missing.
 func (a *Archive) checkParts(ctx context.Context, b *Base) error {
-	has, err := a.present(ctx, b.Name)
+	has, err := a.present(ctx, b.Name, "")
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (a *Archive) checkLog(
 	for end := last + 1; end > first; end-- {
 		n := end - 1
 		if n == last || end%perFolder == 0 {
-			if has, err = a.present(ctx, logFolder(timeline, n)); err != nil {
+			if has, err = a.present(ctx, logFolder(timeline, n), nameBefore(first, n)); err != nil {
 				return 0, err
 			}
 		}

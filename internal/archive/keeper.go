@@ -21,6 +21,9 @@ const (
 	baseAfter = 1 << 30
 	// The pause between two surveys, and that after a failure, double up to longestPause.
 	longestPause = 5 * time.Minute
+	// recheckFolders bounds the log that one survey lists again. With an object each second, the
+	// surveys get through the log of a day in two hours.
+	recheckFolders = 4
 )
 
 // keeper does the slow work of a leader beside the shipping: it writes bases, deletes what is old,
@@ -34,9 +37,13 @@ type keeper struct {
 	others       map[string]growth
 	births       map[string]birth     // of the bases, by name
 	uselessSince map[string]time.Time // of the bases that each survey finds unfinished or unusable
+	known        map[string]knownBase // by name
+	refusal      error                // of the last survey
+	prunedBelow  uint64               // the timeline has no log before this object
 
 	checked     time.Time
 	checkedLog  uint64        // the log from the newest base up to this object was complete
+	recheckFrom uint64        // where the next survey looks for a hole in that log
 	leastLog    uint64        // a base counts only if its replay begins at this object, or later
 	repaired    time.Time     // when a base was lost for the last time
 	repairPause time.Duration // keeps a store that loses each base from getting one after the other
@@ -88,12 +95,6 @@ func (k *keeper) setNewest(b *Base) {
 	})
 }
 
-func (k *keeper) logFails() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.health.logErr != nil
-}
-
 func (k *keeper) awaitShipment(ctx context.Context) error {
 	select {
 	case <-k.shipped:
@@ -109,7 +110,7 @@ func (k *keeper) round(ctx context.Context) error {
 	}
 	if h.Timeline != k.timeline {
 		*k = keeper{Shipper: k.Shipper, timeline: h.Timeline, others: k.others,
-			births: map[string]birth{}}
+			births: map[string]birth{}, known: map[string]knownBase{}}
 		k.setNewest(nil)
 	}
 	if k.surveyDue.Swap(false) {
@@ -200,6 +201,8 @@ func (k *keeper) survey(ctx context.Context) error {
 		k.Promotion() == nil {
 		k.notePromotion(all)
 	}
+	k.recallBases(own)
+	k.noteRefusal(own)
 	if err := k.checkOwn(ctx, own, head); err != nil {
 		return err
 	}
@@ -215,7 +218,7 @@ func (k *keeper) survey(ctx context.Context) error {
 // checkOwn finds the newest base. It takes bases without parts out of the timeline, so that
 // retention does not keep them in the place of good ones.
 func (k *keeper) checkOwn(ctx context.Context, own *Timeline, head *header) error {
-	if !own.endKnown() || own.last < head.Number {
+	if !own.endKnown() && own.endRefusal == nil || own.last < head.Number {
 		k.leastLog = max(k.leastLog, head.Number+1)
 	}
 	if !own.Restorable() {
@@ -235,7 +238,33 @@ func (k *keeper) checkOwn(ctx context.Context, own *Timeline, head *header) erro
 			return err
 		}
 	}
-	return k.check(ctx, newest, newest.Log, head.Number)
+	if k.newest == nil || k.newest.Name != newest.Name {
+		return k.check(ctx, newest, newest.Log, head.Number)
+	}
+	first, err := k.recheck(ctx)
+	if err != nil {
+		return err
+	}
+	return k.check(ctx, newest, first, head.Number)
+}
+
+// recheck lists the next part of the log that earlier checks have found complete. It returns the
+// object at which a check has to begin.
+func (k *keeper) recheck(ctx context.Context) (first uint64, _ error) {
+	from := max(k.recheckFrom, k.newest.Log)
+	to := min((from/perFolder+recheckFolders)*perFolder-1, k.checkedLog)
+	missing, err := k.Archive.checkLog(ctx, k.timeline, from, to)
+	if isFault(err) {
+		return missing, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	k.recheckFrom = to + 1
+	if to == k.checkedLog {
+		k.recheckFrom = 0
+	}
+	return k.checkedLog, nil
 }
 
 // watchOthers notes the timelines of other clusters that grow, or that compete for "latest".
@@ -293,7 +322,7 @@ func (k *keeper) writeBase(ctx context.Context, h *header) error {
 		return err
 	}
 	k.setNewest(b)
-	k.births[b.Name] = birth{b.Moment.Time, time.Now()}
+	k.births[b.Name], k.known[b.Name] = birth{b.Moment.Time, time.Now()}, knownBase{Base: b}
 	k.Logger.Info("wrote a base to the archive", "base", k.Archive.URLOf(b.Name),
 		"revision", b.Moment.Revision, "bytes", b.Size)
 	return nil

@@ -36,23 +36,32 @@ func checkPause(every time.Duration) time.Duration { return 30 * pollPause(every
 // responseTime is more than a leader needs to see a new name in the store, and to write an object.
 func responseTime(every time.Duration) time.Duration { return 2*lookPause(every) + time.Second }
 
+// watchTop runs beside the uploads of a leader, because a slow listing must not delay the log.
+func (s *Shipper) watchTop(ctx context.Context) {
+	for clock.Sleep(ctx, lookPause(s.Every)) == nil {
+		if s.head.Load() != nil && !s.logFails() {
+			s.look(ctx)
+		}
+	}
+}
+
 // look makes a leader respond to what others have put into the store. The next upload reports an
 // outage.
 func (s *Shipper) look(ctx context.Context) {
-	h := s.head.Load()
 	timelines, markers, err := s.Archive.top(ctx)
 	if err != nil {
 		return
 	}
+	h, neighbors := s.head.Load(), *s.neighbors.Load()
 	for _, name := range timelines {
-		if name != h.Timeline && !slices.Contains(s.neighbors, name) {
+		if name != h.Timeline && !slices.Contains(neighbors, name) {
 			s.requestObject() // see Link.Notice
 		}
 	}
 	for _, name := range markers {
 		number, isOwn := strings.CutPrefix(name, baseMarker+"-"+h.Timeline+"-")
 		if n, err := strconv.ParseUint(number, 10, 63); isOwn && err == nil && n <= h.Number &&
-			!slices.Contains(s.neighbors, name) {
+			!slices.Contains(neighbors, name) {
 			s.baseWanted.Store(new(wantedBase{h.Timeline, n + 1}))
 		}
 		if name == markerName(retiredMarker, h.Timeline, h.Number) {
@@ -60,14 +69,23 @@ func (s *Shipper) look(ctx context.Context) {
 		}
 	}
 	names := slices.Concat(timelines, markers)
-	if !slices.Equal(names, s.neighbors) {
+	if !slices.Equal(names, neighbors) {
 		s.surveyDue.Store(true)
 	}
-	s.neighbors = names
+	s.neighbors.Store(&names)
+	// A lifecycle rule may expire the probe. A listing that finds nothing is repeated from the start.
+	if len(timelines) > 0 && !slices.Contains(markers, objects.ProbeName) {
+		_ = objects.Probe(ctx, s.Archive.Store)
+	}
+}
+
+// lookForNextObject lets an idle leader notice that a copy, or promote, has taken its timeline. Its
+// next upload may be a minute away.
+func (s *Shipper) lookForNextObject(ctx context.Context) {
 	if time.Since(s.created) < s.Every {
 		return
 	}
-	// An idle leader would not notice for a minute that a copy, or promote, has taken its timeline.
+	h := s.head.Load()
 	if _, err := s.Archive.Store.Get(ctx, logName(h.Timeline, h.Number+1)); err == nil {
 		s.attached = false
 		s.hurry.raise()
@@ -95,15 +113,17 @@ func (s *Shipper) readAsFollower(ctx context.Context) {
 		}
 		if probed {
 			seen.ReadErr = s.readEnds(ctx, &seen)
-			_ = s.ReadPromotion(ctx) // readEnds reports an outage
 		}
 		s.mu.Lock()
 		failedBefore := s.seen.ReadErr != nil
 		s.seen = seen
 		s.mu.Unlock()
-		if seen.ReadErr == nil {
+		// A missing permission or key stays until the operator acts, so haste would only cost money.
+		if seen.ReadErr == nil || failedBefore && isFault(seen.ReadErr) {
 			pause = checkPause(s.Every)
-		} else if failedBefore && ctx.Err() == nil { // at first, the leader may not have begun yet
+		}
+		// At first, the leader may not have begun yet.
+		if seen.ReadErr != nil && failedBefore && ctx.Err() == nil {
 			s.failures.Add(1)
 			if time.Since(warned) >= longestPause {
 				warned = time.Now()
@@ -135,23 +155,23 @@ func (a *Archive) Ends(ctx context.Context, of cluster.ID) (map[string]time.Time
 	return ends, err
 }
 
-// readEnds reads the last object of the newest timelines with the ID of this cluster.
+// readEnds reads the last object of the newest timelines with the ID of this cluster. The same
+// requests update Promotion.
 func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 	applied := s.Member.View().Applied
-	names, _, err := s.Archive.top(ctx)
-	names = slices.DeleteFunc(names, func(n string) bool {
-		return !belongsTo(n, s.Member.ClusterID())
-	})
-	for _, name := range slices.Backward(names[max(len(names)-readTimelines, 0):]) {
-		h, readErr := s.Archive.openEnd(ctx, name)
-		newest := len(seen.Timelines) == 0
+	own, err := s.lookForPromotion(ctx)
+	if len(own) > 0 {
+		err = nil // each timeline has its own errors
+	}
+	for _, t := range slices.Backward(own[max(len(own)-readTimelines, 0):]) {
+		h, newest := &t.head, len(seen.Timelines) == 0
 		if newest {
-			err = cmp.Or(err, readErr)
+			err = cmp.Or(err, cmp.Or(t.Faults...))
 		}
-		if h == nil || !s.sameHistory(h) {
+		if !t.endKnown() || t.End > 0 || !s.sameHistory(h) {
 			continue
 		}
-		if seen.Timelines[name] = h.Written; newest {
+		if seen.Timelines[t.Name] = h.Written; newest {
 			s.mu.Lock()
 			if s.restorable, s.archived = h.newest().Time, h.Last; h.Last >= applied {
 				s.restorable = seen.Since

@@ -57,6 +57,18 @@ func (ms *moments) add(n noted) {
 	}
 }
 
+// forget drops the moments of archived entries that are older than the time to keep. The last of
+// them stands for all earlier entries, as in needed.
+func (ms *moments) forget(archived uint64, keep time.Duration) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	oldest := ms.clock.now().Add(-keep)
+	for len(ms.list) > 1 && ms.list[1].Index <= archived && ms.list[1].Time.Before(oldest) {
+		ms.list = ms.list[1:]
+		ms.list[0].Late = true
+	}
+}
+
 func (ms *moments) find(index uint64) int {
 	return sort.Search(len(ms.list), func(i int) bool { return ms.list[i].Index >= index })
 }

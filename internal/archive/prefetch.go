@@ -85,7 +85,8 @@ func (a *Archive) logSizes(
 			if folder := logFolder(timeline, n); folder != listed {
 				clear(sizes)
 				listed = folder
-				items, _ := a.Store.List(ctx, folder, "") // without sizes, fewer come at once
+				// Without sizes, fewer objects come at once.
+				items, _ := a.Store.List(ctx, folder, nameBefore(n, n))
 				for _, item := range items {
 					sizes[folder+"/"+item.Name] = item.Size
 				}

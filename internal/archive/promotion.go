@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -78,58 +79,60 @@ const silenceAtStart = 3 * time.Second
 // directory that is not mounted, a wrong URL and a missing key look the same.
 var ErrNoOwnTimeline = errors.New("found no current timeline of this cluster that its keys open")
 
-// ReadPromotionAtStart is ReadPromotion for a member whose clients wait. It gives up on a store
+// ReadPromotionAtStart updates Promotion for a member whose clients wait. It gives up on a store
 // that is down, but not on a distant one: the archive of a standby usually is in another region.
 func (s *Shipper) ReadPromotionAtStart(ctx context.Context) error {
 	if s.Promotion() == nil {
 		ctx = objects.WithCallLimit(ctx, silenceAtStart)
 	}
-	known, err := s.lookForPromotion(ctx)
+	own, err := s.lookForPromotion(ctx)
 	if err != nil && !errors.Is(err, objects.ErrSilent) { // one failed request is no outage
-		known, err = s.lookForPromotion(ctx)
+		own, err = s.lookForPromotion(ctx)
 	}
-	if err == nil && !known {
+	if err != nil {
+		return err
+	}
+	if len(own) == 0 {
 		return ErrNoOwnTimeline
 	}
-	return err
+	switch newest := own[len(own)-1]; {
+	case isRefusal(cmp.Or(newest.Faults...)): // unlike a new archive, that deserves a warning
+		return newest.Faults[0]
+	case newest.head.Format == 0 || len(newest.Faults) > 0:
+		return ErrNoOwnTimeline
+	}
+	return nil
 }
 
-// ReadPromotion updates Promotion. After an error, that stays as it was.
-func (s *Shipper) ReadPromotion(ctx context.Context) error {
-	_, err := s.lookForPromotion(ctx)
-	return err
-}
-
-// lookForPromotion also reports whether it has read the end of the cluster's newest timeline.
-func (s *Shipper) lookForPromotion(ctx context.Context) (known bool, err error) {
+// lookForPromotion updates Promotion. After an error, that stays as it was. It returns the timelines
+// of this cluster without their bases, as far as it has got.
+func (s *Shipper) lookForPromotion(ctx context.Context) (own []*Timeline, err error) {
 	names, markers, err := s.Archive.top(ctx)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	// A start waits for this, so the usual case reads no timeline of another cluster.
-	own := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+	ownNames := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return !belongsTo(name, s.Member.ClusterID())
 	})
-	all, err := s.Archive.heads(ctx, own, markers)
-	if err != nil {
-		return false, err
+	if own, err = s.Archive.heads(ctx, ownNames, markers); err != nil {
+		return own, err
 	}
-	if n := len(all); n > 0 {
-		known = all[n-1].head.Format != 0 && len(all[n-1].Faults) == 0
-	}
-	if slices.ContainsFunc(all, func(t *Timeline) bool { return t.End > 0 }) {
+	all := own
+	if slices.ContainsFunc(own, func(t *Timeline) bool { return t.End > 0 }) {
 		if s.Promotion() == nil { // it holds, also if the next requests fail
-			s.notePromotion(all)
+			s.notePromotion(own)
 		}
 		if all, err = s.Archive.heads(ctx, names, markers); err != nil {
-			return false, err
+			return own, err
 		}
 	}
 	s.notePromotion(all)
-	return known, nil
+	return own, nil
 }
 
 func (s *Shipper) notePromotion(all []*Timeline) {
+	all = those(all, (*Timeline).exists)
 	if known := s.Promotion(); known != nil && !known.Outlived {
 		if t := named(all, known.Timeline); t == nil || t.End == 0 {
 			return // a directory that is not mounted looks like this
@@ -138,16 +141,20 @@ func (s *Shipper) notePromotion(all []*Timeline) {
 	s.promotion.Store(findPromotion(all, s.Member.ClusterID(), s.Member.History()))
 }
 
-// heads returns timelines without their bases.
-func (a *Archive) heads(ctx context.Context, names, markers []string) ([]*Timeline, error) {
-	var all []*Timeline
-	for _, name := range names {
+// heads returns timelines without their bases. It reads the newest first. After an outage of the
+// store, it returns those that it has tried.
+func (a *Archive) heads(ctx context.Context, names, markers []string) (all []*Timeline, _ error) {
+	for _, name := range slices.Backward(names) {
 		t := &Timeline{Name: name}
-		if err := a.readHead(ctx, t); err != nil && !errors.Is(err, objects.ErrRefused) {
-			return nil, err
+		all = slices.Insert(all, 0, t)
+		err := a.readHead(ctx, t)
+		if err != nil {
+			t.Faults = append(t.Faults, err)
+		}
+		if err != nil && !isRefusal(err) {
+			return all, err
 		}
 		t.Retired = slices.Contains(markers, markerName(retiredMarker, name, t.last))
-		all = append(all, t)
 	}
 	return all, nil
 }

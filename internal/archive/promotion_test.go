@@ -12,7 +12,8 @@ import (
 )
 
 func (m *member) readPromotion() *Promotion {
-	require.NoError(m.w, m.ReadPromotion(m.w.Context()))
+	_, err := m.lookForPromotion(m.w.Context())
+	require.NoError(m.w, err)
 	return m.Promotion()
 }
 

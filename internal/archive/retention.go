@@ -30,16 +30,29 @@ func (k *keeper) prune(ctx context.Context, own *Timeline, all []*Timeline) (err
 		case t == own:
 			err = k.shorten(ctx, t)
 		case belongsTo(t.Name, k.Member.ClusterID()) && k.expiredBases(own) > 0 &&
-			k.newest != nil && t.unread == nil && link.covers(t) &&
+			k.newest != nil && k.refusal == nil && t.unread == nil && link.covers(t) &&
 			k.Clock.now().Sub(link.Time) > max(k.Keep, silence):
-			bases := slices.Concat(t.unfinished, t.unusable, namesOf(t.Bases))
-			err = k.cut(ctx, t, bases, t.last, "a later timeline covers all of --archive-keep")
-			if err == nil {
-				err = k.Archive.Store.Delete(ctx, logName(t.Name, t.last)) // the link names it
-			}
+			err = k.deleteTimeline(ctx, t)
 		}
 	}
 	return err
+}
+
+func (k *keeper) deleteTimeline(ctx context.Context, t *Timeline) error {
+	const reason = "a later timeline covers all of --archive-keep"
+	bases := slices.Concat(t.unfinished, t.unusable, namesOf(t.Bases))
+	if err := k.deleteBases(ctx, bases, reason); err != nil {
+		return err
+	}
+	if err := k.deleteLog(ctx, t.Name, 0, t.last, reason); err != nil {
+		return err
+	}
+	if t.Retired {
+		if err := k.Archive.Store.Delete(ctx, markerName(retiredMarker, t.Name, t.last)); err != nil {
+			return err
+		}
+	}
+	return k.Archive.Store.Delete(ctx, logName(t.Name, t.last)) // the link names it
 }
 
 // dateBases notes on the monotonic clock what a survey has found.
@@ -80,8 +93,8 @@ func (k *keeper) shorten(ctx context.Context, t *Timeline) error {
 		})
 	}
 	unfinished := useless(t.unfinished, k.Clock.now().Add(-day))
-	err := k.cut(ctx, t, unfinished, 0, "its upload was never finished")
-	old := k.expiredBases(t)
+	err := k.deleteBases(ctx, unfinished, "its upload was never finished")
+	old := min(k.expiredBases(t), k.lastReadable(t)+1)
 	if old == 0 || err != nil {
 		return err
 	}
@@ -90,32 +103,58 @@ func (k *keeper) shorten(ctx context.Context, t *Timeline) error {
 		log = min(log, b.Log)
 	}
 	bases := slices.Concat(namesOf(t.Bases[:old-1]), useless(t.unusable, kept[0].Moment.Time))
-	return k.cut(ctx, t, bases, log, "a later base is older than --archive-keep")
+	const reason = "a later base is older than --archive-keep"
+	// The bases go first, so that none of them loses its log.
+	if err := k.deleteBases(ctx, bases, reason); err != nil || log == k.prunedBelow {
+		return err
+	}
+	from, err := k.Archive.startOfLog(ctx, t.Name, min(t.Bases[0].Log, log))
+	if err == nil {
+		err = k.deleteLog(ctx, t.Name, from, log, reason)
+	}
+	if err == nil {
+		k.prunedBelow = log
+	}
+	return err
 }
 
-// cut deletes bases, and then the log objects below a number. So no base loses its log.
-func (k *keeper) cut(
-	ctx context.Context, t *Timeline, bases []string, below uint64, reason string,
-) error {
+// startOfLog goes back from an object to the first folder of the log. An interrupted deletion leaves
+// folders before the oldest base, and no gap between them, because it begins with the oldest.
+func (a *Archive) startOfLog(ctx context.Context, timeline string, n uint64) (uint64, error) {
+	for ; n >= perFolder; n -= perFolder {
+		items, err := a.list(ctx, logFolder(timeline, n-perFolder), "")
+		if err != nil || len(items) == 0 {
+			return n, err
+		}
+	}
+	return 0, nil
+}
+
+func (k *keeper) deleteBases(ctx context.Context, names []string, reason string) error {
 	a := k.Archive
-	for _, name := range bases {
+	for _, name := range names {
 		k.Logger.Info("deleting a base of the archive", "base", a.URLOf(name), "reason", reason)
 		if err := a.deleteBase(ctx, name); err != nil {
 			return err
 		}
 	}
-	if below == 0 {
-		return nil
-	}
-	folders, err := a.numbers(ctx, t.Name+"/log")
+	return nil
+}
+
+// deleteLog deletes the log objects below a number. It begins with the folder of the object from.
+func (k *keeper) deleteLog(
+	ctx context.Context, timeline string, from, below uint64, reason string,
+) error {
+	a := k.Archive
+	folders, err := a.logFolders(ctx, timeline, from)
 	announce := sync.OnceFunc(func() {
 		k.Logger.Info("deleting the oldest log of the archive", "before",
-			a.URLOf(logName(t.Name, below)), "reason", reason)
+			a.URLOf(logName(timeline, below)), "reason", reason)
 	})
 	for _, f := range folders {
 		if err == nil && f*perFolder < below {
-			err = a.deleteIn(ctx, logFolder(t.Name, f*perFolder), func(name string) bool {
-				goes := f < below/perFolder || name < logName(t.Name, below)
+			err = a.deleteIn(ctx, logFolder(timeline, f*perFolder), func(name string) bool {
+				goes := f < below/perFolder || name < logName(timeline, below)
 				if goes {
 					announce()
 				}

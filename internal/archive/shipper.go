@@ -80,10 +80,10 @@ type Shipper struct {
 	baseWanted atomic.Pointer[wantedBase]
 	failures   atomic.Int64
 	promotion  atomic.Pointer[Promotion]
+	neighbors  atomic.Pointer[[]string] // the names at the top of the store
 
 	// These belong to run.
-	neighbors   []string // the names at the top of the store
-	badListings int      // in a row, before a new timeline
+	badListings int // in a row, before a new timeline
 	probed      bool
 	attached    bool      // as far as this shipper knows, head is the end of its timeline
 	created     time.Time // of the last object
@@ -132,6 +132,7 @@ func (s *Shipper) keepTimes(ctx context.Context) {
 		s.mu.Lock()
 		archived, restorable := s.archived, s.restorable
 		s.mu.Unlock()
+		s.moments.forget(archived, s.Keep)
 		err := s.journal.save(&s.moments, archived, restorable)
 		if err != nil && !warned {
 			s.Logger.Warn("failed to save the times of writes for the archive", "error", err.Error())
@@ -174,7 +175,7 @@ func (s *Shipper) shipRest(ctx context.Context) error {
 // lead ships for as long as the member leads.
 func (s *Shipper) lead(ctx context.Context) {
 	s.head.Store(nil)
-	s.neighbors = nil
+	s.neighbors.Store(nil)
 	s.update(func(h *health) { *h, s.seen = health{leads: true}, Details{} })
 	defer s.update(func(h *health) { *h = health{} })
 	var keeping sync.WaitGroup
@@ -182,6 +183,7 @@ func (s *Shipper) lead(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keeping.Go(func() { (&keeper{Shipper: s}).run(ctx) })
+	keeping.Go(func() { s.watchTop(ctx) })
 	tick := time.NewTicker(s.Every)
 	defer tick.Stop()
 	var warned time.Time
@@ -193,7 +195,7 @@ func (s *Shipper) lead(ctx context.Context) {
 			s.failures.Add(1)
 		} else if s.attached && time.Since(looked) > lookPause(s.Every)-s.Every/2 {
 			looked = time.Now()
-			s.look(ctx)
+			s.lookForNextObject(ctx)
 		}
 		if err != nil && ctx.Err() == nil && time.Since(warned) >= time.Minute {
 			warned = time.Now()
@@ -293,10 +295,11 @@ func (s *Shipper) create(ctx context.Context, o *logObject) error {
 			o.Started = append(o.Started, m.ID)
 		}
 	}
+	wasDue := s.objectDue.Swap(false) // a request during the upload needs a further object
 	if err := s.Archive.createLog(ctx, o); err != nil {
+		s.objectDue.CompareAndSwap(false, wasDue)
 		return err
 	}
-	s.objectDue.Store(false)
 	s.head.Store(new(o.header)) // a copy, which does not keep the entries
 	s.created = time.Now()
 	s.shipped.raise()

@@ -248,10 +248,12 @@ func TestRetention(t *testing.T) {
 		m.work(1)
 		m.leaveGap()
 		own := m.head.Load().Timeline
+		m.Stop()
 		for _, age := range []time.Duration{0, day} {
 			name := partName(own+"/base/"+stamp(now().Add(-age))+"-1", 0)
 			require.NoError(t, w.Store.Create(t.Context(), name, []byte("left by a crash")))
 		}
+		m.start(true)
 		require.Len(t, w.timelines(), 4)
 		w.Only = own
 		for range 8 {
@@ -264,7 +266,7 @@ func TestRetention(t *testing.T) {
 		require.True(t, belongsTo(all[1].Name, foreign.id))
 		require.LessOrEqual(t, len(all[2].Bases), 3)
 		require.Len(t, all[2].unfinished, 1)
-		numbers, err := w.numbers(t.Context(), logFolder(own, 0))
+		numbers, err := w.numbers(t.Context(), logFolder(own, 0), "")
 		require.NoError(t, err)
 		require.Equal(t, all[2].Bases[0].Log, numbers[0])
 

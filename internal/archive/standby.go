@@ -132,7 +132,9 @@ func (s *Standby) step(ctx context.Context) error {
 	if err == nil {
 		o, err = s.Archive.openLog(name, sealed)
 	}
-	if errors.Is(err, objects.ErrNotFound) && s.next > s.timeline.last {
+	// Some stores refuse a request for an object that does not exist. If it does, the next look
+	// lists it, and the refusal counts.
+	if s.next > s.timeline.last && (errors.Is(err, objects.ErrNotFound) || isRefusal(err)) {
 		return nil
 	}
 	if errors.Is(err, ErrKey) { // the operator may have added the new key meanwhile

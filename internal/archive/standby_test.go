@@ -28,7 +28,7 @@ func (w *world) follow() *follower {
 	t, err := w.Find(w.Context(), At{})
 	require.NoError(w, err)
 	f := &follower{w: w}
-	f.Standby = &Standby{Archive: new(*w.Archive), Options: Options{Engine: mem.New()},
+	f.Standby = &Standby{Archive: w.reopened(), Options: Options{Engine: mem.New()},
 		File:     filepath.Join(w.TempDir(), "position"),
 		BaseFile: filepath.Join(w.TempDir(), "base"),
 		Tell:     func(_ Moment, err error) { f.told.Store(&err) }}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/storage/objects"
@@ -41,6 +40,10 @@ type Timeline struct {
 	head       header   // of the last usable one
 	unfinished []string // bases without "done"
 	unusable   []string // bases with a fault in it
+
+	// These objects exist, but the store refuses to return them.
+	refused    map[string]error // by the name of an unusable base
+	endRefusal error            // the last log object
 }
 
 // Restorable reports whether a Reader can open the timeline.
@@ -48,49 +51,6 @@ func (t *Timeline) Restorable() bool { return len(t.Bases) > 0 }
 
 // From returns the oldest moment of a timeline that is Restorable.
 func (t *Timeline) From() Moment { return t.Bases[0].Moment }
-
-// top returns the names of the timelines, the oldest first, and those of the other objects there.
-func (a *Archive) top(ctx context.Context) (timelines, markers []string, _ error) {
-	items, err := a.list(ctx, "")
-	for _, item := range items {
-		if IsTimeline(item.Name) {
-			timelines = append(timelines, item.Name)
-		} else {
-			markers = append(markers, item.Name)
-		}
-	}
-	return timelines, markers, err
-}
-
-// numbers returns the names in a folder that are numbers, in ascending order.
-func (a *Archive) numbers(ctx context.Context, folder string) (numbers []uint64, _ error) {
-	items, err := a.list(ctx, folder)
-	for _, item := range items {
-		if n, err := strconv.ParseUint(item.Name, 10, 63); err == nil {
-			numbers = append(numbers, n)
-		}
-	}
-	slices.Sort(numbers)
-	return numbers, err
-}
-
-// lastNumber finds the last log object of a timeline.
-func (a *Archive) lastNumber(ctx context.Context, timeline string) (n uint64, ok bool, _ error) {
-	folders, err := a.numbers(ctx, timeline+"/log")
-	if err != nil {
-		return 0, false, err
-	}
-	for _, f := range slices.Backward(folders) {
-		numbers, err := a.numbers(ctx, logFolder(timeline, f*perFolder))
-		if err != nil {
-			return 0, false, err
-		}
-		if len(numbers) > 0 {
-			return numbers[len(numbers)-1], true, nil
-		}
-	}
-	return 0, false, nil
-}
 
 // Timelines lists all timelines, in the order of their names. An error inside of a timeline is one
 // of its Faults.
@@ -105,7 +65,7 @@ func (a *Archive) Timelines(ctx context.Context) (all []*Timeline, _ error) {
 			return nil, err
 		}
 		t.Retired = slices.Contains(markers, markerName(retiredMarker, name, t.last))
-		if t.To.Index > 0 || len(t.Faults) > 0 { // else only empty folders are left of it
+		if t.exists() {
 			all = append(all, t)
 		}
 	}
@@ -124,13 +84,16 @@ func (a *Archive) Timelines(ctx context.Context) (all []*Timeline, _ error) {
 }
 
 func (a *Archive) timeline(ctx context.Context, name string) *Timeline {
-	t := &Timeline{Name: name}
+	t := &Timeline{Name: name, refused: map[string]error{}}
 	// Bases come first: the log that is listed later reaches each of them.
 	if t.unread = cmp.Or(a.listBases(ctx, t), a.readHead(ctx, t)); t.unread != nil {
 		t.Bases, t.Faults = nil, []error{t.unread}
 	}
 	return t
 }
+
+// exists is false if only empty folders are left of a timeline.
+func (t *Timeline) exists() bool { return t.To.Index > 0 || len(t.Faults) > 0 }
 
 // endKnown reports whether head belongs to the last object.
 func (t *Timeline) endKnown() bool { return t.head.Format > 0 && t.head.Number == t.last }
@@ -147,35 +110,38 @@ func those(all []*Timeline, wanted func(*Timeline) bool) []*Timeline {
 }
 
 func (a *Archive) listBases(ctx context.Context, t *Timeline) error {
-	items, err := a.list(ctx, t.Name+"/base")
+	names, err := a.baseNames(ctx, t.Name)
 	if err != nil {
 		return err
 	}
-	for _, item := range items {
-		if !IsTimeline(item.Name) { // the name of a base has the same form
-			continue
-		}
-		name := t.Name + "/base/" + item.Name
+	for _, name := range names {
 		switch b, err := a.readBase(ctx, name); {
 		case isFault(err) && errors.Is(err, objects.ErrNotFound):
 			t.unfinished = append(t.unfinished, name)
 		case isFault(err):
 			t.unusable, t.Faults = append(t.unusable, name), append(t.Faults, err)
+			if isRefusal(err) {
+				t.refused[name] = err
+			}
 		case err != nil:
 			return err
 		default:
 			t.Bases = append(t.Bases, b)
 		}
 	}
-	slices.SortStableFunc(t.Bases, func(a, b *Base) int {
-		return cmp.Or(cmp.Compare(a.Moment.Index, b.Moment.Index), cmp.Compare(a.Log, b.Log),
-			a.Moment.Time.Compare(b.Moment.Time))
-	})
+	sortBases(t.Bases)
 	return nil
 }
 
+func sortBases(bases []*Base) {
+	slices.SortStableFunc(bases, func(a, b *Base) int {
+		return cmp.Or(cmp.Compare(a.Moment.Index, b.Moment.Index), cmp.Compare(a.Log, b.Log),
+			a.Moment.Time.Compare(b.Moment.Time))
+	})
+}
+
 func (a *Archive) readHead(ctx context.Context, t *Timeline) error {
-	last, found, err := a.lastNumber(ctx, t.Name)
+	last, found, err := a.lastNumber(ctx, t.Name, t.Bases)
 	if err != nil {
 		return err
 	}
@@ -190,6 +156,9 @@ func (a *Archive) readHead(ctx context.Context, t *Timeline) error {
 			return err
 		}
 		t.Faults = append(t.Faults, err)
+		if back == 0 && isRefusal(err) {
+			t.endRefusal = err
+		}
 	}
 	for _, b := range t.Bases {
 		t.last = max(t.last, b.Log) // so that a reader notices a log that is lost

@@ -156,10 +156,18 @@ func newWorld(t testing.TB) *world {
 		every: time.Second, keep: 7 * day}
 }
 
+// reopened returns the archive as a new process has it.
+func (w *world) reopened() *Archive {
+	a := New(w.URL, w.Store, w.Keys)
+	a.Only = w.Only
+	return a
+}
+
 // raftLog has the committed entries of a cluster. Its lock also guards its members.
 type raftLog struct {
 	sync.Mutex
 	entries []*raftpb.Entry
+	dropped uint64           // entries before the first one
 	history *history.History // nil as before the end of an upgrade
 }
 
@@ -197,7 +205,7 @@ func (w *world) leader() *member {
 
 func (m *member) start(leads bool) *member {
 	m.leads.Store(leads)
-	m.Shipper = Start(Config{Archive: new(*m.w.Archive), Member: m, Every: m.w.every,
+	m.Shipper = Start(Config{Archive: m.w.reopened(), Member: m, Every: m.w.every,
 		Journal: m.journal, Clock: m.clock,
 		Keep: m.w.keep, Version: "v9", Settings: m.settings,
 		Logger: slog.New(slog.NewTextHandler(&m.w.logged, nil))})
@@ -224,16 +232,17 @@ func (m *member) History() *history.History {
 func (m *member) Read(context.Context) error {
 	m.log.Lock()
 	defer m.log.Unlock()
-	return m.machine.Replay(m.log.entries[m.machine.Applied():])
+	return m.machine.Replay(m.log.entries[m.machine.Applied()-m.log.dropped:])
 }
 
 // Entries returns few entries at once, so that objects end between two moments.
 func (m *member) Entries(_ context.Context, first, last uint64, _ int) ([]*raftpb.Entry, error) {
 	m.log.Lock()
 	defer m.log.Unlock()
-	if first <= m.gone.Load() {
+	if first <= max(m.gone.Load(), m.log.dropped) {
 		return nil, wal.ErrGone
 	}
+	first, last = first-m.log.dropped, last-m.log.dropped
 	return m.log.entries[first-1 : min(last, first+2+(last-first)/2)], nil
 }
 
@@ -248,10 +257,10 @@ func (m *member) WriteState(ctx context.Context, begin func(*machine.View), w io
 
 func (m *member) commit(data []byte) {
 	m.log.Lock()
-	m.log.entries = append(m.log.entries, &raftpb.Entry{Term: new(uint64(2)),
-		Index: new(uint64(len(m.log.entries) + 1)), Data: data})
+	index := m.log.dropped + uint64(len(m.log.entries)) + 1
+	m.log.entries = append(m.log.entries,
+		&raftpb.Entry{Term: new(uint64(2)), Index: new(index), Data: data})
 	// These logs have no elections, so each entry counts as the first one of a term.
-	index := uint64(len(m.log.entries))
 	if len(data) > 0 {
 		m.log.history = m.log.history.Follow(index, index, data)
 	}

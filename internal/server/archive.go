@@ -41,7 +41,7 @@ func (s *Server) openArchive() (*archive.Archive, error) {
 		return nil, fmt.Errorf("--archive: %w", err)
 	}
 	s.closers.push(release)
-	return &archive.Archive{URL: c.URL, Store: store, Keys: keys}, nil
+	return archive.New(c.URL, store, keys), nil
 }
 
 func isInside(path, dir string) bool {

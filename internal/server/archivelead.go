@@ -7,6 +7,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
 // leadEvery is how often a member without a leader compares its log with the archive.
@@ -36,8 +37,7 @@ func (s *Server) readArchiveLead(ctx context.Context) (lead doctor.ArchiveLead) 
 	if s.shipper == nil {
 		return lead
 	}
-	reading, cancel := context.WithTimeout(ctx, archiveEvery)
-	defer cancel()
+	reading := objects.WithCallLimit(ctx, archiveEvery)
 	heads, err := s.shipper.Archive.Heads(reading, s.host.ClusterID())
 	if err != nil {
 		lead.Error = err.Error()

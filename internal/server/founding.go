@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
 // This file gets the facts for bootstrap.Founding, and gives them to the joiners of other machines.
@@ -50,8 +51,7 @@ func (j *joining) readArchive(ctx context.Context) bool {
 	if j.archive == nil || f.Refusal() != "" || time.Since(j.archiveRead) < archiveEvery {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, archiveEvery)
-	defer cancel()
+	ctx = objects.WithCallLimit(ctx, archiveEvery)
 	j.joiner.Permit.Archive, j.archiveRead = clusterIn(ctx, j.archive), time.Now()
 	return true
 }

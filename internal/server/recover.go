@@ -62,7 +62,9 @@ func (s *Server) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.
 		return r
 	}
 	own := s.report().Make()
-	own.Position, own.Last, own.ArchiveLead = &me.Holds, me.Last, s.readArchiveLead(ctx)
+	reading, cancel := context.WithTimeout(ctx, archiveEvery) // a slow store must not stop a recovery
+	defer cancel()
+	own.Position, own.Last, own.ArchiveLead = &me.Holds, me.Last, s.readArchiveLead(reading)
 	visits := peerSurveyor{s.others, r.Cluster}.around(ctx, doctor.Visit{
 		Endpoint: s.cfg.InitialAdvertisePeerURLs[0].String(), Report: own, Knows: me.Knows})
 	visits[0].Quorum = s.confirmsLeader(ctx)

@@ -25,7 +25,7 @@ type Archive struct {
 	Timelines map[string]time.Time `json:"timelines,omitempty"`
 	// Age is the time since a follower has read them, or for which a leader has had no error.
 	Age         float64  `json:"ageSeconds,omitempty"`
-	ReadError   string   `json:"readError,omitempty"`   // of a follower
+	ReadError   string   `json:"readError,omitempty"`   // of a follower, or a refusal to a leader
 	UpkeepError string   `json:"upkeepError,omitempty"` // of a further base, or of a deletion
 	Forks       []string `json:"forks,omitempty"`       // other timelines that "latest" can mean
 
@@ -115,6 +115,17 @@ func (j *judge) couldArchive(r *Report) {
 
 func (j *judge) archiveUpkeep(leader *Report) {
 	a := leader.Archive
+	if a.ReadError != "" {
+		j.add(Finding{
+			Code:   "archive-differs",
+			Severe: true,
+			Member: leader.Member,
+			What:   "writes the archive, but may not read it: " + a.ReadError,
+			Advice: "let the members read objects (s3:GetObject, and kms:Decrypt with a KMS key): " +
+				"nothing is lost, but the archive ends when another member leads",
+			Values: values{"error": a.ReadError},
+		})
+	}
 	if a.UpkeepError != "" {
 		j.add(Finding{
 			Code:   "archive-upkeep",

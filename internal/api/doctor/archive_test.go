@@ -49,6 +49,7 @@ func TestMembersMustHaveTheSameArchive(t *testing.T) {
 		{"archive-key", func(_, f *Archive) { f.Keys = []string{"b", "a"} }},
 		{"archive-differs", func(_, f *Archive) { f.Timelines = nil }},
 		{"archive-differs", func(_, f *Archive) { f.Timelines = at(500) }},
+		{"archive-differs", func(l, _ *Archive) { l.ReadError = "denied" }},
 		{"archive-upkeep", func(l, _ *Archive) { l.UpkeepError = "denied" }},
 		{"archive-forked", func(l, _ *Archive) { l.Forks = []string{"U"} }},
 	} {

@@ -56,7 +56,9 @@ func (f *Flags) Open() (*archive.Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &archive.Archive{URL: url, Store: store, Keys: keys, Only: timeline}, nil
+	a := archive.New(url, store, keys)
+	a.Only = timeline
+	return a, nil
 }
 
 // OpenRetrying is Open for a command that outlasts errors of the store, with warnings.

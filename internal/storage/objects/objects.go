@@ -37,8 +37,8 @@ type Store interface {
 	// Get returns an object, or ErrNotFound.
 	Get(ctx context.Context, name string) ([]byte, error)
 	// List returns the objects and folders in a folder, sorted by name. "" is the top. The list may
-	// have empty folders. The store may leave out the names before after, and an object with that
-	// name. A bucket does so, because a listing has to pass a delete marker for each deleted object.
+	// have empty folders. The store may leave out the names up to after. A bucket does so, because
+	// its listing has to pass a delete marker for each deleted object.
 	List(ctx context.Context, folder, after string) ([]Item, error)
 	// Delete removes an object, if it exists.
 	Delete(ctx context.Context, name string) error

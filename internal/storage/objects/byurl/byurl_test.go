@@ -53,7 +53,7 @@ func conform(t *testing.T, s objects.Store) {
 	}
 	require.Equal(t, "[{x 0} {xy 2}]", list(""))
 	require.Equal(t, "[{a 3} {b 0} {c 3}]", list("x"))
-	for after, wanted := range map[string]string{"a": "{b 0} {c 3}]", "b": "{b 0} {c 3}]",
+	for after, wanted := range map[string]string{"a": "{b 0} {c 3}]", "a0": "{b 0} {c 3}]",
 		"b0": "{c 3}]"} {
 		items, err := s.List(ctx, "x", after)
 		require.NoError(t, err)

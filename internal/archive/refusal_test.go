@@ -1,0 +1,148 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/objects"
+)
+
+var errDenied = objects.Refused(errors.New("access denied"))
+
+// policyStore refuses some requests for objects, and lists all of them.
+type policyStore struct {
+	objects.Store
+	denies atomic.Pointer[func(name string, exists bool) bool]
+}
+
+func (s *policyStore) Get(ctx context.Context, name string) ([]byte, error) {
+	data, err := s.Store.Get(ctx, name)
+	if denies := s.denies.Load(); denies != nil && (*denies)(name, err == nil) {
+		return nil, errDenied
+	}
+	return data, err
+}
+
+// withPolicy gives later members and standbys a policy. The world itself can read all objects.
+func (w *world) withPolicy(denies func(name string, exists bool) bool) *policyStore {
+	s := &policyStore{Store: w.store}
+	s.denies.Store(&denies)
+	w.Store = s
+	return s
+}
+
+func (w *world) basesWritten() int { return strings.Count(w.logged.String(), "wrote a base") }
+
+func TestALeaderThatMayNotReadWritesNoMoreBases(t *testing.T) {
+	for _, denied := range []string{"", "/base/", "/log/"} {
+		virtual(t, func(t *testing.T, w *world) {
+			w.every, w.keep = 10*time.Second, 10*time.Minute
+			policy := w.withPolicy(func(name string, _ bool) bool {
+				return strings.Contains(name, denied)
+			})
+			m := w.leader()
+			w.Store = w.store
+			for range 6 {
+				m.work(55)
+				require.Zero(t, m.Status(), "each write is in the archive")
+				require.ErrorIs(t, m.Details().ReadErr, errDenied)
+			}
+			require.Equal(t, 6, w.basesWritten(), "one for each --archive-keep")
+			require.LessOrEqual(t, len(w.timelines()[0].Bases), 3)
+			require.NotZero(t, m.Failures())
+			require.NotContains(t, w.logged.String(), "hole")
+			w.mustRead(At{Time: now().Add(-w.keep)})
+
+			w.store.refuse("/log/")
+			m.work(1)
+			w.store.around.Store(nil)
+			m.work(1)
+			require.Len(t, w.timelines(), 1)
+			w.requireState(m, w.mustRead(At{}))
+
+			policy.denies.Store(nil)
+			pass(longestPause + w.every)
+			require.NoError(t, m.Details().ReadErr)
+		})
+	}
+}
+
+func TestALeaderThatMayNotReadStillFindsAHole(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.withPolicy(func(string, bool) bool { return true })
+		m := w.leader()
+		w.Store = w.store
+		m.work(5)
+		w.store.remove(logName(m.timeline(), 2))
+		m.work(60)
+		require.Equal(t, 2, w.basesWritten())
+		w.requireState(m, w.mustRead(At{}))
+	})
+}
+
+func TestTheLastReadableBaseStays(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.every, w.keep = 30*time.Second, 10*time.Minute
+		policy := w.withPolicy(func(string, bool) bool { return false })
+		m := w.leader()
+		m.work(1)
+		readable := w.timelines()[0].Bases[0].Name
+		policy.denies.Store(new(func(name string, _ bool) bool {
+			return strings.Contains(name, "/base/") && !strings.HasPrefix(name, readable)
+		}))
+		m.work(160)
+		old := policy.denies.Swap(new(func(string, bool) bool { return true }))
+		m.work(20) // a short refusal of all objects proves nothing
+		policy.denies.Store(old)
+		w.requireState(m, w.mustRead(At{}))
+
+		policy.denies.Store(nil)
+		m.work(20)
+		require.LessOrEqual(t, len(w.timelines()[0].Bases), 3)
+	})
+}
+
+func TestANewLeaderThatMayNotReadIsLate(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(1)
+		m.Stop()
+		w.withPolicy(func(string, bool) bool { return true })
+		m.start(true).work(100)
+		require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), errDenied)
+		require.ErrorIs(t, m.Status().Err, errDenied)
+		require.GreaterOrEqual(t, m.Status().Delay, 100*time.Second)
+		require.Equal(t, 1, w.basesWritten())
+	})
+}
+
+// Ceph does that if the permission to list depends on the prefix.
+func TestAStoreThatRefusesRequestsForMissingObjects(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		policy := w.withPolicy(func(_ string, exists bool) bool { return !exists })
+		m := w.leader()
+		m.work(1)
+		unfinished := m.timeline() + "/base/" + stamp(now()) + "-1"
+		require.NoError(t, w.Store.Create(t.Context(), partName(unfinished, 0), []byte("x")))
+		require.Equal(t, []string{unfinished}, w.timelines()[0].unfinished)
+		require.Empty(t, w.timelines()[0].Faults)
+
+		standby := w.follow()
+		for range 40 {
+			m.work(1)
+			pass(time.Second)
+			require.NoError(t, standby.problem())
+		}
+		ceph := policy.denies.Swap(new(func(string, bool) bool { return true }))
+		m.work(35)
+		require.ErrorIs(t, standby.problem(), errDenied, "a listing has the object")
+		policy.denies.Store(ceph)
+		standby.requirePromoted(m)
+	})
+}
