@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// bookmarks remembers where earlier listings have ended, so that the next ones can begin there. In a
-// bucket with versions, a listing from the first name has to pass a delete marker for each object
+// bookmarks remembers where earlier listings have ended, so that the next ones can begin there. In
+// a bucket with versions, a listing from the first name has to pass a delete marker for each object
 // that retention has ever deleted (docs/decisions/0032). A nil *bookmarks remembers nothing.
 type bookmarks struct {
 	mu        sync.Mutex
@@ -21,8 +21,8 @@ type bookmark struct {
 	last        uint64
 }
 
-// recentStamp sorts before each timeline or base that appears in a bucket from now on. S3 refuses the
-// requests of a machine whose clock is wrong by a day, and a directory always lists all names.
+// recentStamp sorts before each timeline or base that appears in a bucket from now on. S3 refuses
+// the requests of a machine whose clock is wrong by a day, and a directory always lists all names.
 func recentStamp() string { return stamp(now().Add(-day)) }
 
 // skipAtTop returns the name after which new timelines appear, and the known ones before it.

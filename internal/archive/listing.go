@@ -60,7 +60,8 @@ func (a *Archive) baseNames(ctx context.Context, timeline string) (names []strin
 	if err != nil || len(items) == 0 {
 		return nil, err
 	}
-	a.bookmarks.move(timeline, func(b *bookmark) { b.beforeBases = items[0].Name[:len(stampLayout)] })
+	oldest := items[0].Name[:len(stampLayout)]
+	a.bookmarks.move(timeline, func(b *bookmark) { b.beforeBases = oldest })
 	for _, item := range items {
 		names = append(names, timeline+"/base/"+item.Name)
 	}

@@ -152,3 +152,19 @@ func TestALeaderReplacesAnExpiredProbe(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestADeletedTimelineLeavesNoName(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.keep = time.Minute
+		m := w.leader()
+		m.work(1)
+		old := m.timeline()
+		m.leaveGap()
+		w.retire(old)
+		pass(10 * time.Minute)
+		timelines, markers, err := w.top(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, []string{m.timeline()}, timelines)
+		require.Equal(t, []string{objects.ProbeName}, markers)
+	})
+}

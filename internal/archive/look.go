@@ -73,7 +73,8 @@ func (s *Shipper) look(ctx context.Context) {
 		s.surveyDue.Store(true)
 	}
 	s.neighbors.Store(&names)
-	// A lifecycle rule may expire the probe. A listing that finds nothing is repeated from the start.
+	// A lifecycle rule may expire the probe. A listing that finds nothing is repeated from the
+	// start.
 	if len(timelines) > 0 && !slices.Contains(markers, objects.ProbeName) {
 		_ = objects.Probe(ctx, s.Archive.Store)
 	}
@@ -118,7 +119,8 @@ func (s *Shipper) readAsFollower(ctx context.Context) {
 		failedBefore := s.seen.ReadErr != nil
 		s.seen = seen
 		s.mu.Unlock()
-		// A missing permission or key stays until the operator acts, so haste would only cost money.
+		// A missing permission or key stays until the operator acts, so haste would only cost
+		// money.
 		if seen.ReadErr == nil || failedBefore && isFault(seen.ReadErr) {
 			pause = checkPause(s.Every)
 		}
@@ -171,7 +173,8 @@ func (s *Shipper) readEnds(ctx context.Context, seen *Details) error {
 		if !t.endKnown() || t.End > 0 || !s.sameHistory(h) {
 			continue
 		}
-		if seen.Timelines[t.Name] = h.Written; newest {
+		seen.Timelines[t.Name] = h.Written
+		if newest {
 			s.mu.Lock()
 			if s.restorable, s.archived = h.newest().Time, h.Last; h.Last >= applied {
 				s.restorable = seen.Since

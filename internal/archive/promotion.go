@@ -104,8 +104,8 @@ func (s *Shipper) ReadPromotionAtStart(ctx context.Context) error {
 	return nil
 }
 
-// lookForPromotion updates Promotion. After an error, that stays as it was. It returns the timelines
-// of this cluster without their bases, as far as it has got.
+// lookForPromotion updates Promotion. After an error, that stays as it was. It returns the
+// timelines of this cluster without their bases, as far as it has got.
 func (s *Shipper) lookForPromotion(ctx context.Context) (own []*Timeline, err error) {
 	names, markers, err := s.Archive.top(ctx)
 	if err != nil {

@@ -53,8 +53,8 @@ func (k *keeper) noteRefusal(t *Timeline) {
 }
 
 // lastReadable returns the index of the newest base that a restore is known to get. Retention must
-// not replace it by one that perhaps nobody can read. Without such a base, it returns the last index:
-// all are alike then, as under a policy that lets members only write.
+// not replace it by one that perhaps nobody can read. Without such a base, it returns the last
+// index: all are alike then, as under a policy that lets members only write.
 func (k *keeper) lastReadable(t *Timeline) int {
 	for i, b := range slices.Backward(t.Bases) {
 		if time.Since(k.known[b.Name].read) < uselessFor {

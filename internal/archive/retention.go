@@ -48,7 +48,8 @@ func (k *keeper) deleteTimeline(ctx context.Context, t *Timeline) error {
 		return err
 	}
 	if t.Retired {
-		if err := k.Archive.Store.Delete(ctx, markerName(retiredMarker, t.Name, t.last)); err != nil {
+		marker := markerName(retiredMarker, t.Name, t.last)
+		if err := k.Archive.Store.Delete(ctx, marker); err != nil {
 			return err
 		}
 	}
@@ -118,8 +119,9 @@ func (k *keeper) shorten(ctx context.Context, t *Timeline) error {
 	return err
 }
 
-// startOfLog goes back from an object to the first folder of the log. An interrupted deletion leaves
-// folders before the oldest base, and no gap between them, because it begins with the oldest.
+// startOfLog goes back from an object to the first folder of the log. An interrupted deletion
+// leaves folders before the oldest base, and no gap between them, because it begins with the
+// oldest.
 func (a *Archive) startOfLog(ctx context.Context, timeline string, n uint64) (uint64, error) {
 	for ; n >= perFolder; n -= perFolder {
 		items, err := a.list(ctx, logFolder(timeline, n-perFolder), "")

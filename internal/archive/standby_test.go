@@ -207,3 +207,13 @@ func TestAStandbyReportsThatProductionIsBack(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestAStandbyDeletesADownloadThatACrashHasLeft(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.leader().work(1)
+		standby := w.follow()
+		require.NoError(t, os.WriteFile(standby.BaseFile+tempSuffix, []byte("half"), 0o600))
+		standby.reopen()
+		require.NoFileExists(t, standby.BaseFile+tempSuffix)
+	})
+}

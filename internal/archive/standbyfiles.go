@@ -27,6 +27,9 @@ const (
 	lateFormat = 2
 )
 
+// tempSuffix marks a BaseFile that is being downloaded.
+const tempSuffix = ".tmp"
+
 // position is the content of a standby's file. After a crash, the database may be further.
 type position struct {
 	Format   int       `json:"format"`
@@ -63,6 +66,7 @@ func (s *Standby) Resume(ctx context.Context) (found bool, _ error) {
 	if err != nil {
 		return false, fmt.Errorf("%s: %w. %s", s.File, err, s.howToBeginAgain())
 	}
+	_ = os.Remove(s.BaseFile + tempSuffix) // a crash may have left a download as large as the data
 	s.Late = p.Format == lateFormat
 	s.Reader = &Reader{archive: s.Archive, options: s.Options.complete(), engine: s.Options.Engine,
 		timeline: &Timeline{Name: p.Timeline, NewRevision: p.NewRevision},
@@ -120,7 +124,7 @@ func (s *Standby) End(e Ending) error {
 
 // moveTo returns a MovedError when the newest base of a timeline is on the disk.
 func (s *Standby) moveTo(ctx context.Context, t *Timeline) error {
-	temp := s.BaseFile + ".tmp"
+	temp := s.BaseFile + tempSuffix
 	defer func() { _ = os.Remove(temp) }()
 	s.base, s.timeline.NewRevision = t.Bases[len(t.Bases)-1], t.NewRevision
 	if err := s.retrying().downloadDurably(ctx, s.base, temp, s.options.Progress); err != nil {

@@ -62,7 +62,8 @@ func (s *Server) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.
 		return r
 	}
 	own := s.report().Make()
-	reading, cancel := context.WithTimeout(ctx, archiveEvery) // a slow store must not stop a recovery
+	// A slow store must not stop a recovery.
+	reading, cancel := context.WithTimeout(ctx, archiveEvery)
 	defer cancel()
 	own.Position, own.Last, own.ArchiveLead = &me.Holds, me.Last, s.readArchiveLead(reading)
 	visits := peerSurveyor{s.others, r.Cluster}.around(ctx, doctor.Visit{

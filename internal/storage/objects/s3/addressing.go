@@ -12,9 +12,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
-// clientChoice decides whether requests name the bucket in the path or in the host. An endpoint that
-// begins with the name of the bucket can mean either: "backup.example.com" may be the virtual host
-// of the bucket "backup", or a whole service that has this bucket. Only the store can tell.
+// clientChoice decides whether requests name the bucket in the path or in the host. An endpoint
+// that begins with the name of the bucket can mean either: "backup.example.com" may be the virtual
+// host of the bucket "backup", or a whole service that has this bucket. Only the store can tell.
 type clientChoice struct {
 	at     objects.Location
 	byPath *minio.Client
@@ -48,7 +48,8 @@ func (c *clientChoice) choose() (*minio.Client, error) {
 	if chosen := c.chosen.Load(); chosen != nil {
 		return chosen, nil
 	}
-	// A whole service responds with the list of its buckets, which the library takes for no objects.
+	// A whole service responds with the list of its buckets, which the library takes for no
+	// objects.
 	listed, hostErr := c.listProbe(c.byHost)
 	if hostErr == nil && listed.Name == c.at.Bucket {
 		c.chosen.Store(c.byHost)

@@ -44,9 +44,10 @@ func TestAnEndpointThatBeginsWithTheBucket(t *testing.T) {
 		variables string
 		store     addressedStore
 	}{
-		"virtual host":        {own, addressedStore{listsAt: own + "/", others: noKey}},
-		"narrow policy":       {own, addressedStore{listsAt: own + "/", others: denied}},
-		"without a region":    {own + " AWS_REGION=", addressedStore{listsAt: own + "/", others: noKey}},
+		"virtual host":  {own, addressedStore{listsAt: own + "/", others: noKey}},
+		"narrow policy": {own, addressedStore{listsAt: own + "/", others: denied}},
+		"without a region": {own + " AWS_REGION=",
+			addressedStore{listsAt: own + "/", others: noKey}},
 		"service":             {own, addressedStore{listsAt: own + "/bucket/", others: buckets}},
 		"service with policy": {own, addressedStore{listsAt: own + "/bucket/", others: denied}},
 		"Amazon":              {amazon, addressedStore{listsAt: amazon + "/", others: noKey}},

@@ -75,8 +75,8 @@ func (t listTransport) withoutOwners(r *http.Request) (*http.Request, error) {
 	return signer.SignV4(*r, keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, region), nil
 }
 
-// signedRegion reads "... Credential=KEY/DATE/REGION/s3/aws4_request, ...". It reports false for the
-// signatures of other services, such as S3 Express.
+// signedRegion reads "... Credential=KEY/DATE/REGION/s3/aws4_request, ...". It reports false for
+// the signatures of other services, such as S3 Express.
 func signedRegion(authorization string) (region string, ok bool) {
 	scope, _, ok := strings.Cut(authorization, "/s3/aws4_request")
 	return scope[strings.LastIndexByte(scope, '/')+1:], ok

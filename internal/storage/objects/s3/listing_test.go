@@ -104,7 +104,8 @@ func FuzzSignedRegion(f *testing.F) {
 	f.Add("with/slash", "auto")
 	f.Fuzz(func(t *testing.T, key, region string) {
 		signedRegion(key) // any text must not panic
-		if key == "" || strings.Contains(region, "/") || strings.Contains(key+region, "aws4_request") {
+		if key == "" || strings.Contains(region, "/") ||
+			strings.Contains(key+region, "aws4_request") {
 			return
 		}
 		r, err := http.NewRequest(http.MethodGet, "http://store.invalid/", nil)
