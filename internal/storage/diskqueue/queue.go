@@ -33,6 +33,10 @@ type Debt float64
 // Awaited is the debt of work that clients wait for. Its pieces keep a disk busy.
 const Awaited Debt = 0.4
 
+// unusedDisk is the debt that all work gets beside an idle log. Its pieces are not the largest,
+// because the next write of the log may come at any time.
+const unusedDisk Debt = 0.6
+
 // boost returns how many times more of the disk the work gets than without a debt.
 func (d Debt) boost() float64 { return math.Pow(maxBoost, float64(min(max(d, 0), 1))) }
 
@@ -40,6 +44,7 @@ func (d Debt) boost() float64 { return math.Pow(maxBoost, float64(min(max(d, 0),
 type Queue struct {
 	start     time.Time
 	busyUntil atomic.Int64 // of the log, as the time since start
+	log       logShare
 	// turn holds the time at which the next piece may begin. It is empty during a piece.
 	turn chan time.Time
 }
@@ -50,10 +55,18 @@ func newQueue() *Queue {
 	return q
 }
 
-// LogSynced tells that the log is in use.
-func (q *Queue) LogSynced() {
+// BeginLogSync tells that the log waits for the disk, until EndLogSync.
+func (q *Queue) BeginLogSync() {
 	if q != nil {
 		q.busyUntil.Store(int64(time.Since(q.start) + patience))
+		q.log.add(1)
+	}
+}
+
+// EndLogSync tells that the log no longer waits.
+func (q *Queue) EndLogSync() {
+	if q != nil {
+		q.log.add(-1)
 	}
 }
 
@@ -61,14 +74,17 @@ func (q *Queue) logIsBusy() bool {
 	return q != nil && int64(time.Since(q.start)) < q.busyUntil.Load()
 }
 
-// Piece returns the bytes for the next call of Do. They are a multiple of MinPiece. Pieces stay
-// small beside an idle log, too, because its next write may come at any time.
-func (q *Queue) Piece(d Debt) int64 {
-	if !q.logIsBusy() {
-		d = max(d, Awaited)
+// granted raises a debt if the log leaves the disk unused. A log that waits for half of the time
+// or more leaves nothing.
+func (q *Queue) granted(d Debt) Debt {
+	if q == nil {
+		return max(d, unusedDisk)
 	}
-	return MinPiece * int64(math.Round(d.boost()))
+	return max(d, unusedDisk*Debt(1-2*q.log.now()))
 }
+
+// Piece returns the bytes for the next call of Do. They are a multiple of MinPiece.
+func (q *Queue) Piece(d Debt) int64 { return MinPiece * int64(math.Round(q.granted(d).boost())) }
 
 // Do runs a piece of work in its turn. Afterwards the log has the disk to itself for as long as a
 // smallest piece takes. A throttled volume needs that time to refill its budget.
@@ -82,9 +98,9 @@ func (q *Queue) Do(d Debt, piece func() error) error {
 	case <-time.After(patience): // one file that hangs must not stop all others
 		return piece()
 	}
-	began := time.Now()
+	began, boost := time.Now(), q.granted(d).boost()
 	defer func() {
-		rest := float64(min(time.Since(began), patience)) / d.boost()
+		rest := float64(min(time.Since(began), patience)) / boost
 		q.turn <- time.Now().Add(time.Duration(rest))
 	}()
 	return piece()

@@ -46,9 +46,14 @@ func TestASyncTellsTheQueueOfTheDisk(t *testing.T) {
 		defer release()
 		l, err := Create(vfs.OS(), dir+"/wal", testMeta, Options{SegmentSize: 1 << 20, Queue: q})
 		require.NoError(t, err)
-		e := &raftpb.Entry{Index: new(uint64(1)), Term: new(uint64(1))}
-		require.NoError(t, l.Append(nil, []*raftpb.Entry{e}, true))
+		idle := q.Piece(0)
+		require.NoError(t, l.sync(func() error {
+			time.Sleep(time.Second)
+			return nil
+		}))
 		require.EqualValues(t, diskqueue.MinPiece, q.Piece(0))
+		time.Sleep(time.Minute)
+		require.Equal(t, idle, q.Piece(0), "the sync has ended")
 		require.NoError(t, l.Close())
 	})
 }

@@ -179,7 +179,8 @@ func (l *Log) writeOnce(f vfs.File, padded []byte, at int64) error {
 
 // sync runs one sync and notes how long it took.
 func (l *Log) sync(sync func() error) error {
-	l.opts.Queue.LogSynced()
+	l.opts.Queue.BeginLogSync()
+	defer l.opts.Queue.EndLogSync()
 	if l.opts.OnSync == nil {
 		return sync()
 	}
