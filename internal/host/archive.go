@@ -46,14 +46,6 @@ func (h *Host) CatchUp(ctx context.Context) error {
 	return err
 }
 
-// indexOldLog keeps the old log of the last run, which may not be in the archive yet.
-func (h *Host) indexOldLog() {
-	defer close(h.oldLogIndexed)
-	if h.cfg.Archived {
-		h.log.wal.IndexOld(h.life.ctx)
-	}
-}
-
 // Entries implements archive.Member.
 func (h *Host) Entries(
 	ctx context.Context, first, last uint64, maxBytes int,
@@ -63,16 +55,10 @@ func (h *Host) Entries(
 	if term, err := h.log.wal.Term(v.Applied); err != nil || term != v.Term {
 		return nil, fmt.Errorf("host: the log does not have the applied entry %d", v.Applied)
 	}
+	if err := h.log.wal.IndexOld(ctx, first); err != nil {
+		return nil, err
+	}
 	entries, err := h.log.wal.Entries(first, last, maxBytes)
-	if err == nil {
-		return entries, nil
-	}
-	select {
-	case <-h.oldLogIndexed:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	entries, err = h.log.wal.Entries(first, last, maxBytes)
 	if _, damaged := errors.AsType[*wal.CorruptError](err); damaged || vfs.IsNotExist(err) ||
 		errors.Is(err, io.EOF) {
 		err = fmt.Errorf("%w: %w", wal.ErrGone, err)

@@ -67,13 +67,6 @@ func (h *Host) measure() {
 }
 
 func (h *Host) pruneLog() {
-	select {
-	case <-h.oldLogIndexed:
-	default:
-		if !h.shared.DiskFull() { // else the indexing may wait for a write that waits for space
-			return
-		}
-	}
 	if err := h.log.wal.Prune(h.shared.OldLogBytes(h.View())); err != nil {
 		h.cfg.Logger.Warn("failed to delete an old part of the log", "error", err.Error())
 	}

@@ -10,7 +10,6 @@
 //     and compacts in between.
 //   - answerReader reads the records of long answers to writes, so that the applier can go on.
 //   - flusher makes the database durable and measures the free space.
-//   - indexOldLog reads the old log once, for the archive.
 //   - progressSaver stores how far the other members have come.
 //   - Questions to other members, and databases that are closed, have a goroutine each.
 package host
@@ -84,8 +83,6 @@ type Host struct {
 	healthChange atomic.Pointer[chan struct{}] // see Health
 	steps        *prometheus.CounterVec        // of autopilot
 	auditSteps   func(what, member string)     // belongs to the rounds
-
-	oldLogIndexed chan struct{} // closed by indexOldLog
 }
 
 // ErrStopping is what Start and waiting calls return while the host stops.
@@ -108,7 +105,9 @@ func Start(cfg Config) (*Host, error) {
 		longAnswers: make(chan *longAnswer, maxLongAnswers),
 	}
 	h.state.Store(cfg.Machine)
-	h.oldLogIndexed = make(chan struct{})
+	if cfg.Archived { // the old log of the last run may not be in the archive yet
+		cfg.Log.KeepOld()
+	}
 	h.cfg.Machine, h.cfg.Recovered = nil, nil // they are large, and the host outlives them
 	h.tenure.Store(newLeaderTenure())
 	h.healthChange.Store(new(make(chan struct{})))
@@ -155,7 +154,6 @@ func Start(cfg Config) (*Host, error) {
 	h.life.spawn(h.answerReader)
 	h.flushes.weigh.raise() // the last run may have left deleted records
 	h.life.spawn(h.flusher)
-	h.life.spawn(h.indexOldLog)
 	h.log.start(h.walWriter)
 	return h, nil
 }

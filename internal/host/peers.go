@@ -74,9 +74,23 @@ func (h *Host) PromoteForPeer(ctx context.Context, id cluster.ID) error {
 	return h.PromoteMember(ctx, id)
 }
 
+// keptLog also has the old entries of the last run, if the member has kept them.
+type keptLog struct {
+	*wal.Log
+	ctx context.Context
+}
+
+// Term comes before each read of entries.
+func (l keptLog) Term(index uint64) (uint64, error) {
+	if err := l.IndexOld(l.ctx, index); err != nil {
+		return 0, err
+	}
+	return l.Log.Term(index)
+}
+
 // readLog reads entries for a member that catches up.
 func (h *Host) readLog(q *replica.LogRead) {
-	if err := q.Do(h.log.wal); errors.As(err, new(*wal.CorruptError)) {
+	if err := q.Do(keptLog{h.log.wal, h.life.ctx}); errors.As(err, new(*wal.CorruptError)) {
 		h.cfg.Logger.Error("the log is damaged: check the disk; the member that needs these "+
 			"entries gets a snapshot", "remote-peer-id", q.To.String(), "error", err.Error())
 	} else if err != nil {

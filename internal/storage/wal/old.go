@@ -90,7 +90,7 @@ func (l *Log) takeOld(keep int64) (taken []segment) {
 	defer l.placesMu.Unlock()
 	for size := sizeOf(l.old); len(l.old) > 0 && len(taken) < pruneAtOnce; l.old = l.old[1:] {
 		s := l.old[0]
-		if size <= keep && l.places.reaches(s) {
+		if size <= keep && (l.places.reaches(s) || s.name < l.unindexed) {
 			break
 		}
 		l.places.forget(s)
@@ -151,9 +151,7 @@ func (l *Log) readPlace(first, last uint64) (entries []*raftpb.Entry, _ error) {
 		return nil, err
 	}
 	defer s.close()
-	// The reader has to catch up with the log, so it needs more of the disk than other bulk work.
-	queued := vfs.Scanned(s.file, func() diskqueue.Debt { return diskqueue.Awaited })
-	s.in.Reset(io.NewSectionReader(queued, p.off, s.size-p.off))
+	s.queueReads()
 	var r Record
 	for next := p.index; next <= min(last, end); {
 		if err := s.next(&r); err != nil {
@@ -171,4 +169,11 @@ func (l *Log) readPlace(first, last uint64) (entries []*raftpb.Entry, _ error) {
 		}
 	}
 	return entries, nil
+}
+
+// queueReads makes a new scanner give way to the log. The reader has to catch up with the log, so
+// it needs more of the disk than other bulk work.
+func (s *scanner) queueReads() {
+	queued := vfs.Scanned(s.file, func() diskqueue.Debt { return diskqueue.Awaited })
+	s.in.Reset(io.NewSectionReader(queued, s.off, s.size-s.off))
 }

@@ -5,22 +5,74 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// IndexOld lets Entries read the old segments that Open has found. It reads all of them, so a start
-// should not wait for it. Until it returns, Prune would delete them. It leaves out the entries
-// before a damaged or missing segment.
-func (l *Log) IndexOld(ctx context.Context) {
-	l.files.RLock()
+// KeepOld keeps the old segments that Open has found, for IndexOld. Without it, Prune deletes them.
+// It must be called before the first Release.
+func (l *Log) KeepOld() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.placesMu.Lock()
-	known := slices.Clone(l.places.list)
-	l.placesMu.Unlock()
-	live, err := listSegments(l.fs, l.dir) // l.segments may be locked by a write that needs space
-	segs := slices.Concat(l.old, live)
-	l.files.RUnlock()
-	if err != nil || len(known) == 0 {
-		return
+	defer l.placesMu.Unlock()
+	l.unindexed = l.segments[0].name
+}
+
+// IndexOld lets Entries and Term read the kept segments, from an entry on. It reads only the
+// segments from that of the entry up to those that it knows. It leaves out the entries before a
+// damaged or missing segment. After an error, nobody knows yet whether the log has the entry.
+func (l *Log) IndexOld(ctx context.Context, from uint64) error {
+	if _, _, err := l.locate(from); err == nil {
+		return nil
 	}
+	select {
+	case l.indexing <- struct{}{}:
+		defer func() { <-l.indexing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	segs, known, err := l.segmentsToIndex(from)
+	if err != nil || len(segs) == 0 {
+		return err
+	}
+	if err := l.indexUpTo(ctx, segs, known); err != nil {
+		return err
+	}
+	l.placesMu.Lock()
+	defer l.placesMu.Unlock()
+	l.unindexed = ""
+	if _, _, found := l.places.find(from); found { // or no earlier entry leads to the log either
+		l.unindexed = strings.TrimSuffix(segs[0].name, oldSuffix)
+	}
+	return nil
+}
+
+// segmentsToIndex returns the segments from that of an entry on, and the first known place. It
+// returns none unless that segment is kept and unindexed.
+func (l *Log) segmentsToIndex(from uint64) (segs []segment, known place, _ error) {
+	l.files.RLock()
+	defer l.files.RUnlock()
+	l.placesMu.Lock()
+	unindexed := l.unindexed
+	if len(l.places.list) > 0 {
+		known = l.places.list[0]
+	}
+	l.placesMu.Unlock()
+	if unindexed == "" || len(l.old) == 0 || from == 0 || from >= known.index {
+		return nil, known, nil
+	}
+	live, err := listSegments(l.fs, l.dir) // l.segments may be locked by a write that needs space
+	segs = slices.Concat(l.old, live)
+	segs = segs[startSegment(segs, from):]
+	if err != nil || segs[0].index > from || segs[0].name >= unindexed {
+		return nil, known, err
+	}
+	return segs, known, nil
+}
+
+// indexUpTo adds the places in some segments that lead to the first known one.
+func (l *Log) indexUpTo(ctx context.Context, segs []segment, known place) error {
 	// The scan goes on to the first known entry: a mark on the way may void the entries before it.
 	var ps places
 	var crc uint32
@@ -28,24 +80,27 @@ func (l *Log) IndexOld(ctx context.Context) {
 		if i > 0 && seg.seq != segs[i-1].seq+1 {
 			ps, crc = places{}, 0
 		}
-		arrived, err := l.indexSegment(strings.TrimSuffix(seg.name, oldSuffix), &ps, &crc, known[0])
+		arrived, err := l.indexSegment(strings.TrimSuffix(seg.name, oldSuffix), &ps, &crc, known)
 		switch {
 		case arrived:
-			l.prepend(ps.list[:len(ps.list)-1], known[0])
-			return
+			l.prepend(ps.list[:len(ps.list)-1], known)
+			return nil
 		case ctx.Err() != nil:
-			return
+			return ctx.Err()
+		case vfs.IsExhausted(err): // the segment may be sound
+			return err
 		case err != nil:
 			ps, crc = places{}, 0
 		}
 	}
+	return nil
 }
 
 // indexSegment notes the records of a segment, up to the entry at a place.
 func (l *Log) indexSegment(name string, ps *places, crc *uint32, to place) (arrived bool, _ error) {
 	l.files.RLock() // Release may rename the file
 	s, err := openScanner(l.fs, l.path(name+oldSuffix), 0, *crc)
-	if err != nil {
+	if vfs.IsNotExist(err) {
 		s, err = openScanner(l.fs, l.path(name), 0, *crc)
 	}
 	l.files.RUnlock()
@@ -53,6 +108,7 @@ func (l *Log) indexSegment(name string, ps *places, crc *uint32, to place) (arri
 		return false, err
 	}
 	defer func() { _ = s.close() }()
+	s.queueReads()
 	tail, err := s.all(func(r *Record) error {
 		switch r.Type {
 		case TypeEntry:

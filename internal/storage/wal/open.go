@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -114,7 +115,9 @@ func create(
 		size = min(size, shortSegment)
 	}
 	path := fs.PathJoin(tmp, segmentName(0, 0))
-	made, err := makeSegment(fs, request{path: path, size: size}, nil)
+	var skipFill atomic.Bool
+	skipFill.Store(true) // most logs are quiet, and each start would have to read the zeros
+	made, err := makeSegment(fs, request{path, size, &skipFill}, nil)
 	if err != nil {
 		return err
 	}
@@ -173,7 +176,8 @@ func Open(fs vfs.FS, dir string, o Options) (*Log, *Recovered, error) {
 	if err != nil {
 		return nil, nil, LockError(dir, err)
 	}
-	l := &Log{fs: fs, dir: dir, opts: o, lock: lock, mu: slowlock.New()}
+	l := &Log{fs: fs, dir: dir, opts: o, lock: lock, mu: slowlock.New(),
+		indexing: make(chan struct{}, 1)}
 	rec, err := l.open()
 	if err != nil {
 		if l.file != nil {
@@ -211,7 +215,7 @@ func (l *Log) open() (*Recovered, error) {
 	l.marks = s.marks
 	l.segments = segs
 	l.places = s.places
-	// The log has no places in these, so Prune deletes them. A start does not wait for that.
+	// The log has no places in these, so Prune deletes them, unless KeepOld is called.
 	if l.old, err = listFiles(l.fs, l.dir, oldSuffix); err != nil {
 		return nil, err
 	}
@@ -221,6 +225,7 @@ func (l *Log) open() (*Recovered, error) {
 	if err := l.openTail(s.end.noted, s.synced); err != nil {
 		return nil, err
 	}
+	l.unfilled, l.prep.marks = l.findUnfilled(), s.lastMarks
 	if err := l.completeCut(s.end); err != nil {
 		return nil, err
 	}

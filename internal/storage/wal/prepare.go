@@ -26,6 +26,7 @@ type preparer struct {
 	cutting  *prepared   // taken by begin, for commit
 	asked    bool        // the goroutine was asked for one
 	average  int         // bytes of the last writes
+	marks    int         // in the present segment
 	skipFill atomic.Bool // see request.skipFill
 	requests chan request
 	results  chan result
@@ -37,8 +38,8 @@ type preparer struct {
 type request struct {
 	path string
 	size int64
-	// skipFill is set while the writes are large, or the log waits for the file. The rest of the
-	// file is then only allocated. It reads as zeros, too. skipFill may be nil.
+	// skipFill is set while the writes are large or rare, or the log waits for the file. The rest
+	// of the file is then only allocated. It reads as zeros, too. skipFill may be nil.
 	skipFill *atomic.Bool
 }
 
@@ -58,6 +59,9 @@ const (
 	largeWriteBytes = 128 << 10
 	// averageWrites is about the number of writes that decide whether they are large.
 	averageWrites = 16
+	// A member that gets few writes adds a mark every 20 s. So with more than quietMarks in half a
+	// segment, it writes less than about 400 KB a second.
+	quietMarks = 4
 	// maxFillWithoutDisk bounds the filling on a file system without a disk,
 	// where it gains nothing.
 	maxFillWithoutDisk = 1 << 20
@@ -136,9 +140,10 @@ func (l *Log) fillAhead() error {
 	if l.off <= size-l.unfilled || l.off >= size || l.prep.large() {
 		return nil
 	}
-	end := min(l.off+2*largeWriteBytes, size)
+	from := min(endOfPage(l.off), size) // the write has brought its last page into the cache
+	end := min(from+2*largeWriteBytes, size)
 	l.unfilled = size - end
-	return vfs.Retry(l.wait, func() error { return writeZeros(l.file, l.off, end) })
+	return vfs.Retry(l.wait, func() error { return writeZeros(l.file, from, end) })
 }
 
 func writeZeros(f vfs.File, from, to int64) error {
@@ -192,7 +197,7 @@ func prepare(fs vfs.FS, q request, quit <-chan struct{}) (*prepared, error) {
 // that is short.
 func (p *preparer) want(l *Log) {
 	p.average += (len(l.enc.buf) - p.average) / averageWrites
-	p.skipFill.Store(p.large())
+	p.skipFill.Store(p.large() || p.quiet(l))
 	if p.requests != nil && !p.asked && (l.off >= l.opts.SegmentSize/2 || l.short()) {
 		p.asked = true
 		p.requests <- p.next(l)
@@ -205,6 +210,10 @@ func (p *preparer) next(l *Log) request {
 }
 
 func (p *preparer) large() bool { return p.average >= largeWriteBytes }
+
+// quiet reports whether the log would leave zeros unused for long. Each start has to read them, and
+// fillAhead costs such a log little. The short segment ends too soon to show that the log is busy.
+func (p *preparer) quiet(l *Log) bool { return p.marks > quietMarks || l.short() }
 
 // tempPath is where the next segment is prepared.
 func (l *Log) tempPath() string {

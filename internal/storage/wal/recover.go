@@ -20,6 +20,8 @@ type summary struct {
 	last   uint64        // index of the last entry or mark
 	path   string        // of the last segment
 	torn   *CorruptError // a torn write at its end, nil if there is none
+
+	lastMarks int // number of the marks in the last segment
 }
 
 func survey(fs vfs.FS, dir string, segs []segment, o Options) (*summary, error) {
@@ -37,7 +39,7 @@ func survey(fs vfs.FS, dir string, segs []segment, o Options) (*summary, error) 
 				return fmt.Errorf("the segment is of node %x in cluster %x, the one before of %x in %x", meta.NodeID, meta.ClusterID, s.meta.NodeID,
 					s.meta.ClusterID)
 			}
-			s.meta, known = meta, true
+			s.meta, known, s.lastMarks = meta, true, 0
 		case TypeEntry:
 			index, term, err := r.entryIndex()
 			s.places.noteEntry(place{index, term, r.segment, r.Offset, r.crcBefore})
@@ -56,6 +58,7 @@ func survey(fs vfs.FS, dir string, segs []segment, o Options) (*summary, error) 
 				return err
 			}
 			s.marks = addMark(s.marks, mark)
+			s.lastMarks++
 			s.places.noteMark(mark)
 			s.last = max(s.last, mark.Index)
 		}

@@ -202,47 +202,19 @@ func allZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
 
 // readRest reads a file from off to its end.
 func readRest(fs vfs.FS, path string, off int64) ([]byte, error) {
-	info, err := fs.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	rest := make([]byte, 0, max(0, info.Size()-off))
-	err = eachChunk(fs, path, off, func(chunk []byte) bool {
-		rest = append(rest, chunk...)
-		return true
-	})
-	return rest, err
-}
-
-// zeroRest reports whether a file holds only zeros from off to its end.
-func zeroRest(fs vfs.FS, path string, off int64) (bool, error) {
-	zero := true
-	err := eachChunk(fs, path, off, func(chunk []byte) bool {
-		zero = allZero(chunk)
-		return zero
-	})
-	return zero, err
-}
-
-func eachChunk(fs vfs.FS, path string, off int64, visit func([]byte) bool) error {
 	f, err := fs.Open(path)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	chunk := make([]byte, max(1, min(info.Size()-off, scanBuffer)))
-	for {
-		n, err := f.ReadAt(chunk, off)
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		if n > 0 && !visit(chunk[:n]) || err != nil {
-			return nil
-		}
-		off += int64(n)
+	rest := make([]byte, max(0, info.Size()-off))
+	n, err := f.ReadAt(rest, off)
+	if errors.Is(err, io.EOF) {
+		err = nil
 	}
+	return rest[:n], err
 }

@@ -99,13 +99,17 @@ type Log struct {
 	old      []segment    // released, the oldest first
 	placesMu sync.Mutex
 	places   places
+	// unindexed is the name of a segment, or "". IndexOld can still find entries in the old
+	// segments before it. placesMu guards it.
+	unindexed string
+	indexing  chan struct{} // full during IndexOld; it comes before all locks
 
 	mu        slowlock.Mutex
 	err       error // the first failure, or ErrClosed
 	segments  []segment
 	file      vfs.File // the last segment
 	off       int64    // where its next record goes
-	unfilled  int64    // bytes at its end that are only allocated, as far as this process knows
+	unfilled  int64    // bytes at its end that are only allocated
 	dirty     bool     // it holds records not synced
 	stateEnd  bool     // its last record is a hard state
 	tail      []byte   // its last records, while they wait to be written again: see renewTail
@@ -233,6 +237,7 @@ func (l *Log) Mark(m Mark) error {
 	}
 	l.last = max(l.last, m.Index)
 	l.marks = addMark(l.marks, m)
+	l.prep.marks++
 	l.placesMu.Lock()
 	defer l.placesMu.Unlock()
 	l.places.noteMark(m)

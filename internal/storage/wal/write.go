@@ -115,7 +115,7 @@ func (l *Log) cut(next *prepared) error {
 	}
 	old := l.file
 	l.segments[len(l.segments)-1].size = max(l.off, l.segments[len(l.segments)-1].size)
-	l.file, l.unfilled = next.file, next.unfilled
+	l.file, l.unfilled, l.prep.marks = next.file, next.unfilled, 0
 	l.off = int64(len(l.enc.buf))
 	l.dirty = false
 	l.segments = append(l.segments, seg)
@@ -154,12 +154,17 @@ func (l *Log) write(f vfs.File, at, size int64) error {
 // The file has zeros there already. But nobody uses them, so they are the first to leave the page
 // cache. The kernel would then read the page before the write, and double the time of each commit.
 func pagePadding(from, to, fileSize int64) int64 {
-	page := int64(os.Getpagesize())
-	pageEnd := (to + page - 1) / page * page
+	page, pageEnd := int64(os.Getpagesize()), endOfPage(to)
 	if from > pageEnd-page { // the previous write has brought the page into the cache
 		return 0
 	}
 	return max(0, min(pageEnd, fileSize)-to)
+}
+
+// endOfPage rounds an offset up to whole pages.
+func endOfPage(off int64) int64 {
+	page := int64(os.Getpagesize())
+	return (off + page - 1) / page * page
 }
 
 // writeOnce writes the padded buffer and tells how long it took.
