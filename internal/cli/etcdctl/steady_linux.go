@@ -5,43 +5,48 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
-)
 
-// steadyStep is the number of bytes that go to the disk together. Two steps are under way at most.
-const steadyStep = 1 << 20
+	"github.com/cairn-kv/cairn/internal/storage/diskqueue"
+)
 
 // steadily returns a writer for a new file, which passes the bytes on to the disk as they come.
 // Otherwise the kernel collects gigabytes and writes them at once. A member on the same disk would
 // then wait long for each sync of its log.
-func steadily(f *os.File) io.Writer { return &steadyWriter{file: f} }
+func steadily(f *os.File) io.Writer {
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return f // a pipe has no disk
+	}
+	return &steadyWriter{file: f, pacer: diskqueue.NewPacer(f)}
+}
 
 type steadyWriter struct {
 	file    *os.File
+	pacer   *diskqueue.Pacer
 	written int64
-	begun   int64 // bytes that are on the disk, or on their way
+	dropped int64 // bytes that have left the page cache
 }
 
-func (w *steadyWriter) Write(b []byte) (int, error) {
-	n, err := w.file.Write(b)
-	for w.written += int64(n); err == nil && w.written >= w.begun+steadyStep; {
-		err = w.step()
-		w.begun += steadyStep
+func (w *steadyWriter) Write(b []byte) (written int, err error) {
+	// Linux caches a file in units as large as its writes, and sends only whole units to the disk.
+	for written < len(b) && err == nil {
+		var n int
+		n, err = w.file.Write(b[written:min(len(b), written+diskqueue.MinPiece)])
+		written, w.written = written+n, w.written+int64(n)
+		if err == nil {
+			err = w.writeBack()
+		}
 	}
-	return n, err
+	return written, err
 }
 
-// step begins to write the next bytes, and waits for those before them.
-func (w *steadyWriter) step() error {
-	fd, before := int(w.file.Fd()), w.begun-steadyStep
-	err := unix.SyncFileRange(fd, w.begun, steadyStep, unix.SYNC_FILE_RANGE_WRITE)
-	if err != nil || before < 0 {
-		return nil // not every system has this call; the sync at the end reports errors of the disk
-	}
-	// The kernel reports an error of the disk only once. So this call must not ignore it.
-	if err := unix.SyncFileRange(fd, before, steadyStep,
-		unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WAIT_AFTER); err != nil {
+func (w *steadyWriter) writeBack() error {
+	sent, err := w.pacer.WriteBack(w.written)
+	if err != nil {
 		return &os.PathError{Op: "write", Path: w.file.Name(), Err: err}
 	}
-	_ = unix.Fadvise(fd, before, steadyStep, unix.FADV_DONTNEED) // the member needs the page cache
+	if sent > w.dropped { // the member needs the page cache
+		_ = unix.Fadvise(int(w.file.Fd()), w.dropped, sent-w.dropped, unix.FADV_DONTNEED)
+		w.dropped = sent
+	}
 	return nil
 }
