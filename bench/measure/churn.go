@@ -36,7 +36,8 @@ func churnScene(p *Plan, keys int, cpu float64) *scene {
 		work: fmt.Sprintf("routine compaction after %d changes, with %d keys",
 			(hotChanges+1)*p.HotKeys, keys),
 		measure: func(ctx context.Context, s *subject) (report.Sample, error) {
-			if err := s.putNumbered(ctx, churnedKeys(s.plan.HotKeys, keys), churnValueSize); err != nil {
+			changed := churnedKeys(s.plan.HotKeys, keys)
+			if err := s.putNumbered(ctx, changed, churnValueSize); err != nil {
 				return nil, err
 			}
 			return compactAtRest(ctx, s)
@@ -96,7 +97,8 @@ func compactAtRest(ctx context.Context, s *subject) (report.Sample, error) {
 	}
 	took := time.Since(began)
 	after, err := s.usageAtRest(ctx)
-	return report.Sample{report.Time: took.Seconds(), report.CPU: (after.cpu - before.cpu).Seconds(),
+	return report.Sample{report.Time: took.Seconds(),
+		report.CPU:    (after.cpu - before.cpu).Seconds(),
 		report.Passes: float64(after.read-before.read) / float64(status.DbSize)}, err
 }
 
