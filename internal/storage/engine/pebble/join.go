@@ -1,8 +1,11 @@
 package pebble
 
 import (
+	"bytes"
 	"context"
 	"math"
+	"slices"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -42,13 +45,47 @@ func (e *Engine) findCrowded() (crowded []bounds, count int, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	extents := make([]tableExtent, len(tables))
-	for i := range tables {
-		extents[i] = tableExtent{boundsOf(&tables[i].TableInfo), tables[i].Size}
+	// The tables that a merge writes must not count as small.
+	fullSize := uint64(e.opts.TargetFileSizes[1])
+	return crowdedRanges(e.fullTables.extents(tables, fullSize), fullSize/2), len(tables), nil
+}
+
+// fullTables are the tables that a join has filled. Their size does not always show that: pebble
+// ends a table by the size of its last block before the compression. So large values that compress
+// well give small tables, and each further join would write the same tables again.
+type fullTables struct {
+	mu    sync.Mutex
+	files map[pebble.TableNum]bool
+}
+
+// add is told of the tables of a range after its join. The last one has room left.
+func (f *fullTables) add(tables []pebble.SSTableInfo) {
+	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int {
+		return bytes.Compare(a.Smallest.UserKey, b.Smallest.UserKey)
+	})
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.files == nil {
+		f.files = map[pebble.TableNum]bool{}
 	}
-	// The tables that a merge writes must never count as small.
-	fairSize := uint64(e.opts.TargetFileSizes[1] / 2)
-	return crowdedRanges(extents, fairSize), len(tables), nil
+	for i := range len(tables) - 1 {
+		f.files[tables[i].FileNum] = true
+	}
+}
+
+// extents is told of all tables, and forgets the others. A full table gets at least fullSize.
+func (f *fullTables) extents(all []pebble.SSTableInfo, fullSize uint64) []tableExtent {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	extents, left := make([]tableExtent, len(all)), map[pebble.TableNum]bool{}
+	for i := range all {
+		extents[i] = tableExtent{boundsOf(&all[i].TableInfo), all[i].Size}
+		if f.files[all[i].FileNum] {
+			extents[i].size, left[all[i].FileNum] = max(all[i].Size, fullSize), true
+		}
+	}
+	f.files = left
+	return extents
 }
 
 func (e *Engine) mergeEach(ctx context.Context, ranges []bounds, yield bool, step mergeStep) error {
@@ -68,10 +105,15 @@ func (e *Engine) mergeEach(ctx context.Context, ranges []bounds, yield bool, ste
 // changes no content, also not for an earlier release that finds it after a crash.
 func (e *Engine) rewrite(ctx context.Context, lo, hi []byte) error {
 	err := e.flushMarker(lo, hi)
+	if err == nil {
+		err = e.compact(ctx, lo, hi)
+	}
 	if err != nil {
 		return err
 	}
-	return e.compact(ctx, lo, hi)
+	tables, err := e.tables(bounds{lo, hi})
+	e.fullTables.add(tables)
+	return err
 }
 
 // flushMarker only begins the flush. A merge of the range waits for its end.

@@ -200,3 +200,61 @@ func TestAFailedJoinLeavesOneMarker(t *testing.T) {
 	require.Less(t, s.countTables(), 10)
 	s.requireRecords()
 }
+
+// Pebble ends a table by the size that its last block has before the compression. So a merge writes
+// a small table for each large value that compresses well, and another join gains nothing.
+func TestAJoinDoesNotRepeatWhatItCannotImprove(t *testing.T) {
+	s := openAgingStore(t, vfstest.NewMemory(), Options{MemTableSize: 1 << 20})
+	s.HoldDefragmenter(t) // for ever: a join without an end would let this test hang
+	flush := func(value []byte) {
+		b := s.NewBatch()
+		b.Set(engine.Key, recordKey(s.next), value)
+		s.next++
+		require.NoError(t, s.Commit(b))
+		require.NoError(t, s.Flush())
+		s.moveFresh(t.Context())
+	}
+	for range 2 * maxSurplus {
+		flush(make([]byte, 2*s.opts.TargetFileSizes[1]))
+	}
+	require.NoError(t, s.joinTables(t.Context(), false))
+	joined, err := s.tables(allKeys)
+	require.NoError(t, err)
+	flushes := s.db.Metrics().Flush.Count
+	require.NoError(t, s.joinTables(t.Context(), false))
+	require.Equal(t, flushes, s.db.Metrics().Flush.Count, "a marker starts the next join")
+
+	for range 2 * maxSurplus {
+		flush([]byte("small"))
+	}
+	require.NoError(t, s.joinTables(t.Context(), false))
+	now, err := s.tables(allKeys)
+	require.NoError(t, err)
+	require.Len(t, now, len(joined)+1)
+	require.Equal(t, joined[0].FileNum, now[0].FileNum, "the full tables were copied again")
+	s.requireRecords()
+}
+
+func TestDeletionsBesideAMarkerWaitForTheirMerge(t *testing.T) {
+	s := openAgingStore(t, vfstest.NewMemory(), Options{})
+	for range 5 {
+		s.flushRecord(10)
+	}
+	defer s.HoldDefragmenter(t)()
+	s.compactHistory(3)
+	lo := appendKey(nil, engine.Key, recordKey(3))
+	require.NoError(t, s.rewrite(t.Context(), lo, *s.splitter.flushed.Load()))
+	require.Equal(t, appendKey(nil, engine.Key, recordKey(1)), s.defragmenter.garbage.deleted.lo)
+}
+
+func TestFlushesWithoutRecordsAreJoined(t *testing.T) {
+	s := openAgingStore(t, vfstest.NewMemory(), Options{})
+	for n := range 3 * maxSurplus {
+		b := s.NewBatch()
+		b.Set(engine.Index, append([]byte{engine.Journal}, recordKey(n)...), nil)
+		require.NoError(t, s.Commit(b))
+		require.NoError(t, s.Flush())
+		s.defragmenter.wg.Wait()
+		require.LessOrEqual(t, s.countTables(), maxSurplus)
+	}
+}

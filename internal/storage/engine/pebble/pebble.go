@@ -51,6 +51,7 @@ type Engine struct {
 	splitter       splitter
 	backlog        backlog
 	defragmenter   defragmenter
+	fullTables     fullTables
 	merges         scheduler
 	warnings       warnings
 	monitor        engine.Monitor
