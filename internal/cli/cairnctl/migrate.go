@@ -88,7 +88,7 @@ func (m *migration) run() error {
 		m.sayUpgrade(visits)
 		return nil
 	case m.checkOnly:
-		return m.prove(old[0])
+		return m.prove(old)
 	case len(m.newcomers) > 0:
 		return m.replaceAll(old)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
@@ -29,7 +30,10 @@ type unloadableError struct{ error }
 
 // prove loads a snapshot of an etcd as a member would, and compares the result with that etcd. It
 // fails only if it has found a reason against the move.
-func (m *migration) prove(etcd doctor.Visit) error {
+func (m *migration) prove(etcds []doctor.Visit) error {
+	// A learner of etcd tells no hash.
+	voter := slices.IndexFunc(etcds, func(v doctor.Visit) bool { return !v.Report.Learner })
+	etcd := etcds[max(voter, 0)]
 	ctx, stop := m.app.Interruptible(m.cmd.Context()) // the snapshot has to be removed
 	defer stop()
 	err := errClusterMovedOn

@@ -1,12 +1,24 @@
 package cairnctl
 
 import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"slices"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/engine/mem"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
+	"github.com/cairn-kv/cairn/test/fakekv"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 func TestOnlyEqualSummariesProveAMove(t *testing.T) {
@@ -28,5 +40,71 @@ func TestOnlyEqualSummariesProveAMove(t *testing.T) {
 		served := loaded
 		c.change(&loaded, &served)
 		require.ErrorIs(t, compareSummaries(loaded, served), c.want, name)
+	}
+}
+
+// runProof runs only the last step of --check, with a learner and with s.
+func runProof(t *testing.T, s *fakekv.Server) (code int, output string) {
+	learner := fakekv.Start(t)
+	etcds := []doctor.Visit{
+		{Endpoint: learner.Addr, Report: &doctor.Report{Name: "new", Learner: true}},
+		{Endpoint: s.Addr, Report: &doctor.Report{Name: "a"}}}
+	p, stdout, stderr := program(t, s, "", "prove", "--command-timeout", testtime.Patience.String(),
+		"--dial-timeout", testtime.Patience.String())
+	p.Extend = func(session *etcdctl.Session) {
+		session.Add("", &cobra.Command{Use: "prove", RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg, err := session.Configure(cmd, etcdctl.TextOnly)
+			require.NoError(t, err)
+			return (&migration{app: &app{session}, cmd: cmd, cfg: cfg}).prove(etcds)
+		}})
+	}
+	code = p.Run()
+	return code, stdout.String() + stderr.String()
+}
+
+func withChecksum(database []byte) []byte {
+	sum := sha256.Sum256(database)
+	return slices.Concat(database, sum[:])
+}
+
+func TestTheCheckFailsOnlyForAReasonAgainstTheMove(t *testing.T) {
+	m, err := machine.Open(machine.Config{}, mem.New())
+	require.NoError(t, err)
+	records := m.Engine().View()
+	defer records.Release()
+	var database bytes.Buffer
+	require.NoError(t, snapshot.WriteState(t.Context(), &database, records, snapshot.Form{}))
+	empty := withChecksum(database.Bytes())
+
+	for name, c := range map[string]struct {
+		blob []byte
+		keys int64 // that etcd counts
+		code int
+		want string
+	}{
+		"equal":      {empty, 0, 0, "The move is possible"},
+		"other keys": {empty, 1, 1, "0 keys at revision 1, and etcd counts 1.\nDo not move this"},
+		"no database": {withChecksum(make([]byte, 8192)), 0, 1,
+			"(?s)cannot load the snapshot.*Do not move this"},
+		"a cut download": {empty[:1000], 0, 0, "it has not compared the data"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := fakekv.Start(t)
+			s.Blob = c.blob
+			if c.keys > 0 {
+				_, err := s.Put(t.Context(), &pb.PutRequest{Key: []byte("k")})
+				require.NoError(t, err)
+				s.Hook = func(_ context.Context, _ string, req any) error {
+					if q, ok := req.(*pb.RangeRequest); ok {
+						q.Revision = 0 // so the key counts
+					}
+					return nil
+				}
+			}
+			code, output := runProof(t, s)
+			require.Equal(t, c.code, code, output)
+			require.Regexp(t, c.want, output)
+			require.Contains(t, output, "Taking a snapshot of a,")
+		})
 	}
 }
