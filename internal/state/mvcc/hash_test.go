@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"hash/crc32"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,4 +56,46 @@ func TestHashVectors(t *testing.T) {
 	check(6, 1616350342, 4)
 	compact(5)
 	check(6, 244783480, 5)
+}
+
+// compat/mixed compares these rules with a real etcd.
+func TestOnlyEtcdsHashHasTheNewestRaise(t *testing.T) {
+	eng := mem.New()
+	s, err := Open(eng, nil)
+	require.NoError(t, err)
+	tx := func(f func(b engine.Batch)) {
+		b := eng.NewBatch()
+		f(b)
+		s.End()
+		require.NoError(t, eng.Commit(b))
+	}
+	hashOf := func(revs ...int64) uint32 {
+		sum := crc32.Checksum([]byte(engine.Key.Bucket()), castagnoli)
+		for _, rev := range revs {
+			require.NoError(t, eng.Scan(engine.Key, revisionKey(rev), revisionKey(rev+1),
+				func(key, value []byte) bool {
+					sum = addRecord(sum, key, value)
+					return true
+				}))
+		}
+		return sum
+	}
+	check := func(want Hashes) {
+		t.Helper()
+		view := eng.View()
+		defer view.Release()
+		got, err := s.View().Hash(view, 0, s.View().CompactRev(), nil)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+	tx(func(b engine.Batch) { s.Put(b, []byte("a"), []byte("b"), 0) })
+	tx(func(b engine.Batch) { require.NoError(t, s.Raise(b, 10)) })
+	check(Hashes{Etcd: hashOf(2, 12), WithoutRaise: hashOf(2)})
+	tx(func(b engine.Batch) { require.NoError(t, s.Raise(b, 10)) })
+	tx(func(b engine.Batch) { s.Put(b, []byte("c"), []byte("d"), 0) })
+	check(Hashes{Etcd: hashOf(2, 22, 23), WithoutRaise: hashOf(2, 23)})
+
+	// Without a key, 0.6.0 hashes all records that are still there.
+	tx(func(b engine.Batch) { s.Delete(b, wire.ParseRange([]byte("a"), []byte("z"))) })
+	check(Hashes{Etcd: hashOf(22, 23, 24), WithoutRaise: hashOf(2, 12, 22, 23, 24)})
 }

@@ -12,6 +12,7 @@ import (
 	pvfs "github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
@@ -128,4 +129,13 @@ func TestManySmallTablesAreJoinedWithFewOpenFiles(t *testing.T) {
 	require.NoError(t, err)
 	require.LessOrEqual(t, strings.Count(strings.Join(names, " "), ".sst"), s.tableLimit())
 	require.LessOrEqual(t, fs.mostOpen.Load(), int64(openFiles+closingFiles))
+}
+
+func TestAStepHasALimitedNumberOfTables(t *testing.T) {
+	fs := vfstest.NewMemory()
+	withSmallTables(t, fs, stepTables+1)
+	cuts, err := openAgingStore(t, fs, Options{}).cuts(allKeys, stepBytes)
+	require.NoError(t, err)
+	last := appendKey(nil, engine.Key, recordKey(stepTables))
+	require.Equal(t, [][]byte{allKeys.lo, last, allKeys.hi}, cuts)
 }

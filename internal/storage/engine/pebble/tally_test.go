@@ -68,3 +68,32 @@ func TestAWeighingAfterAMergeReadsNoRecords(t *testing.T) {
 	require.InDelta(t, 400, e.Size().InUse/recordSize, 4)
 	require.Less(t, e.cache.Metrics().Size, int64(40*recordSize), "blocks that were read")
 }
+
+// Pebble's share of a key is a large part of a small record.
+func TestATallyOfSmallRecordsServesOneWeighing(t *testing.T) {
+	const records = 10_000
+	e, err := Open(vfstest.NewMemory(), "/db", Options{})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, e.Close()) }()
+	defer e.HoldDefragmenter(t)()
+	tally, b, value := new(engine.Tally), e.NewBatch(), make([]byte, 20)
+	for n := range records {
+		_, _ = rand.Read(value)
+		b.Set(engine.Key, recordKey(n), value)
+		tally.Add(recordKey(n), value, true)
+	}
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, e.Flush())
+	before := e.Size().InUse
+	e.UseTally(tally)
+	require.NoError(t, e.Weigh(t.Context()))
+	require.InEpsilon(t, before, e.Size().InUse, 0.02)
+
+	b = e.NewBatch()
+	for n := range records {
+		b.Delete(engine.Key, recordKey(n))
+	}
+	require.NoError(t, e.Commit(b))
+	require.NoError(t, e.Weigh(t.Context()))
+	require.Less(t, e.Size().InUse, before/10)
+}

@@ -68,3 +68,18 @@ func TestOthersRun(t *testing.T) {
 	require.NoError(t, v.Scan(engine.Key, nil, nil, func(_, _ []byte) bool { return true }))
 	require.Greater(t, turns.Load()-before, int64(100), "while it was scanned")
 }
+
+// tallyTaker is a Weigher that keeps the last tally.
+type tallyTaker struct {
+	engine.Engine
+	engine.Weigher
+	tally *engine.Tally
+}
+
+func (e *tallyTaker) UseTally(t *engine.Tally) { e.tally = t }
+
+func TestATallyReachesTheEngine(t *testing.T) {
+	inner, tally := &tallyTaker{Engine: mem.New()}, new(engine.Tally)
+	yielding.Wrap(inner).UseTally(tally)
+	require.Same(t, tally, inner.tally)
+}
