@@ -301,7 +301,8 @@ func (s *Stream) send(w *watcher, parts []payload) error {
 		w.sent = true
 		s.responses++
 		s.sentEvents.Add(int64(p.events))
-		if err := s.cfg.Send(s.response(max(p.rev, s.backlogHeader), w.id, p.flags, p)); err != nil {
+		err := s.cfg.Send(s.response(max(p.rev, s.backlogHeader), w.id, p.flags, p))
+		if err != nil {
 			return err
 		}
 		if p.last > 0 {

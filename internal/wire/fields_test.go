@@ -47,7 +47,9 @@ func TestTheDecodersReadEachFieldOfEtcdsRequests(t *testing.T) {
 		{&pb.DeleteRangeRequest{}, anyResult(ParseDelete)},
 		{&pb.TxnRequest{}, anyResult(ParseTxn)},
 		{&pb.Compare{}, anyResult(parseCompare)},
-		{&pb.RequestOp{}, func(b []byte) (any, bool) { return parseOp(b, new([]PutRequest), 1, 1) }},
+		{&pb.RequestOp{}, func(b []byte) (any, bool) {
+			return parseOp(b, new([]PutRequest), 1, 1)
+		}},
 		{&pb.LeaseKeepAliveRequest{}, anyResult(ParseLeaseID)},
 	} {
 		fields := c.empty.ProtoReflect().Descriptor().Fields()

@@ -16,7 +16,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/datadir"
 )
 
-// snapshotTries is how often the check takes a snapshot if the cluster changes under its comparison.
+// snapshotTries is how often the check takes a snapshot if the cluster changes meanwhile.
 const snapshotTries = 3
 
 var (

@@ -52,11 +52,12 @@ func runProof(t *testing.T, s *fakekv.Server) (code int, output string) {
 	p, stdout, stderr := program(t, s, "", "prove", "--command-timeout", testtime.Patience.String(),
 		"--dial-timeout", testtime.Patience.String())
 	p.Extend = func(session *etcdctl.Session) {
-		session.Add("", &cobra.Command{Use: "prove", RunE: func(cmd *cobra.Command, _ []string) error {
+		run := func(cmd *cobra.Command, _ []string) error {
 			cfg, err := session.Configure(cmd, etcdctl.TextOnly)
 			require.NoError(t, err)
 			return (&migration{app: &app{session}, cmd: cmd, cfg: cfg}).prove(etcds)
-		}})
+		}
+		session.Add("", &cobra.Command{Use: "prove", RunE: run})
 	}
 	code = p.Run()
 	return code, stdout.String() + stderr.String()

@@ -52,8 +52,9 @@ func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 			continue
 		}
 		n++
+		anyMatches := own.Unsteady && !sabotage.On(c.cfg.CompareUnsteady)
 		// A cairn tells its hash without the raise, and an etcd with it.
-		if a.Hash.Hash == own.WithoutRaise() || own.Unsteady && !sabotage.On(c.cfg.CompareUnsteady) {
+		if a.Hash.Hash == own.WithoutRaise() || anyMatches {
 			a.Hash.Hash = own.Hash
 		}
 		votes[a.Hash.Hash] = append(votes[a.Hash.Hash], a.To)

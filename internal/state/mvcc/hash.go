@@ -12,11 +12,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Hashes are two hashes of the same records. They differ only if a restore has raised the revision.
 type Hashes struct {
-	// Etcd is etcd's hash (v3-grpc.md section 16.6). etcd takes the empty record of a raise for a key
-	// without a name, so it includes the newest one for ever.
+	// Etcd is etcd's hash (v3-grpc.md section 16.6). etcd takes the empty record of a raise for a
+	// key without a name, so it includes the newest one for ever.
 	Etcd uint32
-	// WithoutRaise leaves out these records. Members of cairn compare it, because the releases up to
-	// 0.6.0 know no other hash.
+	// WithoutRaise leaves out these records. Members of cairn compare it, because the releases up
+	// to 0.6.0 know no other hash.
 	WithoutRaise uint32
 }
 

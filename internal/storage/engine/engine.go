@@ -87,8 +87,8 @@ type Weigher interface {
 	// Weigh makes Sizes.InUse leave out the records that were deleted before the call, or before
 	// the engine was opened. It may flush, and read a part of the content.
 	Weigh(context.Context) error
-	// UseTally gives the next Weigh a count of the records that all deletions so far have left. Then
-	// it reads no records. With nil, it reads them.
+	// UseTally gives the next Weigh a count of the records that all deletions so far have left.
+	// Then it reads no records. With nil, it reads them.
 	UseTally(*Tally)
 }
 

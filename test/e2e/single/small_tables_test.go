@@ -51,7 +51,8 @@ func TestAMemberJoinsTheSmallTablesOfAnEarlierRelease(t *testing.T) {
 	p.Start()
 	requireSameHistory()
 	c = p.Connect()
-	// The join begins after the first flush. Then each step must end in time, however many there are.
+	// The join begins after the first flush.
+	// Then each step must end in time, however many there are.
 	fewest, progress := countTables(t, db), time.Now()
 	for fewest > 50 {
 		_, err := c.Put(within(t, patience), "status/0", "up")

@@ -17,15 +17,15 @@ import (
 // joinTables joins small tables until no range is crowded. With yield, it stops for a call of
 // Defragment.
 func (e *Engine) joinTables(ctx context.Context, yield bool) error {
-	// A round can leave one small table for each of its steps. A round without progress is the last.
+	// A round can leave one small table for each step. A round without progress is the last.
 	for before := math.MaxInt; ; {
 		crowded, count, err := e.findCrowded()
 		if err != nil || len(crowded) == 0 || count >= before {
 			return err
 		}
 		before = count
-		// First the tables that overlap. That may be enough. And if a range cannot be merged, because
-		// the disk is full or a table is damaged, then each attempt must not add one more marker.
+		// First the tables that overlap. That may be enough. And if a range cannot be merged,
+		// because the disk is full or a table is damaged, then no attempt may add one more marker.
 		err = e.mergeEach(ctx, crowded, yield, e.compact)
 		if err == nil {
 			crowded, _, err = e.findCrowded()
