@@ -38,12 +38,12 @@ func ParseRotation(s string) (*Rotation, error) {
 }
 
 func (r *Rotation) open(path string) io.WriteCloser {
-	return &lumberjack.Logger{
+	return NewRotatingFile(&lumberjack.Logger{
 		Filename:   path,
 		MaxSize:    r.MaxSize,
 		MaxAge:     r.MaxAge,
 		MaxBackups: r.MaxBackups,
 		LocalTime:  r.LocalTime,
 		Compress:   r.Compress,
-	}
+	})
 }

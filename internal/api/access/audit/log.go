@@ -17,6 +17,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"gopkg.in/natefinch/lumberjack.v2"
+
+	"github.com/cairn-kv/cairn/internal/base/logging"
 )
 
 // Config says where and how the log is written.
@@ -85,13 +87,13 @@ func Open(cfg Config) (*Log, error) {
 	}
 	return newLog(
 		cfg,
-		&lumberjack.Logger{
+		logging.NewRotatingFile(&lumberjack.Logger{
 			Filename:   cfg.Path,
 			MaxSize:    cfg.MaxSize,
 			MaxBackups: cfg.MaxBackups,
 			MaxAge:     cfg.MaxAge,
 			Compress:   cfg.Compress,
-		},
+		}),
 	), nil
 }
 
