@@ -5,10 +5,11 @@ import (
 	"net"
 	"time"
 
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// Env is the machine that a member or a gRPC proxy runs on. A field that is nil stands for the
+// Env is the machine that a member or a proxy runs on. A field that is nil stands for the
 // operating system. Tests replace all fields to run whole members in virtual time, whose clock
 // stands still while a goroutine waits for a real socket.
 type Env struct {
@@ -17,8 +18,10 @@ type Env struct {
 	// Dial connects to members.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// FS has the log, the databases and the small files of the data directory. The local history,
-	// the archive and the certificates are always files of the operating system.
+	// the archive's journal and the certificates are always files of the operating system.
 	FS vfs.FS
+	// Store takes the place of the store that the URL of the archive names.
+	Store objects.Store
 	// Recover has the member stopped, and started again with Recovering. It must not wait for that.
 	// If it is nil, the member does not serve "cairn recover".
 	Recover func()

@@ -41,6 +41,9 @@ func (s *Server) openArchive() (*archive.Archive, error) {
 		return nil, fmt.Errorf("--archive: %w", err)
 	}
 	s.closers.push(release)
+	if replaced := s.cfg.Env().Store; replaced != nil {
+		store = replaced
+	}
 	return archive.New(c.URL, store, keys), nil
 }
 

@@ -70,7 +70,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 	if p.tls, err = openTLS(&p.cfg, p.log, true); err != nil {
 		return err
 	}
-	p.others = peer.NewClient(p.tls.peers.Client, nil, bootstrap.AskWithin)
+	p.others = peer.NewClient(p.tls.peers.Client, nil, bootstrap.AskWithin).Via(p.cfg.Env().Dial)
 	p.closers.push(p.others.Close)
 	urls := slices.Concat(p.cfg.ListenClientURLs, p.cfg.ListenClientHTTPURLs)
 	if p.ls, err = listener.Listen(urls, clientOptions(&p.cfg, p.tls.clients,
@@ -134,7 +134,7 @@ func (p *Proxy) start(ctx context.Context) (err error) {
 		Own:         append(serverurl.Strings(p.cfg.ListenClientURLs), p.listening()...),
 		FailureWait: o.FailureWait, RefreshInterval: o.RefreshInterval,
 		TLS: towards.Client, DialTimeout: o.DialTimeout, WriteTimeout: o.WriteTimeout,
-		ReadTimeout: o.ReadTimeout, Registry: registry, Logger: p.log,
+		ReadTimeout: o.ReadTimeout, Registry: registry, Logger: p.log, Dial: p.cfg.Env().Dial,
 		Changed: func(urls []string) {
 			if err := p.v3.SetEndpoints(urls...); err != nil {
 				p.log.Warn("failed to use the members for the v3 API", "error", err.Error())

@@ -40,6 +40,8 @@ type Config struct {
 	File  string   // file with the known peers
 	// Ask asks a peer for the members.
 	Ask func(ctx context.Context, peerURL string) (clientURLs, peerURLs []string, err error)
+	// Dial connects to members. If it is nil, the operating system does.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	// returns the configuration for one connection, which may change it; nil for Go's default
 	TLS             func() *tls.Config

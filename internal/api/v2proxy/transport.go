@@ -18,9 +18,12 @@ const (
 )
 
 func newTransport(cfg Config) *http.Transport {
-	d := &net.Dialer{Timeout: cfg.DialTimeout, KeepAlive: aliveEvery}
+	connect := cfg.Dial
+	if connect == nil {
+		connect = (&net.Dialer{Timeout: cfg.DialTimeout, KeepAlive: aliveEvery}).DialContext
+	}
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := d.DialContext(ctx, network, addr)
+		c, err := connect(ctx, network, addr)
 		if err != nil || cfg.WriteTimeout == 0 && cfg.ReadTimeout == 0 {
 			return c, err
 		}
