@@ -42,7 +42,7 @@ type limit struct {
 	slack  float64
 	share  float64
 	perKey float64
-	// A count with a ceiling needs longer than a test lasts to reach its bound. It may rise to there.
+	// A count with a ceiling reaches its bound later than a test ends. It may rise to there.
 	ceiling float64
 	ignored bool // the count is only shown
 }
@@ -82,7 +82,7 @@ var limits = map[Kind]limit{
 // Sample has the counts of one moment.
 type Sample struct {
 	Age  time.Duration `json:"age"`
-	Keys int64         `json:"keys"` // live ones
+	Keys int64         `json:"keys"` // live ones, and old versions that the retention keeps
 	// Counts has a value for each holder of a role, such as "member" or "standby". The judge takes
 	// their mean, because some work moves with the leadership.
 	Counts map[string]map[Kind][]int64 `json:"counts"`

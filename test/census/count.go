@@ -9,11 +9,14 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// AddDirectory counts the files of a data directory. Its owner may be running.
-func (s *Sample) AddDirectory(role string, fs vfs.FS, dir string) error {
+// AddDirectory counts the files of a data directory. Its owner may be running. In virtual
+// time, a directory has its files in two file systems.
+func (s *Sample) AddDirectory(role, dir string, in ...vfs.FS) error {
 	counts := map[Kind]int64{Files: 0, FileBytes: 0, LogFiles: 0, LogBytes: 0}
-	if err := countDirectory(counts, fs, dir); err != nil {
-		return err
+	for _, fs := range in {
+		if err := countDirectory(counts, fs, dir); err != nil {
+			return err
+		}
 	}
 	for kind, value := range counts {
 		s.Add(role, kind, value)

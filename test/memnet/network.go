@@ -72,6 +72,13 @@ func (h *Host) Kill() {
 	}
 }
 
+// Sockets returns the number of ports and connections that the process has open.
+func (h *Host) Sockets() int {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	return len(h.sockets)
+}
+
 // backlog bounds the connections that wait for Accept. Further dials are refused.
 const backlog = 1024
 

@@ -41,16 +41,21 @@ func (c *Cluster) Etcd(endpoints ...string) *clientv3.Client {
 
 // NewEtcd is Etcd with other settings. It adds the network, TLS, and root's password.
 func (c *Cluster) NewEtcd(cfg clientv3.Config) (*clientv3.Client, error) {
+	k, err := c.DialEtcd(cfg)
+	if err == nil {
+		c.t.Cleanup(func() { _ = k.Close() }) // the test may have closed it
+	}
+	return k, err
+}
+
+// DialEtcd is NewEtcd for a client that the caller closes. The test keeps no reference to it.
+func (c *Cluster) DialEtcd(cfg clientv3.Config) (*clientv3.Client, error) {
 	cfg.TLS, cfg.Logger = c.ClientTLS(), zap.NewNop()
 	cfg.DialOptions = append([]grpc.DialOption{c.Dialer()}, cfg.DialOptions...) // the last one wins
 	if c.locked && cfg.Username == "" {
 		cfg.Username, cfg.Password = User, Password
 	}
-	k, err := clientv3.New(cfg)
-	if err == nil {
-		c.t.Cleanup(func() { _ = k.Close() }) // the test may have closed it
-	}
-	return k, err
+	return clientv3.New(cfg)
 }
 
 // Cairn returns cairn's Go client, with its default settings. The end of the test closes it.
@@ -63,16 +68,21 @@ func (c *Cluster) Cairn(endpoints ...string) *client.Client {
 
 // NewCairn is Cairn with other settings. It adds the network, TLS, and root's password.
 func (c *Cluster) NewCairn(cfg client.Config) (*client.Client, error) {
+	k, err := c.DialCairn(cfg)
+	if err == nil {
+		c.t.Cleanup(func() { _ = k.Close() }) // the test may have closed it
+	}
+	return k, err
+}
+
+// DialCairn is NewCairn for a client that the caller closes. The test keeps no reference to it.
+func (c *Cluster) DialCairn(cfg client.Config) (*client.Client, error) {
 	cfg.TLS, cfg.Log = c.ClientTLS(), c.logger("client")
 	cfg.DialOptions = append(cfg.DialOptions, callstream.Blind{DialOption: c.Dialer()})
 	if c.locked && cfg.Username == "" {
 		cfg.Username, cfg.Password = User, Password
 	}
-	k, err := client.New(cfg)
-	if err == nil {
-		c.t.Cleanup(func() { _ = k.Close() }) // the test may have closed it
-	}
-	return k, err
+	return client.New(cfg)
 }
 
 // Conn returns a plain gRPC connection, as the clients of other languages have one: it does not

@@ -40,6 +40,8 @@ type Features struct {
 	Proxy        bool // a gRPC proxy runs at ProxyURL
 	LittleMemory bool // the members have MemoryLimit
 	NoWindow     bool // no write waits for its turn
+	V2Proxy      bool // a proxy for both APIs runs at V2ProxyURL
+	Counted      bool // Census works; the archive is then in memory
 
 	// Voters is the size of the cluster. 0 stands for 3.
 	Voters int
@@ -92,6 +94,10 @@ type Cluster struct {
 	ca      *certs.CA
 	clients atomic.Int32
 	locked  bool // clients need a password
+
+	store    *memoryStore // nil unless the cluster is Counted
+	logLines atomic.Int64
+	standby  *Standby
 }
 
 // New starts a cluster, and waits until its voters serve. Call it inside of Test.
@@ -111,6 +117,9 @@ func New(t *testing.T, f Features) *Cluster {
 	if f.Archive {
 		c.ArchiveURL = filepath.Join(c.dir, "archive")
 	}
+	if f.Counted {
+		c.store = newMemoryStore()
+	}
 	t.Cleanup(c.stop)
 	for range f.Voters {
 		c.Add()
@@ -129,6 +138,9 @@ func New(t *testing.T, f Features) *Cluster {
 	}
 	if f.Proxy {
 		c.startProxy()
+	}
+	if f.V2Proxy {
+		c.startV2Proxy()
 	}
 	return c
 }
@@ -164,6 +176,11 @@ func (c *Cluster) URLs() (urls []string) {
 
 // ProxyURL is the client URL of the gRPC proxy.
 func (c *Cluster) ProxyURL() string { return c.url(address(proxyNet, 1), clientPort).String() }
+
+// V2ProxyURL is the client URL of the proxy for both APIs. It has no TLS, as on a client's machine.
+func (c *Cluster) V2ProxyURL() string {
+	return "http://" + netip.AddrPortFrom(address(proxyNet, 2), clientPort).String()
+}
 
 // Leader waits until a running member says that it leads. An isolated leader may still say so for
 // an election timeout.
@@ -214,10 +231,14 @@ func (c *Cluster) ClientTLS() *tls.Config {
 }
 
 func (c *Cluster) logger(name string) *slog.Logger {
-	if !*showLog {
-		return slog.New(slog.DiscardHandler)
+	handler := slog.DiscardHandler
+	if *showLog {
+		handler = slog.NewTextHandler(c.t.Output(), nil)
 	}
-	return slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("at", name)
+	if c.Counted {
+		handler = slog.NewMultiHandler(handler, lineCounter{&c.logLines})
+	}
+	return slog.New(handler).With("at", name)
 }
 
 // options returns the configuration for the next start of a member.
@@ -275,13 +296,32 @@ func (c *Cluster) enablePasswords() {
 	time.Sleep(time.Second) // each member has to apply the change before it gets a login
 }
 
-func (c *Cluster) startProxy() {
-	addr := address(proxyNet, 1)
+func (c *Cluster) proxyOptions(name string, addr netip.Addr) config.Config {
 	host := c.net.Host(addr)
 	cfg := config.Default()
 	cfg.SetEnv(config.Env{Listen: host.Listen, Dial: host.Dial})
-	cfg.Logger, cfg.ClientTLS = c.logger("proxy"), c.certificate(addr)
+	cfg.Logger, cfg.ClientTLS = c.logger(name), c.certificate(addr)
 	cfg.ListenClientURLs = []url.URL{*c.url(addr, clientPort)}
+	return cfg
+}
+
+// startV2Proxy needs a cluster without autopilot, because the proxy knows no cluster secret.
+func (c *Cluster) startV2Proxy() {
+	cfg := c.proxyOptions("v2-proxy", address(proxyNet, 2))
+	cfg.Proxy.Mode, cfg.DataDir = config.ProxyOn, filepath.Join(c.dir, "v2-proxy")
+	cfg.InitialCluster = c.options(c.Members[0]).InitialCluster
+	if c.TLS {
+		cfg.PeerTLS = cfg.ClientTLS
+		cfg.ClientTLS, cfg.PeerTLS.TrustedCAFile = config.TLSConfig{}, c.ca.File
+		cfg.ListenClientURLs[0].Scheme = "http"
+	}
+	proxy, err := server.StartProxy(context.Background(), cfg)
+	require.NoError(c.t, err)
+	c.t.Cleanup(func() { require.NoError(c.t, proxy.Stop()) })
+}
+
+func (c *Cluster) startProxy() {
+	cfg := c.proxyOptions("proxy", address(proxyNet, 1))
 	to := server.GRPCProxyConfig{Endpoints: c.URLs(), MaxSendBytes: cfg.MaxRequestBytes,
 		MaxRecvBytes: 1 << 30}
 	if c.TLS {

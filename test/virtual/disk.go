@@ -73,6 +73,14 @@ func (d *disk) repair() {
 	d.repaired = make(chan struct{})
 }
 
+// calls returns the number of all operations so far.
+func (d *disk) calls() (n int64) {
+	for op := vfstest.OpCreate; op <= vfstest.OpStat; op++ {
+		n += int64(d.Count(op))
+	}
+	return n
+}
+
 // crash returns the disk after a power loss, with the data directory under a new name.
 func (d *disk) crash(oldDir, newDir string) (*disk, error) {
 	files := d.files.Crash(rand.Uint64(), vfstest.Loss{KeepPercent: 50, TornPercent: 10})

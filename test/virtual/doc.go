@@ -24,6 +24,22 @@
 //	go test ./test/virtual -run Seeds -virtual.seed 7 -virtual.seeds 1 -virtual.log -v
 //	go test ./test/virtual -run Seeds -virtual.seed 1000 -virtual.for 5m
 //
+// TestLives lets clusters grow old, and checks that nothing grows with their age. Each seed draws
+// features and a pace: quiet, bursty or busy. Package census judges the counts.
+//
+//	go test -tags long ./test/virtual -run Lives -v
+//	go test -tags long ./test/virtual -run Lives/busy -virtual.age 24h -timeout 0
+//
+// With -memprofilerate 16384 -virtual.heaps DIR, "go tool pprof -base" shows where the heap grows.
+//
+// A new feature joins the lives in up to three places:
+//   - What its clients do again and again is a row of habits (life_habits_long_test.go). Give each
+//     run new names, and remove what it has made, so that the live data stay level.
+//   - What an operator does is a row of chores (life_chores_long_test.go). Its options, with short
+//     retentions, go into drawLife.
+//   - Its heap, goroutines, series, log lines and files in the data directory are counted already.
+//     For anything else, add a census.Kind with its limit, and a line in Cluster.Census.
+//
 // Limits:
 //   - The order of goroutines and raft's timeouts are random, so a seed does not replay exactly.
 //     Repeat it with -count. Only test/sim replays.

@@ -31,6 +31,7 @@ type Member struct {
 	tls     config.TLSConfig
 	joins   bool // the first start finds a cluster that runs
 	disk    *disk
+	calls   int64  // to the disks that crashes have replaced
 	dir     string // "" before the first start on this disk
 	starts  int
 	offset  atomic.Int64   // of the wall clock
@@ -70,6 +71,9 @@ func (m *Member) Start() {
 	cfg := c.options(m)
 	cfg.DataDir = m.dir
 	env := config.Env{Listen: p.host.Listen, Dial: p.host.Dial, FS: m.disk, NoWindow: c.NoWindow}
+	if c.Counted {
+		env.Store = c.store
+	}
 	env.Recovering = cfg.Env().Recovering // a test may begin between the command and the restart
 	env.Clock = func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
 	m.process = p
@@ -200,6 +204,7 @@ func (m *Member) Crash() {
 	time.Sleep(time.Nanosecond) // all other goroutines wait now, so the files do not change
 	old, oldDir := m.disk, m.dir
 	m.process, m.dir = nil, m.nextDir()
+	m.calls += old.calls()
 	var err error
 	m.disk, err = old.crash(oldDir, m.dir)
 	p.host.Kill()

@@ -62,7 +62,7 @@ func countProcess(sample *census.Sample, role string, m *process.Member) error {
 	reads, readsErr := figure(string(io), "syscr:")
 	writes, writesErr := figure(string(io), "syscw:")
 	sample.Add(role, census.DiskCalls, reads+writes)
-	return errors.Join(err, readsErr, writesErr, sample.AddDirectory(role, vfs.OS(), m.Dir))
+	return errors.Join(err, readsErr, writesErr, sample.AddDirectory(role, m.Dir, vfs.OS()))
 }
 
 // countMember counts what a member tells about itself.

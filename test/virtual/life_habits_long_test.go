@@ -1,0 +1,199 @@
+//go:build long
+
+package virtual_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+
+	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
+	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/client/lock"
+	"github.com/cairn-kv/cairn/test/virtual"
+)
+
+// habit is what some clients of a life do again and again. n counts the runs.
+type habit struct {
+	name  string
+	every time.Duration // in a quiet life
+	run   func(ctx context.Context, l *life, n int) error
+}
+
+var habits = []habit{
+	{"heartbeats", 10 * time.Second, putHeartbeat},
+	{"a queue", time.Minute, useQueue},
+	{"jobs with etcd's client", 20 * time.Second, runEtcdJob},
+	{"jobs with cairn's client", 2 * time.Minute, runCairnJob},
+	{"services of v2", time.Minute, registerInV2},
+	{"users", 5 * time.Minute, addAndDeleteUser},
+	{"monitoring", 5 * time.Minute, monitor},
+	{"backups", 10 * time.Minute, saveBackup},
+}
+
+// endpoint returns the n-th of the ways into the cluster. Most lead to the oldest member.
+func (l *life) endpoint(n int) string {
+	ways := []string{l.urls[0], l.ProxyURL(), l.urls[0], l.urls[1], l.urls[0]}
+	return ways[n%len(ways)]
+}
+
+func (l *life) dialEtcd(ctx context.Context, endpoint string) (*clientv3.Client, error) {
+	return l.DialEtcd(clientv3.Config{Endpoints: []string{endpoint}, Context: ctx})
+}
+
+func putHeartbeat(ctx context.Context, l *life, n int) error {
+	_, err := l.cairn.Put(ctx, fmt.Sprint("heartbeats/", n%3), fmt.Sprint(n))
+	return err
+}
+
+// useQueue makes a new key with a new prefix, and deletes the older ones.
+func useQueue(ctx context.Context, l *life, n int) error {
+	key := fmt.Sprintf("queue/%09d/task", n)
+	_, err := l.etcd.Txn(ctx).Then(clientv3.OpDelete("queue/", clientv3.WithRange(key)),
+		clientv3.OpPut(key, strings.Repeat("x", 500))).Commit()
+	return err
+}
+
+// runEtcdJob connects, renews a lease, works under a lock and ends. Each second job leaves its
+// lease, its lock and its watch behind.
+func runEtcdJob(ctx context.Context, l *life, n int) error {
+	k, err := l.dialEtcd(ctx, l.endpoint(n))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = k.Close() }()
+	session, err := concurrency.NewSession(k, concurrency.WithTTL(10), concurrency.WithContext(ctx))
+	if err != nil {
+		return err
+	}
+	defer session.Orphan()
+	if _, err := k.KeepAliveOnce(ctx, session.Lease()); err != nil {
+		return err
+	}
+	key := fmt.Sprint("jobs/", n)
+	if err := concurrency.NewMutex(session, key+"/lock").Lock(ctx); err != nil {
+		return err
+	}
+	put, err := k.Put(ctx, key, "running", clientv3.WithLease(session.Lease()))
+	if err != nil {
+		return err
+	}
+	event := <-k.Watch(ctx, key, clientv3.WithRev(put.Header.Revision))
+	if err := errors.Join(event.Err(), ctx.Err()); err != nil || n%2 == 0 {
+		return err
+	}
+	return session.Close()
+}
+
+func runCairnJob(ctx context.Context, l *life, n int) error {
+	k, err := l.DialCairn(client.Config{Endpoints: []string{l.endpoint(n)}, Context: ctx})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = k.Close() }()
+	job := lock.Lock{Client: k, Name: fmt.Sprint("locks/", n)}
+	return job.Do(ctx, func(ctx context.Context, h *lock.Held) error {
+		_, err := h.Guarded().Put(ctx, "last-job", fmt.Sprint(n))
+		return err
+	})
+}
+
+// request makes one call over HTTP, from a new machine.
+func (l *life) request(ctx context.Context, method, url string) error {
+	q, err := http.NewRequestWithContext(ctx, method, url, nil)
+	if err != nil {
+		return err
+	}
+	if l.Passwords {
+		q.SetBasicAuth(virtual.User, virtual.Password)
+	}
+	response, err := l.HTTP().Do(q)
+	if err != nil {
+		return err
+	}
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %s: %s", method, url, response.Status, body)
+	}
+	return errors.Join(err, response.Body.Close())
+}
+
+// registerInV2 writes a key that expires, and gives up a watch of a key that never comes.
+func registerInV2(ctx context.Context, l *life, n int) error {
+	url := l.urls[0]
+	if l.V2Proxy && n%2 == 0 {
+		url = l.V2ProxyURL()
+	}
+	url = fmt.Sprint(url, "/v2/keys/services/", n)
+	if err := l.request(ctx, http.MethodPut, url+"?value=up&ttl=20"); err != nil {
+		return err
+	}
+	waiting, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	err := l.request(waiting, http.MethodGet, url+"-never?wait=true")
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("the watch has ended early: %w", err)
+	}
+	return nil
+}
+
+// addAndDeleteUser lets a new user with a new role work, and mistype the password.
+func addAndDeleteUser(ctx context.Context, l *life, n int) (err error) {
+	name, k := fmt.Sprint("user-", n), l.cairn
+	note := func(_ any, failure error) { err = errors.Join(err, failure) }
+	note(k.RoleAdd(ctx, name))
+	note(k.RoleGrantPermission(ctx, name, name, "", client.PermissionType(client.PermReadWrite)))
+	note(k.UserAdd(ctx, name, virtual.Password))
+	note(k.UserGrantRole(ctx, name, name))
+	if l.Passwords {
+		note(nil, l.logIn(ctx, name))
+	}
+	note(k.UserDelete(ctx, name))
+	note(k.RoleDelete(ctx, name))
+	return err
+}
+
+func (l *life) logIn(ctx context.Context, user string) error {
+	k, err := l.DialEtcd(clientv3.Config{Endpoints: l.urls[:1], Context: ctx, Username: user,
+		Password: virtual.Password})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = k.Close() }()
+	if _, err := k.Get(ctx, "heartbeats/0"); !errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return fmt.Errorf("a read without permission: %w", err)
+	}
+	if _, err := k.Authenticate(ctx, user, "wrong"); !errors.Is(err, rpctypes.ErrAuthFailed) {
+		return fmt.Errorf("a wrong password: %w", err)
+	}
+	_, err = k.Get(ctx, user)
+	return err
+}
+
+// monitor does what probes and the web console do.
+func monitor(ctx context.Context, l *life, _ int) (err error) {
+	note := func(_ any, failure error) { err = errors.Join(err, failure) }
+	console := inspectpb.NewInspectClient(l.cairn.ActiveConnection())
+	note(console.Cluster(ctx, &inspectpb.ClusterRequest{}))
+	note(console.Tree(ctx, &inspectpb.TreeRequest{}))
+	note(console.Leases(ctx, &inspectpb.LeasesRequest{}))
+	note(nil, l.request(ctx, http.MethodGet, l.urls[0]+"/readyz"))
+	return err
+}
+
+func saveBackup(ctx context.Context, l *life, _ int) error {
+	backup, err := l.cairn.Snapshot(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, backup)
+	return errors.Join(err, backup.Close())
+}
