@@ -11,9 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
-
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/config"
 )
 
 // tuneRuntime changes settings of the whole process: the number of processors and the garbage
@@ -25,7 +24,7 @@ func tuneRuntime(serving *atomic.Bool, memoryLimit int64) (stop func()) {
 		// busy, a request still finds one, and the kernel runs it soon. See docs/decisions/0005.
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 	}
-	group, err := memlimit.FromCgroup()
+	group, err := config.ContainerMemory()
 	if err == nil && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(runtimeLimit(group))
 	}

@@ -1,7 +1,11 @@
 package config
 
 import (
+	"math"
+
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/cairn-kv/cairn/internal/base/memory"
 )
 
 const (
@@ -14,7 +18,7 @@ func (c *Config) Memory() int64 {
 	if c.MemoryLimit != 0 {
 		return c.MemoryLimit
 	}
-	return defaultMemoryLimit(memlimit.FromSystem, memlimit.FromCgroup)
+	return defaultMemoryLimit(memlimit.FromSystem, ContainerMemory)
 }
 
 func defaultMemoryLimit(ofMachine, ofCgroup memlimit.Provider) int64 {
@@ -31,3 +35,25 @@ func defaultMemoryLimit(ofMachine, ofCgroup memlimit.Provider) int64 {
 // KeyspaceMemory returns the part of the limit for keys and values. The rest is for garbage, the
 // log, the engine, requests and answers.
 func (c *Config) KeyspaceMemory() int64 { return max(c.Memory()/2-128<<20, 32<<20) }
+
+// IndexMemory returns how large the index may be within the member's memory, and within all memory
+// of its container or machine. 0 means that the memory is not known.
+func (c *Config) IndexMemory() (planned, most int64) {
+	return indexMemory(c.MemoryLimit, memlimit.FromSystem, ContainerMemory)
+}
+
+// indexMemory does not use the default of Memory. That half of the machine is a guess, which is
+// good enough to size a cache, but no reason to refuse writes.
+func indexMemory(limit int64, ofMachine, ofCgroup memlimit.Provider) (planned, most int64) {
+	var present int64
+	for _, source := range []memlimit.Provider{ofMachine, ofCgroup} {
+		size, err := source()
+		if err == nil && (present == 0 || size < uint64(present)) {
+			present = int64(min(size, math.MaxInt64))
+		}
+	}
+	if limit == 0 || present != 0 && present < limit {
+		limit = present
+	}
+	return memory.Limit(limit).Index(), memory.Limit(present).Index()
+}

@@ -53,3 +53,8 @@ func (l Limit) UnappliedEntries() int64 { return l.part(8, 128<<20) }
 
 // EngineBuffer is the size of the engine's cache, and of each of its buffers for writes.
 func (l Limit) EngineBuffer() int64 { return l.part(32, 16<<20) }
+
+// Index is the size of the index at which a member refuses writes, or 0 if the limit is 0. The rest
+// is for the program, the buffers above, the newest values, and the garbage between two
+// collections.
+func (l Limit) Index() int64 { return max(int64(l)/8*5-96<<20, int64(l)/4) }
