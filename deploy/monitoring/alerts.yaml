@@ -43,8 +43,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The database of member {{ $labels.server_id }} has reached its quota, so the cluster refuses writes"
-          description: "Delete keys or old revisions (`etcdctl compaction`, then `etcdctl defrag`), or raise --quota-backend-bytes. Then run `etcdctl alarm disarm`."
+          summary: "The database of member {{ $labels.server_id }} has reached its quota or fills its memory, so the cluster refuses writes"
+          description: "Delete keys or old revisions (`etcdctl compaction`, then `etcdctl defrag`), or raise --quota-backend-bytes or --memory-limit: `cairn doctor` says which. Then run `etcdctl alarm disarm`."
 
       - alert: CairnDiskNearlyFull
         expr: cairn_disk_available_bytes{job=~".*etcd.*"} / cairn_disk_size_bytes < 0.2

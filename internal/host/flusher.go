@@ -8,13 +8,14 @@ import (
 
 // flushRequests is what waits for the flusher.
 type flushRequests struct {
-	flush   signal // the replica asks for one at a time
-	measure signal
-	weigh   signal // a compaction has ended
+	flush    signal // the replica asks for one at a time
+	measure  signal
+	weigh    signal // a compaction has ended
+	compress signal // a write does not fit beside the unflushed bytes
 }
 
 func newFlushRequests() flushRequests {
-	return flushRequests{newSignal(), newSignal(), newSignal()}
+	return flushRequests{newSignal(), newSignal(), newSignal(), newSignal()}
 }
 
 // request passes on what the replica asks for.
@@ -44,6 +45,8 @@ func (h *Host) flusher() {
 			h.saveNotes()
 		case <-h.flushes.weigh:
 			h.weigh(h.life.ctx)
+		case <-h.flushes.compress:
+			h.compress()
 		}
 	}
 }
@@ -63,7 +66,9 @@ func (h *Host) flush() {
 func (h *Host) measure() {
 	s := h.machine().Engine().Size()
 	h.space.size.Store(s.Total)
-	h.shared.Measured(s.InUse)
+	h.shared.MeasuredUnflushed(s.InUse, s.Unflushed)
+	removed := int64(h.compactions.finished.at.Load()) // before the view, which changes first
+	h.shared.MeasuredIndex(h.KV().Memory().Index, removed)
 }
 
 func (h *Host) pruneLog() {

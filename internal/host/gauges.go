@@ -38,6 +38,9 @@ func (h *Host) registerGauges(reg prometheus.Registerer) {
 		func() int64 { return h.KV().Memory().Budget })
 	number(reg, "cairn_keyspace_index_bytes", "The memory of the index, which cannot be evicted.",
 		func() int64 { return h.KV().Memory().Index })
+	number(reg, "cairn_keyspace_index_limit_bytes",
+		"The size of the index at which the member raises the alarm NOSPACE, or 0 for no limit.",
+		func() int64 { return h.Index().Limit })
 	number(reg, "cairn_keyspace_values_bytes", "The memory of the values that are not evicted.",
 		func() int64 { return h.KV().Memory().Values })
 	number(reg, "etcd_debugging_mvcc_current_revision", "The store's current revision.",

@@ -128,6 +128,7 @@ func Start(cfg Config) (*Host, error) {
 	h.effective.reach(v.Applied)
 	h.compactions.reset(h.machine().Compacted())
 	h.shared.SetUnweighed(true)
+	h.limitIndex(v)
 	h.measure()
 	h.own(h.machine().Engine().Monitor())
 	cfg.Log.WaitForSpace(h.awaitSpace)

@@ -149,6 +149,7 @@ func (h *Host) install(index uint64) error {
 // replace puts another machine into use. The applier calls it. Reads that are under way go on with
 // the old one, which stays open for retireAfter.
 func (h *Host) replace(mc *machine.Machine) {
+	h.limitIndex(mc.View()) // before a write can see the new index
 	old := h.state.Swap(mc)
 	if h.cfg.Probe != nil {
 		h.cfg.Probe.Replaced(mc)

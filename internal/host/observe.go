@@ -91,6 +91,8 @@ func (h *Host) observe(e replica.Event) {
 	case *integrity.GuestDiffers:
 		log.Error("members hold different data: run `cairn ctl check --against`; a learner raises no "+
 			"alarm beside an etcd", "suspected-member-ids", cluster.Join(e.Members), "revision", e.Rev)
+	case *replica.IndexFull:
+		h.logIndexFull(e.Index)
 	case *replica.AlarmWithdrawn:
 		log.Info("the database has room again: withdrawing the alarm NOSPACE", "size", e.InUse,
 			"quota", h.cfg.QuotaBytes)

@@ -39,7 +39,7 @@ func (h *Host) Submit(ctx context.Context, q machine.Request) (machine.Pending, 
 		case replica.MeasureDisk:
 			h.checkDisk()
 		case replica.MeasureDatabase:
-			err = h.makeRoom(ctx, a.Cost)
+			err = h.makeRoom(ctx, int64(a.Cost))
 		case replica.ReadAlarms:
 			err = h.Read(ctx)
 		default:

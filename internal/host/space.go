@@ -20,6 +20,9 @@ type space struct {
 	disk    atomic.Pointer[disk] // nil if not known
 	telling atomic.Bool          // an alarm NOSPACE is being raised
 	merged  atomic.Int64         // the records of the compaction at this revision take no space
+
+	compressAsked atomic.Uint64 // counts the calls of awaitCompression
+	compressed    milestone     // the last of them that a flush has served
 }
 
 // weigh measures the database without the records that compactions have removed.
@@ -31,28 +34,58 @@ func (h *Host) weigh(ctx context.Context) {
 	h.shared.SetUnweighed(false)
 }
 
-// makeRoom is the check replica.MeasureDatabase. The size in use is an estimate, and lags behind a
-// compaction. So a write that does not fit waits until the compacted records are really gone. If
-// that takes too long, the write fails without an alarm, and the work goes on.
-func (h *Host) makeRoom(ctx context.Context, cost int) error {
+// makeRoom is the check replica.MeasureDatabase. The size in use is an estimate: it lags behind a
+// compaction, and counts new records before their compression. So a write that does not fit waits
+// for a flush, and until the compacted records are really gone. If that takes too long, the write
+// fails without an alarm, and the work goes on.
+func (h *Host) makeRoom(ctx context.Context, cost int64) error {
 	h.measure()
-	rev := h.KV().CompactRev()
-	if h.shared.Fits(int64(cost)) || rev <= h.space.merged.Load() || h.View().NoSpace() ||
-		h.Failed() != nil {
+	if h.shared.HasRoom(cost, h.View()) || h.View().NoSpace() || h.Failed() != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.RequestTimeout()/2)
 	defer cancel()
-	if h.awaitRemoval(ctx, rev) == nil {
-		_ = h.merge(ctx) // a database that cannot shrink is full
+	if !h.shared.Fits(cost) && h.shared.FitsFlushed(cost) {
+		h.awaitCompression(ctx)
 	}
-	h.measure()
-	if ctx.Err() == nil {
-		h.space.merged.Store(rev)
-	} else if !h.shared.Fits(int64(cost)) {
+	if !h.shared.HasRoom(cost, h.View()) {
+		h.freeCompacted(ctx, cost)
+	}
+	if ctx.Err() != nil && !h.shared.HasRoom(cost, h.View()) {
 		return wire.ErrNoSpace
 	}
 	return nil
+}
+
+// awaitCompression has the flusher do the work, because a flush cannot be canceled.
+func (h *Host) awaitCompression(ctx context.Context) {
+	request := h.space.compressAsked.Add(1)
+	h.flushes.compress.raise()
+	_ = h.space.compressed.await(ctx, h.life.stop, request) // the caller looks at the size
+}
+
+// compress flushes the database, and measures it. One flush serves all writes that wait.
+func (h *Host) compress() {
+	request := h.space.compressAsked.Load()
+	if h.machine().Engine().Flush() == nil { // the engine reports its own trouble
+		h.measure()
+		h.space.compressed.reach(request)
+	}
+}
+
+// freeCompacted finishes the last compaction. That frees the index; the quota needs a merge, too.
+func (h *Host) freeCompacted(ctx context.Context, cost int64) {
+	rev := h.KV().CompactRev()
+	if rev <= h.space.merged.Load() {
+		return
+	}
+	if h.awaitRemoval(ctx, rev) == nil && !h.shared.Fits(cost) {
+		_ = h.merge(ctx) // a database that cannot shrink is full
+		if ctx.Err() == nil {
+			defer h.space.merged.Store(rev) // after the measurement, which other writes rely on
+		}
+	}
+	h.measure()
 }
 
 // merge has the engine free the space of all that is deleted.
@@ -71,14 +104,27 @@ func (h *Host) Stored(bytes int64) int64 {
 	return bytes
 }
 
+// Uncompressed estimates the bytes of all records in use, without compression.
+func (h *Host) Uncompressed() int64 {
+	inUse, flushed := h.shared.InUse(), h.shared.Flushed()
+	if c, ok := h.machine().Engine().(interface{ FlushedCompression() float64 }); ok {
+		return int64(float64(flushed)/c.FlushedCompression()) + inUse - flushed
+	}
+	return inUse
+}
+
 // tellFull proposes an alarm NOSPACE, unless it is nil or another one is on its way.
 func (h *Host) tellFull(ctx context.Context, alarm *pb.AlarmRequest) {
 	if alarm == nil || !h.space.telling.CompareAndSwap(false, true) {
 		return
 	}
 	defer h.space.telling.Store(false)
-	h.cfg.Logger.Warn("database space exceeded, raising alarm", "size", h.shared.InUse(), "quota",
-		h.cfg.QuotaBytes)
+	if index := h.Index(); index.Full() {
+		h.logIndexFull(index)
+	} else {
+		h.cfg.Logger.Warn("database space exceeded, raising alarm", "size", h.shared.InUse(),
+			"quota", h.cfg.QuotaBytes)
+	}
 	_, err := h.ProposeMessage(ctx, wire.KindAlarm, alarm)
 	if err != nil {
 		h.cfg.Logger.Warn("failed to raise alarm", "alarm", "NOSPACE", "error", err.Error())

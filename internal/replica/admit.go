@@ -34,7 +34,7 @@ type Check int
 const (
 	// MeasureDisk asks for a call of MeasuredDisk.
 	MeasureDisk Check = iota + 1
-	// MeasureDatabase asks for a call of Measured.
+	// MeasureDatabase asks for a call of Measured, after a flush if that could make room.
 	MeasureDatabase
 	// ReadAlarms asks for a linearizable read.
 	ReadAlarms

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/sabotage"
 	"github.com/cairn-kv/cairn/internal/replica/node"
+	"github.com/cairn-kv/cairn/internal/replica/quota"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/notes"
@@ -27,6 +28,8 @@ type Settings struct {
 	MaxRequestBytes int
 	// QuotaBytes bounds the bytes in use of the database; 0 or below stands for no quota.
 	QuotaBytes int64
+	// IndexLimits bound the memory of the index.
+	IndexLimits quota.IndexLimits
 	// FlushBytes is how many bytes of applied entries make a flush of the database due; 0 stands
 	// for 48 MiB.
 	FlushBytes int64

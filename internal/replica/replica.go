@@ -73,6 +73,7 @@ type Replica struct {
 
 	compacting bool // an automatic compaction has no answer yet
 	spaceWatch quota.Watch
+	indexWatch quota.IndexWatch
 
 	newestProposal newestProposal
 	commitSigns    commitSigns
@@ -157,6 +158,7 @@ func (r *Replica) Tick(now time.Duration, wall int64) {
 	}
 	r.scanLeases(now)
 	r.repeatLost(now)
+	r.guardIndex(now)
 	if now-r.lastScan < scanEvery {
 		return
 	}

@@ -47,6 +47,8 @@ func newShared(cfg *Config) *Shared {
 	s.raised.Store(cfg.Notes.RaisedNoSpace)
 	s.archived, s.redirects = cfg.Archived, cfg.RedirectClients
 	s.id, s.quota, s.maxRequest = cfg.ID, cfg.QuotaBytes, cfg.MaxRequestBytes
+	s.indexLimits = cfg.IndexLimits
+	s.MeasuredIndex(0, 0)
 	s.applyGap, s.sabotage = cmp.Or(cfg.ApplyGap, MaxApplyGap), cfg.Sabotage
 	return s
 }

@@ -25,14 +25,23 @@ type space struct {
 	quota      int64
 	maxRequest int
 	inUse      atomic.Int64
-	raised     atomic.Bool // quota.Facts.Own
-	unweighed  atomic.Bool // quota.Facts.Unweighed
+	flushed    atomic.Int64 // the part of inUse that is compressed already
+	raised     atomic.Bool  // quota.Facts.Own
+	unweighed  atomic.Bool  // quota.Facts.Unweighed
 	diskSpace
+	indexMemory
 	sabotage Sabotage
 }
 
 // Measured tells how many bytes of the database are in use.
-func (s *space) Measured(inUse int64) { s.inUse.Store(inUse) }
+func (s *space) Measured(inUse int64) { s.MeasuredUnflushed(inUse, 0) }
+
+// MeasuredUnflushed is Measured for an engine that compresses. A flush may shrink the unflushed
+// part of inUse.
+func (s *space) MeasuredUnflushed(inUse, unflushed int64) {
+	s.flushed.Store(inUse - unflushed)
+	s.inUse.Store(inUse)
+}
 
 // SetUnweighed tells whether Measured may count the records that an earlier run has compacted.
 func (s *space) SetUnweighed(unweighed bool) { s.unweighed.Store(unweighed) }
@@ -40,17 +49,20 @@ func (s *space) SetUnweighed(unweighed bool) { s.unweighed.Store(unweighed) }
 // InUse is what Measured was told last.
 func (s *space) InUse() int64 { return s.inUse.Load() }
 
+// Flushed is the part of InUse that no flush makes smaller.
+func (s *space) Flushed() int64 { return s.flushed.Load() }
+
 // checkSpace decides about a write that lets the database grow by cost bytes.
 func (s *Shared) checkSpace(cost int64, v *machine.View, done Check) Verdict {
-	switch fits := s.Fits(cost); {
+	switch {
 	case cost == 0:
 	case done < MeasureDisk && s.spendDisk(cost):
 		return Verdict{Needs: MeasureDisk}
 	case s.DiskFull():
 		return Verdict{Err: wire.ErrNoSpace}
-	case !fits && done < MeasureDatabase: // space may have become free since the last look
+	case done < MeasureDatabase && !s.HasRoom(cost, v): // space may have become free
 		return Verdict{Needs: MeasureDatabase}
-	case !fits:
+	case !s.FitsFlushed(cost) || s.Index(v).Full():
 		return Verdict{Err: wire.ErrNoSpace, Alarm: s.noSpaceAlarm(v)}
 	case v.NoSpace() && done < ReadAlarms: // the view may be old
 		return Verdict{Needs: ReadAlarms}
@@ -71,12 +83,36 @@ func (s *space) Fits(cost int64) bool {
 	return s.room().Fits(cost) || sabotage.On(s.sabotage.IgnoreQuota)
 }
 
+// HasRoom reports whether both the quota and the memory allow a write of cost bytes.
+func (s *space) HasRoom(cost int64, v *machine.View) bool {
+	return s.Fits(cost) && !s.Index(v).Full()
+}
+
+// flushedRoom leaves out the bytes that are not compressed yet. A refusal or an alarm that rested
+// on them would end with the next flush. MeasureDatabase flushes, so only the writes of the last
+// moment are missing.
+func (s *space) flushedRoom() quota.Room {
+	r := s.room()
+	r.InUse = s.flushed.Load()
+	return r
+}
+
+// FitsFlushed is Fits without the unflushed bytes. If it is false, no flush can make room.
+func (s *space) FitsFlushed(cost int64) bool {
+	return s.flushedRoom().Fits(cost) || sabotage.On(s.sabotage.IgnoreQuota)
+}
+
 // noSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
 func (s *Shared) noSpaceAlarm(v *machine.View) *pb.AlarmRequest {
-	if !s.room().Full() && !sabotage.On(s.sabotage.EagerAlarm) || s.hasNoSpace(v) ||
-		s.Status().Guest {
+	full := s.flushedRoom().Full() || s.Index(v).Full()
+	if !full && !sabotage.On(s.sabotage.EagerAlarm) || s.hasNoSpace(v) || s.Status().Guest {
 		return nil
 	}
+	return s.ownNoSpace()
+}
+
+// ownNoSpace returns the request for this member's alarm, and notes that the member has asked.
+func (s *Shared) ownNoSpace() *pb.AlarmRequest {
 	s.raised.Store(true)
 	return &pb.AlarmRequest{
 		Action:   pb.AlarmRequest_ACTIVATE,
@@ -97,8 +133,10 @@ type AlarmWithdrawn struct{ InUse int64 }
 func (r *Replica) withdrawNoSpace(now time.Duration) {
 	s := r.shared
 	unweighed := s.unweighed.Load() // before the size, which changes first
+	index, _ := s.measuredIndex()
 	f := quota.Facts{Room: s.room(), DiskFull: s.DiskFull() || r.failure() != nil,
-		Active: s.hasNoSpace(r.view), Own: s.raised.Load(), Unweighed: unweighed}
+		Active: s.hasNoSpace(r.view), Own: s.raised.Load(), Unweighed: unweighed,
+		Index: index}
 	own, withdraw := r.spaceWatch.Observe(now, f)
 	if own != f.Own {
 		s.raised.Store(own)

@@ -21,6 +21,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/host"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/replica"
+	"github.com/cairn-kv/cairn/internal/replica/quota"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
@@ -179,8 +180,10 @@ func (s *Server) walOptions(metrics *host.Metrics) wal.Options {
 
 // machineConfig returns the options of the replicated state.
 func machineConfig(c *config.Config) machine.Config {
+	keyspace := mvcc.OptionsWithin(c.KeyspaceMemory())
+	keyspace.Parallel = onAllProcessors
 	return machine.Config{MinLeaseTTLSeconds: c.MinLeaseTTL(), MaxLearners: c.MaxLearners,
-		Keyspace: mvcc.Options{Memory: c.KeyspaceMemory(), Parallel: onAllProcessors}}
+		Keyspace: keyspace}
 }
 
 // onAllProcessors calls f for 0 to n-1, and waits for all calls.
@@ -271,6 +274,7 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 			Version:         Version,
 			MaxRequestBytes: cfg.MaxRequestBytes,
 			QuotaBytes:      cfg.QuotaBackendBytes,
+			IndexLimits:     indexLimits(cfg),
 			CheckEvery:      cfg.CorruptCheckTime,
 			CheckAtStart:    cfg.InitialCorruptCheckMaxBytes,
 			Retention:       retention,
@@ -287,6 +291,11 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		},
 	})
 	return err
+}
+
+func indexLimits(c *config.Config) (l quota.IndexLimits) {
+	l.Planned, l.Most = c.IndexMemory()
+	return l
 }
 
 // connections has the limits of gRPC connections.

@@ -1,5 +1,5 @@
-// Package quota decides whether a database is full, and when its member withdraws the alarm
-// NOSPACE.
+// Package quota decides whether a database or its index is full, and when its member withdraws the
+// alarm NOSPACE.
 package quota
 
 import "time"
@@ -33,6 +33,7 @@ func (r Room) Ample() bool { return r.Fits(r.reserve() + (r.Quota-r.reserve())/5
 // Facts are what a member knows at one moment.
 type Facts struct {
 	Room
+	Index    Index
 	DiskFull bool
 	// Unweighed is set after a start, while InUse may count records that are long compacted.
 	Unweighed bool
@@ -48,10 +49,10 @@ type Watch struct{ since time.Duration }
 
 // Observe returns the next value of Facts.Own, and whether to propose the end of the alarm now.
 func (w *Watch) Observe(now time.Duration, f Facts) (own, withdraw bool) {
-	if !f.Ample() || f.DiskFull {
+	if !f.Ample() || !f.Index.Ample() || f.DiskFull {
 		w.since = now
 		// The member would have raised it itself. It may come from an etcd or an older release.
-		return f.Own || f.Active && f.Full() && !f.Unweighed, false
+		return f.Own || f.Active && (f.Full() && !f.Unweighed || f.Index.Full()), false
 	}
 	if now-w.since < Calm {
 		return f.Own, false

@@ -10,7 +10,9 @@ type Memory struct {
 	Budget int64 // for Index and Values together
 	Index  int64 // cannot be evicted; an estimate
 	Values int64 // records whose values can be evicted
-	freed  int64 // since the store was opened
+	// Versions is the number of versions in the index, with the newest one of each key.
+	Versions int64
+	freed    int64 // since the store was opened
 }
 
 // Estimates of the bytes in nodes and histories.
@@ -26,7 +28,15 @@ func (s *Store) memory() Memory {
 	others := s.stored - int64(s.index.marked) - keys - a.recent
 	nodes := keys*indexPerKey + others*indexPerRecord + min(others*keysPerLeaf, keys)*indexPerList
 	return Memory{Budget: s.opts.Memory, Index: a.bytes[fixed] + nodes,
-		Values: a.bytes[evictable], freed: a.freed}
+		Values: a.bytes[evictable], Versions: s.stored, freed: a.freed}
+}
+
+// OptionsWithin returns the options for a budget. A start holds the records behind the saved index
+// beside the index, with about 100 bytes for each. So a small budget lowers the defaults: the index
+// is saved sooner, and a start sorts and merges smaller parts.
+func OptionsWithin(budget int64) Options {
+	return Options{Memory: budget, SaveAfter: min(budget/3200, 50_000),
+		chunk: int(min(budget/16, 8<<20)), unmerged: int(min(budget/4, 384<<20))}
 }
 
 // Values get at least 1/leastShare of the budget. The index must not take all: without the newest

@@ -133,4 +133,6 @@ type Sizes struct {
 	// InUse is an estimate of the part of Total that live content takes, without Index. Deleted
 	// records count until a Weigher has weighed them.
 	InUse int64
+	// Unflushed is the part of InUse that is not compressed yet, and may shrink in a flush.
+	Unflushed int64
 }

@@ -60,7 +60,8 @@ func (e *Engine) sizes() (_ engine.Sizes, dead int64) {
 		e.leave()
 	}
 	pending := s.pending.Load()
-	return engine.Sizes{Total: s.total + pending, InUse: s.inUse + pending}, s.dead
+	return engine.Sizes{Total: s.total + pending, InUse: s.inUse + pending, Unflushed: pending},
+		s.dead
 }
 
 // tableBytes estimates how many bytes of the tables belong to a range. It does not call
@@ -79,9 +80,14 @@ func (e *Engine) tableBytes(b bounds) (size uint64, _ error) {
 
 // Compression returns the stored bytes for each byte of the records, at most 1. It leaves out the
 // tables that pebble has not looked at since the start.
-func (e *Engine) Compression() float64 {
+func (e *Engine) Compression() float64 { return e.compression(e.size.pending.Load()) }
+
+// FlushedCompression is Compression without the unflushed records.
+func (e *Engine) FlushedCompression() float64 { return e.compression(0) }
+
+func (e *Engine) compression(unflushed int64) float64 {
 	tables, _ := e.tables(bounds{[]byte{byte(engine.Key)}, []byte{byte(engine.Key) + 1}})
-	stored := uint64(e.size.pending.Load()) + 1
+	stored := uint64(unflushed) + 1
 	raw := stored
 	for i := range tables {
 		if n := tables[i].TableStats.RawValueSize; n > 0 {
