@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/cairn-kv/cairn"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 const exportUsage = `usage: cairn export --etcd-dir DIR [flags]
@@ -71,5 +72,8 @@ func export(args []string, stdout, stderr io.Writer) int {
 	}
 	fmt.Fprintf(stdout, "Exported revision %d, number of keys: %d. Start etcd %s with %s and the other "+
 		"flags of this member.\n", done.Revision, done.Keys, done.Version, flags)
+	fmt.Fprintf(stdout, "etcd does not compress, so its database has %s. Give it "+
+		"--quota-backend-bytes %d, unless its quota is higher (2 GiB by default).\n",
+		layout.Size(done.Size), done.QuotaBytes)
 	return 0
 }

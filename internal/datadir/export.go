@@ -47,6 +47,10 @@ type Exported struct {
 	Version  string
 	Keys     int
 	Revision int64
+	// Size is that of the etcd's database in bytes. etcd does not compress, so it can be far above
+	// the member's quota. QuotaBytes is a --quota-backend-bytes that leaves the etcd room to grow.
+	Size       int64
+	QuotaBytes int64
 	// Notes say what has no counterpart in the etcd.
 	Notes []string
 }
@@ -232,6 +236,9 @@ func (x *export) check() error {
 	if n := v.Limits.Len(); n > 0 {
 		x.note("%d limits have no counterpart in etcd.", n)
 	}
+	if v.NoSpace() {
+		x.note("The alarm NOSPACE is active, and etcd does not end it: run \"etcdctl alarm disarm\".")
+	}
 	if v.Mirror != "" {
 		x.note("The keys below %q, which mirror the v2 API, are now independent.", v.Mirror)
 	}
@@ -263,9 +270,15 @@ func (x *export) write(ctx context.Context) error {
 		return err
 	}
 	forEtcd := snapshot.Options{Replace: x.view.ForEtcd(x.version)}
-	if err := writeImage(ctx, x.fs, filepath.Join(snap, "db"), x.machine, forEtcd); err != nil {
+	db := filepath.Join(snap, "db")
+	if err := writeImage(ctx, x.fs, db, x.machine, forEtcd); err != nil {
 		return err
 	}
+	written, err := x.fs.Stat(db)
+	if err != nil {
+		return err
+	}
+	x.result.Size, x.result.QuotaBytes = written.Size(), snapshot.EtcdQuota(written.Size())
 	name := fmt.Sprintf("%016x-%016x%s", x.view.Term, x.view.Applied, snapSuffix)
 	b, err := x.snap()
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
 	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
@@ -106,6 +107,22 @@ func (s *Server) historyReport() *doctor.History {
 	}
 }
 
+func (s *Server) indexReport() doctor.Index {
+	kv, index := s.host.KV(), s.host.Index()
+	keys := int64(kv.Keys())
+	return doctor.Index{Bytes: index.Bytes, Planned: s.host.PlannedIndex(), Limit: index.Limit,
+		Keys: keys, OldVersions: kv.Memory().Versions - keys}
+}
+
+// etcdSize estimates the size of the database in etcd's file. It is 0 if that is not known.
+func (s *Server) etcdSize() int64 {
+	const revisionKey = 17 // bytes
+	v := s.host.View()
+	// Leases and v2 keys are pairs of the file, too, and their bytes are in use.
+	pairs := v.KV.Memory().Versions + int64(v.Leases.Len()+v.Tree.Len())
+	return snapshot.EstimateSize(pairs, s.host.Uncompressed()+pairs*revisionKey)
+}
+
 // ownReport returns the part of the report for "cairn doctor" that does not come from the host.
 func (s *Server) ownReport() doctor.Report {
 	n, p99, longest := s.syncs.Last()
@@ -129,7 +146,7 @@ func (s *Server) ownReport() doctor.Report {
 		certificatesOf("--peer-", s.tls.peers)...)
 	// Before its first leader, a learner may not know yet what the voters run.
 	r.Guest, r.Damaged = s.host.Guest() && !s.host.LeaderSince().IsZero(), s.host.Damaged()
-	r.History = s.historyReport()
+	r.History, r.Index, r.EtcdSize = s.historyReport(), s.indexReport(), s.etcdSize()
 	r.Autopilot = s.autopilotReport()
 	r.Waiting = waitingReport(s.queues())
 	view := s.host.View()

@@ -11,6 +11,12 @@ const makeRoom = (v: Values) =>
     ? "请压缩历史并整理数据库；压缩之前的修改将无法撤销。设置或缩短 --auto-compaction-retention，成员就会自动压缩。"
     : "请调大 --quota-backend-bytes 并重启所有成员；或者删除键，再压缩历史并整理数据库。";
 
+const index = (v: Values) => `索引已用其可用内存的 ${v.percent} %（${v.keys} 个键，${v.versions} 个旧版本）`;
+const freeMemory = (v: Values) =>
+  v.cause === "history"
+    ? "请压缩历史，或给该成员更多内存（--memory-limit 和容器的内存上限）；压缩之前的修改将无法撤销。设置或缩短 --auto-compaction-retention，成员就会自动压缩。"
+    : "请给该成员更多内存（--memory-limit 和容器的内存上限）并重启；或者删除键，再压缩历史。";
+
 const findings: Record<string, (v: Values) => [what: string, advice: string]> = {
   alarm: (v) => [`警报 ${v.alarm}`, "排除原因后解除警报。"],
   "alarm-corrupt": (v) => [
@@ -20,12 +26,12 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
       : "请检查磁盘，并用其他成员的数据修复该成员。",
   ],
   "alarm-nospace": (v) => [
-    `警报 NOSPACE 阻止了所有写入：数据库已用配额的 ${v.percent} %${history(v)}`,
+    `警报 NOSPACE 阻止了所有写入：${v.index ? index(v) : `数据库已用配额的 ${v.percent} %${history(v)}`}`,
     v.cause === "corrupt"
       ? "请先修复或恢复损坏的成员。现在不要解除警报：这会解除所有警报，客户端会读到损坏的数据。"
       : v.cause === "ended"
         ? "空间已经足够：请解除警报。"
-        : `${makeRoom(v)}然后运行 cairn alarm disarm。`,
+        : `${v.index ? freeMemory(v) : makeRoom(v)}然后运行 cairn alarm disarm。`,
   ],
   "archive-differs": (v) => [
     `无法读取 Leader 写入的归档：${v.error}`,
@@ -72,6 +78,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `磁盘没有响应：一次写入已等待 ${v.seconds} 秒`,
     "请检查存储卷、文件系统是否被冻结，以及内核日志。磁盘恢复后，成员会自动继续。",
   ],
+  "etcd-quota": (v) => [
+    `数据在 etcd 和备份中不压缩，约占 ${v.size}：配额相同的 etcd 会拒绝所有写入`,
+    `cairn 无需改动。如果要迁回 etcd，请用 --quota-backend-bytes ${v.needed} 启动它。`,
+  ],
   "even-voters": (v) => [`有 ${v.count} 个投票成员，容错能力与 ${v.fewer} 个相同`, "建议使用奇数个投票成员。"],
   "far-member": (v) => [
     `到 ${v.peer} 的往返时间为 ${v.milliseconds} 毫秒`,
@@ -86,6 +96,7 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
       : v.cause === "beside-etcd"
         ? ["是 etcd 旁边的 Learner，没有投票权，也不会触发告警", "请把它与投票成员比较，试用结束后移除它。"]
         : ["是 Learner，没有投票权", "追上数据后，可升级为投票成员。"],
+  memory: (v) => [index(v), freeMemory(v)],
   "no-answer": (v) => [`没有响应：${v.error}`, "请检查进程是否在运行，以及网络是否可达。"],
   "no-compaction": (v) => [`数据库从未压缩过${history(v)}`, makeRoom(v)],
   "no-leader": (v) =>

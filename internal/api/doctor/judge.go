@@ -68,6 +68,8 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.network()
 	j.leader()
 	j.space()
+	j.memory()
+	j.etcdQuota()
 	j.prefixQuotas()
 	j.waits()
 	j.missingInit()

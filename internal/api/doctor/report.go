@@ -93,6 +93,11 @@ type Report struct {
 	History   *History `json:"history,omitempty"` // nil if not known
 	Archive   *Archive `json:"archive,omitempty"` // nil without --archive
 
+	// Index and EtcdSize are zero for an etcd, and for 0.6.0 and earlier. EtcdSize is an estimate
+	// of the file that an etcd needs for the same data.
+	Index    Index `json:"index,omitzero"`
+	EtcdSize int64 `json:"etcdSizeBytes,omitempty"`
+
 	Autopilot *Autopilot `json:"autopilot,omitempty"`
 
 	Undo UndoReach `json:"undo,omitzero"` // zero for an etcd, and for 0.5.0 and earlier

@@ -13,6 +13,7 @@ const (
 	historyLimit = 512 << 20
 
 	defragment = "cairn defrag --cluster --command-timeout 1h"
+	alarmStops = "alarm NOSPACE stops all writes: "
 )
 
 // History tells what a compaction would free.
@@ -91,18 +92,19 @@ func (j *judge) noSpace(f Finding, fullest *Report, alarm string) {
 	if unknown {
 		f.What = "the database has reached the quota"
 	}
-	f.What = "alarm NOSPACE stops all writes: " + f.What
-	switch {
+	f.What = alarmStops + f.What
+	switch short := j.shortOfMemory(fullest.filled()); {
 	case slices.ContainsFunc(j.raised(), func(a string) bool { return !isNoSpace(a) }):
 		f.Advice = "heal or restore the damaged member first, and ask again. Do not disarm " +
 			"now: that ends all alarms, and clients would read damaged data"
 		f.Values["cause"] = "corrupt"
+	case short != nil:
+		f.What = alarmStops
+		freeMemory(&f, short)
+		thenDisarm(&f)
 	case unknown || fullest.filled() >= alarmLimit:
 		makeRoom(&f, fullest)
-		f.Advice += ". Then run `" + disarm + "`"
-		if f.Commands != nil {
-			f.Commands = append(f.Commands, disarm)
-		}
+		thenDisarm(&f)
 	case slices.ContainsFunc(j.found, func(f Finding) bool {
 		return f.Code == "disk-full" && f.Severe
 	}):
@@ -112,6 +114,13 @@ func (j *judge) noSpace(f Finding, fullest *Report, alarm string) {
 		f.Commands = []string{disarm}
 	}
 	j.add(f)
+}
+
+func thenDisarm(f *Finding) {
+	f.Advice += ". Then run `" + disarm + "`"
+	if f.Commands != nil {
+		f.Commands = append(f.Commands, disarm)
+	}
 }
 
 // makeRoom adds what fills a database, and what helps.
@@ -145,13 +154,17 @@ func makeRoom(f *Finding, r *Report) {
 	} else {
 		f.Advice += "With --auto-compaction-retention 1h, the members compact by themselves"
 	}
-	upTo := r.History.Revision
-	if !f.Severe {
-		upTo -= (upTo - r.History.Compacted) / 10 // watchers may need the newest revisions
+	f.Commands = append(r.History.compaction(f.Severe), defragment)
+}
+
+// compaction returns the command that compacts the history, or nothing if that is done.
+func (h *History) compaction(all bool) []string {
+	upTo := h.Revision
+	if !all {
+		upTo -= (upTo - h.Compacted) / 10 // watchers may need the newest revisions
 	}
-	if upTo > r.History.Compacted {
-		f.Commands = []string{
-			fmt.Sprintf("cairn compaction %d --physical --command-timeout 1h", upTo)}
+	if upTo <= h.Compacted {
+		return nil
 	}
-	f.Commands = append(f.Commands, defragment)
+	return []string{fmt.Sprintf("cairn compaction %d --physical --command-timeout 1h", upTo)}
 }

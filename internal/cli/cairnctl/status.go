@@ -131,6 +131,10 @@ func (a *app) statusLines(visits, spares []doctor.Visit, finish string) view {
 			for _, f := range doctor.UnfitSpares(visits, spares) {
 				t.line("Warning: %s: %s", f.What, f.Advice)
 			}
+			for _, f := range doctor.MemoryFindings(visits) {
+				t.line("Warning: %s: %s", f.Where, f.What)
+				advice = append(advice, f.Advice)
+			}
 			tellOutlook(t, visits, false)
 			for _, a := range advice {
 				t.line("Advice: %s", a)
