@@ -38,7 +38,8 @@ func TestContainerMemory(t *testing.T) {
 					"2 1 0:9 " + c.top + " /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw\n")},
 			}
 			for dir, limit := range c.high {
-				root["sys/fs/cgroup"+dir+"/memory.high"] = &fstest.MapFile{Data: []byte(limit + "\n")}
+				file := "sys/fs/cgroup" + dir + "/memory.high"
+				root[file] = &fstest.MapFile{Data: []byte(limit + "\n")}
 			}
 			hard := memlimit.Limit(c.hard)
 			if c.hard == 0 {

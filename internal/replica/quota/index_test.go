@@ -32,7 +32,8 @@ func TestWhenAFullIndexRaisesTheAlarm(t *testing.T) {
 	}{
 		"room, or no limit": {facts: []IndexFacts{{Index: Index{99, 100}}, {Index: Index{99, 0}}}},
 		"a learner":         {facts: []IndexFacts{{Index: full, Learner: true}}},
-		"a lost proposal":   {[]IndexFacts{{Index: full}, {Index: full}, {Index: full}}, []int{0, 2}},
+		"a lost proposal": {
+			[]IndexFacts{{Index: full}, {Index: full}, {Index: full}}, []int{0, 2}},
 		"the alarm of another member ends": {
 			[]IndexFacts{{Index: full, Alarmed: true}, {Index: full}}, []int{1}},
 		"a compaction makes room": {facts: []IndexFacts{{Index: full, Alarmed: true},
