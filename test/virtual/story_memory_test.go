@@ -3,8 +3,8 @@
 package virtual_test
 
 import (
+	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -38,8 +38,9 @@ func withLittleMemory(little func(*virtual.Member) bool) virtual.Features {
 // growHistory creates and deletes long keys. They stay in the index until a compaction.
 func (s *story) growHistory(k clientv3.KV, bytes int64) error {
 	for range bytes / longKey {
-		key := fmt.Sprint("job/", time.Now().UnixNano(), strings.Repeat("k", longKey))
-		_, err := k.Put(s.ctx, key, "v")
+		key := make([]byte, longKey)
+		_, _ = rand.Read(key)
+		_, err := k.Put(s.ctx, "job/"+string(key), "v")
 		if err != nil {
 			return err
 		}
