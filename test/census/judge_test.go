@@ -29,11 +29,12 @@ func TestJudge(t *testing.T) {
 		keys  curve
 		grows bool
 	}{
-		"level":                {Files, constant, constant, false},
-		"a table in 20 s":      {Files, func(m int64) int64 { return 3 * m }, constant, true},
-		"until it has settled": {Files, func(m int64) int64 { return 9 * min(m, 30) }, constant, false},
-		"rises and falls":      {Files, func(m int64) int64 { return m % 7 * 50 }, constant, false},
-		"falls too little":     {Files, func(m int64) int64 { return m%10*20 + m }, constant, true},
+		"level":           {Files, constant, constant, false},
+		"a table in 20 s": {Files, func(m int64) int64 { return 3 * m }, constant, true},
+		"until it has settled": {Files, func(m int64) int64 { return 9 * min(m, 30) }, constant,
+			false},
+		"rises and falls":  {Files, func(m int64) int64 { return m % 7 * 50 }, constant, false},
+		"falls too little": {Files, func(m int64) int64 { return m%10*20 + m }, constant, true},
 		"a busy end": {Goroutines, func(m int64) int64 { return 80 + m/105*500 }, constant,
 			false},
 		"a step that stays": {Goroutines, func(m int64) int64 { return 80 + m/90*20 }, constant,
