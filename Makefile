@@ -51,7 +51,7 @@ test: ## run the unit tests
 #   test/sim      runs all members on one goroutine; only its live runs are raced
 NOT_RACED = -e /internal/state/ -e '/test/sim$$'
 race: ## run the tests with the race detector
-	CGO_ENABLED=1 $(GO) test -race -tags long -timeout 20m $$($(GO) list . ./client/... ./internal/... | grep -v $(NOT_RACED))
+	CGO_ENABLED=1 $(GO) test -race -tags long -timeout 20m $$($(GO) list . ./client/... ./test/client ./internal/... | grep -v $(NOT_RACED))
 	CGO_ENABLED=1 $(GO) test -race ./test/sim -run TestLiveCluster -sim.live 20
 cluster: build ## run three members on this machine until Ctrl-C
 	bin/cairn dev

@@ -14,6 +14,14 @@ import (
 	"github.com/cairn-kv/cairn/client/queue"
 )
 
+func keysOf(t *testing.T, all func(func(*client.KeyValue, error) bool)) (keys []string) {
+	for kv, err := range all {
+		require.NoError(t, err)
+		keys = append(keys, string(kv.Key))
+	}
+	return keys
+}
+
 // Large values follow small ones, and only three of them fit into a response.
 func TestEachReaderOfPagesCopesWithLargeValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -91,7 +99,13 @@ func (kv slowPages) Do(ctx context.Context, op client.Op) (client.OpResponse, er
 func TestALongPageThatTakesTooLongIsAskedForAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, c := startInMemory(t)
-		all, timeouts := fill(t, c, 400), 0
+		var all []string
+		for i := range 400 {
+			all = append(all, fmt.Sprintf("p/%04d", i))
+			_, err := c.Put(timeout(t), all[i], strings.Repeat("x", i*i%977))
+			require.NoError(t, err)
+		}
+		timeouts := 0
 		c.KV = slowPages{c.KV, &timeouts}
 		require.Equal(t, all, keysOf(t, c.Prefix(timeout(t), "p/")))
 		require.LessOrEqual(t, timeouts, 3)

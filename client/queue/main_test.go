@@ -4,12 +4,9 @@ import (
 	"testing"
 
 	"github.com/cairn-kv/cairn/test/examples"
-	"github.com/cairn-kv/cairn/test/testtime"
 )
 
 // endpoint is the address of a server for the examples.
 var endpoint string
 
 func TestMain(m *testing.M) { examples.Main(m, &endpoint) }
-
-var soon = testtime.Context

@@ -22,11 +22,11 @@ func TestABatchHasAWholeTransaction(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { _ = c.Close() }()
 	commit := func(ops ...client.Op) int64 {
-		resp, err := writer.Txn(timeout(t)).Then(ops...).Commit()
+		resp, err := writer.Txn(soon(t)).Then(ops...).Commit()
 		require.NoError(t, err)
 		return resp.Header.Revision
 	}
-	next, stop := iter.Pull2(client.Table[int]{Client: c, Prefix: "t/"}.FollowBatches(timeout(t)))
+	next, stop := iter.Pull2(client.Table[int]{Client: c, Prefix: "t/"}.FollowBatches(soon(t)))
 	defer stop()
 	expect := func(revision int64, want ...string) {
 		t.Helper()
@@ -58,7 +58,7 @@ func TestABatchHasAWholeTransaction(t *testing.T) {
 	commit(client.OpPut("t/a", "3"), client.OpPut("t/b", "3"))
 	commit(client.OpDelete("t/c"))
 	last := commit(client.OpPut("t/b", "4"))
-	_, err = writer.Compact(timeout(t), last)
+	_, err = writer.Compact(soon(t), last)
 	require.NoError(t, err)
 	w.Mend()
 	expect(last, "a=3", "b=4", "deleted c")
@@ -68,7 +68,7 @@ func TestTheFirstBatchHasAllPages(t *testing.T) {
 	c := cairntest.New(t).Client()
 	all := fill(t, c, 350)
 	table := client.Table[string]{Client: c, Prefix: "p/"}
-	next, stop := iter.Pull2(table.FollowBatches(timeout(t)))
+	next, stop := iter.Pull2(table.FollowBatches(soon(t)))
 	defer stop()
 	batch, err, _ := next()
 	require.NoError(t, err)

@@ -14,9 +14,10 @@ import (
 func TestCallStreamsToSeveralServers(t *testing.T) {
 	cluster := cairntest.NewCluster(t, 3)
 	c := cluster.Client()
-	warm(t, c, 3)
+	warm(t, c, cluster.Members...)
 	c.SetEndpoints(cluster.Members[1].Endpoint())
-	require.Equal(t, 1, c.CallStreams())
-	_, err := c.Put(timeout(t), "a", "b")
+	awaitNoCallStream(t, cluster.Members[0], cluster.Members[2])
+	require.Equal(t, 1, callStreams(t, cluster.Members[1]))
+	_, err := c.Put(soon(t), "a", "b")
 	require.NoError(t, err)
 }

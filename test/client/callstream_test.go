@@ -2,7 +2,12 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,17 +24,47 @@ import (
 
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/test/testtime"
 )
 
-// warm makes calls until they share a stream to n servers.
-func warm(t *testing.T, c *client.Client, n int) {
+// callStreams returns the number of call streams that are open at some servers.
+func callStreams(t *testing.T, servers ...*cairntest.Server) (open int) {
+	web := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	counter := regexp.MustCompile(
+		`(?m)^grpc_server_(started|handled)_total\{.*grpc_service="cairn\.Calls".*\} (\d+)$`)
+	for _, s := range servers {
+		resp, err := web.Get("http://" + s.Endpoint() + "/metrics")
+		require.NoError(t, err)
+		page, err := io.ReadAll(resp.Body)
+		require.NoError(t, errors.Join(err, resp.Body.Close()))
+		counts := counter.FindAllStringSubmatch(string(page), -1)
+		require.NotEmpty(t, counts)
+		for _, m := range counts {
+			n, err := strconv.Atoi(m[2])
+			require.NoError(t, err)
+			if m[1] == "handled" {
+				n = -n
+			}
+			open += n
+		}
+	}
+	return open
+}
+
+// warm makes calls until they share one stream to each server. No other client may have a stream.
+func warm(t *testing.T, c *client.Client, servers ...*cairntest.Server) {
 	require.Eventually(t, func() bool {
 		for range 50 {
-			_, err := c.Get(timeout(t), "warm")
+			_, err := c.Get(soon(t), "warm")
 			require.NoError(t, err)
 		}
-		return c.CallStreams() == n
-	}, limit, time.Millisecond)
+		return callStreams(t, servers...) == len(servers)
+	}, testtime.Patience, time.Millisecond)
+}
+
+func awaitNoCallStream(t *testing.T, servers ...*cairntest.Server) {
+	require.Eventually(t, func() bool { return callStreams(t, servers...) == 0 },
+		testtime.Patience, tick)
 }
 
 // A call has the same result over the stream as over gRPC.
@@ -39,7 +74,7 @@ func TestCallStreamHasTheSameResults(t *testing.T) {
 		DialOptions: []grpc.DialOption{grpc.EmptyDialOption{}}}) // so it has no stream
 	require.NoError(t, err)
 	defer c.Close()
-	ctx := timeout(t)
+	ctx := soon(t)
 	for i := range 5 {
 		_, err := c.Put(ctx, "old", fmt.Sprint(i))
 		require.NoError(t, err)
@@ -89,9 +124,9 @@ func TestCallStreamHasTheSameResults(t *testing.T) {
 		value, err := call()
 		want = append(want, result{value, err})
 	}
-	require.Zero(t, c.CallStreams())
+	require.Zero(t, callStreams(t, s))
 	c = s.Client()
-	warm(t, c, 1)
+	warm(t, c, s)
 	for i, call := range calls {
 		value, err := call()
 		require.Equal(t, want[i].value, value, "call %d", i)
@@ -101,13 +136,14 @@ func TestCallStreamHasTheSameResults(t *testing.T) {
 		}
 	}
 	require.ErrorIs(t, want[8].err, rpctypes.ErrCompacted)
-	require.Equal(t, 1, c.CallStreams())
+	require.Equal(t, 1, callStreams(t, s))
 }
 
 // Each caller gets its own answer, also when others leave before theirs has come.
 func TestCallStreamWithManyCallers(t *testing.T) {
-	c := cairntest.New(t).Client()
-	warm(t, c, 1)
+	s := cairntest.New(t)
+	c := s.Client()
+	warm(t, c, s)
 	var wg sync.WaitGroup
 	for i := range 200 {
 		wg.Go(func() {
@@ -141,7 +177,7 @@ func TestCallStreamWithManyCallers(t *testing.T) {
 func TestCallStreamOfAServerThatRestarts(t *testing.T) {
 	s := cairntest.New(t)
 	c := s.Client()
-	warm(t, c, 1)
+	warm(t, c, s)
 	var wg sync.WaitGroup
 	var restarted atomic.Bool
 	var writes [20]atomic.Int64
@@ -149,24 +185,24 @@ func TestCallStreamOfAServerThatRestarts(t *testing.T) {
 		wg.Go(func() {
 			for last := false; !last; writes[i].Add(1) {
 				last = restarted.Load()
-				if _, err := c.Put(timeout(t), fmt.Sprint(i), ""); err != nil {
+				if _, err := c.Put(soon(t), fmt.Sprint(i), ""); err != nil {
 					t.Error(err)
 					return
 				}
 			}
 		})
 	}
-	require.Eventually(t, func() bool { return writes[0].Load() >= 10 }, limit, tick)
+	require.Eventually(t, func() bool { return writes[0].Load() >= 10 }, testtime.Patience, tick)
 	s.Stop()
 	s.Start()
 	restarted.Store(true)
 	wg.Wait()
 	for i := range 20 {
-		r, err := c.Get(timeout(t), fmt.Sprint(i))
+		r, err := c.Get(soon(t), fmt.Sprint(i))
 		require.NoError(t, err)
 		require.Equal(t, writes[i].Load(), r.Kvs[0].Version)
 	}
-	warm(t, c, 1)
+	warm(t, c, s)
 }
 
 // Interceptors see every call, so there is no stream beside them.
@@ -185,18 +221,18 @@ func TestNoCallStreamBesideInterceptors(t *testing.T) {
 	require.NoError(t, err)
 	defer c.Close()
 	for range 100 {
-		_, err := c.Get(timeout(t), "a")
+		_, err := c.Get(soon(t), "a")
 		require.NoError(t, err)
 	}
 	require.Equal(t, 100, seen)
-	require.Zero(t, c.CallStreams())
+	require.Zero(t, callStreams(t, s))
 }
 
 // A stream keeps the user of the token with which it began. With a new token there is a new stream.
 func TestCallStreamWithUsers(t *testing.T) {
 	s := cairntest.New(t)
 	admin := s.Client()
-	ctx := timeout(t)
+	ctx := soon(t)
 	for user, role := range map[string]string{"root": "root", "one": "one"} {
 		_, err := admin.RoleAdd(ctx, role)
 		require.NoError(t, err)
@@ -208,11 +244,13 @@ func TestCallStreamWithUsers(t *testing.T) {
 	_, err := admin.RoleGrantPermission(ctx, "one", "mine/", client.GetPrefixRangeEnd("mine/"),
 		client.PermissionType(client.PermReadWrite))
 	require.NoError(t, err)
-	warm(t, admin, 1)
+	warm(t, admin, s)
 	_, err = admin.AuthEnable(ctx)
 	require.NoError(t, err)
 	_, err = admin.Put(ctx, "mine/a", "")
 	require.Error(t, err, "the stream of before has no user")
+	require.NoError(t, admin.Close())
+	awaitNoCallStream(t, s)
 
 	one, err := client.New(client.Config{Endpoints: []string{s.Endpoint()}, Username: "one",
 		Password: "secret"})
@@ -222,8 +260,8 @@ func TestCallStreamWithUsers(t *testing.T) {
 		require.Eventually(t, func() bool {
 			_, err := one.Put(ctx, "mine/a", "")
 			require.NoError(t, err)
-			return one.CallStreams() == 1
-		}, limit, time.Millisecond)
+			return callStreams(t, s) == 1
+		}, testtime.Patience, time.Millisecond)
 		_, err = one.Put(ctx, "others/a", "")
 		require.ErrorIs(t, err, rpctypes.ErrPermissionDenied)
 		s.Stop() // the token is forgotten
@@ -235,9 +273,9 @@ func TestCallStreamWithUsers(t *testing.T) {
 func TestCallStreamLeavesOptionsToGRPC(t *testing.T) {
 	s := cairntest.New(t)
 	c := s.Client()
-	warm(t, c, 1)
+	warm(t, c, s)
 	var from peer.Peer
-	_, err := client.RetryKVClient(c).Put(timeout(t),
+	_, err := client.RetryKVClient(c).Put(soon(t),
 		&pb.PutRequest{Key: []byte("a"), Value: make([]byte, 2000)}, grpc.Peer(&from))
 	require.NoError(t, err)
 	require.NotNil(t, from.Addr)
@@ -247,8 +285,8 @@ func TestCallStreamLeavesOptionsToGRPC(t *testing.T) {
 	require.NoError(t, err)
 	defer small.Close()
 	for range 100 {
-		_, err := small.Get(timeout(t), "a")
+		_, err := small.Get(soon(t), "a")
 		require.Equal(t, codes.ResourceExhausted, status.Code(err))
 	}
-	require.Zero(t, small.CallStreams())
+	require.Equal(t, 1, callStreams(t, s), "only the first client has a stream")
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package election_test
+package client_test
 
 import (
 	"context"

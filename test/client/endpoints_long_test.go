@@ -1,6 +1,6 @@
 //go:build long
 
-package endpoints_test
+package client_test
 
 import (
 	"context"
@@ -12,12 +12,9 @@ import (
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/naming/endpoints"
-	"github.com/cairn-kv/cairn/test/goroutines"
 	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/wire"
 )
-
-func TestMain(m *testing.M) { goroutines.Main(m) }
 
 // Somebody who was cut off while the history was compacted learns what is different.
 func TestChangesOverACompaction(t *testing.T) {

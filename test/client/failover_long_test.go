@@ -19,7 +19,7 @@ import (
 func TestARollingRestart(t *testing.T) {
 	cluster := cairntest.NewCluster(t, 3)
 	c := cluster.Client()
-	lease, err := c.Grant(timeout(t), 600)
+	lease, err := c.Grant(soon(t), 600)
 	require.NoError(t, err)
 	renewals, err := c.KeepAlive(t.Context(), lease.ID)
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestARollingRestart(t *testing.T) {
 				default:
 				}
 				key := fmt.Sprintf("k/%d/%d", w, i)
-				_, err := c.Put(timeout(t), key, "", client.WithLease(lease.ID))
+				_, err := c.Put(soon(t), key, "", client.WithLease(lease.ID))
 				mu.Lock()
 				switch {
 				case err == nil:
@@ -56,20 +56,25 @@ func TestARollingRestart(t *testing.T) {
 	}
 	for _, m := range cluster.Members {
 		m.Stop()
-		_, err := c.Get(timeout(t), "k/", client.WithPrefix(), client.WithCountOnly())
+		_, err := c.Get(soon(t), "k/", client.WithPrefix(), client.WithCountOnly())
 		require.NoError(t, err)
 		m.Start()
 	}
 	close(stop)
 	writers.Wait()
-	_, err = c.Put(timeout(t), "k/end", "")
+	_, err = c.Put(soon(t), "k/end", "")
 	require.NoError(t, err)
 	t.Logf("%d writes, %d with an unknown outcome", len(acknowledged), unknown)
 
 	last := int64(0)
 	for ended := false; !ended; {
-		r, ok := next(t, events)
-		require.True(t, ok)
+		var r client.WatchResponse
+		var ok bool
+		select {
+		case r, ok = <-events:
+		case <-soon(t).Done():
+		}
+		require.True(t, ok, "expected a watch response")
 		require.NoError(t, r.Err())
 		for _, ev := range r.Events {
 			require.Greater(t, ev.Kv.ModRevision, last)
@@ -84,7 +89,7 @@ func TestARollingRestart(t *testing.T) {
 		require.True(t, open)
 	default:
 	}
-	resp, err := c.TimeToLive(timeout(t), lease.ID)
+	resp, err := c.TimeToLive(soon(t), lease.ID)
 	require.NoError(t, err)
 	require.Positive(t, resp.TTL)
 }

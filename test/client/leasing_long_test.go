@@ -1,6 +1,6 @@
 //go:build long
 
-package leasing_test
+package client_test
 
 import (
 	"context"
@@ -15,13 +15,7 @@ import (
 	"github.com/cairn-kv/cairn/cairntest"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/leasing"
-	"github.com/cairn-kv/cairn/test/goroutines"
-	"github.com/cairn-kv/cairn/test/testtime"
 )
-
-func TestMain(m *testing.M) { goroutines.Main(m) }
-
-var soon = testtime.Context
 
 func newKV(t *testing.T, s *cairntest.Server) client.KV {
 	kv, done, err := leasing.NewKV(s.Client(), "leases/")

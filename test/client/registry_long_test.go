@@ -1,6 +1,6 @@
 //go:build long
 
-package registry_test
+package client_test
 
 import (
 	"testing"

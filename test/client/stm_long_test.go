@@ -1,6 +1,6 @@
 //go:build long
 
-package concurrency_test
+package client_test
 
 import (
 	"context"
@@ -35,7 +35,7 @@ func TestIsolation(t *testing.T) {
 		{"committed, a key that was read", concurrency.ReadCommitted, "a", 1, "0"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			_, err := c.Txn(timeout(t)).Then(client.OpPut("a", "0"), client.OpPut("b", "0"),
+			_, err := c.Txn(soon(t)).Then(client.OpPut("a", "0"), client.OpPut("b", "0"),
 				client.OpPut("w", "0"), client.OpPut("x", "0")).Commit()
 			require.NoError(t, err)
 			runs, second := 0, ""
@@ -43,7 +43,7 @@ func TestIsolation(t *testing.T) {
 				runs++
 				s.Get("a")
 				if runs == 1 {
-					_, err := c.Put(timeout(t), tc.changes, "1")
+					_, err := c.Put(soon(t), tc.changes, "1")
 					require.NoError(t, err)
 				}
 				second = s.Get("b")
@@ -60,7 +60,7 @@ func TestIsolation(t *testing.T) {
 
 func TestSTMEnds(t *testing.T) {
 	c := cairntest.New(t).Client()
-	ctx, cancel := context.WithCancel(timeout(t))
+	ctx, cancel := context.WithCancel(soon(t))
 	_, err := concurrency.NewSTM(c, func(s concurrency.STM) error {
 		cancel()
 		s.Get("a")
@@ -74,7 +74,7 @@ func TestSTMEnds(t *testing.T) {
 	no := errors.New("no")
 	_, err = concurrency.NewSTM(c, func(s concurrency.STM) error { s.Put("a", "1"); return no })
 	require.Equal(t, no, err)
-	resp, err := c.Get(timeout(t), "a")
+	resp, err := c.Get(soon(t), "a")
 	require.NoError(t, err)
 	require.Empty(t, resp.Kvs)
 }
@@ -87,9 +87,9 @@ func TestSTMOverACompaction(t *testing.T) {
 		runs++
 		s.Get("a")
 		if runs == 1 {
-			resp, err := c.Put(timeout(t), "x", "")
+			resp, err := c.Put(soon(t), "x", "")
 			require.NoError(t, err)
-			_, err = c.Compact(timeout(t), resp.Header.Revision)
+			_, err = c.Compact(soon(t), resp.Header.Revision)
 			require.NoError(t, err)
 		}
 		s.Put("c", s.Get("b"))

@@ -3,6 +3,7 @@
 package client_test
 
 import (
+	"log/slog"
 	"testing"
 	"time"
 
@@ -18,12 +19,12 @@ import (
 func TestFollowWithARateLimit(t *testing.T) {
 	c := cairntest.New(t).Client()
 	all := fill(t, c, 350)
-	require.NoError(t, c.LimitSet(timeout(t), client.Limit{ReadsPerSecond: 10, ReadBurst: 1,
+	require.NoError(t, c.LimitSet(soon(t), client.Limit{ReadsPerSecond: 10, ReadBurst: 1,
 		LimitTarget: client.LimitTarget{Kind: client.LimitPrefix, Name: []byte("p/")}}))
-	_, err := c.Get(timeout(t), "p/0000")
+	_, err := c.Get(soon(t), "p/0000")
 	require.NoError(t, err)
 	found := 0
-	for ch, err := range (client.Table[string]{Client: c, Prefix: "p/"}).Follow(timeout(t)) {
+	for ch, err := range (client.Table[string]{Client: c, Prefix: "p/"}).Follow(soon(t)) {
 		require.NoError(t, err)
 		if ch.Synced {
 			break
@@ -39,7 +40,7 @@ func TestACacheShowsThatItsPasswordIsRefused(t *testing.T) {
 		t.Helper()
 		require.NoError(t, err)
 	}
-	ctx, anybody := timeout(t), s.Client()
+	ctx, anybody := soon(t), s.Client()
 	for _, name := range []string{"root", "app"} {
 		must(anybody.UserAdd(ctx, name, "old"))
 		must(anybody.UserGrantRole(ctx, name, "root"))
@@ -47,7 +48,7 @@ func TestACacheShowsThatItsPasswordIsRefused(t *testing.T) {
 	must(anybody.AuthEnable(ctx))
 	login := func(name string) *client.Client {
 		c, err := client.New(client.Config{Endpoints: []string{s.Endpoint()}, Username: name,
-			Password: "old", Log: new(logText).logger()})
+			Password: "old", Log: slog.New(slog.DiscardHandler)})
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		return c

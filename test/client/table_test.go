@@ -20,20 +20,21 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/client/namespace"
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/testtime"
 	"github.com/cairn-kv/cairn/test/wire"
 )
 
 func TestConnect(t *testing.T) {
 	s := cairntest.New(t)
-	c, err := client.Connect(timeout(t), s.Endpoint())
+	c, err := client.Connect(soon(t), s.Endpoint())
 	require.NoError(t, err)
 	defer c.Close()
-	_, err = c.Put(timeout(t), "a", "1")
+	_, err = c.Put(soon(t), "a", "1")
 	require.NoError(t, err)
-	got, err := c.GetValue(timeout(t), "a")
+	got, err := c.GetValue(soon(t), "a")
 	require.NoError(t, err)
 	require.Equal(t, "1", got)
-	_, err = c.GetValue(timeout(t), "b")
+	_, err = c.GetValue(soon(t), "b")
 	require.ErrorIs(t, err, client.ErrNotFound)
 	require.EqualError(t, err, `get "b": key not found`)
 }
@@ -56,12 +57,12 @@ func fill(t *testing.T, c *client.Client, n int) (keys []string) {
 		keys = append(keys, key)
 		ops = append(ops, client.OpPut(key, strings.Repeat("x", i*i%977)))
 		if len(ops) == 100 || i == n-1 {
-			_, err := c.Txn(timeout(t)).Then(ops...).Commit()
+			_, err := c.Txn(soon(t)).Then(ops...).Commit()
 			require.NoError(t, err)
 			ops = nil
 		}
 	}
-	_, err := c.Txn(timeout(t)).Then(client.OpPut("o", ""), client.OpPut("q", "")).Commit()
+	_, err := c.Txn(soon(t)).Then(client.OpPut("o", ""), client.OpPut("q", "")).Commit()
 	require.NoError(t, err)
 	return keys
 }
@@ -71,7 +72,7 @@ func TestListsInBothOrders(t *testing.T) {
 	all := fill(t, c, 750)
 	reversed := slices.Clone(all)
 	slices.Reverse(reversed)
-	ctx := timeout(t)
+	ctx := soon(t)
 	for _, tc := range []struct {
 		name string
 		list func(opts ...client.OpOption) []string
@@ -123,13 +124,13 @@ func keysOf(t *testing.T, all func(func(*client.KeyValue, error) bool)) (keys []
 
 func prefix(t *testing.T, c *client.Client, p string) func(...client.OpOption) []string {
 	return func(opts ...client.OpOption) []string {
-		return keysOf(t, c.Prefix(timeout(t), p, opts...))
+		return keysOf(t, c.Prefix(soon(t), p, opts...))
 	}
 }
 
 func span(t *testing.T, c *client.Client, from, to string) func(...client.OpOption) []string {
 	return func(opts ...client.OpOption) []string {
-		return keysOf(t, c.Range(timeout(t), from, to, opts...))
+		return keysOf(t, c.Range(soon(t), from, to, opts...))
 	}
 }
 
@@ -139,10 +140,10 @@ func TestAListIsFromOneRevision(t *testing.T) {
 	c := cairntest.New(t).Client()
 	all := fill(t, c, 250)
 	var seen []string
-	for kv, err := range c.Prefix(timeout(t), "p/") {
+	for kv, err := range c.Prefix(soon(t), "p/") {
 		require.NoError(t, err)
 		if seen = append(seen, string(kv.Key)); len(seen) == 1 {
-			_, err := c.Delete(timeout(t), "p/", client.WithPrefix())
+			_, err := c.Delete(soon(t), "p/", client.WithPrefix())
 			require.NoError(t, err)
 		}
 	}
@@ -150,11 +151,11 @@ func TestAListIsFromOneRevision(t *testing.T) {
 
 	fill(t, c, 250)
 	n := 0
-	for _, err := range c.Prefix(timeout(t), "p/") {
+	for _, err := range c.Prefix(soon(t), "p/") {
 		if n++; n == 1 {
-			resp, err := c.Put(timeout(t), "x", "")
+			resp, err := c.Put(soon(t), "x", "")
 			require.NoError(t, err)
-			_, err = c.Compact(timeout(t), resp.Header.Revision)
+			_, err = c.Compact(soon(t), resp.Header.Revision)
 			require.NoError(t, err)
 		}
 		if err != nil {
@@ -173,7 +174,7 @@ type route struct {
 func TestTable(t *testing.T) {
 	c := cairntest.New(t).Client()
 	c.KV, c.Watcher = namespace.NewKV(c.KV, "app/"), namespace.NewWatcher(c.Watcher, "app/")
-	ctx := timeout(t)
+	ctx := soon(t)
 	routes := client.Table[route]{Client: c, Prefix: "routes/"}
 	require.NoError(t, routes.Put(ctx, "a", route{"x", 1}))
 	got, err := routes.Get(ctx, "a")
@@ -244,18 +245,18 @@ func TestFollow(t *testing.T) {
 		key := fmt.Sprint(i % 151)
 		if i%7 == 0 {
 			delete(want, key)
-			require.NoError(t, writes.Delete(timeout(t), key))
+			require.NoError(t, writes.Delete(soon(t), key))
 			return
 		}
 		want[key] = i
-		require.NoError(t, writes.Put(timeout(t), key, i))
+		require.NoError(t, writes.Put(soon(t), key, i))
 	}
 	for i := range 300 {
 		put(i)
 	}
 	known := map[string]int{}
 	synced := 0
-	for ch, err := range table.Follow(timeout(t)) {
+	for ch, err := range table.Follow(soon(t)) {
 		require.NoError(t, err)
 		switch {
 		case ch.Synced:
@@ -268,12 +269,12 @@ func TestFollow(t *testing.T) {
 			for i := range 200 {
 				put(2000 + i)
 			}
-			resp, err := writer.Put(timeout(t), "other", "")
+			resp, err := writer.Put(soon(t), "other", "")
 			require.NoError(t, err)
-			_, err = writer.Compact(timeout(t), resp.Header.Revision)
+			_, err = writer.Compact(soon(t), resp.Header.Revision)
 			require.NoError(t, err)
 			w.Mend()
-			require.NoError(t, writes.Put(timeout(t), "end", 1))
+			require.NoError(t, writes.Put(soon(t), "end", 1))
 		case ch.Deleted:
 			delete(known, ch.Key)
 		default:
@@ -290,7 +291,7 @@ func TestFollow(t *testing.T) {
 
 func TestFollowEndsWithItsContext(t *testing.T) {
 	c := cairntest.New(t).Client()
-	ctx, cancel := context.WithCancel(timeout(t))
+	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
 	var last error
 	for ch, err := range (client.Table[int]{Client: c, Prefix: "t/"}).Follow(ctx) {
@@ -308,31 +309,31 @@ func TestCache(t *testing.T) {
 	want := map[string]int{}
 	for i := range 500 {
 		want[fmt.Sprint(i)] = i
-		require.NoError(t, table.Put(timeout(t), fmt.Sprint(i), i))
+		require.NoError(t, table.Put(soon(t), fmt.Sprint(i), i))
 	}
-	cache, err := table.Cache(timeout(t))
+	cache, err := table.Cache(soon(t))
 	require.NoError(t, err)
 	defer cache.Close()
 	require.Equal(t, want, maps.Collect(cache.All()))
 
 	s.Stop()
 	s.Start()
-	resp, err := c.Txn(timeout(t)).Then(client.OpDelete("t/7"), client.OpPut("t/8", "80")).Commit()
+	resp, err := c.Txn(soon(t)).Then(client.OpDelete("t/7"), client.OpPut("t/8", "80")).Commit()
 	require.NoError(t, err)
-	require.NoError(t, cache.Wait(timeout(t), resp.Header.Revision))
+	require.NoError(t, cache.Wait(soon(t), resp.Header.Revision))
 	_, found := cache.Get("7")
 	require.False(t, found)
 	got, found := cache.Get("8")
 	require.True(t, found)
 	require.Equal(t, 80, got)
 
-	other, err := c.Put(timeout(t), "outside", "")
+	other, err := c.Put(soon(t), "outside", "")
 	require.NoError(t, err)
-	require.NoError(t, cache.Wait(timeout(t), other.Header.Revision), "nothing changes in the table")
-	require.Less(t, cache.Age(), limit)
+	require.NoError(t, cache.Wait(soon(t), other.Header.Revision), "nothing changes in the table")
+	require.Less(t, cache.Age(), testtime.Patience)
 
 	require.NoError(t, cache.Close())
-	require.Error(t, cache.Wait(timeout(t), other.Header.Revision+1))
+	require.Error(t, cache.Wait(soon(t), other.Header.Revision+1))
 	_, found = cache.Get("8")
 	require.True(t, found)
 
@@ -344,7 +345,7 @@ func TestCache(t *testing.T) {
 
 func TestGuarded(t *testing.T) {
 	c := cairntest.New(t).Client()
-	ctx := timeout(t)
+	ctx := soon(t)
 	_, err := c.Put(ctx, "owner", "me")
 	require.NoError(t, err)
 	kv := client.Guarded(c.KV, client.Compare(client.Value("owner"), "=", "me"))

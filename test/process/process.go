@@ -9,15 +9,14 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"runtime"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
+	"github.com/cairn-kv/cairn/test/program"
 )
 
 // Binary is the server under test. Main sets it.
@@ -32,12 +31,10 @@ func Main(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	if Binary = os.Getenv("CAIRN_BIN"); Binary == "" {
-		var err error
-		if Binary, err = build(); err != nil {
-			fmt.Fprintln(os.Stderr, "build the server:", err)
-			return 1
-		}
+	var err error
+	if Binary, err = program.Cairn(); err != nil {
+		fmt.Fprintln(os.Stderr, "build the server:", err)
+		return 1
 	}
 	return m.Run()
 }
@@ -53,36 +50,8 @@ func runMoreAtOnce() error {
 	return flag.Set("test.parallel", strconv.Itoa(1+runtime.GOMAXPROCS(0)))
 }
 
-// build returns the path of the server's binary.
-func build() (string, error) {
-	// The module of a test may lack libraries of the server, or have other versions of them.
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/cairn-kv/cairn").
-		Output()
-	if err != nil {
-		return "", fmt.Errorf("find its module: %w", err)
-	}
-	return Link(strings.TrimSpace(string(root)), "./cmd/cairn", "CGO_ENABLED=0") // as it ships
-}
-
-// Link returns the path of the program of a package, as the module in dir builds it. "go run" keeps
-// binaries in Go's build cache, so that a program is linked once and not by each package of tests.
-// "-exec echo" prints the path instead of running the binary.
-func Link(dir, pkg string, env ...string) (path string, err error) {
-	for range 2 { // the run that links the binary prints a temporary path
-		cmd := exec.Command("go", "run", "-exec", "echo", pkg)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
-		cmd.Stderr = os.Stderr
-		out, err := cmd.Output()
-		if err != nil {
-			return "", fmt.Errorf("go run %s: %w", pkg, err)
-		}
-		path = strings.TrimSpace(string(out))
-		if _, err := os.Stat(path); err == nil {
-			return path, nil
-		}
-	}
-	return "", fmt.Errorf("go run has not kept %s", path)
-}
+// Link and NoteSources are those of package program.
+var Link, NoteSources = program.Link, program.NoteSources
 
 // Patience is how long a test waits for what must happen. It is the only limit on real time,
 // and must stay below LongTimeouts.

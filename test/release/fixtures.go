@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	"embed"
 	"errors"
 	"io"
 	"io/fs"
@@ -13,8 +12,9 @@ import (
 	"strings"
 )
 
-//go:embed testdata/*/*.tar.gz
-var archives embed.FS
+// archives is the directory of this package, in which its tests run. The fixtures cannot be
+// embedded, because testdata is a module of its own.
+var archives = os.DirFS(".")
 
 // Fixtures returns the names of all fixtures, such as "bc8fa494/killed".
 func Fixtures() []string {
@@ -30,7 +30,7 @@ func Fixtures() []string {
 // The file "answers.json" has what the release has answered.
 // The password of the user root is "root".
 func Unpack(fixture, dir string) error {
-	packed, err := archives.ReadFile("testdata/" + fixture + ".tar.gz")
+	packed, err := fs.ReadFile(archives, "testdata/"+fixture+".tar.gz")
 	if err != nil {
 		return err
 	}

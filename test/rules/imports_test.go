@@ -99,6 +99,32 @@ func TestTheClientNeedsFewModules(t *testing.T) {
 	require.Equal(t, clientModules, used)
 }
 
+// clientTestModules are all further modules that the tests of the client's packages may need.
+var clientTestModules = []string{"github.com/stretchr/testify", "go.etcd.io/raft/v3"}
+
+// "go mod tidy" follows the tests of each package that a program imports, whatever their tags.
+func TestUsersOfTheClientDoNotDownloadTheServer(t *testing.T) {
+	goList := func(args ...string) []string {
+		out, err := exec.Command("go", append([]string{"list", "-deps"}, args...)...).Output()
+		require.NoError(t, err)
+		return slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
+	}
+	imported := slices.DeleteFunc(goList(root+"/client/..."),
+		func(path string) bool { return layerOf(path) == "" })
+	require.Contains(t, imported, module+"/internal/wire/paging")
+	for _, tags := range []string{"", "long,e2e,sabotage"} {
+		needed := goList(append([]string{"-test", "-tags", tags,
+			"-f", "{{with .Module}}{{.Path}}{{end}}"}, imported...)...)
+		require.ElementsMatch(t, slices.Concat(clientModules, clientTestModules), needed,
+			"move the test to test/client")
+	}
+}
+
+// The zip of a module leaves out each directory that has a go.mod.
+func TestUsersDoNotDownloadTheFixtures(t *testing.T) {
+	require.FileExists(t, root+"/test/release/testdata/go.mod")
+}
+
 // violations returns the imports that break a rule.
 func violations(pkgs []listed) (all []string) {
 	for _, p := range pkgs {

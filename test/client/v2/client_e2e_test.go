@@ -17,7 +17,7 @@ import (
 // The program that tests servers with etcd's client/v2 also tests this client: it must see the
 // same.
 func TestTheProgramForEtcdsClient(t *testing.T) {
-	text, err := os.ReadFile("../../test/e2e/clients/goclient2/main.go")
+	text, err := os.ReadFile("../../e2e/clients/goclient2/main.go")
 	require.NoError(t, err)
 	program := string(text)
 	for _, change := range []struct{ theirs, ours string }{

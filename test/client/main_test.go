@@ -1,0 +1,18 @@
+// Package client_test has the tests of the Go client that need a member, or etcd's client. They are
+// not beside the client, because "go mod tidy" of each user would download what they import.
+package client_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/cairn-kv/cairn/test/goroutines"
+	"github.com/cairn-kv/cairn/test/testtime"
+)
+
+func TestMain(m *testing.M) { goroutines.Main(m) }
+
+// tick is the pause between two looks at a condition.
+const tick = 5 * time.Millisecond
+
+var soon = testtime.Context

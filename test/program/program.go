@@ -1,0 +1,44 @@
+// Package program builds programs for tests. It imports only the standard library, so that the
+// tests of the client can use it.
+package program
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+)
+
+// Cairn returns the path of the program cairn. It builds the program, unless CAIRN_BIN names one.
+func Cairn() (string, error) {
+	if path := os.Getenv("CAIRN_BIN"); path != "" {
+		return path, nil
+	}
+	// The module of a test may lack libraries of the server, or have other versions of them.
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/cairn-kv/cairn").
+		Output()
+	if err != nil {
+		return "", fmt.Errorf("find its module: %w", err)
+	}
+	return Link(strings.TrimSpace(string(root)), "./cmd/cairn", "CGO_ENABLED=0") // as it ships
+}
+
+// Link returns the path of the program of a package, as the module in dir builds it. "go run" keeps
+// binaries in Go's build cache, so that a program is linked once and not by each package of tests.
+// "-exec echo" prints the path instead of running the binary.
+func Link(dir, pkg string, env ...string) (path string, err error) {
+	for range 2 { // the run that links the binary prints a temporary path
+		cmd := exec.Command("go", "run", "-exec", "echo", pkg)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
+		cmd.Stderr = os.Stderr
+		out, err := cmd.Output()
+		if err != nil {
+			return "", fmt.Errorf("go run %s: %w", pkg, err)
+		}
+		path = strings.TrimSpace(string(out))
+		if _, err := os.Stat(path); err == nil {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("go run has not kept %s", path)
+}
