@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -99,76 +98,39 @@ func (c *selfCheck) mark(pages http.Handler) http.Handler {
 }
 
 // toldReadiness is what the processes that ask this member for a place have said of themselves.
-// It has at most maxCallers entries.
 type toldReadiness struct {
-	mu   sync.Mutex
-	byID map[cluster.ID]toldOnce
-}
-
-type toldOnce struct {
-	readiness *doctor.Readiness
-	at        time.Time
+	byID expiringMap[cluster.ID, *doctor.Readiness]
 }
 
 func (t *toldReadiness) note(q cluster.JoinRequest) {
 	var r *doctor.Readiness
-	if json.Unmarshal(q.Readiness, &r) != nil {
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.byID == nil {
-		t.byID = map[cluster.ID]toldOnce{}
-	}
-	maps.DeleteFunc(t.byID, func(id cluster.ID, told toldOnce) bool {
-		return id == q.ID || time.Since(told.at) > callerLasts
-	})
-	if len(t.byID) < maxCallers {
-		t.byID[q.ID] = toldOnce{r, time.Now()}
+	if json.Unmarshal(q.Readiness, &r) == nil {
+		t.byID.put(q.ID, r, callerLasts)
 	}
 }
 
-func (t *toldReadiness) of(id cluster.ID) *doctor.Readiness {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.byID[id].readiness
-}
+func (t *toldReadiness) of(id cluster.ID) *doctor.Readiness { return t.byID.current()[id].value }
 
 // knownSpares remembers the spares that have waited at this member, so that the doctor can miss
-// one. It has at most maxCallers entries.
+// one.
 type knownSpares struct {
-	mu     sync.Mutex
-	byName map[string]knownSpare
-}
-
-type knownSpare struct {
-	id    cluster.ID
-	asked time.Time
+	byName expiringMap[string, cluster.ID]
 }
 
 func (k *knownSpares) note(q cluster.JoinRequest, spare bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.byName == nil {
-		k.byName = map[string]knownSpare{}
-	}
-	maps.DeleteFunc(k.byName, func(name string, s knownSpare) bool {
-		return name == q.Name || time.Since(s.asked) > spareMissedFor
-	})
-	if spare && len(k.byName) < maxCallers {
-		k.byName[q.Name] = knownSpare{q.ID, time.Now()}
+	if spare {
+		k.byName.put(q.Name, q.ID, spareMissedFor)
+	} else {
+		k.byName.remove(q.Name)
 	}
 }
 
 // silent returns the names of those that have stopped asking, and have not become members.
 func (k *knownSpares) silent(v *cluster.View) (names []string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for name, s := range k.byName {
-		joined := v.Removed(s.id) ||
+	for name, spare := range k.byName.current() {
+		joined := v.Removed(spare.value) ||
 			slices.ContainsFunc(v.Members(), func(m cluster.Member) bool { return m.Name == name })
-		if silence := time.Since(s.asked); !joined && silence > callerLasts &&
-			silence <= spareMissedFor {
+		if !joined && time.Since(spare.noted) > callerLasts {
 			names = append(names, name)
 		}
 	}

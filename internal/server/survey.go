@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
@@ -102,35 +101,15 @@ func hasQuorum(ctx context.Context, ask *peer.Client, url string) bool {
 }
 
 // callerList has the peer URLs of the members and spares that have called lately. They may be in
-// no list of this process. It has at most maxCallers entries.
+// no list of this process.
 type callerList struct {
-	mu    sync.Mutex
-	byURL map[string]time.Time
+	byURL expiringMap[string, struct{}]
 }
 
 func (c *callerList) note(r *http.Request) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.byURL == nil {
-		c.byURL = map[string]time.Time{}
-	}
-	c.expire()
 	for _, url := range peer.CallerURLs(r) {
-		if len(c.byURL) < maxCallers {
-			c.byURL[url] = time.Now()
-		}
+		c.byURL.put(url, struct{}{}, callerLasts)
 	}
 }
 
-func (c *callerList) recent() []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.expire()
-	return slices.Sorted(maps.Keys(c.byURL))
-}
-
-func (c *callerList) expire() {
-	maps.DeleteFunc(c.byURL, func(_ string, at time.Time) bool {
-		return time.Since(at) > callerLasts
-	})
-}
+func (c *callerList) recent() []string { return slices.Sorted(maps.Keys(c.byURL.current())) }
