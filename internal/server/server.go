@@ -93,7 +93,7 @@ type Server struct {
 	archiveLead atomic.Pointer[doctor.ArchiveLead]
 	archiveWait atomic.Bool // see doctor.Archive.Waits
 	started     time.Time
-	syncs       host.Recent    // durations of the latest syncs of the log
+	syncs       latency.Recent // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
 	background  sync.WaitGroup // goroutines that end when quit is closed
 	founds      bool           // the member starts with a new or a restored cluster

@@ -1,5 +1,5 @@
-// Package latency counts how long things take, for the charts of the console. The histograms of
-// /metrics have the buckets of etcd, which are too wide for a chart: the first ends at 1 ms.
+// Package latency counts how long things take, for the console and the doctor. The histograms of
+// /metrics have the buckets of etcd, which are too wide for them: the first ends at 1 ms.
 package latency
 
 import (
@@ -24,9 +24,13 @@ func (h *Histogram) Add(took time.Duration) {
 	if h == nil {
 		return
 	}
+	h.counts[bucketOf(took)].Add(1)
+}
+
+func bucketOf(took time.Duration) int {
 	us := uint32(min(max(took.Microseconds(), 0), 1<<allBits-1))
 	shift := max(0, bits.Len32(us)-fineBits-1)
-	h.counts[shift<<fineBits+int(us>>shift)].Add(1)
+	return shift<<fineBits + int(us>>shift)
 }
 
 // Take empties the histogram. It returns the number of durations, and their 99th percentile. That
@@ -38,7 +42,13 @@ func (h *Histogram) Take() (n uint64, p99 time.Duration) {
 	var counts [buckets]uint32
 	for i := range counts {
 		counts[i] = h.counts[i].Swap(0)
-		n += uint64(counts[i])
+	}
+	return percentile99(&counts)
+}
+
+func percentile99(counts *[buckets]uint32) (n uint64, p99 time.Duration) {
+	for _, count := range counts {
+		n += uint64(count)
 	}
 	for i, longer := buckets-1, uint64(0); i >= 0; i-- {
 		if longer += uint64(counts[i]); longer > n/100 {

@@ -1,7 +1,6 @@
-package host
+package latency
 
 import (
-	"math/bits"
 	"sync"
 	"time"
 )
@@ -11,8 +10,7 @@ const (
 	recentSlot  = 10 * time.Second
 )
 
-// Recent counts how long something has taken in the last minute, in powers of two of a microsecond.
-// Any goroutine may use it.
+// Recent counts how long something has taken in the last minute. Any goroutine may use it.
 type Recent struct {
 	mu    sync.Mutex
 	slots [recentSlots]recentSlotCounts
@@ -20,7 +18,7 @@ type Recent struct {
 
 type recentSlotCounts struct {
 	at      int64 // which ten seconds
-	counts  [40]int
+	counts  [buckets]uint32
 	longest time.Duration
 }
 
@@ -33,7 +31,7 @@ func (r *Recent) Add(took time.Duration) {
 	if s.at != at {
 		*s = recentSlotCounts{at: at}
 	}
-	s.counts[min(bits.Len64(uint64(max(took, 0)/time.Microsecond)), len(s.counts)-1)]++
+	s.counts[bucketOf(took)]++
 	s.longest = max(s.longest, took)
 }
 
@@ -43,7 +41,7 @@ func (r *Recent) Last() (n int, p99, longest time.Duration) {
 	since := time.Now().UnixNano()/int64(recentSlot) - recentSlots
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var counts [40]int
+	var counts [buckets]uint32
 	for i := range r.slots {
 		s := &r.slots[i]
 		if s.at <= since {
@@ -51,16 +49,9 @@ func (r *Recent) Last() (n int, p99, longest time.Duration) {
 		}
 		for k, c := range s.counts {
 			counts[k] += c
-			n += c
 		}
 		longest = max(longest, s.longest)
 	}
-	left := n / 100 // so many may take longer
-	for k := len(counts) - 1; k >= 0; k-- {
-		if counts[k] > left {
-			return n, min(time.Microsecond<<k, longest), longest
-		}
-		left -= counts[k]
-	}
-	return n, 0, longest
+	all, p99 := percentile99(&counts)
+	return int(all), min(p99, longest), longest
 }

@@ -1,4 +1,4 @@
-package host
+package latency
 
 import (
 	"testing"
@@ -23,7 +23,7 @@ func TestRecent(t *testing.T) {
 		}
 		n, p99, longest = r.Last()
 		require.Equal(t, 1000, n)
-		require.Equal(t, 1024*time.Microsecond, p99)
+		require.Equal(t, 960*time.Microsecond, p99)
 		require.Equal(t, 3*time.Second, longest)
 		for range 10 {
 			r.Add(3 * time.Second)
