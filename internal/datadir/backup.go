@@ -198,7 +198,7 @@ func (b *backup) copyDatabase() (*machine.View, error) {
 	if err != nil {
 		return nil, err
 	}
-	to := filepath.Join(b.tmp(), firstDatabase)
+	to := filepath.Join(b.tmp(), layout.FirstDatabase)
 	if err := b.fs.MkdirAll(to, vfs.DirMode); err != nil {
 		return nil, err
 	}

@@ -36,7 +36,7 @@ func (d Scanned) SaveBeforeHeal(
 	if err != nil {
 		return "", err
 	}
-	tmp := filepath.Join(dir, layout.BeforeHeal+tmpSuffix)
+	tmp := filepath.Join(dir, layout.BeforeHeal+layout.TmpSuffix)
 	f, err := fs.Create(tmp, vfs.Unspecified)
 	if err != nil {
 		return "", err

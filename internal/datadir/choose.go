@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
@@ -43,7 +44,7 @@ func (d Scanned) choose(choice string) (use source, etcd *Etcd, err error) {
 		err = fmt.Errorf("cairn: the files of the etcd in %s were taken over before, and lack all "+
 			"later writes. The member kept its data in %s or beside a link, and they are not "+
 			"there now: bring them back. Or start once with --take-over=again to lose these writes",
-			d.etcdMember(), filepath.Join(d.Path, takenDir))
+			d.etcdMember(), filepath.Join(d.Path, layout.TakenDir))
 	case !own || choice == Again:
 		use = etcdData
 	case choice != Keep && !etcd.withinLog():
@@ -93,7 +94,7 @@ func (e *Etcd) takenBefore() bool {
 	if d.WALPath == "" || !inPlace {
 		return false
 	}
-	later, err := e.loadLog(filepath.Join(d.WALPath, takenDir))
+	later, err := e.loadLog(filepath.Join(d.WALPath, layout.TakenDir))
 	if err != nil {
 		return false
 	}
@@ -111,7 +112,7 @@ func (d Scanned) chooseTaken(etcd *Etcd, choice string) (source, error) {
 	if err != nil {
 		return 0, err
 	}
-	beside, err := d.in(memberDir).Scan()
+	beside, err := d.in(layout.MemberDir).Scan()
 	if err != nil {
 		return 0, err
 	}
@@ -194,7 +195,7 @@ func (e *Etcd) fateSince(o origin) fate {
 // logIsNewer reports whether the log of the etcd was written after the take-over.
 func (e *Etcd) logIsNewer() bool {
 	d := e.dir
-	taken, err := d.fs().Stat(filepath.Join(d.Home, originFile))
+	taken, err := d.fs().Stat(filepath.Join(d.Home, layout.OriginFile))
 	names, listErr := d.fs().List(d.etcdLog())
 	if e.noteRead(cmp.Or(err, listErr)) != nil {
 		return false
@@ -241,7 +242,7 @@ func (e *Etcd) withinLog() bool {
 func (d Scanned) takenLog() (*wal.Recovered, error) {
 	rec, err := wal.Load(d.fs(), d.Log)
 	if errors.Is(err, wal.ErrNotFound) { // format 1, after an interrupted --take-over=again
-		return wal.Load(d.fs(), d.Log+oldSuffix)
+		return wal.Load(d.fs(), d.Log+layout.OldSuffix)
 	}
 	return rec, err
 }

@@ -314,7 +314,7 @@ func TestMigrationSurvivesACrash(t *testing.T) {
 // finishRename removes the old name if a crash of vfstest.Memory has left both names of the member.
 // A real file system renames a directory atomically.
 func finishRename(t *testing.T, fs vfs.FS) {
-	if exists(fs, "/data/member/"+originFile) {
+	if exists(fs, "/data/member/"+layout.OriginFile) {
 		require.NoError(t, fs.RemoveAll("/data/cairn"))
 	}
 }

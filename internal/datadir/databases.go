@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	removedPrefix = databasePrefix + "removed-" // of a database that is being deleted
+	removedPrefix = layout.DatabasePrefix + "removed-" // of a database that is being deleted
 	// There may be several databases for one index: a heal brings one, and a snapshot another one.
 	againSuffix  = "-again"
 	receivedFile = "received.tmp" // a snapshot that is being received
 	// partialDatabase is the database that is being received.
-	partialDatabase = databasePrefix + "partial" + tmpSuffix
+	partialDatabase = layout.DatabasePrefix + "partial" + layout.TmpSuffix
 	maxName         = 64 // bytes in the name of a database
 )
 
@@ -74,7 +74,9 @@ func (d Scanned) DatabasesOn(open OpenEngine, cfg machine.Config) *Databases {
 	}
 }
 
-func databaseName(index uint64) string { return fmt.Sprintf("%s%016x", databasePrefix, index) }
+func databaseName(index uint64) string {
+	return fmt.Sprintf("%s%016x", layout.DatabasePrefix, index)
+}
 
 func (d *Databases) path(name string) string { return filepath.Join(d.dir.Home, name) }
 
@@ -89,10 +91,10 @@ func (d *Databases) current() (string, error) {
 func currentContent(name string) []byte { return []byte(currentPrefix + name + "\n") }
 
 func readCurrent(fs vfs.FS, home string) (name string, prefixed bool, err error) {
-	path := filepath.Join(home, currentFile)
+	path := filepath.Join(home, layout.CurrentFile)
 	b, err := vfs.ReadFile(fs, path, int64(len(currentPrefix))+maxName)
 	if vfs.IsNotExist(err) {
-		return firstDatabase, false, nil
+		return layout.FirstDatabase, false, nil
 	}
 	if err != nil {
 		return "", false, err
@@ -109,10 +111,10 @@ func readCurrent(fs vfs.FS, home string) (name string, prefixed bool, err error)
 func (d *Databases) Use(m *machine.Machine) error { return d.use(nameOf(m)) }
 
 func (d *Databases) use(name string) error {
-	path, content := d.path(currentFile), currentContent(name)
+	path, content := d.path(layout.CurrentFile), currentContent(name)
 	if sabotage.On(d.dir.Sabotage.ForgetUse) {
-		return cmp.Or(vfs.WriteFile(d.fs, path+tmpSuffix, content),
-			d.fs.Rename(path+tmpSuffix, path))
+		return cmp.Or(vfs.WriteFile(d.fs, path+layout.TmpSuffix, content),
+			d.fs.Rename(path+layout.TmpSuffix, path))
 	}
 	return vfs.ReplaceFile(d.fs, path, content)
 }
@@ -165,7 +167,7 @@ func (d *Databases) openExamined(start uint64, m *machine.Machine) (*machine.Mac
 
 func (d *Databases) checkPresent(name string, start uint64) error {
 	found, err := d.exists(name)
-	if err != nil || found || name == firstDatabase && start == 0 {
+	if err != nil || found || name == layout.FirstDatabase && start == 0 {
 		return err
 	}
 	return fmt.Errorf("cairn: the database %s is missing, but the log continues it (%s): "+
@@ -190,13 +192,13 @@ func (d *Databases) next(start uint64) (name string, interrupted bool, err error
 		return name, false, err
 	}
 	received := databaseName(start)
-	newer := name == firstDatabase || received > name || sabotage.On(d.dir.Sabotage.UndoHeal)
+	newer := name == layout.FirstDatabase || received > name || sabotage.On(d.dir.Sabotage.UndoHeal)
 	if !newer || received == name {
 		return name, false, nil
 	}
 	all, err := d.fs.List(d.dir.Home)
 	for _, n := range all {
-		if strings.HasPrefix(n, received) && !strings.HasSuffix(n, tmpSuffix) {
+		if strings.HasPrefix(n, received) && !strings.HasSuffix(n, layout.TmpSuffix) {
 			return n, true, nil
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -35,10 +36,10 @@ func TestMissingDatabaseRemovesNoOther(t *testing.T) {
 	require.NoError(t, d.use(databaseName(7)))
 	_, err = d.Open(0)
 	require.ErrorContains(t, err, "db-0000000000000007 is missing")
-	require.True(t, d.has(firstDatabase))
+	require.True(t, d.has(layout.FirstDatabase))
 	require.False(t, d.has(databaseName(7)))
 
-	require.NoError(t, d.use(firstDatabase))
+	require.NoError(t, d.use(layout.FirstDatabase))
 	m, err = d.Open(0)
 	require.NoError(t, err)
 	require.NoError(t, m.Engine().Close())
@@ -68,9 +69,9 @@ func TestReplacedDatabasesAreRemoved(t *testing.T) {
 	second, err := d.Receive(context.Background(), 7, image(t, first, 7))
 	require.NoError(t, err)
 	require.NoError(t, d.Use(second))
-	require.True(t, d.has(firstDatabase), "it is still open")
+	require.True(t, d.has(layout.FirstDatabase), "it is still open")
 	require.NoError(t, d.Remove(first))
-	require.False(t, d.has(firstDatabase))
+	require.False(t, d.has(layout.FirstDatabase))
 
 	third, err := d.Receive(context.Background(), 9, image(t, second, 9))
 	require.NoError(t, err)
@@ -156,7 +157,7 @@ func TestHealAtTheSameIndex(t *testing.T) {
 		require.NoError(t, err)
 		names, err := d.fs.List(d.dir.now().Home)
 		require.NoError(t, err)
-		require.Equal(t, []string{currentFile, name}, names)
+		require.Equal(t, []string{layout.CurrentFile, name}, names)
 		last = m
 	}
 }
@@ -170,7 +171,7 @@ func TestRemovalIsTriedAgain(t *testing.T) {
 	first, err := d.Open(0)
 	require.NoError(t, err)
 	// The rules are for what Remove does alone: the engine works beside it.
-	for path, op := range map[string]vfstest.Op{"/" + currentFile: vfstest.OpOpen,
+	for path, op := range map[string]vfstest.Op{"/" + layout.CurrentFile: vfstest.OpOpen,
 		"/db-": vfstest.OpRemove} {
 		m, err := d.Receive(context.Background(), 7, image(t, first, 7))
 		require.NoError(t, err)
@@ -186,7 +187,7 @@ func TestRemovalIsTriedAgain(t *testing.T) {
 	require.NoError(t, err)
 	names, err := d.fs.List(d.dir.now().Home)
 	require.NoError(t, err)
-	require.Equal(t, []string{firstDatabase}, names)
+	require.Equal(t, []string{layout.FirstDatabase}, names)
 	require.NoError(t, first.Engine().Close())
 }
 
@@ -222,7 +223,7 @@ func TestDamagedDatabaseRemovesNoOther(t *testing.T) {
 	}
 	_, err = d.Open(0)
 	require.Error(t, err)
-	require.True(t, d.has(firstDatabase))
+	require.True(t, d.has(layout.FirstDatabase))
 }
 
 // What a flush has made durable is there after a power loss that follows the first start.

@@ -68,7 +68,9 @@ func (d Dir) fs() vfs.FS {
 }
 
 // Homes are the directories that may have the data. New files belong to their owner.
-func (d Dir) Homes() []string { return []string{filepath.Join(d.Path, takenDir), d.etcdMember()} }
+func (d Dir) Homes() []string {
+	return []string{filepath.Join(d.Path, layout.TakenDir), d.etcdMember()}
+}
 
 // in returns the member in a directory of this name.
 func (d Dir) in(home string) Dir {

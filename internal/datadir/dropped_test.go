@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 )
 
 func TestDroppedMembersAreStoredFromFormat4On(t *testing.T) {
@@ -15,7 +17,7 @@ func TestDroppedMembersAreStoredFromFormat4On(t *testing.T) {
 	require.NoError(t, os.Mkdir(d.now().Home, 0o700))
 	for _, format := range []string{"3\n", "4\n"} {
 		require.NoFileExists(t, file)
-		require.NoError(t, d.putMemberFile(formatFile, format))
+		require.NoError(t, d.putMemberFile(layout.FormatFile, format))
 		require.NoError(t, d.SaveDropped(urls))
 	}
 	saved, err := os.ReadFile(file)

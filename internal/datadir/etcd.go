@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -30,7 +31,7 @@ type Etcd struct {
 }
 
 // etcdMember is the directory of an etcd's data.
-func (d Dir) etcdMember() string { return filepath.Join(d.Path, memberDir) }
+func (d Dir) etcdMember() string { return filepath.Join(d.Path, layout.MemberDir) }
 
 // etcdSnap is the directory in which an etcd keeps its database and its raft snapshots.
 func (d Dir) etcdSnap() string { return filepath.Join(d.etcdMember(), "snap") }

@@ -33,7 +33,7 @@ func (d *Databases) examine(log *wal.Recovered) (*machine.Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := d.read(name, start == 0 && name == firstDatabase)
+	m, err := d.read(name, start == 0 && name == layout.FirstDatabase)
 	if err != nil {
 		return nil, d.adviseRescue(err, log)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-// The numbers of formats (docs/format/datadir.md). Those of 0 and 1 have no formatFile.
+// The numbers of formats (docs/format/datadir.md). Those of 0 and 1 have no layout.FormatFile.
 const (
 	// Format is the newest one. From 3 on, a format has the number of the cluster's protocol level.
 	Format = int(wire.CurrentLevel)
@@ -22,9 +22,9 @@ const (
 )
 
 const (
-	maxFormat = 4 << 10 // bytes in formatFile
-	// currentPrefix comes before the name in currentFile. The releases of the formats 0 and 1 do
-	// not read formatFile, but they refuse such a name, and print it.
+	maxFormat = 4 << 10 // bytes in layout.FormatFile
+	// currentPrefix comes before the name in layout.CurrentFile. The releases of the formats 0
+	// and 1 do not read layout.FormatFile, but they refuse such a name, and print it.
 	currentPrefix = "for a newer cairn: "
 	// snapNote is in a file in the place of etcd's directory member/snap. An etcd makes this
 	// directory before it opens anything, and ends if it cannot.
@@ -49,7 +49,7 @@ func (d Dir) ScanKnown() (Scanned, error) {
 
 // scanAround is ScanKnown for a path that may also be a log or a database in a data directory.
 func scanAround(path string) (Scanned, error) {
-	if home := filepath.Dir(filepath.Clean(path)); filepath.Base(home) == memberDir {
+	if home := filepath.Dir(filepath.Clean(path)); filepath.Base(home) == layout.MemberDir {
 		if _, err := readFormat(vfs.OS(), home); err != nil {
 			return Scanned{}, err
 		}
@@ -57,9 +57,9 @@ func scanAround(path string) (Scanned, error) {
 	return Dir{Path: path}.ScanKnown()
 }
 
-// readFormat returns the number in the first line of formatFile, 0 if there is no such file.
+// readFormat returns the number in the first line of layout.FormatFile, 0 if there is no such file.
 func readFormat(fs vfs.FS, dir string) (int, error) {
-	path := filepath.Join(dir, formatFile)
+	path := filepath.Join(dir, layout.FormatFile)
 	b, err := vfs.ReadFile(fs, path, maxFormat)
 	if vfs.IsAbsent(err) {
 		return 0, nil
@@ -89,14 +89,14 @@ func (d Scanned) RaiseFormat(level wire.Level) error { return stamp(d.fs(), d.Ho
 func stamp(fs vfs.FS, home string, format int) error {
 	n, err := readFormat(fs, home)
 	if err == nil && n < format {
-		err = vfs.ReplaceFile(fs, filepath.Join(home, formatFile), fmt.Appendln(nil, format))
+		err = vfs.ReplaceFile(fs, filepath.Join(home, layout.FormatFile), fmt.Appendln(nil, format))
 	}
 	if err != nil {
 		return err
 	}
 	name, prefixed, err := readCurrent(fs, home)
 	if err == nil && !prefixed {
-		err = vfs.ReplaceFile(fs, filepath.Join(home, currentFile), currentContent(name))
+		err = vfs.ReplaceFile(fs, filepath.Join(home, layout.CurrentFile), currentContent(name))
 	}
 	if err == nil {
 		err = keepEtcdOut(fs, home)

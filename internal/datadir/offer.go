@@ -128,8 +128,9 @@ func (d Scanned) dropOffer() error {
 	}
 	// The format outlasts the mark. An earlier release would start beside the mark, and leave it
 	// there, and the next upgrade would delete the data of that member.
-	for _, keep := range [][]string{{offerFile, formatFile}, {formatFile}, nil} {
-		if err := d.emptyDir(d.Home, append(keep, memberDir+tmpSuffix)...); err != nil {
+	for _, keep := range [][]string{{offerFile, layout.FormatFile}, {layout.FormatFile}, nil} {
+		unfinished := layout.MemberDir + layout.TmpSuffix
+		if err := d.emptyDir(d.Home, append(keep, unfinished)...); err != nil {
 			return err
 		}
 	}

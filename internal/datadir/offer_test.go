@@ -29,7 +29,7 @@ func TestOnlyAnOfferIsDropped(t *testing.T) {
 		Members: []cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{"u"}}}}
 	d := Dir{Path: t.TempDir(), WALPath: filepath.Join(t.TempDir(), "log")}
 	require.NoError(t, os.Mkdir(d.WALPath, 0o700))
-	require.NoError(t, os.MkdirAll(filepath.Join(d.now().Home, firstDatabase), 0o700))
+	require.NoError(t, os.MkdirAll(filepath.Join(d.now().Home, layout.FirstDatabase), 0o700))
 	head := fmt.Sprintf("cairn offer 1 %q\n", d.WALPath)
 	require.NoError(t, d.now().saveOffer(d.now().Home, want))
 	saved, err := os.ReadFile(d.now().offerPath())
@@ -98,7 +98,7 @@ func TestAnOfferTakesNoUsedLogBehindALink(t *testing.T) {
 
 func TestADamagedBackupReplacesNoOffer(t *testing.T) {
 	d := Dir{Path: t.TempDir()}
-	require.NoError(t, os.MkdirAll(filepath.Join(d.now().Home, firstDatabase), 0o700))
+	require.NoError(t, os.MkdirAll(filepath.Join(d.now().Home, layout.FirstDatabase), 0o700))
 	require.NoError(t, d.now().saveOffer(d.now().Home, cluster.Offer{Cluster: 7, Me: 1}))
 	damaged := filepath.Join(t.TempDir(), "backup.db")
 	require.NoError(t, os.WriteFile(damaged, []byte("half a download"), 0o600))
@@ -144,7 +144,7 @@ func TestAnArchiveReplacesAnOfferOnlyAfterItWasRead(t *testing.T) {
 // memberWith returns a directory in memory with one file and a database.
 func memberWith(t *testing.T, name, content string) Dir {
 	d := Dir{FS: vfstest.NewMemory(), Path: "/data"}
-	require.NoError(t, MakeDir(d.FS, filepath.Join(d.now().Home, firstDatabase)))
+	require.NoError(t, MakeDir(d.FS, filepath.Join(d.now().Home, layout.FirstDatabase)))
 	require.NoError(t, stamp(d.fs(), d.now().Home, Format))
 	require.NoError(t, d.putMemberFile(name, content))
 	return d

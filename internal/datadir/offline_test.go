@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/engine/pebble"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -15,7 +16,7 @@ import (
 // With --wal-dir, the command has no log that would show that the manifest has lost its end.
 func TestDefragmentWithoutTheLogKeepsUnknownTables(t *testing.T) {
 	d := Dir{Path: t.TempDir()}
-	path := filepath.Join(d.Path, memberDir, firstDatabase)
+	path := filepath.Join(d.Path, layout.MemberDir, layout.FirstDatabase)
 	eng, err := pebble.Open(vfs.OS(), path, pebble.Options{})
 	require.NoError(t, err)
 	b := eng.NewBatch()

@@ -41,7 +41,8 @@ func (d Dir) emptyDir(dir string, keep ...string) error {
 	}
 	p := d.probe()
 	names = slices.DeleteFunc(names, func(n string) bool {
-		return n == lostAndFound || slices.Contains(keep, n) || p.IsVolume(filepath.Join(dir, n))
+		return n == layout.LostAndFound || slices.Contains(keep, n) ||
+			p.IsVolume(filepath.Join(dir, n))
 	})
 	if err := p.Err(); err != nil {
 		return err
@@ -99,14 +100,14 @@ func (s *Start) markTaken(snap string) {
 // warnOfOtherDisks tells of volumes that do not get the data that the operator expects there.
 func (s *Start) warnOfOtherDisks() error {
 	p, home := s.dir.probe(), s.dir.Home
-	for _, n := range []string{"snap", firstDatabase} {
+	for _, n := range []string{"snap", layout.FirstDatabase} {
 		if dir := filepath.Join(home, n); p.IsVolume(dir) {
 			s.warn("%s is a link or a mount point, but cairn makes its databases in %s, also "+
 				"when it gets a snapshot: put the volume at %[2]s instead", dir, home)
 		}
 	}
 	// The releases up to 0.4.0 have moved a link aside together with the files of the etcd.
-	old := filepath.Join(home, etcdAside)
+	old := filepath.Join(home, layout.EtcdAside)
 	for _, n := range []string{"", "snap", "wal"} {
 		link := filepath.Join(old, n)
 		to := p.Place(link).Link

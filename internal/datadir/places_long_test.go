@@ -102,7 +102,7 @@ func TestRestoreInPlaceSurvivesACrash(t *testing.T) {
 				r.Offer = offer
 				fs, _ := withBackup(t)
 				for _, point := range m.points {
-					require.NoError(t, MakeDir(fs, point+"/"+lostAndFound))
+					require.NoError(t, MakeDir(fs, point+"/"+layout.LostAndFound))
 				}
 				for files, fs := range crashStates(t, fs, func(fs vfs.FS) {
 					d.FS = volumes{fs, m.points}
@@ -131,7 +131,7 @@ func TestRestoreInPlaceSurvivesACrash(t *testing.T) {
 					require.NoError(t, Verify(io.Discard, d), files)
 					require.Equal(t, 30, running(t, d).KV.Keys(), files)
 					for _, point := range m.points {
-						require.True(t, isDir(fs, point+"/"+lostAndFound), files)
+						require.True(t, isDir(fs, point+"/"+layout.LostAndFound), files)
 					}
 				}
 			})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 )
@@ -41,7 +42,7 @@ func TestFilesBehindARelativeLinkGetTheMark(t *testing.T) {
 	require.NoError(t, d.now().Create())
 	require.NoError(t, MakeDir(d.FS, root+"/volume/snap"))
 	require.NoError(t, vfs.WriteFile(d.FS, root+"/volume/snap/db", nil))
-	require.NoError(t, os.Symlink("../volume", d.now().Home+"/"+etcdAside))
+	require.NoError(t, os.Symlink("../volume", d.now().Home+"/"+layout.EtcdAside))
 	require.NoError(t, (&Start{dir: d.now()}).warnOfOtherDisks())
 	require.FileExists(t, root+"/volume/snap/"+takenMark)
 }

@@ -6,13 +6,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 )
 
 func TestARemovalIsStoredInVersion1(t *testing.T) {
 	fixture, err := os.ReadFile("testdata/removed-1")
 	require.NoError(t, err)
 	d := Dir{Path: t.TempDir()}.now()
-	require.NoError(t, os.Mkdir(filepath.Join(d.Path, memberDir), 0o700))
+	require.NoError(t, os.Mkdir(filepath.Join(d.Path, layout.MemberDir), 0o700))
 	want := Removal{Member: 0xa95f55332dc2fccd, History: 0x5f3a09c1d2e47b68}
 	require.NoError(t, d.SaveRemoval(want))
 	saved, err := os.ReadFile(d.RemovalPath())

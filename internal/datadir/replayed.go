@@ -36,7 +36,7 @@ func (r *restore) clearUnfinished() error {
 	case r.Resume && hasBase:
 		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, ResumeBase)
 	case r.Resume:
-		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, firstDatabase)
+		return removeAllBut(r.fs, dir, restoreLock, ResumeFile, layout.FirstDatabase)
 	}
 	return r.dir.RefuseStandby()
 }

@@ -123,7 +123,7 @@ func (r *restore) fromFile(ctx context.Context) (err error) {
 			err)
 	}
 	if snap := filepath.Dir(r.File); err != nil && filepath.Base(snap) == "snap" &&
-		r.dir.probe().Exists(filepath.Join(filepath.Dir(snap), formatFile)) {
+		r.dir.probe().Exists(filepath.Join(filepath.Dir(snap), layout.FormatFile)) {
 		return fmt.Errorf("%w: a cairn has no such file. Name its data directory instead", err)
 	}
 	if err != nil {
@@ -275,7 +275,7 @@ func (r *restore) removeFiles() error {
 
 // write makes the database and the log.
 func (r *restore) write(fill func(engine.Engine) error) error {
-	eng, err := pebble.Open(r.fs, filepath.Join(r.dir.Staging.Path, firstDatabase),
+	eng, err := pebble.Open(r.fs, filepath.Join(r.dir.Staging.Path, layout.FirstDatabase),
 		pebble.Options{})
 	if err != nil {
 		return err

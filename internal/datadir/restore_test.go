@@ -95,7 +95,7 @@ func TestEachMemberRestoresTheSame(t *testing.T) {
 		names, err := fs.List("/x/y/data/member")
 		require.NoError(t, err)
 		require.NotContains(t, names, restoreLock)
-		require.NotContains(t, names, placeFile)
+		require.NotContains(t, names, layout.PlaceFile)
 
 		var out bytes.Buffer
 		require.NoError(t, Verify(&out, d), out.String())

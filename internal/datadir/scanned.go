@@ -6,24 +6,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/datadir/layout"
 )
 
-// Short forms of the names that package layout explains.
-const (
-	memberDir      = layout.MemberDir
-	takenDir       = layout.TakenDir
-	readyDir       = layout.ReadyDir
-	etcdAside      = layout.EtcdAside
-	lostAndFound   = layout.LostAndFound
-	firstDatabase  = layout.FirstDatabase
-	databasePrefix = layout.DatabasePrefix
-	currentFile    = layout.CurrentFile
-	formatFile     = layout.FormatFile
-	originFile     = layout.OriginFile
-	guardFile      = layout.GuardFile
-	placeFile      = layout.PlaceFile
-	tmpSuffix      = layout.TmpSuffix
-	oldSuffix      = layout.OldSuffix
-)
-
 // Scanned is a data directory together with its state at one moment. Scan it again after taking a
 // lock, and after a change of its names.
 type Scanned struct {

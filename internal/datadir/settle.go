@@ -24,7 +24,7 @@ func (d Scanned) settle() error {
 			return err
 		}
 	}
-	if err := moveAside(fs, d.etcdMember(), filepath.Join(home, etcdAside)); err != nil {
+	if err := moveAside(fs, d.etcdMember(), filepath.Join(home, layout.EtcdAside)); err != nil {
 		return err
 	}
 	if !inside {
@@ -37,7 +37,7 @@ func (d Scanned) settle() error {
 
 // moveLog moves a log by way of a copy: a link may lead to another file system.
 func moveLog(fs vfs.FS, from, to string) error {
-	tmp := to + tmpSuffix
+	tmp := to + layout.TmpSuffix
 	if err := MakeDir(fs, tmp); err != nil {
 		return err
 	}
@@ -96,11 +96,12 @@ func (d Dir) guard() error {
 	}
 	const text = "A cairn takes over the data of the etcd in this directory. This directory\n" +
 		"\"proxy\" keeps the etcd from starting on its old data. Start the cairn again.\n"
-	tmp := d.proxy() + tmpSuffix
+	tmp := d.proxy() + layout.TmpSuffix
 	if err := MakeDir(d.fs(), tmp); err != nil {
 		return err
 	}
-	if err := vfs.WriteFile(d.fs(), filepath.Join(tmp, guardFile), []byte(text)); err != nil {
+	guard := filepath.Join(tmp, layout.GuardFile)
+	if err := vfs.WriteFile(d.fs(), guard, []byte(text)); err != nil {
 		return err
 	}
 	if err := vfs.SyncDir(d.fs(), tmp); err != nil {
@@ -111,9 +112,9 @@ func (d Dir) guard() error {
 
 // unguard undoes guard. The name goes first: without its note the directory is that of a proxy.
 func (d Dir) unguard() error {
-	fs, tmp := d.fs(), d.proxy()+tmpSuffix
+	fs, tmp := d.fs(), d.proxy()+layout.TmpSuffix
 	p := d.probe()
-	left, guarded := p.Exists(tmp), p.Exists(filepath.Join(d.proxy(), guardFile))
+	left, guarded := p.Exists(tmp), p.Exists(filepath.Join(d.proxy(), layout.GuardFile))
 	if err := p.Err(); err != nil {
 		return err
 	}

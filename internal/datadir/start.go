@@ -107,7 +107,7 @@ func (s *Start) examine(ctx context.Context, o TakeOver) (err error) {
 			d, err = d.in(s.takeover.home()).Scan()
 		}
 	case restoredData:
-		if d, err = d.in(memberDir).Scan(); err == nil {
+		if d, err = d.in(layout.MemberDir).Scan(); err == nil {
 			s.Log, err = d.logForStart()
 		}
 	default:
@@ -219,7 +219,8 @@ func (s *Start) Commit() (err error) {
 func (d Scanned) dropEmptied() error {
 	for _, left := range []string{d.Staging.Path, d.ready()} {
 		p := d.probe()
-		emptied := d.HasDatabase && p.Exists(left) && !p.Exists(filepath.Join(left, firstDatabase))
+		emptied := d.HasDatabase && p.Exists(left) &&
+			!p.Exists(filepath.Join(left, layout.FirstDatabase))
 		err := p.Err()
 		if err == nil && emptied {
 			err = d.fs().RemoveAll(left)
@@ -265,7 +266,7 @@ func (s *Start) settle() error {
 			"to wipe the member, delete it again", to, from)
 	case s.Taken == nil:
 		s.warn("moved the data of this member from %s to %s, and what was there to %s",
-			from, to, filepath.Join(to, etcdAside))
+			from, to, filepath.Join(to, layout.EtcdAside))
 	}
 	return nil
 }

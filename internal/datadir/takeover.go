@@ -10,6 +10,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/state/auth"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -23,7 +24,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 )
 
-const maxOrigin = 64 << 10 // bytes in originFile
+const maxOrigin = 64 << 10 // bytes in layout.OriginFile
 
 // The values of TakeOver.Choice: what to do if a directory has two versions of the data.
 const (
@@ -79,9 +80,9 @@ type takeover struct {
 func (t *takeover) home() string {
 	if t.inPlace {
 		// The new log has the name cairn.tmp, and --wal-dir may be member/ itself.
-		return filepath.Join(memberDir, readyDir+tmpSuffix)
+		return filepath.Join(layout.MemberDir, layout.ReadyDir+layout.TmpSuffix)
 	}
-	return takenDir + tmpSuffix
+	return layout.TakenDir + layout.TmpSuffix
 }
 
 func (t *takeover) tmp() string { return filepath.Join(t.dir.Path, t.home()) }
@@ -93,7 +94,7 @@ func (t *takeover) convert(ctx context.Context) (*wal.Recovered, error) {
 	}
 	p := t.dir.probe()
 	t.inPlace = t.dir.memberKeepsName(p)
-	other := filepath.Join(t.dir.Path, takenDir)
+	other := filepath.Join(t.dir.Path, layout.TakenDir)
 	occupied := !t.inPlace && !t.dir.Taken && p.Exists(other)
 	if err := p.Err(); err != nil {
 		return nil, err
@@ -237,7 +238,7 @@ func restricted(eng engine.Engine) (bool, error) {
 
 // write makes the database.
 func (t *takeover) write(ctx context.Context) error {
-	eng, err := pebble.Open(t.fs, filepath.Join(t.tmp(), firstDatabase), pebble.Options{})
+	eng, err := pebble.Open(t.fs, filepath.Join(t.tmp(), layout.FirstDatabase), pebble.Options{})
 	if err != nil {
 		return err
 	}
@@ -381,7 +382,7 @@ func (t *takeover) writeLog() error {
 	s := &t.state
 	dir := filepath.Join(t.tmp(), "wal")
 	if t.dir.WALPath != "" || t.inPlace {
-		dir = t.outside(tmpSuffix)
+		dir = t.outside(layout.TmpSuffix)
 		if err := t.fs.RemoveAll(dir); err != nil {
 			return err
 		}

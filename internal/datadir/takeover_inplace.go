@@ -15,7 +15,7 @@ import (
 // decides: that of the etcd's snap/ into cairn.new/etcd.old. Before it, the etcd's data are whole,
 // and a start converts them again. After it, a start does the remaining steps.
 
-func (d Dir) ready() string { return filepath.Join(d.etcdMember(), readyDir) }
+func (d Dir) ready() string { return filepath.Join(d.etcdMember(), layout.ReadyDir) }
 
 // getReady does the steps before the decision, while the etcd's database is locked.
 func (t *takeover) getReady() error {
@@ -40,7 +40,7 @@ func (t *takeover) getReady() error {
 	if err := fs.RemoveAll(d.ready()); err != nil {
 		return err
 	}
-	if err := MakeDir(fs, filepath.Join(t.tmp(), etcdAside)); err != nil {
+	if err := MakeDir(fs, filepath.Join(t.tmp(), layout.EtcdAside)); err != nil {
 		return err
 	}
 	return vfs.Rename(fs, t.tmp(), d.ready())
@@ -48,7 +48,7 @@ func (t *takeover) getReady() error {
 
 // switchInPlace decides. The etcd's database must be closed: Windows cannot move it otherwise.
 func (d Dir) switchInPlace() error {
-	err := vfs.Rename(d.fs(), d.etcdSnap(), filepath.Join(d.ready(), etcdAside, "snap"))
+	err := vfs.Rename(d.fs(), d.etcdSnap(), filepath.Join(d.ready(), layout.EtcdAside, "snap"))
 	if err != nil {
 		return err
 	}
@@ -64,16 +64,16 @@ func (d Dir) switchInPlace() error {
 func (d Scanned) retireInPlace() error {
 	fs, home := d.fs(), d.etcdMember()
 	p := d.probe()
-	if !d.HasDatabase && !p.Exists(filepath.Join(home, formatFile)) {
+	if !d.HasDatabase && !p.Exists(filepath.Join(home, layout.FormatFile)) {
 		return p.Err()
 	}
 	names := slices.DeleteFunc(p.List(home), func(n string) bool {
 		path := filepath.Join(home, n)
-		return n == "snap" || n == formatFile || n == lostAndFound || isSegment(n) ||
-			strings.HasPrefix(n, takenDir+".") || layout.Contains(path, d.etcdLog()) ||
+		return n == "snap" || n == layout.FormatFile || n == layout.LostAndFound || isSegment(n) ||
+			strings.HasPrefix(n, layout.TakenDir+".") || layout.Contains(path, d.etcdLog()) ||
 			p.Place(path).Mount != ""
 	})
-	old := freeName(p, filepath.Join(home, takenDir+oldSuffix))
+	old := freeName(p, filepath.Join(home, layout.TakenDir+layout.OldSuffix))
 	if err := p.Err(); err != nil {
 		return err
 	}
@@ -85,13 +85,14 @@ func (d Scanned) retireInPlace() error {
 			return err
 		}
 	}
-	return moveAside(fs, filepath.Join(home, formatFile), filepath.Join(old, formatFile))
+	return moveAside(fs, filepath.Join(home, layout.FormatFile),
+		filepath.Join(old, layout.FormatFile))
 }
 
 // finishSwitch does the steps after the decision. Each of them can be repeated.
 func (d Scanned) finishSwitch() error {
 	fs, home, ready := d.fs(), d.etcdMember(), d.ready()
-	waits, err := layout.Exists(fs, filepath.Join(ready, firstDatabase))
+	waits, err := layout.Exists(fs, filepath.Join(ready, layout.FirstDatabase))
 	if err != nil {
 		return err
 	}
@@ -106,7 +107,7 @@ func (d Scanned) finishSwitch() error {
 	if err := d.switchLog(); err != nil {
 		return err
 	}
-	for _, n := range []string{firstDatabase, originFile, etcdAside} {
+	for _, n := range []string{layout.FirstDatabase, layout.OriginFile, layout.EtcdAside} {
 		if err := moveAside(fs, filepath.Join(ready, n), filepath.Join(home, n)); err != nil {
 			return err
 		}
@@ -118,7 +119,7 @@ func (d Scanned) finishSwitch() error {
 // disk: in etcd.old if that is the same disk, and otherwise under another name.
 func (d Dir) switchLog() error {
 	fs, dir := d.fs(), d.etcdLog()
-	staged := filepath.Join(dir, takenDir+tmpSuffix)
+	staged := filepath.Join(dir, layout.TakenDir+layout.TmpSuffix)
 	p := d.probe()
 	hasStaged, hasPlaced, volume := p.HasLog(staged), p.HasLog(dir), p.IsVolume(dir)
 	if err := p.Err(); err != nil {
@@ -130,13 +131,13 @@ func (d Dir) switchLog() error {
 	}
 	if hasStaged {
 		// A start would use the log of an earlier take-over if the segments were ever deleted.
-		earlier := filepath.Join(dir, takenDir)
-		err := moveAside(fs, earlier, earlier+oldSuffix)
+		earlier := filepath.Join(dir, layout.TakenDir)
+		err := moveAside(fs, earlier, earlier+layout.OldSuffix)
 		if err != nil {
 			return err
 		}
 		if rel, _ := layout.Within(d.etcdMember(), dir); rel == "wal" && !volume {
-			err = moveSegments(fs, dir, filepath.Join(d.ready(), etcdAside, rel))
+			err = moveSegments(fs, dir, filepath.Join(d.ready(), layout.EtcdAside, rel))
 		} else {
 			err = hideSegments(fs, dir)
 		}

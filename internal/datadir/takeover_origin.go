@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
-// origin is the content of originFile.
+// origin is the content of layout.OriginFile.
 type origin struct {
 	// Schema is the version of the etcd's database, as etcd names it.
 	Schema string `json:"schema"`
@@ -34,7 +35,7 @@ func (e *Etcd) acceptChanges() error {
 }
 
 func readOrigin(fs vfs.FS, dir string) (o origin, err error) {
-	path := filepath.Join(dir, originFile)
+	path := filepath.Join(dir, layout.OriginFile)
 	b, err := vfs.ReadFile(fs, path, maxOrigin)
 	if err != nil {
 		return o, err
@@ -50,5 +51,5 @@ func writeOrigin(fs vfs.FS, dir string, o origin) error {
 	if err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(fs, filepath.Join(dir, originFile), append(b, '\n'))
+	return vfs.ReplaceFile(fs, filepath.Join(dir, layout.OriginFile), append(b, '\n'))
 }

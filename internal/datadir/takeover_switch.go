@@ -3,6 +3,7 @@ package datadir
 import (
 	"path/filepath"
 
+	"github.com/cairn-kv/cairn/internal/datadir/layout"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
 
@@ -26,23 +27,23 @@ func (t *takeover) commit() error {
 	}
 	if t.dir.WALPath != "" {
 		// A log in this place may belong to a member/ that the operator has moved away.
-		if err := moveAside(t.fs, t.outside(""), t.outside(oldSuffix)); err != nil {
+		if err := moveAside(t.fs, t.outside(""), t.outside(layout.OldSuffix)); err != nil {
 			return err
 		}
-		if err := vfs.Rename(t.fs, t.outside(tmpSuffix), t.outside("")); err != nil {
+		if err := vfs.Rename(t.fs, t.outside(layout.TmpSuffix), t.outside("")); err != nil {
 			return err
 		}
 	}
-	return vfs.Rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, takenDir))
+	return vfs.Rename(t.fs, t.tmp(), filepath.Join(t.dir.Path, layout.TakenDir))
 }
 
 // outside is the directory of a new log that stays in the directory of the etcd's log.
 func (t *takeover) outside(suffix string) string {
-	return filepath.Join(t.dir.etcdLog(), takenDir+suffix)
+	return filepath.Join(t.dir.etcdLog(), layout.TakenDir+suffix)
 }
 
-// retire moves a member in takenDir away, because the operator has chosen Again.
+// retire moves a member in layout.TakenDir away, because the operator has chosen Again.
 func (d Dir) retire() error {
-	dir := filepath.Join(d.Path, takenDir)
-	return moveAside(d.fs(), dir, dir+oldSuffix)
+	dir := filepath.Join(d.Path, layout.TakenDir)
+	return moveAside(d.fs(), dir, dir+layout.OldSuffix)
 }

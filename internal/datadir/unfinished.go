@@ -66,7 +66,7 @@ func (d Scanned) placeLog(entries []*raftpb.Entry) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	file := filepath.Join(d.Staging.Path, placeFile)
+	file := filepath.Join(d.Staging.Path, layout.PlaceFile)
 	if err := vfs.WriteFile(d.fs(), file, []byte(place)); err != nil {
 		return "", err
 	}
@@ -94,7 +94,7 @@ func (d Scanned) dropLog() error {
 }
 
 // smallFiles are what moveUp moves before the database.
-var smallFiles = []string{formatFile, currentFile, offerFile}
+var smallFiles = []string{layout.FormatFile, layout.CurrentFile, offerFile}
 
 // dropPlaced deletes what an unfinished member has at its final place already.
 func (d Scanned) dropPlaced() error {
@@ -137,8 +137,8 @@ func (d Scanned) moveUp() (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if slices.Contains(names, firstDatabase) {
-		database = firstDatabase
+	if slices.Contains(names, layout.FirstDatabase) {
+		database = layout.FirstDatabase
 		for _, n := range smallFiles {
 			if from := filepath.Join(tmp, n); slices.Contains(names, n) {
 				if err := vfs.Rename(fs, from, filepath.Join(d.Home, n)); err != nil {
@@ -179,7 +179,7 @@ func (d Scanned) finish() (done bool, err error) {
 	if err := vfs.SyncDir(d.fs(), d.Path); err != nil {
 		return true, err
 	}
-	for _, n := range []string{placeFile, restoreLock, ResumeFile} {
+	for _, n := range []string{layout.PlaceFile, restoreLock, ResumeFile} {
 		err := d.fs().Remove(filepath.Join(d.Home, n))
 		if err != nil && !vfs.IsNotExist(err) {
 			return true, err
