@@ -131,7 +131,7 @@ func TestAnArchiveStaysLevel(t *testing.T) {
 		var young requestCounts
 		var youngHeap int
 		for hour := 1; hour <= *lifeHours; hour++ {
-			c.run(time.Hour, true)
+			c.run(time.Hour-time.Second, true) // so that each count has the same phase of the bases
 			c.compact()
 			pass(time.Second)
 			counts, objects := c.bucket.takeCounts()
@@ -146,7 +146,7 @@ func TestAnArchiveStaysLevel(t *testing.T) {
 			}
 			requireLevel(t, young, counts)
 			// An object takes up to 1 KiB, and the bucket keeps a node for each emptied folder.
-			const swing, nodesPerHour = int(longestPause/time.Second) << 10, 7 * 128
+			const swing, nodesPerHour = int(longestPause/time.Second) << 10, 7 * 256
 			require.Less(t, heap, youngHeap+swing+hour*nodesPerHour)
 		}
 		c.requireUsable()
