@@ -16,7 +16,7 @@ import (
 
 const (
 	journalFormat = 1
-	// journalSlack is the number of lines by which a journal grows at least before it is rewritten.
+	// A journal is rewritten when it has journalSlack lines more than three for each needed moment.
 	journalSlack = 1000
 	// restorableStep keeps an idle member from writing a line each second.
 	restorableStep = 10 * time.Second
@@ -51,7 +51,7 @@ type journal struct {
 	path       string // empty for no file
 	restorable time.Time
 	saved      uint64 // index of the last moment in the file
-	room       int    // lines until the next rewrite
+	lines      int    // in the file; 0 if it has to be rewritten
 }
 
 func replaceFile(path string, data []byte) error {
@@ -79,10 +79,9 @@ func (j *journal) save(ms *moments, archived uint64, restorable time.Time) error
 	}
 	first, list, write := journalLine{Restorable: restorable}, ms.since(j.saved+1), appendFile
 	switch {
-	case j.room <= 0:
+	case j.lines == 0 || j.lines > journalSlack+3*ms.countAfter(archived):
 		first.Format, write = journalFormat, replaceFile
-		list = ms.needed(archived)
-		j.room = journalSlack + 2*len(list)
+		list, j.lines = ms.needed(archived), 0
 	case len(list) == 0 && restorable.Sub(j.restorable) < restorableStep:
 		return nil
 	}
@@ -90,10 +89,10 @@ func (j *journal) save(ms *moments, archived uint64, restorable time.Time) error
 	for _, n := range list {
 		lines, j.saved = journalLine{Moment: &n}.appendTo(lines), n.Index
 	}
-	j.restorable, j.room = restorable, j.room-1-len(list)
+	j.restorable, j.lines = restorable, j.lines+1+len(list)
 	err := write(j.path, lines)
 	if err != nil {
-		j.room = 0
+		j.lines = 0
 	}
 	return err
 }

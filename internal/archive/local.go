@@ -139,6 +139,10 @@ func (l *Local) Note(ctx context.Context) {
 		began = time.Time{}
 	}
 	l.times.note(func() int64 { return l.member.View().KV.Rev() }, began)
+	// The times end where both the files and the database end, as they do after a restart.
+	if saved := l.oldestSaved.Load(); saved > 0 {
+		l.times.forgetBefore(min(saved, l.member.View().KV.CompactRev()))
+	}
 }
 
 // TimeOf returns the Unix milliseconds of a revision that the member has, or 0 if they are not

@@ -73,6 +73,13 @@ func (ms *moments) find(index uint64) int {
 	return sort.Search(len(ms.list), func(i int) bool { return ms.list[i].Index >= index })
 }
 
+// countAfter returns the number of the moments behind an entry.
+func (ms *moments) countAfter(index uint64) int {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return len(ms.list) - ms.find(index+1)
+}
+
 // since returns the moments from an index on.
 func (ms *moments) since(index uint64) []noted {
 	ms.mu.Lock()

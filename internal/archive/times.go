@@ -77,6 +77,15 @@ func (t *times) forget() {
 	t.list, t.current = nil, 0
 }
 
+// forgetBefore keeps the period of a revision, and the one before it, as between does.
+func (t *times) forgetBefore(revision int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if i := t.find(revision); i > 0 {
+		t.list = t.list[t.find(t.list[i-1].Last):]
+	}
+}
+
 // between returns the periods that end from one revision to before another, and the one before.
 func (t *times) between(first, end int64) []period {
 	t.mu.Lock()
