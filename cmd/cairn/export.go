@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/cairn-kv/cairn"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	forpeople "github.com/cairn-kv/cairn/internal/base/words" // this package has a type words
 )
 
 const exportUsage = `usage: cairn export --etcd-dir DIR [flags]
@@ -74,6 +74,6 @@ func export(args []string, stdout, stderr io.Writer) int {
 		"flags of this member.\n", done.Revision, done.Keys, done.Version, flags)
 	fmt.Fprintf(stdout, "etcd does not compress, so its database has %s. Give it "+
 		"--quota-backend-bytes %d, unless its quota is higher (2 GiB by default).\n",
-		layout.Size(done.Size), done.QuotaBytes)
+		forpeople.Size(done.Size), done.QuotaBytes)
 	return 0
 }

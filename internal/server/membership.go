@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/admin"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
@@ -111,7 +111,7 @@ func (s *Server) witnesses(of cluster.ID) host.Witnesses {
 func withReplacement(c *config.Config, err error) error {
 	var id, why, otherwise string
 	if _, ok := errors.AsType[*cluster.OtherHistoryError](err); ok {
-		id = doctor.Quote(c.Name) // the other history may know it by another ID
+		id = words.ShellWord(c.Name) // the other history may know it by another ID
 		why = "It keeps its files. They may be the only copy of these data. If the quorum has " +
 			"the right data, replace this member"
 		otherwise = "If this member has the right data, stop the others, and see \"Members have " +
@@ -137,7 +137,7 @@ func withReplacement(c *config.Config, err error) error {
 		"    cairn ctl --endpoints OTHER-MEMBER member replace %s %s --peer-urls %s\n\n"+
 		"Then move the files in %s to a safe place, and start with the settings that the command "+
 		"prints (--initial-cluster-state=existing).\n%s",
-		err, why, id, doctor.Quote(c.Name), doctor.Quote(urls), dirs, otherwise)
+		err, why, id, words.ShellWord(c.Name), words.ShellWord(urls), dirs, otherwise)
 }
 
 // forcesNewCluster reports whether this start has to remove all other members.

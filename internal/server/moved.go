@@ -8,6 +8,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
@@ -48,7 +49,7 @@ func (s *Server) checkAddress(ctx context.Context, move *doctor.Move) {
 		s.log.Warn("this member has moved: update its peer URLs in the list of members",
 			"listed", move.Listed, "actual", move.Actual,
 			"command", move.Command(me.String())+" --endpoints "+
-				doctor.Quote(s.cfg.AdvertiseClientURLs[0].String()))
+				words.ShellWord(s.cfg.AdvertiseClientURLs[0].String()))
 	}
 }
 

@@ -3,6 +3,8 @@ package doctor
 import (
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 const disarm = "cairn alarm disarm"
@@ -52,11 +54,11 @@ func (j *judge) corrupt(f *Finding, member string) {
 	f.Member, j.hindered[member] = member, true
 	f.What = "its data are damaged, or differ from those of the others: " + f.What
 	f.Advice = "check its disk, and heal it: that copies the data of another member"
-	f.Commands = []string{"cairn member heal --endpoints " + Quote(j.endpoint(member))}
+	f.Commands = []string{"cairn member heal --endpoints " + words.ShellWord(j.endpoint(member))}
 	if len(j.members) == 1 {
 		f.Advice = "do not stop it: its memory may have the last readable copy of the data. " +
 			"Save the keys on another disk first, then rescue it (docs/guide/damaged-data.md)"
-		f.Commands = []string{"cairn dump '' --endpoints " + Quote(j.endpoint(member)) +
+		f.Commands = []string{"cairn dump '' --endpoints " + words.ShellWord(j.endpoint(member)) +
 			" > rescued.jsonl"}
 		f.Values["alone"] = "true"
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // archiveLimit is the delay, in seconds, from which on the archive is late.
@@ -141,8 +143,8 @@ func (j *judge) archiveUpkeep(leader *Report) {
 			What:   "a restore will ask for a timeline, because this cluster does not continue " + forks,
 			Advice: "compare the timelines, and retire those whose writes nobody needs",
 			Values: values{"timelines": forks},
-			Commands: []string{"cairn archive status " + Quote(a.URL) + " --archive-key-file " +
-				Quote(a.KeyFile)},
+			Commands: []string{"cairn archive status " + words.ShellWord(a.URL) +
+				" --archive-key-file " + words.ShellWord(a.KeyFile)},
 		})
 	}
 }

@@ -73,11 +73,6 @@ func TestEachCauseGivesOneFinding(t *testing.T) {
 	}
 }
 
-func TestQuote(t *testing.T) {
-	require.Equal(t, "https://a:1", Quote("https://a:1"))
-	require.Equal(t, `'ann'\''s $files'`, Quote("ann's $files"))
-}
-
 func TestAdviceForSpaceDoesNoHarm(t *testing.T) {
 	v := healthy()
 	v[0].Report.InUse = 900

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // Move tells that a member answers at other peer URLs than the list of members has for it.
@@ -14,7 +16,8 @@ type Move struct {
 
 // Command returns the command that corrects the list.
 func (m *Move) Command(member string) string {
-	return "cairn member update " + member + " --peer-urls " + Quote(strings.Join(m.Actual, ","))
+	return "cairn member update " + member + " --peer-urls " +
+		words.ShellWord(strings.Join(m.Actual, ","))
 }
 
 // severalHistories reports members whose data do not continue each other. It names no command:

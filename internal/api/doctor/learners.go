@@ -1,6 +1,10 @@
 package doctor
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
+)
 
 // besideEtcd reports whether a member is a cairn that only follows a cluster of etcd. Its operator
 // tries cairn out, so no advice may give it a vote.
@@ -25,7 +29,7 @@ func (j *judge) damagedLearners() {
 			Advice: "the voters go on. Check its disk, and remove it. It can join again with an " +
 				"empty data directory",
 			Commands: []string{
-				"cairn member remove " + r.Member + " --endpoints " + Quote(j.voter())},
+				"cairn member remove " + r.Member + " --endpoints " + words.ShellWord(j.voter())},
 		})
 	}
 }
@@ -56,8 +60,8 @@ func (j *judge) learner(r *Report) {
 			What:   "is a learner beside etcd: it has no vote, and raises no alarm",
 			Advice: "compare it with a voter, and remove it when you have seen enough " +
 				"(docs/guide/beside-etcd.md)",
-			Commands: []string{"cairn ctl check --against " + Quote(j.endpoint(r.Member)) +
-				" --endpoints " + Quote(j.voter())},
+			Commands: []string{"cairn ctl check --against " + words.ShellWord(j.endpoint(r.Member)) +
+				" --endpoints " + words.ShellWord(j.voter())},
 		})
 	default:
 		j.add(Finding{

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // Promotion says that standbys have taken the place of the member's cluster.
@@ -18,7 +20,7 @@ func (a *Archive) PromotionAdvice() string {
 	var commands []string
 	for _, name := range a.Promotion.Rivals {
 		commands = append(commands, fmt.Sprintf("cairn archive retire %s --archive-key-file %s",
-			Quote(strings.TrimRight(a.URL, "/")+"/"+name), Quote(a.KeyFile)))
+			words.ShellWord(strings.TrimRight(a.URL, "/")+"/"+name), words.ShellWord(a.KeyFile)))
 	}
 	return "after a failover, stop this cluster, and keep its data. To go on with this cluster " +
 		"and without the writes of the standbys, stop those, or two clusters take writes. " +

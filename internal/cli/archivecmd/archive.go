@@ -16,6 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/durable"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
@@ -108,7 +109,7 @@ func Time(t time.Time) string { return t.UTC().Add(time.Second - 1).Format(time.
 
 // command returns another subcommand for a timeline, with the flags that open the archive.
 func (r run) command(name, timeline string) string {
-	return fmt.Sprintf("cairn archive %s %s%s", name, layout.ShellWord(r.archive.URLOf(timeline)),
+	return fmt.Sprintf("cairn archive %s %s%s", name, words.ShellWord(r.archive.URLOf(timeline)),
 		layout.GivenFlags(r.cmd.Flags(), "archive", "all", "force", "max-age"))
 }
 
@@ -124,7 +125,7 @@ func (r run) base() error {
 	say(r.cmd, "Waiting for the leader of %s.", t.Name)
 	b, err := r.archive.RequestBase(r.ctx, t)
 	if err == nil {
-		say(r.cmd, "The new base has %v, and %s.", b.Moment, layout.Size(b.Size))
+		say(r.cmd, "The new base has %v, and %s.", b.Moment, words.Size(b.Size))
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
@@ -94,7 +94,7 @@ func ReaderOptions(w io.Writer) (_ archive.Options, end func()) {
 	line := NewStatusLine(w, 10*time.Second)
 	return archive.Options{
 		Progress: func(step string, done, total int64) {
-			line.Set("%s: %s of %s", step, layout.Size(done), layout.Size(total))
+			line.Set("%s: %s of %s", step, words.Size(done), words.Size(total))
 		},
 		Warn: func(err error) {
 			line.Clear()

@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/console"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/clusterdir"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 // clusterSetup is one run of "cairn cluster".
@@ -163,7 +163,7 @@ func (s *clusterSetup) client(ctx context.Context, args []string) error {
 	s.line("\nCopy %s to the client. In that folder, it connects with:",
 		filepath.Dir(s.dir.ClientFiles(name).Cert))
 	s.line("  --endpoints %s --cacert ca.crt --cert client.crt --key client.key",
-		layout.ShellWord(strings.Join(endpoints, ",")))
+		words.ShellWord(strings.Join(endpoints, ",")))
 	if s.withPassword {
 		s.line("Over HTTP, it also logs in, with the content of the file %s.", clusterdir.PasswordFile)
 	} else {
@@ -195,7 +195,7 @@ func (s *clusterSetup) browser(_ context.Context, args []string) error {
 
 // word returns a path in the directory for a shell.
 func (s *clusterSetup) word(names ...string) string {
-	return layout.ShellWord(s.dir.Path(names...))
+	return words.ShellWord(s.dir.Path(names...))
 }
 
 func (s *clusterSetup) tellExpiry() {
@@ -222,5 +222,5 @@ func (s *clusterSetup) tellStart(members ...clusterdir.Member) {
 func (s *clusterSetup) tellCopy(m clusterdir.Member, pattern string) {
 	// scp wants an IPv6 address in brackets, too.
 	target := "root@" + net.JoinHostPort(m.Host, clusterdir.ConfigDir+"/")
-	s.line("  scp %s/%s %s", s.word(m.Name), pattern, layout.ShellWord(target))
+	s.line("  scp %s/%s %s", s.word(m.Name), pattern, words.ShellWord(target))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // completeCommands makes the commands of findings reach the cluster that was examined. Without
@@ -25,7 +26,7 @@ func (a *app) completeCommands(cmd *cobra.Command, visits []doctor.Visit, found 
 				continue
 			}
 			if !strings.Contains(command, " --endpoints ") {
-				command += " --endpoints " + doctor.Quote(endpoint)
+				command += " --endpoints " + words.ShellWord(endpoint)
 			}
 			f.Commands[i] = command + a.typedCredentials(cmd)
 		}
@@ -46,7 +47,7 @@ func (a *app) typedCredentials(cmd *cobra.Command) (flags string) {
 		if name == "user" && !cmd.Flag("password").Changed {
 			value, _, _ = strings.Cut(value, ":")
 		}
-		flags += " --" + name + "=" + doctor.Quote(value)
+		flags += " --" + name + "=" + words.ShellWord(value)
 	}
 	return flags
 }

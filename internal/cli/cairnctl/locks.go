@@ -18,8 +18,8 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 const mostGroups = 500 // that a member returns
@@ -40,13 +40,13 @@ var (
 		ask: inspectpb.CoordinationClient.Locks, titles: "NAME\tSTATE\tVALUE\tTOKEN",
 		cells: func(p *inspectpb.Participant) string {
 			return fmt.Sprintf("%s\t%s\t%d", strings.ToLower(p.State.String()),
-				cmp.Or(layout.Shown(p.Value), "-"), p.CreateRevision)
+				cmp.Or(words.Shown(p.Value), "-"), p.CreateRevision)
 		},
 	}
 	serviceListing = groupListing{
 		name: "services", short: "Lists services and their instances",
 		ask: inspectpb.CoordinationClient.Services, titles: "SERVICE\tADDRESS",
-		cells: func(p *inspectpb.Participant) string { return layout.Shown(p.Value) },
+		cells: func(p *inspectpb.Participant) string { return words.Shown(p.Value) },
 	}
 )
 
@@ -98,7 +98,7 @@ func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 		rows.line("%s\tLEASE\tTIME LEFT\tRENEWED BY", l.titles)
 	}
 	for _, g := range page.Groups {
-		name := layout.Shown(string(g.Name))
+		name := words.Shown(string(g.Name))
 		for _, p := range g.Participants {
 			lease := "-\t-"
 			if p.Lease != 0 {
@@ -106,10 +106,10 @@ func (l groupListing) print(t *text, page *inspectpb.GroupsPage) {
 					(time.Duration(p.Left) * time.Millisecond).Round(time.Second),
 					time.Duration(p.Ttl)*time.Second)
 			}
-			rows.line("%s\t%s\t%s\t%s", name, l.cells(p), lease, cmp.Or(layout.Shown(p.Owner), "-"))
+			rows.line("%s\t%s\t%s\t%s", name, l.cells(p), lease, cmp.Or(words.Shown(p.Owner), "-"))
 		}
 		if rest := g.Count - int64(len(g.Participants)); rest > 0 {
-			notes.line("%s has %s.", name, layout.Counted(rest, "more key"))
+			notes.line("%s has %s.", name, words.Counted(rest, "more key"))
 		}
 	}
 	if page.More {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 func (a *app) memberStatus() *cobra.Command {
@@ -101,7 +101,7 @@ func (a *app) statusLines(visits, spares []doctor.Visit, finish string) view {
 					}
 				}
 				role, behind := roleOf(r), fmt.Sprint(newest-min(newest, r.Applied))
-				data := layout.Size(r.InUse)
+				data := words.Size(r.InUse)
 				if v.Report == nil {
 					role, data, behind = "?", "?", "?"
 				}

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // An operator moves a member by editing the URLs in its cairn.yaml. Renew then changes all other
@@ -146,7 +146,7 @@ func (d *Dir) writeMoves(moves []Move) error {
 		path := d.Path(m.Name, backupFile)
 		text, err := os.ReadFile(path)
 		if err == nil {
-			line := "ETCDCTL_ENDPOINTS=" + layout.ShellWord(m.ClientURL())
+			line := "ETCDCTL_ENDPOINTS=" + words.ShellWord(m.ClientURL())
 			out[path] = backupEndpoint.ReplaceAllLiteral(text, []byte(line))
 		} else if !errors.Is(err, os.ErrNotExist) {
 			return err

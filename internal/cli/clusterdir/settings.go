@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // installed returns the path of a file on the member's machine.
@@ -93,7 +93,7 @@ func variables(prefix, endpoints, ca, cert, key string) (text []byte) {
 	for _, v := range [][2]string{
 		{"ENDPOINTS", endpoints}, {"CACERT", ca}, {"CERT", cert}, {"KEY", key},
 	} {
-		text = fmt.Appendf(text, "%sETCDCTL_%s=%s\n", prefix, v[0], layout.ShellWord(v[1]))
+		text = fmt.Appendf(text, "%sETCDCTL_%s=%s\n", prefix, v[0], words.ShellWord(v[1]))
 	}
 	return text
 }
@@ -203,9 +203,9 @@ func (d *Dir) setEndpoints(all, ofMembers []string) (changed bool, _ error) {
 		slices.Equal(spares, urlsIn(oldSpares)) {
 		return false, nil
 	}
-	lines := endpointsAre + layout.ShellWord(strings.Join(members, ","))
+	lines := endpointsAre + words.ShellWord(strings.Join(members, ","))
 	if spares != nil || oldSpares != nil { // an empty list replaces the one that a shell has
-		lines += "\n" + sparesAre + layout.ShellWord(strings.Join(spares, ","))
+		lines += "\n" + sparesAre + words.ShellWord(strings.Join(spares, ","))
 	}
 	text := endpointsLine.ReplaceAllLiteral(sparesLine.ReplaceAll(old, nil), []byte(lines))
 	return true, files{d.Path(AdminSettings): text}.replace()

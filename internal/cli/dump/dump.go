@@ -13,9 +13,9 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 )
@@ -111,7 +111,7 @@ func dump(ctx context.Context, c *client.Client, o *past.OldKeys) error {
 		return err
 	}
 	progress.Clear()
-	a.Note("Dumped %s of revision %d.", layout.Counted(out.keys, "key"), o.Revision)
+	a.Note("Dumped %s of revision %d.", words.Counted(out.keys, "key"), o.Revision)
 	if o.Prefix == "" {
 		a.Note("A dump has no keys of the v2 API. `cairn backup` saves them, too.")
 	}
@@ -122,7 +122,7 @@ func dump(ctx context.Context, c *client.Client, o *past.OldKeys) error {
 func noteLeases(a *command.App, keys int64) {
 	if keys > 0 {
 		a.Note("%s had a lease. A loaded key has none, and does not expire. "+
-			"`cairn load --skip-leased` leaves such keys out.", layout.Counted(keys, "key"))
+			"`cairn load --skip-leased` leaves such keys out.", words.Counted(keys, "key"))
 	}
 }
 
@@ -221,9 +221,9 @@ func load(
 	if err != nil {
 		return err
 	}
-	a.Say("Loaded %s.", layout.Counted(done.Written, "key"))
+	a.Say("Loaded %s.", words.Counted(done.Written, "key"))
 	if done.Conflicts > 0 {
-		a.Say("Left alone: %s (--overwrite replaces them).", layout.Counted(done.Conflicts, "existing key"))
+		a.Say("Left alone: %s (--overwrite replaces them).", words.Counted(done.Conflicts, "existing key"))
 	}
 	noteLosses(a, file)
 	return nil
@@ -245,16 +245,16 @@ func noteLosses(a *command.App, file *dumpReader) {
 	if !file.skipLeased {
 		noteLeases(a, file.leased)
 	} else {
-		a.Say("Left out: %s with a lease.", layout.Counted(file.leased, "key"))
+		a.Say("Left out: %s with a lease.", words.Counted(file.leased, "key"))
 	}
 	if n := file.unvalued.count; n > 0 {
-		a.Note(`Warning: the file has no value for %s, as after "get --keys-only".`, layout.Counted(n, "key"))
+		a.Note(`Warning: the file has no value for %s, as after "get --keys-only".`, words.Counted(n, "key"))
 	}
 	if text := file.doubts.typed; text != "" {
 		a.Note("Warning: %.40q looks like plain text. It was read as base64, like the rest.", text)
 	}
 	if file.flagged > 0 {
-		a.Note("%s had flags in Consul. A loaded key has none.", layout.Counted(file.flagged, "key"))
+		a.Note("%s had flags in Consul. A loaded key has none.", words.Counted(file.flagged, "key"))
 	}
 	if file.lacksEnd() {
 		a.Note("Warning: the last line of the dump is missing. If no filter has removed it, the " +

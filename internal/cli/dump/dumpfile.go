@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 const (
@@ -240,7 +240,7 @@ func (r *dumpReader) field(o *dumpObject, name string) error {
 	case "createdindex", "modifiedindex":
 		o.v2 = true
 	case "error":
-		return fmt.Errorf("the program that wrote the file has failed: %.200s", layout.Shown(string(raw)))
+		return fmt.Errorf("the program that wrote the file has failed: %.200s", words.Shown(string(raw)))
 	default:
 		o.unknown = name
 	}

@@ -51,7 +51,7 @@ func (o *checkFlags) addTo(cmd *cobra.Command, prefix string) {
 	f.BoolVar(&o.autoCompact, "auto-compact", false,
 		"Compact storage with last revision after test is finished.")
 	f.BoolVar(&o.autoDefrag, "auto-defrag", false, "Defragment storage after test is finished.")
-	_ = cmd.RegisterFlagCompletionFunc("load", words("small", "medium", "large", "xLarge"))
+	_ = cmd.RegisterFlagCompletionFunc("load", oneOf("small", "medium", "large", "xLarge"))
 }
 
 // loadName returns the short name of a load.

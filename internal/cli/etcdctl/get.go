@@ -179,9 +179,9 @@ func (a *app) getCommand() *cobra.Command {
 		},
 	}
 	o.addTo(cmd.Flags())
-	_ = cmd.RegisterFlagCompletionFunc("consistency", words("l", "s"))
-	_ = cmd.RegisterFlagCompletionFunc("order", words("ASCEND", "DESCEND"))
-	_ = cmd.RegisterFlagCompletionFunc("sort-by", words("CREATE", "KEY", "MODIFY", "VALUE",
+	_ = cmd.RegisterFlagCompletionFunc("consistency", oneOf("l", "s"))
+	_ = cmd.RegisterFlagCompletionFunc("order", oneOf("ASCEND", "DESCEND"))
+	_ = cmd.RegisterFlagCompletionFunc("sort-by", oneOf("CREATE", "KEY", "MODIFY", "VALUE",
 		"VERSION"))
 	return cmd
 }

@@ -87,13 +87,13 @@ func (a *app) addGlobalFlags(root *cobra.Command) {
 	f.StringVar(&g.discoverySRVName, "discovery-srv-name", "",
 		"service name to query when using DNS discovery")
 	f.VisitAll(func(fl *pflag.Flag) { fl.Hidden = true }) // the command "options" lists them
-	_ = root.RegisterFlagCompletionFunc("write-out", words("fields", "json", "protobuf", "simple",
+	_ = root.RegisterFlagCompletionFunc("write-out", oneOf("fields", "json", "protobuf", "simple",
 		"table"))
-	_ = root.RegisterFlagCompletionFunc("table-style", words("unicode", "ascii"))
+	_ = root.RegisterFlagCompletionFunc("table-style", oneOf("unicode", "ascii"))
 }
 
-// words completes the value of a flag from a fixed list.
-func words(list ...string) cobra.CompletionFunc {
+// oneOf completes the value of a flag from a fixed list.
+func oneOf(list ...string) cobra.CompletionFunc {
 	return cobra.FixedCompletions(list, cobra.ShellCompDirectiveNoFileComp)
 }
 

@@ -44,7 +44,7 @@ Is Learner.`,
 		},
 	}
 	cmd.Flags().StringVar(&consistency, "consistency", "l", "Linearizable(l) or Serializable(s)")
-	_ = cmd.RegisterFlagCompletionFunc("consistency", words("l", "s"))
+	_ = cmd.RegisterFlagCompletionFunc("consistency", oneOf("l", "s"))
 	return cmd
 }
 

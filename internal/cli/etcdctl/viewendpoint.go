@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 func statusView(list []endpointStatus) view {
@@ -14,9 +14,9 @@ func statusView(list []endpointStatus) view {
 		st := s.Status
 		rows[i] = []string{
 			s.Endpoint, fmt.Sprintf("%x", st.Header.GetMemberId()), st.Version, st.StorageVersion,
-			layout.Size(st.DbSize), layout.Size(st.DbSizeInUse),
+			words.Size(st.DbSize), words.Size(st.DbSizeInUse),
 			notInUse(st.DbSize, st.DbSizeInUse),
-			layout.Size(st.DbSizeQuota),
+			words.Size(st.DbSizeQuota),
 			strconv.FormatBool(st.Leader == st.Header.GetMemberId()),
 			strconv.FormatBool(st.IsLearner),
 			strconv.FormatUint(st.RaftTerm, 10), strconv.FormatUint(st.RaftIndex, 10),

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/status"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
@@ -63,7 +63,7 @@ func (a *app) statusCommand() *cobra.Command {
 					{"hash", "Hash", s.Hash, fmt.Sprintf("%x", s.Hash)},
 					{"revision", "Revision", s.Revision, ""},
 					{"total keys", "Keys", s.Keys, ""},
-					{"total size", "Size", s.Size, layout.Size(s.Size)},
+					{"total size", "Size", s.Size, words.Size(s.Size)},
 					{"version", "Version", s.Version, ""},
 				},
 				json: struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
@@ -157,7 +158,7 @@ func (r *restoreFlags) commandForOthers() string {
 	} else { // they may come from variables, which the other machines do not have
 		for _, f := range [][2]string{{"archive-key-file", cmp.Or(from.KeyFile, archive.NoKey)},
 			{"initial-cluster", r.cluster}, {"initial-cluster-token", r.token}} {
-			printed, flags = append(printed, f[0]), flags+" --"+f[0]+" "+layout.ShellWord(f[1])
+			printed, flags = append(printed, f[0]), flags+" --"+f[0]+" "+words.ShellWord(f[1])
 		}
 	}
 	for _, name := range perMember {
@@ -166,6 +167,6 @@ func (r *restoreFlags) commandForOthers() string {
 		}
 	}
 	return fmt.Sprintf("Restore each other member with this command, and add its own --%s:\n"+
-		"  cairn restore %s%s%s\n", strings.Join(own, ", --"), layout.ShellWord(from.TimelineURL),
+		"  cairn restore %s%s%s\n", strings.Join(own, ", --"), words.ShellWord(from.TimelineURL),
 		flags, layout.GivenFlags(r.given, slices.Concat(perMember, printed)...))
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // variableOf returns the variable from which a member reads an option.
@@ -38,7 +38,7 @@ func (a *app) howToStart(r *restoreFlags, peers []url.URL) string {
 	if r.configFile == "" {
 		return "Start this member:\n" + startCommand(server, r, peers)
 	}
-	file := layout.ShellWord(r.configFile)
+	file := words.ShellWord(r.configFile)
 	lines := r.outdatedLines()
 	if lines == "" {
 		return "Start this member:\n" + server + " --config-file " + file
@@ -85,7 +85,7 @@ func (c *memberCommand) set(option, value, usual string) {
 		c.unset += " -u " + variableOf(option)
 	}
 	if value != usual {
-		c.flags += " --" + option + " " + layout.ShellWord(value)
+		c.flags += " --" + option + " " + words.ShellWord(value)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/pflag"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // GivenFlags returns the flags that were set, for a command that the user will paste. Each begins
@@ -22,11 +24,11 @@ func GivenFlags(set *pflag.FlagSet, except ...string) (text string) {
 		switch {
 		case !f.Changed || slices.Contains(except, f.Name):
 		case f.NoOptDefVal == "":
-			text += " --" + f.Name + " " + ShellWord(value)
+			text += " --" + f.Name + " " + words.ShellWord(value)
 		case f.NoOptDefVal == value:
 			text += " --" + f.Name
 		default:
-			text += " --" + f.Name + "=" + ShellWord(value)
+			text += " --" + f.Name + "=" + words.ShellWord(value)
 		}
 	})
 	return text
@@ -36,7 +38,7 @@ func GivenFlags(set *pflag.FlagSet, except ...string) (text string) {
 func ShellKey(key string) string {
 	hidden := func(r rune) bool { return !unicode.IsPrint(r) }
 	if utf8.ValidString(key) && !strings.ContainsFunc(key, hidden) {
-		return ShellWord(key)
+		return words.ShellWord(key)
 	}
 	var escaped strings.Builder
 	for _, b := range []byte(key) {

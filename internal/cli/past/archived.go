@@ -16,10 +16,10 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/mvcc"
 	"github.com/cairn-kv/cairn/internal/wire"
@@ -96,7 +96,7 @@ func (o *OldKeys) replay(
 				"give its timeline as --archive: %w", err, findErr)
 		case a.Only == "":
 			return nil, fmt.Errorf("%w: check --endpoints. To take the keys of another cluster, "+
-				"add --archive %s", err, layout.ShellWord(a.URLOf(t.Name)))
+				"add --archive %s", err, words.ShellWord(a.URLOf(t.Name)))
 		case !o.At.Time.IsZero() && !t.Reaches(o.At):
 			return nil, fmt.Errorf("the timeline ends at %v: name that revision, or latest", t.To)
 		}

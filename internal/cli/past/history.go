@@ -13,10 +13,10 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -57,11 +57,11 @@ func (s *keySpan) add(kv *client.KeyValue) {
 }
 
 func (s keySpan) String() string {
-	first, last := layout.Shown(string(s.First)), layout.Shown(string(s.Last))
+	first, last := words.Shown(string(s.First)), words.Shown(string(s.Last))
 	if s.Keys == 1 {
 		return first
 	}
-	return fmt.Sprintf("%s: %s ... %s", layout.Counted(s.Keys, "key"), first, last)
+	return fmt.Sprintf("%s: %s ... %s", words.Counted(s.Keys, "key"), first, last)
 }
 
 // history is one run of `cairn history`. It groups changes by revision, and prints the last ones.
@@ -285,7 +285,7 @@ func (h *history) lines(t *command.Text, r *Revision) {
 	}
 	var changes []string
 	if r.Put.Keys > 0 {
-		changes = append(changes, fmt.Sprintf("put %v, %s", r.Put, layout.Size(r.Put.Bytes)))
+		changes = append(changes, fmt.Sprintf("put %v, %s", r.Put, words.Size(r.Put.Bytes)))
 	}
 	if r.Deleted.Keys > 0 {
 		changes = append(changes, fmt.Sprintf("deleted %v", r.Deleted))
@@ -297,9 +297,9 @@ func (h *history) lines(t *command.Text, r *Revision) {
 	if !r.Time.IsZero() {
 		when = r.Time.UTC().Format(time.DateTime)
 	}
-	t.Line(row, when, r.Revision, cmp.Or(layout.Shown(r.User), "-"), strings.Join(changes, "; "))
+	t.Line(row, when, r.Revision, cmp.Or(words.Shown(r.User), "-"), strings.Join(changes, "; "))
 	for _, kv := range r.Values {
-		t.Line("    %s = %s", layout.Shown(string(kv.Key)), Readable(kv.Value))
+		t.Line("    %s = %s", words.Shown(string(kv.Key)), Readable(kv.Value))
 	}
 }
 
@@ -323,7 +323,7 @@ func (h *history) finish() error {
 		if h.deletesOnly {
 			filter = "--exclude PATTERN"
 		}
-		h.Note("Not shown: %s. Add --limit 0, or %s.", layout.Counted(h.omitted, "older revision"),
+		h.Note("Not shown: %s. Add --limit 0, or %s.", words.Counted(h.omitted, "older revision"),
 			filter)
 	}
 	if h.printed != nil && !h.WantsJSON() {

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"path"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -19,7 +19,7 @@ type storedObject struct {
 }
 
 func (o *storedObject) String() string {
-	text := layout.Shown(o.Kind + " " + path.Join(o.Namespace, o.Name))
+	text := words.Shown(o.Kind + " " + path.Join(o.Namespace, o.Name))
 	switch {
 	case o.DeletionBegan:
 		text += ": deletion began"
@@ -129,14 +129,14 @@ func (h *history) objectAdvice() string {
 // Readable returns a value for people. Of Kubernetes' protobuf, that is the metadata.
 func Readable(value []byte) string {
 	if kube.IsEncrypted(value) {
-		return "(encrypted by Kubernetes, " + layout.Size(int64(len(value))) + ")"
+		return "(encrypted by Kubernetes, " + words.Size(int64(len(value))) + ")"
 	}
 	if kube.IsStored(value) {
 		value = kube.Expand(value)
 	}
 	if o := kube.Decode(value); o.Kind != "" && !json.Valid(value) {
 		metadata, _ := json.Marshal(o) // it has only texts
-		return "(protobuf) " + layout.Shown(string(metadata))
+		return "(protobuf) " + words.Shown(string(metadata))
 	}
-	return layout.Shown(string(value))
+	return words.Shown(string(value))
 }

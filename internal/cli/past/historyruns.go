@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
@@ -84,9 +84,9 @@ func (h *history) offer(run undo.Run, noun string) {
 func (h *history) describeRun(run undo.Run) string {
 	// The row of this request shows the recorded time, which is more exact than that of the change.
 	first := h.describeRequest(run.First, run.Key, run.Kind == undo.Deletion)
-	text := layout.Counted(run.Keys, "key") + " in " + layout.Counted(run.Requests, "request")
+	text := words.Counted(run.Keys, "key") + " in " + words.Counted(run.Requests, "request")
 	if run.User != "" {
-		text += " by " + layout.Shown(run.User)
+		text += " by " + words.Shown(run.User)
 	}
 	text += fmt.Sprint(", from revision ", run.First)
 	if began := cmp.Or(first.Time, run.Began, run.Ended); !began.IsZero() {

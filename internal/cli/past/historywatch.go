@@ -14,8 +14,8 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/command"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
@@ -114,7 +114,7 @@ func (h *history) readCluster(ctx context.Context, c *client.Client) error {
 		}
 		if h.gone = gone; !h.quiet {
 			h.Note("Compaction has removed the history up to revision %d. The member has no more, "+
-				"because %s.", gone.Oldest, layout.Shown(gone.Why))
+				"because %s.", gone.Oldest, words.Shown(gone.Why))
 		} else if q.From > after+1 { // the gap may hide what the caller looks for
 			return gone
 		}

@@ -11,8 +11,8 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/command"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 )
 
 // This file tells the user what a time has left open.
@@ -79,7 +79,7 @@ func (s revisionSpan) String() string {
 // warnOfInterval calls scan, if needed, to find the changes of the selected keys in an interval.
 func (o *OldKeys) warnOfInterval(in archive.Interval, scan func(*revisionSpan) error) {
 	if in.Doubt != "" {
-		o.Note("Warning: %s. This takes rev:%d.", layout.Shown(in.Doubt), in.Earliest)
+		o.Note("Warning: %s. This takes rev:%d.", words.Shown(in.Doubt), in.Earliest)
 	}
 	if in.Latest <= in.Earliest {
 		return
@@ -160,7 +160,7 @@ func (h *history) beginAt(in archive.Interval, unknown error) {
 	}
 	h.start = sinceTime{Interval: in, unknown: unknown}
 	if in.Doubt != "" && !h.quiet {
-		h.Note("Warning: %s. The list begins after rev:%d.", layout.Shown(in.Doubt), in.Earliest)
+		h.Note("Warning: %s. The list begins after rev:%d.", words.Shown(in.Doubt), in.Earliest)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -23,7 +24,7 @@ func RepeatedFlags(cmd *cobra.Command, except ...string) string {
 		if !cmd.Flag("password").Changed {
 			name, _, _ = strings.Cut(name, ":")
 		}
-		flags += " --user " + layout.ShellWord(name)
+		flags += " --user " + words.ShellWord(name)
 	}
 	if cmd.Flags().Changed("auth-jwt-token") {
 		flags += ` --auth-jwt-token "${TOKEN:?}"`

@@ -14,7 +14,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -156,17 +156,17 @@ func (m *browseScreen) lines() []string {
 	p := m.last.page
 	where := "all keys"
 	if m.prefix != "" {
-		where = layout.Shown(m.prefix)
+		where = words.Shown(m.prefix)
 	}
 	head := spread(" "+where, fmt.Sprintf("%s of %s", grouped(min(m.at+1, p.GetCount())),
 		grouped(p.GetCount())), m.width)
 	if m.typed != nil {
-		head = fit(" keys below: "+layout.Shown(*m.typed)+"_", m.width)
+		head = fit(" keys below: "+words.Shown(*m.typed)+"_", m.width)
 	}
 	out := []string{m.paint(terminal.Bold, head)}
 	if err := m.last.err; err != nil {
 		out = append(out, m.paint(terminal.Red,
-			fit(" No answer: "+layout.Shown(status.Convert(err).Message()), m.width)))
+			fit(" No answer: "+words.Shown(status.Convert(err).Message()), m.width)))
 	}
 	rows := max(1, m.height-len(out)-1)
 	switch {
@@ -208,8 +208,8 @@ func (m *browseScreen) both(rows int) (out []string) {
 		at := m.first + int64(i) - m.last.page.Position
 		if at >= 0 && at < int64(len(m.last.page.Rows)) {
 			r := m.last.page.Rows[at]
-			name := layout.Shown(strings.TrimPrefix(string(r.Key), level))
-			text = " " + spread(name, layout.Size(r.Size), left-1)
+			name := words.Shown(strings.TrimPrefix(string(r.Key), level))
+			text = " " + spread(name, words.Size(r.Size), left-1)
 			if runewidth.StringWidth(name) > left-10 {
 				text = " " + fit(name, left-2)
 			}
@@ -242,7 +242,7 @@ func (m *browseScreen) value(rows int) []string {
 		about += ", " + time.UnixMilli(v.Time).Format(time.DateTime)
 	}
 	if v.User != "" {
-		about += ", " + layout.Shown(v.User)
+		about += ", " + words.Shown(v.User)
 	}
 	if v.Lease != 0 {
 		about += fmt.Sprintf(", lease %x", v.Lease)
@@ -281,7 +281,7 @@ func valueLines(b []byte) []string {
 	}
 	var out []string
 	for _, l := range strings.Split(string(b), "\n") {
-		out = append(out, layout.Shown(strings.ReplaceAll(l, "\t", "    ")))
+		out = append(out, words.Shown(strings.ReplaceAll(l, "\t", "    ")))
 	}
 	if more != "" {
 		out = append(out, more)

@@ -14,7 +14,7 @@ import (
 
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/base/terminal"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
 // topScreen is what "top" shows: keys and looks change it, and lines draws it. It knows no clock
@@ -46,7 +46,7 @@ var topColumns = []struct {
 }{
 	{"name", "PREFIX", 0, inspectpb.Order_NAME, nil, nil},
 	{"size", "SIZE", 8, inspectpb.Order_SIZE,
-		func(c *inspectpb.Child) string { return layout.Size(c.GetBytes()) },
+		func(c *inspectpb.Child) string { return words.Size(c.GetBytes()) },
 		func(c *inspectpb.Child) float64 { return float64(c.GetBytes()) }},
 	{"growth", "GROWTH", 9, inspectpb.Order_GROWTH, growthOf,
 		func(c *inspectpb.Child) float64 { return float64(c.GetBytes() - c.GetBytesBefore()) }},
@@ -168,7 +168,7 @@ func (m *topScreen) lines() []string {
 		if s, ok := status.FromError(m.last.err); ok {
 			text = s.Message()
 		}
-		for _, line := range wrap(" No answer: ", layout.Shown(text), m.width) {
+		for _, line := range wrap(" No answer: ", words.Shown(text), m.width) {
 			out = append(out, m.paint(terminal.Red, line))
 		}
 	}
@@ -240,7 +240,7 @@ func (m *topScreen) head() []string {
 	}
 	var members []string
 	for _, o := range r.Members {
-		text := layout.Shown(o.Name)
+		text := words.Shown(o.Name)
 		switch {
 		case o.Leader:
 			text += " leads"
@@ -254,7 +254,7 @@ func (m *topScreen) head() []string {
 	text, colour := headline(r)
 	first := " " + text
 	if r.Name != "" {
-		first = " " + layout.Shown(r.Name) + "  " + text
+		first = " " + words.Shown(r.Name) + "  " + text
 	}
 	state := m.last.at.Format(time.TimeOnly)
 	if m.paused {
@@ -272,14 +272,14 @@ func (m *topScreen) head() []string {
 	out = append(out, m.waiting()...)
 	where := "all keys"
 	if m.prefix != "" {
-		where = "below " + layout.Shown(m.prefix)
+		where = "below " + words.Shown(m.prefix)
 	}
 	total := m.last.tree.GetTotal()
 	keys := grouped(total.GetKeys()) + " keys"
 	if total.GetKeys() == 1 {
 		keys = "1 key"
 	}
-	sums := fmt.Sprintf(" %s   %s   writes %s/s   reads %s/s", keys, layout.Size(total.GetBytes()),
+	sums := fmt.Sprintf(" %s   %s   writes %s/s   reads %s/s", keys, words.Size(total.GetBytes()),
 		rateText(total.GetWrites()), rateText(total.GetReads()))
 	if runewidth.StringWidth(sums+"  "+where) >= m.width {
 		return append(out, fit(sums, m.width-1), fit(" "+where, m.width-1))
@@ -304,7 +304,7 @@ func (m *topScreen) waiting() (out []string) {
 	}
 	for _, who := range order {
 		out = append(out, m.paint(terminal.Yellow, fit(fmt.Sprintf(" waiting: %s %s of %s",
-			grouped(calls[who]), layout.Shown(who[0]), layout.Shown(who[1])), m.width-1)))
+			grouped(calls[who]), words.Shown(who[0]), words.Shown(who[1])), m.width-1)))
 	}
 	return out
 }
@@ -328,10 +328,10 @@ func (m *topScreen) findings() (out []string) {
 		if f.Severe {
 			sign = " ! "
 		}
-		out = append(out, wrap(sign, layout.Shown(f.Where)+": "+layout.Shown(f.What), m.width)...)
-		out = append(out, wrap("     ", layout.Shown(f.Advice), m.width)...)
+		out = append(out, wrap(sign, words.Shown(f.Where)+": "+words.Shown(f.What), m.width)...)
+		out = append(out, wrap("     ", words.Shown(f.Advice), m.width)...)
 		for _, c := range f.Commands {
-			out = append(out, wrap("     $ ", layout.Shown(c), m.width)...)
+			out = append(out, wrap("     $ ", words.Shown(c), m.width)...)
 		}
 	}
 	if len(out) == 0 && m.last.cluster != nil {
@@ -359,7 +359,7 @@ func (m *topScreen) table(most int) (out []string) {
 	}
 	name = max(name, 12)
 	label := func(r *inspectpb.Child) string {
-		return layout.Shown(cmp.Or(strings.TrimPrefix(string(r.Name), m.prefix), m.prefix))
+		return words.Shown(cmp.Or(strings.TrimPrefix(string(r.Name), m.prefix), m.prefix))
 	}
 	for i := 0; m.height == 0 && i < len(rows); i++ { // a pipe has no right edge
 		name = max(name, min(runewidth.StringWidth(label(rows[i])), widestName))
@@ -417,13 +417,13 @@ func growthOf(c *inspectpb.Child) string {
 	n := c.GetBytes() - c.GetBytesBefore()
 	switch {
 	case n < 0:
-		return "-" + layout.Size(-n)
+		return "-" + words.Size(-n)
 	case n == 0:
 		return "0"
 	case c.GetGrowthAtLeast():
-		return ">" + layout.Size(n)
+		return ">" + words.Size(n)
 	}
-	return "+" + layout.Size(n)
+	return "+" + words.Size(n)
 }
 
 // rateText returns a rate. Rates below ten have a decimal digit.

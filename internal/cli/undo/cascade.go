@@ -11,8 +11,8 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/command"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
@@ -36,7 +36,7 @@ func (t *target) String() string {
 	if t.key.IsNamespace() {
 		return "namespace " + t.key.Name
 	}
-	return layout.Shown(t.key.String())
+	return words.Shown(t.key.String())
 }
 
 // wasDeletingAt reports whether a change of an object may be a part of the target's deletion.
@@ -175,7 +175,7 @@ func (n *objectUndo) findCause(ctx context.Context, t *target, began start) (sta
 		if !deleted || cause.in.Revision >= began.in.Revision {
 			break
 		}
-		n.Say("It has followed the deletion of %s, at %s.", layout.Shown(next.String()), when(cause.in))
+		n.Say("It has followed the deletion of %s, at %s.", words.Shown(next.String()), when(cause.in))
 		k, began = next, cause
 	}
 	return began, err
@@ -209,7 +209,7 @@ func (n *objectUndo) noteEarlierDeletions(ctx context.Context, t *target, began 
 	if first.Revision > 0 {
 		n.Note("Warning: in the %.0f minutes before, somebody has deleted %s of %v, the first at %s. "+
 			"To bring back these, too: %s", lookBack.Minutes(),
-			layout.Counted(int64(len(deleted)), "object"), t,
+			words.Counted(int64(len(deleted)), "object"), t,
 			when(first), past.NamespaceLine(n.root, []string{t.key.Name},
 				fmt.Sprint(" --at rev:", first.Revision-1, n.flags)))
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -52,7 +52,7 @@ func (u *undo) showWrite(s planner.Step) {
 	if u.listAll && !u.replanned || !u.byKind() && u.plan.Writes.Count < previewLines {
 		u.progress.Clear()
 		size := int64(len(cmp.Or(s.Old, s.Now).Value))
-		u.Say("%c %s  %s", mark, layout.Shown(s.Key), layout.Size(size))
+		u.Say("%c %s  %s", mark, words.Shown(s.Key), words.Size(size))
 		if u.values && s.Now != nil {
 			u.Say("    now:   %s", past.Readable(s.Now.Value))
 		}
@@ -72,13 +72,13 @@ func (u *undo) noteLease(format, key string) {
 	u.found.leaseNotes++
 	if u.listAll || u.found.leaseNotes <= previewLines {
 		u.progress.Clear()
-		u.Note(format, layout.Shown(key))
+		u.Note(format, words.Shown(key))
 	}
 }
 
 func (u *undo) summarizeLeases() {
 	if more := u.found.leaseNotes - previewLines; more > 0 && !u.listAll {
-		u.Note("Not named: %s with a lease (--list names all).", layout.Counted(more, "more key"))
+		u.Note("Not named: %s with a lease (--list names all).", words.Counted(more, "more key"))
 	}
 	if u.found.owned > 0 && !u.Exact {
 		u.Note("To write the key of a running program, name it with --exact or --include.")
@@ -105,5 +105,5 @@ func (u *undo) incomplete() error {
 		return nil
 	}
 	return fmt.Errorf(`left out %s. The lines "Left out:" say why, and what to do`,
-		layout.Counted(u.plan.Refusals(), "object"))
+		words.Counted(u.plan.Refusals(), "object"))
 }

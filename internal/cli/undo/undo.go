@@ -12,6 +12,7 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
@@ -264,7 +265,7 @@ func (u *undo) finish(
 	if err := u.check(ctx, done, present, noun); err != nil {
 		return err
 	}
-	u.Say("Done: %s.", layout.Counted(done.Written, noun))
+	u.Say("Done: %s.", words.Counted(done.Written, noun))
 	if !checked {
 		u.Say("The result is unchecked: the controllers of Kubernetes may not have seen it yet. "+
 			"When they have, this lists what is missing: %s", u.previewLine)
@@ -275,7 +276,7 @@ func (u *undo) finish(
 	}
 	if done.Denied > 0 {
 		return fmt.Errorf("left out %s whose lease also holds a key that this user may not write. "+
-			"Repeat the undo as a user who may: %s", layout.Counted(done.Denied, "key"),
+			"Repeat the undo as a user who may: %s", words.Counted(done.Denied, "key"),
 			u.plan.Writes.Again)
 	}
 	return u.incomplete()
@@ -322,7 +323,7 @@ func (u *undo) summarize(keys int64) {
 		{u.found.owned, false, "", "of running programs"},
 	} {
 		if kind.keys > 0 && kind.wanted {
-			planned = append(planned, layout.Counted(kind.keys, "key")+" "+kind.planned)
+			planned = append(planned, words.Counted(kind.keys, "key")+" "+kind.planned)
 		} else if kind.keys > 0 {
 			left = append(left, humanize.Comma(kind.keys)+" "+kind.left)
 		}
@@ -350,7 +351,7 @@ func (u *undo) summarize(keys int64) {
 	u.summarizeLeases()
 	if u.found.marked > 0 {
 		u.Note("Warning: at that moment, Kubernetes was deleting %s already, and will go on. Name a "+
-			`moment before the line "deletion began" of cairn history.`, layout.Counted(u.found.marked, "object"))
+			`moment before the line "deletion began" of cairn history.`, words.Counted(u.found.marked, "object"))
 	}
 	u.report()
 	if u.found.whole != "" {

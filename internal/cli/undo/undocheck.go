@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
@@ -18,10 +19,10 @@ func (u *undo) check(
 	var missing int64
 	err := u.plan.EachMissing(ctx, done, present, func(key string) {
 		missing++
-		u.Note("missing: %s", layout.Shown(key))
+		u.Note("missing: %s", words.Shown(key))
 	})
 	unsure, readErr := u.unsureResets(present)
-	wrote := "wrote " + layout.Counted(done.Written, noun)
+	wrote := "wrote " + words.Counted(done.Written, noun)
 	switch err = cmp.Or(err, readErr); {
 	case err != nil:
 		return fmt.Errorf("%s, but could not check the result: %w", wrote, err)
@@ -30,7 +31,7 @@ func (u *undo) check(
 			"Terminating. To reset them: %s --changed%s", wrote, u.plan.Writes.Again, unsure)
 	case missing > 0:
 		return fmt.Errorf("%s, but another program has deleted %s again. If it should not have, "+
-			"stop it, and repeat the undo: %s", wrote, layout.Counted(missing, noun),
+			"stop it, and repeat the undo: %s", wrote, words.Counted(missing, noun),
 			u.plan.Writes.Again)
 	}
 	return nil

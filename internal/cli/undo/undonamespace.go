@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/cairn-kv/cairn/client"
-	"github.com/cairn-kv/cairn/internal/cli/layout"
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
@@ -93,7 +93,7 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 	n.adviseReverse(done)
 	if errors.Is(err, errUnchecked) {
 		return fmt.Errorf("wrote %s, but %w\nWhen the controllers run, this lists what is missing: %s",
-			layout.Counted(done.Written, "object"), err, u.previewLine)
+			words.Counted(done.Written, "object"), err, u.previewLine)
 	} else if err != nil {
 		return err
 	}
@@ -134,20 +134,20 @@ func (n *objectUndo) preview(ctx context.Context) error {
 	} else {
 		n.Say("%10s  %5s  %s", "BRING BACK", "RESET", "KIND")
 		for _, kind := range slices.Sorted(maps.Keys(n.kinds)) {
-			n.Say("%10d  %5d  %s", n.kinds[kind].back, n.kinds[kind].reset, layout.Shown(kind))
+			n.Say("%10d  %5d  %s", n.kinds[kind].back, n.kinds[kind].reset, words.Shown(kind))
 		}
-		n.Say("%s from %s.", layout.Counted(n.plan.Writes.Count, "object"), from)
+		n.Say("%s from %s.", words.Counted(n.plan.Writes.Count, "object"), from)
 	}
 	var left []string
 	for _, kind := range slices.Sorted(maps.Keys(n.leftOut)) {
-		left = append(left, fmt.Sprint(n.leftOut[kind], " ", layout.Shown(kind)))
+		left = append(left, fmt.Sprint(n.leftOut[kind], " ", words.Shown(kind)))
 	}
 	if left != nil {
 		n.Say("Left out, because Kubernetes makes new ones: %s.", strings.Join(left, ", "))
 	}
 	if n.found.changed > 0 {
 		n.Say("Left alone: %s changed or created again since (--changed resets them).",
-			layout.Counted(n.found.changed, "object"))
+			words.Counted(n.found.changed, "object"))
 	}
 	n.report()
 	return nil
