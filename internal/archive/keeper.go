@@ -39,6 +39,7 @@ type keeper struct {
 	uselessSince map[string]time.Time // of the bases that each survey finds unfinished or unusable
 	known        map[string]knownBase // by name
 	refusal      error                // of the last survey
+	refusedLog   string               // the last object that a survey could not read, or ""
 	prunedBelow  uint64               // the timeline has no log before this object
 
 	checked     time.Time
@@ -203,6 +204,9 @@ func (k *keeper) survey(ctx context.Context) error {
 	}
 	k.recallBases(own)
 	k.noteRefusal(own)
+	if err := k.replaceRefused(ctx, own); err != nil {
+		return err
+	}
 	if err := k.checkOwn(ctx, own, head); err != nil {
 		return err
 	}

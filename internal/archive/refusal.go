@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -50,6 +51,31 @@ func (k *keeper) noteRefusal(t *Timeline) {
 	}
 	k.refusal = refusal
 	k.update(func(h *health) { h.readErr = refusal })
+}
+
+// replaceRefused makes a base due if the store returns new objects, but still refuses older ones
+// that a restore needs. Their key may be gone for good, and a new base does not depend on it.
+func (k *keeper) replaceRefused(ctx context.Context, t *Timeline) error {
+	if t.endRefusal != nil {
+		k.refusedLog = logName(t.Name, t.last)
+	}
+	if !t.endKnown() || !t.Restorable() {
+		return nil
+	}
+	// If no survey could ever read the base, the store may refuse the next one, too.
+	newest := t.Bases[len(t.Bases)-1].Name
+	lost := t.refused[newest] != nil && !k.known[newest].read.IsZero()
+	if k.refusedLog != "" {
+		_, err := k.Archive.get(ctx, k.refusedLog)
+		if err != nil && !isFault(err) {
+			return err
+		}
+		lost, k.refusedLog = lost || isRefusal(err), ""
+	}
+	if lost {
+		k.leastLog = max(k.leastLog, t.last+1)
+	}
+	return nil
 }
 
 // lastReadable returns the index of the newest base that a restore is known to get. Retention must

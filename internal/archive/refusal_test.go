@@ -146,3 +146,60 @@ func TestAStoreThatRefusesRequestsForMissingObjects(t *testing.T) {
 		standby.requirePromoted(m)
 	})
 }
+
+// The key of the store with which these objects were encrypted is gone, and later ones get another.
+func TestObjectsThatStayRefusedGetANewBase(t *testing.T) {
+	for _, lost := range []string{"the base", "some log"} {
+		t.Run(lost, func(t *testing.T) {
+			virtual(t, func(t *testing.T, w *world) {
+				w.every = 30 * time.Second
+				policy := w.withPolicy(func(string, bool) bool { return false })
+				m := w.leader()
+				m.work(20)
+				first, last := w.timelines()[0].Bases[0].Name, ""
+				if lost == "some log" {
+					first = logName(m.timeline(), m.head.Load().Number+1)
+					policy.denies.Store(new(func(name string, _ bool) bool {
+						return strings.Contains(name, "/log/") && name >= first
+					}))
+					m.work(20)
+					last = logName(m.timeline(), m.head.Load().Number)
+				}
+				policy.denies.Store(new(func(name string, _ bool) bool {
+					return strings.HasPrefix(name, first) || first <= name && name <= last
+				}))
+				m.work(40)
+				require.Equal(t, 2, w.basesWritten())
+				require.NoError(t, m.Details().ReadErr)
+				w.requireState(m, w.mustRead(At{}))
+			})
+		})
+	}
+}
+
+func TestARefusedTimelineReplacesNoEarlierOne(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		w.keep = time.Minute
+		policy := w.withPolicy(func(string, bool) bool { return false })
+		m := w.leader()
+		m.work(1)
+		old := m.timeline()
+		policy.denies.Store(new(func(name string, _ bool) bool {
+			return strings.Contains(name, "/base/") && !strings.HasPrefix(name, old)
+		}))
+		m.leaveGap()
+		pass(10 * time.Minute)
+		require.Len(t, w.timelines(), 2)
+		policy.denies.Store(nil)
+		pass(10 * time.Minute)
+		require.Len(t, w.timelines(), 1)
+	})
+}
+
+func TestARefusalWithoutAListingIsNoLoss(t *testing.T) {
+	w := newWorld(t)
+	w.store.around.Store(new(func(string, func() error) error { return errDenied }))
+	_, err := w.get(t.Context(), logName("20000101T000000Z-c1", 1))
+	require.ErrorIs(t, err, errDenied)
+	require.NotErrorIs(t, err, objects.ErrNotFound)
+}
