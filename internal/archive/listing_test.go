@@ -168,3 +168,21 @@ func TestADeletedTimelineLeavesNoName(t *testing.T) {
 		require.Equal(t, []string{objects.ProbeName}, markers)
 	})
 }
+
+// The clock of another member may be behind, so a new name can sort before the known ones.
+func TestAProcessSeesNewNamesWithEarlierTimes(t *testing.T) {
+	w := newWorld(t)
+	a, known := w.reopened(), stamp(now())+"-c1"
+	for i := range 3 {
+		name := stamp(now().Add(-time.Duration(i)*time.Hour)) + "-c2"
+		w.store.objects[logName(name, 0)] = []byte("x")
+		w.store.objects[doneName(known+"/base/"+name)] = []byte("x")
+		w.store.objects[objects.ProbeName] = []byte("x")
+		timelines, _, err := a.top(t.Context())
+		require.NoError(t, err)
+		require.Contains(t, timelines, name)
+		bases, err := a.baseNames(t.Context(), known)
+		require.NoError(t, err)
+		require.Len(t, bases, i+1)
+	}
+}

@@ -64,3 +64,11 @@ func TestTheAlarmEndsWhenTheIndexHasRoom(t *testing.T) {
 	_, withdraw = w.Observe(3*Calm, f)
 	require.True(t, withdraw)
 }
+
+func TestASecondFullIndexWaitsForItsOwnCompaction(t *testing.T) {
+	var w IndexWatch
+	full := Index{100, 100}
+	require.True(t, w.Observe(0, IndexFacts{Index: full}))
+	require.False(t, w.Observe(time.Minute, IndexFacts{Index: Index{9, 100}}))
+	require.False(t, w.Observe(time.Hour, IndexFacts{Index: full, Compacted: 5}))
+}

@@ -140,3 +140,19 @@ func TestOnlyABusyLogGetsAFilledSegment(t *testing.T) {
 	require.False(t, l.prep.quiet(l))
 	require.NoError(t, l.Close())
 }
+
+// unseekableFile has the descriptor of a pipe, on which each seek fails.
+type unseekableFile struct {
+	vfs.File
+	pipe *os.File
+}
+
+func (f unseekableFile) Fd() uintptr { return f.pipe.Fd() }
+
+func TestWhatTheFileSystemCannotTellIsData(t *testing.T) {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	require.Equal(t, []extent{{100, 9000}}, dataExtents(unseekableFile{pipe: r}, 100, 9000))
+	require.NoError(t, r.Close())
+	require.NoError(t, w.Close())
+}
