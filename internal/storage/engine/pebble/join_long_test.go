@@ -139,3 +139,30 @@ func TestAStepHasALimitedNumberOfTables(t *testing.T) {
 	last := appendKey(nil, engine.Key, recordKey(stepTables))
 	require.Equal(t, [][]byte{allKeys.lo, last, allKeys.hi}, cuts)
 }
+
+// In a large database, new tables stop above the lowest level, and a join takes two merges.
+func TestALargeDatabaseJoinsOnlyItsNewTables(t *testing.T) {
+	s := openAgingStore(t, pvfs.NewMem(), Options{})
+	for range 10 {
+		s.flushRecord(10 << 20)
+	}
+	require.NoError(t, s.Defragment(t.Context()))
+	merged := func() (bytes uint64) {
+		for _, level := range s.db.Metrics().Levels {
+			bytes += level.TableBytesCompacted
+		}
+		return bytes
+	}
+	records := bounds{[]byte{byte(engine.Key)}, []byte{byte(engine.Key) + 1}}
+	large, err := s.tables(records)
+	require.NoError(t, err)
+	before := merged()
+	for range 25 * maxSurplus {
+		s.flushRecord(20)
+		tables, err := s.tables(records)
+		require.NoError(t, err)
+		require.LessOrEqual(t, len(tables), len(large)+maxSurplus+1)
+	}
+	require.Less(t, merged()-before, uint64(5<<20), "a large table was copied")
+	s.requireRecords()
+}
