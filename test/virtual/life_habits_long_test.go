@@ -190,10 +190,10 @@ func monitor(ctx context.Context, l *life, _ int) (err error) {
 }
 
 func saveBackup(ctx context.Context, l *life, _ int) error {
-	backup, err := l.cairn.Snapshot(ctx)
+	backup, err := l.cairn.SnapshotWithVersion(ctx)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(io.Discard, backup)
-	return errors.Join(err, backup.Close())
+	_, err = io.Copy(io.Discard, backup.Snapshot)
+	return errors.Join(err, backup.Snapshot.Close())
 }
