@@ -36,8 +36,8 @@ func (l *Log) Release(index uint64) error {
 		return nil
 	}
 	keep := startSegment(l.segments, min(index, l.marks[newest].Index))
-	// Marks before the newest one are no longer needed.
-	l.marks = append(l.marks[:0], l.marks[newest:]...)
+	// Marks before the newest one are no longer needed. The old array may have those of weeks.
+	l.marks = slices.Clone(l.marks[newest:])
 	for range keep { // in ascending order: if this is cut short, what is left is whole
 		if err := l.makeOld(l.segments[0]); err != nil {
 			return fmt.Errorf("wal: release: %w", err)

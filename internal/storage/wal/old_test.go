@@ -31,6 +31,20 @@ func TestEntriesBeforeASnapshotAreGone(t *testing.T) {
 	}
 }
 
+// One segment of a quiet member has the marks of weeks, and a start reads them all.
+func TestAReleaseFreesTheMarksOfAStart(t *testing.T) {
+	fs := newFS(t)
+	l := mustCreate(t, fs, Options{})
+	for i := range uint64(100) {
+		require.NoError(t, l.Append(hard(1, 0, i+1), run(1, i+1, i+1), true))
+		require.NoError(t, l.Mark(Mark{Index: i + 1, Term: 1}))
+	}
+	require.NoError(t, l.Close())
+	l, _ = mustOpen(t, fs, Options{})
+	require.NoError(t, l.Release(100))
+	require.Less(t, cap(l.marks), 10)
+}
+
 // released returns a log with 20 entries, each in a segment of its own. It needs only the last one.
 func released(t *testing.T, fs vfs.FS) *Log {
 	l := mustCreate(t, fs, Options{SegmentSize: 1000})
