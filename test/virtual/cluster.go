@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -112,7 +113,7 @@ func New(t *testing.T, f Features) *Cluster {
 		return nearby
 	})
 	if f.TLS {
-		c.ca = certs.NewCA(t, "virtual")
+		c.ca = certs.NewCA(t, "virtual", validForAYear)
 	}
 	if f.Archive {
 		c.ArchiveURL = filepath.Join(c.dir, "archive")
@@ -218,9 +219,12 @@ func (c *Cluster) certificate(a netip.Addr) config.TLSConfig {
 	if !c.TLS {
 		return config.TLSConfig{}
 	}
-	pair := c.ca.Issue(c.t, "", []string{a.String()})
+	pair := c.ca.Issue(c.t, "", []string{a.String()}, validForAYear)
 	return config.TLSConfig{CertFile: pair.Cert, KeyFile: pair.Key}
 }
+
+// validForAYear lets a certificate outlast the longest life.
+func validForAYear(c *x509.Certificate) { c.NotAfter = time.Now().AddDate(1, 0, 0) }
 
 // ClientTLS is nil if the cluster has no TLS.
 func (c *Cluster) ClientTLS() *tls.Config {
