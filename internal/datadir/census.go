@@ -16,6 +16,7 @@ type census struct {
 	rev    int64
 	newest []byte // the engine's key of a record with the revision rev
 	keys   snapshot.KeyCounter
+	gaps   snapshot.GapFinder
 }
 
 // add takes the next record. It returns false from the first damaged one on.
@@ -29,6 +30,7 @@ func (c *census) add(key, value []byte) bool {
 		c.err = err
 		return false
 	}
+	c.gaps.Add(key, value)
 	if rev.Main >= c.rev {
 		c.rev, c.newest = rev.Main, append(c.newest[:0], key...)
 	}
@@ -52,4 +54,16 @@ func (e recordsFrom) Scan(s engine.Space, lo, hi []byte, fn func(k, v []byte) bo
 		lo = e.first
 	}
 	return e.Engine.Scan(s, lo, hi, fn)
+}
+
+// checkGaps refuses a file that has lost records. The file of a rescue has what its member had.
+func (r *restore) checkGaps() error {
+	if r.rescued {
+		return nil
+	}
+	warning, err := r.file.CheckGaps(r.records.gaps)
+	if warning != "" {
+		r.result.Notes = append(r.result.Notes, warning)
+	}
+	return err
 }

@@ -68,7 +68,7 @@ type Restored struct {
 	Alarms []machine.Alarm
 	// SameIDs is true if the old cluster had a member with the ID of a new one.
 	SameIDs bool
-	// Notes say what may be missing if the source was a data directory.
+	// Notes say what may be missing.
 	Notes []string
 	// Offer is set if the start of the member decides whether it uses the data.
 	Offer bool
@@ -163,6 +163,7 @@ func (r *restore) fromMember(ctx context.Context) error {
 		return err
 	}
 	r.File, r.SkipSum = filepath.Join(r.dir.Staging.Path, "rescued"), true
+	r.rescued = true
 	notes, err := source.save(ctx, r.File)
 	if err == nil {
 		err = r.fromFile(ctx)
@@ -185,6 +186,7 @@ type restore struct {
 	begun     bool     // the unfinished directory is that of this run
 	missing   []string // directories that were not there, the inner ones first
 	replaces  bool     // the directory has an offer
+	rescued   bool     // File was made of a data directory
 	committed bool
 	records   census
 	conf      *raftpb.ConfState
@@ -354,6 +356,9 @@ func (r *restore) found(eng engine.Engine) error {
 	m, err := machine.Open(machine.Config{}, r.records.newestOf(eng))
 	if err = cmp.Or(r.records.err, err); err != nil {
 		return fmt.Errorf("%s: %w: %w", r.File, snapshot.ErrDamaged, err)
+	}
+	if err := r.checkGaps(); err != nil {
+		return err
 	}
 	r.result.Keys = r.records.keys.Live()
 	return r.giveToCluster(m)

@@ -203,6 +203,10 @@ func TestRestoreRefuses(t *testing.T) {
 			string(wire.AppendRevKey(nil, wire.Rev{Main: 2}, false)): []byte("junk")}),
 			func(_ *vfstest.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
 			"/backup.db: database file is damaged: mvcc: record"},
+		"a gap": {altered(t, engine.Key, map[string][]byte{
+			string(wire.AppendRevKey(nil, wire.Rev{Main: 900}, true)): []byte("\n\x01k")}),
+			func(_ *vfstest.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
+			"to rev:899 are missing"},
 		"newer": {altered(t, engine.Meta, map[string][]byte{"storageVersion": []byte("3.9.0")}),
 			func(_ *vfstest.Memory, _ *Dir, r *Restoration) { r.SkipSum = true },
 			"/backup.db: it was written by etcd 3.9.0, and this cairn reads files up to 3.8.0"},

@@ -65,10 +65,12 @@ func TestStoredDataOpens(t *testing.T) {
 			cfg := memberConfig(t, filepath.Join(dir, "data"))
 			switch path.Base(fixture) {
 			case "backup":
-				restore := etcdutl.Program{Stdout: t.Output(), Stderr: t.Output(), Args: []string{
+				var notes strings.Builder
+				restore := etcdutl.Program{Stdout: &notes, Stderr: &notes, Args: []string{
 					"snapshot", "restore", filepath.Join(dir, "backup.db"),
 					"--data-dir", cfg.DataDir}}
-				require.Zero(t, restore.Run())
+				require.Zero(t, restore.Run(), &notes)
+				require.NotContains(t, notes.String(), "are missing", "a gap in the revisions")
 			case "archive":
 				restore := etcdutl.Program{Stdout: t.Output(), Stderr: t.Output(), Args: []string{
 					filepath.Join(dir, "archive"), "--data-dir", cfg.DataDir,

@@ -9,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/snapshot"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
@@ -24,6 +26,8 @@ type File struct {
 	Newest int64
 	// Mismatch says why the file does not fit Options.Target. It is empty if no reason is known.
 	Mismatch string
+	// GapWarning is set if the server had lost changes before it wrote the file.
+	GapWarning string
 
 	path     string
 	db       *snapshot.File
@@ -40,6 +44,7 @@ type Progress interface {
 type Options struct {
 	Progress func(pass string) Progress
 	Target   *Cluster // nil if the keys go to no cluster
+	SkipSum  bool     // accept a wrong checksum
 }
 
 // Open checks the checksum and each record of a file. It opens the file only for reading.
@@ -48,24 +53,46 @@ func Open(ctx context.Context, path string, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	if inner := databaseIn(path); inner != "" {
+		return nil, fmt.Errorf("%s is a directory. If it is that of a stopped etcd, give "+
+			"--backup %s", path, words.ShellWord(inner))
+	}
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is a directory, a pipe or a device: name one file that "+
 			"`cairn backup` or `etcdctl snapshot save` has written", path)
 	}
-	db, err := snapshot.OpenFile(vfs.OS(), path)
+	f := &File{path: path, progress: o.Progress}
+	f.db, err = f.openDatabase(ctx, info.Size())
 	if err != nil {
 		return nil, withNextStep(err)
 	}
-	f := &File{Oldest: 1, Newest: 1, path: path, db: db, progress: o.Progress}
-	if err := f.check(ctx, o.Target); err != nil {
+	if err := f.check(ctx, o); err != nil {
 		f.Close()
 		return nil, withNextStep(err)
 	}
 	return f, nil
 }
 
+// databaseIn returns the database in a data directory of etcd, or "".
+func databaseIn(dir string) string {
+	for _, name := range []string{"member/snap/db", "snap/db", "db"} {
+		path := filepath.Join(dir, name)
+		if db, err := snapshot.OpenFile(vfs.OS(), path); err == nil {
+			_ = db.Close()
+			return path
+		}
+	}
+	return ""
+}
+
+var errWrongSum = errors.New("its checksum is wrong")
+
 func withNextStep(err error) error {
 	switch {
+	case errors.Is(err, errWrongSum):
+		return fmt.Errorf("%w. Copy the file again, or use another backup. If a tool such as "+
+			"`etcdutl hashkv` has written to the file, add --skip-hash-check", err)
+	case errors.Is(err, snapshot.ErrGap): // it names its own step
 	case errors.Is(err, snapshot.ErrDamaged):
 		return fmt.Errorf("%w. Copy the file again, or use another backup", err)
 	case errors.Is(err, snapshot.ErrInUse):
@@ -84,29 +111,38 @@ func (f *File) damaged(format string, args ...any) error {
 	return fmt.Errorf("%s: %w: %s", f.path, snapshot.ErrDamaged, fmt.Sprintf(format, args...))
 }
 
-func (f *File) check(ctx context.Context, target *Cluster) error {
-	if err := f.checkSum(ctx); err != nil {
-		return err
+func (f *File) check(ctx context.Context, o Options) (err error) {
+	if !o.SkipSum {
+		if err := f.checkSum(ctx); err != nil {
+			return err
+		}
 	}
 	if err := f.checkBuckets(); err != nil {
 		return err
 	}
-	if err := f.readCompaction(); err != nil {
+	if f.Oldest, err = f.db.Compacted(); err != nil {
 		return err
 	}
-	origin, err := f.readOrigin(target)
+	f.Newest = f.Oldest // a compaction may have removed the last record, if it was a deletion
+	origin, err := f.readOrigin(o.Target)
 	if err != nil {
 		return err
 	}
+	var gaps snapshot.GapFinder
 	err = f.scan(ctx, "checking the records", func(r *record) error {
 		f.Newest = max(f.Newest, r.revision)
 		origin.observe(r)
+		gaps.Add(r.position, wire.StringBytes(string(r.encoded)))
 		return nil
 	})
-	if target != nil {
-		origin.revision = f.Newest
-		f.Mismatch = mismatch(origin, target)
+	if err != nil {
+		return err
 	}
+	if o.Target != nil {
+		origin.revision = f.Newest
+		f.Mismatch = mismatch(origin, o.Target)
+	}
+	f.GapWarning, err = f.db.CheckGaps(gaps)
 	return err
 }
 
@@ -129,7 +165,7 @@ func (f *File) checkSum(ctx context.Context) error {
 		return ctx.Err()
 	})
 	if _, wrong := errors.AsType[*snapshot.SumError](err); wrong {
-		return f.damaged("its checksum is wrong")
+		return fmt.Errorf("%s: %w: %w", f.path, snapshot.ErrDamaged, errWrongSum)
 	}
 	return err
 }
@@ -149,26 +185,11 @@ func (f *File) checkBuckets() error {
 	return nil
 }
 
-// readCompaction also counts a compaction that has only begun: some of its records are gone.
-func (f *File) readCompaction() error {
-	return f.db.Each(engine.Meta.Bucket(), func(name, value []byte) error {
-		if string(name) != "scheduledCompactRev" && string(name) != "finishedCompactRev" {
-			return nil
-		}
-		rev, _, err := wire.ParseRevKey(value)
-		if err != nil {
-			return f.damaged("%s is no revision", name)
-		}
-		f.Oldest = max(f.Oldest, rev.Main)
-		f.Newest = f.Oldest // a compaction may have removed the last record, if it was a deletion
-		return nil
-	})
-}
-
 // record is one change of a key. Its texts are valid only during a visit. It has no key if it is
 // the mark that "etcdutl snapshot restore --bump-revision" leaves.
 type record struct {
 	wire.Fields
+	position []byte // its key in the bucket
 	revision int64
 	deleted  bool
 	encoded  wire.KV
@@ -176,7 +197,8 @@ type record struct {
 
 func (r *record) parse(key, value []byte) bool {
 	rev, deleted, err := wire.ParseRevKey(key)
-	*r = record{revision: rev.Main, deleted: deleted, encoded: wire.KV(wire.BytesString(value))}
+	*r = record{position: key, revision: rev.Main, deleted: deleted,
+		encoded: wire.KV(wire.BytesString(value))}
 	switch {
 	case err != nil || rev.Main < 1:
 		return false

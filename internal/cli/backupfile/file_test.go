@@ -166,7 +166,8 @@ func TestUnusableFilesAreRefused(t *testing.T) {
 		"is malformed":        bytes.Replace(bare, []byte("\n\x03a/"), []byte("\n\x04a/"), 1),
 		"lacks the bucket":    bytes.Replace(bare, []byte("key"), []byte("kez"), 1),
 		"it has 0 bytes":      nil,
-		"unpack it first":     []byte("\x1f\x8b"),
+		"unpack it first":     []byte("BZh"),
+		"one of SQLite":       []byte("SQLite format 3\x00"),
 	} {
 		_, err := open(t, content, nil)
 		require.ErrorContains(t, err, want)
@@ -230,4 +231,39 @@ func FuzzDamagedBackup(f *testing.F) {
 				keysAt(t, file, allKeys, file.Newest))
 		}
 	})
+}
+
+func TestAGapInTheRevisionsIsDamage(t *testing.T) {
+	for _, c := range []struct {
+		records   string // MAIN.SUB; a "!" follows the mark of a raised revision
+		compacted int64
+		missing   string
+	}{
+		{"", 0, ""}, {"2.0 3.0 3.1 4.0", 0, ""}, {"3.4 7.2 8.0", 7, ""}, {"3.0 8.0", 7, ""},
+		{"3.0", 7, ""}, {"2.0 50.0! 51.0 90.0! 91.0", 90, ""}, {"4.0 50.0! 51.0", 0, ""},
+		{"2.0 6.0 7.0", 0, "rev:3 to rev:5"}, {"3.0", 0, "rev:2 to rev:2"},
+		{"3.0 9.0", 7, "rev:8 to rev:8"}, {"2.0 2.2", 0, "rev:2 to rev:2"},
+		{"2.0 3.1", 0, "rev:3 to rev:3"}, {"50.0! 52.0", 50, "rev:51 to rev:51"},
+	} {
+		var changes []wire.Change
+		for word := range strings.FieldsSeq(c.records) {
+			var one wire.Change
+			_, err := fmt.Sscanf(word, "%d.%d", &one.Rev.Main, &one.Rev.Sub)
+			require.NoError(t, err)
+			if !strings.HasSuffix(word, "!") {
+				one.KV = wire.Tombstone(word)
+			}
+			changes = append(changes, one)
+		}
+		content := backupOf(t, changes, c.compacted)
+		f, err := open(t, content, nil)
+		require.NoError(t, err, "the checksum shows that this is all that the server had")
+		require.Equal(t, c.missing == "", f.GapWarning == "", c.records)
+		_, err = open(t, content[:len(content)-sha256.Size], nil)
+		if c.missing == "" {
+			require.NoError(t, err, c.records)
+		} else {
+			require.ErrorContains(t, err, c.missing+" are missing", c.records)
+		}
+	}
 }

@@ -107,3 +107,11 @@ func (f *File) Changes(
 		return visit(wire.Change{Rev: wire.Rev{Main: w.Seen}, KV: wire.KV(w.Value), Prev: previous})
 	})
 }
+
+// Names visits the key of each record, in any order and with repetitions. visit must not keep it.
+func (f *File) Names(ctx context.Context, visit func(key string)) error {
+	return f.scan(ctx, "reading the backup", func(r *record) error {
+		visit(r.Key)
+		return nil
+	})
+}

@@ -35,11 +35,17 @@ func (e *SumError) Error() string {
 	return fmt.Sprintf("expected sha256 %v, got %v", e.Want, e.Got)
 }
 
+// content is the bytes of a database file.
+type content interface {
+	io.ReaderAt
+	io.Closer
+}
+
 // File is an open database file. One goroutine uses it at a time; another one may call CheckSum and
 // Done meanwhile.
 type File struct {
 	path   string
-	f      vfs.File
+	f      content
 	length int64 // of the pages, without the checksum
 	sum    bool
 	meta   meta
@@ -54,21 +60,35 @@ func OpenFile(fs vfs.FS, path string) (*File, error) {
 		return nil, err
 	}
 	file := &File{path: path, f: f}
-	if err := file.open(); err != nil {
+	if err := file.open(f); err != nil {
 		return nil, errors.Join(fmt.Errorf("snapshot: %s: %w", path, err), f.Close())
 	}
 	return file, nil
 }
 
-func (f *File) open() error {
-	if err := lockShared(f.f); err != nil {
+func (f *File) open(file vfs.File) error {
+	if err := lockShared(file); err != nil {
 		return fmt.Errorf("%w (%v)", ErrInUse, err)
 	}
-	info, err := f.f.Stat()
+	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
-	f.length = info.Size()
+	return f.readHead(info.Size())
+}
+
+// OpenContent reads a database file that has no path, such as an unpacked one. Errors have the
+// name. After an error, the caller closes c.
+func OpenContent(name string, c content, size int64) (*File, error) {
+	file := &File{path: name, f: c}
+	if err := file.readHead(size); err != nil {
+		return nil, fmt.Errorf("snapshot: %s: %w", name, err)
+	}
+	return file, nil
+}
+
+func (f *File) readHead(size int64) error {
+	f.length = size
 	if f.length%512 == SumSize {
 		f.length -= SumSize
 		f.sum = true

@@ -27,6 +27,10 @@ func (f *File) foreign(reason string) error {
 			return fmt.Errorf("%w but a %s file: unpack it first", ErrNotDatabase, p.what)
 		}
 	}
+	if bytes.HasPrefix(head, []byte("SQLite format 3\x00")) {
+		return fmt.Errorf("%w of etcd but one of SQLite, as k3s has without etcd: "+
+			"cairn cannot read it", ErrNotDatabase)
+	}
 	if n == len(head) && string(head[257:262]) == "ustar" {
 		return fmt.Errorf("%w but a tar archive: unpack it first", ErrNotDatabase)
 	}
