@@ -1,15 +1,19 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/base/words"
 )
 
@@ -22,6 +26,7 @@ const (
 // Outcome counts what has become of the writes of a plan.
 type Outcome struct {
 	Written   int64
+	Unsure    int64 // sent without a clear response, so they may be written
 	Conflicts int64 // the key was not as the plan has seen it
 	Expired   int64 // the lease has ended
 	Denied    int64 // the lease also holds a key that the user may not write
@@ -68,7 +73,10 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 	if n == 0 {
 		return nil
 	}
-	resp, err := b.kv.Do(ctx, b.txn(writes))
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	resp, err := b.await(ctx, b.txn(writes))
 	expired := errors.Is(err, rpctypes.ErrLeaseNotFound)
 	tooMany := errors.Is(err, rpctypes.ErrTooManyOps)
 	denied := errors.Is(err, rpctypes.ErrPermissionDenied) &&
@@ -101,8 +109,52 @@ func (b *batcher) send(ctx context.Context, writes []Write) error {
 		b.Expired++
 	case denied:
 		b.Denied++
+	case errors.Is(err, rpctypes.ErrPermissionDenied):
+		return cmp.Or(findForbidden(ctx, b.kv, writes...), err)
 	default:
+		if !refused(err) {
+			b.Unsure = int64(n)
+		}
 		return fmt.Errorf("write %s from %q on: %w", words.Counted(int64(n), "key"), writes[0].Key, err)
+	}
+	return nil
+}
+
+// lastResponse is how long an interrupted plan waits for the txn that is on its way.
+const lastResponse = 5 * time.Second
+
+// await sends a txn. An interruption does not cancel it at once: its outcome would be unknown.
+func (b *batcher) await(ctx context.Context, txn client.Op) (client.OpResponse, error) {
+	call, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() {
+		_ = clock.Sleep(call, lastResponse)
+		cancel()
+	})
+	defer stop()
+	return b.kv.Do(call, txn)
+}
+
+// refused reports whether an error proves that a txn has written nothing. A full quota does not:
+// etcd applies the write that fills it.
+func refused(err error) bool {
+	known, _ := errors.AsType[rpctypes.EtcdError](err)
+	return known.Code() == codes.InvalidArgument || known.Code() == codes.Unauthenticated ||
+		tooLarge(err) || client.RateLimited(err)
+}
+
+// findForbidden names the first key that the user may not write, which an etcd does not tell. Its
+// writes are in a branch that never runs.
+func findForbidden(ctx context.Context, kv client.KV, writes ...Write) error {
+	for _, w := range writes {
+		_, err := kv.Do(ctx, client.OpTxn(nil, nil, []client.Op{client.OpDelete(w.Key)}))
+		if errors.Is(err, rpctypes.ErrPermissionDenied) {
+			return fmt.Errorf("%w: this user may not write %q. One of its roles needs the "+
+				"permission readwrite for that key", err, w.Key)
+		}
+		if err != nil {
+			break
+		}
 	}
 	return nil
 }

@@ -100,14 +100,24 @@ func (p *Plan) CheckLargest(ctx context.Context) error {
 		txn = client.OpTxn([]client.Cmp{never}, ops, nil)
 	}
 	_, err := p.Client.Do(ctx, txn)
-	if w.Lease != 0 && errors.Is(err, rpctypes.ErrPermissionDenied) {
-		return nil // the batcher leaves out such a key
+	if errors.Is(err, rpctypes.ErrPermissionDenied) {
+		if named := findForbidden(ctx, p.Client, w); named != nil || w.Lease != 0 {
+			return named // the batcher leaves out a key whose lease is forbidden
+		}
 	}
 	if tooLarge(err) {
 		return fmt.Errorf("%w: the value of %q has %s. Raise --max-request-bytes of the members",
 			err, w.Key, words.Size(int64(len(w.Value))))
 	}
 	return err
+}
+
+// CheckPermission tries one key of the plan, if the server does not tell what the user may write.
+func (p *Plan) CheckPermission(ctx context.Context) error {
+	if p.access != nil {
+		return nil // Add has checked each key
+	}
+	return findForbidden(ctx, p.Client, p.largest)
 }
 
 // Run sends the writes. An error says how far it has come.
@@ -124,6 +134,10 @@ func (p *Plan) Run(ctx context.Context) (Outcome, error) {
 		next := "The same command does the rest"
 		if p.Again != "" {
 			next = "This does the rest: " + p.Again
+		}
+		if b.Unsure > 0 {
+			next = fmt.Sprintf("%d more may have happened, which makes %d. %s", b.Unsure,
+				b.Written+b.Unsure, next)
 		}
 		return b.Outcome, fmt.Errorf("%w\nStopped after %d of %s. %s", err, b.Written,
 			words.Counted(p.Count, "write"), next)
