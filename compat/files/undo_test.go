@@ -98,6 +98,11 @@ func TestABackupHasWhatItsServerHas(t *testing.T) {
 		}
 		require.Contains(t, sh("! cairn dump '' --rev 299 --backup backup.db"), "only rev:300 to")
 		require.NotContains(t, sh("cairn undo key/ --backup backup.db"), "Warning")
+		// Without its checksum, only the revisions show that the file is whole.
+		sh(`head -c -32 backup.db >bare.db
+			cairn restore bare.db --skip-hash-check --data-dir restored
+			gzip bare.db
+			cairn dump '' --backup bare.db.gz | cmp - <(cairn dump '')`)
 
 		history := func(flags string) (all []map[string]any) {
 			out := sh("cairn history key/1 --prefix --values --limit 0 -w json 2>/dev/null " + flags)
@@ -105,12 +110,32 @@ func TestABackupHasWhatItsServerHas(t *testing.T) {
 				var revision map[string]any
 				require.NoError(t, json.Unmarshal([]byte(line), &revision))
 				delete(revision, "time")
-				all = append(all, revision)
+				if revision["compacted"] == nil { // only a backup lists its oldest keys
+					all = append(all, revision)
+				}
 			}
 			return all
 		}
 		saved := history("--backup backup.db")
 		require.Greater(t, len(saved), 100)
 		require.Equal(t, history(""), saved)
+	})
+}
+
+func TestUndoNamesANewerStateAndAMissingPermission(t *testing.T) {
+	onEachServer(t, func(t *testing.T, p process.Program) {
+		s, _ := start(t, p, t.TempDir())
+		sh := shellOf(t, s)
+		out := sh(`etcdctl put app/db db1; etcdctl snapshot save s.db
+			etcdctl put app/db db2; etcdctl put app/pool 10; etcdctl del app/ --prefix
+			cairn undo app/ --backup s.db`)
+		require.Contains(t, out, "To take that one: cairn undo app/ --at rev:4\n")
+		sh(`etcdctl user add root:r; etcdctl user add ann:a; etcdctl role add reader
+			etcdctl role grant-permission reader read app/ --prefix
+			etcdctl user grant-role ann reader; etcdctl auth enable`)
+		const undo = "cairn undo app/ --at rev:4 --user "
+		require.Contains(t, sh(undo+"ann:a || true"), `may not write "app/`)
+		require.Contains(t, sh("! "+undo+"ann:a --yes"), `may not write "app/`)
+		require.Contains(t, sh(undo+"root:r --yes"), "Done: 2 keys")
 	})
 }

@@ -10,7 +10,7 @@ import (
 const (
 	// runPause ends a run. It is longer than a step of a shell loop, and than the error of a time.
 	runPause = 5 * time.Second
-	// runGap takes its place where times are not known, as on an etcd. It counts revisions.
+	// runGap takes its place for RunFinder.JoinUntimed. It counts revisions.
 	runGap = 100
 
 	maxRequestBytes = 16 << 20 // of the requests of one kind that a finder remembers
@@ -41,6 +41,7 @@ type Run struct {
 	Keys      int64
 	Requests  int64
 	Key       string // one of them
+	Newest    int64  // the latest revision of a value that the run has destroyed
 	// Alone is set for a Deletion if an undo to the revision before it brings back just what the
 	// run has deleted.
 	Alone bool
@@ -69,6 +70,9 @@ type request struct {
 // elections, registrations and expiries.
 type RunFinder struct {
 	SeesPuts bool // Add gets all changes of the keys that an undo would select
+	// JoinUntimed lets near revisions without times be one run, as a loop on an etcd makes them.
+	// They may also be weeks apart, so the caller must present such a run as a guess.
+	JoinUntimed bool
 	// Author, if set, finds users that the changes lack. Runs asks it only about its result.
 	Author func(revision int64, key string, deleted bool) string
 
@@ -79,8 +83,8 @@ type RunFinder struct {
 	releases bool // programs delete keys with a lease that a plan would bring back
 }
 
-// Add takes the next change.
-func (f *RunFinder) Add(c Change) {
+// Add takes the next change, and reports whether it may be a part of a mistake.
+func (f *RunFinder) Add(c Change) bool {
 	kind, version, born := Creation, c.Kv, int64(0)
 	if c.Deleted {
 		kind, version, born = Deletion, c.Previous, c.Previous.GetCreateRevision()
@@ -88,7 +92,7 @@ func (f *RunFinder) Add(c Change) {
 		kind, born = Overwrite, c.Previous.GetModRevision()
 	}
 	if roleOf(version) != "" {
-		return
+		return false
 	}
 	r := &f.current
 	if c.Revision != r.revision {
@@ -106,6 +110,7 @@ func (f *RunFinder) Add(c Change) {
 		r.keys++
 		r.oldest, r.newest = min(r.oldest, born), max(r.newest, c.Previous.GetModRevision())
 	}
+	return true
 }
 
 func (f *RunFinder) finishRequest() {
@@ -131,7 +136,7 @@ func (f *RunFinder) finishRequest() {
 // Runs returns up to n runs of a kind, the newest first. Call it after the last Add.
 func (f *RunFinder) Runs(kind RunKind, n int) (runs []Run) {
 	f.finishRequest()
-	groups := groupRequests(f.requests[kind])
+	groups := f.group(f.requests[kind])
 	for _, group := range groups[:min(n, len(groups))] {
 		for _, part := range f.splitByAuthor(group) {
 			runs = append(runs, f.runOf(part))
@@ -144,7 +149,7 @@ func (f *RunFinder) Runs(kind RunKind, n int) (runs []Run) {
 // Largest returns the run of a kind with the most keys, and the newest among equal ones.
 func (f *RunFinder) Largest(kind RunKind) (_ Run, ok bool) {
 	f.finishRequest()
-	groups := groupRequests(f.requests[kind])
+	groups := f.group(f.requests[kind])
 	if groups == nil {
 		return Run{}, false
 	}
@@ -170,7 +175,7 @@ func (f *RunFinder) splitByAuthor(g requestGroup) []requestGroup {
 		}
 		g.requests[i].user = user
 	}
-	parts := groupRequests(g.requests)
+	parts := f.group(g.requests)
 	unknown := slices.ContainsFunc(g.requests, func(r request) bool { return r.user == "" })
 	for i := range parts {
 		parts[i].cut = unknown && len(parts) > 1
@@ -186,10 +191,10 @@ type requestGroup struct {
 
 func (g requestGroup) last() request { return g.requests[len(g.requests)-1] }
 
-func (g requestGroup) endsBefore(r request) bool {
-	last := g.last()
+// apart reports whether too much may lie between two requests of one run.
+func (f *RunFinder) apart(last, r request) bool {
 	if last.time.IsZero() || r.time.IsZero() {
-		return r.revision-last.revision > runGap
+		return !f.JoinUntimed || !last.time.Equal(r.time) || r.revision-last.revision > runGap
 	}
 	return r.time.Sub(last.time).Abs() > runPause
 }
@@ -200,12 +205,12 @@ func (g requestGroup) accepts(r request) bool {
 	return r.user == g.last().user && r.oldest < g.requests[0].revision
 }
 
-// groupRequests returns the runs, the newest first. A request joins the largest run that accepts
+// group returns the runs, the newest first. A request joins the largest run that accepts
 // it, and the newest among equal ones.
-func groupRequests(requests []request) (groups []requestGroup) {
+func (f *RunFinder) group(requests []request) (groups []requestGroup) {
 	var open []int // indexes of groups
 	for _, r := range requests {
-		open = slices.DeleteFunc(open, func(g int) bool { return groups[g].endsBefore(r) })
+		open = slices.DeleteFunc(open, func(g int) bool { return f.apart(groups[g].last(), r) })
 		i := -1
 		for j, g := range open {
 			if groups[g].accepts(r) && (i < 0 || groups[g].keys >= groups[open[i]].keys) {
@@ -237,7 +242,7 @@ func (f *RunFinder) runOf(g requestGroup) Run {
 	run := Run{Kind: first.kind, First: first.revision, Last: last.revision, Began: first.time,
 		Ended: last.time, User: last.user, Keys: g.keys, Requests: int64(len(g.requests)),
 		Key: first.key, Cut: g.cut,
-		Partial: f.forgot[first.kind] && !requestGroup{requests: all[:1]}.endsBefore(first),
+		Partial: f.forgot[first.kind] && !f.apart(all[0], first),
 		Alone: first.kind == Deletion && !f.releases &&
 			all[len(all)-len(g.requests)].revision == first.revision}
 	for i, r := range g.requests {
@@ -246,6 +251,7 @@ func (f *RunFinder) runOf(g requestGroup) Run {
 			from = r.before + 1 // a plan ignores the revisions between, and the list stays short
 		}
 		run.Revisions.Add(from, r.revision)
+		run.Newest = max(run.Newest, r.newest)
 		run.Alone = run.Alone && r.newest < run.First
 	}
 	return run

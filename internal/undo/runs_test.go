@@ -83,7 +83,7 @@ func TestRuns(t *testing.T) {
 }
 
 func TestRunsWithoutTimesEndAtAGap(t *testing.T) {
-	var f RunFinder
+	f := RunFinder{JoinUntimed: true}
 	for _, revision := range []int64{10, 11 + runGap, 20 + runGap} {
 		f.Add(Change{Revision: revision, Kv: &client.KeyValue{}, Deleted: true})
 	}
@@ -91,7 +91,7 @@ func TestRunsWithoutTimesEndAtAGap(t *testing.T) {
 }
 
 func TestAFinderSaysWhatItHasForgotten(t *testing.T) {
-	var f RunFinder
+	f := RunFinder{JoinUntimed: true}
 	for i := range int64(20) {
 		key := fmt.Sprint(i, strings.Repeat("k", maxRequestBytes/10))
 		f.Add(Change{Revision: 2 + i, Kv: &client.KeyValue{Key: []byte(key)}, Deleted: true})
@@ -103,7 +103,7 @@ func TestAFinderSaysWhatItHasForgotten(t *testing.T) {
 
 func TestALongRunOfOneUserCostsFewQuestions(t *testing.T) {
 	questions := 0
-	f := RunFinder{Author: func(int64, string, bool) string {
+	f := RunFinder{JoinUntimed: true, Author: func(int64, string, bool) string {
 		questions++
 		return "ann"
 	}}
@@ -123,7 +123,7 @@ func TestARunSaysThatUnknownUsersMayHaveCutIt(t *testing.T) {
 }
 
 func TestARunSpansNoRevisionsThatTheFinderHasNotSeen(t *testing.T) {
-	var f RunFinder
+	f := RunFinder{JoinUntimed: true}
 	for _, revision := range []int64{10, 12} {
 		f.Add(Change{Revision: revision, Kv: &client.KeyValue{}, Deleted: true})
 	}
@@ -131,10 +131,20 @@ func TestARunSpansNoRevisionsThatTheFinderHasNotSeen(t *testing.T) {
 }
 
 func TestADeletionIsNoExpiryIfOnlyItsFirstKeyHasALease(t *testing.T) {
-	var f RunFinder
+	f := RunFinder{JoinUntimed: true}
 	for _, lease := range []int64{7, 0} {
 		f.Add(Change{Revision: 10, Kv: &client.KeyValue{}, Deleted: true,
 			Previous: &client.KeyValue{Lease: lease}})
 	}
 	require.Len(t, f.Runs(Deletion, 1), 1)
+}
+
+func TestUnknownTimesJoinNoRuns(t *testing.T) {
+	var f RunFinder
+	for i, at := range []time.Time{{}, {}, time.Unix(1e9, 0)} {
+		f.Add(Change{Revision: int64(2 + i), Time: at, Kv: &client.KeyValue{}, Deleted: true})
+	}
+	require.Len(t, f.Runs(Deletion, 9), 3)
+	f.JoinUntimed = true
+	require.Len(t, f.Runs(Deletion, 9), 2, "not even a guess reaches across a restart")
 }

@@ -112,6 +112,9 @@ func dump(ctx context.Context, c *client.Client, o *past.OldKeys) error {
 	}
 	progress.Clear()
 	a.Note("Dumped %s of revision %d.", words.Counted(out.keys, "key"), o.Revision)
+	if out.keys == 0 && o.Backup != nil {
+		o.NoteNearest(ctx)
+	}
 	if o.Prefix == "" {
 		a.Note("A dump has no keys of the v2 API. `cairn backup` saves them, too.")
 	}

@@ -70,7 +70,7 @@ func TestFormsThatLoad(t *testing.T) {
 
 func TestOtherFormsAreNamed(t *testing.T) {
 	for _, tc := range [][2]string{
-		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed", "cairn restore"},
+		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed", "cairn undo PREFIX --backup FILE"},
 		{gzipped(t, "meta.json\x00"), "consul kv export"},
 		{"\x28\xb5\x2f\xfd", "zstd"},
 		{`{"action":"get","node":{"key":"/app","value":"true"}}`, "migrate-v2"},

@@ -16,14 +16,16 @@ var otherFiles = []struct {
 	magic   string
 	message string
 }{
-	{16, "\xed\xda\x0c\xed", "this is a snapshot of a whole cluster: use `cairn restore`"},
+	{16, "\xed\xda\x0c\xed", "this is a snapshot of a whole cluster. " +
+		"To take keys from it: cairn undo PREFIX --backup FILE"},
 	{0, "age-encryption.org/", "this is encrypted with age: decrypt it first. " +
 		"For an archive, use `cairn undo` or `cairn restore`"},
 	{0, "\x28\xb5\x2f\xfd", "this is compressed with zstd: unpack it first"},
 	{0, "\xfd7zXZ", "this is compressed with xz: unpack it first"},
 	{0, "BZh", "this is compressed with bzip2: unpack it first"},
 	{0, "\x1f\x8b", "this is compressed with gzip twice: unpack it first"},
-	{0, "PK\x03\x04", "this is a zip file: unpack it first"},
+	{0, "PK\x03\x04", "this is a zip file: unpack it first. " +
+		"If it has a snapshot: cairn undo PREFIX --backup FILE"},
 	{0, "meta.json\x00", "this is a snapshot of Consul: load the output of `consul kv export`"},
 	{257, "ustar\x00", "this is a tar file: unpack it first"},
 	{257, "ustar  \x00", "this is a tar file: unpack it first"},

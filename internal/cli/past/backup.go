@@ -32,20 +32,25 @@ type Backup struct {
 	Through int64
 
 	path     string
+	skipSum  bool
 	file     *backupfile.File
 	streamed bool
 	siblings siblingCache
 }
 
-// AddBackupFlag adds the flag that BackupOf reads.
+// AddBackupFlag adds the flags that BackupOf reads.
 func AddBackupFlag(f *pflag.FlagSet) {
 	f.String("backup", "", "read the past from this `file`: a backup of cairn, or a snapshot of etcd")
+	f.Bool("skip-hash-check", false, "with --backup: accept a file whose checksum is wrong")
 }
 
 // BackupOf reads --backup. That flag turns off the archive of a variable.
 func BackupOf(f *pflag.FlagSet, archive *archivecmd.Flags) (*Backup, error) {
 	flag := f.Lookup("backup")
+	skipSum, _ := f.GetBool("skip-hash-check")
 	switch {
+	case !flag.Changed && skipSum:
+		return nil, etcdctl.BadArgs("--skip-hash-check needs --backup")
 	case !flag.Changed:
 		return nil, nil
 	case flag.Value.String() == "": // often a shell variable that is not set
@@ -54,7 +59,7 @@ func BackupOf(f *pflag.FlagSet, archive *archivecmd.Flags) (*Backup, error) {
 		return nil, etcdctl.BadArgs("give --backup or --archive, not both")
 	}
 	archive.URL = ""
-	return &Backup{path: flag.Value.String()}, nil
+	return &Backup{path: flag.Value.String(), skipSum: skipSum}, nil
 }
 
 // LineWithBackup returns a command that takes the selection from a backup.
@@ -107,15 +112,21 @@ func checkBackupMoment(flag string, at archive.At) error {
 }
 
 func (b *Backup) open(ctx context.Context, a *command.App, target *backupfile.Cluster) (err error) {
-	b.file, err = backupfile.Open(ctx, b.path, backupfile.Options{Target: target,
+	b.file, err = backupfile.Open(ctx, b.path, backupfile.Options{Target: target, SkipSum: b.skipSum,
 		Progress: func(pass string) backupfile.Progress { return a.NewProgress(pass + ": %s %%") }})
 	if err != nil {
 		return err
 	}
 	a.Note("%s has rev:%d to rev:%d.", b.path, b.file.Oldest, b.file.Newest)
 	if !b.file.HasChecksum() {
-		a.Note("Warning: this file has no checksum, so a damaged value would not be noticed. " +
-			"A whole file of `etcdctl snapshot save` has one.")
+		a.Note("Warning: this file has no checksum, so a damaged value or a lost key may not " +
+			"be noticed. A whole file of `etcdctl snapshot save` has one.")
+	} else if b.skipSum {
+		a.Note("Warning: the checksum is not checked, so a damaged value or a lost key may not " +
+			"be noticed.")
+	}
+	if b.file.GapWarning != "" {
+		a.Note("%s", b.file.GapWarning)
 	}
 	if b.file.Mismatch != "" {
 		a.Note("Warning: this backup may be from another cluster, or from before a restore: %s. "+
@@ -271,9 +282,44 @@ func (h *history) fromBackup(ctx context.Context, _ *client.Client) error {
 		return err
 	}
 	defer h.backup.Close()
+	if err := h.listOldest(ctx); err != nil {
+		return err
+	}
 	h.since.Revision = max(h.since.Revision, h.backup.file.Oldest)
 	if err := h.readBackup(ctx, h.backup); err != nil {
 		return err
 	}
-	return h.finish()
+	if err := h.finish(); err != nil || h.printed != nil {
+		return err
+	}
+	keys := OldKeys{App: h.App, Selection: h.Selection, Backup: h.backup}
+	keys.NoteNearest(ctx)
+	return nil
+}
+
+// listOldest lists the keys with which a backup begins. A compaction has removed what these
+// versions have replaced, so they are no changes that an undo could take back.
+func (h *history) listOldest(ctx context.Context) error {
+	file := h.backup.file
+	if h.deletesOnly || h.since.Revision >= file.Oldest {
+		return nil
+	}
+	byRevision := bulk.Spool{Order: func(a, b bulk.Write) int {
+		return cmp.Compare(a.Seen, b.Seen)
+	}}
+	defer byRevision.Close()
+	err := file.Keys(ctx, h.filter(), file.Oldest, func(kv wire.KV) error {
+		written := kv.Fields().ModRevision
+		if written <= h.since.Revision {
+			return nil
+		}
+		return byRevision.Add(bulk.Write{Value: string(kv), Seen: written})
+	})
+	if err != nil {
+		return err
+	}
+	return byRevision.Each(func(w bulk.Write) error {
+		in := Revision{Revision: w.Seen, Compacted: true}
+		return h.sink(Change{In: in, Kv: keyValueOf(wire.KV(w.Value))})
+	})
 }

@@ -29,6 +29,8 @@ type Revision struct {
 	Timeline string    `json:"timeline,omitempty"` // set if the history has several
 	Put      keySpan   `json:"put,omitzero"`
 	Deleted  keySpan   `json:"deleted,omitzero"`
+	// Compacted marks one key with which a backup begins. The revision may have done more.
+	Compacted bool `json:"compacted,omitempty"`
 	// Values is set with --values. It is no larger than one request.
 	Values []*client.KeyValue `json:"kvs,omitempty"`
 	// Object is set if the only key is an object of Kubernetes.
@@ -113,7 +115,7 @@ func HistoryCommand(a *command.App) *cobra.Command {
 archive it needs no cluster, and compaction does not limit it. Add --endpoints to see
 only the past of that cluster, up to its last write. Without an archive it reads
 the cluster's own history, which knows users only from an audit log.
-With --backup it lists the changes in that file, and needs no cluster.
+With --backup it lists the keys and the changes in that file, and needs no cluster.
 It does not list keys of the v2 API.`,
 		Example: `  cairn history app/ --prefix --deleted
   cairn history app/config --values
@@ -195,7 +197,8 @@ func (h *history) add(c Change) error {
 		return nil
 	}
 	n := len(h.waiting)
-	if n == 0 || h.waiting[n-1].Revision != in.Revision || h.waiting[n-1].Timeline != in.Timeline {
+	if n == 0 || in.Compacted || h.waiting[n-1].Revision != in.Revision ||
+		h.waiting[n-1].Timeline != in.Timeline {
 		switch h.limit {
 		case 0:
 			if err := h.flush(); err != nil {
@@ -284,7 +287,9 @@ func (h *history) lines(t *command.Text, r *Revision) {
 		t.Line("timeline %s", r.Timeline)
 	}
 	var changes []string
-	if r.Put.Keys > 0 {
+	if r.Compacted {
+		changes = append(changes, fmt.Sprintf("has %v, %s", r.Put, words.Size(r.Put.Bytes)))
+	} else if r.Put.Keys > 0 {
 		changes = append(changes, fmt.Sprintf("put %v, %s", r.Put, words.Size(r.Put.Bytes)))
 	}
 	if r.Deleted.Keys > 0 {

@@ -23,7 +23,7 @@ func (h *history) addToRuns(c Change) {
 	}
 	h.runsTimeline, h.runsRevision = c.In.Timeline, c.In.Revision
 	h.hasObjects = h.hasObjects || h.kubernetes && kube.IsStored(c.Kv.Value)
-	if c.In.Time.IsZero() || !c.In.Time.Before(h.since.Time) {
+	if !c.In.Compacted && (c.In.Time.IsZero() || !c.In.Time.Before(h.since.Time)) {
 		h.runs.Add(c.ForPlanner())
 	}
 }
@@ -72,10 +72,17 @@ func (h *history) advise() {
 }
 
 func (h *history) offer(run undo.Run, noun string) {
+	h.runs.JoinUntimed = true
+	nearby := h.runs.Runs(run.Kind, 1)[0]
 	largest, _ := h.runs.Largest(run.Kind) // a program may have gone on after the mistake
-	if largest.Keys > run.Keys {
+	h.runs.JoinUntimed = false
+	if largest.Keys > nearby.Keys {
 		h.Note("The largest %s: %s.", noun, h.describeRun(largest))
 		h.Note("To undo the largest %s: %s", noun, h.commandFor(largest))
+	}
+	if nearby.Keys > run.Keys {
+		h.Note("The last %ss together: %s.", noun, h.describeRun(nearby))
+		h.Note("To undo them all: %s", h.commandFor(nearby))
 	}
 	h.Note("The last %s: %s.", noun, h.describeRun(run))
 	h.Note("To undo the last %s: %s", noun, h.commandFor(run))
@@ -89,9 +96,10 @@ func (h *history) describeRun(run undo.Run) string {
 		text += " by " + words.Shown(run.User)
 	}
 	text += fmt.Sprint(", from revision ", run.First)
-	if began := cmp.Or(first.Time, run.Began, run.Ended); !began.IsZero() {
+	if began := cmp.Or(first.Time, run.Began); !began.IsZero() {
 		text += ", at " + began.UTC().Format(time.DateTime) + " UTC"
-	} else if run.Requests > 1 {
+	}
+	if run.Began.IsZero() && run.Requests > 1 {
 		text += ". Their times are not known, so check that they are one mistake"
 	}
 	if run.Cut {

@@ -20,6 +20,8 @@ func (u *undo) takeBackup(cmd *cobra.Command) (err error) {
 	if u.Backup == nil {
 		return err
 	}
+	u.clusterFlags = past.RepeatedFlags(cmd, "at", "yes", "pause-controllers", "archive",
+		"archive-key-file", "backup", "skip-hash-check") + u.PatternFlags()
 	u.Backup.Through = u.revisions.Last()
 	if u.moments == nil {
 		u.moments = layout.Repeated{"latest"}

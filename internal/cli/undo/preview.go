@@ -25,6 +25,10 @@ func (u *undo) show(s planner.Step) error {
 		u.showWrite(s)
 	case planner.LeaseEnded:
 		u.found.expired++
+		if u.listAll || u.found.expired <= previewLines {
+			u.progress.Clear()
+			u.Note("Left alone: the lease of %s has ended.", words.Shown(s.Key))
+		}
 	case planner.ChangedLater:
 		u.found.later++
 	case planner.NotChosen:
@@ -49,6 +53,7 @@ func (u *undo) showWrite(s planner.Step) {
 		mark, count = '~', &u.found.reset
 	}
 	*count++
+	u.found.sampleWrite(s.Key)
 	if u.listAll && !u.replanned || !u.byKind() && u.plan.Writes.Count < previewLines {
 		u.progress.Clear()
 		size := int64(len(cmp.Or(s.Old, s.Now).Value))
@@ -77,7 +82,8 @@ func (u *undo) noteLease(format, key string) {
 }
 
 func (u *undo) summarizeLeases() {
-	if more := u.found.leaseNotes - previewLines; more > 0 && !u.listAll {
+	more := max(0, u.found.leaseNotes-previewLines) + max(0, u.found.expired-previewLines)
+	if more > 0 && !u.listAll {
 		u.Note("Not named: %s with a lease (--list names all).", words.Counted(more, "more key"))
 	}
 	if u.found.owned > 0 && !u.Exact {

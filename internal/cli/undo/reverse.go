@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
@@ -19,7 +20,7 @@ const reverseAdvice = "To undo this undo: %s"
 // flagsOfReverse leaves out the source of the past: the cluster itself has the writes of the undo.
 func (u *undo) flagsOfReverse(cmd *cobra.Command) string {
 	dropped := []string{"at", "revisions", "yes", "changed", "created", "archive",
-		"archive-key-file", "backup", "cascade", "pause-controllers"}
+		"archive-key-file", "backup", "skip-hash-check", "cascade", "pause-controllers"}
 	patterns := u.PatternFlags()
 	if u.byKind() { // such an undo also writes objects that these flags do not select
 		dropped, patterns = append(dropped, "exact"), ""
@@ -71,5 +72,15 @@ func (n *objectUndo) adviseReverse(done bulk.Outcome) {
 	if len(revived) > 0 {
 		n.Note("kubectl shows no preview. It also deletes newer objects that belong to these, " +
 			"and can delete their volumes.")
+	}
+}
+
+// noteUnsure completes the advice after writes without a response, whose revision nobody knows.
+// began is a revision before all writes.
+func (u *undo) noteUnsure(done bulk.Outcome, began int64) {
+	if done.Unsure > 0 {
+		u.Note("Warning: the revision of %s is not known. If `cairn history` lists it after "+
+			"rev:%d, give it to --revisions, too, to undo this undo.",
+			words.Counted(done.Unsure, "possible write"), max(began, done.Revisions.Last()))
 	}
 }

@@ -43,6 +43,7 @@ type undo struct {
 	revisionList  layout.Repeated   // the values of --revisions
 	revisions     planner.Revisions // the same, parsed
 	reverseFlags  string            // for the command that undoes this one
+	clusterFlags  string            // for the same undo without its backup
 
 	plan     *planner.Plan
 	progress *command.Progress
@@ -64,6 +65,8 @@ type differences struct {
 	later      int64 // changed after --revisions
 	owned      int64 // by running programs, and left alone
 	leaseNotes int64 // lines about keys with a lease
+
+	sample map[string]bool // of the keys to write
 }
 
 // Command returns `cairn undo`.
@@ -236,10 +239,14 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 	if err != nil {
 		return bulk.NothingWritten(err)
 	}
+	if err := u.checkPrefix(ctx, c); err != nil {
+		return err
+	}
 	u.summarize(u.plan.Compared)
 	if u.plan.Writes.Count == 0 {
 		return u.incomplete()
 	}
+	u.hintAtPlan(ctx, c)
 	u.previewLine, u.plan.Writes.Again = u.commandWith(""), u.commandWith(" --yes")
 	if !u.yes {
 		if u.At.Revision > 0 {
@@ -250,6 +257,7 @@ func (u *undo) run(ctx context.Context, c *client.Client) (err error) {
 		return nil
 	}
 	done, err := u.plan.Apply(ctx)
+	defer u.noteUnsure(done, latest)
 	if done.Written > 0 {
 		defer u.Note(reverseAdvice, past.RevertLine(u.Prefix, done.Revisions, u.reverseFlags))
 	}
@@ -346,7 +354,7 @@ func (u *undo) summarize(keys int64) {
 		u.Say("Left alone: %s.", strings.Join(left, ", "))
 	}
 	if keys == 0 {
-		u.Note("Undo does not cover keys of the v2 API. Only a restore brings them back.")
+		u.Note("%s", noV2)
 	}
 	u.summarizeLeases()
 	if u.found.marked > 0 {

@@ -31,6 +31,7 @@ Left alone: 1 whose lease has ended, 1 changed since (--changed resets them), `+
 		`1 created since (--created deletes them).
 Nothing was written. Add --yes to do it.
 Warning: a/leader comes back with its lease. If it is a lock, it is held again.
+Left alone: the lease of a/lock has ended.
 `, m.OK(undo))
 	require.Equal(t, want, m.All())
 
