@@ -7,6 +7,15 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
+)
+
+const (
+	// statusUpdate is the value of a change with which a controller has only reported on an object.
+	// One follows each change of a Deployment, and must not keep that from being taken back.
+	statusUpdate = "status"
+	// maxOverwritten bounds the objects for which a plan looks for those.
+	maxOverwritten = 10_000
 )
 
 // eachReverted calls a function for each key that the chosen revisions have changed. The old value
@@ -25,6 +34,7 @@ func eachReverted(
 		return cmp.Or(bulk.ByKey(a, b), cmp.Compare(a.Seen, b.Seen))
 	}}
 	defer changes.Close()
+	overwritten := map[string]bool{} // objects of Kubernetes
 	err := source.Changes(ctx, choice.Range, func(c Change) error {
 		if c.Revision < choice.Revisions.First() || !choice.has(c.Kv.Key) {
 			return nil
@@ -32,8 +42,15 @@ func eachReverted(
 		w := bulk.Write{Key: string(c.Kv.Key)}
 		switch {
 		case !choice.Revisions.Has(c.Revision):
+			if overwritten[w.Key] &&
+				intent.OnlyStatusDiffers(w.Key, c.Previous.GetValue(), c.Kv.Value) {
+				w.Value = statusUpdate
+			}
 		case c.Previous != nil:
 			w = bulk.Restoring(c.Previous)
+			if len(overwritten) < maxOverwritten && intent.RootOf(w.Key, c.Kv.Value) != "" {
+				overwritten[w.Key] = true
+			}
 		case c.Deleted || c.Kv.Version > 1:
 			return fmt.Errorf("%w: the value of %q before revision %d", ErrIncomplete, w.Key,
 				c.Revision)
@@ -55,15 +72,16 @@ func eachReverted(
 		if changed == nil {
 			return nil
 		}
-		return each(key.against(now, choice.Revisions))
+		return each(key.against(now))
 	})
 }
 
 // keyChanges sums up the changes of one key. Of each change, Seen is the revision, and Delete the
 // kind. The other fields are those of the version that it has replaced.
 type keyChanges struct {
-	start bulk.Write // of the last unbroken sequence of chosen changes
-	last  bulk.Write
+	start    bulk.Write // of the last unbroken sequence of chosen changes
+	last     bulk.Write
+	unbroken bool // that sequence reaches to the last change
 }
 
 func eachKeyChanges(changes *bulk.Spool, chosen Revisions, each func(keyChanges) error) error {
@@ -81,10 +99,10 @@ func eachKeyChanges(changes *bulk.Spool, chosen Revisions, each func(keyChanges)
 			}
 			k = keyChanges{}
 		}
-		if chosen.Has(w.Seen) && !chosen.Has(k.last.Seen) {
+		if chosen.Has(w.Seen) && !k.unbroken {
 			k.start = w
 		}
-		k.last = w
+		k.last, k.unbroken = w, chosen.Has(w.Seen) || k.unbroken && w.Value == statusUpdate
 		return nil
 	})
 	if err != nil {
@@ -93,9 +111,9 @@ func eachKeyChanges(changes *bulk.Spool, chosen Revisions, each func(keyChanges)
 	return finish()
 }
 
-func (k keyChanges) against(now *client.KeyValue, chosen Revisions) difference {
+func (k keyChanges) against(now *client.KeyValue) difference {
 	isLast := now == nil && k.last.Delete || now.GetModRevision() == k.last.Seen
-	d := difference{now: now, changedLater: !isLast || !chosen.Has(k.last.Seen)}
+	d := difference{now: now, changedLater: !isLast || !k.unbroken}
 	if w := k.start; w.Created > 0 {
 		d.old = &client.KeyValue{Key: []byte(w.Key), Value: []byte(w.Value), Lease: w.Lease,
 			CreateRevision: w.Created}

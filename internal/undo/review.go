@@ -22,12 +22,16 @@ import (
 // namesInLine is how many objects one finding names without --list.
 const namesInLine = 10
 
+// ListHint follows the names of a finding that has more.
+const ListHint = " (--list names all)"
+
 // Review holds the writes of objects of Kubernetes back until all are known, and checks them.
 type Review struct {
 	*kubeFacts
 	writes     bulk.Spool
 	findings   map[checks.Finding][]kube.Key
-	needsPause bool // a running garbage collector may delete a written object again
+	top        kube.Key // see Plan.Caution
+	needsPause bool     // a running garbage collector may delete a written object again
 }
 
 func newReview(c *kubeFacts) *Review {
@@ -122,15 +126,20 @@ func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error
 			for _, o := range r.names[owner.Name] {
 				if v := r.planned[o]; v.UID == owner.UID || v.Form.Encrypted() && o != k {
 					r.needsPause = true
+					r.offerTop(o)
 				}
 			}
+		}
+		if (k.IsNamespace() || k.Folder == kube.Definitions) && !w.Delete &&
+			(w.Seen == 0 || r.Live(k).Deleting) {
+			r.offerTop(k)
 		}
 		uid, retained := r.planned[k].Claim()
 		if k.Folder == kube.Volumes && uid != "" && !retained {
 			// Kubernetes deletes the data of a volume that it sees without its claim.
 			w.Created, w.Needs = math.MaxInt64, r.root.Of(r.planned[k].ClaimKey())
 		}
-		return decided(k, w, true)
+		return cmp.Or(r.err, decided(k, w, true))
 	})
 }
 
@@ -150,7 +159,7 @@ func (r *Review) lines(home string, listAll bool) (all []string) {
 		var names []string
 		for i, k := range keys {
 			if i == namesInLine && !listAll {
-				names = append(names, fmt.Sprint("and ", len(keys)-i, " more (--list names all)"))
+				names = append(names, fmt.Sprint("and ", len(keys)-i, " more", ListHint))
 				break
 			}
 			if names = append(names, k.String()); k.Namespace != "" && k.Namespace != home {

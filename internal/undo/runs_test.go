@@ -148,3 +148,15 @@ func TestUnknownTimesJoinNoRuns(t *testing.T) {
 	f.JoinUntimed = true
 	require.Len(t, f.Runs(Deletion, 9), 2, "not even a guess reaches across a restart")
 }
+
+func TestRepeatedWritesMakeRoom(t *testing.T) {
+	f := finderOf("=a . " + strings.Repeat("=b =c =b . ", 20))
+	f.Fold = true
+	runs := f.Runs(Overwrite, 10)
+	require.Equal(t, "a", runs[len(runs)-1].Key)
+	var requests int64
+	for _, run := range runs {
+		requests += run.Requests + run.Repeats
+	}
+	require.EqualValues(t, 61, requests)
+}

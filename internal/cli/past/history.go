@@ -35,6 +35,7 @@ type Revision struct {
 	Values []*client.KeyValue `json:"kvs,omitempty"`
 	// Object is set if the only key is an object of Kubernetes.
 	Object   *storedObject `json:"object,omitempty"`
+	previous [][]byte      // for each of Values that is an object
 	deletion deletion
 	latest   time.Time // of the printed revisions up to this one
 }
@@ -91,20 +92,16 @@ type history struct {
 	describe func(*Revision)
 	waiting  []*Revision // at most limit, or one; the last one may get more changes
 	omitted  int64
-	printed  *Revision           // the last one
-	deletion deletion            // the last printed one
-	marked   map[string]deletion // the unfinished ones, by key
-	owners   map[string]deletion // those that the garbage collector continues, by UID
+	printed  *Revision // the last one
+	deletion deletion  // the last printed one
 
 	runs         undo.RunFinder
 	runsTimeline string // of the last change in runs
 	runsRevision int64
-	hasObjects   bool // of Kubernetes
 }
 
 func HistoryCommand(a *command.App) *cobra.Command {
-	h := &history{App: a, describe: func(*Revision) {}, marked: map[string]deletion{},
-		owners: map[string]deletion{}}
+	h := &history{App: a, describe: func(*Revision) {}}
 	h.sink = h.add
 	var prefix bool
 	var since string
@@ -133,7 +130,8 @@ It does not list keys of the v2 API.`,
 			}
 			h.undoFlags = RepeatedFlags(cmd, "prefix", "since", "limit", "deleted", "values",
 				"write-out", "no-noise")
-			h.kubernetes = command.KeysOf(h.get()).Overlaps(wire.Prefix(string(h.Root())))
+			// An API server may have any prefix that begins with a slash.
+			h.kubernetes = h.Namespaces != nil || command.KeysOf(h.get()).Overlaps(wire.Prefix("/"))
 			if h.backup, err = BackupOf(cmd.Flags(), &h.archive); err != nil {
 				return err
 			}
@@ -186,14 +184,14 @@ func (h *history) add(c Change) error {
 	if key := string(kv.Key); !h.has(key) || h.noNoise && h.Root().Parse(key).IsNoise() {
 		return nil
 	}
-	h.addToRuns(c)
-	if !h.kubernetes {
+	verdict := h.addToRuns(c)
+	if verdict.Root == "" && !h.kubernetes {
 		c.Previous = nil
 	}
 	object := objectOf(c)
 	h.exists = !c.Deleted && (object == nil || !object.Deleting)
-	ends := h.follow(c, object)
-	if h.deletesOnly && ends.began == 0 {
+	ends := deletionOf(c, verdict)
+	if h.deletesOnly && ends.Began == 0 {
 		return nil
 	}
 	n := len(h.waiting)
@@ -205,6 +203,9 @@ func (h *history) add(c Change) error {
 				return err
 			}
 		case n:
+			if old := h.waiting[0]; old.deletion.Key != "" { // its clean-up may fill the list
+				h.noteDeletion(old)
+			}
 			h.waiting, h.omitted = h.waiting[1:], h.omitted+1
 		}
 		h.waiting = append(h.waiting, new(in))
@@ -213,7 +214,7 @@ func (h *history) add(c Change) error {
 	if r.Object = object; r.Put.Keys+r.Deleted.Keys > 0 {
 		r.Object, ends = nil, deletion{}
 		if c.Deleted || r.Deleted.Keys > 0 {
-			ends.began = in.Revision
+			ends.Began = in.Revision
 		}
 	}
 	ends.leased = c.Previous.GetLease() != 0 && (r.Deleted.Keys == 0 || r.deletion.leased)
@@ -224,6 +225,10 @@ func (h *history) add(c Change) error {
 	r.Put.add(kv)
 	if h.values {
 		r.Values = append(r.Values, kv)
+		if verdict.Root == "" {
+			c.Previous = nil
+		}
+		r.previous = append(r.previous, c.Previous.GetValue())
 	}
 	return nil
 }
@@ -240,6 +245,9 @@ func (h *history) flush() error {
 		}
 		if !r.Time.IsZero() {
 			list, h.omitted = h.waiting[i+1:], 0
+			if h.printed == nil {
+				h.deletion = deletion{}
+			}
 		}
 	}
 	orderTimes(h.printed, list)
@@ -253,11 +261,16 @@ func (h *history) flush() error {
 		if r.latest = r.Time; r.Time.IsZero() && h.printed != nil {
 			r.latest = h.printed.latest
 		}
-		if h.printed = r; r.deletion.began > 0 {
-			h.deletion = h.deletion.followedBy(r.deletion)
-		}
+		h.printed = r
+		h.noteDeletion(r)
 	}
 	return nil
+}
+
+func (h *history) noteDeletion(r *Revision) {
+	if r.deletion.Began > 0 {
+		h.deletion = h.deletion.followedBy(r.deletion, r.Revision)
+	}
 }
 
 // orderTimes keeps times from running backwards in a timeline. A time from an audit log is exact,
@@ -303,8 +316,8 @@ func (h *history) lines(t *command.Text, r *Revision) {
 		when = r.Time.UTC().Format(time.DateTime)
 	}
 	t.Line(row, when, r.Revision, cmp.Or(words.Shown(r.User), "-"), strings.Join(changes, "; "))
-	for _, kv := range r.Values {
-		t.Line("    %s = %s", words.Shown(string(kv.Key)), Readable(kv.Value))
+	for i, kv := range r.Values {
+		printValue(t, kv, r.previous[i])
 	}
 }
 

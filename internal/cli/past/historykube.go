@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"path"
 
+	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
 )
-
-// maxDeletions bounds the unfinished deletions that a history remembers.
-const maxDeletions = 100_000
 
 // storedObject is what a revision has done to an object of Kubernetes.
 type storedObject struct {
@@ -46,65 +47,33 @@ func objectOf(c Change) *storedObject {
 	return o
 }
 
-// deletion is what an undo needs to know of one. Kubernetes first marks an object, and deletes its
-// key later. Between the two, it deletes the objects of a namespace or a CRD. The garbage collector
-// then deletes what all these have owned.
+// deletion is what an undo needs to know of one. Key is empty unless it began with an object.
 type deletion struct {
-	began      int64  // revision
-	key        string // of the object of Kubernetes with which it began
-	unfinished bool
-	leased     bool // all its keys had a lease, as Events have
+	intent.Deletion
+	leased   bool // all its keys had a lease, as Events have
+	readable bool // it is of an object that shows its owners, so its cause is known
 }
 
-// followedBy returns the deletion to offer. An expiry does not hide an earlier mistake.
-func (d deletion) followedBy(next deletion) deletion {
-	if next.leased {
-		return cmp.Or(d, deletion{began: next.began})
+// followedBy returns the deletion to offer. An expiry, a clean-up, or the late end of an earlier
+// deletion does not hide a mistake.
+func (d deletion) followedBy(next deletion, revision int64) deletion {
+	switch {
+	case next.leased:
+		return cmp.Or(d, deletion{Deletion: intent.Deletion{Began: next.Began}, leased: true})
+	case d.Began == 0 || d.leased || d.Automatic:
+	case next.Automatic || d.readable && next.Began < min(d.Began, revision):
+		return d
+	case next.Began == d.Began && next.Key == d.Key:
+		next.Unfinished = next.Unfinished && d.Unfinished
 	}
 	return next
 }
 
-// follow returns the deletion that a change begins, continues or ends, if any.
-func (h *history) follow(c Change, o *storedObject) (d deletion) {
-	key := string(c.Kv.Key)
-	if !c.Deleted && (o == nil || !o.DeletionBegan) {
-		if o == nil || !o.Deleting {
-			delete(h.marked, key)
-		}
-		if o != nil && !o.Deleting {
-			delete(h.owners, o.UID) // an undo has brought it back
-		}
-		return d
-	}
-	if d = h.cause(key, o); d.began == 0 {
-		if d.began = c.In.Revision; o != nil || kube.IsEncrypted(c.Previous.GetValue()) {
-			d.key = key
-		}
-	}
-	if d.key == key {
-		d.unfinished = !c.Deleted
-	}
-	if delete(h.marked, key); !c.Deleted && len(h.marked) < maxDeletions {
-		h.marked[key] = d
-	}
-	if len(h.owners) == maxDeletions {
-		clear(h.owners) // the collector follows an owner soon
-	}
-	if o != nil && o.UID != "" {
-		h.owners[o.UID] = d
-	}
-	return d
-}
-
-// cause returns the earlier deletion that has led to that of a key, if any.
-func (h *history) cause(key string, o *storedObject) deletion {
-	root := h.Root()
-	k := root.Parse(key)
-	definition, _ := k.Definition()
-	d := cmp.Or(h.marked[root.Key(kube.Namespaces, k.Namespace)], h.marked[root.Of(definition)],
-		h.marked[key])
-	for i := 0; o != nil && i < len(o.Owners); i++ {
-		d = cmp.Or(d, h.owners[o.Owners[i].UID])
+// deletionOf returns the deletion that a change begins or ends, if any.
+func deletionOf(c Change, v intent.Verdict) (d deletion) {
+	if c.Deleted || v.Begins {
+		d.Deletion = cmp.Or(v.Deletion, intent.Deletion{Began: c.In.Revision})
+		d.readable = v.Kind != ""
 	}
 	return d
 }
@@ -112,31 +81,36 @@ func (h *history) cause(key string, o *storedObject) deletion {
 // objectAdvice returns the command that undoes the last deletion of an object.
 func (h *history) objectAdvice() string {
 	d := h.deletion
-	k := h.Root().Parse(d.key)
+	k := d.Root.Parse(d.Key)
 	_, custom := k.Definition()
 	switch {
 	case k.IsNamespace() && kube.ValidNamespace(k.Name):
-		return NamespaceLine(h.Root(), []string{k.Name}, h.backup.MomentFlag(d.began-1)+h.undoFlags)
+		return NamespaceLine(d.Root, []string{k.Name}, h.backup.MomentFlag(d.Began-1)+h.undoFlags)
 	case custom || k.Folder == kube.Definitions: // no built-in controller makes their objects anew
-		return UndoLine(d.key, d.began-1, " --cascade"+h.undoFlags)
-	case d.unfinished:
-		return UndoLine(d.key, d.began-1, " --exact --changed"+h.undoFlags)
+		return UndoLine(d.Key, d.Began-1, " --cascade"+h.undoFlags)
+	case d.Unfinished:
+		return UndoLine(d.Key, d.Began-1, " --exact --changed"+h.undoFlags)
 	}
 	// The prefix would bring back what others have deleted since it began.
-	return UndoLine(d.key, d.began-1, " --exact"+h.undoFlags)
+	return UndoLine(d.Key, d.Began-1, " --exact"+h.undoFlags)
 }
 
-// Readable returns a value for people. Of Kubernetes' protobuf, that is the metadata.
-func Readable(value []byte) string {
-	if kube.IsEncrypted(value) {
-		return "(encrypted by Kubernetes, " + words.Size(int64(len(value))) + ")"
+// IsObject reports whether people read a value best as the YAML of an object of Kubernetes. That is
+// not so for a manifest in JSON that some other program has stored.
+func IsObject(key string, value []byte) bool {
+	return intent.RootOf(key, value) != "" || kube.IsStored(value) && !json.Valid(value)
+}
+
+// printValue prints a version of a key. Of an object, it prints how that differs from the previous
+// version, which may be nil.
+func printValue(t *command.Text, kv *client.KeyValue, previous []byte) {
+	key := words.Shown(string(kv.Key))
+	if !IsObject(string(kv.Key), kv.Value) {
+		t.Line("    %s = %s", key, words.Shown(string(kv.Value)))
+		return
 	}
-	if kube.IsStored(value) {
-		value = kube.Expand(value)
+	t.Line("    %s:", key)
+	for _, line := range manifest.Diff(previous, kv.Value) {
+		t.Line("    %s", line)
 	}
-	if o := kube.Decode(value); o.Kind != "" && !json.Valid(value) {
-		metadata, _ := json.Marshal(o) // it has only texts
-		return "(protobuf) " + words.Shown(string(metadata))
-	}
-	return words.Shown(string(value))
 }

@@ -3,11 +3,12 @@ package past
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/undo"
-	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 )
 
 // ForPlanner returns the change without what only a history prints.
@@ -17,15 +18,15 @@ func (c Change) ForPlanner() undo.Change {
 }
 
 // addToRuns gives a change to the finder of runs.
-func (h *history) addToRuns(c Change) {
+func (h *history) addToRuns(c Change) intent.Verdict {
 	if c.In.Timeline != h.runsTimeline && c.In.Revision <= h.runsRevision {
 		h.runs = undo.RunFinder{} // after a restore, the same revisions mean other changes
 	}
 	h.runsTimeline, h.runsRevision = c.In.Timeline, c.In.Revision
-	h.hasObjects = h.hasObjects || h.kubernetes && kube.IsStored(c.Kv.Value)
-	if !c.In.Compacted && (c.In.Time.IsZero() || !c.In.Time.Before(h.since.Time)) {
-		h.runs.Add(c.ForPlanner())
+	if c.In.Compacted || !c.In.Time.IsZero() && c.In.Time.Before(h.since.Time) {
+		return intent.Verdict{}
 	}
+	return h.runs.Add(c.ForPlanner())
 }
 
 // describeRequest returns the user and the time that the members have recorded for a request.
@@ -46,8 +47,7 @@ func (h *history) authorOf(revision int64, key string, deleted bool) string {
 func (h *history) advise() {
 	h.runs.SeesPuts, h.runs.Author = !h.deletesOnly && !h.noNoise, h.authorOf
 	deletions := h.runs.Runs(undo.Deletion, 1)
-	// Controllers overwrite the objects of Kubernetes all the time.
-	if !h.deletesOnly && !h.hasObjects && h.Namespaces == nil && h.noUndo == "" {
+	if !h.deletesOnly && h.Namespaces == nil && h.noUndo == "" {
 		for _, run := range h.runs.Runs(undo.Overwrite, 1) {
 			if !h.Exact || h.exists {
 				h.offer(run, "overwrite")
@@ -55,20 +55,33 @@ func (h *history) advise() {
 		}
 	}
 	switch {
-	case h.deletion.began == 0 || h.Exact && h.exists:
+	case h.deletion.Began == 0 || h.Exact && h.exists:
 	case h.noUndo != "":
 		h.Note("%s", h.noUndo)
-	case h.deletion.key != "":
-		if deletions != nil && deletions[0].First < h.deletion.began {
-			h.Note("The last deletion is a part of a run: %s.", h.describeRun(deletions[0]))
-		}
-		h.Note("To undo the last deletion: %s", h.objectAdvice())
+	case h.deletion.Automatic && !h.Exact:
+		h.Note("Kubernetes has deleted these objects by itself, or makes them anew. If one was a " +
+			"mistake, give history its key.")
+	case h.deletion.Key != "":
+		h.offerObject()
 	case deletions == nil:
 		h.Note("The deleted keys had leases, so they look like releases or expiries. " +
 			"If one was a mistake, give undo --at the revision before it.")
 	default:
 		h.offer(deletions[0], "deletion")
 	}
+}
+
+// offerObject names the object that a user has deleted last. One call of kubectl may delete many.
+func (h *history) offerObject() {
+	d := h.deletion
+	h.runs.JoinUntimed = true
+	for _, run := range h.runs.Runs(undo.Deletion, 1) {
+		if run.First < d.Began && run.Revisions.Has(d.Began) {
+			h.Note("The last deletion is a part of a run: %s.", h.describeRun(run))
+			h.Note("To undo them all: %s", h.commandFor(run))
+		}
+	}
+	h.Note("To undo the last deletion: %s", h.objectAdvice())
 }
 
 func (h *history) offer(run undo.Run, noun string) {
@@ -101,6 +114,12 @@ func (h *history) describeRun(run undo.Run) string {
 	}
 	if run.Began.IsZero() && run.Requests > 1 {
 		text += ". Their times are not known, so check that they are one mistake"
+	}
+	if run.Root != "" {
+		text += ". It began with " + words.Shown(strings.TrimPrefix(run.Key, string(run.Root)))
+	}
+	if run.Owned > 0 {
+		text += ". Not counted: " + words.Counted(run.Owned, "key") + " of running programs"
 	}
 	if run.Cut {
 		text += ". Some users of that time are not known, so the mistake may have more requests"

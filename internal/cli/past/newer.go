@@ -29,7 +29,7 @@ func (o *OldKeys) NewerInCluster(
 		since: archive.At{Revision: b.file.Newest}}
 	h.sink = func(c Change) error {
 		key := string(c.Kv.Key)
-		if o.has(key) && finder.Add(c.ForPlanner()) && keys[key] {
+		if o.has(key) && !finder.Add(c.ForPlanner()).Automatic && keys[key] {
 			lostAt[key] = c.In.Revision
 		}
 		return nil

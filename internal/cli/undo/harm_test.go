@@ -33,7 +33,7 @@ func TestUndoOfAClaimAndItsVolumeDeletesNoData(t *testing.T) {
 	remove(m, dataClaim)
 	since := m.Put(0)
 	m.OK("undo /registry/ --changed --yes --at " + at)
-	require.Regexp(t, "claims/shop/data = .*\n.*volumes/v = ",
+	require.Regexp(t, "(?s)claims/shop/data:.*volumes/v:",
 		m.OK("history /registry/ --prefix --values --since "+since), "the claim comes first")
 }
 

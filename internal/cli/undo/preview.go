@@ -9,6 +9,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
 )
 
 // leaseNotes are the lines about keys that running programs own.
@@ -58,11 +59,8 @@ func (u *undo) showWrite(s planner.Step) {
 		u.progress.Clear()
 		size := int64(len(cmp.Or(s.Old, s.Now).Value))
 		u.Say("%c %s  %s", mark, words.Shown(s.Key), words.Size(size))
-		if u.values && s.Now != nil {
-			u.Say("    now:   %s", past.Readable(s.Now.Value))
-		}
-		if u.values && s.Old != nil {
-			u.Say("    after: %s", past.Readable(s.Old.Value))
+		if u.values {
+			u.showValues(s)
 		}
 	}
 	switch {
@@ -112,4 +110,42 @@ func (u *undo) incomplete() error {
 	}
 	return fmt.Errorf(`left out %s. The lines "Left out:" say why, and what to do`,
 		words.Counted(u.plan.Refusals(), "object"))
+}
+
+// warnOfWhole prints the planner's caution, with the command that heeds it.
+func (u *undo) warnOfWhole() {
+	c, found := u.plan.Caution()
+	if !found {
+		return
+	}
+	cascade := past.UndoLine(c.Root.Of(c.Top), u.Revision, " --cascade"+u.connection)
+	switch {
+	case c.Top.IsNamespace() && kube.ValidNamespace(c.Top.Name):
+		u.Note("Warning: these keys have a namespace of Kubernetes. To bring it back whole, and "+
+			"nothing else: %s", past.NamespaceLine(c.Root, []string{c.Top.Name},
+			u.Backup.MomentFlag(u.Revision)+u.connection))
+	case c.Top.Folder == kube.Definitions:
+		u.Note("Warning: these keys have a CRD. To bring it back with its objects, and nothing "+
+			"else: %s", cascade)
+	default:
+		u.Note("Warning: some of these objects come back with their owners. The garbage collector "+
+			"may delete them again. To prevent that, undo the owner with --cascade: %s", cascade)
+	}
+}
+
+// showValues prints a diff of an object of Kubernetes, and both values of any other key.
+func (u *undo) showValues(s planner.Step) {
+	now, old := s.Now.GetValue(), s.Old.GetValue()
+	if past.IsObject(s.Key, now) || past.IsObject(s.Key, old) {
+		for _, line := range manifest.Diff(now, old) {
+			u.Say("    %s", line)
+		}
+		return
+	}
+	if s.Now != nil {
+		u.Say("    now:   %s", words.Shown(string(now)))
+	}
+	if s.Old != nil {
+		u.Say("    after: %s", words.Shown(string(old)))
+	}
 }

@@ -57,10 +57,8 @@ type differences struct {
 	reset   int64
 	changed int64 // and left alone
 	created int64
-	expired int64  // deleted or changed, and the old lease has ended
-	marked  int64  // objects of Kubernetes that come back with a deletionTimestamp
-	objects int64  // of Kubernetes, among the writes
-	whole   string // a command for a namespace or a CRD among the deleted keys
+	expired int64 // deleted or changed, and the old lease has ended
+	objects int64 // of Kubernetes, among the writes
 
 	later      int64 // changed after --revisions
 	owned      int64 // by running programs, and left alone
@@ -291,22 +289,7 @@ func (u *undo) finish(
 }
 
 // countObject takes an object of Kubernetes that has passed the checks.
-func (u *undo) countObject(root kube.Root, k kube.Key, w bulk.Write) {
-	u.found.objects++
-	if w.Seen == 0 {
-		if kube.Decode([]byte(w.Value)).Deleting {
-			u.found.marked++
-		}
-		if k.IsNamespace() && kube.ValidNamespace(k.Name) {
-			u.found.whole = "a namespace of Kubernetes. To bring it back whole, and nothing else: " +
-				past.NamespaceLine(root, []string{k.Name},
-					u.Backup.MomentFlag(u.Revision)+u.connection)
-		} else if k.Folder == kube.Definitions {
-			u.found.whole = "a CRD. To bring it back with its objects, and nothing else: " +
-				past.UndoLine(w.Key, u.Revision, " --cascade"+u.connection)
-		}
-	}
-}
+func (u *undo) countObject(kube.Root, kube.Key, bulk.Write) { u.found.objects++ }
 
 // byKind reports whether the undo is one of whole objects, whose preview counts them by kind.
 func (u *undo) byKind() bool { return u.Namespaces != nil || u.cascade }
@@ -357,15 +340,6 @@ func (u *undo) summarize(keys int64) {
 		u.Note("%s", noV2)
 	}
 	u.summarizeLeases()
-	if u.found.marked > 0 {
-		u.Note("Warning: at that moment, Kubernetes was deleting %s already, and will go on. Name a "+
-			`moment before the line "deletion began" of cairn history.`, words.Counted(u.found.marked, "object"))
-	}
 	u.report()
-	if u.found.whole != "" {
-		u.Note("Warning: these keys have %s", u.found.whole)
-	} else if u.plan.NeedsPause() {
-		u.Note("Warning: some of these objects come back with their owners. The garbage collector " +
-			"may delete them again. To prevent that, undo the owner with --cascade.")
-	}
+	u.warnOfWhole()
 }

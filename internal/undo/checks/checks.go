@@ -106,6 +106,7 @@ var table = []struct {
 	{kube.Volumes, keepsVolume},
 	{"leases", keepsHolder},
 	// Will it be collected again?
+	{"", wasDeleting},
 	{"", hasNamespace},
 	{"", hasOwner},
 	// What will it start, and what does it lack?
@@ -146,5 +147,9 @@ func JudgeAlone(c Change) []Finding {
 		return find(Refuse, Subject, ": the change may do harm, and cairn cannot check that, because ",
 			why, ". Repeat the undo as a user who may")
 	}
-	return find(Write, "cairn cannot check ", Subject, ", because ", why)
+	found := wasDeleting(c, nil)
+	if found != nil && found[0].Verdict != Write {
+		return found
+	}
+	return append(found, find(Write, "cairn cannot check ", Subject, ", because ", why)...)
 }

@@ -6,6 +6,20 @@ import (
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
+// wasDeleting covers a version with a deletionTimestamp. A namespace or a CRD would take its
+// objects with it. Another object may be held by a finalizer for long, and is of use until then.
+func wasDeleting(c Change, _ Cluster) []Finding {
+	if !c.Old.Deleting {
+		return nil
+	}
+	verdict := Write
+	if c.Key.IsNamespace() || c.Key.Folder == kube.Definitions {
+		verdict = Refuse
+	}
+	return find(verdict, Subject, ": at that moment, Kubernetes was deleting it already, and ",
+		"would go on. Name a moment before the deletion began")
+}
+
 func hasNamespace(c Change, in Cluster) []Finding {
 	k := kube.Key{Folder: kube.Namespaces, Name: c.Key.Namespace}
 	if !c.Old.Exists() || k.Name == "" || in.After(k).Stays() || !in.Uses(kube.Namespaces, "") {

@@ -1,0 +1,150 @@
+package intent
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
+)
+
+// ownFolders have only objects that Kubernetes keeps for itself.
+var ownFolders = []string{"ipaddresses", "ranges", "certificatesigningrequests",
+	"podcertificaterequests", "volumeattachments", "csinodes", "csistoragecapacities",
+	"resourceslices", "storageversions", "leasecandidates"}
+
+// remadeFolders have objects that come and go if they have a controller. Other controlled objects,
+// such as claims and Secrets, may hold something that no controller can make again.
+var remadeFolders = []string{"pods", "replicasets", "controllers", "jobs", "endpointslices",
+	"controllerrevisions", "resourceclaims"}
+
+// ownManagers are the programs of Kubernetes, as managedFields names them.
+var ownManagers = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
+	"cloud-controller-manager", "clusterrole-aggregation-controller", "k3s",
+	"api-priority-and-fairness-config-producer-v1", "api-priority-and-fairness-config-consumer-v1"}
+
+// ownAnnotations begin the names of the notes that controllers keep in the objects of users.
+var ownAnnotations = []string{"deployment.kubernetes.io/", "pv.kubernetes.io/",
+	"volume.kubernetes.io/", "control-plane.alpha.kubernetes.io/leader",
+	"autoscaling.alpha.kubernetes.io/conditions", "autoscaling.alpha.kubernetes.io/current-metrics"}
+
+// MaxDecoded is the size of the largest object that a member decodes whole. The fields can take
+// hundreds of times as much memory as their bytes.
+const MaxDecoded = 256 << 10
+
+// decode returns nil for a value whose fields are not known.
+func decode(value []byte) manifest.Object {
+	if len(kube.Expand(value)) > MaxDecoded {
+		return nil
+	}
+	fields, _ := manifest.Decode(value)
+	return fields
+}
+
+// isOwn reports whether Kubernetes creates, changes and deletes an object by itself.
+func isOwn(k kube.Key, o kube.Object, value []byte) bool {
+	switch k.Folder {
+	case kube.APIServices:
+		labels := decode(value).Map("metadata", "labels")
+		return labels["kube-aggregator.kubernetes.io/automanaged"] != nil
+	case endpoints:
+		return allOwn(writersOf(decode(value)))
+	case "configmaps":
+		return k.Name == "kube-root-ca.crt"
+	case "secrets":
+		return k.Namespace == "kube-system" && strings.HasPrefix(k.Name, "bootstrap-token-")
+	case "jobs":
+		return o.Controlled() || o.Finished() && o.Expires()
+	}
+	return k.IsNoise() || slices.Contains(ownFolders, k.Folder) ||
+		o.Controlled() && slices.Contains(remadeFolders, k.Folder)
+}
+
+// writer is an entry of managedFields. Its time moves when its manager sets a field.
+type writer struct {
+	manager     string
+	subresource string
+	time        string
+}
+
+func writersOf(o manifest.Object) (all []writer) {
+	entries, _ := o.Map("metadata")["managedFields"].([]any)
+	for _, entry := range entries {
+		fields, _ := entry.(map[string]any)
+		var w writer
+		w.manager, _ = fields["manager"].(string)
+		w.subresource, _ = fields["subresource"].(string)
+		w.time, _ = fields["time"].(string)
+		all = append(all, w)
+	}
+	return all
+}
+
+func (w writer) isOwn() bool { return slices.Contains(ownManagers, w.manager) }
+
+func allOwn(writers []writer) bool {
+	return len(writers) > 0 && !slices.ContainsFunc(writers, func(w writer) bool { return !w.isOwn() })
+}
+
+// Content returns an object without its status and the notes of controllers, or nil.
+func Content(value []byte) manifest.Object { return dropStatus(decode(value)) }
+
+func dropStatus(o manifest.Object) manifest.Object {
+	metadata, annotations := o.Map("metadata"), o.Map("metadata", "annotations")
+	delete(o, "status")
+	delete(metadata, "managedFields")
+	delete(metadata, "generation")
+	maps.DeleteFunc(annotations, func(name string, _ any) bool {
+		begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+		return slices.ContainsFunc(ownAnnotations, begins)
+	})
+	if len(annotations) == 0 {
+		delete(metadata, "annotations")
+	}
+	return o
+}
+
+// OnlyStatusDiffers reports whether a write has left the Content of an object as it was.
+func OnlyStatusDiffers(key string, before, after []byte) bool {
+	if root := RootOf(key, after); root == "" || root.Parse(key).IsNoise() {
+		return false
+	}
+	old := Content(before)
+	return old != nil && reflect.DeepEqual(old, Content(after))
+}
+
+// isOwnWrite reports whether Kubernetes has written an object that users may write, too. In doubt
+// it says no, so that no mistake is hidden.
+func isOwnWrite(k kube.Key, before, after []byte) bool {
+	old, now := decode(before), decode(after)
+	oldWriters, writers := writersOf(old), writersOf(now)
+	if before == nil {
+		// An object without fields has no managers.
+		return allOwn(writers) || k.Folder == "serviceaccounts" && k.Name == "default"
+	}
+	if old == nil || now == nil {
+		return false
+	}
+	autoscaled := slices.ContainsFunc(writers, func(w writer) bool {
+		return w.isOwn() && w.subresource == "scale"
+	})
+	if allOwn(slices.DeleteFunc(writers, func(w writer) bool {
+		return slices.Contains(oldWriters, w)
+	})) {
+		return true
+	}
+	// These changes leave no new time in managedFields.
+	for _, o := range []manifest.Object{old, now} {
+		delete(o.Map("metadata"), "finalizers")
+		delete(o.Map("metadata"), "ownerReferences")
+		if k.Folder == "pods" {
+			delete(o.Map("spec"), "nodeName")
+		}
+		if autoscaled {
+			delete(o.Map("spec"), "replicas")
+		}
+	}
+	return reflect.DeepEqual(dropStatus(old), dropStatus(now))
+}
