@@ -1,8 +1,8 @@
 // Reads the local history of the member, which has changes that a compaction has removed.
 import { type CallError, type Int64, inspect, num } from "./api.ts";
 import { type Bytes, fromBase64, toBase64 } from "./bytes.ts";
+import { bytesOf, fields } from "./protobuf.ts";
 import type { HistoryPage, Version } from "./types.ts";
-import { bytesOf, fields } from "./value/kubernetes.ts";
 
 export interface Change {
   revision: string;

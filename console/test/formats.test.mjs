@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { load } from "./load.mjs";
 
 const { colour, detect, hexLines, tidy } = await load("value/formats.ts");
-const { kubernetes, kubernetesText } = await load("value/kubernetes.ts");
 const { barHeight } = await load("parts/bar.ts");
 
 test("a value is shown as what it is", () => {
@@ -19,6 +18,11 @@ test("a value is shown as what it is", () => {
     ["\x00\x01", "hex"],
     ["\xff", "hex"],
     ["", "text"],
+    ["k8s\0\n", "kubernetes"],
+    ["\0k8s\x01", "kubernetes"],
+    ["\xd9\xd9\xf7\xa1\x4aapiVersion", "kubernetes"],
+    ["\xd9\xd9\xf7\x01", "hex"],
+    ["k8s:enc:aescbc:v1:key1:\xff", "kubernetes"],
   ])
     assert.equal(detect(value), format, value);
 });
@@ -51,29 +55,6 @@ test("hex", () => {
     "000000  30 31 32 33 34 35 36 37  38 39 61 62 63 64 65 66  0123456789abcdef",
     "000010  ff                                                .",
   ]);
-});
-
-const field = (number, bytes) => String.fromCharCode(number * 8 + 2, bytes.length) + bytes;
-
-test("an object of Kubernetes", () => {
-  const meta = field(1, "web-1") + field(3, "prod") + field(11, field(1, "app") + field(2, "web"));
-  const value = `k8s\0${field(1, field(1, "v1") + field(2, "Pod"))}${field(2, field(1, meta) + field(2, field(1, "node-7")))}`;
-  assert.equal(detect(value), "kubernetes");
-  assert.equal(
-    kubernetesText(kubernetes(value)),
-    [
-      "apiVersion: v1",
-      "kind: Pod",
-      "metadata:",
-      "  name: web-1",
-      "  namespace: prod",
-      "  labels:",
-      "    app: web",
-      "# The texts of the other fields. kubectl shows their names.",
-      '- "node-7"',
-    ].join("\n"),
-  );
-  assert.equal(kubernetes("k8s\0\xff\xff"), undefined);
 });
 
 test("a long list scrolls to its last row", () => {

@@ -53,6 +53,14 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `另一个集群也在写入归档，或备用集群已被提升：见时间线 ${v.timeline}`,
     "请确保客户端只使用其中一个集群，并给每个集群配置各自的 --archive。",
   ],
+  "gate-closed": (v) => [
+    `不为客户端提供服务，关卡 ${v.gate} 未通过：${v.reason}`,
+    "请排除该原因；成员每秒会重新检查。",
+  ],
+  "second-cluster": (v) => [
+    `${v.urls} 上的另一个集群声称已移除本集群的成员`,
+    "如果它是副本，请停止它；如果它来自灾难恢复，请停止本集群并保留其文件。",
+  ],
   "archive-upkeep": (v) => [
     `可以恢复，但归档会无限增长：${v.error}`,
     "请检查成员是否有权写入和删除对象；Leader 会自动重试。",

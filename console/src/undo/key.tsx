@@ -4,11 +4,12 @@ import { type Bytes, fromBase64, reveal, toText } from "../bytes.ts";
 import { count } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { Dialog, tell, tellError } from "../parts/dialog.tsx";
-import { Load } from "../parts/small.tsx";
+import { Command, Load } from "../parts/small.tsx";
 import { t } from "../texts/texts.ts";
 import { Compare } from "../value/compare.tsx";
 import { formOf } from "../value/editable.ts";
 import { detect } from "../value/formats.ts";
+import { CompareObjects } from "../value/object.tsx";
 import { applyToKey, type Outcome, previewOfKey, type Step } from "./planner.ts";
 
 /** undoAction is the button of a note. It takes back the write that made a revision. */
@@ -62,13 +63,19 @@ export function Restore({ key_, revision, until, onClose, onSaved }: RestoreProp
     <Dialog title={t.restoreRevision(count(revision))} wide changes onClose={onClose}>
       <Load from={preview}>{() => <BothValues step={step} />}</Load>
       {step?.left && <p class="warning">{t.leftAlone(t.reasons[step.left])}</p>}
+      <NeedsPause command={preview.data?.command} />
       <Findings of={preview.data?.findings} />
       <footer>
         {step?.leased && !step.left && <span class="quiet grow">{t.keepsLease}</span>}
         <button type="button" onClick={onClose}>
           {t.cancel}
         </button>
-        <button type="button" class="main" disabled={busy || !step || !!step.left} onClick={save}>
+        <button
+          type="button"
+          class="main"
+          disabled={busy || !step || !!step.left || !!preview.data?.command}
+          onClick={save}
+        >
           {t.restore}
         </button>
       </footer>
@@ -78,6 +85,14 @@ export function Restore({ key_, revision, until, onClose, onSaved }: RestoreProp
 
 export const Findings = ({ of = [] }: { of?: string[] }) =>
   of.length > 0 ? <p class="warning lines">{reveal(of.join("\n"), "\n")}</p> : null;
+
+export const NeedsPause = ({ command }: { command?: string }) =>
+  command ? (
+    <div>
+      <p class="warning">{t.needsPause}</p>
+      <Command text={command} />
+    </div>
+  ) : null;
 
 /** BothValues shows the present value beside the old one. It needs a step of previewOfKey. */
 export function BothValues({ step }: { step: Step | undefined }) {
@@ -93,7 +108,9 @@ export function BothValues({ step }: { step: Step | undefined }) {
         <span>{step.now ? t.present(count(step.now.revision)) : t.keyIsDeleted}</span>
         <span>{step.old ? t.afterUndo : t.deletedByUndo}</span>
       </div>
-      {left !== undefined && right !== undefined ? (
+      {step.object || format === "kubernetes" ? (
+        <CompareObjects before={now} after={old} />
+      ) : left !== undefined && right !== undefined ? (
         <Compare
           before={tidied[0] === tidied[1] ? left : tidied[0]}
           after={tidied[0] === tidied[1] ? right : tidied[1]}

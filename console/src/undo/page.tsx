@@ -11,7 +11,7 @@ import { address, change, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import type { AccessAnswer } from "../types.ts";
 import { Findings } from "./key.tsx";
-import { type Outcome, type Target, timelineOf } from "./planner.ts";
+import { type Outcome, type Run, type Target, timelineOf } from "./planner.ts";
 import { PreviewOf } from "./preview.tsx";
 import { Reach } from "./reach.tsx";
 import { Moment, Runs } from "./timeline.tsx";
@@ -38,6 +38,9 @@ function chosenTarget(): Target | undefined {
   return id ? { revisions: id } : undefined;
 }
 
+/** Kubernetes may finish a deletion long after the user has asked for it. */
+const endOf = (run: Run) => (run.object ? run.first : run.last);
+
 function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const { id, rev } = route.value.params;
   const [depth, setDepth] = useState(0);
@@ -46,7 +49,7 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
   const timeline = useLoad((signal) => timelineOf(prefix, depth, signal), [depth, round]);
   const target = chosenTarget();
   // New keys are rarely the mistake, and their undo would delete them.
-  const last = timeline.data?.runs.filter((r) => r.kind !== "creation").sort((a, b) => b.last - a.last)[0];
+  const last = timeline.data?.runs.filter((r) => r.kind !== "creation").sort((a, b) => endOf(b) - endOf(a))[0];
   useEffect(() => {
     if (!target && last) change({ id: last.revisions }, true);
   }, [!target, last]);
@@ -100,12 +103,13 @@ function UndoOfPrefix({ prefix }: { prefix: Bytes }) {
 }
 
 function Result({ done, ticked, prefix }: { done: Outcome; ticked: number; prefix: Bytes }) {
-  const whole = done.written === ticked && !done.error && !done.missing;
+  const whole = done.written === ticked && !done.error && !done.missing && !done.findings;
   return (
     <>
       <p class={whole ? "result" : "warning"} role="status">
         {t.undone(count(done.written), count(ticked))} {done.left && t.leftAlone(t.reasons[done.left])}{" "}
         {done.missing && t.goneAgain(count(done.missing))} {done.error}{" "}
+        {done.unsure && t.mayBeWritten(count(done.unsure))} {done.unchecked && t.checkWithKubectl}{" "}
         {done.revisions && <a href={address("undo", { p: prefix, id: done.revisions })}>{t.undoTheUndo}</a>}
       </p>
       <Findings of={done.findings} />

@@ -2,6 +2,15 @@
 import { call } from "../api.ts";
 import { type Bytes, toBase64 } from "../bytes.ts";
 
+/** ObjectName names an object of Kubernetes. */
+export interface ObjectName {
+  kind: string;
+  namespace?: string;
+  name: string;
+}
+
+export const pathOf = (o: ObjectName) => (o.namespace ? `${o.namespace}/${o.name}` : o.name);
+
 /** Run is a series of changes that one user made without a pause. */
 export interface Run {
   kind: "deletion" | "overwrite" | "creation";
@@ -13,6 +22,8 @@ export interface Run {
   keys: number;
   key: string; // one of them, in base64
   partial?: boolean; // it may have begun earlier
+  repeats?: number; // earlier writes of the same keys that are not listed
+  object?: ObjectName; // of key
 }
 
 export interface Timeline {
@@ -40,6 +51,8 @@ export interface Step {
   old?: Value;
   now?: Value;
   leased?: boolean;
+  object?: ObjectName;
+  diff?: string[]; // of an object that exists at both moments
 }
 
 export interface Preview {
@@ -47,10 +60,13 @@ export interface Preview {
   revision: number;
   too_large?: boolean; // for the console; steps is empty
   findings?: string[]; // of the checks for Kubernetes, in English
+  command?: string; // set if the whole plan needs a pause of the controllers
 }
 
 export interface Outcome {
   written: number;
+  unsure?: number; // may be written, too
+  unchecked?: boolean; // the controllers of Kubernetes have yet to see the objects
   revisions: string; // of the writes
   left?: Reason; // of the first key that was left alone
   missing?: number; // written, and gone again at the check

@@ -6,11 +6,22 @@ import { count, size } from "../format.ts";
 import { useLoad } from "../load.ts";
 import { ask, Dialog, tellError } from "../parts/dialog.tsx";
 import { Scroll } from "../parts/scroll.tsx";
-import { Command, Empty, KeyName, Load } from "../parts/small.tsx";
+import { Command, Empty, folder, KeyName, Load } from "../parts/small.tsx";
+import { address } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { difference } from "../value/difference.ts";
-import { BothValues, Findings } from "./key.tsx";
-import { apply, type Outcome, type Preview, previewOf, previewOfKey, type Step, type Target } from "./planner.ts";
+import { Diff } from "../value/object.tsx";
+import { BothValues, Findings, NeedsPause } from "./key.tsx";
+import {
+  apply,
+  type Outcome,
+  type Preview,
+  pathOf,
+  previewOf,
+  previewOfKey,
+  type Step,
+  type Target,
+} from "./planner.ts";
 
 interface Props {
   prefix: Bytes;
@@ -26,6 +37,15 @@ const colors = { "bring-back": "good", reset: "warn", delete: "bad" };
 
 /** The planner protects the keys of living programs, unless the user names them. */
 const mayName = (s: Step) => s.left === "lock" || s.left === "instance" || s.left === "leased";
+
+/** matches wants each word of a filter in the key, or in the kind of its object. */
+function matches(s: Step, filter: string): boolean {
+  const text = `${show(fromBase64(s.key))} ${s.object?.kind ?? ""}`.toLowerCase();
+  return filter
+    .toLowerCase()
+    .split(" ")
+    .every((word) => text.includes(word));
+}
 
 function commandFor(prefix: Bytes, { at, revisions }: Target): string {
   const flag = revisions ? `--revisions ${shellQuote(revisions)}` : `--at rev:${at}`;
@@ -44,6 +64,7 @@ export function PreviewOf(props: Props) {
           </div>
         ) : (
           <>
+            <NeedsPause command={preview.command} />
             <Findings of={preview.findings} />
             {preview.steps.length > 0 ? <Steps {...props} preview={preview} /> : <Empty>{t.nothingDiffers}</Empty>}
           </>
@@ -54,11 +75,15 @@ export function PreviewOf(props: Props) {
 }
 
 function Steps({ prefix, target, suggests, applied, preview }: Props & { preview: Preview }) {
-  const planned = preview.steps.filter((s) => !s.left);
-  const left = preview.steps.filter((s) => s.left);
+  const [filter, setFilter] = useState("");
+  const shown = filter ? preview.steps.filter((s) => matches(s, filter)) : preview.steps;
+  const planned = shown.filter((s) => !s.left);
+  const left = shown.filter((s) => s.left);
   // Since a moment, others may have written on purpose. So only deleted keys are ticked, as in `cairn undo --at`.
-  const suggested = (s: Step) => suggests && (target.revisions || s.action === "bring-back");
-  const [ticked, setTicked] = useState(() => planned.filter(suggested));
+  const suggested = (s: Step) => suggests && !preview.command && (target.revisions || s.action === "bring-back");
+  const [marked, setTicked] = useState(() => planned.filter(suggested));
+  // A key that the filter hides keeps its tick, but is not written.
+  const ticked = filter ? marked.filter((s) => matches(s, filter)) : marked;
   const [busy, setBusy] = useState(false);
   const summary = actions
     .map((action) => [action, ticked.filter((s) => s.action === action).length] as const)
@@ -81,12 +106,22 @@ function Steps({ prefix, target, suggests, applied, preview }: Props & { preview
     await apply(prefix, target, preview.revision, ticked).then((done) => applied(done, ticked.length), tellError);
     setBusy(false);
   };
-  const table = { target, ticked, setTicked };
+  const table = { target, ticked: marked, setTicked };
   return (
     <>
       <div class="bar">
+        {preview.steps.length > 1 && (
+          <input
+            type="search"
+            aria-label={t.filterSteps}
+            placeholder={t.filterSteps}
+            value={filter}
+            onInput={(e) => setFilter(e.currentTarget.value)}
+          />
+        )}
         <span class="total">
-          {summary || t.nothingTicked} {left.length > 0 && t.keysLeftAlone(count(left.length))}
+          {summary || t.nothingTicked} {left.length > 0 && t.keysLeftAlone(count(left.length))}{" "}
+          {shown.length < preview.steps.length && t.filteredOut(count(preview.steps.length - shown.length))}
         </span>
         {!editing.value && <span class="quiet">{t.undoNeedsEditing}</span>}
         <button type="button" class="main" disabled={!editing.value || busy || ticked.length === 0} onClick={run}>
@@ -112,6 +147,8 @@ function StepTable({ steps, target, ticked, setTicked }: TableProps) {
   const [compared, setCompared] = useState<Bytes>();
   const isTicked = new Set(ticked);
   const all = steps.every((s) => isTicked.has(s));
+  const isListed = new Set(steps);
+  const hasObjects = steps.some((s) => s.object);
   const title = steps[0].left ? t.whyLeftAlone : t.undoDoes;
   return (
     <Scroll label={title}>
@@ -124,12 +161,13 @@ function StepTable({ steps, target, ticked, setTicked }: TableProps) {
                   type="checkbox"
                   aria-label={t.tickAll}
                   checked={all}
-                  onChange={() => setTicked([...ticked.filter((s) => s.left), ...(all ? [] : steps)])}
+                  onChange={() => setTicked([...ticked.filter((s) => !isListed.has(s)), ...(all ? [] : steps)])}
                 />
               )}
             </td>
-            <th>{t.key}</th>
-            <th>{title}</th>
+            {hasObjects && <th class="narrow">{t.objectKind}</th>}
+            <th>{hasObjects ? t.objectName : t.key}</th>
+            <th class={steps[0].left ? "" : "narrow"}>{title}</th>
             <th>{t.valueByUndo}</th>
             <td />
           </tr>
@@ -146,11 +184,12 @@ function StepTable({ steps, target, ticked, setTicked }: TableProps) {
                   onChange={() => setTicked(isTicked.has(s) ? ticked.filter((o) => o !== s) : [...ticked, s])}
                 />
               </td>
+              {hasObjects && <td>{reveal(s.object?.kind ?? "")}</td>}
               <td>
-                <KeyName name={fromBase64(s.key)} />
+                <StepName step={s} />
               </td>
               <td class={s.left ? "" : colors[s.action]}>{s.left ? t.reasons[s.left] : t.undoActions[s.action]}</td>
-              <td class="change mono">{describe(s)}</td>
+              <td class="change mono">{s.diff ? <Diff lines={s.diff} /> : describe(s)}</td>
               <td class="n">
                 <button type="button" class="link" onClick={() => setCompared(fromBase64(s.key))}>
                   {t.compare}
@@ -167,6 +206,16 @@ function StepTable({ steps, target, ticked, setTicked }: TableProps) {
       )}
       {compared && <Comparison key_={compared} target={target} onClose={() => setCompared(undefined)} />}
     </Scroll>
+  );
+}
+
+function StepName({ step }: { step: Step }) {
+  const key = fromBase64(step.key);
+  if (!step.object) return <KeyName name={key} />;
+  return (
+    <a class="key" title={show(key)} href={address("keys", { p: folder(key), k: key })}>
+      {reveal(pathOf(step.object))}
+    </a>
   );
 }
 

@@ -8,7 +8,7 @@ import { eachChange } from "../past.ts";
 import { address, go, route } from "../route.ts";
 import { t } from "../texts/texts.ts";
 import { parseMoment } from "./moment.ts";
-import type { Timeline } from "./planner.ts";
+import { pathOf, type Timeline } from "./planner.ts";
 
 export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deeper: () => void }) {
   return (
@@ -21,12 +21,14 @@ export function Runs({ of, prefix, deeper }: { of: Timeline; prefix: Bytes; deep
           href={address("undo", { p: prefix, id: r.revisions })}
           aria-current={r.revisions === route.value.params.id || undefined}
         >
-          <b>{t.runs[r.kind](count(r.keys))}</b>
+          <b>{r.object ? t.objectRuns[r.kind](reveal(r.object.kind)) : t.runs[r.kind](count(r.keys))}</b>
           <span class="quiet">
             {r.time > 0 ? <Time ms={r.time} /> : `${t.revision} ${count(r.first)}`}
             {r.user && ` · ${reveal(r.user)}`}
           </span>
-          <KeyName name={fromBase64(r.key)} plain />
+          {r.object ? <span class="key">{reveal(pathOf(r.object))}</span> : <KeyName name={fromBase64(r.key)} plain />}
+          {r.object && r.keys > 1 && <span class="quiet">{t.moreObjects(count(r.keys - 1))}</span>}
+          {r.repeats && <span class="quiet">{t.earlierWrites(count(r.repeats))}</span>}
           {r.partial && <span class="warn">{t.mayBeLonger}</span>}
         </a>
       ))}

@@ -1,12 +1,16 @@
 // A value is shown as what it is. Another choice changes the view, never the bytes.
 import { type Bytes, toText } from "../bytes.ts";
-import { kubernetes, kubernetesJSON } from "./kubernetes.ts";
 
 export type Format = "kubernetes" | "json" | "yaml" | "text" | "hex";
 export const formats: Format[] = ["json", "yaml", "text", "hex"];
 
+/** isKubernetes knows protobuf, CBOR, compressed and encrypted values by their first bytes. The member decodes them. */
+export const isKubernetes = (value: Bytes): boolean =>
+  ["k8s\0", "\0k8s", "k8s:enc:"].some((magic) => value.startsWith(magic)) ||
+  (value.startsWith("\xd9\xd9\xf7") && value.includes("apiVersion"));
+
 export function detect(value: Bytes): Format {
-  if (kubernetes(value) || kubernetesJSON(value)) return "kubernetes";
+  if (isKubernetes(value)) return "kubernetes";
   const text = toText(value);
   if (text === undefined || /[\0-\x08\x0e-\x1a]/.test(text)) return "hex";
   if (/^\s*[[{]/.test(text) && isJSON(text)) return "json";
@@ -67,7 +71,7 @@ const yamlName = /^(\s*(?:- )*)([\w."'/$-]+)(:)(?=\s|$)/;
 
 /** colour divides a line of JSON or YAML into pieces. */
 export function colour(line: string, format: Format): Piece[] {
-  if (format === "yaml" || format === "kubernetes") {
+  if (format === "yaml") {
     const m = line.match(yamlName);
     const rest = m ? line.slice(m[0].length) : line;
     const kind = /^\s*#/.test(rest)

@@ -14,15 +14,23 @@ import type { HistoryPage, Version } from "../types.ts";
 import { Restore } from "../undo/key.tsx";
 import { Compare } from "./compare.tsx";
 import { difference } from "./difference.ts";
-import { detect } from "./formats.ts";
+import { detect, isKubernetes } from "./formats.ts";
+import { CompareObjects, Decoded, Diff } from "./object.tsx";
 
 const atOnce = 20;
 
 /** describe tells the step from the older version in a few words. */
-function describe(now: Version, before: Version | undefined): string {
+function describe(now: Version, before: Version | undefined) {
   if (now.deleted) return t.wasDeleted;
   if (num(now.version) === 1) return t.wasCreated;
-  return before ? difference(fromBase64(before.value), fromBase64(now.value)) : "";
+  if (!before) return "";
+  const [a, b] = [fromBase64(before.value), fromBase64(now.value)];
+  if (a === b || !isKubernetes(a) || !isKubernetes(b)) return difference(a, b);
+  return (
+    <Decoded before={a} after={b}>
+      {({ diff }) => <Diff lines={diff} />}
+    </Decoded>
+  );
 }
 
 export function History({ key_, changed }: { key_: Bytes; changed: () => void }) {
@@ -154,7 +162,9 @@ function TwoVersions({ old, now, onClose }: { old: Version; now: Version; onClos
         {head(old)}
         {head(now)}
       </div>
-      {left !== undefined && right !== undefined ? (
+      {isKubernetes(a) || isKubernetes(b) ? (
+        <CompareObjects before={a} after={b} />
+      ) : left !== undefined && right !== undefined ? (
         <Compare before={left} after={right} format={detect(b)} readOnly label={t.comparison} />
       ) : (
         <p class="text">{t.bytesOf(count(a.length), count(b.length))}</p>

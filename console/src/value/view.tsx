@@ -1,20 +1,16 @@
 // Shows a value with numbers of lines. The first 64 KiB are enough for most questions.
 import { useMemo, useState } from "preact/hooks";
-import { type Bytes, reveal, toArray, toText } from "../bytes.ts";
+import { type Bytes, fromArray, reveal, toArray, toText } from "../bytes.ts";
 import { size } from "../format.ts";
 import { t } from "../texts/texts.ts";
 import { colour, type Format, hexLines, isJSON, tidy } from "./formats.ts";
-import { kubernetes, kubernetesJSON, kubernetesText } from "./kubernetes.ts";
+import { Decoded } from "./object.tsx";
 
 const shownFirst = 64 << 10;
 
 function linesOf(value: Bytes, format: Format, all: boolean): string[] {
   const cut = all ? value : value.slice(0, format === "hex" ? shownFirst / 4 : shownFirst);
   if (format === "hex") return hexLines(cut);
-  if (format === "kubernetes") {
-    const object = kubernetes(value);
-    return (object ? kubernetesText(object) : tidy(kubernetesJSON(value) ?? "")).split("\n");
-  }
   // The cut can be inside of a character.
   const text = toText(cut) ?? toText(cut.slice(0, -1)) ?? toText(cut.slice(0, -2)) ?? toText(cut.slice(0, -3));
   if (text === undefined) return new TextDecoder().decode(toArray(cut)).split("\n");
@@ -22,6 +18,15 @@ function linesOf(value: Bytes, format: Format, all: boolean): string[] {
 }
 
 export function ValueView({ value, format }: { value: Bytes; format: Format }) {
+  if (format !== "kubernetes") return <Lines value={value} format={format} />;
+  return (
+    <Decoded before="" after={value}>
+      {({ after }) => <Lines value={fromArray(new TextEncoder().encode(after.replace(/\n$/, "")))} format="yaml" />}
+    </Decoded>
+  );
+}
+
+function Lines({ value, format }: { value: Bytes; format: Format }) {
   const [all, setAll] = useState(false);
   const lines = useMemo(() => linesOf(value, format, all), [value, format, all]);
   const part = format === "hex" ? shownFirst / 4 : shownFirst;
@@ -40,7 +45,7 @@ export function ValueView({ value, format }: { value: Bytes; format: Format }) {
           </span>
         ))}
       </pre>
-      {!all && format !== "kubernetes" && value.length > part && (
+      {!all && value.length > part && (
         <p class="quiet">
           {t.partShown(size(part), size(value.length))}{" "}
           <button type="button" class="link" onClick={() => setAll(true)}>

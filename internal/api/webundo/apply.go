@@ -17,9 +17,11 @@ import (
 
 type outcome struct {
 	Written   int64       `json:"written"`
-	Revisions string      `json:"revisions"`         // of the writes, for the undo of this undo
-	Left      undo.Reason `json:"left,omitempty"`    // of one of the keys that were left alone
-	Missing   int         `json:"missing,omitempty"` // written, and gone again at the check
+	Unsure    int64       `json:"unsure,omitempty"`    // may be written, too
+	Unchecked bool        `json:"unchecked,omitempty"` // controllers have yet to see the objects
+	Revisions string      `json:"revisions"`           // of the writes, for the undo of this undo
+	Left      undo.Reason `json:"left,omitempty"`      // of one of the keys that were left alone
+	Missing   int         `json:"missing,omitempty"`   // written, and gone again at the check
 	Findings  []string    `json:"findings,omitempty"`
 	Error     string      `json:"error,omitempty"` // what has failed after the first write
 }
@@ -52,6 +54,7 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 			return fmt.Errorf("%w: this user may not write %q", rpctypes.ErrPermissionDenied,
 				one.Key)
 		}
+		out.Unchecked = out.Unchecked || one.Left == "" && objectOf(one) != nil
 		out.Left = cmp.Or(out.Left, one.Left)
 		return nil
 	})
@@ -59,12 +62,16 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 		return nil, err
 	}
 	defer plan.Close()
+	if command := pausingCommand(plan, q.At); command != "" {
+		return nil, status.Error(codes.FailedPrecondition, "nothing was written: the controllers "+
+			"of Kubernetes may delete these objects again. This command can pause them: "+command)
+	}
 	done, err := plan.Apply(ctx)
 	if err == nil {
 		present := choice.Read(ctx, s.client, client.WithKeysOnly())
 		err = plan.EachMissing(ctx, done, present, func(string) { out.Missing++ })
 	}
-	if err != nil && done.Written == 0 {
+	if err != nil && done.Written+done.Unsure == 0 {
 		return nil, err
 	}
 	if err != nil { // without the advice for the command line
@@ -78,7 +85,7 @@ func apply(ctx context.Context, s *session, q *request) (any, error) {
 	case done.Conflicts > 0:
 		out.Left = undo.ChangedLater
 	}
-	out.Written, out.Revisions = done.Written, done.Revisions.String()
+	out.Written, out.Unsure, out.Revisions = done.Written, done.Unsure, done.Revisions.String()
 	out.Findings = findingsOf(plan)
 	return out, nil
 }

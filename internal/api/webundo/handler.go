@@ -43,7 +43,7 @@ func New(server *rpc.Server, readOnly bool) *Handler {
 }
 
 var routes = map[string]func(context.Context, *session, *request) (any, error){
-	"runs": findRuns, "preview": makePreview, "apply": apply,
+	"runs": findRuns, "preview": makePreview, "apply": apply, "decode": decode,
 }
 
 // ServeHTTP implements http.Handler.
@@ -73,8 +73,10 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}
-	if err := s.checkRead(ctx, q); err != nil {
-		return err
+	if name != "decode" {
+		if err := s.checkRead(ctx, q); err != nil {
+			return err
+		}
 	}
 	select {
 	case h.running <- struct{}{}:

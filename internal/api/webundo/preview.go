@@ -23,6 +23,7 @@ type preview struct {
 	Revision int64    `json:"revision"`
 	TooLarge bool     `json:"too_large,omitempty"` // no steps: a part could pass for the whole
 	Findings []string `json:"findings,omitempty"`
+	Command  string   `json:"command,omitempty"` // see pausingCommand
 
 	wholeValues bool
 	nameBytes   int
@@ -36,6 +37,8 @@ type step struct {
 	Old    *value      `json:"old,omitempty"`
 	Now    *value      `json:"now,omitempty"`
 	Leased bool        `json:"leased,omitempty"`
+	Object *objectName `json:"object,omitempty"`
+	Diff   []string    `json:"diff,omitempty"` // of an object that exists at both moments
 }
 
 type value struct {
@@ -49,6 +52,9 @@ func makePreview(ctx context.Context, s *session, q *request) (any, error) {
 	choice := q.choice()
 	choice.Values = true
 	plan, err := s.plan(ctx, q.At, choice, func(one undo.Step) error {
+		if q.revisions == nil && isNoise(one, q.Prefix) {
+			return nil
+		}
 		if !s.mayWrite(one.Key) {
 			one.Left = denied
 		}
@@ -61,7 +67,7 @@ func makePreview(ctx context.Context, s *session, q *request) (any, error) {
 		return nil, err
 	}
 	defer plan.Close()
-	out.Findings = findingsOf(plan)
+	out.Findings, out.Command = findingsOf(plan), pausingCommand(plan, q.At)
 	return out, nil
 }
 
@@ -70,29 +76,29 @@ func (p *preview) add(s undo.Step) error {
 	if len(p.Steps) == maxSteps || p.nameBytes > maxNameBytes {
 		return errTooLarge
 	}
-	p.Steps = append(p.Steps,
-		step{[]byte(s.Key), s.Action, s.Left, p.valueOf(s.Old), p.valueOf(s.Now), s.Lease != 0})
+	one := step{Key: []byte(s.Key), Action: s.Action, Left: s.Left, Leased: s.Lease != 0,
+		Object: objectOf(s)}
+	excerpt := maxExcerpt
+	if one.Object != nil {
+		excerpt = 0
+		if s.Old != nil && s.Now != nil && p.valueBytes < maxValueBytes {
+			one.Diff = shortDiff(s.Now.Value, s.Old.Value)
+			p.valueBytes += decodedSize(s.Now.Value, s.Old.Value)
+		}
+	}
+	one.Old, one.Now = p.valueOf(s.Old, excerpt), p.valueOf(s.Now, excerpt)
+	p.Steps = append(p.Steps, one)
 	return nil
 }
 
-func (p *preview) valueOf(kv *client.KeyValue) *value {
+func (p *preview) valueOf(kv *client.KeyValue, excerpt int) *value {
 	if kv == nil {
 		return nil
 	}
 	n := len(kv.Value)
 	if !p.wholeValues {
-		n = min(n, maxExcerpt, maxValueBytes-p.valueBytes)
+		n = min(n, excerpt, max(0, maxValueBytes-p.valueBytes))
 	}
 	p.valueBytes += n
 	return &value{append([]byte{}, kv.Value[:n]...), len(kv.Value), kv.ModRevision}
-}
-
-func findingsOf(plan *undo.Plan) []string {
-	findings := plan.Findings("", false)
-	if plan.NeedsPause() {
-		findings = append(findings, "Some objects come back with their owners. "+
-			"The garbage collector may delete them again. "+
-			"To prevent that, use `cairn undo` with --cascade or --namespace.")
-	}
-	return findings
 }

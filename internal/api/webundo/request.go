@@ -29,6 +29,9 @@ type request struct {
 	Keys  [][]byte `json:"keys"`  // ticked
 	Named [][]byte `json:"named"` // ticked, although they belong to a running program
 
+	Before []byte `json:"before"` // values to decode
+	After  []byte `json:"after"`
+
 	revisions undo.Revisions
 }
 

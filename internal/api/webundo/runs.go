@@ -1,6 +1,7 @@
 package webundo
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -43,6 +44,9 @@ type run struct {
 	Keys      int64  `json:"keys"`
 	Key       []byte `json:"key"`
 	Partial   bool   `json:"partial,omitempty"` // it may have begun earlier
+
+	Repeats int64       `json:"repeats,omitempty"` // earlier writes that are not listed
+	Object  *objectName `json:"object,omitempty"`  // that Key has
 }
 
 func findRuns(ctx context.Context, s *session, q *request) (any, error) {
@@ -50,6 +54,8 @@ func findRuns(ctx context.Context, s *session, q *request) (any, error) {
 	finder := &undo.RunFinder{SeesPuts: true}
 	err := s.historyAt(out.After).Changes(ctx, q.choice().Range, func(c undo.Change) error {
 		finder.Add(c)
+		// A user who has typed a whole key wants to see each of its writes.
+		finder.Fold = finder.Fold || !bytes.Equal(c.Kv.Key, q.Prefix)
 		return nil
 	})
 	if gone, ok := errors.AsType[*archive.GoneError](err); ok {
@@ -69,6 +75,7 @@ func findRuns(ctx context.Context, s *session, q *request) (any, error) {
 			out.Runs = append(out.Runs, run{Kind: name, First: r.First, Last: r.Last,
 				Revisions: r.Revisions.String(), Time: max(0, r.Began.UnixMilli()), User: r.User,
 				Keys: r.Keys, Key: []byte(r.Key[:min(len(r.Key), maxSample)]),
+				Repeats: r.Repeats, Object: nameOf(r.Root, r.Key, r.ObjectKind),
 				Partial: r.Partial || r.Cut || out.After > 1 && r.First == out.After+1})
 		}
 	}

@@ -1,0 +1,125 @@
+package webundo
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/undo"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
+	"github.com/cairn-kv/cairn/internal/undo/kube/manifest"
+)
+
+// This file shows the objects of Kubernetes.
+
+const (
+	maxDiffLines = 30  // in one row of a preview
+	maxLineBytes = 200 // of such a line
+	maxKindBytes = 63
+)
+
+type objectName struct {
+	Kind      string `json:"kind"` // the resource if the object is encrypted
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name"`
+}
+
+// nameOf returns nil without a root.
+func nameOf(root kube.Root, key, kind string) *objectName {
+	if root == "" {
+		return nil
+	}
+	k := root.Parse(key)
+	kind = strings.Clone(kind[:min(len(kind), maxKindBytes)])
+	return &objectName{cmp.Or(kind, k.Resource()), k.Namespace, k.Name}
+}
+
+// objectOf returns nil for a plain key.
+func objectOf(s undo.Step) *objectName {
+	for _, value := range [][]byte{s.Old.GetValue(), s.Now.GetValue()} {
+		if root := intent.RootOf(s.Key, value); root != "" {
+			return nameOf(root, s.Key, kube.Decode(value).Kind)
+		}
+	}
+	return nil
+}
+
+// isNoise is true of a Lease or an Event, unless the prefix leads to it. They differ from any moment.
+func isNoise(s undo.Step, prefix []byte) bool {
+	root := intent.RootOf(s.Key, cmp.Or(s.Old, s.Now).Value)
+	return root != "" && len(prefix) <= len(root) && root.Parse(s.Key).IsNoise()
+}
+
+// decodedSize is that of the larger one of two values.
+func decodedSize(a, b []byte) int { return max(len(kube.Expand(a)), len(kube.Expand(b))) }
+
+// shortDiff leaves out the status if more than that differs.
+func shortDiff(before, after []byte) (lines []string) {
+	if decodedSize(before, after) > intent.MaxDecoded {
+		return nil
+	}
+	var all []string
+	if a, b := intent.Content(before), intent.Content(after); a != nil && b != nil {
+		all = manifest.Diff(a.JSON(), b.JSON())
+	}
+	if all == nil {
+		all = manifest.Diff(before, after)
+	}
+	for i, line := range all {
+		if i == maxDiffLines {
+			return append(lines, "  ...")
+		}
+		if len(line) > maxLineBytes {
+			line = strings.ToValidUTF8(line[:maxLineBytes], "") + "..."
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+type decoded struct {
+	Before   string   `json:"before"`
+	After    string   `json:"after"`
+	Diff     []string `json:"diff,omitempty"`
+	TooLarge bool     `json:"too_large,omitempty"`
+}
+
+// decode returns the YAML of the values in the request. It reads no key.
+func decode(_ context.Context, _ *session, q *request) (any, error) {
+	out := decoded{TooLarge: decodedSize(q.Before, q.After) > intent.MaxDecoded}
+	if !out.TooLarge {
+		out.Before, out.After = manifest.Texts(q.Before, q.After)
+	}
+	if q.Before != nil && q.After != nil {
+		out.Diff = shortDiff(q.Before, q.After)
+	}
+	return out, nil
+}
+
+// pausingCommand returns the command for a plan that needs a pause of the controllers, or "". The
+// console makes no pause: that can take longer than a request may.
+func pausingCommand(plan *undo.Plan, at int64) string {
+	c, _ := plan.Caution()
+	if !c.NeedsPause {
+		return ""
+	}
+	line := "cairn kube undo " + words.ShellWord(c.Top.String())
+	if c.Top.Namespace != "" {
+		line += " -n " + words.ShellWord(c.Top.Namespace)
+	}
+	return fmt.Sprint(line, " --at rev:", at)
+}
+
+// withoutFlags says in the words of the page what the checks say for the command line.
+var withoutFlags = strings.NewReplacer(undo.ListHint, "", "use --exclude", "do not tick it")
+
+func findingsOf(plan *undo.Plan) []string {
+	findings := plan.Findings("", false)
+	for i, line := range findings {
+		findings[i] = withoutFlags.Replace(line)
+	}
+	return findings
+}
