@@ -1,0 +1,145 @@
+package undo
+
+import (
+	"cmp"
+	"slices"
+)
+
+// This file groups the requests of a RunFinder into runs.
+
+// splitByAuthor asks about each request only if a sample has several users: a question is a call
+// to all members.
+func (f *RunFinder) splitByAuthor(g requestGroup) []requestGroup {
+	author := func(r request) string { return f.Author(r.revision, r.key, r.kind == Deletion) }
+	if f.Author == nil || g.last().user != "" ||
+		author(g.last()) == "" && (len(g.requests) == 1 || author(g.requests[0]) == "") {
+		return []requestGroup{g}
+	}
+	user, mixed := author(g.last()), false
+	for i := 0; i < len(g.requests)-1 && !mixed; i += 1 + len(g.requests)/authorSamples {
+		mixed = author(g.requests[i]) != user
+	}
+	for i, r := range g.requests {
+		if mixed {
+			user = author(r)
+		}
+		g.requests[i].user = user
+	}
+	parts := f.group(g.requests)
+	unknown := slices.ContainsFunc(g.requests, func(r request) bool { return r.user == "" })
+	for i := range parts {
+		parts[i].cut = unknown && len(parts) > 1
+	}
+	parts[0].repeats = g.repeats
+	return parts
+}
+
+type requestGroup struct {
+	requests []request
+	keys     int64
+	cut      bool // see Run.Cut
+	repeats  int64
+	lead     int // the index of the last request that has not followed from another
+}
+
+func (g requestGroup) last() request { return g.requests[len(g.requests)-1] }
+
+// apart reports whether too much may lie between two requests of one run.
+func (f *RunFinder) apart(last, r request) bool {
+	if last.time.IsZero() || r.time.IsZero() {
+		return !f.JoinUntimed || !last.time.Equal(r.time) || r.revision-last.revision > runGap
+	}
+	return r.time.Sub(last.time).Abs() > runPause
+}
+
+// accepts refuses a request that destroys only what is younger than the run. That is the work of a
+// program, such as a counter or a queue, whose run would never end.
+func (g requestGroup) accepts(r request) bool {
+	return r.user == g.requests[g.lead].user && r.oldest < g.requests[0].revision
+}
+
+// group returns the runs, the newest first. A request joins the largest run that accepts
+// it, and the newest among equal ones.
+func (f *RunFinder) group(requests []request) (groups []requestGroup) {
+	var open []int                // indexes of groups
+	ofDeletion := map[int64]int{} // by the revision with which it began
+	for _, r := range requests {
+		if i, found := ofDeletion[r.follows]; found {
+			groups[i].requests, groups[i].keys = append(groups[i].requests, r), groups[i].keys+r.keys
+			continue
+		}
+		open = slices.DeleteFunc(open, func(g int) bool {
+			return f.apart(groups[g].requests[groups[g].lead], r)
+		})
+		i := -1
+		for j, g := range open {
+			if groups[g].accepts(r) && (i < 0 || groups[g].keys >= groups[open[i]].keys) {
+				i = j
+			}
+		}
+		if i < 0 {
+			if len(open) == maxOpenRuns {
+				smallest := slices.MinFunc(open, func(a, b int) int {
+					return cmp.Compare(groups[a].keys, groups[b].keys)
+				})
+				open = slices.DeleteFunc(open, func(g int) bool { return g == smallest })
+			}
+			i, open = len(open), append(open, len(groups))
+			groups = append(groups, requestGroup{})
+		}
+		g := &groups[open[i]]
+		g.requests, g.keys, g.lead = append(g.requests, r), g.keys+r.keys, len(g.requests)
+		if r.follows > 0 {
+			ofDeletion[r.follows] = open[i]
+		}
+	}
+	slices.SortFunc(groups, func(a, b requestGroup) int {
+		return cmp.Compare(b.last().revision, a.last().revision)
+	})
+	return groups
+}
+
+// foldRepeats drops each run that only writes single keys which newer runs write, too.
+func foldRepeats(groups []requestGroup) (kept []requestGroup) {
+	newest := map[string]int{} // indexes of kept
+	isNew := func(r request) bool {
+		_, seen := newest[r.key]
+		return !seen || r.keys > 1
+	}
+	for _, g := range groups {
+		stays := slices.ContainsFunc(g.requests, isNew)
+		for _, r := range g.requests {
+			if !stays {
+				kept[newest[r.key]].repeats++
+			} else if r.keys == 1 && isNew(r) {
+				newest[r.key] = len(kept)
+			}
+		}
+		if stays {
+			kept = append(kept, g)
+		}
+	}
+	return kept
+}
+
+func (f *RunFinder) runOf(g requestGroup) Run {
+	first, last := g.requests[0], g.last()
+	all := f.requests[first.kind]
+	run := Run{Kind: first.kind, First: first.revision, Last: last.revision, Began: first.time,
+		Ended: last.time, User: last.user, Keys: g.keys, Requests: int64(len(g.requests)),
+		Key: first.key, Cut: g.cut, Repeats: g.repeats, Root: first.root,
+		ObjectKind: first.objectKind,
+		Partial:    f.forgot[first.kind] && !f.apart(all[0], first),
+		Alone: first.kind == Deletion && !f.releases &&
+			all[len(all)-len(g.requests)].revision == first.revision}
+	for i, r := range g.requests {
+		from := r.revision
+		if i > 0 && f.SeesPuts && r.before == run.Revisions.Last() {
+			from = r.before + 1 // a plan ignores the revisions between, and the list stays short
+		}
+		run.Revisions.Add(from, r.revision)
+		run.Newest, run.Owned = max(run.Newest, r.newest), run.Owned+r.owned
+		run.Alone = run.Alone && r.newest < run.First && r.follows == 0
+	}
+	return run
+}
