@@ -139,8 +139,9 @@ func (p *Plan) Run(ctx context.Context) (Outcome, error) {
 			next = fmt.Sprintf("%d more may have happened, which makes %d. %s", b.Unsure,
 				b.Written+b.Unsure, next)
 		}
-		return b.Outcome, fmt.Errorf("%w\nStopped after %d of %s. %s", err, b.Written,
-			words.Counted(p.Count, "write"), next)
+		// The cause comes last, because a caller may add to it.
+		return b.Outcome, fmt.Errorf("the writes are incomplete\nStopped after %d of %s. %s\n"+
+			"Cause: %w", b.Written, words.Counted(p.Count, "write"), next, err)
 	}
 	return b.Outcome, nil
 }
