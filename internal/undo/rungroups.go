@@ -65,7 +65,8 @@ func (f *RunFinder) group(requests []request) (groups []requestGroup) {
 	ofDeletion := map[int64]int{} // by the revision with which it began
 	for _, r := range requests {
 		if i, found := ofDeletion[r.follows]; found {
-			groups[i].requests, groups[i].keys = append(groups[i].requests, r), groups[i].keys+r.keys
+			groups[i].requests = append(groups[i].requests, r)
+			groups[i].keys += r.keys
 			continue
 		}
 		open = slices.DeleteFunc(open, func(g int) bool {

@@ -58,3 +58,13 @@ func FuzzReadRequest(f *testing.F) {
 		require.Equal(t, q.Revisions != "", q.choice().Revisions.Has(q.At+1))
 	})
 }
+
+func TestAnObjectWithTooManyFieldsIsNotShown(t *testing.T) {
+	for items, want := range map[int]bool{1000: false, maxYAMLLines: true} {
+		value := `{"apiVersion":"v1","kind":"A","metadata":{},"a":[` + strings.Repeat("0,", items)
+		out, err := decode(t.Context(), nil, &request{After: []byte(value + "0]}")})
+		require.NoError(t, err)
+		require.Equal(t, want, out.(decoded).TooLarge)
+		require.Equal(t, want, out.(decoded).After == "")
+	}
+}

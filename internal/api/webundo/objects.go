@@ -1,6 +1,7 @@
 package webundo
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -19,6 +20,7 @@ const (
 	maxDiffLines = 30  // in one row of a preview
 	maxLineBytes = 200 // of such a line
 	maxKindBytes = 63
+	maxYAMLLines = 15_000 // each takes about 2 KB of memory while it is made
 )
 
 type objectName struct {
@@ -47,7 +49,7 @@ func objectOf(s undo.Step) *objectName {
 	return nil
 }
 
-// isNoise is true of a Lease or an Event, unless the prefix leads to it. They differ from any moment.
+// isNoise is true of a Lease or an Event, unless the prefix leads to it. They always differ.
 func isNoise(s undo.Step, prefix []byte) bool {
 	root := intent.RootOf(s.Key, cmp.Or(s.Old, s.Now).Value)
 	return root != "" && len(prefix) <= len(root) && root.Parse(s.Key).IsNoise()
@@ -56,9 +58,22 @@ func isNoise(s undo.Step, prefix []byte) bool {
 // decodedSize is that of the larger one of two values.
 func decodedSize(a, b []byte) int { return max(len(kube.Expand(a)), len(kube.Expand(b))) }
 
+// isTooLarge reports whether the YAML of a value would take too much of the member's memory.
+func isTooLarge(value []byte) bool {
+	if len(kube.Expand(value)) > intent.MaxDecoded {
+		return true
+	}
+	object, _ := manifest.Decode(value) // an error takes one line
+	text, lines := object.Brief().JSON(), 0
+	for _, begin := range []string{",", "{", "[", `\n`} {
+		lines += bytes.Count(text, []byte(begin))
+	}
+	return lines > maxYAMLLines
+}
+
 // shortDiff leaves out the status if more than that differs.
 func shortDiff(before, after []byte) (lines []string) {
-	if decodedSize(before, after) > intent.MaxDecoded {
+	if isTooLarge(before) || isTooLarge(after) {
 		return nil
 	}
 	var all []string
@@ -89,11 +104,11 @@ type decoded struct {
 
 // decode returns the YAML of the values in the request. It reads no key.
 func decode(_ context.Context, _ *session, q *request) (any, error) {
-	out := decoded{TooLarge: decodedSize(q.Before, q.After) > intent.MaxDecoded}
+	out := decoded{TooLarge: isTooLarge(q.Before) || isTooLarge(q.After)}
 	if !out.TooLarge {
 		out.Before, out.After = manifest.Texts(q.Before, q.After)
 	}
-	if q.Before != nil && q.After != nil {
+	if !out.TooLarge && q.Before != nil && q.After != nil {
 		out.Diff = shortDiff(q.Before, q.After)
 	}
 	return out, nil

@@ -112,7 +112,8 @@ func checkBackupMoment(flag string, at archive.At) error {
 }
 
 func (b *Backup) open(ctx context.Context, a *command.App, target *backupfile.Cluster) (err error) {
-	b.file, err = backupfile.Open(ctx, b.path, backupfile.Options{Target: target, SkipSum: b.skipSum,
+	b.file, err = backupfile.Open(ctx, b.path, backupfile.Options{Target: target,
+		SkipSum:  b.skipSum,
 		Progress: func(pass string) backupfile.Progress { return a.NewProgress(pass + ": %s %%") }})
 	if err != nil {
 		return err

@@ -35,7 +35,8 @@ func TestTheAdviceNamesWhatTheUserHasDeleted(t *testing.T) {
 
 func TestAControllersReportDoesNotHideAnOverwrite(t *testing.T) {
 	m := clitest.Start(t, commands)
-	const web, note = "deployments/shop/web", `,"annotations":{"deployment.kubernetes.io/revision":"2"}`
+	const web = "deployments/shop/web"
+	const note = `,"annotations":{"deployment.kubernetes.io/revision":"2"}`
 	store(m, web, "Deployment", "", `"image":"good"`)
 	want := m.All()
 	store(m, web, "Deployment", "", `"image":"bad"`)

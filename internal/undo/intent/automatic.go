@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
@@ -85,7 +86,8 @@ func writersOf(o manifest.Object) (all []writer) {
 func (w writer) isOwn() bool { return slices.Contains(ownManagers, w.manager) }
 
 func allOwn(writers []writer) bool {
-	return len(writers) > 0 && !slices.ContainsFunc(writers, func(w writer) bool { return !w.isOwn() })
+	foreign := func(w writer) bool { return !w.isOwn() }
+	return len(writers) > 0 && !slices.ContainsFunc(writers, foreign)
 }
 
 // Content returns an object without its status and the notes of controllers, or nil.
@@ -115,6 +117,23 @@ func OnlyStatusDiffers(key string, before, after []byte) bool {
 	return old != nil && reflect.DeepEqual(old, Content(after))
 }
 
+// isStatusOfCustomResource is a fast path for the most frequent large writes: those of operators.
+// The generation counts all changes outside of metadata and status.
+func isStatusOfCustomResource(before, after []byte) bool {
+	var old, now struct {
+		Metadata struct {
+			Generation        int64
+			DeletionTimestamp string
+			Labels            json.RawMessage
+			Annotations       json.RawMessage
+		}
+		Spec json.RawMessage // a write below the API server keeps the generation
+	}
+	return json.Unmarshal(before, &old) == nil && old.Metadata.Generation > 0 && old.Spec != nil &&
+		old.Metadata.DeletionTimestamp == "" && json.Unmarshal(after, &now) == nil &&
+		reflect.DeepEqual(old, now)
+}
+
 // isOwnWrite reports whether Kubernetes has written an object that users may write, too. In doubt
 // it says no, so that no mistake is hidden.
 func isOwnWrite(k kube.Key, before, after []byte) bool {
@@ -130,9 +149,10 @@ func isOwnWrite(k kube.Key, before, after []byte) bool {
 	autoscaled := slices.ContainsFunc(writers, func(w writer) bool {
 		return w.isOwn() && w.subresource == "scale"
 	})
-	if allOwn(slices.DeleteFunc(writers, func(w writer) bool {
-		return slices.Contains(oldWriters, w)
-	})) {
+	newWriters := slices.DeleteFunc(writers, func(w writer) bool {
+		return w.subresource == "status" || slices.Contains(oldWriters, w)
+	})
+	if allOwn(newWriters) {
 		return true
 	}
 	// These changes leave no new time in managedFields.

@@ -54,7 +54,7 @@ type Deletion struct {
 // Verdict is what one change means.
 type Verdict struct {
 	Root kube.Root // empty if the key has no object
-	Kind string    // empty if the object is encrypted
+	Kind string    // empty if the object is encrypted, or was not decoded
 	// Automatic is set if there is nothing to take back: Kubernetes has made the change by itself,
 	// and would make the object anew if it were needed.
 	Automatic bool
@@ -82,6 +82,10 @@ type Tracker struct {
 
 // Add takes the next change.
 func (t *Tracker) Add(c Change) Verdict {
+	_, custom := t.root.Parse(c.Key).Definition()
+	if t.root != "" && custom && isStatusOfCustomResource(c.Before, c.After) {
+		return Verdict{Root: t.root, Automatic: true}
+	}
 	value := c.After
 	if c.Deleted {
 		value = c.Before

@@ -76,19 +76,40 @@ func TestWhoHasChangedAnObject(t *testing.T) {
 		"autoscaler":  {managedBy(byAutoscaler), managedBy(byAutoscaler), two, true},
 		"user":        {managedBy(byAutoscaler), managedBy(byUser), two, false},
 		"same second": {managedBy(both), managedBy(both), two, false},
+		"undo":        {"", managedBy(`{"manager":"k3s","subresource":"status"}`), two, false},
 		"label":       {"", `,"labels":{"a":"b"}`, one, false},
 	} {
-		v := new(Tracker).Add(Change{Revision: 2, Key: "/registry/deployments/shop/web",
-			Before: object("Deployment", "web", c.before, one),
-			After:  object("Deployment", "web", c.after, c.rest)})
-		require.Equal(t, c.automatic, v.Automatic, name)
+		for _, folder := range []string{"deployments", "example.com/apps"} {
+			tracker := Tracker{root: kube.DefaultRoot}
+			v := tracker.Add(Change{Revision: 2, Key: tracker.root.Key(folder, "shop", "web"),
+				Before: object("App", "web", `,"generation":1`+c.before, one),
+				After:  object("App", "web", `,"generation":1`+c.after, c.rest)})
+			require.Equal(t, c.automatic, v.Automatic, name)
+		}
 	}
 }
 
 func TestOnlyTheKeysOfAnAPIServerHaveARoot(t *testing.T) {
 	for key, want := range map[string]kube.Root{"/registry/pods/shop/web": "/registry/",
-		"/a/b/example.com/widgets/shop/web": "/a/b/", "app/pods/shop/web": "", "/app/files/web": ""} {
+		"/a/b/example.com/widgets/shop/web": "/a/b/", "app/pods/shop/web": "",
+		"/app/files/web": ""} {
 		require.Equal(t, want, RootOf(key, object("Pod", "web", "", "")), key)
 	}
 	require.Empty(t, RootOf("/registry/events/shop/web", []byte("plain")))
+}
+
+// Operators write the status of large objects all the time, and a timeline reads each write.
+func BenchmarkStatusOfACustomResource(b *testing.B) {
+	items := strings.Repeat(`{"name":"some-resource","state":"Synced"},`, 100)
+	version := func(n int) []byte {
+		return object("App", "web",
+			`,"generation":1`+managedBy(`{"manager":"operator","fieldsV1":[`+items+`0]}`),
+			fmt.Sprintf(`,"spec":{"a":1},"status":{"items":[%s%d]}`, strings.Repeat(items, 4), n))
+	}
+	c := Change{Key: "/registry/example.com/apps/shop/web", Before: version(1), After: version(2)}
+	b.SetBytes(int64(len(c.After)))
+	var tracker Tracker
+	for b.Loop() {
+		require.True(b, tracker.Add(c).Automatic)
+	}
 }
