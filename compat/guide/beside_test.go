@@ -78,7 +78,7 @@ for table in $(find trial -name '*.sst' -size +2M); do
   printf c | dd of=$table bs=1 seek=500 conv=notrunc status=none
 done
 await 'etcd compaction $(etcd put app/size 12 -w fields | awk "/Revision/ {print \$3}") &&
-  grep "damaged: remove this learner" trial.log'
+  grep "damaged: remove this member" trial.log'
 checked 'finished peer corruption check'
 [ -z "$(etcd alarm list)" ]
 etcd put app/size 13

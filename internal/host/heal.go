@@ -31,7 +31,7 @@ func (h *Host) writeState(
 		return err
 	}
 	defer records.Release()
-	if v.Corrupt(h.cfg.MemberID) || h.halted() {
+	if v.Corrupt(h.cfg.MemberID) || h.Verdict().Quarantined || h.halted() {
 		return wire.ErrCorrupt
 	}
 	paced, w := h.pacedFor(records, w)

@@ -29,6 +29,10 @@ func (h *Host) healthChanged(e *replica.HealthChanged) {
 	close(*h.healthChange.Swap(new(make(chan struct{}))))
 	switch from, to := e.From.Cause, e.To.Cause; {
 	case from == to || to == wire.CauseStarting:
+	case e.To.Quarantined:
+		h.cfg.Logger.Error("this member serves no clients, and the others go on: do not move "+
+			"another member from etcd, and run `cairn doctor`", "cause", to.String(),
+			"reason", to.Text())
 	case to != 0 && !e.Refuses:
 		h.cfg.Logger.Warn("this member cannot serve its clients", "cause", to.String(),
 			"reason", to.Text())

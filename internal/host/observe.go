@@ -37,8 +37,8 @@ func (h *Host) observe(e replica.Event) {
 		dir, _, _ := h.Disk()
 		log.Error("the disk is full: the member waits for space", "dir", dir)
 	case *replica.DamageFound:
-		if h.Guest() {
-			log.Error("the database is damaged: remove this learner, and add it again without its "+
+		if h.SparesEtcd() {
+			log.Error("the database is damaged: remove this member, and add it again without its "+
 				"data; it raises no alarm beside an etcd", "halted", e.Halted, "error", e.Err.Error())
 			return
 		}
@@ -88,8 +88,8 @@ func (h *Host) observe(e replica.Event) {
 	case *integrity.AlarmPostponed:
 		log.Error("members hold different data: start and upgrade all members, so that the "+
 			"CORRUPT alarm can name the wrong one", "suspected-member-id", e.Member.String())
-	case *integrity.GuestDiffers:
-		log.Error("members hold different data: run `cairn ctl check --against`; a learner raises no "+
+	case *integrity.DiffersBesideEtcd:
+		log.Error("members hold different data: run `cairn ctl check --against`; cairn raises no "+
 			"alarm beside an etcd", "suspected-member-ids", cluster.Join(e.Members), "revision", e.Rev)
 	case *replica.IndexFull:
 		h.logIndexFull(e.Index)

@@ -58,8 +58,10 @@ func (h *Host) Departed() <-chan struct{} { return h.life.departed }
 // IsLeader reports whether this member leads.
 func (h *Host) IsLeader() bool { return h.shared.Status().LeadTerm != 0 }
 
-// Guest and Damaged return the fields of replica.Status.
+// Guest, SparesEtcd and Damaged return the fields of replica.Status.
 func (h *Host) Guest() bool { return h.shared.Status().Guest }
+
+func (h *Host) SparesEtcd() bool { return h.shared.Status().SparesEtcd }
 
 func (h *Host) Damaged() bool { return h.shared.Status().Damaged }
 

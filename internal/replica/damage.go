@@ -62,7 +62,7 @@ func (r *Replica) reportDamage(now time.Duration) {
 	d := &r.damage
 	d.alarmDue = d.alarmDue && (d.halted != nil || !integrity.Alarmed(r.view, r.cfg.ID))
 	if !d.alarmDue || now < d.nextAlarm || r.leader == 0 || !r.mayWrite() ||
-		!integrity.MayRaiseAlarm(r.roster()) {
+		r.roster().SparesEtcd() {
 		return
 	}
 	d.nextAlarm = now + alarmAgain

@@ -73,7 +73,10 @@ func (r *Replica) judgeHealth(now time.Duration) {
 	if old.Cause == wire.CauseStarting && r.open {
 		r.node.ResetContact()
 	}
-	v := j.tracker.Observe(now, &health.Facts{
+	// A learner has no clients, and the clients of an only voter have no other place.
+	quarantined := !r.members.learner && !r.members.onlyVoter &&
+		(r.checker.Differs() || r.damage.alarmDue && r.roster().SparesEtcd())
+	v := j.tracker.Observe(now, &health.Facts{Quarantined: quarantined,
 		Corrupt: r.view.Corrupt(r.cfg.ID), CannotWrite: r.failure() != nil, Starting: !r.open,
 		NoQuorum: r.node.LostContact(), Backlog: commit > r.view.Applied+r.shared.applyGap,
 		Writing: r.writing > 0, Leads: r.leadTerm != 0, Term: r.node.Term(), Commit: commit,

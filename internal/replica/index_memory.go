@@ -56,7 +56,8 @@ func (r *Replica) guardIndex(now time.Duration) {
 	index, removed := s.measuredIndex()
 	me, listed := r.view.Cluster.Member(s.id)
 	f := quota.IndexFacts{Index: index, Compacted: r.view.KV.CompactRev(),
-		Removed: removed, Alarmed: r.view.NoSpace(), Learner: !listed || me.IsLearner}
+		Removed: removed, Alarmed: r.view.NoSpace(), Learner: !listed || me.IsLearner,
+		BesideEtcd: s.Status().SparesEtcd}
 	if r.leader != 0 && r.failure() == nil && r.indexWatch.Observe(now, f) {
 		r.event(&IndexFull{f.Index})
 		r.proposeOwn(nil, 0, wire.KindAlarm, s.ownNoSpace())

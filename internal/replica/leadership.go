@@ -28,7 +28,9 @@ type Status struct {
 	Alone bool
 	// Guest is set if this member is a learner beside an etcd: see roster.Roster.Guest.
 	Guest bool
-	// Damaged is set if it has found that its data are wrong. A guest raises no alarm for that.
+	// SparesEtcd is set if it raises no alarm: see roster.Roster.SparesEtcd.
+	SparesEtcd bool
+	// Damaged is set if it has found that its data are wrong, with an alarm or without.
 	Damaged bool
 	// Failure is why this member cannot write now, nil if it can.
 	Failure *Failure
@@ -160,6 +162,7 @@ func (r *Replica) status() Status {
 		OnlyVoter:   r.acts() && r.members.onlyVoter,
 		Alone:       r.members.alone,
 		Guest:       r.members.learner && r.roster().Guest(),
+		SparesEtcd:  r.roster().SparesEtcd(),
 		Damaged:     r.damage.found || r.checker.Differs(),
 		Failure:     r.failure(),
 		Health:      r.judging.refusing,

@@ -194,6 +194,7 @@ func (r *Replica) tasks(now time.Duration) {
 	r.reportStorage()
 	r.noteEtcd()
 	r.checker.CompareAtStart(now)
+	r.checker.CompareRegularly(now, r.acts())
 	if !r.acts() {
 		return
 	}
@@ -202,7 +203,6 @@ func (r *Replica) tasks(now time.Duration) {
 	r.setMirror(now)
 	r.startRequests()
 	r.checker.EndAlarmsOfRemoved()
-	r.checker.CompareAsLeader(now)
 }
 
 // NextTick is when Tick has something to do.

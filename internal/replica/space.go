@@ -105,7 +105,7 @@ func (s *space) FitsFlushed(cost int64) bool {
 // noSpaceAlarm returns the alarm to propose after a write did not fit, or nil.
 func (s *Shared) noSpaceAlarm(v *machine.View) *pb.AlarmRequest {
 	full := s.flushedRoom().Full() || s.Index(v).Full()
-	if !full && !sabotage.On(s.sabotage.EagerAlarm) || s.hasNoSpace(v) || s.Status().Guest {
+	if !full && !sabotage.On(s.sabotage.EagerAlarm) || s.hasNoSpace(v) || s.Status().SparesEtcd {
 		return nil
 	}
 	return s.ownNoSpace()

@@ -57,9 +57,9 @@ func TestCheckSpace(t *testing.T) {
 	require.Equal(t, Verdict{Err: wire.ErrNoSpace}, s.checkSpace(1, v, ReadAlarms))
 }
 
-func TestAFullGuestRefusesWritesWithoutAnAlarm(t *testing.T) {
+func TestAFullMemberBesideEtcdRefusesWritesWithoutAnAlarm(t *testing.T) {
 	s := newShared(&Config{ID: 7, Settings: Settings{QuotaBytes: 1000}})
-	s.status.Store(&Status{Guest: true})
+	s.status.Store(&Status{SparesEtcd: true})
 	s.Measured(1000)
 	require.Equal(t, Verdict{Err: wire.ErrNoSpace},
 		s.checkSpace(1, &machine.View{}, MeasureDatabase))

@@ -93,7 +93,7 @@ func (p peerService) TimeToLive(
 
 // errGuest takes the place of a hash. If that differed, an etcd would stop all writes, or refuse to
 // start. It leaves a member that gives no hash out of its checks.
-var errGuest = errors.New("cairn: a learner beside an etcd takes no part in checks of hashes")
+var errGuest = errors.New("cairn: a cairn beside an etcd takes no part in checks of hashes")
 
 // isGuest also covers a new member that has not read yet whether it is a learner.
 func (p peerService) isGuest() bool {
@@ -104,7 +104,7 @@ func (p peerService) isGuest() bool {
 func (p peerService) HashKV(
 	ctx context.Context, rev int64, compacted *int64,
 ) (*pb.HashKVResponse, error) {
-	if p.isGuest() {
+	if p.isGuest() || compacted == nil && p.host.SparesEtcd() { // a cairn names the compaction
 		return nil, errGuest
 	}
 	h, err := p.host.HashForPeer(ctx, rev, compacted)

@@ -22,6 +22,9 @@ type Verdict struct {
 	Health
 	// Slow is set if its log is steadily slower than those of a quorum. It keeps its clients.
 	Slow bool
+	// Quarantined is set if the cause is CauseCorrupt without an alarm, which would stop the etcd
+	// members of the cluster.
+	Quarantined bool
 }
 
 // Elsewhere says whether the clients of a sick member have a better place. It follows from what
@@ -74,7 +77,7 @@ var causes = [...]struct {
 	text  string
 }{
 	{"none", ""},
-	CauseCorrupt:     {"corrupt", "it has the alarm CORRUPT"},
+	CauseCorrupt:     {"corrupt", "its data are damaged, or differ from those of the others"},
 	CauseCannotWrite: {"cannot_write", "it cannot write to its disk"},
 	CauseStarting:    {"starting", "it has not reached a leader since its start"},
 	CauseNoQuorum:    {"no_quorum", "it cannot reach a leader with a quorum"},

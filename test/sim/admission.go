@@ -139,7 +139,7 @@ func (m *member) checkSpace(cost int64, got replica.Verdict) bool {
 	m.s.rep.NoSpace++
 	raised := slices.Contains(v.Alarms, machine.Alarm{Member: m.id.ID, Type: pb.AlarmType_NOSPACE})
 	due := !raised && !m.diskFull && !room(cost) && !room(maxRequest) && !room(quota/4) &&
-		!m.shared.Status().Guest
+		!m.shared.Status().SparesEtcd
 	if known && due != (alarm != nil) {
 		fail("space", "%v proposes the alarm %v; quota %d, %+v", m, alarm, quota, m.space)
 	}

@@ -78,10 +78,11 @@ func (p *Pages) readOne(ctx context.Context, serializable bool) error {
 			return err
 		}
 		if p.cfg.Health != nil {
-			switch h := p.cfg.Health.Verdict(); h.Cause {
-			case 0: // the read ends as soon as the member falls sick
+			switch h := p.cfg.Health.Verdict(); {
+			case h.Cause == 0: // the read ends as soon as the member falls sick
 				ctx = wire.WithCaller(ctx, wire.CallerRetries)
-			case wire.CauseCorrupt: // the alarm has a check of its own, which a probe may exclude
+			case h.Cause == wire.CauseCorrupt && !h.Quarantined:
+				// the alarm has a check of its own, which a probe may exclude
 			default:
 				return wire.Unavailable(h.Cause.Text())
 			}

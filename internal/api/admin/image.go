@@ -70,6 +70,10 @@ func FetchImage(
 	applied, err = strconv.ParseUint(resp.Header.Get(appliedHeader), 10, 64)
 	if resp.StatusCode != http.StatusOK || err != nil {
 		resp.Body.Close()
+		if resp.StatusCode == http.StatusNotFound {
+			return 0, nil, fmt.Errorf("cairn: %s runs no cairn, and a heal cannot copy the data of an "+
+				"etcd: remove this member, and add it again with an empty data directory", url)
+		}
 		return 0, nil, fmt.Errorf("cairn: %s answers %s", url, resp.Status)
 	}
 	return applied, resp.Body, nil

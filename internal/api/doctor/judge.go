@@ -53,6 +53,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.disks()
 	j.alarms()
 	j.damagedLearners()
+	j.quarantined()
 	j.failures()
 	j.syncs()
 	j.refusedFiles()

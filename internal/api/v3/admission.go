@@ -98,7 +98,9 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 		}
 		return err
 	}
-	if v := g.View(); len(v.Alarms) > 0 && v.Corrupt(g.MemberID()) && !servedWhenCorrupt(method) {
+	v := g.View()
+	corrupt := len(v.Alarms) > 0 && v.Corrupt(g.MemberID()) || g.cfg.Health.Verdict().Quarantined
+	if corrupt && !servedWhenCorrupt(method) {
 		return wire.ErrCorrupt
 	}
 	version := "unknown"

@@ -89,7 +89,13 @@ func (m *migration) run() error {
 		return nil
 	case m.checkOnly:
 		return m.prove(old)
-	case len(m.newcomers) > 0:
+	}
+	if len(old) < len(visits) { // an earlier run may have ended before its comparison
+		if err := m.sameData(m.look); err != nil {
+			return err
+		}
+	}
+	if len(m.newcomers) > 0 {
 		return m.replaceAll(old)
 	}
 	m.say("Take a backup first, if you have none: etcdctl snapshot save backup.db\n")
@@ -232,6 +238,9 @@ func obstacles(visits []doctor.Visit, newcomers []string) error {
 		for _, alarm := range r.Alarms {
 			once(alarm, "there is an alarm: %s. Run `cairn doctor`", alarm)
 		}
+		if r.Damaged {
+			add("member %s %w. %s", r.Name, errWrongData, doNotGoOn)
+		}
 		if r.Downgrade != "" {
 			once("downgrade", "the cluster goes back to etcd %s: run `etcdctl downgrade cancel`",
 				r.Downgrade)
@@ -272,7 +281,7 @@ func (m *migration) switchOver(which, all []doctor.Visit, title string) error {
 	if err := m.awaitLinks(m.look); err != nil {
 		return err
 	}
-	if err := m.sameData(); err != nil {
+	if err := m.sameData(m.look); err != nil {
 		return err
 	}
 	m.say("Done. All members have the same data.\n")
@@ -335,16 +344,21 @@ const (
 	comparesWithin = 5 * time.Minute
 )
 
+const doNotGoOn = "Do not go on with the other members: run `cairn doctor`"
+
+// errWrongData is a member's own finding, so another try would not change it.
+var errWrongData = errors.New("has damaged data, or other data than the rest")
+
 // sameData returns an error if the data of the members differ.
-func (m *migration) sameData() error {
+func (m *migration) sameData(look func() []doctor.Visit) error {
 	for tries, began := 1, time.Now(); ; tries++ {
-		err := m.compare()
+		err := m.compare(look())
 		late := time.Since(began) > comparesWithin
 		switch {
 		case err == nil:
 			return nil
-		case tries == mostCompares || late && tries >= fewCompares:
-			return fmt.Errorf("%w. Do not go on with the other members: run `cairn doctor`", err)
+		case tries == mostCompares || late && tries >= fewCompares || errors.Is(err, errWrongData):
+			return fmt.Errorf("%w. %s", err, doNotGoOn)
 		case late:
 			m.say("The comparison of the data has failed, and begins again: %v", err)
 		}
@@ -355,12 +369,17 @@ func (m *migration) sameData() error {
 }
 
 // compare compares the hashes of all members at a revision that all have.
-func (m *migration) compare() error {
+func (m *migration) compare(visits []doctor.Visit) error {
 	var eps []string
 	rev := int64(0)
-	for _, v := range m.look() {
-		if v.Report == nil {
+	for _, v := range visits {
+		switch {
+		case v.Report == nil:
 			return fmt.Errorf("%s does not answer: %w", v.Endpoint, v.Err)
+		case v.Report.Damaged:
+			return fmt.Errorf("member %s %w", v.Report.Name, errWrongData)
+		case v.Report.Learner: // it gives clients no hash
+			continue
 		}
 		err := m.at(v.Endpoint, func(ctx context.Context, c *client.Client) error {
 			s, err := c.Status(ctx, v.Endpoint)
@@ -436,6 +455,9 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 		})
 		look := func() []doctor.Visit { return m.findNewcomers(&remaining, old[i].Report.Member) }
 		if err := m.awaitLinks(look); err != nil {
+			return err
+		}
+		if err := m.sameData(look); err != nil {
 			return err
 		}
 	}

@@ -32,6 +32,7 @@ func (c *Config) patience() time.Duration { return c.ElectionTimeout / 2 }
 // Facts are what a member knows at one moment.
 type Facts struct {
 	Corrupt     bool // it has the alarm CORRUPT
+	Quarantined bool // see wire.Verdict
 	CannotWrite bool
 	Starting    bool // the cluster does not know its client URLs yet
 	NoQuorum    bool // it has not reached a leader with a quorum for a while
@@ -124,8 +125,8 @@ func (t *Tracker) Observe(now time.Duration, f *Facts) (v Verdict) {
 	if t.health.Stage != wire.StageWell {
 		t.health.Elsewhere = elsewhere(f, t.sickSince)
 	}
-	v.Health, v.Slow = t.health, t.log.slow.steady(&t.cfg)
-	v.MustNotLead = f.Corrupt || f.CannotWrite ||
+	v.Health, v.Slow, v.Quarantined = t.health, t.log.slow.steady(&t.cfg), f.Quarantined
+	v.MustNotLead = f.Corrupt || f.Quarantined || f.CannotWrite ||
 		t.log.hangsSince != 0 && clock-t.log.hangsSince >= t.cfg.patience()
 	if !f.Writing || t.Writes() > 0 {
 		t.comparable = clock
@@ -140,7 +141,7 @@ func (t *Tracker) Observe(now time.Duration, f *Facts) (v Verdict) {
 
 func (t *Tracker) cause(f *Facts) wire.Cause {
 	switch {
-	case f.Corrupt:
+	case f.Corrupt || f.Quarantined:
 		return wire.CauseCorrupt
 	case f.CannotWrite:
 		return wire.CauseCannotWrite

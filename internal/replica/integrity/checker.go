@@ -60,7 +60,7 @@ type Checker struct {
 	startDone      bool // this member's data was compared after its start
 	nextStart      time.Duration
 	differs        bool // see Differs
-	postponed      bool // it has found a difference as a guest, and compares again as a voter
+	postponed      bool // it has found a difference beside an etcd, and compares again after it
 	checking       bool // the members' present data are being compared
 	lastCheck      time.Duration
 
@@ -71,8 +71,12 @@ type Checker struct {
 // NewChecker returns the checker of a member that has just started.
 func NewChecker(cfg Config, m Member) *Checker { return &Checker{Member: m, cfg: cfg} }
 
-// CompareAsLeader begins the periodic comparisons that are due. A leader calls it once a second.
-func (c *Checker) CompareAsLeader(now time.Duration) {
+// CompareRegularly begins the periodic comparisons that are due. They are the duty of a leader that
+// acts. Beside an etcd, no leader can speak for this member. Every member calls it once a second.
+func (c *Checker) CompareRegularly(now time.Duration, acts bool) {
+	if me := c.Self(); !acts && (!me.Open || !me.SparesEtcd() || me.Guest() || c.differs) {
+		return
+	}
 	c.compareCompactions(now)
 	c.compareDigestsOften(now)
 	c.comparePresent(now)
@@ -126,15 +130,6 @@ func (c *Checker) ask(
 		done(now, all)
 	})
 }
-
-// MayRaiseAlarm reports whether all members would follow the same rule after a CORRUPT alarm, and
-// this one is no guest.
-func MayRaiseAlarm(r roster.Roster) bool {
-	return (r.View.BesideEtcd || !r.BesideEtcd()) && !r.Guest()
-}
-
-// Differs reports whether this member has found, as a guest, that its data are not the voters'.
-func (c *Checker) Differs() bool { return c.differs }
 
 // Alarmed reports whether a member has the alarm CORRUPT.
 func Alarmed(v *machine.View, id cluster.ID) bool {

@@ -31,8 +31,7 @@ func (c *Checker) compareDigests(now time.Duration, done func(time.Duration, pol
 	})
 }
 
-// compareDigestsOften compares the digests as often as the hashes of compactions. A leader calls
-// it once a second.
+// compareDigestsOften compares the digests as often as the hashes of compactions.
 func (c *Checker) compareDigestsOften(now time.Duration) {
 	if c.cfg.CompareEvery <= 0 || c.comparingDigests || now-c.lastDigests < c.cfg.CompareEvery {
 		return
@@ -47,7 +46,7 @@ func (c *Checker) compareDigestsOften(now time.Duration) {
 // compareState compares the digests. If they show nothing new, it compares the present keyspace.
 func (c *Checker) compareState(now time.Duration, done func(time.Duration, poll.Reply, verdict)) {
 	c.compareDigests(now, func(now time.Duration, own poll.Reply, v verdict) {
-		if v.unclear || c.namesNewMember(v) {
+		if c.callsForAction(v) {
 			done(now, own, v)
 			return
 		}
@@ -55,9 +54,12 @@ func (c *Checker) compareState(now time.Duration, done func(time.Duration, poll.
 	})
 }
 
-// namesNewMember reports whether a verdict names this member, or one that has no alarm yet.
-func (c *Checker) namesNewMember(v verdict) bool {
-	return slices.ContainsFunc(v.corrupt, func(id cluster.ID) bool {
+// callsForAction reports whether a verdict names this member, or leads to a new alarm.
+func (c *Checker) callsForAction(v verdict) bool {
+	if me := c.Self(); me.SparesEtcd() {
+		return slices.Contains(v.corrupt, c.cfg.ID) || v.unclear && me.Guest()
+	}
+	return v.unclear || slices.ContainsFunc(v.corrupt, func(id cluster.ID) bool {
 		return id == c.cfg.ID || !Alarmed(c.Self().View, id)
 	})
 }

@@ -21,12 +21,12 @@ type AlarmPostponed struct{ Member cluster.ID }
 // NotCompared tells that this member's database is too large to be compared after a start.
 type NotCompared struct{ InUse int64 }
 
-// GuestDiffers is DataDiffers on a learner beside an etcd, which raises no alarm.
-type GuestDiffers struct {
+// DiffersBesideEtcd is DataDiffers beside an etcd, where no member raises an alarm.
+type DiffersBesideEtcd struct {
 	Members []cluster.ID
 	Rev     int64
 }
 
-func (e *GuestDiffers) String() string {
-	return fmt.Sprintf("GuestDiffers Members:%s Rev:%d", cluster.Join(e.Members), e.Rev)
+func (e *DiffersBesideEtcd) String() string {
+	return fmt.Sprintf("DiffersBesideEtcd Members:%s Rev:%d", cluster.Join(e.Members), e.Rev)
 }

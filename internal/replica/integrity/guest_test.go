@@ -27,7 +27,8 @@ func withLearner(t *testing.T, learner uint64, besideEtcd bool) *machine.View {
 			change = raftpb.ConfChangeAddLearnerNode
 		}
 		data, err := proto.Marshal(&raftpb.ConfChange{Type: change.Enum(), NodeId: new(id),
-			Context: fmt.Appendf(nil, `{"id":%d,"peerURLs":["http://m%[1]d:1"],"isLearner":%t}`, id,
+			Context: fmt.Appendf(nil,
+				`{"id":%d,"name":"m%[1]d","peerURLs":["http://m%[1]d:1"],"isLearner":%t}`, id,
 				id == learner)})
 		require.NoError(t, err)
 		require.NoError(t, m.Replay([]*raftpb.Entry{{Type: raftpb.EntryConfChange.Enum(),
@@ -46,18 +47,21 @@ func TestWhoMayRaiseTheAlarm(t *testing.T) {
 		peers   []roster.Peer
 		want    bool
 	}{
-		"a voter beside etcd":           {0, true, []roster.Peer{cairn, etcd}, true},
+		"a voter beside etcd":           {0, true, []roster.Peer{cairn, etcd}, false},
+		"a voter before the note":       {0, false, []roster.Peer{cairn, etcd}, false},
+		"a voter after the last etcd":   {0, true, []roster.Peer{cairn, {ID: 3, Cairn: true}}, true},
+		"a voter, and etcd is down":     {0, true, []roster.Peer{cairn, {ID: 3}}, false},
 		"a learner among cairns":        {1, false, []roster.Peer{cairn, {ID: 3}}, true},
 		"a learner beside etcd":         {1, true, []roster.Peer{cairn, etcd}, false},
 		"a learner, and etcd is down":   {1, true, []roster.Peer{cairn, {ID: 3}}, false},
 		"a learner that knows no voter": {1, false, []roster.Peer{{ID: 2}, {ID: 3}}, false},
 	} {
 		r := roster.Roster{ID: 1, View: withLearner(t, c.learner, c.noted), Peers: c.peers}
-		require.Equal(t, c.want, MayRaiseAlarm(r), name)
+		require.Equal(t, c.want, !r.SparesEtcd(), name)
 	}
 }
 
-func TestAGuestThatDiffersRaisesTheAlarmOnlyAsAVoter(t *testing.T) {
+func TestAGuestThatDiffersRaisesTheAlarmOnlyAmongCairns(t *testing.T) {
 	c := checker(t, Config{})
 	me := c.Self()
 	me.View = withLearner(t, 1, true)
@@ -78,6 +82,9 @@ func TestAGuestThatDiffersRaisesTheAlarmOnlyAsAVoter(t *testing.T) {
 	require.Zero(t, compare(time.Hour), "the voters would read all their data again")
 	require.Empty(t, alarms)
 	me.View = withLearner(t, 0, true)
+	require.Zero(t, compare(time.Hour), "a promotion changes nothing")
+	require.True(t, c.Differs())
+	me.View = withLearner(t, 0, false)
 	require.Equal(t, 3, compare(2*time.Hour))
 	require.Equal(t, []uint64{1}, alarms)
 }

@@ -38,6 +38,16 @@ type verdict struct {
 	complete  bool // every member has answered
 	shared    bool // a majority of all members has the data of this one, and so has the leader
 	matched   bool // another member has the data of this one
+	// againstEtcd is set if an etcd has other data than this member.
+	againstEtcd bool
+}
+
+// suspects returns the members that differ. 0 stands for none in particular.
+func (v verdict) suspects() []cluster.ID {
+	if v.unclear {
+		return []cluster.ID{0}
+	}
+	return v.corrupt
 }
 
 // judge compares a hash of this member with the others' at the same revision, over the same
@@ -58,6 +68,7 @@ func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 			a.Hash.Hash = own.Hash
 		}
 		votes[a.Hash.Hash] = append(votes[a.Hash.Hash], a.To)
+		v.againstEtcd = v.againstEtcd || a.Hash.Hash != own.Hash && c.Self().Peer(a.To).Etcd
 	}
 	same := votes[own.Hash]
 	v.matched = len(same) > 1
@@ -76,21 +87,16 @@ func (c *Checker) judge(own machine.KVHash, others []poll.Reply) verdict {
 
 // accuse raises the CORRUPT alarm for the members that a verdict names, or for none in particular.
 func (c *Checker) accuse(v verdict, own machine.KVHash) {
-	ids := v.corrupt
-	if v.unclear {
-		ids = []cluster.ID{0}
-	}
-	if c.Self().Guest() && len(ids) > 0 {
-		// Each further comparison would have all voters read all their data.
-		c.postponed, c.differs = true, v.unclear || slices.Contains(ids, c.cfg.ID)
-		c.Report(&GuestDiffers{Members: ids, Rev: own.Rev})
+	ids := v.suspects()
+	if c.Self().SparesEtcd() && len(ids) > 0 {
+		c.noteDifference(v, own.Rev)
 		return
 	}
 	for _, id := range ids {
 		if Alarmed(c.Self().View, id) {
 			continue
 		}
-		if v.undecided || !MayRaiseAlarm(c.Self().Roster) {
+		if v.undecided {
 			c.Report(&AlarmPostponed{Member: id})
 			continue
 		}
@@ -109,8 +115,7 @@ func (c *Checker) EndAlarmsOfRemoved() {
 	}
 }
 
-// compareCompactions compares the newest hash that a compaction has left behind. A leader calls it
-// once a second.
+// compareCompactions compares the newest hash that a compaction has left behind.
 func (c *Checker) compareCompactions(now time.Duration) {
 	own := c.newest
 	if c.cfg.CompareEvery <= 0 || c.comparing || now-c.lastHashes < c.cfg.CompareEvery ||
@@ -129,35 +134,53 @@ func (c *Checker) compareCompactions(now time.Duration) {
 	})
 }
 
-// CompareAtStart compares what this member holds with what the others do, once after its start. The
-// others compare with a leader, so a leader need not. A member that is down compares at its own
+// CompareAtStart compares what this member holds with what the others do, once after its start.
+// Cairns compare with a leader, so their leader need not. A member that is down compares at its own
 // start. Every member calls it once a second.
 func (c *Checker) CompareAtStart(now time.Duration) {
-	if c.startDone || c.comparingStart || !c.Self().Open || now < c.nextStart ||
-		c.postponed && c.Self().Guest() {
+	me := c.Self()
+	if c.startDone || c.comparingStart || !me.Open || now < c.nextStart ||
+		c.postponed && me.SparesEtcd() {
 		return
 	}
-	size := c.Self().InUse
-	if c.Self().Alone || c.Self().LeadTerm != 0 || size > c.cfg.CheckAtStart {
+	switch {
+	case me.Alone:
+		c.startDone, c.differs = true, false
+		return
+	case c.differs || c.postponed: // only a comparison can settle that
+	case me.LeadTerm != 0 && !me.SparesEtcd():
 		c.startDone = true
-		if !c.Self().Alone && c.Self().LeadTerm == 0 {
-			c.Report(&NotCompared{InUse: size})
-		}
+		return
+	case me.InUse > c.cfg.CheckAtStart:
+		c.startDone = true
+		c.Report(&NotCompared{InUse: me.InUse})
 		return
 	}
 	c.comparingStart = true
 	c.compareState(now, func(end time.Duration, own poll.Reply, v verdict) {
 		c.comparingStart = false
 		c.nextStart = end + max(compareAgain, pauseFactor*(end-now))
-		c.differs = false
-		c.accuse(v, own.Hash)
-		c.startDone = c.startDone || (v.complete || v.shared) && own.Kind == poll.AskHash &&
-			(MayRaiseAlarm(c.Self().Roster) || !v.unclear && len(v.corrupt) == 0)
+		c.concludeStart(own, v)
 	})
 }
 
-// comparePresent compares the present data of all members from time to time. A leader calls it once
-// a second.
+// concludeStart acts on the verdict of CompareAtStart, and decides whether to compare again.
+func (c *Checker) concludeStart(own poll.Reply, v verdict) {
+	me, found := c.Self(), len(v.suspects()) > 0
+	if c.confirms(own, v) || found && !me.SparesEtcd() { // the alarm takes over
+		c.differs = false
+	}
+	c.accuse(v, own.Hash)
+	if found && me.SparesEtcd() {
+		// Each further comparison has all voters read all their data. That is of use only if a
+		// missing voter may still decide a tie.
+		c.postponed = !v.unclear || v.complete || me.Guest()
+		return
+	}
+	c.startDone = c.startDone || (v.complete || v.shared) && own.Kind == poll.AskHash
+}
+
+// comparePresent compares the present data of all members from time to time.
 func (c *Checker) comparePresent(now time.Duration) {
 	if c.cfg.CheckEvery <= 0 || c.checking || now-c.lastCheck < c.cfg.CheckEvery ||
 		c.Self().Alone {

@@ -47,6 +47,8 @@ type IndexFacts struct {
 	Alarmed   bool  // the cluster has an alarm NOSPACE, of any member
 	// Learner is set for a member without a vote. The cluster does not need it, so it stops nobody.
 	Learner bool
+	// BesideEtcd is set if the alarm would stop an etcd, which has no such limit.
+	BesideEtcd bool
 }
 
 // raiseAgain is the time after which a proposal of the alarm counts as lost.
@@ -62,7 +64,7 @@ type IndexWatch struct {
 
 // Observe returns whether to propose the alarm now.
 func (w *IndexWatch) Observe(now time.Duration, f IndexFacts) (raise bool) {
-	if !f.Full() || f.Alarmed || f.Learner {
+	if !f.Full() || f.Alarmed || f.Learner || f.BesideEtcd {
 		*w = IndexWatch{}
 		return false
 	}

@@ -32,6 +32,7 @@ func TestWhenAFullIndexRaisesTheAlarm(t *testing.T) {
 	}{
 		"room, or no limit": {facts: []IndexFacts{{Index: Index{99, 100}}, {Index: Index{99, 0}}}},
 		"a learner":         {facts: []IndexFacts{{Index: full, Learner: true}}},
+		"beside an etcd":    {facts: []IndexFacts{{Index: full, BesideEtcd: true}}},
 		"a lost proposal": {
 			[]IndexFacts{{Index: full}, {Index: full}, {Index: full}}, []int{0, 2}},
 		"the alarm of another member ends": {

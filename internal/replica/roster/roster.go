@@ -77,9 +77,14 @@ func (r Roster) BesideEtcd() bool {
 // WithEtcd reports whether an etcd is connected, or the log says that one is a member.
 func (r Roster) WithEtcd() bool { return r.BesideEtcd() || r.View.BesideEtcd }
 
-// Guest reports whether this member is a learner beside an etcd. There, each alarm stops all
-// writes, so a guest causes none: see docs/decisions/0047. A learner that knows no voter yet counts
-// as one.
+// SparesEtcd reports whether this member must cause no alarm, because an etcd may be a member: see
+// docs/decisions/0047. The note in the log can outlast the last etcd.
+func (r Roster) SparesEtcd() bool {
+	return r.BesideEtcd() || r.View.BesideEtcd && !r.OnlyCairns() || r.Guest()
+}
+
+// Guest reports whether this member is a learner beside an etcd. A learner that knows no voter yet
+// counts as one.
 func (r Roster) Guest() bool {
 	me, _ := r.View.Cluster.Member(r.ID)
 	return me.IsLearner && (r.WithEtcd() || !slices.ContainsFunc(r.Peers, func(p Peer) bool {

@@ -1,0 +1,92 @@
+package integrity
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/cairn-kv/cairn/internal/replica/poll"
+	"github.com/cairn-kv/cairn/internal/replica/roster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+)
+
+const down = 0 // in the place of a hash
+
+// besideEtcd returns the checker of a voter. Member 2 is an etcd, and member 3 a cairn.
+func besideEtcd(t *testing.T, cfg Config) (*Checker, *Self) {
+	c := checker(t, cfg)
+	me := c.Self()
+	me.View = withLearner(t, 0, true)
+	me.Peers = []roster.Peer{{ID: 2, Etcd: true}, {ID: 3, Cairn: true}}
+	c.Self, c.Report = func() Self { return me }, func(any) {}
+	c.Propose = func(_ uint64, a *pb.AlarmRequest) { t.Errorf("it proposes %v", a) }
+	return c, &me
+}
+
+// respond gives the open questions the hashes of the members 1 to 3.
+func respond(c *Checker, now time.Duration, hashes [3]uint32) (asked int) {
+	for _, q := range c.Polls.Unsent(nil) {
+		asked++
+		reply := poll.Reply{Question: q,
+			Hash: machine.KVHash{Hash: hashes[q.To-1], CompactRev: q.CompactRev}}
+		if reply.Hash.Hash == down {
+			reply.Err = io.EOF
+		}
+		c.Polls.Replied(now, reply)
+	}
+	return asked
+}
+
+func TestWhoTakesItselfOutBesideEtcd(t *testing.T) {
+	for name, x := range map[string]struct {
+		hashes         [3]uint32
+		differs, again bool
+	}{
+		"all agree":                {[3]uint32{7, 7, 7}, false, false},
+		"this member differs":      {[3]uint32{8, 7, 7}, true, false},
+		"the etcd differs":         {[3]uint32{7, 8, 7}, false, false},
+		"the other cairn differs":  {[3]uint32{7, 7, 8}, false, false},
+		"all differ":               {[3]uint32{7, 8, 9}, true, false},
+		"a tie with the etcd":      {[3]uint32{7, 8, down}, true, true},
+		"a tie with a cairn":       {[3]uint32{7, down, 8}, false, true},
+		"no other member responds": {[3]uint32{7, down, down}, false, true},
+	} {
+		for _, leadTerm := range []uint64{0, 5} {
+			c, me := besideEtcd(t, Config{})
+			me.LeadTerm = leadTerm
+			c.CompareAtStart(0)
+			require.Equal(t, 3, respond(c, 0, x.hashes), name)
+			require.Equal(t, x.differs, c.Differs(), name)
+			c.CompareAtStart(time.Hour)
+			require.Equal(t, x.again, respond(c, time.Hour, x.hashes) > 0, name)
+		}
+	}
+}
+
+func TestOnlyAMajorityEndsAQuarantine(t *testing.T) {
+	c, _ := besideEtcd(t, Config{})
+	for i, hashes := range [][3]uint32{{7, 8, down}, {7, down, down}, {down, 7, 7}, {7, 8, 7}} {
+		now := time.Duration(i) * time.Hour
+		c.CompareAtStart(now)
+		require.Equal(t, 3, respond(c, now, hashes))
+		require.Equal(t, i < 3, c.Differs(), hashes)
+	}
+}
+
+func TestAFollowerBesideEtcdComparesItsCompactions(t *testing.T) {
+	for present, differs := range map[uint32]bool{7: false, 8: true} {
+		c, me := besideEtcd(t, Config{CompareEvery: time.Minute})
+		me.InUse = 1 // too large for the comparison at the start
+		c.CompareAtStart(0)
+		c.Compacted(machine.KVHash{Hash: 8, Rev: 5})
+		c.CompareRegularly(time.Hour, false)
+		require.Equal(t, 2, respond(c, time.Hour, [3]uint32{8, 7, 7}))
+		require.True(t, c.Differs())
+		c.CompareAtStart(time.Hour)
+		require.Equal(t, 3, respond(c, time.Hour, [3]uint32{present, 7, 7}))
+		require.Equal(t, differs, c.Differs(), "the present data decide")
+	}
+}
