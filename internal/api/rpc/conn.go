@@ -36,7 +36,7 @@ type conn struct {
 	waiting    streamList         // calls whose handlers have not started
 	resumable  readyQueue         // calls whose Later or next request is ready, also after a reset
 	busy       int                // running handlers, also those of streams that were reset
-	received   int                // bytes of DATA since the last WINDOW_UPDATE of the connection
+	received   receiveWindow      // counts the bytes of DATA
 	heard      time.Time          // end of the last read
 	greeted    bool               // the first settings of the client have come
 	widened    bool               // settings have changed the windows since the last read
@@ -63,7 +63,6 @@ func newConn(s *Server, socket net.Conn) *conn {
 	_ = c.frames.WriteSettings(
 		http2.Setting{ID: http2.SettingMaxConcurrentStreams, Val: s.cfg.MaxStreams},
 		http2.Setting{ID: http2.SettingMaxHeaderListSize, Val: s.cfg.MaxHeaderBytes})
-	_ = c.frames.WriteWindowUpdate(0, connWindow-firstWindow)
 	return c
 }
 
@@ -283,9 +282,8 @@ func (c *conn) headers(part []byte, last bool) error {
 }
 
 func (c *conn) data(f *http2.DataFrame) (endsMessage bool) {
-	if c.received += int(f.Length); c.received >= connWindow/4 {
-		_ = c.frames.WriteWindowUpdate(0, uint32(c.received))
-		c.received = 0
+	if update := c.received.arrived(int(f.Length), c.heard); update > 0 {
+		_ = c.frames.WriteWindowUpdate(0, uint32(update))
 	}
 	switch s := c.streams[f.StreamID]; {
 	case s == nil: // the frame was on its way when the server closed the stream
