@@ -104,7 +104,7 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 		}
 		s.cfg.Metrics.CountReads(machine.OpCounts{Ranges: 1})
 		size = f.Size
-		if err := s.sendChunk(st, f); err != nil || last {
+		if err := s.sendChunk(st, f, held); err != nil || last {
 			return err
 		}
 		switch half := min(s.cfg.MaxRequestBytes, int(s.cfg.Memory.Page())) / 2; {
@@ -117,13 +117,14 @@ func (s *kvServer) chunks(st grpc.ServerStream, kv mvcc.View, q *wire.RangeReque
 }
 
 // sendChunk sends a chunk. It waits for memory only if long records make the chunk large.
-func (s *service) sendChunk(st grpc.ServerStream, f *wire.Frame) (err error) {
+func (s *service) sendChunk(st grpc.ServerStream, f *wire.Frame, held *heldPages) (err error) {
 	var reserved *reservation
 	if n := int64(f.Size); n > 2*s.cfg.Memory.Page() {
 		if reserved, err = s.responses.reserve(st.Context(), n); err != nil {
 			return err
 		}
 	}
+	defer held.awaitClient()()
 	if err := st.SendMsg(wrapRange(withReservation(f, reserved))); err != nil {
 		return reserved.fail(err)
 	}
@@ -269,7 +270,8 @@ type heldPages struct {
 	view  mvcc.View
 	pages pageFunc // nil after the view is dropped
 	timer *time.Timer
-	read  time.Time // when the last page was read
+	// waitsSince is zero unless the stream waits for its client.
+	waitsSince time.Time
 }
 
 var errStalled = status.Error(codes.Aborted, "cairn: the client did not read this stream for "+
@@ -282,7 +284,10 @@ func holdPages(v mvcc.View, pages pageFunc, newest func() mvcc.View, freeList fu
 	h.timer = time.AfterFunc(graceToRead, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if freeList != nil && !time.Now().Before(h.read.Add(graceToRead)) {
+		if h.waitsSince.IsZero() || time.Since(h.waitsSince) < graceToRead {
+			return // awaitClient sets the timer
+		}
+		if freeList != nil {
 			h.pages = nil
 			freeList()
 		}
@@ -301,9 +306,21 @@ func (h *heldPages) next(n int) (mvcc.Result, bool, error) {
 	if h.pages == nil {
 		return mvcc.Result{}, false, errStalled
 	}
-	h.timer.Reset(graceToRead)
-	defer func() { h.read = time.Now() }()
 	return h.pages(n)
+}
+
+// awaitClient counts the time against the client, until done is called. The time in the member's
+// own queues does not count.
+func (h *heldPages) awaitClient() (done func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.waitsSince = time.Now()
+	h.timer.Reset(graceToRead)
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.waitsSince = time.Time{}
+	}
 }
 
 func (h *heldPages) release() {

@@ -46,12 +46,19 @@ func TestPagesOfEvictedValues(t *testing.T) {
 		pins := &pinnedViews{newest: newest}
 		pins.keep(newest())
 
+		done := held.awaitClient()
 		time.Sleep(2 * graceToRead)
+		done()
 		res, _, err = held.next(1000)
 		require.NoError(t, err, "its view costs nothing yet")
 		require.Len(t, res.KVs, pageBytes>>19)
 
 		fill()
+		time.Sleep(2 * graceToRead)
+		_, _, err = held.next(1)
+		require.NoError(t, err, "it has waited in a queue of the member")
+
+		defer held.awaitClient()()
 		time.Sleep(2 * graceToRead)
 		_, _, err = held.next(1000)
 		require.Equal(t, errStalled, err)
@@ -69,4 +76,24 @@ func TestStreamKeepsNoSortedValues(t *testing.T) {
 	for _, kv := range all.KVs[:cap(all.KVs)] {
 		require.Less(t, len(kv), 100)
 	}
+}
+
+func TestOnlyTheClientsPauseCostsAStreamItsList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newMember(t)
+		var freed atomic.Bool
+		pages := func(int) (mvcc.Result, bool, error) { return mvcc.Result{}, false, nil }
+		held := holdPages(b.KV(), pages, b.KV, func() { freed.Store(true) })
+		defer held.release()
+		for range 3 {
+			time.Sleep(2 * graceToRead) // in the queue
+			done := held.awaitClient()
+			time.Sleep(graceToRead - time.Second)
+			done()
+		}
+		require.False(t, freed.Load())
+		defer held.awaitClient()()
+		time.Sleep(graceToRead + time.Second)
+		require.True(t, freed.Load())
+	})
 }
