@@ -122,7 +122,8 @@ func streamMethod(method string, req any) uint8 {
 			return callstream.DeleteRange
 		}
 	case *pb.TxnRequest:
-		if method == pb.KV_Txn_FullMethodName && short(r.Success) && short(r.Failure) {
+		if method == pb.KV_Txn_FullMethodName && short(r.Success) && short(r.Failure) &&
+			!onlyScans(r) {
 			return callstream.Txn
 		}
 	}
@@ -148,6 +149,33 @@ func short(ops []*pb.RequestOp) bool {
 		}
 	}
 	return true
+}
+
+// onlyScans reports whether a transaction writes nothing, and visits a range of keys. That can take
+// long, and the server stops such work only for a call of gRPC whose caller has left.
+func onlyScans(t *pb.TxnRequest) bool {
+	scans, writes := workOf(t)
+	return scans && !writes
+}
+
+func workOf(t *pb.TxnRequest) (scans, writes bool) {
+	for _, c := range t.GetCompare() {
+		scans = scans || len(c.GetRangeEnd()) > 0
+	}
+	for _, branch := range [...][]*pb.RequestOp{t.GetSuccess(), t.GetFailure()} {
+		for _, op := range branch {
+			switch r := op.GetRequest().(type) {
+			case *pb.RequestOp_RequestRange:
+				scans = scans || len(r.RequestRange.GetRangeEnd()) > 0
+			case *pb.RequestOp_RequestTxn:
+				s, w := workOf(r.RequestTxn)
+				scans, writes = scans || s, writes || w
+			default:
+				writes = true
+			}
+		}
+	}
+	return scans, writes
 }
 
 // consider opens the stream to a server when there have been enough calls.
@@ -210,6 +238,9 @@ type callStream struct {
 	awake   bool      // send has been told about the calls in buf
 	retired bool      // no more calls may begin
 	used    bool      // since the last look of send
+	// abandoned counts the open calls whose callers have left. They hold places at the server, and
+	// a new call must not wait behind them.
+	abandoned int
 }
 
 // caller waits for an answer.
@@ -257,7 +288,7 @@ func (s *callStream) call(ctx context.Context, method uint8, req proto.Message, 
 // begin adds a request to those that wait to be sent.
 func (s *callStream) begin(w *caller, method uint8, req proto.Message, size int) (int, error) {
 	s.mu.Lock()
-	if s.retired || len(s.buf) > callstream.MaxMessage-2*callstream.MaxRequest {
+	if s.retired || s.abandoned > 0 || len(s.buf) > callstream.MaxMessage-2*callstream.MaxRequest {
 		s.mu.Unlock()
 		return 0, errNotBegun
 	}
@@ -309,6 +340,7 @@ func (s *callStream) leave(id int, w *caller) bool {
 		return false
 	}
 	s.waiting[id] = nil
+	s.abandoned++
 	return true
 }
 
@@ -385,10 +417,12 @@ func (s *callStream) deliver(a callstream.Answer) {
 	}
 	w := s.waiting[a.ID]
 	s.forget(int(a.ID))
-	if w != nil {
-		w.answer = a
-		w.done <- struct{}{}
+	if w == nil {
+		s.abandoned--
+		return
 	}
+	w.answer = a
+	w.done <- struct{}{}
 }
 
 // end gives an error to all callers that wait. If the stream has broken, nobody knows whether their
