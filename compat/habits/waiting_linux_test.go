@@ -94,6 +94,7 @@ func TestWhichCallsEndInAnOutage(t *testing.T) {
 			strict := *s
 			strict.ctx = clientv3.WithRequireLeader(s.ctx)
 			watchers["watch with hasleader at the "+route] = strict.watchWithGRPC(addr, "idle")
+			watchers["Go watch with hasleader at the "+route] = strict.watchWithGo(addr, "idle")
 		}
 		s.during(faultlab.AllCut, outage, func() {})
 		require.NoError(s.t, s.put("idle", 0))

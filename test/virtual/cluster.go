@@ -48,6 +48,8 @@ type Features struct {
 	Voters int
 	// Distance is the time that a packet needs between two members. 0 stands for one room.
 	Distance time.Duration
+	// ClientDistance is the same for the packets of clients and proxies.
+	ClientDistance time.Duration
 	// Configure changes the options of a member before each of its starts. It may be nil.
 	Configure func(*Member, *config.Config)
 }
@@ -110,7 +112,7 @@ func New(t *testing.T, f Features) *Cluster {
 		if isMember(from) && isMember(to) {
 			return max(nearby, f.Distance)
 		}
-		return nearby
+		return max(nearby, f.ClientDistance)
 	})
 	if f.TLS {
 		c.ca = certs.NewCA(t, "virtual", validForAYear)

@@ -140,6 +140,9 @@ func (e episode) excuses(o outcome, u user, p plan) bool {
 	switch {
 	case o.end < e.from:
 		return false
+	case o.what == strictWatch: // after a lost connection it needs a login, which is a new call
+		return (o.end >= e.from+etcdsPatience || p.Passwords && e.endsProcess()) &&
+			o.end <= e.backAt()+settle
 	case e.kind == fullDatabase: // reads, watches and renewals go on
 		return o.foundNoSpace() && o.begin <= e.backAt()+settle
 	case twoSteps && o.begin <= e.to && (e.kind == slowAll || e.kind == slowLog):

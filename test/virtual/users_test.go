@@ -68,6 +68,7 @@ func (r *run) newPerson(index int, u user) *person {
 	p.loop(time.Second, func() { p.keepSession(r.ctx, k) })
 	if u.busy {
 		p.keepBusy(k)
+		p.keepStrictWatch()
 	}
 	return p
 }

@@ -111,7 +111,7 @@ func (g *interceptor) admit(ctx context.Context, method string, m *methodMetrics
 		}
 	}
 	g.cfg.Metrics.client(m.unary, version).Inc()
-	if needsLeader(ctx) && !g.awaitLeader(ctx) {
+	if needsLeader(ctx) && g.lacksLeader(ctx, method) {
 		return wire.ErrNoLeader
 	}
 	return nil

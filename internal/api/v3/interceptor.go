@@ -23,6 +23,8 @@ import (
 type interceptor struct {
 	*service
 	leads *calls // the streams that require a leader
+	// longOutage is set by followLeader.
+	longOutage atomic.Bool
 	// open has the calls that Server.EndStreams ends: streams, and unary calls that wait for a
 	// lock.
 	open *calls

@@ -27,6 +27,8 @@ type streamKind struct {
 	logsIn    bool // it has a token, and etcd's client logs in for each new stream
 	hurries   bool // its client has asked to leave a member that is sick, or has no leader
 	plain     bool // it has a watcher that does not accept progress
+	// oneWay is set for a watch that requires a leader, and cannot come back without a login.
+	oneWay bool
 }
 
 // needsAnother reports whether the stream is of no use on a member with this health, and whether
@@ -37,6 +39,8 @@ func (s streamKind) needsAnother(h wire.Health) bool {
 		return false // a slow election moves no stream, and neither does an outage of all members
 	case s.keepAlive && (h.Cause == wire.CauseLateLog || h.Cause == wire.CauseBehind):
 		return false // the leader renews leases
+	case s.oneWay && h.Cause == wire.CauseNoQuorum:
+		return false // a login needs a quorum, so the watch would not learn of the lost leader
 	}
 	// Another client may have no other endpoint, and may lose the stream for good.
 	return s.resumes || h.Cause == wire.CauseCorrupt
@@ -56,13 +60,13 @@ func (s streamKind) needsAnother(h wire.Health) bool {
 func (s streamKind) patience(h wire.Health, electionTimeout, ttl time.Duration) time.Duration {
 	switch {
 	case s.plain && !s.hurries && (h.Cause == wire.CauseNoQuorum || h.Cause == wire.CauseLateLog):
-		return leaderlessLooks * electionTimeout
+		return etcdWaitsAtLeast * electionTimeout
 	case !s.logsIn || h.Cause != wire.CauseNoQuorum:
 		return 0
 	case ttl > 0:
-		return min(leaderlessLooks*electionTimeout, ttl/3-electionTimeout)
+		return min(etcdWaitsAtLeast*electionTimeout, ttl/3-electionTimeout)
 	}
-	return leaderlessLooks * electionTimeout
+	return etcdWaitsAtLeast * electionTimeout
 }
 
 // streamKindOf returns false for a method whose streams never move.
@@ -72,8 +76,18 @@ func streamKindOf(ctx context.Context, method string) (_ streamKind, movable boo
 		return streamKind{}, false
 	}
 	asks := len(rpc.Metadata(ctx, strings.ToLower(wire.RetryHeader))) > 0
-	return streamKind{keepAlive: keepAlive, resumes: asks || retries(ctx),
-		logsIn: access.HasToken(ctx), hurries: asks || needsLeader(ctx)}, true
+	logsIn := access.HasToken(ctx)
+	keepsToken := asks || len(rpc.Metadata(ctx, wire.HidesProgressKey)) > 0
+	return streamKind{keepAlive: keepAlive, resumes: asks || retries(ctx) && !viaHTTPProxy(ctx),
+		logsIn: logsIn, hurries: asks || needsLeader(ctx),
+		oneWay: !keepAlive && needsLeader(ctx) && logsIn && !keepsToken}, true
+}
+
+// viaHTTPProxy reports whether a proxy says that it carries a call. Go's reverse proxy does not
+// pass on the end of a stream while the client sends nothing. A move would silence its watch.
+func viaHTTPProxy(ctx context.Context) bool {
+	has := func(name string) bool { return len(rpc.Metadata(ctx, name)) > 0 }
+	return has("x-forwarded-for") || has("forwarded") || has("via")
 }
 
 // movableStream is an open stream that a sick member may end.
@@ -173,7 +187,7 @@ func (s *movableStream) moveWatch(w *watch.Stream, err error) {
 //
 // A watch that keeps coming back has no other endpoint. It is admitted, because it can read the
 // history here. A keep-alive stream that is of no use here is never admitted: its client loses
-// nothing by trying again.
+// nothing by trying again. Neither rule decides when a stream ends: followLeader does.
 func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 	h, changed := g.cfg.Health.Health()
 	if !h.Sick() || !h.Redirects() {
@@ -192,6 +206,10 @@ func (g *interceptor) redirectStream(ctx context.Context, method string) error {
 		return nil
 	}
 	await(ctx, changed, clientPause) // some clients retry without a pause of their own
+	// A login that this member has missed proves that the client has a better place.
+	if needsLeader(ctx) && g.leaderIsOverdue() && !g.missesLogin(ctx) {
+		return wire.ErrNoLeader
+	}
 	return wire.Unavailable(h.Cause.Text())
 }
 
