@@ -109,6 +109,7 @@ func (c *Config) node() node.Config {
 		Entries:    c.Entries,
 		Applied:    c.View.Applied,
 		Remembered: c.Remembered,
+		FirstTerm:  c.View.FirstTerm(),
 	}
 	n.AcceptOvertaken = c.Sabotage.AcceptOvertaken
 	if sabotage.On(c.Sabotage.ReuseReadIDs) {

@@ -59,6 +59,8 @@ type Config struct {
 	Applied   uint64
 	// Remembered is the progress of the other members, from an earlier Witness.
 	Remembered []cluster.Progress
+	// FirstTerm, if set, is the lowest term in which this member becomes the first leader.
+	FirstTerm uint64
 }
 
 // Position is the index and term of a log entry.

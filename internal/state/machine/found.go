@@ -43,6 +43,17 @@ func (m *Machine) Found(members []cluster.Member, raise uint64, source string) e
 	return m.beginRestored(ancestors)
 }
 
+// FirstTerm returns the lowest term for the first leader after a restore that has raised the
+// revision, and otherwise 0. Clients such as Patroni remember the highest term of a cluster ID, and
+// refuse a member with a lower one. The operator has chosen a revision beyond all that the old
+// cluster can have reached, and terms grow more slowly than that.
+func (v *View) FirstTerm() uint64 {
+	if v.Term > FoundingTerm || v.KV.Rev() != v.KV.CompactRev() {
+		return 0
+	}
+	return uint64(v.KV.Rev())
+}
+
 // Unversioned is the last version whose databases do not name their version.
 const Unversioned = "3.5.0"
 
