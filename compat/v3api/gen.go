@@ -27,6 +27,8 @@ type settings struct {
 	// the other server has version 3.4: requests that it does not know or does not check are not
 	// made
 	old bool
+	// the same for 3.5 and 3.6
+	before36, before37 bool
 }
 
 func newGenerator(seed uint64, set settings) *generator {
@@ -147,10 +149,10 @@ func (g *generator) rangeRequest() *pb.RangeRequest {
 	if g.one(2) {
 		r.SortOrder = pb.RangeRequest_SortOrder(g.rnd.IntN(3))
 		r.SortTarget = pb.RangeRequest_SortTarget(g.rnd.IntN(5))
-		if g.one(40) && !g.set.old {
+		if g.one(40) && !g.set.old && !g.set.before36 {
 			r.SortOrder = pick[pb.RangeRequest_SortOrder](g, 3, -1, 1000)
 		}
-		if g.one(40) && !g.set.old {
+		if g.one(40) && !g.set.old && !g.set.before36 {
 			r.SortTarget = pick[pb.RangeRequest_SortTarget](g, 5, -1, 1000)
 		}
 	}
@@ -207,13 +209,14 @@ func (g *generator) request() *op {
 		g.alarms = 0
 		return &op{method: alarm, req: &pb.AlarmRequest{}}
 	}
-	if !g.set.old && g.one(40) {
+	// The earlier versions have another library for protobuf, which accepts other damaged bodies.
+	if !g.set.old && !g.set.before37 && g.one(40) {
 		return g.malformed()
 	}
 	switch n := g.rnd.IntN(1000); {
 	case n < 300:
 		return &op{method: kvRange, req: g.rangeRequest()}
-	case n < 360 && !g.set.old:
+	case n < 360 && !g.set.old && !g.set.before37:
 		r := g.rangeRequest()
 		// etcd supports only these orders here
 		r.SortOrder, r.SortTarget = pick(g, pb.RangeRequest_NONE, pb.RangeRequest_ASCEND),
@@ -265,8 +268,8 @@ func (g *generator) alarmRequest() *op {
 		MemberID: pick[uint64](g, 0, 5, 0x8e9e05c52164694d),
 		Alarm: pick(g, pb.AlarmType_NONE, pb.AlarmType_NOSPACE, pb.AlarmType_NOSPACE,
 			pb.AlarmType_CORRUPT, 7)}
-	// 3.4 crashes at some of the other alarms, and accepts nested puts when there is no space
-	if g.set.old {
+	// 3.4 crashes at some of the other alarms. It and 3.5 accept nested puts when there is no space
+	if g.set.old || g.set.before36 {
 		r.Alarm = pb.AlarmType_CORRUPT
 	}
 	if r.Action == pb.AlarmRequest_ACTIVATE {

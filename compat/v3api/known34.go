@@ -33,13 +33,7 @@ var differencesTo34 = append([]known{
 				b.CompactRevision > 0)
 		},
 	},
-	{
-		name:   "txn-error-order",
-		reason: "If several operations of a txn are invalid, 3.4 returns the error of another one.",
-		match: func(d *difference) bool {
-			return d.op.method == txn && refused(d.etcd) && refused(d.cairn)
-		},
-	},
+	txnErrorOrder,
 }, knownDifferences...)
 
 // refused reports whether the response is an error of an operation in a transaction.

@@ -44,9 +44,6 @@ func same(o *op, a, b answer, forget func(req, resp proto.Message)) bool {
 
 // normalise removes the parts of a response that the protocol does not define.
 func normalise(req, resp proto.Message) {
-	if h, ok := resp.(interface{ GetHeader() *pb.ResponseHeader }); ok && h.GetHeader() != nil {
-		h.GetHeader().RaftTerm = 0
-	}
 	switch r := resp.(type) {
 	case *pb.RangeResponse:
 		if q, ok := req.(*pb.RangeRequest); ok {
@@ -69,7 +66,7 @@ func normalise(req, resp proto.Message) {
 			r.ID = 0 // each server chooses the ID of such a lease
 		}
 	case *pb.StatusResponse:
-		r.DbSize, r.DbSizeInUse, r.RaftIndex, r.RaftTerm, r.RaftAppliedIndex = 0, 0, 0, 0, 0
+		r.DbSize, r.DbSizeInUse, r.RaftIndex, r.RaftAppliedIndex = 0, 0, 0, 0
 		r.Version = process.WithCairnsVersion(r.Version)
 		for i, e := range r.Errors {
 			// protobuf's text format has one space or two, depending on the build

@@ -20,6 +20,7 @@ type watchStream struct {
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced when a response arrives
 	created  []*pb.WatchResponse
+	sender   *pb.ResponseHeader // of the last creation
 	watchers map[int64]*watcher
 	progress []int64 // header revisions of the progress notifications for the whole stream
 	faults   []string
@@ -34,6 +35,8 @@ type watcher struct {
 	last     int64             // highest revision of an event
 	open     bool              // the last response was a fragment, and the next one continues it
 	told     int64             // revision of the last progress notification
+	// createdAt is the revision in the header of its creation.
+	createdAt int64
 }
 
 func openStream(s *side) (*watchStream, error) {
@@ -91,7 +94,6 @@ func (s *watchStream) take(r *pb.WatchResponse) {
 		s.fault("an answer without a header: %s", text(r))
 		return
 	}
-	r.Header.RaftTerm = 0
 	if r.Created {
 		s.created = append(s.created, r)
 		if r.Canceled {
@@ -100,8 +102,14 @@ func (s *watchStream) take(r *pb.WatchResponse) {
 		if old := s.watchers[r.WatchId]; old != nil {
 			s.fault("watch ID %d was given twice", r.WatchId)
 		}
-		s.watchers[r.WatchId] = &watcher{id: r.WatchId}
+		s.watchers[r.WatchId] = &watcher{id: r.WatchId, createdAt: r.Header.Revision}
+		s.sender = r.Header
 		return
+	}
+	// The servers divide the events differently, but the run has compared this header.
+	if h := s.sender; h != nil && (h.ClusterId != r.Header.ClusterId ||
+		h.MemberId != r.Header.MemberId || h.RaftTerm != r.Header.RaftTerm) {
+		s.fault("the header %s follows %s", text(r.Header), text(h))
 	}
 	if r.WatchId == -1 && !r.Canceled && len(r.Events) == 0 {
 		s.progress = append(s.progress, r.Header.Revision)
@@ -151,6 +159,9 @@ func (w *watcher) take(s *watchStream, r *pb.WatchResponse) {
 	}
 	if r.Header.Revision < last {
 		s.fault("watcher %d: header revision %d under an event of %d", w.id, r.Header.Revision, last)
+	}
+	if r.Header.Revision < w.createdAt {
+		s.fault("watcher %d: header revision %d after %d", w.id, r.Header.Revision, w.createdAt)
 	}
 	w.events = append(w.events, r.Events...)
 	w.last, w.open = last, r.Fragment

@@ -66,7 +66,7 @@ func (g *generator) watchRequest() *pb.WatchCreateRequest {
 	case 4:
 		q.StartRevision = g.rev + int64(g.rnd.IntN(30))
 	case 5:
-		if g.one(3) && !g.set.old {
+		if g.one(3) && !g.set.old && !g.set.before36 {
 			q.StartRevision = pick[int64](g, -1, math.MinInt64, math.MaxInt64, 1)
 		}
 	}
@@ -181,6 +181,9 @@ func (r *run) progress(p *streamPair) error {
 				return n > was[i] && s.progress[n-1] == r.gen.rev
 			})
 		}
+	}
+	if silent && r.gen.set.before36 {
+		came[0] = false // 3.5 also names a revision before the start of a watcher
 	}
 	if came != [2]bool{!silent, !silent} {
 		return fmt.Errorf("golden: progress at revision %d: etcd answered %v (all %v), cairn %v (all %v), expected %v with %d watchers",
