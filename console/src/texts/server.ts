@@ -173,6 +173,10 @@ const findings: Record<string, (v: Values) => [what: string, advice: string]> = 
     `无法使用更改后的文件（${v.files}），下次启动会失败：${v.error}`,
     "请放入该成员的正确文件，在此之前不要重启。目前它仍使用原来的内容。",
   ],
+  quarantined: () => [
+    "数据已损坏，或与 etcd 成员不同，因此不再为客户端提供服务",
+    "其他成员不受影响。请不要继续迁移，并保留它的数据目录。所有成员都在运行时，移除它，再用空数据目录加入一个 etcd。",
+  ],
   quota: (v) => [`数据库已用配额的 ${v.percent} %${history(v)}`, makeRoom(v)],
   "several-clusters": (v) => [`这些地址属于 ${v.count} 个不同的集群`, "请检查 --endpoints。"],
   "several-leaders": (v) => [`各成员报告的 Leader 不同：${v.leaders}`, "可能正在选主；如果持续存在，说明网络已分区。"],
