@@ -28,7 +28,8 @@ type settings struct {
 	// made
 	old bool
 	// the same for 3.5 and 3.6
-	before36, before37 bool
+	before36 bool
+	before37 bool
 }
 
 func newGenerator(seed uint64, set settings) *generator {

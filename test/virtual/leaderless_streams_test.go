@@ -91,7 +91,8 @@ func TestAStreamWithOneEndpointEndsWhenEtcdWouldEndIt(t *testing.T) {
 					lose(c, m)
 					for stream, end := range ends {
 						after := (<-end).Sub(began)
-						assert.True(t, 3*timeout <= after && after <= 5*timeout, "%s: %v", stream, after)
+						assert.True(t, 3*timeout <= after && after <= 5*timeout,
+							"%s: %v", stream, after)
 					}
 				})
 			})

@@ -25,7 +25,8 @@ func (p *person) keepStrictWatch() {
 			return
 		}
 		o := outcome{user: p.index, what: strictWatch, begin: r.now()}
-		responses := k.Watch(clientv3.WithRequireLeader(r.ctx), "idle", clientv3.WithCreatedNotify())
+		responses := k.Watch(clientv3.WithRequireLeader(r.ctx), "idle",
+			clientv3.WithCreatedNotify())
 		created := (<-responses).Created
 		for response := range responses {
 			o.err, o.end = response.Err(), r.now()

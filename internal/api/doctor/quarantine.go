@@ -25,7 +25,9 @@ func (j *judge) quarantined() {
 				"all members run, remove it, and add an etcd with an empty data directory " +
 				"(docs/guide/from-etcd.md)",
 		}
-		sound := slices.IndexFunc(j.reports, func(o *Report) bool { return !o.Damaged && !o.Learner })
+		sound := slices.IndexFunc(j.reports, func(o *Report) bool {
+			return !o.Damaged && !o.Learner
+		})
 		// A missing member may still side with this one, and the quorum may need this one's vote.
 		if sound >= 0 && len(j.reports) == len(j.members) {
 			f.Commands = []string{"cairn member remove " + r.Member + " --endpoints " +

@@ -23,8 +23,8 @@ const (
 const (
 	// readBuffer is the size of one read.
 	readBuffer = 16 << 10
-	// connWindow is the most bytes that may be on their way to the server. So much can arrive before
-	// a client knows that its windows are narrow.
+	// connWindow is the most bytes that may be on their way to the server. So much can arrive
+	// before a client knows that its windows are narrow.
 	connWindow = 1 << 20
 	// narrowWindow replaces firstWindow while more than burstMessages wait, and memory gets short.
 	narrowWindow  = 1 << 10
