@@ -121,7 +121,7 @@ func (c *kubeFacts) Restarted() bool {
 func (c *kubeFacts) liveIndex() *liveIndex {
 	if c.index == nil {
 		c.index = &liveIndex{map[string][]kube.Key{}, map[string][]kube.Key{}}
-		c.each(c.client.Prefix(c.ctx, string(c.root)), func(k kube.Key, value []byte) bool {
+		c.each(c.client.Prefix(c.ctx, c.root.Span()), func(k kube.Key, value []byte) bool {
 			if !k.IsNoise() {
 				c.index.byName[k.Name] = append(c.index.byName[k.Name], k)
 				for _, owner := range kube.Decode(value).Owners {

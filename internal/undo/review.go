@@ -186,6 +186,9 @@ func (p *Plan) RootOf(ctx context.Context, key string) (kube.Root, error) {
 	if kube.DefaultRoot.Parse(key).Folder != "" {
 		return kube.DefaultRoot, nil
 	}
+	if strings.HasPrefix(key, kube.OpenShiftKinds) && kube.OpenShiftRoot.Parse(key).Folder != "" {
+		return p.proven(ctx, kube.OpenShiftRoot)
+	}
 	for i, b := range []byte(key) {
 		root := kube.Root(key[:i+1])
 		if b != '/' || root.Parse(key).Folder == "" {

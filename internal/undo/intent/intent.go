@@ -22,7 +22,7 @@ func RootOf(key string, value []byte) kube.Root {
 	if !strings.HasPrefix(key, "/") || len(key) > maxName {
 		return ""
 	}
-	for _, root := range []kube.Root{kube.DefaultRoot, "/kubernetes.io/", "/openshift.io/"} {
+	for _, root := range []kube.Root{kube.DefaultRoot, kube.OpenShiftRoot} {
 		if root.Parse(key).Folder != "" && kube.IsStored(value) {
 			return root
 		}

@@ -111,3 +111,19 @@ var cborMode, _ = cbor.DecOptions{ // a test shows that they are valid
 	DefaultByteStringType: reflect.TypeFor[string](),
 	ByteStringToString:    cbor.ByteStringToStringAllowedWithExpectedLaterEncoding,
 }.DecMode()
+
+// OwnerNames returns the names of an object's owners. It is much faster than Decode for a value
+// without any.
+func OwnerNames(value []byte) (names []string) {
+	value = Expand(value)
+	body := node{value, true}
+	if rest, ok := bytes.CutPrefix(value, []byte(magic)); ok {
+		body = node{data: rest}.get(envelopeObject)
+	} else if !bytes.Contains(value, []byte(`"ownerReferences"`)) {
+		return nil
+	}
+	for _, owner := range body.get(field{1, "metadata"}).all(field{13, "ownerReferences"}) {
+		names = append(names, owner.get(field{3, "name"}).text())
+	}
+	return names
+}

@@ -14,6 +14,21 @@ type Root string
 // DefaultRoot is the usual one.
 const DefaultRoot Root = "/registry/"
 
+// OpenShiftRoot is that of OpenShift, whose own kinds are below a second prefix. The folder of such
+// a kind begins with that prefix, so one Root covers both.
+const (
+	OpenShiftRoot  Root = "/kubernetes.io/"
+	OpenShiftKinds      = "/openshift.io/"
+)
+
+// Span returns a prefix of all keys of a root.
+func (r Root) Span() string {
+	if r == OpenShiftRoot {
+		return "/"
+	}
+	return string(r)
+}
+
 // RootOf takes a prefix with or without its last slash.
 func RootOf(prefix string) Root { return Root(strings.TrimSuffix(prefix, "/") + "/") }
 
@@ -30,10 +45,17 @@ func IsGroup(folder string) bool { return folder == "services" || strings.Contai
 // Parse splits a key.
 func (r Root) Parse(key string) Key {
 	rest, ok := strings.CutPrefix(key, string(r))
+	second := r == OpenShiftRoot && strings.HasPrefix(key, OpenShiftKinds)
+	if second {
+		rest, ok = key[len(OpenShiftKinds):], true
+	}
 	parts := strings.SplitN(rest, "/", 5)
-	if len(parts) > 1 && IsGroup(parts[0]) {
+	if len(parts) > 1 && (IsGroup(parts[0]) || second && parts[0] == "oauth") {
 		parts[1] = parts[0] + "/" + parts[1]
 		parts = parts[1:]
+	}
+	if second {
+		parts[0] = OpenShiftKinds + parts[0]
 	}
 	switch {
 	case ok && len(parts) == 2:
@@ -45,10 +67,19 @@ func (r Root) Parse(key string) Key {
 }
 
 // Key joins the parts of a key.
-func (r Root) Key(parts ...string) string { return string(r) + strings.Join(parts, "/") }
+func (r Root) Key(parts ...string) string {
+	key := strings.Join(parts, "/")
+	if strings.HasPrefix(key, OpenShiftKinds) {
+		return key
+	}
+	return string(r) + key
+}
 
 // IsNamespace reports whether the object is a namespace.
 func (k Key) IsNamespace() bool { return k.Folder == "namespaces" && k.Namespace == "" }
+
+// HoldsObjects reports whether the object is a namespace or a CRD.
+func (k Key) HoldsObjects() bool { return k.IsNamespace() || k.Folder == Definitions }
 
 // In reports whether the object is a namespace, or is in it.
 func (k Key) In(namespace string) bool {
@@ -62,11 +93,15 @@ func (k Key) IsNoise() bool {
 }
 
 var renamed = map[string]string{"services/specs": "services", "services/endpoints": "endpoints",
-	"controllers": "replicationcontrollers", "ingress": "ingresses", "minions": "nodes"}
+	"controllers": "replicationcontrollers", "ingress": "ingresses", "minions": "nodes",
+	"podsecuritypolicy": "podsecuritypolicies", OpenShiftKinds + "useridentities": "identities"}
 
 // Resource returns the name of the kind for kubectl, such as "widgets.example.com".
 func (k Key) Resource() string {
-	name := k.Folder
+	name, second := strings.CutPrefix(k.Folder, OpenShiftKinds)
+	if second {
+		name = strings.Replace(name, "oauth/", "oauth", 1)
+	}
 	if group, resource, ok := strings.Cut(name, "/"); ok {
 		name = resource + "." + group
 	}
@@ -75,6 +110,14 @@ func (k Key) Resource() string {
 
 // String names the object as kubectl does.
 func (k Key) String() string { return k.Resource() + "/" + k.Name }
+
+// Located is String with the namespace, if there is one.
+func (k Key) Located() string {
+	if k.Namespace == "" {
+		return k.String()
+	}
+	return k.String() + " in " + k.Namespace
+}
 
 var label = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 

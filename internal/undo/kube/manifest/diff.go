@@ -51,7 +51,10 @@ func Diff(before, after []byte) (shown []string) {
 	lines := markLines(Texts(before, after))
 	wanted := make([]bool, len(lines))
 	for i, line := range lines {
-		for j := max(0, i-contextLines); line[0] != ' ' && j <= i+contextLines && j < len(lines); j++ {
+		if line[0] == ' ' {
+			continue
+		}
+		for j := max(0, i-contextLines); j <= i+contextLines && j < len(lines); j++ {
 			wanted[j] = true
 		}
 	}

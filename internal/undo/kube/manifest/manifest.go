@@ -105,7 +105,9 @@ func (o Object) Brief() Object {
 
 // Unknown returns the paths of the fields that the table lacks.
 func (o Object) Unknown() (paths []string) {
-	eachUnknown(o.Map(), nil, func(_ map[string]any, _, path string) { paths = append(paths, path) })
+	eachUnknown(o.Map(), nil, func(_ map[string]any, _, path string) {
+		paths = append(paths, path)
+	})
 	return paths
 }
 

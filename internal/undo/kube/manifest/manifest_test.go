@@ -136,8 +136,9 @@ func TestADiffShowsWhereAChangeIs(t *testing.T) {
 		return stored("v1", "ConfigMap", webMetadata, entry(2, "a", "b"),
 			entry(2, "file", "1\n\n3\n4\n5\n"+line+"\n7\n8\n9\n"))
 	}
-	require.Equal(t, []string{"  data:", "    ...", "    file: |", "      ...", "      4", "      5",
-		"-     old", "+     new", "      7", "      8"}, Diff(settings("old"), settings("new")))
+	require.Equal(t, []string{"  data:", "    ...", "    file: |", "      ...", "      4",
+		"      5", "-     old", "+     new", "      7", "      8"},
+		Diff(settings("old"), settings("new")))
 	require.Empty(t, Diff(settings("old"), compressed(t, settings("old"))))
 }
 
@@ -146,7 +147,8 @@ func FuzzDecode(f *testing.F) {
 	for _, value := range append(encodingsOfConfigMap(f), secret("x")) {
 		f.Add(value)
 	}
-	for _, text := range []string{"\na", "\ta\nb", " a\nb", "<<", "1:20", "~", "a\u2028b\n", "0o7"} {
+	for _, text := range []string{"\na", "\ta\nb", " a\nb", "<<", "1:20", "~",
+		"a\u2028b\n", "0o7"} {
 		f.Add(stored("v1", "ConfigMap", bytesField(1, bytesField(14, text)), entry(2, text, text)))
 		f.Add(stored("v1", "Pod", webMetadata, bytesField(2, bytesField(2, bytesField(3, text)))))
 	}
@@ -161,6 +163,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil || json.Unmarshal(object.JSON(), &want) != nil { // such as 1e999
 			return
 		}
+		object.Creatable() // it must take any shape, and leave the object as it is
 		require.NoError(t, yaml.Unmarshal([]byte(object.YAML()), &got))
 		text, err := json.Marshal(got)
 		require.NoError(t, err)

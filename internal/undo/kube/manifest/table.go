@@ -44,7 +44,8 @@ var schemas = sync.OnceValue(func() map[string]messageSchema {
 			number, _ := strconv.Atoi(columns[0]) // the generator has printed a number
 			kind := columns[3]
 			current[protowire.Number(number)] = fieldSchema{name: columns[1], mode: columns[2],
-				kind: strings.TrimLeft(kind, "[]{}"), repeated: kind[0] == '[', isMap: kind[0] == '{'}
+				kind: strings.TrimLeft(kind, "[]{}"), repeated: kind[0] == '[',
+				isMap: kind[0] == '{'}
 		default:
 			current = messageSchema{}
 			all[columns[0]] = current

@@ -35,7 +35,8 @@ func yamlNode(value any, depth int) *yaml.Node {
 	case map[string]any:
 		node.Kind = yaml.MappingNode
 		for _, name := range slices.Sorted(maps.Keys(value)) {
-			node.Content = append(node.Content, yamlNode(name, depth), yamlNode(value[name], depth+1))
+			node.Content = append(node.Content,
+				yamlNode(name, depth), yamlNode(value[name], depth+1))
 		}
 	case []any:
 		node.Kind = yaml.SequenceNode

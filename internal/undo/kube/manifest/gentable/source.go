@@ -70,7 +70,8 @@ func parseTypes(dir string) (map[string]ast.Expr, error) {
 	}
 	types := map[string]ast.Expr{}
 	for _, path := range paths {
-		if strings.Contains(filepath.Base(path), "generated") || strings.HasSuffix(path, "_test.go") {
+		if strings.Contains(filepath.Base(path), "generated") ||
+			strings.HasSuffix(path, "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
