@@ -23,12 +23,18 @@ type Selection struct {
 	include    []string
 	exclude    []string
 	Namespaces layout.Repeated // of Kubernetes; the prefix is their root then
+	AnyRoot    bool            // the user has named namespaces, but no root
 }
 
-func (s *Selection) AddFlags(f *pflag.FlagSet) {
+// AddPatternFlags adds --include and --exclude.
+func (s *Selection) AddPatternFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.include, "include", nil,
 		"only keys that match this `pattern`, in which * is any text; can be repeated")
 	f.StringArrayVar(&s.exclude, "exclude", nil, "no keys that match this `pattern`; can be repeated")
+}
+
+func (s *Selection) AddFlags(f *pflag.FlagSet) {
+	s.AddPatternFlags(f)
 	f.Var(&s.Namespaces, "namespace",
 		"only this namespace of Kubernetes; can be repeated. The prefix is then /registry/ by default")
 }
@@ -53,7 +59,7 @@ func (s *Selection) Take(args []string, usage string) error {
 	}
 	switch named := s.Namespaces != nil; {
 	case named && len(args) == 0:
-		s.Prefix = string(kube.DefaultRoot)
+		s.Prefix, s.AnyRoot = string(kube.DefaultRoot), true
 	case len(args) != 1:
 		return etcdctl.BadArgs("%s", usage)
 	case named:
@@ -61,9 +67,13 @@ func (s *Selection) Take(args []string, usage string) error {
 	default:
 		s.Prefix = args[0]
 	}
+	span := s.Prefix
+	if s.Namespaces != nil {
+		span = s.Root().Span()
+	}
 	for _, pattern := range slices.Concat(s.include, s.exclude) {
 		parts := literalsOf(pattern)
-		if !s.Spreads && !strings.HasPrefix(parts[0], s.Prefix) &&
+		if !s.Spreads && !strings.HasPrefix(parts[0], span) &&
 			(len(parts) == 1 || !strings.HasPrefix(s.Prefix, parts[0])) {
 			return etcdctl.BadArgs("%q can match no key that begins with %q. A pattern must match "+
 				"the whole key, such as %q", pattern, s.Prefix, "*"+strings.Trim(pattern, "*")+"*")
@@ -91,9 +101,11 @@ func (s *Selection) has(key string) bool {
 	return s.Matches(key)
 }
 
-// Matches reports whether the patterns select a key.
-func (s *Selection) Matches(key string) bool {
-	fits := func(pattern string) bool { return matches(pattern, key) }
+// Matches reports whether the patterns select a key, by any of its names.
+func (s *Selection) Matches(names ...string) bool {
+	fits := func(pattern string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return matches(pattern, name) })
+	}
 	return (s.include == nil || slices.ContainsFunc(s.include, fits)) &&
 		!slices.ContainsFunc(s.exclude, fits)
 }

@@ -2,20 +2,23 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/command"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
-	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -30,6 +33,8 @@ type target struct {
 	value  []byte           // at the moment
 	now    *client.KeyValue // nil if it is gone
 	hidden []kube.Key       // encrypted objects that may belong to it
+
+	overwritten bool // the moment is that before an overwrite, and not before a deletion
 }
 
 func (t *target) String() string {
@@ -47,40 +52,86 @@ func (t *target) wasDeletingAt(revision int64) bool {
 }
 
 func (n *objectUndo) targetOf(k kube.Key) *target {
-	return n.targets[max(0, slices.IndexFunc(n.Namespaces, k.In))]
+	return n.targets[max(0, slices.IndexFunc(n.targets, func(t *target) bool {
+		return t.key == k || t.key.IsNamespace() && k.In(t.key.Name)
+	}))]
 }
 
-func (n *objectUndo) findTargets(ctx context.Context) (err error) {
-	var keys []kube.Key
+// findKeys sets the root, and returns the objects that the user has named.
+func (n *objectUndo) findKeys(ctx context.Context) (keys []kube.Key, err error) {
+	if n.named != nil {
+		return n.named.Objects, nil
+	}
+	if n.cascade {
+		if err := n.begin(ctx, n.client); err != nil {
+			return nil, err
+		}
+		if n.root, err = n.plan.RootOf(ctx, n.Prefix); err == nil && n.root == "" {
+			err = fmt.Errorf("--cascade needs the key of one object of Kubernetes, and %q is none. "+
+				"`cairn history /registry/ --prefix --deleted` lists such keys", n.Prefix)
+		}
+		return []kube.Key{n.root.Parse(n.Prefix)}, err
+	}
 	for _, name := range n.Namespaces {
 		keys = append(keys, kube.Key{Folder: kube.Namespaces, Name: name})
 	}
-	if n.root = n.Root(); n.cascade {
-		if err := n.begin(ctx, n.client); err != nil {
-			return err
+	switch n.root = n.Root(); {
+	case n.root == kube.OpenShiftKinds:
+		n.root = kube.OpenShiftRoot
+	case n.AnyRoot:
+		if n.root, err = n.FindRoot(ctx, n.client); errors.Is(err, past.ErrSeveralRoots) {
+			err = fmt.Errorf("%w. Give one of them as the argument", err)
 		}
-		if n.root, err = n.plan.RootOf(ctx, n.Prefix); err != nil {
-			return err
-		} else if n.root == "" {
-			return fmt.Errorf("--cascade needs the key of one object of Kubernetes, and %q is none. "+
-				"`cairn history /registry/ --prefix --deleted` lists such keys", n.Prefix)
-		}
-		keys = []kube.Key{n.root.Parse(n.Prefix)}
 	}
-	_, err = command.CheckRead(ctx, n.client, string(n.root), 0, client.WithPrefix())
+	return keys, err
+}
+
+// explainRoot replaces the error for a namespace that was not found, if the argument is no root.
+func (n *objectUndo) explainRoot(ctx context.Context, err error) error {
+	if _, missing := errors.AsType[NoTargetError](err); !missing || n.cascade || n.AnyRoot {
+		return err
+	}
+	used := false
+	scanErr := n.Scan(ctx, n.client, n.root.Key(kube.Namespaces, ""), func(_, _ string) {
+		used = true
+	})
+	if used || scanErr != nil {
+		return err
+	}
+	argument := strings.TrimSuffix(n.Prefix, "/")
+	err = fmt.Errorf("with --namespace, the argument is the prefix of all keys of Kubernetes, and "+
+		"%q has no namespaces. Leave it out for the whole namespace", argument)
+	if strings.Index(argument, "/") > 0 {
+		err = fmt.Errorf("%w. For one object: cairn kube undo %s -n %s%s", err,
+			layout.ShellKey(argument), n.Namespaces[0],
+			strings.Replace(n.connection, " --values", "", 1))
+	}
+	return err
+}
+
+func (n *objectUndo) findTargets(ctx context.Context) error {
+	keys, err := n.findKeys(ctx)
 	if err != nil {
 		return err
 	}
+	n.began, err = command.CheckRead(ctx, n.client, n.root.Span(), 0, client.WithPrefix())
+	if err != nil {
+		return err
+	}
+	findMoment := n.findMoment
+	if n.named != nil {
+		findMoment = n.findNamedMoment
+	}
 	for i, k := range keys {
-		t := &target{OldKeys: *n.Below(string(n.root)), key: k}
+		t := &target{OldKeys: *n.Below(n.root.Span()), key: k}
 		if n.targets = append(n.targets, t); n.ats != nil {
 			t.At, t.Revision = n.ats[i%len(n.ats)], n.ats[i%len(n.ats)].Revision
-		} else if err := n.findMoment(ctx, t); err != nil {
+		} else if err := findMoment(ctx, t); err != nil {
 			return err
 		}
 	}
 	for _, t := range n.targets {
-		if n.ats == nil && err == nil {
+		if n.ats == nil && err == nil && !t.overwritten {
 			err = n.checkStillDeleted(ctx, t)
 		}
 	}
@@ -133,9 +184,9 @@ func (n *objectUndo) findMoment(ctx context.Context, t *target) error {
 		"objects were deleted, give --at, such as --at 10m", t)
 	if gone != nil {
 		err = fmt.Errorf("%w\nThe deletion may be too old: %w. %s", err, gone, past.WhoHasMore)
-		return n.WithBackupAdvice(err)
+		err = n.WithBackupAdvice(err)
 	}
-	return err
+	return NoTargetError{err, t.key}
 }
 
 func when(r past.Revision) string {
@@ -186,10 +237,9 @@ func (n *objectUndo) noteEarlierDeletions(ctx context.Context, t *target, began 
 	if !t.key.IsNamespace() || began.IsZero() {
 		return nil
 	}
-	var first past.Revision
-	deleted := map[string]bool{}
+	deleted := map[kube.Key]start{}
 	recent := past.OldKeys{App: n.App, At: archive.At{Time: began.Add(-lookBack)},
-		Selection: past.Selection{Prefix: string(n.root), Namespaces: []string{t.key.Name}}}
+		Selection: past.Selection{Prefix: n.root.Span()}}
 	err := recent.Since(ctx, n.client, func(c past.Change) error {
 		if c.In.Revision > t.Revision {
 			return io.EOF
@@ -200,17 +250,23 @@ func (n *objectUndo) noteEarlierDeletions(ctx context.Context, t *target, began 
 		}
 		s, ok := startOf(c)
 		if ok && len(s.object.Owners) == 0 || c.Deleted && kube.IsEncrypted(c.Previous.GetValue()) {
-			if deleted[string(c.Kv.Key)] = true; first.Revision == 0 {
-				first = c.In
+			if deleted[k].in.Revision == 0 {
+				deleted[k] = s
 			}
+		} else if o := kube.Decode(c.Kv.Value); o.UID != "" && !o.Deleting &&
+			o.UID == deleted[k].object.UID {
+			delete(deleted, k) // an undo has brought it back
 		}
 		return nil
 	})
-	if first.Revision > 0 {
+	if len(deleted) > 0 {
+		first := slices.MinFunc(slices.Collect(maps.Values(deleted)), func(a, b start) int {
+			return cmp.Compare(a.in.Revision, b.in.Revision)
+		}).in
 		n.Note("Warning: in the %.0f minutes before, somebody has deleted %s of %v, the first at %s. "+
 			"To bring back these, too: %s", lookBack.Minutes(),
 			words.Counted(int64(len(deleted)), "object"), t,
-			when(first), past.NamespaceLine(n.root, []string{t.key.Name},
+			when(first), n.lineFor([]kube.Key{t.key},
 				fmt.Sprint(" --at rev:", first.Revision-1, n.flags)))
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, planner.ErrIncomplete) {
@@ -225,58 +281,13 @@ func (n *objectUndo) checkStillDeleted(ctx context.Context, t *target) error {
 	if now == nil || kube.Decode(now.Value).Deleting {
 		return err
 	}
+	if n.named != nil && !t.key.HoldsObjects() {
+		if n.resetChanged {
+			return nil
+		}
+		return fmt.Errorf("%v exists again. To replace it with the old object: %s", t,
+			n.line(" --changed"))
+	}
 	return fmt.Errorf("%v exists again. For objects that were deleted later, give --at, "+
 		"such as --at 10m. For all that it had before that deletion: %s", t, n.line(""))
-}
-
-// collect adds a target to the old objects, with all that its deletion takes with it, and with the
-// owners without which it would be deleted again.
-func (n *objectUndo) collect(ctx context.Context, t *target) error {
-	all, family := bulk.Spool{Order: bulk.ByKey}, kube.Family{}
-	defer all.Close()
-	related := func(k kube.Key) bool {
-		return k.Folder != "" && (n.cascade || k.Namespace == "" || k.Namespace == t.key.Name)
-	}
-	t.Needs = func(key string) bool { return related(n.root.Parse(key)) }
-	err := bulk.EachKey(t.Stream(ctx, n.client), func(kv *client.KeyValue) error {
-		k := n.root.Parse(string(kv.Key))
-		if !related(k) {
-			return nil
-		}
-		if k == t.key {
-			t.value = kv.Value
-		}
-		family[k] = kube.Decode(kv.Value).Metadata()
-		return all.Add(bulk.Restoring(kv))
-	})
-	if err != nil {
-		return err
-	}
-	if problem := "was being deleted already"; t.value == nil || family[t.key].Deleting {
-		if t.value == nil {
-			problem = "did not exist"
-		}
-		return fmt.Errorf("%v %s at %v. %s", t, problem, t.At, t.earlierMomentAdvice())
-	}
-	below, above := family.Below(t.key), family.Above(t.key)
-	places := map[string]bool{} // the namespaces in which they can own something
-	for k := range below {
-		places[k.Namespace] = places[k.Namespace] || k.Folder != kube.Definitions
-	}
-	return all.Each(func(w bulk.Write) error {
-		switch k := n.root.Parse(w.Key); {
-		case above[k] && !below[k]:
-			n.above[k] = true
-		case k == t.key:
-		case !below[k]:
-			if n.cascade && (places[""] || places[k.Namespace]) &&
-				kube.IsEncrypted([]byte(w.Value)) {
-				t.hidden = append(t.hidden, k)
-			}
-			return nil
-		case !n.Matches(w.Key):
-			return nil
-		}
-		return n.old.Add(w)
-	})
 }

@@ -66,7 +66,7 @@ func (n *objectUndo) adviseReverse(done bulk.Outcome) {
 	}
 	stayed := func(t *target) bool { return !slices.Contains(revived, t.key) }
 	if slices.ContainsFunc(n.targets, stayed) {
-		commands = append(commands, past.RevertLine(string(n.root), done.Revisions, n.reverseFlags))
+		commands = append(commands, past.RevertLine(n.root.Span(), done.Revisions, n.reverseFlags))
 	}
 	n.Note(reverseAdvice, strings.Join(commands, "; "))
 	if len(revived) > 0 {

@@ -12,19 +12,23 @@ import (
 
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	planner "github.com/cairn-kv/cairn/internal/undo"
 	"github.com/cairn-kv/cairn/internal/undo/bulk"
 	"github.com/cairn-kv/cairn/internal/undo/checks"
+	"github.com/cairn-kv/cairn/internal/undo/intent"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
-// objectUndo is one run of `cairn undo --namespace` or `--cascade`.
+// objectUndo is one run of `cairn undo --namespace` or `--cascade`, or of `cairn kube undo`.
 type objectUndo struct {
 	*undo
 	client  *client.Client
 	root    kube.Root
 	targets []*target
+	began   int64      // a revision before all writes
+	named   *NamedUndo // nil for `cairn undo`
 
 	old     bulk.Spool        // the objects, each at the moment of its target
 	folders []past.Selection  // that have them, in order
@@ -33,6 +37,10 @@ type objectUndo struct {
 	kinds   map[string]kindCount
 	leftOut map[string]int64 // by resource
 	revived []kube.Key       // the targets and their owners that the plan brings back
+	shown   bulk.Spool       // the writes, for the diffs
+
+	terminating bool // the plan resets a namespace whose objects Kubernetes is deleting
+	hidesOwners bool // it has encrypted objects of a namespace, whose owners it may bring back
 }
 
 type kindCount struct {
@@ -41,19 +49,36 @@ type kindCount struct {
 }
 
 func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
-	n := &objectUndo{undo: u, client: c, old: bulk.Spool{Order: bulk.ByKey},
+	return newObjectUndo(u, c).run(ctx)
+}
+
+func newObjectUndo(u *undo, c *client.Client) *objectUndo {
+	return &objectUndo{undo: u, client: c, old: bulk.Spool{Order: bulk.ByKey},
 		above: map[kube.Key]bool{}, remade: map[string]bool{}}
+}
+
+// needsPause reports whether running controllers may delete a written object again.
+func (n *objectUndo) needsPause() bool {
+	return n.plan.NeedsPause() || n.terminating || n.hidesOwners && n.plan.Writes.Count > 1
+}
+
+func (n *objectUndo) run(ctx context.Context) error {
+	u, c := n.undo, n.client
 	defer n.old.Close()
+	defer n.shown.Close()
 	defer u.close()
 	if err := n.preview(ctx); err != nil {
-		return bulk.NothingWritten(err)
+		return bulk.NothingWritten(n.explainRoot(ctx, err))
 	}
 	if u.plan.Writes.Count == 0 {
 		return u.incomplete()
 	}
 	u.previewLine, u.replanned = n.line(""), true
 	paused := n.line(" --yes --pause-controllers")
-	needsPause := n.targets[0].key.IsNamespace() || u.plan.NeedsPause()
+	needsPause := n.needsPause()
+	if needsPause && n.named != nil && n.named.PauseWarning != "" {
+		u.Note("%s", n.named.PauseWarning)
+	}
 	if !u.yes && needsPause {
 		u.Say("Nothing was written. %s\n  %s", stopControllers, paused)
 		return nil
@@ -70,6 +95,10 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 	restore := func(ctx context.Context) (err error) {
 		if err := n.makePlan(ctx); err != nil { // the deletion may have gone on
 			return bulk.NothingWritten(err)
+		}
+		if n.needsPause() && !needsPause && !u.pause {
+			return bulk.NothingWritten(fmt.Errorf("the deletion has gone on. %s\n  %s",
+				stopControllers, paused))
 		}
 		u.report()
 		u.plan.Writes.Again = n.line(" --yes")
@@ -91,6 +120,7 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 		err = restore(ctx)
 	}
 	n.adviseReverse(done)
+	u.noteUnsure(done, n.began)
 	if errors.Is(err, errUnchecked) {
 		return fmt.Errorf("wrote %s, but %w\nWhen the controllers run, this lists what is missing: %s",
 			words.Counted(done.Written, "object"), err, u.previewLine)
@@ -108,14 +138,35 @@ const stopControllers = "Kubernetes deletes restored objects again while its con
 
 // line returns the command with further flags.
 func (n *objectUndo) line(flags string) string {
-	if n.cascade {
-		return past.UndoLine(n.Prefix, n.targets[0].Revision, n.flags+flags)
-	}
+	var keys []kube.Key
 	moments := ""
 	for _, t := range n.targets {
+		keys = append(keys, t.key)
 		moments += fmt.Sprint(" --at rev:", t.Revision)
 	}
-	return past.NamespaceLine(n.root, n.Namespaces, moments+n.flags+flags)
+	return n.lineFor(keys, moments+n.flags+flags)
+}
+
+// lineFor returns an undo of some targets, in the form that the user has chosen.
+func (n *objectUndo) lineFor(targets []kube.Key, flags string) string {
+	if n.named != nil {
+		return past.ObjectLine("undo", targets, flags)
+	} else if n.cascade {
+		return "cairn undo " + layout.ShellKey(n.Prefix) + flags
+	}
+	var names []string
+	for _, k := range targets {
+		names = append(names, k.Name)
+	}
+	return past.NamespaceLine(n.root, names, flags)
+}
+
+// lineForOther returns an undo of an object that is no target. `cairn undo` needs a flag for that.
+func (n *objectUndo) lineForOther(k kube.Key, revision int64, flag string) string {
+	if n.named != nil {
+		return n.lineFor([]kube.Key{k}, fmt.Sprint(" --at rev:", revision, n.connection))
+	}
+	return past.UndoLine(n.root.Of(k), revision, flag+n.connection)
 }
 
 func (n *objectUndo) preview(ctx context.Context) error {
@@ -123,6 +174,12 @@ func (n *objectUndo) preview(ctx context.Context) error {
 		if err := step(ctx); err != nil {
 			return err
 		}
+	}
+	if n.named != nil {
+		if err := n.showDiffs(ctx); err != nil {
+			return err
+		}
+		defer n.adviseNamespaces(ctx)
 	}
 	var moments []string
 	for _, t := range n.targets {
@@ -132,9 +189,11 @@ func (n *objectUndo) preview(ctx context.Context) error {
 	if n.plan.Writes.Count == 0 {
 		n.Say("Nothing to bring back from %s.", from)
 	} else {
-		n.Say("%10s  %5s  %s", "BRING BACK", "RESET", "KIND")
-		for _, kind := range slices.Sorted(maps.Keys(n.kinds)) {
-			n.Say("%10d  %5d  %s", n.kinds[kind].back, n.kinds[kind].reset, words.Shown(kind))
+		if n.named == nil || n.plan.Writes.Count > previewLines {
+			n.Say("%10s  %5s  %s", "BRING BACK", "RESET", "KIND")
+			for _, kind := range slices.Sorted(maps.Keys(n.kinds)) {
+				n.Say("%10d  %5d  %s", n.kinds[kind].back, n.kinds[kind].reset, words.Shown(kind))
+			}
 		}
 		n.Say("%s from %s.", words.Counted(n.plan.Writes.Count, "object"), from)
 	}
@@ -150,6 +209,11 @@ func (n *objectUndo) preview(ctx context.Context) error {
 			words.Counted(n.found.changed, "object"))
 	}
 	n.report()
+	for _, t := range n.targets {
+		if n.plan.Writes.Count > 0 {
+			n.warnOfNewerObjects(ctx, t)
+		}
+	}
 	return nil
 }
 
@@ -165,6 +229,7 @@ func (n *objectUndo) readOld(ctx context.Context) error {
 	}
 	oldest := slices.MinFunc(n.targets, byMoment)
 	n.At, n.Revision = oldest.At, oldest.Revision
+	lastFolder := ""
 	err := n.old.Each(func(w bulk.Write) error {
 		k := n.root.Parse(w.Key)
 		if k.Folder == "pods" || k.Folder == "endpointslices" { // containers and addresses are gone
@@ -172,10 +237,13 @@ func (n *objectUndo) readOld(ctx context.Context) error {
 				n.remade[o.UID] = true
 			}
 		}
-		folder := past.Selection{Prefix: strings.TrimSuffix(w.Key, k.Name)}
-		if last := len(n.folders) - 1; last < 0 || n.folders[last].Prefix != folder.Prefix {
-			n.folders = append(n.folders, folder)
+		folder := strings.TrimSuffix(w.Key, k.Name)
+		if folder == lastFolder {
+			n.folders[len(n.folders)-1] = past.Selection{Prefix: folder}
+		} else { // a single object must not cost a read of its whole folder
+			n.folders = append(n.folders, past.Selection{Prefix: w.Key, Exact: true})
 		}
+		lastFolder = folder
 		return nil
 	})
 	for known := 0; err == nil && known < len(n.remade); { // one level of owners in each round
@@ -223,15 +291,28 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 	}
 	for _, t := range n.targets {
 		for _, k := range t.hidden {
-			if !r.Live(k).Exists() {
+			if !r.After(k).Exists() {
 				r.Note(k, []checks.Finding{{Verdict: checks.Skip, Text: checks.Subject +
 					": deleted since, but encrypted, so the owner is not known. If it belongs to these objects: " +
-					past.UndoLine(n.root.Of(k), t.Revision, " --exact"+n.connection)}})
+					n.lineForOther(k, t.Revision, " --exact")}})
 			}
 		}
 	}
 	n.plan.Whole, n.revived = true, nil
+	n.terminating, n.hidesOwners = false, false
+	n.shown.Close()
+	n.shown = bulk.Spool{Order: bulk.ByKey}
+	var spoolErr error
 	n.plan.OnObject = func(_ kube.Root, k kube.Key, w bulk.Write) {
+		if n.named != nil {
+			spoolErr = cmp.Or(spoolErr, n.shown.Add(w))
+		}
+		if k.IsNamespace() && w.Seen != 0 && (r.Live(k).Deleting || r.Live(k).Form.Encrypted()) {
+			n.terminating = true
+		}
+		if n.targetOf(k).key.IsNamespace() && kube.IsEncrypted([]byte(w.Value)) {
+			n.hidesOwners = true
+		}
 		if n.revives(k, w) {
 			n.revived = append(n.revived, k)
 		}
@@ -244,17 +325,22 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 		if n.kinds[k.Resource()] = count; n.above[k] {
 			r.Note(k, []checks.Finding{{Text: checks.Subject + " comes back, too, but not the other " +
 				"objects that were deleted with it. For those: " +
-				past.UndoLine(w.Key, n.Revision, " --cascade"+n.connection)}})
+				n.lineForOther(k, n.Revision, " --cascade")}})
 		}
 	}
-	return n.plan.JudgeObjects(ctx)
+	err = n.plan.JudgeObjects(ctx)
+	return cmp.Or(err, spoolErr)
 }
 
 // compareObject decides what happens to an object that is not as it was.
 func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue) error {
 	k := n.root.Parse(string(then.Key))
 	was, is := kube.Decode(then.Value), kube.Decode(now.GetValue())
-	if k.Folder == "events" || n.isRemade(was) {
+	overwritten := n.named.resets(k, then.Value, now.GetValue())
+	if n.named != nil && intent.SameContent(then.Value, now.GetValue()) {
+		return nil // the present status is the better one
+	}
+	if k.Folder == "events" || n.isRemade(was) && !overwritten {
 		if n.leftOut[k.Resource()]++; k.Folder == kube.Claims {
 			r.Note(k, []checks.Finding{{Text: checks.Subject + " belongs to a Pod that is left out. " +
 				"The new Pod gets an empty volume"}})
@@ -267,7 +353,7 @@ func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue
 			n.targetOf(k).wasDeletingAt(now.ModRevision)
 	}
 	switch {
-	case now == nil || is.Deleting && !was.Deleting:
+	case now == nil || is.Deleting && !was.Deleting || overwritten:
 	case n.above[k] && is.UID == was.UID:
 		return nil // it was not deleted, and the user has not asked for it
 	case n.resetChanged:
