@@ -74,5 +74,10 @@ func TestTheReadmesShowTheUndoOfTheGuide(t *testing.T) {
 	require.NoError(t, err)
 	for _, readme := range []string{"../README.md", "../README.zh-CN.md"} {
 		require.Contains(t, textOf(t, readme), "$ "+blocks[1].Text+blocks[2].Text+"```")
+		for line := range strings.Lines(textOf(t, readme)) {
+			if strings.HasPrefix(line, "$ cairn kube") {
+				require.Contains(t, textOf(t, "guide/kubernetes-objects.md"), line[2:])
+			}
+		}
 	}
 }

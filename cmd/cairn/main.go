@@ -35,6 +35,8 @@ func run(args []string) int {
 	switch strings.TrimSuffix(filepath.Base(args[0]), ".exe") {
 	case "etcdctl":
 		return runEtcdctl("", args[1:])
+	case "kubectl-cairn": // kubectl runs a program of this name for "kubectl cairn"
+		return runEtcdctl("kubectl cairn", args[1:], "kube")
 	case "etcdutl":
 		return etcdutlAs("")(args[1:], os.Stdin, os.Stdout, os.Stderr)
 	}

@@ -33,7 +33,7 @@ var foreignFlags = map[string]string{
 
 	"tls.md":             "no-block",
 	"change-members.md":  "now no-block",
-	"undo-kubernetes.md": "etcd-servers etcd-prefix",
+	"undo-kubernetes.md": "etcd-servers",
 }
 
 func TestEachFlagOfTheManualExists(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/dump"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/kubecmd"
 	"github.com/cairn-kv/cairn/internal/cli/past"
 	"github.com/cairn-kv/cairn/internal/cli/screens"
 	"github.com/cairn-kv/cairn/internal/cli/undo"
@@ -30,7 +31,7 @@ func AddCommands(s *etcdctl.Session) {
 	s.Add("snapshot", a.snapshotKeep())
 	// These exist only as "cairn NAME". In etcdctl, "lo" must remain short for "lock".
 	if len(s.Short) > 0 {
-		s.Add("", undo.Command(shared), past.HistoryCommand(shared))
+		s.Add("", undo.Command(shared), past.HistoryCommand(shared), kubecmd.Command(shared))
 		s.Add("", dump.Command(shared), dump.LoadCommand(shared))
 		s.Add("", lockListing.command(a), serviceListing.command(a))
 	}

@@ -1,3 +1,3 @@
-// Package kubernetes runs the commands of docs/guide/undo-kubernetes.md beside a control plane.
-// Use ".ci/run namespace".
+// Package kubernetes runs the commands of the guides on undo in Kubernetes beside a control plane,
+// and takes back seeded mistakes of kubectl. Use ".ci/run namespace".
 package kubernetes

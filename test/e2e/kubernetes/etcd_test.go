@@ -3,8 +3,6 @@
 package kubernetes
 
 import (
-	"encoding/json"
-	"fmt"
 	"os"
 	"testing"
 
@@ -30,8 +28,7 @@ func startEtcd(t *testing.T) string {
 }
 
 // snapshotSections are the sections of the guide that read a snapshot.
-var snapshotSections = []string{"### Take the namespace from a snapshot",
-	"## Bring back one object"}
+var snapshotSections = []string{"### Take the namespace from a snapshot"}
 
 func TestANamespaceComesBackFromASnapshotOfEtcd(t *testing.T) {
 	blocks, _, err := manual.Split(guidePage, snapshotSections...)
@@ -48,9 +45,7 @@ kubectl delete deployment web
 kubectl delete secret revoked
 kubectl create secret generic later
 kubectl delete namespace shop`)
-	var now struct{ Header struct{ Revision int64 } }
-	require.NoError(t, json.Unmarshal([]byte(s.shell("cairn get none -w json")), &now))
-	s.shell(fmt.Sprint("cairn ctl compaction --physical ", now.Header.Revision))
+	s.compact()
 	require.Contains(t, s.shell("! cairn undo --namespace shop"),
 		": cairn undo --namespace shop --backup FILE\n")
 
@@ -63,6 +58,7 @@ kubectl delete namespace shop`)
 			require.NoError(t, b.Check(out))
 		}
 	}
+	s.shell("cairn undo /registry/deployments/default/web --exact --backup ~/snapshot.db --yes")
 	s.awaitPods("shop")
 	require.Equal(t, want, s.objects("shop"))
 	require.Equal(t, uid, s.shell(uidOfWeb))

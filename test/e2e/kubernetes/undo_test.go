@@ -47,6 +47,7 @@ type site struct {
 	members     *process.Group
 	env         []string
 	stopManager func()
+	encrypted   bool // its Secrets are
 }
 
 func newSite(t *testing.T) *site {
@@ -63,15 +64,22 @@ func newSite(t *testing.T) *site {
 
 // newSiteOn starts the control plane on a store that runs.
 func newSiteOn(t *testing.T, urls ...string) *site {
+	s := startSite(t, urls, "--encryption-provider-config", controlplane.File(t, encryption))
+	s.encrypted = true
+	return s
+}
+
+// startSite takes further flags of the API server.
+func startSite(t *testing.T, urls []string, flags ...string) *site {
 	s := &site{t: t, ctx: process.Within(t, 25*time.Minute)}
-	s.Plane = controlplane.Start(s.ctx, t, process.FreeAddr(t), urls,
-		"--encryption-provider-config", controlplane.File(t, encryption))
+	s.Plane = controlplane.Start(s.ctx, t, process.FreeAddr(t), urls, flags...)
 	s.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "widgets.example.com", "",
 		widgetDefinition)
 	s.AwaitText(in("default", "widgets"), "items")
 	s.stopManager = s.StartManager(true)
 	home := t.TempDir()
 	require.NoError(t, os.Symlink(process.Binary, filepath.Join(home, "cairn")))
+	require.NoError(t, os.Symlink(process.Binary, filepath.Join(home, "kubectl-cairn")))
 	s.env = []string{"PATH=" + home + ":" + os.Getenv("KUBERNETES"), "HOME=" + home,
 		"KUBECONFIG=" + s.Kubeconfig, "ETCDCTL_ENDPOINTS=" + strings.Join(urls, ",")}
 	return s

@@ -1,0 +1,99 @@
+package kubecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cairn-kv/cairn/internal/base/words"
+	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
+	"github.com/cairn-kv/cairn/internal/cli/past"
+	"github.com/cairn-kv/cairn/internal/cli/undo"
+	"github.com/cairn-kv/cairn/internal/undo/kube"
+)
+
+func undoCommand(q *query) *cobra.Command {
+	request := &undo.NamedUndo{}
+	q.writes = true
+	cmd := &cobra.Command{
+		Use:   "undo KIND/NAME...",
+		Short: "Takes back the last deletion or overwrite of an object",
+		Long: `Takes back the last deletion or overwrite of an object. With --at or --backup, the
+object becomes as it was then. Without --yes, the command only shows a diff.
+
+A deleted object comes back with its UID, and with all that its deletion has taken with
+it, such as the objects of a namespace or a CRD. The command leaves out what Kubernetes
+makes anew, and what would destroy data or break the cluster, and names these objects.`,
+		Example: `  cairn kube undo deploy/web -n shop
+  cairn kube undo cm/settings -n shop --at 2h --yes
+  cairn kube undo namespace/shop --backup snapshot.db --exclude 'jobs/*'`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return q.run(cmd, args, func(ctx context.Context) error { return q.undo(ctx, request) })
+		},
+	}
+	q.addFlags(cmd.Flags())
+	q.AddPatternFlags(cmd.Flags())
+	cmd.Flags().Var(&q.momentTexts, "at", past.AtHelp+"; once, or once for each object")
+	request.AddFlags(cmd.Flags())
+	return cmd
+}
+
+func (q *query) undo(ctx context.Context, request *undo.NamedUndo) (err error) {
+	if n := len(q.moments); n > 1 && n != len(q.selectors) {
+		return etcdctl.BadArgs("give --at once, or once for each object")
+	}
+	for _, s := range q.selectors {
+		if s.Name == "" {
+			return etcdctl.BadArgs("name the object, as in %sNAME. `cairn kube history` lists the "+
+				"changed ones", words.Shown(s.String()))
+		}
+		if s.spansNamespaces() {
+			if s.Namespace, err = q.onlyNamespaceOf(ctx, s); err != nil {
+				return err
+			}
+		}
+		request.Objects = append(request.Objects, s.Key)
+	}
+	request.Source, request.Root, request.Moments = q.OldKeys, q.root, q.moments
+	request.Repeat, request.StoreFlags = q.repeat, q.node.flagText()
+	builtIn := builtInResources(q.root)
+	request.NamesOf = func(k kube.Key) []string { return namesOf(k, builtIn) }
+	if q.node.distribution == "k3s" {
+		request.PauseWarning = "Warning: the controllers of k3s share a process with its API server " +
+			"and its etcd, which a pause would end. Run each server with " +
+			"--disable-controller-manager meanwhile, and give only --yes."
+	}
+	err = request.Run(ctx, q.cmd, q.client)
+	if missing, ok := errors.AsType[undo.NoTargetError](err); ok {
+		return fmt.Errorf("%w%s", err, q.suggest(ctx, selector{Key: missing.Object}))
+	}
+	return err
+}
+
+// onlyNamespaceOf finds an object for -A. An undo never chooses among several.
+func (q *query) onlyNamespaceOf(ctx context.Context, s selector) (string, error) {
+	if len(q.selectors) > 1 {
+		return "", etcdctl.BadArgs("with -A, name only one object")
+	}
+	found := map[string]bool{}
+	err := q.eachName(ctx, s.Folder, func(k kube.Key, _ int64) {
+		if s.has(k) {
+			found[k.Namespace] = true
+		}
+	})
+	namespaces := slices.Sorted(maps.Keys(found))
+	switch {
+	case err != nil:
+		return "", err
+	case namespaces == nil:
+		return "", q.reportMissing(ctx, nil)
+	case len(namespaces) > 1:
+		return "", fmt.Errorf("%s is in the namespaces %q. Choose one with -n",
+			words.Shown(s.String()), namespaces)
+	}
+	return namespaces[0], nil
+}
