@@ -17,18 +17,22 @@ import (
 const undoValueSize = 1950
 
 func undoScene(p *Plan) *scene {
+	bounds := targets{
+		{Metric: report.OfChecksum, Bound: report.AtMost, Value: 3},
+		never(report.Memory, 200e6),
+	}
 	return &scene{standalone: true, rows: []row{{
 		work:    fmt.Sprintf("undo: one prefix from a backup of %d keys", p.Keys),
 		measure: archiveWork(undoFromBackup).measure,
-		targets: targets{
-			{Metric: report.OfChecksum, Bound: report.AtMost, Value: 3},
-			never(report.Memory, 200e6),
-		},
+		targets: bounds,
+	}, {
+		work:    fmt.Sprintf("undo: one object of Kubernetes from a backup of %d keys", p.Keys),
+		measure: archiveWork(undoObjectFromBackup).measure,
+		targets: bounds,
 	}}}
 }
 
-// undoFromBackup writes a hundredth of the keys of a backup into a new member. It compares the
-// whole command with sha256sum. Both find the file in the page cache.
+// undoFromBackup writes a hundredth of the keys of a backup into a new member.
 func undoFromBackup(ctx context.Context, a *site) (report.Sample, error) {
 	source, err := a.start(ctx, 1)
 	if err != nil {
@@ -41,26 +45,37 @@ func undoFromBackup(ctx context.Context, a *site) (report.Sample, error) {
 	if err != nil {
 		return nil, err
 	}
+	target, err := a.start(ctx, 1)
+	if err != nil {
+		return nil, err
+	}
+	sample, err := a.runOnBackup(ctx, file, target, "undo", loadPrefix)
+	if err != nil {
+		return nil, err
+	}
+	return sample, holds(ctx, target.Server, selected)
+}
+
+// runOnBackup compares a whole undo with sha256sum. Both find the file in the page cache.
+func (a *site) runOnBackup(
+	ctx context.Context, file string, target *subject, args ...string,
+) (report.Sample, error) {
 	info, err := os.Stat(file)
 	if err != nil {
 		return nil, err
 	}
 	syscall.Sync()
-	target, err := a.start(ctx, 1)
-	if err != nil {
-		return nil, err
-	}
 	begin := time.Now()
 	if err := exec.CommandContext(ctx, "sha256sum", file).Run(); err != nil {
 		return nil, err
 	}
 	checksum := time.Since(begin).Seconds()
-	sample, err := a.run(ctx, "undo", loadPrefix, "--backup", file, "--yes",
-		"--endpoints", target.Addr)
+	sample, err := a.run(ctx,
+		append(args, "--backup", file, "--yes", "--endpoints", target.Addr)...)
 	if err != nil {
 		return nil, err
 	}
 	sample[report.OfChecksum] = sample[report.Time] / checksum
 	sample[report.Size] = float64(info.Size())
-	return sample, holds(ctx, target.Server, selected)
+	return sample, nil
 }
