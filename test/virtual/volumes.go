@@ -2,7 +2,9 @@ package virtual
 
 import (
 	"context"
+	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -46,3 +48,33 @@ func (m *Member) Restore(backup []byte, ifEmpty bool) {
 		Me: first.Me.ID, Cluster: first.ID, Members: first.Members})
 	require.NoError(t, err)
 }
+
+// Image is a snapshot of a machine's disk.
+type Image struct {
+	disk *disk
+	dir  string
+}
+
+// Image takes a snapshot of the disk, also while the member runs.
+func (m *Member) Image() Image {
+	time.Sleep(time.Nanosecond) // all other goroutines wait now, so the files do not change
+	return m.copyOf(Image{m.disk, m.dir})
+}
+
+// UseImage crashes the member, and gives it a disk with the content of a snapshot.
+func (m *Member) UseImage(image Image) {
+	m.Crash()
+	own := m.copyOf(image)
+	m.disk, m.dir = own.disk, own.dir
+}
+
+func (m *Member) copyOf(image Image) Image {
+	dir := m.nextDir()
+	disk, err := image.disk.crash(image.dir, dir)
+	require.NoError(m.cluster.t, err)
+	require.NoError(m.cluster.t, os.CopyFS(dir, os.DirFS(image.dir)))
+	return Image{disk, dir}
+}
+
+// Dir is the data directory. The member must have had a start on its present disk, or an Image.
+func (m *Member) Dir() datadir.Dir { return datadir.Dir{Path: m.dir, FS: m.disk} }
