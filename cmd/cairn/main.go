@@ -23,7 +23,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/config/flags"
 	"github.com/cairn-kv/cairn/internal/datadir"
-	core "github.com/cairn-kv/cairn/internal/server"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 )
 
 func main() {
@@ -237,5 +237,5 @@ func onlyCanceled(err error) bool {
 // afterRemoval is the last message of a removed member.
 func afterRemoval(cfg cairn.Config) string {
 	return "the member has been permanently removed from the cluster. " +
-		core.AfterRemoval((*config.Config)(&cfg))
+		lifecycle.AfterRemoval((*config.Config)(&cfg))
 }

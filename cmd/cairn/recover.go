@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/config/flags"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 	core "github.com/cairn-kv/cairn/internal/server"
 )
 
@@ -38,7 +39,7 @@ func recoverQuorum(args []string, stdout, stderr io.Writer) int {
 		_, _ = fmt.Fprint(stdout, recoverUsage)
 		return 0
 	}
-	consent := core.Consent{Yes: slices.Contains(args, "--yes"),
+	consent := lifecycle.Consent{Yes: slices.Contains(args, "--yes"),
 		Overrule: slices.Contains(args, "--overrule")}
 	rest := slices.DeleteFunc(slices.Clone(args),
 		func(a string) bool { return a == "--yes" || a == "--overrule" })

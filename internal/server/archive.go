@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,6 +12,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/archive"
 	"github.com/cairn-kv/cairn/internal/base/buildinfo"
 	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/state/history"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
@@ -58,20 +58,13 @@ func isInside(path, dir string) bool {
 // all other logs.
 type readyHost struct {
 	*host.Host
-	past *archive.Local
-	// cleared is false while the member may have to wait because of a promotion. A new timeline
-	// would then compete with that of the standbys.
-	cleared *atomic.Bool
+	past  *archive.Local
+	gates *lifecycle.Gates
 }
 
-func (h readyHost) ready() bool {
-	select {
-	case <-h.Ready():
-		return h.cleared.Load()
-	default:
-		return false
-	}
-}
+// ready is false while the member may have to wait because of a promotion. A new timeline would
+// then compete with that of the standbys.
+func (h readyHost) ready() bool { return !h.gates.Ahead(doctor.GateArchive) }
 
 func (h readyHost) IsLeader() bool            { return h.ready() && h.Host.IsLeader() }
 func (h readyHost) History() *history.History { return h.View().History }
@@ -84,11 +77,9 @@ func (s *Server) startShipper(a *archive.Archive) {
 		return
 	}
 	state := machineConfig(&s.cfg)
-	cleared := new(atomic.Bool)
-	s.expectNoPromotion(cleared)
 	s.shipper = archive.Start(archive.Config{
 		Archive: a,
-		Member:  readyHost{s.host, s.past, cleared},
+		Member:  readyHost{s.host, s.past, s.life.Gates},
 		Every:   s.cfg.Archive.Every,
 		Keep:    s.cfg.Archive.Keep,
 		Version: buildinfo.Read().Short(),
@@ -128,7 +119,6 @@ func (s *Server) archiveReport() *doctor.Archive {
 		Shared: status.Shared, URL: c.URL, KeyFile: c.KeyFile,
 		Keys: s.shipper.Archive.Keys.Fingerprints(), Timelines: d.Timelines, Forks: d.Forks,
 		ReadError: text(d.ReadErr), UpkeepError: text(d.UpkeepErr)}
-	r.Waits = s.archiveWait.Load()
 	r.Promotion = (*doctor.Promotion)(s.shipper.Promotion())
 	if !d.Since.IsZero() {
 		r.Age = time.Since(d.Since).Seconds()

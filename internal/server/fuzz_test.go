@@ -38,13 +38,13 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
-	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
@@ -139,8 +139,9 @@ func newFuzzed(tb testing.TB, dir string, pair *certs.Pair) *fuzzed {
 	case <-time.After(testtime.Patience):
 		tb.Fatal("the host does not get ready")
 	}
-	s.readiness = admin.NewReadiness(s.host, s.peers, nil)
-	require.NoError(tb, s.readiness.Wait(context.Background(), quietLog))
+	s.life = s.newProcess(nil).NewMember(&lifecycle.Start{},
+		lifecycle.Parts{Host: s.host, Peers: s.peers, ArchiveReport: s.archiveReport})
+	require.NoError(tb, s.life.AwaitGates(context.Background()))
 	require.NoError(tb, s.serve(clientListeners{clients: listeners}))
 	m.conn, err = grpc.NewClient("unix://"+m.socket, grpc.WithTransportCredentials(
 		insecure.NewCredentials()), grpc.WithDisableServiceConfig(),

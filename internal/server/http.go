@@ -87,10 +87,11 @@ func (s *Server) web() (*web, error) {
 		clients.Handle(access.CertificatePath, allow.SignIn(s.rpc.Login))
 		all = console.Root(all)
 	}
-	w.clients = sites.Guard(s.readiness.Guard(listener.Bodies(s.pools, all, gateway.Streams)))
-	w.metrics = s.readiness.Guard(metrics)
+	gates := s.life.Gates
+	w.clients = sites.Guard(admin.Guard(gates, listener.Bodies(s.pools, all, gateway.Streams)))
+	w.metrics = admin.Guard(gates, metrics)
 	if keys != nil {
-		w.keys = sites.Guard(s.readiness.Guard(keys))
+		w.keys = sites.Guard(admin.Guard(gates, keys))
 	}
 	return w, nil
 }

@@ -12,13 +12,14 @@ import (
 	inspectpb "github.com/cairn-kv/cairn/api/inspect/v1"
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/password"
-	"github.com/cairn-kv/cairn/internal/api/admin"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
 	v3 "github.com/cairn-kv/cairn/internal/api/v3"
 	"github.com/cairn-kv/cairn/internal/base/latency"
 	"github.com/cairn-kv/cairn/internal/base/memory"
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/replica"
 	"github.com/cairn-kv/cairn/internal/replica/quota"
@@ -34,8 +35,7 @@ type memberData struct {
 	log       *wal.Log
 	recovered *wal.Recovered
 	machine   *machine.Machine
-	// first has the members that the options list. It is empty after the first start.
-	first []cluster.Member
+	plan      *lifecycle.Start
 }
 
 func (d *memberData) close() {
@@ -46,7 +46,7 @@ func (d *memberData) close() {
 }
 
 // open opens the data of the member, starts the host on it, and makes the gRPC server.
-func (s *Server) open(ctx context.Context) error {
+func (s *Server) open(ctx context.Context, joined *bootstrap.Cluster) error {
 	passwords, err := password.New(password.Config{Cost: s.bcryptCost()})
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (s *Server) open(ctx context.Context) error {
 		s.latencies = latency.NewSet()
 	}
 	metrics := host.NewMetrics(s.registry)
-	data, err := s.openData(ctx, metrics)
+	data, err := s.openData(ctx, joined, metrics)
 	if err != nil {
 		return err
 	}
@@ -66,11 +66,18 @@ func (s *Server) open(ctx context.Context) error {
 	}
 	s.users = newUsers(s.host, s.tokens, passwords)
 	s.users.Refusals = access.NewRefusals(s.log)
-	s.readiness = admin.NewReadiness(s.host, s.peers, data.first)
+	s.life = s.process.NewMember(data.plan, lifecycle.Parts{Host: s.host, Peers: s.peers,
+		Passwords: passwords, Report: s.report().Make, ArchiveReport: s.archiveReport,
+		ReadPromotion: func(ctx context.Context) error {
+			return s.shipper.ReadPromotionAtStart(ctx)
+		}})
 	if s.cfg.Inspect {
 		s.samples, s.owners = &access.Samples{}, &access.Owners{}
 	}
 	s.rpc = s.newRPC()
+	if s.life.Gates.Ahead(doctor.GateUsers) {
+		s.rpc.ExpectUsers()
+	}
 	s.rpc.RegisterHealer(s)
 	s.inspect = s.newInspect()
 	s.rpc.Register(&inspectpb.Inspect_ServiceDesc, s.inspect)
@@ -84,23 +91,16 @@ func (s *Server) open(ctx context.Context) error {
 
 // openData opens the log and the database. At the first start it finds the cluster of the member,
 // and creates the log.
-func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberData, error) {
+func (s *Server) openData(
+	ctx context.Context, joined *bootstrap.Cluster, metrics *host.Metrics,
+) (*memberData, error) {
 	cfg := &s.cfg
 	start, err := s.examineData(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer start.Close()
-	first, begin := start.Log == nil, &bootstrap.Cluster{}
-	if first {
-		begin, err = s.firstCluster(ctx)
-	} else {
-		err = s.checkMembership(ctx, start)
-		begin.Members = s.recallMembers(ctx, start.Log)
-	}
-	if err == nil {
-		err = s.checkPeersCanPass(len(begin.Members))
-	}
+	plan, err := s.process.Plan(ctx, start, joined)
 	if err == nil {
 		err = s.commitData(start)
 	}
@@ -109,11 +109,12 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	}
 	s.warnOfReaders()
 	dir, options := s.dir, s.walOptions(metrics)
-	if first {
+	if plan.Mode == lifecycle.Bootstrap || plan.Mode == lifecycle.Join {
+		begin := plan.Cluster
 		s.log.Info("starting local member", "local-member-id", begin.Me.ID.String(),
 			"cluster-id", begin.ID.String(), "name", cfg.Name, "joining", begin.Joining)
 		var members []cluster.Member
-		if !begin.Joining {
+		if plan.Mode == lifecycle.Bootstrap {
 			members = begin.Members
 		}
 		if err := dir.CreateLog(begin.Me.ID, begin.ID, members, options); err != nil {
@@ -135,8 +136,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 	if err != nil {
 		return nil, err
 	}
-	s.founds = !begin.Joining && recovered.HardState.GetTerm() <= machine.FoundingTerm
-	data := &memberData{log: log, recovered: recovered, first: begin.Members}
+	data := &memberData{log: log, recovered: recovered, plan: plan}
 	if r := recovered.Repaired; r != nil {
 		s.log.Warn("repaired a torn write at the end of the log", "repair", fmt.Sprint(*r))
 	}
@@ -147,7 +147,7 @@ func (s *Server) openData(ctx context.Context, metrics *host.Metrics) (*memberDa
 		data.close()
 		return nil, err
 	}
-	if err := s.forceNewCluster(data, first); err != nil {
+	if err := s.process.Apply(plan, log, recovered, data.machine.View()); err != nil {
 		data.close()
 		return nil, err
 	}
@@ -250,10 +250,10 @@ func (s *Server) startHost(data *memberData, metrics *host.Metrics) (err error) 
 		Logger:    s.log,
 		Metrics:   metrics,
 		Connect:   s.connect,
-		Peers:     data.first,
+		Peers:     data.plan.Cluster.Members,
 		Others:    s.others,
 		Stores:    s.databases,
-		Witnesses: s.witnesses(cluster.ID(data.recovered.Metadata.ClusterID)),
+		Witnesses: s.process.Witnesses(data.plan),
 		Notebook:  s.notebook(cluster.ID(data.recovered.Metadata.ClusterID)),
 
 		LocalHistory: s.newLocalHistory(data.machine.View().KV.Rev()),
@@ -322,7 +322,7 @@ func (s *Server) newRPC() *v3.Server {
 		ElectionTimeout:  cfg.ElectionTimeout,
 		Memory:           memory.Limit(cfg.Memory()),
 		Pools:            s.pools,
-		Waiting:          s.readiness.Reason,
+		Waiting:          s.life.Gates.Reason,
 		Health:           s.host,
 		SlowRequest:      cfg.WarningUnaryRequestDuration,
 		Users:            s.users,

@@ -169,8 +169,8 @@ func (s *Server) peerHandler() http.Handler {
 	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
 		peerService{s.host}.digest))
 	mux.Handle("GET "+peer.PathWitness, peer.WitnessHandler(s.host.Witness))
-	mux.Handle(peer.PathJoin, s.joinPage())
-	mux.Handle(peer.PathRecover, s.recoverPage())
+	mux.Handle(peer.PathJoin, s.life.JoinPage())
+	mux.Handle(peer.PathRecover, s.life.RecoverPage())
 	mux.HandleFunc(inspect.PeerPath, s.inspect.ServePeer)
 	return access.PeerPages(s.audit, s.keys.Guard(mux, access.PeerPageForAnyone))
 }

@@ -59,6 +59,10 @@ func (s *Server) certificateEnds() (first time.Time) {
 	return first
 }
 
+func (t tlsSources) certificates() []doctor.Certificate {
+	return append(certificatesOf("--", t.clients), certificatesOf("--peer-", t.peers)...)
+}
+
 // certificatesOf returns the end of each file of a port. prefix begins the names of its flags.
 func certificatesOf(prefix string, files *tlsfiles.Source) (out []doctor.Certificate) {
 	if files == nil {
@@ -135,26 +139,21 @@ func (s *Server) ownReport() doctor.Report {
 		Quota:     max(0, s.cfg.QuotaBackendBytes),
 		Sync:      doctor.Sync{Count: n, P99: p99.Seconds(), Longest: longest.Seconds()},
 		PeerRisks: s.peerRisks(),
-		Archive:   s.archiveReport(),
 		Uptime:    time.Since(s.started).Seconds(),
 		Watchers:  int64(s.host.Hub().Stats().Watchers),
 		CertEnds:  s.certificateEnds(),
 	}
 	r.Sync.Waiting = s.host.LogWaiting().Seconds()
 	r.Heartbeat = s.cfg.HeartbeatInterval.Seconds()
-	r.Certificates = append(certificatesOf("--", s.tls.clients),
-		certificatesOf("--peer-", s.tls.peers)...)
+	r.Certificates = s.tls.certificates()
 	// Before its first leader, a learner may not know yet what the voters run.
 	r.Guest, r.Damaged = s.host.Guest() && !s.host.LeaderSince().IsZero(), s.host.Damaged()
 	r.History, r.Index, r.EtcdSize = s.historyReport(), s.indexReport(), s.etcdSize()
-	r.Autopilot = s.autopilotReport()
+	s.life.Describe(&r)
 	r.Waiting = waitingReport(s.queues())
 	view := s.host.View()
-	r.Holds, r.ClusterProtocol, r.Move = view.Position().String(), int(view.Level()), s.openMove()
+	r.Holds, r.ClusterProtocol = view.Position().String(), int(view.Level())
 	r.Position = new(view.Position().WithoutMarks())
-	if lead := s.archiveLead.Load(); lead != nil {
-		r.ArchiveLead = *lead
-	}
 	r.RefusedFiles, r.LastBackup = s.refusedFiles(), s.calls.LastBackup()
 	if s.past != nil {
 		r.Undo.Revision, r.Undo.Time = s.past.Reach(view)

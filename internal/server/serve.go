@@ -65,7 +65,7 @@ func (s *Server) serve(ls clientListeners) error {
 	if err != nil {
 		return err
 	}
-	s.serving = &serving{rpc: s.rpc, ready: s.readiness.WaitIsOver(), log: s.log, listeners: ls,
+	s.serving = &serving{rpc: s.rpc, ready: s.life.Gates.WaitIsOver(), log: s.log, listeners: ls,
 		endWaits: func() { s.host.Paths().Reset(s.host.Tree().Index) }}
 	s.serving.start(w)
 	return nil

@@ -3,7 +3,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -21,8 +20,6 @@ import (
 	"github.com/cairn-kv/cairn/internal/api/access"
 	"github.com/cairn-kv/cairn/internal/api/access/audit"
 	"github.com/cairn-kv/cairn/internal/api/access/token"
-	"github.com/cairn-kv/cairn/internal/api/admin"
-	"github.com/cairn-kv/cairn/internal/api/doctor"
 	"github.com/cairn-kv/cairn/internal/api/inspect"
 	"github.com/cairn-kv/cairn/internal/api/listener"
 	"github.com/cairn-kv/cairn/internal/api/tracing"
@@ -34,10 +31,9 @@ import (
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/peer"
-	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
-	"github.com/cairn-kv/cairn/internal/state/cluster"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -77,27 +73,17 @@ type Server struct {
 	latencies   latency.Set     // for the charts of the console
 	owners      *access.Owners  // of leases; nil if none are kept
 	pools       *memory.Pools   // of all calls
-	readiness   *admin.Readiness
+	process     *lifecycle.Process
+	life        *lifecycle.Member
 	shipper     *archive.Shipper // nil without --archive
 	past        *archive.Local
 	audit       *audit.Log      // nil if there is none
 	tracer      *tracing.Tracer // nil if calls are not traced
-	olderCopy   cluster.ID      // this member, if its start has found an older copy
 	saving      sync.Mutex      // of saveBeforeHeal
-	move        atomic.Pointer[doctor.Move]
-	joined      *bootstrap.Cluster // of autopilot, at the first start
-	dropped     []string           // peer URLs of the members that this start has removed by force
-	spares      toldReadiness
-	knownSpares knownSpares
-	callers     callerList
-	archiveLead atomic.Pointer[doctor.ArchiveLead]
-	archiveWait atomic.Bool // see doctor.Archive.Waits
 	started     time.Time
 	syncs       latency.Recent // durations of the latest syncs of the log
 	quit        chan struct{}  // closed by Stop
 	background  sync.WaitGroup // goroutines that end when quit is closed
-	founds      bool           // the member starts with a new or a restored cluster
-	recovers    bool           // this start follows "cairn recover", and the quorum is still lost
 	serves      bool           // the start has succeeded
 }
 
@@ -121,7 +107,7 @@ func Start(ctx context.Context, cfg config.Config) (*Server, error) {
 	s.closers.pushErr(ownLog.Close)
 	s.fs, s.logFS = s.openFS(), s.openFS()
 	if err := s.start(ctx); err != nil {
-		return nil, withReplacement(&cfg, s.closers.fail(err))
+		return nil, lifecycle.WithNextSteps(&cfg, s.closers.fail(err))
 	}
 	return s, nil
 }
@@ -179,7 +165,9 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.warnOfPeerRisks()
 	s.others = s.newPeerClient()
 	s.closers.push(s.others.Close)
-	if s.joined, err = s.awaitCluster(ctx, archived); err != nil {
+	s.process = s.newProcess(archived)
+	joined, err := s.process.AwaitCluster(ctx)
+	if err != nil {
 		return err
 	}
 	clients, peers, err := s.listen()
@@ -197,26 +185,25 @@ func (s *Server) start(ctx context.Context) (err error) {
 	s.closers.push(s.background.Wait)
 	s.peerServing = servePeers(peers, s.keys, s.log)
 	s.closers.pushErr(s.peerServing.stop)
-	if err := s.open(ctx); err != nil {
+	if err := s.open(ctx, joined); err != nil {
 		return err
 	}
 	s.closers.pushErr(s.host.Stop)
-	s.expectUsers()
-	s.reportAutopilot()
+	s.registry.MustRegister(s.host.AutopilotMetrics()...)
+	if s.audit != nil {
+		s.host.AuditSteps(s.audit.Note)
+	}
 	s.startLocalHistory()
 	s.startShipper(archived)
 	s.peerServing.setHandler(s.peerHandler())
-	s.watchAddress()
-	s.startCalling(ctx)
-	s.watchArchiveLead(ctx)
+	s.closers.push(s.life.Watch(ctx))
 	if err := s.serve(clients); err != nil {
 		return err
 	}
 	var grace time.Duration // for the calls of clients; there are none before the member is ready
 	s.closers.push(func() { s.serving.stop(grace) })
-	if err := s.readiness.Wait(ctx, s.log); err != nil {
-		s.saveRemoval()
-		return cmp.Or(s.host.DataLoss(), err)
+	if err := s.life.AwaitGates(ctx); err != nil {
+		return err
 	}
 	s.serves, grace = true, s.host.RequestTimeout()
 	s.closers.push(s.host.HandOver)
@@ -262,8 +249,8 @@ func (s *Server) awaitDeparture() {
 		s.serving.end(fmt.Errorf("%s: check the disk, and start the member again",
 			strings.TrimPrefix(status.Convert(err).Message(), "cairn: ")))
 	case <-s.host.Departed():
-		s.saveRemoval()
-		s.serving.end(withReplacement(&s.cfg, s.host.DataLoss()))
+		s.life.SaveRemoval()
+		s.serving.end(lifecycle.WithNextSteps(&s.cfg, s.host.DataLoss()))
 	case <-s.quit:
 	}
 }

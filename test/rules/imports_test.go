@@ -22,9 +22,9 @@ const impure = "context log log/slog math/rand math/rand/v2 net net/http os " +
 
 // layers lists the folders from the top down. A package imports only its own layer and those below.
 var layers = strings.Fields(`docs deploy examples test cmd cairntest . internal/cli internal/server
-	internal/config internal/api internal/undo internal/host internal/archive internal/replica
-	internal/peer internal/watch internal/datadir internal/state internal/storage client
-	internal/wire internal/base console api`)
+	internal/lifecycle internal/config internal/api internal/undo internal/host internal/archive
+	internal/replica internal/peer internal/watch internal/datadir internal/state internal/storage
+	client internal/wire internal/base console api`)
 
 // never lists what a layer must not import, although it is below. A layer stands for its packages.
 var never = map[string]struct{ imports, why string }{

@@ -98,7 +98,8 @@ type Cluster struct {
 	clients atomic.Int32
 	locked  bool // clients need a password
 
-	store    *memoryStore // nil unless the cluster is Counted
+	store    *memoryStore  // nil unless the cluster is Counted
+	hanging  *hangingStore // nil outside of HangStore
 	logLines atomic.Int64
 	standby  *Standby
 }

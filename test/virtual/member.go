@@ -17,7 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/server"
+	"github.com/cairn-kv/cairn/internal/storage/objects"
 	"github.com/cairn-kv/cairn/test/memnet"
 )
 
@@ -74,6 +76,9 @@ func (m *Member) Start() {
 	if c.Counted {
 		env.Store = c.store
 	}
+	if c.hanging != nil {
+		env.Store = objects.Timed(c.hanging)
+	}
 	env.Recovering = cfg.Env().Recovering // a test may begin between the command and the restart
 	env.Clock = func() time.Time { return time.Now().Add(time.Duration(m.offset.Load())) }
 	m.process = p
@@ -111,18 +116,18 @@ func (p *process) run(ctx context.Context, cfg config.Config) error {
 // Recover runs "cairn recover --yes" for the member, on the machine of a member that runs. nil
 // stands for the machine of a client.
 func (m *Member) Recover(on *Member) (output string, err error) {
-	return m.recover(on, server.Consent{Yes: true})
+	return m.recover(on, lifecycle.Consent{Yes: true})
 }
 
 // PlanRecovery runs "cairn recover" without --yes, which always fails.
 func (m *Member) PlanRecovery() error {
-	_, err := m.recover(m, server.Consent{})
+	_, err := m.recover(m, lifecycle.Consent{})
 	return err
 }
 
 // Overrule runs "cairn recover --yes --overrule" on the machine of the member.
 func (m *Member) Overrule() (output string, err error) {
-	return m.recover(m, server.Consent{Yes: true, Overrule: true})
+	return m.recover(m, lifecycle.Consent{Yes: true, Overrule: true})
 }
 
 // DeleteRemoval deletes the file with which a removed member stays out.
@@ -130,7 +135,7 @@ func (m *Member) DeleteRemoval() {
 	require.NoError(m.cluster.t, m.disk.Remove(filepath.Join(m.dir, "member", "removed")))
 }
 
-func (m *Member) recover(on *Member, consent server.Consent) (output string, err error) {
+func (m *Member) recover(on *Member, consent lifecycle.Consent) (output string, err error) {
 	cfg, host := m.cluster.options(m), m.cluster.newHost()
 	if on != nil {
 		host = on.process.host

@@ -49,6 +49,9 @@ type Report struct {
 	Awaited []string `json:"awaited,omitempty"` // the voters that its older copy waits for
 	Move    *Move    `json:"move,omitempty"`
 
+	// Gate is zero for a member that serves, for an etcd, and for 0.6.0 and earlier.
+	Gate Gate `json:"gate,omitzero"`
+
 	// Position is Holds for programs. It is nil for an etcd, and for 0.5.0 and earlier.
 	Position *history.Position `json:"position,omitempty"`
 	// Last is the last entry in its log. Only a visit to the peer port learns it.

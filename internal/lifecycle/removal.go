@@ -1,54 +1,57 @@
-package server
+package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/cairn-kv/cairn/internal/api/admin"
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
+// ErrRemoved is the error of a start of a member that is no longer in its cluster.
+var ErrRemoved = errors.New("the member has been permanently removed from the cluster")
+
 // The log of a member that was removed in its absence does not have the removal. Without a record,
 // such members would elect a leader whenever nobody is there to refuse them.
 
-// saveRemoval stores the removal, if the member has departed because of one.
-func (s *Server) saveRemoval() {
+// SaveRemoval stores the removal, if the member has departed because of one.
+func (m *Member) SaveRemoval() {
 	select {
-	case <-s.host.Departed():
+	case <-m.Host.Departed():
 	default:
 		return
 	}
-	if s.host.DataLoss() != nil {
+	if m.Host.DataLoss() != nil {
 		return
 	}
-	r := datadir.Removal{Member: s.host.MemberID(), History: s.host.View().History.Name()}
-	if err := s.cfg.Dir().SaveRemoval(r); err != nil {
-		s.log.Error("cannot store the removal: do not start this member on these files again, or "+
+	r := datadir.Removal{Member: m.Host.MemberID(), History: m.Host.View().History.Name()}
+	if err := m.Config.Dir().SaveRemoval(r); err != nil {
+		m.Log.Error("cannot store the removal: do not start this member on these files again, or "+
 			"removed members could form a second cluster", "error", err.Error())
 	}
 }
 
 // askCallers lets a member learn of its removal from those that have joined since, because all that
 // it knows may be down or removed, too. They call it: see callOutsiders.
-func (s *Server) askCallers(ctx context.Context) {
+func (m *Member) askCallers(ctx context.Context) {
 	for clock.Sleep(ctx, clock.UntilNext(callEvery)) == nil {
-		v, missesPeer := s.host.View(), false
-		for _, p := range s.peers.Peers() {
+		v, missesPeer := m.Host.View(), false
+		for _, p := range m.Peers.Peers() {
 			missesPeer = missesPeer || !p.Temporary && !p.Active
 		}
 		// Without a history, a restored cluster could not tell itself from the old one.
-		if !missesPeer || v.History.Name() == 0 || len(s.peerRisks()) > 0 {
+		if !missesPeer || v.History.Name() == 0 || len(m.PeerRisks()) > 0 {
 			continue
 		}
-		isMe := func(m cluster.Member) bool { return m.ID == s.host.MemberID() }
-		for _, at := range sight(ctx, s.others, s.callers.recent()) {
-			if at.Err == nil && at.Cluster == s.host.ClusterID() &&
+		isMe := func(o cluster.Member) bool { return o.ID == m.Host.MemberID() }
+		for _, at := range sight(ctx, m.Others, m.callers.recent()) {
+			if at.Err == nil && at.Cluster == m.Host.ClusterID() &&
 				!slices.ContainsFunc(at.Members, isMe) {
-				s.peers.AskIfRemoved(ctx, s.others, at.URL)
+				m.Peers.AskIfRemoved(ctx, m.Others, at.URL)
 			}
 		}
 	}
@@ -63,7 +66,7 @@ func checkRemoval(start *datadir.Start) error {
 			"\"cairn member list\" still has its ID, delete %s", err, dir.RemovalPath())
 	}
 	if r.Covers(cluster.ID(start.Log.Metadata.NodeID), start.Holds.History.Name()) {
-		return admin.ErrRemoved
+		return ErrRemoved
 	}
 	return nil
 }

@@ -1,11 +1,11 @@
-package server
+package lifecycle
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/api/doctor"
@@ -18,25 +18,21 @@ import (
 const archivePollEvery = 100 * time.Millisecond
 
 // askAboutArchive returns what each member knows, also this one.
-func (s *Server) askAboutArchive(ctx context.Context) []doctor.ArchiveWitness {
+func (m *Member) askAboutArchive(ctx context.Context) []doctor.ArchiveWitness {
 	located := map[cluster.ID][]string{} // unlike the list of members, it has changed addresses
-	for _, p := range s.peers.Peers() {
+	for _, p := range m.Peers.Peers() {
 		located[p.ID] = p.URLs
 	}
-	members := s.host.View().Cluster.Members()
-	witnesses := make([]doctor.ArchiveWitness, len(members))
-	var asking sync.WaitGroup
-	for i, m := range members {
-		m.PeerURLs = located[m.ID]
-		asking.Go(func() {
-			witnesses[i] = archiveAsker(s.others.Open).witness(ctx, m)
-			if m.ID == s.host.MemberID() {
-				witnesses[i].Archive = s.archiveReport()
+	members := m.Host.View().Cluster.Members()
+	return askAll(ctx, sightWithin, members,
+		func(ctx context.Context, other cluster.Member) doctor.ArchiveWitness {
+			other.PeerURLs = located[other.ID]
+			w := archiveAsker(m.Others.Open).witness(ctx, other)
+			if other.ID == m.Host.MemberID() {
+				w.Archive = m.archiveReport()
 			}
+			return w
 		})
-	}
-	asking.Wait()
-	return witnesses
 }
 
 // archiveAsker sends requests to peer ports, to learn what other members know about the archive.
@@ -45,23 +41,23 @@ type archiveAsker func(*http.Request) (*http.Response, error)
 // witness asks at all URLs of a member at the same time, because an old one may be silent. Members
 // often start together, so one that still reads the archive gets as much time as a silent one.
 func (send archiveAsker) witness(ctx context.Context, m cluster.Member) doctor.ArchiveWitness {
-	ctx, cancel := context.WithTimeout(ctx, sightWithin)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	reports := make([]*doctor.Archive, len(m.PeerURLs))
-	errs := make([]error, len(m.PeerURLs))
-	var asking sync.WaitGroup
-	for i, url := range m.PeerURLs {
-		asking.Go(func() {
-			reports[i], errs[i] = send.awaitReport(ctx, m.ID, url)
-			if reports[i] != nil {
+	var isEtcd atomic.Bool
+	reports := askAll(ctx, sightWithin, m.PeerURLs,
+		func(ctx context.Context, url string) *doctor.Archive {
+			report, err := send.awaitReport(ctx, m.ID, url)
+			if report != nil {
 				cancel()
 			}
+			if errors.Is(err, inspect.ErrUnknownQuestion) {
+				isEtcd.Store(true)
+			}
+			return report
 		})
-	}
-	asking.Wait()
 	w := doctor.ArchiveWitness{Name: cmp.Or(m.Name, m.ID.String()), Voter: !m.IsLearner,
 		Archive: cmp.Or(reports...)}
-	if w.Archive == nil && errors.Is(errors.Join(errs...), inspect.ErrUnknownQuestion) {
+	if w.Archive == nil && isEtcd.Load() {
 		w.Archive = &doctor.Archive{} // an etcd never waits
 	}
 	return w

@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"context"
@@ -15,39 +15,35 @@ const leadEvery = 5 * time.Second
 
 // watchArchiveLead lets the doctor name the archive as the better source, before the operator
 // begins a recovery. A report must not wait for the store.
-func (s *Server) watchArchiveLead(ctx context.Context) {
-	if s.shipper == nil {
+func (m *Member) watchArchiveLead(ctx context.Context) {
+	if m.Archive == nil {
 		return
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s.closers.push(cancel)
-	s.background.Go(func() {
-		for clock.Sleep(ctx, clock.UntilNext(leadEvery)) == nil {
-			if s.host.Leader() == 0 {
-				s.readArchiveLead(ctx)
-			} else {
-				s.archiveLead.Store(nil)
-			}
+	for clock.Sleep(ctx, clock.UntilNext(leadEvery)) == nil {
+		if m.Host.Leader() == 0 {
+			m.readArchiveLead(ctx)
+		} else {
+			m.archiveLead.Store(nil)
 		}
-	})
+	}
 }
 
 // readArchiveLead compares the log with the archive, and keeps the result for reports.
-func (s *Server) readArchiveLead(ctx context.Context) (lead doctor.ArchiveLead) {
-	if s.shipper == nil {
+func (m *Member) readArchiveLead(ctx context.Context) (lead doctor.ArchiveLead) {
+	if m.Archive == nil {
 		return lead
 	}
 	reading := objects.WithCallLimit(ctx, archiveEvery)
-	heads, err := s.shipper.Archive.Heads(reading, s.host.ClusterID())
+	heads, err := m.Archive.Heads(reading, m.Host.ClusterID())
 	if err != nil {
 		lead.Error = err.Error()
 	}
-	if me, err := s.host.Presence(ctx); err != nil {
+	if me, err := m.Host.Presence(ctx); err != nil {
 		lead.Error = err.Error()
 	} else if h, beyond := archive.Beyond(heads, me.Holds, me.Last); beyond {
-		lead = doctor.ArchiveLead{Timeline: s.shipper.Archive.URLOf(h.Timeline), Index: h.Index,
+		lead = doctor.ArchiveLead{Timeline: m.Archive.URLOf(h.Timeline), Index: h.Index,
 			Revision: h.Revision, Promoted: h.Promoted, Recovered: h.Replaces(me.Holds)}
 	}
-	s.archiveLead.Store(new(lead))
+	m.archiveLead.Store(new(lead))
 	return lead
 }

@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"context"
@@ -17,50 +17,46 @@ import (
 const moveCheckEvery = 5 * time.Second
 
 // watchAddress finds out whether this member has moved, until the list of members has its URLs.
-func (s *Server) watchAddress() {
-	own := slices.Sorted(slices.Values(serverurl.Strings(s.cfg.InitialAdvertisePeerURLs)))
+func (m *Member) watchAddress(ctx context.Context) {
+	own := slices.Sorted(slices.Values(serverurl.Strings(m.Config.InitialAdvertisePeerURLs)))
 	if slices.Equal(own, serverurl.Strings(config.Default().InitialAdvertisePeerURLs)) {
 		return // later starts need not have the option
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	s.closers.push(cancel)
-	s.background.Go(func() {
-		for listed := s.listedURLs(); listed != nil && !slices.Equal(listed, own); {
-			s.checkAddress(ctx, &doctor.Move{Listed: listed, Actual: own})
-			if clock.Sleep(ctx, moveCheckEvery) != nil {
-				return
-			}
-			listed = s.listedURLs()
+	for listed := m.listedURLs(); listed != nil && !slices.Equal(listed, own); {
+		m.checkAddress(ctx, &doctor.Move{Listed: listed, Actual: own})
+		if clock.Sleep(ctx, moveCheckEvery) != nil {
+			return
 		}
-	})
+		listed = m.listedURLs()
+	}
 }
 
 // checkAddress calls this member at both addresses. Different texts prove nothing: the option may
 // be outdated, or have another name of the same host.
-func (s *Server) checkAddress(ctx context.Context, move *doctor.Move) {
-	me := s.host.MemberID()
+func (m *Member) checkAddress(ctx context.Context, move *doctor.Move) {
+	me := m.Host.MemberID()
 	answers := func(urls []string) bool {
-		w, err := s.others.Witness(ctx, s.host.ClusterID(), cluster.Member{ID: me, PeerURLs: urls})
+		w, err := m.Others.Witness(ctx, m.Host.ClusterID(), cluster.Member{ID: me, PeerURLs: urls})
 		return err == nil && w.InPlaceOf == 0
 	}
 	if answers(move.Listed) || !answers(move.Actual) {
-		s.move.Store(nil)
-	} else if s.move.Swap(move) == nil {
-		s.log.Warn("this member has moved: update its peer URLs in the list of members",
+		m.move.Store(nil)
+	} else if m.move.Swap(move) == nil {
+		m.Log.Warn("this member has moved: update its peer URLs in the list of members",
 			"listed", move.Listed, "actual", move.Actual,
 			"command", move.Command(me.String())+" --endpoints "+
-				words.ShellWord(s.cfg.AdvertiseClientURLs[0].String()))
+				words.ShellWord(m.Config.AdvertiseClientURLs[0].String()))
 	}
 }
 
-func (s *Server) listedURLs() []string {
-	me, _ := s.host.View().Cluster.Member(s.host.MemberID())
+func (m *Member) listedURLs() []string {
+	me, _ := m.Host.View().Cluster.Member(m.Host.MemberID())
 	return slices.Sorted(slices.Values(me.PeerURLs))
 }
 
 // openMove returns the move of this member, unless the list of members has changed since.
-func (s *Server) openMove() *doctor.Move {
-	if move := s.move.Load(); move != nil && slices.Equal(move.Listed, s.listedURLs()) {
+func (m *Member) openMove() *doctor.Move {
+	if move := m.move.Load(); move != nil && slices.Equal(move.Listed, m.listedURLs()) {
 		return move
 	}
 	return nil

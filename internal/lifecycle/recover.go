@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"context"
@@ -19,8 +19,9 @@ import (
 // This file has the member's end of "cairn recover". The recovery itself is a start with
 // config.Env.Recovering, which does what --force-new-cluster does.
 
-func (s *Server) recoverPage() http.Handler {
-	restart := s.cfg.Env().Recover
+// RecoverPage answers the command, and other survivors.
+func (m *Member) RecoverPage() http.Handler {
+	restart := m.Config.Env().Recover
 	if restart == nil {
 		return http.NotFoundHandler()
 	}
@@ -28,10 +29,10 @@ func (s *Server) recoverPage() http.Handler {
 	// Members that this one does not know call it, but it has to listen for a while.
 	allHaveCalled := time.Now().Add(3 * callEvery)
 	return peer.RecoverHandler(func(ctx context.Context, q peer.RecoveryRequest) peer.Recovery {
-		if s.cfg.Autopilot.Enabled {
+		if m.Config.Autopilot.Enabled {
 			_ = clock.Sleep(ctx, time.Until(allHaveCalled)) // the handler checks the context
 		}
-		r := s.planRecovery(ctx, q)
+		r := m.planRecovery(ctx, q)
 		// This comes last: a survivor is silent while it restarts, but it has told this one before.
 		if yielded.Load() {
 			r.Refusal = "another survivor has begun to recover. If it has failed, stop it for " +
@@ -39,16 +40,16 @@ func (s *Server) recoverPage() http.Handler {
 		}
 		return r
 	}, func() {
-		s.log.Warn(`restarting as the only member, because of "cairn recover"`)
+		m.Log.Warn(`restarting as the only member, because of "cairn recover"`)
 		restart()
 	}, func() { yielded.Store(true) })
 }
 
-func (s *Server) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.Recovery {
-	r := peer.Recovery{Name: s.cfg.Name, Cluster: s.host.ClusterID()}
-	me, err := s.presence(ctx)
+func (m *Member) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.Recovery {
+	r := peer.Recovery{Name: m.Config.Name, Cluster: m.Host.ClusterID()}
+	me, err := m.presence(ctx)
 	r.Removes = slices.DeleteFunc(slices.Clone(me.Members),
-		func(m cluster.Member) bool { return m.ID == me.ID })
+		func(o cluster.Member) bool { return o.ID == me.ID })
 	switch {
 	case err != nil:
 		r.Refusal = fmt.Sprintf("it cannot read its own state (%v)", err)
@@ -56,26 +57,26 @@ func (s *Server) planRecovery(ctx context.Context, q peer.RecoveryRequest) peer.
 		r.Refusal = "it has no data yet. Run the command on a member that has them"
 	case len(r.Removes) == 0:
 		r.Refusal = "it is the only member, and needs no recovery. If an earlier run has made it " +
-			"so, only the last step is left.\n" + afterRecovery(&s.cfg)
+			"so, only the last step is left.\n" + afterRecovery(m.Config)
 	}
 	if r.Refusal != "" {
 		return r
 	}
-	own := s.report().Make()
+	own := m.Report()
 	// A slow store must not stop a recovery.
 	reading, cancel := context.WithTimeout(ctx, archiveEvery)
 	defer cancel()
-	own.Position, own.Last, own.ArchiveLead = &me.Holds, me.Last, s.readArchiveLead(reading)
-	visits := peerSurveyor{s.others, r.Cluster}.around(ctx, doctor.Visit{
-		Endpoint: s.cfg.InitialAdvertisePeerURLs[0].String(), Report: own, Knows: me.Knows})
-	visits[0].Quorum = s.confirmsLeader(ctx)
+	own.Position, own.Last, own.ArchiveLead = &me.Holds, me.Last, m.readArchiveLead(reading)
+	visits := peerSurveyor{m.Others, r.Cluster}.around(ctx, doctor.Visit{
+		Endpoint: m.Config.InitialAdvertisePeerURLs[0].String(), Report: own, Knows: me.Knows})
+	visits[0].Quorum = m.confirmsLeader(ctx)
 	verdict := doctor.JudgeRecovery(visits)
 	r.Refusal, r.Objections = recoveryRefusal(verdict, q.Overrule), verdict.Objections
 	for _, v := range visits {
 		if !q.Begin || r.Refusal != "" || v.Report == nil || v.Report.Member == own.Member {
 			continue
 		}
-		if err := s.others.AnnounceRecovery(ctx, v.Endpoint); err != nil {
+		if err := m.Others.AnnounceRecovery(ctx, v.Endpoint); err != nil {
 			r.Refusal = fmt.Sprintf("it cannot tell the survivor %s (%v). Run the command again",
 				v.Report.Name, err)
 		}
@@ -94,8 +95,8 @@ func recoveryRefusal(verdict doctor.Recovery, overrule bool) string {
 
 // confirmsLeader reports whether a quorum follows the leader now. The members that this one reaches
 // may be fewer, and a leader that was just lost is still known for a moment.
-func (s *Server) confirmsLeader(ctx context.Context) bool {
+func (m *Member) confirmsLeader(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, bootstrap.AskWithin)
 	defer cancel()
-	return s.host.Leader() != 0 && s.host.Read(ctx) == nil
+	return m.Host.Leader() != 0 && m.Host.Read(ctx) == nil
 }

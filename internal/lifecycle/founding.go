@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"context"
@@ -27,15 +27,15 @@ const (
 	callEvery    = time.Second
 )
 
-func (s *Server) permissionEnded() bool {
-	until := s.cfg.Autopilot.FoundUntil
+func (p *Process) permissionEnded() bool {
+	until := p.Config.Autopilot.FoundUntil
 	return !until.IsZero() && !time.Now().Before(until)
 }
 
 // updatePermit runs before each decision.
 func (j *joining) updatePermit() {
 	p := &j.joiner.Permit
-	p.Ended, p.Order = j.server.permissionEnded(), bootstrap.NoOrder
+	p.Ended, p.Order = j.process.permissionEnded(), bootstrap.NoOrder
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if time.Since(j.ordered) < orderLasts {
@@ -84,7 +84,7 @@ func (j *joining) takeOrder(w http.ResponseWriter, r *http.Request) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if order != j.order || time.Since(j.ordered) >= orderLasts {
-		j.server.log.Warn("root permits the founding of a cluster", "from", r.RemoteAddr,
+		j.process.Log.Warn("root permits the founding of a cluster", "from", r.RemoteAddr,
 			"anew", order == bootstrap.FoundAnew)
 	}
 	j.order, j.ordered = order, time.Now()
@@ -94,24 +94,24 @@ func (j *joining) takeOrder(w http.ResponseWriter, r *http.Request) {
 // callOutsiders tells empty processes of the cluster, so that they join it, and found no second
 // one. Raft calls the members. This calls the other listed addresses, and those that a forced
 // recovery has removed.
-func (s *Server) callOutsiders(ctx context.Context) {
-	dir, own := s.cfg.Dir(), serverurl.Strings(s.cfg.InitialAdvertisePeerURLs)
-	listed := new(s.bootstrapOptions()).ListedURLs()
+func (m *Member) callOutsiders(ctx context.Context) {
+	dir, own := m.Config.Dir(), serverurl.Strings(m.Config.InitialAdvertisePeerURLs)
+	listed := m.Bootstrap.ListedURLs()
 	saved, err := dir.Dropped()
 	if err != nil {
-		s.log.Warn("ignoring the members that a recovery has removed", "error", err.Error())
+		m.Log.Warn("ignoring the members that a recovery has removed", "error", err.Error())
 	}
 	dropped := slices.Clone(saved)
-	if s.dropped != nil { // the file may be missing, in a directory of an earlier format
-		dropped = s.dropped
+	if m.start.Dropped != nil { // the file may be missing, in a directory of an earlier format
+		dropped = m.start.Dropped
 	}
 	for ; ctx.Err() == nil; _ = clock.Sleep(ctx, callEvery) { // the condition sees its error
 		isMember := func(url string) bool {
-			return slices.Contains(own, url) || slices.ContainsFunc(s.host.View().Cluster.Members(),
-				func(m cluster.Member) bool { return slices.Contains(m.PeerURLs, url) })
+			return slices.Contains(own, url) || slices.ContainsFunc(m.Host.View().Cluster.Members(),
+				func(o cluster.Member) bool { return slices.Contains(o.PeerURLs, url) })
 		}
 		select {
-		case <-s.host.Ready(): // before that, the view may still have the removed members
+		case <-m.Host.Ready(): // before that, the view may still have the removed members
 			dropped = slices.DeleteFunc(dropped, isMember)
 		default:
 		}
@@ -120,18 +120,7 @@ func (s *Server) callOutsiders(ctx context.Context) {
 		}
 		urls := slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, dropped))))
 		calling, cancel := context.WithTimeout(ctx, callEvery)
-		sight(calling, s.others, slices.DeleteFunc(urls, isMember), own...)
+		sight(calling, m.Others, slices.DeleteFunc(urls, isMember), own...)
 		cancel()
 	}
-}
-
-// startCalling runs callOutsiders and askCallers until the member stops. It needs no quorum.
-func (s *Server) startCalling(ctx context.Context) {
-	if !s.cfg.Autopilot.Enabled {
-		return
-	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s.closers.push(cancel)
-	s.background.Go(func() { s.callOutsiders(ctx) })
-	s.background.Go(func() { s.askCallers(ctx) })
 }

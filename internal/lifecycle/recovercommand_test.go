@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func TestRecoverGivesUpOnlyIfTheOldMembersHaveAQuorum(t *testing.T) {
 				member := &http.Server{Handler: mux}
 				go func() { _ = member.Serve(l) }()
 				defer func() { _ = member.Close() }()
-				ask := peer.NewClient(nil, nil, planWithin).Via(memnet.DialContext)
+				ask := peer.NewClient(nil, nil, PlanWithin).Via(memnet.DialContext)
 				defer ask.Close()
 
 				var out strings.Builder

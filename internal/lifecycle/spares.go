@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"context"
@@ -27,7 +27,7 @@ const (
 
 // selfCheck is what a process without data finds out about itself, for the doctor.
 type selfCheck struct {
-	server  *Server
+	process *Process
 	archive *archive.Archive // nil without --archive
 	reading sync.WaitGroup
 
@@ -41,8 +41,7 @@ type selfCheck struct {
 
 // readiness returns the doctor.Readiness for a request to join. It does not wait for the store.
 func (c *selfCheck) readiness() json.RawMessage {
-	r := doctor.Readiness{Certificates: append(certificatesOf("--", c.server.tls.clients),
-		certificatesOf("--peer-", c.server.tls.peers)...), Protocol: int(wire.CurrentLevel)}
+	r := doctor.Readiness{Certificates: c.process.Certificates(), Protocol: int(wire.CurrentLevel)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if a := c.archive; a != nil {

@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"context"
@@ -28,40 +28,34 @@ func turnedOff(v *auth.View) bool {
 	return ok && slices.Contains(root.Roles, auth.Root) && v.Revision > rootCreated
 }
 
-// expectUsers keeps a member with a password for root closed until authentication is on. The member
-// turns it on itself, because a later step of an installation may never run.
-func (s *Server) expectUsers() {
-	if s.cfg.RootPassword == "" && s.cfg.RootPasswordFile == "" {
-		return
-	}
-	s.rpc.ExpectUsers()
-	s.readiness.Prepare = func(ctx context.Context) error {
-		switch users := s.host.View().Auth; {
-		case users.Enabled:
-			return nil
-		case !s.founds && turnedOff(users): // a restart must not lock the clients out
-			s.log.Warn(`authentication stays off, because root exists and the cluster has run ` +
-				`before. To turn it on, run "cairn ctl auth enable"`)
-			return nil
-		}
-		// All members do this at once. After the first one has succeeded, the others are refused.
-		if err := s.enableAuth(ctx); err != nil && !s.host.View().Auth.Enabled {
-			return fmt.Errorf("cannot turn authentication on: %w", err)
-		}
-		s.log.Info("authentication is on now, because the member has a password for root")
+// checkUsers is the gate for a member with a password for root. The member turns authentication
+// on itself, because a later step of an installation may never run.
+func (m *Member) checkUsers(ctx context.Context) error {
+	switch users := m.Host.View().Auth; {
+	case users.Enabled:
+		return nil
+	case !m.start.FirstTerm && turnedOff(users): // a restart must not lock the clients out
+		m.Log.Warn(`authentication stays off, because root exists and the cluster has run ` +
+			`before. To turn it on, run "cairn ctl auth enable"`)
 		return nil
 	}
+	// All members do this at once. After the first one has succeeded, the others are refused.
+	if err := m.enableAuth(ctx); err != nil && !m.Host.View().Auth.Enabled {
+		return fmt.Errorf("cannot turn authentication on: %w", err)
+	}
+	m.Log.Info("authentication is on now, because the member has a password for root")
+	return nil
 }
 
 // rootPassword reads the file at each attempt, because a secret of Kubernetes may appear late.
-func (s *Server) rootPassword() (string, error) {
-	if s.cfg.RootPassword != "" {
-		return s.cfg.RootPassword, nil
+func (m *Member) rootPassword() (string, error) {
+	if m.Config.RootPassword != "" {
+		return m.Config.RootPassword, nil
 	}
-	content, err := os.ReadFile(s.cfg.RootPasswordFile)
+	content, err := os.ReadFile(m.Config.RootPasswordFile)
 	text := password.FromFile(content)
 	if err == nil && text == "" {
-		err = errors.New(s.cfg.RootPasswordFile + " is empty")
+		err = errors.New(m.Config.RootPasswordFile + " is empty")
 	}
 	if err != nil {
 		return "", fmt.Errorf("CAIRN_ROOT_PASSWORD_FILE needs the password for root: %w", err)
@@ -70,12 +64,12 @@ func (s *Server) rootPassword() (string, error) {
 }
 
 // enableAuth proposes the commands of "auth enable --create-root". Each may have been done before.
-func (s *Server) enableAuth(ctx context.Context) error {
-	password, err := s.rootPassword()
+func (m *Member) enableAuth(ctx context.Context) error {
+	password, err := m.rootPassword()
 	if err != nil {
 		return err
 	}
-	hash, err := s.users.Passwords.Hash(ctx, password)
+	hash, err := m.Passwords.Hash(ctx, password)
 	if err != nil {
 		return err
 	}
@@ -95,7 +89,7 @@ func (s *Server) enableAuth(ctx context.Context) error {
 		}},
 		{wire.KindAuthEnable, &pb.AuthEnableRequest{}},
 	} {
-		_, err := s.host.ProposeMessage(ctx, step.kind, step.request)
+		_, err := m.Host.ProposeMessage(ctx, step.kind, step.request)
 		if err != nil && !errors.Is(err, wire.ErrUserAlreadyExist) &&
 			!errors.Is(err, wire.ErrRoleAlreadyExist) {
 			return err

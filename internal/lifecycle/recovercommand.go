@@ -1,4 +1,4 @@
-package server
+package lifecycle
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -15,13 +14,12 @@ import (
 	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/peer"
-	"github.com/cairn-kv/cairn/internal/peer/clustersecret"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
 const (
-	// planWithin covers the archive, and the rounds in which a survey waits for silent members.
-	planWithin = time.Minute
+	// PlanWithin covers the archive, and the rounds in which a survey waits for silent members.
+	PlanWithin = time.Minute
 	// recoverWithin covers the stop and the start of a member.
 	recoverWithin = 10 * time.Minute
 	// tellEvery is how often the command says what it still waits for.
@@ -37,24 +35,11 @@ type Consent struct {
 	Overrule bool // the objections of doctor.Recovery are only warnings
 }
 
-// Recover makes the running member with these options the only one of its cluster, and waits until
+// RunRecover makes the running member with these options the only one of its cluster, and waits until
 // it leads. Without Yes, it only says what it would do, and returns an error.
-func Recover(ctx context.Context, cfg *config.Config, consent Consent, out io.Writer) error {
-	if err := cfg.Validate(); err != nil {
-		return err
-	}
-	quiet := slog.New(slog.DiscardHandler)
-	files, err := openSource(cfg, &cfg.PeerTLS, nil, "peer", quiet)
-	if err != nil {
-		return fmt.Errorf("TLS for members: %w", err)
-	}
-	keys, err := clustersecret.Open(cfg.ClusterSecretFile, cfg.ClusterSecret, quiet)
-	if err != nil {
-		return err
-	}
-	defer keys.Close()
-	member := peer.NewClient(files.Client, keys, planWithin).Via(cfg.Env().Dial)
-	defer member.Close()
+func RunRecover(
+	ctx context.Context, member *peer.Client, cfg *config.Config, consent Consent, out io.Writer,
+) error {
 	url := cfg.InitialAdvertisePeerURLs[0].String()
 	q := peer.RecoveryRequest{Overrule: consent.Overrule}
 	plan, err := askToRecover(ctx, member, url, q)
@@ -124,7 +109,7 @@ func judgeFromHere(
 	ctx context.Context, ask *peer.Client, url string, plan peer.Recovery, overrule bool,
 ) (verdict doctor.Recovery, _ error) {
 	surveyor := peerSurveyor{ask, plan.Cluster}
-	survivor := surveyor.visit(ctx, url, planWithin)
+	survivor := surveyor.visit(ctx, url, PlanWithin)
 	if survivor.Report == nil || survivor.Report.Position == nil {
 		return verdict, fmt.Errorf("%s does not tell its state now. Run the command again", plan.Name)
 	}

@@ -1,0 +1,14 @@
+package doctor
+
+// The gates that a member passes before it serves clients, in their order.
+const (
+	GateQuorum  = "quorum"
+	GateArchive = "archive"
+	GateUsers   = "users"
+)
+
+// Gate is the first condition for serving clients that a member does not meet yet.
+type Gate struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}

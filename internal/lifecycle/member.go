@@ -1,0 +1,88 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cairn-kv/cairn/internal/api/access/password"
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/host"
+	"github.com/cairn-kv/cairn/internal/peer"
+)
+
+// Parts are those of a member that has opened its data.
+type Parts struct {
+	Host      *host.Host
+	Peers     *peer.Transport
+	Passwords *password.Checker
+	// Report returns the whole report of the member, and ArchiveReport the part of its shipper.
+	Report        func() *doctor.Report
+	ArchiveReport func() *doctor.Archive
+	// ReadPromotion is archive.Shipper.ReadPromotionAtStart.
+	ReadPromotion func(context.Context) error
+}
+
+// Member is the life of a member from the start of its host on.
+type Member struct {
+	*Process
+	Parts
+	Gates *Gates
+
+	start         *Start
+	archiveAllows atomic.Bool // the opposite of doctor.Archive.Waits
+	archiveLead   atomic.Pointer[doctor.ArchiveLead]
+	move          atomic.Pointer[doctor.Move]
+	spares        toldReadiness
+	knownSpares   knownSpares
+	callers       callerList
+}
+
+// NewMember returns a member whose gates are closed.
+func (p *Process) NewMember(start *Start, parts Parts) *Member {
+	m := &Member{Process: p, Parts: parts, start: start}
+	m.Gates = newGates(m.gateList())
+	return m
+}
+
+// Watch starts the work in the background, which needs no quorum. The peer port must be served.
+func (m *Member) Watch(ctx context.Context) (stop func()) {
+	autopilot := m.autopilotReport()
+	if autopilot != nil && autopilot.OutgrownList {
+		m.Log.Warn("the cluster has outgrown --initial-cluster, so a lost disk could found a " +
+			"second one: list all voters, or set --initial-cluster-state=existing")
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var running sync.WaitGroup
+	running.Go(func() { m.watchAddress(ctx) })
+	running.Go(func() { m.watchArchiveLead(ctx) })
+	if m.Config.Autopilot.Enabled {
+		running.Go(func() { m.callOutsiders(ctx) })
+		running.Go(func() { m.askCallers(ctx) })
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// AwaitGates returns when the member may serve clients, or with the reason why it never will.
+func (m *Member) AwaitGates(ctx context.Context) error {
+	err := m.Gates.pass(ctx, m.Host.Departed(), m.Log)
+	if err == nil {
+		return nil
+	}
+	m.SaveRemoval()
+	return cmp.Or(m.Host.DataLoss(), err)
+}
+
+// Describe adds the state of the life cycle to a report.
+func (m *Member) Describe(r *doctor.Report) {
+	r.Archive, r.Autopilot, r.Move = m.archiveReport(), m.autopilotReport(), m.openMove()
+	r.Gate = m.Gates.Closed()
+	lead := m.archiveLead.Load()
+	if lead != nil {
+		r.ArchiveLead = *lead
+	}
+}

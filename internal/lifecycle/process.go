@@ -1,0 +1,148 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+
+	"github.com/cairn-kv/cairn/internal/api/doctor"
+	"github.com/cairn-kv/cairn/internal/archive"
+	"github.com/cairn-kv/cairn/internal/config"
+	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/peer"
+	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/storage/wal"
+)
+
+// Process has the parts of a member that exist before it has opened its data.
+type Process struct {
+	Config    *config.Config
+	Log       *slog.Logger
+	Others    *peer.Client
+	Bootstrap bootstrap.Options
+	Archive   *archive.Archive // nil without --archive
+	Metrics   http.Handler
+
+	// PeerRisks returns the ways in which a stranger can use the peer port.
+	PeerRisks func() []string
+	// CheckPeerTLS returns an error if a cluster of this size cannot work with the TLS options.
+	CheckPeerTLS func(members int) error
+	Certificates func() []doctor.Certificate
+	// OpenJoinerPorts serves pages at the ports of the member while it has no cluster.
+	OpenJoinerPorts func(forClients, forPeers http.Handler) (closePorts func() error, _ error)
+}
+
+// Start is a Decision, with what the later steps need to know.
+type Start struct {
+	Decision
+	// Cluster has Members only as long as the log has none.
+	Cluster *bootstrap.Cluster
+
+	// Apply sets these.
+	Dropped   []string // peer URLs of the members that this start has removed
+	FirstTerm bool     // the cluster is new or restored, and has not run yet
+}
+
+// Plan gets the facts that Decide needs. It writes nothing. joined is the result of AwaitCluster.
+func (p *Process) Plan(
+	ctx context.Context, found *datadir.Start, joined *bootstrap.Cluster,
+) (*Start, error) {
+	facts, c, err := p.localFacts(found, joined)
+	if err != nil {
+		return nil, err
+	}
+	decision, err := Decide(facts)
+	for decision.Needs != 0 {
+		switch decision.Needs {
+		case AskCluster:
+			c, err = bootstrap.Find(ctx, p.Bootstrap)
+			facts.Cluster = &ClusterReply{Runs: err == nil && c.Joining, Refusal: err}
+		case AskMajority:
+			facts.Majority = &MajorityReply{c.CheckMajorityLost(ctx, p.Others)}
+		case AskWitnesses:
+			facts.Witnesses = p.hearWitnesses(ctx, found, c)
+		}
+		decision, err = Decide(facts)
+	}
+	if errors.Is(err, errLeftovers) {
+		return nil, fmt.Errorf("%s %w", p.Config.DataDir, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if facts.HasLog {
+		c.Members = p.recallMembers(ctx, found.Log)
+	}
+	return &Start{Decision: decision, Cluster: c}, p.CheckPeerTLS(len(c.Members))
+}
+
+// localFacts also returns the cluster, if the log or a joiner knows it.
+func (p *Process) localFacts(
+	found *datadir.Start, joined *bootstrap.Cluster,
+) (Facts, *bootstrap.Cluster, error) {
+	cfg := p.Config
+	f := Facts{Autopilot: cfg.Autopilot.Enabled, Recovering: cfg.Env().Recovering,
+		Force: cfg.ForceNewCluster, ForceOnce: cfg.ForceNewClusterOnce, HasLog: found.Log != nil}
+	if !f.HasLog {
+		if joined != nil {
+			f.Cluster = &ClusterReply{Runs: joined.Joining}
+		}
+		return f, joined, nil
+	}
+	members, err := datadir.LastMembers(found.Log, found.Cluster)
+	if err != nil {
+		return f, nil, err
+	}
+	f.ForcedBefore = f.ForceOnce && cfg.Dir().Forced()
+	f.Removal = checkRemoval(found)
+	f.Unreachable = p.CheckPeerTLS(len(cluster.Voters(members)))
+	return f, &bootstrap.Cluster{ID: cluster.ID(found.Log.Metadata.ClusterID),
+		Me: cluster.Member{ID: cluster.ID(found.Log.Metadata.NodeID)}, Members: members}, nil
+}
+
+// Apply carries a decision out on the open log. It notes force-new-cluster last: if a crash comes
+// before that, the member is alone, and a repetition does no harm.
+func (p *Process) Apply(start *Start, log *wal.Log, read *wal.Recovered, v *machine.View) error {
+	start.FirstTerm = start.Mode != Join && read.HardState.GetTerm() <= machine.FoundingTerm
+	if start.QuorumReturned {
+		p.Log.Warn("the cluster has a quorum again: starting without a recovery")
+	}
+	if start.IgnoresForce {
+		p.Log.Warn("ignoring force-new-cluster, because the last start had it, too: remove it " +
+			"from the file or the environment. It acts again after one start without it")
+	}
+	if start.Mode == Force || start.Mode == Recover {
+		p.Log.Warn("forcing a new cluster of this member alone: " +
+			"all other members are removed from it")
+		if err := p.noteDropped(start, read, v); err != nil {
+			return err
+		}
+		if err := datadir.StandAlone(log, read, v.Cluster, v.Position()); err != nil {
+			return err
+		}
+	}
+	// A removal that has not stopped this start is overruled, or is that of other data.
+	if err := p.Config.Dir().ClearRemoval(); err != nil {
+		return err
+	}
+	return p.Config.Dir().SetForced(p.Config.ForceNewCluster)
+}
+
+// noteDropped stores the addresses of all members before a forced recovery removes them.
+func (p *Process) noteDropped(start *Start, read *wal.Recovered, v *machine.View) error {
+	members, err := datadir.LastMembers(read, v.Cluster)
+	if err != nil || !p.Config.Autopilot.Enabled {
+		return err
+	}
+	start.Dropped, _ = p.Config.Dir().Dropped() // a damaged file must not stop a recovery
+	for _, m := range members {
+		if m.ID != start.Cluster.Me.ID {
+			start.Dropped = append(start.Dropped, m.PeerURLs...)
+		}
+	}
+	return p.Config.Dir().SaveDropped(start.Dropped)
+}
