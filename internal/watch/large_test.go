@@ -138,3 +138,27 @@ func TestOnlyTheWatcherWaitsForMemory(t *testing.T) {
 		}
 	})
 }
+
+// A move relies on told, and a client drops the fragments of a revision that it has not got whole.
+func TestARevisionCountsAsToldOnlyWithItsLastFragment(t *testing.T) {
+	k, fragments := withDeletion(t, 8<<20), 0
+	var s *Stream
+	s = k.hub.NewStream(Config{Term: func() uint64 { return 1 }, FragmentBytes: 1 << 20,
+		Send: func(f *wire.Frame) error {
+			r := new(pb.WatchResponse)
+			require.NoError(t, proto.Unmarshal(f.AppendTo(nil), r))
+			if r.Fragment {
+				fragments++
+				require.Zero(t, s.watchers[r.WatchId].told.Load())
+			}
+			return nil
+		}})
+	s.Create(Create{Range: wire.Prefix("k"), StartRevision: deletionRev, PrevKV: true,
+		Fragment: true})
+	for range 3 {
+		_, err := s.Round()
+		require.NoError(t, err)
+	}
+	require.Greater(t, fragments, 2)
+	require.EqualValues(t, deletionRev, s.watchers[0].told.Load())
+}

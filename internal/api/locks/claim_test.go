@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/cairn-kv/cairn/internal/wire"
 )
@@ -39,4 +40,32 @@ func TestAWaitingCallOutlastsOnlyAnOutage(t *testing.T) {
 		require.Equal(t, wire.ErrStopped, wait(wire.ErrStopped, time.Second))
 		require.Equal(t, wire.ErrPermissionDenied, wait(wire.ErrPermissionDenied, time.Second))
 	})
+}
+
+// txnCounter is a member on which each transaction succeeds.
+type txnCounter struct {
+	Client
+	calls int
+}
+
+func (c *txnCounter) Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error) {
+	c.calls++
+	none := &pb.ResponseOp_ResponseRange{ResponseRange: &pb.RangeResponse{}}
+	return &pb.TxnResponse{Header: &pb.ResponseHeader{}, Succeeded: true,
+		Responses: []*pb.ResponseOp{nil, {Response: none}}}, nil
+}
+
+// Without the write, the call that has created the key could still delete it under the holder.
+func TestARetrySkipsItsWriteOnlyAfterTheSuccessOfThatRevision(t *testing.T) {
+	const slots = int64(len(finalWrites{}))
+	const revision = slots + 7
+	for succeeded, writes := range map[int64]int{
+		revision: 0, revision - slots: 1, revision + slots: 1,
+	} {
+		member := &txnCounter{}
+		s := New(member)
+		s.final.add(succeeded)
+		require.NoError(t, s.takeOver(t.Context(), &claim{}, &mvccpb.KeyValue{ModRevision: revision}))
+		require.Equal(t, writes, member.calls, succeeded)
+	}
 }
