@@ -3,6 +3,7 @@ package cairnctl
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -103,10 +104,12 @@ func TestEachStepOfANewCAWorksBesideTheStepBefore(t *testing.T) {
 			require.Equal(t, before, filesHere(t))
 		}
 		mustRunCluster(t, "renew . --ca "+step[0])
-		if step[0] != "retire" {
-			require.Contains(t, mustRunCluster(t, "renew . --ca "+step[0]), "--ca "+step[1])
-		}
-		_, err := openHere(t).Renew()
+		done := filesHere(t)
+		out, err := runCluster("renew . --ca " + step[0])
+		require.Equal(t, step[0] == "retire", err != nil)
+		require.Contains(t, fmt.Sprint(out, err), "--ca "+step[1])
+		require.Equal(t, done, filesHere(t), "the second run of %s changes nothing", step[0])
+		_, err = openHere(t).Renew()
 		require.NoError(t, err)
 		added := clusterdir.Member{Name: step[0], Host: step[0], Port: 1}
 		_, err = openHere(t).AddMember(added, members, nil)
@@ -127,6 +130,29 @@ func TestEachStepOfANewCAWorksBesideTheStepBefore(t *testing.T) {
 	require.Error(t, verifyPair(last, "clients/root/client", last["a/peer-ca.crt"], ""))
 	token := regexp.MustCompile(`initial-cluster-token: \S+`).FindString
 	require.Equal(t, token(first["a/cairn.yaml"]), token(last["retire/cairn.yaml"]))
+}
+
+// A step renames its files one by one. Here, it has got to the certificates, but to no key.
+func TestAnInterruptedStepOfANewCAIsRepeated(t *testing.T) {
+	threeFolders(t)
+	require.NoError(t, os.MkdirAll("ca/.next", 0o700))
+	require.NoError(t, os.WriteFile("ca/.next/ca.crt", nil, 0o600))
+	mustRunCluster(t, "renew . --ca trust")
+	for _, step := range []string{"switch", "retire"} {
+		before := filesHere(t)
+		mustRunCluster(t, "renew . --ca "+step)
+		require.NoError(t, os.RemoveAll("ca/next"))
+		require.NoError(t, os.Mkdir("ca/next", 0o700))
+		for name, content := range before {
+			if strings.HasSuffix(name, ".key") || strings.HasPrefix(name, "ca/next/") {
+				require.NoError(t, os.WriteFile(name, []byte(content), 0o600))
+			}
+		}
+		mustRunCluster(t, "renew . --ca "+step)
+		after := filesHere(t)
+		require.NoError(t, verifyPair(after, "a/peer", after["b/peer-ca.crt"], ""), step)
+		require.NoError(t, verifyPair(after, "ca/ca", after["a/ca.crt"], ""), step)
+	}
 }
 
 func TestCAsThatTheOperatorHasReplaced(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/durable"
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
@@ -143,19 +144,28 @@ func (d *Dir) replacedCAAdvice() string {
 
 func (d *Dir) trustNewCAs(all map[string][]*x509.Certificate) error {
 	if d.step != Trust {
-		out := files{}
-		var ca tls.Certificate
-		err := cmp.Or(
-			d.issue(out, d.Path(nextFolder, clientCAName), authority(tlsfiles.ClientCA), &ca),
-			d.issue(out, d.Path(nextFolder, peerCAName), authority(tlsfiles.PeerCA), &ca))
-		if err != nil {
-			return err
-		}
-		if err := out.create(d.loadCAs); err != nil {
+		if err := d.createNextCAs(); err != nil {
 			return err
 		}
 	}
 	return d.trustFiles(all, d.trusted).replace()
+}
+
+// createNextCAs begins the rotation in one step: no command could open half of nextFolder.
+func (d *Dir) createNextCAs() error {
+	out, staging := files{}, d.Path(caFolder, ".next")
+	var ca tls.Certificate
+	err := cmp.Or(os.RemoveAll(staging),
+		d.issue(out, filepath.Join(staging, clientCAName), authority(tlsfiles.ClientCA), &ca),
+		d.issue(out, filepath.Join(staging, peerCAName), authority(tlsfiles.PeerCA), &ca))
+	if err != nil {
+		return err
+	}
+	err = out.create(func() error { return durable.Rename(durable.OS, staging, d.Path(nextFolder)) })
+	if err != nil {
+		return err
+	}
+	return d.loadCAs()
 }
 
 // trustFiles returns the CA files of members and clients. The CAs that an operator has added stay.
@@ -179,8 +189,12 @@ func (d *Dir) trustFiles(all map[string][]*x509.Certificate, own func(name strin
 func withoutExtension(path string) string { return path[:len(path)-len(filepath.Ext(path))] }
 
 // switchCAs makes new keys, because whoever has had the old CAs has had this whole directory.
+// A finished switch keeps them: the machines may have them already, and Retire copies no keys.
 func (d *Dir) switchCAs(all map[string][]*x509.Certificate) error {
-	out := d.trustFiles(all, d.trusted)
+	out, finished := files{}, d.step == Switch
+	if !finished {
+		out = d.trustFiles(all, d.trusted)
+	}
 	usual, shortest := d.Days, d.Days
 	for path, certs := range all {
 		if certs[0].IsCA {
@@ -193,6 +207,12 @@ func (d *Dir) switchCAs(all map[string][]*x509.Certificate) error {
 		ca, err := d.loadCA(nextFolder, name)
 		if err != nil {
 			return err
+		}
+		if finished && certs[0].CheckSignatureFrom(ca.Leaf) == nil {
+			const day = 24 * time.Hour
+			left := certs[0].NotAfter.Truncate(day).Sub(d.Now.Truncate(day))
+			shortest = min(shortest, int(left/day))
+			continue
 		}
 		d.Days = d.daysFor(path, certs[0], usual)
 		shortest = min(shortest, d.Days)
