@@ -18,6 +18,29 @@ import (
 	"github.com/cairn-kv/cairn/internal/storage/objects/byurl"
 )
 
+const (
+	storeOpensWithin = time.Second
+	keysArriveWithin = 15 * time.Second
+)
+
+// readArchiveKeys ends a start whose key file hangs, as a missing file does.
+func readArchiveKeys(file string) (archive.Keys, error) {
+	var keys archive.Keys
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		keys, err = archive.ReadKeys(file)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return keys, err
+	case <-time.After(keysArriveWithin):
+		return archive.Keys{}, fmt.Errorf("--archive-key-file: cannot read %s within %v: put it "+
+			"on a local disk, or start without --archive", file, keysArriveWithin)
+	}
+}
+
 // openArchive returns nil without --archive. It sends no request: a member starts while its store
 // is down.
 func (s *Server) openArchive() (*archive.Archive, error) {
@@ -32,11 +55,11 @@ func (s *Server) openArchive() (*archive.Archive, error) {
 		return nil, errors.New("--archive is inside --data-dir, and would be lost with it: " +
 			"name a directory on another disk")
 	}
-	keys, err := archive.ReadKeys(c.KeyFile)
+	keys, err := readArchiveKeys(c.KeyFile)
 	if err != nil {
 		return nil, err
 	}
-	store, release, err := byurl.Open(c.URL)
+	store, release, err := byurl.OpenWithin(c.URL, storeOpensWithin)
 	if err != nil {
 		return nil, fmt.Errorf("--archive: %w", err)
 	}
