@@ -73,8 +73,18 @@ func (a *Archive) Choose(all []*Timeline, at At) (*Timeline, error) {
 		return t, err
 	}
 	having := those(usable, func(t *Timeline) bool { return a.has(t, at) })
+	if len(having) == 0 {
+		having = those(usable, func(t *Timeline) bool { return t.passedOn(at) })
+	}
 	found := those(having, func(t *Timeline) bool { // each restore counts entries anew
 		return at.Entry > 0 || !slices.Contains(having, t.Successor)
+	})
+	found = those(found, func(t *Timeline) bool {
+		// A cluster that outlives its promotion begins anew with the revision that has ended there.
+		return !slices.ContainsFunc(found, func(ended *Timeline) bool {
+			link, descends := t.head.linkTo(ended.Name)
+			return descends && ended.End > 0 && at.Revision == link.Revision
+		})
 	})
 	if len(found) == 0 {
 		return nil, a.lacks(at, all)
@@ -83,17 +93,18 @@ func (a *Archive) Choose(all []*Timeline, at At) (*Timeline, error) {
 		// Another cluster may have run at that time, also if its writes did not reach the store.
 		found = those(all, func(o *Timeline) bool {
 			began := o.Name[:len(stampLayout)] <= stamp(at.Time)
-			return o == t || began && !o.Retired && !t.succeeds(o) && !o.beginsAfter(t, at)
+			return o == t || began && !o.Retired && !t.tookOver(o) && !o.beginsAfter(t, at)
 		})
 	} else if len(found) == 1 { // what cannot be read may have the state, too
 		found = those(all, func(o *Timeline) bool {
 			unknown := len(o.Faults) > 0 && (!o.endKnown() || at.compare(o.To) <= 0)
-			return o == t || unknown && !o.Retired && !t.succeeds(o) && !o.succeeds(t)
+			return o == t || unknown && !o.Retired && !t.tookOver(o) && !o.succeeds(t)
 		})
 	}
 	if len(found) > 1 {
 		return nil, a.ask(at, found)
 	}
+	found[0].onlyInherited = found[0].Retired && a.Only == ""
 	return found[0], nil
 }
 
@@ -112,6 +123,25 @@ func (a *Archive) has(t *Timeline, at At) bool {
 		return false
 	}
 	return t.beginsBy(at) && at.compare(to) <= 0
+}
+
+// passedOn reports whether a state may be in the part of a timeline that a live one has inherited.
+// That is the live cluster's own past, also if the timeline is retired. Only a replay tells the
+// entry of a time, so Open has the last word.
+func (t *Timeline) passedOn(at At) bool {
+	to := Moment{Index: t.inherited.Index, Revision: t.inherited.Revision, Time: t.To.Time}
+	if t.End > 0 { // an idle cluster has not written in the last seconds before its promotion
+		to.Time = to.Time.Add(min(max(t.head.Written.Sub(to.Time), 0), silence))
+	}
+	return to.Index > 0 && t.beginsBy(at) && at.compare(to) <= 0
+}
+
+// checkInherited refuses a state that was given up when its timeline was retired.
+func (a *Archive) checkInherited(t *Timeline, at At, found Moment) error {
+	if !t.onlyInherited || found.Revision <= t.inherited.Revision {
+		return nil
+	}
+	return a.lacks(at, []*Timeline{t})
 }
 
 // Reaches reports whether it is certain that the timeline has all writes up to a state.

@@ -59,15 +59,24 @@ func (h *header) linkTo(timeline string) (Link, bool) {
 func (h *header) awaits(l Link) bool { return h.Written.Before(l.Notice) }
 
 // succeeds reports whether a timeline has taken over from another one.
-func (t *Timeline) succeeds(earlier *Timeline) bool {
+func (t *Timeline) succeeds(earlier *Timeline) bool { return t.tookOver(earlier) && !t.Retired }
+
+// tookOver is succeeds for the past, which a retirement does not change.
+func (t *Timeline) tookOver(earlier *Timeline) bool {
 	l, _ := t.head.linkTo(earlier.Name)
-	return l.covers(earlier) && !t.head.awaits(l) && !t.Retired
+	return l.covers(earlier) && !t.head.awaits(l)
 }
 
 func findSuccessors(all []*Timeline) {
 	for _, t := range all {
 		if i := slices.IndexFunc(all, func(o *Timeline) bool { return o.succeeds(t) }); i >= 0 {
 			t.Successor = all[i]
+		}
+		for _, o := range all {
+			link, _ := o.head.linkTo(t.Name)
+			if !o.Retired && link.Index > t.inherited.Index {
+				t.inherited = link
+			}
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestTheOtherSideOfARecoveryOutlivesNoPromotion(t *testing.T) {
 		return findPromotion([]*Timeline{
 			{Name: "20000101T000000Z-7", End: 1, head: header{Format: 1, History: promoted}},
 			{Name: "20000101T000001Z-7", head: header{Format: 1, History: later}},
-		}, id, own).Outlived
+		}, id, history.Position{History: own}).Outlived
 	}
 	require.False(t, outlived(parent, parent, child))
 	require.False(t, outlived(child, child, parent))

@@ -117,6 +117,10 @@ func (k *keeper) round(ctx context.Context) error {
 	if k.surveyDue.Swap(false) {
 		k.pause = 0
 	}
+	promotion := k.Promotion()
+	if promotion != nil && !promotion.Over { // "cairn status" fails until a survey sees its end
+		k.pause = min(k.pause, checkPause(k.Every))
+	}
 	if time.Since(k.surveyed) >= k.pause {
 		if err := k.survey(ctx); err != nil {
 			return err

@@ -21,35 +21,71 @@ type Promotion struct {
 	Rivals []string
 	// Outlived is set if the old cluster has run on after the promotion, as in a rehearsal.
 	Outlived bool
+	// Over is set if it has, and no rival grows any more.
+	Over bool
 }
 
 // findPromotion returns the last promotion of a cluster that no operator has overruled, or nil.
-func findPromotion(all []*Timeline, id cluster.ID, own *history.History) *Promotion {
-	isOwn := func(t *Timeline) bool {
-		return belongsTo(t.Name, id) && (t.head.Format == 0 || sameLog(t.head.History, own))
-	}
-	for _, ended := range slices.Backward(all) {
-		if ended.End == 0 || !isOwn(ended) {
+// If that one is over, an earlier one whose standbys still run takes its place.
+func findPromotion(all []*Timeline, id cluster.ID, holds history.Position) (last *Promotion) {
+	own := those(all, func(t *Timeline) bool {
+		return belongsTo(t.Name, id) &&
+			(t.head.Format == 0 || sameLog(t.head.History, holds.History))
+	})
+	for _, ended := range slices.Backward(own) {
+		if ended.End == 0 || !continues(holds, ended, own) {
 			continue
 		}
-		p := &Promotion{Timeline: ended.Name}
-		for _, t := range all {
-			_, descends := t.head.linkTo(ended.Name)
-			_, precedes := ended.head.linkTo(t.Name)
-			switch {
-			case t != ended && isOwn(t):
-				later := descends || !precedes && t.Name > ended.Name
-				p.Outlived = p.Outlived || later &&
-					(t.head.Format == 0 || leadsTo(own, ended.head.History, t.head.History))
-			case !t.Retired && (t == ended || t.head.covers(ended)):
-				p.Rivals = append(p.Rivals, t.Name)
-			}
-		}
-		if len(p.Rivals) > 0 {
+		p := promotionOf(ended, all, own, holds.History)
+		switch {
+		case len(p.Rivals) == 0:
+		case p.Over:
+			last = cmp.Or(last, p)
+		case last == nil || p.Outlived:
 			return p
 		}
 	}
-	return nil
+	return last
+}
+
+// continues reports whether a member goes on with the data of a timeline. own has all timelines
+// that began with the same log, which those of its clones did, too.
+func continues(holds history.Position, ended *Timeline, own []*Timeline) bool {
+	name := ended.head.History.Name()
+	if name != holds.History.Name() {
+		_, descends := holds.History.Ancestor(name)
+		return descends
+	}
+	// The copy of a whole cluster keeps the history ID. It counts as a copy only if the member has
+	// a timeline of its own beside it: the member may just have returned from an older disk.
+	has := func(t *Timeline) bool {
+		return holds.Agrees(history.Position{History: t.head.History, Index: t.head.Last})
+	}
+	return has(ended) || !slices.ContainsFunc(own, func(t *Timeline) bool {
+		_, descends := t.head.linkTo(ended.Name)
+		return t.End == 0 && !t.Retired && t.head.History.Name() == name && has(t) && !descends &&
+			!ended.head.covers(t)
+	})
+}
+
+func promotionOf(ended *Timeline, all, own []*Timeline, h *history.History) *Promotion {
+	p, grows := &Promotion{Timeline: ended.Name}, false
+	for _, t := range all {
+		_, descends := t.head.linkTo(ended.Name)
+		_, precedes := ended.head.linkTo(t.Name)
+		switch {
+		case t != ended && slices.Contains(own, t):
+			later := descends || !precedes && t.Name > ended.Name
+			p.Outlived = p.Outlived || later &&
+				(t.head.Format == 0 || leadsTo(h, ended.head.History, t.head.History))
+		case !t.Retired && (t == ended || t.head.covers(ended)):
+			p.Rivals = append(p.Rivals, t.Name)
+			// The age of the ended one gives the standbys time to begin theirs.
+			grows = grows || t.age() < silence
+		}
+	}
+	p.Over = p.Outlived && !grows
+	return p
 }
 
 // leadsTo reports whether a history is on the way from an earlier one to own. The other side of a
@@ -82,7 +118,8 @@ var ErrNoOwnTimeline = errors.New("found no current timeline of this cluster tha
 // ReadPromotionAtStart updates Promotion for a member whose clients wait. It gives up on a store
 // that is down, but not on a distant one: the archive of a standby usually is in another region.
 func (s *Shipper) ReadPromotionAtStart(ctx context.Context) error {
-	if s.Promotion() == nil {
+	known := s.Promotion()
+	if known == nil || known.Outlived {
 		ctx = objects.WithCallLimit(ctx, silenceAtStart)
 	}
 	own, err := s.lookForPromotion(ctx)
@@ -138,7 +175,8 @@ func (s *Shipper) notePromotion(all []*Timeline) {
 			return // a directory that is not mounted looks like this
 		}
 	}
-	s.promotion.Store(findPromotion(all, s.Member.ClusterID(), s.Member.History()))
+	holds := history.Position{Index: s.Member.View().Applied, History: s.Member.History()}
+	s.promotion.Store(findPromotion(all, s.Member.ClusterID(), holds))
 }
 
 // heads returns timelines without their bases. It reads the newest first. After an outage of the

@@ -102,6 +102,9 @@ func (a *Archive) Open(ctx context.Context, t *Timeline, at At, o Options) (*Rea
 	if err := r.Advance(ctx, at, nil); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
+	if err := a.checkInherited(t, at, r.Moment()); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
 	if r.machine.Applied() == place.from.Index {
 		r.time = place.from.Time
 	}

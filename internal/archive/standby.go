@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/clock"
+	"github.com/cairn-kv/cairn/internal/state/machine"
 	"github.com/cairn-kv/cairn/internal/storage/objects"
 )
 
@@ -32,6 +33,8 @@ type Standby struct {
 	BaseFile string
 	// Tell gets the state after each step, and what keeps the standby from going on.
 	Tell func(Moment, error)
+	// Accept, if it is set, can refuse the first base before Begin keeps it.
+	Accept func(*machine.View) error
 
 	*Reader
 	// Ending is set after End, also in a later run. The Reader must not move then.

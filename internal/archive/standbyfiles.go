@@ -92,6 +92,11 @@ func (s *Standby) Begin(ctx context.Context, t *Timeline) (err error) {
 	if s.Reader, err = s.retrying().openBase(ctx, t, t.Bases, s.Options); err != nil {
 		return err
 	}
+	if s.Accept != nil {
+		if err := s.Accept(s.View()); err != nil {
+			return errors.Join(err, s.Close())
+		}
+	}
 	s.archive, s.looked = s.Archive, time.Now()
 	return errors.Join(s.Close(), s.save()) // only the empty temporary directory goes
 }

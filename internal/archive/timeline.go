@@ -41,6 +41,9 @@ type Timeline struct {
 	unfinished []string // bases without "done"
 	unusable   []string // bases with a fault in it
 
+	inherited     Link // the furthest one to it from a timeline that is not retired
+	onlyInherited bool // Choose has returned it for a state up to that link
+
 	// These objects exist, but the store refuses to return them.
 	refused    map[string]error // by the name of an unusable base
 	endRefusal error            // the last log object

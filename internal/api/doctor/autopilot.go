@@ -60,7 +60,7 @@ func Outlook(visits []Visit) (waits []Wait, tolerance *int) {
 	for _, v := range visits {
 		switch r := v.Report; {
 		case r == nil || r.Autopilot == nil:
-		case r.IsLeader && v.Outage() != promotedTrouble: // else the cluster serves nobody
+		case r.IsLeader && !r.Archive.Replaced() && !r.Gate.holdsBack(): // else it serves nobody
 			leaders, tolerance = r.Autopilot.Waits, new(max(0, r.Autopilot.FailureTolerance))
 		default:
 			waits = append(waits, r.Autopilot.Waits...)

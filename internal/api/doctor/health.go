@@ -52,8 +52,12 @@ const promotedTrouble = "a standby was promoted"
 // Trouble is Outage, or else why a member that works needs its operator.
 func (v Visit) Trouble() string {
 	outage, r := v.Outage(), v.Report
-	if outage == "" && r != nil && r.Archive != nil && r.Archive.Promotion != nil {
+	switch {
+	case outage != "" || r == nil:
+	case r.Archive.hasRival():
 		return promotedTrouble
+	case len(r.SecondClusters) > 0:
+		return "second cluster at " + strings.Join(r.SecondClusters, ", ")
 	}
 	return outage
 }
@@ -69,7 +73,7 @@ func (v Visit) Outage() string {
 		return r.Failure
 	case len(r.Alarms) > 0:
 		return "alarm " + strings.Join(r.Alarms, ", ")
-	case r.Archive != nil && r.Archive.Promotion != nil && !r.Archive.Promotion.Outlived:
+	case r.Archive.Replaced():
 		return promotedTrouble
 	case len(r.Awaited) > 0:
 		return "older copy: waits for all voters"
@@ -79,6 +83,8 @@ func (v Visit) Outage() string {
 		return "another history: holds " + r.Holds
 	case r.Leaderless():
 		return "no leader"
+	case r.Gate.holdsBack():
+		return "waits at the gate " + r.Gate.Name
 	case r.diskHangs():
 		return wire.CauseLateLog.Text()
 	case r.Health != nil:

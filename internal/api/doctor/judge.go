@@ -50,6 +50,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.access()
 	access := len(j.found) // these stay first: the other findings lack a report
 	// A step may explain what a later one would find.
+	j.secondClusters()
 	j.disks()
 	j.alarms()
 	j.damagedLearners()
@@ -76,6 +77,7 @@ func Judge(visits []Visit, now time.Time) []Finding {
 	j.clocks()
 	j.versions()
 	j.upgrade()
+	j.gates()
 	j.archive()
 	j.autopilot()
 	j.spares()

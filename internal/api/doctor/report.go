@@ -51,6 +51,8 @@ type Report struct {
 
 	// Gate is zero for a member that serves, for an etcd, and for 0.6.0 and earlier.
 	Gate Gate `json:"gate,omitzero"`
+	// SecondClusters has the peer URLs of callers that say in vain that this member was removed.
+	SecondClusters []string `json:"secondClusters,omitempty"`
 
 	// Position is Holds for programs. It is nil for an etcd, and for 0.5.0 and earlier.
 	Position *history.Position `json:"position,omitempty"`

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -62,3 +63,27 @@ func parted(a, b *Report) bool {
 }
 
 func bothServe(a, b *Report) bool { return parted(a, b) && !a.Leaderless() && !b.Leaderless() }
+
+// SecondClusterAdvice is for a member with Report.SecondClusters.
+const SecondClusterAdvice = "if that is a clone, stop it, or give it another cluster secret. If " +
+	"it comes from a recovery, two clusters take writes: stop this one, and keep its files"
+
+// secondClusters adds one finding for all members.
+func (j *judge) secondClusters() {
+	var urls []string
+	for _, r := range j.reports {
+		urls = append(urls, r.SecondClusters...)
+	}
+	if len(urls) == 0 {
+		return
+	}
+	slices.Sort(urls)
+	list := strings.Join(slices.Compact(urls), ", ")
+	j.add(Finding{
+		Code:   "second-cluster",
+		Severe: true,
+		What:   "a second cluster at " + list + " says that it has removed members of this one",
+		Advice: SecondClusterAdvice,
+		Values: values{"urls": list},
+	})
+}

@@ -185,6 +185,9 @@ func doctorView(visits []doctor.Visit, found []doctor.Finding) view {
 					line += fmt.Sprintf(", sync p99 %.1f ms, %d peers connected of %d",
 						r.Sync.P99*1000, peersConnected(r), len(r.Peers))
 				}
+				if r.Gate.Name != "" {
+					line += ", waits at the gate " + r.Gate.Name
+				}
 				t.line("%s", line)
 			}
 			tellOutlook(t, visits, true)
