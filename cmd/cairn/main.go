@@ -157,6 +157,7 @@ func serve(opts *flags.Options) int {
 func serveOnce(ctx, program context.Context, cfg cairn.Config, serving *atomic.Bool) int {
 	tellSystemd(cfg.Logger, "", "starting: a member serves when a majority of the cluster has started")
 	cfg.Autopilot.Waiting = waitingForSystemd(cfg.Logger)
+	lastMessage := afterRemoval((*config.Config)(&cfg))
 	s, err := begin(ctx, cfg)
 	if ctx.Err() != nil && onlyCanceled(err) {
 		return 0 // the operator stopped the member before it could serve: nothing has failed
@@ -178,7 +179,7 @@ func serveOnce(ctx, program context.Context, cfg cairn.Config, serving *atomic.B
 			reportFailure(cfg, "serving ended", err)
 			code = 1
 		} else {
-			announce(cfg, afterRemoval(cfg))
+			announce(cfg, lastMessage())
 		}
 	}
 	if ctx.Err() == nil || program.Err() != nil { // systemd kills a stopping service that goes on
@@ -234,8 +235,11 @@ func onlyCanceled(err error) bool {
 	return errors.Is(err, context.Canceled)
 }
 
-// afterRemoval is the last message of a removed member.
-func afterRemoval(cfg cairn.Config) string {
-	return "the member has been permanently removed from the cluster. " +
-		lifecycle.AfterRemoval((*config.Config)(&cfg))
+// afterRemoval returns a function for the last message of a removed member. Call it before the
+// start.
+func afterRemoval(cfg *config.Config) func() string {
+	env, removal := cfg.Env(), lifecycle.ErrRemoved
+	env.Removed = func(err error) { removal = err }
+	cfg.SetEnv(env)
+	return func() string { return removal.Error() + ". " + lifecycle.AfterRemoval(cfg) }
 }

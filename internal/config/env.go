@@ -27,6 +27,8 @@ type Env struct {
 	Recover func()
 	// Recovering makes this start remove all other members, unless they have a quorum again.
 	Recovering bool
+	// Removed gets the details when the member learns of its removal. It may be nil.
+	Removed func(error)
 	// NoWindow lets no write wait for its turn. Tests compare the window with such a member.
 	NoWindow bool
 	// Clock is the wall clock of the archive and of the local history.

@@ -2,11 +2,13 @@ package lifecycle
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
+	"github.com/cairn-kv/cairn/internal/state/cluster"
 )
 
 // sightWithin is how long a process may take to say who it is.
@@ -36,4 +38,21 @@ func sight(
 		p, err := others.Presence(ctx, url, from...)
 		return bootstrap.Sighting{URL: url, Presence: p, Err: err}
 	})
+}
+
+// AskListed returns the replies of the other listed members whose cluster has served clients. An
+// empty result proves nothing: a silent member may have data.
+func AskListed(ctx context.Context, others *peer.Client, c *bootstrap.Cluster) []peer.Standing {
+	var urls []string
+	for _, m := range c.Members {
+		if m.ID != c.Me.ID {
+			urls = append(urls, m.PeerURLs...)
+		}
+	}
+	ask := func(ctx context.Context, url string) peer.Standing {
+		s, _ := others.Standing(ctx, url) // after an error, it has no members
+		return s
+	}
+	return slices.DeleteFunc(askAll(ctx, bootstrap.AskWithin, urls, ask),
+		func(s peer.Standing) bool { return len(cluster.Published(s.Members)) == 0 })
 }

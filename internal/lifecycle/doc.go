@@ -10,7 +10,7 @@
 //	start := process.Plan(data, joined)  // gets the facts that Decide needs, and writes nothing
 //	process.Apply(start, log)            // removes the other members, if Decide has said so
 //	member := process.NewMember(start)   // has the list of gates
-//	member.Watch()                       // calls outsiders, and hears their claims (removal.go)
+//	member.Watch()                       // calls outsiders, and hears their claims (claims.go)
 //	member.AwaitGates()                  // then clients are served
 //
 // Read start.go and gates.go first. Whoever needs to know whether the member serves asks [Gates].

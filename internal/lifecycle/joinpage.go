@@ -46,6 +46,13 @@ func (m *Member) refusalOf(ctx context.Context, q cluster.JoinRequest) string {
 	case len(m.PeerRisks()) > 0:
 		return fmt.Sprintf("the peer port of %s is not protected, so nobody may join: give all "+
 			"members a --cluster-secret-file", m.Config.Name)
+	case m.Gates.Ahead(doctor.GateArchive) || m.Gates.Ahead(doctor.GateUsers):
+		// Without a leader, too: the replica keeps a request, and could act on it a moment later.
+		if m.Host.Leader() == 0 {
+			return "the cluster has no leader, and autopilot does nothing without a majority"
+		}
+		return fmt.Sprintf("%s serves no clients, so nobody may join: %s", m.Config.Name,
+			m.Gates.Reason())
 	}
 	for _, at := range sight(ctx, m.Others, q.PeerURLs) {
 		if at.Err != nil {

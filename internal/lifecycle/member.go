@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -30,13 +31,14 @@ type Member struct {
 	Parts
 	Gates *Gates
 
-	start         *Start
-	archiveAllows atomic.Bool // the opposite of doctor.Archive.Waits
-	archiveLead   atomic.Pointer[doctor.ArchiveLead]
-	move          atomic.Pointer[doctor.Move]
-	spares        toldReadiness
-	knownSpares   knownSpares
-	callers       callerList
+	start          *Start
+	archiveAllows  atomic.Bool // the opposite of doctor.Archive.Waits
+	archiveLead    atomic.Pointer[doctor.ArchiveLead]
+	move           atomic.Pointer[doctor.Move]
+	spares         toldReadiness
+	knownSpares    knownSpares
+	callers        callerList
+	secondClusters callerList // the callers whose claims do not count
 }
 
 // NewMember returns a member whose gates are closed.
@@ -74,15 +76,28 @@ func (m *Member) AwaitGates(ctx context.Context) error {
 		return nil
 	}
 	m.SaveRemoval()
+	if errors.Is(err, ErrRemoved) {
+		err = m.removal()
+	}
 	return cmp.Or(m.Host.DataLoss(), err)
 }
 
 // Describe adds the state of the life cycle to a report.
 func (m *Member) Describe(r *doctor.Report) {
 	r.Archive, r.Autopilot, r.Move = m.archiveReport(), m.autopilotReport(), m.openMove()
-	r.Gate = m.Gates.Closed()
+	r.Gate, r.SecondClusters = m.Gates.Closed(), m.secondClusters.recent()
 	lead := m.archiveLead.Load()
 	if lead != nil {
 		r.ArchiveLead = *lead
 	}
+}
+
+// WaitsAt returns the gate that other processes are told, or "" if its cluster runs. For them, a
+// quorum that the member has lost again is as good as none.
+func (m *Member) WaitsAt() string {
+	closed := m.Gates.Closed().Name
+	if closed == "" && m.checkConnections() != nil {
+		return doctor.GateQuorum
+	}
+	return closed
 }

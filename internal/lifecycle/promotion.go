@@ -14,7 +14,7 @@ import (
 func (m *Member) checkPromotion(ctx context.Context) error {
 	readErr := m.ReadPromotion(ctx)
 	own := m.archiveReport()
-	promoted := own.Promotion != nil && !own.Promotion.Outlived
+	promoted := own.Replaced()
 	m.archiveAllows.Store(!promoted)
 	if promoted {
 		return fmt.Errorf("a standby was promoted in the place of this cluster: %s",

@@ -1,12 +1,9 @@
 package lifecycle
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"slices"
 
-	"github.com/cairn-kv/cairn/internal/base/clock"
 	"github.com/cairn-kv/cairn/internal/config"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/state/cluster"
@@ -28,6 +25,10 @@ func (m *Member) SaveRemoval() {
 	if m.Host.DataLoss() != nil {
 		return
 	}
+	tell := m.Config.Env().Removed
+	if tell != nil {
+		tell(m.removal())
+	}
 	r := datadir.Removal{Member: m.Host.MemberID(), History: m.Host.View().History.Name()}
 	if err := m.Config.Dir().SaveRemoval(r); err != nil {
 		m.Log.Error("cannot store the removal: do not start this member on these files again, or "+
@@ -35,26 +36,13 @@ func (m *Member) SaveRemoval() {
 	}
 }
 
-// askCallers lets a member learn of its removal from those that have joined since, because all that
-// it knows may be down or removed, too. They call it: see callOutsiders.
-func (m *Member) askCallers(ctx context.Context) {
-	for clock.Sleep(ctx, clock.UntilNext(callEvery)) == nil {
-		v, missesPeer := m.Host.View(), false
-		for _, p := range m.Peers.Peers() {
-			missesPeer = missesPeer || !p.Temporary && !p.Active
-		}
-		// Without a history, a restored cluster could not tell itself from the old one.
-		if !missesPeer || v.History.Name() == 0 || len(m.PeerRisks()) > 0 {
-			continue
-		}
-		isMe := func(o cluster.Member) bool { return o.ID == m.Host.MemberID() }
-		for _, at := range sight(ctx, m.Others, m.callers.recent()) {
-			if at.Err == nil && at.Cluster == m.Host.ClusterID() &&
-				!slices.ContainsFunc(at.Members, isMe) {
-				m.Peers.AskIfRemoved(ctx, m.Others, at.URL)
-			}
-		}
+// removal returns ErrRemoved, with the member that has said so.
+func (m *Member) removal() error {
+	address := m.Peers.RemovedBy()
+	if address == "" { // its own log has the removal
+		return ErrRemoved
 	}
+	return fmt.Errorf("%w. The member at %s has said so", ErrRemoved, address)
 }
 
 // checkRemoval returns an error if the member has stored its removal, or may have.
@@ -71,7 +59,7 @@ func checkRemoval(start *datadir.Start) error {
 	return nil
 }
 
-// AfterRemoval returns the next steps for a removed member. It does not learn who has removed it.
+// AfterRemoval returns the next steps for a removed member.
 func AfterRemoval(c *config.Config) string {
 	rejoin := fmt.Sprintf("To let it join again, move the files in %s to a safe place, run "+
 		"\"cairn member add\", and start it with the printed settings", dirsOf(c))

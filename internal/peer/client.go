@@ -112,19 +112,8 @@ func (c *Client) get(ctx context.Context, url, path string) (answer, error) {
 
 // Members returns the ID of the cluster and its members.
 func (c *Client) Members(ctx context.Context, url string) (cluster.ID, []cluster.Member, error) {
-	a, err := c.get(ctx, url, pathMembers)
-	if err != nil {
-		return 0, nil, err
-	}
-	if !a.ofMember() {
-		return 0, nil, a.stranger()
-	}
-	id, err := parseID(a.head.Get(headerCluster))
-	if err != nil {
-		return 0, nil, fmt.Errorf("peer: malformed cluster ID %.50q", a.head.Get(headerCluster))
-	}
-	members, err := parseMembers(a.body)
-	return id, members, err
+	s, err := c.Standing(ctx, url)
+	return s.Cluster, s.Members, err
 }
 
 // ErrSecret is the error for a member that does not know the cluster secret.

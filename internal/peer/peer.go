@@ -108,11 +108,3 @@ func (p *peer) dropped(n int) {
 	p.peerMetrics.notSent(n)
 	p.t.cfg.Raft.Unreachable(p.id)
 }
-
-// reportRemoved tells raft that this member was removed, according to the peer.
-func (p *peer) reportRemoved() {
-	if p.expelled.CompareAndSwap(false, true) {
-		p.log.Error("a peer says that this member was removed from the cluster")
-		p.t.cfg.Raft.Expelled(errRemoved)
-	}
-}

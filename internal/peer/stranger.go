@@ -108,8 +108,8 @@ func (me *identity) refusal(a answer) error {
 // judge is refusal, and acts on a removal.
 func (p *peer) judge(a answer) error {
 	err := p.t.me.refusal(a)
-	if errors.Is(err, errRemoved) {
-		p.reportRemoved()
+	if errors.Is(err, errRemoved) && p.expelled.CompareAndSwap(false, true) {
+		p.t.AcceptRemoval(a.host)
 	}
 	return err
 }

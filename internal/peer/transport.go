@@ -117,6 +117,7 @@ type Transport struct {
 	sending   chan struct{} // holds a value for each snapshot that is being sent
 	serving   limits
 	problems  logging.Repeated // that other members cause
+	removedBy atomic.Pointer[string]
 
 	// arrival is the transfer that is being received, or the last one; nil before the first.
 	arrival atomic.Pointer[arrival]

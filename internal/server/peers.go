@@ -164,7 +164,7 @@ func (s *Server) appends() v2.Appends {
 // peerHandler returns the pages of the peer port.
 func (s *Server) peerHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("/", s.peers.Handler())
+	mux.Handle("/", peer.WithGate(s.peers.Handler(), s.life.WaitsAt))
 	mux.Handle("GET "+admin.ImagePath, admin.Image{Source: s.host})
 	mux.Handle("GET "+peer.DigestPath, peer.DigestHandler(s.host.ClusterID(),
 		peerService{s.host}.digest))

@@ -35,6 +35,13 @@ func (m *Member) Unplug() {
 	})
 }
 
+// BlockOwnCalls keeps this member from connecting to the others, which still connect to it.
+func (m *Member) BlockOwnCalls() {
+	m.cluster.net.Cut(func(from, to netip.AddrPort) bool {
+		return from.Addr() == m.addr && to.Port() == peerPort
+	})
+}
+
 // SlowLog delays each sync of the log. The delay may be Hang.
 func (m *Member) SlowLog(by time.Duration) { m.disk.delay(logFiles, by, vfstest.OpSync) }
 

@@ -4,7 +4,6 @@ package virtual_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -110,12 +109,17 @@ func (o *operator) retire(timeline string) {
 	all, err := store.Timelines(o.ctx)
 	require.NoError(o.t, err)
 	i := slices.IndexFunc(all, func(t *archive.Timeline) bool { return t.Name == timeline })
-	require.NoError(o.t, store.Retire(o.ctx, all[i]))
+	for range 2 {
+		require.NoError(o.t, store.Retire(o.ctx, all[i]))
+	}
 }
 
 func (o *operator) recover(survivor *virtual.Member) (output string) {
 	o.retireGivenUp(survivor)
-	return o.story.recover(survivor)
+	output = o.story.recover(survivor)
+	_, err := survivor.Recover(survivor)
+	require.ErrorContains(o.t, err, "does not recover", "the operator repeats the command")
+	return output
 }
 
 // loseSite ends with old machines that return after a recovery, with their files.
@@ -215,26 +219,15 @@ func (o *operator) wrongSecret() {
 // chooses it before the standby has stopped.
 func (o *operator) failOver() {
 	o.t.Log("production returns after a promotion")
-	production, voter := slices.Clone(o.Members), o.ready()[0]
-	store := archiveOf(o.Cluster)
-	o.await("the timeline of the leader has a base", func() bool {
-		for name := range o.survey(o.Leader())[0].Report.Archive.Timelines {
-			store.Only = name // earlier steps may have left a fork
-		}
-		done, _ := filepath.Glob(filepath.Join(o.ArchiveURL, store.Only, "base/*/done"))
-		return len(done) > 0
-	})
+	production, voters := slices.Clone(o.Members), o.ready()
+	voter, store := voters[0], o.timelineOf(o.Leader())
 	for _, m := range production {
 		m.Crash()
 	}
 	time.Sleep(10 * time.Second)
-	o.ok(store.Promote(o.ctx, true))
-	if o.standby == nil {
-		o.standby = o.Add()
-	} else {
-		o.standby.Wipe()
-		o.Members = append(o.Members, o.standby)
-	}
+	o.promote(store)
+	o.standby = o.emptyOutsider()
+	o.Members = append(o.Members, o.standby)
 	o.standby.Restore(o.goodBackup(), false)
 	o.start(o.standby)
 	unmounted := production[o.chance.IntN(len(production))]
@@ -246,6 +239,7 @@ func (o *operator) failOver() {
 	unmounted.Crash()
 	unmounted.Start()
 	o.supervise(production...)
+	o.admitsNobody(voters[1])
 
 	_, warning := voter.Get("/readyz")
 	o.retire(store.Only)

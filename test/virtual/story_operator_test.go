@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -33,6 +35,9 @@ const shortSeeds = 2
 var operatorSeeds = flag.Int("virtual.operators", shortSeeds,
 	"number of seeds of TestAnOperatorsYears")
 
+var operatorStep = flag.String("virtual.step", "",
+	"TestAnOperatorsYears takes only the steps with this name, such as cloneDisk")
+
 // operator has five machines. Three are in the list, and each has one start command for good.
 type operator struct {
 	*story
@@ -47,7 +52,9 @@ type operator struct {
 
 	mistyped  *virtual.Member // it has another cluster secret
 	unmounted *virtual.Member // it finds an empty directory in the place of the archive
+	outsider  *virtual.Member // a sixth machine, for standbys and clones
 	standby   *virtual.Member // a cluster of its own
+	restored  *virtual.Member // a cluster of its own, with production's archive
 	givenUp   int             // recoveries that the operator has taken back
 	probes    int
 }
@@ -84,6 +91,9 @@ func TestAnOperatorsYears(t *testing.T) {
 				if m == o.standby {
 					c.InitialCluster, c.Archive = m.Name+"="+m.PeerURL(), config.Default().Archive
 				}
+				if m == o.restored {
+					c.InitialCluster = m.Name + "=" + m.PeerURL()
+				}
 				if o.anew {
 					c.Autopilot.FoundUntil, c.Archive = time.Time{}, config.Default().Archive
 				}
@@ -95,21 +105,36 @@ func TestAnOperatorsYears(t *testing.T) {
 				time.Sleep(time.Until(until))
 				steps := []func(){o.loseDisk, o.loseMachine, o.resize, o.loseQuorum, o.unmount,
 					o.loseAll, o.loseSite, o.anySurvivor, o.wrongSecret}
+				if !o.Archive || seed >= shortSeeds {
+					steps = append(steps, o.cloneDisk)
+				}
 				if o.Archive {
-					steps = append(steps, o.failOver)
+					steps = append(steps, o.failOver, o.drillInStaging, o.cloneBackup, o.rehearse,
+						o.hangStore)
 				}
 				if seed >= shortSeeds {
 					steps = append(steps, o.loseQuorum, steps[o.chance.IntN(len(steps))],
 						[]func(){o.resize, o.unmount}[o.chance.IntN(2)])
 				}
 				for _, i := range o.chance.Perm(len(steps)) {
-					steps[i]()
-					o.settle()
-					o.twoClusters("")
+					o.take(steps[i])
 				}
 			})
 		})
 	}
+}
+
+// take does a step, and checks both invariants.
+func (o *operator) take(step func()) {
+	name := runtime.FuncForPC(reflect.ValueOf(step).Pointer()).Name()
+	if !strings.Contains(name, *operatorStep) {
+		return
+	}
+	step()
+	o.settle()
+	o.twoClusters("")
+	o.mustServe(o.ready()...)
+	o.statusBecomesOK()
 }
 
 func (o *operator) begin() {
@@ -275,6 +300,7 @@ func (o *operator) loseAll() {
 	}
 	for _, m := range o.Members[:3] {
 		m.Restore(o.goodBackup(), false)
+		m.Restore(o.backup, true) // the start command repeats the step, with an older backup
 	}
 	o.size = 3
 	o.boot(o.Members...)

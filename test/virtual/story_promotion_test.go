@@ -100,6 +100,7 @@ func TestARehearsalOfAPromotionStopsNoCluster(t *testing.T) {
 		s.start(s.Members...)
 		s.put("k", "w")
 		s.awaitStatus(promotedState)
+		s.awaitStatus("")
 	})
 }
 
@@ -187,5 +188,55 @@ func TestAMemberThatHasNotReadTheArchiveSaysThatItWaits(t *testing.T) {
 			return json.Unmarshal([]byte(page), &r) == nil && r.Archive != nil
 		})
 		require.True(t, r.Archive.StillReads())
+	})
+}
+
+// namesGate checks all places that tell why a member serves nobody.
+func (s *story) namesGate(m *virtual.Member, gate string) {
+	s.t.Helper()
+	s.logged(m, "gate="+gate)
+	_, page := m.Get("/readyz")
+	require.Contains(s.t, page, "[-]gate "+gate+" is closed")
+	require.Equal(s.t, gate, s.survey(m)[0].Report.Gate.Name)
+}
+
+func TestAMemberNamesEachGateInItsTurn(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(t *testing.T, s *story) {
+		s.promoteStandbys(s.Members...)
+		m, file, usual := s.nth(0), filepath.Join(t.TempDir(), "password"), s.Configure
+		s.Configure = func(m *virtual.Member, cfg *config.Config) {
+			usual(m, cfg)
+			cfg.RootPasswordFile = file
+		}
+		m.Start()
+		s.namesGate(m, "quorum")
+		s.nth(1).Start()
+		s.namesGate(m, "archive")
+		all, err := archiveOf(s.Cluster).Timelines(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, archiveOf(s.Cluster).Retire(t.Context(), all[0]))
+		s.namesGate(m, "users")
+		require.Regexp(t, "gate-closed .* the gate users is closed: .*"+file,
+			doctor.Judge(s.survey(m), time.Now()))
+		require.NoError(t, os.WriteFile(file, []byte("secret"), 0o600))
+		require.NoError(t, m.Await())
+	})
+}
+
+// The others reach the member, but it cannot ask them about the archive.
+func TestAMemberThatOnlyGetsCallsNamesTheArchive(t *testing.T) {
+	tell(t, virtual.Features{Archive: true}, func(t *testing.T, s *story) {
+		m, usual := s.Followers()[0], s.Configure
+		s.Configure = func(m *virtual.Member, cfg *config.Config) {
+			usual(m, cfg)
+			cfg.Archive.URL += ".new"
+		}
+		m.Crash()
+		m.BlockOwnCalls()
+		m.Start()
+		s.namesGate(m, "archive")
+		s.logged(m, "this member cannot read the archive")
+		s.Repair()
+		require.NoError(t, m.Await())
 	})
 }

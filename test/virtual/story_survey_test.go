@@ -147,24 +147,44 @@ func TestNoRecoveryBesideMembersThatRefuseTheConnection(t *testing.T) {
 	}
 }
 
-// The old members know only the survivor, which is down when they return.
+// recoverAndLoseSurvivor leaves two old members that know only the survivor, which is down.
+func (s *story) recoverAndLoseSurvivor() (survivor *virtual.Member, old []*virtual.Member) {
+	survivor, old = s.nth(0), s.Members[1:3]
+	s.Add().Start()
+	for _, m := range old {
+		m.Crash()
+	}
+	s.recover(survivor)
+	s.awaitVoters(s.others(old...)...)
+	survivor.Crash()
+	return survivor, old
+}
+
 func TestNewMembersTellOldOnesOfTheirRemoval(t *testing.T) {
 	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
-		survivor, old := s.nth(0), s.Members[1:3]
-		s.Add().Start()
-		for _, m := range old {
-			m.Crash()
-		}
-		s.recover(survivor)
-		s.awaitVoters(s.others(old...)...)
-		survivor.Crash()
+		_, old := s.recoverAndLoseSurvivor()
 		for _, m := range old {
 			m.Start()
+			time.Sleep(4 * time.Second)
+			_, why := m.Ended()
+			require.ErrorContains(t, why, "The member at "+s.Members[3].PeerURL()+" has said so")
 		}
+	})
+}
+
+func TestAnOldQuorumReportsNewMembersAndBelievesTheSurvivor(t *testing.T) {
+	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
+		survivor, old := s.recoverAndLoseSurvivor()
+		s.start(old...)
 		time.Sleep(4 * time.Second)
+		visits := s.survey(old...)
+		require.Len(t, visits, 2)
+		for _, v := range visits {
+			require.Contains(t, v.Trouble(), "second cluster at "+s.Members[3].PeerURL())
+		}
+		survivor.Start()
 		for _, m := range old {
-			ended, _ := m.Ended()
-			require.True(t, ended, m.Name)
+			require.NoError(t, s.ended(m))
 		}
 	})
 }

@@ -36,8 +36,8 @@ type Restore struct {
 	Listen string // address of a standby's /health and /metrics; may be empty
 	// Bump is added to the revision. If it is nil, Run sets it, so that no revision comes twice.
 	Bump *uint64
-	// Joins is set if the member can join a cluster by itself. A standby may then return ErrServed.
-	Joins  bool
+	// Joiner is set if the member can join a cluster by itself. Run may then return a JoinsError.
+	Joiner *Joiner
 	Stderr io.Writer
 
 	// Run sets these to what it has restored.

@@ -1,13 +1,10 @@
 package archivecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/cairn-kv/cairn/internal/archive"
@@ -30,9 +27,6 @@ type standby struct {
 
 // errNotYet marks a failure to get the first copy. The standby tries again.
 var errNotYet = errors.New("the standby has no data yet, and waits")
-
-// ErrServed says that the standby would follow the cluster that its own promotion has made.
-var ErrServed = errors.New("the archive shows that the standbys were promoted, and have served")
 
 func (r *Restore) standBy(
 	ctx context.Context, dir datadir.Dir, to datadir.Restoration,
@@ -121,25 +115,13 @@ func (s *standby) begin(ctx context.Context, copied *archive.Standby) error {
 		return errors.New("--finish needs the copy of a standby in --data-dir: check the " +
 			"directory, or restore with --at")
 	}
-	t, all, err := s.find(ctx, s.archive, s.to)
-	if err == nil && s.Joins && s.isOwn(t, all) {
-		return ErrServed
-	}
-	if err == nil {
-		copied.Late = s.to.Offer && t.End > 0
-		err = copied.Begin(ctx, t)
+	err := s.beginUnlessJoining(ctx, copied)
+	_, joins := errors.AsType[JoinsError](err)
+	if joins {
+		return err
 	}
 	if err != nil && !errors.Is(err, archive.ErrKey) { // to wait does not correct a setting
 		return fmt.Errorf("%w: %w", errNotYet, err)
 	}
 	return err
-}
-
-// isOwn reports whether a timeline is that of the cluster which this restore makes at a promotion.
-func (s *standby) isOwn(t *archive.Timeline, all []*archive.Timeline) bool {
-	return slices.ContainsFunc(all, func(ended *archive.Timeline) bool {
-		bump := *cmp.Or(s.Bump, new(uint64(ended.End-ended.To.Revision)))
-		id := clusterID(s.to, ended.Name, ended.LastEntry(), bump)
-		return ended.End > 0 && strings.HasSuffix(t.Name, "-"+id.String())
-	})
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cairn-kv/cairn/internal/base/serverurl"
-	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/datadir"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
@@ -135,11 +134,8 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 		fmt.Fprintf(a.Stdout, "%s has data already: nothing was restored.\n", dir.Path)
 		return nil
 	}
-	if r.archive.Joins = r.joinsByAutopilot(); r.archive.Joins {
-		if why, err := r.reasonToJoin(ctx, first, found); why != "" || err != nil {
-			fmt.Fprint(a.Stdout, why)
-			return err
-		}
+	if err := r.checkJoining(ctx, first, found); err != nil {
+		return a.unlessJoining(err)
 	}
 	fields := map[string]any{"path": file, "data-dir": dir.Path, "wal-dir": found.Log}
 	if !own {
@@ -171,15 +167,11 @@ func (a *app) restore(ctx context.Context, file string, r *restoreFlags, own boo
 	if bar != nil {
 		bar.End()
 	}
-	if errors.Is(err, archivecmd.ErrServed) {
-		_, err = fmt.Fprintln(a.Stdout, "The archive has the cluster of this standby"+joins)
-		return err
-	}
 	if errors.Is(err, context.Canceled) {
 		return errors.New("interrupted: nothing was restored")
 	}
 	if err != nil {
-		return err
+		return a.unlessJoining(err)
 	}
 	if own { // root often restores into the empty directory of a service, which may be a link
 		if err := datadir.SameOwner(dir.Path, dir.Path+"/", dir.WALPath); err != nil {

@@ -3,11 +3,15 @@ package etcdutl
 import (
 	"context"
 	"crypto/tls"
+	"errors"
+	"fmt"
 	"os"
 	"strconv"
 
 	"github.com/cairn-kv/cairn/internal/base/tlsfiles"
+	"github.com/cairn-kv/cairn/internal/cli/archivecmd"
 	"github.com/cairn-kv/cairn/internal/datadir"
+	"github.com/cairn-kv/cairn/internal/lifecycle"
 	"github.com/cairn-kv/cairn/internal/peer"
 	"github.com/cairn-kv/cairn/internal/peer/bootstrap"
 )
@@ -29,32 +33,45 @@ func (r *restoreFlags) joinsByAutopilot() bool {
 	return on && r.ifEmpty
 }
 
-const joins = ", and this member joins it by autopilot: nothing was restored."
-
-// reasonToJoin returns a line that says why the member would not use restored data, or "".
-func (r *restoreFlags) reasonToJoin(
+// checkJoining returns an archivecmd.JoinsError if the member would not use restored data.
+func (r *restoreFlags) checkJoining(
 	ctx context.Context, first *bootstrap.Cluster, dir datadir.Scanned,
-) (string, error) {
-	switch {
-	case dir.HasStandby || r.archive.Finish:
-		return "", nil // no disk was lost
-	case r.memberOption("initial-cluster-state") == "existing":
-		return "initial-cluster-state says that the cluster exists" + joins +
-			" If no member has newer data, restore without --if-empty.\n", nil
-	case len(first.Members) == 1:
-		return "", nil
+) error {
+	if !r.joinsByAutopilot() || dir.HasStandby || r.archive.Finish { // or no disk was lost
+		return nil
 	}
-	url, err := r.runningCluster(ctx, first)
-	if url == "" {
-		return "", err
+	existing := r.memberOption("initial-cluster-state") == "existing"
+	config, err := r.peerTLS()
+	if err != nil && len(first.Members) > 1 && !existing {
+		return err
 	}
-	return "The cluster runs at " + url + joins + "\n", nil
+	askListed := func(ctx context.Context) []peer.Standing {
+		if config == nil {
+			return nil
+		}
+		others := peer.NewClient(config.Clone, nil, bootstrap.AskWithin)
+		defer others.Close()
+		return lifecycle.AskListed(ctx, others, first)
+	}
+	r.archive.Joiner = &archivecmd.Joiner{Existing: existing, AskListed: askListed}
+	return r.archive.Joiner.Check(ctx, r.archive.Follow)
 }
 
-// runningCluster returns the URL of a listed member whose cluster has served, or "".
-func (r *restoreFlags) runningCluster(
-	ctx context.Context, first *bootstrap.Cluster,
-) (string, error) {
+// unlessJoining prints an archivecmd.JoinsError, and returns any other error.
+func (a *app) unlessJoining(err error) error {
+	why, joins := errors.AsType[archivecmd.JoinsError](err)
+	if !joins {
+		return err
+	}
+	line := why.Error() + ", and this member joins it by autopilot: nothing was restored."
+	if why == archivecmd.ErrExisting {
+		line += " If no member has newer data, restore without --if-empty."
+	}
+	_, err = fmt.Fprintln(a.Stdout, line)
+	return err
+}
+
+func (r *restoreFlags) peerTLS() (*tls.Config, error) {
 	files := tlsfiles.Files{CA: r.memberOption("peer-trusted-ca-file")}
 	for _, pair := range []string{"peer-", "peer-client-"} {
 		if cert := r.memberOption(pair + "cert-file"); cert != "" {
@@ -63,14 +80,12 @@ func (r *restoreFlags) runningCluster(
 	}
 	config, err := files.Config()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	// Members do not verify self-signed certificates either.
 	auto, _ := strconv.ParseBool(r.memberOption("peer-auto-tls"))
 	config.InsecureSkipVerify = auto && r.memberOption("peer-cert-file") == ""
-	others := peer.NewClient(func() *tls.Config { return config.Clone() }, nil, bootstrap.AskWithin)
-	defer others.Close()
-	return first.ServedAt(ctx, others), nil
+	return config, nil
 }
 
 const offerMayWait = "Note: with --if-empty and autopilot, the member waits unless all members " +
