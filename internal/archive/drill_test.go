@@ -16,7 +16,8 @@ func TestThePromotionOfACloneOfADiskHoldsOnlyTheClone(t *testing.T) {
 			m.work(2)
 			clone := w.newMember(m.log.clone(), 2)
 			if forced {
-				clone.log.history = m.History().Begin(history.Forced, history.Mark{Index: 4, Sum: 9}, 4)
+				at := history.Mark{Index: 4, Sum: 9}
+				clone.log.history = m.History().Begin(history.Forced, at, 4)
 			}
 			m.work(2)
 			clone.put("of the clone")
@@ -52,6 +53,7 @@ func TestARehearsalLeavesNothingBehind(t *testing.T) {
 			}
 		}
 		restoresThePast()
+		pass(time.Second)
 		standby := m.restored()
 		ended, err := w.Promote(t.Context(), true)
 		require.NoError(t, err)

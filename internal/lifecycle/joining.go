@@ -105,7 +105,8 @@ func (p *Process) runJoiner(
 	}
 	j.joiner.Memory = j.saved
 	j.joiner.SetOffer(offer)
-	if j.archive = p.Archive; p.Archive != nil {
+	j.archive = p.Archive
+	if p.Archive != nil {
 		j.joiner.Permit.Archive = "it has not read the archive yet"
 	}
 	j.updatePermit()

@@ -35,8 +35,8 @@ type Consent struct {
 	Overrule bool // the objections of doctor.Recovery are only warnings
 }
 
-// RunRecover makes the running member with these options the only one of its cluster, and waits until
-// it leads. Without Yes, it only says what it would do, and returns an error.
+// RunRecover makes the running member with these options the only one of its cluster, and waits
+// until it leads. Without Yes, it only says what it would do, and returns an error.
 func RunRecover(
 	ctx context.Context, member *peer.Client, cfg *config.Config, consent Consent, out io.Writer,
 ) error {

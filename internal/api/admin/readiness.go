@@ -39,7 +39,8 @@ func Guard(gates Gates, next http.Handler) http.Handler {
 			case <-q.Context().Done():
 				return
 			}
-			if reason = gates.Closed().Reason; reason != "" {
+			reason = gates.Closed().Reason
+			if reason != "" {
 				notReady(w, "this member does not serve clients yet: "+reason)
 				return
 			}

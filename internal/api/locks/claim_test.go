@@ -65,7 +65,8 @@ func TestARetrySkipsItsWriteOnlyAfterTheSuccessOfThatRevision(t *testing.T) {
 		member := &txnCounter{}
 		s := New(member)
 		s.final.add(succeeded)
-		require.NoError(t, s.takeOver(t.Context(), &claim{}, &mvccpb.KeyValue{ModRevision: revision}))
+		key := &mvccpb.KeyValue{ModRevision: revision}
+		require.NoError(t, s.takeOver(t.Context(), &claim{}, key))
 		require.Equal(t, writes, member.calls, succeeded)
 	}
 }

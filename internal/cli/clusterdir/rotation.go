@@ -161,7 +161,9 @@ func (d *Dir) createNextCAs() error {
 	if err != nil {
 		return err
 	}
-	err = out.create(func() error { return durable.Rename(durable.OS, staging, d.Path(nextFolder)) })
+	err = out.create(func() error {
+		return durable.Rename(durable.OS, staging, d.Path(nextFolder))
+	})
 	if err != nil {
 		return err
 	}

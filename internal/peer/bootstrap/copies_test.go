@@ -18,7 +18,8 @@ func TestAJoinerIsNotLedAstrayByAClone(t *testing.T) {
 	all[0].Holds = history.Position{History: &history.History{ID: 1}, Index: 10}
 	clone := all[0]
 	clone.URL, clone.LeadTerm = "x", 3
-	clone.Holds = history.Position{History: &history.History{ID: 2, Kind: history.Forced}, Index: 20}
+	clone.Holds = history.Position{History: &history.History{ID: 2, Kind: history.Forced},
+		Index: 20}
 	decide := func() Decision { return j.Decide(append(all, clone), time.Hour) }
 
 	all[0].Err = io.EOF
