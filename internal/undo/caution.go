@@ -27,13 +27,16 @@ func (p *Plan) Caution() (c Caution, found bool) {
 	return c, found
 }
 
-// offerTop keeps the object that has the most below it.
+// offerTop keeps the object that has the most below it, among those that may have been deleted.
 func (r *Review) offerTop(k kube.Key) {
 	rank := func(k kube.Key) int {
 		return slices.Index([]bool{k.IsNamespace(), k.Folder == kube.Definitions,
 			len(r.planned[k].Owners) == 0, true}, true)
 	}
-	if r.top.Folder == "" || rank(k) < rank(r.top) {
+	if r.top.Folder != "" && rank(k) >= rank(r.top) {
+		return
+	}
+	if live := r.Live(k); !live.Stays() || live.Form.Encrypted() || live.UID != r.planned[k].UID {
 		r.top = k
 	}
 }

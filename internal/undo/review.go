@@ -130,8 +130,7 @@ func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error
 				}
 			}
 		}
-		if (k.IsNamespace() || k.Folder == kube.Definitions) && !w.Delete &&
-			(w.Seen == 0 || r.Live(k).Deleting) {
+		if (k.IsNamespace() || k.Folder == kube.Definitions) && !w.Delete {
 			r.offerTop(k)
 		}
 		uid, retained := r.planned[k].Claim()

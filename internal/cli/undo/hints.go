@@ -9,7 +9,6 @@ import (
 	"github.com/cairn-kv/cairn/client"
 	"github.com/cairn-kv/cairn/internal/base/words"
 	"github.com/cairn-kv/cairn/internal/cli/past"
-	planner "github.com/cairn-kv/cairn/internal/undo"
 )
 
 // This file tells the user that the source, the prefix or the user name may be the wrong one.
@@ -27,13 +26,8 @@ func (d *differences) sampleWrite(key string) {
 	}
 }
 
-// newerRun returns the mistake, if the cluster has a state before it that is newer than the backup.
-func (u *undo) newerRun(ctx context.Context, c *client.Client) (planner.Run, bool) {
-	return u.NewerInCluster(ctx, c, u.found.sample)
-}
-
 func (u *undo) warnOfNewerState(ctx context.Context, c *client.Client) {
-	run, found := u.newerRun(ctx, c)
+	run, found := u.NewerInCluster(ctx, c, u.found.sample)
 	if !found {
 		return
 	}

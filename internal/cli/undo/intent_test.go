@@ -67,6 +67,10 @@ func TestTheCautionForOwnersNamesTheTopOne(t *testing.T) {
 	store(m, "replicasets/shop/set", "ReplicaSet", ownedBy("deployments/shop/web"), "")
 	store(m, "configmaps/shop/part", "ConfigMap", ownedBy("replicasets/shop/set"), "")
 	want := m.All()
+	store(m, "deployments/shop/web", "Deployment", "", `"a":1`)
+	store(m, "replicasets/shop/set", "ReplicaSet", ownedBy("deployments/shop/web"), `"a":1`)
+	require.NotContains(t, m.OK("undo /registry/ --at rev:4 --changed"), "Warning",
+		"the owner was not deleted")
 	m.OK("del /registry/ --prefix")
 	advice := undoIn(t, m.OK("undo /registry/ --at rev:4"))
 	require.Contains(t, advice, "deployments/shop/web")
