@@ -1,0 +1,94 @@
+{{/* The options of a member. They need the variable MY_POD_NAME. */}}
+{{- define "cairn.memberEnv" -}}
+{{- $ports := .Values.containerPorts -}}
+{{- $auth := .Values.auth -}}
+{{- $autopilot := include "cairn.autopilot" . -}}
+- name: ETCD_NAME
+  value: $(MY_POD_NAME)
+# The directory of Bitnami's chart, so that its volumes can be used.
+- name: ETCD_DATA_DIR
+  value: /bitnami/etcd/data
+- name: ETCD_LISTEN_CLIENT_URLS
+  value: {{ include "cairn.clientScheme" . }}://0.0.0.0:{{ $ports.client }}
+- name: ETCD_ADVERTISE_CLIENT_URLS
+  value: {{ include "cairn.clientScheme" . }}://$(MY_POD_NAME).{{ include "cairn.domain" . }}:{{ $ports.client }}
+{{- if .Values.extraHostNames }}
+# A default: a flag, or a variable from any source, replaces it.
+- name: CAIRN_DEFAULT_ETCD_HOST_WHITELIST
+  value: {{ include "cairn.hostNames" . | quote }}
+{{- end }}
+- name: ETCD_LISTEN_PEER_URLS
+  value: {{ include "cairn.peerScheme" . }}://0.0.0.0:{{ $ports.peer }}
+- name: ETCD_INITIAL_ADVERTISE_PEER_URLS
+  value: {{ include "cairn.peerScheme" . }}://$(MY_POD_NAME).{{ include "cairn.domain" . }}:{{ $ports.peer }}
+- name: ETCD_LISTEN_METRICS_URLS
+  value: http://0.0.0.0:{{ $ports.metrics }}
+- name: ETCD_INITIAL_CLUSTER
+  value: {{ include "cairn.initialCluster" . }}
+- name: ETCD_INITIAL_CLUSTER_TOKEN
+  value: {{ .Values.initialClusterToken | quote }}
+- name: ETCD_INITIAL_CLUSTER_STATE
+  value: {{ .Values.initialClusterState }}
+{{- with and $autopilot (include "cairn.foundUntil" .) }}
+- name: ETCD_FOUND_UNTIL
+  value: {{ . | quote }}
+{{- end }}
+- name: ETCD_LOG_LEVEL
+  value: {{ .Values.logLevel }}
+{{- with .Values.autoCompactionMode }}
+- name: ETCD_AUTO_COMPACTION_MODE
+  value: {{ . }}
+{{- end }}
+{{- with .Values.autoCompactionRetention }}
+- name: ETCD_AUTO_COMPACTION_RETENTION
+  value: {{ . | quote }}
+{{- end }}
+{{- if (.Values.archive).url }}
+{{- if not (or (hasPrefix "s3://" .Values.archive.url) .Values.archive.existingClaim .Values.extraVolumeMounts) }}
+{{- fail "archive.url must be s3://BUCKET/PREFIX, or /archive with archive.existingClaim" }}
+{{- end }}
+- name: ETCD_ARCHIVE
+  value: {{ .Values.archive.url | quote }}
+- name: ETCD_ARCHIVE_KEY_FILE
+  value: {{ include "cairn.archiveKey" . }}
+- name: ETCD_ARCHIVE_KEEP
+  value: {{ .Values.archive.keep | default "7d" | quote }}
+- name: ETCD_ARCHIVE_EVERY
+  value: {{ .Values.archive.every | default "1s" | quote }}
+{{- end }}
+{{- with .Values.maxProcs }}
+- name: GOMAXPROCS
+  value: {{ . | quote }}
+{{- end }}
+{{- with $auth.client }}
+{{- if and .secureTransport .useAutoTLS }}
+- name: ETCD_AUTO_TLS
+  value: "true"
+{{- else if .secureTransport }}
+- name: ETCD_CERT_FILE
+  value: /certs/client/{{ .certFilename }}
+- name: ETCD_KEY_FILE
+  value: /certs/client/{{ .certKeyFilename }}
+{{- if .enableAuthentication }}
+- name: ETCD_CLIENT_CERT_AUTH
+  value: "true"
+- name: ETCD_TRUSTED_CA_FILE
+  value: /certs/client/{{ .caFilename | default "ca.crt" }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- include "cairn.peerEnv" . | nindent 0 }}
+{{- if include "cairn.clusterSecret" . }}
+- name: ETCD_CLUSTER_SECRET_FILE
+  value: /certs/cluster/{{ $auth.clusterSecret.key }}
+{{- end }}
+{{- if $auth.rbac.create }}
+# With it, a member serves nobody until authentication is on.
+- name: CAIRN_ROOT_PASSWORD_FILE
+  value: /certs/root/password
+{{- end }}
+{{- if and $auth.rbac.create (eq $auth.token.type "jwt") }}
+- name: ETCD_AUTH_TOKEN
+  value: jwt,priv-key=/certs/token/{{ $auth.token.privateKey.filename }},sign-method={{ $auth.token.signMethod }},ttl={{ $auth.token.ttl }}
+{{- end }}
+{{- end -}}
