@@ -9,10 +9,10 @@ import (
 
 // defaultHost returns the address of this machine on its default route of IPv4, or nil. Of several
 // such routes, etcd takes the last.
-func defaultHost() net.IP {
+func defaultHost() (net.IP, error) {
 	table, err := syscall.NetlinkRIB(syscall.RTM_GETROUTE, syscall.AF_INET)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	routes, _ := syscall.ParseNetlinkMessage(table)
 	for _, m := range slices.Backward(routes) {
@@ -27,14 +27,14 @@ func defaultHost() net.IP {
 		for _, a := range attrs {
 			switch a.Attr.Type {
 			case syscall.RTA_PREFSRC:
-				return a.Value
+				return a.Value, nil
 			case syscall.RTA_OIF:
 				device = int(binary.NativeEndian.Uint32(a.Value))
 			}
 		}
-		return firstAddress(device)
+		return firstAddress(device), nil
 	}
-	return nil
+	return nil, nil
 }
 
 func firstAddress(device int) net.IP {

@@ -5,4 +5,4 @@ package flags
 import "net"
 
 // defaultHost returns nil: etcd looks for the default route only on Linux.
-func defaultHost() net.IP { return nil }
+func defaultHost() (net.IP, error) { return nil, nil }

@@ -65,7 +65,12 @@ func (p *parser) advertiseDefaultHost(advertised, listen []url.URL, unset string
 	if joinedURLs(advertised) != unset || first.Hostname() != "0.0.0.0" {
 		return
 	}
-	if ip := defaultHost(); ip != nil {
+	ip, err := defaultHost()
+	if err != nil {
+		p.note(slog.LevelWarn, "cannot find the address of this machine: set the advertised URLs, "+
+			"or add AF_NETLINK to RestrictAddressFamilies of the systemd unit", "error", err.Error())
+	}
+	if ip != nil {
 		advertised[0].Host = net.JoinHostPort(ip.String(), first.Port())
 		p.note(slog.LevelInfo, "detected default host for advertise", "host", ip.String())
 	}
