@@ -24,17 +24,21 @@ func (r *release) image(t target, program string) error {
 	}
 	files[0].mode = 0o755
 	for _, name := range etcdNames {
-		files = append(files, link("usr/local/bin/"+name, "cairn"))
+		files = append(files, link("usr/local/bin/"+name, "cairn"),
+			link("opt/bitnami/etcd/bin/"+name, "/usr/local/bin/cairn"))
 	}
 	files = append(files,
 		text("etc/passwd", fmt.Sprintf("root:x:0:0::/:\ncairn:x:%d:%[1]d::/var/lib/cairn:\n", imageUser)),
 		text("etc/group", fmt.Sprintf("root:x:0:\ncairn:x:%d:\n", imageUser)),
 		file{name: "tmp/", mode: 0o1777})
 	// A new volume gets the owner of the directory that it is mounted on. People who use the images
-	// of etcd mount volumes on the other two.
-	for _, dir := range []string{"var/lib/cairn/", "var/lib/etcd/", "etcd-data/"} {
+	// of etcd mount volumes on the others.
+	for _, dir := range []string{"var/lib/cairn/", "var/lib/etcd/", "etcd-data/",
+		"bitnami/etcd/data/"} {
 		files = append(files, file{name: dir, mode: 0o700, owner: imageUser})
 	}
+	// Each user must be able to reach a volume below it.
+	files = append(files, file{name: "bitnami/etcd/", mode: 0o755, owner: imageUser})
 	files = withParents(files)
 	layer, err := packTar(files, r.time)
 	if err != nil {

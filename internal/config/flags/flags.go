@@ -75,13 +75,19 @@ func (o *Options) Log(log *slog.Logger) {
 const secretVariable = "CAIRN_CLUSTER_SECRET"
 
 // rootVariable holds Config.RootPassword, for the same reason. It is not ETCD_ROOT_PASSWORD,
-// because members of earlier releases run with that variable, and ignore it.
+// because members of earlier releases run with that variable, and ignore it. Only the image reads
+// that one: see bitnamiContainer.
 const rootVariable = "CAIRN_ROOT_PASSWORD"
 
 // Parse reads the options of a member. If a configuration file is named, it is the only source:
 // flags and variables are ignored. Help goes to out. With an error, it returns the options that it
 // has read, because they say where the error is logged.
 func Parse(args, environ []string, out io.Writer) (*Options, error) {
+	return parseBelow("/", args, environ, out)
+}
+
+// parseBelow is Parse with another root for the fixed paths of a container.
+func parseBelow(root string, args, environ []string, out io.Writer) (*Options, error) {
 	p := newParser()
 	fs := flag.NewFlagSet("cairn", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
@@ -102,9 +108,15 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 		return p.result, ErrVersion
 	}
 	env := variables(environ)
-	if *file == "" {
-		*file = env[variable("config-file")]
+	bitnami := newBitnamiContainer(root, environ)
+	if bitnami != nil && *file == "" {
+		err := bitnami.translate(p, env)
+		if err != nil {
+			return p.result, err
+		}
 	}
+	*file = cmp.Or(*file, env[variable("config-file")])
+	dirFromVariable := *file == "" && env[variable("data-dir")] != ""
 	var err error
 	forcedByFlag := p.result.Config.ForceNewCluster
 	if *file != "" {
@@ -125,24 +137,33 @@ func Parse(args, environ []string, out io.Writer) (*Options, error) {
 		return p.result, err
 	}
 	p.result.Config.ForceNewClusterOnce = p.result.Config.ForceNewCluster && !forcedByFlag
+	err = p.readSecrets(environ)
+	if err == nil && bitnami != nil {
+		err = bitnami.adopt(p, dirFromVariable)
+	}
+	return p.result, err
+}
+
+// readSecrets reads the variables that count beside a configuration file, too.
+func (p *parser) readSecrets(environ []string) error {
 	for _, e := range environ {
 		if v, ok := strings.CutPrefix(e, secretVariable+"="); ok {
 			p.result.Config.ClusterSecret = v
 		}
 		if v, ok := strings.CutPrefix(e, rootVariable+"="); ok && v == "" {
-			return p.result, errors.New(rootVariable + " is empty: set it to the password for " +
+			return errors.New(rootVariable + " is empty: set it to the password for " +
 				"the user root, or remove it for a cluster without users")
 		} else if ok {
 			p.result.Config.RootPassword = v
 		}
 		if v, ok := strings.CutPrefix(e, rootVariable+"_FILE="); ok && v == "" {
-			return p.result, errors.New(rootVariable + "_FILE is empty: set it to a path, or " +
+			return errors.New(rootVariable + "_FILE is empty: set it to a path, or " +
 				"remove it for a cluster without users")
 		} else if ok {
 			p.result.Config.RootPasswordFile = v
 		}
 	}
-	return p.result, nil
+	return nil
 }
 
 // parser fills a configuration from one source after the other.
@@ -281,6 +302,10 @@ func (p *parser) readVariables(env map[string]string) error {
 		}
 	}
 	slices.Sort(unknown)
+	if env[bitnamiPassword] != "" {
+		p.note(slog.LevelWarn, bitnamiPassword+" does not turn authentication on here: "+
+			rootVariable+" does")
+	}
 	for _, k := range unknown {
 		p.note(slog.LevelWarn, "unrecognized environment variable", "environment-variable", k)
 	}

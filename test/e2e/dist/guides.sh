@@ -4,7 +4,7 @@
 #
 # guides_job.sh prepares the first three arguments.
 #
-#   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [package] [unit] [secure] [kubernetes]
+#   test/e2e/dist/guides.sh dist TOOLS debian.tar [image] [bitnami] [package] [unit] [secure] [kubernetes]
 set -euo pipefail
 [ $$ = 1 ] || exec unshare --net --mount --pid --kill-child --mount-proc "$0" "$@"
 module=$(realpath "$(dirname "$0")/../../..")
@@ -56,6 +56,45 @@ image() {
 	[ "$(podman exec cairn etcdctl get greeting --print-value-only)" = hello ]
 }
 
+# A real etcd leaves data and a password in Bitnami's layout. Then only the image changes.
+bitnami() {
+	local mount service=(-d --name etcd --network none -e ETCD_ROOT_PASSWORD=secret)
+	podman image exists debian || podman import -q "$debian" debian
+	podman run "${service[@]}" -v old:/bitnami/etcd:U --user 1001 debian etcd --data-dir /bitnami/etcd/data
+	soon podman exec etcd etcdctl put greeting hello
+	podman exec etcd sh -ec 'etcdctl user add root:secret; etcdctl auth enable'
+	podman exec etcd etcdctl --user root:secret snapshot save /bitnami/etcd/backup.db
+	for _ in take-over restart; do
+		replace_container -v old:/bitnami/etcd
+		[ "$(as_root get greeting --print-value-only)" = hello ]
+	done
+	for mount in a:/bitnami b:/bitnami/etcd c:/bitnami/etcd/data; do # new volumes
+		replace_container -v $mount
+		as_root put greeting "$mount"
+		replace_container -v $mount
+		[ "$(as_root get greeting --print-value-only)" = $mount ]
+	done
+	replace_container # without a volume
+	install -d -o 1234 /run/other-user
+	replace_container --user 1234 -v /run/other-user:/bitnami/etcd
+	[ -d /run/other-user/data/member ]
+
+	local restoring=(-v new:/bitnami/etcd -v old:/backups -e ETCD_START_FROM_SNAPSHOT=yes) advice
+	advice=$(podman run --rm --network none "${restoring[@]}" "cairn:$version" 2>&1 || true)
+	advice=$(grep -om 1 'cairn restore FILE [-a-z /]*' <<<"$advice")
+	# shellcheck disable=SC2086 # a list of words
+	podman run --rm --network none "${restoring[@]}" "cairn:$version" ${advice/FILE//backups/backup.db}
+	replace_container "${restoring[@]}"
+	[ "$(as_root get greeting --print-value-only)" = hello ]
+}
+as_root() { podman exec etcd /opt/bitnami/etcd/bin/etcdctl --dial-timeout 30s --user root:secret "$@"; }
+replace_container() {
+	podman stop etcd
+	podman run --replace "${service[@]}" "$@" "cairn:$version"
+	soon as_root get greeting
+	[[ $(podman exec etcd etcdctl put open yes 2>&1 || true) == *"user name is empty"* ]]
+}
+
 # boot starts a Debian with systemd and etcd. on_debian runs its input there.
 boot() {
 	podman image exists debian || podman import -q "$debian" debian
@@ -104,6 +143,21 @@ unit() {
 		systemctl kill -s KILL --kill-whom=main cairn
 	EOF
 	soon podman exec debian sh -c 'cairn get new | grep data'
+
+	# A file of etcd that leaves it to the member to find the machine's address.
+	nsenter --net --target "$(podman inspect -f '{{.State.Pid}}' debian)" sh -ec '
+		ip link add eth0 up type veth; ip link set veth0 up
+		ip address add 10.9.9.1/24 dev eth0; ip route add default via 10.9.9.2'
+	on_debian <<-'EOF'
+		printf '%s\n' 'name: m1' 'data-dir: /var/lib/cairn/m1' 'listen-peer-urls: http://0.0.0.0:2380' \
+			'initial-cluster: m1=http://10.9.9.1:2380' >/etc/cairn/cairn.yaml
+		systemctl restart cairn
+		cairn member list | grep http://10.9.9.1:2380
+		sed -i 's/ AF_NETLINK$//' "$(systemctl show -P FragmentPath cairn)"
+		systemctl daemon-reload
+		systemctl restart cairn || true
+	EOF
+	soon podman exec debian sh -c 'journalctl -u cairn | grep "add AF_NETLINK"'
 }
 
 # Each machine is a container that has its address as its name. They share this script's network.
@@ -213,7 +267,7 @@ kubernetes() {
 	kill $!
 }
 
-[ $# != 0 ] || set -- image package unit secure kubernetes
+[ $# != 0 ] || set -- image bitnami package unit secure kubernetes
 for part; do
 	$part
 	podman rm -af -t 0
