@@ -95,6 +95,7 @@ func (t *commandTree) addFileCommands() {
 		verifyFlags(new(datadir.Dir))), verify)
 	t.add(describe("recover", "Recover from the loss of a quorum", recoverUsage, recoverFlags()),
 		printing(recoverQuorum))
+	t.root.AddCommand(keepBitnamiMemberCommand())
 	t.add(parentOf("config",
 		describe("check FILE", "Check a configuration file", configUsage, nil)), printing(checkConfig))
 	t.add(parentOf("secret",

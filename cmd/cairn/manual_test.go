@@ -22,9 +22,9 @@ var foreignFlags = map[string]string{
 	"go-client.md":    "include",
 	"v2-etcdctl.md":   "x",
 	"install.md":      "now",
-	"helm.md":         "set set-literal reuse-values no-hooks all",
+	"helm.md":         "set reuse-values reset-then-reuse-values no-hooks atomic rollback-on-failure",
 	"CHANGELOG.md":    "delete-emptydir-data",
-	"control-plane.md": "format patches config " +
+	"control-plane.md": "format patch-file patches config " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
 	"recovery.md": "no-block",
 	"member.md":   "system no-create-home now checksum delete",

@@ -58,7 +58,8 @@ auth:
     existingSecretPasswordKey: etcd-root-password
   token:
     # "simple", or "jwt" with a private key. If existingSecret is not set, the chart makes the key.
-    type: simple
+    # If not set: "simple", or what the pods of Bitnami's chart had before the move.
+    type: ""
     privateKey:
       existingSecret: ""
       filename: jwt-token.pem
@@ -96,7 +97,7 @@ autoCompactionMode: ""
 autoCompactionRetention: ""
 logLevel: info
 maxProcs: ""
-# Options of the server, as variables: ETCD_QUOTA_BACKEND_BYTES, for example.
+# Options of the server, as variables: ETCD_QUOTA_BACKEND_BYTES, for example. Each container gets them.
 extraEnvVars: []
 extraEnvVarsCM: ""
 extraEnvVarsSecret: ""
@@ -126,7 +127,10 @@ containerSecurityContext:
     drop: [ALL]
   seccompProfile:
     type: RuntimeDefault
+# For the members, and for the container that restores.
 resources: {}
+# For the jobs. If not set: small amounts of each kind that the members have. Only cairn has this.
+jobResources: {}
 
 # A member that takes over the data of an etcd needs time at its first start. It gets two hours, because
 # an interrupted take-over begins anew.
@@ -155,7 +159,8 @@ lifecycleHooks: {}
 initContainers: []
 sidecars: []
 extraVolumes: []
-# /tmp is the folder tmp of the data volume, unless you mount something else there.
+# /tmp is the folder tmp of the data volume, unless you mount something else there. Each container
+# gets these mounts, but a job gets a volume claim only if several nodes can mount it.
 extraVolumeMounts: []
 podAnnotations: {}
 podLabels: {}

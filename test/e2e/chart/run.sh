@@ -80,6 +80,44 @@ same "$(object StatefulSet | jq -c '.spec.template.spec | [.volumes[].secret.sec
 	((.initContainers + .containers)[] | .envFrom[0].secretRef.name, .volumeMounts[1].mountPath)]')" \
 	'["key","my-cairn","--follow","aws","/certs/archive","aws","/certs/archive"]' "the pod of a standby"
 
+step "each container has resources, and the user's variables and mounts"
+cat >"$dir/values" <<'END'
+resources: {limits: {cpu: 8, memory: 32Gi}}
+extraEnvVars: [{name: OWN, value: "$(MY_POD_IP)"}]
+extraEnvVarsCM: "{{ .Release.Name }}-options"
+extraVolumes: [{name: ca, secret: {secretName: ca}}, {name: disk, persistentVolumeClaim: {claimName: c}}]
+extraVolumeMounts: [{name: ca, mountPath: /ca}, {name: disk, mountPath: /disk}]
+disasterRecovery: {enabled: true}
+remainingMembers: 1
+END
+"$HELM" template my "$chart" -f "$dir/values" --set "$restore,$piloted" 2>"$dir/helm.log" |
+	yq -c '.. | objects | select(.image)' >"$dir/objects"
+same "$(jq -cs 'map([(.resources.limits | keys[]), (.env[].name | select(test("OWN|IP$"))),
+	.envFrom[].configMapRef.name, any(.volumeMounts[]; .name == "ca")]) | [length, unique[]]' "$dir/objects")" \
+	'[6,["cpu","memory","MY_POD_IP","OWN","my-options",true]]' "the containers"
+same "$(jq -cs 'map(select(any(.volumeMounts[]; .name == "disk")).name)' "$dir/objects")" \
+	'["restore","etcd"]' "the containers with a claim for one node"
+
+step "values that name Bitnami's image are refused"
+for image in repository={bitnami,bitnamilegacy,mirror/bitnami,milvusdb}/etcd tag=3.5.25-r1 tag=3.6.4-debian-12-r3; do
+	"$HELM" template my "$chart" --set "image.$image" >"$dir/helm.log" 2>&1 && fail "Helm accepts $image"
+	grep -q "Bitnami's image" "$dir/helm.log" || fail "$(cat "$dir/helm.log")"
+done
+render image.repository=etcd image.tag=3.7.3-cairn.0.6.0.release >"$dir/objects"
+object StatefulSet >/dev/null || fail "the chart refuses the tag for kubeadm"
+
+step "the library of another subchart keeps its templates"
+library=$dir/parent/charts/other/charts/common
+mkdir -p "$library/templates" "$dir/parent/templates"
+cp -rL "$chart" "$dir/parent/charts"
+for folder in "$dir/parent" "$dir/parent/charts/other" "$library"; do
+	echo "{apiVersion: v2, name: ${folder##*/}, version: 1.0.0}" >"$folder/Chart.yaml"
+done
+echo 'got: {{ include "common.names.fullname" .Subcharts.cairn }}' >"$dir/parent/templates/name.yaml"
+same "$("$HELM" template my "$dir/parent" | grep ^got)" "got: my-cairn" "without a library"
+echo '{{ define "common.names.fullname" }}theirs{{ end }}' >"$library/templates/_names.tpl"
+same "$("$HELM" template my "$dir/parent" | grep ^got)" "got: theirs" "with a library"
+
 if need iproute2 python3 && unshare --map-root-user --net --mount true; then
 	CAIRN_BIN=$binary HELM=$HELM "$module/test/e2e/chart/${1:-pods}.sh" || fail "the pods"
 else

@@ -28,7 +28,7 @@
 - name: ETCD_INITIAL_CLUSTER_TOKEN
   value: {{ .Values.initialClusterToken | quote }}
 - name: ETCD_INITIAL_CLUSTER_STATE
-  value: {{ .Values.initialClusterState }}
+  value: {{ .Values.initialClusterState | default "new" }}
 {{- with and $autopilot (include "cairn.foundUntil" .) }}
 - name: ETCD_FOUND_UNTIL
   value: {{ . | quote }}
@@ -87,8 +87,83 @@
 - name: CAIRN_ROOT_PASSWORD_FILE
   value: /certs/root/password
 {{- end }}
-{{- if and $auth.rbac.create (eq $auth.token.type "jwt") }}
+{{- if include "cairn.usesJWT" . }}
 - name: ETCD_AUTH_TOKEN
   value: jwt,priv-key=/certs/token/{{ $auth.token.privateKey.filename }},sign-method={{ $auth.token.signMethod }},ttl={{ $auth.token.ttl }}
+{{- end }}
+{{- end -}}
+
+{{- define "cairn.restoreEnv" -}}
+# With it, the restore reads further options of the member, such as ETCD_WAL_DIR.
+- name: ETCD_DATA_DIR
+  value: /bitnami/etcd/data
+{{- if include "cairn.autopilot" . }}
+- name: ETCD_LISTEN_PEER_URLS
+  value: {{ include "cairn.peerScheme" . }}://0.0.0.0:{{ .Values.containerPorts.peer }}
+{{- include "cairn.peerEnv" . }}
+{{- end }}
+{{- end -}}
+
+{{/* Variables that others refer to. Values for Bitnami's chart may use the last two. */}}
+{{- define "cairn.podEnv" -}}
+{{- $used := toJson (list .Values.extraEnvVars .Values.command .Values.args) -}}
+{{- $own := toJson .Values.extraEnvVars -}}
+- name: MY_POD_NAME
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.name
+{{- if and (contains "$(MY_POD_IP)" $used) (not (contains "\"MY_POD_IP\"" $own)) }}
+- name: MY_POD_IP
+  valueFrom:
+    fieldRef:
+      fieldPath: status.podIP
+{{- end }}
+{{- if and (contains "$(MY_STS_NAME)" $used) (not (contains "\"MY_STS_NAME\"" $own)) }}
+- name: MY_STS_NAME
+  value: {{ include "cairn.fullname" . }}
+{{- end }}
+{{- end -}}
+
+{{/* Joins lists of variables. Of equal names, only the last one stays: server-side apply demands that. */}}
+{{- define "cairn.joinEnv" -}}
+{{- $all := list -}}
+{{- range . }}{{ $all = concat $all (fromYamlArray .) }}{{ end -}}
+{{- $last := dict -}}
+{{- range $i, $variable := $all }}{{ $_ := set $last .name $i }}{{ end -}}
+{{- range $i, $variable := $all -}}
+{{- if eq $i (index $last .name) }}
+- {{ toJson . }}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "cairn.extraEnv" -}}
+{{- tpl (toYaml (.Values.extraEnvVars | default list)) . -}}
+{{- end -}}
+
+{{- define "cairn.extraEnvFrom" -}}
+{{- with .Values.extraEnvVarsCM }}
+- configMapRef:
+    name: {{ tpl . $ }}
+{{- end }}
+{{- with .Values.extraEnvVarsSecret }}
+- secretRef:
+    name: {{ tpl . $ }}
+{{- end }}
+{{- end -}}
+
+{{/* What the container of the member and that of the restore have in common. */}}
+{{- define "cairn.memberSettings" -}}
+{{- if or (include "cairn.extraEnvFrom" .) (.Values.archive).credentialsSecret }}
+envFrom:
+  {{- with (.Values.archive).credentialsSecret }}
+  - secretRef:
+      name: {{ . }}
+  {{- end }}
+  {{- include "cairn.extraEnvFrom" . | nindent 2 }}
+{{- end }}
+{{- with include "cairn.resources" . | fromYaml }}
+resources:
+  {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}

@@ -13,9 +13,13 @@
 
 {{/* The labels that select the members. They never change: a StatefulSet keeps its selector. */}}
 {{- define "cairn.selector" -}}
+{{- with include "cairn.inherited" . | fromJson -}}
+{{- toYaml .spec.selector.matchLabels -}}
+{{- else -}}
 app.kubernetes.io/name: {{ default .Chart.Name .Values.nameOverride }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 app.kubernetes.io/component: etcd
+{{- end -}}
 {{- end -}}
 
 {{/* The metadata of an object. Call it with a dict of root, name, and what the object adds. */}}
@@ -100,7 +104,7 @@ securityContext:
 {{- end -}}
 
 {{- define "cairn.rootSecret" -}}
-{{- default (include "cairn.fullname" .) .Values.auth.rbac.existingSecret -}}
+{{- default (include "cairn.fullname" .) (tpl (.Values.auth.rbac.existingSecret | default "") .) -}}
 {{- end -}}
 
 {{/* Options for cairn as a client of the cluster: for the jobs, and for commands inside of the pods. */}}
@@ -145,11 +149,11 @@ values.yaml, because Helm would merge it with a preStop of the user, and skip it
 {{- range $side := list "client" "peer" -}}
 {{- $tls := index $auth $side -}}
 {{- if and $tls.secureTransport (not $tls.useAutoTLS) -}}
-{{- $_ := set $out (printf "%s-certs" $side) (dict "path" (printf "/certs/%s" $side) "secret" (required (printf "auth.%s.secureTransport needs auth.%s.existingSecret or useAutoTLS" $side $side) $tls.existingSecret)) -}}
+{{- $_ := set $out (printf "%s-certs" $side) (dict "path" (printf "/certs/%s" $side) "secret" (required (printf "auth.%s.secureTransport needs auth.%s.existingSecret or useAutoTLS" $side $side) (tpl ($tls.existingSecret | default "") $))) -}}
 {{- end -}}
 {{- end -}}
-{{- if and $auth.rbac.create (eq $auth.token.type "jwt") -}}
-{{- $_ := set $out "token" (dict "path" "/certs/token" "secret" ($auth.token.privateKey.existingSecret | default (printf "%s-jwt-token" (include "cairn.fullname" .)))) -}}
+{{- if include "cairn.usesJWT" . -}}
+{{- $_ := set $out "token" (dict "path" "/certs/token" "secret" (tpl ($auth.token.privateKey.existingSecret | default "") . | default (printf "%s-jwt-token" (include "cairn.fullname" .)))) -}}
 {{- end -}}
 {{- with include "cairn.clusterSecret" . -}}
 {{- $_ := set $out "cluster-secret" (dict "path" "/certs/cluster" "secret" .) -}}
@@ -172,4 +176,23 @@ values.yaml, because Helm would merge it with a preStop of the user, and skip it
   mountPath: {{ $s.path }}
   readOnly: true
 {{- end }}
+{{- end -}}
+
+{{/* Not empty while the pods restore an archive. A standby must outlast upgrades, or it would start empty. */}}
+{{- define "cairn.replays" -}}
+{{- if and (.Values.startFromArchive).url (eq .Values.initialClusterState "new") }}yes{{ end -}}
+{{- end -}}
+
+{{/*
+The pods that this upgrade does not reach. Kubernetes replaces the last pod, and waits until it is
+ready. Before a cluster is founded, no pod gets ready alone.
+*/}}
+{{- define "cairn.unreachedPods" -}}
+{{- if and .Release.IsUpgrade (not .Values.recoverFrom) (or .Values.foundUntil (include "cairn.replays" .)) -}}
+{{- $name := include "cairn.fullname" . -}}
+{{- $status := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | default dict | dig "status" dict -}}
+{{- if and $status.replicas (not $status.readyReplicas) -}}
+{{- range until (int (sub $status.replicas 1)) }} {{ $name }}-{{ . }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}

@@ -1,7 +1,6 @@
 {{- $rbac := .Values.auth.rbac -}}
-{{- if $rbac.create -}}
 {{- $name := include "cairn.fullname" . -}}
-{{- if not $rbac.existingSecret -}}
+{{- if and $rbac.create (not $rbac.existingSecret) -}}
 {{- $old := lookup "v1" "Secret" .Release.Namespace $name | default dict -}}
 {{- $key := $rbac.existingSecretPasswordKey | default "etcd-root-password" -}}
 apiVersion: v1
@@ -11,10 +10,10 @@ metadata:
   {{- include "cairn.metadata" (dict "root" . "name" $name "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 type: Opaque
 data:
-  {{ $key }}: {{ if $rbac.rootPassword }}{{ b64enc $rbac.rootPassword }}{{ else }}{{ dig "data" $key (b64enc (randAlphaNum 20)) $old }}{{ end }}
+  {{ $key }}: {{ if $rbac.rootPassword }}{{ toString $rbac.rootPassword | b64enc }}{{ else }}{{ dig "data" $key (b64enc (randAlphaNum 20)) $old }}{{ end }}
 ---
 {{ end -}}
-{{- if and (eq .Values.auth.token.type "jwt") (not .Values.auth.token.privateKey.existingSecret) -}}
+{{- if and (include "cairn.usesJWT" .) (not .Values.auth.token.privateKey.existingSecret) -}}
 {{- $secret := printf "%s-jwt-token" $name -}}
 {{- $old := lookup "v1" "Secret" .Release.Namespace $secret | default dict -}}
 {{- $file := .Values.auth.token.privateKey.filename -}}
@@ -27,6 +26,9 @@ data:
   {{ $file }}: {{ dig "data" $file "" $old | default (genPrivateKey "rsa" | b64enc) }}
 ---
 {{ end -}}
+{{- /* Helm would wait for this job in vain while the pods wait for the operator. */ -}}
+{{- $standby := and (include "cairn.replays" .) (.Values.startFromArchive).follow -}}
+{{- if and $rbac.create (not $standby) (not (include "cairn.unreachedPods" .)) -}}
 # Fails if root has another password. The members turn authentication on themselves, but an image before
 # 0.5.0 does not: then this job does.
 apiVersion: batch/v1
@@ -41,5 +43,5 @@ spec:
         app.kubernetes.io/instance: {{ .Release.Name }}
         app.kubernetes.io/component: auth
     spec:
-      {{- include "cairn.jobPod" (dict "root" . "job" dict "command" (list "cairn" "ctl" "auth" "enable" "--create-root" "--check-password" "--command-timeout=60s")) | nindent 6 }}
+      {{- include "cairn.jobPod" (dict "root" . "job" dict "command" (list "cairn" "ctl" "auth" "enable" "--create-root" "--check-password") "env" (dict "ETCDCTL_USER" "" "ETCDCTL_COMMAND_TIMEOUT" "60s")) | nindent 6 }}
 {{- end }}

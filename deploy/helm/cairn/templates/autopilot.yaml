@@ -18,7 +18,6 @@ data:
 {{- if and $want (include "cairn.autopilot" .) }}
 {{- $keep := list }}
 {{- range until $want }}{{ $keep = append $keep (printf "%s-%d" $name .) }}{{ end }}
-{{- $env := ternary (list (dict "name" "ETCDCTL_USER" "value" "root:$(ETCD_ROOT_PASSWORD)")) list .Values.auth.rbac.create }}
 {{- range $job, $hook := $hooks }}
 ---
 # Removes members before their pods go. If one that is to stay does not work, Helm stops.
@@ -36,6 +35,6 @@ spec:
         app.kubernetes.io/instance: {{ $.Release.Name }}
         app.kubernetes.io/component: shrink
     spec:
-      {{- include "cairn.jobPod" (dict "root" $ "job" dict "env" $env "command" (list "cairn" "ctl" "member" "shrink" "--dial-timeout=30s" (printf "--if-running=%t" (eq $job "revert")) (printf "--keep=%s" (join "," $keep)))) | nindent 6 }}
+      {{- include "cairn.jobPod" (dict "root" $ "job" dict "env" (dict "ETCDCTL_DIAL_TIMEOUT" "30s") "command" (list "cairn" "ctl" "member" "shrink" (printf "--if-running=%t" (eq $job "revert")) (printf "--keep=%s" (join "," $keep)))) | nindent 6 }}
 {{- end }}
 {{- end }}

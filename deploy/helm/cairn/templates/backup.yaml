@@ -15,12 +15,11 @@ metadata:
     {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  {{- $env := ternary (list (dict "name" "ETCDCTL_USER" "value" "root:$(ETCD_ROOT_PASSWORD)")) list $root.Values.auth.rbac.create }}
   {{- $mount := dict "name" "snapshots" "mountPath" .cronjob.snapshotsDir }}
   {{- with .pvc.subPath }}{{ $_ := set $mount "subPath" . }}{{ end }}
   {{- $claim := tpl (.pvc.existingClaim | default (printf "%s-snapshotter" (include "cairn.fullname" $root))) $root }}
   {{- $volume := dict "name" "snapshots" "persistentVolumeClaim" (dict "claimName" $claim) }}
-  {{- include "cairn.jobPod" (dict "root" $root "job" .cronjob "env" $env "mounts" (list $mount) "volumes" (list $volume) "command" $command) | nindent 2 }}
+  {{- include "cairn.jobPod" (dict "root" $root "job" .cronjob "readsAllData" true "mounts" (list $mount) "volumes" (list $volume) "command" $command) | nindent 2 }}
 {{- end }}
 {{- end -}}
 
@@ -47,12 +46,18 @@ metadata:
   # The backups stay when the release is uninstalled.
   {{- include "cairn.metadata" (dict "root" $ "name" $name "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 spec:
+  {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $name | default dict }}
+  {{- if and $claim (include "cairn.inherited" $ | fromJson) }}
+  # Bitnami's chart has other defaults, and Kubernetes allows no change.
+  {{- pick $claim.spec "accessModes" "storageClassName" | toYaml | nindent 2 }}
+  {{- else }}
   accessModes: {{ toJson .pvc.accessModes }}
+  {{- include "cairn.storageClass" (default $.Values.global.defaultStorageClass .pvc.storageClassName) | nindent 2 }}
+  {{- end }}
   resources:
     requests:
       storage: {{ .pvc.size }}
-  {{- include "cairn.storageClass" (default $.Values.global.defaultStorageClass .pvc.storageClassName) | nindent 2 }}
-{{- if ne (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $name | default dict | dig "status" "phase" "") "Bound" }}
+{{- if ne (dig "status" "phase" "" $claim) "Bound" }}
 {{- $pod := include "cairn.backupPod" (dict "root" $ "command" (list "cairn" "--version")) }}
 ---
 # Many storage classes bind a claim only for a pod, and "helm --wait" waits until it is bound. This job is

@@ -38,7 +38,7 @@ object. "lookup" finds nothing in "helm template": then only the members and the
 {{- end -}}
 
 {{- if and $autopilot $have (gt $want $have) -}}
-{{- if and (.Values.startFromArchive).url (eq .Values.initialClusterState "new") -}}
+{{- if include "cairn.replays" . -}}
 {{- fail "the new pods could restore the archive as a second cluster: add --set initialClusterState=existing" -}}
 {{- end -}}
 {{- if and $running (not (lookup "apps/v1" "StatefulSet" $namespace $name | toJson | contains "ETCD_AUTOPILOT")) -}}
@@ -46,7 +46,7 @@ object. "lookup" finds nothing in "helm template": then only the members and the
 {{- end -}}
 {{- end -}}
 
-{{- if and (not $autopilot) $have (gt $want $have) (eq .Values.initialClusterState "new") -}}
+{{- if and (not $autopilot) $have (gt $want $have) (ne .Values.initialClusterState "existing") -}}
 {{- $next := printf "%s-%d" $name $have -}}
 {{- $url := printf "%s://%s.%s:%v" (include "cairn.peerScheme" .) $next (include "cairn.domain" .) .Values.containerPorts.peer -}}
 {{- fail (printf "replicaCount rises from %d to %d, so the new pods would begin a second cluster. Add one member at a time while the cluster runs: \"cairn ctl member add %s --auto-promote --peer-urls %s\", and then upgrade with --set replicaCount=%d --set initialClusterState=existing" $have $want $next $url (add1 $have)) -}}

@@ -9,11 +9,9 @@
 {{- if not (regexMatch (printf "^%s-[0-9]+$" $name) $survivor) -}}
 {{- fail (printf "recoverFrom must name the pod that has the data, such as %s-0" $name) -}}
 {{- end -}}
-{{- $env := include "cairn.peerEnv" . | fromYamlArray -}}
-{{- $env = append $env (dict "name" "ETCD_INITIAL_ADVERTISE_PEER_URLS" "value" (printf "%s://%s.%s:%v" (include "cairn.peerScheme" .) $survivor (include "cairn.domain" .) .Values.containerPorts.peer)) -}}
-{{- if include "cairn.clusterSecret" . -}}
-{{- $env = append $env (dict "name" "ETCD_CLUSTER_SECRET_FILE" "value" (printf "/certs/cluster/%s" .Values.auth.clusterSecret.key)) -}}
-{{- end -}}
+{{- /* The command checks its options as a member does, and the user's variables may need the chart's. */ -}}
+{{- $env := printf "- {name: MY_POD_NAME, value: %s}\n%s" $survivor (include "cairn.memberEnv" . | replace "$(MY_POD_NAME)" $survivor) -}}
+{{- $peerURL := printf "%s://%s.%s:%v" (include "cairn.peerScheme" .) $survivor (include "cairn.domain" .) .Values.containerPorts.peer -}}
 {{- $mounts := list -}}
 {{- $volumes := list -}}
 {{- range $volume, $s := pick (include "cairn.secretNames" . | fromYaml) "peer-certs" "cluster-secret" -}}
@@ -35,5 +33,5 @@ spec:
         app.kubernetes.io/component: recover
     spec:
       {{- /* Kubernetes would delete a pod that restarts, and with it the reason of a refusal. */}}
-      {{- include "cairn.jobPod" (dict "root" . "job" dict "env" $env "mounts" $mounts "volumes" $volumes "command" (list "cairn" "recover" "--yes")) | replace "restartPolicy: OnFailure" "restartPolicy: Never" | nindent 6 }}
+      {{- include "cairn.jobPod" (dict "root" . "job" dict "memberEnv" $env "env" (dict "ETCD_INITIAL_ADVERTISE_PEER_URLS" $peerURL "ETCD_CONFIG_FILE" "") "restartPolicy" "Never" "mounts" $mounts "volumes" $volumes "command" (list "cairn" "recover" "--yes")) | nindent 6 }}
 {{- end }}

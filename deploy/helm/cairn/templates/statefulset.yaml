@@ -1,3 +1,9 @@
+{{- /* Helm renders this file first. Other templates would fail on Bitnami's defaults without a hint. */ -}}
+{{- include "cairn.checkBitnami" . -}}
+{{- $inherited := include "cairn.inherited" . | fromJson -}}
+{{- $annotations := dict -}}
+{{- with .Values.recoverFrom }}{{ $_ := set $annotations "cairn/recovered-from" . }}{{ end -}}
+{{- if $inherited }}{{ $_ := set $annotations "cairn/moved-from" "bitnami" }}{{ end -}}
 {{- $fullname := include "cairn.fullname" . -}}
 {{- $ports := .Values.containerPorts -}}
 {{- $auth := .Values.auth -}}
@@ -10,7 +16,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "cairn.metadata" (dict "root" . "name" $fullname "annotations" (ternary (dict) (dict "cairn/recovered-from" .Values.recoverFrom) (empty .Values.recoverFrom))) | nindent 2 }}
+  {{- include "cairn.metadata" (dict "root" . "name" $fullname "annotations" $annotations) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $fullname }}-headless
@@ -18,6 +24,11 @@ spec:
   podManagementPolicy: {{ .Values.podManagementPolicy }}
   updateStrategy:
     {{- toYaml .Values.updateStrategy | nindent 4 }}
+    {{- if and (or .Values.foundUntil (include "cairn.replays" .)) (eq (toJson .Values.updateStrategy) "{\"type\":\"RollingUpdate\"}") }}
+    # Without it, a pod that you delete during an upgrade can come back with its old values.
+    rollingUpdate:
+      partition: 0
+    {{- end }}
   {{- with .Values.persistentVolumeClaimRetentionPolicy }}
   {{- if .enabled }}
   persistentVolumeClaimRetentionPolicy:
@@ -31,10 +42,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "cairn.selector" . | nindent 8 }}
-        {{- with merge (dict) .Values.podLabels .Values.commonLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- merge (include "cairn.selector" . | fromYaml) .Values.podLabels .Values.commonLabels (dict "app.kubernetes.io/component" "etcd") | toYaml | nindent 8 }}
       {{- with merge (dict) .Values.podAnnotations (ternary .Values.metrics.podAnnotations (dict) .Values.metrics.enabled) }}
       annotations:
         {{- tpl (toYaml .) $ | nindent 8 }}
@@ -81,8 +89,7 @@ spec:
       {{- end }}
       {{- /* Only an installation restores. The next upgrade of the release removes this container. */}}
       {{- $restores := and .Values.startFromSnapshot.enabled .Release.IsInstall }}
-      {{- /* A standby must outlast upgrades, or its members would start empty. */}}
-      {{- $replays := and (.Values.startFromArchive).url (eq .Values.initialClusterState "new") }}
+      {{- $replays := include "cairn.replays" . }}
       {{- if or .Values.initContainers $restores $replays }}
       initContainers:
         {{- with .Values.initContainers }}
@@ -94,20 +101,7 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           {{- include "cairn.securityContext" .Values.containerSecurityContext | nindent 10 }}
           env:
-            - name: MY_POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            {{- if $autopilot }}
-            - name: ETCD_LISTEN_PEER_URLS
-              value: {{ include "cairn.peerScheme" . }}://0.0.0.0:{{ $ports.peer }}
-            {{- include "cairn.peerEnv" . | nindent 12 }}
-            {{- end }}
-          {{- with (.Values.archive).credentialsSecret }}
-          envFrom:
-            - secretRef:
-                name: {{ . }}
-          {{- end }}
+            {{- include "cairn.joinEnv" (list (include "cairn.podEnv" .) (include "cairn.restoreEnv" .) (include "cairn.extraEnv" .)) | indent 12 }}
           command:
             - cairn
             - restore
@@ -122,6 +116,7 @@ spec:
             - --initial-cluster={{ include "cairn.initialCluster" . }}
             - --initial-cluster-token={{ .Values.initialClusterToken }}
             - --initial-advertise-peer-urls={{ include "cairn.peerScheme" . }}://$(MY_POD_NAME).{{ include "cairn.domain" . }}:{{ $ports.peer }}
+          {{- include "cairn.memberSettings" . | indent 10 }}
           volumeMounts:
             - name: data
               mountPath: /bitnami/etcd
@@ -135,6 +130,11 @@ spec:
               mountPath: /snapshot
               readOnly: true
             {{- end }}
+            {{- range tpl (toYaml (.Values.extraVolumeMounts | default list)) . | fromYamlArray }}
+            {{- if or $replays (ne (clean .mountPath) "/snapshot") }}
+            - {{ toJson . }}
+            {{- end }}
+            {{- end }}
         {{- end }}
       {{- end }}
       containers:
@@ -147,10 +147,7 @@ spec:
           args: {{ toJson . }}
           {{- end }}
           env:
-            - name: MY_POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
+            {{- include "cairn.podEnv" . | nindent 12 }}
             {{- include "cairn.memberEnv" . | nindent 12 }}
             - name: ETCDCTL_ENDPOINTS
               value: {{ include "cairn.clientScheme" . }}://localhost:{{ $ports.client }}
@@ -158,21 +155,6 @@ spec:
             {{- with .Values.extraEnvVars }}
             {{- tpl (toYaml .) $ | nindent 12 }}
             {{- end }}
-          {{- if or .Values.extraEnvVarsCM .Values.extraEnvVarsSecret (.Values.archive).credentialsSecret }}
-          envFrom:
-            {{- with (.Values.archive).credentialsSecret }}
-            - secretRef:
-                name: {{ . }}
-            {{- end }}
-            {{- with .Values.extraEnvVarsCM }}
-            - configMapRef:
-                name: {{ . }}
-            {{- end }}
-            {{- with .Values.extraEnvVarsSecret }}
-            - secretRef:
-                name: {{ . }}
-            {{- end }}
-          {{- end }}
           ports:
             - name: client
               containerPort: {{ $ports.client }}
@@ -198,10 +180,7 @@ spec:
           lifecycle:
             {{- tpl (toYaml .) $ | nindent 12 }}
           {{- end }}
-          {{- with .Values.resources }}
-          resources:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
+          {{- include "cairn.memberSettings" . | indent 10 }}
           volumeMounts:
             - name: data
               mountPath: /bitnami/etcd
@@ -250,7 +229,13 @@ spec:
         {{- tpl (toYaml .) $ | nindent 8 }}
         {{- end }}
   {{- with .Values.persistence }}
-  {{- if .enabled }}
+  {{- if and .enabled $inherited }}
+  # Kubernetes allows no change here, and Bitnami's chart has more values that lead to it.
+  volumeClaimTemplates:
+    {{- range $inherited.spec.volumeClaimTemplates }}
+    - {{ dict "metadata" (pick .metadata "name" "labels" "annotations") "spec" .spec | toJson }}
+    {{- end }}
+  {{- else if .enabled }}
   volumeClaimTemplates:
     - metadata:
         name: data
