@@ -41,6 +41,7 @@ evictionHard:
   {memory.available: 0%, nodefs.available: 0%, nodefs.inodesFree: 0%, imagefs.available: 0%}
 imageGCHighThresholdPercent: 100
 END
+[[ $NEEDS != *unmoved* ]] || sed -i '/^etcd:/,/history-keep/d' "$LAB/kubeadm.yaml"
 on 1 kubeadm init --config "$LAB/kubeadm.yaml"
 
 if [[ $NEEDS == *dns* ]]; then
@@ -49,11 +50,11 @@ if [[ $NEEDS == *dns* ]]; then
 	kubectl -n kube-system scale deployment coredns --replicas 1
 fi
 
-mkdir -p "$LAB"/n1/lib/volumes/v{1..40}
+mkdir -p "$LAB"/n1/lib/volumes/v{1..80}
 jq -n '{apiVersion: "storage.k8s.io/v1", kind: "StorageClass",
 	metadata: {name: "local", annotations: {"storageclass.kubernetes.io/is-default-class": "true"}},
 	provisioner: "kubernetes.io/no-provisioner", volumeBindingMode: "WaitForFirstConsumer"},
-	(range(1; 41) | {apiVersion: "v1", kind: "PersistentVolume", metadata: {name: "v\(.)"}, spec: {
+	(range(1; 81) | {apiVersion: "v1", kind: "PersistentVolume", metadata: {name: "v\(.)"}, spec: {
 		capacity: {storage: "8Gi"}, accessModes: ["ReadWriteOnce"], storageClassName: "local",
 		local: {path: "/var/lib/volumes/v\(.)"},
 		nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [

@@ -44,6 +44,34 @@ store() {
 		--cacert $pki/ca.crt --cert $pki/server.crt --key $pki/server.key
 }
 
+# join_machine N: kubeadm adds a learner, and promotes it.
+join_machine() {
+	local key token
+	key=$(on 1 kubeadm init phase upload-certs --upload-certs --config "$LAB/kubeadm.yaml" | tail -n 1)
+	token=$(on 1 kubeadm token create)
+	cat >"$LAB/join.yaml" <<END
+apiVersion: kubeadm.k8s.io/v1beta4
+kind: JoinConfiguration
+discovery:
+  bootstrapToken:
+    {apiServerEndpoint: "10.9.0.1:6443", token: $token, unsafeSkipCAVerification: true}
+controlPlane: {certificateKey: "$key"}
+patches: {directory: /etc/kubernetes/patches}
+nodeRegistration: {imagePullPolicy: Never}
+skipPhases: [preflight]
+END
+	on "$1" kubeadm join --config "$LAB/join.yaml"
+}
+
+# printed GUIDE TEXT prints the first block of a guide that has the text, with the names of the lab.
+printed() {
+	awk -v text="$2" '/^ *```/ { if (inside && index(block, text)) { printf "%s", block; found = 1; exit }
+		inside = !inside; start = index($0, "`"); block = ""; next }
+		{ block = block substr($0, start) "\n" } END { exit !found }' "$LAB/packages/guide/$1.md" |
+		sed "s/ETCD_TAG/$(<"$LAB/packages/etcd-tag")/; s/REGISTRY/registry.test/
+			s,cairn-chart-\*.tgz,$LAB/packages/chart.tgz,"
+}
+
 # use_namespace NAME creates a namespace, and makes it the default of kubectl and helm in this part.
 use_namespace() {
 	kubectl create namespace "$1" >/dev/null

@@ -42,7 +42,7 @@ echo 1 >/proc/sys/net/ipv4/ip_forward
 
 mkdir -p /etc/cni/net.d /etc/kubernetes/{manifests,patches}
 # The patch of docs/guide/control-plane.md.
-cat >/etc/kubernetes/patches/etcd+strategic.yaml <<END
+[[ $NEEDS == *unmoved* ]] || cat >/etc/kubernetes/patches/etcd+strategic.yaml <<END
 spec:
   containers:
     - name: etcd

@@ -4,6 +4,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 use_namespace "$PART"
 chart=$LAB/packages/chart.tgz
+fullname=my-cairn
 
 # The schedule keeps regular backups out of a run, because they would delete the one of back_up.
 install() {
@@ -16,7 +17,7 @@ upgrade() {
 	rolled_out
 }
 
-rolled_out() { kubectl rollout status statefulset my-cairn --timeout "${PATIENCE}s"; }
+rolled_out() { kubectl rollout status statefulset "$fullname" --timeout "${PATIENCE}s"; }
 
 # uninstall removes the release with its data. The backups and root's password stay.
 uninstall() {
@@ -24,14 +25,28 @@ uninstall() {
 	kubectl delete pvc -l app.kubernetes.io/managed-by!=Helm
 }
 
-service() { kubectl get service my-cairn -o jsonpath='{.spec.clusterIP}:2379'; }
-address_of() { kubectl get pod "my-cairn-$1" -o jsonpath='{.status.podIP}:2379'; }
-password() { kubectl get secret my-cairn -o jsonpath='{.data.etcd-root-password}' | base64 -d; }
+service() { kubectl get service "$fullname" -o jsonpath='{.spec.clusterIP}:2379'; }
+address_of() { kubectl get pod "$fullname-$1" -o jsonpath='{.status.podIP}:2379'; }
+
+# password prints nothing for a release without users.
+password() {
+	kubectl get secret "$fullname" --ignore-not-found -o jsonpath='{.data.etcd-root-password}' |
+		base64 -d
+}
 
 # ctl calls the service as root. With at=ADDRESS, it calls one pod.
 ctl() {
-	cairn ctl --endpoints "${at:-$(service)}" --user "root:$(password)" --dial-timeout 30s \
+	local secret
+	secret=$(password)
+	cairn ctl --endpoints "${at:-$(service)}" ${secret:+--user "root:$secret"} --dial-timeout 30s \
 		--command-timeout 30s "$@"
+}
+
+# set_quota leaves room for three members with 1 CPU and 1 GiB, but not for a fourth one.
+set_quota() {
+	kubectl create quota all \
+		--hard requests.cpu=1,requests.memory=3584Mi,limits.cpu=3500m,limits.memory=4Gi
+	eventually kubectl wait --for 'jsonpath={.status.used.limits\.cpu}' quota/all
 }
 
 # anonymous ADDRESS prints the response to a put without a user.
@@ -50,6 +65,7 @@ whole() {
 	eventually has_voters "$1"
 	for ((i = 0; i < $1; i++)); do
 		same "$(at=$(address_of $i) ctl get greeting --print-value-only)" hello "the data of pod $i"
+		[ -n "$(password)" ] || continue
 		contains "$(anonymous "$(address_of $i)")" "user name is empty" "a put to pod $i"
 	done
 }
@@ -80,4 +96,4 @@ lose_from() {
 }
 
 # logs_say N TEXT
-logs_say() { contains "$(kubectl logs "my-cairn-$1")" "$2" "the log of pod $1"; }
+logs_say() { contains "$(kubectl logs "$fullname-$1")" "$2" "the log of pod $1"; }

@@ -12,6 +12,8 @@
 #
 #   dns        names of services, for pods
 #   previous   the image and the chart of the latest release
+#   etcd       images with a real etcd
+#   unmoved    a second lab, whose Kubernetes runs on etcd. Its logs are in LOGS/unmoved
 #   alone      no other part runs meanwhile. Other parts run side by side
 #   machines   n2 and n3, which wait for "kubeadm join". Such a part runs alone, and last
 #
@@ -55,17 +57,29 @@ trap 'exit 130' INT TERM HUP
 install_tools
 add_packages
 [[ $needs != *previous* ]] || add_previous_release
+[[ $needs != *etcd* ]] || add_etcds
+
+# run_lab NAME LOGS PART...
+run_lab() {
+	[ $# -gt 2 ] || return 0
+	mkdir -p "$2" "$group/$1"
+	rm -rf "$2"/n[123]
+	(
+		echo $BASHPID >"$group/$1/cgroup.procs"
+		# The two signals end the lab even if SIGKILL has ended this script.
+		exec env -i LAB="$work/$1" LOGS="$2" PATIENCE="${PATIENCE:-240}" \
+			NEEDS="$(grep -h '^# Needs:' "${@:3}")" \
+			PATH=/usr/sbin:/usr/bin:/sbin:/bin setpriv --pdeathsig KILL \
+			unshare --net --mount --pid --cgroup --kill-child --mount-proc \
+			"$here/lab.sh" "$work" "$tools" "$KUBERNETES" "${@:3}"
+	) &
+	wait $! || status=$?
+}
 
 LOGS=$(realpath -m "${LOGS:-bin/kubelet}")
-mkdir -p "$LOGS"
-rm -rf "$LOGS"/n[123]
-mkdir "$group"
-(
-	echo $BASHPID >"$group/cgroup.procs"
-	# The two signals end the lab even if SIGKILL has ended this script.
-	exec env -i LAB="$work/lab" LOGS="$LOGS" PATIENCE="${PATIENCE:-240}" NEEDS="$needs" \
-		PATH=/usr/sbin:/usr/bin:/sbin:/bin setpriv --pdeathsig KILL \
-		unshare --net --mount --pid --cgroup --kill-child --mount-proc \
-		"$here/lab.sh" "$work" "$tools" "$KUBERNETES" "${parts[@]}"
-) &
-wait $!
+mapfile -t on_cairn < <(grep -L '^# Needs:.*unmoved' "${parts[@]}")
+mapfile -t on_etcd < <(grep -l '^# Needs:.*unmoved' "${parts[@]}")
+status=0
+run_lab lab "$LOGS" "${on_cairn[@]}"
+run_lab unmoved "$LOGS/unmoved" "${on_etcd[@]}"
+[ $status = 0 ]

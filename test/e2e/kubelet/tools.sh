@@ -9,12 +9,14 @@ KUBERNETES=$(realpath "$KUBERNETES")
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/kubelet-1-$("$KUBERNETES/kubeadm" version -o short)
 
 # image FILE NAME ENTRYPOINT PROGRAM...: writes an image with one layer, as "docker save" does.
+# With files=DIR, it also has these files, and with user=N that user.
 image() {
 	local dir library applet
 	dir=$(mktemp -d -p "$work")
 	mkdir -p "$dir/root/bin"
 	mkdir -m 1777 "$dir/root/tmp"
 	cp -L "${@:4}" "$dir/root/bin"
+	[ -z "${files:-}" ] || cp -r "$files/." "$dir/root"
 	# The programs of Kubernetes need the loader, although ldd calls them static.
 	for library in $(ldd /bin/sh | grep -o '/[^ ]*/ld-[^ ]*') \
 		$(ldd "${@:4}" 2>/dev/null | grep -o '[[:space:]]/[^ ]*'); do
@@ -27,8 +29,9 @@ image() {
 	fi
 	tar -C "$dir/root" -cf "$dir/layer.tar" .
 	jq -n --arg layer "sha256:$(sha256sum "$dir/layer.tar" | cut -c -64)" --argjson entry "$3" \
+		--arg user "${user:-}" \
 		--arg arch "$(dpkg --print-architecture)" '{architecture: $arch, os: "linux",
-		config: {Env: ["PATH=/bin"], Entrypoint: $entry},
+		config: {Env: ["PATH=/bin"], Entrypoint: $entry, User: $user},
 		rootfs: {type: "layers", diff_ids: [$layer]}}' >"$dir/config.json"
 	jq -n --arg name "$2" '[{Config: "config.json", RepoTags: [$name], Layers: ["layer.tar"]}]' \
 		>"$dir/manifest.json"
@@ -78,6 +81,7 @@ add_packages() {
 	mkdir -p "$work"/packages/{bin,images}
 	cp "$dist"/cairn-*-image-"$arch".tar "$work/packages/images/cairn.tar"
 	cp "$dist"/cairn-chart-*.tgz "$work/packages/chart.tgz"
+	cp -r docs/guide "$work/packages"
 	tar -xzf "$dist"/cairn-*-linux-"$arch".tar.gz -C "$work/packages/bin" --strip-components 1 \
 		--wildcards --no-wildcards-match-slash '*/cairn'
 	config=$(tar -xOf "$work/packages/images/cairn.tar" manifest.json | jq -r '.[0].Config')
@@ -92,4 +96,18 @@ add_previous_release() {
 	git archive "${built%% *}:deploy" | tar -x -C "$tree"
 	version=$(sed -n 's/^appVersion: //p' "$tree/helm/cairn/Chart.yaml")
 	image "$work/packages/images/previous.tar" "registry.test/cairn:$version" null "${built#* }"
+}
+
+# add_etcds builds real etcds, as stand-ins for the images of Bitnami and of kubeadm.
+add_etcds() {
+	local minor busybox images=$work/packages/images
+	busybox=$(find "$tools/debian" -type f -name busybox -executable | head -n 1)
+	go build -C compat -o "$work/etcdctl" go.etcd.io/etcd/etcdctl/v3
+	for minor in 5 6; do
+		GOWORK=off go build -C "compat/cmd/etcd3$minor" -o "$work/etcd" .
+		files=$here/standin/image user=1001 image "$images/bitnami$minor.tar" \
+			"registry.test/bitnami/etcd:3.$minor" '["/opt/bitnami/scripts/etcd/run.sh"]' \
+			"$work"/{etcd,etcdctl} "$busybox"
+	done
+	image "$images/etcd.tar" "$(kubeadm_image etcd)" null "$work/etcd"
 }

@@ -3,17 +3,24 @@
 # shellcheck source=release.sh
 . "$(dirname "${BASH_SOURCE[0]}")/release.sh"
 written=$(mktemp) failed=$(mktemp) writing=$(mktemp)
+connect_timeout=30
+
+post() { curl -sS -m 30 --connect-timeout "$connect_timeout" --fail-with-body "$@"; }
+
+# log_in URL PASSWORD prints a token of root, or the error.
+log_in() {
+	post "$1/auth/authenticate" \
+		-d "{\"name\": \"root\", \"password\": \"$2\"}" 2>&1 | sed 's/.*"token":"\([^"]*\).*/\1/'
+}
 
 # write_on uses a new connection for each call, and no retry. So it notices each lost call.
 write_on() {
-	local i out login url
-	url=http://$(service)/v3 login="{\"name\": \"root\", \"password\": \"$(password)\"}"
+	local i out url secret token=
+	url=http://$(service)/v3 secret=$(password)
 	for ((i = 0; ; i++)); do
 		[ -e "$writing" ] || return 0
-		if out=$(curl -sS -m 30 --fail-with-body "$url/auth/authenticate" -d "$login" 2>&1) &&
-			[[ $out =~ \"token\":\"([^\"]+) ]] &&
-			out=$(curl -sS -m 30 --fail-with-body "$url/kv/put" \
-				-H "Authorization: ${BASH_REMATCH[1]}" \
+		if { [ -z "$secret" ] || { out=$(log_in "$url" "$secret") && token=$out; }; } &&
+			out=$(post "$url/kv/put" -H "Authorization: $token" \
 				-d "{\"key\": \"$(printf %s "w/$1/$i" | base64)\"}" 2>&1); then
 			echo "w/$1/$i" >>"$written"
 		else

@@ -7,23 +7,8 @@ use_namespace kubeadm
 
 has_voters() { same "$(store ctl member list | grep -c 'started, .*false$')" "$1" voters; }
 
-# join N: kubeadm adds a learner, and promotes it.
-join() {
-	local key token
-	key=$(on 1 kubeadm init phase upload-certs --upload-certs --config "$LAB/kubeadm.yaml" | tail -n 1)
-	token=$(on 1 kubeadm token create)
-	cat >"$LAB/join.yaml" <<END
-apiVersion: kubeadm.k8s.io/v1beta4
-kind: JoinConfiguration
-discovery:
-  bootstrapToken:
-    {apiServerEndpoint: "10.9.0.1:6443", token: $token, unsafeSkipCAVerification: true}
-controlPlane: {certificateKey: "$key"}
-patches: {directory: /etc/kubernetes/patches}
-nodeRegistration: {imagePullPolicy: Never}
-skipPhases: [preflight]
-END
-	on "$1" kubeadm join --config "$LAB/join.yaml"
+grow() {
+	join_machine "$1"
 	has_voters "$1"
 }
 
@@ -61,7 +46,7 @@ leave() {
 	kubectl create configmap after-the-reset
 }
 
-check "a second machine joins" join 2
-check "a third machine joins" join 3
+check "a second machine joins" grow 2
+check "a third machine joins" grow 3
 check "kubeadm upgrade apply replaces the image" upgrade
 check "kubeadm reset removes a member" leave

@@ -1,0 +1,9 @@
+etcd:
+  enabled: true
+  imitate: 8
+  image: {repository: bitnami/etcd, tag: "3.5"}
+  replicaCount: 3
+  auth: {rbac: {create: false}}
+  containerSecurityContext: {enabled: false}
+  service: {port: 2379}
+  extraEnvVars: [{name: ETCD_QUOTA_BACKEND_BYTES, value: "4294967296"}]
