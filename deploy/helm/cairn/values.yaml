@@ -160,7 +160,8 @@ initContainers: []
 sidecars: []
 extraVolumes: []
 # /tmp is the folder tmp of the data volume, unless you mount something else there. Each container
-# gets these mounts, but a job gets a volume claim only if several nodes can mount it.
+# gets these mounts, but a job gets none that needs a member's node: a claim for one node, or a hostPath
+# that must exist.
 extraVolumeMounts: []
 podAnnotations: {}
 podLabels: {}

@@ -33,8 +33,8 @@ root, job and command, and optionally env, memberEnv, mounts, volumes, serviceAc
 {{- $taken := list -}}
 {{- range $mounts }}{{ $taken = concat $taken (list .name (clean .mountPath)) }}{{ end -}}
 {{- range $volume := tpl (toYaml ($.Values.extraVolumes | default list)) $ | fromYamlArray -}}
-{{- /* A job on another node would wait for ever for a claim that a member holds. */ -}}
-{{- $shared := true -}}
+{{- /* A job on another node would wait for ever for a claim that a member holds, or for a path of its node. */ -}}
+{{- $shared := regexMatch "^$|OrCreate$" (dig "hostPath" "type" "" $volume | default "") -}}
 {{- with $volume.persistentVolumeClaim -}}
 {{- $shared = lookup "v1" "PersistentVolumeClaim" $.Release.Namespace .claimName | default dict | dig "spec" "accessModes" list | toJson | contains "Many" -}}
 {{- end -}}

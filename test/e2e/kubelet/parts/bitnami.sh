@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A release of Bitnami's chart 12 with etcd 3.6 moves to cairn, under a ResourceQuota.
 # Needs: dns etcd alone
+# shellcheck disable=SC2154 # release.sh sets $chart
 # shellcheck source=../moving.sh
 . "$(dirname "$0")/../moving.sh"
 right=("$chart" --reset-then-reuse-values --set "nameOverride=etcd,image.registry=registry.test")

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # A parent chart replaces Bitnami's chart 8 with etcd 3.5, whose pods remove their members at the end.
 # Needs: dns etcd alone
+# shellcheck disable=SC2154 # release.sh sets $chart
 # shellcheck source=../moving.sh
 . "$(dirname "$0")/../moving.sh"
-cd "$(mktemp -d)"
+cd "$(mktemp -d)" || exit
 for parent in old unnamed PARENT; do
 	cp -r "$standin/parent" $parent
 	mkdir $parent/charts
