@@ -95,7 +95,7 @@ func undoObjectFromBackup(ctx context.Context, a *site) (report.Sample, error) {
 		return nil, err
 	}
 	defer cs.close()
-	from, to := under("/registry/configmaps/")
+	from, to := under("/registry/configmaps")
 	r, err := pb.NewKVClient(cs[0]).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to, Limit: 1})
 	if err == nil && (r.Count != 1 || !bytes.Equal(r.Kvs[0].Value, storedObject(1).Value)) {
 		err = fmt.Errorf("measure: the undo has written %d objects, or the wrong one", r.Count)
