@@ -141,3 +141,46 @@ func TestAFullCairnRefusesOnlyItsOwnClients(t *testing.T) {
 	require.NoError(t, put(0))
 	x.hasNoAlarm()
 }
+
+// awaitQuarantine starts cairn in the place of an etcd that falsify has stopped.
+func (x *mix) awaitQuarantine(who int) {
+	x.t.Helper()
+	x.members[who].Program = cairnProgram
+	check(x.t, x.members[who].Spawn())
+	require.True(x.t, logged(x.members[who], "this member serves no clients"))
+}
+
+// The etcd that is left lacks entries, so it cannot get the vote of the cairn.
+func TestAQuarantinedCairnPassesItsLogOn(t *testing.T) {
+	t.Parallel()
+	x := start(t, etcdProgram, etcdProgram, etcdProgram)
+	x.lead(0)
+	x.falsify(2)
+	x.awaitQuarantine(2)
+	check(t, x.members[1].Stop())
+	for range 300 { // more than the cairn keeps in memory
+		_, err := pb.NewKVClient(x.conns[0]).Put(x.ctx(), &pb.PutRequest{Key: []byte("k")})
+		check(t, err)
+	}
+	check(t, x.members[0].Kill())
+	check(t, x.members[1].Start(x.ctx()))
+	x.reconnect(1)
+	x.await("the right value", func() bool {
+		r, err := pb.NewKVClient(x.conns[1]).Range(x.ctx(),
+			&pb.RangeRequest{Key: []byte("falsified")})
+		return err == nil && string(r.Kvs[0].Value) == "the right value"
+	})
+}
+
+func TestTheCommandsNameAQuarantineAlsoWithUsers(t *testing.T) {
+	t.Parallel()
+	x := begin(t, nil, allEntries, etcdProgram, etcdProgram, etcdProgram)
+	x.lead(0)
+	x.falsify(2)
+	for _, step := range []string{"user add root:pw", "user grant-role root root", "auth enable"} {
+		run(t, strings.Fields("ctl --endpoints "+x.members[0].Addr+" "+step)...)
+	}
+	x.awaitQuarantine(2)
+	require.Contains(t, x.fails("doctor --user root:pw", x.members...), "cairn member remove")
+	require.Contains(t, x.fails("migrate cluster --user root:pw", x.members...), "Do not go on")
+}

@@ -83,6 +83,7 @@ func (r *Replica) judgeHealth(now time.Duration) {
 		AppliedTerm: r.appliedTerm, Applied: r.view.Applied, Reports: j.reports,
 		Voters: r.members.voters,
 	})
+	r.node.SetQuarantined(quarantined && r.failure() == nil)
 	if v.MustNotLead != old.MustNotLead && !sabotage.On(r.cfg.Sabotage.StalledLeaders) {
 		r.node.SetStalled(v.MustNotLead)
 		r.queued = true

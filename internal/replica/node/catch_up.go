@@ -112,7 +112,8 @@ func (n *Node) fellBehind(id uint64) {
 	c := n.catchUpOf(id)
 	if c == nil {
 		c = &catchUp{id: id, term: n.Term()}
-		if n.catchUps = append(n.catchUps, c); !n.preferEntries {
+		n.catchUps = append(n.catchUps, c)
+		if !n.preferEntries && !n.quarantined {
 			n.askForSnapshot(c)
 			return
 		}
@@ -191,6 +192,10 @@ func (n *Node) LogWasRead(q *LogRead) {
 }
 
 func (n *Node) askForSnapshot(c *catchUp) {
+	if n.quarantined {
+		n.beginStep(c, awaitAnswer) // tickCatchUps tries again
+		return
+	}
 	n.beginStep(c, sendSnapshot)
 	m := n.message(raftpb.MsgSnap, c.id, c.term)
 	m.Snapshot, _ = storage{n.log, n}.Snapshot() // it has worked for raft

@@ -61,7 +61,8 @@ func (n *Node) checkQuorumContact() {
 	}
 	n.noteSteady()
 	// A member may be elected after its log has stalled, by votes that it requested before.
-	if n.stalled || !n.quorumContact.quorum(uint64(n.cfg.ID), n.conf, n.now-n.electionTimeout()) {
+	if n.mustNotLead() ||
+		!n.quorumContact.quorum(uint64(n.cfg.ID), n.conf, n.now-n.electionTimeout()) {
 		n.GiveUp()
 	}
 }

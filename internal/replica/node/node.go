@@ -133,7 +133,9 @@ type Node struct {
 
 	halted  bool // see SetHalted
 	stalled bool // the disk fails to write the log in time
-	sends   []*raftpb.Message
+	// quarantined makes an exception from stalled: see quarantine.go.
+	quarantined bool
+	sends       []*raftpb.Message
 }
 
 // New makes a node from the recovered state. A sole voter campaigns at once, because it needs no
@@ -216,7 +218,7 @@ func (n *Node) Tick(now time.Duration) {
 		n.tickContact()
 	}
 	for n.nextTick <= now {
-		if !n.stalled && !n.awaitsVotes() || n.sole() {
+		if !n.mustNotLead() && !n.awaitsVotes() || n.sole() {
 			n.raw.Tick()
 		}
 		n.nextTick += n.cfg.Tick
@@ -257,6 +259,9 @@ func (n *Node) Propose(cmds [][]byte) error { return n.ProposeNumbered(cmds, 0) 
 // ProposeNumbered is Propose with a number, which must be higher than all earlier ones; 0 stands
 // for none. The leader drops the proposal if it has accepted one with a higher number.
 func (n *Node) ProposeNumbered(cmds [][]byte, number uint64) error {
+	if n.passesLogOn() {
+		return raft.ErrProposalDropped
+	}
 	entries := make([]*raftpb.Entry, len(cmds))
 	arena := make([]raftpb.Entry, len(cmds))
 	for i, c := range cmds {
@@ -353,6 +358,9 @@ func (n *Node) receiveProposal(m *raftpb.Message) error {
 	if s := n.raw.BasicStatus(); m.GetLogTerm() != 0 && (m.GetLogTerm() != s.GetTerm() ||
 		s.RaftState != raft.StateLeader) {
 		return nil
+	}
+	if n.passesLogOn() {
+		return raft.ErrProposalDropped
 	}
 	if changesMembers(m) {
 		if !n.canChangeMembers() {

@@ -70,6 +70,7 @@ func (n *Node) Drain(now time.Duration, out *Output) {
 	clear(out.Send) // a message keeps all entries that raft had in memory with it
 	*out = Output{Send: out.Send[:0], Reads: out.Reads[:0], Notices: out.Notices[:0]}
 	n.skipEarlyTerms()
+	n.endPassingOn()
 	n.beginReads(now)
 	if n.raw.HasReady() {
 		n.take(now, n.raw.Ready(), out)

@@ -1,0 +1,62 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3"
+
+	"github.com/cairn-kv/cairn/internal/state/cluster"
+)
+
+func (m *member) quarantine() {
+	m.node.SetQuarantined(true)
+	m.node.SetStalled(true)
+}
+
+func TestAQuarantinedMemberLeadsUntilAQuorumHasItsLog(t *testing.T) {
+	c := newLagging(t, false)
+	odd := c.m[2]
+	odd.quarantine()
+	c.cut[1], c.cut[3] = true, false
+	for range 100 {
+		c.run(tick)
+		c.settle()
+		require.False(t, odd.node.Status().IsLeader && odd.last > c.lead.last,
+			"it has applied an entry of its term")
+	}
+	require.True(t, c.behind.node.Status().IsLeader)
+	require.Len(t, c.behind.applied, 100)
+	require.Empty(t, odd.snapshots)
+}
+
+func TestAQuarantinedLeaderSendsNoSnapshotAndAcceptsNoProposal(t *testing.T) {
+	c := newLagging(t, false)
+	odd := c.m[2]
+	odd.quarantine()
+	odd.entries = odd.entries[50:]
+	c.cut[1], c.cut[3] = true, false
+	c.run(10 * time.Second)
+	require.True(t, odd.node.Status().IsLeader)
+	require.Empty(t, odd.snapshots)
+	require.ErrorIs(t, odd.node.Propose(cmds("own")), raft.ErrProposalDropped)
+	require.ErrorIs(t, odd.node.Receive(c.behind.node.proposal(odd.entries[:1])),
+		raft.ErrProposalDropped)
+	c.cut[1] = false
+	c.run(5 * time.Second)
+	require.Same(t, c.lead, c.leader())
+}
+
+func TestAQuarantinedMemberLetsTheOthersStandFirst(t *testing.T) {
+	for range 20 { // raft chooses its timeouts at random
+		c := newTrio(t)
+		require.NoError(t, c.m[1].node.raw.Campaign())
+		c.run(time.Second)
+		c.m[2].quarantine()
+		c.cut[1] = true
+		c.run(10 * time.Second)
+		require.True(t, c.m[3].node.Status().IsLeader)
+		require.NotContains(t, c.m[2].leaders, cluster.ID(2))
+	}
+}
