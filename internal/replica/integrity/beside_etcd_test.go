@@ -11,6 +11,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/replica/poll"
 	"github.com/cairn-kv/cairn/internal/replica/roster"
 	"github.com/cairn-kv/cairn/internal/state/machine"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 const down = 0 // in the place of a hash
@@ -89,4 +90,34 @@ func TestAFollowerBesideEtcdComparesItsCompactions(t *testing.T) {
 		require.Equal(t, 3, respond(c, time.Hour, [3]uint32{present, 7, 7}))
 		require.Equal(t, differs, c.Differs(), "the present data decide")
 	}
+}
+
+func TestOneCompactionCausesOneQuarantine(t *testing.T) {
+	c, _ := besideEtcd(t, Config{CompareEvery: time.Minute})
+	c.Compacted(machine.KVHash{Hash: 8, Rev: 5})
+	c.CompareRegularly(time.Hour, false)
+	respond(c, time.Hour, [3]uint32{8, 7, down})
+	require.True(t, c.Differs())
+	c.CompareAtStart(time.Hour)
+	respond(c, time.Hour, [3]uint32{7, 7, down})
+	c.CompareRegularly(2*time.Hour, false)
+	respond(c, 2*time.Hour, [3]uint32{8, 7, down})
+	require.False(t, c.Differs(), "the present data have decided")
+}
+
+func TestAQuarantineOutlastsTheLastEtcdUntilThereIsAnAlarm(t *testing.T) {
+	c, me := besideEtcd(t, Config{})
+	c.CompareAtStart(0)
+	respond(c, 0, [3]uint32{8, 7, 7})
+	me.Peers = []roster.Peer{{ID: 2, Cairn: true, Level: wire.Level2},
+		{ID: 3, Cairn: true, Level: wire.Level2}}
+	c.CompareAtStart(time.Hour)
+	require.Equal(t, 2, respond(c, time.Hour, [3]uint32{8, 7, down}), "the digests")
+	require.True(t, c.Differs(), "a tie raises no alarm")
+	alarms := 0
+	c.Propose = func(uint64, *pb.AlarmRequest) { alarms++ }
+	c.CompareAtStart(2 * time.Hour)
+	respond(c, 2*time.Hour, [3]uint32{8, 7, 7})
+	require.Equal(t, 1, alarms)
+	require.False(t, c.Differs())
 }

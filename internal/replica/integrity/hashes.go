@@ -128,7 +128,7 @@ func (c *Checker) compareCompactions(now time.Duration) {
 		c.comparing = false
 		v := c.judge(own, all)
 		c.accuse(v, own)
-		if v.complete {
+		if v.complete || c.differs { // or else each round would begin a new quarantine
 			c.comparedTo = own.Rev
 		}
 	})
@@ -167,7 +167,7 @@ func (c *Checker) CompareAtStart(now time.Duration) {
 // concludeStart acts on the verdict of CompareAtStart, and decides whether to compare again.
 func (c *Checker) concludeStart(own poll.Reply, v verdict) {
 	me, found := c.Self(), len(v.suspects()) > 0
-	if c.confirms(own, v) || found && !me.SparesEtcd() { // the alarm takes over
+	if c.confirms(own, v) || found && !v.undecided && !me.SparesEtcd() { // the alarm takes over
 		c.differs = false
 	}
 	c.accuse(v, own.Hash)
