@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cairn-kv/cairn/client"
@@ -91,7 +92,7 @@ func (m *migration) run() error {
 		return m.prove(old)
 	}
 	if len(old) < len(visits) { // an earlier run may have ended before its comparison
-		if err := m.sameData(m.look); err != nil {
+		if err := m.sameData(m.compareAll); err != nil {
 			return err
 		}
 	}
@@ -281,8 +282,12 @@ func (m *migration) switchOver(which, all []doctor.Visit, title string) error {
 	if err := m.awaitLinks(m.look); err != nil {
 		return err
 	}
-	if err := m.sameData(m.look); err != nil {
+	if err := m.sameData(m.compareAll); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(all, func(v doctor.Visit) bool { return v.Report.Learner }) {
+		m.say("Done. All voters have the same data. A learner tells no hash.\n")
+		return nil
 	}
 	m.say("Done. All members have the same data.\n")
 	return nil
@@ -350,9 +355,9 @@ const doNotGoOn = "Do not go on with the other members: run `cairn doctor`"
 var errWrongData = errors.New("has damaged data, or other data than the rest")
 
 // sameData returns an error if the data of the members differ.
-func (m *migration) sameData(look func() []doctor.Visit) error {
+func (m *migration) sameData(compare func() error) error {
 	for tries, began := 1, time.Now(); ; tries++ {
-		err := m.compare(look())
+		err := compare()
 		late := time.Since(began) > comparesWithin
 		switch {
 		case err == nil:
@@ -368,7 +373,26 @@ func (m *migration) sameData(look func() []doctor.Visit) error {
 	}
 }
 
-// compare compares the hashes of all members at a revision that all have.
+func (m *migration) compareAll() error { return m.compare(m.look()) }
+
+// compareNewcomer fails as long as compare would leave the new member out.
+func (m *migration) compareNewcomer(cfg *client.Config, added uint64) error {
+	visits, id := m.findNewcomers(cfg, ""), strconv.FormatUint(added, 16)
+	for _, v := range visits {
+		if v.Report == nil {
+			continue
+		}
+		serves := slices.ContainsFunc(v.Report.Members, func(o doctor.Member) bool {
+			return o.ID == id && o.Name != ""
+		})
+		if !serves || v.Report.Member == id && v.Report.Learner {
+			return fmt.Errorf("%s does not know member %s as a running voter", v.Endpoint, id)
+		}
+	}
+	return m.compare(visits)
+}
+
+// compare compares the hashes of all voters at a revision that all have.
 func (m *migration) compare(visits []doctor.Visit) error {
 	var eps []string
 	rev := int64(0)
@@ -393,13 +417,31 @@ func (m *migration) compare(visits []doctor.Visit) error {
 		}
 		eps = append(eps, v.Endpoint)
 	}
+	err := m.compareAt(eps, rev)
+	if errors.Is(err, errNotComparable) || errors.Is(err, rpctypes.ErrCompacted) {
+		// For the revision of a compaction, a member that has run since then tells the hash from
+		// before it. Without writes, no later try would have another revision.
+		return m.compareAt(eps, 0)
+	}
+	return err
+}
+
+var errNotComparable = errors.New("are not at the same revision and compaction")
+
+// compareAt compares the hashes at a revision. 0 stands for the present one.
+func (m *migration) compareAt(eps []string, rev int64) error {
 	hashes, err := m.hashes(eps, rev)
 	if err != nil {
 		return err
 	}
 	for i, h := range hashes {
-		if h.Hash != hashes[0].Hash || h.CompactRevision != hashes[0].CompactRevision {
-			return fmt.Errorf("%s and %s have different data at revision %d", eps[0], eps[i], rev)
+		first, at := hashes[0], cmp.Or(rev, h.Header.GetRevision())
+		switch {
+		case h.CompactRevision != first.CompactRevision,
+			at != cmp.Or(rev, first.Header.GetRevision()):
+			return fmt.Errorf("%s and %s %w", eps[0], eps[i], errNotComparable)
+		case h.Hash != first.Hash:
+			return fmt.Errorf("%s and %s have different data at revision %d", eps[0], eps[i], at)
 		}
 	}
 	return nil
@@ -446,7 +488,12 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 		}
 		m.say("%s takes the place of %s. Start it with an empty data directory and these variables:",
 			name, old[i].Report.Name)
-		if err := m.app.ReplaceMember(m.cmd, m.cfg, id, name, urls); err != nil {
+		// The old member may be the last one that can show a difference.
+		verify := func(added uint64) error {
+			return m.sameData(func() error { return m.compareNewcomer(&remaining, added) })
+		}
+		err = m.app.ReplaceMember(m.cmd, m.cfg, id, name, urls, verify)
+		if err != nil {
 			return err
 		}
 		m.say("Stop the etcd of %s. It has left the cluster.\n", old[i].Report.Name)
@@ -455,9 +502,6 @@ func (m *migration) replaceAll(old []doctor.Visit) error {
 		})
 		look := func() []doctor.Visit { return m.findNewcomers(&remaining, old[i].Report.Member) }
 		if err := m.awaitLinks(look); err != nil {
-			return err
-		}
-		if err := m.sameData(look); err != nil {
 			return err
 		}
 	}

@@ -70,8 +70,8 @@ func (m *migration) findNewcomers(cfg *client.Config, removed string) []doctor.V
 	newcomers := doctor.NextClientURLs(append(slices.Clone(visits), left))
 	for _, v := range m.app.visitAll(ctx, cfg, newcomers) {
 		if v.Report == nil {
-			m.say("Warning: cannot check the connections of the member at %s: %s. Run `cairn "+
-				"doctor` there before you go on.", v.Endpoint, doctor.Reason(v.Err))
+			m.say("Warning: cannot check the connections and data of the member at %s: %s. Run "+
+				"`cairn doctor` there before you go on.", v.Endpoint, doctor.Reason(v.Err))
 			continue
 		}
 		cfg.Endpoints = append(cfg.Endpoints, v.Endpoint)

@@ -77,6 +77,8 @@ type replacement struct {
 	old  uint64
 	name string
 	urls string
+	// verify, if set, has to accept the new voter before the old member is removed.
+	verify func(added uint64) error
 }
 
 // run replaces the member. etcd tells that the new one runs etcd.
@@ -131,6 +133,12 @@ func (r *replacement) run(old string, wait time.Duration, etcd bool) error {
 	}
 	if err := r.await(added.Member.ID, wait); err != nil {
 		return err
+	}
+	if r.verify != nil {
+		err = r.verify(added.Member.ID)
+		if err != nil {
+			return err
+		}
 	}
 	if gone {
 		return nil

@@ -96,14 +96,17 @@ func (s *Session) SaveSnapshot(
 	return s.app.saveSnapshot(ctx, cfg, path)
 }
 
-// ReplaceMember does the work of "member replace".
+// ReplaceMember does the work of "member replace". If verify rejects the new voter, the old member
+// stays.
 func (s *Session) ReplaceMember(
 	cmd *cobra.Command, cfg *client.Config, old uint64, name, peerURLs string,
+	verify func(added uint64) error,
 ) error {
 	out, err := s.app.newOutput(simple)
 	if err != nil {
 		return err
 	}
-	r := replacement{app: s.app, cmd: cmd, cfg: cfg, out: out, old: old, name: name, urls: peerURLs}
+	r := replacement{app: s.app, cmd: cmd, cfg: cfg, out: out, old: old, name: name, urls: peerURLs,
+		verify: verify}
 	return r.run(strconv.FormatUint(r.old, 16), 0, false)
 }
