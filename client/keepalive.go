@@ -132,13 +132,16 @@ func (l *lessor) run() {
 		_, round := l.c.tokenRound()
 		began := time.Now()
 		err := l.serveStream()
-		if time.Since(began) >= keepAliveReopen {
+		wasOpen := time.Since(began) >= keepAliveReopen
+		if wasOpen {
 			waited = 0
 		}
 		switch {
 		case isMessage(err, rpctypes.ErrGRPCNoLeader):
 			// The first attempts after a break may meet an election. They end no listener.
-			if waited == 0 || waited >= keepAliveReopen {
+			// Neither does the very first one, if another endpoint may have a leader.
+			onlyEndpoint := l.c == nil || l.c.endpointCount() <= 1
+			if wasOpen || waited == 0 && onlyEndpoint || waited >= keepAliveReopen {
 				l.dropLeaderless()
 			}
 		case l.c != nil && l.c.tokens.refused(err):

@@ -24,9 +24,10 @@ type watchConn struct {
 	asking sync.WaitGroup
 
 	// owned by run
-	open   bool
-	doubts []doubt
-	asked  []doubt // those for which a read is under way
+	open      bool
+	responded bool
+	doubts    []doubt
+	asked     []doubt // those for which a read is under way
 }
 
 // watchEvent is what a connection reports: opened (no other field set), a

@@ -16,6 +16,8 @@ const (
 	watchFirstBackoff = 2 * time.Millisecond
 	watchMaxBackoff   = 100 * time.Millisecond
 	firstWatchID      = 1 << 32 // no server counts so far by itself
+	// leaderSearch is how long a new stream tries other endpoints after "no leader".
+	leaderSearch = 250 * time.Millisecond
 )
 
 // watchStream is the watches that share one gRPC stream. Its goroutine (run)
@@ -58,6 +60,8 @@ type watchStream struct {
 	backoff  time.Duration
 	renew    bool // fetch a token before connecting
 	used     bool // had a watch at least once
+	// leaderless is when a new stream first got "no leader", since the last response.
+	leaderless time.Time
 }
 
 // creation is a watch that the server was asked to create.
@@ -210,6 +214,7 @@ func (ws *watchStream) handle(ev watchEvent) {
 		ws.broken(ev.err)
 	case ev.resp != nil:
 		ws.backoff, ws.renew = 0, false
+		ws.conn.responded, ws.leaderless = true, time.Time{}
 		ws.receive(ev.resp)
 	case ev.now != nil:
 		ws.answered(ev.now)
@@ -350,14 +355,25 @@ func (ws *watchStream) reset() {
 	clear(ws.dropped)
 }
 
+// searchesLeader reports whether to try another endpoint. A member without a leader cannot know
+// whether the client has one.
+func (ws *watchStream) searchesLeader() bool {
+	if ws.leaderless.IsZero() {
+		ws.leaderless = time.Now()
+	}
+	return ws.w.c.endpointCount() > 1 && time.Since(ws.leaderless) < leaderSearch
+}
+
 // broken handles a failed connection: it resumes the watches, or ends all of them.
 func (ws *watchStream) broken(err error) {
+	refused := !ws.conn.responded
 	ws.reset()
 	switch {
 	case ws.ctx.Err() != nil:
 		return
 	case ws.w.c.tokens.refused(err) && !ws.renew:
 		ws.renew = true
+	case refused && isMessage(err, rpctypes.ErrGRPCNoLeader) && ws.searchesLeader():
 	case isMessage(err, rpctypes.ErrGRPCNoLeader) || isHalt(ws.ctx, err):
 		for s := range ws.subs {
 			ws.finish(s, WatchResponse{Canceled: true, closeErr: apiError(err)})

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -34,6 +35,8 @@ const maxUnanswered = 2048
 type renewal struct {
 	id     int64
 	answer chan renewed // has space for the answer
+	// retries is how many more members it tries after "no leader".
+	retries int
 }
 
 type renewed struct {
@@ -48,6 +51,7 @@ func (l *leases) serve(ctx context.Context, st grpc.ServerStream) error {
 	defer l.leave(shared)
 	waiting := make(chan *renewal, maxRenewals)
 	failed := make(chan error, 1)
+	others := len(l.p.client.Load().Endpoints()) - 1
 	go func() {
 		defer close(waiting)
 		for {
@@ -60,7 +64,7 @@ func (l *leases) serve(ctx context.Context, st grpc.ServerStream) error {
 				failed <- err
 				return
 			}
-			r := &renewal{id: req.ID, answer: make(chan renewed, 1)}
+			r := &renewal{id: req.ID, answer: make(chan renewed, 1), retries: others}
 			select {
 			case waiting <- r:
 				shared.send(ctx, r)
@@ -213,8 +217,12 @@ func (r *renewalStream) fail(err error) {
 		err = status.Error(codes.Unavailable, "the member has ended the stream")
 	}
 	for i, n := range all {
-		if r.ctx.Err() != nil ||
-			!wire.IsRefusal(err) && (i == 0 || status.Code(err) == codes.Unavailable) {
+		elsewhere := wire.IsRefusal(err)
+		if n.retries > 0 && errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+			n.retries--
+			elsewhere = true
+		}
+		if r.ctx.Err() != nil || !elsewhere && (i == 0 || status.Code(err) == codes.Unavailable) {
 			r.answer(n, renewed{err: err})
 		} else {
 			r.sendLocked(n)
