@@ -121,3 +121,28 @@ func TestAQuarantineOutlastsTheLastEtcdUntilThereIsAnAlarm(t *testing.T) {
 	require.Equal(t, 1, alarms)
 	require.False(t, c.Differs())
 }
+
+func TestAnotherDatabaseEndsAQuarantine(t *testing.T) {
+	c, _ := besideEtcd(t, Config{})
+	c.CompareAtStart(0)
+	respond(c, 0, [3]uint32{8, 7, 7})
+	require.True(t, c.Differs())
+	c.Replaced()
+	require.False(t, c.Differs())
+}
+
+func TestAGuestComparesOnlyAtItsStart(t *testing.T) {
+	c, me := besideEtcd(t, Config{CheckEvery: time.Minute})
+	me.View = withLearner(t, 1, true)
+	c.CompareRegularly(time.Hour, false)
+	require.Empty(t, c.Polls.Unsent(nil))
+}
+
+func TestTheEtcdDecidesATieOfDigests(t *testing.T) {
+	c, me := besideEtcd(t, Config{})
+	me.Peers[1].Level = wire.Level2
+	c.CompareAtStart(0)
+	require.Equal(t, 1, respond(c, 0, [3]uint32{8, 7, 7}), "the digests")
+	require.Equal(t, 3, respond(c, 0, [3]uint32{8, 7, 7}), "the keys")
+	require.True(t, c.Differs())
+}

@@ -1,0 +1,26 @@
+package doctor
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/wire"
+)
+
+func TestAQuarantinedMemberIsRemovedOnlyWhileAllRun(t *testing.T) {
+	for running, want := range map[int][]string{
+		3: {"cairn member remove 1 --endpoints http://b"},
+		2: nil,
+	} {
+		visits := healthy()[:running]
+		odd := visits[0].Report
+		odd.Damaged, odd.Health = true, &Health{Cause: wire.CauseCorrupt.String()}
+		found := slices.DeleteFunc(Judge(visits, now), func(f Finding) bool {
+			return f.Code != "quarantined"
+		})
+		require.Len(t, found, 1)
+		require.Equal(t, want, found[0].Commands)
+	}
+}
