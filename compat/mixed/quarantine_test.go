@@ -157,11 +157,15 @@ func TestAQuarantinedCairnPassesItsLogOn(t *testing.T) {
 	x.lead(0)
 	x.falsify(2)
 	x.awaitQuarantine(2)
-	check(t, x.members[1].Stop())
-	for range 300 { // more than the cairn keeps in memory
-		_, err := pb.NewKVClient(x.conns[0]).Put(x.ctx(), &pb.PutRequest{Key: []byte("k")})
-		check(t, err)
+	put := func(to, times int) {
+		for range times {
+			_, err := pb.NewKVClient(x.conns[to]).Put(x.ctx(), &pb.PutRequest{Key: []byte("k")})
+			check(t, err)
+		}
 	}
+	put(1, 5) // the log of the cairn begins at the take-over
+	check(t, x.members[1].Stop())
+	put(0, 300) // more than the cairn keeps in memory
 	check(t, x.members[0].Kill())
 	check(t, x.members[1].Start(x.ctx()))
 	x.reconnect(1)
