@@ -115,6 +115,7 @@ func dump(ctx context.Context, c *client.Client, o *past.OldKeys) error {
 	if out.keys == 0 && o.Backup != nil {
 		o.NoteNearest(ctx)
 	}
+	o.WarnOfOtherPrefixes(a, out.keys > 0)
 	if o.Prefix == "" {
 		a.Note("A dump has no keys of the v2 API. `cairn backup` saves them, too.")
 	}

@@ -336,6 +336,7 @@ func (h *history) finish() error {
 			h.adviseBackup()
 		}
 	}
+	h.WarnOfOtherPrefixes(h.App, h.printed != nil)
 	if h.omitted > 0 {
 		filter := "--deleted"
 		if h.deletesOnly {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/cairn-kv/cairn/client"
+	"github.com/cairn-kv/cairn/internal/cli/command"
 	"github.com/cairn-kv/cairn/internal/cli/etcdctl"
 	"github.com/cairn-kv/cairn/internal/cli/layout"
 	"github.com/cairn-kv/cairn/internal/undo"
@@ -87,6 +88,22 @@ func (s *Selection) Root() kube.Root {
 		return kube.DefaultRoot
 	}
 	return kube.Root(s.Prefix)
+}
+
+// WarnOfOtherPrefixes is for a command that has read namespaces below only one prefix.
+func (s *Selection) WarnOfOtherPrefixes(a *command.App, foundKeys bool) {
+	const onlyPart = "Warning: OpenShift keeps a namespace below two prefixes. For its other " +
+		"objects, run the command again with the prefix %s"
+	switch {
+	case s.Root() == kube.OpenShiftRoot:
+		a.Note(onlyPart, kube.OpenShiftKinds)
+	case s.Root() == kube.OpenShiftKinds:
+		a.Note(onlyPart, kube.OpenShiftRoot)
+	case s.AnyRoot && !foundKeys:
+		a.Note("The command has read only %s. If the API server has another prefix, give that as "+
+			"the argument. OpenShift has two: %s and %s.", s.Prefix, kube.OpenShiftRoot,
+			kube.OpenShiftKinds)
+	}
 }
 
 // has reports whether a key of the prefix is selected. Patterns do not leave out the namespace

@@ -120,3 +120,21 @@ func TestDeletionsWithoutTimesAreOfferedApart(t *testing.T) {
 	m.OK(undoIn(t, guess) + " --yes")
 	require.Len(t, m.All(), 2)
 }
+
+func TestANamespaceOfOpenShiftHasASecondPrefix(t *testing.T) {
+	m := clitest.Start(t, commands)
+	m.Put(0, "/kubernetes.io/configmaps/shop/a", "", "/openshift.io/routes/shop/a", "",
+		"/registry/configmaps/pay/a", "")
+	for _, source := range []string{"", " --backup " + saveBackup(m)} {
+		for command, found := range map[string]string{"dump": "Dumped 1 key", "history": "put /"} {
+			line := command + source + " --namespace "
+			require.Contains(t, m.OK(line+"shop"), "/kubernetes.io/ and /openshift.io/")
+			require.NotContains(t, m.OK(line+"pay"), "openshift.io")
+			for given, other := range map[string]string{"/kubernetes.io": "/openshift.io/",
+				"/openshift.io": "/kubernetes.io/"} {
+				require.Contains(t, m.OK(line+"shop "+given), "again with the prefix "+other)
+				require.Contains(t, m.OK(line+"shop "+other), found)
+			}
+		}
+	}
+}
