@@ -48,7 +48,7 @@ func (s *subject) loadObjects(ctx context.Context, n int) error {
 	if err != nil {
 		return err
 	}
-	defer cs.close()
+	defer func() { _ = cs.close() }()
 	var next atomic.Int64
 	return each(loaders, func(int) error {
 		for {
@@ -94,7 +94,7 @@ func undoObjectFromBackup(ctx context.Context, a *site) (report.Sample, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer cs.close()
+	defer func() { _ = cs.close() }()
 	from, to := under("/registry/configmaps")
 	r, err := pb.NewKVClient(cs[0]).Range(ctx, &pb.RangeRequest{Key: from, RangeEnd: to, Limit: 1})
 	if err == nil && (r.Count != 1 || !bytes.Equal(r.Kvs[0].Value, storedObject(1).Value)) {

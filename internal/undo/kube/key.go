@@ -16,10 +16,10 @@ const DefaultRoot Root = "/registry/"
 
 // OpenShiftRoot is that of OpenShift, whose own kinds are below a second prefix. The folder of such
 // a kind begins with that prefix, so one Root covers both.
-const (
-	OpenShiftRoot  Root = "/kubernetes.io/"
-	OpenShiftKinds      = "/openshift.io/"
-)
+const OpenShiftRoot Root = "/kubernetes.io/"
+
+// OpenShiftKinds is the second prefix of OpenShiftRoot.
+const OpenShiftKinds = "/openshift.io/"
 
 // Span returns a prefix of all keys of a root.
 func (r Root) Span() string {
