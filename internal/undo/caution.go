@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cairn-kv/cairn/internal/undo/bulk"
+	"github.com/cairn-kv/cairn/internal/undo/checks"
 	"github.com/cairn-kv/cairn/internal/undo/kube"
 )
 
@@ -14,17 +16,83 @@ type Caution struct {
 	Top  kube.Key // a namespace, a CRD or an owner
 	// NeedsPause is set if running controllers may delete the restored objects again.
 	NeedsPause bool
+	// HiddenOwners is set if Top is not in the plan, but has encrypted objects of the plan.
+	HiddenOwners bool
 }
 
 // Caution returns that of the plan, if it has one.
 func (p *Plan) Caution() (c Caution, found bool) {
 	for _, root := range slices.Sorted(maps.Keys(p.reviews)) {
-		top := p.reviews[root].top
+		r := p.reviews[root]
+		top, hidden := r.top, r.hiddenIn != "" && !r.top.HoldsObjects()
+		if hidden { // the undo of an owner would not find the encrypted objects
+			top = kube.Key{Folder: kube.Namespaces, Name: r.hiddenIn}
+		}
 		if top.Folder != "" && !c.Top.IsNamespace() {
-			c, found = Caution{root, top, top.IsNamespace() || p.NeedsPause()}, true
+			c, found = Caution{root, top, top.IsNamespace() || p.NeedsPause(), hidden}, true
 		}
 	}
 	return c, found
+}
+
+// NeedsPause reports whether running controllers may delete a written object again.
+func (p *Plan) NeedsPause() bool {
+	for _, r := range p.reviews {
+		if r.needsPause || r.hiddenIn != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// checkControllers notes what running controllers would do after a write.
+func (r *Review) checkControllers(k kube.Key, w bulk.Write) {
+	for _, owner := range r.planned[k].Owners { // the collector remembers the deleted ones
+		for _, o := range r.names[owner.Name] {
+			v := r.planned[o]
+			if v.UID == owner.UID || v.Form.Encrypted() && o != k {
+				r.needsPause = true
+				r.offerTop(o)
+			}
+		}
+	}
+	if !k.HoldsObjects() || w.Delete {
+		return
+	}
+	r.offerTop(k)
+	if k.IsNamespace() && (r.Live(k).Deleting || r.Live(k).Form.Encrypted()) {
+		r.needsPause = true // its controller may be deleting its objects
+	}
+}
+
+// namespaceWithHiddenOwners returns the first namespace in which a plan writes an encrypted object,
+// and revives another object, which may be its owner. It returns "" if there is none.
+func namespaceWithHiddenOwners(
+	planned map[kube.Key]checks.Value, revived map[kube.Key]bool,
+) (first string) {
+	inNamespace, inFolder := map[string]int{}, map[[2]string]int{}
+	for k := range planned {
+		if revived[k] {
+			inNamespace[k.Namespace]++
+			inFolder[[2]string{k.Namespace, k.Folder}]++
+		}
+	}
+	for k, v := range planned {
+		if k.Namespace == "" || !v.Form.Encrypted() {
+			continue
+		}
+		owners := inNamespace[k.Namespace] + inNamespace[""]
+		definition, _ := k.Definition()
+		if revived[definition] { // the CRD explains the deletion of all objects of its kind
+			owners -= 1 + inFolder[[2]string{k.Namespace, k.Folder}]
+		} else if revived[k] {
+			owners--
+		}
+		if owners > 0 && (first == "" || k.Namespace < first) {
+			first = k.Namespace
+		}
+	}
+	return first
 }
 
 // offerTop keeps the object that has the most below it, among those that may have been deleted.

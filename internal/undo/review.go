@@ -31,7 +31,8 @@ type Review struct {
 	writes     bulk.Spool
 	findings   map[checks.Finding][]kube.Key
 	top        kube.Key // see Plan.Caution
-	needsPause bool     // a running garbage collector may delete a written object again
+	needsPause bool     // running controllers may delete a written object again
+	hiddenIn   string   // a namespace whose encrypted objects may come back with their owners
 }
 
 func newReview(c *kubeFacts) *Review {
@@ -90,7 +91,7 @@ func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error
 	} else if err != nil {
 		return err
 	}
-	warnings := map[kube.Key][]checks.Finding{}
+	warnings, revived := map[kube.Key][]checks.Finding{}, map[kube.Key]bool{}
 	for before := -1; before != len(r.planned); {
 		before = len(r.planned)
 		if err := r.eachPlanned(func(k kube.Key, w bulk.Write) error {
@@ -101,6 +102,7 @@ func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error
 				change.Live = checks.Read(now.GetValue())
 				change.SameKey = !w.Delete && now.GetCreateRevision() == w.Created
 			}
+			revived[k] = !w.Delete && (!change.SameKey || change.Live.Deleting)
 			found := judge(change)
 			if warnings[k] = found; found != nil && found[0].Verdict != checks.Write {
 				delete(r.planned, k)
@@ -114,6 +116,7 @@ func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error
 	if r.err != nil {
 		return r.err
 	}
+	r.hiddenIn = namespaceWithHiddenOwners(r.planned, revived)
 	return r.writes.Each(func(w bulk.Write) error {
 		k := r.root.Parse(w.Key)
 		if _, ok := r.planned[k]; !ok {
@@ -122,17 +125,7 @@ func (r *Review) judge(decided func(_ kube.Key, _ bulk.Write, passed bool) error
 		r.Note(k, warnings[k])
 		w.MayEnd = r.planned[k].Deleting ||
 			slices.ContainsFunc(warnings[k], func(f checks.Finding) bool { return f.MayEnd })
-		for _, owner := range r.planned[k].Owners { // the collector remembers the deleted ones
-			for _, o := range r.names[owner.Name] {
-				if v := r.planned[o]; v.UID == owner.UID || v.Form.Encrypted() && o != k {
-					r.needsPause = true
-					r.offerTop(o)
-				}
-			}
-		}
-		if (k.IsNamespace() || k.Folder == kube.Definitions) && !w.Delete {
-			r.offerTop(k)
-		}
+		r.checkControllers(k, w)
 		uid, retained := r.planned[k].Claim()
 		if k.Folder == kube.Volumes && uid != "" && !retained {
 			// Kubernetes deletes the data of a volume that it sees without its claim.
@@ -251,14 +244,4 @@ func (p *Plan) Refusals() (n int64) {
 		n += r.refusals()
 	}
 	return n
-}
-
-// NeedsPause reports whether a running garbage collector may delete a written object again.
-func (p *Plan) NeedsPause() bool {
-	for _, r := range p.reviews {
-		if r.needsPause {
-			return true
-		}
-	}
-	return false
 }

@@ -125,6 +125,9 @@ func pausingCommand(plan *undo.Plan, at int64) string {
 	if c.Top.Namespace != "" {
 		line += " -n " + words.ShellWord(c.Top.Namespace)
 	}
+	if c.Root != kube.DefaultRoot { // the command would prefer a cluster below the usual prefix
+		line += " --etcd-prefix " + words.ShellWord(string(c.Root))
+	}
 	return fmt.Sprint(line, " --at rev:", at)
 }
 

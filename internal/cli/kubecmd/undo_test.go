@@ -215,3 +215,91 @@ func TestAnArchiveIsASource(t *testing.T) {
 	require.Contains(t, withoutCluster("history", "cm", "-A"), "deleted configmaps/a in shop")
 	require.Contains(t, withoutCluster("get", "cm", "-A", "-oyaml", "--at", at), `pool: "1"`)
 }
+
+func TestANamedReplicaSetComesBackBesideItsDeployment(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	c.store("deployments/shop/web", "Deployment", "", "")
+	c.store("replicasets/shop/web-1", "ReplicaSet", ownedBy("deployments/shop/web"), "")
+	want := c.All()
+	c.remove("deployments/shop/web", "replicasets/shop/web-1")
+	c.OK("kube undo deploy/web rs/web-1 -n shop --yes")
+	require.Equal(t, want, c.All())
+}
+
+func TestAnOwnedNamespaceDoesNotComeBackEmptyInSilence(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	c.store("namespaces/child", "Namespace", ownedBy("namespaces/shop"), "")
+	c.setPool("child/a", 1)
+	want := c.All()
+	for _, line := range []string{"kube undo ns/shop", "undo --namespace shop"} {
+		c.remove("namespaces/shop", "configmaps/child/a", "namespaces/child")
+		require.NotContains(t, c.OK("kube undo ns shop child"), "child comes back")
+		c.apply(c.advice(c.OK(line+" --yes"), "child comes back"))
+		require.Equal(t, want, c.All())
+	}
+}
+
+func TestAnEncryptedObjectMayBeANewOne(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	const key = "/registry/secrets/shop/a"
+	line := "kube undo secret/a -n shop --at " + c.Put(0, key, encryptedValue)
+	c.Put(0, key, encryptedValue+"2")
+	require.NotContains(t, c.OK(line), "may be a new object")
+	c.remove("secrets/shop/a")
+	c.Put(0, key, encryptedValue+"3")
+	require.Contains(t, c.OK(line), "may be a new object")
+}
+
+func TestAHalfDoneRolloutKeepsItsRevisions(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	c.store("deployments/shop/web", "Deployment", "", `,"status":{"replicas":2,"updatedReplicas":1}`)
+	c.store("replicasets/shop/web-1", "ReplicaSet", ownedBy("deployments/shop/web"), "")
+	c.store("statefulsets/shop/db", "StatefulSet", "",
+		`,"status":{"currentRevision":"db-1","updateRevision":"db-2"}`)
+	c.store("controllerrevisions/shop/db-1", "ControllerRevision", ownedBy("statefulsets/shop/db"), "")
+	want := c.All()
+	c.remove("deployments/shop/web", "replicasets/shop/web-1", "statefulsets/shop/db",
+		"controllerrevisions/shop/db-1")
+	c.OK("kube undo deploy/web sts/db -n shop --yes")
+	require.Equal(t, want, c.All())
+}
+
+func TestOnlyANamedObjectIsResetWithoutAFlag(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	c.setPool("shop/lost", 1)
+	at := c.setPool("shop/tuned", 1)
+	c.setPool("shop/tuned", 2)
+	want := c.All()
+	c.remove("configmaps/shop/lost")
+	c.apply("kube undo ns/shop --at " + at)
+	require.Equal(t, want, c.All())
+}
+
+func TestABackupHasRelativesThatNameNoOwner(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	c.store("clusterroles/tenant", "ClusterRole", "", "")
+	c.store("namespaces/rented", "Namespace", ownedBy("clusterroles/tenant"), "")
+	c.setPool("rented/a", 1)
+	c.setPool("shop/owner", 1)
+	want := c.All()
+	c.Put(0, "/registry/secrets/shop/hidden", encryptedValue)
+	backup := c.backup()
+	c.remove("clusterroles/tenant", "namespaces/rented", "configmaps/ --prefix", "secrets/ --prefix")
+	c.OK("kube undo clusterrole/tenant --yes" + backup)
+	require.Contains(t, c.OK("kube undo cm/owner -n shop --yes"+backup),
+		"cairn kube undo secrets/hidden")
+	require.Equal(t, want, c.All())
+}
+
+func TestADeletionThatGoesOnAfterThePreviewNeedsThePause(t *testing.T) {
+	c := startCluster(t, kube.DefaultRoot)
+	at := c.setPool("shop/a", 1)
+	c.remove("configmaps/shop/a")
+	c.Tap = clitest.OnOutput(func(text string) {
+		if strings.Contains(text, "1 object from") {
+			c.store("namespaces/shop", "Namespace", deletionMark, "")
+		}
+	})
+	require.Contains(t, c.fails("kube undo ns/shop --yes --at "+at), "--pause-controllers")
+	require.NotContains(t, c.All(), "/registry/configmaps/shop/a")
+}

@@ -48,7 +48,7 @@ func (n *objectUndo) collect(ctx context.Context, t *target) error {
 	if n.named != nil && !n.named.cascadeGiven {
 		folder := remadeFolder(t.key, t.value)
 		for k := range below {
-			if k.Folder == folder && family[k].Controlled() {
+			if k.Folder == folder && family[k].Controlled() && n.targetOf(k).key != k {
 				n.remade[family[k].UID] = true
 			}
 		}
@@ -56,6 +56,10 @@ func (n *objectUndo) collect(ctx context.Context, t *target) error {
 	places := map[string]bool{} // the namespaces in which they can own something
 	for k := range below {
 		places[k.Namespace] = places[k.Namespace] || k.Folder != kube.Definitions
+		if k.IsNamespace() && n.targetOf(k).key != k &&
+			!related(kube.Key{Folder: "configmaps", Namespace: k.Name}) {
+			n.emptied[k] = true
+		}
 	}
 	return all.Each(func(w bulk.Write) error {
 		switch k := n.root.Parse(w.Key); {

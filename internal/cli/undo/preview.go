@@ -120,6 +120,11 @@ func (u *undo) warnOfWhole() {
 	}
 	cascade := past.UndoLine(c.Root.Of(c.Top), u.Revision, " --cascade"+u.connection)
 	switch {
+	case c.HiddenOwners && kube.ValidNamespace(c.Top.Name):
+		u.Note("Warning: some of these objects are encrypted. If they come back with their "+
+			"owners, the garbage collector may delete them again. To prevent that: %s",
+			past.NamespaceLine(c.Root, []string{c.Top.Name},
+				fmt.Sprint(" --at rev:", u.Revision, u.connection)))
 	case c.Top.IsNamespace() && kube.ValidNamespace(c.Top.Name):
 		u.Note("Warning: these keys have a namespace of Kubernetes. To bring it back whole, and "+
 			"nothing else: %s", past.NamespaceLine(c.Root, []string{c.Top.Name},

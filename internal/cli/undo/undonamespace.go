@@ -33,14 +33,12 @@ type objectUndo struct {
 	old     bulk.Spool        // the objects, each at the moment of its target
 	folders []past.Selection  // that have them, in order
 	above   map[kube.Key]bool // the owners of the targets, and their CRDs
+	emptied map[kube.Key]bool // namespaces that a target owns, and whose objects are not read
 	remade  map[string]bool   // UIDs of objects that controllers make anew
 	kinds   map[string]kindCount
 	leftOut map[string]int64 // by resource
 	revived []kube.Key       // the targets and their owners that the plan brings back
 	shown   bulk.Spool       // the writes, for the diffs
-
-	terminating bool // the plan resets a namespace whose objects Kubernetes is deleting
-	hidesOwners bool // it has encrypted objects of a namespace, whose owners it may bring back
 }
 
 type kindCount struct {
@@ -54,12 +52,7 @@ func (u *undo) runObjects(ctx context.Context, c *client.Client) error {
 
 func newObjectUndo(u *undo, c *client.Client) *objectUndo {
 	return &objectUndo{undo: u, client: c, old: bulk.Spool{Order: bulk.ByKey},
-		above: map[kube.Key]bool{}, remade: map[string]bool{}}
-}
-
-// needsPause reports whether running controllers may delete a written object again.
-func (n *objectUndo) needsPause() bool {
-	return n.plan.NeedsPause() || n.terminating || n.hidesOwners && n.plan.Writes.Count > 1
+		above: map[kube.Key]bool{}, emptied: map[kube.Key]bool{}, remade: map[string]bool{}}
 }
 
 func (n *objectUndo) run(ctx context.Context) error {
@@ -75,7 +68,7 @@ func (n *objectUndo) run(ctx context.Context) error {
 	}
 	u.previewLine, u.replanned = n.line(""), true
 	paused := n.line(" --yes --pause-controllers")
-	needsPause := n.needsPause()
+	needsPause := u.plan.NeedsPause()
 	if needsPause && n.named != nil && n.named.PauseWarning != "" {
 		u.Note("%s", n.named.PauseWarning)
 	}
@@ -96,7 +89,7 @@ func (n *objectUndo) run(ctx context.Context) error {
 		if err := n.makePlan(ctx); err != nil { // the deletion may have gone on
 			return bulk.NothingWritten(err)
 		}
-		if n.needsPause() && !needsPause && !u.pause {
+		if u.plan.NeedsPause() && !needsPause && !u.pause {
 			return bulk.NothingWritten(fmt.Errorf("the deletion has gone on. %s\n  %s",
 				stopControllers, paused))
 		}
@@ -299,19 +292,12 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 		}
 	}
 	n.plan.Whole, n.revived = true, nil
-	n.terminating, n.hidesOwners = false, false
 	n.shown.Close()
 	n.shown = bulk.Spool{Order: bulk.ByKey}
 	var spoolErr error
 	n.plan.OnObject = func(_ kube.Root, k kube.Key, w bulk.Write) {
 		if n.named != nil {
 			spoolErr = cmp.Or(spoolErr, n.shown.Add(w))
-		}
-		if k.IsNamespace() && w.Seen != 0 && (r.Live(k).Deleting || r.Live(k).Form.Encrypted()) {
-			n.terminating = true
-		}
-		if n.targetOf(k).key.IsNamespace() && kube.IsEncrypted([]byte(w.Value)) {
-			n.hidesOwners = true
 		}
 		if n.revives(k, w) {
 			n.revived = append(n.revived, k)
@@ -322,7 +308,8 @@ func (n *objectUndo) makePlan(ctx context.Context) (err error) {
 		} else {
 			count.reset++
 		}
-		if n.kinds[k.Resource()] = count; n.above[k] {
+		n.kinds[k.Resource()] = count
+		if n.above[k] || n.emptied[k] {
 			r.Note(k, []checks.Finding{{Text: checks.Subject + " comes back, too, but not the other " +
 				"objects that were deleted with it. For those: " +
 				n.lineForOther(k, n.Revision, " --cascade")}})
@@ -364,6 +351,10 @@ func (n *objectUndo) compareObject(r *planner.Review, then, now *client.KeyValue
 		n.found.changed++
 		r.Keep(then, now)
 		return nil
+	}
+	if overwritten && kube.IsEncrypted(now.Value) && now.CreateRevision != then.CreateRevision {
+		r.Note(k, []checks.Finding{{Text: checks.Subject + ": deleted and written again since. " +
+			"It is encrypted, so it may be a new object, which an undo replaces"}})
 	}
 	w := bulk.Restoring(then)
 	w.Seen = now.GetModRevision()
