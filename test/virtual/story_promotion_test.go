@@ -196,7 +196,7 @@ func (s *story) namesGate(m *virtual.Member, gate string) {
 	s.t.Helper()
 	s.logged(m, "gate="+gate)
 	_, page := m.Get("/readyz")
-	require.Contains(s.t, page, "[-]gate "+gate+" is closed")
+	require.Regexp(s.t, `^\[-]ready failed: .+\n\[-]gate failed: `+gate+` is closed\n$`, page)
 	require.Equal(s.t, gate, s.survey(m)[0].Report.Gate.Name)
 }
 

@@ -32,7 +32,8 @@ func Guard(gates Gates, next http.Handler) http.Handler {
 			}
 			notReady(w, string(b))
 		case path == "/readyz" || strings.HasPrefix(path, "/readyz/"):
-			notReady(w, "[-]gate "+closed.Name+" is closed\n[-]ready failed: "+reason)
+			// Programs read the first line, and expect etcd's form of a check in each line.
+			notReady(w, "[-]ready failed: "+reason+"\n[-]gate failed: "+closed.Name+" is closed")
 		default:
 			select {
 			case <-gates.WaitIsOver():
