@@ -136,9 +136,10 @@ func (t *Timeline) passedOn(at At) bool {
 	return to.Index > 0 && t.beginsBy(at) && at.compare(to) <= 0
 }
 
-// checkInherited refuses a state that was given up when its timeline was retired.
+// checkInherited refuses a time that was given up when its timeline was retired.
 func (a *Archive) checkInherited(t *Timeline, at At, found Moment) error {
-	if !t.onlyInherited || found.Revision <= t.inherited.Revision {
+	// Writes of the v2 API, and changes of users, have no revision.
+	if !t.onlyInherited || at.Time.IsZero() || found.Index <= t.inherited.Index {
 		return nil
 	}
 	return a.lacks(at, []*Timeline{t})

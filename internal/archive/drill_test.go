@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/internal/state/history"
+	"github.com/cairn-kv/cairn/internal/wire"
 )
 
 func TestThePromotionOfACloneOfADiskHoldsOnlyTheClone(t *testing.T) {
@@ -112,5 +114,124 @@ func TestASecondPromotionSparesTheNewCluster(t *testing.T) {
 		ended, err := w.Promote(t.Context(), true)
 		require.NoError(t, err, "a failback")
 		require.Equal(t, next.timeline(), ended.Name)
+	})
+}
+
+// promoteTimeline ends the timeline of a member by its name, as a fork requires.
+func (m *member) promoteTimeline() *Timeline {
+	a := m.w.reopened()
+	a.Only = m.timeline()
+	ended, err := a.Promote(m.w.Context(), true)
+	require.NoError(m.w, err)
+	return ended
+}
+
+// rehearse promotes a standby beside the member, and returns it.
+func (m *member) rehearse() *member {
+	m.work(3)
+	standby := m.restored()
+	m.promoteTimeline()
+	standby.start(true)
+	m.work(10)
+	return standby
+}
+
+func TestAPastRehearsalHidesNoLaterPromotion(t *testing.T) {
+	for _, down := range []bool{true, false} {
+		virtual(t, func(t *testing.T, w *world) {
+			m := w.leader()
+			standby := m.rehearse()
+			standby.Stop()
+			pass(2 * silence)
+			require.True(t, m.Promotion().Over)
+			if down {
+				m.Stop()
+			}
+			ended := m.promoteTimeline()
+			w.store.refuse(standby.timeline())
+			if down {
+				require.ErrorIs(t, m.ReadPromotionAtStart(t.Context()), errDown)
+			} else {
+				pass(2 * longestPause)
+			}
+			require.Equal(t, ended.Name, m.Promotion().Timeline)
+			require.Equal(t, !down, m.Promotion().Outlived)
+		})
+	}
+}
+
+func TestAPastRehearsalHidesNoEarlierRivalThatRuns(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		forgotten := m.rehearse()
+		m.rehearse().Stop()
+		pass(2 * silence)
+		require.False(t, m.readPromotion().Over)
+		require.Contains(t, m.Promotion().Rivals, forgotten.timeline())
+	})
+}
+
+func TestAFailoverHoldsWhileTheNewClusterIsDown(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		old := w.leader()
+		old.work(3)
+		old.Stop()
+		name := old.promoteTimeline().Name
+		pass(day)
+		require.Equal(t, &Promotion{Timeline: name, Rivals: []string{name}}, old.readPromotion())
+	})
+}
+
+func TestAnOlderDiskDoesNotEscapeAPromotion(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		m := w.leader()
+		m.work(3)
+		older := w.newMember(m.log.clone(), 2)
+		m.leaveGap()
+		m.work(3)
+		m.Stop()
+		require.Len(t, w.timelines(), 2)
+		name := m.promoteTimeline().Name
+		older.put("after its start")
+		require.Equal(t, &Promotion{Timeline: name, Rivals: []string{name}},
+			older.start(false).readPromotion())
+	})
+}
+
+func TestPromotedStandbysCanRehearseByNameOrAfterADay(t *testing.T) {
+	for _, byName := range []bool{true, false} {
+		virtual(t, func(t *testing.T, w *world) {
+			old := w.leader()
+			old.work(3)
+			old.Stop()
+			old.promoteTimeline()
+			if !byName {
+				pass(day)
+			}
+			next := old.restored().start(true)
+			pass(10 * time.Second)
+			name := next.timeline()
+			if byName {
+				w.Only = name
+			}
+			ended, err := w.Promote(t.Context(), true)
+			require.NoError(t, err)
+			require.Equal(t, name, ended.Name)
+		})
+	}
+}
+
+func TestARetirementGivesUpWritesWithoutARevision(t *testing.T) {
+	virtual(t, func(t *testing.T, w *world) {
+		old := w.leader()
+		old.work(3)
+		m := old.restored()
+		old.command(wire.KindAuthRoleAdd, &pb.AuthRoleAddRequest{Name: "given up"})
+		pass(9 * time.Second)
+		old.work(1)
+		old.Stop()
+		m.start(true).work(1)
+		w.retire(old.timeline())
+		require.Contains(t, w.refusal(second(8)), "does not have")
 	})
 }

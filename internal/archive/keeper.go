@@ -117,8 +117,7 @@ func (k *keeper) round(ctx context.Context) error {
 	if k.surveyDue.Swap(false) {
 		k.pause = 0
 	}
-	promotion := k.Promotion()
-	if promotion != nil && !promotion.Over { // "cairn status" fails until a survey sees its end
+	if k.knowsRival() { // "cairn status" fails until a survey sees its end
 		k.pause = min(k.pause, checkPause(k.Every))
 	}
 	if time.Since(k.surveyed) >= k.pause {
@@ -203,7 +202,7 @@ func (k *keeper) survey(ctx context.Context) error {
 	}
 	k.watchOthers(head, all)
 	if !slices.ContainsFunc(all, func(t *Timeline) bool { return t.unread != nil }) ||
-		k.Promotion() == nil {
+		!k.knowsRival() {
 		k.notePromotion(all)
 	}
 	k.recallBases(own)

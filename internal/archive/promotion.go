@@ -108,6 +108,12 @@ func sameLog(a, b *history.History) bool {
 // Promotion returns what the member has read last. It is nil if there is none.
 func (s *Shipper) Promotion() *Promotion { return s.promotion.Load() }
 
+// knowsRival reports whether the member has read of a promotion that is not over.
+func (s *Shipper) knowsRival() bool {
+	known := s.Promotion()
+	return known != nil && !known.Over
+}
+
 // silenceAtStart bounds the time by which a store that is down delays a start.
 const silenceAtStart = 3 * time.Second
 
@@ -157,7 +163,7 @@ func (s *Shipper) lookForPromotion(ctx context.Context) (own []*Timeline, err er
 	}
 	all := own
 	if slices.ContainsFunc(own, func(t *Timeline) bool { return t.End > 0 }) {
-		if s.Promotion() == nil { // it holds, also if the next requests fail
+		if !s.knowsRival() { // it holds, also if the next requests fail
 			s.notePromotion(own)
 		}
 		if all, err = s.Archive.heads(ctx, names, markers); err != nil {

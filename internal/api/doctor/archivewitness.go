@@ -14,7 +14,7 @@ type ArchiveWitness struct {
 }
 
 // StillReads reports whether the member has not yet ended its first look for a promotion.
-func (a *Archive) StillReads() bool { return a != nil && a.Waits && a.Promotion == nil }
+func (a *Archive) StillReads() bool { return a != nil && a.Waits && !a.hasRival() }
 
 // JudgeStartWithoutArchive returns why a member that cannot read the archive must not serve yet.
 //
