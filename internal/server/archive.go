@@ -24,7 +24,7 @@ const (
 )
 
 // readArchiveKeys ends a start whose key file hangs, as a missing file does.
-func readArchiveKeys(file string) (archive.Keys, error) {
+func readArchiveKeys(file string, within time.Duration) (archive.Keys, error) {
 	var keys archive.Keys
 	done := make(chan error, 1)
 	go func() {
@@ -35,9 +35,9 @@ func readArchiveKeys(file string) (archive.Keys, error) {
 	select {
 	case err := <-done:
 		return keys, err
-	case <-time.After(keysArriveWithin):
+	case <-time.After(within):
 		return archive.Keys{}, fmt.Errorf("--archive-key-file: cannot read %s within %v: put it "+
-			"on a local disk, or start without --archive", file, keysArriveWithin)
+			"on a local disk, or start without --archive", file, within)
 	}
 }
 
@@ -55,7 +55,7 @@ func (s *Server) openArchive() (*archive.Archive, error) {
 		return nil, errors.New("--archive is inside --data-dir, and would be lost with it: " +
 			"name a directory on another disk")
 	}
-	keys, err := readArchiveKeys(c.KeyFile)
+	keys, err := readArchiveKeys(c.KeyFile, keysArriveWithin)
 	if err != nil {
 		return nil, err
 	}

@@ -210,3 +210,23 @@ func TestARemovedMemberCanForceANewCluster(t *testing.T) {
 			}
 		})
 }
+
+// The survivor is down, but an emptied machine has joined it at an address that the others list.
+func TestAnOldQuorumBelievesANewMemberAtAListedAddress(t *testing.T) {
+	tell(t, piloted(5, nil), func(t *testing.T, s *story) {
+		survivor, emptied, old := s.Members[0], s.Members[1], s.Members[2:5]
+		for _, m := range s.others(survivor) {
+			m.Crash()
+		}
+		s.recover(survivor)
+		emptied.Wipe()
+		s.start(emptied)
+		survivor.Crash()
+		emptied.Isolate()
+		s.start(old...)
+		s.Repair()
+		for _, m := range old {
+			require.NoError(t, s.ended(m))
+		}
+	})
+}
