@@ -41,7 +41,7 @@ var arguments = map[string]string{
 	"role grant-permission": "r read k", "role revoke-permission": "r k",
 	"limit set": "--prefix p --max-keys 1", "limit remove": "--prefix p",
 	"check": "--against SERVER", "undo": "k --at rev:1 --yes", "history": "k",
-	"dump": "k",
+	"dump": "k", "kube get": "cm/a", "kube history": "cm/a", "kube undo": "cm/a --yes",
 	"load": "DIR/dump", "completion": "bash",
 }
 
