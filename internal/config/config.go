@@ -240,6 +240,8 @@ type Config struct {
 
 	replaced []string // a warning for each value that Validate has replaced
 	env      Env
+
+	keepsOpenStore bool
 }
 
 // DiscoveryConfig says where a member without data finds the first members of its cluster: in DNS

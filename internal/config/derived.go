@@ -121,3 +121,9 @@ const MetricsExtensive = "extensive"
 func SuspectsEarly(c *Config) bool {
 	return !c.FixedElectionTimeout && c.ElectionTimeout == Default().ElectionTimeout
 }
+
+// KeepsOpenStore reports whether RootPassword spares a store that clients have used without users.
+func (c *Config) KeepsOpenStore() bool { return c.keepsOpenStore }
+
+// SetKeepsOpenStore is a method, because each exported field of Config is public API.
+func (c *Config) SetKeepsOpenStore(keeps bool) { c.keepsOpenStore = keeps }

@@ -31,12 +31,17 @@ func turnedOff(v *auth.View) bool {
 // checkUsers is the gate for a member with a password for root. The member turns authentication
 // on itself, because a later step of an installation may never run.
 func (m *Member) checkUsers(ctx context.Context) error {
-	switch users := m.Host.View().Auth; {
+	v := m.Host.View()
+	switch users := v.Auth; {
 	case users.Enabled:
 		return nil
 	case !m.start.FirstTerm && turnedOff(users): // a restart must not lock the clients out
 		m.Log.Warn(`authentication stays off, because root exists and the cluster has run ` +
 			`before. To turn it on, run "cairn ctl auth enable"`)
+		return nil
+	case !m.start.FirstTerm && m.Config.KeepsOpenStore() && (v.KV.Rev() > 1 || v.Tree.Used()):
+		m.Log.Warn("authentication stays off in spite of ETCD_ROOT_PASSWORD, because clients have " +
+			"used this store without users. To turn it on, set CAIRN_ROOT_PASSWORD")
 		return nil
 	}
 	// All members do this at once. After the first one has succeeded, the others are refused.

@@ -109,7 +109,7 @@ func (b *bitnamiContainer) adopt(p *parser, dirFromVariable bool) error {
 	mounted := vfs.PlaceOf(vfs.OS(), filepath.Join(b.root, bitnamiVolumes)).Chosen()
 	data, err := own.Scan()
 	if err != nil && !mounted {
-		return b.requireUsers(p) // the start reports the error
+		return b.requireUsers(p, false) // the start reports the error
 	}
 	// Only the image's user may read the image's own directories.
 	if err != nil && (p.given["data-dir"] || !errors.Is(err, os.ErrPermission) ||
@@ -124,10 +124,6 @@ func (b *bitnamiContainer) adopt(p *parser, dirFromVariable bool) error {
 			p.note(slog.LevelWarn, "Bitnami's directory has other data: to use them, set "+
 				"ETCD_DATA_DIR to it", "data-dir", own.Path, "unused", theirs.Path)
 		}
-		if data.HasDatabase && b.env[bitnamiPassword+"_FILE"] == "" {
-			b.ignorePassword(p)
-			return nil
-		}
 	case p.given["data-dir"] && !dirFromVariable: // Bitnami's image overrides only the variable
 	case mounted && theirErr != nil:
 		return theirErr
@@ -140,20 +136,12 @@ func (b *bitnamiContainer) adopt(p *parser, dirFromVariable bool) error {
 		return fmt.Errorf("%s is set, but a member does not restore a backup by itself: first run "+
 			"\"cairn restore FILE --data-dir %s\"", bitnamiRestore, cmp.Or(c.DataDir, own.Path))
 	}
-	return b.requireUsers(p)
+	return b.requireUsers(p, data.HasDatabase && !sameFile(c.DataDir, theirs.Path))
 }
 
-// ignorePassword is for data that an earlier release may have served without users, with the
-// variable set only for "auth enable --create-root". An upgrade must not lock its clients out.
-func (b *bitnamiContainer) ignorePassword(p *parser) {
-	if b.hasPassword() {
-		p.note(slog.LevelWarn, bitnamiPassword+" has no effect on the data that cairn already has "+
-			"here: if authentication is off, "+rootVariable+" turns it on")
-	}
-}
-
-// requireUsers keeps the member closed wherever Bitnami's image would be closed.
-func (b *bitnamiContainer) requireUsers(p *parser) error {
+// requireUsers keeps the member closed wherever Bitnami's image would be closed. With ownData, an
+// earlier release may have run here, with the password only for "auth enable --create-root".
+func (b *bitnamiContainer) requireUsers(p *parser, ownData bool) error {
 	c := &p.result.Config
 	_, named := b.env[bitnamiPassword]
 	switch {
@@ -162,7 +150,8 @@ func (b *bitnamiContainer) requireUsers(p *parser) error {
 		c.RootPasswordFile = b.env[bitnamiPassword+"_FILE"]
 	case b.hasPassword():
 		c.RootPassword = b.env[bitnamiPassword]
-	case (named || b.env[bitnamiAllowOpen] != "") && !b.isOn(bitnamiAllowOpen):
+		c.SetKeepsOpenStore(ownData)
+	case !ownData && (named || b.env[bitnamiAllowOpen] != "") && !b.isOn(bitnamiAllowOpen):
 		return errors.New(bitnamiPassword + " is empty: set it to the password for the user " +
 			"root, or set " + bitnamiAllowOpen + "=yes for a cluster without users")
 	}

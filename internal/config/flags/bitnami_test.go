@@ -70,12 +70,12 @@ func TestTheImageTakesBitnamisPassword(t *testing.T) {
 		{env: password + "CAIRN_ROOT_PASSWORD_FILE=ours"}:          "ours",
 		{env: "ETCD_ROOT_PASSWORD= ALLOW_NONE_AUTHENTICATION=Yes"}: "",
 		{env: "ETCD_ROOT_PASSWORD_FILE=late", files: cairnInOwn}:   "late",
-		// Earlier releases ignore the variable.
-		{env: password, files: cairnInOwn}:               "",
+		// Outside of the image, the variable has no effect.
 		{env: password + "CAIRN_DEFAULT_ETCD_DATA_DIR="}: "",
 	} {
 		o, err := container.parse(t)
 		require.NoError(t, err, "%+v", container)
+		require.False(t, o.Config.KeepsOpenStore(), "%+v", container)
 		got := cmp.Or(o.Config.RootPassword, o.Config.RootPasswordFile)
 		require.Equal(t, want, got, "%+v", container)
 	}

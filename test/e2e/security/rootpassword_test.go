@@ -159,3 +159,21 @@ func TestOnlyARestoreUndoesAuthDisable(t *testing.T) {
 	m.Start()
 	require.ErrorIs(t, readLocally(t, m), rpctypes.ErrUserEmpty)
 }
+
+// Earlier releases ignore ETCD_ROOT_PASSWORD, so an upgrade must not lock their clients out. But a
+// first start that has ended early must not leave the member open.
+func TestBitnamisPasswordSparesOnlyAStoreThatWasUsed(t *testing.T) {
+	t.Parallel()
+	for used, want := range map[bool]error{false: rpctypes.ErrUserEmpty, true: nil} {
+		m := process.NewMember(t, "a")
+		m.Start("--initial-cluster", "a="+m.PeerURL())
+		if used {
+			_, err := m.Connect().Put(process.Within(t, patience), "key", "value")
+			require.NoError(t, err)
+		}
+		m.Stop()
+		m.Env = []string{"CAIRN_DEFAULT_ETCD_DATA_DIR=" + m.Dir, "ETCD_ROOT_PASSWORD=secret"}
+		m.Start()
+		require.Equal(t, want, readLocally(t, m))
+	}
+}
