@@ -8,7 +8,7 @@ import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
-KINDS = {"/api/v1": ["Secret", "PersistentVolumeClaim"], "/apis/apps/v1": ["StatefulSet"]}
+KINDS = {"/api/v1": ["Pod", "Secret", "PersistentVolumeClaim"], "/apis/apps/v1": ["StatefulSet"]}
 
 
 def find(path):
@@ -16,7 +16,8 @@ def find(path):
         resources = [{"name": k.lower() + "s", "kind": k, "namespaced": True} for k in KINDS[path]]
         return {"kind": "APIResourceList", "resources": resources}
     if path.endswith("/statefulsets"):
-        return {"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": []}
+        items = [json.loads(f.read_text()) for f in Path(sys.argv[2]).glob("statefulsets.*")]
+        return {"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": items}
     file = Path(sys.argv[2], ".".join(path.split("/")[-2:]))
     return json.loads(file.read_text()) if file.is_file() else None
 

@@ -5,8 +5,8 @@
 #   test/e2e/chart/run.sh      builds the server and Helm; CAIRN_BIN=... and HELM=... take other binaries
 #   test/e2e/chart/run.sh autopilot      runs autopilot.sh in the place of pods.sh
 . "$(dirname "$0")/../packages.sh"
-need curl jq yq || {
-	echo "FAIL: the test needs curl, jq and yq" >&2
+need curl jq yq python3 || {
+	echo "FAIL: the test needs curl, jq, yq and python3" >&2
 	exit 1
 }
 . "$(dirname "$0")/../../process/cluster.sh"
@@ -118,9 +118,11 @@ same "$("$HELM" template my "$dir/parent" | grep ^got)" "got: my-cairn" "without
 echo '{{ define "common.names.fullname" }}theirs{{ end }}' >"$library/templates/_names.tpl"
 same "$("$HELM" template my "$dir/parent" | grep ^got)" "got: theirs" "with a library"
 
-if need iproute2 python3 && unshare --map-root-user --net --mount true; then
+CAIRN_BIN=$binary HELM=$HELM "$module/test/e2e/chart/upgrades.sh" || fail "the upgrades"
+
+if need iproute2 && unshare --map-root-user --net --mount true; then
 	CAIRN_BIN=$binary HELM=$HELM "$module/test/e2e/chart/${1:-pods}.sh" || fail "the pods"
 else
-	skip "the pods of the chart: they need iproute2, python3 and network namespaces"
+	skip "the pods of the chart: they need iproute2 and network namespaces"
 fi
 echo "$script: 1 passed, 0 failed"

@@ -93,6 +93,12 @@ StatefulSet by its annotation, and keep what they cannot take from the values.
 {{- /* With a CA, etcd demands certificates, too. */ -}}
 {{- if $env.ETCD_TRUSTED_CA_FILE }}{{ $_ := set $running "auth.client.enableAuthentication" true }}{{ end -}}
 {{- if $env.ETCD_PEER_CLIENT_CERT_AUTH }}{{ $_ := set $running "auth.peer.enableAuthentication" true }}{{ end -}}
+{{- /* Without this value, Helm would delete the volume claim with the backups. */ -}}
+{{- if eq (toString $env.ETCD_DISASTER_RECOVERY) "yes" }}{{ $_ := set $running "disasterRecovery.enabled" true }}{{ end -}}
+{{- with regexFind `\.svc\.[^:,$]+:[0-9]+$` $peerURL | trimPrefix ".svc." -}}
+{{- $_ := set $running "clusterDomain" (splitList ":" . | first) -}}
+{{- $_ := set $running "containerPorts.peer" (splitList ":" . | last) -}}
+{{- end -}}
 {{- range $path, $want := $running -}}
 {{- if ne (include "cairn.valueAt" (list $values $path) | default "false") (toString $want) }}
 - Set {{ $path }}={{ $want }}, as in the running pods.
@@ -111,6 +117,11 @@ StatefulSet by its annotation, and keep what they cannot take from the values.
 {{- end -}}
 {{- end -}}
 
+{{- $peer := .Values.auth.peer -}}
+{{- /* Only this chart has a default for that file. */ -}}
+{{- if and $peer.existingSecret $peer.caFilename $env.ETCD_PEER_CERT_FILE (not $env.ETCD_PEER_TRUSTED_CA_FILE) }}
+- Set auth.peer.caFilename="": the running pods have no CA file.
+{{- end -}}
 {{- if .Values.auth.clusterSecret.existingSecret }}
 - Set auth.clusterSecret only after the move: etcd does not know it.
 {{- end -}}

@@ -125,8 +125,10 @@ securityContext:
 {{- end }}
 {{- end -}}
 
+{{/* Not empty if a job needs /certs/client. A variable of the user, such as ETCDCTL_CACERT, may name a file there. */}}
 {{- define "cairn.needsClientCerts" -}}
-{{- with .Values.auth.client }}{{ if and .secureTransport .enableAuthentication (not .useAutoTLS) }}yes{{ end }}{{ end }}
+{{- $named := or (include "cairn.extraEnvFrom" .) (include "cairn.extraEnv" . | regexMatch "/certs/client|KeyRef") -}}
+{{- with .Values.auth.client }}{{ if and .secureTransport (or .enableAuthentication $named) (not .useAutoTLS) }}yes{{ end }}{{ end }}
 {{- end -}}
 
 {{/*

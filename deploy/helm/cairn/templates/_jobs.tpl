@@ -18,6 +18,14 @@ readsAllData may use as much memory and disk as a member.
 {{- end -}}
 
 {{/*
+Makes the references in a list of variables or volumes optional. A job may run before Helm creates
+the ConfigMaps and secrets of its revision, and would wait for them for ever.
+*/}}
+{{- define "cairn.optionalReferences" -}}
+{{- regexReplaceAll `"(configMap|secret)(KeyRef)?":\{"` (fromYamlArray . | toJson) `${0}optional":true,"` | fromYamlArray | toYaml -}}
+{{- end -}}
+
+{{/*
 The specification of a pod that runs one command as a client of the cluster. Call it with a dict of
 root, job and command, and optionally env, memberEnv, mounts, volumes, serviceAccount and restartPolicy.
 */}}
@@ -32,7 +40,7 @@ root, job and command, and optionally env, memberEnv, mounts, volumes, serviceAc
 {{- end -}}
 {{- $taken := list -}}
 {{- range $mounts }}{{ $taken = concat $taken (list .name (clean .mountPath)) }}{{ end -}}
-{{- range $volume := tpl (toYaml ($.Values.extraVolumes | default list)) $ | fromYamlArray -}}
+{{- range $volume := tpl (toYaml ($.Values.extraVolumes | default list)) $ | include "cairn.optionalReferences" | fromYamlArray -}}
 {{- /* A job on another node would wait for ever for a claim that a member holds, or for a path of its node. */ -}}
 {{- $shared := regexMatch "^$|OrCreate$" (dig "hostPath" "type" "" $volume | default "") -}}
 {{- with $volume.persistentVolumeClaim -}}
@@ -65,11 +73,11 @@ containers:
     command: {{ toJson .command }}
     env:
       {{- /* The job's variables win: the user's ETCDCTL_ENDPOINTS, for example, is meant for a member's pod. */}}
-      {{- $extra := include "cairn.extraEnv" $ | replace "containerName: etcd\n" "containerName: cairn\n" }}
+      {{- $extra := include "cairn.extraEnv" $ | include "cairn.optionalReferences" | replace "containerName: etcd\n" "containerName: cairn\n" }}
       {{- include "cairn.joinEnv" (list (include "cairn.podEnv" $) (.memberEnv | default "") $extra (include "cairn.jobEnv" .)) | indent 6 }}
     {{- with include "cairn.extraEnvFrom" $ }}
     envFrom:
-      {{- . | indent 6 }}
+      {{- replace "Ref:\n" "Ref:\n    optional: true\n" . | indent 6 }}
     {{- end }}
     {{- with include "cairn.jobResources" . | fromYaml }}
     resources:
@@ -82,6 +90,8 @@ volumes: {{ toJson $volumes }}
 {{/* Timeouts are variables, too, because a command refuses a flag beside the user's variable. */}}
 {{- define "cairn.jobEnv" -}}
 {{- $ := .root -}}
+- name: ETCDCTL_API
+  value: "3"
 - name: ETCDCTL_ENDPOINTS
   value: {{ include "cairn.clientScheme" $ }}://{{ include "cairn.fullname" $ }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:{{ $.Values.service.ports.client }}
 {{- include "cairn.clientEnv" $ }}
