@@ -116,6 +116,7 @@ func (b *bitnamiContainer) adopt(p *parser, dirFromVariable bool) error {
 		vfs.PlaceOf(vfs.OS(), own.Path).Chosen()) {
 		return err
 	}
+	ownData := data.HasDatabase
 	theirData, theirErr := theirs.Scan()
 	switch {
 	case sameFile(own.Path, theirs.Path):
@@ -136,7 +137,7 @@ func (b *bitnamiContainer) adopt(p *parser, dirFromVariable bool) error {
 		return fmt.Errorf("%s is set, but a member does not restore a backup by itself: first run "+
 			"\"cairn restore FILE --data-dir %s\"", bitnamiRestore, cmp.Or(c.DataDir, own.Path))
 	}
-	return b.requireUsers(p, data.HasDatabase && !sameFile(c.DataDir, theirs.Path))
+	return b.requireUsers(p, ownData)
 }
 
 // requireUsers keeps the member closed wherever Bitnami's image would be closed. With ownData, an

@@ -37,3 +37,22 @@ func TestAnUnreadableVolumeOfBitnamiIsNotEmpty(t *testing.T) {
 	_, err := parseBelow(root, nil, env, t.Output())
 	require.ErrorContains(t, err, "bitnami/etcd")
 }
+
+// Release 0.6.0 ignores Bitnami's variables, and uses that directory only if it is named.
+func TestAnUpgradeInBitnamisDirectoryLocksNobodyOut(t *testing.T) {
+	const (
+		named         = "ETCD_DATA_DIR=" + bitnamiData + " "
+		password      = "ETCD_ROOT_PASSWORD=secret"
+		cairnInVolume = bitnamiData + "/member/db/CURRENT"
+	)
+	for container, want := range map[testContainer]bool{
+		{files: cairnInVolume, env: named + password}:              true,
+		{files: cairnInVolume, env: named + "ETCD_ROOT_PASSWORD="}: false,
+		{files: cairnInVolume, env: password}:                      false,
+		{files: etcdInVolume, env: named + password}:               false,
+	} {
+		o, err := container.parse(t)
+		require.NoError(t, err, "%+v", container)
+		require.Equal(t, want, o.Config.KeepsOpenStore(), "%+v", container)
+	}
+}
