@@ -23,13 +23,14 @@ var foreignFlags = map[string]string{
 	"v2-etcdctl.md":   "x",
 	"install.md":      "now",
 	"helm.md":         "set reuse-values reset-then-reuse-values no-hooks atomic rollback-on-failure",
-	"CHANGELOG.md":    "delete-emptydir-data",
+	"CHANGELOG.md":    "delete-emptydir-data no-hooks",
 	"control-plane.md": "format patch-file patches config " +
 		"datastore-endpoint datastore-cafile datastore-certfile datastore-keyfile",
 	"recovery.md": "no-block",
 	"member.md":   "system no-create-home now checksum delete",
 	"restore.md":  "now no-block",
 	"secure.md":   "now no-block",
+	"standby.md":  "no-block",
 
 	"tls.md":             "no-block",
 	"change-members.md":  "now no-block",
