@@ -35,7 +35,7 @@ func TestArchivePromotionHoldsTheOldClusterUntilItsAdviceIsRun(t *testing.T) {
 	awaitLogged(t, old, "cairn archive retire")
 	_, reason, err := old.Page("/readyz", patience)
 	require.NoError(t, err)
-	advice := regexp.MustCompile(`cairn (archive retire [^&]+)`).FindAllStringSubmatch(reason, -1)
+	advice := regexp.MustCompile(`cairn (archive retire [^&\n]+)`).FindAllStringSubmatch(reason, -1)
 	require.Len(t, advice, 2, reason)
 	for _, command := range advice {
 		run(t, strings.Fields(command[1])...)
