@@ -49,6 +49,7 @@ var rows = []row{
 	show("JSON: get", "get as JSON, 50 clients", report.CPUPerOp),
 	show("JSON: put", "put as JSON, 50 clients", report.CPUPerOp),
 	show("v2: put, 1 c", "put of the v2 API, 1 client", report.Throughput),
+	show("v2: put, 256 c", "put of the v2 API, 256 clients", report.Throughput, report.CPUPerOp),
 	show("kubernetes: 5000 nodes", "requests as in Kubernetes: 5000 nodes renew their leases",
 		report.Throughput),
 	show("3 members: put to the leader, 1000 c", "3 members: put, 1000 clients",
