@@ -122,7 +122,7 @@ func SuspectsEarly(c *Config) bool {
 	return !c.FixedElectionTimeout && c.ElectionTimeout == Default().ElectionTimeout
 }
 
-// KeepsOpenStore reports whether RootPassword spares a store that clients have used without users.
+// KeepsOpenStore reports whether the password of root spares a store that was used without users.
 func (c *Config) KeepsOpenStore() bool { return c.keepsOpenStore }
 
 // SetKeepsOpenStore is a method, because each exported field of Config is public API.

@@ -149,6 +149,7 @@ func (b *bitnamiContainer) requireUsers(p *parser, ownData bool) error {
 	case c.RootPassword != "" || c.RootPasswordFile != "":
 	case b.env[bitnamiPassword+"_FILE"] != "":
 		c.RootPasswordFile = b.env[bitnamiPassword+"_FILE"]
+		c.SetKeepsOpenStore(ownData)
 	case b.hasPassword():
 		c.RootPassword = b.env[bitnamiPassword]
 		c.SetKeepsOpenStore(ownData)

@@ -69,7 +69,7 @@ func TestTheImageTakesBitnamisPassword(t *testing.T) {
 		{env: password + "ETCD_ROOT_PASSWORD_FILE=file"}:           "file",
 		{env: password + "CAIRN_ROOT_PASSWORD_FILE=ours"}:          "ours",
 		{env: "ETCD_ROOT_PASSWORD= ALLOW_NONE_AUTHENTICATION=Yes"}: "",
-		{env: "ETCD_ROOT_PASSWORD_FILE=late", files: cairnInOwn}:   "late",
+		{env: "ETCD_ROOT_PASSWORD_FILE=late", files: etcdInVolume}: "late",
 		// Outside of the image, the variable has no effect.
 		{env: password + "CAIRN_DEFAULT_ETCD_DATA_DIR="}: "",
 	} {

@@ -49,6 +49,7 @@ func TestAnUpgradeInBitnamisDirectoryLocksNobodyOut(t *testing.T) {
 		{files: cairnInVolume, env: named + password}:              true,
 		{files: cairnInVolume, env: named + "ETCD_ROOT_PASSWORD="}: false,
 		{files: cairnInVolume, env: password}:                      false,
+		{files: cairnInOwn, env: "ETCD_ROOT_PASSWORD_FILE=file"}:   true,
 		{files: etcdInVolume, env: named + password}:               false,
 	} {
 		o, err := container.parse(t)
