@@ -72,6 +72,17 @@ func startLoad(t *testing.T, name string, endpoints []string) *load {
 	return l
 }
 
+// renewAfterOutage prepares for a stop of all members. KeepAlive gives a lease up after one TTL
+// without a response, and a busy machine can need longer for the restart.
+func (l *load) renewAfterOutage() {
+	go func() {
+		for l.t.Context().Err() == nil {
+			_, _ = l.client.KeepAliveOnce(l.t.Context(), l.kept) // keptLives reports a lost lease
+			time.Sleep(time.Second)
+		}
+	}()
+}
+
 func within(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)

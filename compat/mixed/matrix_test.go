@@ -87,6 +87,7 @@ func restoreBackup(t *testing.T, etcd process.Program) (result string) {
 	run(t, "ctl", "--endpoints", x.members[0].Addr, "snapshot", "save", file)
 	l.stop()
 	newest := x.revision()
+	l.renewAfterOutage()
 	for _, m := range x.members {
 		check(t, m.Kill())
 	}
@@ -136,6 +137,7 @@ func switchMachines(t *testing.T, etcd process.Program, version string) (there, 
 	}
 	l := startLoad(t, "load", addresses(x.members))
 	if version == "3.4" { // its members cannot be in one cluster with a cairn
+		l.renewAfterOutage()
 		x.takeOver(0, 1, 2)
 	} else {
 		for i := range x.members {
@@ -161,6 +163,7 @@ func switchMachines(t *testing.T, etcd process.Program, version string) (there, 
 		return there, "not possible: take 3.5"
 	}
 	told := l.Writes(0)
+	l.renewAfterOutage()
 	x.goBack(etcd, version)
 	l.compare(x.conns[0], told)
 	l.keptLives(x.conns[0])
