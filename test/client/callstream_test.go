@@ -37,7 +37,13 @@ func callStreams(t *testing.T, servers ...*cairntest.Server) (open int) {
 		require.NoError(t, err)
 		page, err := io.ReadAll(resp.Body)
 		require.NoError(t, errors.Join(err, resp.Body.Close()))
-		counts := counter.FindAllStringSubmatch(string(page), -1)
+		var counts [][]string
+		for line := range strings.Lines(string(page)) {
+			// With the race detector, the expression needs about a second for the whole page.
+			if strings.Contains(line, "cairn.Calls") {
+				counts = append(counts, counter.FindAllStringSubmatch(line, 1)...)
+			}
+		}
 		require.NotEmpty(t, counts)
 		for _, m := range counts {
 			n, err := strconv.Atoi(m[2])
@@ -258,8 +264,10 @@ func TestCallStreamWithUsers(t *testing.T) {
 	defer one.Close()
 	for range 2 {
 		require.Eventually(t, func() bool {
-			_, err := one.Put(ctx, "mine/a", "")
-			require.NoError(t, err)
+			for range 20 { // a look at the metrics costs much more than a put
+				_, err := one.Put(ctx, "mine/a", "")
+				require.NoError(t, err)
+			}
 			return callStreams(t, s) == 1
 		}, testtime.Patience, time.Millisecond)
 		_, err = one.Put(ctx, "others/a", "")
