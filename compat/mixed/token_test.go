@@ -18,9 +18,13 @@ import (
 
 // withUsers starts a cluster with authentication, whose leader is the first member.
 func withUsers(t *testing.T, programs ...process.Program) *mix {
-	cheap := func(process.Program) []string { return []string{"--bcrypt-cost", "4"} }
-	x := begin(t, nil, cheap, programs...)
-	for i := len(programs) - 1; i >= 0; i-- { // afterwards, all have heard of each other
+	return enableUsers(t, begin(t, nil, cheapPasswords, programs...))
+}
+
+func cheapPasswords(process.Program) []string { return []string{"--bcrypt-cost", "4"} }
+
+func enableUsers(t *testing.T, x *mix) *mix {
+	for i := len(x.members) - 1; i >= 0; i-- { // afterwards, all have heard of each other
 		x.lead(i)
 	}
 	users := pb.NewAuthClient(x.conns[0])
@@ -113,8 +117,18 @@ func TestTokensBesideAnOldCairn(t *testing.T) {
 	path, err := release.Build("0.4.0")
 	check(t, err)
 	old := process.Program{Kind: process.Cairn, Path: path}
-	for _, third := range []process.Program{cairnProgram, etcdProgram} {
-		x := withUsers(t, cairnProgram, old, third)
+	for _, third := range []process.Program{old, etcdProgram} {
+		x := begin(t, nil, cheapPasswords, cairnProgram, old, third)
+		// Two new cairns could bootstrap before the old one connects, and would then refuse it.
+		// So the second one comes by an upgrade.
+		if third == old {
+			x.settle()
+			check(t, x.members[2].Stop())
+			x.members[2].Program = cairnProgram
+			check(t, x.members[2].Start(x.ctx()))
+			x.reconnect(2)
+		}
+		enableUsers(t, x)
 		x.accepts(0, 1)
 		x.accepts(1, 0)
 		x.accepts(2, 0)
