@@ -57,7 +57,14 @@ func (m quotaMember) write(t *testing.T, n int) error {
 
 func advisedQuota(t *testing.T, args ...string) string {
 	out, err := exec.CommandContext(t.Context(), cairnProgram.Path, args...).CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	// On a busy machine, the doctor is right to fail for the disk. Nothing else may be severe.
+	severe := regexp.MustCompile(`(?m)^SEVERE .*`).FindAllString(string(out), -1)
+	for _, finding := range severe {
+		require.Contains(t, finding, "its disk is slow")
+	}
+	if len(severe) == 0 {
+		require.NoError(t, err, "%s", out)
+	}
 	t.Logf("%s", out)
 	found := regexp.MustCompile(`--quota-backend-bytes (\d+)`).FindSubmatch(out)
 	require.NotNil(t, found, "%s", out)
