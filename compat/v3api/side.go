@@ -56,6 +56,15 @@ func (s *side) crash() error {
 	return errors.Join(s.conn.Close(), s.server.Kill(), s.start())
 }
 
+// commitAndCrash leaves etcd nothing to apply again after the crash. etcd commits its database
+// before it computes a hash.
+func (s *side) commitAndCrash() error {
+	ctx, cancel := context.WithTimeout(context.Background(), callLimit)
+	defer cancel()
+	_, err := pb.NewMaintenanceClient(s.conn).Hash(ctx, &pb.HashRequest{})
+	return errors.Join(err, s.crash())
+}
+
 func (s *side) stop() error { return errors.Join(s.conn.Close(), s.server.Stop()) }
 
 // alive reports whether the server's process is running.

@@ -225,7 +225,12 @@ func (r *run) crash() error {
 		}
 		r.watches.close()
 	}
-	if err := errors.Join(r.etcd.crash(), r.cairn.crash()); err != nil {
+	crashEtcd := r.etcd.crash
+	if r.gen.set.before37 { // from its log, it would execute transactions that it has refused
+		crashEtcd = r.etcd.commitAndCrash
+	}
+	err := errors.Join(crashEtcd(), r.cairn.crash())
+	if err != nil {
 		return err
 	}
 	if r.watches != nil {

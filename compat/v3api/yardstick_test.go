@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
 )
@@ -26,4 +27,35 @@ func TestRandomRequestsAgainst35And36(t *testing.T) {
 			})
 		}
 	}
+}
+
+// These versions leave out the reads of a transaction for which no client waits. So they do not see
+// that a read makes the whole transaction fail.
+func TestARefusedTransactionAfterACrashAgainst35And36(t *testing.T) {
+	process.NeedMatrix(t)
+	require.False(t, crashRevivesRefusedPut(t, cairnProgram, (*side).crash))
+	for version := range yardsticks {
+		etcd, err := process.BuildEtcd(t.TempDir(), version)
+		require.NoError(t, err)
+		require.True(t, crashRevivesRefusedPut(t, etcd, (*side).crash), version)
+		require.False(t, crashRevivesRefusedPut(t, etcd, (*side).commitAndCrash), version)
+	}
+}
+
+func crashRevivesRefusedPut(t *testing.T, p process.Program, crash func(*side) error) bool {
+	s := start(t, p)
+	// The flag keeps the transaction out of the database. The first start needs a commit.
+	s.server.Args = append(s.server.Args, "--backend-batch-interval=1h")
+	require.NoError(t, s.crash())
+	key := []byte("refused")
+	futureRead := &pb.RangeRequest{Key: key, Revision: 99}
+	_, err := pb.NewKVClient(s.conn).Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{
+		{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key}}},
+		{Request: &pb.RequestOp_RequestRange{RequestRange: futureRead}},
+	}})
+	require.ErrorContains(t, err, "future revision")
+	require.NoError(t, crash(s))
+	found, err := pb.NewKVClient(s.conn).Range(t.Context(), &pb.RangeRequest{Key: key})
+	require.NoError(t, err)
+	return found.Count == 1
 }
