@@ -29,6 +29,10 @@ func TestPeersThatAreGoneLeaveNoSeries(t *testing.T) {
 	a.eventually(func() bool { return len(a.sent) == 1 })
 	require.Positive(t, countSeries(t, reg))
 
+	// b dials again. It would return as a remote if it were only unknown, and not removed.
+	a.mu.Lock()
+	a.removed[2] = true
+	a.mu.Unlock()
 	a.t.SetPeers([]cluster.Member{a.self()})
 	require.Zero(t, countSeries(t, reg))
 
