@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -141,6 +142,44 @@ func TestAMemberThatLagsWidensTheInterval(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, Interval{Earliest: 1, Latest: 4}, in)
 	})
+}
+
+// slowReader is a member whose linearizable reads take as long as a function.
+type slowReader struct {
+	*recorder
+	duringRead func()
+}
+
+func (s slowReader) CatchUp(context.Context) error {
+	s.duringRead()
+	return nil
+}
+
+// A read proves only the writes from before its start. A write that arrives after its end may be
+// from any time in between.
+func TestAWrongClockAtTheStartOfASlowReadDoesNotNarrowTheInterval(t *testing.T) {
+	for _, offset := range []time.Duration{0, 3 * time.Second, 8 * time.Hour, -8 * time.Hour} {
+		virtual(t, func(t *testing.T, w *world) {
+			r := &recorder{member: w.newMember(namedLog(), 2)}
+			local := &Local{LocalConfig: LocalConfig{Clock: r.clock}, member: r}
+			local.times.clock, local.times.limit = r.clock, 10
+			local.Note(t.Context())
+			at := time.Now().Add(2 * time.Second)
+
+			r.setClock(offset)
+			local.member = slowReader{r, func() {
+				pass(3 * time.Second)
+				r.setClock(0)
+				r.put("proven")
+			}}
+			local.Note(t.Context())
+			r.put("late")
+
+			in, err := local.IntervalAt(r.View(), at)
+			require.NoError(t, err)
+			require.Equal(t, Interval{Earliest: 1, Latest: 3}, in, "an offset of %v", offset)
+		})
+	}
 }
 
 func TestANewLeaderWithAnotherClock(t *testing.T) {

@@ -134,8 +134,8 @@ func (l *Local) Stop() {
 
 // Note records the present revision. Later ones have times only if the member has a quorum now.
 func (l *Local) Note(ctx context.Context) {
-	began := l.Clock.exact()
-	if l.member.CatchUp(ctx) != nil {
+	began, err := l.Clock.startOf(func() error { return l.member.CatchUp(ctx) })
+	if err != nil {
 		began = time.Time{}
 	}
 	l.times.note(func() int64 { return l.member.View().KV.Rev() }, began)

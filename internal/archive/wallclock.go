@@ -18,6 +18,15 @@ func (c WallClock) now() time.Time {
 	return c.exact().UTC().Add(time.Millisecond - 1).Truncate(time.Millisecond)
 }
 
+// startOf runs a call, and returns the time of its start. The clock may jump meanwhile, and either
+// of its readings may be the wrong one. So the earlier result counts.
+func (c WallClock) startOf(call func() error) (time.Time, error) {
+	monotonic, before := time.Now(), c.exact()
+	err := call()
+	after := c.exact().Add(-time.Since(monotonic))
+	return time.UnixMilli(min(before.UnixMilli(), after.UnixMilli())), err
+}
+
 func now() time.Time { return WallClock(nil).now() }
 
 // birth is the time of a base, or of a file of the local history, on two clocks. A deletion needs
