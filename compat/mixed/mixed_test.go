@@ -69,7 +69,7 @@ func fewEntries(p process.Program) []string {
 	switch filepath.Base(p.Path) {
 	case "etcd34": // it always keeps 5000 entries
 		return args
-	case "etcd35":
+	case "etcd35", "etcd3537":
 		return append(args, "--experimental-snapshot-catchup-entries", "50", "--enable-v2")
 	}
 	return append(args, "--snapshot-catchup-entries", "50")

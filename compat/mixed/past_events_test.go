@@ -73,9 +73,18 @@ func (l *etcdLife) awaitClusterVersion() {
 }
 
 func (l *etcdLife) upgrade() {
+	if l.version == "3.5" {
+		// A restore with 3.4 and a forced cluster leave records of former members, which 3.6 takes
+		// for members. So etcd supports this upgrade only from 3.5.26 on, which removes them.
+		l.restartWith("3.5.37")
+	}
 	l.version = versions[slices.Index(versions, l.version)+1]
-	l.t.Log("upgrade to", l.version)
-	program := etcdOf(l.t, l.version)
+	l.restartWith(l.version)
+}
+
+func (l *etcdLife) restartWith(release string) {
+	l.t.Log("upgrade to", release)
+	program := etcdOf(l.t, release)
 	for i, m := range l.members {
 		m.Program, m.Args = program, l.flags(program)
 		l.restart(i)

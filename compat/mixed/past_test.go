@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/cairn-kv/cairn/compat/process"
 )
@@ -39,6 +40,33 @@ func TestAnEtcdWithAPastMoves(t *testing.T) {
 	}
 }
 
+// The tool of 3.4 leaves the members of the backup in the database, beside the new ones.
+func TestTheMembersFromBeforeARestoreStayAway(t *testing.T) {
+	for _, last := range []string{"3.5", "3.6"} {
+		t.Run(last, func(t *testing.T) {
+			t.Parallel()
+			l := &etcdLife{chance: rand.New(rand.NewPCG(1, 0)), version: "3.4"}
+			founder := etcdOf(t, l.version)
+			l.mix = begin(t, nil, l.flags, founder, founder, founder)
+			l.work()
+			l.restore()
+			for l.version < last {
+				l.upgrade()
+			}
+			l.hasOnlyItsMembers()
+			l.moveToCairn()
+		})
+	}
+}
+
+func (l *etcdLife) hasOnlyItsMembers() {
+	for _, conn := range l.conns {
+		list, err := pb.NewClusterClient(conn).MemberList(l.ctx(), &pb.MemberListRequest{})
+		check(l.t, err)
+		require.Len(l.t, list.Members, len(l.members))
+	}
+}
+
 func (l *etcdLife) liveUntil(version string) {
 	events := slices.Sorted(maps.Keys(eventsOfALife))
 	for _, i := range l.chance.Perm(len(events)) {
@@ -62,6 +90,7 @@ func (l *etcdLife) moveToCairn() {
 		clients.GoesOn(10)
 		l.takeOver(i)
 		l.hasNoAlarm()
+		l.hasOnlyItsMembers()
 	}
 	clients.finish(l.mix)
 	l.work()
