@@ -182,6 +182,20 @@ func TestAWrongClockAtTheStartOfASlowReadDoesNotNarrowTheInterval(t *testing.T) 
 	}
 }
 
+func TestAClockThatJumpsAheadDuringAReadDoesNotMoveItsStart(t *testing.T) {
+	virtual(t, func(t *testing.T, _ *world) {
+		var offset time.Duration
+		clock, want := WallClock(func() time.Time { return time.Now().Add(offset) }), time.Now()
+		began, err := clock.startOf(func() error {
+			pass(3 * time.Second)
+			offset = 8 * time.Hour
+			return nil
+		})
+		require.NoError(t, err)
+		require.Equal(t, want.UnixMilli(), began.UnixMilli())
+	})
+}
+
 func TestANewLeaderWithAnotherClock(t *testing.T) {
 	virtual(t, func(t *testing.T, w *world) {
 		m := w.leader()
