@@ -175,8 +175,10 @@ lint_go() {
 		export GOWORK=off
 		if [ "$module" != . ]; then
 			GOWORK=$(mktemp -d "$work/XXXX")/go.work
-			go work init "$root" "$root/$module"
-			go work edit -replace "google.golang.org/genproto=$work/empty"
+			go work init "$root/$module"
+			# An older etcd needs the old genproto, and its own version of etcd's API.
+			[[ $module == compat/cmd/etcd* ]] ||
+				go work edit -use "$root" -replace "google.golang.org/genproto=$work/empty"
 		fi
 		# shellcheck disable=SC2086 # a list of words
 		GOGC=${GOGC:-300} GOFLAGS="$(go env GOFLAGS) -tags=$with" golangci-lint run \
