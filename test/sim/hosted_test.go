@@ -213,6 +213,10 @@ func (p *hosted) moveLeader(to cluster.ID) error {
 	return p.spawn(func() { _ = p.host.MoveLeader(p.ctx, to) })
 }
 
+func (p *hosted) finishUpgrade() error {
+	return p.spawn(func() { _ = p.host.FinishUpgrade(p.ctx) })
+}
+
 func (p *hosted) heal() error {
 	p.m.healing = true
 	fetch := func(ctx context.Context, url string) (uint64, io.ReadCloser, error) {

@@ -33,6 +33,7 @@ type process interface {
 	renew(lease int64, done func(ttl time.Duration))
 	changeMember(c replica.MemberChange, done func(error))
 	moveLeader(to cluster.ID) error
+	finishUpgrade() error
 	heal() error
 
 	// From the network.

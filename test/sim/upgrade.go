@@ -23,10 +23,12 @@ func (s *system) finishUpgrade() {
 	}
 	s.w.after(time.Second, s.finishUpgrade)
 	if m := s.randomMember(nil); m != nil {
-		m.enter(m.life, func() error {
-			t := m.ticket(func(replica.Answer) {})
-			m.onLoop(func() { m.replica.FinishUpgrade(t) })
-			return nil
-		})
+		m.enter(m.life, func() error { return m.finishUpgrade() })
 	}
+}
+
+func (m simulated) finishUpgrade() error {
+	t := m.ticket(func(replica.Answer) {})
+	m.onLoop(func() { m.replica.FinishUpgrade(t) })
+	return nil
 }
