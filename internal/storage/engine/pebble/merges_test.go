@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 )
 
 // behind is a database that always has another merge.
@@ -25,7 +27,7 @@ func (db *behind) Schedule(pebble.CompactionGrantHandle) bool {
 
 func TestPermitsFollowTheBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var s scheduler
+		s := scheduler{dbMu: slowlock.New()}
 		var db behind
 		db.wanted.Store(1)
 		s.Register(1, &db)

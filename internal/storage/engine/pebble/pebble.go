@@ -15,6 +15,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs"
 )
@@ -41,10 +42,10 @@ type Engine struct {
 	inflight int
 	views    map[*view]struct{} // not yet released
 
-	committed      atomic.Uint64 // batches committed
-	committing     chan struct{} // see inTurn
-	flushMu        sync.Mutex    // one Flush at a time
-	flushed        uint64        // batches known durable; guarded by flushMu
+	committed      atomic.Uint64  // batches committed
+	committing     slowlock.Mutex // see inTurn
+	flushMu        slowlock.Mutex // one Flush at a time
+	flushed        uint64         // batches known durable; guarded by flushMu
 	size           sizer
 	debts          debtLedger
 	scale          scale
@@ -80,7 +81,8 @@ func Open(fs vfs.FS, dir string, o Options) (*Engine, error) {
 		return nil, fmt.Errorf("engine: cannot lock %s: %w", dir, err)
 	}
 	e := &Engine{lock: lock, dir: dir, fs: fs, views: make(map[*view]struct{}),
-		committing: make(chan struct{}, 1)}
+		committing: slowlock.New(), flushMu: slowlock.New()}
+	e.size.mu, e.merges.dbMu = slowlock.New(), slowlock.New()
 	e.idle.L, e.backlog.changed.L = &e.mu, &e.backlog.mu
 	e.defragmenter.garbage = garbage{minGrowth: memTables * o.MemTableSize, quota: o.Quota}
 	e.scale.turn = make(chan struct{}, 1)
@@ -237,12 +239,12 @@ func (e *Engine) apply(b *batch) error {
 }
 
 // inTurn is for the calls that take pebble's mutex for commits. Pebble keeps that mutex while it
-// waits for a slow disk. The next call waits for a channel instead, because a goroutine that waits
-// for a mutex stops virtual time, and no test could then let the disk hang.
+// waits for a slow disk. The next call waits for a slowlock instead, so that a test in virtual
+// time can let the disk hang.
 func (e *Engine) inTurn(call func() error) func() error {
 	return func() error {
-		e.committing <- struct{}{}
-		defer func() { <-e.committing }()
+		e.committing.Lock()
+		defer e.committing.Unlock()
 		return call()
 	}
 }

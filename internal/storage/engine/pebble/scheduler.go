@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 )
 
 // scheduler lets pebble run as many merges as its backlog needs, up to Options.Merges. It allows
@@ -20,7 +22,7 @@ type scheduler struct {
 	started sync.Once
 	permits func() int // how many pebble wants now; it takes no lock
 
-	dbMu sync.Mutex             // held during calls of db
+	dbMu slowlock.Mutex         // held during calls of db, which may wait for the disk
 	db   pebble.DBForCompaction // nil after Unregister
 
 	mu      sync.Mutex // never held during calls of db: pebble takes its own lock first

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
 	"github.com/cairn-kv/cairn/test/testtime"
@@ -96,7 +97,7 @@ func (db *lateMerge) Schedule(pebble.CompactionGrantHandle) bool {
 }
 
 func TestARefusedMergeGetsThePermit(t *testing.T) {
-	var s scheduler
+	s := scheduler{dbMu: slowlock.New()}
 	granted := func() bool {
 		ok, _ := s.TrySchedule()
 		return ok

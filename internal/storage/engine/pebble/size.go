@@ -1,11 +1,11 @@
 package pebble
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/cairn-kv/cairn/internal/base/slowlock"
 	"github.com/cairn-kv/cairn/internal/storage/engine"
 )
 
@@ -15,7 +15,7 @@ type sizer struct {
 	pending atomic.Int64 // bytes committed and not yet in a table
 	stale   atomic.Bool
 
-	mu    sync.Mutex
+	mu    slowlock.Mutex // its holder waits while pebble syncs the manifest
 	total int64
 	inUse int64 // with deleted records
 	dead  int64 // of these
