@@ -98,11 +98,11 @@ settle 'grep -q "ready to serve" "$OUT"'
 `
 
 // The first commands of the page end the alarm of a full database. The last one on the page writes,
-// which fails until then.
+// which fails until then. The value is random, because the quota counts compressed bytes.
 func TestCommandsAgainstErrors(t *testing.T) {
 	t.Parallel()
 	runPage(t, "guide/errors.md", "export ETCD_QUOTA_BACKEND_BYTES=8000000"+runningServer+`
-head -c 1000000 /dev/zero >big
+head -c 1000000 /dev/urandom >big
 while etcdctl put big <big; do :; done
 if ETCDCTL_API=2 etcdctl set /app/color red; then exit 1; fi
 etcdctl alarm list | grep NOSPACE
