@@ -20,12 +20,18 @@ var manuals = flag.Int("manuals", 2, "run the manuals of so many releases, from 
 // manualSteps selects the tests of a manual that run the commands of its pages.
 const manualSteps = "^TestCommands|AsPrinted$"
 
-// manualAmendment changes what the tests of an old manual expect. It never changes a command of a
-// page, and needs a reason that docs/stability.md or the changelog gives.
+// manualAmendment changes what the tests of an old manual prepare or expect. It never changes a
+// command of a page, and needs a reason that docs/stability.md or the changelog gives.
 type manualAmendment struct{ file, old, new string }
 
+// The quota counts compressed bytes. So a test that fills it with zeros needs 150 puts, and a busy
+// machine is too slow for them.
+var fillQuotaWithRandomBytes = manualAmendment{"commands_test.go", "/dev/zero", "/dev/urandom"}
+
 var manualAmendments = map[string][]manualAmendment{
+	"0.6.0": {fillQuotaWithRandomBytes},
 	"0.5.0": {
+		fillQuotaWithRandomBytes,
 		// Health checks for 0.4.0 need ETCDCTL_ENDPOINTS without the spares.
 		{"secure_test.go", "echo $ETCDCTL_ENDPOINTS", "echo $ETCDCTL_ENDPOINTS,$CAIRN_SPARES"},
 		// These tests mix stderr into the output. A hint there is text for people.
