@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 )
@@ -68,15 +69,34 @@ func DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	client, clientRelay := net.Pipe()
 	server, serverRelay := net.Pipe()
 	select {
-	case l.conns <- server:
+	case l.conns <- pipeEnd{server}:
 		go relay(serverRelay, clientRelay)
 		go relay(clientRelay, serverRelay)
-		return client, nil
+		return pipeEnd{client}, nil
 	case <-l.closed:
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: l.addr, Err: syscall.ECONNREFUSED}
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+}
+
+// pipeEnd accepts a deadline after its peer has closed, as a socket does. net.Pipe refuses it, so
+// the result would depend on the order of goroutines. The next Read or Write reports the end.
+type pipeEnd struct{ net.Conn }
+
+func (e pipeEnd) SetDeadline(at time.Time) error {
+	_ = e.Conn.SetDeadline(at)
+	return nil
+}
+
+func (e pipeEnd) SetReadDeadline(at time.Time) error {
+	_ = e.Conn.SetReadDeadline(at)
+	return nil
+}
+
+func (e pipeEnd) SetWriteDeadline(at time.Time) error {
+	_ = e.Conn.SetWriteDeadline(at)
+	return nil
 }
 
 // Dial is DialContext as a dialer for gRPC.
