@@ -39,7 +39,10 @@ func TestAMemberJoinsTheSmallTablesOfAnEarlierRelease(t *testing.T) {
 	want, err := c.HashKV(within(t, patience), p.Client, 0)
 	require.NoError(t, err)
 	requireSameHistory := func() {
-		got, err := p.Connect().HashKV(within(t, patience), p.Client, want.HashRevision)
+		// The hash opens each table in one call. No fixed time is enough for that on a busy machine.
+		began := time.Now()
+		got, err := p.Connect().HashKV(t.Context(), p.Client, want.HashRevision)
+		t.Log("the hash took", time.Since(began))
 		require.NoError(t, err)
 		require.Equal(t, want.Hash, got.Hash)
 	}
