@@ -3,8 +3,8 @@
 package grpcproxy
 
 import (
-	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -23,8 +23,7 @@ func TestManyRenewalsOnOneStream(t *testing.T) {
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer func() { _ = conn.Close() }()
-	ctx, cancel := context.WithTimeout(t.Context(), testtime.Patience)
-	defer cancel()
+	ctx := t.Context()
 	shared, answers := newRenewals(ctx, "", pb.NewLeaseClient(conn)), make(chan renewed, 100_000)
 	for range 100 {
 		go func() {
@@ -37,7 +36,7 @@ func TestManyRenewalsOnOneStream(t *testing.T) {
 		select {
 		case a := <-answers:
 			require.NoError(t, a.err)
-		case <-ctx.Done():
+		case <-time.After(testtime.Patience): // for each response: all together can take longer
 			t.Fatal("the stream is blocked")
 		}
 	}
