@@ -39,7 +39,7 @@ func TestAMemberJoinsTheSmallTablesOfAnEarlierRelease(t *testing.T) {
 	want, err := c.HashKV(within(t, patience), p.Client, 0)
 	require.NoError(t, err)
 	requireSameHistory := func() {
-		// The hash opens each table in one call. No fixed time is enough for that on a busy machine.
+		// The hash opens each table in one call. On a busy machine, no fixed time is enough.
 		began := time.Now()
 		got, err := p.Connect().HashKV(t.Context(), p.Client, want.HashRevision)
 		t.Log("the hash took", time.Since(began))
