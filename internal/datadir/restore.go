@@ -229,10 +229,15 @@ func (r *restore) begin() (err error) {
 	if r.missing, err = r.dir.missing(); err != nil {
 		return err
 	}
-	if err := MakeDir(r.fs, tmp); err != nil {
+	if err := MakeDir(r.fs, filepath.Dir(tmp)); err != nil {
 		return err
 	}
-	if r.namesLock, err = r.dir.lockNames(); err == nil {
+	// The lock comes first: a member that waits here would take tmp for an interrupted restore.
+	r.namesLock, err = r.dir.lockNames()
+	if err == nil {
+		err = MakeDir(r.fs, tmp)
+	}
+	if err == nil {
 		r.lock, err = r.fs.Lock(filepath.Join(tmp, restoreLock))
 	}
 	if errors.Is(err, errInUse) || vfs.IsLocked(err) {
