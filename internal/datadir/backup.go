@@ -43,13 +43,12 @@ func Backup(from, to Dir) error {
 	if !source.HasLog {
 		return fmt.Errorf("cairn: there is no member's log in %s", source.Log)
 	}
-	missing, err := b.to.missing()
+	var lock targetLock
+	b.to, lock, err = b.to.lockAndPlan(b.fs, layout.BackupInto)
 	if err != nil {
 		return err
 	}
-	if err := MakeDir(b.fs, to.Path); err != nil {
-		return err
-	}
+	defer lock.release()
 	for range backupTries {
 		before := b.fingerprint()
 		if err = b.copy(); err == nil {
@@ -64,7 +63,7 @@ func Backup(from, to Dir) error {
 		return err
 	}
 	err = errors.Join(err, b.to.dropUnfinished())
-	removeEmpty(b.fs, missing)
+	lock.abandon()
 	return err
 }
 

@@ -106,10 +106,6 @@ func (d Scanned) export(ctx context.Context, o Export) (*Exported, error) {
 	if _, err := layout.Plan(to.State, layout.ExportInto); err != nil {
 		return nil, err
 	}
-	missing, err := to.missing()
-	if err != nil {
-		return nil, err
-	}
 	all := d.Databases(machine.Config{}, 0)
 	m, err := all.examine(rec)
 	if err != nil {
@@ -120,6 +116,11 @@ func (d Scanned) export(ctx context.Context, o Export) (*Exported, error) {
 	if err != nil {
 		return nil, err
 	}
+	to, target, err := to.lockAndPlan(d.fs(), layout.ExportInto)
+	if err != nil {
+		return nil, err
+	}
+	defer target.release()
 	x := &export{Export: o, from: d, to: to, fs: d.fs(), version: version, log: rec,
 		result: &Exported{Version: version}}
 	done := false
@@ -138,7 +139,7 @@ func (d Scanned) export(ctx context.Context, o Export) (*Exported, error) {
 	}
 	if err != nil && !done {
 		err = errors.Join(err, x.begin())
-		removeEmpty(x.fs, missing)
+		target.abandon()
 	}
 	if err != nil {
 		return nil, err

@@ -94,7 +94,7 @@ func (d Dir) Restore(ctx context.Context, r Restoration) (*Restored, error) {
 	}
 	err = run(ctx)
 	release(&s.lock) // Windows cannot rename or delete its directory otherwise
-	defer release(&s.namesLock)
+	defer s.target.release()
 	if err == nil {
 		err = stamp(s.fs, s.dir.Staging.Path, Format)
 	}
@@ -182,11 +182,10 @@ type restore struct {
 	fs        vfs.FS
 	file      *snapshot.File
 	lock      io.Closer
-	namesLock io.Closer
-	begun     bool     // the unfinished directory is that of this run
-	missing   []string // directories that were not there, the inner ones first
-	replaces  bool     // the directory has an offer
-	rescued   bool     // File was made of a data directory
+	target    targetLock
+	begun     bool // the unfinished directory is that of this run
+	replaces  bool // the directory has an offer
+	rescued   bool // File was made of a data directory
 	committed bool
 	records   census
 	conf      *raftpb.ConfState
@@ -226,14 +225,7 @@ func removeAllBut(fs vfs.FS, dir string, keep ...string) error {
 // begin makes the unfinished directory, and deletes what an interrupted restore has left.
 func (r *restore) begin() (err error) {
 	tmp := r.dir.Staging.Path
-	if r.missing, err = r.dir.missing(); err != nil {
-		return err
-	}
-	if err := MakeDir(r.fs, filepath.Dir(tmp)); err != nil {
-		return err
-	}
-	// The lock comes first: a member that waits here would take tmp for an interrupted restore.
-	r.namesLock, err = r.dir.lockNames()
+	r.target, err = r.dir.lockTarget(r.fs)
 	if err == nil {
 		err = MakeDir(r.fs, tmp)
 	}
@@ -268,8 +260,7 @@ func (r *restore) begin() (err error) {
 // undo deletes everything that the restore has made.
 func (r *restore) undo() error {
 	err := r.removeFiles()
-	release(&r.namesLock)
-	removeEmpty(r.fs, r.missing)
+	r.target.abandon()
 	return err
 }
 

@@ -1,0 +1,112 @@
+//go:build unix
+
+package datadir
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cairn-kv/cairn/internal/storage/vfs"
+	"github.com/cairn-kv/cairn/internal/storage/vfs/vfstest"
+)
+
+// These tests use the real file system, because only there a directory has a lock.
+
+func restoreInto(t *testing.T, to Dir) error {
+	r := restoration(newMembers("a")...)
+	r.File = etcd34
+	_, err := to.Restore(t.Context(), r)
+	return err
+}
+
+// eachWriter runs a test for each command that makes a member in a target directory.
+func eachWriter(t *testing.T, test func(t *testing.T, write func(to Dir) error)) {
+	writers := map[string]func(t *testing.T, from, to Dir) error{
+		"restore": func(t *testing.T, _, to Dir) error { return restoreInto(t, to) },
+		"backup":  func(_ *testing.T, from, to Dir) error { return Backup(from, to) },
+		"export": func(t *testing.T, from, to Dir) error {
+			_, err := from.Export(t.Context(), Export{To: to.Path, Version: "3.7", Log: smallLog.Log})
+			return err
+		},
+	}
+	for name, write := range writers {
+		t.Run(name, func(t *testing.T) {
+			source := t.TempDir()
+			require.NoError(t, restoreInto(t, Dir{Path: source}))
+			test(t, func(to Dir) error { return write(t, Dir{FS: to.FS, Path: source}, to) })
+		})
+	}
+}
+
+// A member that waits for its cluster scans its directory again and again. If it sees a staging
+// directory, even for a moment, it gives up its lock and exits.
+func TestARefusedWriterMakesNothingBesideAWaitingMember(t *testing.T) {
+	for name, existing := range map[string]string{"empty": ".", "with member": "member"} {
+		t.Run(name, func(t *testing.T) {
+			eachWriter(t, func(t *testing.T, write func(Dir) error) {
+				fs := vfstest.NewFaults(vfs.OS(), 1)
+				to := Dir{FS: fs, Path: t.TempDir()}
+				require.NoError(t, os.MkdirAll(filepath.Join(to.Path, existing), vfs.DirMode))
+				lock, err := to.Reserve()
+				require.NoError(t, err)
+
+				require.ErrorIs(t, write(to), errInUse)
+				require.Zero(t, fs.Count(vfstest.OpMkdir), "directories that the writer has made")
+
+				require.NoError(t, lock.Close())
+				require.NoError(t, write(to))
+				require.NotZero(t, fs.Count(vfstest.OpMkdir))
+				lock, err = to.Reserve()
+				require.NoError(t, err, "the writer has released its lock")
+				require.NoError(t, lock.Close())
+			})
+		})
+	}
+}
+
+// racingFS lets another process act once, just before a writer locks its target.
+type racingFS struct {
+	vfs.FS
+	target string
+	other  func()
+}
+
+func (r *racingFS) OpenDir(name string) (vfs.File, error) {
+	if other := r.other; name == r.target && other != nil {
+		r.other = nil
+		other()
+	}
+	return r.FS.OpenDir(name)
+}
+
+func TestARefusedWriterKeepsTheDirectoryThatAnotherProcessHasLocked(t *testing.T) {
+	eachWriter(t, func(t *testing.T, write func(Dir) error) {
+		target := filepath.Join(t.TempDir(), "new")
+		var lock io.Closer
+		fs := &racingFS{FS: vfs.OS(), target: target, other: func() {
+			var err error
+			lock, err = Dir{Path: target}.Reserve()
+			require.NoError(t, err)
+		}}
+		require.ErrorIs(t, write(Dir{FS: fs, Path: target}), errInUse)
+		require.DirExists(t, target)
+		require.NoError(t, lock.Close())
+	})
+}
+
+func TestAWriterKeepsTheMemberThatAnotherProcessHasJustMade(t *testing.T) {
+	eachWriter(t, func(t *testing.T, write func(Dir) error) {
+		target := filepath.Join(t.TempDir(), "new")
+		var before []string
+		fs := &racingFS{FS: vfs.OS(), target: target, other: func() {
+			require.NoError(t, restoreInto(t, Dir{Path: target}))
+			before = everything(t, vfs.OS(), target)
+		}}
+		require.Error(t, write(Dir{FS: fs, Path: target}))
+		require.ElementsMatch(t, before, everything(t, vfs.OS(), target))
+	})
+}
