@@ -39,9 +39,9 @@ func TestAMemberJoinsTheSmallTablesOfAnEarlierRelease(t *testing.T) {
 	want, err := c.HashKV(within(t, patience), p.Client, 0)
 	require.NoError(t, err)
 	requireSameHistory := func() {
-		// The hash opens each table in one call. On a busy machine, no fixed time is enough.
+		// The hash opens each table in one call, which can take minutes on a busy machine.
 		began := time.Now()
-		got, err := p.Connect().HashKV(t.Context(), p.Client, want.HashRevision)
+		got, err := p.Connect().HashKV(within(t, 10*patience), p.Client, want.HashRevision)
 		t.Log("the hash took", time.Since(began))
 		require.NoError(t, err)
 		require.Equal(t, want.Hash, got.Hash)
