@@ -29,7 +29,8 @@ func eachWriter(t *testing.T, test func(t *testing.T, write func(to Dir) error))
 		"restore": func(t *testing.T, _, to Dir) error { return restoreInto(t, to) },
 		"backup":  func(_ *testing.T, from, to Dir) error { return Backup(from, to) },
 		"export": func(t *testing.T, from, to Dir) error {
-			_, err := from.Export(t.Context(), Export{To: to.Path, Version: "3.7", Log: smallLog.Log})
+			o := Export{To: to.Path, Version: "3.7", Log: smallLog.Log}
+			_, err := from.Export(t.Context(), o)
 			return err
 		},
 	}
