@@ -72,7 +72,7 @@ func (p *peer) stop() {
 		}
 	}
 	p.pipeline.stop()
-	if p.status.deactivate(time.Now(), errStopped) {
+	if p.status.deactivate(time.Now(), errStopped, afterAllContacts) {
 		p.peerMetrics.active(false)
 	}
 	p.log.Info("removed remote peer")

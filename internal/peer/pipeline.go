@@ -124,6 +124,7 @@ func (s *pipeline) send(m *raftpb.Message) {
 		}).Stop()
 	}
 	p, began := s.p, time.Now()
+	contactCount := p.status.contactCount()
 	n, err := s.post(m)
 	if isAppend(m) {
 		p.appended(1, n, began, err)
@@ -133,7 +134,7 @@ func (s *pipeline) send(m *raftpb.Message) {
 		p.activated()
 		p.peerMetrics.sent(n)
 	case p.ctx.Err() == nil:
-		p.failed("write", "pipeline", err)
+		p.failed("write", "pipeline", err, contactCount)
 		p.dropped(1)
 	}
 }

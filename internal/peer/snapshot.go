@@ -132,6 +132,7 @@ func (p *peer) sendSnapshot(ctx context.Context, m *raftpb.Message, image Image,
 	done := p.peerMetrics.transferBegun(counted)
 	log := p.log.With("snapshot-index", m.GetSnapshot().GetMetadata().GetIndex(), "bytes", size)
 	log.Info("sending database snapshot")
+	contactCount := p.status.contactCount()
 	n, err := p.postSnapshot(ctx, m, image, size)
 	done(time.Since(began).Seconds(), err)
 	p.peerMetrics.sent(int(n))
@@ -142,7 +143,7 @@ func (p *peer) sendSnapshot(ctx context.Context, m *raftpb.Message, image Image,
 	}
 	log.Warn("failed to send database snapshot", "error", err.Error())
 	if !errors.Is(context.Cause(ctx), errReplaced) {
-		p.failed("post", "sendMsgSnap", err)
+		p.failed("post", "sendMsgSnap", err, contactCount)
 	}
 	p.peerMetrics.notSent(1)
 	return err

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"math"
 	"net/url"
 	"slices"
 	"sync"
@@ -60,10 +61,17 @@ func (s *status) activate(at time.Time) bool {
 	return true
 }
 
-// deactivate records a failure. It returns true if the peer was active before.
-func (s *status) deactivate(at time.Time, err error) bool {
+// afterAllContacts is the count of contacts for a failure that no contact can outdate.
+const afterAllContacts = math.MaxUint64
+
+// deactivate records the failure of an attempt that began after contactCount contacts, unless a
+// later contact has outdated it. It returns true if that has made the peer inactive.
+func (s *status) deactivate(at time.Time, err error, contactCount uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.contacts > contactCount {
+		return false
+	}
 	s.now.LastError, s.now.LastErrorAt = err, at
 	was := s.now.Active
 	s.now.Active, s.now.ActiveSince = false, time.Time{}
@@ -71,7 +79,7 @@ func (s *status) deactivate(at time.Time, err error) bool {
 }
 
 // contactCount returns the number of contacts. Callers read it before they dial, and pass it to
-// lost.
+// lost or deactivate.
 func (s *status) contactCount() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,11 +125,15 @@ func (p *peer) activated() {
 }
 
 // failed records an error. Only the first error after a contact is logged as a warning.
-func (p *peer) failed(action, source string, err error) {
+//
+// A stream that fails is opened again, which makes the peer active, so it passes afterAllContacts.
+// A post passes the count from before it began: if streams have opened since then, no other post
+// may follow, and the peer would stay inactive.
+func (p *peer) failed(action, source string, err error, contactCount uint64) {
 	if p.ctx.Err() != nil {
 		return // the peer was removed or the Transport stopped
 	}
-	if p.status.deactivate(time.Now(), err) {
+	if p.status.deactivate(time.Now(), err, contactCount) {
 		p.log.Warn("peer became inactive (message send to peer failed)", "action", action, "source",
 			source, "error", err.Error())
 		p.peerMetrics.active(false)

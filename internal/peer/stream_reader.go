@@ -44,7 +44,7 @@ func (in *streamReader) run() {
 		began := time.Now()
 		body, err := in.open(attempt)
 		if err != nil {
-			p.failed("dial", in.kind.String(), err)
+			p.failed("dial", in.kind.String(), err, afterAllContacts)
 			continue
 		}
 		p.activated()
@@ -58,7 +58,7 @@ func (in *streamReader) run() {
 		p.log.Warn("lost TCP streaming connection with remote peer", "stream-reader-type",
 			in.kind.String(), "error", err.Error())
 		if !closed(err) {
-			p.failed("read", in.kind.String(), err)
+			p.failed("read", in.kind.String(), err, afterAllContacts)
 		}
 		if time.Since(began) > stableAfter {
 			attempt = -1

@@ -283,7 +283,7 @@ func (l *streamWriter) end(err error) {
 	if err == nil || errors.Is(err, net.ErrClosed) {
 		_, _ = l.conn.Write([]byte("0\r\n\r\n")) // the regular end of the response
 	} else {
-		l.p.failed("write", l.kind.String(), err)
+		l.p.failed("write", l.kind.String(), err, afterAllContacts)
 	}
 	_ = l.conn.Close()
 	l.mu.Lock()
