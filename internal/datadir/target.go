@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"path/filepath"
 
@@ -32,9 +33,10 @@ func (d Scanned) lockTarget(fs vfs.FS) (targetLock, error) {
 	if err == nil {
 		return lock, nil
 	}
-	if !errors.Is(err, errInUse) { // otherwise the other process needs the directories
-		lock.abandon()
+	if errors.Is(err, errInUse) { // the other process needs the directories, so they stay
+		return targetLock{}, fmt.Errorf("%w: let it end, or choose another directory", err)
 	}
+	lock.abandon()
 	return targetLock{}, err
 }
 

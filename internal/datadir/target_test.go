@@ -55,7 +55,9 @@ func TestARefusedWriterMakesNothingBesideAWaitingMember(t *testing.T) {
 				lock, err := to.Reserve()
 				require.NoError(t, err)
 
-				require.ErrorIs(t, write(to), errInUse)
+				err = write(to)
+				require.ErrorIs(t, err, errInUse)
+				require.ErrorContains(t, err, "choose another directory")
 				require.Zero(t, fs.Count(vfstest.OpMkdir), "directories that the writer has made")
 
 				require.NoError(t, lock.Close())
