@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -163,11 +164,15 @@ func (s *story) recoverAndLoseSurvivor() (survivor *virtual.Member, old []*virtu
 func TestNewMembersTellOldOnesOfTheirRemoval(t *testing.T) {
 	tell(t, piloted(3, nil), func(t *testing.T, s *story) {
 		_, old := s.recoverAndLoseSurvivor()
+		// Both new members call the old ones, and an old one names the first that it hears.
+		fromNewMember := fmt.Sprintf("The member at (%s|%s) has said so",
+			regexp.QuoteMeta(s.Members[3].PeerURL()), regexp.QuoteMeta(s.Members[4].PeerURL()))
 		for _, m := range old {
 			m.Start()
 			time.Sleep(4 * time.Second)
 			_, why := m.Ended()
-			require.ErrorContains(t, why, "The member at "+s.Members[3].PeerURL()+" has said so")
+			require.Error(t, why)
+			require.Regexp(t, fromNewMember, why.Error())
 		}
 	})
 }
