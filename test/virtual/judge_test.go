@@ -17,6 +17,7 @@ import (
 type record struct {
 	episodes []episode
 	outcomes []outcome
+	installs []snapshotInstall
 	held     []span    // of the lock
 	wrong    []finding // of the checks of the data
 }
@@ -195,7 +196,7 @@ func judgeOutcomes(p plan, r record) (found []finding) {
 		u := p.users[o.user]
 		f := finding{rule: ruleCalls, fault: r.lastFault(o.end), user: u, what: o.what}
 		switch {
-		case o.err == nil || r.stranded(u, o.end):
+		case o.err == nil || r.stranded(u, o.end) || r.endedBySnapshot(o):
 			continue
 		case u.route != routeAll && o.refusedEarly():
 			f.rule = ruleNoWorse

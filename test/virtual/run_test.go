@@ -37,7 +37,8 @@ type run struct {
 
 // carryOut runs inside of virtual.Test.
 func carryOut(t *testing.T, p plan) record {
-	r := &run{plan: p, t: t, c: virtual.New(t, p.Features)}
+	r := &run{plan: p, t: t}
+	r.c = virtual.New(t, r.recordingInstalls())
 	r.history = workload.NewHistory()
 	var stop context.CancelFunc
 	r.ctx, stop = context.WithCancel(t.Context())

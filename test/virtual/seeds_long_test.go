@@ -17,3 +17,11 @@ func TestWatchesLeaveADatabaseThatStallsTwice(t *testing.T) {
 		"draw has changed, so this seed has lost its fault")
 	check(t, p)
 }
+
+// Large puts leave the old leader, whose log is slow, so far behind that it mostly gets a snapshot.
+func TestASlowMemberInstallsASnapshotBesideItsClients(t *testing.T) {
+	p := draw(3964395499)
+	require.Equal(t, "slow-log of the leader for 20s", p.faults[2].String(),
+		"draw has changed, so this seed has lost its fault")
+	check(t, p)
+}
