@@ -28,6 +28,7 @@ var All = []Release{
 	{"0.4.0", "3568acf4"},
 	{"0.5.0", "b7d925e0"},
 	{"0.6.0", "fdaa14e8"},
+	{"0.7.0", "ee61aafc"},
 }
 
 // Commits are the commits of All.
