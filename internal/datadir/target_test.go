@@ -113,3 +113,67 @@ func TestAWriterKeepsTheMemberThatAnotherProcessHasJustMade(t *testing.T) {
 		require.ElementsMatch(t, before, everything(t, vfs.OS(), target))
 	})
 }
+
+func TestAWriterThatComesTooLateReleasesItsLock(t *testing.T) {
+	eachWriter(t, func(t *testing.T, write func(Dir) error) {
+		to := Dir{Path: t.TempDir()}
+		fs := &racingFS{FS: vfs.OS(), target: to.Path, other: func() {
+			require.NoError(t, restoreInto(t, to))
+		}}
+		require.Error(t, write(Dir{FS: fs, Path: to.Path}))
+		lock, err := to.Reserve()
+		require.NoError(t, err)
+		require.NoError(t, lock.Close())
+	})
+}
+
+// watchedFS calls a function before each rename.
+type watchedFS struct {
+	vfs.FS
+	beforeRename func(from string)
+}
+
+func (w watchedFS) Rename(from, to string) error {
+	w.beforeRename(from)
+	return w.FS.Rename(from, to)
+}
+
+func TestAWriterHoldsItsLockUntilTheMemberHasItsName(t *testing.T) {
+	eachWriter(t, func(t *testing.T, write func(Dir) error) {
+		target := t.TempDir()
+		var refusal error
+		fs := watchedFS{FS: vfs.OS(), beforeRename: func(from string) {
+			if filepath.Dir(from) == target {
+				var lock io.Closer
+				lock, refusal = Dir{Path: target}.Reserve()
+				release(&lock)
+			}
+		}}
+		require.NoError(t, write(Dir{FS: fs, Path: target}))
+		require.ErrorIs(t, refusal, errInUse)
+	})
+}
+
+func TestAWriterThatCannotLockLeavesNoDirectory(t *testing.T) {
+	eachWriter(t, func(t *testing.T, write func(Dir) error) {
+		parent := t.TempDir()
+		fs := vfstest.NewFaults(vfs.OS(), 1)
+		fs.Add(vfstest.Rule{Op: vfstest.OpMkdir, Path: "inner-dir", Err: os.ErrPermission})
+		to := Dir{FS: fs, Path: filepath.Join(parent, "outer-dir", "inner-dir")}
+		require.ErrorIs(t, write(to), os.ErrPermission)
+		require.NoDirExists(t, filepath.Dir(to.Path))
+	})
+}
+
+// With a directory member/, which may be a volume, the copy is made inside of it.
+func TestABackupUsesTheDirectoryAsItIsUnderTheLock(t *testing.T) {
+	source, target := t.TempDir(), t.TempDir()
+	require.NoError(t, restoreInto(t, Dir{Path: source}))
+	fs := &racingFS{FS: vfs.OS(), target: target, other: func() {
+		require.NoError(t, os.Mkdir(filepath.Join(target, "member"), vfs.DirMode))
+	}}
+	require.NoError(t, Backup(Dir{FS: fs, Path: source}, Dir{Path: target}))
+	made, err := Dir{Path: target}.Scan()
+	require.NoError(t, err)
+	require.True(t, made.HasMember)
+}
