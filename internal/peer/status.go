@@ -140,7 +140,8 @@ func (p *peer) failed(action, source string, err error, contactCount uint64) {
 		p.peerMetrics.lost()
 		return
 	}
-	p.log.Debug("peer deactivated again", "action", action, "source", source, "error", err.Error())
+	p.log.Debug("a failure has not changed the status of the peer", "action", action,
+		"source", source, "error", err.Error())
 }
 
 // connectFailed moves on to the next address of the peer. refused means that nothing listens at

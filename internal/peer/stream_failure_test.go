@@ -26,3 +26,24 @@ func TestAStreamThatCannotBeWrittenMakesItsPeerInactive(t *testing.T) {
 		require.False(t, a.t.Peers()[0].Active)
 	})
 }
+
+// The peer has given up a dead connection, and opened a new stream. It opens no further one when
+// the write to the old connection times out.
+func TestAReplacedStreamThatFailsLeavesItsPeerActive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newMemoryMember(t, 1, nil), newMemoryMember(t, 2, nil)
+		connect(t, a, b)
+		time.Sleep(time.Second)
+
+		near, unread := net.Pipe()
+		defer unread.Close()
+		p := a.t.peer(2)
+		dead := newStreamWriter(p, streamMessage, near)
+		p.message.Swap(dead).close() // so b opens a new stream
+		dead.run(a.t.streamHead())
+		time.Sleep(time.Minute)
+		require.NotSame(t, dead, p.message.Load())
+		link := a.t.Peers()[0]
+		require.True(t, link.Active, "%v", link.LastError)
+	})
+}

@@ -278,11 +278,11 @@ func (l *streamWriter) extend() error {
 
 // end closes the connection. err is the error of a write, or nil after close.
 func (l *streamWriter) end(err error) {
-	l.p.slot(l.kind).CompareAndSwap(l, nil)
+	current := l.p.slot(l.kind).CompareAndSwap(l, nil)
 	l.close()
 	if err == nil || errors.Is(err, net.ErrClosed) {
 		_, _ = l.conn.Write([]byte("0\r\n\r\n")) // the regular end of the response
-	} else {
+	} else if current { // a peer that has opened a newer stream is not lost
 		l.p.failed("write", l.kind.String(), err, afterAllContacts)
 	}
 	_ = l.conn.Close()
