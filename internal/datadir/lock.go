@@ -57,7 +57,7 @@ func (d Scanned) lockLog() (io.Closer, error) {
 // lockNames lets one process at a time rename what is in the data directory. It locks the directory
 // itself: that needs no file, and Windows cannot rename a directory with a locked file in it.
 func (d Dir) lockNames() (io.Closer, error) {
-	dir, p := d.Path, d.probe()
+	dir, p := filepath.Clean(d.Path), d.probe()
 	if p.KeepsName(d.etcdMember()) { // two containers may share only this directory
 		dir = d.etcdMember()
 	}

@@ -232,7 +232,7 @@ func (r *restore) begin() (err error) {
 	if err == nil {
 		r.lock, err = r.fs.Lock(filepath.Join(tmp, restoreLock))
 	}
-	if errors.Is(err, errInUse) || vfs.IsLocked(err) {
+	if vfs.IsLocked(err) {
 		return fmt.Errorf("cairn: another restore into %s is running (%w)", r.dir.Path, err)
 	}
 	if err != nil {

@@ -177,3 +177,12 @@ func TestABackupUsesTheDirectoryAsItIsUnderTheLock(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, made.HasMember)
 }
+
+// All files of a data directory are below its cleaned path, so the lock must be there, too.
+func TestAWriterAcceptsATargetWithTwoDots(t *testing.T) {
+	eachWriter(t, func(t *testing.T, write func(Dir) error) {
+		parent := t.TempDir()
+		require.NoError(t, write(Dir{Path: parent + "/missing/../new"}))
+		require.NotEmpty(t, everything(t, vfs.OS(), filepath.Join(parent, "new")))
+	})
+}

@@ -176,7 +176,7 @@ func (d Scanned) finish() (done bool, err error) {
 		return false, err
 	}
 	// The rename has to be durable first: without it, the next run needs these files.
-	if err := vfs.SyncDir(d.fs(), d.Path); err != nil {
+	if err := vfs.SyncDir(d.fs(), filepath.Clean(d.Path)); err != nil {
 		return true, err
 	}
 	for _, n := range []string{layout.PlaceFile, restoreLock, ResumeFile} {
