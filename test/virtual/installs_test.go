@@ -21,6 +21,9 @@ type snapshotInstall struct {
 	at     time.Duration
 }
 
+// responseWay is more than a response needs from a member to its client, also through the proxy.
+const responseWay = 100 * time.Millisecond
+
 // installHandler is a log handler that calls a function for each installed snapshot.
 type installHandler func()
 
@@ -57,7 +60,7 @@ func (r *run) recordingInstalls() virtual.Features {
 
 // endedBySnapshot reports whether a write has timed out as a slow member installed a snapshot. Such
 // a member keeps its clients, and cannot know whether the snapshot holds their waiting writes.
-func (r *record) endedBySnapshot(o outcome) bool {
+func (r *record) endedBySnapshot(o outcome, u user) bool {
 	if o.what != write || !errors.Is(o.err, rpctypes.ErrTimeout) {
 		return false
 	}
@@ -65,7 +68,8 @@ func (r *record) endedBySnapshot(o outcome) bool {
 		isSlow := slices.ContainsFunc(r.episodes, func(e episode) bool {
 			return e.kind == slowLog && e.victim == i.member && e.from <= i.at && i.at <= e.to
 		})
-		return isSlow && o.begin <= i.at && i.at <= o.end
+		mayUse := u.route != routeOne || u.member == i.member
+		return isSlow && mayUse && o.begin <= i.at && i.at <= o.end && o.end-i.at < responseWay
 	})
 }
 
@@ -75,7 +79,7 @@ func TestOnlyASnapshotOfTheSlowMemberExcusesAWrite(t *testing.T) {
 	timedOut := outcome{what: write, begin: 14 * s, end: 17 * s, err: rpctypes.ErrTimeout}
 	findings := func(o outcome, installs ...snapshotInstall) []finding {
 		r := record{episodes: []episode{slow}, outcomes: []outcome{o}, installs: installs}
-		return judgeOutcomes(plan{users: []user{{route: routeAll}}}, r)
+		return judgeOutcomes(plan{users: []user{{route: routeAll}, {route: routeOne}}}, r)
 	}
 	meanwhile := snapshotInstall{member: 1, at: 17 * s}
 	require.Empty(t, findings(timedOut, meanwhile))
@@ -83,8 +87,11 @@ func TestOnlyASnapshotOfTheSlowMemberExcusesAWrite(t *testing.T) {
 	require.Len(t, findings(timedOut), 1)
 	require.Len(t, findings(timedOut, snapshotInstall{member: 0, at: 17 * s}), 1)
 	require.Len(t, findings(timedOut, snapshotInstall{member: 1, at: 13 * s}), 1)
+	require.Len(t, findings(timedOut, snapshotInstall{member: 1, at: 16 * s}), 1)
 	require.Len(t, findings(timedOut, snapshotInstall{member: 1, at: 18 * s}), 1)
-	failedRead, refused := timedOut, timedOut
+	failedRead, refused, atOtherMember := timedOut, timedOut, timedOut
+	atOtherMember.user = 1
+	require.Len(t, findings(atOtherMember, meanwhile), 1)
 	failedRead.what, refused.err = read, rpctypes.ErrTooManyRequests
 	require.Len(t, findings(failedRead, meanwhile), 1)
 	require.Len(t, findings(refused, meanwhile), 1)

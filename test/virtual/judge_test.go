@@ -196,7 +196,7 @@ func judgeOutcomes(p plan, r record) (found []finding) {
 		u := p.users[o.user]
 		f := finding{rule: ruleCalls, fault: r.lastFault(o.end), user: u, what: o.what}
 		switch {
-		case o.err == nil || r.stranded(u, o.end) || r.endedBySnapshot(o):
+		case o.err == nil || r.stranded(u, o.end) || r.endedBySnapshot(o, u):
 			continue
 		case u.route != routeAll && o.refusedEarly():
 			f.rule = ruleNoWorse
