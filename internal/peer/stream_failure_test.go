@@ -36,7 +36,7 @@ func TestAReplacedStreamThatFailsLeavesItsPeerActive(t *testing.T) {
 		time.Sleep(time.Second)
 
 		near, unread := net.Pipe()
-		defer unread.Close()
+		defer func() { _ = unread.Close() }()
 		p := a.t.peer(2)
 		dead := newStreamWriter(p, streamMessage, near)
 		p.message.Swap(dead).close() // so b opens a new stream
