@@ -15,8 +15,8 @@ type Status struct {
 	ID        cluster.ID
 	URLs      []string
 	Temporary bool // the peer is not a known member, but has sent messages
-	// Active is set after a stream was opened or a message was sent, until the next failure. etcd
-	// uses the same rule.
+	// Active is set after a stream was opened or a message was sent, until the next failure, as
+	// in etcd. Unlike there, a failure does not count if a later contact has outdated it.
 	Active      bool
 	ActiveSince time.Time // zero if it is not active
 
