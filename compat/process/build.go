@@ -8,10 +8,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/program"
 )
 
 // Kind says which server a program is.
@@ -115,11 +115,8 @@ func build(dir, out, pkg string) error {
 	return nil
 }
 
-// moduleDir is the folder of the compat module, found from this source file.
+// moduleDir is the folder of the compat module.
 func moduleDir() (string, error) {
-	_, file, _, ok := runtime.Caller(0)
-	if !ok {
-		return "", fmt.Errorf("process: the path of this source file is unknown")
-	}
-	return filepath.Dir(filepath.Dir(file)), nil
+	root, err := program.Root()
+	return filepath.Join(root, "compat"), err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 )
 
@@ -15,12 +16,25 @@ func Cairn() (string, error) {
 		return path, nil
 	}
 	// The module of a test may lack libraries of the server, or have other versions of them.
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/cairn-kv/cairn").
-		Output()
+	root, err := Root()
 	if err != nil {
-		return "", fmt.Errorf("find its module: %w", err)
+		return "", err
 	}
-	return Link(strings.TrimSpace(string(root)), "./cmd/cairn", "CGO_ENABLED=0") // as it ships
+	return Link(root, "./cmd/cairn", "CGO_ENABLED=0") // as it ships
+}
+
+// startDir is read before a test can change the working directory.
+var startDir, _ = os.Getwd()
+
+// Root returns the top directory of cairn's source. It searches upwards from the directory of the
+// test, because a program that is built with -trimpath does not know the paths of its files.
+func Root() (string, error) {
+	for dir := startDir; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "cairn", "main.go")); err == nil {
+			return dir, nil
+		}
+	}
+	return "", fmt.Errorf("%s is outside of cairn's source: start the program there", startDir)
 }
 
 // Link returns the path of the program of a package, as the module in dir builds it. "go run" keeps

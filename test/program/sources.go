@@ -4,7 +4,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 )
@@ -13,11 +12,10 @@ import (
 // take a result from its cache when one of them has changed. An import of the server is not enough,
 // because the linker omits unused code.
 var NoteSources = sync.OnceFunc(func() {
-	_, file, _, ok := runtime.Caller(0)
-	if !ok {
+	root, err := Root()
+	if err != nil {
 		return
 	}
-	root := filepath.Dir(filepath.Dir(filepath.Dir(file)))
 	_ = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
