@@ -26,6 +26,7 @@ import (
 	"github.com/cairn-kv/cairn/internal/wire"
 	"github.com/cairn-kv/cairn/test/certs"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/relay"
 )
 
 // keeper is a member whose peer port everyone can reach. Only the cluster secret protects it.
@@ -157,7 +158,7 @@ func secretAttempts() (out []attempt) {
 			bytes.NewReader(k.forged()))
 	})
 	try("somebody between two members", func(k *keeper, t *testing.T) outcome {
-		return k.send(t, k.member(t, k.secret, relay(t, k.Peer)), "GET", "/cairn/image", nil)
+		return k.send(t, k.member(t, k.secret, intercept(t, k.Peer)), "GET", "/cairn/image", nil)
 	})
 	for _, q := range [][2]string{{"GET", "/cairn/image"}, {"GET", "/raft/stream/msgapp/1"},
 		{"GET", "/raft/stream/message/1"}, {"POST", "/raft/snapshot"},
@@ -179,31 +180,20 @@ type endless struct{}
 
 func (endless) Read(b []byte) (int, error) { return len(b), nil }
 
-// relay runs a man-in-the-middle between two members: it uses TLS with both, and forwards their
-// data.
-func relay(t *testing.T, to string) string {
+// intercept runs a man-in-the-middle between two members: it uses TLS with both, and forwards
+// their data.
+func intercept(t *testing.T, to string) string {
 	cert := certs.NewCA(t, "nobody").Issue(t, "relay", local).TLS(t)
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert},
 		NextProtos: []string{clustersecret.Protocol}})
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			with := untrusting()
-			with.NextProtos = []string{clustersecret.Protocol}
-			s, err := tls.Dial("tcp", to, with)
-			if err != nil {
-				_ = c.Close()
-				return
-			}
-			go func() { _, _ = io.Copy(s, c); _ = s.Close() }()
-			go func() { _, _ = io.Copy(c, s); _ = c.Close() }()
-		}
-	}()
+
+	dialer := tls.Dialer{Config: untrusting()}
+	dialer.Config.NextProtos = []string{clustersecret.Protocol}
+	link := &relay.Link{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		return dialer.DialContext(ctx, "tcp", addr)
+	}}
+	go link.Serve(t.Context(), l, to)
 	return l.Addr().String()
 }
 

@@ -5,7 +5,6 @@ package usecases
 import (
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"net"
 	"os"
@@ -33,6 +32,7 @@ import (
 
 	"github.com/cairn-kv/cairn/internal/base/ports"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/relay"
 )
 
 var leaseID = regexp.MustCompile(`^lease ([0-9a-f]+) granted with TTL\(5s\)$`)
@@ -149,54 +149,6 @@ func register(ctx context.Context, c *clientv3.Client, m endpoints.Manager, key,
 		return 0, nil
 	}
 	return r.ID, alive
-}
-
-// gate forwards connections to one of several addresses while it is open.
-type gate struct {
-	mu    sync.Mutex
-	open  bool
-	conns map[net.Conn]bool
-}
-
-func newGate(t testing.TB, to ...string) (*gate, string) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	g := &gate{open: true, conns: map[net.Conn]bool{}}
-	go func() {
-		for i := 0; ; i++ {
-			in, err := l.Accept()
-			if err != nil {
-				return
-			}
-			out, err := net.Dial("tcp", to[i%len(to)])
-			g.mu.Lock()
-			if err != nil || !g.open {
-				_ = in.Close()
-				if err == nil {
-					_ = out.Close()
-				}
-			} else {
-				g.conns[in], g.conns[out] = true, true
-				go func() { _, _ = io.Copy(in, out); _ = in.Close() }()
-				go func() { _, _ = io.Copy(out, in); _ = out.Close() }()
-			}
-			g.mu.Unlock()
-		}
-	}()
-	return g, "http://" + l.Addr().String()
-}
-
-func (g *gate) set(open bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.open = open
-	if !open {
-		for c := range g.conns {
-			_ = c.Close()
-		}
-		clear(g.conns)
-	}
 }
 
 // TestRegistryOfGRPCServers: gRPC servers register themselves, and a client finds them, with the
@@ -339,15 +291,16 @@ func TestRegistryOfGRPCServers(t *testing.T) {
 	for _, m := range g.Members {
 		addrs = append(addrs, m.Client)
 	}
-	way, via := newGate(t, addrs...)
+	var way relay.Link
+	via := "http://" + way.Listen(t, addrs...)
 	five := start(via)
 	soon(t, listed(five), "who goes through the gate is registered")
-	way.set(false)
+	way.Cut()
 	cut := time.Now()
 	soon(t, unlisted(five), "who is cut off is gone")
 	time.Sleep(time.Until(cut.Add(15 * time.Second)))
 	require.False(t, listed(five)())
-	way.set(true)
+	way.Mend()
 	soon(t, listed(five), "who was cut off is back")
 	soon(t, serving(one, four, five), "the client calls it again")
 }

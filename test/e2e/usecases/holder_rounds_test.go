@@ -6,14 +6,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,6 +22,7 @@ import (
 	"github.com/cairn-kv/cairn/client/election"
 	"github.com/cairn-kv/cairn/client/lock"
 	"github.com/cairn-kv/cairn/test/process"
+	"github.com/cairn-kv/cairn/test/relay"
 )
 
 var holderRounds = flag.Int("holder.rounds", 9, "faults in TestHoldersUnderFaults")
@@ -62,47 +60,14 @@ func goHolder(kind, endpoints string) {
 type contender struct {
 	*command
 	kind string
-	cut  atomic.Bool // its traffic waits
-}
-
-// cutWriter holds bytes back while a contender is cut off.
-type cutWriter struct {
-	io.Writer
-	of *contender
-}
-
-func (w cutWriter) Write(b []byte) (int, error) {
-	for w.of.cut.Load() {
-		time.Sleep(10 * time.Millisecond)
-	}
-	return w.Writer.Write(b)
-}
-
-// linkTo returns an address that leads to a member, unless the contender is cut off.
-func (c *contender) linkTo(t *testing.T, m *process.Member) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close(); c.cut.Store(false) })
-	pass := func(to, from net.Conn) {
-		_, _ = io.Copy(cutWriter{to, c}, from)
-		_ = to.Close()
-	}
-	go func() {
-		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
-			if out, err := net.Dial("tcp", m.Client); err == nil {
-				go pass(in, out)
-				go pass(out, in)
-			}
-		}
-	}()
-	return l.Addr().String()
+	link relay.Link // to all members
 }
 
 func startContender(t *testing.T, g *process.Group, kind string, n int, log *os.File) *contender {
 	c := &contender{kind: kind}
 	var links []string
 	for _, m := range g.Members {
-		links = append(links, c.linkTo(t, m))
+		links = append(links, c.link.Listen(t, m.Client))
 	}
 	endpoints := strings.Join(links, ",")
 	cmd := exec.Command(os.Args[0], kind, endpoints)
@@ -193,7 +158,7 @@ func TestHoldersUnderFaults(t *testing.T) {
 				}
 			}
 		case "cut":
-			c.cut.Store(true)
+			c.link.Pause()
 		case "pause of the quorum":
 			pauseFollowers(g, holderTTL+time.Second)
 		default:
@@ -207,7 +172,7 @@ func TestHoldersUnderFaults(t *testing.T) {
 		if fault == "deleted key" && contenders[held.holder].kind != "command" {
 			mayBeLate[old.token] = "a Go program after a deleted key"
 		}
-		c.cut.Store(false)
+		c.link.Mend()
 		c.signalGroup(syscall.SIGCONT)
 		soon(t, c.ended, "the end of the old holder")
 	}
