@@ -64,7 +64,7 @@ lint_format() {
 }
 
 lint_ifheads() {
-	go run -C tools ./ifheads "$root" "$ifheads_base"
+	go run -C tools ./style "$root" "$ifheads_base"
 }
 
 lint_shell() {

@@ -3,7 +3,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 "$root/tools/lint.sh" web # installs Biome
-go test -C "$root/tools" ./ifheads
+go test -C "$root/tools" ./style
 repo=$(mktemp -d)
 trap 'rm -rf "$repo"' EXIT
 cd "$repo"
@@ -23,7 +23,7 @@ fails() {
 mkdir -p .ci tools console/src other
 sed 's/^vetted=.*/vetted=(.)/' "$root/tools/lint.sh" >tools/lint.sh
 chmod +x tools/lint.sh
-cp -r "$root/tools/ifheads" tools
+cp -r "$root/tools/style" tools
 cp -r "$root"/{.golangci.yml,.github} .
 cp "$root"/console/{biome,tsconfig}.json console
 ln -s "$root/console/node_modules" console
