@@ -2,7 +2,7 @@
 # Usage: tools/lint.sh [PART...]     Without a part, the first six run.
 #
 #   format       gofmt, for all files
-#   ifheads      no side effect in the head of an if, for code that $ifheads_base did not have
+#   style        Go code since $style_base: the length of lines, the heads of ifs, && beside ||
 #   shell        new scripts and .ci/*, with shellcheck
 #   workflows    .github/workflows, with actionlint
 #   web          tsc and the rules of console/biome.json; for new files, Biome's recommended rules
@@ -15,7 +15,7 @@ set -euo pipefail
 cd -P "$(dirname "$0")/.."
 
 base=${LINT_BASE:-bc8fa494}
-ifheads_base=${LINT_BASE:-1c743f80}
+style_base=${LINT_BASE:-2c3dbc99}
 tags=e2e,long # the tag sabotage has its own run: with it, Go compiles most packages again
 vetted=(. bench compat compat/robustness compat/rpc docs/site)
 golangci_version=2.12.2
@@ -63,8 +63,8 @@ lint_format() {
 	gofmt -l . | awk '{ print $0 ": run gofmt" } END { exit (NR > 0) }'
 }
 
-lint_ifheads() {
-	go run -C tools ./style "$root" "$ifheads_base"
+lint_style() {
+	go run -C tools ./style "$root" "$style_base"
 }
 
 lint_shell() {
@@ -190,7 +190,7 @@ lint_go() {
 	return $failed
 }
 
-[ $# != 0 ] || set -- format ifheads shell workflows web go
+[ $# != 0 ] || set -- format style shell workflows web go
 list_new >"$work/new"
 for part; do
 	declare -F "lint_$part" >/dev/null || { sed -n '2,13p' tools/lint.sh >&2 && exit 2; }

@@ -46,7 +46,8 @@ commit rewrite
 passes go
 
 echo 'package p; func f(a bool) { if f(a); a {} }' >head.go
-fails ifheads 'head.go:1:.*own line'
+printf 'var _ = a || b && c\n// %098d\n' 0 >>head.go
+fails style 'head.go:1:.*own line' 'head.go:2:.*brackets' 'head.go:3:.*101 columns'
 rm head.go
 cp moved.sh script
 fails shell 'script:.*SC2164'

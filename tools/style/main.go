@@ -1,10 +1,13 @@
-// Command ifheads reports new if statements whose head has a side effect, such as
-// "if f.Close(); done". A reader who scans the conditions misses that step.
+// Command style reports new Go code that is hard to read:
 //
-// Usage: ifheads REPOSITORY COMMIT
+//   - a line of more than 100 columns
+//   - a side effect in the head of an if, such as "if f.Close(); done"
+//   - && and || in one expression without brackets
 //
-// The statements that COMMIT has are exempt, also after a move to another file. The command parses
-// only the files that have changed since then, and needs no types.
+// Usage: style REPOSITORY COMMIT
+//
+// The code that COMMIT has is exempt, also after a move to another file. The command parses only
+// the files that have changed since then, and needs no types.
 package main
 
 import (
@@ -20,25 +23,25 @@ import (
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) != 3 {
-		log.Fatal("usage: ifheads REPOSITORY COMMIT")
+		log.Fatal("usage: style REPOSITORY COMMIT")
 	}
 	if err := os.Chdir(os.Args[1]); err != nil {
 		log.Fatal(err)
 	}
-	effects, err := addedSince(os.Args[2])
+	found, err := addedSince(os.Args[2])
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, e := range effects {
-		fmt.Printf("%s:%d: give `%s` its own line before the if\n", e.file, e.line, e.statement)
+	for _, f := range found {
+		fmt.Println(f)
 	}
-	if len(effects) > 0 {
+	if len(found) > 0 {
 		os.Exit(1)
 	}
 }
 
 // addedSince compares the working tree with a commit.
-func addedSince(commit string) ([]sideEffect, error) {
+func addedSince(commit string) ([]finding, error) {
 	readOld := func(file string) ([]byte, error) { return git("show", commit+":"+file) }
 	before, err := scanFiles(readOld,
 		"diff", "--name-only", "--no-renames", "--diff-filter=a", commit)
@@ -56,13 +59,13 @@ func addedSince(commit string) ([]sideEffect, error) {
 	return added(before, append(changed, untracked...)), nil
 }
 
-// scanFiles returns the side effects in the Go files that a command of git lists.
-func scanFiles(read func(string) ([]byte, error), command ...string) ([]sideEffect, error) {
+// scanFiles returns the findings in the Go files that a command of git lists.
+func scanFiles(read func(string) ([]byte, error), command ...string) ([]finding, error) {
 	list, err := git(append(command, "-z", "--", "*.go", ":!*/testdata/*")...)
 	if err != nil {
 		return nil, err
 	}
-	var all []sideEffect
+	var all []finding
 	for file := range strings.FieldsFuncSeq(string(list), func(r rune) bool { return r == 0 }) {
 		source, err := read(file)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -71,11 +74,11 @@ func scanFiles(read func(string) ([]byte, error), command ...string) ([]sideEffe
 		if err != nil {
 			return nil, err
 		}
-		effects, err := sideEffects(file, source)
+		found, err := check(file, source)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, effects...)
+		all = append(all, found...)
 	}
 	return all, nil
 }

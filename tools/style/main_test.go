@@ -1,8 +1,10 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -31,7 +33,7 @@ func TestWhichHeadsAreRefused(t *testing.T) {
 		"n, err = 0, f(); err != nil": 1,
 		"a {} else if f(); b":         1,
 	} {
-		got, err := sideEffects("a.go", withHeads(head))
+		got, err := check("a.go", withHeads(head))
 		if err != nil || len(got) != want {
 			t.Errorf("if %s: got %v and error %v, want %d findings", head, got, err, want)
 		}
@@ -52,19 +54,59 @@ func TestOnlyNewCodeIsReported(t *testing.T) {
 	}
 	run("init", "-q")
 	write("untouched.go", "a(); x")
-	write("edited.go", "b(); x")
+	write("edited.go", "b(); x || y && z")
 	write("renamed.go", "c(); x")
 	run("add", ".")
 	run("-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-qm", "base")
 
 	run("mv", "renamed.go", "other.go")
-	write("edited.go", "d(); x", "b(); x")
+	write("edited.go", "d(); x", "b(); x || y && z", "x || v && w")
 	write("copy.go", "b(); x")
 	run("add", "copy.go")
 	write("untracked.go", "a(); x")
-	got, err := addedSince("HEAD")
-	want := []sideEffect{{"copy.go", 2, "b()"}, {"edited.go", 2, "d()"}, {"untracked.go", 2, "a()"}}
+	found, err := addedSince("HEAD")
+	var got []string
+	for _, f := range found {
+		got = append(got, fmt.Sprintf("%s:%d %s", f.file, f.line, f.code))
+	}
+	want := []string{"copy.go:2 b()", "edited.go:2 d()", "edited.go:4 v && w", "untracked.go:2 a()"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v and error %v, want %v", got, err, want)
+	}
+}
+
+func TestWhichExpressionsNeedBrackets(t *testing.T) {
+	for expression, want := range map[string]int{
+		"a && b && c":           0,
+		"a || b || c == d":      0,
+		"a || (b && c)":         0,
+		"a && (b || c)":         0,
+		"a || f(b && c)":        0,
+		"a || b && c":           1,
+		"a && b && c || d":      1,
+		"f(!(a ||\nb && c))":    1,
+		"a && b || c || d && e": 2,
+	} {
+		got, err := check("a.go", []byte("package p\nvar _ = "+expression))
+		if err != nil || len(got) != want {
+			t.Errorf("%s: got %v and error %v, want %d findings", expression, got, err, want)
+		}
+	}
+}
+
+func TestWhichLinesAreTooWide(t *testing.T) {
+	const refused = "[a.go:2: the line has 101 columns, more than 100]"
+	name := strings.Repeat("ä", 92)
+	for line, want := range map[string]string{
+		"var a = " + name:                   "[]",
+		"var ab = " + name:                  refused,
+		"\t// ab" + name:                    refused,
+		`var a = "` + name + name + `"`:     "[]",
+		"var a = `\n" + name + name + "\n`": "[]",
+	} {
+		got, err := check("a.go", []byte("package p\n"+line))
+		if err != nil || fmt.Sprint(got) != want {
+			t.Errorf("%s: got %v and error %v, want %s", line, got, err, want)
+		}
 	}
 }
